@@ -15,6 +15,7 @@
 #include "base/byte_order.h"
 #include "base/check.h"
 #include "base/err.h"
+#include "base/unconst.h"
 
 enum { CONF_VERSION = 1, CONF_HEADER_LEN = 14, CONF_MEMBER_LEN = 11, CONF_TOMBSTONE_LEN = 8 };
 enum { FLAGS_ALL = RAFT_VOTER | RAFT_VOTER_OLD | RAFT_LEAVING | RAFT_PROMOTE };
@@ -53,14 +54,6 @@ bool raft_conf_is_removed(const struct raft_conf *c, raft_node_id id)
         if (c->tombstones[i] == id)
             return true;
     return false;
-}
-
-static struct raft_member *find_mutable(struct raft_conf *c, raft_node_id id)
-{
-    for (uint32_t i = 0; i < c->member_count; i++)
-        if (c->members[i].id == id)
-            return &c->members[i];
-    return NULL;
 }
 
 static struct raft_member *insert_member(struct raft_conf *c, raft_node_id id)
@@ -103,7 +96,7 @@ static void set_context(struct raft_member *m, struct slice context)
  * as a learner marked for promotion, and the leader makes it a voter later. */
 static int apply_op(struct raft_conf *c, const struct raft_conf_op *op)
 {
-    struct raft_member *m = find_mutable(c, op->id);
+    struct raft_member *m = unconst(raft_conf_find(c, op->id));
 
     if (m == NULL) {
         if (op->type != RAFT_ADD_VOTER && op->type != RAFT_ADD_LEARNER)

@@ -41,8 +41,7 @@ int cert_decode(struct slice bytes, struct cert *out)
     return 0;
 }
 
-/* The domain keeps a signature over one kind of thing from passing for another. */
-static void digest(const char *domain, struct slice bytes, uint8_t out[CERT_DIGEST_LEN])
+void cert_domain_digest(const char *domain, struct slice bytes, uint8_t out[CERT_DIGEST_LEN])
 {
     crypto_hash_sha256_state state;
 
@@ -62,7 +61,7 @@ int cert_digest(const struct cert *c, uint8_t out[CERT_DIGEST_LEN])
     buf_init(&bytes, CERT_LEN_MAX);
     rc = cert_encode(&unsigned_cert, &bytes);
     if (rc == 0)
-        digest("shoal certificate 1", buf_slice(&bytes), out);
+        cert_domain_digest("shoal certificate 1", buf_slice(&bytes), out);
     buf_deinit(&bytes);
     return rc;
 }
@@ -75,7 +74,7 @@ void trust_cross_digest(const struct id *cluster, const uint8_t next[CLUSTER_KEY
     memcpy(bytes, cluster->text, ID_LEN);
     memcpy(bytes + ID_LEN, next, CLUSTER_KEY_LEN);
     memcpy(bytes + ID_LEN + CLUSTER_KEY_LEN, by, CLUSTER_KEY_LEN);
-    digest("shoal root succession 1", slice_of(bytes, sizeof(bytes)), out);
+    cert_domain_digest("shoal root succession 1", slice_of(bytes, sizeof(bytes)), out);
 }
 
 /* Whether `cert`'s issuer signed it. Does not check whether the issuer is trusted. */

@@ -71,6 +71,10 @@ NODISCARD int cert_decode(struct slice bytes, struct cert *out);
 
 /* What a root signs: a hash of every field but the signature. */
 #define CERT_DIGEST_LEN 32
+/* The hash of domain, NUL and bytes, which is what gets signed. The domain keeps a signature over one
+ * kind of thing from passing for another. */
+void cert_domain_digest(const char *domain, struct slice bytes, uint8_t out[CERT_DIGEST_LEN]);
+
 NODISCARD int cert_digest(const struct cert *c, uint8_t out[CERT_DIGEST_LEN]);
 
 /* What a root signs to vouch for the next one. */

@@ -20,24 +20,13 @@ void node_keys_init(struct node_keys *k, const uint8_t seed[NODE_KEYS_SEED_LEN])
     sodium_memzero(secret, sizeof(secret));
 }
 
-/* The hash of domain, NUL and message is what is signed. */
-static void digest(const char *domain, struct slice message, uint8_t out[crypto_hash_sha256_BYTES])
-{
-    crypto_hash_sha256_state state;
-
-    (void)crypto_hash_sha256_init(&state); /* these three always return 0 */
-    (void)crypto_hash_sha256_update(&state, (const uint8_t *)domain, strlen(domain) + 1);
-    (void)crypto_hash_sha256_update(&state, message.ptr, message.len);
-    (void)crypto_hash_sha256_final(&state, out);
-}
-
 void node_keys_sign(const struct node_keys *k, const char *domain, struct slice message,
                     uint8_t out[CLUSTER_SIGNATURE_LEN])
 {
     uint8_t d[crypto_hash_sha256_BYTES], public_key[CLUSTER_KEY_LEN],
         secret[crypto_sign_SECRETKEYBYTES];
 
-    digest(domain, message, d);
+    cert_domain_digest(domain, message, d);
     (void)crypto_sign_seed_keypair(public_key, secret, k->identity_seed); /* both always 0 */
     (void)crypto_sign_detached(out, NULL, d, sizeof(d), secret);
     sodium_memzero(secret, sizeof(secret));
@@ -48,7 +37,7 @@ bool identity_key_verify(const uint8_t identity_key[CLUSTER_KEY_LEN], const char
 {
     uint8_t d[crypto_hash_sha256_BYTES];
 
-    digest(domain, message, d);
+    cert_domain_digest(domain, message, d);
     return crypto_sign_verify_detached(signature, d, sizeof(d), identity_key) == 0;
 }
 

@@ -2,6 +2,7 @@
 #ifndef RUNTIME_HOST_TREE_H
 #define RUNTIME_HOST_TREE_H
 
+#include <dirent.h>
 #include <stdatomic.h>
 #include <stdint.h>
 
@@ -22,5 +23,8 @@ void tree_remove_leftover(const char *path);
 /* Copies the contents of directory `from` into directory `to`, which gets its owner, mode and
  * times too: links, devices, xattrs, hard links within it; no other file systems. */
 NODISCARD int tree_copy(int from_fd, int to_fd);
+
+/* As opendir(3) below `dir_fd`, but follows no link. */
+DIR *tree_open_dir(int dir_fd, const char *name);
 
 #endif /* RUNTIME_HOST_TREE_H */

@@ -198,7 +198,7 @@ static int copy_leaf(struct copy *c, const char *name, const struct stat *st)
 
 /* --- Directories */
 
-static DIR *open_stream(int dir_fd, const char *name)
+DIR *tree_open_dir(int dir_fd, const char *name)
 {
     int fd = openat(dir_fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     DIR *dir = fd < 0 ? NULL : fdopendir(fd); /* takes fd */
@@ -213,7 +213,7 @@ static int descend(struct copy *c, const char *name)
 {
     struct level up = { .from = c->from, .to_fd = c->to_fd };
     size_t depth = c->levels.len / sizeof(up);
-    DIR *from = open_stream(dirfd(c->from), name);
+    DIR *from = tree_open_dir(dirfd(c->from), name);
     struct stat here;
     int to_fd = -1, rc = from == NULL ? -errno : 0;
 
@@ -255,7 +255,7 @@ static int reopen_parent(const struct copy *c, struct level *up)
 {
     struct stat from, to;
 
-    up->from = open_stream(dirfd(c->from), "..");
+    up->from = tree_open_dir(dirfd(c->from), "..");
     if (up->from == NULL)
         return -errno;
     up->to_fd = openat(c->to_fd, "..", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -360,7 +360,7 @@ int tree_copy(int from_fd, int to_fd)
         return -errno;
     c.device = st.st_dev;
     buf_init(&c.levels, TREE_DEPTH_MAX * sizeof(struct level));
-    c.from = open_stream(from_fd, ".");
+    c.from = tree_open_dir(from_fd, ".");
     c.to_fd = openat(to_fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     rc = c.from == NULL || c.to_fd < 0 ? -errno : copy_below(&c);
     removed = remove_links(&c);

@@ -62,16 +62,6 @@ static int move_up(struct removal *r, int dir_fd, const char *name)
     return 0;
 }
 
-static DIR *open_stream(int dir_fd, const char *name)
-{
-    int fd = openat(dir_fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    DIR *dir = fd < 0 ? NULL : fdopendir(fd); /* takes fd */
-
-    if (dir == NULL && fd >= 0)
-        close(fd);
-    return dir;
-}
-
 /* Removes a file or an empty directory.  -ENOTEMPTY: a directory that has entries */
 static int remove_one(int dir_fd, const char *name)
 {
@@ -88,7 +78,7 @@ static int remove_one(int dir_fd, const char *name)
 static int descend(const struct removal *r, int dir_fd, const char *name, DIR **out)
 {
     struct stat st;
-    DIR *dir = open_stream(dir_fd, name);
+    DIR *dir = tree_open_dir(dir_fd, name);
 
     if (dir == NULL)
         return -errno;

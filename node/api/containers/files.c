@@ -11,6 +11,7 @@
 #include "node/api/containers/json.h"
 #include "node/api/containers/target.h"
 #include "node/api/http/download.h"
+#include "node/api/images/pull.h"
 #include "node/api/json/list.h"
 #include "node/peer/files_call.h"
 

@@ -11,22 +11,11 @@
 #include "base/time/time_text.h"
 #include "base/utf8.h"
 #include "node/api/containers/mounts_json.h"
+#include "node/api/images/pull.h"
 #include "node/api/json/image.h"
 #include "node/api/json/list.h"
 #include "node/api/json/map.h"
 #include "runtime/limits.h"
-
-json_t *text_json(struct slice text)
-{
-    json_t *json = NULL;
-    struct buf clean;
-
-    buf_init(&clean, 3 * text.len + 1);
-    if (utf8_clean(text, &clean) == 0)
-        json = json_stringn(clean.len == 0 ? "" : (const char *)clean.ptr, clean.len);
-    buf_deinit(&clean);
-    return json;
-}
 
 const char *container_state_text(const struct container_info *info)
 {

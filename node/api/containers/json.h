@@ -12,7 +12,6 @@
 const char *container_state_text(const struct container_info *info);
 
 /* Each returns a new value, or NULL: out of memory. */
-json_t *text_json(struct slice text); /* from a container, so in any encoding */
 json_t *container_summary_json(const struct container_info *info, wall_ns now);
 /* `image` may be NULL: what the container takes from it is missing then. */
 json_t *container_detail_json(const struct container_info *info, const struct image_info *image);

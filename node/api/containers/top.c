@@ -3,6 +3,7 @@
 
 #include "node/api/containers/json.h"
 #include "node/api/http/server.h"
+#include "node/api/images/pull.h"
 #include "node/api/json/list.h"
 
 #define BLANK " \t"

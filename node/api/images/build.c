@@ -145,7 +145,7 @@ static void on_output(uv_poll_t *poll, int status, int events)
         return;
     b->piece_len = n > 0 ? unfinished_len(b->piece, len) : 0;
     if (!b->is_quiet && len > b->piece_len)
-        print(r, progress_text(slice_of(b->piece, len - b->piece_len)));
+        print(r, text_json(slice_of(b->piece, len - b->piece_len)));
     memmove(b->piece, b->piece + len - b->piece_len, b->piece_len);
     if (n <= 0)
         close_output(b);

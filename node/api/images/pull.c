@@ -23,7 +23,7 @@ struct pull {
     char before[80], digest[80];      /* before: "" if the image was not here */
 };
 
-json_t *progress_text(struct slice bytes)
+json_t *text_json(struct slice bytes)
 {
     json_t *text = NULL;
     struct buf clean;
@@ -37,8 +37,8 @@ json_t *progress_text(struct slice bytes)
 
 void progress_fail(struct request *r, int err, const char *message)
 {
-    json_auto_t *text = progress_text(
-        slice_of_str(message != NULL && message[0] != '\0' ? message : err_text(err)));
+    json_auto_t *text =
+        text_json(slice_of_str(message != NULL && message[0] != '\0' ? message : err_text(err)));
 
     if (!request_is_over(r))
         reply_error(r, err, json_string_value(text));

@@ -14,6 +14,6 @@ void image_pull(struct request *r, const char *name, enum pull_policy policy, ap
 void progress_fail(struct request *r, int err, const char *message);
 
 /* A JSON string of any bytes; what is not UTF-8 is replaced. NULL: out of memory */
-json_t *progress_text(struct slice bytes);
+json_t *text_json(struct slice bytes);
 
 #endif /* NODE_API_IMAGES_PULL_H */

@@ -2,7 +2,6 @@
 #include "base/err.h"
 
 #include <errno.h>
-#include <stddef.h>
 #include <string.h>
 
 /* Those that the system calls we use can return; others are "ERRNO". */

@@ -4,7 +4,6 @@
 
 #include "gossip/exchange.h"
 #include "gossip/probe.h"
-#include "gossip/view.h"
 
 #define FIRST_INTERVAL      NS_PER_S
 #define LONELY_INTERVAL_MAX (5 * NS_PER_S) /* while this node is alone */

@@ -6,7 +6,6 @@
 
 #include <string.h>
 
-#include "base/check.h"
 #include "gossip/dissemination.h"
 #include "gossip/exchange.h"
 #include "gossip/view.h"

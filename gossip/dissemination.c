@@ -2,8 +2,6 @@
  * to a few members chosen at random; probes and answers carry what fits. */
 #include "gossip/dissemination.h"
 
-#include <string.h>
-
 #include "base/check.h"
 
 #define RETRANSMIT_FACTOR 4

@@ -8,12 +8,10 @@
 
 #include <string.h>
 
-#include "base/check.h"
 #include "gossip/candidate.h"
 #include "gossip/contact.h"
 #include "gossip/dissemination.h"
 #include "gossip/patience.h"
-#include "gossip/suspicion.h"
 #include "gossip/view.h"
 
 #define RTT_UNKNOWN    (150 * NS_PER_MS) /* first probe of a member */

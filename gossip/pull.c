@@ -3,8 +3,6 @@
  * it. */
 #include "gossip/pull.h"
 
-#include <string.h>
-
 #include "gossip/candidate.h"
 #include "gossip/dissemination.h"
 #include "gossip/exchange.h"

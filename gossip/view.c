@@ -4,7 +4,6 @@
 #include "gossip/view.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"

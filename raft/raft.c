@@ -10,7 +10,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
 #include "base/collections/array.h"
 #include "base/err.h"
 #include "raft/core.h"

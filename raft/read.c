@@ -11,7 +11,6 @@
  * are never reused either, not even after a restart: they start at a random number. */
 #include <string.h>
 
-#include "base/check.h"
 #include "base/time/round_trip.h"
 #include "raft/core.h"
 

@@ -18,7 +18,6 @@
  * docs/decisions/restored-disk.md has the argument and its limits. */
 #include <string.h>
 
-#include "base/check.h"
 #include "raft/core.h"
 
 #define ASKING UINT64_MAX /* recall.floor: no term is safe yet */

@@ -3,7 +3,6 @@
  * The leader sends entries while its own disk is still writing them, and counts itself once they
  * are durable ([Diss] 10.2.1). A follower acks only entries that the request compared with the
  * leader's log, never others that it holds. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"

@@ -14,7 +14,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
 #include "raft/wal_internal.h"
 
 static uint64_t seq_max(const struct wal_replay *r)

@@ -11,7 +11,6 @@
 #include <string.h>
 
 #include "base/byte_order.h"
-#include "base/check.h"
 #include "base/err.h"
 #include "raft/wal_record.h"
 

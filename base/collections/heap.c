@@ -3,8 +3,6 @@
  * place are found without an array, and inserting allocates nothing. */
 #include "base/collections/heap.h"
 
-#include <string.h>
-
 #include "base/check.h"
 
 void heap_init(struct heap *h)

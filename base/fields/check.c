@@ -3,7 +3,6 @@
  * Decoding bytes and JSON and encoding bytes all use these checks, so every object that can be
  * written can be read. Zero in a field that may be absent counts as absent: no limit applies
  * to it. */
-#include <errno.h>
 #include <math.h>
 #include <stdio.h>
 #include <string.h>

@@ -19,7 +19,6 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "base/err.h"
 #include "base/units.h"
 
 #define FDS_MAX 16

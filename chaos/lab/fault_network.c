@@ -2,7 +2,6 @@
  *
  * The node of the order drops what goes to its peers and comes from them. It cannot tell a peer behind
  * NAT from that peer's neighbours, so such a peer has the rules instead. */
-#include <stdio.h>
 
 #include "base/err.h"
 #include "chaos/lab/guard.h"

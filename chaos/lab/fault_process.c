@@ -1,7 +1,6 @@
 /* chaos/lab/fault_process.c - Faults of processes: killed, stopped, paused, starved. */
 #include <signal.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/resource.h>
 #include <unistd.h>
 

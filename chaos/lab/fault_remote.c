@@ -1,6 +1,5 @@
 /* chaos/lab/fault_remote.c - What users and administrators do, through the API of any manager. */
 #include <stdio.h>
-#include <string.h>
 
 #include "base/err.h"
 #include "base/sys/clock.h"

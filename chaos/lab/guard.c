@@ -4,12 +4,10 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
 
-#include "base/err.h"
 #include "base/sys/clock.h"
 
 static const struct fault_work *const works[FAULT_KIND_COUNT] = {

@@ -1,16 +1,13 @@
 /* chaos/lab/probe.c - Clients of services: HTTP, TCP and DNS, each request with a time limit. */
 #include <arpa/inet.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <netinet/in.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/err.h"
 #include "base/sys/clock.h"
 #include "chaos/lab/api.h"
 #include "chaos/lab/lab_impl.h"

@@ -4,7 +4,6 @@
 #include <sys/statvfs.h>
 
 #include "base/err.h"
-#include "base/hash.h"
 #include "base/sys/clock.h"
 #include "chaos/lab/api.h"
 #include "chaos/lab/lab_impl.h"

@@ -1,7 +1,6 @@
 /* chaos/lab/wire.c - Listens between the nodes: nothing that containers say to each other may be
  * readable there. The lab's services speak HTTP, whose first line is easy to recognise. */
 #include <arpa/inet.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/time.h>

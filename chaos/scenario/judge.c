@@ -3,9 +3,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
-#include "base/err.h"
 #include "base/time/time_text.h"
 #include "chaos/scenario/linear.h"
 #include "chaos/scenario/report.h"

@@ -1,5 +1,4 @@
 /* chaos/scenario/judge_hosts.c - Rules about what ran on the hosts, whatever the managers believed. */
-#include <stdio.h>
 #include <string.h>
 
 #include "chaos/scenario/judge.h"

@@ -1,7 +1,6 @@
 /* chaos/scenario/ledger.c - Lost, resurrected and duplicated values. */
 #include "chaos/scenario/ledger.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/text/parse.h"

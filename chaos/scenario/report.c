@@ -2,7 +2,6 @@
 #include "chaos/scenario/report.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #include "chaos/scenario/judge.h"
 #include "chaos/scenario/report_impl.h"

@@ -1,8 +1,6 @@
 /* chaos/scenario/report_html.c - One page that needs nothing besides: verdict, timeline, tables. */
 #include <stdio.h>
-#include <string.h>
 
-#include "base/err.h"
 #include "base/time/time_text.h"
 #include "chaos/scenario/judge.h"
 #include "chaos/scenario/report_impl.h"

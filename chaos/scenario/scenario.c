@@ -3,7 +3,6 @@
 #include "chaos/scenario/scenario.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"

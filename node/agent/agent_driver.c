@@ -5,7 +5,6 @@
 #include "base/sys/clock.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>

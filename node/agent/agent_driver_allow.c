@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
 #include "node/agent/agent_driver_impl.h"
 #include "node/object/allow.h"
 

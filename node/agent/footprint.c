@@ -1,7 +1,6 @@
 #include "node/agent/footprint.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "node/object/sidecar.h"

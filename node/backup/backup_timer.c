@@ -6,7 +6,6 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "base/err.h"
 #include "base/log.h"
 #include "node/backup/backup_dir.h"
 

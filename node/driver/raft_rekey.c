@@ -1,7 +1,6 @@
 /* Records are bound to their position and predecessor, so the copy is a new log with the same contents. */
 #include "node/driver/raft_rekey.h"
 
-#include <errno.h>
 #include <sodium.h>
 #include <stdlib.h>
 

@@ -6,7 +6,6 @@
  * written to its file and then given to the machine: once the log is reset to its base, that file
  * is the only durable copy of earlier entries until the machine has written its own. */
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include <sodium.h>

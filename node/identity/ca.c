@@ -5,7 +5,6 @@
 
 #include <sodium.h>
 
-#include "base/check.h"
 #include "base/err.h"
 
 static_assert(CLUSTER_KEY_LEN == crypto_sign_SEEDBYTES, "Ed25519");

@@ -4,8 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/attr.h"
-
 /* The host's row, or the oldest: free ones are as old as can be. */
 static size_t find_row(const struct link_attempts *a, const char *host)
 {

@@ -4,7 +4,6 @@
  * kernel; only what it does not take is copied and waited for. TCP_NOTSENT_LOWAT keeps the kernel
  * from swallowing more than it can send soon, so that what is urgent tomorrow does not queue behind
  * what is bulk today. */
-#include "base/check.h"
 #include "base/err.h"
 #include "base/unconst.h"
 #include "node/link/conn_priv.h"

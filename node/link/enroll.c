@@ -17,12 +17,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include <sodium.h>
 #include <uv.h>
 
-#include "base/check.h"
 #include "base/err.h"
 #include "node/link/address.h"
 #include "node/link/conn.h"

@@ -16,7 +16,6 @@
 
 #include <sodium.h>
 
-#include "base/check.h"
 #include "base/err.h"
 #include "node/link/address.h"
 #include "node/link/links.h"

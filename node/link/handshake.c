@@ -6,7 +6,6 @@
 #include <sodium.h>
 #include <uv.h>
 
-#include "base/err.h"
 #include "node/link/conn.h"
 #include "node/link/hello.h"
 

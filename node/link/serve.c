@@ -3,10 +3,7 @@
  * A connection that has shown a certificate is admitted and claimed for its peer (peer.c); one
  * that wants to join or renew gets an enrolment (enroll_serve.c). Frames of members go to their
  * multiplexer, once it is clear that their role may use the channel. */
-#include <string.h>
-#include <time.h>
 
-#include "base/check.h"
 #include "base/err.h"
 #include "base/sys/clock.h"
 #include "node/link/hello.h"

@@ -9,7 +9,6 @@
 #include "node/link/stream.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/check.h"
 #include "base/err.h"

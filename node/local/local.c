@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "base/err.h"
 #include "base/log.h"
 #include "node/local/local_impl.h"
 

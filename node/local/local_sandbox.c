@@ -1,6 +1,5 @@
 /* What a container holds while it runs: addresses, ports, names, and the overlay's sandbox. */
 #include <netinet/in.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/fields/impl.h"
 
 FIELDS_ENUM_DEFINE(local_policy, LOCAL_POLICY_ENUM);
 FIELDS_DEFINE(local_restart, LOCAL_RESTART_FIELDS);

@@ -1,6 +1,5 @@
 #include "node/local/subnets.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"

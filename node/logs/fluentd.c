@@ -1,8 +1,6 @@
 /* Fluentd's forward protocol, version 1: an array of the tag, the time and the record in MessagePack. */
-#include <errno.h>
 #include <inttypes.h>
 #include <msgpack.h>
-#include <string.h>
 
 #include "base/byte_order.h"
 #include "node/logs/message.h"

@@ -1,7 +1,6 @@
 /* RFC 3164 and 5424, and the form of the C library, which has no host name. */
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "base/time/time_text.h"
 #include "node/logs/message.h"

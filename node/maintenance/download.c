@@ -1,6 +1,5 @@
 /* A file travels in pieces, one question each, so a source that is away for a moment costs nothing: the
  * leader's next order continues where it has stopped. It is stored only if it has the order's digest. */
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/check.h"

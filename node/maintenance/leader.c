@@ -1,7 +1,6 @@
 /* Runs the conductor while this node leads and a run is in progress. */
 #include <stdlib.h>
 
-#include "base/err.h"
 #include "base/log.h"
 #include "node/control/maintenance/request.h"
 #include "node/maintenance/impl.h"

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "base/err.h"
 #include "base/sys/file.h"
 #include "node/maintenance/impl.h"
 

@@ -1,5 +1,4 @@
 /* Answers the orders of managers. All but fetching are carried out on a worker thread, one at a time. */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

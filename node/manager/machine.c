@@ -2,7 +2,6 @@
  * to LMDB in batches. Changes during a write make the next batch. */
 #include <errno.h>
 
-#include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "node/manager/manager_impl.h"

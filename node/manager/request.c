@@ -8,7 +8,6 @@
 
 #include "base/check.h"
 #include "base/err.h"
-#include "base/log.h"
 #include "base/sys/clock.h"
 #include "node/manager/manager_impl.h"
 

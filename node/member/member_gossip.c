@@ -1,6 +1,5 @@
 /* Gossip's notices about other nodes, and its configuration: keys, certificate, boot epoch. */
 #include <sodium.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"

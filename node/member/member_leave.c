@@ -9,7 +9,6 @@
  * still count as a voter: the other one of two could not commit its removal. The last manager waits
  * for managers that are leaving at the same time and need its vote. Each step has a time limit,
  * because --force must work without the other managers. */
-#include <stdio.h>
 
 #include "base/err.h"
 #include "base/log.h"

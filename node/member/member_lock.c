@@ -11,7 +11,6 @@
  * The data key changes at the next unlock (member_rekey.h). To change it at once, all managers would
  * close their logs at the same moment, just when the user asks for the new unlock key. */
 #include <sodium.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"

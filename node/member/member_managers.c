@@ -1,7 +1,6 @@
 /* The list of managers on disk, for the next start and for certificate renewals. It follows the
  * cluster: the managers of the time of joining may all have been replaced.
  */
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"

@@ -1,8 +1,6 @@
 /* Joins the overlay's paths and the links: each carries for the other what cannot go directly, and
  * learns the addresses that the other has found. Also follows this node's own address. */
 #include <net/if.h>
-#include <stdio.h>
-#include <string.h>
 
 #include "base/err.h"
 #include "base/log.h"

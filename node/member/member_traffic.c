@@ -1,8 +1,6 @@
 /* Frames of the dispatch channel, and events of links. */
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "base/err.h"
 #include "base/log.h"

@@ -4,7 +4,6 @@
  * The socket itself is mounted. A mounted directory would outlast the daemon, but needs a link to it at
  * /var/run/docker.sock, which a tmpfs or a volume on /run would hide. */
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

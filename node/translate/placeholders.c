@@ -1,8 +1,6 @@
 /* node/translate/placeholders.c - The members that node/translate/translate.c expands. */
 #include "node/translate/placeholders.h"
 
-#include <stdio.h>
-
 #include "base/err.h"
 #include "node/object/sidecar.h"
 #include "node/object/text/template.h"

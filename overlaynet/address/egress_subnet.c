@@ -3,7 +3,6 @@
  * the overlay networks, which sandboxes reach too. */
 #include "overlaynet/address/egress_subnet.h"
 
-#include "base/check.h"
 #include "base/err.h"
 
 #define BITS 18

@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "base/err.h"
 #include "overlaynet/address/ipam.h"
 
 void ip_range_init(struct ip_range *r, const struct ip_prefix *subnet,

@@ -4,7 +4,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/err.h"
 #include "base/sys/file.h"
 #include "overlaynet/control/overlay_op.h"
 

@@ -2,12 +2,10 @@
  *
  * Packets and hints come from the lanes through their rings; time from one timer that follows the
  * earliest deadline; randomness from the system. Where packets go is up to overlay_path.c. */
-#include <errno.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
 #include "base/err.h"
 #include "overlaynet/control/overlay_impl.h"
 

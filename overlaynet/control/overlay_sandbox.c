@@ -1,7 +1,6 @@
 /* Sandboxes and their interfaces, which are endpoints of this node for as long as they exist. */
 #include <errno.h>
 #include <netinet/in.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

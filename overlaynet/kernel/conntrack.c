@@ -12,7 +12,6 @@
 #include <string.h>
 
 #include "base/collections/array.h"
-#include "base/err.h"
 #include "overlaynet/kernel/nfnetlink.h"
 
 #define TUPLE_MAX 128 /* bytes of the attribute: two addresses and a protocol */

@@ -7,7 +7,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/err.h"
 #include "base/sys/file.h"
 #include "overlaynet/kernel/command.h"
 #include "overlaynet/kernel/nft.h"

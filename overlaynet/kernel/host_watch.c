@@ -19,8 +19,6 @@
 #include <linux/netfilter_ipv4/ip_tables.h>
 #include <linux/netfilter_ipv6/ip6_tables.h>
 
-#include "base/collections/list.h"
-
 enum { RULES, FORWARDING, SOURCES };
 
 struct source {

@@ -7,7 +7,6 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "base/collections/list.h"
 #include "base/err.h"
 
 struct link_dump {

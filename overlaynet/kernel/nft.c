@@ -4,12 +4,10 @@
 
 #include <errno.h>
 #include <libmnl/libmnl.h>
-#include <linux/netfilter/nfnetlink.h>
 #include <pthread.h>
 #include <string.h>
 #include <sys/socket.h>
 
-#include "base/err.h"
 #include "overlaynet/kernel/command.h"
 
 #define NFT_OUTPUT_MAX 4096

@@ -3,7 +3,6 @@
 
 #include <assert.h>
 #include <sodium.h>
-#include <string.h>
 
 #include "base/sys/clock.h"
 

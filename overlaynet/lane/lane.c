@@ -15,7 +15,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/check.h"
 #include "base/unconst.h"
 
 #define EVENTS_MAX       64

@@ -4,10 +4,8 @@
  * decrypted frames may only come from the peer's own endpoints. */
 #include <linux/udp.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/byte_order.h"
-#include "base/err.h"
 #include "overlaynet/lane/lane.h"
 #include "overlaynet/lane/underlay.h"
 

@@ -10,7 +10,6 @@
 #include <string.h>
 
 #include "base/byte_order.h"
-#include "base/err.h"
 #include "overlaynet/rules/vip.h"
 
 #define MARK_BASE     0x53000000u

@@ -22,7 +22,6 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "base/err.h"
 
 #define CHAIN_CONNECTING "connecting"
 #define CHAIN_REFUSING   "refusing"

@@ -14,7 +14,6 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "base/err.h"
 #include "overlaynet/names/resolver_answer.h"
 #include "overlaynet/services/resolver_upstream.h"
 

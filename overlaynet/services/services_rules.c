@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
 #include "overlaynet/control/overlay_impl.h"
 #include "overlaynet/kernel/nft.h"
 #include "overlaynet/services/services_impl.h"

@@ -1,8 +1,6 @@
 /* One pass over the headers, no loops over options: what is behind them is found by lengths. */
 #include "overlaynet/wire/frame.h"
 
-#include <string.h>
-
 #include "base/byte_order.h"
 #include "base/err.h"
 

@@ -1,8 +1,6 @@
 /* Bit (counter mod 64) of word (counter / 64 mod REPLAY_WORDS). */
 #include "overlaynet/wire/replay.h"
 
-#include <string.h>
-
 bool replay_is_new(const struct replay *r, uint64_t counter)
 {
     if (counter == UINT64_MAX)

@@ -2,7 +2,6 @@
  * directories that contain it are bound without their submounts. */
 #include "runtime/build/confine_root.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <linux/magic.h>
 #include <sched.h>

@@ -10,7 +10,6 @@
 #include <archive.h>
 #include <archive_entry.h>
 
-#include "base/err.h"
 #include "base/sys/file.h"
 #include "runtime/copy/tar.h"
 #include "runtime/copy/walk.h"

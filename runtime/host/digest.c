@@ -2,8 +2,6 @@
 
 #include <stdio.h>
 
-#include "base/err.h"
-
 void digest_begin(struct digest_state *s)
 {
     s->len = 0;

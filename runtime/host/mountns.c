@@ -16,7 +16,6 @@
 #include <uv.h>
 
 #include "base/check.h"
-#include "base/err.h"
 
 #define CGROUP_ROOT  "/sys/fs/cgroup"
 #define PIN_ATTEMPTS CPU_SETSIZE /* so that every processor has its turn */

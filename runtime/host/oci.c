@@ -21,7 +21,6 @@
 #include "base/log.h"
 #include "base/slice.h"
 #include "base/sys/process.h"
-#include "base/units.h"
 #include "runtime/limits.h"
 
 #define SYNC_FD  3

@@ -1,6 +1,5 @@
 #include "runtime/image/blob.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>

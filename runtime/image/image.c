@@ -10,9 +10,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
-#include <unistd.h>
 
-#include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
 

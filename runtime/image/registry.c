@@ -7,7 +7,6 @@
 
 #include <sodium.h>
 
-#include "base/check.h"
 #include "base/err.h"
 #include "base/slice.h"
 #include "runtime/image/registry_auth.h"

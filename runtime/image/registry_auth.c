@@ -21,7 +21,6 @@
 
 #include "base/err.h"
 #include "runtime/image/transfer.h"
-#include "runtime/limits.h"
 
 #define TOKEN_ANSWER_MAX (64 * KIB)
 

@@ -6,7 +6,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/err.h"
 #include "runtime/log/log_marks.h"
 
 #define TAIL_BLOCK        65536

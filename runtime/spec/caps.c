@@ -1,7 +1,5 @@
 #include "runtime/spec/caps.h"
 
-#include <string.h>
-
 #include "base/err.h"
 #include "base/text/scan.h"
 

@@ -6,10 +6,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/check.h"
 #include "base/err.h"
 #include "base/slice.h"
-#include "runtime/limits.h"
 #include "runtime/spec/spec_builder.h"
 
 /* crun uses it instead of linux.seccomp, which it then ignores; others ignore the annotation. */

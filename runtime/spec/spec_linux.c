@@ -2,8 +2,6 @@
  * calls. */
 #include <string.h>
 
-#include "base/check.h"
-#include "base/err.h"
 #include "base/slice.h"
 #include "runtime/spec/access.h"
 #include "runtime/spec/seccomp.h"

@@ -2,10 +2,8 @@
  * three files of /etc, then the task's from the outermost to the innermost, then configs and
  * secrets, whose targets may lie in any of those. */
 #include <stdio.h>
-#include <string.h>
 
 #include "base/slice.h"
-#include "runtime/limits.h"
 #include "runtime/spec/access.h"
 #include "runtime/spec/spec_builder.h"
 

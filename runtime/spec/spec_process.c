@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/check.h"
 #include "base/slice.h"
 #include "runtime/spec/spec_builder.h"
 

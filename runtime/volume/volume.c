@@ -11,7 +11,6 @@
 
 #include <sodium.h>
 
-#include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "runtime/limits.h"

@@ -1,7 +1,6 @@
 /* chaos/lab/sites/fault_gateway.c - A gateway is a machine: without power it forgets its mappings. */
 #include <signal.h>
 
-#include "base/err.h"
 #include "chaos/lab/guard.h"
 #include "chaos/lab/sites/wiring.h"
 

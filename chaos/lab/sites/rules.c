@@ -1,7 +1,6 @@
 /* chaos/lab/sites/rules.c - What gateways translate, and what firewalls between the hosts drop. */
 #include <stdio.h>
 
-#include "base/err.h"
 #include "base/sys/file.h"
 #include "chaos/lab/sites/wiring.h"
 #include "overlaynet/kernel/netns.h"

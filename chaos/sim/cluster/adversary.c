@@ -1,10 +1,6 @@
 /* chaos/sim/cluster/adversary.c - What goes wrong, and when. */
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
-#include "base/err.h"
 #include "chaos/sim/cluster/sim.h"
 
 static void next_act(struct world *w);

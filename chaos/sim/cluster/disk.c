@@ -9,7 +9,6 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "base/err.h"
 #include "chaos/sim/cluster/sim.h"
 #include "node/driver/raft_disk.h"
 #include "node/store/store_disk.h"

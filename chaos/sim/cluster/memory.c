@@ -4,7 +4,6 @@
  * is a large part of its time. Large blocks, and those that libraries allocate, stay the C library's.
  * Builds with sanitizers leave this file out. */
 #include <stdalign.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>

@@ -2,7 +2,6 @@
  * stated, and which sandboxes a computer holds, for they outlive the daemon. */
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/check.h"
 #include "base/err.h"

@@ -3,7 +3,6 @@
  *
  * Containers belong to the computer and outlive the daemon; losing power ends them. An operation
  * takes effect at one time and is reported at another, so a crash can come between. */
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -2,7 +2,6 @@
  *
  * Services, probes and loads of the file have no counterpart here: the simulated users make their
  * own services all the time. A phase begins when the faults before have ended, and some time after. */
-#include <stdio.h>
 
 #include "base/check.h"
 #include "chaos/scenario/plan.h"

@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "base/err.h"
 #include "chaos/sim/cluster/sim.h"
 #include "overlaynet/services.h"
 

@@ -1,7 +1,6 @@
 /* chaos/sim/cluster/uv.c - The functions of libuv, over virtual time. */
 #include "chaos/sim/cluster/uv.h"
 
-#include <errno.h>
 #include <stdlib.h>
 
 #include "base/attr.h"

@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "base/err.h"
 #include "base/log.h"
 #include "base/unconst.h"
 #include "chaos/sim/cluster/sim.h"

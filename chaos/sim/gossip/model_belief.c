@@ -1,7 +1,6 @@
 /* alive -> suspect -> dead by claims. Each is valid only against its incarnation or an older
  * one. */
 #include <math.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"

@@ -1,7 +1,6 @@
 /* Fewest transmits first and the newest among equals, as memberlist's transmit-limited queue. Each
  * claim is sent RETRANSMIT_MULT * ceil(log10(n + 1)) times. */
 #include <math.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"

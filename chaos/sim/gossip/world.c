@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "base/hash.h"
 #include "chaos/sim/gossip/world_priv.h"
 
 #define SOCKET_PACKETS_MAX 256 /* about a default socket buffer of full packets */

@@ -4,9 +4,7 @@
  * out does not change the others. Acknowledged data is damaged on only one node at a time, until
  * that node is repaired: with two damaged nodes, data may be lost without any bug. */
 #include <errno.h>
-#include <stdlib.h>
 
-#include "base/check.h"
 #include "chaos/sim/raft/sim.h"
 
 static struct sim_host *pick_host(struct world *w, struct prng *p)

@@ -4,8 +4,6 @@
  * any member. The outcome of an abandoned operation is unknown, not failed. */
 #include <inttypes.h>
 
-#include "base/check.h"
-#include "base/err.h"
 #include "chaos/sim/raft/sim.h"
 
 static void try_again(struct client *c, mono_ns delay);

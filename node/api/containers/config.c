@@ -11,7 +11,6 @@
 #include "node/api/containers/create.h"
 #include "node/api/containers/json.h"
 #include "node/api/containers/mounts_json.h"
-#include "node/api/json/image.h"
 #include "node/api/json/list.h"
 #include "node/api/json/map.h"
 #include "runtime/spec/carry.h"

@@ -2,7 +2,6 @@
 #include "node/api/containers/create.h"
 
 #include <errno.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -8,7 +8,6 @@
 #include "base/err.h"
 #include "base/fields/json_builder.h"
 #include "base/time/time_text.h"
-#include "node/api/containers/json.h"
 #include "node/api/containers/target.h"
 #include "node/api/http/download.h"
 #include "node/api/images/pull.h"

@@ -2,17 +2,14 @@
 #include "node/api/containers/json.h"
 
 #include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "base/fields/json_builder.h"
 #include "base/slice.h"
 #include "base/text/reference.h"
 #include "base/time/time_text.h"
-#include "base/utf8.h"
 #include "node/api/containers/mounts_json.h"
 #include "node/api/images/pull.h"
-#include "node/api/json/image.h"
 #include "node/api/json/list.h"
 #include "node/api/json/map.h"
 #include "runtime/limits.h"

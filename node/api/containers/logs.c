@@ -15,7 +15,6 @@
 #include "base/err.h"
 #include "base/sys/clock.h"
 #include "base/text/parse.h"
-#include "base/time/time_text.h"
 #include "node/api/containers/log_details.h"
 #include "node/api/http/server.h"
 #include "node/api/http/upgraded.h"

@@ -7,7 +7,6 @@
 #include "base/slice.h"
 #include "node/api/containers/create.h"
 #include "runtime/spec/carry.h"
-#include "runtime/spec/names.h"
 #include "runtime/spec/shared_mounts.h"
 
 static int set_mount(struct container_mount *m, const char *source, const char *target)

@@ -2,7 +2,6 @@
  *
  * What is to go is drawn up first and then removed one after the other. What has come into use
  * meanwhile the runtime refuses to remove, and the answer does not list it. */
-#include "base/err.h"
 #include "node/api/containers/sizes.h"
 #include "node/api/http/server.h"
 #include "node/api/json/list.h"

@@ -2,8 +2,6 @@
 
 #include <stdlib.h>
 
-#include "base/err.h"
-
 struct search {
     struct request *r;
     void (*then)(struct request *r, const struct container_sizes *sizes);

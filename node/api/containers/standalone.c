@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/fields/impl.h"
 #include "base/slice.h"
 #include "node/api/containers/sent.h"
 #include "node/local/ports.h"

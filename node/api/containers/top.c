@@ -1,7 +1,6 @@
 /* node/api/containers/top.c - /containers/ID/top: the table of ps, cut into cells. */
 #include <string.h>
 
-#include "node/api/containers/json.h"
 #include "node/api/http/server.h"
 #include "node/api/images/pull.h"
 #include "node/api/json/list.h"

@@ -6,7 +6,6 @@
 
 #include <stdio.h>
 
-#include "base/err.h"
 #include "node/api/http/server.h"
 
 enum condition { WAIT_NOT_RUNNING, WAIT_NEXT_EXIT, WAIT_REMOVED };

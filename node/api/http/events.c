@@ -7,7 +7,6 @@
 #include <stdlib.h>
 #include <sys/utsname.h>
 
-#include "base/err.h"
 #include "base/fields/json_builder.h"
 #include "base/slice.h"
 #include "base/sys/clock.h"

@@ -1,8 +1,6 @@
 /* node/api/http/messages.c - The field tables of messages.h. */
 #include "node/api/http/messages.h"
 
-#include "base/fields/impl.h"
-
 FIELDS_DEFINE(swarm_init, SWARM_INIT_FIELDS);
 FIELDS_DEFINE(swarm_join, SWARM_JOIN_FIELDS);
 FIELDS_DEFINE(swarm_unlock, SWARM_UNLOCK_FIELDS);

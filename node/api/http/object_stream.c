@@ -2,8 +2,6 @@
 
 #include <stdlib.h>
 
-#include "base/err.h"
-
 #define PIECE_LEN (64 * KIB)
 
 struct object_stream {

@@ -8,7 +8,6 @@
 
 #include "base/check.h"
 #include "base/err.h"
-#include "base/slice.h"
 #include "node/api/http/server.h"
 #include "node/remote/listener.h"
 #include "node/remote/tls.h"

@@ -14,7 +14,6 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
-#include <time.h>
 #include <unistd.h>
 
 #include <sodium.h>
@@ -23,7 +22,6 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/sys/socket.h"
-#include "base/utf8.h"
 #include "node/api/http/audit.h"
 #include "node/api/http/identity.h"
 #include "node/api/http/server.h"

@@ -2,18 +2,15 @@
  *
  * Archives stream through a socket pair between the connection and the runtime's own threads:
  * upload.c on the way in, download.c on the way out. */
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/attr.h"
-#include "base/err.h"
 #include "base/text/reference.h"
 #include "node/api/http/download.h"
 #include "node/api/http/platform.h"
 #include "node/api/http/server.h"
 #include "node/api/images/pull.h"
 #include "node/api/images/query.h"
-#include "node/api/json/image.h"
 
 /* --- Load ----------------------------------------------------------------------------------- */
 

@@ -5,8 +5,6 @@
 #include "base/slice.h"
 #include "base/text/reference.h"
 
-#include <string.h>
-
 #include "base/fields/json_builder.h"
 #include "base/time/time_text.h"
 #include "node/api/json/list.h"

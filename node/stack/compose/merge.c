@@ -2,8 +2,6 @@
 
 #include <string.h>
 
-#include "base/err.h"
-
 /* Returns its former entries. */
 static struct compose_value *make_empty(struct compose_value *v, enum compose_kind kind)
 {

@@ -36,10 +36,7 @@ static int remove_tables(void)
             continue;
         nft_batch_begin(&b, tables[i], BATCH_MAX);
         nft_table_remove(&b, tables[i]);
-        rc = nft_batch_end(&b);
-        if (rc == 0)
-            rc = nft_send(&b);
-        nft_batch_deinit(&b);
+        rc = nft_finish(&b);
     }
     return rc;
 }

@@ -36,10 +36,7 @@ static int accept_in_chain(struct firewall_table *t, size_t chain, unsigned *cha
     nft_batch_begin(&b, t->name, BATCH_MAX);
     b.family = t->family;
     firewall_write_jump(t, chain, before, &b);
-    rc = nft_batch_end(&b);
-    if (rc == 0)
-        rc = nft_send(&b);
-    nft_batch_deinit(&b);
+    rc = nft_finish(&b);
     if (rc < 0)
         return fault_system(why, rc,
                             "chain %s of table %s drops containers' traffic, and cannot be changed",

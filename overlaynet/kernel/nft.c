@@ -110,6 +110,16 @@ void nft_close(struct mnl_socket *socket)
         (void)mnl_socket_close(socket); /* nothing was buffered */
 }
 
+int nft_finish(struct nft_batch *b)
+{
+    int rc = nft_batch_end(b);
+
+    if (rc == 0)
+        rc = nft_send(b);
+    nft_batch_deinit(b);
+    return rc;
+}
+
 int nft_send(const struct nft_batch *b)
 {
     struct mnl_socket *socket = NULL;

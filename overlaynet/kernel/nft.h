@@ -27,7 +27,10 @@ bool nft_is_old(void);
  *   of the kernel and of socket(2) */
 NODISCARD int nft_send(const struct nft_batch *b);
 
-/* The same without that wait, which happens in nft_close(). It uses *socket, in whichever namespace that
+/* Ends the batch, sends it, and frees it in any case. Fails as nft_batch_end() and nft_send(). */
+NODISCARD int nft_finish(struct nft_batch *b);
+
+/* As nft_send() without that wait, which happens in nft_close(). It uses *socket, in whichever namespace that
  * was opened, or opens it in the thread's if it is NULL. The caller owns it; a failure makes it NULL. */
 struct mnl_socket;
 NODISCARD int nft_send_keeping(const struct nft_batch *b, struct mnl_socket **socket);

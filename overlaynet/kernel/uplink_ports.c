@@ -22,16 +22,6 @@ static void add_ports(const struct uplink *u, const struct published *p, uint8_t
         egress_add_port(b, &p->ports[i], &addr);
 }
 
-static int send_batch(struct nft_batch *b)
-{
-    int rc = nft_batch_end(b);
-
-    if (rc == 0)
-        rc = nft_send(b);
-    nft_batch_deinit(b);
-    return rc;
-}
-
 /* Writes all of both maps in one transaction. */
 int uplink_load_ports(struct uplink *u, struct fault *why)
 {
@@ -46,7 +36,7 @@ int uplink_load_ports(struct uplink *u, struct fault *why)
     LIST_EACH (it, &u->published)
         /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): as above */
         add_ports(u, CONTAINER_OF(it, struct published, link), IP6_LEN, &b);
-    rc = send_batch(&b);
+    rc = nft_finish(&b);
     u->is_stale = rc < 0;
     return rc < 0 ? fault_system(why, rc, "rules of published ports") : 0;
 }
@@ -62,7 +52,7 @@ static int open_ports(struct uplink *u, const struct published *p, struct fault 
     nft_batch_begin(&b, EGRESS_TABLE, BATCH_MAX);
     add_ports(u, p, IP4_LEN, &b);
     add_ports(u, p, IP6_LEN, &b);
-    if (p->count == 0 || send_batch(&b) == 0)
+    if (p->count == 0 || nft_finish(&b) == 0)
         return 0;
     return uplink_load_ports(u, why); /* a port led elsewhere */
 }

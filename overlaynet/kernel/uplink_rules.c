@@ -53,10 +53,7 @@ static int declare_maps(struct fault *why)
 
     nft_batch_begin(&b, EGRESS_TABLE, NFT_TEXT_MAX);
     egress_declare_maps(&b);
-    rc = nft_batch_end(&b);
-    if (rc == 0)
-        rc = nft_send(&b);
-    nft_batch_deinit(&b);
+    rc = nft_finish(&b);
     return rc < 0 ? fault_system(why, rc, "cannot create the maps of published ports") : 0;
 }
 

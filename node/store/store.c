@@ -45,11 +45,6 @@ static struct slice pair_key(struct pair_key *key, const struct id *owner, const
     return slice_of(key->text, sizeof(key->text));
 }
 
-static const struct task *as_task(const struct object *object)
-{
-    return object_task(object);
-}
-
 static void unindex(struct store *s, unsigned kind, const struct object *object)
 {
     const char *name = object_name(kind, object);
@@ -59,7 +54,7 @@ static void unindex(struct store *s, unsigned kind, const struct object *object)
     if (name != NULL && omap_get(&s->names[kind], slice_of_str(name)) == object)
         (void)omap_remove(&s->names[kind], slice_of_str(name));
     if (kind == OBJECT_TASK) {
-        const struct task *task = as_task(object);
+        const struct task *task = object_task(object);
 
         (void)omap_remove(&s->by_service, pair_key(&key, &task->service_id, &task->id));
         (void)omap_remove(&s->by_node, pair_key(&key, &task->node_id, &task->id));
@@ -77,7 +72,7 @@ static int index_object(struct store *s, unsigned kind, struct object *object)
     if (rc == 0 && name != NULL)
         rc = omap_set(&s->names[kind], slice_of_str(name), object);
     if (rc == 0 && kind == OBJECT_TASK) {
-        const struct task *task = as_task(object);
+        const struct task *task = object_task(object);
 
         if (!id_is_none(&task->service_id))
             rc = omap_set(&s->by_service, pair_key(&key, &task->service_id, &task->id), object);
@@ -96,8 +91,8 @@ static bool has_same_keys(unsigned kind, const struct object *a, const struct ob
 
     if (a_name == NULL || b_name == NULL ? a_name != b_name : strcmp(a_name, b_name) != 0)
         return false;
-    return kind != OBJECT_TASK || (id_equal(&as_task(a)->service_id, &as_task(b)->service_id) &&
-                                   id_equal(&as_task(a)->node_id, &as_task(b)->node_id));
+    return kind != OBJECT_TASK || (id_equal(&object_task(a)->service_id, &object_task(b)->service_id) &&
+                                   id_equal(&object_task(a)->node_id, &object_task(b)->node_id));
 }
 
 /* --- The survey. It follows a transaction only when all of it is applied, so it is never undone. */
@@ -175,9 +170,9 @@ static int survey_changes(struct store *s)
     for (size_t i = 0; i < s->change_count; i++) {
         if (s->changes[i].kind != OBJECT_TASK)
             continue;
-        survey_remove(s, as_task(s->changes[i].before));
+        survey_remove(s, object_task(s->changes[i].before));
         if (rc == 0)
-            rc = survey_add(s, as_task(s->changes[i].after));
+            rc = survey_add(s, object_task(s->changes[i].after));
     }
     return rc;
 }
@@ -526,7 +521,7 @@ const struct id *store_next_service_of_tasks(const struct store *s, const struct
     struct pair_key key;
     const struct omap_node *n = omap_lower_bound(&s->by_service, pair_key(&key, after, &above_all));
 
-    return n == NULL ? NULL : &as_task(omap_value(n))->service_id;
+    return n == NULL ? NULL : &object_task(omap_value(n))->service_id;
 }
 
 /* --- Snapshots: a header, then each object as kind (1 byte), length (4 bytes), bytes. */
@@ -601,7 +596,7 @@ int store_load_object(struct store *s, unsigned kind, struct slice encoded)
     }
     rc = index_object(s, kind, object);
     if (rc == 0 && kind == OBJECT_TASK)
-        rc = survey_add(s, as_task(object));
+        rc = survey_add(s, object_task(object));
     if (rc < 0) {
         unindex(s, kind, object);
         object_free(kind, object);

@@ -161,7 +161,7 @@ struct peer *overlay_peer_of_number(const struct overlay *o, uint64_t number);
 
 /* overlay_path.c: routes, and their MTU */
 void overlay_path_send_hello(struct overlay *o, struct peer *p, struct slice packet);
-void overlay_path_on_handshake(struct overlay *o, struct peer *p, const struct fabric_note *note);
+void overlay_path_on_handshake(struct peer *p, const struct fabric_note *note);
 void overlay_path_on_control(struct overlay *o, struct peer *p, const struct fabric_note *note);
 void overlay_path_on_timer(struct overlay *o, struct peer *p, mono_ns now);
 void overlay_path_configure(struct overlay *o, struct peer *p); /* its addresses have changed */

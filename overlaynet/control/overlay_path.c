@@ -149,7 +149,7 @@ void overlay_path_send_hello(struct overlay *o, struct peer *p, struct slice pac
 }
 
 /* A HELLO proves only one direction; the path of a peer that is up has pings for that. */
-void overlay_path_on_handshake(struct overlay *o, struct peer *p, const struct fabric_note *note)
+void overlay_path_on_handshake(struct peer *p, const struct fabric_note *note)
 {
     if (note->from.kind != PATH_DIRECT || note->from.address.is_link_port)
         p->has_pinged = true; /* only peers that have paths use these routes */

@@ -430,7 +430,7 @@ static void on_handshake(struct overlay *o, struct lane *l, struct peer *p,
         set_block_used(o, chance.block, /*used=*/true);
     atomic_store_explicit(&p->fabric.stamp_seen, p->fabric.session.stamp_seen,
                           memory_order_relaxed);
-    overlay_path_on_handshake(o, p, note);
+    overlay_path_on_handshake(p, note);
     run_commands(o, p, &out);
     if (out.packet_len > 0)
         overlay_send_packet(o, p, &note->from, slice_of(out.packet, out.packet_len));

@@ -8,7 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
 #include "base/time/time_text.h"
 #include "runtime/container/bundle/image_mount.h"
 #include "runtime/limits.h"

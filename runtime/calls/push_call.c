@@ -2,7 +2,6 @@
  * several platforms this is the one for this host, because the others are not here. */
 #include <errno.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/attr.h"
 #include "base/err.h"

@@ -2,7 +2,6 @@
  * the thread, so what is reported on the loop are copies. */
 #include <errno.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/err.h"
 #include "base/slice.h"

@@ -3,11 +3,9 @@
  * Its memory is freed with the last of its handles, which close when the loop runs. Operations on it
  * are in container_queue.c, the exit of its process in container_end.c. */
 #include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "base/check.h"
-#include "base/err.h"
 #include "base/slice.h"
 #include "runtime/container/bundle/confinement.h"
 #include "runtime/container/container.h"

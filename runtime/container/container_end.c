@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "base/err.h"
 #include "base/sys/process.h"
 #include "runtime/container/container.h"
 

@@ -21,7 +21,6 @@
 #include <unistd.h>
 
 #include "base/attr.h"
-#include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/slice.h"

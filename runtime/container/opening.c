@@ -8,9 +8,7 @@
  * The runtime may be closed between any two of them. */
 #include "runtime/container/opening.h"
 
-#include <errno.h>
 #include <fcntl.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 

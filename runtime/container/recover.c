@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include "base/attr.h"
-#include "base/err.h"
 #include "base/log.h"
 #include "base/slice.h"
 #include "base/sys/process.h"

@@ -12,7 +12,6 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "base/err.h"
 #include "base/sys/process.h"
 #include "runtime/container/bundle/rootfs.h"
 #include "runtime/container/container.h"

@@ -8,7 +8,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/attr.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/slice.h"

@@ -7,7 +7,6 @@
  *     attaches --the start begins--> attaching --connected, started--> open
  *
  * Streams that arrive during a start connect after it, like any other. */
-#include <errno.h>
 
 #include "base/err.h"
 #include "runtime/container/container.h"

@@ -18,7 +18,6 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "base/err.h"
 
 static void free_stream(struct runtime_stream *s)
 {

@@ -9,11 +9,9 @@
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/un.h>
-#include <termios.h>
 #include <unistd.h>
 
 #include "base/attr.h"
-#include "base/err.h"
 #include "base/slice.h"
 #include "base/sys/process.h"
 #include "runtime/container/stream/stream.h"

@@ -9,7 +9,6 @@
  * This file has the start and the output; input.c has the input, end.c the end. */
 #include "runtime/container/stream/stream.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -125,7 +124,6 @@ static void on_timer(uv_timer_t *timer)
         return;
     }
     if (!s->exited && s->timeout_ms > 0) {
-        s->timed_out = true;
         s->err = fault_set(&s->fault, ERR_TIMEOUT, "exec in container %s timed out after %llu ms",
                            s->id, (unsigned long long)s->timeout_ms);
         runtime_stream_close(s);

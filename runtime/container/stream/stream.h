@@ -25,7 +25,7 @@ struct runtime_stream {
     char id[CONTAINER_ID_LEN_MAX + 1];
     struct str_list argv, env;
     char *dir, *user;
-    bool tty, open_stdin, has_env;
+    bool tty, open_stdin;
     uint16_t rows, columns;
     int fds[3]; /* our ends: stdin, stdout (or tty, or socket), stderr; -1 = none */
     pid_t pid;  /* of the OCI runtime's exec; 0 = not spawned */
@@ -42,7 +42,7 @@ struct runtime_stream {
     unsigned open_handles;
     uint64_t timeout_ms;
     unsigned reading; /* outputs not at their end */
-    bool held, input_shut, close_wanted, exited, timed_out, killing;
+    bool held, input_shut, close_wanted, exited, killing;
     bool awaits_command; /* the timer looks for its start */
     unsigned looks;
     bool holds_pool; /* while open: when the command exits, a thread gets work */

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
+#include "base/collections/array.h"
 #include "base/err.h"
 #include "raft/core.h"
 
@@ -93,15 +93,8 @@ void raft_free(struct raft *r)
 /* Room for `count` more frames and as many spare configurations. */
 static int reserve_confs(struct raft *r, size_t count)
 {
-    if (r->conf_count + count > r->conf_cap) {
-        size_t cap = 2 * (r->conf_count + count);
-        struct conf_frame *grown = realloc(r->confs, cap * sizeof(*grown));
-
-        if (grown == NULL)
-            return -ENOMEM;
-        r->confs = grown;
-        r->conf_cap = cap;
-    }
+    if (ARRAY_RESERVE(r->confs, r->conf_cap, r->conf_count + count) < 0)
+        return -ENOMEM;
     if (count > r->spare_cap) {
         struct raft_conf **grown = realloc(r->spare_confs, count * sizeof(struct raft_conf *));
 
@@ -489,7 +482,6 @@ void raft_status(const struct raft *r, struct raft_status *out)
         .applied_index = r->applied_index,
         .last = log_last(&r->log),
         .base_index = r->log.base.last.index,
-        .log_bytes = r->log.bytes,
         .round_trip = longest_round_trip(r),
         .transferring = r->transfer_to != 0,
         .recalling = is_recalling(r),
@@ -520,7 +512,6 @@ int raft_peer_status(const struct raft *r, raft_node_id id, struct raft_peer_sta
             .active = id == r->cfg.id || is_active(r, p),
             .repairing = p->match < p->lost,
             .inflight = p->window_count,
-            .inflight_bytes = p->window_bytes,
         };
         return 0;
     }

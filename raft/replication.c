@@ -3,7 +3,6 @@
  * The leader sends entries while its own disk is still writing them, and counts itself once they
  * are durable ([Diss] 10.2.1). A follower acks only entries that the request compared with the
  * leader's log, never others that it holds. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
@@ -82,7 +81,7 @@ static void send_append(struct raft *r, struct progress *p)
 }
 
 /* Sends what the window and the limit of one step allow; later acks trigger the rest. */
-void send_appends(struct raft *r, struct progress *p)
+static void send_appends(struct raft *r, struct progress *p)
 {
     for (int burst = 0; burst < RAFT_BURST_MAX; burst++) {
         if (p->next > log_last(&r->log).index || !progress_is_open(p, &r->cfg))

@@ -16,7 +16,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/byte_order.h"
 #include "base/check.h"
+#include "base/collections/array.h"
 #include "base/err.h"
 #include "base/units.h"
 #include "raft/wal_internal.h"
@@ -41,16 +43,7 @@ static struct wal_stage *gathering(struct wal *w)
 
 int wal_reserve_segments(struct wal *w, size_t count)
 {
-    struct wal_segment *grown;
-
-    if (w->segment_cap - w->segment_count >= count)
-        return 0;
-    grown = realloc(w->segments, (w->segment_cap + count) * 2 * sizeof(*grown));
-    if (grown == NULL)
-        return -ENOMEM;
-    w->segments = grown;
-    w->segment_cap = (w->segment_cap + count) * 2;
-    return 0;
+    return ARRAY_RESERVE(w->segments, w->segment_cap, w->segment_count + count);
 }
 
 void wal_set_conf(struct wal *w, struct slice conf)
@@ -122,31 +115,10 @@ static int reserve_stage(struct wal *w, size_t bytes)
     struct wal_stage *s = gathering(w);
     size_t extents = s->extent_count + WAL_SPARES_MAX + 1; /* no more segments can be reached */
 
-    if (s->cap - s->len < bytes) {
-        size_t cap = MAX(s->cap * 2, s->len + bytes);
-        uint8_t *grown = realloc(s->bytes, cap);
-
-        if (grown == NULL)
-            return -ENOMEM;
-        s->bytes = grown;
-        s->cap = cap;
-    }
-    if (s->extent_cap < extents) {
-        struct wal_extent *grown = realloc(s->extents, extents * 2 * sizeof(*grown));
-
-        if (grown == NULL)
-            return -ENOMEM;
-        s->extents = grown;
-        s->extent_cap = extents * 2;
-    }
-    if (s->op_cap < extents * 2) {
-        struct disk_op *grown = realloc(s->ops, extents * 4 * sizeof(*grown));
-
-        if (grown == NULL)
-            return -ENOMEM;
-        s->ops = grown;
-        s->op_cap = extents * 4;
-    }
+    if (ARRAY_RESERVE(s->bytes, s->cap, s->len + bytes) < 0 ||
+        ARRAY_RESERVE(s->extents, s->extent_cap, extents) < 0 ||
+        ARRAY_RESERVE(s->ops, s->op_cap, extents * 2) < 0)
+        return -ENOMEM;
     return wal_reserve_segments(w, WAL_SPARES_MAX);
 }
 
@@ -231,11 +203,8 @@ static void open_record(struct wal *w, size_t bytes)
 
 static void next_nonce(struct wal *w, uint8_t out[WAL_NONCE_BYTES])
 {
-    uint64_t n = w->nonce_counter++;
-
     memcpy(out, w->cfg.nonce_prefix, WAL_NONCE_PREFIX_BYTES);
-    for (unsigned i = 0; i < 8; i++)
-        out[WAL_NONCE_PREFIX_BYTES + i] = (uint8_t)(n >> (8 * i));
+    le_put(out + WAL_NONCE_PREFIX_BYTES, w->nonce_counter++, 8);
 }
 
 /* Closes and encrypts the open record, with the present state of the log. */

@@ -12,7 +12,6 @@
 
 #include <errno.h>
 #include <sodium.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -67,13 +66,6 @@ void raft_driver_transfer(struct raft_driver *d, raft_node_id to)
 {
     d->wants_transfer = true;
     d->transfer_to = to;
-    raft_driver_wake(d);
-}
-
-void raft_driver_unreachable(struct raft_driver *d, raft_node_id peer)
-{
-    if (d->unreachable_count < UNREACHABLE_MAX)
-        d->unreachable[d->unreachable_count++] = peer;
     raft_driver_wake(d);
 }
 

@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/collections/array.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "node/driver/raft_priv.h"
@@ -54,15 +55,9 @@ static void note_committed(struct raft_driver *d, const struct raft_output *out)
 {
     size_t needed = d->apply_count + out->committed_count;
 
-    if (needed > d->apply_cap) {
-        struct to_apply *grown = realloc(d->applying, needed * 2 * sizeof(*grown));
-
-        if (grown == NULL) {
-            raft_pump_fail(d, -ENOMEM, "cannot apply committed entries");
-            return;
-        }
-        d->applying = grown;
-        d->apply_cap = needed * 2;
+    if (ARRAY_RESERVE(d->applying, d->apply_cap, needed) < 0) {
+        raft_pump_fail(d, -ENOMEM, "cannot apply committed entries");
+        return;
     }
     for (size_t i = 0; i < out->committed_count; i++) {
         const struct raft_entry *e = &out->committed[i];
@@ -352,19 +347,12 @@ static void step_distances(struct raft_driver *d)
 
 static void step_signals(struct raft_driver *d)
 {
-    struct raft_event event = { .type = RAFT_UNREACHABLE };
-
     if (d->wants_distances)
         step_distances(d);
-    for (size_t i = 0; i < d->unreachable_count; i++) {
-        event.unreachable = d->unreachable[i];
-        if (raft_pump_step(d, &event) < 0)
-            log_debug("raft", "the unreachable peer is not a member");
-    }
-    d->unreachable_count = 0;
     if (d->wants_transfer) {
+        struct raft_event event = { .type = RAFT_TRANSFER, .transfer = d->transfer_to };
+
         d->wants_transfer = false;
-        event = (struct raft_event){ .type = RAFT_TRANSFER, .transfer = d->transfer_to };
         if (raft_pump_step(d, &event) < 0)
             log_debug("raft", "cannot hand leadership over now");
     }
@@ -547,8 +535,8 @@ static void arm_timer(struct raft_driver *d)
 static bool has_inputs(const struct raft_driver *d)
 {
     return !list_is_empty(&d->inbound) || (!list_is_empty(&d->requests) && !d->is_short) ||
-           !list_is_empty(&d->finished) || d->unreachable_count > 0 || d->wants_transfer ||
-           d->has_flushed || raft_flush_is_due(d);
+           !list_is_empty(&d->finished) || d->wants_transfer || d->has_flushed ||
+           raft_flush_is_due(d);
 }
 
 /* After a failure all inputs are dropped. */
@@ -560,7 +548,6 @@ static void drop_inputs(struct raft_driver *d)
     while ((link = list_pop_front(&d->inbound)) != NULL)
         free(CONTAINER_OF(link, struct inbound, link));
     d->inbound_bytes = 0;
-    d->unreachable_count = 0;
     d->wants_transfer = false;
     d->has_flushed = false;
 }

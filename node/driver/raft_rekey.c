@@ -2,7 +2,6 @@
  * position and predecessor, so the copy is a new log with the same contents. */
 #include "node/driver/raft_rekey.h"
 
-#include <errno.h>
 #include <sodium.h>
 #include <stdlib.h>
 

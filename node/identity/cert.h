@@ -71,14 +71,15 @@ NODISCARD int cert_decode(struct slice bytes, struct cert *out);
 
 /* What a root signs: a hash of every field but the signature. */
 #define CERT_DIGEST_LEN 32
+/* The hash of domain, NUL and bytes, which is what gets signed. The domain keeps a signature over one
+ * kind of thing from passing for another. */
+void cert_domain_digest(const char *domain, struct slice bytes, uint8_t out[CERT_DIGEST_LEN]);
+
 NODISCARD int cert_digest(const struct cert *c, uint8_t out[CERT_DIGEST_LEN]);
 
 /* What a root signs to vouch for the next one. */
 void trust_cross_digest(const struct id *cluster, const uint8_t next[CLUSTER_KEY_LEN],
                         const uint8_t by[CLUSTER_KEY_LEN], uint8_t out[CERT_DIGEST_LEN]);
-
-/* Whether `cert`'s issuer signed it. Does not check whether the issuer is trusted. */
-bool cert_is_signed(const struct cert *c);
 
 /* Whether a node with `trust` may accept `c` at `now`. `grace` extends the end: 0 for members;
  * CERT_RENEWAL_GRACE_NS for a node that only wants to renew. ERR_WRONG_CLUSTER issued for another

@@ -18,12 +18,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include <sodium.h>
 #include <uv.h>
 
-#include "base/check.h"
 #include "base/err.h"
 #include "node/link/address.h"
 #include "node/link/conn.h"
@@ -117,7 +115,6 @@ static void deliver(struct enroll *e)
         .local_address = e->local_address,
         .manager_reached = e->manager_reached,
         .manager = e->manager,
-        .manager_address = e->addresses[MIN(e->next_address, e->address_count - 1)],
     };
 
     if (e->status == 0)
@@ -276,9 +273,7 @@ static size_t next_frame(void *ctx, struct conn *c, uint8_t *out)
         len = frame_encode(&(struct frame){ .type = FRAME_ENROLL, .body = buf_slice(&body) }, out);
     else
         conn_set_deadline(c, 0); /* out of memory */
-    if (body.ptr != NULL)
-        sodium_memzero(body.ptr, body.cap);
-    buf_deinit(&body);
+    buf_wipe(&body);
     sodium_memzero(&r, sizeof(r));
     return len;
 }

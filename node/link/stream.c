@@ -10,7 +10,6 @@
 #include "node/link/stream.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/check.h"
 #include "base/err.h"

@@ -1,7 +1,6 @@
 /* node/local/local_sandbox.c - Acquires and releases what a standalone container holds while it
  * runs: addresses, ports, names, and the overlay's sandbox. */
 #include <netinet/in.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>

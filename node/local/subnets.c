@@ -1,7 +1,6 @@
 /* node/local/subnets.c - Allocates the subnets and addresses of this host's own networks. */
 #include "node/local/subnets.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"

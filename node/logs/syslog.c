@@ -2,7 +2,6 @@
  * or in the form of the C library, which has no host name. */
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "base/time/time_text.h"
 #include "node/logs/message.h"

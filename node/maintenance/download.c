@@ -4,7 +4,6 @@
  * A file travels in pieces, one request each, so a source that is away for a moment costs nothing:
  * the leader's next command continues where it has stopped. It is stored only if it has the
  * command's digest. */
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/check.h"

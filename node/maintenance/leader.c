@@ -2,7 +2,6 @@
  * this node leads and one is in progress. */
 #include <stdlib.h>
 
-#include "base/err.h"
 #include "base/log.h"
 #include "node/control/maintenance/request.h"
 #include "node/maintenance/impl.h"

@@ -1,6 +1,5 @@
 /* node/maintenance/orders.c - Answers the commands that managers send to this node during an
  * upgrade or a reboot. All but fetching are carried out on a worker thread, one at a time. */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

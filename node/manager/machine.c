@@ -3,7 +3,6 @@
  * batch. */
 #include <errno.h>
 
-#include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "node/manager/manager_impl.h"

@@ -1,7 +1,6 @@
 /* node/member/member_gossip.c - Configures this node's gossip with its keys, certificate and boot
  * epoch, and acts on gossip's notices about other nodes. */
 #include <sodium.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"

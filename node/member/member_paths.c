@@ -2,8 +2,6 @@
  * carries for the other what cannot go directly, and learns the addresses that the other has found.
  * This file also follows changes of this node's own address. */
 #include <net/if.h>
-#include <stdio.h>
-#include <string.h>
 
 #include "base/err.h"
 #include "base/log.h"

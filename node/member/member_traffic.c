@@ -2,8 +2,6 @@
  * managers, and handles the events of this node's links to other nodes. */
 #include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "base/err.h"
 #include "base/log.h"

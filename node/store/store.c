@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/byte_order.h"
 #include "base/check.h"
 #include "base/collections/omap.h"
 #include "base/err.h"
@@ -45,11 +46,6 @@ static struct slice pair_key(struct pair_key *key, const struct id *owner, const
     return slice_of(key->text, sizeof(key->text));
 }
 
-static const struct task *as_task(const struct object *object)
-{
-    return object_task(object);
-}
-
 static void unindex(struct store *s, unsigned kind, const struct object *object)
 {
     const char *name = object_name(kind, object);
@@ -59,7 +55,7 @@ static void unindex(struct store *s, unsigned kind, const struct object *object)
     if (name != NULL && omap_get(&s->names[kind], slice_of_str(name)) == object)
         (void)omap_remove(&s->names[kind], slice_of_str(name));
     if (kind == OBJECT_TASK) {
-        const struct task *task = as_task(object);
+        const struct task *task = object_task(object);
 
         (void)omap_remove(&s->by_service, pair_key(&key, &task->service_id, &task->id));
         (void)omap_remove(&s->by_node, pair_key(&key, &task->node_id, &task->id));
@@ -77,7 +73,7 @@ static int index_object(struct store *s, unsigned kind, struct object *object)
     if (rc == 0 && name != NULL)
         rc = omap_set(&s->names[kind], slice_of_str(name), object);
     if (rc == 0 && kind == OBJECT_TASK) {
-        const struct task *task = as_task(object);
+        const struct task *task = object_task(object);
 
         if (!id_is_none(&task->service_id))
             rc = omap_set(&s->by_service, pair_key(&key, &task->service_id, &task->id), object);
@@ -96,8 +92,8 @@ static bool has_same_keys(unsigned kind, const struct object *a, const struct ob
 
     if (a_name == NULL || b_name == NULL ? a_name != b_name : strcmp(a_name, b_name) != 0)
         return false;
-    return kind != OBJECT_TASK || (id_equal(&as_task(a)->service_id, &as_task(b)->service_id) &&
-                                   id_equal(&as_task(a)->node_id, &as_task(b)->node_id));
+    return kind != OBJECT_TASK || (id_equal(&object_task(a)->service_id, &object_task(b)->service_id) &&
+                                   id_equal(&object_task(a)->node_id, &object_task(b)->node_id));
 }
 
 /* --- The survey. It follows a transaction only when all of it is applied, so it is never undone. */
@@ -175,9 +171,9 @@ static int survey_changes(struct store *s)
     for (size_t i = 0; i < s->change_count; i++) {
         if (s->changes[i].kind != OBJECT_TASK)
             continue;
-        survey_remove(s, as_task(s->changes[i].before));
+        survey_remove(s, object_task(s->changes[i].before));
         if (rc == 0)
-            rc = survey_add(s, as_task(s->changes[i].after));
+            rc = survey_add(s, object_task(s->changes[i].after));
     }
     return rc;
 }
@@ -526,7 +522,7 @@ const struct id *store_next_service_of_tasks(const struct store *s, const struct
     struct pair_key key;
     const struct omap_node *n = omap_lower_bound(&s->by_service, pair_key(&key, after, &above_all));
 
-    return n == NULL ? NULL : &as_task(omap_value(n))->service_id;
+    return n == NULL ? NULL : &object_task(omap_value(n))->service_id;
 }
 
 /* --- Snapshots: a header, then each object as kind (1 byte), length (4 bytes), bytes. */
@@ -537,11 +533,6 @@ static int put_u32(struct buf *out, uint32_t v)
                                (uint8_t)(v >> 24) };
 
     return buf_append(out, bytes, sizeof(bytes));
-}
-
-static uint32_t get_u32(const uint8_t *p)
-{
-    return (uint32_t)p[0] | (uint32_t)p[1] << 8 | (uint32_t)p[2] << 16 | (uint32_t)p[3] << 24;
 }
 
 #define SNAPSHOT_HEADER_LEN 12 /* format, applied index low and high */
@@ -606,7 +597,7 @@ int store_load_object(struct store *s, unsigned kind, struct slice encoded)
     }
     rc = index_object(s, kind, object);
     if (rc == 0 && kind == OBJECT_TASK)
-        rc = survey_add(s, as_task(object));
+        rc = survey_add(s, object_task(object));
     if (rc < 0) {
         unindex(s, kind, object);
         object_free(kind, object);
@@ -619,16 +610,16 @@ static int read_snapshot(struct store *s, struct slice snapshot)
     const uint8_t *p = snapshot.ptr, *end = snapshot.ptr + snapshot.len;
     int rc = 0;
 
-    if (snapshot.len < SNAPSHOT_HEADER_LEN || get_u32(p) != SNAPSHOT_FORMAT)
+    if (snapshot.len < SNAPSHOT_HEADER_LEN || (uint32_t)le_get(p, 4) != SNAPSHOT_FORMAT)
         return ERR_MALFORMED;
-    s->applied = (uint64_t)get_u32(p + 4) | (uint64_t)get_u32(p + 8) << 32;
+    s->applied = (uint64_t)(uint32_t)le_get(p + 4, 4) | (uint64_t)(uint32_t)le_get(p + 8, 4) << 32;
     p += SNAPSHOT_HEADER_LEN;
     while (p < end && rc == 0) {
         size_t left = (size_t)(end - p), len;
 
         if (left < 5)
             return ERR_MALFORMED;
-        len = get_u32(p + 1);
+        len = (uint32_t)le_get(p + 1, 4);
         if (len > left - 5)
             return ERR_MALFORMED;
         rc = store_load_object(s, p[0], slice_of(p + 5, len));

@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
-#include "base/check.h"
+#include "base/collections/array.h"
 #include "base/err.h"
 #include "base/unconst.h"
 
@@ -251,9 +251,7 @@ int store_disk_load(struct store_disk *d, struct store *s, struct fault *why)
         mdb_cursor_close(cursor);
     if (txn != NULL)
         mdb_txn_abort(txn); /* read only */
-    if (scratch.ptr != NULL)
-        sodium_memzero(scratch.ptr, scratch.cap);
-    buf_deinit(&scratch);
+    buf_wipe(&scratch);
     return rc;
 }
 
@@ -294,15 +292,8 @@ static int add_row(struct store_batch *b, unsigned kind, const struct object *ob
     struct buf bytes;
     int rc = 0;
 
-    if (b->count == b->cap) {
-        size_t cap = b->cap == 0 ? 64 : 2 * b->cap;
-        struct batch_row *rows = realloc(b->rows, cap * sizeof(*rows));
-
-        if (rows == NULL)
-            return -ENOMEM;
-        b->rows = rows;
-        b->cap = cap;
-    }
+    if (ARRAY_RESERVE(b->rows, b->cap, b->count + 1) < 0)
+        return -ENOMEM;
     row = &b->rows[b->count];
     *row = (struct batch_row){ 0 };
     row_key(kind, &object->id, row->key);

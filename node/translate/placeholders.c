@@ -2,8 +2,6 @@
  * node/translate/translate.c expands. */
 #include "node/translate/placeholders.h"
 
-#include <stdio.h>
-
 #include "base/err.h"
 #include "node/object/sidecar.h"
 #include "node/object/text/template.h"

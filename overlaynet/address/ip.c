@@ -4,24 +4,24 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/byte_order.h"
 #include "base/check.h"
 #include "base/err.h"
 #include "base/text/parse.h"
+#include "base/text/scan.h"
 
 struct ip_addr ip4_of_u32(uint32_t host_order)
 {
     struct ip_addr a = { .len = IP4_LEN };
 
-    for (int i = 0; i < IP4_LEN; i++)
-        a.bytes[i] = (uint8_t)(host_order >> (24 - 8 * i));
+    be_put(a.bytes, host_order, IP4_LEN);
     return a;
 }
 
 uint32_t ip4_to_u32(const struct ip_addr *a)
 {
     CHECK(a->len == IP4_LEN);
-    return (uint32_t)a->bytes[0] << 24 | (uint32_t)a->bytes[1] << 16 | (uint32_t)a->bytes[2] << 8 |
-           a->bytes[3];
+    return be_get32(a->bytes);
 }
 
 int ip_cmp(const struct ip_addr *a, const struct ip_addr *b)
@@ -136,15 +136,6 @@ static bool parse_ip4(struct slice text, uint8_t out[IP4_LEN])
         text = slice_of(text.ptr + n, text.len - n);
     }
     return text.len == 0;
-}
-
-static int hex_value(uint8_t c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    if (c >= 'a' && c <= 'f')
-        return c - 'a' + 10;
-    return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
 }
 
 /* RFC 4291 section 2.2: groups of up to four hex digits, one "::", an IPv4 tail. */

@@ -2,29 +2,21 @@
 #include "overlaynet/overlay.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <inttypes.h>
 #include <netinet/in.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "base/byte_order.h"
 #include "base/check.h"
 #include "base/err.h"
 #include "overlaynet/address/egress_subnet.h"
 #include "overlaynet/address/ipam.h"
 #include "overlaynet/control/overlay_impl.h"
 #include "overlaynet/control/succession.h"
-
-mono_ns overlay_now(const struct overlay *o)
-{
-    (void)o;
-    return uv_hrtime();
-}
 
 void overlay_stop_events(struct overlay *o)
 {
@@ -211,7 +203,7 @@ static int open_data_path(struct overlay *o, struct fault *why)
 
     session_local_init(&o->local, o->cfg.static_secret, o->cfg.static_public, suites,
                        (uint8_t)o->fabric.lane_count, o->boot);
-    o->fabric.number = packet_number_read(o->local.key_id);
+    o->fabric.number = be_get(o->local.key_id, PACKET_NUMBER_LEN);
     o->fabric.relays = !o->cfg.no_relay;
     o->fabric.relay_rate = o->cfg.relay_rate;
     rc = open_lanes(o, o->fabric.lane_count);

@@ -11,6 +11,7 @@
 #include <linux/pkt_cls.h>
 #include <string.h>
 
+#include "base/byte_order.h"
 #include "base/check.h"
 
 #define TO_DROP   0x7fff /* jump targets, resolved at the end */
@@ -67,11 +68,11 @@ static void need_bytes(struct program *p, int32_t offset, const uint8_t *value, 
 {
     for (; len >= 4; offset += 4, value += 4, len -= 4) {
         load_abs(p, BPF_W, offset);
-        jump(p, BPF_JNE, frame_get32(value), TO_DROP);
+        jump(p, BPF_JNE, be_get32(value), TO_DROP);
     }
     if (len == 2) {
         load_abs(p, BPF_H, offset);
-        jump(p, BPF_JNE, frame_get16(value), TO_DROP);
+        jump(p, BPF_JNE, be_get16(value), TO_DROP);
     }
 }
 
@@ -210,7 +211,10 @@ static void resolve(struct program *p, int16_t mark, size_t target)
     }
 }
 
-size_t guard_bpf_build(const struct guard_identity *who, uint32_t receiver, struct bpf_insn *out)
+/* Writes the program to `out`, of GUARD_BPF_LEN_MAX; returns its length in instructions.
+ * Frames that pass arrive at the interface `receiver`; 0 = where they are. */
+static size_t guard_bpf_build(const struct guard_identity *who, uint32_t receiver,
+                              struct bpf_insn *out)
 {
     struct program p = { .insns = out };
     size_t not_arp, not_ip4, drop_at, pass_at;

@@ -4,12 +4,10 @@
 
 #include <errno.h>
 #include <libmnl/libmnl.h>
-#include <linux/netfilter/nfnetlink.h>
 #include <pthread.h>
 #include <string.h>
 #include <sys/socket.h>
 
-#include "base/err.h"
 #include "overlaynet/kernel/command.h"
 
 #define NFT_OUTPUT_MAX 4096
@@ -110,6 +108,16 @@ void nft_close(struct mnl_socket *socket)
 {
     if (socket != NULL)
         (void)mnl_socket_close(socket); /* nothing was buffered */
+}
+
+int nft_finish(struct nft_batch *b)
+{
+    int rc = nft_batch_end(b);
+
+    if (rc == 0)
+        rc = nft_send(b);
+    nft_batch_deinit(b);
+    return rc;
 }
 
 int nft_send(const struct nft_batch *b)

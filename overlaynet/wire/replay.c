@@ -1,13 +1,6 @@
 /* Bit (counter mod 64) of word (counter / 64 mod REPLAY_WORDS). */
 #include "overlaynet/wire/replay.h"
 
-#include <string.h>
-
-void replay_init(struct replay *r)
-{
-    memset(r, 0, sizeof(*r));
-}
-
 bool replay_is_new(const struct replay *r, uint64_t counter)
 {
     if (counter == UINT64_MAX)

@@ -10,6 +10,7 @@
 #include <sodium.h>
 #include <string.h>
 
+#include "base/byte_order.h"
 #include "base/check.h"
 #include "base/err.h"
 #include "base/time/round_trip.h"
@@ -336,11 +337,6 @@ static int take_keys(struct noise_handshake *noise, struct session_keys *k)
     return rc;
 }
 
-static uint16_t read_block(const uint8_t *payload)
-{
-    return (uint16_t)(payload[0] << 8 | payload[1]);
-}
-
 static bool is_lane_count(uint8_t lanes)
 {
     return lanes >= 1 && lanes <= PACKET_LANE_CONTROL;
@@ -416,7 +412,7 @@ static int on_welcome(struct session *s, const struct packet_header *h, struct s
     rc = noise_read(&s->noise, message, payload, sizeof(payload), &len);
     if (rc < 0)
         return rc; /* the HELLO is spent; the next one goes out at handshake_at */
-    if (len != sizeof(payload) || read_block(payload) >= PACKET_BLOCKS ||
+    if (len != sizeof(payload) || be_get16(payload) >= PACKET_BLOCKS ||
         (payload[2] != AEAD_AES256GCM && payload[2] != AEAD_CHACHA20POLY1305) ||
         !is_lane_count(payload[3]))
         return ERR_MALFORMED;
@@ -425,7 +421,7 @@ static int on_welcome(struct session *s, const struct packet_header *h, struct s
     *k = (struct session_keys){
         .suite = (enum aead_suite)payload[2],
         .local_block = s->pending_block,
-        .remote_block = read_block(payload),
+        .remote_block = be_get16(payload),
         .remote_lanes = payload[3],
     };
     rc = take_keys(&s->noise, k);
@@ -433,12 +429,8 @@ static int on_welcome(struct session *s, const struct packet_header *h, struct s
         return rc;
     command(out, SESSION_INSTALL, k->local_block);
     activate(s,
-             (struct session_generation){ .is_set = true,
-                                          .is_initiator = true,
-                                          .is_proven = true,
-                                          .block = k->local_block,
-                                          .suite = k->suite,
-                                          .since = now },
+             (struct session_generation){
+                 .is_set = true, .block = k->local_block, .suite = k->suite, .since = now },
              now, out);
     end_pending(s);
     s->handshake_at = mono_after(now, SESSION_REKEY_NS);
@@ -474,7 +466,6 @@ void session_on_heard(struct session *s, uint16_t block, const struct ip_endpoin
         struct session_generation g = s->unproven;
 
         s->unproven.is_set = false;
-        g.is_proven = true;
         activate(s, g, now, out);
         if (s->is_pending) {
             command(out, SESSION_RETIRE, s->pending_block);

@@ -254,7 +254,6 @@ struct daemon *any_manager(struct world *w, struct prng *p); /* NULL: none runs 
 void operators_init(struct world *w);
 void operators_begin(struct world *w);
 void operators_stop(struct world *w);
-bool operators_are_done(const struct world *w);
 void operators_deinit(struct world *w);
 /* Compares a store that was read linearizably with what was acknowledged. */
 void operators_verify(struct world *w, struct daemon *d);
@@ -272,8 +271,9 @@ const char *joins_unsettled(const struct world *w, const struct store *s);
 
 /* --- adversary.c */
 void adversary_strike(struct computer *victim,
-                      mono_ns delay);       /* one more act of this seed's kinds */
-void adversary_restart(struct computer *c); /* after a while */
+                      mono_ns delay);                  /* one more act of this seed's kinds */
+void adversary_restart(struct computer *c);            /* after a while */
+sim_action adversary_on_restart, adversary_on_resumed; /* end a fault of the computer `ctx` */
 void adversary_begin(struct world *w);
 void adversary_end(struct world *w); /* heals everything */
 

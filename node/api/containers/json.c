@@ -2,31 +2,17 @@
 #include "node/api/containers/json.h"
 
 #include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "base/fields/json_builder.h"
 #include "base/slice.h"
 #include "base/text/reference.h"
 #include "base/time/time_text.h"
-#include "base/utf8.h"
 #include "node/api/containers/mounts_json.h"
-#include "node/api/json/image.h"
+#include "node/api/images/pull.h"
 #include "node/api/json/list.h"
 #include "node/api/json/map.h"
 #include "runtime/limits.h"
-
-json_t *text_json(struct slice text)
-{
-    json_t *json = NULL;
-    struct buf clean;
-
-    buf_init(&clean, 3 * text.len + 1);
-    if (utf8_clean(text, &clean) == 0)
-        json = json_stringn(clean.len == 0 ? "" : (const char *)clean.ptr, clean.len);
-    buf_deinit(&clean);
-    return json;
-}
 
 const char *container_state_text(const struct container_info *info)
 {
@@ -82,8 +68,9 @@ static const char *health_text(enum container_health health)
     return texts[health];
 }
 
-void container_status_text(const struct container_info *info, wall_ns now,
-                           char out[CONTAINER_STATUS_MAX])
+/* "Up 3 minutes (healthy)", "Exited (1) 2 hours ago". */
+static void container_status_text(const struct container_info *info, wall_ns now,
+                                  char out[CONTAINER_STATUS_MAX])
 {
     wall_ns from = info->state == CONTAINER_EXITED ? info->finished : info->started;
     char age[32];

@@ -2,8 +2,8 @@
  * that ps prints into cells. */
 #include <string.h>
 
-#include "node/api/containers/json.h"
 #include "node/api/http/server.h"
+#include "node/api/images/pull.h"
 #include "node/api/json/list.h"
 
 #define BLANK " \t"

@@ -2,8 +2,6 @@
  * join. */
 #include "node/api/http/messages.h"
 
-#include "base/fields/impl.h"
-
 FIELDS_DEFINE(swarm_init, SWARM_INIT_FIELDS);
 FIELDS_DEFINE(swarm_join, SWARM_JOIN_FIELDS);
 FIELDS_DEFINE(swarm_unlock, SWARM_UNLOCK_FIELDS);

@@ -10,7 +10,6 @@
 
 #include "base/check.h"
 #include "base/err.h"
-#include "base/slice.h"
 #include "node/api/http/server.h"
 #include "node/api/http/tls_listener.h"
 #include "node/remote/tls.h"

@@ -353,7 +353,7 @@ shoal_library(node_stack_file DIR node/stack/file
   USES base node_object node_cli_output node_cli_client node_cli_spec node_stack_compose)
 shoal_library(node_stack_plan DIR node/stack/plan
   USES base base_sys node_object node_https node_cli_output node_cli_client
-       node_stack_file node_control_stacks)
+       node_stack_file)
 shoal_library(node_stack_build DIR node/stack/build
   USES base base_sys runtime_dockerfile node_cli_client node_stack_file node_stack_plan
   LIBS PkgConfig::ARCHIVE PURE_FILES ignore.c)
@@ -362,7 +362,7 @@ shoal_library(node_setup DIR node/setup
   PURE_FILES checks.c facts.c script.c setup.c)
 shoal_embed(node/setup/script.c MACHINE_FILE ${CMAKE_SOURCE_DIR}/node/setup/machine.sh)
 shoal_library(node_cli DIR node/cli
-  USES base base_sys runtime_host node_ui node_https node_backup
+  USES base base_sys node_ui node_https node_backup
        node_object node_options node_cli_output node_cli_client node_cli_spec node_stack_file node_stack_plan
        node_stack_build node_setup node_remote
        node_release LIBS PkgConfig::ARCHIVE)

@@ -1,12 +1,12 @@
-/* node/control/stacks/steps.h - Decides in which order a deploy changes its services, and how long it
+/* node/object/stack_steps.h - Decides in which order a deploy changes its services, and how long it
  * waits for each. Pure, and without the store: a client whose managers are too old to deploy drives the
  * same steps.
  *
  *     BLOCKED --its dependencies are ready; the spec is sent--> WAITING <--> READY --> DONE
  *
  * A service without changes takes part only if a changed one depends on it. */
-#ifndef NODE_CONTROL_STACKS_STEPS_H
-#define NODE_CONTROL_STACKS_STEPS_H
+#ifndef NODE_OBJECT_STACK_STEPS_H
+#define NODE_OBJECT_STACK_STEPS_H
 
 #include "node/object/stack.h"
 
@@ -37,4 +37,4 @@ void step_start(struct stack_step *s, bool is_awaited, wall_ns now);
 bool step_observe(struct stack_step *s, const struct step_news *news, int64_t timeout, wall_ns now,
                   struct fault *why);
 
-#endif /* NODE_CONTROL_STACKS_STEPS_H */
+#endif /* NODE_OBJECT_STACK_STEPS_H */

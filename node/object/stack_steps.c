@@ -1,4 +1,4 @@
-#include "node/control/stacks/steps.h"
+#include "node/object/stack_steps.h"
 
 #include <errno.h>
 #include <string.h>

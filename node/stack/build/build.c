@@ -190,7 +190,7 @@ static bool find_running(const struct session *s, struct job *j, const json_t *d
 
         if (pin == NULL || !is_built_for(j, m.key))
             continue;
-        if (digest != NULL ? stack_text_is(digest, "", pin + 1)
+        if (digest != NULL ? text_is(digest, "", pin + 1)
                            : stack_is_same_tag(m.key, j->name) && exists(s->api, m.key)) {
             (void)snprintf(j->result, sizeof(j->result), "%s", m.key);
             return true;

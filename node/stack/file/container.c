@@ -82,7 +82,7 @@ static void read_health_test(struct stack_reader *r, struct compose_value *servi
 static bool contains(const json_t *list, const char *text)
 {
     EACH_ITEM (item, list) {
-        if (stack_text_is(item.value, "", text))
+        if (text_is(item.value, "", text))
             return true;
     }
     return false;
@@ -238,7 +238,7 @@ void stack_file_container(struct stack_reader *r, struct compose_value *service,
     reader_rows(r, service, container_rows, container);
     reader_rows(r, service, resource_rows, spec_object(spec, "TaskTemplate.Resources"));
     stack_file_build(r, service, container);
-    if (stack_text_is(container, "Image", ""))
+    if (text_is(container, "Image", ""))
         READER_REFUSE(r, service, "needs an `image` or a `build`");
     if (number_at(spec, "TaskTemplate.Resources.Limits.Pids") == -1) /* unlimited */
         spec_put(spec, "TaskTemplate.Resources.Limits.Pids", NULL);

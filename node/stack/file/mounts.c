@@ -37,7 +37,7 @@ static bool is_harmless(const char *option)
 static void read_option(struct stack_reader *r, const struct compose_value *v, const char *option,
                         json_t *mount)
 {
-    bool is_tmpfs = stack_text_is(mount, "Type", "tmpfs");
+    bool is_tmpfs = text_is(mount, "Type", "tmpfs");
     int propagation;
 
     if (is_harmless(option))
@@ -66,7 +66,7 @@ static void read_short(struct stack_reader *r, const struct compose_value *v, js
         (void)reader_check(r, ERR_TOO_LARGE);
         return;
     }
-    if (!stack_text_is(mount, "Type", "tmpfs") && strchr(rest, ':') != NULL) {
+    if (!text_is(mount, "Type", "tmpfs") && strchr(rest, ':') != NULL) {
         if (rest[0] == ':')
             READER_REFUSE(r, v, "'%.100s' must have a source before the colon", v->text);
         if (strchr("./~", rest[0]) != NULL)
@@ -82,9 +82,9 @@ static void resolve_source(struct stack_reader *r, const struct compose_value *v
 {
     const char *source = text_at(mount, "Source");
 
-    if (*source != '\0' && stack_text_is(mount, "Type", "bind")) {
+    if (*source != '\0' && text_is(mount, "Type", "bind")) {
         spec_put(mount, "Source", json_string(reader_path(r, v, source)));
-    } else if (*source != '\0' && stack_text_is(mount, "Type", "volume")) {
+    } else if (*source != '\0' && text_is(mount, "Type", "volume")) {
         json_t *volume = reader_defined(r, v, "volumes", source);
         json_t *labels = json_incref(spec_at(mount, "VolumeOptions.Labels"));
 

@@ -199,7 +199,7 @@ static void add_port(struct stack_reader *r, const struct compose_value *v, json
         if (!spec_port_entry.same(held.value, port))
             continue;
         if (number_at(held.value, "TargetPort") != number_at(port, "TargetPort") ||
-            !stack_text_is(held.value, "HostIP", text_at(port, "HostIP")))
+            !text_is(held.value, "HostIP", text_at(port, "HostIP")))
             compose_warn(
                 r->c, v,
                 "replaces an earlier entry for port %d, which has another target or address",

@@ -34,11 +34,6 @@ const char *stack_label(const json_t *spec, const char *key)
     return text_at(stack_get(spec, "Labels", key), "");
 }
 
-bool stack_text_is(const json_t *object, const char *path, const char *text)
-{
-    return strcmp(text_at(object, path), text) == 0;
-}
-
 bool stack_is_job(const json_t *spec)
 {
     return at(spec, "Mode.ReplicatedJob") != NULL || at(spec, "Mode.GlobalJob") != NULL;

@@ -40,7 +40,6 @@ json_t *stack_new(const char *name); /* returns owned */
 json_t *stack_get(const json_t *stack, const char *collection, const char *name);
 const char *stack_label(const json_t *spec, const char *key);
 
-bool stack_text_is(const json_t *object, const char *path, const char *text);
 bool stack_is_job(const json_t *spec);
 
 /* Removes the number of replicas from the spec of an autoscaled service: the managers choose it. */

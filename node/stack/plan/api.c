@@ -101,7 +101,7 @@ bool stack_api_find(struct stack_api *api, const char *collection, const char *n
     if (similar == NULL)
         return false;
     EACH_ITEM (object, similar) {
-        if (*out == NULL && stack_text_is(spec_of(object.value), "Name", name))
+        if (*out == NULL && text_is(spec_of(object.value), "Name", name))
             *out = json_incref(object.value);
     }
     return true;
@@ -127,7 +127,7 @@ static void name_networks(json_t *spec, const json_t *networks)
 {
     EACH_ITEM (target, at(spec, "TaskTemplate.Networks")) {
         EACH_ITEM (network, networks) {
-            if (stack_text_is(target.value, "Target", text_at(network.value, "Id")))
+            if (text_is(target.value, "Target", text_at(network.value, "Id")))
                 spec_put(target.value, "Target", json_string(text_at(network.value, "Name")));
         }
     }
@@ -142,7 +142,7 @@ static bool fetch_collection(struct stack_api *api, const char *collection, json
     EACH_ITEM (object, list) {
         json_t *spec = spec_of(object.value);
 
-        if (stack_text_is(stack, "Name", stack_label(spec, STACK_LABEL)))
+        if (text_is(stack, "Name", stack_label(spec, STACK_LABEL)))
             (void)json_object_set(spec_at(stack, collection), text_at(spec, "Name"), spec);
     }
     return true;

@@ -30,7 +30,7 @@ struct rollout {
 
 static bool has_code(const json_t *reason, const char *code)
 {
-    return stack_text_is(reason, "Code", code);
+    return text_is(reason, "Code", code);
 }
 
 static void judge_reason(const json_t *reason, bool is_fatal, struct stack_verdict *v)
@@ -49,7 +49,7 @@ struct stack_verdict stack_judge(const json_t *why, bool was_changed)
         bool is_on_lost_node =
             has_code(slot.value, "node_lost") && at(slot.value, "Slot") == NULL; /* global */
 
-        if (!is_on_lost_node && !(has_ended && stack_text_is(slot.value, "State", "complete")))
+        if (!is_on_lost_node && !(has_ended && text_is(slot.value, "State", "complete")))
             judge_reason(slot.value, has_ended, &v);
     }
     EACH_ITEM (reason, at(why, "Reasons")) {
@@ -101,7 +101,7 @@ static bool mark_outdated(struct stack_api *api, const struct stack_step *s, jso
         if (outdated == NULL)
             return false;
         EACH_ITEM (task, outdated) {
-            if (stack_text_is(task.value, "ID", text_at(slot.value, "TaskID")))
+            if (text_is(task.value, "ID", text_at(slot.value, "TaskID")))
                 spec_put(slot.value, "Code", json_string("outdated"));
         }
     }

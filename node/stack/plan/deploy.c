@@ -43,7 +43,7 @@ bool stack_status_is_running(const json_t *status)
 {
     const json_t *last = stack_status_last(status);
 
-    return stack_text_is(last, "State", "in_progress") || stack_text_is(last, "State", "held");
+    return text_is(last, "State", "in_progress") || text_is(last, "State", "held");
 }
 
 struct idle {
@@ -251,14 +251,14 @@ static void show_step(struct display *d, const json_t *step, bool explains)
     const char *name = text_at(step, "Name");
     json_int_t said = json_integer_value(json_object_get(d->seen, name));
 
-    if (stack_text_is(step, "State", "blocked") || said == SAID_END)
+    if (text_is(step, "State", "blocked") || said == SAID_END)
         return;
     if (said == SAID_NOTHING && json_is_true(at(step, "Changed")))
         stack_say_started(name, json_is_true(at(step, "New")));
-    said = stack_text_is(step, "State", "done") ? SAID_END : SAID_START;
+    said = text_is(step, "State", "done") ? SAID_END : SAID_START;
     if (said == SAID_END)
         stack_say_ready(name, json_is_true(at(step, "Job")));
-    else if (explains && stack_text_is(step, "State", "waiting"))
+    else if (explains && text_is(step, "State", "waiting"))
         explain(d, name);
     (void)json_object_set_new(d->seen, name, json_integer(said));
 }
@@ -279,12 +279,12 @@ static bool show(struct display *d, const json_t *deploy)
     if (explains)
         d->explain_at = now + (now - d->started_at);
     EACH_ITEM (step, at(deploy, "Steps")) { /* first, because others may have waited for them */
-        if (stack_text_is(step.value, "State", "done"))
+        if (text_is(step.value, "State", "done"))
             show_step(d, step.value, explains);
     }
     EACH_ITEM (step, at(deploy, "Steps")) {
         show_step(d, step.value, explains);
-        is_sent = is_sent && !stack_text_is(step.value, "State", "blocked");
+        is_sent = is_sent && !text_is(step.value, "State", "blocked");
     }
     return is_sent && !d->is_undoing;
 }
@@ -294,26 +294,26 @@ static bool report(const struct display *d, const char *name, const json_t *stat
 {
     const char *reason = text_at(revision, "Reason");
 
-    if (stack_text_is(revision, "State", "done")) {
+    if (text_is(revision, "State", "done")) {
         if (reason[0] != '\0')
             (void)stack_report("warning: stack %s: %s", name, reason);
         return true;
     }
-    if (stack_text_is(revision, "State", "held")) {
+    if (text_is(revision, "State", "held")) {
         stack_say(name, "the deploy is held, and the old tasks still run");
         stack_say(name, reason);
         return true;
     }
     if (revision == NULL)
         return stack_report("stack %s was removed during the deploy", name);
-    if (stack_text_is(revision, "State", "replaced"))
+    if (text_is(revision, "State", "replaced"))
         return stack_report("the deploy of stack %s was replaced: %s", name, reason);
-    if (!d->is_undoing || !stack_text_is(revision, "State", "rolled_back"))
+    if (!d->is_undoing || !text_is(revision, "State", "rolled_back"))
         (void)stack_report("%s", reason);
-    return stack_text_is(revision, "State", "rolled_back")
+    return text_is(revision, "State", "rolled_back")
                ? stack_report_rolled_back(name)
                : stack_report_partial(name, number_at(status, "RollbackTo") == 0 &&
-                                                stack_text_is(revision, "Cause", "deploy"));
+                                                text_is(revision, "Cause", "deploy"));
 }
 
 static const json_t *find_revision(const json_t *status, json_int_t number)
@@ -336,7 +336,7 @@ static int look(struct wait *w)
     if (w->is_lost)
         return EXIT_ERROR;
     is_sent = revision == stack_status_last(status) && show(d, at(status, "Deploy"));
-    if (!stack_text_is(revision, "State", "in_progress"))
+    if (!text_is(revision, "State", "in_progress"))
         return report(d, d->name, status, revision) ? EXIT_OK : EXIT_ERROR;
     w->detaches = is_sent && d->detaches;
     return w->detaches ? EXIT_OK : WAIT_AGAIN;

@@ -61,7 +61,7 @@ static json_t *choose_version(struct stack_api *api, const struct stack_plan *pl
         bool is_same = json_equal(at(held.value, "Data"), at(spec, "Data"));
 
         if (strcmp(stack_plan_base_name(held.value), base) != 0 ||
-            !stack_text_is(held.value, "Templating.Name", text_at(spec, "Templating.Name")))
+            !text_is(held.value, "Templating.Name", text_at(spec, "Templating.Name")))
             continue;
         if (at(held.value, "Data") == NULL &&
             !compare_secret(api, held.key, spec_at(spec, "Data"), &is_same))
@@ -81,7 +81,7 @@ static void rename_data(json_t *stack, const struct stack_data_kind *kind, const
 
     EACH_MEMBER (service, at(stack, "services")) {
         EACH_ITEM (ref, at(service.value, kind->references)) {
-            if (stack_text_is(ref.value, kind->name, base))
+            if (text_is(ref.value, kind->name, base))
                 spec_put(ref.value, kind->name, json_string(name));
         }
     }
@@ -107,7 +107,7 @@ static bool choose_versions(struct stack_api *api, struct stack_plan *plan,
             is_good = false;
         else if (stack_get(plan->wanted, kind->collection, text_at(name, "")) == NULL)
             rename_data(plan->wanted, kind, m.key, text_at(name, ""));
-        else if (!stack_text_is(name, "", m.key))
+        else if (!text_is(name, "", m.key))
             is_good = stack_report("%s %s: its next version needs the name %s; rename that %s",
                                    kind->noun, m.key, text_at(name, ""), kind->noun);
     }
@@ -204,7 +204,7 @@ static bool check_references(struct stack_api *api, const struct stack_plan *pla
 static bool is_latest(struct stack_api *api, const char *image, const char *digest)
 {
     json_auto_t *latest = stack_api_digest(api, image);
-    bool is_same = latest == NULL || stack_text_is(latest, "", digest);
+    bool is_same = latest == NULL || text_is(latest, "", digest);
 
     if (latest == NULL)
         (void)stack_report("warning: cannot check whether %s has changed: %s", image, api->why);
@@ -232,11 +232,11 @@ static void keep_proxy_network(const json_t *held, json_t *spec)
     json_t *networks = spec_array(spec, "TaskTemplate.Networks");
 
     EACH_ITEM (target, networks) {
-        if (stack_text_is(target.value, "Target", HTTPS_PROXY))
+        if (text_is(target.value, "Target", HTTPS_PROXY))
             return;
     }
     EACH_ITEM (target, at(held, "TaskTemplate.Networks")) {
-        if (stack_text_is(target.value, "Target", HTTPS_PROXY))
+        if (text_is(target.value, "Target", HTTPS_PROXY))
             (void)json_array_append_new(networks, json_pack("{s:s}", "Target", HTTPS_PROXY));
     }
 }
@@ -253,7 +253,7 @@ static void carry_over(struct stack_api *api, json_t *held, json_t *spec)
         spec_put(spec, PLATFORMS, json_incref(spec_at(held, PLATFORMS)));
     EACH_ITEM (sidecar, sidecars) {
         EACH_ITEM (other, held_sidecars) {
-            if (stack_text_is(sidecar.value, "Name", text_at(other.value, "Name")))
+            if (text_is(sidecar.value, "Name", text_at(other.value, "Name")))
                 (void)keep_image(api, other.value, sidecar.value);
         }
     }

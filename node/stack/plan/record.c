@@ -96,7 +96,7 @@ json_t *stack_record_read(const json_t *current)
         record = json_loadb((const char *)spec.data.ptr, spec.data.len, 0, NULL);
         fields_deinit(&config_spec_type, &spec);
     }
-    if (number_at(record, "Format") == RECORD_FORMAT && stack_text_is(record, "Name", stack) &&
+    if (number_at(record, "Format") == RECORD_FORMAT && text_is(record, "Name", stack) &&
         json_object_size(at(record, "services")) > 0)
         return record;
     json_decref(record);

@@ -20,6 +20,7 @@
 #include "base/err.h"
 #include "node/control/copies/backups.h"
 #include "node/control/copies/impl.h"
+#include "node/control/plan/nodes.h"
 #include "node/control/volumes/claim.h"
 
 /* The time limit of a phase, to which ten times the expected pause is added. */
@@ -132,8 +133,7 @@ int failover_request(struct plan *p, const struct volume *v, struct id *out_id, 
     like.copy.node_id = v->standby->copy.node_id;
     if (id_equal(&like.copy.node_id, &v->node_id))
         return fault_set(why, ERR_CONFLICT, "the node of its standby copy holds it; move it first");
-    if (holder != NULL && holder->status.state != NODE_DOWN &&
-        holder->status.state != NODE_DISCONNECTED && v->state != VOLUME_MISSING &&
+    if (holder != NULL && !node_is_down(holder) && v->state != VOLUME_MISSING &&
         v->standby->copy.epoch == v->epoch)
         return fault_set(why, ERR_CONFLICT,
                          "its holder %s is not down; `shoal volume move` loses no data",

@@ -34,11 +34,6 @@ static inline bool node_manages(const struct node *n)
     return n->spec.role == ROLE_MANAGER || n->manager != NULL;
 }
 
-static inline bool node_is_down(const struct node *n)
-{
-    return n->status.state == NODE_DOWN || n->status.state == NODE_DISCONNECTED;
-}
-
 static inline bool visit_is_active(const struct node_visit *v)
 {
     return v->phase != VISIT_WAITING && v->phase < VISIT_DONE;

@@ -5,6 +5,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "node/control/plan/nodes.h"
+
 #define ROUTING_WAIT_NS (INT64_C(5) * 1000000000)
 
 static int64_t grace_of(const struct task_spec *spec)
@@ -38,7 +40,7 @@ bool task_is_dead(struct plan *p, const struct task *t)
     if (id_is_none(&t->node_id))
         return false;
     n = plan_get_node(p, &t->node_id);
-    return n == NULL || n->status.state == NODE_DOWN || n->status.state == NODE_DISCONNECTED;
+    return n == NULL || node_is_down(n);
 }
 
 bool task_is_ready(const struct task *t)

@@ -8,6 +8,7 @@
 
 #include "base/buf.h"
 #include "base/unconst.h"
+#include "node/control/plan/nodes.h"
 #include "node/control/tasks/canary.h"
 #include "node/control/tasks/revisions.h"
 #include "node/object/sidecar.h"
@@ -138,7 +139,7 @@ static const struct task *find_lost_canary(struct plan *p, const struct service 
         const struct node *n = plan_get_node(p, &t->node_id);
 
         if (t->spec_version > s->canary->base_version && t->status.state == TASK_RUNNING &&
-            n != NULL && (n->status.state == NODE_DOWN || n->status.state == NODE_DISCONNECTED))
+            n != NULL && node_is_down(n))
             return t;
     }
     return NULL;

@@ -14,6 +14,7 @@
 
 #include <errno.h>
 
+#include "node/control/plan/nodes.h"
 #include "node/control/schedule/constraint.h"
 #include "node/control/schedule/reason.h"
 #include "node/control/tasks/handover.h"
@@ -231,11 +232,11 @@ static bool is_dirty(struct plan *p, const struct service *s, const struct task 
     return update_is_dirty(s, t, plan_get_node(p, &t->node_id));
 }
 
-static bool node_is_down(struct plan *p, const struct task *t)
+static bool is_on_down_node(struct plan *p, const struct task *t)
 {
     const struct node *n = plan_get_node(p, &t->node_id);
 
-    return n != NULL && (n->status.state == NODE_DOWN || n->status.state == NODE_DISCONNECTED);
+    return n != NULL && node_is_down(n);
 }
 
 /* A node that seems down may still run the old task, so that task is given up only once its replacement is
@@ -248,7 +249,7 @@ static enum replace_outcome judge_lost(struct plan *p, const struct task *old, c
 
     if (plan_get_node(p, &old->node_id) == NULL)
         return REPLACE_DONE;
-    if (node_is_down(p, old))
+    if (is_on_down_node(p, old))
         return is_placed ? REPLACE_DONE : REPLACE_OPEN;
     if (is_placed &&
         (!task_is_ready(old) || has_passed(p, proven_at) || replace_keeps_data(p, &old->spec)))
@@ -285,7 +286,7 @@ static enum replace_outcome judge(struct plan *p, const struct service *s, const
 {
     const struct task *old = plan_get_task(p, &slot->older), *t = plan_get_task(p, &slot->live);
 
-    if (r->cause == REPLACE_LOST || node_is_down(p, old))
+    if (r->cause == REPLACE_LOST || is_on_down_node(p, old))
         return judge_lost(p, old, t, r->proven_at);
     if (task_is_dead(p, old) || r->cause == REPLACE_VOLUME)
         return REPLACE_DONE;

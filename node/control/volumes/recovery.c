@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/time/time_text.h"
+#include "node/control/plan/nodes.h"
 
 #define WHEN_MAX 64
 
@@ -11,8 +12,7 @@ bool volume_is_lost(const struct store *s, const struct volume *v)
     const struct node *holder = store_node(s, &v->node_id);
 
     return v->state != VOLUME_ABANDONED &&
-           (v->state == VOLUME_MISSING || holder == NULL || holder->status.state == NODE_DOWN ||
-            holder->status.state == NODE_DISCONNECTED);
+           (v->state == VOLUME_MISSING || holder == NULL || node_is_down(holder));
 }
 
 const char *volume_restore_option(const struct store *s, const struct volume *v)

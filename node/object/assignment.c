@@ -27,7 +27,6 @@ static void clear_rows(struct omap *m)
     for (const struct omap_node *n = omap_first(m); n != NULL; n = omap_next(n))
         free_row(omap_value(n));
     omap_deinit(m);
-    omap_init(m);
 }
 
 void rows_deinit(struct rows *r)

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "base/collections/omap_records.h"
 #include "base/err.h"
 #include "node/control/dispatch/feed.h"
 #include "node/control/dispatch/rows.h"
@@ -57,12 +58,9 @@ void dispatcher_set_leader(struct dispatcher *d, const struct id *node)
 
 void dispatcher_clear(struct dispatcher *d)
 {
-    for (const struct omap_node *n = omap_first(&d->feeds); n != NULL; n = omap_next(n)) {
+    for (const struct omap_node *n = omap_first(&d->feeds); n != NULL; n = omap_next(n))
         feed_deinit(omap_value(n));
-        free(omap_value(n));
-    }
-    omap_deinit(&d->feeds);
-    omap_init(&d->feeds);
+    omap_free_records(&d->feeds);
     shared_set_all_reachable(&d->shared);
     d->shared.has_late_readers = false;
     d->derived = 0;
@@ -85,11 +83,9 @@ int dispatcher_hello(struct dispatcher *d, const struct id *node, const struct h
     if (f == NULL) {
         if (d->feeds.count >= AGENTS_MAX)
             return ERR_FULL;
-        f = malloc(sizeof(*f));
-        if (f == NULL || omap_set(&d->feeds, id_slice(node), f) < 0) {
-            free(f);
+        f = omap_add_record(&d->feeds, id_slice(node), sizeof(*f));
+        if (f == NULL)
             return -ENOMEM;
-        }
         feed_init(f, node);
     }
     feed_hello(f, h);

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/collections/omap_records.h"
 #include "node/control/dispatch/rows.h"
 #include "node/object/allow.h"
 #include "node/object/capability.h"
@@ -40,25 +41,12 @@ void feed_init(struct feed *f, const struct id *node)
     omap_init(&f->changed_tasks);
 }
 
-static void empty(struct omap *m)
-{
-    omap_deinit(m);
-    omap_init(m);
-}
-
-static void free_values(struct omap *m)
-{
-    for (const struct omap_node *n = omap_first(m); n != NULL; n = omap_next(n))
-        free(omap_value(n));
-    empty(m);
-}
-
 void feed_forget(struct feed *f)
 {
-    free_values(&f->sent);
-    free_values(&f->positions);
-    empty(&f->networks);
-    empty(&f->changed_tasks);
+    omap_free_records(&f->sent);
+    omap_free_records(&f->positions);
+    omap_deinit(&f->networks);
+    omap_deinit(&f->changed_tasks);
     f->version = f->parts = 0;
     f->is_resuming = f->needs_sum = f->changes_routing = false;
     feed_changed(f);
@@ -69,27 +57,14 @@ void feed_deinit(struct feed *f)
     feed_forget(f);
 }
 
-static struct sent_row *open_sent(struct feed *f, const char *key)
-{
-    struct sent_row *sent = omap_get(&f->sent, slice_of_str(key));
-
-    if (sent != NULL)
-        return sent;
-    sent = calloc(1, sizeof(*sent));
-    if (sent == NULL || omap_set(&f->sent, slice_of_str(key), sent) < 0) {
-        free(sent);
-        return NULL;
-    }
-    return sent;
-}
-
 static void take_holding(struct feed *f, const struct holding *h)
 {
     feed_forget(f);
     if (h->version == 0)
         return;
     for (size_t i = 0; i < h->rows.count; i++) {
-        struct sent_row *sent = open_sent(f, h->rows.items[i].key);
+        struct sent_row *sent =
+            omap_open_record(&f->sent, slice_of_str(h->rows.items[i].key), sizeof(*sent));
 
         if (sent == NULL) {
             feed_forget(f); /* only more to send */
@@ -134,7 +109,7 @@ bool feed_is_due(const struct feed *f, const struct shared_rows *shared)
 
 static struct id topic_at(const struct omap_node *position)
 {
-    return omap_key(position).len == 0 ? peers_topic : id_at(position);
+    return omap_key(position).len == 0 ? peers_topic : omap_key_id(position);
 }
 
 static bool holds_topic(const struct feed *f, const struct id *topic)
@@ -151,11 +126,9 @@ static int join(struct feed *f, const struct shared_rows *shared, struct id topi
 
     if (omap_get(&f->positions, id_slice(&topic)) != NULL)
         return 0;
-    at = malloc(sizeof(*at));
-    if (at == NULL || omap_set(&f->positions, id_slice(&topic), at) < 0) {
-        free(at);
+    at = omap_add_record(&f->positions, id_slice(&topic), sizeof(*at));
+    if (at == NULL)
         return -ENOMEM;
-    }
     *at = f->is_resuming && holds_topic(f, &topic) ? shared_position_at(shared, &topic, f->version)
                                                    : shared_start(shared);
     f->needs_all = true;
@@ -168,13 +141,13 @@ static int update_topics(struct feed *f, const struct feed_turn *turn)
 {
     int rc;
 
-    empty(&f->networks);
+    omap_deinit(&f->networks);
     rc = dispatcher_networks(turn->store, &f->node, &f->networks);
     if (rc == 0)
         rc = join(f, turn->shared, peers_topic);
     for (const struct omap_node *n = omap_first(&f->networks); n != NULL && rc == 0;
          n = omap_next(n))
-        rc = join(f, turn->shared, id_at(n));
+        rc = join(f, turn->shared, omap_key_id(n));
     for (const struct omap_node *n = omap_first(&f->positions); n != NULL; n = omap_next(n)) {
         struct shared_position *at = omap_value(n);
         bool is_leaving = omap_key(n).len > 0 && omap_get(&f->networks, omap_key(n)) == NULL;
@@ -276,7 +249,7 @@ static void offer(void *ctx, const struct assigned *row)
         sent->seen = p->feed->pass;
     if ((sent != NULL && sent->hash == hash) || !send_row(p, row))
         return;
-    sent = open_sent(p->feed, row->key);
+    sent = omap_open_record(&p->feed->sent, slice_of_str(row->key), sizeof(*sent));
     if (sent == NULL)
         p->frames.err = -ENOMEM;
     else
@@ -313,7 +286,7 @@ static void send_own(struct pass *p)
     else if (f->changed_tasks.count > 0)
         dispatcher_changed_rows(&p->rows, &f->changed_tasks);
     f->needs_all = false;
-    empty(&f->changed_tasks);
+    omap_deinit(&f->changed_tasks);
 }
 
 /* --- A version */

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/collections/omap_records.h"
 #include "base/slice.h"
 #include "node/object/capability.h"
 #include "node/object/port_conflict.h"
@@ -18,15 +19,6 @@
 static void offer(const struct derivation *d, const struct assigned *row)
 {
     d->on_row(d->ctx, row);
-}
-
-struct id id_at(const struct omap_node *entry)
-{
-    struct id id;
-    int rc = id_parse(omap_key(entry), &id);
-
-    CHECK(rc == 0); /* keys are ids */
-    return id;
 }
 
 /* --- Of tasks: itself, what it refers to, the networks it is on */
@@ -594,7 +586,7 @@ static void offer_tasks(const struct derivation *d, const struct omap *which)
 void dispatcher_network_rows(const struct derivation *d)
 {
     for (const struct omap_node *e = omap_first(d->networks); e != NULL; e = omap_next(e)) {
-        struct id id = id_at(e);
+        struct id id = omap_key_id(e);
         const struct network *n = store_network(d->store, &id);
 
         if (n != NULL && n->vni != 0)
@@ -621,7 +613,7 @@ static void complete_each(const struct derivation *d, const char *kind, const st
     char prefix[DISPATCHER_KEY_MAX];
 
     for (const struct omap_node *e = omap_first(ids); e != NULL; e = omap_next(e)) {
-        struct id id = id_at(e);
+        struct id id = omap_key_id(e);
 
         (void)snprintf(prefix, sizeof(prefix), "%s/%s", kind, id.text);
         d->on_complete(d->ctx, prefix);

@@ -13,9 +13,6 @@
 
 #define DISPATCHER_KEY_MAX 96 /* of a row's key, with its end */
 
-/* Sets of ids are omaps whose values are not used. This is the id of an entry. */
-struct id id_at(const struct omap_node *entry);
-
 /* All is borrowed. */
 struct derivation {
     const struct store *store;

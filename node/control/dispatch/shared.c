@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/collections/omap_records.h"
 #include "node/control/dispatch/rows.h"
 
 struct shared_row {
@@ -62,20 +63,13 @@ void shared_init(struct shared_rows *s)
     list_init(&s->gone);
 }
 
-static void free_with_values(struct omap *m)
-{
-    for (const struct omap_node *n = omap_first(m); n != NULL; n = omap_next(n))
-        free(omap_value(n));
-    omap_deinit(m);
-}
-
 void shared_deinit(struct shared_rows *s)
 {
     for (const struct omap_node *n = omap_first(&s->topics); n != NULL; n = omap_next(n))
         free(((struct topic *)omap_value(n))->slots);
-    free_with_values(&s->topics);
-    free_with_values(&s->by_key);
-    free_with_values(&s->sources);
+    omap_free_records(&s->topics);
+    omap_free_records(&s->by_key);
+    omap_free_records(&s->sources);
     omap_deinit(&s->unreachable);
     omap_deinit(&s->due_sources);
     omap_deinit(&s->due_tasks);
@@ -113,17 +107,12 @@ static void close_holes(struct topic *t)
 /* With room for one more slot. NULL: out of memory. */
 static struct topic *open_topic(struct shared_rows *s, const struct id *id)
 {
-    struct topic *t = omap_get(&s->topics, id_slice(id));
+    struct topic *t = omap_open_record(&s->topics, id_slice(id), sizeof(*t));
     struct change_slot *slots;
 
-    if (t == NULL) {
-        t = calloc(1, sizeof(*t));
-        if (t == NULL || omap_set(&s->topics, id_slice(id), t) < 0) {
-            free(t);
-            return NULL;
-        }
-        t->id = *id;
-    }
+    if (t == NULL)
+        return NULL;
+    t->id = *id;
     if (t->holes > t->count / 2)
         close_holes(t);
     if (t->count < t->cap)
@@ -237,7 +226,7 @@ void shared_set_reachable(struct shared_rows *s, const struct id *node, bool is_
 void shared_set_all_reachable(struct shared_rows *s)
 {
     while (s->unreachable.count > 0) {
-        struct id node = id_at(omap_first(&s->unreachable));
+        struct id node = omap_key_id(omap_first(&s->unreachable));
 
         shared_set_reachable(s, &node, /*is_reachable=*/true);
     }
@@ -256,11 +245,9 @@ static struct list *open_source(struct shared_rows *s, const struct id *id)
 
     if (rows != NULL)
         return rows;
-    rows = malloc(sizeof(*rows));
-    if (rows == NULL || omap_set(&s->sources, id_slice(id), rows) < 0) {
-        free(rows);
+    rows = omap_add_record(&s->sources, id_slice(id), sizeof(*rows));
+    if (rows == NULL)
         return NULL;
-    }
     list_init(rows);
     return rows;
 }
@@ -373,7 +360,7 @@ static void update_each(struct update *u, struct omap *due, size_t budget,
                         void (*update)(struct update *u, const struct id *id))
 {
     while (due->count > 0 && u->work < budget && u->err == 0) {
-        struct id id = id_at(omap_first(due));
+        struct id id = omap_key_id(omap_first(due));
 
         u->shared->pass++;
         u->work++;
@@ -397,7 +384,7 @@ static int spell_out(struct shared_rows *s, const struct store *store)
         STORE_EACH (&it, store, OBJECT_NODE, struct node, n)
             note(s, &s->due_sources, &n->id);
         for (const struct omap_node *n = omap_first(&s->sources); n != NULL; n = omap_next(n)) {
-            struct id id = id_at(n);
+            struct id id = omap_key_id(n);
 
             note(s, &s->due_sources, &id);
         }

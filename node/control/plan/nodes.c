@@ -7,6 +7,7 @@
  *
  * Only a report makes a node READY, and a change of leader alone makes no node DOWN before its grace time. */
 #include "node/control/plan/nodes.h"
+#include "base/collections/omap_records.h"
 #include "node/object/allow.h"
 
 #include <errno.h>
@@ -38,25 +39,17 @@ int liveness_new(const struct control_config *cfg, struct liveness **out)
     return 0;
 }
 
-static void forget_all(struct liveness *l)
-{
-    for (const struct omap_node *n = omap_first(&l->by_node); n != NULL; n = omap_next(n))
-        free(omap_value(n));
-    omap_deinit(&l->by_node);
-    omap_init(&l->by_node);
-}
-
 void liveness_free(struct liveness *l)
 {
     if (l == NULL)
         return;
-    forget_all(l);
+    omap_free_records(&l->by_node);
     free(l);
 }
 
 void liveness_start(struct liveness *l, mono_ns now)
 {
-    forget_all(l);
+    omap_free_records(&l->by_node);
     l->started = now;
 }
 
@@ -65,11 +58,9 @@ void liveness_add(struct liveness *l, const struct id *node, enum control_hearin
     struct heard *heard = omap_get(&l->by_node, id_slice(node));
 
     if (heard == NULL) {
-        heard = calloc(1, sizeof(*heard));
-        if (heard == NULL || omap_set(&l->by_node, id_slice(node), heard) < 0) {
-            free(heard);
+        heard = omap_add_record(&l->by_node, id_slice(node), sizeof(*heard));
+        if (heard == NULL)
             return; /* it will be reported again */
-        }
     } else if (heard->what == what) {
         return;
     }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/collections/omap_records.h"
 
 #define ARENA_LEN_MAX     (256 * MIB)
 #define CACHE_LEN_MIN     1024
@@ -165,10 +166,9 @@ const struct object *plan_find_name(const struct plan *p, unsigned kind, const c
 static struct plan_entry *add(struct plan *p, unsigned kind, const struct id *id, enum change_op op,
                               struct object *object)
 {
-    struct plan_entry *e = calloc(1, sizeof(*e));
+    struct plan_entry *e = omap_add_record(&p->changed[kind], id_slice(id), sizeof(*e));
 
-    if (e == NULL || omap_set(&p->changed[kind], id_slice(id), e) < 0) {
-        free(e);
+    if (e == NULL) {
         object_free(kind, object);
         p->err = -ENOMEM;
         return NULL;
@@ -398,10 +398,9 @@ static int finish_kind(struct plan *p, unsigned kind, enum finish_pass pass,
     for (const struct omap_node *n = omap_first(&p->changed[kind]); n != NULL; n = omap_next(n)) {
         const struct plan_entry *e = omap_value(n);
         size_t count = out->changes.count;
-        struct id id;
-        int rc = id_parse(omap_key(n), &id);
+        struct id id = omap_key_id(n);
+        int rc;
 
-        CHECK(rc == 0); /* keys are ids */
         if ((e->op == CHANGE_CREATE) != (pass == FINISH_CREATED))
             continue;
         if (count >= CHANGES_MAX || *len > PLAN_LEN_MAX) {

@@ -3,6 +3,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "base/collections/omap_records.h"
+
 struct timer {
     struct id id;
     struct heap_node node;
@@ -10,24 +12,17 @@ struct timer {
 
 void timers_clear(struct timers *t)
 {
-    for (const struct omap_node *n = omap_first(&t->by_id); n != NULL; n = omap_next(n))
-        free(omap_value(n));
-    omap_deinit(&t->by_id);
+    omap_free_records(&t->by_id);
     *t = (struct timers){ 0 };
 }
 
 int timers_set(struct timers *t, const struct id *id, mono_ns at)
 {
-    struct timer *timer = omap_get(&t->by_id, id_slice(id));
+    struct timer *timer = omap_open_record(&t->by_id, id_slice(id), sizeof(*timer));
 
-    if (timer == NULL) {
-        timer = calloc(1, sizeof(*timer));
-        if (timer == NULL || omap_set(&t->by_id, id_slice(id), timer) < 0) {
-            free(timer);
-            return -ENOMEM;
-        }
-        timer->id = *id;
-    }
+    if (timer == NULL)
+        return -ENOMEM;
+    timer->id = *id;
     heap_set(&t->by_time, &timer->node, at);
     return 0;
 }

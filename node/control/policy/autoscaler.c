@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/collections/omap_records.h"
 #include "node/control/tasks/replica_count.h"
 #include "node/control/tasks/service.h"
 
@@ -24,32 +25,10 @@ struct watch {
     mono_ns limited_until;
 };
 
-static void free_values(struct omap *m)
-{
-    for (const struct omap_node *n = omap_first(m); n != NULL; n = omap_next(n))
-        free(omap_value(n));
-    omap_deinit(m);
-    omap_init(m);
-}
-
-/* Zeros at first; NULL: no memory. */
-static void *find_or_add(struct omap *m, const struct id *id, size_t size)
-{
-    void *value = omap_get(m, id_slice(id));
-
-    if (value != NULL)
-        return value;
-    value = calloc(1, size);
-    if (value != NULL && omap_set(m, id_slice(id), value) == 0)
-        return value;
-    free(value);
-    return NULL;
-}
-
 void autoscaler_clear(struct autoscaler *a)
 {
-    free_values(&a->samples);
-    free_values(&a->watches);
+    omap_free_records(&a->samples);
+    omap_free_records(&a->watches);
     timers_clear(&a->due);
 }
 
@@ -73,7 +52,7 @@ void autoscaler_measured(struct autoscaler *a, const struct store *s, const stru
     if (t == NULL || !t->measured || !id_equal(&t->node_id, node) ||
         t->status.state != TASK_RUNNING)
         return;
-    sample = find_or_add(&a->samples, &t->id, sizeof(*sample));
+    sample = omap_open_record(&a->samples, id_slice(&t->id), sizeof(*sample));
     if (sample == NULL)
         return; /* the task counts as not measured */
     old = sample->counters;
@@ -199,7 +178,7 @@ static void scale(struct plan *p, struct service *s, const struct autoscale_rule
 static void decide(struct autoscaler *a, struct plan *p, const struct id *id,
                    const struct autoscale_rule *rule)
 {
-    struct watch *w = find_or_add(&a->watches, id, sizeof(*w));
+    struct watch *w = omap_open_record(&a->watches, id_slice(id), sizeof(*w));
     struct service *s = plan_edit_service(p, id);
     struct autoscale_decision d;
     struct autoscale_load load;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/collections/omap_records.h"
 #include "node/control/plan/leave.h"
 #include "node/control/schedule/constraint.h"
 #include "node/control/schedule/impl.h"
@@ -56,10 +57,8 @@ static void subtract_ended(struct schedule *s, struct plan *p)
          n = omap_next(n)) {
         const struct task *t, *stored;
         struct candidate *c;
-        struct id id;
-        int rc = id_parse(omap_key(n), &id);
+        struct id id = omap_key_id(n);
 
-        CHECK(rc == 0); /* keys are ids */
         t = plan_get_task(p, &id);
         stored = t != NULL && task_holds_resources(t) ? NULL : store_task(p->store, &id);
         c = stored != NULL && task_holds_resources(stored) ? schedule_candidate(s, &stored->node_id)

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/collections/omap_records.h"
 
 struct entry {
     struct id id;
@@ -22,9 +23,7 @@ void agenda_init(struct agenda *a)
 
 void agenda_clear(struct agenda *a)
 {
-    for (const struct omap_node *n = omap_first(&a->services); n != NULL; n = omap_next(n))
-        free(omap_value(n));
-    omap_deinit(&a->services);
+    omap_free_records(&a->services);
     agenda_init(a);
 }
 
@@ -43,11 +42,9 @@ int agenda_add(struct agenda *a, const struct id *service)
     struct entry *e = omap_get(&a->services, id_slice(service));
 
     if (e == NULL) {
-        e = calloc(1, sizeof(*e));
-        if (e == NULL || omap_set(&a->services, id_slice(service), e) < 0) {
-            free(e);
+        e = omap_add_record(&a->services, id_slice(service), sizeof(*e));
+        if (e == NULL)
             return -ENOMEM;
-        }
         e->id = *service;
         list_init(&e->link);
     }

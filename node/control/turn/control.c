@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "base/collections/list.h"
+#include "base/collections/omap_records.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/text/endpoint.h"
@@ -122,10 +123,7 @@ static void drop_reports(struct control *c)
 
 static void drop_reporters(struct control *c)
 {
-    for (const struct omap_node *n = omap_first(&c->reporters); n != NULL; n = omap_next(n))
-        free(omap_value(n));
-    omap_deinit(&c->reporters);
-    omap_init(&c->reporters);
+    omap_free_records(&c->reporters);
     list_init(&c->untold);
 }
 
@@ -268,14 +266,11 @@ bool control_routed(struct control *c, uint64_t index)
     if (!is_due)
         return false;
     for (const struct omap_node *n = omap_first(&c->awaiting); n != NULL; n = omap_next(n)) {
-        struct id service;
-        int rc = id_parse(omap_key(n), &service);
+        struct id service = omap_key_id(n);
 
-        CHECK(rc == 0); /* keys are ids */
         mark_dirty(c, &service);
     }
     omap_deinit(&c->awaiting);
-    omap_init(&c->awaiting);
     return true;
 }
 
@@ -293,11 +288,9 @@ static struct reporter *reporter_of(struct control *c, const struct id *node)
 
     if (r != NULL)
         return r;
-    r = calloc(1, sizeof(*r));
-    if (r == NULL || omap_set(&c->reporters, id_slice(node), r) < 0) {
-        free(r);
+    r = omap_add_record(&c->reporters, id_slice(node), sizeof(*r));
+    if (r == NULL)
         return NULL;
-    }
     r->node = *node;
     list_init(&r->untold);
     return r;

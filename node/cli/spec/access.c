@@ -49,7 +49,9 @@ static bool has_same_target(const json_t *entry, const json_t *other)
                        y.target.len > 0 ? y.target : y.source);
 }
 
-const struct spec_entry spec_device_entry = { read_device, has_same_target, NULL, is_same_device };
+const struct spec_entry spec_device_entry = { .read = read_device,
+                                              .same = has_same_target,
+                                              .is = is_same_device };
 
 /* --- Labels */
 

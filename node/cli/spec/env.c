@@ -49,7 +49,7 @@ static bool is_named(const json_t *entry, const json_t *key)
     return has_key(entry, json_string_value(key), json_string_length(key));
 }
 
-const struct spec_entry spec_env_entry = { read_variable, is_same, NULL, is_named };
+const struct spec_entry spec_env_entry = { .read = read_variable, .same = is_same, .is = is_named };
 
 #define OPTION "env-file"
 

@@ -91,12 +91,6 @@ static int read_config(const struct spec_names *names, const char *option, const
     return read_file(&config, names, option, text, out);
 }
 
-static bool is_same(const json_t *entry, const json_t *added)
-{
-    return json_equal(json_object_get(json_object_get(entry, "File"), "Name"),
-                      json_object_get(json_object_get(added, "File"), "Name")) != 0;
-}
-
 static bool is_secret(const json_t *entry, const json_t *name)
 {
     return json_equal(json_object_get(entry, secret.name), name) != 0 ||
@@ -109,5 +103,9 @@ static bool is_config(const json_t *entry, const json_t *name)
            json_equal(json_object_get(entry, config.id), name) != 0;
 }
 
-const struct spec_entry spec_secret_entry = { read_secret, is_same, NULL, is_secret };
-const struct spec_entry spec_config_entry = { read_config, is_same, NULL, is_config };
+const struct spec_entry spec_secret_entry = { .read = read_secret,
+                                              .is = is_secret,
+                                              .key = "File.Name" };
+const struct spec_entry spec_config_entry = { .read = read_config,
+                                              .is = is_config,
+                                              .key = "File.Name" };

@@ -21,19 +21,4 @@ static int read_generic(const struct spec_names *names, const char *option, cons
     return ok ? 0 : spec_refuse(option, text, "must be KIND=COUNT, such as gpu=1");
 }
 
-static const json_t *kind_of(const json_t *entry)
-{
-    return json_object_get(json_object_get(entry, DISCRETE), "Kind");
-}
-
-static bool is_kind(const json_t *entry, const json_t *kind)
-{
-    return json_equal(kind_of(entry), kind) != 0;
-}
-
-static bool is_same(const json_t *entry, const json_t *added)
-{
-    return is_kind(entry, kind_of(added));
-}
-
-const struct spec_entry spec_generic_entry = { read_generic, is_same, NULL, is_kind };
+const struct spec_entry spec_generic_entry = { .read = read_generic, .key = DISCRETE ".Kind" };

@@ -4,18 +4,31 @@
 
 #include "base/err.h"
 
-static void remove_where(json_t *array, bool (*is)(const json_t *, const json_t *),
-                         const json_t *what)
+static json_t *key_of(const struct spec_entry *entry, json_t *item)
 {
-    for (size_t i = json_array_size(array); i-- > 0;)
-        if (is(json_array_get(array, i), what))
-            (void)json_array_remove(array, i);
+    return entry->key != NULL ? spec_at(item, entry->key) : item;
 }
 
-static void place(json_t *array, bool (*same)(const json_t *, const json_t *), json_t *added)
+void spec_list_remove(const struct spec_entry *entry, json_t *array, const json_t *name)
+{
+    for (size_t i = json_array_size(array); i-- > 0;) {
+        json_t *held = json_array_get(array, i);
+
+        if (entry->is != NULL ? entry->is(held, name) : json_equal(key_of(entry, held), name))
+            (void)json_array_remove(array, i);
+    }
+}
+
+static bool replaces(const struct spec_entry *entry, json_t *held, json_t *added)
+{
+    return entry->same != NULL ? entry->same(held, added)
+                               : json_equal(key_of(entry, held), key_of(entry, added));
+}
+
+static void place(const struct spec_entry *entry, json_t *array, json_t *added)
 {
     for (size_t i = 0; i < json_array_size(array); i++)
-        if (same(json_array_get(array, i), added)) {
+        if (replaces(entry, json_array_get(array, i), added)) {
             (void)json_array_set(array, i, added);
             return;
         }
@@ -29,7 +42,7 @@ int spec_list_add(const struct spec_entry *entry, const struct spec_names *names
     int rc = entry->read(names, option, text, entries);
 
     for (size_t i = 0; i < json_array_size(entries) && rc == 0; i++)
-        place(spec_array(spec, path), entry->same, json_array_get(entries, i));
+        place(entry, spec_array(spec, path), json_array_get(entries, i));
     json_decref(entries);
     return rc;
 }
@@ -51,7 +64,7 @@ static int remove_entries(const struct option *o, const struct spec_names *names
     else
         (void)json_array_append_new(wanted, json_string(text));
     for (size_t i = 0; i < json_array_size(wanted) && rc == 0; i++)
-        remove_where(held, entry->is, json_array_get(wanted, i));
+        spec_list_remove(entry, held, json_array_get(wanted, i));
     json_decref(wanted);
     return rc;
 }

@@ -28,6 +28,9 @@ struct spec_entry {
     /* Appends what NAME-rm `text` refers to, in the form that is() takes; NULL: the text itself. */
     int (*name)(const struct spec_names *names, const char *option, const char *text, json_t *out);
     bool (*is)(const json_t *entry, const json_t *name);
+    /* The path of the member that identifies an entry. It is compared where `same` or `is` is NULL;
+     * without it the whole entry is. */
+    const char *key;
 };
 
 /* The kinds, each in the file of its noun. */
@@ -53,6 +56,9 @@ const char *spec_mount_problem(const json_t *mount);
 /* Adds what `text` stands for to the list at `path`; `option` is for errors. */
 NODISCARD int spec_list_add(const struct spec_entry *entry, const struct spec_names *names,
                             const char *option, const char *text, const char *path, json_t *spec);
+
+/* Removes the entries of `array` that `name`, in the form that is() takes, refers to. */
+void spec_list_remove(const struct spec_entry *entry, json_t *array, const json_t *name);
 
 /* Puts each option that was given and has a path into `spec`: first what NAME-rm removes, then the
  * rest in the order of the table.  ERR_INVALID, ERR_NOT_FOUND: the reason has been printed */

@@ -80,14 +80,4 @@ static int read_mount(const struct spec_names *names, const char *option, const 
     return problem == NULL ? rc : spec_refuse(option, text, problem);
 }
 
-static bool is_at(const json_t *entry, const json_t *target)
-{
-    return json_equal(json_object_get(entry, "Target"), target) != 0;
-}
-
-static bool is_same(const json_t *entry, const json_t *added)
-{
-    return is_at(entry, json_object_get(added, "Target"));
-}
-
-const struct spec_entry spec_mount_entry = { read_mount, is_same, NULL, is_at };
+const struct spec_entry spec_mount_entry = { .read = read_mount, .key = "Target" };

@@ -50,4 +50,6 @@ static bool is_same(const json_t *entry, const json_t *added)
     return json_equal(json_object_get(entry, "Target"), json_object_get(added, "Target")) != 0;
 }
 
-const struct spec_entry spec_network_entry = { read_network, is_same, read_network, is_same };
+const struct spec_entry spec_network_entry = {
+    .read = read_network, .same = is_same, .name = read_network, .is = is_same
+};

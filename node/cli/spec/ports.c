@@ -173,4 +173,6 @@ static bool is_named(const json_t *entry, const json_t *name)
            (json_object_get(name, "PublishMode") == NULL || has_same(entry, name, "PublishMode"));
 }
 
-const struct spec_entry spec_port_entry = { read_ports, is_same, name_ports, is_named };
+const struct spec_entry spec_port_entry = {
+    .read = read_ports, .same = is_same, .name = name_ports, .is = is_named
+};

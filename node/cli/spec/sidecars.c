@@ -51,26 +51,6 @@ static int read_sidecar(const struct spec_names *names, const char *option, cons
     return rc;
 }
 
-static bool is_named(const json_t *entry, const json_t *name)
-{
-    return json_equal(json_object_get(entry, "Name"), name) != 0;
-}
-
-static bool is_same(const json_t *entry, const json_t *added)
-{
-    return is_named(entry, json_object_get(added, "Name"));
-}
-
-static void remove_named(json_t *list, const char *text)
-{
-    json_t *name = json_string(text);
-
-    for (size_t i = json_array_size(list); i-- > 0;)
-        if (is_named(json_array_get(list, i), name))
-            (void)json_array_remove(list, i);
-    json_decref(name);
-}
-
 static int set_label(json_t *labels, const json_t *list)
 {
     char *text;
@@ -88,7 +68,7 @@ static int set_label(json_t *labels, const json_t *list)
 
 int spec_sidecars_apply(const struct args *a, const char *add, const char *remove, json_t *spec)
 {
-    static const struct spec_entry entry = { read_sidecar, is_same, NULL, is_named };
+    static const struct spec_entry entry = { .read = read_sidecar, .key = "Name" };
     static const struct str_list none;
     const struct str_list *added = args_list(a, add);
     const struct str_list *removed = remove == NULL ? &none : args_list(a, remove);
@@ -101,8 +81,12 @@ int spec_sidecars_apply(const struct args *a, const char *add, const char *remov
     holder = json_pack("{s:o}", "List", json_loads(text == NULL ? "[]" : text, 0, NULL));
     if (!json_is_array(json_object_get(holder, "List")))
         rc = spec_refuse("container-label", SIDECARS_LABEL, "must be a JSON array");
-    for (size_t i = 0; i < removed->count && rc == 0; i++)
-        remove_named(spec_at(holder, "List"), removed->items[i]);
+    for (size_t i = 0; i < removed->count && rc == 0; i++) {
+        json_t *name = json_string(removed->items[i]);
+
+        spec_list_remove(&entry, spec_at(holder, "List"), name);
+        json_decref(name);
+    }
     for (size_t i = 0; i < added->count && rc == 0; i++)
         rc = spec_list_add(&entry, NULL, add, added->items[i], "List", holder);
     if (rc == 0)

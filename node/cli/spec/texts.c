@@ -7,11 +7,6 @@
 #include "node/cli/spec/list.h"
 #include "node/object/task_spec.h"
 
-static bool is_text(const json_t *entry, const json_t *text)
-{
-    return json_equal(entry, text) != 0;
-}
-
 static int append_text(const char *option, const char *text, json_t *out)
 {
     return json_array_append_new(out, json_string(text)) < 0
@@ -26,7 +21,7 @@ static int read_text(const struct spec_names *names, const char *option, const c
     return append_text(option, text, out);
 }
 
-const struct spec_entry spec_text_entry = { read_text, is_text, NULL, is_text };
+const struct spec_entry spec_text_entry = { .read = read_text };
 
 /* --- Addresses */
 
@@ -45,7 +40,7 @@ static int read_address(const struct spec_names *names, const char *option, cons
                             : spec_refuse(option, text, "must be an IP address, such as 10.1.2.3");
 }
 
-const struct spec_entry spec_address_entry = { read_address, is_text, NULL, is_text };
+const struct spec_entry spec_address_entry = { .read = read_address };
 
 /* --- Hosts: NAME:ADDRESS on the command line, "ADDRESS NAME" in a spec. A name may have several
  * addresses, so an added entry replaces none. */
@@ -81,7 +76,7 @@ static bool is_host(const json_t *entry, const json_t *wanted)
                                  strncmp(text + len + 1, line, (size_t)(blank - line)) == 0);
 }
 
-const struct spec_entry spec_host_entry = { read_host, is_text, NULL, is_host };
+const struct spec_entry spec_host_entry = { .read = read_host, .is = is_host };
 
 /* --- Preferences of placement: {"Spread":{"SpreadDescriptor":KEY}} */
 
@@ -99,5 +94,5 @@ static int read_preference(const struct spec_names *names, const char *option, c
                : 0;
 }
 
-const struct spec_entry spec_preference_entry = { read_preference, is_text, read_preference,
-                                                  is_text };
+const struct spec_entry spec_preference_entry = { .read = read_preference,
+                                                  .name = read_preference };

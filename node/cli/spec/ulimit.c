@@ -49,14 +49,4 @@ static int read_ulimit(const struct spec_names *names, const char *option, const
                : 0;
 }
 
-static bool is_named(const json_t *entry, const json_t *name)
-{
-    return json_equal(json_object_get(entry, "Name"), name) != 0;
-}
-
-static bool is_same(const json_t *entry, const json_t *added)
-{
-    return is_named(entry, json_object_get(added, "Name"));
-}
-
-const struct spec_entry spec_ulimit_entry = { read_ulimit, is_same, NULL, is_named };
+const struct spec_entry spec_ulimit_entry = { .read = read_ulimit, .key = "Name" };

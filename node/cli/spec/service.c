@@ -5,12 +5,11 @@
 
 #include "base/err.h"
 #include "node/cli/spec/access.h"
-#include "node/cli/spec/allow.h"
 #include "node/cli/spec/caps.h"
 #include "node/cli/spec/env.h"
 #include "node/cli/spec/health.h"
-#include "node/cli/spec/https.h"
 #include "node/cli/spec/labels.h"
+#include "node/cli/spec/list_labels.h"
 #include "node/cli/spec/sidecars.h"
 
 #define CONTAINER "TaskTemplate.ContainerSpec"
@@ -110,9 +109,7 @@ static int apply(const struct args *a, const struct spec_names *names, json_t *s
     if (rc == 0)
         rc = set_replicas(a, spec);
     if (rc == 0)
-        rc = spec_https_apply(a, spec);
-    if (rc == 0)
-        rc = spec_allow_apply(a, spec);
+        rc = spec_list_labels_apply(a, spec);
     if (rc == 0)
         rc = spec_health_apply(a, container);
     if (rc == 0)

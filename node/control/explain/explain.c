@@ -526,21 +526,12 @@ static void explain_slots(struct explainer *e, const struct slots *slots)
 
 /* --- The service */
 
-static uint64_t count_live(const struct slots *slots)
-{
-    uint64_t live = 0;
-
-    for (size_t i = 0; i < slots->count; i++)
-        live += !id_is_none(&slots->items[i].live);
-    return live;
-}
-
 /* The number of replicas differs from the spec until the leader has reconciled the service. */
 static void explain_replicas(struct explainer *e, const struct slots *slots)
 {
     const struct replicated *mode = e->s->spec.mode.replicated;
     uint64_t wanted = mode == NULL || mode->replicas == NULL ? 1 : *mode->replicas;
-    uint64_t live = count_live(slots);
+    uint64_t live = slots_count_live(slots);
 
     if (service_is_global(&e->s->spec) || service_is_job(&e->s->spec))
         return;
@@ -562,7 +553,7 @@ static void explain_no_slots(struct explainer *e, const struct slots *slots)
                           .labels = e->s->spec.labels,
                           .ports = e->s->endpoint.ports };
 
-    if (service_is_global(&e->s->spec) && count_live(slots) == 0 &&
+    if (service_is_global(&e->s->spec) && slots_count_live(slots) == 0 &&
         !periodic_is_waiting(&e->p, e->s))
         explain_placement(e, explain_service_reason(e, WHY_NO_SUITABLE_NODE), &probe);
 }
@@ -611,8 +602,8 @@ static void conclude(struct explainer *e, const struct slots *slots)
     else if (wrong == 0)
         explain_text(e, &out->message, "all tasks have converged, the service has not");
     else
-        explain_text(e, &out->message, "%" PRIu64 " of %" PRIu64 " tasks %s not converged", wrong,
-                     count_live(slots), wrong == 1 ? "has" : "have");
+        explain_text(e, &out->message, "%" PRIu64 " of %zu tasks %s not converged", wrong,
+                     slots_count_live(slots), wrong == 1 ? "has" : "have");
 }
 
 int explain_service(const struct store *s, wall_ns now, const struct id *service,

@@ -28,7 +28,7 @@ const char *node_name(const struct node *n);
 /* The first one, also if it is demoted but still a member of Raft; NULL: all have it. */
 const struct node *manager_lacking(const struct store *s, enum capability c);
 
-/* A node that has announced that it leaves counts as down too. */
+/* A node that has announced that it stops counts as down too. */
 static inline bool node_is_down(const struct node *n)
 {
     return n->status.state == NODE_DOWN || n->status.state == NODE_DISCONNECTED;

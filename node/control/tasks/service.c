@@ -125,7 +125,7 @@ void service_restart_dead(struct plan *p, const struct service *s, struct slots 
 
 /* --- Replicated: as many slots as asked for */
 
-static size_t count_live(const struct slots *slots)
+size_t slots_count_live(const struct slots *slots)
 {
     size_t count = 0;
 
@@ -156,7 +156,7 @@ void service_open_slots(struct plan *p, const struct service *s, const struct sl
 static void reconcile_replicated(struct plan *p, const struct service *s, struct slots *slots)
 {
     uint64_t wanted = service_replicas(&s->spec);
-    size_t live = count_live(slots), surplus = 0;
+    size_t live = slots_count_live(slots), surplus = 0;
 
     while (live - surplus > wanted && plan_step(p))
         surplus++;

@@ -39,6 +39,7 @@ struct slots {
 /* service.c: reconciles one service, which may be gone. Returns nothing: the plan has it all. */
 void service_reconcile(struct plan *p, struct allocator *a, struct schedule **s,
                        const struct id *service_id);
+size_t slots_count_live(const struct slots *slots);
 
 /* slots.c: a service's tasks, ordered by slot and age; the end of the slot that starts at
  * `begin`. */

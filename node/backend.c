@@ -85,9 +85,8 @@ static enum reachability reachability(void *ctx, const struct id *node)
 
 static void refuse(api_proposed done, void *owner)
 {
-    struct fault why;
+    const struct fault why = { "This node is not a swarm manager." };
 
-    (void)snprintf(why.text, sizeof(why.text), "This node is not a swarm manager.");
     done(owner, ERR_UNAVAILABLE, &why);
 }
 

@@ -2,7 +2,6 @@
 #include "node/daemon_options.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 

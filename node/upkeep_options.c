@@ -2,7 +2,6 @@
 #include "node/upkeep_options.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"

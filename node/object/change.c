@@ -3,7 +3,6 @@
 
 #include <errno.h>
 
-#include "base/check.h"
 #include "base/err.h"
 
 /* One transaction fits one log entry with room for its frame. */

@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/time/time_text.h"
 
 /* A program that starts quickly does not wait a whole interval for its first check. */
 #define START_PERIOD_NS   ((int64_t)(2 * NS_PER_S))

@@ -1,7 +1,6 @@
 /* Defines the types of this folder from their field tables. */
 #include "node/object/change.h"
 #include "node/object/dispatch.h"
-#include "node/object/kind.h"
 
 FIELDS_DEFINE(version, VERSION_FIELDS);
 FIELDS_DEFINE(object, OBJECT_HEAD_FIELDS);

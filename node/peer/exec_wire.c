@@ -2,7 +2,6 @@
 #include "node/peer/exec_wire.h"
 
 #include "base/err.h"
-#include "base/fields/impl.h"
 
 FIELDS_DEFINE(exec_request, EXEC_REQUEST_FIELDS);
 FIELDS_DEFINE(exec_window, EXEC_WINDOW_FIELDS);

@@ -6,7 +6,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/collections/list.h"
 #include "base/err.h"
 #include "base/sys/socket.h"
 

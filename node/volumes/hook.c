@@ -1,6 +1,5 @@
 /* The command that runs before a backup, in the oldest running container that mounts the volume. */
 #include <errno.h>
-#include <string.h>
 
 #include "base/check.h"
 #include "base/err.h"

@@ -1,5 +1,4 @@
 /* node/api/cluster/nodes.c - /nodes. */
-#include "base/err.h"
 #include "base/fields/json_builder.h"
 #include "node/api/cluster/tls_info.h"
 #include "node/api/http/server.h"

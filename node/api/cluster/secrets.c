@@ -3,7 +3,6 @@
  *
  * A secret's data never leaves the managers this way: its field is SECRET, so JSON leaves it
  * out. A config's data does. */
-#include "base/attr.h"
 #include "base/err.h"
 #include "base/slice.h"
 #include "node/api/cluster/certificates.h"

@@ -1,7 +1,6 @@
 /* node/api/cluster/tasks.c - /tasks. */
 #include <stdio.h>
 
-#include "base/err.h"
 #include "base/fields/json_builder.h"
 #include "base/slice.h"
 #include "node/api/http/server.h"

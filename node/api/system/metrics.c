@@ -3,12 +3,10 @@
  * It does not ask the other managers, because figures must also come while there is no leader. */
 #include <dirent.h>
 #include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "base/err.h"
 #include "base/slice.h"
 #include "base/sys/clock.h"
 #include "base/sys/file.h"

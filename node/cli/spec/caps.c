@@ -4,8 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/err.h"
-
 static size_t find(const json_t *list, const char *name)
 {
     size_t i = 0;

@@ -2,7 +2,6 @@
 
 #include <string.h>
 
-#include "base/err.h"
 #include "base/fields/jansson_compat.h"
 #include "node/cli/spec/container_network.h"
 #include "node/cli/spec/container_options.h"

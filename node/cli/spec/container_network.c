@@ -1,7 +1,6 @@
 #include "node/cli/spec/container_network.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/slice.h"

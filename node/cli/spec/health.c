@@ -2,8 +2,6 @@
 
 #include <string.h>
 
-#include "base/err.h"
-
 const struct option_def spec_health_options[] = {
     { .name = "health-cmd",
       .placeholder = "COMMAND",

@@ -1,9 +1,5 @@
 #include "node/cli/spec/list.h"
 
-#include <string.h>
-
-#include "base/err.h"
-
 static json_t *key_of(const struct spec_entry *entry, json_t *item)
 {
     return entry->key != NULL ? spec_at(item, entry->key) : item;

@@ -1,8 +1,6 @@
 /* Mounts: "type=volume,source=data,target=/data,readonly". The target identifies a mount. */
-#include <stdio.h>
 #include <string.h>
 
-#include "base/err.h"
 #include "base/slice.h"
 #include "node/cli/spec/list.h"
 #include "node/cli/spec/parts.h"

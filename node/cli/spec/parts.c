@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/err.h"
 #include "node/cli/spec/words.h"
 
 static const struct spec_row *find_row(const struct spec_row *rows, const char *part, size_t len)

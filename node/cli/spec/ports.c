@@ -3,7 +3,6 @@
  *
  * An added entry replaces the one with the same published port and protocol; without a published
  * port, the one with the same target port. */
-#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 

@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "base/err.h"
 #include "node/cli/spec/access.h"
 #include "node/cli/spec/caps.h"
 #include "node/cli/spec/env.h"

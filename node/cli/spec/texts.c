@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/err.h"
 #include "node/cli/spec/list.h"
 #include "node/object/task_spec.h"
 

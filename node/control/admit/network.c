@@ -1,5 +1,4 @@
 /* Requests about networks. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"

@@ -7,7 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
 #include "base/err.h"
 #include "node/control/allocate/claims.h"
 #include "node/control/allocate/host_networks.h"

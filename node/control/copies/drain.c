@@ -12,7 +12,6 @@
 #include <string.h>
 
 #include "node/control/copies/impl.h"
-#include "node/control/volumes/claim.h"
 
 /* The last task that mounted the volume says whether it is a cache. */
 static bool is_cache(const struct plan *p, const struct volume *v)

@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
 #include "base/collections/omap_records.h"
 #include "base/slice.h"
 #include "node/object/capability.h"

@@ -1,5 +1,4 @@
 /* Explains where the update or the rollback of a service stands. */
-#include <inttypes.h>
 
 #include "base/slice.h"
 #include "node/control/explain/impl.h"

@@ -1,6 +1,5 @@
 /* What a deploy has to do: its steps, and the services that it removes. */
 #include <errno.h>
-#include <stdlib.h>
 
 #include "base/err.h"
 #include "node/control/admit/impl.h"

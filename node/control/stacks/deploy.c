@@ -21,7 +21,6 @@
  *   - Time without a leader does not count towards a timeout. */
 #include <errno.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "base/err.h"
 #include "node/control/plan/plan.h"

@@ -6,7 +6,6 @@
 
 #include "base/utf8.h"
 #include "node/control/plan/nodes.h"
-#include "node/control/schedule/constraint.h"
 #include "node/control/tasks/canary.h"
 #include "node/object/sidecar.h"
 

@@ -15,7 +15,6 @@
 #include "node/control/tasks/update.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -14,7 +14,6 @@
 #include "node/control/tasks/periodic.h"
 #include "node/control/tasks/replace.h"
 #include "node/control/tasks/revisions.h"
-#include "node/object/readiness.h"
 #include "node/object/work.h"
 
 #define CRASHES_MAX 3 /* of one slot in a row: 15 s with the default restart delay */

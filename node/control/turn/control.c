@@ -10,11 +10,9 @@
 
 #include <sodium.h>
 
-#include "base/check.h"
 #include "base/collections/list.h"
 #include "base/collections/omap_records.h"
 #include "base/err.h"
-#include "base/log.h"
 #include "base/text/endpoint.h"
 #include "node/control/allocate/allocate.h"
 #include "node/control/copies/copies.h"

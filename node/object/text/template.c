@@ -2,10 +2,8 @@
  * that handles text again for each branch; one that is not taken is only checked. */
 #include "node/object/text/template.h"
 
-#include <stdio.h>
 #include <string.h>
 
-#include "base/err.h"
 #include "node/object/text/template_value.h"
 
 #define DEPTH_MAX 32 /* of conditions in conditions */

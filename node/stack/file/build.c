@@ -5,7 +5,6 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "base/err.h"
 #include "base/text/cluster_registry.h"
 #include "base/text/reference.h"
 #include "node/stack/file/reader.h"

@@ -1,5 +1,4 @@
 /* The keys of a compose service that concern whole tasks: mode, placement, updates, networks, ports. */
-#include <stdio.h>
 #include <string.h>
 
 #include "base/text/parse.h"

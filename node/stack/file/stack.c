@@ -6,7 +6,6 @@
 
 #include "base/fields/json_builder.h"
 #include "node/cli/output/printable.h"
-#include "node/object/policy.h"
 
 const struct stack_data_kind stack_data_kinds[STACK_DATA_KINDS] = {
     { "secrets", "secret", STACK_CONTAINER ".Secrets", "SecretID", "SecretName" },

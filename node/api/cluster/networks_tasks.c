@@ -3,6 +3,7 @@
 
 #include "base/fields/json_builder.h"
 #include "node/api/json/list.h"
+#include "node/control/allocate/allocate.h"
 #include "node/object/text/template.h"
 
 static const struct attachment *attachment_of(const struct task *t, const struct network *n)
@@ -88,14 +89,6 @@ static json_t *tasks_json(const struct store *store, const struct service *s,
     return list;
 }
 
-static const char *vip_of(const struct service *s, const struct network *n)
-{
-    for (size_t i = 0; i < s->endpoint.virtual_ips.count; i++)
-        if (id_equal(&s->endpoint.virtual_ips.items[i].network_id, &n->id))
-            return s->endpoint.virtual_ips.items[i].addr;
-    return NULL;
-}
-
 static json_t *ports_json(const struct service *s, const struct network *n)
 {
     json_t *list = json_array();
@@ -116,12 +109,13 @@ json_t *networks_services_json(const struct store *store, const struct network *
     struct store_iter it;
 
     STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s) {
+        const struct virtual_ip *vip = service_find_vip(s, &n->id);
         json_auto_t *tasks = tasks_json(store, s, n);
         struct json_builder b = { 0 };
 
-        if (tasks != NULL && json_array_size(tasks) == 0 && vip_of(s, n) == NULL)
+        if (tasks != NULL && json_array_size(tasks) == 0 && vip == NULL)
             continue;
-        json_put(&b, "VIP", address_json(vip_of(s, n)));
+        json_put(&b, "VIP", address_json(vip != NULL ? vip->addr : NULL));
         json_put(&b, "Ports", ports_json(s, n));
         json_put_int(&b, "LocalLBIndex", 0);
         json_put(&b, "Tasks", json_incref(tasks));

@@ -4,6 +4,7 @@
 #include "base/err.h"
 #include "base/text/parse.h"
 #include "node/control/admit/impl.h"
+#include "node/control/allocate/allocate.h"
 #include "node/control/allocate/claims.h"
 #include "node/control/allocate/host_networks.h"
 #include "overlaynet/address/ipam.h"
@@ -173,14 +174,6 @@ int admit_network_create(struct admit *a, const struct network_spec *spec, struc
 
 /* --- Removal */
 
-static bool targets_have(const struct network_target_list *targets, const struct id *id)
-{
-    for (size_t i = 0; i < targets->count; i++)
-        if (strcmp(targets->items[i].target, id->text) == 0)
-            return true;
-    return false;
-}
-
 /* Its service may have left the network, but the update has not reached this task yet. It needs
  * the ingress network only as long as the service publishes ports. */
 static bool is_wanted_on(const struct admit *a, const struct task *t, const struct network *n)
@@ -237,7 +230,8 @@ int admit_network_remove(struct admit *a, const struct id *id)
     if (check_ingress_is_spare(a, n) < 0)
         return ERR_IN_USE;
     STORE_EACH (&it, a->store, OBJECT_SERVICE, struct service, s)
-        if (targets_have(&s->spec.task.networks, id) || targets_have(&s->spec.networks, id))
+        if (network_targets_have(&s->spec.task.networks, id->text) ||
+            network_targets_have(&s->spec.networks, id->text))
             return refuse(a, ERR_IN_USE, "network %s is in use by service %s", n->spec.name,
                           s->spec.name);
     STORE_EACH (&it, a->store, OBJECT_TASK, struct task, t) {

@@ -7,6 +7,7 @@
 
 #include "base/err.h"
 #include "node/control/admit/impl.h"
+#include "node/control/allocate/allocate.h"
 #include "node/translate/placeholders.h"
 #include "node/translate/translate.h"
 #include "overlaynet/address/ip.h"
@@ -186,14 +187,6 @@ static int check_containers(const struct store *store, const struct service *s, 
 
 #define DNS_NAME_RULE "letters, digits, '-' and '_', with single dots between parts of at most 63"
 
-static bool is_on_host_network(const struct task_spec *task)
-{
-    for (size_t i = 0; i < task->networks.count; i++)
-        if (strcmp(task->networks.items[i].target, "host") == 0)
-            return true;
-    return false;
-}
-
 /* On the host's network they are only lines of a file. */
 static int check_name_servers(UNUSED const struct store *store, const struct service *s,
                               struct fault *err)
@@ -201,7 +194,7 @@ static int check_name_servers(UNUSED const struct store *store, const struct ser
     const struct dns_config *dns = s->spec.task.container->dns;
     struct ip_addr addr;
 
-    if (dns == NULL || is_on_host_network(&s->spec.task))
+    if (dns == NULL || network_targets_have(&s->spec.task.networks, "host"))
         return 0;
     for (size_t i = 0; i < dns->nameservers.count; i++)
         if (ip_parse(slice_of_str(dns->nameservers.items[i]), &addr) < 0)

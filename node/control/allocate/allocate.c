@@ -256,7 +256,15 @@ static void release_task(struct allocator *a, const struct task *t)
         ipam_release(a->ipam, id_slice(&t->attachments.items[i].network_id), id_slice(&t->id));
 }
 
-static const struct virtual_ip *find_vip(const struct service *s, const struct id *network)
+bool network_targets_have(const struct network_target_list *targets, const char *target)
+{
+    for (size_t i = 0; i < targets->count; i++)
+        if (strcmp(str_or_empty(targets->items[i].target), str_or_empty(target)) == 0)
+            return true;
+    return false;
+}
+
+const struct virtual_ip *service_find_vip(const struct service *s, const struct id *network)
 {
     for (size_t i = 0; i < s->endpoint.virtual_ips.count; i++)
         if (id_equal(&s->endpoint.virtual_ips.items[i].network_id, network))
@@ -270,7 +278,7 @@ static void on_service(struct allocator *a, const struct service *before,
     for (size_t i = 0; before != NULL && i < before->endpoint.virtual_ips.count; i++) {
         const struct id *network = &before->endpoint.virtual_ips.items[i].network_id;
 
-        if (after == NULL || find_vip(after, network) == NULL)
+        if (after == NULL || service_find_vip(after, network) == NULL)
             ipam_release(a->ipam, id_slice(network), id_slice(&before->id));
     }
 }
@@ -606,7 +614,7 @@ static bool is_allocated(const struct service *s, const struct network_wish *wis
     if (s->endpoint.virtual_ips.count != (vip ? count : 0))
         return false;
     for (size_t i = 0; vip && i < count; i++)
-        if (find_vip(s, &wishes[i].network_id) == NULL)
+        if (service_find_vip(s, &wishes[i].network_id) == NULL)
             return false;
     return true;
 }
@@ -637,7 +645,7 @@ bool allocate_service(struct allocator *a, struct plan *p, const struct id *serv
         count = 0;
     drop_vips(a, s, wishes, count);
     for (size_t i = 0; i < count; i++)
-        if (find_vip(s, &wishes[i].network_id) == NULL &&
+        if (service_find_vip(s, &wishes[i].network_id) == NULL &&
             !allocate_vip(a, p, s, &wishes[i].network_id, why))
             ok = false;
     return ok;

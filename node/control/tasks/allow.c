@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/buf.h"
+#include "node/control/allocate/allocate.h"
 #include "node/control/plan/leave.h"
 #include "node/control/plan/nodes.h"
 #include "node/https/hosts.h"
@@ -30,17 +31,9 @@ const struct id *allow_isolated_network(const struct store *store)
     return network == NULL ? NULL : &network->id;
 }
 
-static bool has_target(const struct task_spec *spec, const char *target)
-{
-    for (size_t i = 0; i < spec->networks.count; i++)
-        if (strcmp(str_or_empty(spec->networks.items[i].target), str_or_empty(target)) == 0)
-            return true;
-    return false;
-}
-
 bool allow_uses_network(const struct task_spec *spec, const struct id *network)
 {
-    return network != NULL && has_target(spec, network->text);
+    return network != NULL && network_targets_have(&spec->networks, network->text);
 }
 
 /* --- What a service's tasks are to have */
@@ -206,7 +199,7 @@ void allow_reconcile(struct plan *p, const struct service *s)
 bool allow_share_network(const struct task_spec *a, const struct task_spec *b)
 {
     for (size_t i = 0; i < a->networks.count; i++)
-        if (has_target(b, a->networks.items[i].target))
+        if (network_targets_have(&b->networks, a->networks.items[i].target))
             return true;
     return false;
 }

@@ -4,8 +4,8 @@
 
 #include <errno.h>
 #include <stdlib.h>
-#include <string.h>
 
+#include "node/control/allocate/allocate.h"
 #include "node/control/schedule/constraint.h"
 #include "node/control/tasks/allow.h"
 #include "node/control/tasks/canary.h"
@@ -22,10 +22,7 @@ uint64_t service_replicas(const struct service_spec *spec)
 
 bool service_uses_host_network(const struct service_spec *spec)
 {
-    for (size_t i = 0; i < spec->task.networks.count; i++)
-        if (strcmp(spec->task.networks.items[i].target, "host") == 0)
-            return true;
-    return false;
+    return network_targets_have(&spec->task.networks, "host");
 }
 
 /* --- New tasks */

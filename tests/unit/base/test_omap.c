@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "base/collections/omap_records.h"
 #include "base/prng.h"
 #include "tests/support/oom.h"
 #include "tests/support/unit.h"
@@ -239,6 +240,27 @@ TEST(test_out_of_memory_changes_nothing)
     omap_deinit(&m);
 }
 
+TEST(test_a_record_is_added_once_and_zeroed)
+{
+    const struct slice key = slice_of_str("a");
+    struct omap m;
+    int *record;
+
+    omap_init(&m);
+    for (unsigned n = 1; n <= 2; n++) { /* the record, then the map's node */
+        oom_fail_at(n);
+        assert_null(omap_open_record(&m, key, sizeof(*record)));
+        assert_true(oom_has_failed());
+        assert_int_equal(m.count, 0);
+    }
+    record = omap_open_record(&m, key, sizeof(*record));
+    assert_non_null(record);
+    assert_int_equal(*record, 0);
+    assert_ptr_equal(omap_open_record(&m, key, sizeof(*record)), record);
+    omap_free_records(&m);
+    assert_null(omap_first(&m));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -247,6 +269,7 @@ int main(void)
         cmocka_unit_test(test_depth_of_small_trees_is_exactly_bounded),
         cmocka_unit_test(test_nodes_stay_valid_while_others_change),
         cmocka_unit_test(test_out_of_memory_changes_nothing),
+        cmocka_unit_test(test_a_record_is_added_once_and_zeroed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

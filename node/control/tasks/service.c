@@ -4,8 +4,8 @@
 
 #include <errno.h>
 #include <stdlib.h>
-#include <string.h>
 
+#include "node/control/allocate/allocate.h"
 #include "node/control/schedule/constraint.h"
 #include "node/control/tasks/allow.h"
 #include "node/control/tasks/canary.h"
@@ -22,10 +22,7 @@ uint64_t service_replicas(const struct service_spec *spec)
 
 bool service_uses_host_network(const struct service_spec *spec)
 {
-    for (size_t i = 0; i < spec->task.networks.count; i++)
-        if (strcmp(spec->task.networks.items[i].target, "host") == 0)
-            return true;
-    return false;
+    return network_targets_have(&spec->task.networks, "host");
 }
 
 /* --- New tasks */
@@ -125,7 +122,7 @@ void service_restart_dead(struct plan *p, const struct service *s, struct slots 
 
 /* --- Replicated: as many slots as asked for */
 
-static size_t count_live(const struct slots *slots)
+size_t slots_count_live(const struct slots *slots)
 {
     size_t count = 0;
 
@@ -156,7 +153,7 @@ void service_open_slots(struct plan *p, const struct service *s, const struct sl
 static void reconcile_replicated(struct plan *p, const struct service *s, struct slots *slots)
 {
     uint64_t wanted = service_replicas(&s->spec);
-    size_t live = count_live(slots), surplus = 0;
+    size_t live = slots_count_live(slots), surplus = 0;
 
     while (live - surplus > wanted && plan_step(p))
         surplus++;

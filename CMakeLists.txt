@@ -276,7 +276,7 @@ shoal_library(node_control_stacks DIR node/control/stacks PURE
   USES base node_object node_store node_https node_control_plan node_control_tasks node_control_policy
        node_control_admit)
 shoal_library(node_control_explain DIR node/control/explain PURE
-  USES base node_object node_https node_report node_store node_control_stacks node_control_plan node_control_schedule node_control_tasks
+  USES base node_object node_https node_report node_release node_store node_control_stacks node_control_plan node_control_schedule node_control_tasks
        node_control_policy node_control_volumes node_control_allocate node_control_maintenance overlaynet_address)
 shoal_library(node_control_maintenance DIR node/control/maintenance PURE
   USES base node_object node_store node_release node_control_plan node_control_admit)

@@ -2,6 +2,7 @@
  * signal handling. They do not exit with their parent: it kills those that must not stay. */
 #include "base/sys/process.h"
 #include "base/attr.h"
+#include "base/err.h"
 #include "base/sys/clock.h"
 #include "base/sys/file.h"
 #include "base/text/parse.h"

@@ -4,13 +4,14 @@
 #include <string.h>
 #include <unistd.h>
 
+#include <sodium.h>
+
 #include "base/err.h"
 #include "base/sys/file.h"
 #include "node/cli/client/operation_wait.h"
 #include "node/cli/commands.h"
 #include "node/cli/output/printable.h"
 #include "node/release/release.h"
-#include "runtime/host/digest.h"
 
 #define SUMS_LEN_MAX (64 * KIB)
 
@@ -142,8 +143,8 @@ static bool read_file(const char *path, struct buf *out)
 /* `sums` may be empty. NULL: the error has been printed. */
 static json_t *describe_file(const char *path, struct slice sums)
 {
-    char expected[RELEASE_SUM_CAP];
-    struct digest digest;
+    char expected[RELEASE_SUM_CAP], found[RELEASE_SUM_CAP];
+    uint8_t sum[crypto_hash_sha256_BYTES];
     struct buf bytes;
     bool is_read;
 
@@ -156,17 +157,17 @@ static json_t *describe_file(const char *path, struct slice sums)
     }
     buf_init(&bytes, RELEASE_FILE_MAX);
     is_read = read_file(path, &bytes);
-    digest = digest_of(buf_slice(&bytes));
+    (void)crypto_hash_sha256(sum, bytes.ptr, bytes.len); /* always 0 */
+    (void)sodium_bin2hex(found, sizeof(found), sum, sizeof(sum));
     buf_deinit(&bytes);
     if (!is_read)
         return NULL;
-    if (sums.len > 0 &&
-        (!release_sum(sums, path, expected) || strcmp(expected, digest_hex(&digest)) != 0)) {
+    if (sums.len > 0 && (!release_sum(sums, path, expected) || strcmp(expected, found) != 0)) {
         (void)fprintf(stderr, "shoal: %s does not match " RELEASE_SUMS_NAME "; fetch it again\n",
                       path);
         return NULL;
     }
-    return json_pack("{s:s,s:s}", "Name", name_of(path), "Digest", digest.text);
+    return json_pack("{s:s,s:s+}", "Name", name_of(path), "Digest", "sha256:", found);
 }
 
 static bool send_file(struct invocation *in, const char *path, const json_t *file)

@@ -9,7 +9,6 @@
 #include "base/sys/file.h"
 #include "node/stack/build/context.h"
 #include "node/stack/build/ignore.h"
-#include "runtime/host/tree.h"
 #include "tests/support/unit.h"
 
 TEST(test_the_last_rule_that_applies_decides)
@@ -124,7 +123,7 @@ TEST(test_the_fingerprint_follows_contents_and_not_the_checkout)
     assert_true(has_changed(""));
     assert_true(has_changed("other"));
     assert_int_equal(chdir("/"), 0);
-    assert_int_equal(tree_remove(dir), 0);
+    assert_int_equal(system(path_of("rm -r %s", dir).text), 0);
 }
 
 int main(void)

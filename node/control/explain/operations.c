@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "node/control/explain/health.h"
+#include "node/control/maintenance/request.h"
 #include "node/object/work.h"
 #include "node/release/release.h"
 

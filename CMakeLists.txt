@@ -183,19 +183,19 @@ shoal_library(overlaynet_path DIR overlaynet/path PURE USES base overlaynet_addr
 shoal_library(overlaynet_names DIR overlaynet/names PURE USES base overlaynet_address)
 shoal_library(overlaynet_rules DIR overlaynet/rules PURE USES base overlaynet_address overlaynet_names)
 shoal_embed(overlaynet/rules/egress.c RULES_FILE ${CMAKE_SOURCE_DIR}/overlaynet/rules/egress.nft)
-shoal_library(overlaynet_lane DIR overlaynet/lane USES base base_sys overlaynet_address overlaynet_wire overlaynet_path
+shoal_library(overlaynet_datapath DIR overlaynet/datapath USES base base_sys overlaynet_address overlaynet_wire overlaynet_path
   LIBS PkgConfig::SODIUM Threads::Threads ${IPSEC_MB})
 shoal_library(overlaynet_kernel DIR overlaynet/kernel
-  USES base base_sys overlaynet_address overlaynet_wire overlaynet_rules overlaynet_lane
+  USES base base_sys overlaynet_address overlaynet_wire overlaynet_rules overlaynet_datapath
   LIBS PkgConfig::MNL PkgConfig::BPF Threads::Threads)
 shoal_library(overlaynet_control DIR overlaynet/control
-  USES base base_sys overlaynet_address overlaynet_wire overlaynet_path overlaynet_rules overlaynet_lane
+  USES base base_sys overlaynet_address overlaynet_wire overlaynet_path overlaynet_rules overlaynet_datapath
        overlaynet_kernel LIBS PkgConfig::UV)
 shoal_library(overlaynet_services DIR overlaynet/services
   USES base overlaynet_address overlaynet_names overlaynet_rules overlaynet_kernel overlaynet_control
   LIBS PkgConfig::UV PkgConfig::CARES)
 shoal_library(overlaynet DIR overlaynet
-  USES base overlaynet_address overlaynet_wire overlaynet_path overlaynet_names overlaynet_rules overlaynet_lane
+  USES base overlaynet_address overlaynet_wire overlaynet_path overlaynet_names overlaynet_rules overlaynet_datapath
        overlaynet_kernel overlaynet_control overlaynet_services)
 
 shoal_library(runtime_spec DIR runtime/spec PURE USES base)
@@ -285,13 +285,13 @@ shoal_library(node_control_operations DIR node/control/operations PURE
        node_control_stacks node_control_explain node_control_maintenance)
 shoal_library(node_control_dispatch DIR node/control/dispatch PURE
   USES base node_object node_store node_control_allocate)
-shoal_library(node_control_turn DIR node/control/turn PURE
+shoal_library(node_control_reconcile DIR node/control/reconcile PURE
   USES base node_object node_store node_control_plan node_control_allocate node_control_tasks node_control_policy
        node_control_keys node_control_volumes node_control_copies node_control_stacks)
 shoal_library(node_control DIR node/control PURE
   USES node_object node_store node_control_plan node_control_allocate node_control_schedule
        node_control_tasks node_control_policy node_control_keys node_control_admit node_control_explain
-       node_control_dispatch node_control_turn node_control_volumes node_control_copies node_control_stacks
+       node_control_dispatch node_control_reconcile node_control_volumes node_control_copies node_control_stacks
        node_control_maintenance node_control_operations)
 
 shoal_library(node_identity DIR node/identity PURE USES base node_object)
@@ -307,12 +307,12 @@ shoal_library(node_manager DIR node/manager
 shoal_library(node_agent DIR node/agent
   USES base base_sys node_object runtime_spec runtime_image runtime overlaynet_names overlaynet node_translate
   LIBS PkgConfig::UV
-  PURE_FILES agent.c footprint.c ports.c unit.c unit_ahead.c unit_status.c data.c)
+  PURE_FILES agent.c exclusive_resources.c ports.c runner.c runner_prepull.c runner_status.c data.c)
 shoal_library(node_local DIR node/local
   USES base base_sys node_object runtime_spec runtime overlaynet_address overlaynet_names overlaynet
   LIBS PkgConfig::UV PURE_FILES interface.c policy.c ports.c record.c subnets.c)
 
-shoal_library(node_shelf DIR node/maintenance/shelf USES base base_sys runtime_host node_object node_release)
+shoal_library(node_package_cache DIR node/maintenance/package_cache USES base base_sys runtime_host node_object node_release)
 
 shoal_library(node_api_json DIR node/api/json USES base runtime LIBS PkgConfig::UV)
 shoal_library(node_api_http DIR node/api/http
@@ -329,7 +329,7 @@ shoal_library(node_api_cluster DIR node/api/cluster
   USES base base_sys overlaynet_address node_object node_control_allocate node_control_tasks node_control_explain
        node_control_plan node_store node_identity node_backup node_link node_local node_api_json
        node_api_http node_api_images node_api_containers node_control_stacks node_https
-       node_control_maintenance node_shelf)
+       node_control_maintenance node_package_cache)
 shoal_library(node_api_system DIR node/api/system
   USES base base_sys node_control_tasks node_control_explain node_api_json node_api_http
        node_api_containers node_api_cluster node_control_stacks node_control_operations)
@@ -389,7 +389,7 @@ shoal_library(node_member DIR node/member
        node_host node_peer
   LIBS PkgConfig::UV PURE_FILES member_list.c)
 shoal_library(node_maintenance DIR node/maintenance
-  USES base base_sys runtime_host node_object node_release node_control_maintenance node_shelf node_host node_peer
+  USES base base_sys runtime_host node_object node_release node_control_maintenance node_package_cache node_host node_peer
        node_manager node_member LIBS PkgConfig::UV)
 shoal_embed(node/maintenance/machine.c GUARD_FILE ${CMAKE_SOURCE_DIR}/node/maintenance/guard.sh)
 shoal_library(node DIR node

@@ -32,9 +32,9 @@
 #include "node/logs/forwarder.h"
 #include "node/member/member.h"
 #include "node/options/help.h"
+#include "node/periodic_tasks.h"
 #include "node/shutdown.h"
 #include "node/task_api/task_api.h"
-#include "node/upkeep.h"
 #include "node/volumes/freeze.h"
 #include "runtime/serve.h"
 

@@ -13,7 +13,7 @@
 #include "node/object/generic.h"
 #include "node/object/host_access.h"
 #include "node/options/help.h"
-#include "node/upkeep_options.h"
+#include "node/periodic_options.h"
 #include "overlaynet/address/ip.h"
 
 #define DEVICES_MAX   256

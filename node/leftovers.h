@@ -5,7 +5,7 @@
 #define NODE_LEFTOVERS_H
 
 #include "base/attr.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "node/host/daemon_options.h"
 
 /* Whether a container may still run. */

@@ -3,7 +3,7 @@
 #define OVERLAYNET_REMOVAL_H
 
 #include "base/attr.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 
 /* Ends the process that carries the traffic, and undoes what overlay.h and services.h have left in the
  * thread's namespace: settings, then rules, then interfaces and namespaces. It stops at the first step

@@ -12,7 +12,7 @@ if(SHOAL_FUZZ)
   set(wanted "fuzz/.*")
 elseif(SHOAL_SANITIZE MATCHES "thread") # code that starts threads or hands work to them
   string(JOIN "|" wanted
-    "unit/(node|node_manager|overlaynet|overlaynet_lane)/.*"
+    "unit/(node|node_manager|overlaynet|overlaynet_datapath)/.*"
     "unit/runtime/(attach|container|crash|event|exec|exiting|files|image|logs|mounts|opening|outlive|volume)"
     "unit/[a-z_]*/(raft_driver|agent_driver|docker_containers)" "unit/runtime_image/intake"
     "e2e/(recover/backup_files|container/files|exec/streams|image/(build|peers|serve)|local/networks)"
@@ -203,8 +203,8 @@ foreach(source ${benches})
   shoal_test_executable(bench_${folder}_${stem} ${library} ${source})
 endforeach()
 
-# The program with planted crashes, for e2e/daemon/set_aside. It is not installed.
-if("e2e/daemon/set_aside" MATCHES "^(${wanted})$")
+# The program with planted crashes, for e2e/daemon/quarantine. It is not installed.
+if("e2e/daemon/quarantine" MATCHES "^(${wanted})$")
   add_executable(shoal_planted node/main.c tests/unit/node/planted_crash.c)
   shoal_test_settings(shoal_planted node)
   add_dependencies(shoal_planted commit)

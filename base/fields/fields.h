@@ -73,7 +73,7 @@
 
 #include "base/attr.h"
 #include "base/buf.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/fields/macros.h"
 #include "base/id.h"
 #include "base/slice.h"

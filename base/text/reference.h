@@ -5,7 +5,7 @@
 
 #include <stdbool.h>
 
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/text/digest.h"
 
 #define REFERENCE_TEXT_MAX 720 /* 255 each for registry and repository, 128 for the tag */

@@ -8,7 +8,7 @@
 #ifndef BASE_TIME_CRON_H
 #define BASE_TIME_CRON_H
 
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/time/time_zone.h"
 #include "base/units.h"
 

@@ -12,7 +12,7 @@
 #include <sys/types.h>
 
 #include "base/attr.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 
 struct lab_disk { /* shared by the keeper and its guards */
     char folder[160], device[32];

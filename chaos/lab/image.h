@@ -5,7 +5,7 @@
 
 #include "base/attr.h"
 #include "base/buf.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 
 /* Appends a root file system as tar. ERR_UNSUPPORTED: there is no static busybox here */
 NODISCARD int image_make(struct buf *tar, struct fault *why);

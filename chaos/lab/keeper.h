@@ -18,7 +18,7 @@
 #include <sys/types.h>
 
 #include "base/attr.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/units.h"
 #include "chaos/lab/disk.h"
 #include "chaos/lab/lab_dir.h"

@@ -8,7 +8,7 @@
 #define CHAOS_LAB_LAB_H
 
 #include "base/attr.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/fields/fields.h"
 #include "chaos/scenario/record.h"
 #include "chaos/scenario/scenario.h"

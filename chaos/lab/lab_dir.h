@@ -8,7 +8,7 @@
 #include <stddef.h>
 
 #include "base/attr.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 
 enum { LAB_PATH_MAX = 128 };
 

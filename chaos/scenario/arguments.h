@@ -7,7 +7,7 @@
 #include <stddef.h>
 
 #include "base/attr.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 
 enum { ARGUMENTS_MAX = 96, ARGUMENTS_LEN_MAX = 1536 };
 

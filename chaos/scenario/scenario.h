@@ -24,7 +24,7 @@
 #include <stdint.h>
 
 #include "base/attr.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/slice.h"
 #include "base/units.h"
 #include "chaos/scenario/arguments.h"

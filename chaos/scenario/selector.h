@@ -10,7 +10,7 @@
 #include <stdint.h>
 
 #include "base/attr.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/prng.h"
 
 enum { SELECTOR_TERMS_MAX = 4, SELECTOR_NAME_MAX = 64, CLUSTER_NODES_MAX = 32 };

@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #include "base/attr.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "chaos/scenario/scenario.h"
 
 enum { WORDS_MAX = 40 };

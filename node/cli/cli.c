@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "node/cli/client/remembered.h"
+#include "node/cli/client/cli_context.h"
 #include "node/cli/commands.h"
 #include "node/options/complete.h"
 #include "node/options/help.h"

@@ -8,7 +8,7 @@
 #include "base/slice.h"
 #include "base/text/parse.h"
 #include "base/time/time_text.h"
-#include "node/cli/client/held_volumes.h"
+#include "node/cli/client/bound_volumes.h"
 #include "node/cli/client/operation_wait.h"
 #include "node/cli/commands.h"
 #include "node/cli/output/printable.h"

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/cli/client/held_volumes.h"
+#include "node/cli/client/bound_volumes.h"
 #include "node/cli/client/operation_wait.h"
 #include "node/cli/commands.h"
 #include "node/cli/spec/labels.h"

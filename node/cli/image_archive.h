@@ -8,7 +8,7 @@
 #include <jansson.h>
 #include <stdint.h>
 
-#include "base/fault.h"
+#include "base/errmsg.h"
 
 struct thinned_archive {
     size_t layers_kept, layers_left_out;

@@ -17,7 +17,7 @@
 #include <uv.h>
 
 #include "base/buf.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/id.h"
 #include "raft/raft.h"
 

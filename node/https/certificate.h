@@ -3,7 +3,7 @@
 #ifndef NODE_HTTPS_CERTIFICATE_H
 #define NODE_HTTPS_CERTIFICATE_H
 
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/slice.h"
 #include "base/units.h"
 

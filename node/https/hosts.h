@@ -2,7 +2,7 @@
 #ifndef NODE_HTTPS_HOSTS_H
 #define NODE_HTTPS_HOSTS_H
 
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "node/object/labels.h"
 
 #define HTTPS_HOST_LEN_MAX 253

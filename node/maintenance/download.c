@@ -9,7 +9,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "node/maintenance/impl.h"
-#include "node/maintenance/shelf/shelf.h"
+#include "node/maintenance/package_cache/package_cache.h"
 #include "node/release/release.h"
 
 /* --- Fetching */

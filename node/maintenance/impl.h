@@ -6,9 +6,9 @@
 #include <limits.h>
 
 #include "base/collections/list.h"
-#include "node/control/maintenance/conductor.h"
+#include "node/control/maintenance/coordinator.h"
 #include "node/maintenance/machine.h"
-#include "node/maintenance/maintainer.h"
+#include "node/maintenance/upgrade_agent.h"
 #include "node/peer/requests.h"
 
 /* The file that this node fetches, piece by piece. */
@@ -45,7 +45,7 @@ struct maintainer {
 
 void maintainer_release(struct maintainer *m); /* may free it */
 
-/* orders.c */
+/* commands.c */
 NODISCARD int orders_serve(void *maintainer, const struct peer_call *call);
 
 /* download.c. The first starts or continues it, and tells how far it is. */

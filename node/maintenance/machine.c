@@ -18,7 +18,7 @@
 #include "base/sys/state_file.h"
 #include "base/version.h"
 #include "node/control/maintenance/request.h"
-#include "node/maintenance/shelf/shelf.h"
+#include "node/maintenance/package_cache/package_cache.h"
 #include "node/release/installer.h"
 #include "node/release/release.h"
 #include "runtime/host/tree.h"

@@ -43,7 +43,7 @@ FIELDS_STRUCT(container_status, CONTAINER_STATUS_FIELDS);
 FIELDS_STRUCT(port_status, PORT_STATUS_FIELDS);
 
 /* The images of an update, which the node fetches while this task still runs:
- * node/control/tasks/ahead.h. */
+ * node/control/tasks/prepull.h. */
 #define FETCH_ORDER_FIELDS(X, S)                                                          \
     X(S, 1, U64, ANY, spec_version, NULL, OPTIONAL)      /* of the service */             \
     X(S, 2, LIST_STR, COUNT(64), images, NULL, OPTIONAL) /* the main container's first */ \

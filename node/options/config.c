@@ -8,7 +8,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/text/scan.h"
 #include "base/utf8.h"
 

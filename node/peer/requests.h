@@ -85,7 +85,7 @@ struct port_question;
 struct service_images;
 struct task_api;
 
-/* node/maintenance/maintainer.h; zeroed: there is none. */
+/* node/maintenance/upgrade_agent.h; zeroed: there is none. */
 struct peer_maintainer {
     void *ctx;
     int (*serve_order)(void *ctx, const struct peer_call *call);

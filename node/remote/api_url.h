@@ -10,7 +10,7 @@
 #define NODE_REMOTE_API_URL_H
 
 #include "base/attr.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/slice.h"
 
 #define API_URL_MAX  512 /* more than any valid URL and its NUL */

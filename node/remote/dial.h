@@ -8,7 +8,7 @@
 #define NODE_REMOTE_DIAL_H
 
 #include "base/attr.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "node/remote/api_url.h"
 
 /* Returns the socket. `url`: see api_url.h. Certificates are in $SHOAL_CERT_PATH, else

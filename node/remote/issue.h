@@ -3,7 +3,7 @@
 #ifndef NODE_REMOTE_ISSUE_H
 #define NODE_REMOTE_ISSUE_H
 
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/fields/fields.h"
 #include "node/remote/credential.h"
 

@@ -9,7 +9,7 @@
 #include <openssl/ssl.h>
 
 #include "base/attr.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "node/remote/credential.h"
 
 #define TLS_SUBJECT_MAX 256

@@ -3,7 +3,7 @@
 #ifndef NODE_SETUP_CHECKS_H
 #define NODE_SETUP_CHECKS_H
 
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/units.h"
 #include "node/setup/facts.h"
 

@@ -3,7 +3,7 @@
 #ifndef NODE_SETUP_PACKAGES_H
 #define NODE_SETUP_PACKAGES_H
 
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "node/release/release.h"
 
 #define PACKAGES_MAX 16

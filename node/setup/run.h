@@ -3,8 +3,8 @@
 #ifndef NODE_SETUP_RUN_H
 #define NODE_SETUP_RUN_H
 
+#include "node/cli/client/cli_context.h"
 #include "node/cli/client/client.h"
-#include "node/cli/client/remembered.h"
 #include "node/setup/setup.h"
 
 struct setup_request {

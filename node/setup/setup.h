@@ -16,7 +16,7 @@
 #ifndef NODE_SETUP_SETUP_H
 #define NODE_SETUP_SETUP_H
 
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/units.h"
 #include "node/setup/facts.h"
 

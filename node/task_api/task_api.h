@@ -11,7 +11,7 @@
 
 #include <uv.h>
 
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/id.h"
 #include "runtime/runtime.h"
 

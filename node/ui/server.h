@@ -3,7 +3,7 @@
 #define NODE_UI_SERVER_H
 
 #include "base/buf.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/units.h"
 
 #define UI_ANSWER_MAX (32 * MIB)

@@ -4,7 +4,7 @@
 #ifndef NODE_VOLUMES_COPIER_H
 #define NODE_VOLUMES_COPIER_H
 
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "node/object/dispatch.h"
 #include "node/peer/requests.h"
 #include "node/space/space_rules.h"

@@ -6,9 +6,9 @@
 #include "base/collections/list.h"
 #include "base/sys/file.h"
 #include "node/object/labels.h"
+#include "node/volumes/background_job.h"
 #include "node/volumes/changes.h"
 #include "node/volumes/copier.h"
-#include "node/volumes/errand.h"
 #include "node/volumes/relay.h"
 
 struct copier {

@@ -6,7 +6,7 @@
 #ifndef NODE_VOLUMES_FREEZE_H
 #define NODE_VOLUMES_FREEZE_H
 
-#include "node/volumes/errand.h"
+#include "node/volumes/background_job.h"
 #include "runtime/runtime.h"
 
 struct freeze_request {

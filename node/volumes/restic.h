@@ -6,7 +6,7 @@
 
 #include "base/sys/file.h"
 #include "node/object/volume_backup.h"
-#include "node/volumes/errand.h"
+#include "node/volumes/background_job.h"
 
 struct restic {
     struct errand *errand;

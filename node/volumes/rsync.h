@@ -6,7 +6,7 @@
 #ifndef NODE_VOLUMES_RSYNC_H
 #define NODE_VOLUMES_RSYNC_H
 
-#include "node/volumes/errand.h"
+#include "node/volumes/background_job.h"
 
 NODISCARD int rsync_check(struct fault *f); /* that it is installed */
 

@@ -10,7 +10,7 @@
 #ifndef NODE_VOLUMES_STAGING_H
 #define NODE_VOLUMES_STAGING_H
 
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/sys/file.h"
 #include "node/peer/requests.h"
 #include "node/space/space_rules.h"

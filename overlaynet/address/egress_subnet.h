@@ -11,7 +11,7 @@
 #include <stddef.h>
 
 #include "base/attr.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "overlaynet/address/ip.h"
 
 #define EGRESS_SUBNET4_DEFAULT "172.31.192.0/18"

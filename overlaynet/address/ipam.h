@@ -31,7 +31,7 @@
 #include <stdint.h>
 
 #include "base/attr.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/slice.h"
 #include "overlaynet/address/ip.h"
 

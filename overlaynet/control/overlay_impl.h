@@ -8,12 +8,12 @@
 #include "base/collections/heap.h"
 #include "base/collections/list.h"
 #include "base/collections/map.h"
+#include "overlaynet/datapath/datapath.h"
+#include "overlaynet/datapath/fabric.h"
+#include "overlaynet/datapath/underlay.h"
 #include "overlaynet/kernel/host_watch.h"
 #include "overlaynet/kernel/plumb.h"
 #include "overlaynet/kernel/worker.h"
-#include "overlaynet/lane/fabric.h"
-#include "overlaynet/lane/lane.h"
-#include "overlaynet/lane/underlay.h"
 #include "overlaynet/wire/pmtu.h"
 
 #define OVERLAY_RECONCILE_MS         30000

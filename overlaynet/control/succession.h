@@ -11,7 +11,7 @@
 #include <stdint.h>
 
 #include "base/attr.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 
 #define SUCCESSION_WAIT_MS 30000 /* for the process before; milliseconds unless the host is busy */
 

@@ -4,7 +4,7 @@
 
 #include "base/attr.h"
 #include "base/buf.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 
 #define COMMAND_TIMEOUT_MS 20000 /* without any output */
 

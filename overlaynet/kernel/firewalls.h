@@ -12,7 +12,7 @@
 #include <stdbool.h>
 
 #include "base/attr.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 
 struct firewalls {
     bool has_firewalld_zone; /* or the administrator chose another one */

@@ -9,7 +9,7 @@
 #include <stddef.h>
 
 #include "base/attr.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "overlaynet/rules/nft_batch.h"
 
 #define NFT_TEXT_MAX (64 << 20)

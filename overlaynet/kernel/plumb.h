@@ -18,7 +18,7 @@
 #include <stdint.h>
 
 #include "base/attr.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/id.h"
 #include "overlaynet/overlay.h"
 #include "overlaynet/wire/guard.h"

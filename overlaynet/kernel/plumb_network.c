@@ -6,8 +6,8 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "overlaynet/datapath/tap.h"
 #include "overlaynet/kernel/netns.h"
-#include "overlaynet/lane/tap.h"
 
 #define BRIDGE "br0"
 #define TAP    "tap0"

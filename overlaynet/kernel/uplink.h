@@ -12,7 +12,7 @@
 #define OVERLAYNET_KERNEL_UPLINK_H
 
 #include "base/attr.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/id.h"
 #include "overlaynet/kernel/netlink.h"
 #include "overlaynet/rules/interfaces.h"

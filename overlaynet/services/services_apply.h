@@ -12,7 +12,7 @@
 
 #include "base/attr.h"
 #include "base/buf.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "overlaynet/kernel/nft.h"
 #include "overlaynet/rules/allow.h"
 #include "overlaynet/rules/ingress.h"

@@ -7,7 +7,7 @@
 
 #include <stdatomic.h>
 
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/sys/file.h"
 #include "runtime/build/confine.h"
 

@@ -3,7 +3,7 @@
 #ifndef RUNTIME_BUILD_CONFINE_ROOT_H
 #define RUNTIME_BUILD_CONFINE_ROOT_H
 
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "runtime/build/confine.h"
 
 #define CONFINE_REAL_RUNTIME "/shoal/runtime"

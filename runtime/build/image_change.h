@@ -3,7 +3,7 @@
 #ifndef RUNTIME_BUILD_IMAGE_CHANGE_H
 #define RUNTIME_BUILD_IMAGE_CHANGE_H
 
-#include "base/fault.h"
+#include "base/errmsg.h"
 
 struct json_t;
 

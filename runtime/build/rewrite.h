@@ -13,7 +13,7 @@
 #define RUNTIME_BUILD_REWRITE_H
 
 #include "base/buf.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "runtime/build/stage.h"
 
 #define REWRITE_CONTEXT    "shoal-heredocs"

@@ -13,7 +13,7 @@
 #ifndef RUNTIME_CONTAINER_RECORD_H
 #define RUNTIME_CONTAINER_RECORD_H
 
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/sys/file.h"
 #include "runtime/host/digest.h"
 #include "runtime/spec/container_spec.h"

@@ -8,7 +8,7 @@
 
 #include "base/collections/list.h"
 #include "base/collections/omap.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/sys/clock.h"
 #include "runtime/container/record.h"
 #include "runtime/host/cgroup.h"

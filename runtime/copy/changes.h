@@ -4,7 +4,7 @@
 #define RUNTIME_COPY_CHANGES_H
 
 #include "base/collections/omap.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 
 struct changes_trees {
     int upper_fd;  /* the writable layer */

@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "runtime/copy/channel.h"
 
 /* Sends the file or tree `fd`, named `top`; NULL: only what is in it. Sockets are left out. */

@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <sys/stat.h>
 
-#include "base/fault.h"
+#include "base/errmsg.h"
 
 struct walk_entry {
     const char *path; /* "" for the top, then "/a", "/a/b" */

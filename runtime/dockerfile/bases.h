@@ -4,7 +4,7 @@
 #define RUNTIME_DOCKERFILE_BASES_H
 
 #include "base/buf.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/fields/fields.h"
 
 #define BASES_MAX \

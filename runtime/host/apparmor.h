@@ -8,7 +8,7 @@
 
 #include <stdbool.h>
 
-#include "base/fault.h"
+#include "base/errmsg.h"
 
 #define APPARMOR_DEFAULT "shoal-default"
 

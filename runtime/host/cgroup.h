@@ -4,7 +4,7 @@
 #define RUNTIME_HOST_CGROUP_H
 
 #include "base/attr.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "runtime/runtime.h"
 
 enum cgroup_layout {

@@ -10,7 +10,7 @@
 #define RUNTIME_HOST_MOUNTNS_H
 
 #include "base/attr.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/sys/file.h"
 
 struct mountns {

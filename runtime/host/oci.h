@@ -9,7 +9,7 @@
 
 #include "base/attr.h"
 #include "base/buf.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/sys/file.h"
 #include "runtime/host/conmon_cgroup.h"
 #include "runtime/host/program.h"

@@ -17,7 +17,7 @@
 
 #include "base/buf.h"
 #include "base/collections/list.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/sys/file.h"
 #include "base/units.h"
 #include "runtime/host/digest.h"

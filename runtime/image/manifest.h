@@ -8,7 +8,7 @@
 #define RUNTIME_IMAGE_MANIFEST_H
 
 #include "base/buf.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/fields/fields.h"
 #include "runtime/host/digest.h"
 #include "runtime/limits.h"

@@ -7,7 +7,7 @@
 #define RUNTIME_IMAGE_REGISTRY_CONFIG_H
 
 #include "base/buf.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/fields/fields.h"
 
 #define REGISTRY_MIRRORS_MAX 8

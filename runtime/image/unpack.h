@@ -11,7 +11,7 @@
 #include <sys/types.h>
 
 #include "base/collections/omap.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "runtime/host/digest.h"
 
 /* Where the packed bytes come from. */

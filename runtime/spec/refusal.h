@@ -8,7 +8,7 @@
 
 #include <stddef.h>
 
-#include "base/fault.h"
+#include "base/errmsg.h"
 
 enum {
     REFUSAL_NOT_EXECUTABLE = 126,

@@ -6,7 +6,7 @@
 #ifndef RUNTIME_SPEC_SECCOMP_PROFILE_H
 #define RUNTIME_SPEC_SECCOMP_PROFILE_H
 
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "runtime/spec/caps.h"
 
 struct json_t;

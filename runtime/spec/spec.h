@@ -7,7 +7,7 @@
 #define RUNTIME_SPEC_SPEC_H
 
 #include "base/buf.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "runtime/spec/caps.h"
 #include "runtime/spec/container_spec.h"
 #include "runtime/spec/device_edits.h"

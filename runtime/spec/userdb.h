@@ -3,7 +3,7 @@
 #ifndef RUNTIME_SPEC_USERDB_H
 #define RUNTIME_SPEC_USERDB_H
 
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/fields/fields.h"
 #include "base/slice.h"
 

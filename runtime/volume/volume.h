@@ -15,7 +15,7 @@
 #include <uv.h>
 
 #include "base/collections/omap.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/sys/file.h"
 #include "runtime/runtime.h"
 

@@ -11,8 +11,8 @@
 #include "chaos/sim/cluster/sim.h"
 #include "node/control/plan/nodes.h"
 #include "node/control/stacks/stacks.h"
+#include "node/control/tasks/outcome.h"
 #include "node/control/tasks/replace.h"
-#include "node/control/tasks/verdict.h"
 
 #define TALLY_NAME(constant, text) text,
 const char *const tally_names[TALLIES] = { TALLY_LIST(TALLY_NAME) };

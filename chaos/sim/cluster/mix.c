@@ -12,7 +12,7 @@
 #include "chaos/sim/cluster/sim.h"
 #include "node/control/stacks/stacks.h"
 #include "node/control/tasks/canary.h"
-#include "node/control/tasks/verdict.h"
+#include "node/control/tasks/outcome.h"
 
 #define SERVICE   "app"
 #define JOB       "job"

@@ -3,7 +3,7 @@
 #include "base/err.h"
 #include "node/api/http/server.h"
 #include "node/control/maintenance/request.h"
-#include "node/maintenance/shelf/shelf.h"
+#include "node/maintenance/package_cache/package_cache.h"
 
 /* --- POST /maintenance/files/NAME?digest= */
 

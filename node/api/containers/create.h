@@ -2,7 +2,7 @@
  * standalone container, one that belongs to no service.
  *
  * Its id has 64 hex digits, so no agent takes it for a task's. Members that are not in these tables
- * are refused or harmless: members.c. Networks, ports and restart policy: standalone.h.
+ * are refused or harmless: api_fields.c. Networks, ports and restart policy: standalone.h.
  *
  * A member with the name of one in struct container_spec, or in its limits or access, is carried there
  * (runtime/spec/carry.h), and back for an inspection, which shows those with ALWAYS also when empty. */

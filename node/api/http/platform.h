@@ -3,7 +3,7 @@
 #ifndef NODE_API_HTTP_PLATFORM_H
 #define NODE_API_HTTP_PLATFORM_H
 
-#include "base/fault.h"
+#include "base/errmsg.h"
 
 /* Docker's name of an architecture of uname(2): "x86_64" is "amd64". */
 const char *platform_architecture(const char *machine);

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 
 #include "base/collections/list.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "node/object/grant.h"
 
 #define ANONYMOUS_CLIENTS_MAX 32 /* of each kind; another one replaces the oldest */

@@ -23,9 +23,9 @@
 #include "base/pump.h"
 #include "node/api/api.h"
 #include "node/api/handlers.h"
+#include "node/api/http/api_fields.h"
 #include "node/api/http/events.h"
 #include "node/api/http/filters.h"
-#include "node/api/http/members.h"
 #include "node/api/http/remote_clients.h"
 #include "node/api/http/route.h"
 #include "node/control/admit/admit.h"
@@ -166,7 +166,7 @@ bool request_filter_values(struct request *r, struct filters *f, const char *key
 /* The filter "until": only what is older goes; absent is now. False: answered, and `f` is empty. */
 bool prune_until(struct request *r, struct filters *f, wall_ns *out);
 
-/* The body as JSON, checked against members.h; borrowed. NULL: answered. */
+/* The body as JSON, checked against api_fields.h; borrowed. NULL: answered. */
 json_t *request_json(struct request *r);
 /* The same by a field table; on failure answers and returns false, `out` is zero then. */
 bool request_parse(struct request *r, const struct fields *type, void *out);

@@ -9,7 +9,7 @@
 #include <uv.h>
 
 #include "base/attr.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 
 #define LISTENER_HANDSHAKES_MAX 64 /* another one replaces the oldest */
 #define LISTENER_SESSIONS_MAX   256

@@ -318,7 +318,8 @@ static bool read_map(struct request *r, const char *parameter, struct str_map *o
 
 static bool read_options(struct request *r, struct build_options *o)
 {
-    const char *network = request_query(r, "networkmode"); /* members.c refuses names of networks */
+    /* api_fields.c refuses names of networks */
+    const char *network = request_query(r, "networkmode");
     int rc;
 
     if (!query_values(r, "t", &o->names) || !query_values(r, "extrahosts", &o->hosts) ||

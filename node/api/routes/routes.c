@@ -11,7 +11,7 @@
 #include "node/api/containers/exec.h"
 #include "node/api/http/server.h"
 #include "node/api/images/pull.h"
-#include "node/api/routes/members.h"
+#include "node/api/routes/api_fields.h"
 
 #define MINOR_MAX 47 /* API_VERSION */
 #define MINOR_MIN 24 /* API_VERSION_MIN */

@@ -5,7 +5,7 @@
 #include <jansson.h>
 
 #include "base/attr.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 
 /* Runs docker-credential-`name`. *out is owned and has the members of X-Registry-Auth; NULL if the helper
  * has no login for `server`.  ERR_UNAVAILABLE */

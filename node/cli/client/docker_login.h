@@ -5,7 +5,7 @@
 
 #include <jansson.h>
 
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "node/options/command.h"
 
 /* That file, from $DOCKER_CONFIG or ~/.docker. Returns owned, or NULL. */

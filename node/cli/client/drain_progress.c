@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "base/sys/file.h"
-#include "node/cli/client/held_volumes.h"
+#include "node/cli/client/bound_volumes.h"
 #include "node/object/task.h"
 
 static bool may_run(const json_t *task)

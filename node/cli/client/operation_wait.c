@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/sys/file.h"
+#include "node/cli/client/bound_volumes.h"
 #include "node/cli/client/drain_progress.h"
-#include "node/cli/client/held_volumes.h"
 #include "node/cli/output/printable.h"
 
 struct followed {

@@ -4,7 +4,7 @@
 
 #include <curl/curl.h>
 
-#include "base/fault.h"
+#include "base/errmsg.h"
 
 struct client_remote {
     const char *url;

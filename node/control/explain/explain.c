@@ -16,8 +16,8 @@
 #include "node/control/explain/volumes.h"
 #include "node/control/plan/nodes.h"
 #include "node/control/schedule/reason.h"
-#include "node/control/tasks/ahead.h"
 #include "node/control/tasks/periodic.h"
+#include "node/control/tasks/prepull.h"
 #include "node/control/volumes/claim.h"
 #include "node/object/work.h"
 

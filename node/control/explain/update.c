@@ -2,7 +2,7 @@
 
 #include "base/slice.h"
 #include "node/control/explain/impl.h"
-#include "node/control/tasks/verdict.h"
+#include "node/control/tasks/outcome.h"
 
 /* The newest task that failed with the spec that was rolled back; counts them all. */
 static const struct task *failed_before(struct explainer *e, size_t *count)

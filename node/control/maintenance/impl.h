@@ -3,7 +3,7 @@
 #ifndef NODE_CONTROL_MAINTENANCE_IMPL_H
 #define NODE_CONTROL_MAINTENANCE_IMPL_H
 
-#include "node/control/maintenance/conductor.h"
+#include "node/control/maintenance/coordinator.h"
 #include "node/control/plan/nodes.h"
 
 #define MANAGERS_TO_SPARE_ONE 3
@@ -65,7 +65,7 @@ const struct node *round_unreachable_manager(const struct round *r); /* NULL: no
 /* --- check.c: from CHECKING to RUNNING or REFUSED */
 void check_nodes(struct round *r);
 
-/* --- visit.c */
+/* --- node_step.c */
 void visit_begin(struct round *r, struct node_visit *v, const struct node *n);
 void visit_continue(struct round *r, struct node_visit *v, struct watch *w);
 void visit_give_up(struct round *r, struct node_visit *v, const char *why);

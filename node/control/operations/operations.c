@@ -15,9 +15,9 @@
 #include "node/control/maintenance/request.h"
 #include "node/control/plan/nodes.h"
 #include "node/control/stacks/stacks.h"
+#include "node/control/tasks/outcome.h"
 #include "node/control/tasks/revisions.h"
 #include "node/control/tasks/update.h"
-#include "node/control/tasks/verdict.h"
 
 struct walk {
     const struct store *store;

@@ -25,9 +25,9 @@
 #include "base/err.h"
 #include "node/control/plan/plan.h"
 #include "node/control/stacks/impl.h"
+#include "node/control/tasks/outcome.h"
 #include "node/control/tasks/periodic.h"
 #include "node/control/tasks/revisions.h"
-#include "node/control/tasks/verdict.h"
 
 #define HANDOVER_NS (30 * (int64_t)NS_PER_S) /* for a port to become free; then admission decides */
 

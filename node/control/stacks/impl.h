@@ -47,7 +47,7 @@ NODISCARD int history_end(struct stack *st, enum verdict_state state, const char
  *   ERR_TOO_LARGE */
 NODISCARD int history_write(struct admit *a, const struct stack *stored, const struct stack *next);
 
-/* --- agenda.c: what a deploy has to do */
+/* --- prepare.c: what a deploy has to do */
 
 enum stack_aim {
     AIM_CHANGE,  /* services without a spec stay as they are */

@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "node/control/tasks/ahead.h"
+#include "node/control/tasks/prepull.h"
 #include "node/control/tasks/replace.h"
 
 uint64_t canary_count(const struct service_spec *spec)

@@ -36,7 +36,7 @@ static const struct revision *last_done(const struct revision_list *all)
     return NULL;
 }
 
-/* A timer that rotates a secret must not push the users' changes out. verdict.c relies on the order. */
+/* A timer that rotates a secret must not push the users' changes out. outcome.c relies on the order. */
 static void drop_one(struct revision_list *all)
 {
     const struct revision *spared = last_done(all);

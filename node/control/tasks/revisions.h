@@ -5,7 +5,7 @@
 #ifndef NODE_CONTROL_TASKS_REVISIONS_H
 #define NODE_CONTROL_TASKS_REVISIONS_H
 
-#include "node/control/tasks/verdict.h"
+#include "node/control/tasks/outcome.h"
 
 /* Borrowed; NULL: there is no record of it. */
 const struct revision *revision_find(const struct service *s, uint64_t number);

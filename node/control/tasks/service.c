@@ -9,9 +9,9 @@
 #include "node/control/schedule/constraint.h"
 #include "node/control/tasks/allow.h"
 #include "node/control/tasks/canary.h"
+#include "node/control/tasks/outcome.h"
 #include "node/control/tasks/periodic.h"
 #include "node/control/tasks/replace.h"
-#include "node/control/tasks/verdict.h"
 
 uint64_t service_replicas(const struct service_spec *spec)
 {

@@ -5,7 +5,7 @@
  *                `-> rollback started -> rollback completed, or rollback paused
  *
  * A slot is dirty while its task has to be replaced, busy while its new task is monitored, then done. A
- * dirty slot may wait for its images (ahead.h).
+ * dirty slot may wait for its images (prepull.h).
  *
  * Invariants:
  *   - No further slot is replaced while `parallelism` slots are busy.
@@ -19,7 +19,7 @@
 #include <stdlib.h>
 
 #include "base/utf8.h"
-#include "node/control/tasks/ahead.h"
+#include "node/control/tasks/prepull.h"
 #include "node/control/tasks/replace.h"
 #include "node/control/tasks/replica_count.h"
 #include "node/control/tasks/revisions.h"

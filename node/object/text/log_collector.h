@@ -4,7 +4,7 @@
 #define NODE_OBJECT_TEXT_LOG_COLLECTOR_H
 
 #include "base/attr.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/fields/fields.h"
 
 enum log_driver { LOG_SYSLOG, LOG_JOURNALD, LOG_GELF, LOG_FLUENTD };

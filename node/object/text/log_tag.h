@@ -5,7 +5,7 @@
 
 #include "base/attr.h"
 #include "base/buf.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 
 #define LOG_TAG_DEFAULT "{{.ID}}"
 

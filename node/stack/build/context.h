@@ -10,7 +10,7 @@
 #include <jansson.h>
 
 #include "base/buf.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/fields/fields.h"
 
 #define CONTEXT_DOCKERFILE ".shoal.Dockerfile" /* in the archive; COPY does not see it */

@@ -8,7 +8,7 @@
 
 #include "base/buf.h"
 #include "base/collections/arena.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/units.h"
 
 #define COMPOSE_MEMORY_MAX  (64 * MIB) /* of all files, with their aliases expanded */

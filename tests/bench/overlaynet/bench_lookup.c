@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "overlaynet/lane/reclaim.h"
-#include "overlaynet/lane/table.h"
+#include "overlaynet/datapath/reclaim.h"
+#include "overlaynet/datapath/table.h"
 
 #define HOT    64
 #define ROUNDS 200000

@@ -20,7 +20,7 @@
 
 #include "base/err.h"
 #include "overlaynet/control/overlay_impl.h"
-#include "overlaynet/lane/aead.h"
+#include "overlaynet/datapath/aead.h"
 #include "overlaynet/overlay.h"
 
 #define WORDS_MAX 64

@@ -1,6 +1,6 @@
 /* UTF-8, compared with a decoder that computes and checks the code point. */
 #include "base/err.h"
-#include "base/fault.h"
+#include "base/errmsg.h"
 #include "base/utf8.h"
 
 #include "tests/support/unit.h"

@@ -9,8 +9,8 @@
 #include "node/api/containers/create.h"
 #include "node/api/containers/json.h"
 #include "node/api/containers/sent.h"
-#include "node/api/http/members.h"
-#include "node/api/routes/members.h"
+#include "node/api/http/api_fields.h"
+#include "node/api/routes/api_fields.h"
 #include "runtime/spec/spec.h"
 #include "tests/unit/node_api/support_api.h"
 

@@ -4,7 +4,7 @@
 
 #include "base/err.h"
 #include "base/unconst.h"
-#include "node/control/maintenance/conductor.h"
+#include "node/control/maintenance/coordinator.h"
 #include "node/control/maintenance/request.h"
 #include "node/object/capability.h"
 #include "node/release/release.h"

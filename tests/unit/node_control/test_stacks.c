@@ -6,7 +6,7 @@
 #include "base/err.h"
 #include "node/control/explain/health.h"
 #include "node/control/stacks/stacks.h"
-#include "node/control/tasks/verdict.h"
+#include "node/control/tasks/outcome.h"
 #include "node/https/hosts.h"
 #include "node/https/proxy.h"
 #include "tests/support/unit.h"

@@ -7,7 +7,7 @@
 
 #include "base/err.h"
 #include "base/prng.h"
-#include "overlaynet/lane/aead.h"
+#include "overlaynet/datapath/aead.h"
 #include "overlaynet/wire/packet.h"
 #include "overlaynet/wire/replay.h"
 #include "overlaynet/wire/session.h"

@@ -1,0 +1,10 @@
+/* node/api/routes/api_fields.h - Finds the table that says which fields of a Docker request are served. */
+#ifndef NODE_API_ROUTES_API_FIELDS_H
+#define NODE_API_ROUTES_API_FIELDS_H
+
+#include "node/api/http/api_fields.h"
+
+/* `method` and `pattern` of a row of routes.c: "POST", "containers/create". NULL: not Docker's */
+const struct members *members_find(const char *method, const char *pattern);
+
+#endif /* NODE_API_ROUTES_API_FIELDS_H */

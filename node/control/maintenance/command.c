@@ -1,0 +1,8 @@
+#include "node/control/maintenance/command.h"
+
+FIELDS_ENUM_DEFINE(order_verb, ORDER_VERB_LIST);
+FIELDS_ENUM_DEFINE(order_outcome, ORDER_OUTCOME_LIST);
+FIELDS_DEFINE(maintenance_order, MAINTENANCE_ORDER_FIELDS);
+FIELDS_DEFINE(maintenance_answer, MAINTENANCE_ANSWER_FIELDS);
+FIELDS_DEFINE(piece_request, PIECE_REQUEST_FIELDS);
+FIELDS_DEFINE(piece_answer, PIECE_ANSWER_FIELDS);

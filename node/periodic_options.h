@@ -1,0 +1,14 @@
+/* node/periodic_options.h - Declares and reads the options of `shoal daemon` that configure its
+ * periodic tasks (node/periodic_tasks.h). */
+#ifndef NODE_PERIODIC_OPTIONS_H
+#define NODE_PERIODIC_OPTIONS_H
+
+#include "node/host/daemon_options.h"
+#include "node/options/args.h"
+
+extern const struct option_def upkeep_options[];
+
+/* *out borrows from `a`.  ERR_INVALID: the reason has been printed */
+NODISCARD int upkeep_options_read(const struct args *a, struct daemon_options *out);
+
+#endif /* NODE_PERIODIC_OPTIONS_H */

@@ -47,7 +47,7 @@ struct daemon {
     const char *commit;
     struct runtime *runtime;
     struct member *member;
-    struct upkeep *upkeep; /* NULL until the runtime is ready */
+    struct periodic_tasks *periodic_tasks; /* NULL until the runtime is ready */
     struct local *local;
     struct api *api;
     struct task_api *task_api;
@@ -136,7 +136,7 @@ static void close_parts(uv_timer_t *timer)
     (void)uv_timer_start(&d->limit, on_limit, STOP_MS, 0); /* not closing, has a callback */
     task_api_close(d->task_api);
     api_close(d->api, on_part_closed, d);
-    upkeep_close(d->upkeep, on_part_closed, d);
+    periodic_tasks_close(d->periodic_tasks, on_part_closed, d);
     local_close(d->local, on_part_closed, d);
     d->traffic = d->shutting_down ? NULL : member_take_traffic(d->member);
     member_close(d->member, on_member_closed, d);
@@ -299,7 +299,8 @@ static void on_runtime_ready(void *owner, int err, const char *message)
     freeze_recover(d->runtime, d->options.run_dir);
     local_start(d->local); /* first: the member removes sandboxes that have no owner */
     member_start(d->member);
-    if (!d->stopping && upkeep_open(&d->loop, &d->options, d->runtime, d->member, &d->upkeep) < 0)
+    if (!d->stopping &&
+        periodic_tasks_open(&d->loop, &d->options, d->runtime, d->member, &d->periodic_tasks) < 0)
         on_failed(d, "out of memory");
     if (!d->stopping) {
         api_resume_restarts(d->api);
@@ -322,7 +323,7 @@ static void on_container(void *owner, enum container_event_kind kind,
     log_forwarder_on_container(d->logs, kind, info);
     local_on_container(d->local, kind, info);
     member_container(d->member, kind, info);
-    upkeep_on_container(d->upkeep, info);
+    periodic_tasks_on_container(d->periodic_tasks, info);
     if (d->api != NULL && kind != CONTAINER_EVENT_FOUND)
         api_on_container(d->api, kind, info);
 }

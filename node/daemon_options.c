@@ -126,7 +126,7 @@ static const struct option_def settings[] = {
       .placeholder = "PATH",
       .help = "file with mirrors, proxies and insecure registries (default "
               "/etc/shoal/registries.json)" },
-    { .include = upkeep_options },
+    { .include = periodic_options },
     { .name = "log-level",
       .kind = OPTION_TEXT,
       .placeholder = "LEVEL",
@@ -332,7 +332,7 @@ static int parse_values(const struct args *a, struct daemon_options *out)
     if (rc == 0)
         rc = check_addresses(a);
     if (rc == 0)
-        rc = upkeep_options_read(a, out);
+        rc = periodic_options_read(a, out);
     if (rc == 0)
         rc = check_subnet("default-addr-pool", out->address_pool);
     return rc;

@@ -14,7 +14,7 @@
 #define IMAGE_MIN_AGE   "5m"
 #define IMAGE_MAX_AGE   "168h"
 
-const struct option_def upkeep_options[] = {
+const struct option_def periodic_options[] = {
     { .name = "backup-dir",
       .placeholder = "DIR",
       .help = "directory for scheduled backups while this node is a manager (default: no scheduled "
@@ -119,7 +119,7 @@ static int read_images(const struct args *a, struct image_limits *out)
     return 0;
 }
 
-int upkeep_options_read(const struct args *a, struct daemon_options *out)
+int periodic_options_read(const struct args *a, struct daemon_options *out)
 {
     int rc = read_backup(a, &out->backup);
 

@@ -6,9 +6,9 @@
 #include "node/host/daemon_options.h"
 #include "node/options/args.h"
 
-extern const struct option_def upkeep_options[];
+extern const struct option_def periodic_options[];
 
 /* *out borrows from `a`.  ERR_INVALID: the reason has been printed */
-NODISCARD int upkeep_options_read(const struct args *a, struct daemon_options *out);
+NODISCARD int periodic_options_read(const struct args *a, struct daemon_options *out);
 
 #endif /* NODE_PERIODIC_OPTIONS_H */

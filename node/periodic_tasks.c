@@ -22,14 +22,14 @@
 #define TICK_MS    2000
 #define TRIM_TICKS 15
 
-struct upkeep {
+struct periodic_tasks {
     struct member *member;
     struct runtime *runtime;
     struct disk_watch disk;
     struct image_gc *images;
     struct backup_timer *backups; /* NULL: none are scheduled */
     struct https_watch https;
-    struct maintainer *maintainer; /* NULL: opening has failed */
+    struct upgrade_agent *upgrade_agent; /* NULL: opening has failed */
     struct usage_meter meter;
     uv_timer_t tick;
     unsigned ticks;
@@ -52,17 +52,17 @@ static int draft_backup(void *ctx, struct backup_draft *out, struct fault *why)
     return member_draft_backup(ctx, out, why);
 }
 
-static int open_backups(struct upkeep *u, const struct backup_options *o)
+static int open_backups(struct periodic_tasks *p, const struct backup_options *o)
 {
-    const struct backup_timer_config cfg = { .loop = u->tick.loop,
+    const struct backup_timer_config cfg = { .loop = p->tick.loop,
                                              .dir = o->dir,
                                              .interval = o->interval,
                                              .keep = o->keep,
-                                             .ctx = u->member,
+                                             .ctx = p->member,
                                              .refresh = refresh_store,
                                              .draft = draft_backup };
 
-    return o->dir == NULL ? 0 : backup_timer_open(&cfg, &u->backups);
+    return o->dir == NULL ? 0 : backup_timer_open(&cfg, &p->backups);
 }
 
 static void find_keeper(void *ctx, const char *reference, bool wants_source, image_gc_found done,
@@ -89,24 +89,25 @@ static bool is_awaited(void *ctx, const struct image_info *image)
     return found;
 }
 
-static int open_images(struct upkeep *u, const struct daemon_options *o, struct runtime *runtime)
+static int open_images(struct periodic_tasks *p, const struct daemon_options *o,
+                       struct runtime *runtime)
 {
-    const struct image_gc_config cfg = { .loop = u->tick.loop,
+    const struct image_gc_config cfg = { .loop = p->tick.loop,
                                          .state_dir = o->state_dir,
                                          .runtime = runtime,
-                                         .disk = &u->disk,
+                                         .disk = &p->disk,
                                          .limits = o->images,
-                                         .ctx = u->member,
+                                         .ctx = p->member,
                                          .find_keeper = find_keeper,
                                          .is_awaited = is_awaited };
 
-    return image_gc_open(&cfg, &u->images);
+    return image_gc_open(&cfg, &p->images);
 }
 
-void upkeep_on_container(struct upkeep *u, const struct container_info *info)
+void periodic_tasks_on_container(struct periodic_tasks *p, const struct container_info *info)
 {
-    if (u != NULL && info->image_id != NULL)
-        image_gc_note_use(u->images, info->image_id);
+    if (p != NULL && info->image_id != NULL)
+        image_gc_note_use(p->images, info->image_id);
 }
 
 static void on_https_refreshed(UNUSED void *owner, int err, UNUSED const struct fault *why)
@@ -134,79 +135,79 @@ static void refresh_https(struct manager *manager)
 
 static void on_tick(uv_timer_t *timer)
 {
-    struct upkeep *u = timer->data;
-    bool is_full = disk_watch_check(&u->disk) == DISK_FULL;
+    struct periodic_tasks *p = timer->data;
+    bool is_full = disk_watch_check(&p->disk) == DISK_FULL;
 
-    member_set_disk_full(u->member, is_full);
-    runtime_serve_set_disk_full(u->runtime, is_full);
-    member_tick(u->member);
-    refresh_https(member_manager(u->member));
-    https_watch_tick(&u->https, u->runtime);
-    usage_meter_tick(&u->meter, u->runtime, member_agent(u->member));
-    image_gc_tick(u->images);
-    maintainer_tick(u->maintainer);
-    if (++u->ticks % TRIM_TICKS == 0)
+    member_set_disk_full(p->member, is_full);
+    runtime_serve_set_disk_full(p->runtime, is_full);
+    member_tick(p->member);
+    refresh_https(member_manager(p->member));
+    https_watch_tick(&p->https, p->runtime);
+    usage_meter_tick(&p->meter, p->runtime, member_agent(p->member));
+    image_gc_tick(p->images);
+    upgrade_agent_tick(p->upgrade_agent);
+    if (++p->ticks % TRIM_TICKS == 0)
         memory_trim();
 }
 
-int upkeep_open(uv_loop_t *loop, const struct daemon_options *options, struct runtime *runtime,
-                struct member *member, struct upkeep **out)
+int periodic_tasks_open(uv_loop_t *loop, const struct daemon_options *options,
+                        struct runtime *runtime, struct member *member, struct periodic_tasks **out)
 {
-    struct upkeep *u = calloc(1, sizeof(*u));
+    struct periodic_tasks *p = calloc(1, sizeof(*p));
     int rc;
 
-    *out = u;
-    if (u == NULL)
+    *out = p;
+    if (p == NULL)
         return -ENOMEM;
-    u->member = member;
-    u->disk = (struct disk_watch){ .dir = options->state_dir, .limit = options->disk };
-    CHECK(uv_timer_init(loop, &u->tick) == 0);
-    u->tick.data = u;
-    u->runtime = runtime;
-    member_set_https(member, &u->https.served);
-    member_set_usage(member, &u->meter.usage);
-    rc = open_images(u, options, runtime);
+    p->member = member;
+    p->disk = (struct disk_watch){ .dir = options->state_dir, .limit = options->disk };
+    CHECK(uv_timer_init(loop, &p->tick) == 0);
+    p->tick.data = p;
+    p->runtime = runtime;
+    member_set_https(member, &p->https.served);
+    member_set_usage(member, &p->meter.usage);
+    rc = open_images(p, options, runtime);
     if (rc == 0)
-        rc = open_backups(u, &options->backup);
+        rc = open_backups(p, &options->backup);
     if (rc == 0)
-        rc = maintainer_open(loop, options, member, &u->maintainer);
-    return rc < 0 ? rc : uv_timer_start(&u->tick, on_tick, 0, TICK_MS);
+        rc = upgrade_agent_open(loop, options, member, &p->upgrade_agent);
+    return rc < 0 ? rc : uv_timer_start(&p->tick, on_tick, 0, TICK_MS);
 }
 
 static void on_tick_closed(uv_handle_t *handle)
 {
-    struct upkeep *u = handle->data;
+    struct periodic_tasks *p = handle->data;
 
-    u->on_closed(u->closed_ctx);
-    free(u);
+    p->on_closed(p->closed_ctx);
+    free(p);
 }
 
 static void on_part_closed(void *ctx)
 {
-    struct upkeep *u = ctx;
+    struct periodic_tasks *p = ctx;
 
-    if (--u->open_parts == 0)
-        uv_close((uv_handle_t *)&u->tick, on_tick_closed);
+    if (--p->open_parts == 0)
+        uv_close((uv_handle_t *)&p->tick, on_tick_closed);
 }
 
-void upkeep_close(struct upkeep *u, void (*on_closed)(void *ctx), void *ctx)
+void periodic_tasks_close(struct periodic_tasks *p, void (*on_closed)(void *ctx), void *ctx)
 {
-    if (u == NULL) {
+    if (p == NULL) {
         on_closed(ctx);
         return;
     }
-    u->on_closed = on_closed;
-    u->closed_ctx = ctx;
-    (void)uv_timer_stop(&u->tick); /* cannot fail */
-    member_set_https(u->member, NULL);
-    https_watch_deinit(&u->https);
-    member_set_usage(u->member, NULL);
-    usage_meter_deinit(&u->meter);
-    image_gc_close(u->images);
-    u->open_parts = 1U + (u->backups != NULL) + (u->maintainer != NULL);
-    if (u->backups != NULL)
-        backup_timer_close(u->backups, on_part_closed, u);
-    if (u->maintainer != NULL)
-        maintainer_close(u->maintainer, on_part_closed, u);
-    on_part_closed(u);
+    p->on_closed = on_closed;
+    p->closed_ctx = ctx;
+    (void)uv_timer_stop(&p->tick); /* cannot fail */
+    member_set_https(p->member, NULL);
+    https_watch_deinit(&p->https);
+    member_set_usage(p->member, NULL);
+    usage_meter_deinit(&p->meter);
+    image_gc_close(p->images);
+    p->open_parts = 1U + (p->backups != NULL) + (p->upgrade_agent != NULL);
+    if (p->backups != NULL)
+        backup_timer_close(p->backups, on_part_closed, p);
+    if (p->upgrade_agent != NULL)
+        upgrade_agent_close(p->upgrade_agent, on_part_closed, p);
+    on_part_closed(p);
 }

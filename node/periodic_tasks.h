@@ -7,16 +7,17 @@
 #include "node/host/daemon_options.h"
 #include "node/member/member.h"
 
-struct upkeep;
+struct periodic_tasks;
 
-/* Call when the runtime is ready. Borrows the arguments until upkeep_close(), which must also follow
+/* Call when the runtime is ready. Borrows the arguments until periodic_tasks_close(), which must also follow
  * an error.  -ENOMEM */
-NODISCARD int upkeep_open(uv_loop_t *loop, const struct daemon_options *options,
-                          struct runtime *runtime, struct member *member, struct upkeep **out);
+NODISCARD int periodic_tasks_open(uv_loop_t *loop, const struct daemon_options *options,
+                                  struct runtime *runtime, struct member *member,
+                                  struct periodic_tasks **out);
 /* Accepts NULL, and then calls `on_closed` at once. */
-void upkeep_close(struct upkeep *u, void (*on_closed)(void *ctx), void *ctx);
+void periodic_tasks_close(struct periodic_tasks *p, void (*on_closed)(void *ctx), void *ctx);
 
 /* Any event of a container. Accepts NULL. */
-void upkeep_on_container(struct upkeep *u, const struct container_info *info);
+void periodic_tasks_on_container(struct periodic_tasks *p, const struct container_info *info);
 
 #endif /* NODE_PERIODIC_TASKS_H */

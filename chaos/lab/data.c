@@ -413,7 +413,7 @@ static int try_out(struct lab *lab, size_t probe, struct buf *output, struct fau
 }
 
 /* HTTP requests move a thread into another network, which the main thread must not. */
-struct errand {
+struct background_job {
     struct lab *lab;
     struct fault *why;
     int rc;
@@ -421,7 +421,7 @@ struct errand {
 
 static void *try_all(void *ctx)
 {
-    struct errand *e = ctx;
+    struct background_job *e = ctx;
     struct buf output;
 
     buf_init(&output, OUTPUT_MAX);
@@ -432,7 +432,7 @@ static void *try_all(void *ctx)
     return NULL;
 }
 
-static int run_errand(struct errand *e, void *(*run)(void *ctx))
+static int run_job(struct background_job *e, void *(*run)(void *ctx))
 {
     pthread_t thread;
     int rc = -pthread_create(&thread, NULL, run, e);
@@ -445,8 +445,9 @@ static int run_errand(struct errand *e, void *(*run)(void *ctx))
 
 int data_start(struct lab *lab, struct fault *why)
 {
-    int rc =
-        lab->scenario->data_count == 0 ? 0 : run_errand(&(struct errand){ lab, why, 0 }, try_all);
+    int rc = lab->scenario->data_count == 0
+                 ? 0
+                 : run_job(&(struct background_job){ lab, why, 0 }, try_all);
 
     return rc < 0 || lab->scenario->data_count == 0 ? rc : lab_thread(lab, keep_listing, lab);
 }
@@ -483,7 +484,7 @@ static bool read_at_end(struct lab *lab, size_t probe, uint64_t key, struct buf 
 
 static void *verify_all(void *ctx)
 {
-    struct lab *lab = ((struct errand *)ctx)->lab;
+    struct lab *lab = ((struct background_job *)ctx)->lab;
     struct buf output;
 
     buf_init(&output, OUTPUT_MAX);
@@ -504,5 +505,5 @@ static void *verify_all(void *ctx)
 
 int data_verify(struct lab *lab, struct fault *why)
 {
-    return run_errand(&(struct errand){ lab, why, 0 }, verify_all);
+    return run_job(&(struct background_job){ lab, why, 0 }, verify_all);
 }

@@ -164,8 +164,8 @@ static int on_task_row(struct agent *a, const struct assigned *before, const str
         return 0;
     }
     rc = add_unit(a, &row->task->id, &u);
-    if (rc == 0 && !u->footprint.is_known)
-        rc = footprint_read(row->task, &a->node_id, &u->footprint);
+    if (rc == 0 && !u->resources.is_known)
+        rc = exclusive_resources_read(row->task, &a->node_id, &u->resources);
     if (rc < 0)
         return rc;
     if (u->task == NULL && u->status.state < row->task->status.state) {

@@ -39,13 +39,16 @@ static int add_volumes(const struct template_context *context, const struct task
     return rc;
 }
 
-int footprint_read(const struct task *t, const struct id *node_id, struct footprint *out)
+int exclusive_resources_read(const struct task *t, const struct id *node_id,
+                             struct exclusive_resources *out)
 {
     static char same[] = ""; /* for all tasks of this node, so it tells no names apart */
     const struct node_description node = { .hostname = same,
                                            .platform = { .architecture = same, .os = same } };
     const struct template_context context = { .task = t, .node_id = node_id, .node = &node };
-    struct footprint f = { .is_known = true, .service_id = t->service_id, .slot = t->slot };
+    struct exclusive_resources f = { .is_known = true,
+                                     .service_id = t->service_id,
+                                     .slot = t->slot };
     struct sidecar_list sidecars;
     int rc = sidecars_read(&t->spec, &sidecars, &(struct fault){ "" });
 
@@ -55,18 +58,18 @@ int footprint_read(const struct task *t, const struct id *node_id, struct footpr
         rc = add_volumes(&context, &sidecars.items[i].container, &f.volumes);
     sidecars_clear(&sidecars);
     if (rc < 0)
-        footprint_deinit(&f);
+        exclusive_resources_deinit(&f);
     else
         *out = f;
     return rc;
 }
 
-void footprint_deinit(struct footprint *f)
+void exclusive_resources_deinit(struct exclusive_resources *f)
 {
     str_list_clear(&f->volumes);
 }
 
-static bool share_a_volume(const struct footprint *a, const struct footprint *b)
+static bool share_a_volume(const struct exclusive_resources *a, const struct exclusive_resources *b)
 {
     for (size_t i = 0; i < a->volumes.count; i++)
         for (size_t k = 0; k < b->volumes.count; k++)
@@ -75,8 +78,8 @@ static bool share_a_volume(const struct footprint *a, const struct footprint *b)
     return false;
 }
 
-bool footprint_must_wait(const struct task *t, const struct footprint *own,
-                         const struct footprint *other, enum rival_state state)
+bool exclusive_resources_must_wait(const struct task *t, const struct exclusive_resources *own,
+                                   const struct exclusive_resources *other, enum rival_state state)
 {
     bool has_same_slot = own->slot == other->slot && id_equal(&own->service_id, &other->service_id);
 

@@ -9,7 +9,7 @@
 #include "node/object/task.h"
 
 /* It outlives the task's row: a container may still be stopping then. Zeros: not known. */
-struct footprint {
+struct exclusive_resources {
     bool is_known;
     struct id service_id;
     uint64_t slot;
@@ -17,14 +17,15 @@ struct footprint {
 };
 
 /* -ENOMEM: *out is unchanged */
-NODISCARD int footprint_read(const struct task *t, const struct id *node_id, struct footprint *out);
-void footprint_deinit(struct footprint *f);
+NODISCARD int exclusive_resources_read(const struct task *t, const struct id *node_id,
+                                       struct exclusive_resources *out);
+void exclusive_resources_deinit(struct exclusive_resources *f);
 
 enum rival_state { RIVAL_STAYS, RIVAL_STOPS };
 
-/* Whether `t`, with the footprint `own`, must wait for a task whose containers run. Services may share a
+/* Whether `t`, with the resources `own`, must wait for a task whose containers run. Services may share a
  * volume on purpose, so a volume makes it wait only for a task that stops. */
-bool footprint_must_wait(const struct task *t, const struct footprint *own,
-                         const struct footprint *other, enum rival_state state);
+bool exclusive_resources_must_wait(const struct task *t, const struct exclusive_resources *own,
+                                   const struct exclusive_resources *other, enum rival_state state);
 
 #endif /* NODE_AGENT_EXCLUSIVE_RESOURCES_H */

@@ -42,8 +42,8 @@ bool unit_waits_for(const struct unit *u, const struct unit *other)
     bool stops = is_unwanted(other) || !task_is_live(other->task) || unit_is_ending(other);
 
     return other != u &&
-           footprint_must_wait(u->task, &u->footprint, &other->footprint,
-                               stops ? RIVAL_STOPS : RIVAL_STAYS) &&
+           exclusive_resources_must_wait(u->task, &u->resources, &other->resources,
+                                         stops ? RIVAL_STOPS : RIVAL_STAYS) &&
            unit_is_active(other);
 }
 
@@ -368,6 +368,6 @@ void unit_deinit(struct unit *u)
 {
     fields_deinit(&task_status_type, &u->status);
     sidecars_clear(&u->sidecars);
-    footprint_deinit(&u->footprint);
+    exclusive_resources_deinit(&u->resources);
     str_clear(&u->outcome.err);
 }

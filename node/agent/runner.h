@@ -73,7 +73,7 @@ struct unit {
     struct unit_container containers[TASK_CONTAINERS_MAX]; /* by number */
     bool has_sandbox;
 
-    struct footprint footprint;
+    struct exclusive_resources resources;
     struct id rival; /* the task that has to stop before this one starts; or none */
 
     enum unit_readiness readiness;

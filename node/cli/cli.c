@@ -63,7 +63,7 @@ static int check_count(const struct invocation *in)
     return ERR_INVALID;
 }
 
-/* These concern the machine that they run on, so the remembered cluster is never their default. */
+/* These concern the machine that they run on, so the saved context is never their default. */
 static bool is_about_this_machine(const struct command *c)
 {
     static const char *const words[] = { "init",    "join",    "leave", "unlock",
@@ -83,8 +83,8 @@ static int open_client(struct invocation *in, const char *socket)
 
     if (rc < 0 || socket != NULL || is_about_this_machine(in->command))
         return rc;
-    if (remembered_exists())
-        client_set_chooser(in->client, remembered_choose);
+    if (cli_context_exists())
+        client_set_chooser(in->client, cli_context_choose);
     else
         client_set_advice(in->client,
                           "for a cluster on other machines, create one with `shoal init "

@@ -35,7 +35,7 @@ static struct setup_request request_of(const struct args *a, enum setup_goal goa
                                    .advertise = args_text(a, "advertise-addr", "") };
 }
 
-/* The variable that takes priority over the remembered cluster; NULL: none. */
+/* The variable that takes priority over the saved context; NULL: none. */
 static const char *overriding_variable(void)
 {
     if (!str_is_empty(getenv("SHOAL_HOST")))
@@ -46,20 +46,20 @@ static const char *overriding_variable(void)
 static void warn_of_variable(void)
 {
     if (overriding_variable() != NULL)
-        (void)fprintf(stderr, "shoal: %s is set, and takes priority over the remembered cluster\n",
+        (void)fprintf(stderr, "shoal: %s is set, and takes priority over the saved context\n",
                       overriding_variable());
 }
 
 int init_over_ssh(struct invocation *in, json_t *request)
 {
     struct setup_request setup = request_of(&in->args, SETUP_FIRST_MANAGER);
-    struct remembered known;
+    struct cli_context known;
     int status = EXIT_ERROR;
 
     setup.init = request;
-    if (remembered_load(&known) == 0)
+    if (cli_context_load(&known) == 0)
         status = setup_run(&setup, in->client, &known);
-    if (status == EXIT_OK && remembered_save(&known) < 0)
+    if (status == EXIT_OK && cli_context_save(&known) < 0)
         status = EXIT_ERROR;
     if (status == EXIT_OK) {
         printable_printf(stdout,
@@ -68,7 +68,7 @@ int init_over_ssh(struct invocation *in, json_t *request)
                          known.cluster);
         warn_of_variable();
     }
-    fields_deinit(&remembered_type, &known);
+    fields_deinit(&cli_context_type, &known);
     return status;
 }
 
@@ -117,7 +117,7 @@ static int run_add(struct invocation *in)
     struct setup_request setup =
         request_of(&in->args, args_flag(&in->args, "manager") ? SETUP_MANAGERS : SETUP_WORKERS);
     json_auto_t *info = NULL;
-    struct remembered known = { 0 };
+    struct cli_context known = { 0 };
     int status = EXIT_ERROR;
 
     if (setup.count > 1 && is_address(setup.advertise)) {
@@ -129,16 +129,16 @@ static int run_add(struct invocation *in)
     }
     info = get_json(in, "/info");
     setup.manager = info == NULL ? NULL : entrance_of(info);
-    if (setup.manager != NULL && remembered_load(&known) == 0) {
+    if (setup.manager != NULL && cli_context_load(&known) == 0) {
         size_t before = known.managers.count;
 
         status = setup_run(&setup, in->client, &known);
         if (before > 0 && known.managers.count > before &&
             strcmp(known.cluster, text_at(info, "Swarm.Cluster.ID")) == 0 &&
-            remembered_save(&known) < 0)
+            cli_context_save(&known) < 0)
             status = EXIT_ERROR;
     }
-    fields_deinit(&remembered_type, &known);
+    fields_deinit(&cli_context_type, &known);
     return status;
 }
 
@@ -147,9 +147,9 @@ static int run_add(struct invocation *in)
 static int run_show(struct invocation *in)
 {
     static const char *const titles[] = { "MANAGER", "CLUSTER", NULL };
-    struct remembered known;
+    struct cli_context known;
     struct listing t;
-    int rc = remembered_load(&known);
+    int rc = cli_context_load(&known);
 
     listing_init(&t, titles);
     for (size_t i = 0; rc == 0 && i < known.managers.count; i++) {
@@ -161,26 +161,26 @@ static int run_show(struct invocation *in)
     if (rc == 0 && known.managers.count > 0)
         warn_of_variable();
     listing_deinit(&t);
-    fields_deinit(&remembered_type, &known);
+    fields_deinit(&cli_context_type, &known);
     return rc < 0 ? EXIT_ERROR : EXIT_OK;
 }
 
 static int run_forget(struct invocation *in)
 {
-    struct remembered known = { 0 };
-    int rc = in->args.count == 0 ? 0 : remembered_load(&known);
+    struct cli_context known = { 0 };
+    int rc = in->args.count == 0 ? 0 : cli_context_load(&known);
 
     for (size_t i = 0; i < in->args.count && rc == 0; i++)
-        if (!remembered_drop(&known, in->args.positional[i])) {
+        if (!cli_context_drop(&known, in->args.positional[i])) {
             (void)fprintf(stderr, "shoal: %s: not a manager that `shoal cluster show` lists\n",
                           in->args.positional[i]);
             rc = ERR_NOT_FOUND;
         }
     if (rc == 0)
-        rc = remembered_save(&known);
+        rc = cli_context_save(&known);
     if (rc == 0 && known.managers.count == 0)
         (void)puts("This client remembers no cluster. No machine was changed.");
-    fields_deinit(&remembered_type, &known);
+    fields_deinit(&cli_context_type, &known);
     return rc < 0 ? EXIT_ERROR : EXIT_OK;
 }
 

@@ -18,7 +18,7 @@
 
 struct duty {
     uv_work_t work;
-    struct maintainer *owner;
+    struct upgrade_agent *owner;
     struct peer_reply *reply;
     struct maintenance_order order;
     bool is_proven;
@@ -29,7 +29,7 @@ struct duty {
 
 static void answer(struct duty *d)
 {
-    struct maintainer *m = d->owner;
+    struct upgrade_agent *m = d->owner;
     const struct manager *manager = m->member == NULL ? NULL : member_manager(m->member);
     struct maintenance_answer a = { .run = d->order.run,
                                     .verb = d->order.verb,
@@ -65,15 +65,15 @@ static void obey(uv_work_t *work)
 static void on_obeyed(uv_work_t *work, UNUSED int status)
 {
     struct duty *d = CONTAINER_OF(work, struct duty, work);
-    struct maintainer *m = d->owner;
+    struct upgrade_agent *m = d->owner;
 
     m->is_obeying = false;
     answer(d);
-    maintainer_release(m);
+    upgrade_agent_release(m);
 }
 
 /* The leader sees this node ready, and this process is the new version and has lasted. */
-static bool is_proven(const struct maintainer *m, const struct maintenance_order *order)
+static bool is_proven(const struct upgrade_agent *m, const struct maintenance_order *order)
 {
     struct release_file file;
 
@@ -81,10 +81,10 @@ static bool is_proven(const struct maintainer *m, const struct maintenance_order
            strcmp(file.version, shoal_version) == 0 && uv_hrtime() - m->opened_at >= PROVEN_NS;
 }
 
-int orders_serve(void *maintainer, const struct peer_call *call)
+int orders_serve(void *upgrade_agent, const struct peer_call *call)
 {
     const struct maintenance_order *order = call->request;
-    struct maintainer *m = maintainer;
+    struct upgrade_agent *m = upgrade_agent;
     struct duty *d;
 
     if ((order->verb == ORDER_FETCH || order->verb == ORDER_INSTALL) && order->file == NULL)

@@ -14,7 +14,7 @@
 
 /* --- Fetching */
 
-static void ask_piece(struct maintainer *m);
+static void ask_piece(struct upgrade_agent *m);
 
 void download_deinit(struct download *d)
 {
@@ -24,7 +24,7 @@ void download_deinit(struct download *d)
 
 static void on_worked(uv_work_t *work, UNUSED int status)
 {
-    struct maintainer *m = work->data;
+    struct upgrade_agent *m = work->data;
     struct download *d = &m->download;
     bool has_fetched = d->bytes.len > 0;
 
@@ -34,25 +34,25 @@ static void on_worked(uv_work_t *work, UNUSED int status)
         d->outcome = d->err == 0 ? ORDER_DONE : ORDER_FAILED;
     else
         ask_piece(m);
-    maintainer_release(m);
+    upgrade_agent_release(m);
 }
 
 static void look(uv_work_t *work)
 {
-    struct maintainer *m = work->data;
+    struct upgrade_agent *m = work->data;
 
-    m->download.err = shelf_verify(m->state_dir, m->download.order.file);
+    m->download.err = package_cache_verify(m->state_dir, m->download.order.file);
 }
 
 static void store(uv_work_t *work)
 {
-    struct maintainer *m = work->data;
+    struct upgrade_agent *m = work->data;
     struct download *d = &m->download;
 
-    d->err = shelf_put(m->state_dir, d->order.file, buf_slice(&d->bytes), &d->why);
+    d->err = package_cache_put(m->state_dir, d->order.file, buf_slice(&d->bytes), &d->why);
 }
 
-static void start_work(struct maintainer *m, uv_work_cb what)
+static void start_work(struct upgrade_agent *m, uv_work_cb what)
 {
     m->download.is_busy = true;
     m->download.work.data = m;
@@ -71,7 +71,7 @@ static void note_error(struct download *d, int err)
 static void on_piece(void *owner, UNUSED const struct id *node, int err, void *answer)
 {
     const struct piece_answer *piece = answer;
-    struct maintainer *m = owner;
+    struct upgrade_agent *m = owner;
     struct download *d = &m->download;
 
     d->is_busy = false;
@@ -85,10 +85,10 @@ static void on_piece(void *owner, UNUSED const struct id *node, int err, void *a
         ask_piece(m);
     else
         start_work(m, store);
-    maintainer_release(m);
+    upgrade_agent_release(m);
 }
 
-static void ask_piece(struct maintainer *m)
+static void ask_piece(struct upgrade_agent *m)
 {
     struct download *d = &m->download;
     struct links *links = m->member == NULL ? NULL : member_links(m->member);
@@ -105,7 +105,7 @@ static void ask_piece(struct maintainer *m)
     m->holds++;
 }
 
-enum order_outcome download_advance(struct maintainer *m, const struct maintenance_order *order,
+enum order_outcome download_advance(struct upgrade_agent *m, const struct maintenance_order *order,
                                     struct fault *why)
 {
     struct download *d = &m->download;
@@ -132,7 +132,7 @@ enum order_outcome download_advance(struct maintainer *m, const struct maintenan
 
 struct reading {
     uv_work_t work;
-    struct maintainer *owner;
+    struct upgrade_agent *owner;
     struct peer_reply *reply;
     struct piece_request request;
     struct piece_answer piece;
@@ -143,8 +143,8 @@ static void read_piece(uv_work_t *work)
 {
     struct reading *r = CONTAINER_OF(work, struct reading, work);
 
-    r->err = shelf_read(r->owner->state_dir, r->request.name, r->request.offset, FILE_PIECE_MAX,
-                        &r->piece.bytes);
+    r->err = package_cache_read(r->owner->state_dir, r->request.name, r->request.offset,
+                                FILE_PIECE_MAX, &r->piece.bytes);
 }
 
 static void on_read(uv_work_t *work, UNUSED int status)
@@ -154,13 +154,13 @@ static void on_read(uv_work_t *work, UNUSED int status)
     peer_reply(r->reply, r->err, &r->piece);
     fields_deinit(&piece_request_type, &r->request);
     fields_deinit(&piece_answer_type, &r->piece);
-    maintainer_release(r->owner);
+    upgrade_agent_release(r->owner);
     free(r);
 }
 
-int pieces_serve(void *maintainer, const struct peer_call *call)
+int pieces_serve(void *upgrade_agent, const struct peer_call *call)
 {
-    struct maintainer *m = maintainer;
+    struct upgrade_agent *m = upgrade_agent;
     struct reading *r = calloc(1, sizeof(*r));
 
     if (r == NULL || fields_copy(&piece_request_type, call->request, &r->request) < 0) {

@@ -22,7 +22,7 @@ struct download {
     int err; /* of the worker thread */
 };
 
-struct maintainer {
+struct upgrade_agent {
     struct member *member; /* NULL: closing */
     uv_timer_t timer;
     unsigned holds; /* the timer, and calls that will come back */
@@ -37,21 +37,21 @@ struct maintainer {
     struct download download;
 
     /* As the leader */
-    struct conductor conductor;
+    struct coordinator coordinator;
     struct list questions; /* struct question of leader.c */
     bool is_proposing;
     mono_ns handed_over_at;
 };
 
-void maintainer_release(struct maintainer *m); /* may free it */
+void upgrade_agent_release(struct upgrade_agent *m); /* may free it */
 
 /* commands.c */
-NODISCARD int orders_serve(void *maintainer, const struct peer_call *call);
+NODISCARD int orders_serve(void *upgrade_agent, const struct peer_call *call);
 
 /* download.c. The first starts or continues it, and tells how far it is. */
-enum order_outcome download_advance(struct maintainer *m, const struct maintenance_order *order,
+enum order_outcome download_advance(struct upgrade_agent *m, const struct maintenance_order *order,
                                     struct fault *why);
 void download_deinit(struct download *d);
-NODISCARD int pieces_serve(void *maintainer, const struct peer_call *call);
+NODISCARD int pieces_serve(void *upgrade_agent, const struct peer_call *call);
 
 #endif /* NODE_MAINTENANCE_IMPL_H */

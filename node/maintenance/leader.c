@@ -13,25 +13,25 @@
 /* At most one for each node. */
 struct question {
     struct list link;
-    struct maintainer *owner;
+    struct upgrade_agent *owner;
     struct id node;
 };
 
 static void on_answer(void *owner, const struct id *node, int err, void *answer)
 {
     struct question *q = owner;
-    struct maintainer *m = q->owner;
+    struct upgrade_agent *m = q->owner;
 
     if (err == 0) /* otherwise the next turn asks again */
-        conductor_heard(&m->conductor, node, answer, uv_hrtime());
+        coordinator_heard(&m->coordinator, node, answer, uv_hrtime());
     list_remove(&q->link);
     free(q);
-    maintainer_release(m);
+    upgrade_agent_release(m);
 }
 
 static void send_order(void *ctx, const struct id *node, const struct maintenance_order *order)
 {
-    struct maintainer *m = ctx;
+    struct upgrade_agent *m = ctx;
     struct question *q;
 
     LIST_EACH (link, &m->questions)
@@ -51,14 +51,14 @@ static void send_order(void *ctx, const struct id *node, const struct maintenanc
 
 static bool is_reachable(void *ctx, const struct id *manager)
 {
-    const struct maintainer *m = ctx;
+    const struct upgrade_agent *m = ctx;
 
     return manager_reachability(member_manager(m->member), manager) == REACHABILITY_REACHABLE;
 }
 
 static void hand_over(void *ctx)
 {
-    struct maintainer *m = ctx;
+    struct upgrade_agent *m = ctx;
 
     if (uv_hrtime() - m->handed_over_at < HAND_OVER_NS)
         return;
@@ -69,14 +69,14 @@ static void hand_over(void *ctx)
 
 static void on_proposed(void *owner, UNUSED int err, UNUSED const struct fault *why)
 {
-    struct maintainer *m = owner;
+    struct upgrade_agent *m = owner;
 
     m->is_proposing = false; /* after an error the next turn decides again */
-    maintainer_release(m);
+    upgrade_agent_release(m);
 }
 
 /* NULL: there is nothing to lead. */
-static struct manager *leading_manager(const struct maintainer *m)
+static struct manager *leading_manager(const struct upgrade_agent *m)
 {
     struct manager *manager = member_manager(m->member);
 
@@ -86,21 +86,21 @@ static struct manager *leading_manager(const struct maintainer *m)
     return maintenance_in_progress(manager_store(manager)) == NULL ? NULL : manager;
 }
 
-static void turn(struct maintainer *m, struct manager *manager)
+static void turn(struct upgrade_agent *m, struct manager *manager)
 {
-    const struct conductor_host host = { .self = *member_node_id(m->member),
-                                         .now = uv_hrtime(),
-                                         .voters = manager_voter_count(manager),
-                                         .ctx = m,
-                                         .is_reachable = is_reachable,
-                                         .send = send_order,
-                                         .hand_over = hand_over };
+    const struct coordinator_host host = { .self = *member_node_id(m->member),
+                                           .now = uv_hrtime(),
+                                           .voters = manager_voter_count(manager),
+                                           .ctx = m,
+                                           .is_reachable = is_reachable,
+                                           .send = send_order,
+                                           .hand_over = hand_over };
     struct transaction t = { 0 };
     struct fault why = { "out of memory" };
     struct admit a;
 
     manager_admit(manager, &a, &t, &why);
-    if (conductor_turn(&m->conductor, &host, &a) < 0) {
+    if (coordinator_turn(&m->coordinator, &host, &a) < 0) {
         log_warn_limited("turn", "maintenance", "cannot take the next step: %s", why.text);
     } else if (t.changes.count > 0) {
         m->is_proposing = true;
@@ -112,18 +112,18 @@ static void turn(struct maintainer *m, struct manager *manager)
 
 static void on_timer(uv_timer_t *timer)
 {
-    struct maintainer *m = timer->data;
+    struct upgrade_agent *m = timer->data;
     struct manager *manager = leading_manager(m);
 
     if (manager == NULL) {
         (void)uv_timer_stop(timer); /* cannot fail */
-        conductor_deinit(&m->conductor);
+        coordinator_deinit(&m->coordinator);
     } else if (!m->is_proposing) {
         turn(m, manager);
     }
 }
 
-void maintainer_tick(struct maintainer *m)
+void upgrade_agent_tick(struct upgrade_agent *m)
 {
     if (!uv_is_active((uv_handle_t *)&m->timer) && leading_manager(m) != NULL)
         (void)uv_timer_start(&m->timer, on_timer, 0, TURN_MS); /* an open handle */

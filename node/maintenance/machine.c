@@ -181,7 +181,7 @@ static int job_write(const struct machine *m, const struct maintenance_order *or
     if (rc == 0)
         rc = state_dir_make(files.text);
     if (rc == 0)
-        rc = shelf_find(m->state_dir, order->file->name, &file);
+        rc = package_cache_find(m->state_dir, order->file->name, &file);
     if (rc == 0 && link(file.text, path_of("%s/%s", files.text, order->file->name).text) < 0)
         rc = err_errno();
     if (rc == 0)
@@ -206,7 +206,7 @@ static enum order_outcome job_begin(struct machine *m, const struct maintenance_
         version_compare(file.version, shoal_version) < 0)
         return fail(why, "it runs %s, and %s is not a newer version", shoal_version,
                     order->file->name);
-    rc = shelf_verify(m->state_dir, order->file);
+    rc = package_cache_verify(m->state_dir, order->file);
     if (rc == 0)
         rc = job_write(m, order);
     if (rc < 0)

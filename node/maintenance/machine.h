@@ -26,7 +26,7 @@ enum order_outcome machine_decline(enum maintenance_action action, struct fault 
 enum order_outcome machine_describe(struct machine *m, enum maintenance_action action,
                                     char system[MACHINE_TEXT_CAP], struct fault *why);
 
-/* Starts guard.sh with the order's file from the shelf, or tells how far it is. With `is_proven` the
+/* Starts guard.sh with the order's file from the package cache, or tells how far it is. With `is_proven` the
  * new version stays. */
 enum order_outcome machine_install(struct machine *m, const struct maintenance_order *order,
                                    bool is_proven, struct fault *why);

@@ -8,10 +8,10 @@
 #include "base/sys/file.h"
 #include "node/maintenance/impl.h"
 
-int maintainer_open(uv_loop_t *loop, const struct daemon_options *options, struct member *member,
-                    struct maintainer **out)
+int upgrade_agent_open(uv_loop_t *loop, const struct daemon_options *options, struct member *member,
+                       struct upgrade_agent **out)
 {
-    struct maintainer *m = calloc(1, sizeof(*m));
+    struct upgrade_agent *m = calloc(1, sizeof(*m));
 
     if (m == NULL)
         return -ENOMEM;
@@ -29,16 +29,16 @@ int maintainer_open(uv_loop_t *loop, const struct daemon_options *options, struc
     list_init(&m->questions);
     CHECK(uv_timer_init(loop, &m->timer) == 0);
     m->timer.data = m;
-    member_set_maintainer(member, &(struct peer_maintainer){ m, orders_serve, pieces_serve });
+    member_set_upgrade_agent(member, &(struct peer_upgrade_agent){ m, orders_serve, pieces_serve });
     *out = m;
     return 0;
 }
 
-void maintainer_release(struct maintainer *m)
+void upgrade_agent_release(struct upgrade_agent *m)
 {
     if (--m->holds > 0)
         return;
-    conductor_deinit(&m->conductor);
+    coordinator_deinit(&m->coordinator);
     download_deinit(&m->download);
     m->on_closed(m->closed_ctx);
     free(m);
@@ -46,12 +46,12 @@ void maintainer_release(struct maintainer *m)
 
 static void on_timer_closed(uv_handle_t *handle)
 {
-    maintainer_release(handle->data);
+    upgrade_agent_release(handle->data);
 }
 
-void maintainer_close(struct maintainer *m, void (*on_closed)(void *ctx), void *ctx)
+void upgrade_agent_close(struct upgrade_agent *m, void (*on_closed)(void *ctx), void *ctx)
 {
-    member_set_maintainer(m->member, &(struct peer_maintainer){ 0 });
+    member_set_upgrade_agent(m->member, &(struct peer_upgrade_agent){ 0 });
     m->member = NULL;
     m->on_closed = on_closed;
     m->closed_ctx = ctx;

@@ -1,6 +1,6 @@
 /* node/maintenance/upgrade_agent.h - Does this node's part in upgrades and reboots of the cluster.
  *
- * Every node carries out the orders of managers. The leader also runs the conductor of
+ * Every node carries out the orders of managers. The leader also runs the coordinator of
  * node/control/maintenance, and sends them. */
 #ifndef NODE_MAINTENANCE_UPGRADE_AGENT_H
 #define NODE_MAINTENANCE_UPGRADE_AGENT_H
@@ -8,16 +8,16 @@
 #include "node/host/daemon_options.h"
 #include "node/member/member.h"
 
-struct maintainer;
+struct upgrade_agent;
 
-/* Borrows the arguments until maintainer_close().  -ENOMEM */
-NODISCARD int maintainer_open(uv_loop_t *loop, const struct daemon_options *options,
-                              struct member *member, struct maintainer **out);
+/* Borrows the arguments until upgrade_agent_close().  -ENOMEM */
+NODISCARD int upgrade_agent_open(uv_loop_t *loop, const struct daemon_options *options,
+                                 struct member *member, struct upgrade_agent **out);
 
 /* Call every few seconds: a leader notices a run then. */
-void maintainer_tick(struct maintainer *m);
+void upgrade_agent_tick(struct upgrade_agent *m);
 
 /* Call before member_close(), which ends what it waits for. */
-void maintainer_close(struct maintainer *m, void (*on_closed)(void *ctx), void *ctx);
+void upgrade_agent_close(struct upgrade_agent *m, void (*on_closed)(void *ctx), void *ctx);
 
 #endif /* NODE_MAINTENANCE_UPGRADE_AGENT_H */

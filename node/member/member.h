@@ -191,8 +191,8 @@ void member_set_https(struct member *m, const struct served *served);
 void member_set_usage(struct member *m, const struct node_usage *usage);
 
 /* Who answers the requests of upgrades and reboots. Copies. */
-struct peer_maintainer;
-void member_set_maintainer(struct member *m, const struct peer_maintainer *maintainer);
+struct peer_upgrade_agent;
+void member_set_upgrade_agent(struct member *m, const struct peer_upgrade_agent *upgrade_agent);
 
 /* The next tick reports it to the managers. */
 void member_set_disk_full(struct member *m, bool is_full);

@@ -112,7 +112,7 @@ struct member {
     struct agent_driver *agent;
     struct images *images;
     struct peer_server peer_server;
-    struct peer_maintainer maintainer;
+    struct peer_upgrade_agent upgrade_agent;
     struct manager *manager;
     uint64_t removed_raft_id; /* at the last demotion */
     struct finder finder;

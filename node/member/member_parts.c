@@ -380,7 +380,7 @@ int member_activate(struct member *m)
                                            .serve_copy = copier_serve,
                                            .task_api = m->cfg.task_api,
                                            .serve_task_api = m->cfg.serve_task_api,
-                                           .maintainer = &m->maintainer };
+                                           .upgrade_agent = &m->upgrade_agent };
     rc = copier_open(&(struct copier_config){ .loop = m->cfg.loop,
                                               .links = m->links,
                                               .runtime = m->cfg.runtime,
@@ -399,9 +399,9 @@ int member_activate(struct member *m)
     return 0;
 }
 
-void member_set_maintainer(struct member *m, const struct peer_maintainer *maintainer)
+void member_set_upgrade_agent(struct member *m, const struct peer_upgrade_agent *upgrade_agent)
 {
-    m->maintainer = *maintainer;
+    m->upgrade_agent = *upgrade_agent;
 }
 
 /* --- Closing */

@@ -25,18 +25,18 @@ FIELDS_ENUM(maintenance_action, MAINTENANCE_ACTION_LIST);
     E(MAINTENANCE_STOPPED, 5, "stopped")       /* by a failure or a user */
 FIELDS_ENUM(maintenance_state, MAINTENANCE_STATE_LIST);
 
-#define VISIT_PHASE_LIST(E)              \
-    E(VISIT_WAITING, 0, "waiting")       \
-    E(VISIT_FETCHING, 1, "fetching")     \
-    E(VISIT_INSTALLING, 2, "installing") \
-    E(VISIT_DRAINING, 3, "draining")     \
-    E(VISIT_REBOOTING, 4, "rebooting")   \
-    E(VISIT_RESUMING, 5, "resuming")     \
-    E(VISIT_DONE, 6, "done")             \
-    E(VISIT_SKIPPED, 7, "skipped")       \
-    E(VISIT_FAILED, 8, "failed")         \
-    E(VISIT_UNNEEDED, 9, "up-to-date")
-FIELDS_ENUM(visit_phase, VISIT_PHASE_LIST);
+#define NODE_STEP_PHASE_LIST(E)              \
+    E(NODE_STEP_WAITING, 0, "waiting")       \
+    E(NODE_STEP_FETCHING, 1, "fetching")     \
+    E(NODE_STEP_INSTALLING, 2, "installing") \
+    E(NODE_STEP_DRAINING, 3, "draining")     \
+    E(NODE_STEP_REBOOTING, 4, "rebooting")   \
+    E(NODE_STEP_RESUMING, 5, "resuming")     \
+    E(NODE_STEP_DONE, 6, "done")             \
+    E(NODE_STEP_SKIPPED, 7, "skipped")       \
+    E(NODE_STEP_FAILED, 8, "failed")         \
+    E(NODE_STEP_UNNEEDED, 9, "up-to-date")
+FIELDS_ENUM(node_step_phase, NODE_STEP_PHASE_LIST);
 
 /* A release file. */
 #define MAINTENANCE_FILE_FIELDS(X, S)                 \
@@ -45,15 +45,15 @@ FIELDS_ENUM(visit_phase, VISIT_PHASE_LIST);
 FIELDS_STRUCT(maintenance_file, MAINTENANCE_FILE_FIELDS);
 
 /* What the run does with one node. */
-#define NODE_VISIT_FIELDS(X, S)                                                       \
+#define NODE_STEP_FIELDS(X, S)                                                        \
     X(S, 1, ID, ANY, node_id, "NodeID", REQUIRED)                                     \
     X(S, 2, STR, LEN(256), name, "Node", ALWAYS)                                      \
-    X(S, 3, ENUM, visit_phase, phase, "Phase", ALWAYS)                                \
+    X(S, 3, ENUM, node_step_phase, phase, "Phase", ALWAYS)                            \
     X(S, 4, STR, LEN(MAINTENANCE_TEXT_MAX), message, "Message", OPTIONAL)             \
     X(S, 5, U32, ANY, file, NULL, OPTIONAL)                   /* index of its file */ \
     X(S, 6, STR, LEN(64), boot_id, NULL, OPTIONAL)            /* before the reboot */ \
     X(S, 7, ENUM, availability, availability, NULL, OPTIONAL) /* before the drain */
-FIELDS_STRUCT(node_visit, NODE_VISIT_FIELDS);
+FIELDS_STRUCT(node_step, NODE_STEP_FIELDS);
 
 #define MAINTENANCE_FIELDS(X, S)                                                           \
     OBJECT_HEAD_FIELDS(X, S)                                                               \
@@ -62,7 +62,7 @@ FIELDS_STRUCT(node_visit, NODE_VISIT_FIELDS);
     X(S, 7, ENUM, maintenance_state, state, "State", ALWAYS)                               \
     /* why it ends early; once it is set, no further node begins */                        \
     X(S, 8, STR, LEN(MAINTENANCE_TEXT_MAX), message, "Message", OPTIONAL)                  \
-    X(S, 9, LIST, OF(node_visit, MAINTENANCE_NODES_MAX), visits, "Nodes", ALWAYS)          \
+    X(S, 9, LIST, OF(node_step, MAINTENANCE_NODES_MAX), steps, "Nodes", ALWAYS)            \
     X(S, 10, U64, ANY, epoch, NULL, OPTIONAL) /* of the cluster, when it began */          \
     X(S, 11, STR, LEN(64), target, "TargetVersion", OPTIONAL)                              \
     X(S, 12, LIST, OF(maintenance_file, MAINTENANCE_FILES_MAX), files, "Files", OPTIONAL)  \

@@ -301,20 +301,21 @@ int operation_of_maintenance(struct operation *op, const struct maintenance *m)
                              "another run has begun since, so this one's outcome is unknown");
     if ((m->action == MAINTENANCE_UPGRADE) != (op->kind == OPERATION_UPGRADE))
         return 0;
-    for (size_t i = 0; i < m->visits.count; i++) {
-        const struct node_visit *n = &m->visits.items[i];
+    for (size_t i = 0; i < m->steps.count; i++) {
+        const struct node_step *n = &m->steps.items[i];
         /* The run's own message has the cause of a failure. */
-        const char *more = n->phase == VISIT_FAILED ? "" : str_or_empty(n->message);
+        const char *more = n->phase == NODE_STEP_FAILED ? "" : str_or_empty(n->message);
 
-        done += n->phase == VISIT_DONE || n->phase == VISIT_UNNEEDED;
-        if (n->phase != VISIT_WAITING && add_detail(op, "%s: %s%s%s", str_or_empty(n->name),
-                                                    enum_text(&visit_phase_names, (int)n->phase),
-                                                    more[0] == '\0' ? "" : ": ", more) < 0)
+        done += n->phase == NODE_STEP_DONE || n->phase == NODE_STEP_UNNEEDED;
+        if (n->phase != NODE_STEP_WAITING &&
+            add_detail(op, "%s: %s%s%s", str_or_empty(n->name),
+                       enum_text(&node_step_phase_names, (int)n->phase),
+                       more[0] == '\0' ? "" : ": ", more) < 0)
             return -ENOMEM;
     }
     if (operation_rename(op, op->target, m->run.text) < 0 ||
         operation_count(op, enum_text(&maintenance_state_names, (int)m->state), done,
-                        m->visits.count, "nodes") < 0)
+                        m->steps.count, "nodes") < 0)
         return -ENOMEM;
     return m->state <= MAINTENANCE_RUNNING ? proceed(op, op->phase) : conclude_maintenance(op, m);
 }

@@ -30,14 +30,14 @@ static int serve_copy(const struct peer_call *call)
 
 static int serve_order(const struct peer_call *call)
 {
-    const struct peer_maintainer *m = call->server->maintainer;
+    const struct peer_upgrade_agent *m = call->server->upgrade_agent;
 
     return m == NULL || m->ctx == NULL ? ERR_UNAVAILABLE : m->serve_order(m->ctx, call);
 }
 
 static int serve_piece(const struct peer_call *call)
 {
-    const struct peer_maintainer *m = call->server->maintainer;
+    const struct peer_upgrade_agent *m = call->server->upgrade_agent;
 
     return m == NULL || m->ctx == NULL ? ERR_UNAVAILABLE : m->serve_piece(m->ctx, call);
 }

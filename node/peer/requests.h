@@ -86,7 +86,7 @@ struct service_images;
 struct task_api;
 
 /* node/maintenance/upgrade_agent.h; zeroed: there is none. */
-struct peer_maintainer {
+struct peer_upgrade_agent {
     void *ctx;
     int (*serve_order)(void *ctx, const struct peer_call *call);
     int (*serve_piece)(void *ctx, const struct peer_call *call);
@@ -108,8 +108,8 @@ struct peer_server {
     int (*serve_copy)(const struct peer_call *call);
     struct task_api *task_api; /* node/task_api/task_api.h; NULL: none */
     int (*serve_task_api)(struct task_api *t, const struct peer_call *call);
-    const struct peer_maintainer *maintainer; /* may be NULL */
-    size_t command_count;                     /* exec and files, with a connected client */
+    const struct peer_upgrade_agent *upgrade_agent; /* may be NULL */
+    size_t command_count;                           /* exec and files, with a connected client */
 };
 
 /* Answers requests. Borrows `server` and its parts until the links are closed; the runtime until the

@@ -314,7 +314,7 @@ static bool read_urls(struct run *r)
     return true;
 }
 
-static int conclude(const struct run *r, struct remembered *known)
+static int conclude(const struct run *r, struct cli_context *known)
 {
     size_t ready = 0;
     int rc = 0;
@@ -328,7 +328,7 @@ static int conclude(const struct run *r, struct remembered *known)
         if (r->setup.goal == SETUP_FIRST_MANAGER)
             rc = str_set(&known->cluster, m->facts.daemon.cluster);
         if (rc == 0 && m->is_manager)
-            rc = remembered_add(known, api_url_of(&r->targets[i], m).text);
+            rc = cli_context_add(known, api_url_of(&r->targets[i], m).text);
     }
     if (rc < 0)
         (void)fprintf(stderr, "shoal: %s\n", err_text(rc));
@@ -340,7 +340,7 @@ static int conclude(const struct run *r, struct remembered *known)
     return rc == 0 && ready == r->setup.count ? EXIT_OK : EXIT_ERROR;
 }
 
-int setup_run(const struct setup_request *request, struct client *client, struct remembered *known)
+int setup_run(const struct setup_request *request, struct client *client, struct cli_context *known)
 {
     struct run r = { .request = request, .client = client };
     struct fault why;

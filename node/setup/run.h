@@ -19,6 +19,7 @@ struct setup_request {
 
 /* `client` calls a manager; for the first manager it is pointed at that. Machines that are ready as
  * managers are added to `known`, and the first manager's cluster is set. Returns the exit status. */
-int setup_run(const struct setup_request *request, struct client *client, struct remembered *known);
+int setup_run(const struct setup_request *request, struct client *client,
+              struct cli_context *known);
 
 #endif /* NODE_SETUP_RUN_H */

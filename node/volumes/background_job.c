@@ -4,80 +4,82 @@
 
 static void on_closed(uv_handle_t *handle)
 {
-    struct errand *e = handle->data;
+    struct background_job *bg = handle->data;
 
-    uv_sem_destroy(&e->returned);
-    e->done(e, e->result);
+    uv_sem_destroy(&bg->returned);
+    bg->done(bg, bg->result);
 }
 
-static void end(struct errand *e, UNUSED void *arg)
+static void end(struct background_job *bg, UNUSED void *arg)
 {
-    CHECK(uv_thread_join(&e->thread) == 0); /* this call was its last act */
-    uv_close((uv_handle_t *)&e->wake, on_closed);
+    CHECK(uv_thread_join(&bg->thread) == 0); /* this call was its last act */
+    uv_close((uv_handle_t *)&bg->wake, on_closed);
 }
 
-static void post(struct errand *e, void (*call)(struct errand *e, void *arg), void *arg)
+static void post(struct background_job *bg, void (*call)(struct background_job *bg, void *arg),
+                 void *arg)
 {
-    e->arg = arg;
-    e->call = call;
-    CHECK(uv_async_send(&e->wake) == 0);
+    bg->arg = arg;
+    bg->call = call;
+    CHECK(uv_async_send(&bg->wake) == 0);
 }
 
 static void on_wake(uv_async_t *wake)
 {
-    struct errand *e = wake->data;
-    void (*call)(struct errand *, void *) =
-        atomic_exchange(&e->call, (void (*)(struct errand *, void *))0);
+    struct background_job *bg = wake->data;
+    void (*call)(struct background_job *, void *) =
+        atomic_exchange(&bg->call, (void (*)(struct background_job *, void *))0);
 
     if (call != NULL)
-        call(e, e->arg);
+        call(bg, bg->arg);
 }
 
 static void run(void *arg)
 {
-    struct errand *e = arg;
+    struct background_job *bg = arg;
 
-    e->result = e->run(e);
-    post(e, end, NULL);
+    bg->result = bg->run(bg);
+    post(bg, end, NULL);
 }
 
-int errand_start(struct errand *e, uv_loop_t *loop)
+int background_job_start(struct background_job *bg, uv_loop_t *loop)
 {
     int rc;
 
-    e->fault.text[0] = '\0';
-    e->is_cancelled = false;
-    rc = uv_async_init(loop, &e->wake, on_wake);
+    bg->fault.text[0] = '\0';
+    bg->is_cancelled = false;
+    rc = uv_async_init(loop, &bg->wake, on_wake);
     if (rc < 0)
         return rc;
-    e->wake.data = e;
-    CHECK(uv_sem_init(&e->returned, 0) == 0);
-    rc = uv_thread_create(&e->thread, run, e);
+    bg->wake.data = bg;
+    CHECK(uv_sem_init(&bg->returned, 0) == 0);
+    rc = uv_thread_create(&bg->thread, run, bg);
     if (rc < 0) {
-        e->result = fault_system(&e->fault, rc, "cannot start a thread");
-        uv_close((uv_handle_t *)&e->wake, on_closed);
+        bg->result = fault_system(&bg->fault, rc, "cannot start a thread");
+        uv_close((uv_handle_t *)&bg->wake, on_closed);
     }
     return 0;
 }
 
-int errand_call(struct errand *e, void (*call)(struct errand *e, void *arg), void *arg)
+int background_job_call(struct background_job *bg,
+                        void (*call)(struct background_job *bg, void *arg), void *arg)
 {
-    post(e, call, arg);
-    uv_sem_wait(&e->returned);
-    return e->result;
+    post(bg, call, arg);
+    uv_sem_wait(&bg->returned);
+    return bg->result;
 }
 
-void errand_return(struct errand *e, int result)
+void background_job_return(struct background_job *bg, int result)
 {
-    e->result = result;
-    uv_sem_post(&e->returned);
+    bg->result = result;
+    uv_sem_post(&bg->returned);
 }
 
-void errand_on_done(void *errand, int err, const char *message)
+void background_job_on_done(void *job, int err, const char *message)
 {
-    struct errand *e = errand;
+    struct background_job *bg = job;
 
     if (err < 0)
-        fault_set(&e->fault, err, "%s", message);
-    errand_return(e, err);
+        fault_set(&bg->fault, err, "%s", message);
+    background_job_return(bg, err);
 }

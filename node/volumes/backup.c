@@ -28,13 +28,13 @@ struct secret_call {
     struct secret *out;
 };
 
-static void copy_secret(struct errand *e, void *arg)
+static void copy_secret(struct background_job *bg, void *arg)
 {
-    const struct copier_config *cfg = &copy_of(e)->copier->cfg;
+    const struct copier_config *cfg = &copy_of(bg)->copier->cfg;
     const struct secret_call *call = arg;
     const struct secret *s = cfg->secret(cfg->ctx, call->id);
 
-    errand_return(e, s == NULL ? ERR_NOT_FOUND : fields_copy(&secret_type, s, call->out));
+    background_job_return(bg, s == NULL ? ERR_NOT_FOUND : fields_copy(&secret_type, s, call->out));
 }
 
 struct labels_call {
@@ -50,38 +50,39 @@ static void on_inspected(void *owner, int err, const char *message, const struct
         err = fields_encode(&volume_sync_type,
                             &(struct volume_sync){ .copy_id = call->c->id, .labels = *v->labels },
                             &call->bytes, NULL);
-    errand_on_done(&call->c->errand, err, str_or(message, err_text(err)));
+    background_job_on_done(&call->c->job, err, str_or(message, err_text(err)));
 }
 
-static void encode_labels(struct errand *e, void *call)
+static void encode_labels(struct background_job *bg, void *call)
 {
-    const struct copy *c = copy_of(e);
+    const struct copy *c = copy_of(bg);
 
     runtime_volume_inspect(c->copier->cfg.runtime, c->report.order.volume, on_inspected, call);
 }
 
-static void swap_listing(struct errand *e, void *arg)
+static void swap_listing(struct background_job *bg, void *arg)
 {
-    struct backup_snapshot_list *list = arg, old = copy_of(e)->report.snapshots;
+    struct backup_snapshot_list *list = arg, old = copy_of(bg)->report.snapshots;
 
-    copy_of(e)->report.snapshots = *list;
+    copy_of(bg)->report.snapshots = *list;
     *list = old;
-    errand_return(e, 0);
+    background_job_return(bg, 0);
 }
 
 /* --- On the thread */
 
 /* A daemon that has just started has its orders from disk, but secrets only from a manager. */
-static int await_secret(struct errand *e, const struct id *id, struct secret *out)
+static int await_secret(struct background_job *bg, const struct id *id, struct secret *out)
 {
     mono_ns deadline = uv_hrtime() + SECRET_WAIT_S * (mono_ns)NS_PER_S;
     int rc = 0;
 
     while (!id_is_none(id) &&
-           (rc = errand_call(e, copy_secret, &(struct secret_call){ id, out })) == ERR_NOT_FOUND &&
-           !e->is_cancelled) {
+           (rc = background_job_call(bg, copy_secret, &(struct secret_call){ id, out })) ==
+               ERR_NOT_FOUND &&
+           !bg->is_cancelled) {
         if (uv_hrtime() >= deadline)
-            return fault_set(&e->fault, rc, "no manager has sent secret %s within %d s; try again",
+            return fault_set(&bg->fault, rc, "no manager has sent secret %s within %d s; try again",
                              id->text, SECRET_WAIT_S);
         (void)usleep(SECRET_POLL_US);
     }
@@ -100,7 +101,7 @@ static int list(struct copy *c, const struct restic *r)
     int rc = restic_list(r, NULL, "", &all.snapshots);
 
     if (rc == 0)
-        rc = errand_call(&c->errand, swap_listing, &all.snapshots);
+        rc = background_job_call(&c->job, swap_listing, &all.snapshots);
     fields_deinit(&volume_backup_type, &all);
     return rc;
 }
@@ -111,7 +112,7 @@ static int write_labels(struct copy *c)
     int rc;
 
     buf_init(&call.bytes, LABELS_LEN_MAX);
-    rc = errand_call(&c->errand, encode_labels, &call);
+    rc = background_job_call(&c->job, encode_labels, &call);
     if (rc == 0)
         rc = file_write(path_of("%s/labels", c->dir.text).text, buf_slice(&call.bytes), 0600);
     buf_deinit(&call.bytes);
@@ -135,24 +136,24 @@ static int make_consistent(struct copy *c)
     c->taken_at = clock_wall_exact();
     return btrfs_snapshot(copy_data_dir(c, c->report.order.volume).text, c->dir.text)
                ? 0
-               : run_send(&c->errand);
+               : run_send(&c->job);
 }
 
 static int upload(struct copy *c, const struct restic *r)
 {
-    const struct path job = path_of("job-%s", c->id.text);
-    int rc = RESTIC(r, "backup", "--host", "shoal", "--tag", cluster_tag(c).text, "--tag", job.text,
+    const struct path tag = path_of("job-%s", c->id.text);
+    int rc = RESTIC(r, "backup", "--host", "shoal", "--tag", cluster_tag(c).text, "--tag", tag.text,
                     "data", "labels");
-    struct fault cause = c->errand.fault;
+    struct fault cause = c->job.fault;
 
     /* What was written of it would keep the repository full. */
     if (rc == -ENOSPC)
         IGNORE(RESTIC(r, "prune", "--max-repack-size", "0"));
     /* It would be restored as the newest, and count for the retention. */
-    if (rc == -ENODATA && RESTIC(r, "forget", "--tag", job.text, "latest") < 0)
+    if (rc == -ENODATA && RESTIC(r, "forget", "--tag", tag.text, "latest") < 0)
         fault_prefix(&cause, rc,
-                     "remove the incomplete snapshot with the tag %s by `restic forget`", job.text);
-    c->errand.fault = cause;
+                     "remove the incomplete snapshot with the tag %s by `restic forget`", tag.text);
+    c->job.fault = cause;
     return rc;
 }
 
@@ -164,17 +165,17 @@ static int save(struct copy *c, const struct restic *r)
 
     if (rc == ERR_NOT_FOUND && c->report.order.backup->must_exist)
         return fault_prefix(
-            &c->errand.fault, rc,
+            &c->job.fault, rc,
             "its earlier backups are not found; mount or reach their disk, or begin "
             "again after `shoal volume backup --off`");
     if (rc == ERR_NOT_FOUND)
         rc = RESTIC(r, "init");
     if (rc == 0) {
-        c->errand.fault.text[0] = '\0';
+        c->job.fault.text[0] = '\0';
         rc = write_labels(c);
     }
     if (rc == 0 && !str_is_empty(s->hook))
-        rc = run_hook(&c->errand);
+        rc = run_hook(&c->job);
     if (rc == 0)
         rc = make_consistent(c);
     if (rc == 0)
@@ -184,7 +185,7 @@ static int save(struct copy *c, const struct restic *r)
         return rc;
     }
     rc = apply_retention(c, r, s);
-    return rc < 0 ? fault_prefix(&c->errand.fault, rc, "it is saved, but old ones were not removed")
+    return rc < 0 ? fault_prefix(&c->job.fault, rc, "it is saved, but old ones were not removed")
                   : list(c, r);
 }
 
@@ -205,9 +206,9 @@ static int complete_fetched(struct copy *c)
         rc = fields_decode(&volume_sync_type, buf_slice(&bytes), &meta, NULL);
     buf_deinit(&bytes);
     if (rc < 0)
-        return fault_system(&c->errand.fault, rc, "the labels in the backup");
+        return fault_system(&c->job.fault, rc, "the labels in the backup");
     meta.taken_at = c->taken_at;
-    rc = staging_sync(c->dir.text, &meta, &c->errand.fault);
+    rc = staging_sync(c->dir.text, &meta, &c->job.fault);
     fields_deinit(&volume_sync_type, &meta);
     return rc;
 }
@@ -221,7 +222,7 @@ static int fetch(struct copy *c, const struct restic *r)
     if (rc == 0 && found.snapshots.count == 0)
         rc = restic_list(r, NULL, id, &found.snapshots);
     if (rc == 0 && found.snapshots.count == 0) {
-        rc = fault_set(&c->errand.fault, ERR_NOT_FOUND, "repository %.400s has no backup %s",
+        rc = fault_set(&c->job.fault, ERR_NOT_FOUND, "repository %.400s has no backup %s",
                        r->repository.text, id);
     } else if (rc == 0) {
         const struct backup_snapshot *s = &found.snapshots.items[found.snapshots.count - 1];
@@ -232,7 +233,7 @@ static int fetch(struct copy *c, const struct restic *r)
     }
     fields_deinit(&volume_backup_type, &found);
     if (rc == -ENOSPC)
-        return fault_set(&c->errand.fault, rc, "no space left on its disk; make room there");
+        return fault_set(&c->job.fault, rc, "no space left on its disk; make room there");
     return rc < 0 ? rc : complete_fetched(c);
 }
 
@@ -241,7 +242,7 @@ static int use_repository(struct copy *c, const struct secret *password,
 {
     const struct copy_order *order = &c->report.order;
     struct restic r;
-    int rc = restic_open(&r, &c->errand, &order->backup->settings, order->volume, c->dir.text,
+    int rc = restic_open(&r, &c->job, &order->backup->settings, order->volume, c->dir.text,
                          bytes_slice(&password->spec.data), bytes_slice(&credentials->spec.data));
 
     if (rc == 0)
@@ -252,18 +253,18 @@ static int use_repository(struct copy *c, const struct secret *password,
     return rc;
 }
 
-int run_backup(struct errand *e)
+int run_backup(struct background_job *bg)
 {
-    struct copy *c = copy_of(e);
+    struct copy *c = copy_of(bg);
     const struct backup_order *order = c->report.order.backup;
     struct secret password = { 0 }, credentials = { 0 };
-    int rc = order == NULL ? ERR_MALFORMED : await_secret(e, &order->password_id, &password);
+    int rc = order == NULL ? ERR_MALFORMED : await_secret(bg, &order->password_id, &password);
 
     c->taken_at = 0;
     baseline_clear(&c->baseline);
     btrfs_snapshot_remove(c->dir.text);
     if (rc == 0)
-        rc = await_secret(e, &order->credentials_id, &credentials);
+        rc = await_secret(bg, &order->credentials_id, &credentials);
     if (rc == 0)
         rc = tree_remove(c->dir.text); /* of an attempt that was cut short */
     if (rc == 0)

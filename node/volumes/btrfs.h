@@ -5,7 +5,7 @@
 
 #include <stdbool.h>
 
-/* For the thread of an errand, which it leaves in a mount namespace of its own: there `dir`/data shows a
+/* For the thread of a background job, which it leaves in a mount namespace of its own: there `dir`/data shows a
  * snapshot of `data_dir`. False: it is not on btrfs, has subvolumes, or the snapshot has failed. */
 bool btrfs_snapshot(const char *data_dir, const char *dir);
 

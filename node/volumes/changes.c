@@ -133,18 +133,18 @@ static int walk_dir(struct walk *w, int fd, size_t len)
         return -ENOMEM;
     }
     while (rc == 0) {
-        const struct dirent *e;
+        const struct dirent *bg;
 
         errno = 0;
-        e = readdir(dir); /* NOLINT(concurrency-mt-unsafe): no other thread has `dir` */
-        if (e == NULL) {
+        bg = readdir(dir); /* NOLINT(concurrency-mt-unsafe): no other thread has `dir` */
+        if (bg == NULL) {
             rc = errno == ENOENT ? 0 : -errno;
             break;
         }
         if (*w->is_cancelled)
             rc = -ECANCELED;
-        else if (strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0)
-            rc = walk_entry(w, fd, len, e->d_name, has_moved == 1);
+        else if (strcmp(bg->d_name, ".") != 0 && strcmp(bg->d_name, "..") != 0)
+            rc = walk_entry(w, fd, len, bg->d_name, has_moved == 1);
     }
     closedir(dir);
     return rc;

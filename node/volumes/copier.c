@@ -6,7 +6,7 @@
  *     without an order -> sweeping -> forgotten
  *
  * Invariants:
- *   - At most one errand works on a copy. A new order cancels it, and begins when it has returned.
+ *   - At most one background job works on a copy. A new order cancels it, and begins when it has returned.
  *   - Only the result of the present order is reported.
  *   - An order that puts data away never reports a failure: it is repeated until it succeeds.
  *   - Sweeping turns a complete copy into a volume, unless it came from a backup. Nothing is swept while
@@ -107,16 +107,16 @@ static void report(struct copier *c)
     free(all.copies.items);
 }
 
-/* --- Errands */
+/* --- Background jobs */
 
-int copy_start(struct copy *c, int (*run)(struct errand *e),
-               void (*done)(struct errand *e, int err))
+int copy_start(struct copy *c, int (*run)(struct background_job *bg),
+               void (*done)(struct background_job *bg, int err))
 {
     int rc;
 
-    c->errand.run = run;
-    c->errand.done = done;
-    rc = errand_start(&c->errand, c->copier->cfg.loop);
+    c->job.run = run;
+    c->job.done = done;
+    rc = background_job_start(&c->job, c->copier->cfg.loop);
     c->is_busy = rc == 0;
     return rc;
 }
@@ -128,19 +128,19 @@ static bool is_repeated(enum copy_action action, int err)
            (action == COPY_INSTALL && err == -EINPROGRESS);
 }
 
-static void on_order_done(struct errand *e, int err)
+static void on_order_done(struct background_job *bg, int err)
 {
-    struct copy *c = copy_of(e);
-    const char *why = e->fault.text[0] != '\0' ? e->fault.text : err_text(err);
+    struct copy *c = copy_of(bg);
+    const char *why = bg->fault.text[0] != '\0' ? bg->fault.text : err_text(err);
     /* A former holder's tasks are about to stop, so this is tried at each tick, and logged once. */
     bool awaits_stop = err == ERR_IN_USE && is_repeated(c->report.order.action, err);
 
-    if (err < 0 && !e->is_cancelled && !(awaits_stop && c->retry_at != 0))
+    if (err < 0 && !bg->is_cancelled && !(awaits_stop && c->retry_at != 0))
         log_warn("volumes", "volume %s: %s", c->report.order.volume, why);
-    if (e->is_cancelled || (err < 0 && (is_repeated(c->report.order.action, err) ||
-                                        copy_error_set(&c->report.error, why) < 0))) {
+    if (bg->is_cancelled || (err < 0 && (is_repeated(c->report.order.action, err) ||
+                                         copy_error_set(&c->report.error, why) < 0))) {
         fields_deinit(&copy_report_type, &c->report);
-        c->retry_at = e->is_cancelled ? 0 : uv_hrtime() + (awaits_stop ? NS_PER_S / 2 : RETRY_NS);
+        c->retry_at = bg->is_cancelled ? 0 : uv_hrtime() + (awaits_stop ? NS_PER_S / 2 : RETRY_NS);
     } else {
         c->report.has_ended = true;
         c->report.taken_at = c->taken_at;
@@ -151,7 +151,7 @@ static void on_order_done(struct errand *e, int err)
 
 static void begin_order(struct copy *c)
 {
-    static int (*const runs[])(struct errand *) = {
+    static int (*const runs[])(struct background_job *) = {
         [COPY_RECEIVE] = run_prepare, [COPY_SEND_LIVE] = run_send,
         [COPY_SEND_LAST] = run_send,  [COPY_SEND_FROZEN] = run_send,
         [COPY_INSTALL] = run_install, [COPY_UNINSTALL] = run_uninstall,
@@ -170,24 +170,24 @@ static void begin_order(struct copy *c)
         c->report.order.copy_id = (struct id){ "" }; /* the next tick tries again */
 }
 
-static int run_sweep(struct errand *e)
+static int run_sweep(struct background_job *bg)
 {
-    int rc = keep_unordered(e);
+    int rc = keep_unordered(bg);
 
     if (rc < 0)
         return rc;
-    btrfs_snapshot_remove(copy_of(e)->dir.text);
-    tree_remove_leftover(copy_of(e)->dir.text);
+    btrfs_snapshot_remove(copy_of(bg)->dir.text);
+    tree_remove_leftover(copy_of(bg)->dir.text);
     return 0;
 }
 
-static void on_swept(struct errand *e, int err)
+static void on_swept(struct background_job *bg, int err)
 {
-    struct copy *c = copy_of(e);
+    struct copy *c = copy_of(bg);
 
     if (err < 0)
         log_warn("volumes", "the copy in %s stays, as it cannot become a volume: %s", c->dir.text,
-                 str_or(e->fault.text, err_text(err)));
+                 str_or(bg->fault.text, err_text(err)));
     c->is_swept = err == 0;
     c->sweep_at = err == 0 ? 0 : uv_hrtime() + RETRY_NS;
     c->report.order.copy_id = (struct id){ "" };
@@ -197,7 +197,7 @@ static void on_swept(struct errand *e, int err)
 
 static void cancel(struct copy *c)
 {
-    c->errand.is_cancelled = true;
+    c->job.is_cancelled = true;
     if (c->question != NULL)
         peer_stream_abort(c->question, -ECANCELED);
 }

@@ -24,7 +24,7 @@ struct copier {
     bool may_lack_orders; /* their list was full, and so perhaps cut */
 };
 
-/* One errand at a time works on a copy: its order, a request of the sender, or its removal. */
+/* One background job at a time works on a copy: its order, a request of the sender, or its removal. */
 struct copy {
     struct list link;
     struct copier *copier;
@@ -34,7 +34,7 @@ struct copy {
     struct copy_report report; /* of the one that was begun last */
     bool is_wanted, is_busy, is_swept;
     mono_ns retry_at, sweep_at;
-    struct errand errand;
+    struct background_job job;
 
     struct relay *relay;
     int socket;
@@ -50,28 +50,28 @@ struct copy {
     struct peer_reply *reply;
 };
 
-static inline struct copy *copy_of(struct errand *e)
+static inline struct copy *copy_of(struct background_job *bg)
 {
-    return CONTAINER_OF(e, struct copy, errand);
+    return CONTAINER_OF(bg, struct copy, job);
 }
 
 /* copier.c */
 struct path copy_data_dir(const struct copy *c, const char *volume);
 struct copy *copier_find(struct copier *c, const struct id *id);
-NODISCARD int copy_start(struct copy *c, int (*run)(struct errand *e),
-                         void (*done)(struct errand *e, int err));
+NODISCARD int copy_start(struct copy *c, int (*run)(struct background_job *bg),
+                         void (*done)(struct background_job *bg, int err));
 void copy_ended(struct copy *c); /* the last call of `done` */
 
 /* What runs for an order: send.c, receive.c, names.c */
-int run_send(struct errand *e);
-int run_prepare(struct errand *e);
-int run_install(struct errand *e);
-int run_uninstall(struct errand *e);
-int run_retire(struct errand *e);
-int run_backup(struct errand *e); /* backup.c */
-int run_hook(struct errand *e);   /* hook.c */
+int run_send(struct background_job *bg);
+int run_prepare(struct background_job *bg);
+int run_install(struct background_job *bg);
+int run_uninstall(struct background_job *bg);
+int run_retire(struct background_job *bg);
+int run_backup(struct background_job *bg); /* backup.c */
+int run_hook(struct background_job *bg);   /* hook.c */
 
-int keep_unordered(struct errand *e);  /* names.c: a complete copy becomes a volume */
-bool copy_is_fetched(const char *dir); /* backup.c: from a repository */
+int keep_unordered(struct background_job *bg); /* names.c: a complete copy becomes a volume */
+bool copy_is_fetched(const char *dir);         /* backup.c: from a repository */
 
 #endif /* NODE_VOLUMES_COPIER_IMPL_H */

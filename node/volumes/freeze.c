@@ -15,7 +15,7 @@
 static pthread_mutex_t one_at_a_time = PTHREAD_MUTEX_INITIALIZER;
 
 struct freeze {
-    struct errand *e;
+    struct background_job *bg;
     const struct freeze_request *request;
     wall_ns began;
     struct str_list ids; /* of the containers that it freezes */
@@ -53,13 +53,13 @@ static void note_user(void *owner, const struct container_info *c)
         z->err = fault_system(&z->fault, -ENOMEM, "cannot freeze containers");
 }
 
-static void find_users(struct errand *e, void *arg)
+static void find_users(struct background_job *bg, void *arg)
 {
     struct freeze *z = arg;
 
     z->began = clock_wall_exact();
     runtime_container_list(z->request->runtime, note_user, z);
-    errand_return(e, 0);
+    background_job_return(bg, 0);
 }
 
 static void step_done(struct freeze *z)
@@ -67,7 +67,7 @@ static void step_done(struct freeze *z)
     if (--z->pending > 0 || !z->is_awaited)
         return;
     z->is_awaited = false;
-    errand_return(z->e, 0);
+    background_job_return(z->bg, 0);
 }
 
 /* One that has exited meanwhile writes nothing; note_runner() finds any other. */
@@ -109,11 +109,11 @@ static void on_deadline(uv_timer_t *timer)
     thaw(z);
 }
 
-static void begin(struct errand *e, void *arg)
+static void begin(struct background_job *bg, void *arg)
 {
     struct freeze *z = arg;
 
-    CHECK(uv_timer_init(e->wake.loop, &z->deadline) == 0);
+    CHECK(uv_timer_init(bg->wake.loop, &z->deadline) == 0);
     z->deadline.data = z;
     if (z->ids.count > 0)
         CHECK(uv_timer_start(&z->deadline, on_deadline, z->request->limit / NS_PER_MS, 0) == 0);
@@ -139,7 +139,7 @@ static void on_timer_closed(uv_handle_t *timer)
     step_done(timer->data);
 }
 
-static void end(UNUSED struct errand *e, void *arg)
+static void end(UNUSED struct background_job *bg, void *arg)
 {
     struct freeze *z = arg;
 
@@ -174,26 +174,26 @@ static int mark(struct freeze *z, bool is_frozen)
     return rc < 0 ? fault_system(&z->fault, rc, "%s/frozen", z->request->run_dir) : 0;
 }
 
-int freeze_during(struct errand *e, const struct freeze_request *request)
+int freeze_during(struct background_job *bg, const struct freeze_request *request)
 {
-    struct freeze z = { .e = e, .request = request };
+    struct freeze z = { .bg = bg, .request = request };
     int rc = 0;
 
     if (request->limit != 0)
         CHECK(pthread_mutex_lock(&one_at_a_time) == 0);
-    (void)errand_call(e, find_users, &z);
+    (void)background_job_call(bg, find_users, &z);
     if (z.err == 0)
         z.err = mark(&z, true);
     if (z.err == 0) {
-        (void)errand_call(e, begin, &z);
+        (void)background_job_call(bg, begin, &z);
         rc = z.err == 0 ? request->pass(request->arg) : 0;
-        (void)errand_call(e, end, &z);
+        (void)background_job_call(bg, end, &z);
     }
     (void)mark(&z, false);
     if (request->limit != 0)
         CHECK(pthread_mutex_unlock(&one_at_a_time) == 0);
     str_list_clear(&z.ids);
-    return z.err < 0 ? fault_set(&e->fault, z.err, "%s", z.fault.text) : rc;
+    return z.err < 0 ? fault_set(&bg->fault, z.err, "%s", z.fault.text) : rc;
 }
 
 static int recover_one(void *runtime, int dir_fd, const char *id)

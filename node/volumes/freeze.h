@@ -14,14 +14,14 @@ struct freeze_request {
     const char *run_dir;
     const char *volume;
     mono_ns limit;          /* 0: nothing is frozen, because nothing may use the volume */
-    int (*pass)(void *arg); /* on the thread; explains an error in the errand's fault */
+    int (*pass)(void *arg); /* on the thread; explains an error in the background job's fault */
     void *arg;
 };
 
-/* On the errand's thread. 0 only if no container has run with the volume during the pass. One volume of
+/* On the background job's thread. 0 only if no container has run with the volume during the pass. One volume of
  * a node is frozen at a time, because two may belong to one container.
  *   ERR_TIMEOUT, ERR_IN_USE, the error of `pass` */
-NODISCARD int freeze_during(struct errand *e, const struct freeze_request *request);
+NODISCARD int freeze_during(struct background_job *bg, const struct freeze_request *request);
 
 bool container_mounts_volume(const struct container_info *c, const char *volume);
 

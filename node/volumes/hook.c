@@ -44,13 +44,13 @@ static void on_timer_closed(uv_handle_t *timer)
 {
     struct hook *h = timer->data;
 
-    errand_return(&h->c->errand, h->result);
+    background_job_return(&h->c->job, h->result);
 }
 
 static void on_end(void *owner, int err, const char *message, int exit_code)
 {
     struct hook *h = owner;
-    struct fault *f = &h->c->errand.fault;
+    struct fault *f = &h->c->job.fault;
 
     if (h->is_late)
         h->result = fault_set(f, -ETIMEDOUT, "the hook was killed at its time limit of %d minutes",
@@ -67,13 +67,13 @@ static void on_tick(uv_timer_t *timer)
     struct hook *h = timer->data;
 
     h->is_late = uv_now(timer->loop) >= h->deadline_ms;
-    if (!h->is_late && !h->c->errand.is_cancelled)
+    if (!h->is_late && !h->c->job.is_cancelled)
         return;
     (void)uv_timer_stop(timer);
     runtime_stream_close(h->stream);
 }
 
-static void start(struct errand *e, void *arg)
+static void start(struct background_job *bg, void *arg)
 {
     struct hook *h = arg;
     const struct copier_config *cfg = &h->c->copier->cfg;
@@ -81,8 +81,9 @@ static void start(struct errand *e, void *arg)
 
     runtime_container_list(cfg->runtime, note_container, h);
     if (h->container == NULL) {
-        errand_return(e, fault_set(&e->fault, ERR_NOT_FOUND,
-                                   "the hook cannot run: no running container mounts the volume"));
+        background_job_return(
+            bg, fault_set(&bg->fault, ERR_NOT_FOUND,
+                          "the hook cannot run: no running container mounts the volume"));
         return;
     }
     CHECK(uv_timer_init(cfg->loop, &h->timer) == 0);
@@ -94,7 +95,7 @@ static void start(struct errand *e, void *arg)
         &(struct stream_callbacks){ .owner = h, .on_output = on_output, .on_end = on_end });
 }
 
-int run_hook(struct errand *e)
+int run_hook(struct background_job *bg)
 {
-    return errand_call(e, start, &(struct hook){ .c = copy_of(e) });
+    return background_job_call(bg, start, &(struct hook){ .c = copy_of(bg) });
 }

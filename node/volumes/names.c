@@ -20,30 +20,32 @@ struct creation {
     const struct str_map *labels;
 };
 
-static void on_created(void *errand, int err, const char *message, const struct volume_info *v)
+static void on_created(void *job, int err, const char *message, const struct volume_info *v)
 {
-    struct errand *e = errand;
+    struct background_job *bg = job;
 
     if (err == 0 && v->options->count > 0)
-        errand_return(e, fault_set(&e->fault, ERR_CONFLICT,
-                                   "it has a volume %s with mount options; remove that", v->name));
+        background_job_return(bg, fault_set(&bg->fault, ERR_CONFLICT,
+                                            "it has a volume %s with mount options; remove that",
+                                            v->name));
     else
-        errand_on_done(e, err, message);
+        background_job_on_done(bg, err, message);
 }
 
-static void create_volume(struct errand *e, void *arg)
+static void create_volume(struct background_job *bg, void *arg)
 {
     const struct creation *wish = arg;
 
-    runtime_volume_create(copy_of(e)->copier->cfg.runtime, wish->name, wish->labels, NULL,
-                          on_created, e);
+    runtime_volume_create(copy_of(bg)->copier->cfg.runtime, wish->name, wish->labels, NULL,
+                          on_created, bg);
 }
 
-static void remove_volume(struct errand *e, UNUSED void *arg)
+static void remove_volume(struct background_job *bg, UNUSED void *arg)
 {
-    const struct copy *c = copy_of(e);
+    const struct copy *c = copy_of(bg);
 
-    runtime_volume_remove(c->copier->cfg.runtime, c->report.order.volume, errand_on_done, e);
+    runtime_volume_remove(c->copier->cfg.runtime, c->report.order.volume, background_job_on_done,
+                          bg);
 }
 
 static int refuse_entry(UNUSED void *arg, UNUSED int dir_fd, UNUSED const char *name)
@@ -59,25 +61,25 @@ static bool is_empty(const char *dir)
 }
 
 /* Removes the volume if it has no data. While a stopped container refers to it, it stays with a mark. */
-static int remove_if_empty(struct errand *e, const char *data_dir)
+static int remove_if_empty(struct background_job *bg, const char *data_dir)
 {
     int rc;
 
     if (!is_empty(data_dir))
         return 0;
     rc = retired_set(data_dir);
-    (void)errand_call(e, remove_volume, NULL);
-    return rc < 0 && rc != -ENOENT ? fault_system(&e->fault, rc, "cannot mark %s", data_dir) : 0;
+    (void)background_job_call(bg, remove_volume, NULL);
+    return rc < 0 && rc != -ENOENT ? fault_system(&bg->fault, rc, "cannot mark %s", data_dir) : 0;
 }
 
-static int while_unused(struct errand *e, int (*pass)(void *errand))
+static int while_unused(struct background_job *bg, int (*pass)(void *job))
 {
-    const struct copy *c = copy_of(e);
+    const struct copy *c = copy_of(bg);
 
-    return freeze_during(e, &(struct freeze_request){ .runtime = c->copier->cfg.runtime,
-                                                      .volume = c->report.order.volume,
-                                                      .pass = pass,
-                                                      .arg = e });
+    return freeze_during(bg, &(struct freeze_request){ .runtime = c->copier->cfg.runtime,
+                                                       .volume = c->report.order.volume,
+                                                       .pass = pass,
+                                                       .arg = bg });
 }
 
 static struct path aside_name(const struct copy *c, enum copy_action how)
@@ -86,9 +88,9 @@ static struct path aside_name(const struct copy *c, enum copy_action how)
                    how == COPY_RETIRE ? "moved" : "diverged", c->id.text);
 }
 
-static int set_aside(struct errand *e, const char *data_dir, enum copy_action how)
+static int set_aside(struct background_job *bg, const char *data_dir, enum copy_action how)
 {
-    const struct copy *c = copy_of(e);
+    const struct copy *c = copy_of(bg);
     const struct path aside = aside_name(c, how);
     const char *name = aside.text;
     char key[] = LABEL_EXPIRES, expires[24];
@@ -100,35 +102,35 @@ static int set_aside(struct errand *e, const char *data_dir, enum copy_action ho
         return 0;
     (void)snprintf(expires, sizeof(expires), "%" PRIu64,
                    (uint64_t)clock_wall_exact() / NS_PER_S + RETIRED_KEPT_S);
-    rc = errand_call(e, create_volume, &(struct creation){ name, &labels });
+    rc = background_job_call(bg, create_volume, &(struct creation){ name, &labels });
     if (rc < 0)
         return rc;
     rc = data_dir_move(data_dir, copy_data_dir(c, name).text);
     if (rc < 0)
-        return fault_system(&e->fault, rc, "cannot move %s to volume %s", data_dir, name);
+        return fault_system(&bg->fault, rc, "cannot move %s to volume %s", data_dir, name);
     if (how == COPY_RETIRE)
         IGNORE(retired_set(copy_data_dir(c, name).text)); /* without the mark it is kept */
     log_info("volumes", "volume %s: this node's data is kept as %s", c->report.order.volume, name);
     return 0;
 }
 
-static int retire(void *errand)
+static int retire(void *job)
 {
-    struct errand *e = errand;
-    const struct copy_order *order = &copy_of(e)->report.order;
-    struct path data_dir = copy_data_dir(copy_of(e), order->volume);
-    int rc = set_aside(e, data_dir.text, order->action);
+    struct background_job *bg = job;
+    const struct copy_order *order = &copy_of(bg)->report.order;
+    struct path data_dir = copy_data_dir(copy_of(bg), order->volume);
+    int rc = set_aside(bg, data_dir.text, order->action);
 
     if (rc == 0)
-        rc = remove_if_empty(e, data_dir.text);
+        rc = remove_if_empty(bg, data_dir.text);
     return rc == -ENOTEMPTY ? 0 : rc; /* done before, and the name has new data since */
 }
 
 /* Makes a volume of a complete copy that was never installed, as it may be all that is left of the data.
  * Returns 1 if there was such a copy. */
-static int keep_staged(struct errand *e, const char *volume)
+static int keep_staged(struct background_job *bg, const char *volume)
 {
-    const struct copy *c = copy_of(e);
+    const struct copy *c = copy_of(bg);
     const struct path name = path_of("%.200s.copied-%.8s", volume, c->id.text);
     const struct path data_dir = copy_data_dir(c, name.text);
     int rc = staging_describe(c->dir.text, NULL, &(struct fault){ "" });
@@ -136,9 +138,10 @@ static int keep_staged(struct errand *e, const char *volume)
     if (rc == 0 || rc == ERR_NOT_FOUND)
         return !is_empty(data_dir.text); /* done before */
     /* The files are kept also if their labels are damaged. */
-    rc = errand_call(e, create_volume, &(struct creation){ name.text, &(struct str_map){ 0 } });
+    rc = background_job_call(bg, create_volume,
+                             &(struct creation){ name.text, &(struct str_map){ 0 } });
     if (rc == 0)
-        rc = staging_install(c->dir.text, data_dir.text, &e->fault);
+        rc = staging_install(c->dir.text, data_dir.text, &bg->fault);
     if (rc < 0)
         return rc;
     log_warn(
@@ -151,83 +154,84 @@ static int keep_staged(struct errand *e, const char *volume)
 
 /* A copy without an order is kept, because the managers may be new or have gone back to a backup. Versions
  * before 0.6 did not note the name of its volume. */
-int keep_unordered(struct errand *e)
+int keep_unordered(struct background_job *bg)
 {
-    const struct copy *c = copy_of(e);
+    const struct copy *c = copy_of(bg);
     const struct path noted = staging_name(c->dir.text);
     int rc;
 
     if (copy_is_fetched(c->dir.text))
         return 0; /* the repository has it */
-    rc = keep_staged(e, str_or(noted.text, str_or(c->report.order.volume, "unnamed")));
+    rc = keep_staged(bg, str_or(noted.text, str_or(c->report.order.volume, "unnamed")));
     return MIN(rc, 0);
 }
 
-int run_retire(struct errand *e)
+int run_retire(struct background_job *bg)
 {
-    const struct copy *c = copy_of(e);
-    int rc = c->report.order.action == COPY_DIVERGE ? keep_staged(e, c->report.order.volume) : 0;
+    const struct copy *c = copy_of(bg);
+    int rc = c->report.order.action == COPY_DIVERGE ? keep_staged(bg, c->report.order.volume) : 0;
 
     /* If the copy never left staging, a local volume of this name is unrelated. Leave it alone. */
-    return rc == 0 ? while_unused(e, retire) : MIN(rc, 0);
+    return rc == 0 ? while_unused(bg, retire) : MIN(rc, 0);
 }
 
-static int install(void *errand)
+static int install(void *job)
 {
-    struct errand *e = errand;
-    const struct copy *c = copy_of(e);
+    struct background_job *bg = job;
+    const struct copy *c = copy_of(bg);
     struct path data_dir = copy_data_dir(c, c->report.order.volume);
-    int rc = set_aside(e, data_dir.text, COPY_DIVERGE);
+    int rc = set_aside(bg, data_dir.text, COPY_DIVERGE);
 
-    return rc < 0 ? rc : staging_install(c->dir.text, data_dir.text, &e->fault);
+    return rc < 0 ? rc : staging_install(c->dir.text, data_dir.text, &bg->fault);
 }
 
-static int try_install(struct errand *e, bool *has_volume)
+static int try_install(struct background_job *bg, bool *has_volume)
 {
-    const struct copy *c = copy_of(e);
+    const struct copy *c = copy_of(bg);
     struct volume_sync meta = { 0 };
-    int rc = staging_describe(c->dir.text, &meta, &e->fault);
+    int rc = staging_describe(c->dir.text, &meta, &bg->fault);
 
     if (rc <= 0)
         return rc;
-    rc = errand_call(e, create_volume, &(struct creation){ c->report.order.volume, &meta.labels });
+    rc = background_job_call(bg, create_volume,
+                             &(struct creation){ c->report.order.volume, &meta.labels });
     fields_deinit(&volume_sync_type, &meta);
     if (rc < 0)
         return rc;
     *has_volume = true;
-    return while_unused(e, install);
+    return while_unused(bg, install);
 }
 
 /* A restore that has made the volume, or put its data aside, may not give up: tasks would start on an empty
  * directory. */
-int run_install(struct errand *e)
+int run_install(struct background_job *bg)
 {
-    const struct copy *c = copy_of(e);
+    const struct copy *c = copy_of(bg);
     bool has_volume = false;
-    int rc = try_install(e, &has_volume);
+    int rc = try_install(bg, &has_volume);
 
     if (rc == ERR_IN_USE && !is_empty(copy_data_dir(c, c->report.order.volume).text))
         has_volume = false; /* its data is untouched */
     if (rc < 0 && c->report.order.backup != NULL &&
         (has_volume || !is_empty(copy_data_dir(c, aside_name(c, COPY_DIVERGE).text).text)))
-        return fault_prefix(&e->fault, -EINPROGRESS, "its restore will be tried again");
+        return fault_prefix(&bg->fault, -EINPROGRESS, "its restore will be tried again");
     return rc;
 }
 
-static int uninstall(void *errand)
+static int uninstall(void *job)
 {
-    struct errand *e = errand;
-    const struct copy *c = copy_of(e);
+    struct background_job *bg = job;
+    const struct copy *c = copy_of(bg);
     struct path data_dir = copy_data_dir(c, c->report.order.volume);
-    int rc = staging_uninstall(c->dir.text, data_dir.text, &e->fault);
+    int rc = staging_uninstall(c->dir.text, data_dir.text, &bg->fault);
 
-    return rc == 1 ? remove_if_empty(e, data_dir.text) : rc;
+    return rc == 1 ? remove_if_empty(bg, data_dir.text) : rc;
 }
 
-int run_uninstall(struct errand *e)
+int run_uninstall(struct background_job *bg)
 {
-    int rc = staging_describe(copy_of(e)->dir.text, NULL, &(struct fault){ "" });
+    int rc = staging_describe(copy_of(bg)->dir.text, NULL, &(struct fault){ "" });
 
     /* If the copy was never installed, a local volume of this name is unrelated, and may be in use. */
-    return rc == 0 ? while_unused(e, uninstall) : 0;
+    return rc == 0 ? while_unused(bg, uninstall) : 0;
 }

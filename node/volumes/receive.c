@@ -8,34 +8,34 @@
 #include "node/volumes/rsync.h"
 #include "node/volumes/staging.h"
 
-int run_prepare(struct errand *e)
+int run_prepare(struct background_job *bg)
 {
-    const struct copy *c = copy_of(e);
+    const struct copy *c = copy_of(bg);
     int rc;
 
     if (c->report.order.discards)
-        return staging_discard(c->dir.text, &e->fault);
-    rc = rsync_check(&e->fault);
+        return staging_discard(c->dir.text, &bg->fault);
+    rc = rsync_check(&bg->fault);
     if (rc == 0)
-        rc = staging_prepare(c->dir.text, 0, NULL, &e->fault);
-    return rc < 0 ? rc : staging_set_name(c->dir.text, c->report.order.volume, &e->fault);
+        rc = staging_prepare(c->dir.text, 0, NULL, &bg->fault);
+    return rc < 0 ? rc : staging_set_name(c->dir.text, c->report.order.volume, &bg->fault);
 }
 
-static int run_files(struct errand *e)
+static int run_files(struct background_job *bg)
 {
-    const struct copy *c = copy_of(e);
-    int rc = staging_prepare(c->dir.text, c->room, &c->copier->cfg.min_free, &e->fault);
+    const struct copy *c = copy_of(bg);
+    int rc = staging_prepare(c->dir.text, c->room, &c->copier->cfg.min_free, &bg->fault);
 
-    return rc < 0 ? rc : rsync_receive(e, c->dir.text, c->socket);
+    return rc < 0 ? rc : rsync_receive(bg, c->dir.text, c->socket);
 }
 
 /* The stream ends only now, so that the next request finds the copy free. */
-static void on_files_done(struct errand *e, int err)
+static void on_files_done(struct background_job *bg, int err)
 {
-    struct copy *c = copy_of(e);
+    struct copy *c = copy_of(bg);
 
-    if (err < 0 && !e->is_cancelled)
-        log_warn("volumes", "copy of volume %s: %s", c->report.order.volume, e->fault.text);
+    if (err < 0 && !bg->is_cancelled)
+        log_warn("volumes", "copy of volume %s: %s", c->report.order.volume, bg->fault.text);
     close(c->socket);
     (void)relay_close(c->relay, err == -EIO ? 0 : MIN(err, 0)); /* rsync has told the sender */
     copy_ended(c);
@@ -56,17 +56,17 @@ static int serve_files(struct copy *c, const struct peer_call *call)
     return 0;
 }
 
-static int run_sync(struct errand *e)
+static int run_sync(struct background_job *bg)
 {
-    return staging_sync(copy_of(e)->dir.text, &copy_of(e)->sync, &e->fault);
+    return staging_sync(copy_of(bg)->dir.text, &copy_of(bg)->sync, &bg->fault);
 }
 
-static void on_sync_done(struct errand *e, UNUSED int err)
+static void on_sync_done(struct background_job *bg, UNUSED int err)
 {
-    struct copy *c = copy_of(e);
+    struct copy *c = copy_of(bg);
 
     fields_deinit(&volume_sync_type, &c->sync);
-    peer_reply(c->reply, 0, &(struct peer_text){ e->fault.text });
+    peer_reply(c->reply, 0, &(struct peer_text){ bg->fault.text });
     copy_ended(c);
 }
 

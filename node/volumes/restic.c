@@ -45,13 +45,13 @@ static struct path path_of_fd(int fd)
     return path_of("/proc/%d/fd/%d", (int)getpid(), fd);
 }
 
-int restic_open(struct restic *r, struct errand *e, const struct backup_settings *s,
+int restic_open(struct restic *r, struct background_job *bg, const struct backup_settings *s,
                 const char *volume, const char *dir, struct slice password,
                 struct slice credentials)
 {
     int rc;
 
-    *r = (struct restic){ .errand = e,
+    *r = (struct restic){ .job = bg,
                           .dir = dir,
                           .repository = path_of("%s/%s", s->repository, volume),
                           .password_fd = memory_file("", password),
@@ -59,11 +59,11 @@ int restic_open(struct restic *r, struct errand *e, const struct backup_settings
                           .host_key_fd = memory_file("* ", slice_of_str(s->host_key)) };
     rc = MIN(r->password_fd, MIN(r->credentials_fd, r->host_key_fd));
     if (rc < 0)
-        return fault_system(&e->fault, rc, "cannot pass the secrets to restic");
-    rc = repository_parse(s->repository, &r->kind, &r->server, &e->fault);
+        return fault_system(&bg->fault, rc, "cannot pass the secrets to restic");
+    rc = repository_parse(s->repository, &r->kind, &r->server, &bg->fault);
     /* restic would make it, also where a disk should have been mounted. */
     if (rc == 0 && r->kind == REPOSITORY_DIRECTORY && access(s->repository, F_OK) < 0)
-        return fault_set(&e->fault, -ENOENT, "directory %.400s: %s; create or mount it",
+        return fault_set(&bg->fault, -ENOENT, "directory %.400s: %s; create or mount it",
                          s->repository, err_text(err_errno()));
     return rc;
 }
@@ -112,11 +112,11 @@ static int spawn(const struct restic *r, const char *const *args, int output_fd,
     return process_spawn(argv, r->dir, variables, fds, output_fd < 0 ? 1 : 2, out);
 }
 
-static int await(const struct errand *e, pid_t pid, int *status)
+static int await(const struct background_job *bg, pid_t pid, int *status)
 {
     int pidfd = process_open_child(pid);
 
-    while (pidfd >= 0 && !e->is_cancelled && process_wait_fd(pidfd, CANCEL_CHECK_MS) == -ETIMEDOUT)
+    while (pidfd >= 0 && !bg->is_cancelled && process_wait_fd(pidfd, CANCEL_CHECK_MS) == -ETIMEDOUT)
         continue;
     if (pidfd >= 0)
         close(pidfd);
@@ -127,7 +127,7 @@ static int await(const struct errand *e, pid_t pid, int *status)
 /* The cause comes first; a trace of calls may follow. */
 static int explain(const struct restic *r, int status, int errors_fd)
 {
-    struct fault *f = &r->errand->fault;
+    struct fault *f = &r->job->fault;
     char text[4096] = "";
     ssize_t len = pread(errors_fd, text, sizeof(text) - 1, 0);
 
@@ -162,13 +162,13 @@ int restic_run(const struct restic *r, const char *const *args, struct buf *outp
     pid_t pid = 0;
 
     if (rc >= 0)
-        rc = r->errand->is_cancelled ? -ECANCELED : spawn(r, args, output_fd, errors_fd, &pid);
+        rc = r->job->is_cancelled ? -ECANCELED : spawn(r, args, output_fd, errors_fd, &pid);
     if (rc == 0)
-        rc = await(r->errand, pid, &status);
+        rc = await(r->job, pid, &status);
     if (rc == 0 && status == 0 && output != NULL)
         rc = lseek(output_fd, 0, SEEK_SET) < 0 ? err_errno() : file_read_fd(output_fd, output);
     if (rc < 0)
-        fault_system(&r->errand->fault, rc, "cannot run restic through setpriv");
+        fault_system(&r->job->fault, rc, "cannot run restic through setpriv");
     else if (status != 0)
         rc = explain(r, status, errors_fd);
     if (errors_fd >= 0)
@@ -224,7 +224,7 @@ int restic_list(const struct restic *r, const char *tag, const char *id,
 
         rc = all == NULL ? ERR_MALFORMED : read_listing(all, id, out);
         if (rc < 0)
-            fault_system(&r->errand->fault, rc, "cannot read restic's list of snapshots");
+            fault_system(&r->job->fault, rc, "cannot read restic's list of snapshots");
     }
     buf_deinit(&text);
     return rc;

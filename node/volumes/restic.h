@@ -9,7 +9,7 @@
 #include "node/volumes/background_job.h"
 
 struct restic {
-    struct errand *errand;
+    struct background_job *job;
     const char *dir; /* in which it runs, and keeps its temporary files */
     struct path repository;
     enum repository_kind kind;
@@ -17,10 +17,11 @@ struct restic {
     int password_fd, credentials_fd, host_key_fd;
 };
 
-/* Borrows `s` and `dir`. restic_close() also after an error. Errors are explained in the errand's fault. */
-NODISCARD int restic_open(struct restic *r, struct errand *e, const struct backup_settings *s,
-                          const char *volume, const char *dir, struct slice password,
-                          struct slice credentials);
+/* Borrows `s` and `dir`. restic_close() also after an error. Errors are explained in the background job's
+ * fault. */
+NODISCARD int restic_open(struct restic *r, struct background_job *bg,
+                          const struct backup_settings *s, const char *volume, const char *dir,
+                          struct slice password, struct slice credentials);
 void restic_close(struct restic *r);
 
 /* `args` ends with NULL. `output` gets its standard output, unless NULL.

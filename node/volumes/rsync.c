@@ -84,13 +84,13 @@ static int confine(const char *dir, const char *other, struct fault *f)
     return rc;
 }
 
-/* Keeps the beginning of what it prints, until it has exited or the errand is cancelled. */
-static void watch(const struct errand *e, int pidfd, int output_fd, char *text, size_t cap)
+/* Keeps the beginning of what it prints, until it has exited or the background job is cancelled. */
+static void watch(const struct background_job *bg, int pidfd, int output_fd, char *text, size_t cap)
 {
     struct pollfd fds[] = { { output_fd, POLLIN, 0 }, { pidfd, POLLIN, 0 } };
     size_t len = 0;
 
-    while (!e->is_cancelled) {
+    while (!bg->is_cancelled) {
         char chunk[4096];
         ssize_t n;
 
@@ -107,55 +107,55 @@ static void watch(const struct errand *e, int pidfd, int output_fd, char *text, 
     text[len] = '\0';
 }
 
-static int judge(struct errand *e, int status, const char *text)
+static int judge(struct background_job *bg, int status, const char *text)
 {
     int code = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 
-    if (e->is_cancelled)
-        return fault_set(&e->fault, -ECANCELED, "the copy was cancelled");
+    if (bg->is_cancelled)
+        return fault_set(&bg->fault, -ECANCELED, "the copy was cancelled");
     if (code == 0)
         return 0;
     if (strstr(text, "No space left on device") != NULL)
-        return fault_set(&e->fault, -ENOSPC, "%s", text);
-    fault_set(&e->fault, -EIO, "rsync exited with code %d: %s", code, text);
+        return fault_set(&bg->fault, -ENOSPC, "%s", text);
+    fault_set(&bg->fault, -EIO, "rsync exited with code %d: %s", code, text);
     return code == EXIT_VANISHED ? RSYNC_VANISHED : code == EXIT_PARTIAL ? RSYNC_PARTIAL : -EIO;
 }
 
 /* The first of `fds` gets its errors. */
-static int run(struct errand *e, const char *const argv[], const char *dir, struct process_fds *fds,
-               size_t count)
+static int run(struct background_job *bg, const char *const argv[], const char *dir,
+               struct process_fds *fds, size_t count)
 {
     int output[2], status = 0, pidfd, rc;
     char text[400] = "";
     pid_t pid;
 
     if (pipe2(output, O_CLOEXEC) < 0)
-        return explain_spawn(&e->fault, -errno);
+        return explain_spawn(&bg->fault, -errno);
     fds[0] = (struct process_fds){ .child_fd = 2, .our_fd = output[1] };
     rc = process_spawn(argv, dir, NULL, fds, count, &pid);
     close(output[1]);
     if (rc == 0) {
         pidfd = process_open_child(pid);
         if (pidfd >= 0) {
-            watch(e, pidfd, output[0], text, sizeof(text));
+            watch(bg, pidfd, output[0], text, sizeof(text));
             close(pidfd);
         }
         (void)kill(pid, SIGTERM); /* not yet reaped; at this signal it ends its children */
         rc = process_wait(pid, EXIT_WAIT_MS, &status);
     }
     close(output[0]);
-    return rc < 0 ? explain_spawn(&e->fault, rc) : judge(e, status, text);
+    return rc < 0 ? explain_spawn(&bg->fault, rc) : judge(bg, status, text);
 }
 
 /* To the directory `to`, or if that is NULL through the socket. */
-static int transfer(struct errand *e, const char *dir, const struct rsync_pass *pass, int socket,
-                    const char *to)
+static int transfer(struct background_job *bg, const char *dir, const struct rsync_pass *pass,
+                    int socket, const char *to)
 {
     const char *argv[20] = { "rsync",   "-aHAX",         "--numeric-ids", "--modify-window=-1",
                              "--force", "--blocking-io", "--rsh",         remote_shell };
     struct process_fds fds[] = { { 0 }, { 3, socket }, { 0, pass->list_fd } };
     size_t n = 8;
-    int rc = confine(dir, to, &e->fault);
+    int rc = confine(dir, to, &bg->fault);
 
     if (rc < 0)
         return rc;
@@ -174,20 +174,22 @@ static int transfer(struct errand *e, const char *dir, const struct rsync_pass *
     argv[n] = str_or(to, "node::copy/");
     if (to != NULL)
         fds[1] = fds[2];
-    return run(e, argv, dir, fds, 1u + (to == NULL) + (pass->which == RSYNC_LISTED));
+    return run(bg, argv, dir, fds, 1u + (to == NULL) + (pass->which == RSYNC_LISTED));
 }
 
-int rsync_send(struct errand *e, const char *dir, const struct rsync_pass *pass, int socket)
+int rsync_send(struct background_job *bg, const char *dir, const struct rsync_pass *pass,
+               int socket)
 {
-    return transfer(e, dir, pass, socket, NULL);
+    return transfer(bg, dir, pass, socket, NULL);
 }
 
-int rsync_copy(struct errand *e, const char *dir, const struct rsync_pass *pass, const char *to)
+int rsync_copy(struct background_job *bg, const char *dir, const struct rsync_pass *pass,
+               const char *to)
 {
-    return transfer(e, dir, pass, -1, to);
+    return transfer(bg, dir, pass, -1, to);
 }
 
-int rsync_receive(struct errand *e, const char *staging, int socket)
+int rsync_receive(struct background_job *bg, const char *staging, int socket)
 {
     static const char *const argv[] = { "rsync", "--server", "--daemon", "--config=rsyncd.conf",
                                         ".",     NULL };
@@ -196,7 +198,7 @@ int rsync_receive(struct errand *e, const char *staging, int socket)
         file_write(path_of("%s/rsyncd.conf", staging).text, slice_of_str(receiver_config), 0600);
 
     if (rc < 0)
-        return fault_system(&e->fault, rc, "%s", staging);
-    rc = confine(path_of("%s/data", staging).text, NULL, &e->fault);
-    return rc < 0 ? rc : run(e, argv, staging, fds, ARRAY_LEN(fds));
+        return fault_system(&bg->fault, rc, "%s", staging);
+    rc = confine(path_of("%s/data", staging).text, NULL, &bg->fault);
+    return rc < 0 ? rc : run(bg, argv, staging, fds, ARRAY_LEN(fds));
 }

@@ -1,8 +1,8 @@
 /* node/volumes/rsync.h - Runs rsync at the two ends of a copy, each with a socket to the other:
  * docs/decisions/rsync.md.
  *
- * For the thread of an errand: these calls block, and leave it in a mount namespace of its own, in which no
- * symbolic link below the directory is followed and no device there can be opened. */
+ * For the thread of a background job: these calls block, and leave it in a mount namespace of its own, in
+ * which no symbolic link below the directory is followed and no device there can be opened. */
 #ifndef NODE_VOLUMES_RSYNC_H
 #define NODE_VOLUMES_RSYNC_H
 
@@ -25,14 +25,14 @@ struct rsync_pass {
 /* Results besides 0 and errors, with `fault` set. A volume in use causes both. */
 enum { RSYNC_VANISHED = 1, RSYNC_PARTIAL = 2 };
 
-NODISCARD int rsync_send(struct errand *e, const char *dir, const struct rsync_pass *pass,
+NODISCARD int rsync_send(struct background_job *bg, const char *dir, const struct rsync_pass *pass,
                          int socket);
 
 /* The same to a directory of this node. */
-NODISCARD int rsync_copy(struct errand *e, const char *dir, const struct rsync_pass *pass,
+NODISCARD int rsync_copy(struct background_job *bg, const char *dir, const struct rsync_pass *pass,
                          const char *to);
 
 /* Writes to `staging`/data, in a chroot. */
-NODISCARD int rsync_receive(struct errand *e, const char *staging, int socket);
+NODISCARD int rsync_receive(struct background_job *bg, const char *staging, int socket);
 
 #endif /* NODE_VOLUMES_RSYNC_H */

@@ -17,33 +17,33 @@
 
 /* --- On the loop */
 
-static void set_progress(struct errand *e, void *progress)
+static void set_progress(struct background_job *bg, void *progress)
 {
-    copy_of(e)->report.progress = *(struct copy_progress *)progress;
-    errand_return(e, 0);
+    copy_of(bg)->report.progress = *(struct copy_progress *)progress;
+    background_job_return(bg, 0);
 }
 
-static void open_relay(struct errand *e, void *request)
+static void open_relay(struct background_job *bg, void *request)
 {
-    struct copy *c = copy_of(e);
+    struct copy *c = copy_of(bg);
     const struct copier_config *cfg = &c->copier->cfg;
 
-    errand_return(e, relay_open(cfg->loop, cfg->links, &c->report.order.peer, request,
-                                &c->report.progress.sent, &c->relay, &c->socket));
+    background_job_return(bg, relay_open(cfg->loop, cfg->links, &c->report.order.peer, request,
+                                         &c->report.progress.sent, &c->relay, &c->socket));
 }
 
-static void close_relay(struct errand *e, UNUSED void *arg)
+static void close_relay(struct background_job *bg, UNUSED void *arg)
 {
-    errand_return(e, relay_close(copy_of(e)->relay, 0));
+    background_job_return(bg, relay_close(copy_of(bg)->relay, 0));
 }
 
-static int explain_peer(struct errand *e, int err)
+static int explain_peer(struct background_job *bg, int err)
 {
     if (err == -ENOSPC)
-        return fault_set(&e->fault, err,
+        return fault_set(&bg->fault, err,
                          "the target has no space left on its disk; make room "
                          "there, or choose another node");
-    return fault_set(&e->fault, err, "the connection to the target failed: %s", err_text(err));
+    return fault_set(&bg->fault, err, "the connection to the target failed: %s", err_text(err));
 }
 
 static void on_synced(void *owner, UNUSED const struct id *node, int err, void *answer)
@@ -53,26 +53,25 @@ static void on_synced(void *owner, UNUSED const struct id *node, int err, void *
 
     c->question = NULL;
     if (err < 0)
-        err = explain_peer(&c->errand, err);
+        err = explain_peer(&c->job, err);
     else if (!str_is_empty(why->text))
-        err = fault_set(&c->errand.fault, -EIO, "on the target: %s", why->text);
-    errand_return(&c->errand, err);
+        err = fault_set(&c->job.fault, -EIO, "on the target: %s", why->text);
+    background_job_return(&c->job, err);
 }
 
 static void ask_sync(struct copy *c, const struct volume_sync *request)
 {
-    int rc = c->errand.is_cancelled
-                 ? -ECANCELED
-                 : peer_ask(c->copier->cfg.links, &c->report.order.peer, PEER_VOLUME_SYNC, request,
-                            on_synced, c, &c->question);
+    int rc = c->job.is_cancelled ? -ECANCELED
+                                 : peer_ask(c->copier->cfg.links, &c->report.order.peer,
+                                            PEER_VOLUME_SYNC, request, on_synced, c, &c->question);
 
     if (rc < 0)
-        errand_return(&c->errand, explain_peer(&c->errand, rc));
+        background_job_return(&c->job, explain_peer(&c->job, rc));
 }
 
-static void sync_round(struct errand *e, UNUSED void *arg)
+static void sync_round(struct background_job *bg, UNUSED void *arg)
 {
-    ask_sync(copy_of(e), &(struct volume_sync){ .copy_id = copy_of(e)->id });
+    ask_sync(copy_of(bg), &(struct volume_sync){ .copy_id = copy_of(bg)->id });
 }
 
 static void on_inspected(void *owner, int err, const char *message, const struct volume_info *v)
@@ -81,42 +80,42 @@ static void on_inspected(void *owner, int err, const char *message, const struct
     struct volume_sync request = { .copy_id = c->id, .taken_at = c->taken_at };
 
     if (err < 0) {
-        errand_on_done(&c->errand, err, message);
+        background_job_on_done(&c->job, err, message);
         return;
     }
     for (size_t i = 0; i < v->labels->count && err == 0; i++)
         if (strcmp(v->labels->items[i].key, LABEL_EXPIRES) != 0)
             err = str_map_set(&request.labels, v->labels->items[i].key, v->labels->items[i].value);
     if (err < 0)
-        errand_return(&c->errand, err);
+        background_job_return(&c->job, err);
     else
         ask_sync(c, &request);
     str_map_clear(&request.labels);
 }
 
-static void note_standalone(void *errand, const struct container_info *user)
+static void note_standalone(void *job, const struct container_info *user)
 {
-    struct errand *e = errand;
-    const char *volume = copy_of(e)->report.order.volume;
+    struct background_job *bg = job;
+    const char *volume = copy_of(bg)->report.order.volume;
 
     if ((user->state == CONTAINER_RUNNING || user->state == CONTAINER_PAUSED) &&
         container_mounts_volume(user, volume) &&
         str_map_get(&user->spec->labels, "com.docker.swarm.task.id") == NULL)
-        fault_set(&e->fault, ERR_IN_USE, "container %s uses volume %s; stop it first",
+        fault_set(&bg->fault, ERR_IN_USE, "container %s uses volume %s; stop it first",
                   user->spec->name, volume);
 }
 
 /* A move stops only tasks, so its last pass would fail. */
-static void refuse_standalone(struct errand *e, UNUSED void *arg)
+static void refuse_standalone(struct background_job *bg, UNUSED void *arg)
 {
-    e->fault.text[0] = '\0';
-    runtime_container_list(copy_of(e)->copier->cfg.runtime, note_standalone, e);
-    errand_return(e, e->fault.text[0] == '\0' ? 0 : ERR_IN_USE);
+    bg->fault.text[0] = '\0';
+    runtime_container_list(copy_of(bg)->copier->cfg.runtime, note_standalone, bg);
+    background_job_return(bg, bg->fault.text[0] == '\0' ? 0 : ERR_IN_USE);
 }
 
-static void complete_copy(struct errand *e, UNUSED void *arg)
+static void complete_copy(struct background_job *bg, UNUSED void *arg)
 {
-    struct copy *c = copy_of(e);
+    struct copy *c = copy_of(bg);
 
     runtime_volume_inspect(c->copier->cfg.runtime, c->report.order.volume, on_inspected, c);
 }
@@ -137,31 +136,31 @@ static bool is_local(const struct sender *s)
 
 static int copy_files(struct sender *s, const struct rsync_pass *pass, uint64_t room)
 {
-    struct errand *e = &s->c->errand;
-    int rc = staging_prepare(s->c->dir.text, room, NULL, &e->fault);
+    struct background_job *bg = &s->c->job;
+    int rc = staging_prepare(s->c->dir.text, room, NULL, &bg->fault);
 
     if (rc == 0)
-        rc = rsync_copy(e, s->dir.text, pass, path_of("%s/data", s->c->dir.text).text);
+        rc = rsync_copy(bg, s->dir.text, pass, path_of("%s/data", s->c->dir.text).text);
     return rc != -ENOSPC
                ? rc
                : fault_set(
-                     &e->fault, rc,
+                     &bg->fault, rc,
                      "no space left on its disk for a second copy of the volume; make room there");
 }
 
 static int send_to_peer(struct sender *s, const struct rsync_pass *pass, uint64_t room)
 {
-    struct errand *e = &s->c->errand;
-    int rc = errand_call(e, open_relay, &(struct volume_files){ s->c->id, room }), outcome;
+    struct background_job *bg = &s->c->job;
+    int rc = background_job_call(bg, open_relay, &(struct volume_files){ s->c->id, room }), outcome;
 
     if (rc < 0)
-        return explain_peer(e, rc);
-    rc = rsync_send(e, s->dir.text, pass, s->c->socket);
+        return explain_peer(bg, rc);
+    rc = rsync_send(bg, s->dir.text, pass, s->c->socket);
     close(s->c->socket);
-    outcome = errand_call(e, close_relay, NULL);
+    outcome = background_job_call(bg, close_relay, NULL);
     if (rc == -ENOSPC)
-        return explain_peer(e, rc);
-    return outcome < 0 && rc != -ENOENT ? explain_peer(e, outcome) : rc;
+        return explain_peer(bg, rc);
+    return outcome < 0 && rc != -ENOENT ? explain_peer(bg, outcome) : rc;
 }
 
 static int send_files(struct sender *s, const struct rsync_pass *pass, uint64_t room)
@@ -203,25 +202,25 @@ static FILE *open_list(const struct sender *s)
 
 static int send_round(struct sender *s, enum changes_use use)
 {
-    struct errand *e = &s->c->errand;
+    struct background_job *bg = &s->c->job;
     FILE *list = open_list(s);
     bool is_whole = false;
     struct changes found;
     int rc;
 
     if (list == NULL)
-        return fault_system(&e->fault, -errno, "cannot make a list of files");
-    rc = changes_find(s->dir.text, &s->c->baseline, use, &e->is_cancelled, list, &found);
+        return fault_system(&bg->fault, -errno, "cannot make a list of files");
+    rc = changes_find(s->dir.text, &s->c->baseline, use, &bg->is_cancelled, list, &found);
     if (rc < 0)
-        fault_system(&e->fault, rc, "cannot read %s", s->dir.text);
+        fault_system(&bg->fault, rc, "cannot read %s", s->dir.text);
     s->progress.round++;
     s->progress.total = found.bytes;
-    (void)errand_call(e, set_progress, &s->progress);
+    (void)background_job_call(bg, set_progress, &s->progress);
     if (rc == 0)
         rc = send_changes(s, &found, list, &is_whole);
     (void)fclose(list);
     if (rc >= 0 && use == CHANGES_WITH_BASELINE)
-        rc = is_local(s) ? 0 : errand_call(e, sync_round, NULL);
+        rc = is_local(s) ? 0 : background_job_call(bg, sync_round, NULL);
     changes_end(&found, &s->c->baseline, rc == 0 && is_whole && use == CHANGES_WITH_BASELINE);
     return rc > 0 ? -EIO : rc;
 }
@@ -243,7 +242,7 @@ static int send_live(struct sender *s)
         before = took;
     }
     s->progress.sent = s->progress.total;
-    (void)errand_call(&s->c->errand, set_progress, &s->progress);
+    (void)background_job_call(&s->c->job, set_progress, &s->progress);
     return rc;
 }
 
@@ -255,24 +254,24 @@ static int send_last(void *sender)
     return send_round(s, CHANGES_ONLY);
 }
 
-int run_send(struct errand *e)
+int run_send(struct background_job *bg)
 {
-    struct copy *c = copy_of(e);
+    struct copy *c = copy_of(bg);
     const struct copy_order *order = &c->report.order;
     struct sender s = { .c = c, .dir = copy_data_dir(c, order->volume) };
-    int rc = order->action == COPY_SEND_LIVE ? errand_call(e, refuse_standalone, NULL) : 0;
+    int rc = order->action == COPY_SEND_LIVE ? background_job_call(bg, refuse_standalone, NULL) : 0;
 
     if (rc == 0 && order->action != COPY_SEND_LAST)
         rc = send_live(&s);
     if (rc < 0)
         return rc;
     if (order->action == COPY_SEND_LIVE)
-        return errand_call(e, refuse_standalone, NULL);
-    rc = freeze_during(e, &(struct freeze_request){ .runtime = c->copier->cfg.runtime,
-                                                    .run_dir = c->copier->cfg.run_dir,
-                                                    .volume = order->volume,
-                                                    .limit = (mono_ns)order->max_pause,
-                                                    .pass = send_last,
-                                                    .arg = &s });
-    return rc < 0 || is_local(&s) ? rc : errand_call(e, complete_copy, NULL);
+        return background_job_call(bg, refuse_standalone, NULL);
+    rc = freeze_during(bg, &(struct freeze_request){ .runtime = c->copier->cfg.runtime,
+                                                     .run_dir = c->copier->cfg.run_dir,
+                                                     .volume = order->volume,
+                                                     .limit = (mono_ns)order->max_pause,
+                                                     .pass = send_last,
+                                                     .arg = &s });
+    return rc < 0 || is_local(&s) ? rc : background_job_call(bg, complete_copy, NULL);
 }

@@ -46,7 +46,7 @@ static void run_create(void *ctx, uint64_t arg)
         sim_snapshot_clear(&h->held);
 }
 
-struct errand { /* a snapshot operation in progress */
+struct background_job { /* a snapshot operation in progress */
     struct sim_host *host;
     uint32_t generation;
     struct raft_snapshot_work work;
@@ -54,7 +54,7 @@ struct errand { /* a snapshot operation in progress */
     struct slice conf;
 };
 
-static void run_read(struct sim_host *h, const struct errand *e)
+static void run_read(struct sim_host *h, const struct background_job *e)
 {
     struct raft_event event = { .type = RAFT_SNAPSHOT_CHUNK };
 
@@ -67,7 +67,7 @@ static void run_read(struct sim_host *h, const struct errand *e)
     (void)host_step(h, &event); /* the core requested it: cannot fail */
 }
 
-static void run_stage(struct sim_host *h, const struct errand *e)
+static void run_stage(struct sim_host *h, const struct background_job *e)
 {
     struct raft_event event = { .type = RAFT_SNAPSHOT_STAGED };
     struct sim_snapshot *s = &h->staged;
@@ -88,7 +88,7 @@ static void run_stage(struct sim_host *h, const struct errand *e)
     (void)host_step(h, &event);
 }
 
-static void run_install(struct sim_host *h, const struct errand *e)
+static void run_install(struct sim_host *h, const struct background_job *e)
 {
     struct raft_event event = { .type = RAFT_SNAPSHOT_INSTALLED };
 
@@ -118,9 +118,9 @@ static void run_install(struct sim_host *h, const struct errand *e)
         world_fail(h->world, "%u: refuses the snapshot that it wanted", h->index);
 }
 
-static void run_errand(void *ctx, uint64_t arg)
+static void run_job(void *ctx, uint64_t arg)
 {
-    struct errand *e = (struct errand *)(uintptr_t)arg;
+    struct background_job *e = (struct background_job *)(uintptr_t)arg;
     struct sim_host *h = ctx;
 
     if (e->work.type == RAFT_WORK_READ)
@@ -131,17 +131,17 @@ static void run_errand(void *ctx, uint64_t arg)
         run_install(h, e);
 }
 
-static void on_errand(void *ctx, uint64_t arg)
+static void on_job(void *ctx, uint64_t arg)
 {
-    struct errand *e = ctx;
+    struct background_job *e = ctx;
 
     (void)arg;
     if (e->host->process.up && e->host->process.generation == e->generation) {
         if (e->host->process.paused) { /* try again */
-            sim_clock_after(&e->host->world->clock, NS_PER_MS, on_errand, e, 0);
+            sim_clock_after(&e->host->world->clock, NS_PER_MS, on_job, e, 0);
             return;
         }
-        run_errand(e->host, (uint64_t)(uintptr_t)e);
+        run_job(e->host, (uint64_t)(uintptr_t)e);
     }
     sim_slice_drop(&e->data);
     sim_slice_drop(&e->conf);
@@ -161,7 +161,7 @@ void snapshot_work(struct sim_host *h, const struct raft_output *out)
 
     for (size_t i = 0; i < out->snapshot_work_count; i++) {
         const struct raft_snapshot_work *work = &out->snapshot_work[i];
-        struct errand *e;
+        struct background_job *e;
 
         if (work->type == RAFT_WORK_RELEASE) {
             if (memcmp(h->held.meta.hash, work->snapshot.hash, RAFT_HASH_LEN) == 0)
@@ -175,10 +175,12 @@ void snapshot_work(struct sim_host *h, const struct raft_output *out)
         }
         e = malloc(sizeof(*e));
         CHECK(e != NULL);
-        *e = (struct errand){ .host = h, .generation = h->process.generation, .work = *work };
+        *e = (struct background_job){ .host = h,
+                                      .generation = h->process.generation,
+                                      .work = *work };
         e->data = sim_slice_copy(work->data);
         e->conf = sim_slice_copy(work->snapshot.base.conf);
         /* All operations of a kind take the same time, so they finish in order. */
-        sim_clock_after(clock, 2 * NS_PER_MS, on_errand, e, 0);
+        sim_clock_after(clock, 2 * NS_PER_MS, on_job, e, 0);
     }
 }

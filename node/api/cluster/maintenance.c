@@ -20,7 +20,7 @@ static void store_on_worker(uv_work_t *work)
 {
     struct storing *s = CONTAINER_OF(work, struct storing, work);
 
-    s->err = shelf_put(s->state_dir, &s->file, s->bytes, &s->why);
+    s->err = package_cache_put(s->state_dir, &s->file, s->bytes, &s->why);
 }
 
 static void on_stored(uv_work_t *work, UNUSED int status)
@@ -61,7 +61,7 @@ static int check_files_are_here(struct request *r, const struct maintenance_file
     struct path path;
 
     for (size_t i = 0; i < files->count; i++)
-        if (shelf_find(r->api->cfg.state_dir, files->items[i].name, &path) < 0)
+        if (package_cache_find(r->api->cfg.state_dir, files->items[i].name, &path) < 0)
             return fault_set(&r->err, ERR_INVALID,
                              "Files: this manager does not have %s; send it first",
                              files->items[i].name);

@@ -16,7 +16,7 @@
 #define FILE_NAME     "cluster.json"
 #define ANSWER_WAIT_S 10 /* while there are other managers to try */
 
-FIELDS_DEFINE(remembered, REMEMBERED_FIELDS);
+FIELDS_DEFINE(cli_context, CLI_CONTEXT_FIELDS);
 
 /* "": the user has no home. */
 static struct path directory(void)
@@ -35,24 +35,24 @@ static struct path file(void)
     return dir.text[0] == '\0' ? dir : path_of("%s/" FILE_NAME, dir.text);
 }
 
-bool remembered_exists(void)
+bool cli_context_exists(void)
 {
     return access(file().text, F_OK) == 0;
 }
 
-int remembered_load(struct remembered *out)
+int cli_context_load(struct cli_context *out)
 {
     struct fault why = { "" };
     struct buf text;
     int rc;
 
-    *out = (struct remembered){ 0 };
-    if (!remembered_exists())
+    *out = (struct cli_context){ 0 };
+    if (!cli_context_exists())
         return 0;
     buf_init(&text, MIB);
     rc = file_read(AT_FDCWD, file().text, &text);
     if (rc == 0)
-        rc = fields_from_json_text(&remembered_type, buf_slice(&text), 0, out, &why);
+        rc = fields_from_json_text(&cli_context_type, buf_slice(&text), 0, out, &why);
     buf_deinit(&text);
     if (rc < 0)
         (void)fprintf(stderr, "shoal: %s: %s; `shoal cluster forget` removes the file\n",
@@ -60,7 +60,7 @@ int remembered_load(struct remembered *out)
     return rc;
 }
 
-static int write_file(const struct remembered *r)
+static int write_file(const struct cli_context *r)
 {
     struct buf text;
     int rc;
@@ -70,14 +70,14 @@ static int write_file(const struct remembered *r)
     buf_init(&text, MIB);
     rc = directory().text[0] == '\0' ? -ENOENT : dir_make(directory().text, 0700);
     if (rc == 0)
-        rc = fields_to_json_text(&remembered_type, r, FIELDS_JSON_PLAIN, &text);
+        rc = fields_to_json_text(&cli_context_type, r, FIELDS_JSON_PLAIN, &text);
     if (rc == 0)
         rc = file_replace(file().text, buf_slice(&text), 0600, FILE_SYNCED);
     buf_deinit(&text);
     return rc;
 }
 
-int remembered_save(const struct remembered *r)
+int cli_context_save(const struct cli_context *r)
 {
     int rc = write_file(r);
 
@@ -88,7 +88,7 @@ int remembered_save(const struct remembered *r)
     return rc;
 }
 
-static size_t index_of(const struct remembered *r, const char *url)
+static size_t index_of(const struct cli_context *r, const char *url)
 {
     size_t i = 0;
 
@@ -97,9 +97,9 @@ static size_t index_of(const struct remembered *r, const char *url)
     return i;
 }
 
-int remembered_add(struct remembered *r, const char *url)
+int cli_context_add(struct cli_context *r, const char *url)
 {
-    if (index_of(r, url) < r->managers.count || r->managers.count == REMEMBERED_MANAGERS_MAX)
+    if (index_of(r, url) < r->managers.count || r->managers.count == CLI_CONTEXT_MANAGERS_MAX)
         return 0;
     return str_list_append(&r->managers, url);
 }
@@ -112,7 +112,7 @@ static void move_to_end(struct str_list *list, size_t i)
     list->items[list->count - 1] = moved;
 }
 
-bool remembered_drop(struct remembered *r, const char *url)
+bool cli_context_drop(struct cli_context *r, const char *url)
 {
     size_t i = index_of(r, url);
 
@@ -153,7 +153,7 @@ static bool has_leader(struct client *c, const json_t *info)
 }
 
 /* A quiet client polls: it will try again, so it does not wait forever for its last manager. */
-static enum fitness try_manager(struct client *c, const struct remembered *r, size_t i,
+static enum fitness try_manager(struct client *c, const struct cli_context *r, size_t i,
                                 bool has_others, bool is_quiet)
 {
     const mono_ns began = clock_mono();
@@ -179,7 +179,7 @@ static enum fitness try_manager(struct client *c, const struct remembered *r, si
 }
 
 /* A login may be slow everywhere: on busy machines, or because it asks the user. */
-static bool await_slow(struct client *c, const struct remembered *r, const bool *is_slow,
+static bool await_slow(struct client *c, const struct cli_context *r, const bool *is_slow,
                        bool is_quiet)
 {
     for (size_t i = 0; i < r->managers.count; i++) {
@@ -193,9 +193,9 @@ static bool await_slow(struct client *c, const struct remembered *r, const bool 
     return false;
 }
 
-static bool choose_among(struct client *c, struct remembered *r, bool is_quiet)
+static bool choose_among(struct client *c, struct cli_context *r, bool is_quiet)
 {
-    bool is_slow[REMEMBERED_MANAGERS_MAX] = { false };
+    bool is_slow[CLI_CONTEXT_MANAGERS_MAX] = { false };
     const char *without_leader = NULL;
 
     for (size_t i = 0; i < r->managers.count; i++) {
@@ -219,18 +219,17 @@ static bool choose_among(struct client *c, struct remembered *r, bool is_quiet)
     if (await_slow(c, r, is_slow, is_quiet))
         return true;
     if (!is_quiet)
-        (void)fputs(
-            "shoal: no manager of the remembered cluster can be used: name one with --host, or "
-            "run `shoal cluster forget` if the cluster is gone\n",
-            stderr);
+        (void)fputs("shoal: no manager of the saved context can be used: name one with --host, or "
+                    "run `shoal cluster forget` if the cluster is gone\n",
+                    stderr);
     return false;
 }
 
-bool remembered_choose(struct client *c, bool is_quiet)
+bool cli_context_choose(struct client *c, bool is_quiet)
 {
-    struct remembered r;
-    bool is_chosen = remembered_load(&r) == 0 && choose_among(c, &r, is_quiet);
+    struct cli_context r;
+    bool is_chosen = cli_context_load(&r) == 0 && choose_among(c, &r, is_quiet);
 
-    fields_deinit(&remembered_type, &r);
+    fields_deinit(&cli_context_type, &r);
     return is_chosen;
 }

@@ -8,30 +8,30 @@
 #include "base/fields/fields.h"
 #include "node/cli/client/client.h"
 
-#define REMEMBERED_MANAGERS_MAX 64
+#define CLI_CONTEXT_MANAGERS_MAX 64
 
 /* Managers are URLs, in the order in which they are tried. */
-#define REMEMBERED_FIELDS(X, S)                         \
+#define CLI_CONTEXT_FIELDS(X, S)                        \
     X(S, 1, STR, LEN(64), cluster, "Cluster", REQUIRED) \
-    X(S, 2, LIST_STR, COUNT(REMEMBERED_MANAGERS_MAX), managers, "Managers", REQUIRED)
-FIELDS_STRUCT(remembered, REMEMBERED_FIELDS);
+    X(S, 2, LIST_STR, COUNT(CLI_CONTEXT_MANAGERS_MAX), managers, "Managers", REQUIRED)
+FIELDS_STRUCT(cli_context, CLI_CONTEXT_FIELDS);
 
-bool remembered_exists(void);
+bool cli_context_exists(void);
 
 /* Without a file, *out has no managers. fields_deinit() in any case. */
-NODISCARD int remembered_load(struct remembered *out);
+NODISCARD int cli_context_load(struct cli_context *out);
 
 /* Removes the file if there are no managers. */
-NODISCARD int remembered_save(const struct remembered *r);
+NODISCARD int cli_context_save(const struct cli_context *r);
 
 /* Adds the URL at the end unless it is there.  -ENOMEM */
-NODISCARD int remembered_add(struct remembered *r, const char *url);
+NODISCARD int cli_context_add(struct cli_context *r, const char *url);
 
 /* False: it was not there. */
-bool remembered_drop(struct remembered *r, const char *url);
+bool cli_context_drop(struct cli_context *r, const char *url);
 
 /* For client_set_chooser(): the first that answers as a manager of the cluster and has a leader, or
  * else the first without a leader. One with a leader is tried first from then on. */
-bool remembered_choose(struct client *c, bool is_quiet);
+bool cli_context_choose(struct client *c, bool is_quiet);
 
 #endif /* NODE_CLI_CLIENT_CLI_CONTEXT_H */

@@ -487,7 +487,7 @@ int client_poll(struct client *c, const char *path, json_t **out, char *why, siz
     c->is_quiet = false;
     if (status < 0)
         (void)snprintf(why, why_len, "no answer from %s: %s",
-                       str_or(c->socket, "the remembered managers"),
+                       str_or(c->socket, "the saved context"),
                        str_or(c->remote.error.text, curl_easy_strerror(c->code)));
     else if (status == HTTP_UNAVAILABLE) /* it is cut off, locked, or no longer a manager */
         c->lacks_node = c->choose != NULL;

@@ -19,7 +19,7 @@ static bool has_target(const struct round *r, const char *version)
            strcmp(str_or_empty(version), r->next.target) == 0;
 }
 
-static void choose_file(struct round *r, struct node_visit *v, const char *description)
+static void choose_file(struct round *r, struct node_step *v, const char *description)
 {
     const char *names[MAINTENANCE_FILES_MAX] = { NULL };
     char why[RELEASE_WHY_CAP] = "its description of its system cannot be read";
@@ -31,48 +31,51 @@ static void choose_file(struct round *r, struct node_visit *v, const char *descr
     if (release_machine_parse(slice_of_str(description), &machine))
         chosen = release_choose(&machine, names, r->next.files.count, why);
     if (chosen < 0)
-        visit_enter(r, v, VISIT_FAILED, why);
+        node_step_enter(r, v, NODE_STEP_FAILED, why);
     else
         v->file = (uint32_t)chosen;
 }
 
-static void judge_silence(struct round *r, struct node_visit *v, const struct node *n)
+static void judge_silence(struct round *r, struct node_step *v, const struct node *n)
 {
     if (node_manages(n) && r->next.action == MAINTENANCE_UPGRADE)
-        visit_enter(r, v, VISIT_FAILED, "this manager does not answer; see its daemon's log");
+        node_step_enter(r, v, NODE_STEP_FAILED,
+                        "this manager does not answer; see its daemon's log");
     else if (node_is_down(n) && has_target(r, n->description.engine.version))
-        visit_enter(r, v, VISIT_UNNEEDED, "it is down, and had this version");
+        node_step_enter(r, v, NODE_STEP_UNNEEDED, "it is down, and had this version");
     else
-        visit_enter(r, v, VISIT_SKIPPED, node_is_down(n) ? "it is down" : "it does not answer");
+        node_step_enter(r, v, NODE_STEP_SKIPPED,
+                        node_is_down(n) ? "it is down" : "it does not answer");
 }
 
-static void judge(struct round *r, struct node_visit *v, const struct watch *w)
+static void judge(struct round *r, struct node_step *v, const struct watch *w)
 {
     const struct node *n = store_node(r->store, &v->node_id);
     const struct maintenance_answer *a = &w->answer;
 
     if (n == NULL)
-        visit_enter(r, v, VISIT_UNNEEDED, "it was removed");
+        node_step_enter(r, v, NODE_STEP_UNNEEDED, "it was removed");
     else if (!has_answered(w))
         judge_silence(r, v, n);
     else if (a->outcome == ORDER_PENDING)
-        visit_enter(r, v, VISIT_FAILED, "an earlier installation has not ended; try again later");
+        node_step_enter(r, v, NODE_STEP_FAILED,
+                        "an earlier installation has not ended; try again later");
     else if (has_target(r, a->version))
-        visit_enter(r, v, VISIT_UNNEEDED, "");
+        node_step_enter(r, v, NODE_STEP_UNNEEDED, "");
     else if (a->outcome != ORDER_DONE)
-        visit_enter(r, v, a->outcome == ORDER_DECLINED ? VISIT_SKIPPED : VISIT_FAILED,
-                    str_or_empty(a->message));
+        node_step_enter(r, v, a->outcome == ORDER_DECLINED ? NODE_STEP_SKIPPED : NODE_STEP_FAILED,
+                        str_or_empty(a->message));
     else if (node_manages(n) && store_the_cluster(r->store)->spec.encryption.auto_lock)
-        visit_enter(r, v, VISIT_SKIPPED,
-                    "with autolock it would wait for `shoal unlock`; do this one by hand");
+        node_step_enter(r, v, NODE_STEP_SKIPPED,
+                        "with autolock it would wait for `shoal unlock`; do this one by hand");
     else if (r->next.action == MAINTENANCE_UPGRADE)
         choose_file(r, v, str_or_empty(a->machine));
 }
 
 static bool needs_all_managers(const struct round *r)
 {
-    for (size_t i = 0; i < r->next.visits.count; i++) {
-        const struct node *n = store_node(r->store, &r->next.visits.items[i].node_id);
+    for (size_t i = 0; i < r->next.steps.count; i++) {
+        const struct node *n = store_node(r->store, &r->next.steps.items[i].node_id);
 
         if (n != NULL && node_manages(n))
             return true;
@@ -82,8 +85,8 @@ static bool needs_all_managers(const struct round *r)
 
 static bool awaits_answers(const struct round *r)
 {
-    for (size_t i = 0; i < r->next.visits.count; i++) {
-        const struct node *n = store_node(r->store, &r->next.visits.items[i].node_id);
+    for (size_t i = 0; i < r->next.steps.count; i++) {
+        const struct node *n = store_node(r->store, &r->next.steps.items[i].node_id);
 
         if (n != NULL && !node_is_down(n) && !has_answered(&r->watches[i]))
             return true;
@@ -103,7 +106,7 @@ void check_nodes(struct round *r)
                    node_name(lost));
     if (!round_is_halted(r) && (lost != NULL || (waited < ANSWER_WAIT_NS && awaits_answers(r))))
         return;
-    for (size_t i = 0; i < r->next.visits.count && !round_is_halted(r); i++)
-        judge(r, &r->next.visits.items[i], &r->watches[i]);
+    for (size_t i = 0; i < r->next.steps.count && !round_is_halted(r); i++)
+        judge(r, &r->next.steps.items[i], &r->watches[i]);
     r->next.state = round_is_halted(r) ? MAINTENANCE_REFUSED : MAINTENANCE_RUNNING;
 }

@@ -21,26 +21,26 @@
 
 /* --- Watches */
 
-void conductor_deinit(struct conductor *c)
+void coordinator_deinit(struct coordinator *c)
 {
     for (size_t i = 0; i < c->count; i++)
         fields_deinit(&maintenance_answer_type, &c->watches[i].answer);
     free(c->watches);
-    *c = (struct conductor){ 0 };
+    *c = (struct coordinator){ 0 };
 }
 
-static int follow(struct conductor *c, const struct maintenance *m, mono_ns now)
+static int follow(struct coordinator *c, const struct maintenance *m, mono_ns now)
 {
-    if (!id_equal(&c->run, &m->run) || c->count != m->visits.count) {
-        conductor_deinit(c);
-        c->watches = calloc(m->visits.count, sizeof(*c->watches));
+    if (!id_equal(&c->run, &m->run) || c->count != m->steps.count) {
+        coordinator_deinit(c);
+        c->watches = calloc(m->steps.count, sizeof(*c->watches));
         if (c->watches == NULL)
             return -ENOMEM;
-        c->count = m->visits.count;
+        c->count = m->steps.count;
         c->run = m->run;
     }
     for (size_t i = 0; i < c->count; i++) {
-        const struct node_visit *v = &m->visits.items[i];
+        const struct node_step *v = &m->steps.items[i];
         struct watch *w = &c->watches[i];
 
         if (id_equal(&w->node, &v->node_id) && w->phase == v->phase)
@@ -52,19 +52,19 @@ static int follow(struct conductor *c, const struct maintenance *m, mono_ns now)
 }
 
 /* Returns what a node in this phase is asked, or 0 for nothing. */
-static enum order_verb verb_of(enum visit_phase phase)
+static enum order_verb verb_of(enum node_step_phase phase)
 {
     static const enum order_verb verbs[] = {
-        [VISIT_WAITING] = ORDER_DESCRIBE,   [VISIT_FETCHING] = ORDER_FETCH,
-        [VISIT_INSTALLING] = ORDER_INSTALL, [VISIT_DRAINING] = ORDER_DESCRIBE,
-        [VISIT_REBOOTING] = ORDER_REBOOT,
+        [NODE_STEP_WAITING] = ORDER_DESCRIBE,   [NODE_STEP_FETCHING] = ORDER_FETCH,
+        [NODE_STEP_INSTALLING] = ORDER_INSTALL, [NODE_STEP_DRAINING] = ORDER_DESCRIBE,
+        [NODE_STEP_REBOOTING] = ORDER_REBOOT,
     };
 
     return (size_t)phase < ARRAY_LEN(verbs) ? verbs[phase] : 0;
 }
 
-void conductor_heard(struct conductor *c, const struct id *node, struct maintenance_answer *answer,
-                     mono_ns now)
+void coordinator_heard(struct coordinator *c, const struct id *node,
+                       struct maintenance_answer *answer, mono_ns now)
 {
     for (size_t i = 0; i < c->count && id_equal(&answer->run, &c->run); i++) {
         struct watch *w = &c->watches[i];
@@ -83,21 +83,22 @@ static void send_orders(struct round *r)
 {
     const struct maintenance *m = &r->next;
 
-    for (size_t i = 0; i < m->visits.count; i++) {
-        const struct node_visit *v = &m->visits.items[i];
+    for (size_t i = 0; i < m->steps.count; i++) {
+        const struct node_step *v = &m->steps.items[i];
         const struct watch *w = &r->watches[i];
         struct maintenance_order order = { .run = m->run,
                                            .verb = verb_of(v->phase),
                                            .action = m->action,
                                            .source = m->source,
                                            .boot_id = v->boot_id };
-        bool is_due = m->state == MAINTENANCE_CHECKING ? w->answer.verb == 0 : visit_is_active(v);
+        bool is_due =
+            m->state == MAINTENANCE_CHECKING ? w->answer.verb == 0 : node_step_is_active(v);
 
         if (!is_due || order.verb == 0)
             continue;
         if (order.verb == ORDER_FETCH || order.verb == ORDER_INSTALL)
             order.file = &m->files.items[v->file];
-        order.is_ready = order.verb == ORDER_INSTALL && visit_sees_ready(r, w);
+        order.is_ready = order.verb == ORDER_INSTALL && node_step_sees_ready(r, w);
         r->host->send(r->host->ctx, &v->node_id, &order);
     }
 }
@@ -106,7 +107,7 @@ static void send_orders(struct round *r)
 
 enum rank { RANK_WORKER, RANK_FOLLOWER, RANK_LEADER, RANK_NONE };
 
-static enum rank rank_of(const struct round *r, const struct node_visit *v)
+static enum rank rank_of(const struct round *r, const struct node_step *v)
 {
     const struct node *n = store_node(r->store, &v->node_id);
 
@@ -116,25 +117,26 @@ static enum rank rank_of(const struct round *r, const struct node_visit *v)
 }
 
 /* True if the node is a worker whose file another node has installed with success. */
-static bool may_share_turn(const struct round *r, const struct node_visit *v)
+static bool may_share_turn(const struct round *r, const struct node_step *v)
 {
     if (r->next.action != MAINTENANCE_UPGRADE || rank_of(r, v) != RANK_WORKER)
         return false;
-    for (size_t i = 0; i < r->next.visits.count; i++)
-        if (r->next.visits.items[i].phase == VISIT_DONE && r->next.visits.items[i].file == v->file)
+    for (size_t i = 0; i < r->next.steps.count; i++)
+        if (r->next.steps.items[i].phase == NODE_STEP_DONE &&
+            r->next.steps.items[i].file == v->file)
             return true;
     return false;
 }
 
-static struct node_visit *first_waiting(struct round *r)
+static struct node_step *first_waiting(struct round *r)
 {
-    struct node_visit *first = NULL;
+    struct node_step *first = NULL;
     enum rank best = RANK_NONE;
 
-    for (size_t i = 0; i < r->next.visits.count && best != RANK_WORKER; i++) {
-        struct node_visit *v = &r->next.visits.items[i];
+    for (size_t i = 0; i < r->next.steps.count && best != RANK_WORKER; i++) {
+        struct node_step *v = &r->next.steps.items[i];
 
-        if (v->phase == VISIT_WAITING && rank_of(r, v) < best) {
+        if (v->phase == NODE_STEP_WAITING && rank_of(r, v) < best) {
             first = v;
             best = rank_of(r, v);
         }
@@ -150,17 +152,17 @@ static void note_other_versions(struct round *r)
     struct store_iter it;
 
     STORE_EACH (&it, r->store, OBJECT_NODE, struct node, n) {
-        struct node_visit *v;
+        struct node_step *v;
 
         if (strcmp(str_or_empty(n->description.engine.version), r->next.target) == 0)
             continue;
-        v = visit_find(&r->next, &n->id);
-        if (v == NULL && r->next.visits.count == MAINTENANCE_NODES_MAX)
+        v = node_step_find(&r->next, &n->id);
+        if (v == NULL && r->next.steps.count == MAINTENANCE_NODES_MAX)
             round_halt(r, "%s has another version", node_name(n));
-        else if (v == NULL && (v = visit_add(&r->next, n)) == NULL)
+        else if (v == NULL && (v = node_step_add(&r->next, n)) == NULL)
             r->err = -ENOMEM;
-        if (v != NULL && v->phase != VISIT_SKIPPED)
-            visit_enter(r, v, VISIT_SKIPPED, "it has another version");
+        if (v != NULL && v->phase != NODE_STEP_SKIPPED)
+            node_step_enter(r, v, NODE_STEP_SKIPPED, "it has another version");
     }
 }
 
@@ -171,9 +173,9 @@ static void finish(struct round *r)
     if (!round_is_halted(r) && r->next.action == MAINTENANCE_UPGRADE)
         note_other_versions(r);
     r->next.state = round_is_halted(r) ? MAINTENANCE_STOPPED : MAINTENANCE_DONE;
-    for (size_t i = 0; i < r->next.visits.count; i++)
-        if (r->next.visits.items[i].phase == VISIT_SKIPPED)
-            names_add(&skipped, r->next.visits.items[i].name);
+    for (size_t i = 0; i < r->next.steps.count; i++)
+        if (r->next.steps.items[i].phase == NODE_STEP_SKIPPED)
+            names_add(&skipped, r->next.steps.items[i].name);
     if (r->next.state == MAINTENANCE_DONE && skipped.count > 0) {
         r->next.state = MAINTENANCE_INCOMPLETE;
         round_halt(r, "these nodes were skipped: %s", names_text(&skipped));
@@ -186,12 +188,12 @@ static void begin_next(struct round *r)
 {
     size_t active = 0;
     bool is_shared = true; /* every node in progress may upgrade in parallel with others */
-    struct node_visit *v;
+    struct node_step *v;
 
-    for (size_t i = 0; i < r->next.visits.count; i++)
-        if (visit_is_active(&r->next.visits.items[i])) {
+    for (size_t i = 0; i < r->next.steps.count; i++)
+        if (node_step_is_active(&r->next.steps.items[i])) {
             active++;
-            is_shared = is_shared && may_share_turn(r, &r->next.visits.items[i]);
+            is_shared = is_shared && may_share_turn(r, &r->next.steps.items[i]);
         }
     while (!round_is_halted(r) && (v = first_waiting(r)) != NULL) {
         const struct node *n = store_node(r->store, &v->node_id);
@@ -200,12 +202,12 @@ static void begin_next(struct round *r)
             (!is_shared || active >= MAINTENANCE_WORKERS_MAX || !may_share_turn(r, v)))
             return;
         if (n == NULL) {
-            visit_enter(r, v, VISIT_UNNEEDED, "it was removed");
+            node_step_enter(r, v, NODE_STEP_UNNEEDED, "it was removed");
         } else if (node_is_down(n)) {
-            visit_enter(r, v, VISIT_SKIPPED, "it is down");
+            node_step_enter(r, v, NODE_STEP_SKIPPED, "it is down");
         } else {
             is_shared = may_share_turn(r, v);
-            visit_begin(r, v, n);
+            node_step_begin(r, v, n);
             active++;
         }
     }
@@ -226,13 +228,13 @@ static void advance(struct round *r)
         check_nodes(r);
         return;
     }
-    for (size_t i = 0; i < r->next.visits.count; i++) {
-        struct node_visit *v = &r->next.visits.items[i];
+    for (size_t i = 0; i < r->next.steps.count; i++) {
+        struct node_step *v = &r->next.steps.items[i];
 
-        if (visit_is_active(v) && is_void)
-            visit_give_up(r, v, void_text);
-        else if (visit_is_active(v))
-            visit_continue(r, v, &r->watches[i]);
+        if (node_step_is_active(v) && is_void)
+            node_step_give_up(r, v, void_text);
+        else if (node_step_is_active(v))
+            node_step_continue(r, v, &r->watches[i]);
     }
     begin_next(r);
 }
@@ -240,18 +242,18 @@ static void advance(struct round *r)
 /* Checks the stored indexes of files, which are used without a further check. */
 static bool is_sound(const struct maintenance *m)
 {
-    for (size_t i = 0; i < m->visits.count; i++) {
-        const struct node_visit *v = &m->visits.items[i];
+    for (size_t i = 0; i < m->steps.count; i++) {
+        const struct node_step *v = &m->steps.items[i];
 
         if (v->file >= m->files.count &&
-            (m->action == MAINTENANCE_UPGRADE || v->phase == VISIT_FETCHING ||
-             v->phase == VISIT_INSTALLING))
+            (m->action == MAINTENANCE_UPGRADE || v->phase == NODE_STEP_FETCHING ||
+             v->phase == NODE_STEP_INSTALLING))
             return false;
     }
-    return m->visits.count > 0;
+    return m->steps.count > 0;
 }
 
-int conductor_turn(struct conductor *c, const struct conductor_host *host, struct admit *a)
+int coordinator_turn(struct coordinator *c, const struct coordinator_host *host, struct admit *a)
 {
     const struct maintenance *m = maintenance_in_progress(a->store);
     struct round r = { .host = host, .admit = a, .store = a->store };

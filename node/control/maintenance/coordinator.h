@@ -1,11 +1,11 @@
 /* node/control/maintenance/coordinator.h - Takes an upgrade or a reboot of the cluster, called a run, from
  * node to node. Pure.
  *
- * The run is in the store. A conductor has only the last answers and the times of waits, so a new leader
+ * The run is in the store. A coordinator has only the last answers and the times of waits, so a new leader
  * starts with a zeroed one. On the leader, several times a second while a run is in progress:
  *
- *     conductor_turn       propose the changes and await the outcome; send the orders; hand over
- *     conductor_heard      with each answer
+ *     coordinator_turn       propose the changes and await the outcome; send the orders; hand over
+ *     coordinator_heard      with each answer
  *
  * Orders follow from what is stored, never from changes that are only proposed. Rules: README.md. */
 #ifndef NODE_CONTROL_MAINTENANCE_COORDINATOR_H
@@ -18,31 +18,31 @@
 
 struct watch;
 
-struct conductor {
+struct coordinator {
     struct id run;
-    struct watch *watches; /* one for each visit */
+    struct watch *watches; /* one for each node step */
     size_t count;
 };
 
-struct conductor_host {
+struct coordinator_host {
     struct id self;
     mono_ns now;
     size_t voters; /* of Raft; 0 while they change */
     void *ctx;
     bool (*is_reachable)(void *ctx, const struct id *manager);
-    /* Borrows `order`. May drop it, and calls nothing of the conductor. */
+    /* Borrows `order`. May drop it, and calls nothing of the coordinator. */
     void (*send)(void *ctx, const struct id *node, const struct maintenance_order *order);
     void (*hand_over)(void *ctx); /* asks another manager to lead */
 };
 
 /* Appends the next changes, if any, to a->out.  -ENOMEM */
-NODISCARD int conductor_turn(struct conductor *c, const struct conductor_host *host,
-                             struct admit *a);
+NODISCARD int coordinator_turn(struct coordinator *c, const struct coordinator_host *host,
+                               struct admit *a);
 
 /* Takes the contents of `answer`, unless it is out of date. */
-void conductor_heard(struct conductor *c, const struct id *node, struct maintenance_answer *answer,
-                     mono_ns now);
+void coordinator_heard(struct coordinator *c, const struct id *node,
+                       struct maintenance_answer *answer, mono_ns now);
 
-void conductor_deinit(struct conductor *c); /* leaves it zeroed */
+void coordinator_deinit(struct coordinator *c); /* leaves it zeroed */
 
 #endif /* NODE_CONTROL_MAINTENANCE_COORDINATOR_H */

@@ -8,10 +8,10 @@
 
 #define MANAGERS_TO_SPARE_ONE 3
 
-/* What the leader has seen of a visit since its phase began. */
+/* What the leader has seen of a node step since its phase began. */
 struct watch {
     struct id node;
-    enum visit_phase phase;
+    enum node_step_phase phase;
     mono_ns since;       /* the phase began, or a drain has progressed */
     mono_ns held_since;  /* a manager waits for the others; 0: it does not */
     mono_ns stuck_since; /* none of the tasks that a drain has left is on its way */
@@ -21,7 +21,7 @@ struct watch {
 };
 
 struct round {
-    const struct conductor_host *host;
+    const struct coordinator_host *host;
     struct admit *admit;
     const struct store *store;
     struct watch *watches;
@@ -34,9 +34,9 @@ static inline bool node_manages(const struct node *n)
     return n->spec.role == ROLE_MANAGER || n->manager != NULL;
 }
 
-static inline bool visit_is_active(const struct node_visit *v)
+static inline bool node_step_is_active(const struct node_step *v)
 {
-    return v->phase != VISIT_WAITING && v->phase < VISIT_DONE;
+    return v->phase != NODE_STEP_WAITING && v->phase < NODE_STEP_DONE;
 }
 
 /* --- round.c */
@@ -49,16 +49,16 @@ struct names {
 void names_add(struct names *n, const char *name);
 const char *names_text(struct names *n); /* once */
 
-struct node_visit *visit_find(struct maintenance *m, const struct id *node);
-struct node_visit *visit_add(struct maintenance *m, const struct node *n); /* NULL: no memory */
+struct node_step *node_step_find(struct maintenance *m, const struct id *node);
+struct node_step *node_step_add(struct maintenance *m, const struct node *n); /* NULL: no memory */
 
 /* The first reason counts. */
 void round_halt(struct round *r, const char *format, ...) PRINTF_LIKE(2, 3);
 bool round_is_halted(const struct round *r);
 
-/* Enters a phase, with a message that may be "". VISIT_FAILED halts the run. */
-void visit_enter(struct round *r, struct node_visit *v, enum visit_phase phase,
-                 const char *message);
+/* Enters a phase, with a message that may be "". NODE_STEP_FAILED halts the run. */
+void node_step_enter(struct round *r, struct node_step *v, enum node_step_phase phase,
+                     const char *message);
 
 const struct node *round_unreachable_manager(const struct round *r); /* NULL: none */
 
@@ -66,10 +66,10 @@ const struct node *round_unreachable_manager(const struct round *r); /* NULL: no
 void check_nodes(struct round *r);
 
 /* --- node_step.c */
-void visit_begin(struct round *r, struct node_visit *v, const struct node *n);
-void visit_continue(struct round *r, struct node_visit *v, struct watch *w);
-void visit_give_up(struct round *r, struct node_visit *v, const char *why);
+void node_step_begin(struct round *r, struct node_step *v, const struct node *n);
+void node_step_continue(struct round *r, struct node_step *v, struct watch *w);
+void node_step_give_up(struct round *r, struct node_step *v, const char *why);
 /* Whether it takes part in the cluster again, in the version that the run asks for. */
-bool visit_sees_ready(const struct round *r, const struct watch *w);
+bool node_step_sees_ready(const struct round *r, const struct watch *w);
 
 #endif /* NODE_CONTROL_MAINTENANCE_IMPL_H */

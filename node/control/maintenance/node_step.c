@@ -38,33 +38,33 @@ static void set_availability(struct round *r, const struct node *n, enum availab
 }
 
 /* A drain is undone, unless a user has chosen another availability meanwhile. */
-static void leave(struct round *r, struct node_visit *v, enum visit_phase phase, const char *why)
+static void leave(struct round *r, struct node_step *v, enum node_step_phase phase, const char *why)
 {
     const struct node *n = store_node(r->store, &v->node_id);
 
-    if ((v->phase == VISIT_DRAINING || v->phase == VISIT_REBOOTING) && n != NULL &&
+    if ((v->phase == NODE_STEP_DRAINING || v->phase == NODE_STEP_REBOOTING) && n != NULL &&
         n->spec.availability == AVAILABILITY_DRAIN)
         set_availability(r, n, v->availability);
-    visit_enter(r, v, phase, why);
+    node_step_enter(r, v, phase, why);
 }
 
-void visit_give_up(struct round *r, struct node_visit *v, const char *why)
+void node_step_give_up(struct round *r, struct node_step *v, const char *why)
 {
-    leave(r, v, VISIT_FAILED, why);
+    leave(r, v, NODE_STEP_FAILED, why);
 }
 
-void visit_begin(struct round *r, struct node_visit *v, const struct node *n)
+void node_step_begin(struct round *r, struct node_step *v, const struct node *n)
 {
     if (r->next.action == MAINTENANCE_UPGRADE) {
-        visit_enter(r, v, VISIT_FETCHING, r->next.files.items[v->file].name);
+        node_step_enter(r, v, NODE_STEP_FETCHING, r->next.files.items[v->file].name);
         return;
     }
     v->availability = n->spec.availability;
     set_availability(r, n, AVAILABILITY_DRAIN);
-    visit_enter(r, v, VISIT_DRAINING, "");
+    node_step_enter(r, v, NODE_STEP_DRAINING, "");
 }
 
-bool visit_sees_ready(const struct round *r, const struct watch *w)
+bool node_step_sees_ready(const struct round *r, const struct watch *w)
 {
     const struct node *n = store_node(r->store, &w->node);
 
@@ -81,8 +81,8 @@ bool visit_sees_ready(const struct round *r, const struct watch *w)
 
 /* --- Before the daemon stops */
 
-/* False: not yet, or the visit has failed. */
-static bool may_stop(struct round *r, struct node_visit *v, struct watch *w, const struct node *n)
+/* False: not yet, or the node step has failed. */
+static bool may_stop(struct round *r, struct node_step *v, struct watch *w, const struct node *n)
 {
     const struct node *lost = round_unreachable_manager(r);
     bool leads = id_equal(&n->id, &r->host->self) && r->host->voters > 1;
@@ -104,7 +104,7 @@ static bool may_stop(struct round *r, struct node_visit *v, struct watch *w, con
     if (w->held_since == 0)
         w->held_since = r->host->now;
     if (r->host->now - w->held_since >= MANAGERS_WAIT_NS)
-        visit_give_up(r, v, why);
+        node_step_give_up(r, v, why);
     return false;
 }
 
@@ -154,7 +154,7 @@ static struct remains remains_of(const struct round *r, const struct node *n)
     return left;
 }
 
-static void refuse_outage(struct round *r, struct node_visit *v, const struct task *t)
+static void refuse_outage(struct round *r, struct node_step *v, const struct task *t)
 {
     const struct service *s = store_service(r->store, &t->service_id);
     const char *name = s == NULL ? t->service_id.text : s->spec.name;
@@ -164,10 +164,10 @@ static void refuse_outage(struct round *r, struct node_visit *v, const struct ta
                    "a task of service %s cannot leave, because it has no other node or its volume "
                    "does not move; with --force the machine reboots anyway",
                    name);
-    visit_give_up(r, v, why);
+    node_step_give_up(r, v, why);
 }
 
-static void drain(struct round *r, struct node_visit *v, struct watch *w, const struct node *n)
+static void drain(struct round *r, struct node_step *v, struct watch *w, const struct node *n)
 {
     struct remains left = remains_of(r, n);
     bool is_stuck;
@@ -179,21 +179,22 @@ static void drain(struct round *r, struct node_visit *v, struct watch *w, const 
         w->stuck_since = r->host->now;
     is_stuck = r->host->now - w->stuck_since >= STUCK_NS;
     if (n->spec.availability != AVAILABILITY_DRAIN) {
-        visit_give_up(r, v, "a user has ended its drain");
+        node_step_give_up(r, v, "a user has ended its drain");
     } else if (left.stuck != NULL && is_stuck && !r->next.is_forced) {
         refuse_outage(r, v, left.stuck);
     } else if ((is_stuck || (left.tasks == 0 && !left.is_copying)) && is_fresh(r, w) &&
                may_stop(r, v, w, n)) {
         if (str_set(&v->boot_id, w->answer.boot_id) < 0)
             r->err = -ENOMEM;
-        visit_enter(r, v, VISIT_REBOOTING, is_stuck ? "with the tasks that cannot leave" : "");
+        node_step_enter(r, v, NODE_STEP_REBOOTING,
+                        is_stuck ? "with the tasks that cannot leave" : "");
     }
 }
 
 /* --- Afterwards */
 
 /* So that the next drain does not stop the last running task of a global service. */
-static void resume(struct round *r, struct node_visit *v, const struct watch *w)
+static void resume(struct round *r, struct node_step *v, const struct watch *w)
 {
     mono_ns waited = r->host->now - w->since;
     struct store_iter it;
@@ -202,46 +203,46 @@ static void resume(struct round *r, struct node_visit *v, const struct watch *w)
     STORE_EACH_OF_NODE (&it, r->store, &v->node_id, t)
         is_starting = is_starting || (task_is_live(t) && t->status.state < TASK_RUNNING);
     if (waited >= RESUME_MAX_NS)
-        visit_give_up(r, v, "it has rebooted, but its tasks do not start; see `shoal doctor`");
+        node_step_give_up(r, v, "it has rebooted, but its tasks do not start; see `shoal doctor`");
     else if (waited >= RESUME_MIN_NS && !is_starting)
-        visit_enter(r, v, VISIT_DONE, "");
+        node_step_enter(r, v, NODE_STEP_DONE, "");
 }
 
-static void time_out(struct round *r, struct node_visit *v, const struct watch *w)
+static void time_out(struct round *r, struct node_step *v, const struct watch *w)
 {
     const char *what = "it has not come back as a ready node; look at that machine";
     char why[MAINTENANCE_TEXT_MAX];
 
-    if (v->phase == VISIT_FETCHING)
+    if (v->phase == NODE_STEP_FETCHING)
         what = str_or(w->answer.message, "it has not received its file");
-    if (v->phase == VISIT_DRAINING)
+    if (v->phase == NODE_STEP_DRAINING)
         what = "its tasks have not left; see `shoal doctor`";
     (void)snprintf(why, sizeof(why), "after %d minutes %s", PHASE_MINUTES, what);
-    visit_give_up(r, v, why);
+    node_step_give_up(r, v, why);
 }
 
-void visit_continue(struct round *r, struct node_visit *v, struct watch *w)
+void node_step_continue(struct round *r, struct node_step *v, struct watch *w)
 {
     const struct node *n = store_node(r->store, &v->node_id);
-    bool can_leave = v->phase == VISIT_FETCHING || v->phase == VISIT_DRAINING;
+    bool can_leave = v->phase == NODE_STEP_FETCHING || v->phase == NODE_STEP_DRAINING;
     enum order_outcome outcome = is_fresh(r, w) ? w->answer.outcome : ORDER_PENDING;
 
     if (n == NULL)
-        visit_give_up(r, v, "it was removed");
+        node_step_give_up(r, v, "it was removed");
     else if (can_leave && round_is_halted(r))
-        leave(r, v, VISIT_WAITING, "");
+        leave(r, v, NODE_STEP_WAITING, "");
     else if (can_leave && node_is_down(n))
-        leave(r, v, VISIT_SKIPPED, "it is down");
+        leave(r, v, NODE_STEP_SKIPPED, "it is down");
     else if (outcome == ORDER_FAILED || outcome == ORDER_DECLINED)
-        visit_give_up(r, v, str_or_empty(w->answer.message));
+        node_step_give_up(r, v, str_or_empty(w->answer.message));
     else if (r->host->now - w->since >= PHASE_NS)
         time_out(r, v, w);
-    else if (v->phase == VISIT_DRAINING)
+    else if (v->phase == NODE_STEP_DRAINING)
         drain(r, v, w, n);
-    else if (v->phase == VISIT_RESUMING)
+    else if (v->phase == NODE_STEP_RESUMING)
         resume(r, v, w);
-    else if (outcome == ORDER_DONE && v->phase == VISIT_FETCHING && may_stop(r, v, w, n))
-        visit_enter(r, v, VISIT_INSTALLING, "");
-    else if (outcome == ORDER_DONE && !can_leave && visit_sees_ready(r, w))
-        leave(r, v, v->phase == VISIT_REBOOTING ? VISIT_RESUMING : VISIT_DONE, "");
+    else if (outcome == ORDER_DONE && v->phase == NODE_STEP_FETCHING && may_stop(r, v, w, n))
+        node_step_enter(r, v, NODE_STEP_INSTALLING, "");
+    else if (outcome == ORDER_DONE && !can_leave && node_step_sees_ready(r, w))
+        leave(r, v, v->phase == NODE_STEP_REBOOTING ? NODE_STEP_RESUMING : NODE_STEP_DONE, "");
 }

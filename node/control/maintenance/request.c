@@ -77,7 +77,8 @@ static int take_nodes(struct admit *a, const struct maintenance_request *r, stru
         const struct object *n;
 
         rc = admit_resolve(a->store, OBJECT_NODE, r->nodes.items[i], &n, a->err);
-        if (rc == 0 && visit_find(m, &n->id) == NULL && visit_add(m, object_node(n)) == NULL)
+        if (rc == 0 && node_step_find(m, &n->id) == NULL &&
+            node_step_add(m, object_node(n)) == NULL)
             rc = -ENOMEM;
     }
     if (r->nodes.count > 0)
@@ -85,7 +86,7 @@ static int take_nodes(struct admit *a, const struct maintenance_request *r, stru
     if (store_count(a->store, OBJECT_NODE) > MAINTENANCE_NODES_MAX)
         return refuse(a, ERR_INVALID, "one run covers at most %d nodes", MAINTENANCE_NODES_MAX);
     STORE_EACH (&it, a->store, OBJECT_NODE, struct node, n)
-        if (visit_add(m, n) == NULL)
+        if (node_step_add(m, n) == NULL)
             return -ENOMEM;
     return 0;
 }
@@ -100,7 +101,7 @@ static int check_capable(struct admit *a, struct maintenance *m)
 
     STORE_EACH (&it, a->store, OBJECT_NODE, struct node, n)
         if (!node_has(&n->description, CAPABILITY_MAINTENANCE) &&
-            (node_manages(n) || (!node_is_down(n) && visit_find(m, &n->id) != NULL)))
+            (node_manages(n) || (!node_is_down(n) && node_step_find(m, &n->id) != NULL)))
             names_add(&old, node_name(n));
     if (old.count == 0)
         return 0;
@@ -131,14 +132,13 @@ static int check_majority(struct admit *a, const struct maintenance *m)
 {
     size_t managers = nodes_count_managers(a->store);
 
-    for (size_t i = 0; i < m->visits.count && managers < MANAGERS_TO_SPARE_ONE && !m->is_forced;
-         i++)
-        if (node_manages(store_node(a->store, &m->visits.items[i].node_id)))
+    for (size_t i = 0; i < m->steps.count && managers < MANAGERS_TO_SPARE_ONE && !m->is_forced; i++)
+        if (node_manages(store_node(a->store, &m->steps.items[i].node_id)))
             return refuse(a, ERR_CONFLICT,
                           "while manager %s reboots, the cluster has no majority of its %zu "
                           "manager%s: it accepts no changes and replaces no tasks. Use --force to "
                           "accept that, or name only workers",
-                          m->visits.items[i].name, managers, managers == 1 ? "" : "s");
+                          m->steps.items[i].name, managers, managers == 1 ? "" : "s");
     return 0;
 }
 

@@ -27,17 +27,17 @@ const char *names_text(struct names *n)
     return n->text;
 }
 
-struct node_visit *visit_find(struct maintenance *m, const struct id *node)
+struct node_step *node_step_find(struct maintenance *m, const struct id *node)
 {
-    for (size_t i = 0; i < m->visits.count; i++)
-        if (id_equal(&m->visits.items[i].node_id, node))
-            return &m->visits.items[i];
+    for (size_t i = 0; i < m->steps.count; i++)
+        if (id_equal(&m->steps.items[i].node_id, node))
+            return &m->steps.items[i];
     return NULL;
 }
 
-struct node_visit *visit_add(struct maintenance *m, const struct node *n)
+struct node_step *node_step_add(struct maintenance *m, const struct node *n)
 {
-    struct node_visit *v = LIST_ADD(&m->visits);
+    struct node_step *v = LIST_ADD(&m->steps);
 
     if (v == NULL || str_set(&v->name, node_name(n)) < 0)
         return NULL;
@@ -72,11 +72,12 @@ void round_halt(struct round *r, const char *format, ...)
         set_message(r, &r->next.message, text);
 }
 
-void visit_enter(struct round *r, struct node_visit *v, enum visit_phase phase, const char *message)
+void node_step_enter(struct round *r, struct node_step *v, enum node_step_phase phase,
+                     const char *message)
 {
     v->phase = phase;
     set_message(r, &v->message, message);
-    if (phase == VISIT_FAILED)
+    if (phase == NODE_STEP_FAILED)
         round_halt(r, "%s: %s", v->name, message);
 }
 

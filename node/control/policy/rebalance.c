@@ -291,8 +291,8 @@ static void queue_all(struct rebalancer *r, struct plan *p)
     r->has_queued_all = p->err == 0;
 }
 
-static const struct task *work_queue(struct rebalancer *r, struct plan *p,
-                                     struct schedule **schedule)
+static const struct task *start_next_move(struct rebalancer *r, struct plan *p,
+                                          struct schedule **schedule)
 {
     const struct task *started = NULL;
     struct id id;
@@ -345,7 +345,7 @@ mono_ns rebalancer_turn(struct rebalancer *r, struct plan *p, struct allocator *
         return r->rests_until;
     if (!r->has_queued_all)
         queue_all(r, p);
-    started = work_queue(r, p, schedule);
+    started = start_next_move(r, p, schedule);
     if (started != NULL) {
         allocate_task(a, p, &started->id);
         schedule_task(*schedule, p, &started->id);

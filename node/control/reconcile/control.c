@@ -1,4 +1,4 @@
-/* One turn: reports and liveness go into the plan, then the services on the agenda are reconciled, then
+/* One turn: reports and liveness go into the plan, then the services in the work queue are reconciled, then
  * the plan becomes one transaction. Raft's heartbeats wait for a turn, so it is limited; the next one
  * continues. */
 #include "node/control/control.h"
@@ -57,9 +57,9 @@ struct control {
     struct policies policies;
     struct stacks stacks;
     bool stacks_went_last; /* they take turns with the plans */
-    struct agenda agenda;
-    bool is_agenda_complete; /* it knows all services */
-    struct omap awaiting;    /* ids of services that wait for nodes to confirm their routing */
+    struct work_queue services;
+    bool is_queue_complete; /* it knows all services */
+    struct omap awaiting;   /* ids of services that wait for nodes to confirm their routing */
     uint64_t routed;
     struct confirmations confirmations;
     struct omap reporters; /* node id -> struct reporter *, owned */
@@ -83,7 +83,7 @@ int control_new(const struct control_config *cfg, struct control **out)
     gossip_keys_init(&c->gossip_keys, cfg->key_seed);
     sodium_memzero(c->cfg.key_seed, sizeof(c->cfg.key_seed));
     prng_init(&c->rng, cfg->seed);
-    agenda_init(&c->agenda);
+    work_queue_init(&c->services);
     omap_init(&c->awaiting);
     omap_init(&c->reporters);
     list_init(&c->untold);
@@ -132,7 +132,7 @@ void control_free(struct control *c)
     drop_reports(c);
     drop_reporters(c);
     omap_deinit(&c->reporters);
-    agenda_clear(&c->agenda);
+    work_queue_clear(&c->services);
     omap_deinit(&c->awaiting);
     policies_clear(&c->policies);
     allocator_free(c->allocator);
@@ -163,14 +163,14 @@ void control_stop(struct control *c)
 {
     c->started = false;
     policies_clear(&c->policies);
-    agenda_clear(&c->agenda);
+    work_queue_clear(&c->services);
     drop_reports(c);
 }
 
 void control_reset(struct control *c)
 {
     c->all_dirty = c->nodes_dirty = c->networks_dirty = true;
-    c->is_agenda_complete = false;
+    c->is_queue_complete = false;
     c->stacks.due = 0;
     allocator_reset(c->allocator);
 }
@@ -179,8 +179,8 @@ void control_reset(struct control *c)
 
 static void mark_dirty(struct control *c, const struct id *service)
 {
-    if (c->started && !id_is_none(service) && agenda_add(&c->agenda, service) < 0)
-        c->is_agenda_complete = false;
+    if (c->started && !id_is_none(service) && work_queue_add(&c->services, service) < 0)
+        c->is_queue_complete = false;
 }
 
 /* Its resources, ports and addresses are free for tasks that wait. */
@@ -207,14 +207,14 @@ static void mark_change(struct control *c, const struct store_change *change)
     case OBJECT_SERVICE:
         mark_dirty(c, &any->id);
         if (change->after == NULL)
-            agenda_add_blocked(&c->agenda);
+            work_queue_add_blocked(&c->services);
         if (isolates(change->before) != isolates(change->after))
             c->all_dirty = true;
         break;
     case OBJECT_TASK:
         mark_dirty(c, &object_task(any)->service_id);
         if (has_ended(object_task(change->before), object_task(change->after)))
-            agenda_add_blocked(&c->agenda);
+            work_queue_add_blocked(&c->services);
         break;
     case OBJECT_NODE:
         if (volumes_only_resized(object_node(change->before), object_node(change->after)))
@@ -439,11 +439,11 @@ static void merge_reports(struct control *c, struct plan *p)
 
 /* --- Services */
 
-static void complete_agenda(struct control *c, const struct store *s)
+static void complete_queue(struct control *c, const struct store *s)
 {
     struct store_iter it;
 
-    c->is_agenda_complete = true;
+    c->is_queue_complete = true;
     STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
         mark_dirty(c, &service->id);
     for (const struct id *id = store_next_service_of_tasks(s, &(struct id){ "" }); id != NULL;
@@ -462,7 +462,7 @@ static void reconcile_one(struct control *c, struct plan *p, struct schedule **s
                           const struct id *service)
 {
     const struct service *s = plan_get_service(p, service);
-    struct agenda_wait wait = { .is_blocked = false };
+    struct work_queue_wait wait = { .is_blocked = false };
     mono_ns others = p->deadline;
     struct tasks_view tasks;
 
@@ -482,9 +482,9 @@ static void reconcile_one(struct control *c, struct plan *p, struct schedule **s
     for (size_t i = 0; i < tasks.count; i++)
         wait.is_blocked = wait.is_blocked || tasks.items[i]->status.state <= TASK_PENDING;
     if (tasks.count == 0 && plan_get_service(p, service) == NULL)
-        agenda_forget(&c->agenda, service);
+        work_queue_forget(&c->services, service);
     else
-        agenda_wait(&c->agenda, service, wait);
+        work_queue_wait(&c->services, service, wait);
 }
 
 static void reconcile_services(struct control *c, struct plan *p)
@@ -492,12 +492,12 @@ static void reconcile_services(struct control *c, struct plan *p)
     struct schedule *schedule = NULL;
     struct id service;
 
-    if (!c->is_agenda_complete)
-        complete_agenda(c, p->store);
+    if (!c->is_queue_complete)
+        complete_queue(c, p->store);
     if (c->all_dirty)
-        agenda_add_all(&c->agenda);
-    agenda_add_expired(&c->agenda, p->now.mono);
-    while (p->err == 0 && agenda_take(&c->agenda, &service)) {
+        work_queue_add_all(&c->services);
+    work_queue_add_expired(&c->services, p->now.mono);
+    while (p->err == 0 && work_queue_take(&c->services, &service)) {
         reconcile_one(c, p, &schedule, &service);
         if (!plan_has_time(p))
             break;
@@ -552,9 +552,9 @@ static void decide(struct control *c, struct plan *p)
 static mono_ns next_turn(const struct control *c)
 {
     if (c->all_dirty || c->nodes_dirty || c->networks_dirty || c->volumes_dirty ||
-        !c->is_agenda_complete || !list_is_empty(&c->reports))
+        !c->is_queue_complete || !list_is_empty(&c->reports))
         return 0;
-    return MIN(MIN(c->deadline, c->policies.deadline), agenda_deadline(&c->agenda));
+    return MIN(MIN(c->deadline, c->policies.deadline), work_queue_deadline(&c->services));
 }
 
 /* The plan was cut or refused, or could not be made. None of its reports is acknowledged, and they come

@@ -13,70 +13,70 @@ struct entry {
     struct heap_node deadline;
 };
 
-void agenda_init(struct agenda *a)
+void work_queue_init(struct work_queue *q)
 {
-    omap_init(&a->services);
-    list_init(&a->due);
-    list_init(&a->blocked);
-    heap_init(&a->deadlines);
+    omap_init(&q->services);
+    list_init(&q->due);
+    list_init(&q->blocked);
+    heap_init(&q->deadlines);
 }
 
-void agenda_clear(struct agenda *a)
+void work_queue_clear(struct work_queue *q)
 {
-    omap_free_records(&a->services);
-    agenda_init(a);
+    omap_free_records(&q->services);
+    work_queue_init(q);
 }
 
-static void enqueue(struct agenda *a, struct entry *e)
+static void enqueue(struct work_queue *q, struct entry *e)
 {
     if (e->is_due)
         return;
     e->is_due = true;
-    heap_remove(&a->deadlines, &e->deadline);
+    heap_remove(&q->deadlines, &e->deadline);
     list_remove(&e->link);
-    list_push_back(&a->due, &e->link);
+    list_push_back(&q->due, &e->link);
 }
 
-int agenda_add(struct agenda *a, const struct id *service)
+int work_queue_add(struct work_queue *q, const struct id *service)
 {
-    struct entry *e = omap_get(&a->services, id_slice(service));
+    struct entry *e = omap_get(&q->services, id_slice(service));
 
     if (e == NULL) {
-        e = omap_add_record(&a->services, id_slice(service), sizeof(*e));
+        e = omap_add_record(&q->services, id_slice(service), sizeof(*e));
         if (e == NULL)
             return -ENOMEM;
         e->id = *service;
         list_init(&e->link);
     }
-    enqueue(a, e);
+    enqueue(q, e);
     return 0;
 }
 
-void agenda_add_all(struct agenda *a)
+void work_queue_add_all(struct work_queue *q)
 {
-    for (const struct omap_node *n = omap_first(&a->services); n != NULL; n = omap_next(n))
-        enqueue(a, omap_value(n));
+    for (const struct omap_node *n = omap_first(&q->services); n != NULL; n = omap_next(n))
+        enqueue(q, omap_value(n));
 }
 
-void agenda_add_blocked(struct agenda *a)
+void work_queue_add_blocked(struct work_queue *q)
 {
     struct list *link;
 
-    while ((link = list_pop_front(&a->blocked)) != NULL)
-        enqueue(a, CONTAINER_OF(link, struct entry, link));
+    while ((link = list_pop_front(&q->blocked)) != NULL)
+        enqueue(q, CONTAINER_OF(link, struct entry, link));
 }
 
-void agenda_add_expired(struct agenda *a, mono_ns now)
+void work_queue_add_expired(struct work_queue *q, mono_ns now)
 {
     struct heap_node *n;
 
-    while ((n = heap_pop_due(&a->deadlines, now)) != NULL)
-        enqueue(a, CONTAINER_OF(n, struct entry, deadline));
+    while ((n = heap_pop_due(&q->deadlines, now)) != NULL)
+        enqueue(q, CONTAINER_OF(n, struct entry, deadline));
 }
 
-bool agenda_take(struct agenda *a, struct id *service)
+bool work_queue_take(struct work_queue *q, struct id *service)
 {
-    struct list *link = list_pop_front(&a->due);
+    struct list *link = list_pop_front(&q->due);
     struct entry *e;
 
     if (link == NULL)
@@ -87,26 +87,26 @@ bool agenda_take(struct agenda *a, struct id *service)
     return true;
 }
 
-void agenda_wait(struct agenda *a, const struct id *service, struct agenda_wait wait)
+void work_queue_wait(struct work_queue *q, const struct id *service, struct work_queue_wait wait)
 {
-    struct entry *e = omap_get(&a->services, id_slice(service));
+    struct entry *e = omap_get(&q->services, id_slice(service));
 
     CHECK(e != NULL && !e->is_due);
     if (wait.deadline != MONO_NEVER)
-        heap_set(&a->deadlines, &e->deadline, wait.deadline);
+        heap_set(&q->deadlines, &e->deadline, wait.deadline);
     if (wait.is_blocked)
-        list_push_back(&a->blocked, &e->link);
+        list_push_back(&q->blocked, &e->link);
 }
 
-void agenda_forget(struct agenda *a, const struct id *service)
+void work_queue_forget(struct work_queue *q, const struct id *service)
 {
-    struct entry *e = omap_remove(&a->services, id_slice(service));
+    struct entry *e = omap_remove(&q->services, id_slice(service));
 
     CHECK(e != NULL && !e->is_due);
     free(e);
 }
 
-mono_ns agenda_deadline(const struct agenda *a)
+mono_ns work_queue_deadline(const struct work_queue *q)
 {
-    return list_is_empty(&a->due) ? heap_deadline(&a->deadlines) : 0;
+    return list_is_empty(&q->due) ? heap_deadline(&q->deadlines) : 0;
 }

@@ -10,31 +10,31 @@
 #include "base/collections/omap.h"
 #include "base/id.h"
 
-struct agenda {
+struct work_queue {
     struct omap services; /* id -> entry, owned; also removed services that have tasks */
     struct list due, blocked;
     struct heap deadlines;
 };
 
-void agenda_init(struct agenda *a);
-void agenda_clear(struct agenda *a); /* frees all; it can be used again */
+void work_queue_init(struct work_queue *q);
+void work_queue_clear(struct work_queue *q); /* frees all; it can be used again */
 
-NODISCARD int agenda_add(struct agenda *a, const struct id *service); /* -ENOMEM */
-void agenda_add_all(struct agenda *a);
-void agenda_add_blocked(struct agenda *a);
-void agenda_add_expired(struct agenda *a, mono_ns now);
+NODISCARD int work_queue_add(struct work_queue *q, const struct id *service); /* -ENOMEM */
+void work_queue_add_all(struct work_queue *q);
+void work_queue_add_blocked(struct work_queue *q);
+void work_queue_add_expired(struct work_queue *q, mono_ns now);
 
 /* Takes the first of the queue. False: it is empty. */
-bool agenda_take(struct agenda *a, struct id *service);
+bool work_queue_take(struct work_queue *q, struct id *service);
 
 /* What a service that was taken waits for. */
-struct agenda_wait {
+struct work_queue_wait {
     mono_ns deadline;
     bool is_blocked; /* it has tasks without a node or an address */
 };
-void agenda_wait(struct agenda *a, const struct id *service, struct agenda_wait wait);
-void agenda_forget(struct agenda *a, const struct id *service);
+void work_queue_wait(struct work_queue *q, const struct id *service, struct work_queue_wait wait);
+void work_queue_forget(struct work_queue *q, const struct id *service);
 
-mono_ns agenda_deadline(const struct agenda *a); /* 0: the queue is not empty */
+mono_ns work_queue_deadline(const struct work_queue *q); /* 0: the queue is not empty */
 
 #endif /* NODE_CONTROL_RECONCILE_WORK_QUEUE_H */

@@ -41,8 +41,8 @@ static int remove_if_other(void *version, int dir_fd, const char *name)
     return 0;
 }
 
-int shelf_put(const char *state_dir, const struct maintenance_file *file, struct slice bytes,
-              struct fault *why)
+int package_cache_put(const char *state_dir, const struct maintenance_file *file,
+                      struct slice bytes, struct fault *why)
 {
     struct path dir = dir_of(state_dir);
     struct release_file parsed;
@@ -65,7 +65,7 @@ int shelf_put(const char *state_dir, const struct maintenance_file *file, struct
     return rc < 0 ? fault_system(why, rc, "cannot store %s in %.256s", file->name, dir.text) : 0;
 }
 
-int shelf_find(const char *state_dir, const char *name, struct path *out)
+int package_cache_find(const char *state_dir, const char *name, struct path *out)
 {
     if (!parse_name(name, &(struct release_file){ 0 }))
         return ERR_NOT_FOUND;
@@ -73,11 +73,11 @@ int shelf_find(const char *state_dir, const char *name, struct path *out)
     return access(out->text, F_OK) < 0 ? ERR_NOT_FOUND : 0;
 }
 
-int shelf_verify(const char *state_dir, const struct maintenance_file *file)
+int package_cache_verify(const char *state_dir, const struct maintenance_file *file)
 {
     struct path path;
     struct buf bytes;
-    int rc = shelf_find(state_dir, file->name, &path);
+    int rc = package_cache_find(state_dir, file->name, &path);
 
     buf_init(&bytes, RELEASE_FILE_MAX);
     if (rc == 0)
@@ -88,13 +88,13 @@ int shelf_verify(const char *state_dir, const struct maintenance_file *file)
     return rc;
 }
 
-int shelf_read(const char *state_dir, const char *name, uint64_t offset, size_t len,
-               struct bytes *out)
+int package_cache_read(const char *state_dir, const char *name, uint64_t offset, size_t len,
+                       struct bytes *out)
 {
     struct path path;
     uint8_t *piece;
     ssize_t got;
-    int fd, rc = shelf_find(state_dir, name, &path);
+    int fd, rc = package_cache_find(state_dir, name, &path);
 
     if (rc < 0)
         return rc;

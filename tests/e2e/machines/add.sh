@@ -58,7 +58,7 @@ expect_success '"Name": "h[23]"' laptop shoal info
 expect_success '^ssh://(admin@h2|third).* ssh://root@h1:2222' managers
 machine 2 systemctl stop shoal
 machine 3 systemctl stop shoal
-expect_error 'no manager of the remembered cluster can be used' laptop shoal node ls
+expect_error 'no manager of the saved context can be used' laptop shoal node ls
 
 say "-- forgetting"
 expect_error 'not a manager that' laptop shoal cluster forget ssh://h9

@@ -35,7 +35,7 @@ static struct {
     struct world w;
     struct machine machines[NODES_MAX];
     size_t count, managers, leader;
-    struct conductor conductor;
+    struct coordinator coordinator;
     struct prng prng;
     unsigned loss; /* percent of orders, answers and proposals; a fifth as many changes of leader */
     bool is_handing_over;
@@ -72,12 +72,12 @@ static const struct maintenance *stored(void)
     return maintenance_last(s.w.store);
 }
 
-static enum visit_phase phase_of(const struct maintenance *m, size_t i)
+static enum node_step_phase phase_of(const struct maintenance *m, size_t i)
 {
-    for (size_t k = 0; k < m->visits.count; k++)
-        if (id_equal(&m->visits.items[k].node_id, &s.w.nodes[i]))
-            return m->visits.items[k].phase;
-    return VISIT_UNNEEDED;
+    for (size_t k = 0; k < m->steps.count; k++)
+        if (id_equal(&m->steps.items[k].node_id, &s.w.nodes[i]))
+            return m->steps.items[k].phase;
+    return NODE_STEP_UNNEEDED;
 }
 
 /* --- Machines */
@@ -180,7 +180,7 @@ static void tick_machine(size_t i)
     struct machine *m = &s.machines[i];
 
     if (m->late.verb != 0 && !chance(s.loss)) {
-        conductor_heard(&s.conductor, &s.w.nodes[i], &m->late, s.w.now.mono);
+        coordinator_heard(&s.coordinator, &s.w.nodes[i], &m->late, s.w.now.mono);
         fields_deinit(&maintenance_answer_type, &m->late);
     }
     if (m->job == JOB_ON_TRIAL && --m->trial == 0) {
@@ -220,20 +220,20 @@ static void elect_another(void)
 
     if (is_up(next) && next != s.leader) {
         s.leader = next;
-        conductor_deinit(&s.conductor);
+        coordinator_deinit(&s.coordinator);
     }
     s.is_handing_over = false;
 }
 
-static bool is_active(enum visit_phase phase)
+static bool is_active(enum node_step_phase phase)
 {
-    return phase != VISIT_WAITING && phase < VISIT_DONE;
+    return phase != NODE_STEP_WAITING && phase < NODE_STEP_DONE;
 }
 
 static bool is_proven(const struct maintenance *m, size_t i)
 {
     for (size_t k = 0; k < s.count; k++)
-        if (phase_of(m, k) == VISIT_DONE && s.machines[k].system == s.machines[i].system)
+        if (phase_of(m, k) == NODE_STEP_DONE && s.machines[k].system == s.machines[i].system)
             return true;
     return false;
 }
@@ -247,14 +247,14 @@ static void check_step(const struct maintenance *before, const struct maintenanc
     assert_in_range(active, 0, after->action == MAINTENANCE_REBOOT ? 1 : MAINTENANCE_WORKERS_MAX);
     s.most_active = MAX(s.most_active, active);
     for (size_t i = 0; i < s.count; i++) {
-        enum visit_phase phase = phase_of(after, i);
+        enum node_step_phase phase = phase_of(after, i);
 
         if (is_active(phase) && active > 1)
             assert_true(i >= s.managers && is_proven(after, i));
         for (size_t k = s.managers; k < s.count && i < s.managers && is_active(phase); k++)
-            assert_true(phase_of(after, k) >= VISIT_DONE);
+            assert_true(phase_of(after, k) >= NODE_STEP_DONE);
         if (phase != phase_of(before, i) &&
-            (phase == VISIT_INSTALLING || phase == VISIT_REBOOTING)) {
+            (phase == NODE_STEP_INSTALLING || phase == NODE_STEP_REBOOTING)) {
             assert_true(str_is_empty(before->message));
             assert_true(i != s.leader || s.managers == 1);
         }
@@ -263,17 +263,17 @@ static void check_step(const struct maintenance *before, const struct maintenanc
 
 static void tick(void)
 {
-    const struct conductor_host host = { .self = s.w.nodes[s.leader],
-                                         .now = s.w.now.mono,
-                                         .voters = s.managers,
-                                         .is_reachable = is_reachable,
-                                         .send = take_order,
-                                         .hand_over = hand_over };
+    const struct coordinator_host host = { .self = s.w.nodes[s.leader],
+                                           .now = s.w.now.mono,
+                                           .voters = s.managers,
+                                           .is_reachable = is_reachable,
+                                           .send = take_order,
+                                           .hand_over = hand_over };
     struct maintenance before;
 
     if (is_up(s.leader)) {
         assert_int_equal(fields_copy(&maintenance_type, stored(), &before), 0);
-        assert_int_equal(conductor_turn(&s.conductor, &host, world_admit(&s.w)), 0);
+        assert_int_equal(coordinator_turn(&s.coordinator, &host, world_admit(&s.w)), 0);
         (void)world_apply(&s.w, chance(s.loss) ? ERR_STALE : 0);
         check_step(&before, stored());
         fields_deinit(&maintenance_type, &before);
@@ -314,7 +314,7 @@ static int tear_down(UNUSED void **state)
 {
     for (size_t i = 0; i < s.count; i++)
         fields_deinit(&maintenance_answer_type, &s.machines[i].late);
-    conductor_deinit(&s.conductor);
+    coordinator_deinit(&s.coordinator);
     world_deinit(&s.w);
     return 0;
 }
@@ -348,7 +348,7 @@ static int reboot_all(bool is_forced)
         .action = MAINTENANCE_REBOOT, .is_for_all = true, .is_forced = is_forced });
 }
 
-static void run_until(size_t node, enum visit_phase phase)
+static void run_until(size_t node, enum node_step_phase phase)
 {
     for (unsigned i = 0; phase_of(stored(), node) != phase; i++) {
         assert_true(i < TICKS_MAX);
@@ -426,7 +426,7 @@ static void check_end(bool may_stop)
             m->action == MAINTENANCE_REBOOT ? machine->boots > 0 : machine->job == JOB_DONE;
 
         assert_in_range(machine->boots + machine->installs, 0, 1);
-        assert_int_equal(phase_of(m, i) == VISIT_DONE, is_done);
+        assert_int_equal(phase_of(m, i) == NODE_STEP_DONE, is_done);
         assert_int_equal(node_at(i)->spec.availability, machine->availability);
         if (m->state == MAINTENANCE_INCOMPLETE && !is_done)
             expect_text(m->message, node_at(i)->description.hostname);
@@ -471,7 +471,7 @@ TEST(test_the_leader_is_last)
     cluster(3, 3);
     s.leader = 1;
     assert_int_equal(upgrade(), 0);
-    run_until(1, VISIT_FETCHING);
+    run_until(1, NODE_STEP_FETCHING);
     assert_int_equal(count_installs(), 2);
     expect_end(MAINTENANCE_DONE, "");
 }
@@ -503,7 +503,7 @@ TEST(test_a_node_that_loses_the_version_is_named)
 {
     cluster(1, 2);
     assert_int_equal(upgrade(), 0);
-    run_until(1, VISIT_DONE);
+    run_until(1, NODE_STEP_DONE);
     s.machines[1].version = OLD;
     report(1);
     expect_end(MAINTENANCE_INCOMPLETE, "h2");
@@ -513,7 +513,7 @@ TEST(test_a_node_that_stays_away_stops_the_run)
 {
     cluster(3, 4);
     assert_int_equal(reboot_all(false), 0);
-    run_until(3, VISIT_REBOOTING);
+    run_until(3, NODE_STEP_REBOOTING);
     switch_off(3);
     expect_end(MAINTENANCE_STOPPED, "h4: after 15 minutes it has not come back");
     assert_int_equal(node_at(3)->spec.availability, AVAILABILITY_ACTIVE);
@@ -523,7 +523,7 @@ TEST(test_no_manager_stops_while_another_is_lost)
 {
     cluster(3, 4);
     assert_int_equal(upgrade(), 0);
-    run_until(3, VISIT_INSTALLING);
+    run_until(3, NODE_STEP_INSTALLING);
     switch_off(1);
     expect_end(MAINTENANCE_STOPPED, "manager h2 is unreachable");
     assert_int_equal(count_installs(), 1);
@@ -535,7 +535,7 @@ TEST(test_a_restored_run_gives_no_orders)
 
     cluster(3, 4);
     assert_int_equal(reboot_all(false), 0);
-    run_until(3, VISIT_REBOOTING);
+    run_until(3, NODE_STEP_REBOOTING);
     restored = *store_the_cluster(s.w.store);
     restored.epoch++;
     assert_int_equal(world_apply(&s.w, transaction_update(world_admit(&s.w)->out, OBJECT_CLUSTER,

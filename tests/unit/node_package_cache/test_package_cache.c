@@ -15,7 +15,7 @@ static struct digest digest; /* of "package" */
 
 static int set_up(UNUSED void **state)
 {
-    dir = path_of("/tmp/shoal-shelf.XXXXXX");
+    dir = path_of("/tmp/shoal-packages.XXXXXX");
     digest = digest_of(slice_of_str("package"));
     return mkdtemp(dir.text) == NULL;
 }
@@ -27,13 +27,13 @@ static int tear_down(UNUSED void **state)
 
 static int put(const char *name, const char *text)
 {
-    return shelf_put(dir.text, &(struct maintenance_file){ unconst(name), digest.text },
-                     slice_of_str(text), &(struct fault){ "" });
+    return package_cache_put(dir.text, &(struct maintenance_file){ unconst(name), digest.text },
+                             slice_of_str(text), &(struct fault){ "" });
 }
 
 static int verify(const char *name)
 {
-    return shelf_verify(dir.text, &(struct maintenance_file){ unconst(name), digest.text });
+    return package_cache_verify(dir.text, &(struct maintenance_file){ unconst(name), digest.text });
 }
 
 TEST(test_only_bytes_with_the_digest_count)
@@ -44,7 +44,7 @@ TEST(test_only_bytes_with_the_digest_count)
     assert_int_equal(verify(DEB), ERR_NOT_FOUND);
     assert_int_equal(put(DEB, "package"), 0);
     assert_int_equal(verify(DEB), 0);
-    assert_int_equal(shelf_find(dir.text, DEB, &path), 0);
+    assert_int_equal(package_cache_find(dir.text, DEB, &path), 0);
     assert_int_equal(file_write(path.text, slice_of_str("damaged"), 0600), 0);
     assert_int_equal(verify(DEB), ERR_CORRUPT);
 }
@@ -55,8 +55,8 @@ TEST(test_a_name_is_never_a_path)
 
     assert_int_equal(put("../" DEB, "package"), ERR_INVALID);
     assert_int_equal(put(DEB, "package"), 0);
-    assert_int_equal(shelf_read(dir.text, "../files/" DEB, 0, 8, &piece), ERR_NOT_FOUND);
-    assert_int_equal(shelf_read(dir.text, DEB, 4, 8, &piece), 0);
+    assert_int_equal(package_cache_read(dir.text, "../files/" DEB, 0, 8, &piece), ERR_NOT_FOUND);
+    assert_int_equal(package_cache_read(dir.text, DEB, 4, 8, &piece), 0);
     assert_int_equal(piece.len, 3);
     bytes_clear(&piece);
 }

@@ -82,8 +82,9 @@ int data_clients_make(struct lab *lab, struct fault *why)
 
 /* --- One command or request */
 
-static enum outcome send_request(struct lab *lab, size_t probe, size_t node, const char *command,
-                                 const struct data_variables *v, struct buf *output)
+static enum answer_kind send_request(struct lab *lab, size_t probe, size_t node,
+                                     const char *command, const struct data_variables *v,
+                                     struct buf *output)
 {
     bool is_get = command == data_of(lab, probe)->commands[DATA_GET];
     struct api_request r = { .timeout_ms = (unsigned)(data_of(lab, probe)->timeout / NS_PER_MS),
@@ -111,13 +112,13 @@ static enum outcome send_request(struct lab *lab, size_t probe, size_t node, con
     if (status == 404 && is_get) /* the register is empty */
         buf_clear(output);
     if ((status >= 200 && status < 300) || (status == 404 && is_get))
-        return OUTCOME_OK;
+        return ANSWER_OK;
     if (status < 0)
         buf_putf(output, "\n%s", why);
     else
         buf_putf(output, "\nHTTP status %d", status);
-    return status == ERR_UNAVAILABLE || (status >= 400 && status < 500) ? OUTCOME_FAILED
-                                                                        : OUTCOME_UNKNOWN;
+    return status == ERR_UNAVAILABLE || (status >= 400 && status < 500) ? ANSWER_FAILED
+                                                                        : ANSWER_UNKNOWN;
 }
 
 static pid_t client_on(struct lab *lab, size_t probe, size_t node)
@@ -148,8 +149,8 @@ static size_t sound_node(struct lab *lab, size_t probe, size_t turn)
     return turn % lab->node_count;
 }
 
-static enum outcome run_command(struct lab *lab, size_t probe, size_t node, const char *command,
-                                const struct data_variables *v, struct buf *output)
+static enum answer_kind run_command(struct lab *lab, size_t probe, size_t node, const char *command,
+                                    const struct data_variables *v, struct buf *output)
 {
     pid_t container = client_on(lab, probe, node);
     struct arguments variables = { 0 };
@@ -163,22 +164,22 @@ static enum outcome run_command(struct lab *lab, size_t probe, size_t node, cons
                            (unsigned)(data_of(lab, probe)->timeout / NS_PER_MS), output);
     if (rc == ERR_UNAVAILABLE)
         buf_put_str(output, "no container of the client runs");
-    return rc == 0 ? OUTCOME_OK : rc == ERR_UNAVAILABLE ? OUTCOME_FAILED : OUTCOME_UNKNOWN;
+    return rc == 0 ? ANSWER_OK : rc == ERR_UNAVAILABLE ? ANSWER_FAILED : ANSWER_UNKNOWN;
 }
 
 /* `output` gets what it printed, in the place of what it had. */
-static enum outcome perform(struct lab *lab, size_t probe, size_t node, enum data_verb verb,
-                            const struct data_variables *v, struct buf *output)
+static enum answer_kind perform(struct lab *lab, size_t probe, size_t node, enum data_verb verb,
+                                const struct data_variables *v, struct buf *output)
 {
     const struct scenario_data *d = data_of(lab, probe);
     const char *command = d->commands[verb];
-    enum outcome outcome;
+    enum answer_kind outcome;
 
     buf_clear(output);
     outcome =
         (data_is_http(command) ? send_request : run_command)(lab, probe, node, command, v, output);
-    return outcome == OUTCOME_UNKNOWN && data_is_refusal(d, buf_slice(output)) ? OUTCOME_FAILED
-                                                                               : outcome;
+    return outcome == ANSWER_UNKNOWN && data_is_refusal(d, buf_slice(output)) ? ANSWER_FAILED
+                                                                              : outcome;
 }
 
 /* The end of an output, as one line of plain characters. */
@@ -198,11 +199,11 @@ static const char *said(const struct buf *output, char out[SAID_MAX + 1])
 
 /* --- Values */
 
-static enum outcome write_value(struct lab *lab, struct record_op *op, struct buf *output)
+static enum answer_kind write_value(struct lab *lab, struct record_op *op, struct buf *output)
 {
     struct ledger *ledger = &lab->ledgers[op->probe];
     struct data_variables v = { 0 };
-    enum outcome outcome = OUTCOME_FAILED;
+    enum answer_kind outcome = ANSWER_FAILED;
 
     (void)pthread_mutex_lock(&lab->lock);
     v.value = ledger_begin(ledger, op->node, op->called);
@@ -219,23 +220,23 @@ static enum outcome write_value(struct lab *lab, struct record_op *op, struct bu
     return outcome;
 }
 
-static enum outcome list_values(struct lab *lab, size_t probe, size_t node, struct buf *output)
+static enum answer_kind list_values(struct lab *lab, size_t probe, size_t node, struct buf *output)
 {
     mono_ns called = clock_mono();
-    enum outcome outcome =
+    enum answer_kind outcome =
         perform(lab, probe, node, DATA_LIST, &(struct data_variables){ 0 }, output);
 
     (void)pthread_mutex_lock(&lab->lock);
-    if (outcome == OUTCOME_OK)
+    if (outcome == ANSWER_OK)
         ledger_list(&lab->ledgers[probe], called, clock_mono(), buf_slice(output));
     (void)pthread_mutex_unlock(&lab->lock);
     return outcome;
 }
 
-static enum outcome prepare(struct lab *lab, size_t probe, size_t node, struct buf *output)
+static enum answer_kind prepare(struct lab *lab, size_t probe, size_t node, struct buf *output)
 {
     return data_of(lab, probe)->commands[DATA_PREPARE][0] == '\0'
-               ? OUTCOME_OK
+               ? ANSWER_OK
                : perform(lab, probe, node, DATA_PREPARE, &(struct data_variables){ 0 }, output);
 }
 
@@ -254,7 +255,7 @@ static void *keep_listing(void *ctx)
             if (lab->scenario->probes[i].kind != PROBE_VALUES)
                 continue;
             node = sound_node(lab, i, turn);
-            if (list_values(lab, i, node, &output) != OUTCOME_OK)
+            if (list_values(lab, i, node, &output) != ANSWER_OK)
                 (void)prepare(lab, i, node, &output); /* the next list tells */
         }
         lab_sleep(lab, LIST_EVERY_S * NS_PER_S);
@@ -311,7 +312,7 @@ static struct record_op operate(struct lab *lab, size_t probe, size_t client, en
     (void)pthread_mutex_lock(&lab->lock);
     op.returned = clock_mono();
     record_op(lab->record, &op);
-    if (verb == DATA_GET && op.outcome == OUTCOME_OK)
+    if (verb == DATA_GET && op.outcome == ANSWER_OK)
         lab->registers[probe].last_read = op.value;
     (void)pthread_mutex_unlock(&lab->lock);
     return op;
@@ -352,9 +353,9 @@ static enum data_verb try_values(struct lab *lab, size_t probe, size_t node, str
     const struct ledger *l = &lab->ledgers[probe];
 
     if (operate(lab, probe, node, DATA_WRITE, (struct data_variables){ 0 }, output).outcome !=
-        OUTCOME_OK)
+        ANSWER_OK)
         return DATA_WRITE;
-    if (list_values(lab, probe, node, output) != OUTCOME_OK)
+    if (list_values(lab, probe, node, output) != ANSWER_OK)
         return DATA_LIST;
     for (size_t i = 0; i < l->count; i++)
         if (l->values[i].copies > 0)
@@ -368,21 +369,21 @@ static enum data_verb try_register(struct lab *lab, size_t probe, size_t node, s
     struct data_variables v = next_variables(lab, probe);
     struct record_op op = operate(lab, probe, node, DATA_SET, v, output);
 
-    if (op.outcome != OUTCOME_OK)
+    if (op.outcome != ANSWER_OK)
         return DATA_SET;
     op = operate(lab, probe, node, DATA_GET, v, output);
-    if (op.outcome == OUTCOME_OK && op.value != v.value)
+    if (op.outcome == ANSWER_OK && op.value != v.value)
         buf_put_str(output, "\n(this is not the value that was just set)");
-    if (op.outcome != OUTCOME_OK || op.value != v.value)
+    if (op.outcome != ANSWER_OK || op.value != v.value)
         return DATA_GET;
     if (!has_swap(lab, probe))
         return DATA_VERBS;
     v.old = v.value;
     v.value = next_variables(lab, probe).value;
     op = operate(lab, probe, node, DATA_SWAP, v, output);
-    if (op.outcome == OUTCOME_OK && !op.matched)
+    if (op.outcome == ANSWER_OK && !op.matched)
         buf_put_str(output, "\n(the register had $OLD, but $N was not printed)");
-    return op.outcome == OUTCOME_OK && op.matched ? DATA_VERBS : DATA_SWAP;
+    return op.outcome == ANSWER_OK && op.matched ? DATA_VERBS : DATA_SWAP;
 }
 
 static int try_out(struct lab *lab, size_t probe, struct buf *output, struct fault *why)
@@ -397,7 +398,7 @@ static int try_out(struct lab *lab, size_t probe, struct buf *output, struct fau
         size_t node = sound_node(lab, probe, 0);
         enum data_verb failed = DATA_PREPARE;
 
-        is_prepared = is_prepared || prepare(lab, probe, node, output) == OUTCOME_OK;
+        is_prepared = is_prepared || prepare(lab, probe, node, output) == ANSWER_OK;
         if (is_prepared)
             failed =
                 (p->kind == PROBE_VALUES ? try_values : try_register)(lab, probe, node, output);
@@ -465,8 +466,8 @@ static bool read_at_end(struct lab *lab, size_t probe, uint64_t key, struct buf 
     for (size_t turn = 0;; turn++) {
         size_t node = sound_node(lab, probe, turn);
 
-        if (lists ? list_values(lab, probe, node, output) == OUTCOME_OK
-                  : operate(lab, probe, node, DATA_GET, v, output).outcome == OUTCOME_OK)
+        if (lists ? list_values(lab, probe, node, output) == ANSWER_OK
+                  : operate(lab, probe, node, DATA_GET, v, output).outcome == ANSWER_OK)
             return true;
         if (lab_is_interrupted())
             return false;

@@ -245,7 +245,7 @@ static bool clients_are_served(struct lab *lab)
         const struct record_op *op = &lab->record->ops[i];
         uint64_t bit = UINT64_C(1) << op->probe;
 
-        served = op->outcome == OUTCOME_OK ? served | bit : served & ~bit;
+        served = op->outcome == ANSWER_OK ? served | bit : served & ~bit;
     }
     (void)pthread_mutex_unlock(&lab->lock);
     for (size_t i = 0; i < lab->scenario->probe_count; i++)
@@ -387,7 +387,7 @@ static void note_checks(struct lab *lab)
         record_checked(r, RULE_TASKS, "only by the managers' list of tasks");
     for (size_t i = 0; i < r->op_count; i++)
         requests += lab->scenario->probes[r->ops[i].probe].kind == PROBE_HTTP &&
-                    r->ops[i].outcome == OUTCOME_OK;
+                    r->ops[i].outcome == ANSWER_OK;
     if (requests == 0 || lab->node_count == 1) /* the listener knows only HTTP */
         r->checked &= ~(1U << RULE_ENCRYPTED);
     if (r->checked >> RULE_ENCRYPTED & 1)

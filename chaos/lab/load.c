@@ -25,10 +25,10 @@ static void note(struct lab *lab, struct record_op *op, int status)
 {
     op->returned = clock_mono();
     /* From 500 on the manager does not know either; below it has refused. */
-    op->outcome = status == 200 || status == 201                   ? OUTCOME_OK
-                  : status == ERR_UNKNOWN_OUTCOME || status >= 500 ? OUTCOME_UNKNOWN
-                                                                   : OUTCOME_FAILED;
-    if (lab->stopping && op->outcome != OUTCOME_OK)
+    op->outcome = status == 200 || status == 201                   ? ANSWER_OK
+                  : status == ERR_UNKNOWN_OUTCOME || status >= 500 ? ANSWER_UNKNOWN
+                                                                   : ANSWER_FAILED;
+    if (lab->stopping && op->outcome != ANSWER_OK)
         return; /* it was not the cluster that ended it */
     (void)pthread_mutex_lock(&lab->lock);
     record_op(lab->record, op);

@@ -15,7 +15,7 @@ static bool requests_fail(struct lab *lab)
 
     (void)pthread_mutex_lock(&lab->lock);
     for (size_t i = r->op_count; r->phase_count > 0 && i-- > 0 && r->ops[i].returned > since;)
-        failed = failed || r->ops[i].outcome != OUTCOME_OK;
+        failed = failed || r->ops[i].outcome != ANSWER_OK;
     (void)pthread_mutex_unlock(&lab->lock);
     return failed;
 }

@@ -95,7 +95,7 @@ static void *run_client(void *ctx)
                    : p->kind == PROBE_TCP ? ask_tcp(c, node)
                                           : ask_dns(lab, p->target, REQUEST_MS);
         op.returned = clock_mono();
-        op.outcome = good ? OUTCOME_OK : OUTCOME_FAILED;
+        op.outcome = good ? ANSWER_OK : ANSWER_FAILED;
         if (p->kind < PROBE_WRITES && !lab->stopping) {
             (void)pthread_mutex_lock(&lab->lock);
             record_op(lab->record, &op);

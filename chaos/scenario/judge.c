@@ -29,7 +29,7 @@ void judge_writes(struct record *r, size_t probe,
     for (size_t i = 0; i < r->op_count; i++) {
         const struct record_op *op = &r->ops[i];
 
-        if (op->probe != probe || op->kind != OP_WRITE || op->outcome != OUTCOME_OK)
+        if (op->probe != probe || op->kind != OP_WRITE || op->outcome != ANSWER_OK)
             continue;
         acknowledged++;
         if (!has(ctx, op->client, op->key))
@@ -51,11 +51,11 @@ static bool to_linear(const struct record_op *op, struct linear_op *out)
                                .value = op->value,
                                .expected = op->expected,
                                .matched = op->matched,
-                               .unknown = op->outcome == OUTCOME_UNKNOWN,
+                               .unknown = op->outcome == ANSWER_UNKNOWN,
                                .called = op->called,
                                .returned = op->returned };
     /* What was refused without being carried out says nothing of the register. */
-    return op->outcome == OUTCOME_OK || (out->unknown && op->kind != OP_READ);
+    return op->outcome == ANSWER_OK || (out->unknown && op->kind != OP_READ);
 }
 
 static bool is_observed(const struct linear_op *ops, size_t count, uint64_t value)
@@ -152,7 +152,7 @@ static bool is_read_at_end(const struct record *r, size_t probe, uint32_t key)
     bool is_used = false;
 
     for (const struct record_op *op = r->ops; op < r->ops + r->op_count; op++) {
-        if (op->probe != probe || op->key != key || op->outcome != OUTCOME_OK)
+        if (op->probe != probe || op->key != key || op->outcome != ANSWER_OK)
             continue;
         if (op->kind == OP_READ && op->called >= r->ended)
             return true;
@@ -176,8 +176,8 @@ static void judge_load(struct record *r, enum rule rule, size_t probe)
         if (!is_of_load(r, op, rule, probe))
             continue;
         last = MAX(last, op->key + 1);
-        reads += op->outcome == OUTCOME_OK && op->kind == OP_READ;
-        changes += op->outcome == OUTCOME_OK && op->kind != OP_READ;
+        reads += op->outcome == ANSWER_OK && op->kind == OP_READ;
+        changes += op->outcome == ANSWER_OK && op->kind != OP_READ;
     }
     for (uint32_t key = 0; key < last; key++) {
         judge_register(r, rule, probe, key, ops);
@@ -255,9 +255,9 @@ void summarize(const struct record *r, size_t probe, mono_ns from, mono_ns to,
         if (op->probe != probe || op->called < from || op->called >= to)
             continue;
         out->sent++;
-        out->failed += op->outcome == OUTCOME_FAILED;
-        out->unknown += op->outcome == OUTCOME_UNKNOWN;
-        if (op->outcome == OUTCOME_OK) {
+        out->failed += op->outcome == ANSWER_FAILED;
+        out->unknown += op->outcome == ANSWER_UNKNOWN;
+        if (op->outcome == ANSWER_OK) {
             took[out->ok] = op->returned - op->called;
             answered[out->ok++] = op->returned;
         }
@@ -299,7 +299,7 @@ static const char *list_lost(const struct record *r, size_t probe, mono_ns from,
     for (size_t i = 0; i < r->op_count && listed < 5 && used < len; i++) {
         const struct record_op *op = &r->ops[i];
 
-        if (op->probe != probe || op->outcome == OUTCOME_OK || op->called < from)
+        if (op->probe != probe || op->outcome == ANSWER_OK || op->called < from)
             continue;
         used += (size_t)snprintf(out + used, len - used, "%s%.1f s by h%u after %s",
                                  listed++ == 0 ? "at " : ", ", record_seconds(r, op->called),

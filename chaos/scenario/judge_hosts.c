@@ -219,8 +219,7 @@ void judge_health(struct record *r)
         for (size_t i = 0; i < r->op_count; i++) {
             const struct record_op *op = &r->ops[i];
 
-            if (op->probe != probe || op->outcome == OUTCOME_OK ||
-                op->called < record_load_began(r))
+            if (op->probe != probe || op->outcome == ANSWER_OK || op->called < record_load_began(r))
                 continue;
             if (op->called > to + SPELL_GAP_S * NS_PER_S || from == 0) {
                 spells += judge_spell(r, probe, from, to);

@@ -24,16 +24,16 @@ uint64_t ledger_begin(struct ledger *l, size_t node, mono_ns now)
         l->cap = cap;
     }
     l->values[l->count] =
-        (struct ledger_value){ .called = now, .outcome = OUTCOME_UNKNOWN, .node = (uint8_t)node };
+        (struct ledger_value){ .called = now, .outcome = ANSWER_UNKNOWN, .node = (uint8_t)node };
     return LEDGER_FIRST + l->count++;
 }
 
-void ledger_end(struct ledger *l, uint64_t value, enum outcome outcome, mono_ns now)
+void ledger_end(struct ledger *l, uint64_t value, enum answer_kind outcome, mono_ns now)
 {
     struct ledger_value *v = &l->values[value - LEDGER_FIRST];
 
     v->outcome = (uint8_t)outcome;
-    if (outcome == OUTCOME_OK && v->due == 0)
+    if (outcome == ANSWER_OK && v->due == 0)
         v->due = now;
 }
 
@@ -101,9 +101,9 @@ static const struct {
 static mono_ns noticed(const struct ledger_value *v, enum fate fate)
 {
     if (fate == FATE_LOST)
-        return v->copies == 0 && v->outcome != OUTCOME_FAILED ? v->missed : 0;
+        return v->copies == 0 && v->outcome != ANSWER_FAILED ? v->missed : 0;
     if (fate == FATE_REFUSED)
-        return v->outcome == OUTCOME_FAILED ? v->seen : 0;
+        return v->outcome == ANSWER_FAILED ? v->seen : 0;
     return fate == FATE_BACK ? v->back : v->doubled;
 }
 
@@ -159,10 +159,10 @@ void judge_ledger(struct record *r, size_t probe, const struct ledger *l)
     for (size_t i = 0; i < l->count; i++) {
         const struct ledger_value *v = &l->values[i];
 
-        sum->acknowledged += v->outcome == OUTCOME_OK;
-        sum->failed += v->outcome == OUTCOME_FAILED;
-        sum->unknown += v->outcome == OUTCOME_UNKNOWN;
-        last = v->outcome == OUTCOME_OK ? MAX(last, v->due) : last;
+        sum->acknowledged += v->outcome == ANSWER_OK;
+        sum->failed += v->outcome == ANSWER_FAILED;
+        sum->unknown += v->outcome == ANSWER_UNKNOWN;
+        last = v->outcome == ANSWER_OK ? MAX(last, v->due) : last;
     }
     sum->lost = report_fate(r, probe, l, FATE_LOST);
     sum->resurrected = report_fate(r, probe, l, FATE_BACK);

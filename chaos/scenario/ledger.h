@@ -32,7 +32,7 @@ void ledger_deinit(struct ledger *l);
 
 /* The next value, whose outcome is unknown so far; 0: no room. */
 uint64_t ledger_begin(struct ledger *l, size_t node, mono_ns now);
-void ledger_end(struct ledger *l, uint64_t value, enum outcome outcome, mono_ns now);
+void ledger_end(struct ledger *l, uint64_t value, enum answer_kind outcome, mono_ns now);
 
 /* Takes an answer with the values, in any format. Lists must not overlap in time. */
 void ledger_list(struct ledger *l, mono_ns called, mono_ns returned, struct slice answer);

@@ -33,7 +33,7 @@ struct record_state {
     enum node_state state;
 };
 
-enum outcome { OUTCOME_OK, OUTCOME_FAILED, OUTCOME_UNKNOWN };
+enum answer_kind { ANSWER_OK, ANSWER_FAILED, ANSWER_UNKNOWN };
 enum op_kind { OP_REQUEST, OP_WRITE, OP_READ, OP_CHANGE, OP_SET };
 
 struct record_op {

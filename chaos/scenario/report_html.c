@@ -125,7 +125,7 @@ static void put_operations(const struct record *r, const struct record_finding *
             continue;
         shown++;
         buf_putf(out, "<tr%s><td>%.3f s<td>%s %u<td>%s %u<td>h%u<td>%s<td>%s",
-                 op->outcome == OUTCOME_OK ? "" : " class=\"bad\"", record_seconds(r, op->called),
+                 op->outcome == ANSWER_OK ? "" : " class=\"bad\"", record_seconds(r, op->called),
                  probe_title(r->scenario, op->probe, title, sizeof(title)), op->client + 1U,
                  kinds[op->kind], op->key, op->node + 1U, outcomes[op->outcome],
                  time_text(op->returned - op->called, took));

@@ -266,10 +266,10 @@ static void fill_columns(const struct record *r, size_t probe, struct column *co
         if (op->probe != probe || op->called < record_load_began(r))
             continue;
         c = &columns[column_at(r, op->called, count)];
-        if (op->outcome != OUTCOME_OK)
+        if (op->outcome != ANSWER_OK)
             for (struct column *k = c; k <= &columns[column_at(r, op->returned, count)]; k++)
                 k->lost++;
-        if (op->outcome == OUTCOME_OK) {
+        if (op->outcome == ANSWER_OK) {
             c->ok++;
             c->sum += op->returned - op->called;
             c->slowest = MAX(c->slowest, op->returned - op->called);

@@ -64,7 +64,7 @@ void handle_service_inspect(struct request *r);
 void handle_service_update(struct request *r);
 void handle_service_remove(struct request *r);
 void handle_service_why(struct request *r);
-void handle_service_verdict(struct request *r);
+void handle_service_outcome(struct request *r);
 void handle_service_history(struct request *r);
 void handle_service_rollback(struct request *r);
 void handle_service_promote(struct request *r);

@@ -100,16 +100,16 @@ static int change(struct invocation *in, const json_t *service, const json_t *bo
     return service_progress_wait(in, text_at(service, "ID"), number_at(answer, "Revision"));
 }
 
-/* A manager without verdicts would keep the label, and update all tasks at once. */
+/* A manager without outcomes would keep the label, and update all tasks at once. */
 static bool would_ignore_canaries(struct invocation *in, const json_t *service)
 {
-    json_auto_t *verdict = NULL;
+    json_auto_t *outcome = NULL;
     char path[160], why[512];
 
     if (strcmp(args_text(&in->args, "canary", "0"), "0") == 0)
         return false;
     (void)snprintf(path, sizeof(path), "/services/%s/verdict", text_at(service, "ID"));
-    if (client_try(in->client, "GET", path, NULL, &verdict, why, sizeof(why)) != 404)
+    if (client_try(in->client, "GET", path, NULL, &outcome, why, sizeof(why)) != 404)
         return false;
     (void)fputs(
         "shoal: --canary: the manager is too old for canaries; upgrade all managers first\n",

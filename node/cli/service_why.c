@@ -6,12 +6,12 @@
 #include "node/cli/output/printable.h"
 #include "node/object/revision.h"
 
-static void add_reason(struct listing *t, const char *place, const json_t *reason)
+static void add_reason(struct listing *t, const char *slot, const json_t *reason)
 {
     const char *state = text_at(reason, "State");
     char when[64];
 
-    listing_add(t, place);
+    listing_add(t, slot);
     if (at(reason, "Since") != NULL)
         listing_addf(t, "%s%s%s", state, state[0] == '\0' ? "" : " ",
                      ago(text_at(reason, "Since"), when, sizeof(when)));
@@ -21,43 +21,43 @@ static void add_reason(struct listing *t, const char *place, const json_t *reaso
     listing_add(t, text_at(reason, "Message"));
 }
 
-static void add_place(struct listing *t, const char *service, const json_t *reason)
+static void add_slot(struct listing *t, const char *service, const json_t *reason)
 {
-    char place[160];
+    char slot[160];
 
     if (number_at(reason, "Slot") > 0)
-        (void)snprintf(place, sizeof(place), "%s.%lld", service,
+        (void)snprintf(slot, sizeof(slot), "%s.%lld", service,
                        (long long)number_at(reason, "Slot"));
     else
-        (void)snprintf(place, sizeof(place), "%s on %s", service, text_at(reason, "Node"));
-    add_reason(t, place, reason);
+        (void)snprintf(slot, sizeof(slot), "%s on %s", service, text_at(reason, "Node"));
+    add_reason(t, slot, reason);
 }
 
 static void print_table(const json_t *why)
 {
     static const char *const titles[] = { "TASK", "STATE", "REASON", "EXPLANATION", NULL };
-    const json_t *reasons = at(why, "Reasons"), *places = at(why, "Places");
+    const json_t *reasons = at(why, "Reasons"), *slots = at(why, "Places");
     const char *name = text_at(why, "Name");
     long long left_out = (long long)number_at(why, "PlacesLeftOut");
     struct listing t;
-    int verdict;
+    int outcome;
 
     printable_printf(stdout, "%s: ", name);
     printable_put(text_at(why, "Message"), stdout);
     (void)putchar('\n');
-    if (enum_parse(&verdict_state_names, text_at(why, "Verdict"), &verdict) == 0 &&
-        verdict != VERDICT_DONE && verdict != VERDICT_IN_PROGRESS) {
-        (void)printf("its last change %s: ", verdict_phrase((enum verdict_state)verdict));
+    if (enum_parse(&outcome_state_names, text_at(why, "Verdict"), &outcome) == 0 &&
+        outcome != OUTCOME_DONE && outcome != OUTCOME_IN_PROGRESS) {
+        (void)printf("its last change %s: ", outcome_phrase((enum outcome_state)outcome));
         printable_put(text_at(why, "VerdictReason"), stdout);
         (void)putchar('\n');
     }
-    if (json_array_size(reasons) + json_array_size(places) == 0)
+    if (json_array_size(reasons) + json_array_size(slots) == 0)
         return;
     listing_init(&t, titles);
     for (size_t i = 0; i < json_array_size(reasons); i++)
         add_reason(&t, "-", json_array_get(reasons, i));
-    for (size_t i = 0; i < json_array_size(places); i++)
-        add_place(&t, name, json_array_get(places, i));
+    for (size_t i = 0; i < json_array_size(slots); i++)
+        add_slot(&t, name, json_array_get(slots, i));
     listing_print(&t, LISTING_ALIGNED);
     listing_deinit(&t);
     if (left_out > 0)

@@ -43,7 +43,7 @@ int operation_init(struct operation *op, enum operation_kind kind, const char *t
     op->kind = kind;
     if (operation_rename(op, target, instance) < 0)
         return -ENOMEM;
-    return operation_say(op, VERDICT_UNKNOWN, "the cluster has no record of operation %s", op->id);
+    return operation_say(op, OUTCOME_UNKNOWN, "the cluster has no record of operation %s", op->id);
 }
 
 int operation_parse(struct operation *op, const char *id, struct fault *why)
@@ -69,7 +69,7 @@ int operation_count(struct operation *op, const char *phase, uint64_t done, uint
     return str_set(&op->phase, phase) < 0 ? -ENOMEM : str_set(&op->unit, unit);
 }
 
-int operation_say(struct operation *op, enum verdict_state state, const char *format, ...)
+int operation_say(struct operation *op, enum outcome_state state, const char *format, ...)
 {
     char text[OPERATION_TEXT_MAX + 1];
     va_list args;
@@ -85,7 +85,7 @@ int operation_say(struct operation *op, enum verdict_state state, const char *fo
 /* For the kinds whose phase and numbers say all about their progress. */
 static int proceed(struct operation *op, const char *phase)
 {
-    op->state = VERDICT_IN_PROGRESS;
+    op->state = OUTCOME_IN_PROGRESS;
     str_clear(&op->message);
     return str_set(&op->phase, phase);
 }
@@ -121,13 +121,13 @@ static int count_steps(struct operation *op, const struct stack_deploy *d)
         const struct stack_step *s = &d->steps.items[i];
 
         done += s->state == STEP_DONE || s->state == STEP_SKIPPED;
-        if (op->state == VERDICT_IN_PROGRESS && s->state == STEP_WAITING && timeout > 0 &&
+        if (op->state == OUTCOME_IN_PROGRESS && s->state == STEP_WAITING && timeout > 0 &&
             s->progressed_at > 0 && timeout < INT64_MAX - s->progressed_at &&
             (op->deadline == 0 || s->progressed_at + timeout < op->deadline))
             op->deadline = s->progressed_at + timeout;
     }
     return operation_count(op,
-                           op->state == VERDICT_IN_PROGRESS && d->is_undoing ? "rolling back" : "",
+                           op->state == OUTCOME_IN_PROGRESS && d->is_undoing ? "rolling back" : "",
                            done, d->steps.count, "services");
 }
 
@@ -160,13 +160,13 @@ static int describe_move(struct operation *op, const struct volume_move *m)
         operation_count(op, phase, MIN(p->sent, p->total), p->total, "bytes") < 0)
         return -ENOMEM;
     if (m->copy.phase == PHASE_COPYING && p->total > 0)
-        return operation_say(op, VERDICT_IN_PROGRESS, "copying, round %" PRIu64 ": %.1f of %.1f MB",
+        return operation_say(op, OUTCOME_IN_PROGRESS, "copying, round %" PRIu64 ": %.1f of %.1f MB",
                              p->round, (double)op->done / 1e6, (double)op->total / 1e6);
     if (m->copy.phase == PHASE_STOPPING || m->copy.phase == PHASE_LAST_PASS)
-        return operation_say(op, VERDICT_IN_PROGRESS,
+        return operation_say(op, OUTCOME_IN_PROGRESS,
                              "%s; expected pause: %.1fs, and the restart of its tasks", phase,
                              (double)p->pause / NS_PER_S);
-    return operation_say(op, VERDICT_IN_PROGRESS, "%s", phase);
+    return operation_say(op, OUTCOME_IN_PROGRESS, "%s", phase);
 }
 
 int operation_of_move(struct operation *op, const struct volume *v)
@@ -184,10 +184,10 @@ int operation_of_move(struct operation *op, const struct volume *v)
         return -ENOMEM;
     op->ended_at = is_known ? last->ended_at : 0;
     if (is_known && str_is_empty(last->error))
-        return operation_say(op, VERDICT_DONE,
+        return operation_say(op, OUTCOME_DONE,
                              "volume %s is on %s; handed over after a pause of %.1fs", v->name,
                              str_or_empty(v->node_name), (double)last->pause / NS_PER_S);
-    return operation_say(op, is_known ? VERDICT_FAILED : VERDICT_UNKNOWN,
+    return operation_say(op, is_known ? OUTCOME_FAILED : OUTCOME_UNKNOWN,
                          "the move of volume %s failed: %s; it is %son %s", v->name,
                          is_known ? last->error : "another move has followed it",
                          v->state == VOLUME_MISSING ? "missing " : "", str_or_empty(v->node_name));
@@ -198,13 +198,13 @@ int operation_of_standby(struct operation *op, const struct volume *v)
     const struct volume_copy *c = v->standby == NULL ? NULL : &v->standby->copy;
 
     if (c == NULL || (c->phase == PHASE_IDLE && !str_is_empty(c->error)))
-        return operation_say(op, c == NULL ? VERDICT_UNKNOWN : VERDICT_FAILED,
+        return operation_say(op, c == NULL ? OUTCOME_UNKNOWN : OUTCOME_FAILED,
                              "the standby copy of volume %s failed: %s", v->name,
                              c == NULL ? "it was ended" : c->error);
     /* An idle copy without `since` is due at once. */
     if (c->phase == PHASE_IDLE && c->since != 0 && v->standby->taken_at != 0) {
         op->ended_at = v->standby->taken_at;
-        return operation_say(op, VERDICT_DONE, "volume %s has a standby copy", v->name);
+        return operation_say(op, OUTCOME_DONE, "volume %s has a standby copy", v->name);
     }
     return proceed(op,
                    c->phase == PHASE_IDLE ? "due" : enum_text(&copy_phase_names, (int)c->phase));
@@ -219,7 +219,7 @@ static int describe_backup(struct operation *op, const struct volume *v)
         return -ENOMEM;
     op->ended_at = v->backup.good_at;
     time_format(v->backup.good_at, time);
-    return operation_say(op, VERDICT_DONE, "volume %s is backed up as of %s", v->name, time);
+    return operation_say(op, OUTCOME_DONE, "volume %s is backed up as of %s", v->name, time);
 }
 
 static int describe_restore(struct operation *op, const struct volume *v)
@@ -229,7 +229,7 @@ static int describe_restore(struct operation *op, const struct volume *v)
     time_format(v->backup.restored_from, time);
     if (add_detail(op, "any data that it had is kept as volume %s.diverged-*", v->name) < 0)
         return -ENOMEM;
-    return operation_say(op, VERDICT_DONE, "volume %s is restored on %s, as of %s", v->name,
+    return operation_say(op, OUTCOME_DONE, "volume %s is restored on %s, as of %s", v->name,
                          str_or_empty(v->node_name), time);
 }
 
@@ -239,10 +239,10 @@ static int describe_last_backup(struct operation *op, const struct volume *v)
     const struct volume_backup *b = &v->backup;
 
     if (!str_is_empty(b->error))
-        return operation_say(op, VERDICT_FAILED, "the backup of volume %s failed: %s", v->name,
+        return operation_say(op, OUTCOME_FAILED, "the backup of volume %s failed: %s", v->name,
                              b->error);
     if (!str_is_empty(b->last_job_error))
-        return operation_say(op, VERDICT_FAILED,
+        return operation_say(op, OUTCOME_FAILED,
                              "a restore of volume %s, or a listing of its backups, failed: %s",
                              v->name, b->last_job_error);
     return b->good_at == 0 ? 0 : describe_backup(op, v);
@@ -261,7 +261,7 @@ int operation_of_backup(struct operation *op, const struct volume *v)
     if (str_is_empty(op->instance))
         return is_restore ? 0 : describe_last_backup(op, v);
     if (!is_known || !str_is_empty(b->last_job_error))
-        return operation_say(op, is_known ? VERDICT_FAILED : VERDICT_UNKNOWN,
+        return operation_say(op, is_known ? OUTCOME_FAILED : OUTCOME_UNKNOWN,
                              "the %s of volume %s failed: %s", kind_text(op), v->name,
                              is_known ? b->last_job_error
                                       : "it was cancelled, or another has followed it");
@@ -269,7 +269,7 @@ int operation_of_backup(struct operation *op, const struct volume *v)
         return describe_restore(op, v);
     return b->good_at != 0
                ? describe_backup(op, v)
-               : operation_say(op, VERDICT_DONE, "the backups of volume %s are listed", v->name);
+               : operation_say(op, OUTCOME_DONE, "the backups of volume %s are listed", v->name);
 }
 
 /* --- Upgrades and reboots */
@@ -280,16 +280,16 @@ static int conclude_maintenance(struct operation *op, const struct maintenance *
 
     op->ended_at = m->updated_at;
     if (m->state == MAINTENANCE_DONE && op->kind == OPERATION_UPGRADE)
-        return operation_say(op, VERDICT_DONE, "all nodes run %s", str_or_empty(m->target));
+        return operation_say(op, OUTCOME_DONE, "all nodes run %s", str_or_empty(m->target));
     if (m->state == MAINTENANCE_DONE)
-        return operation_say(op, VERDICT_DONE, "the nodes have rebooted and are ready");
+        return operation_say(op, OUTCOME_DONE, "the nodes have rebooted and are ready");
     if (m->state == MAINTENANCE_REFUSED)
-        return operation_say(op, VERDICT_FAILED, "no node was changed: %s", why);
+        return operation_say(op, OUTCOME_FAILED, "no node was changed: %s", why);
     if (m->state == MAINTENANCE_INCOMPLETE)
-        return operation_say(op, VERDICT_FAILED,
+        return operation_say(op, OUTCOME_FAILED,
                              "the %s is incomplete: %s; run it again when they are able",
                              kind_text(op), why);
-    return operation_say(op, VERDICT_FAILED, "the %s has stopped: %s", kind_text(op), why);
+    return operation_say(op, OUTCOME_FAILED, "the %s has stopped: %s", kind_text(op), why);
 }
 
 int operation_of_maintenance(struct operation *op, const struct maintenance *m)
@@ -297,7 +297,7 @@ int operation_of_maintenance(struct operation *op, const struct maintenance *m)
     uint64_t done = 0;
 
     if (!asks_for(op, &m->run))
-        return operation_say(op, VERDICT_UNKNOWN,
+        return operation_say(op, OUTCOME_UNKNOWN,
                              "another run has begun since, so this one's outcome is unknown");
     if ((m->action == MAINTENANCE_UPGRADE) != (op->kind == OPERATION_UPGRADE))
         return 0;
@@ -346,9 +346,9 @@ static const char *obstacle_of(const struct volume *v, int64_t idle)
 /* The first obstacle becomes the message, and the others are details. */
 static int add_obstacle(struct operation *op, const char *text)
 {
-    if (op->state == VERDICT_FAILED)
+    if (op->state == OUTCOME_FAILED)
         return add_detail(op, "%s", text);
-    return operation_say(op, VERDICT_FAILED, "%s", text);
+    return operation_say(op, OUTCOME_FAILED, "%s", text);
 }
 
 static int judge_volumes(struct operation *op, const struct node *n,
@@ -371,7 +371,7 @@ static int judge_volumes(struct operation *op, const struct node *n,
                        op->target, is_up ? ":" : ",", why);
         rc = add_obstacle(op, text);
     }
-    for (size_t i = 0; rc == 0 && op->state != VERDICT_FAILED && i < left->volume_count; i++)
+    for (size_t i = 0; rc == 0 && op->state != OUTCOME_FAILED && i < left->volume_count; i++)
         rc = add_detail(op, "waiting for volume %s to leave %s", left->volumes[i].name, op->target);
     return rc;
 }
@@ -382,16 +382,16 @@ int operation_of_drain(struct operation *op, const struct node *n, const struct 
     int rc;
 
     if (n->spec.availability != AVAILABILITY_DRAIN)
-        return operation_say(op, VERDICT_UNKNOWN, "node %s is no longer drained", op->target);
+        return operation_say(op, OUTCOME_UNKNOWN, "node %s is no longer drained", op->target);
     if (left->tasks == 0 && left->volume_count == 0)
-        return operation_say(op, VERDICT_DONE, "%s runs no task and holds no claimed volume",
+        return operation_say(op, OUTCOME_DONE, "%s runs no task and holds no claimed volume",
                              op->target);
     if (left->tasks == 0) /* a move stops the tasks before it ends, and a volume may have none */
         return judge_volumes(op, n, left, now);
     if (n->status.state != NODE_READY)
-        return operation_say(op, VERDICT_FAILED,
+        return operation_say(op, OUTCOME_FAILED,
                              "node %s is down, so its tasks may still run there", op->target);
-    rc = operation_say(op, VERDICT_IN_PROGRESS, "waiting for %" PRIu64 " task%s to leave %s",
+    rc = operation_say(op, OUTCOME_IN_PROGRESS, "waiting for %" PRIu64 " task%s to leave %s",
                        left->tasks, left->tasks == 1 ? "" : "s", op->target);
     for (size_t i = 0; rc == 0 && i < left->blocked.count; i++)
         rc = add_obstacle(op, left->blocked.items[i]);

@@ -59,7 +59,7 @@ FIELDS_ENUM(operation_kind, OPERATION_KIND_LIST);
     X(S, 3, STR, LEN(256), target, "Target", ALWAYS) /* its name */                      \
     X(S, 4, ID, ANY, target_id, "TargetID", OPTIONAL)                                    \
     X(S, 5, STR, LEN(32), instance, "Instance", OPTIONAL)                                \
-    X(S, 6, ENUM, verdict_state, state, "State", ALWAYS)                                 \
+    X(S, 6, ENUM, outcome_state, state, "State", ALWAYS)                                 \
     X(S, 7, STR, LEN(32), phase, "Phase", OPTIONAL)                                      \
     X(S, 8, U64, ANY, done, "Done", ALWAYS)                                              \
     X(S, 9, U64, ANY, total, "Total", ALWAYS)                                            \
@@ -92,7 +92,7 @@ NODISCARD int operation_count(struct operation *op, const char *phase, uint64_t 
                               uint64_t total, const char *unit);
 
 /* Sets the state and the message. */
-NODISCARD int operation_say(struct operation *op, enum verdict_state state, const char *format, ...)
+NODISCARD int operation_say(struct operation *op, enum outcome_state state, const char *format, ...)
     PRINTF_LIKE(3, 4);
 
 /* --- The kinds that a client can also derive, from the routes of a manager without /operations.

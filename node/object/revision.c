@@ -1,23 +1,23 @@
 #include "node/object/revision.h"
 
-const char *verdict_phrase(enum verdict_state state)
+const char *outcome_phrase(enum outcome_state state)
 {
     switch (state) {
-    case VERDICT_IN_PROGRESS:
+    case OUTCOME_IN_PROGRESS:
         return "is in progress";
-    case VERDICT_DONE:
+    case OUTCOME_DONE:
         return "is done";
-    case VERDICT_PAUSED:
+    case OUTCOME_PAUSED:
         return "is paused";
-    case VERDICT_ROLLED_BACK:
+    case OUTCOME_ROLLED_BACK:
         return "was rolled back";
-    case VERDICT_FAILED:
+    case OUTCOME_FAILED:
         return "has failed";
-    case VERDICT_ON_HOLD:
+    case OUTCOME_AWAITING_PROMOTION:
         return "is held";
-    case VERDICT_REPLACED:
+    case OUTCOME_REPLACED:
         return "was replaced";
-    case VERDICT_UNKNOWN:
+    case OUTCOME_UNKNOWN:
         return "has an unknown outcome";
     }
     return "has ended";

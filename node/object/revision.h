@@ -8,21 +8,21 @@
 #define REVISIONS_MAX           10          /* of one service, with the present one */
 #define REVISION_SPECS_LEN_MAX  (16 * 1024) /* of all their specs together */
 #define REVISION_AUTHOR_LEN_MAX 100
-#define VERDICT_REASON_LEN_MAX  320
+#define OUTCOME_REASON_LEN_MAX  320
 
-#define VERDICT_STATE_LIST(E)                                                         \
-    E(VERDICT_IN_PROGRESS, 0, "in_progress")                                          \
-    E(VERDICT_DONE, 1, "done")                                                        \
-    E(VERDICT_PAUSED, 2, "paused")                                                    \
-    E(VERDICT_ROLLED_BACK, 3, "rolled_back")                                          \
-    E(VERDICT_FAILED, 4, "failed")                                                    \
-    E(VERDICT_ON_HOLD, 5, "held")      /* its canaries work, and wait for the user */ \
-    E(VERDICT_REPLACED, 6, "replaced") /* by another change, before it had ended */   \
-    E(VERDICT_UNKNOWN, 7, "unknown")   /* it has left the history; never stored */
-FIELDS_ENUM(verdict_state, VERDICT_STATE_LIST);
+#define OUTCOME_STATE_LIST(E)                                                               \
+    E(OUTCOME_IN_PROGRESS, 0, "in_progress")                                                \
+    E(OUTCOME_DONE, 1, "done")                                                              \
+    E(OUTCOME_PAUSED, 2, "paused")                                                          \
+    E(OUTCOME_ROLLED_BACK, 3, "rolled_back")                                                \
+    E(OUTCOME_FAILED, 4, "failed")                                                          \
+    E(OUTCOME_AWAITING_PROMOTION, 5, "held") /* its canaries work, and wait for the user */ \
+    E(OUTCOME_REPLACED, 6, "replaced")       /* by another change, before it had ended */   \
+    E(OUTCOME_UNKNOWN, 7, "unknown")         /* it has left the history; never stored */
+FIELDS_ENUM(outcome_state, OUTCOME_STATE_LIST);
 
 /* Continues "the change .."; static. */
-const char *verdict_phrase(enum verdict_state state);
+const char *outcome_phrase(enum outcome_state state);
 
 #define REVISION_CAUSE_LIST(E)                                                 \
     E(REVISION_UNKNOWN, 0, "unknown") /* made by a manager without history */  \
@@ -41,8 +41,8 @@ FIELDS_ENUM(revision_cause, REVISION_CAUSE_LIST);
     X(S, 2, TIME, ANY, made_at, "CreatedAt", OPTIONAL)                                    \
     X(S, 3, STR, LEN(REVISION_AUTHOR_LEN_MAX), author, "Author", OPTIONAL)                \
     X(S, 4, ENUM, revision_cause, cause, "Cause", ALWAYS)                                 \
-    X(S, 5, ENUM, verdict_state, outcome, "State", ALWAYS)                                \
-    X(S, 6, STR, LEN(VERDICT_REASON_LEN_MAX), reason, "Reason", OPTIONAL)                 \
+    X(S, 5, ENUM, outcome_state, outcome, "State", ALWAYS)                                \
+    X(S, 6, STR, LEN(OUTCOME_REASON_LEN_MAX), reason, "Reason", OPTIONAL)                 \
     X(S, 7, BOOL, ANY, carries_on, NULL, OPTIONAL) /* it includes the change before it */ \
     X(S, 8, BYTES, LEN(REVISION_SPECS_LEN_MAX), spec, NULL, OPTIONAL) /* encoded; empty: gone */
 FIELDS_STRUCT(revision, REVISION_FIELDS);

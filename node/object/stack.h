@@ -53,13 +53,13 @@ FIELDS_STRUCT(stack_content, STACK_CONTENT_FIELDS);
     X(S, 4, DURATION, RANGE(0, INT64_MAX), timeout, "Timeout", OPTIONAL) /* without progress */
 FIELDS_STRUCT(stack_settings, STACK_SETTINGS_FIELDS);
 
-#define STEP_STATE_LIST(E)                                          \
-    E(STEP_DONE, 0, "done")                                         \
-    E(STEP_BLOCKED, 1, "blocked") /* its spec has not been sent */  \
-    E(STEP_WAITING, 2, "waiting")                                   \
-    E(STEP_READY, 3, "ready") /* monitored, while others proceed */ \
-    E(STEP_HELD, 4, "held")   /* by its canaries */                 \
-    E(STEP_FAILED, 5, "failed")                                     \
+#define STEP_STATE_LIST(E)                                                      \
+    E(STEP_DONE, 0, "done")                                                     \
+    E(STEP_BLOCKED, 1, "blocked") /* its spec has not been sent */              \
+    E(STEP_WAITING, 2, "waiting")                                               \
+    E(STEP_READY, 3, "ready")             /* monitored, while others proceed */ \
+    E(STEP_AWAITING_PROMOTION, 4, "held") /* by its canaries */                 \
+    E(STEP_FAILED, 5, "failed")                                                 \
     E(STEP_SKIPPED, 6, "skipped") /* it is not waited for */
 FIELDS_ENUM(step_state, STEP_STATE_LIST);
 
@@ -93,7 +93,8 @@ FIELDS_STRUCT(stack_deploy, STACK_DEPLOY_FIELDS);
 #define STACK_CAUSE_LIST(E)          \
     E(STACK_DEPLOY, 0, "deploy")     \
     E(STACK_ROLLBACK, 1, "rollback") \
-    E(STACK_FOUND, 2, "found") /* as other commands, or an older version, left the stack */
+    E(STACK_EXTERNAL_CHANGE, 2,      \
+      "found") /* as other commands, or an older version, left the stack */
 FIELDS_ENUM(stack_cause, STACK_CAUSE_LIST);
 
 #define STACK_REVISION_FIELDS(X, S)                                                          \
@@ -103,7 +104,7 @@ FIELDS_ENUM(stack_cause, STACK_CAUSE_LIST);
     X(S, 4, STR, LEN(REVISION_AUTHOR_LEN_MAX), author, "Author", OPTIONAL)                   \
     X(S, 5, ENUM, stack_cause, cause, "Cause", ALWAYS)                                       \
     X(S, 6, U64, ANY, source, "RollbackTo", OPTIONAL)                                        \
-    X(S, 7, ENUM, verdict_state, state, "State", ALWAYS)                                     \
+    X(S, 7, ENUM, outcome_state, state, "State", ALWAYS)                                     \
     X(S, 8, STR, LEN(STACK_REASON_LEN_MAX), reason, "Reason", OPTIONAL)                      \
     X(S, 9, ID, ANY, content, NULL, OPTIONAL) /* what is wanted; once done, what resulted */ \
     X(S, 10, STR, LEN(64), token, NULL, OPTIONAL)

@@ -59,7 +59,7 @@ bool steps_may_start(const struct stack_step_list *steps, const struct stack_ste
         uint64_t index = s->after.items[i];
         enum step_state state = index < steps->count ? steps->items[index].state : STEP_SKIPPED;
 
-        if (state == STEP_BLOCKED || state == STEP_WAITING || state == STEP_HELD)
+        if (state == STEP_BLOCKED || state == STEP_WAITING || state == STEP_AWAITING_PROMOTION)
             return false;
     }
     return true;
@@ -76,7 +76,8 @@ size_t steps_count(const struct stack_step_list *steps, enum step_state state)
 
 bool step_is_watched(const struct stack_step *s)
 {
-    return s->state == STEP_WAITING || s->state == STEP_READY || s->state == STEP_HELD;
+    return s->state == STEP_WAITING || s->state == STEP_READY ||
+           s->state == STEP_AWAITING_PROMOTION;
 }
 
 void step_start(struct stack_step *s, bool is_awaited, wall_ns now)
@@ -93,7 +94,8 @@ bool step_observe(struct stack_step *s, const struct step_news *news, int64_t ti
         s->fewest = news->obstacles;
         s->progressed_at = now;
     }
-    if (s->state == STEP_HELD && news->state != STEP_HELD) /* that time was the user's */
+    if (s->state == STEP_AWAITING_PROMOTION &&
+        news->state != STEP_AWAITING_PROMOTION) /* that time was the user's */
         s->progressed_at = now;
     s->state = news->state;
     if (s->state == STEP_FAILED) {

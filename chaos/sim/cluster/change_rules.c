@@ -1,4 +1,4 @@
-/* chaos/sim/cluster/change_rules.c - The rules of changes: each gets a verdict, none that the cluster
+/* chaos/sim/cluster/change_rules.c - The rules of changes: each gets an outcome, none that the cluster
  * makes costs a working task, a job that must not be restarted runs once, a deploy finishes or
  * reverts. */
 #include <inttypes.h>
@@ -37,11 +37,11 @@ void change_rules_deinit(struct world *w)
     free(w->change_rules);
 }
 
-/* --- A verdict in bounded time: that in which the healed cluster has to settle */
+/* --- An outcome in bounded time: that in which the healed cluster has to settle */
 
-const char *verdicts_unsettled(struct daemon *leader)
+const char *outcomes_unsettled(struct daemon *leader)
 {
-    static char why[VERDICT_REASON_LEN_MAX + 128];
+    static char why[OUTCOME_REASON_LEN_MAX + 128];
     const struct store *store = manager_store(manager_of(leader));
     const struct stack *st = stack_named(store, MIX_STACK);
     struct sim_loop *before = loop_enter(&leader->loop);
@@ -50,16 +50,16 @@ const char *verdicts_unsettled(struct daemon *leader)
 
     loop_leave(before);
     STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s) {
-        struct change_verdict v;
+        struct change_outcome v;
 
-        CHECK(verdict_read(store, now, s, 0, &v) == 0);
-        if (v.state != VERDICT_IN_PROGRESS)
+        CHECK(outcome_read(store, now, s, 0, &v) == 0);
+        if (v.state != OUTCOME_IN_PROGRESS)
             continue;
-        (void)snprintf(why, sizeof(why), "the change of %s has no verdict: %s", s->spec.name,
+        (void)snprintf(why, sizeof(why), "the change of %s has no outcome: %s", s->spec.name,
                        v.reason);
         return why;
     }
-    return st != NULL && stack_is_deploying(st) ? "the deploy has no verdict" : NULL;
+    return st != NULL && stack_is_deploying(st) ? "the deploy has no outcome" : NULL;
 }
 
 /* --- At most once */
@@ -207,22 +207,22 @@ static void check_deploy(struct world *w, const struct store *store, const struc
 
     read_images(store, images);
     sim_trace_line(&w->trace, w->clock.now, "   deploy %" PRIu64 " of %s: %s, has %s%s",
-                   last->number, last->token, enum_text(&verdict_state_names, (int)last->state),
+                   last->number, last->token, enum_text(&outcome_state_names, (int)last->state),
                    images, str_or_empty(last->reason));
     if (before == NULL || before->good != st->good)
         (void)snprintf(good, IMAGES_LEN, "%s", st->good == 0 ? "" : images);
     if (before == NULL || !stack_is_deploying(before) || stack_is_deploying(st))
         return;
-    w->result.tallies[last->state == VERDICT_DONE          ? TALLY_DEPLOYS_DONE
-                      : last->state == VERDICT_ROLLED_BACK ? TALLY_DEPLOYS_REVERTED
+    w->result.tallies[last->state == OUTCOME_DONE          ? TALLY_DEPLOYS_DONE
+                      : last->state == OUTCOME_ROLLED_BACK ? TALLY_DEPLOYS_REVERTED
                                                            : TALLY_DEPLOYS_FAILED]++;
-    if (last->state == VERDICT_DONE &&
+    if (last->state == OUTCOME_DONE &&
         (strncmp(last->token, images, strlen(images)) != 0 || last->token[strlen(images)] != '#'))
         world_fail(w, "the deploy of %s is done, but the stack has %s", last->token, images);
-    if (last->state == VERDICT_ROLLED_BACK && strcmp(images, good) != 0)
+    if (last->state == OUTCOME_ROLLED_BACK && strcmp(images, good) != 0)
         world_fail(w, "a deploy is rolled back to %sinstead of %s", images,
                    str_or(good, "nothing"));
-    if (last->state == VERDICT_FAILED && !st->deploy.is_undoing)
+    if (last->state == OUTCOME_FAILED && !st->deploy.is_undoing)
         world_fail(w, "a deploy has failed, and no rollback was tried: %s", last->reason);
 }
 

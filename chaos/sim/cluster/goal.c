@@ -312,7 +312,7 @@ const char *check_unsettled(struct world *w)
         if (!w->computers[i].is_outside)
             off = computer_is_off(&w->computers[i], s);
     if (off == NULL && w->mix != NULL)
-        off = verdicts_unsettled(leader);
+        off = outcomes_unsettled(leader);
     if (off == NULL)
         off = mix_unsettled(s);
     if (off == NULL)

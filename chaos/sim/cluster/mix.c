@@ -1,8 +1,8 @@
 /* chaos/sim/cluster/mix.c - Users who mix all kinds of change: one has a service with a secret, one a
  * job, one a stack. The rules are in change_rules.c.
  *
- * They mostly wait for a verdict before they ask again. Once all is healed they always do, and then
- * only repair what they have broken: a change without a verdict keeps the cluster unsettled. */
+ * They mostly wait for an outcome before they ask again. Once all is healed they always do, and then
+ * only repair what they have broken: a change without an outcome keeps the cluster unsettled. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -152,11 +152,11 @@ static bool stack_needs_repair(const struct store *store)
     return false;
 }
 
-static enum verdict_state verdict_of(const struct admit *a, const struct service *s)
+static enum outcome_state outcome_of(const struct admit *a, const struct service *s)
 {
-    struct change_verdict v;
+    struct change_outcome v;
 
-    CHECK(verdict_read(a->store, a->wall, s, 0, &v) == 0);
+    CHECK(outcome_read(a->store, a->wall, s, 0, &v) == 0);
     return v.state;
 }
 
@@ -254,17 +254,17 @@ static enum tally change_service(struct mixer *u, struct admit *a)
     const struct secret *secret =
         object_secret(store_find_name(a->store, OBJECT_SECRET, SECRET_OF));
     const struct service *s = named(a->store, SERVICE);
-    enum verdict_state verdict;
+    enum outcome_state outcome;
 
     if (secret == NULL || s == NULL)
         return u->world->healing ? TALLIES
                : secret == NULL  ? create_secret(u, a)
                                  : update(u, a, NULL, secret);
-    verdict = verdict_of(a, s);
-    if ((verdict == VERDICT_IN_PROGRESS && !draws(u, IMPATIENT)) ||
+    outcome = outcome_of(a, s);
+    if ((outcome == OUTCOME_IN_PROGRESS && !draws(u, IMPATIENT)) ||
         (u->world->healing && !needs_repair(a->store, s)))
         return TALLIES;
-    if (verdict == VERDICT_ON_HOLD && !draws(u, 0.5))
+    if (outcome == OUTCOME_AWAITING_PROMOTION && !draws(u, 0.5))
         return must(u, a, admit_service_promote(a, &s->id, s->version.index), TALLY_PROMOTIONS);
     if (u->world->healing ? is_bad_secret(secret) : draws(u, 0.2))
         return rotate(u, a, secret);
@@ -279,7 +279,7 @@ static enum tally change_job(struct mixer *u, struct admit *a)
     struct parts p;
 
     if (u->world->healing ||
-        (s != NULL && (u->is_scheduled || verdict_of(a, s) == VERDICT_IN_PROGRESS) &&
+        (s != NULL && (u->is_scheduled || outcome_of(a, s) == OUTCOME_IN_PROGRESS) &&
          !draws(u, IMPATIENT / 2)))
         return TALLIES;
     begin_spec(u, &p, JOB, BAD);

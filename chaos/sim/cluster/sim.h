@@ -239,7 +239,7 @@ void change_rules_deinit(struct world *w);
 void check_change_rules(struct world *w, const struct store *store,
                         const struct store_changes *changes);            /* once for each entry */
 void check_runs_once(struct computer *c, const struct sim_container *k); /* it has started */
-const char *verdicts_unsettled(struct daemon *leader);
+const char *outcomes_unsettled(struct daemon *leader);
 
 /* --- mix.c: users who mix all kinds of change */
 #define MIX_STACK "k"

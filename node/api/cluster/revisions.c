@@ -1,4 +1,4 @@
-/* Not in Docker: the verdict of a service's change, its history, rollbacks to it, and promotion. */
+/* Not in Docker: the outcome of a service's change, its history, rollbacks to it, and promotion. */
 #include "node/control/tasks/revisions.h"
 #include "base/err.h"
 #include "base/sys/clock.h"
@@ -22,21 +22,21 @@ static bool request_revision(struct request *r, const struct service *s, uint64_
     return false;
 }
 
-static const char *state_text(enum verdict_state state)
+static const char *state_text(enum outcome_state state)
 {
-    return enum_text(&verdict_state_names, (int)state);
+    return enum_text(&outcome_state_names, (int)state);
 }
 
-void handle_service_verdict(struct request *r)
+void handle_service_outcome(struct request *r)
 {
     const struct service *s = object_service(request_object(r, OBJECT_SERVICE));
-    struct change_verdict v;
+    struct change_outcome v;
     uint64_t revision = 0;
     int rc;
 
     if (s == NULL || (request_query(r, "revision") != NULL && !request_revision(r, s, &revision)))
         return;
-    rc = verdict_read(request_store(r), clock_wall(), s, revision, &v);
+    rc = outcome_read(request_store(r), clock_wall(), s, revision, &v);
     if (rc < 0) {
         reply_error(r, rc, NULL);
         return;
@@ -73,13 +73,13 @@ void handle_service_history(struct request *r)
 {
     const struct service *s = object_service(request_object(r, OBJECT_SERVICE));
     struct revision present = { 0 }; /* borrows */
-    struct change_verdict v;
+    struct change_outcome v;
     json_t *list;
     int rc;
 
     if (s == NULL)
         return;
-    rc = verdict_read(request_store(r), clock_wall(), s, 0, &v);
+    rc = outcome_read(request_store(r), clock_wall(), s, 0, &v);
     if (rc < 0) {
         reply_error(r, rc, NULL);
         return;
@@ -91,8 +91,8 @@ void handle_service_history(struct request *r)
         else
             list_json_add(&list, revision_json(s, &s->revisions.items[i]));
     present.number = s->spec_version;
-    present.outcome = VERDICT_DONE;
-    if (v.state != VERDICT_ROLLED_BACK) { /* that was the revision before it */
+    present.outcome = OUTCOME_DONE;
+    if (v.state != OUTCOME_ROLLED_BACK) { /* that was the revision before it */
         present.outcome = v.state;
         present.reason = v.reason;
     }

@@ -72,7 +72,7 @@ void handle_stack_revision(struct request *r)
 
     if (st != NULL && take_uint(&digits, 1, UINT64_MAX, &number) && *digits == '\0')
         revision = stack_revision(st, number);
-    if (revision != NULL && revision->state == VERDICT_DONE)
+    if (revision != NULL && revision->state == OUTCOME_DONE)
         content = store_stack_content(store, &revision->content);
     if (content == NULL) {
         reply_status(r, MHD_HTTP_NOT_FOUND,

@@ -75,7 +75,7 @@ static const struct route routes[] = {
     { "POST", "services/*/update", ROUTE_MANAGER, handle_service_update, ACCESS_ADMIN },
     { "DELETE", "services/*", ROUTE_MANAGER, handle_service_remove, ACCESS_ADMIN },
     { "GET", "services/*/why", ROUTE_MANAGER, handle_service_why, ACCESS_READ },
-    { "GET", "services/*/verdict", ROUTE_MANAGER, handle_service_verdict, ACCESS_READ },
+    { "GET", "services/*/verdict", ROUTE_MANAGER, handle_service_outcome, ACCESS_READ },
     { "GET", "services/*/history", ROUTE_MANAGER, handle_service_history, ACCESS_READ },
     { "POST", "services/*/rollback", ROUTE_MANAGER, handle_service_rollback, ACCESS_ADMIN },
     { "POST", "services/*/promote", ROUTE_MANAGER, handle_service_promote, ACCESS_ADMIN },

@@ -273,7 +273,7 @@ static void print_backups(struct metrics *m, const struct store *s)
 }
 
 /* These series are older than shoal_operation, and alerts use them. */
-static void print_verdicts(struct metrics *m, const struct operation_list *all,
+static void print_outcomes(struct metrics *m, const struct operation_list *all,
                            enum operation_kind kind, const char *name, const char *label)
 {
     for (size_t i = 0; i < all->count; i++) {
@@ -281,7 +281,7 @@ static void print_verdicts(struct metrics *m, const struct operation_list *all,
             continue;
         PRINT(m, "%s{%s=", name, label);
         quote(m, all->items[i].target);
-        PRINT(m, ",verdict=\"%s\"} 1\n", enum_text(&verdict_state_names, (int)all->items[i].state));
+        PRINT(m, ",verdict=\"%s\"} 1\n", enum_text(&outcome_state_names, (int)all->items[i].state));
     }
 }
 
@@ -300,12 +300,12 @@ static int print_operations(struct metrics *m, const struct store *s)
               enum_text(&operation_kind_names, (int)op->kind));
         quote(m, op->target);
         PRINT(m, ",target_id=\"%s\",state=\"%s\"} 1\n", op->target_id.text,
-              enum_text(&verdict_state_names, (int)op->state));
+              enum_text(&outcome_state_names, (int)op->state));
     }
-    describe(m, "shoal_service_change", "gauge", "1 for the verdict of a service's last change.");
-    print_verdicts(m, &all, OPERATION_UPDATE, "shoal_service_change", "service");
-    describe(m, "shoal_stack_deploy", "gauge", "1 for the verdict of a stack's last deploy.");
-    print_verdicts(m, &all, OPERATION_DEPLOY, "shoal_stack_deploy", "stack");
+    describe(m, "shoal_service_change", "gauge", "1 for the outcome of a service's last change.");
+    print_outcomes(m, &all, OPERATION_UPDATE, "shoal_service_change", "service");
+    describe(m, "shoal_stack_deploy", "gauge", "1 for the outcome of a stack's last deploy.");
+    print_outcomes(m, &all, OPERATION_DEPLOY, "shoal_stack_deploy", "stack");
     operations_deinit(&all);
     return rc;
 }

@@ -75,7 +75,7 @@ static void put_stack(struct json_builder *b, const struct store *store, const s
 
     json_put_optional_text(b, "Stack", str_or(name, NULL));
     if (last != NULL) /* Docker's client deploys without revisions */
-        json_put_text_or_null(b, "StackVerdict", enum_text(&verdict_state_names, (int)last->state));
+        json_put_text_or_null(b, "StackVerdict", enum_text(&outcome_state_names, (int)last->state));
 }
 
 /* Ids or names. */

@@ -84,11 +84,11 @@ static json_t *revision_rows(const struct store *store, const struct stack *st)
         json_put_optional_text(&b, "Author", str_or(r->author, NULL));
         json_put_text_or_null(&b, "Cause", enum_text(&stack_cause_names, (int)r->cause));
         json_put_int(&b, "RollbackTo", (json_int_t)r->source);
-        json_put_text_or_null(&b, "State", enum_text(&verdict_state_names, (int)r->state));
+        json_put_text_or_null(&b, "State", enum_text(&outcome_state_names, (int)r->state));
         json_put_optional_text(&b, "Reason", str_or(r->reason, NULL));
         if (content != NULL && (done != NULL || r->number == 1))
             put_changes(&b, done, content);
-        if (r->state == VERDICT_DONE)
+        if (r->state == OUTCOME_DONE)
             done = content;
         list_json_add(&rows, json_built(&b));
     }

@@ -130,9 +130,9 @@ static int look(struct wait *w)
         return EXIT_ERROR;
     /* An ID without its instance must not come to mean a later operation. */
     (void)snprintf(f->id, sizeof(f->id), "%s", text_at(record, "ID"));
-    if (enum_parse(&verdict_state_names, text_at(record, "State"), &state) < 0)
-        state = VERDICT_UNKNOWN;
-    status = wait_exit_status((enum verdict_state)state);
+    if (enum_parse(&outcome_state_names, text_at(record, "State"), &state) < 0)
+        state = OUTCOME_UNKNOWN;
+    status = wait_exit_status((enum outcome_state)state);
     show(w, f, record, status);
     return status;
 }

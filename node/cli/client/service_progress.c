@@ -155,25 +155,25 @@ struct change {
     json_t *service; /* as the first look found it */
     const char *id;
     json_int_t revision; /* 0: the first that a manager names */
-    bool lacks_verdicts; /* the manager is of 0.2.0 or earlier */
+    bool lacks_outcomes; /* the manager is of 0.2.0 or earlier */
     mono_ns began;
     struct progress_display display;
     struct service_progress progress;
-    enum verdict_state state;
-    char reason[VERDICT_REASON_LEN_MAX + 1];
+    enum outcome_state state;
+    char reason[OUTCOME_REASON_LEN_MAX + 1];
 };
 
 /* What an older manager's UpdateStatus amounts to. Only an automatic rollback leaves no previous spec. */
-static enum verdict_state state_without_verdict(const json_t *service, bool is_over)
+static enum outcome_state state_without_outcome(const json_t *service, bool is_over)
 {
     if (text_is(service, "UpdateStatus.State", "paused"))
-        return VERDICT_PAUSED;
+        return OUTCOME_PAUSED;
     if (text_is(service, "UpdateStatus.State", "rollback_paused"))
-        return VERDICT_FAILED;
+        return OUTCOME_FAILED;
     if (text_is(service, "UpdateStatus.State", "rollback_completed") &&
         at(service, "PreviousSpec") == NULL)
-        return VERDICT_ROLLED_BACK;
-    return is_over ? VERDICT_DONE : VERDICT_IN_PROGRESS;
+        return OUTCOME_ROLLED_BACK;
+    return is_over ? OUTCOME_DONE : OUTCOME_IN_PROGRESS;
 }
 
 /* False: the error was printed. */
@@ -190,13 +190,13 @@ static bool fetch_progress(struct change *c)
     tasks = outdated != NULL ? fetch_tasks(&c->wait, c->id, "") : NULL;
     c->progress = service_progress_of(service, tasks);
     discount(service, outdated, &c->progress);
-    c->state = state_without_verdict(service, c->progress.is_over);
+    c->state = state_without_outcome(service, c->progress.is_over);
     (void)snprintf(c->reason, sizeof(c->reason), "%s", text_at(service, "UpdateStatus.Message"));
     return tasks != NULL;
 }
 
 /* False: the error was printed. */
-static bool fetch_verdict(struct change *c)
+static bool fetch_outcome(struct change *c)
 {
     json_auto_t *v = NULL;
     char path[160], query[32] = "";
@@ -208,12 +208,12 @@ static bool fetch_verdict(struct change *c)
     status = wait_try(&c->wait, path, 404, &v);
     if (status != 200 && status != 404)
         return false;
-    if (enum_parse(&verdict_state_names, text_at(v, "State"), &state) < 0 ||
+    if (enum_parse(&outcome_state_names, text_at(v, "State"), &state) < 0 ||
         at(v, "State") == NULL) {
-        c->lacks_verdicts = true;
+        c->lacks_outcomes = true;
         return fetch_progress(c); /* which says so if it is the service that is missing */
     }
-    c->state = (enum verdict_state)state;
+    c->state = (enum outcome_state)state;
     c->revision = number_at(v, "Revision");
     c->progress.done = (size_t)number_at(v, "Done");
     c->progress.wanted = (size_t)number_at(v, "Wanted");
@@ -225,7 +225,7 @@ static void show(struct change *c)
 {
     const struct service_progress *p = &c->progress;
     mono_ns now = uv_hrtime();
-    bool explains = c->state == VERDICT_IN_PROGRESS && now >= c->began + QUIET_NS;
+    bool explains = c->state == OUTCOME_IN_PROGRESS && now >= c->began + QUIET_NS;
     json_auto_t *why = explains ? wait_get(&c->wait, "/services/%s/why", c->id) : NULL;
     json_auto_t *reasons = service_progress_reasons(why);
     char headline[96];
@@ -241,19 +241,19 @@ static void show(struct change *c)
 
 static void report(const struct change *c, const char *name)
 {
-    FILE *out = c->state == VERDICT_ON_HOLD ? stdout : stderr;
+    FILE *out = c->state == OUTCOME_AWAITING_PROMOTION ? stdout : stderr;
 
-    if (c->state == VERDICT_DONE && !c->lacks_verdicts && c->reason[0] != '\0') {
+    if (c->state == OUTCOME_DONE && !c->lacks_outcomes && c->reason[0] != '\0') {
         printable_printf(stderr, "shoal: warning: service %s: ", name);
         printable_put(c->reason, stderr);
         (void)fputc('\n', stderr);
     }
-    if (c->state == VERDICT_DONE || c->state == VERDICT_IN_PROGRESS)
+    if (c->state == OUTCOME_DONE || c->state == OUTCOME_IN_PROGRESS)
         return;
     printable_printf(out, "%sservice %s: the change %s: ", out == stderr ? "shoal: " : "", name,
-                     verdict_phrase(c->state));
+                     outcome_phrase(c->state));
     printable_put(c->reason, out);
-    if (c->state == VERDICT_ON_HOLD)
+    if (c->state == OUTCOME_AWAITING_PROMOTION)
         printable_printf(out, "; run `shoal service promote %s` or `shoal service rollback %s`\n",
                          name, name);
     else
@@ -269,7 +269,7 @@ static int look(struct wait *w)
         c->id = text_at(c->service, "ID");
         c->progress = service_progress_of(c->service, NULL);
     }
-    if (c->service == NULL || !(c->lacks_verdicts ? fetch_progress(c) : fetch_verdict(c)))
+    if (c->service == NULL || !(c->lacks_outcomes ? fetch_progress(c) : fetch_outcome(c)))
         return EXIT_ERROR;
     show(c);
     report(c, text_at(c->service, "Spec.Name"));

@@ -4,7 +4,7 @@
 
 #include "node/cli/client/calls.h"
 
-/* Progress of the current spec, for managers without verdicts. Pure. */
+/* Progress of the current spec, for managers without outcomes. Pure. */
 struct service_progress {
     size_t done, wanted;
     const char *reached; /* "running", of jobs "completed" */
@@ -17,7 +17,7 @@ struct service_progress service_progress_of(const json_t *service, const json_t 
  * takes them. Pure; returns owned. */
 json_t *service_progress_reasons(const json_t *why);
 
-/* Prints the progress and the verdict of that revision; 0: of the present one. Returns the exit status. */
+/* Prints the progress and the outcome of that revision; 0: of the present one. Returns the exit status. */
 int service_progress_wait(struct invocation *in, const char *name, json_int_t revision);
 
 #endif /* NODE_CLI_CLIENT_SERVICE_PROGRESS_H */

@@ -23,11 +23,11 @@ mono_ns wait_pause_after(int status, mono_ns silence, bool may_reboot)
     return status < 0 ? NS_PER_S : WAIT_POLL_NS; /* A new connection may cost a login by SSH. */
 }
 
-int wait_exit_status(enum verdict_state state)
+int wait_exit_status(enum outcome_state state)
 {
-    if (state == VERDICT_IN_PROGRESS)
+    if (state == OUTCOME_IN_PROGRESS)
         return WAIT_AGAIN;
-    return state == VERDICT_DONE || state == VERDICT_ON_HOLD ? EXIT_OK : EXIT_ERROR;
+    return state == OUTCOME_DONE || state == OUTCOME_AWAITING_PROMOTION ? EXIT_OK : EXIT_ERROR;
 }
 
 bool wait_to_repeat(int status, mono_ns began, bool may_reboot)

@@ -51,6 +51,6 @@ bool wait_to_repeat(int status, mono_ns began, bool may_reboot);
 /* The pause before a request is repeated that has failed for `silence`; 0: it is not repeated. */
 mono_ns wait_pause_after(int status, mono_ns silence, bool may_reboot);
 /* The exit status for an operation in that state, or WAIT_AGAIN. */
-int wait_exit_status(enum verdict_state state);
+int wait_exit_status(enum outcome_state state);
 
 #endif /* NODE_CLI_CLIENT_WAIT_H */

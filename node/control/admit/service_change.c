@@ -14,7 +14,7 @@
 
 struct change_of {
     const struct service *old;
-    struct change_verdict before;
+    struct change_outcome before;
     struct service next; /* a copy; end() frees it */
 };
 
@@ -49,7 +49,7 @@ static bool keeps_pause(const struct service *s, enum revision_cause cause)
     for (size_t i = s->revisions.count; i-- > 0;) {
         const struct revision *r = &s->revisions.items[i];
 
-        if (r->outcome == VERDICT_DONE || r->cause == REVISION_CREATE)
+        if (r->outcome == OUTCOME_DONE || r->cause == REVISION_CREATE)
             return false;
         if (r->cause != cause && r->cause != REVISION_REVERT)
             return true;
@@ -62,7 +62,7 @@ static int begin(struct admit *a, struct change_of *c, enum revision_cause cause
 {
     bool is_automatic = cause == REVISION_ROTATION || cause == REVISION_ROUTES;
     struct service *s = &c->next;
-    int rc = verdict_read(a->store, a->wall, c->old, 0, &c->before);
+    int rc = outcome_read(a->store, a->wall, c->old, 0, &c->before);
 
     if (rc == 0)
         rc = fields_copy(&service_type, c->old, s);
@@ -106,7 +106,7 @@ static bool is_unproven(const struct change_of *c)
     enum update_state state = state_of(c->old);
 
     if (c->old->previous_spec == NULL || state == UPDATE_ROLLBACK_STARTED ||
-        c->before.state == VERDICT_DONE || c->before.state == VERDICT_ROLLED_BACK)
+        c->before.state == OUTCOME_DONE || c->before.state == OUTCOME_ROLLED_BACK)
         return false;
     return state != UPDATE_NONE || revision_present(c->old) != NULL;
 }

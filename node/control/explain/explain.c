@@ -493,7 +493,7 @@ static bool is_of_slot(const struct task *t, const struct slot *slot)
     return t->slot == slot->number && (t->slot != 0 || id_equal(&t->node_id, &slot->node_id));
 }
 
-/* Places and tasks have the same order. */
+/* Slots and tasks have the same order. */
 static void explain_slots(struct explainer *e, const struct slots *slots)
 {
     const struct ahead ahead = ahead_read(&e->p, e->s, slots);

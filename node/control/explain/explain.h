@@ -115,8 +115,8 @@ FIELDS_STRUCT(why_reason, WHY_REASON_FIELDS);
     X(S, 5, LIST, OF(why_reason, OBJECT_LIST_MAX), reasons, "Reasons", ALWAYS) /* the service's */ \
     X(S, 6, LIST, OF(why_reason, WHY_SLOTS_MAX), slots, "Places", ALWAYS)                          \
     X(S, 7, U64, ANY, slots_left_out, "PlacesLeftOut", OPTIONAL)                                   \
-    X(S, 8, ENUM, verdict_state, verdict, "Verdict", ALWAYS) /* of its last change */              \
-    X(S, 9, STR, ANY, verdict_reason, "VerdictReason", OPTIONAL)
+    X(S, 8, ENUM, outcome_state, outcome, "Verdict", ALWAYS) /* of its last change */              \
+    X(S, 9, STR, ANY, outcome_reason, "VerdictReason", OPTIONAL)
 FIELDS_STRUCT(service_why, SERVICE_WHY_FIELDS);
 
 /* The caller owns *out (service_why_type).  ERR_NOT_FOUND, -ENOMEM */

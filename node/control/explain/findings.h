@@ -149,7 +149,7 @@
       "The last change has failed or is paused.", TO_MEND_CHANGE) \
     F(FINDING_CHANGE_UNDONE, "service_change", SEVERITY_NOTE, "The last change was rolled back.", \
       TO_MEND_CHANGE) \
-    F(FINDING_CHANGE_ON_HOLD, "service_change", SEVERITY_NOTE, "Canaries await promotion.", \
+    F(FINDING_CHANGE_AWAITS_PROMOTION, "service_change", SEVERITY_NOTE, "Canaries await promotion.", \
       "run `shoal service promote` or `shoal service rollback`") \
     F(FINDING_REPLACED_DATA, "replaced_data", SEVERITY_WARNING, \
       "A service uses a replaced secret or config.", \

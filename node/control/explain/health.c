@@ -317,7 +317,7 @@ static void check_service(struct checkup *c, const struct service *s)
                                         : NULL;
         finding_add(c->out, FINDING_SERVICE_NOT_CONVERGED, &s->id, "service %s: %s%s%s", why.name,
                     why.message, str_is_empty(first) ? "" : ": ", str_or_empty(first));
-        if (why.verdict != VERDICT_IN_PROGRESS) /* a start takes time, and has its own deadline */
+        if (why.outcome != OUTCOME_IN_PROGRESS) /* a start takes time, and has its own deadline */
             check_readiness(c, s, &why);
     }
     if (s->schedule != NULL)
@@ -343,7 +343,7 @@ int health_check(const struct store *s, const struct health_view *view, wall_ns 
     STORE_EACH (&it, s, OBJECT_NETWORK, struct network, network)
         if (!network->pending_delete)
             check_overlap(&c, network);
-    /* A canary check that has failed stays only for its logs; the checked service has the verdict. */
+    /* A canary check that has failed stays only for its logs; the checked service has the outcome. */
     STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
         if (!service->pending_delete && id_is_none(&service->checks))
             check_service(&c, service);

@@ -17,16 +17,16 @@
 
 static void check_update(const struct operation *op, struct cluster_health *out)
 {
-    bool needs_help = op->state == VERDICT_PAUSED || op->state == VERDICT_FAILED;
+    bool needs_help = op->state == OUTCOME_PAUSED || op->state == OUTCOME_FAILED;
 
     /* A service that has crashed the daemon has a finding of its own. */
     if (strcmp(op->message, work_set_aside_text(WORK_EXPLAIN)) != 0)
         finding_add(out,
-                    op->state == VERDICT_ON_HOLD ? FINDING_CHANGE_ON_HOLD
-                    : needs_help                 ? FINDING_CHANGE_FAILED
-                                                 : FINDING_CHANGE_UNDONE,
+                    op->state == OUTCOME_AWAITING_PROMOTION ? FINDING_CHANGE_AWAITS_PROMOTION
+                    : needs_help                            ? FINDING_CHANGE_FAILED
+                                                            : FINDING_CHANGE_UNDONE,
                     &op->target_id, "service %s: its last change %s: %s", op->target,
-                    verdict_phrase(op->state), op->message);
+                    outcome_phrase(op->state), op->message);
 }
 
 static bool is_drain_explained(const struct store *s, const struct id *node,
@@ -72,7 +72,7 @@ int health_check_operations(const struct store *s, wall_ns now, const struct ope
         const struct operation *op = &all->items[i];
         unsigned kind = op->kind;
 
-        if (op->state == VERDICT_IN_PROGRESS || op->state == VERDICT_DONE ||
+        if (op->state == OUTCOME_IN_PROGRESS || op->state == OUTCOME_DONE ||
             kind == OPERATION_DEPLOY || kind == OPERATION_MOVE || kind == OPERATION_STANDBY ||
             kind == OPERATION_BACKUP)
             continue;

@@ -30,7 +30,7 @@ static enum why_filter_kind kind_of_unready(const struct node *n)
     return n->spec.availability == AVAILABILITY_DRAIN ? WHY_FILTER_DRAINED : WHY_FILTER_PAUSED;
 }
 
-static enum why_filter_kind kind_of(const struct verdict *v, const struct task *t)
+static enum why_filter_kind kind_of(const struct filter_result *v, const struct task *t)
 {
     switch (v->filter) {
     case FILTER_READY:
@@ -59,7 +59,7 @@ static enum why_filter_kind kind_of(const struct verdict *v, const struct task *
     return WHY_FILTER_NONE;
 }
 
-static const char *failing_constraint(const struct verdict *v, const struct task *t)
+static const char *failing_constraint(const struct filter_result *v, const struct task *t)
 {
     return v->filter == FILTER_CONSTRAINT
                ? constraints_refusing(&t->spec.placement->constraints, v->node)
@@ -67,7 +67,7 @@ static const char *failing_constraint(const struct verdict *v, const struct task
 }
 
 /* The generic resource, feature or option that the node lacks; NULL: it is excluded for another reason. */
-static const char *lacking(const struct verdict *v, const struct task *t,
+static const char *lacking(const struct filter_result *v, const struct task *t,
                            char option[ALLOW_OPTION_MAX])
 {
     const struct generic_resource *r = generic_pool_lacks(&v->generic, t);
@@ -94,7 +94,7 @@ static struct why_filter *find_filter(struct why_reason *r, enum why_filter_kind
     return NULL;
 }
 
-static void note_port(struct explainer *e, struct why_filter *f, const struct verdict *v,
+static void note_port(struct explainer *e, struct why_filter *f, const struct filter_result *v,
                       const struct task *t)
 {
     const struct port *port = NULL;
@@ -107,7 +107,7 @@ static void note_port(struct explainer *e, struct why_filter *f, const struct ve
 }
 
 /* The node becomes the example of its filter. */
-static void note_node(struct explainer *e, struct why_filter *f, const struct verdict *v,
+static void note_node(struct explainer *e, struct why_filter *f, const struct filter_result *v,
                       const struct task *t)
 {
     f->node_id = v->node->id;
@@ -127,15 +127,15 @@ static void note_node(struct explainer *e, struct why_filter *f, const struct ve
     }
 }
 
-static bool has_more(const struct why_filter *f, const struct verdict *v)
+static bool has_more(const struct why_filter *f, const struct filter_result *v)
 {
     return (f->kind == WHY_FILTER_MEMORY && v->memory_left > f->left) ||
            (f->kind == WHY_FILTER_CPU && v->cpus_left > f->left) ||
            (f->kind == WHY_FILTER_GENERIC && generic_pool_left(&v->generic, f->lacks) > f->left);
 }
 
-static void count_verdict(struct explainer *e, struct why_reason *r, const struct verdict *v,
-                          const struct task *t)
+static void count_result(struct explainer *e, struct why_reason *r, const struct filter_result *v,
+                         const struct task *t)
 {
     char option[ALLOW_OPTION_MAX];
     const char *constraint = failing_constraint(v, t), *lacks = lacking(v, t, option);
@@ -315,14 +315,14 @@ static void describe_all(struct explainer *e, struct why_reason *r, size_t all)
 
 void explain_placement(struct explainer *e, struct why_reason *r, const struct task *t)
 {
-    struct verdicts v = { 0 };
+    struct filter_results v = { 0 };
 
     if (e->schedule == NULL)
         e->schedule = schedule_new(&e->p);
     if (e->schedule != NULL)
-        v = schedule_verdicts(e->schedule, &e->p, t);
+        v = schedule_filter_results(e->schedule, &e->p, t);
     for (size_t i = 0; i < v.count && e->p.err == 0; i++)
-        count_verdict(e, r, &v.items[i], t);
+        count_result(e, r, &v.items[i], t);
     for (size_t i = 0; i < r->filters.count && e->p.err == 0; i++)
         describe_filter(e, &r->filters.items[i], v.count, t);
     if (e->p.err < 0)

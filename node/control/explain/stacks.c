@@ -15,13 +15,13 @@ static void check_stack(const struct store *s, const struct stack *st, wall_ns n
 
     if (rc < 0)
         out->err = rc;
-    if (last->state == VERDICT_FAILED && is_partial)
+    if (last->state == OUTCOME_FAILED && is_partial)
         what = "has failed, and is deployed in part";
-    else if (last->state == VERDICT_ROLLED_BACK && st->good != 0)
+    else if (last->state == OUTCOME_ROLLED_BACK && st->good != 0)
         what = "was rolled back";
-    else if (last->state == VERDICT_ON_HOLD)
-        what = "is held";
-    else if (last->state == VERDICT_IN_PROGRESS && now - st->updated_at > STUCK_NS)
+    else if (last->state == OUTCOME_AWAITING_PROMOTION)
+        what = "awaits promotion";
+    else if (last->state == OUTCOME_IN_PROGRESS && now - st->updated_at > STUCK_NS)
         what = "has made no progress for more than 15 minutes";
     else
         return;

@@ -77,10 +77,10 @@ static void explain_rolled_back(struct explainer *e)
 void explain_update(struct explainer *e, const struct slots *slots)
 {
     const struct update_status *u = e->s->update_status;
-    struct change_verdict v = service_verdict(&e->p, e->s);
+    struct change_outcome v = service_outcome(&e->p, e->s);
 
-    e->out->verdict = v.state;
-    explain_text(e, &e->out->verdict_reason, "%s", v.reason);
+    e->out->outcome = v.state;
+    explain_text(e, &e->out->outcome_reason, "%s", v.reason);
     switch (u == NULL ? UPDATE_NONE : u->state) {
     case UPDATE_UPDATING:
         explain_running(e, slots, WHY_UPDATING);

@@ -34,18 +34,18 @@ static int derive_update(struct walk *w, const struct object *o, struct operatio
     const struct update_status *u = s->update_status;
     uint64_t number = s->spec_version;
     const struct revision *r;
-    struct change_verdict v;
+    struct change_outcome v;
 
     /* A job that checks canaries is a part of their service's update. */
     if (s->pending_delete ||
         (str_is_empty(op->instance) ? !id_is_none(&s->checks)
                                     : !parse_uint(op->instance, 1, s->spec_version, &number)))
         return 0;
-    if (verdict_read(w->store, w->now, s, number, &v) < 0 || operation_set_revision(op, number) < 0)
+    if (outcome_read(w->store, w->now, s, number, &v) < 0 || operation_set_revision(op, number) < 0)
         return -ENOMEM;
     r = revision_find(s, number);
     op->started_at = r == NULL ? 0 : r->made_at;
-    if (v.state != VERDICT_IN_PROGRESS)
+    if (v.state != OUTCOME_IN_PROGRESS)
         u = NULL;
     if (u != NULL && u->progressed_at != 0 && update_deadline(s) != 0 &&
         (u->state == UPDATE_UPDATING || u->state == UPDATE_ROLLBACK_STARTED))
@@ -215,7 +215,7 @@ static int derive_ca_rotation(struct walk *w, const struct object *o, struct ope
     }
     if (operation_count(op, is_over ? "" : "renewing", renewed, all, "nodes") < 0)
         return -ENOMEM;
-    return operation_say(op, is_over ? VERDICT_DONE : VERDICT_IN_PROGRESS,
+    return operation_say(op, is_over ? OUTCOME_DONE : OUTCOME_IN_PROGRESS,
                          "%zu of %zu nodes have a certificate signed by the new root%s", renewed,
                          all, waiting);
 }
@@ -229,10 +229,10 @@ static int derive_key_rotation(UNUSED struct walk *w, const struct object *o, st
     if (step == GOSSIP_KEYS_REST) /* a cluster begins with the key of epoch 1 */
         return c->gossip_keys.count == 0 || c->gossip_keys.items[0].epoch == 1
                    ? 0
-                   : operation_say(op, VERDICT_DONE, "the cluster's gossip has a new key");
+                   : operation_say(op, OUTCOME_DONE, "the cluster's gossip has a new key");
     if (str_set(&op->phase, step == GOSSIP_KEYS_SETTLING ? "switching" : "distributing") < 0)
         return -ENOMEM;
-    return operation_say(op, VERDICT_IN_PROGRESS, "the nodes get a new key for gossip");
+    return operation_say(op, OUTCOME_IN_PROGRESS, "the nodes get a new key for gossip");
 }
 
 /* --- The table */
@@ -313,7 +313,7 @@ static int list_kind(struct walk *w, enum operation_kind kind, struct operation_
         rc = operation_init(&op, kind, target_name(kinds[kind].target, o), "");
         if (rc == 0)
             rc = derive(w, o, &op);
-        if (rc == 0 && op.state != VERDICT_UNKNOWN && (kept = LIST_ADD(out)) == NULL)
+        if (rc == 0 && op.state != OUTCOME_UNKNOWN && (kept = LIST_ADD(out)) == NULL)
             rc = -ENOMEM;
         if (kept != NULL)
             *kept = op;
@@ -376,7 +376,7 @@ int operations_get(const struct store *s, wall_ns now, enum access_role role, co
                          enum_text(&access_role_names, (int)k->role));
     o = find_target(s, k->target, out->target, why);
     if (o == NULL)
-        return operation_say(out, VERDICT_UNKNOWN, "%s", why->text);
+        return operation_say(out, OUTCOME_UNKNOWN, "%s", why->text);
     w = walk_begin(s, now);
     w.may_quote = role_includes(role, ACCESS_ADMIN);
     rc = operation_rename(out, target_name(k->target, o), out->instance);

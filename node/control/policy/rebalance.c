@@ -132,9 +132,9 @@ static int compare_with_node(const void *id, const void *node)
     return id_cmp(id, &((const struct balance_node *)node)->id);
 }
 
-/* One for each verdict. Returns owned; NULL: no memory. */
+/* One for each result. Returns owned; NULL: no memory. */
 static struct balance_node *describe_nodes(const struct rebalancer *r, struct plan *p,
-                                           const struct service *s, const struct verdicts *v,
+                                           const struct service *s, const struct filter_results *v,
                                            const struct tasks_view *tasks)
 {
     const struct placement *placement = s->spec.task.placement;
@@ -213,7 +213,7 @@ static mono_ns examine(const struct rebalancer *r, struct plan *p, struct schedu
     mono_ns wait = unsteady_for(p, s, &tasks);
     struct balance_node *nodes;
     struct balance_move move;
-    struct verdicts verdicts;
+    struct filter_results results;
 
     if (wait > 0)
         return wait;
@@ -221,12 +221,12 @@ static mono_ns examine(const struct rebalancer *r, struct plan *p, struct schedu
         *schedule = schedule_new(p);
     if (*schedule == NULL)
         return RETRY_NS;
-    verdicts = schedule_verdicts(*schedule, p, &probe);
-    nodes = describe_nodes(r, p, s, &verdicts, &tasks);
+    results = schedule_filter_results(*schedule, p, &probe);
+    nodes = describe_nodes(r, p, s, &results, &tasks);
     wait = RETRY_NS;
     if (nodes == NULL)
         p->err = -ENOMEM;
-    else if (!balance_choose(nodes, verdicts.count, &move))
+    else if (!balance_choose(nodes, results.count, &move))
         wait = MONO_NEVER;
     else if (!is_crowded(p, &move.to->id))
         *out_started = start_move(p, s, &move);

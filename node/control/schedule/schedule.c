@@ -386,10 +386,11 @@ static void prepare(struct schedule *s, struct plan *p, const struct task *t)
         group_nodes(s, p, placement);
 }
 
-struct verdicts schedule_verdicts(struct schedule *s, struct plan *p, const struct task *t)
+struct filter_results schedule_filter_results(struct schedule *s, struct plan *p,
+                                              const struct task *t)
 {
-    struct verdicts v = { .items =
-                              arena_alloc(&p->arena, s->candidate_count + 1, sizeof(*v.items)) };
+    struct filter_results v = { .items = arena_alloc(&p->arena, s->candidate_count + 1,
+                                                     sizeof(*v.items)) };
 
     if (v.items == NULL) {
         p->err = -ENOMEM;
@@ -401,11 +402,11 @@ struct verdicts schedule_verdicts(struct schedule *s, struct plan *p, const stru
         const struct candidate *c = &s->candidates[i];
 
         if (may_go_to(t, c))
-            v.items[v.count++] = (struct verdict){ .node = c->node,
-                                                   .filter = refusal(p, t, c),
-                                                   .generic = c->generic,
-                                                   .cpus_left = c->cpus_left,
-                                                   .memory_left = c->memory_left };
+            v.items[v.count++] = (struct filter_result){ .node = c->node,
+                                                         .filter = refusal(p, t, c),
+                                                         .generic = c->generic,
+                                                         .cpus_left = c->cpus_left,
+                                                         .memory_left = c->memory_left };
     }
     return v;
 }

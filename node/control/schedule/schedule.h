@@ -47,21 +47,22 @@ enum filter {
 };
 
 /* The result of the filters for one node. */
-struct verdict {
+struct filter_result {
     const struct node *node;
     enum filter filter;             /* the first that excludes it; FILTER_COUNT: none */
     int64_t cpus_left, memory_left; /* not reserved by tasks */
     struct generic_pool generic;
 };
 
-struct verdicts {
-    struct verdict *items; /* borrowed from the plan's arena */
+struct filter_results {
+    struct filter_result *items; /* borrowed from the plan's arena */
     size_t count;
 };
 
-/* One verdict for each node that `t` may be assigned to. `t` need not be stored; nothing is
+/* One result for each node that `t` may be assigned to. `t` need not be stored; nothing is
  * assigned. Empty, and p->err: out of memory. */
-struct verdicts schedule_verdicts(struct schedule *s, struct plan *p, const struct task *t);
+struct filter_results schedule_filter_results(struct schedule *s, struct plan *p,
+                                              const struct task *t);
 
 /* The stored task that uses a host port which `t` needs, and that port; NULL: they are free. */
 const struct task *schedule_port_holder(struct plan *p, const struct task *t, const struct node *n,

@@ -37,7 +37,7 @@ static bool history_uses(const struct store *s, const struct stack *st, unsigned
     for (size_t i = 0; i < st->revisions.count; i++) {
         const struct stack_revision *r = &st->revisions.items[i];
 
-        if (r->state == VERDICT_DONE &&
+        if (r->state == OUTCOME_DONE &&
             content_uses(stack_content_of(s, st, r->number), kind, name))
             return true;
     }

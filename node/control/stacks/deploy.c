@@ -11,7 +11,7 @@
  *     remove services      first: a renamed service needs the ports
  *     send one spec        one, because admission does not see the rest of the transaction
  *     hand over            a port or a host name that blocks a service
- *     watch                the verdicts of the services
+ *     watch                the outcomes of the services
  *     end
  *
  * Invariants:
@@ -52,7 +52,7 @@ static int end_failed(struct run *r, const char *reason)
 
     r->st.left = content_hash(&live);
     fields_deinit(&stack_content_type, &live);
-    return rc < 0 ? rc : history_end(&r->st, VERDICT_FAILED, reason, r->a->wall);
+    return rc < 0 ? rc : history_end(&r->st, OUTCOME_FAILED, reason, r->a->wall);
 }
 
 static int end_undone(struct run *r)
@@ -60,7 +60,7 @@ static int end_undone(struct run *r)
     int rc = clean_created(r->a, &r->st);
 
     parts_clear(&r->st.created);
-    return rc < 0 ? rc : history_end(&r->st, VERDICT_ROLLED_BACK, r->st.deploy.failure, r->a->wall);
+    return rc < 0 ? rc : history_end(&r->st, OUTCOME_ROLLED_BACK, r->st.deploy.failure, r->a->wall);
 }
 
 /* Returns the warning of the first changed service that is done with one, or "". */
@@ -73,7 +73,7 @@ static struct fault warning_of(const struct run *r)
         const struct service *s = step->is_changed ? service_named(r->a->store, step->name) : NULL;
         const struct revision *sent = s == NULL ? NULL : revision_find(s, step->revision);
 
-        if (sent != NULL && sent->outcome == VERDICT_DONE && !str_is_empty(sent->reason))
+        if (sent != NULL && sent->outcome == OUTCOME_DONE && !str_is_empty(sent->reason))
             (void)fault_set(&warning, ERR_UNAVAILABLE, "service %s: %s", step->name, sent->reason);
     }
     return warning;
@@ -98,10 +98,10 @@ static int end_done(struct run *r)
         r->st.previous = r->st.good;
     r->st.good = last->number;
     if (rc == ERR_TOO_LARGE)
-        return history_end(&r->st, VERDICT_DONE,
+        return history_end(&r->st, OUTCOME_DONE,
                            str_or(warning.text, "it is too large to be kept for a rollback"),
                            r->a->wall);
-    return rc < 0 ? rc : history_end(&r->st, VERDICT_DONE, warning.text, r->a->wall);
+    return rc < 0 ? rc : history_end(&r->st, OUTCOME_DONE, warning.text, r->a->wall);
 }
 
 static int end(struct run *r)
@@ -148,7 +148,7 @@ static int fail(struct run *r, struct stack_step *s, const char *text)
     if (!may_undo(d, s))
         return end_failed(r, d->failure);
     d->is_undoing = true;
-    history_last(&r->st)->state = VERDICT_IN_PROGRESS;
+    history_last(&r->st)->state = OUTCOME_IN_PROGRESS;
     rc = set_text(&history_last(&r->st)->reason, d->failure, STACK_REASON_LEN_MAX);
     r->wanted = stack_content_of(r->a->store, &r->st, r->st.good);
     return rc < 0 ? rc : deploy_prepare(r->a, &r->st, &r->wanted->services, AIM_RESTORE);
@@ -300,18 +300,18 @@ static int start_next(struct run *r)
 /* --- Watching */
 
 /* Tasks that are being restarted may recover, so only the deploy's timeout fails their step. */
-static struct step_news news_of(const struct stack_step *s, const struct change_verdict *v)
+static struct step_news news_of(const struct stack_step *s, const struct change_outcome *v)
 {
     struct step_news news = { .state = STEP_WAITING,
                               .obstacles = v->wanted > v->done ? v->wanted - v->done : 0,
                               .message = str_or(v->reason, "waiting for its tasks") };
-    bool is_over = v->state == VERDICT_DONE || (v->state == VERDICT_ROLLED_BACK && !s->is_changed);
+    bool is_over = v->state == OUTCOME_DONE || (v->state == OUTCOME_ROLLED_BACK && !s->is_changed);
 
     if (is_over && (s->is_changed || news.obstacles == 0))
         news.state = STEP_DONE;
-    else if (v->state == VERDICT_ON_HOLD)
-        news.state = STEP_HELD;
-    else if (!is_over && verdict_is_bad(v->state) && !v->may_recover)
+    else if (v->state == OUTCOME_AWAITING_PROMOTION)
+        news.state = STEP_AWAITING_PROMOTION;
+    else if (!is_over && outcome_is_bad(v->state) && !v->may_recover)
         news.state = STEP_FAILED;
     else if (s->is_new && !s->is_job && v->wanted > 0 && news.obstacles == 0)
         news.state = STEP_READY;
@@ -325,14 +325,14 @@ static int note_hold(struct run *r)
     struct fault why = { "" };
 
     for (size_t i = 0; i < steps->count; i++)
-        if (steps->items[i].state == STEP_HELD && why.text[0] == '\0')
+        if (steps->items[i].state == STEP_AWAITING_PROMOTION && why.text[0] == '\0')
             (void)fault_set(&why, ERR_INVALID,
                             "the canaries of %s wait: `shoal service promote %s` continues the "
                             "deploy, `shoal stack rollback %s` reverts it",
                             steps->items[i].name, steps->items[i].name, r->st.name);
     if (steps_count(steps, STEP_WAITING) + steps_count(steps, STEP_READY) > 0)
         why.text[0] = '\0';
-    last->state = why.text[0] != '\0' ? VERDICT_ON_HOLD : VERDICT_IN_PROGRESS;
+    last->state = why.text[0] != '\0' ? OUTCOME_AWAITING_PROMOTION : OUTCOME_IN_PROGRESS;
     return set_text(&last->reason, str_or(why.text, str_or_empty(r->st.deploy.failure)),
                     STACK_REASON_LEN_MAX);
 }
@@ -346,20 +346,20 @@ static int64_t timeout_of(const struct run *r)
     return r->a->wall - r->listens_since > timeout ? timeout : 0;
 }
 
-/* If the step is about to time out, the verdict also gets the error of a task that has one. */
-static int read_verdict(const struct run *r, const struct stack_step *s, struct change_verdict *v)
+/* If the step is about to time out, the outcome also gets the error of a task that has one. */
+static int read_outcome(const struct run *r, const struct stack_step *s, struct change_outcome *v)
 {
     const struct service *service = service_named(r->a->store, s->name);
-    int rc = verdict_read(r->a->store, r->a->wall, service, s->revision, v);
-    struct change_verdict plain;
+    int rc = outcome_read(r->a->store, r->a->wall, service, s->revision, v);
+    struct change_outcome plain;
     struct plan p;
 
-    if (rc < 0 || v->state != VERDICT_IN_PROGRESS || timeout_of(r) == 0 ||
+    if (rc < 0 || v->state != OUTCOME_IN_PROGRESS || timeout_of(r) == 0 ||
         r->a->wall - s->progressed_at <= timeout_of(r))
         return rc;
     plain = *v;
     plan_init(&p, r->a->store, (struct control_time){ .wall = r->a->wall }, NULL);
-    verdict_blame(&p, service, plain.reason, v);
+    outcome_blame(&p, service, plain.reason, v);
     rc = p.err;
     plan_deinit(&p);
     return rc;
@@ -370,14 +370,14 @@ static int watch(struct run *r)
 {
     for (size_t i = 0; i < r->st.deploy.steps.count; i++) {
         struct stack_step *s = &r->st.deploy.steps.items[i];
-        struct change_verdict v;
+        struct change_outcome v;
         struct step_news news;
         struct fault why;
         int rc;
 
         if (!step_is_watched(s))
             continue;
-        rc = read_verdict(r, s, &v);
+        rc = read_outcome(r, s, &v);
         if (rc < 0)
             return rc;
         news = news_of(s, &v);

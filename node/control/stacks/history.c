@@ -35,14 +35,15 @@ bool stack_is_deploying(const struct stack *st)
 {
     const struct stack_revision *last = stack_last(st);
 
-    return last != NULL && (last->state == VERDICT_IN_PROGRESS || last->state == VERDICT_ON_HOLD);
+    return last != NULL &&
+           (last->state == OUTCOME_IN_PROGRESS || last->state == OUTCOME_AWAITING_PROMOTION);
 }
 
 bool stack_is_busy(const struct stack *st)
 {
     const struct stack_deploy *d = &st->deploy;
 
-    return stack_last(st)->state == VERDICT_IN_PROGRESS &&
+    return stack_last(st)->state == OUTCOME_IN_PROGRESS &&
            (!d->settings.detaches || d->is_undoing || d->removals.count > 0 ||
             steps_count(&d->steps, STEP_BLOCKED) > 0);
 }
@@ -53,7 +54,7 @@ uint64_t stack_rollback_target(const struct stack *st, bool is_partial)
     const struct stack_revision *last = stack_last(st);
 
     if (!is_partial)
-        return last->state == VERDICT_FAILED && last->cause == STACK_DEPLOY ? st->good
+        return last->state == OUTCOME_FAILED && last->cause == STACK_DEPLOY ? st->good
                                                                             : st->previous;
     return last->cause == STACK_ROLLBACK ? last->source : st->good;
 }
@@ -65,15 +66,15 @@ int stack_is_partial(const struct store *s, const struct stack *st, wall_ns now,
     int rc;
 
     *out = stack_is_deploying(st);
-    if (last == NULL || last->state != VERDICT_FAILED)
+    if (last == NULL || last->state != OUTCOME_FAILED)
         return 0;
     rc = content_capture(s, st, NULL, &live);
     *out = live.services.count > 0 && content_hash(&live) == st->left;
     for (size_t i = 0; rc == 0 && !*out && i < live.services.count; i++) {
-        struct change_verdict v;
+        struct change_outcome v;
 
-        rc = verdict_read(s, now, service_named(s, live.services.items[i].name), 0, &v);
-        *out = rc == 0 && v.state != VERDICT_DONE && v.state != VERDICT_ROLLED_BACK;
+        rc = outcome_read(s, now, service_named(s, live.services.items[i].name), 0, &v);
+        *out = rc == 0 && v.state != OUTCOME_DONE && v.state != OUTCOME_ROLLED_BACK;
     }
     fields_deinit(&stack_content_type, &live);
     return rc;
@@ -84,17 +85,17 @@ int stack_read(const struct store *s, const struct stack *st, wall_ns now, struc
     const struct stack_step_list *steps = &st->deploy.steps;
     int rc = fields_copy(&stack_type, st, out);
 
-    for (size_t i = 0; rc == 0 && stack_last(out)->state == VERDICT_ON_HOLD && i < steps->count;
-         i++) {
+    for (size_t i = 0;
+         rc == 0 && stack_last(out)->state == OUTCOME_AWAITING_PROMOTION && i < steps->count; i++) {
         const struct service *service = service_named(s, steps->items[i].name);
-        struct change_verdict v = { .state = VERDICT_FAILED };
+        struct change_outcome v = { .state = OUTCOME_FAILED };
 
-        if (steps->items[i].state != STEP_HELD)
+        if (steps->items[i].state != STEP_AWAITING_PROMOTION)
             continue;
         if (service != NULL)
-            rc = verdict_read(s, now, service, steps->items[i].revision, &v);
-        if (v.state != VERDICT_ON_HOLD) {
-            history_last(out)->state = VERDICT_IN_PROGRESS;
+            rc = outcome_read(s, now, service, steps->items[i].revision, &v);
+        if (v.state != OUTCOME_AWAITING_PROMOTION) {
+            history_last(out)->state = OUTCOME_IN_PROGRESS;
             str_clear(&history_last(out)->reason);
         }
     }
@@ -137,13 +138,13 @@ struct stack_revision *history_add(struct stack *st, enum stack_cause cause, wal
 }
 
 /* A rollback can return only to a revision that is done, so any other loses its specs. */
-int history_end(struct stack *st, enum verdict_state state, const char *reason, wall_ns now)
+int history_end(struct stack *st, enum outcome_state state, const char *reason, wall_ns now)
 {
     struct stack_revision *r = history_last(st);
 
     r->state = state;
     r->ended_at = now;
-    if (state != VERDICT_DONE)
+    if (state != OUTCOME_DONE)
         r->content = (struct id){ "" };
     return set_text(&r->reason, reason, STACK_REASON_LEN_MAX);
 }

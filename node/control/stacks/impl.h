@@ -41,7 +41,7 @@ NODISCARD int content_store(struct admit *a, const struct stack_content *c, stru
 NODISCARD int set_text(char **member, const char *text, size_t len_max);
 struct stack_revision *history_last(struct stack *st);
 struct stack_revision *history_add(struct stack *st, enum stack_cause cause, wall_ns now);
-NODISCARD int history_end(struct stack *st, enum verdict_state state, const char *reason,
+NODISCARD int history_end(struct stack *st, enum outcome_state state, const char *reason,
                           wall_ns now);
 /* Appends `next` in place of `stored` (NULL: none), and removes contents that it no longer has.
  *   ERR_TOO_LARGE */

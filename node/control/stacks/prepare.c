@@ -20,10 +20,10 @@ static int differs(struct admit *a, const struct service *live, const struct ser
 /* What has stopped for good gets its spec again: a job runs once more, an update goes on. */
 static int has_stopped(struct admit *a, const struct service *live, bool *out)
 {
-    struct change_verdict v;
-    int rc = verdict_read(a->store, a->wall, live, 0, &v);
+    struct change_outcome v;
+    int rc = outcome_read(a->store, a->wall, live, 0, &v);
 
-    *out = rc == 0 && !v.may_recover && (v.state == VERDICT_FAILED || v.state == VERDICT_PAUSED);
+    *out = rc == 0 && !v.may_recover && (v.state == OUTCOME_FAILED || v.state == OUTCOME_PAUSED);
     return rc;
 }
 

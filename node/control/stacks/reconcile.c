@@ -7,7 +7,7 @@
 
 #define WATCH_NS (200 * NS_PER_MS) /* between two looks at the services of a deploy */
 #define SWEEP_NS (60 * NS_PER_S)
-#define KEEP_NS  (600 * (int64_t)NS_PER_S) /* for the verdict of a deploy that has left nothing */
+#define KEEP_NS  (600 * (int64_t)NS_PER_S) /* for the outcome of a deploy that has left nothing */
 
 void stacks_start(struct stacks *all, mono_ns now)
 {

@@ -56,12 +56,12 @@ static int check_request(struct admit *a, const char *name, const struct stack *
 
 static int add_found(struct stack *st, wall_ns now)
 {
-    const struct stack_revision *found = history_add(st, STACK_FOUND, now);
+    const struct stack_revision *found = history_add(st, STACK_EXTERNAL_CHANGE, now);
 
     if (found == NULL)
         return -ENOMEM;
     st->good = found->number;
-    return history_end(st, VERDICT_DONE, "", now);
+    return history_end(st, OUTCOME_DONE, "", now);
 }
 
 /* Makes the present state the one that a failure returns to. It is a revision of its own if other
@@ -105,14 +105,14 @@ static int add_revision(struct admit *a, struct stack *st, const struct stack_re
 static bool is_accepted(const struct stack *st, const struct stack_request *r)
 {
     return r->rollback_to == NULL && stack_is_deploying(st) &&
-           stack_last(st)->state == VERDICT_IN_PROGRESS && !stack_is_busy(st);
+           stack_last(st)->state == OUTCOME_IN_PROGRESS && !stack_is_busy(st);
 }
 
 /* Undoing would remove a stack whose first deploy has failed, though its user chose to keep it. */
 static bool must_stay(const struct stack *st)
 {
     return st->good == 0 &&
-           (st->deploy.settings.keeps_failure || stack_last(st)->state == VERDICT_FAILED);
+           (st->deploy.settings.keeps_failure || stack_last(st)->state == OUTCOME_FAILED);
 }
 
 static int begin(struct admit *a, struct stack *st, const struct stack_request *r)
@@ -124,7 +124,7 @@ static int begin(struct admit *a, struct stack *st, const struct stack_request *
     is_partial = is_partial && !is_accepted(st, r);
     settings.keeps_failure |= is_partial && must_stay(st);
     if (rc == 0 && stack_is_deploying(st))
-        rc = history_end(st, VERDICT_REPLACED, "another deploy began before it had ended", a->wall);
+        rc = history_end(st, OUTCOME_REPLACED, "another deploy began before it had ended", a->wall);
     if (!is_partial)
         parts_clear(&st->created);
     for (size_t i = 0; rc == 0 && i < r->created.count; i++)

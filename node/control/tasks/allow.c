@@ -13,7 +13,7 @@
 #include "node/object/allow.h"
 #include "node/object/capability.h"
 
-/* So many names of that length fit the reason of a verdict. */
+/* So many names of that length fit the reason of an outcome. */
 #define NAMED_NODES_MAX 4
 #define NAMED_LEN_MAX   40
 

@@ -1,5 +1,5 @@
-/* Keeps the old tasks and the canaries of a held update as two groups, and judges the canaries. canary.h
- * has the states. */
+/* Keeps the old tasks and the canaries of an update that awaits promotion as two groups, and judges the
+ * canaries. canary.h has the states. */
 #include "node/control/tasks/canary.h"
 
 #include <errno.h>
@@ -25,7 +25,7 @@ int canary_promote(struct service *s, wall_ns now)
     s->canary->is_over = true;
     if (s->update_status == NULL)
         return 0;
-    s->update_status->progressed_at = now; /* the time on hold does not count */
+    s->update_status->progressed_at = now; /* the wait for promotion does not count */
     return str_set(&s->update_status->message, "update in progress");
 }
 

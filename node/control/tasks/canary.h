@@ -1,12 +1,12 @@
 /* node/control/tasks/canary.h - Holds an update while a few new tasks, the canaries, run beside the
  * old ones: docs/guides/updates.md. Pure.
  *
- *     start -> held -> promoted: as many old tasks go, and update.c replaces the others
- *                   -> rolled back: the canaries go
+ *     start -> awaiting promotion -> promoted: as many old tasks go, and update.c replaces the others
+ *                                 -> rolled back: the canaries go
  *
  * Meanwhile the service has two groups of slots, told apart by their tasks' spec_version. The old group
  * is kept as if the service still had its previous spec, so restarts, drains and lost nodes work in both.
- * The check command runs as a job of its own, whose verdict decides. */
+ * The check command runs as a job of its own, whose outcome decides. */
 #ifndef NODE_CONTROL_TASKS_CANARY_H
 #define NODE_CONTROL_TASKS_CANARY_H
 

@@ -1,5 +1,5 @@
 /* The check is a job with the canaries' image, networks and secrets. As an object in the store it has
- * logs and a verdict, and outlasts a change of leader. */
+ * logs and an outcome, and outlasts a change of leader. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -168,7 +168,7 @@ static void fail(struct plan *p, const struct service *s, const struct service *
 void canary_check(struct plan *p, const struct service *s, const struct slots *canaries)
 {
     const struct service *job = plan_get_service(p, &s->canary->check_id);
-    struct change_verdict v;
+    struct change_outcome v;
     struct service *edited;
     wall_ns began;
 
@@ -177,14 +177,14 @@ void canary_check(struct plan *p, const struct service *s, const struct slots *c
         start(p, s, canaries);
         return;
     }
-    v = service_verdict(p, job);
+    v = service_outcome(p, job);
     began = job->job_status->last_execution;
-    if (v.state == VERDICT_FAILED)
+    if (v.state == OUTCOME_FAILED)
         fail(p, s, job, v.reason);
-    else if (v.state != VERDICT_DONE && update_deadline(s) != 0 &&
+    else if (v.state != OUTCOME_DONE && update_deadline(s) != 0 &&
              p->now.wall >= update_later(began, update_deadline(s)))
         fail(p, s, job, "it did not end within the deadline");
-    if (v.state != VERDICT_DONE)
+    if (v.state != OUTCOME_DONE)
         return;
     edited = plan_edit_service(p, &s->id);
     if (edited != NULL && canary_promote(edited, p->now.wall) < 0)

@@ -18,10 +18,10 @@
 
 #define CRASHES_MAX 3 /* of one slot in a row: 15 s with the default restart delay */
 
-static void conclude(struct change_verdict *v, enum verdict_state state, const char *format, ...)
+static void conclude(struct change_outcome *v, enum outcome_state state, const char *format, ...)
     PRINTF_LIKE(3, 4);
 
-static void conclude(struct change_verdict *v, enum verdict_state state, const char *format, ...)
+static void conclude(struct change_outcome *v, enum outcome_state state, const char *format, ...)
 {
     va_list args;
 
@@ -38,8 +38,8 @@ static const char *error_of(const struct task *t)
     return str_or(t->status.err, enum_text(&task_state_names, (int)t->status.state));
 }
 
-void verdict_blame(struct plan *p, const struct service *s, const char *cause,
-                   struct change_verdict *out)
+void outcome_blame(struct plan *p, const struct service *s, const char *cause,
+                   struct change_outcome *out)
 {
     struct tasks_view tasks = plan_tasks_of_service(p, &s->id);
     const struct task *last = NULL;
@@ -112,7 +112,7 @@ static bool check_stands_for_monitor(const struct service_spec *spec)
 static bool only_scaled_since_done(const struct service *s)
 {
     for (size_t i = s->revisions.count; i-- > 1 && s->revisions.items[i].cause == REVISION_SCALE;)
-        if (s->revisions.items[i - 1].outcome == VERDICT_DONE)
+        if (s->revisions.items[i - 1].outcome == OUTCOME_DONE)
             return true;
     return false;
 }
@@ -259,28 +259,28 @@ static const char *what_is_awaited(struct plan *p, const struct census *c,
     return text;
 }
 
-static void judge_tasks(struct plan *p, const struct census *c, struct change_verdict *v)
+static void judge_tasks(struct plan *p, const struct census *c, struct change_outcome *v)
 {
     /* A global job that has run nowhere has not done its work. */
     bool lacks_nodes = c->wanted == 0 && c->s->spec.mode.global_job != NULL;
     char text[AHEAD_TEXT_MAX];
 
     if (c->settled == c->wanted && c->live == c->wanted && !lacks_nodes)
-        v->state = VERDICT_DONE;
+        v->state = OUTCOME_DONE;
     else if (c->given_up != NULL)
-        conclude(v, VERDICT_FAILED, "a task has ended and is not restarted: %s",
+        conclude(v, OUTCOME_FAILED, "a task has ended and is not restarted: %s",
                  error_of(c->given_up));
     else if (c->crashed != NULL)
-        conclude(v, VERDICT_FAILED, "a task has failed %d times in a row: %s", CRASHES_MAX,
+        conclude(v, OUTCOME_FAILED, "a task has failed %d times in a row: %s", CRASHES_MAX,
                  error_of(c->crashed));
     else if (is_overdue(p, c))
-        conclude(v, VERDICT_FAILED, "no progress within the deadline: %s",
+        conclude(v, OUTCOME_FAILED, "no progress within the deadline: %s",
                  lacks_nodes ? "no node suits the job" : what_is_awaited(p, c, text));
     else
-        conclude(v, VERDICT_IN_PROGRESS, "%" PRIu64 " of %" PRIu64 " tasks %s", c->settled,
+        conclude(v, OUTCOME_IN_PROGRESS, "%" PRIu64 " of %" PRIu64 " tasks %s", c->settled,
                  c->wanted,
                  service_is_job(&c->s->spec) ? "have completed" : "have run for the monitor time");
-    v->may_recover = v->state == VERDICT_FAILED && c->given_up == NULL;
+    v->may_recover = v->state == OUTCOME_FAILED && c->given_up == NULL;
 }
 
 /* --- The change */
@@ -297,24 +297,24 @@ static bool is_revert(const struct service *s)
            s->update_status->state == UPDATE_ROLLBACK_COMPLETED;
 }
 
-static void conclude_reverted(const struct service *s, uint64_t revert, struct change_verdict *v)
+static void conclude_reverted(const struct service *s, uint64_t revert, struct change_outcome *v)
 {
     const struct revision *failed = revision_find(s, revert - 1);
 
-    conclude(v, VERDICT_ROLLED_BACK, "%s",
+    conclude(v, OUTCOME_ROLLED_BACK, "%s",
              str_or(failed == NULL ? NULL : failed->reason, "the update failed"));
 }
 
-static void judge_update(struct plan *p, const struct census *c, struct change_verdict *v)
+static void judge_update(struct plan *p, const struct census *c, struct change_outcome *v)
 {
     const struct update_status *u = c->s->update_status;
 
     if (canary_is_active(c->s) &&
         (u == NULL || u->state == UPDATE_UPDATING)) { /* canary.c ends it */
-        bool is_held = c->s->canary->is_proven && !canary_has_check(&c->s->spec);
+        bool awaits_promotion = c->s->canary->is_proven && !canary_has_check(&c->s->spec);
 
         v->wanted = canary_count(&c->s->spec);
-        conclude(v, is_held ? VERDICT_ON_HOLD : VERDICT_IN_PROGRESS, "%s",
+        conclude(v, awaits_promotion ? OUTCOME_AWAITING_PROMOTION : OUTCOME_IN_PROGRESS, "%s",
                  u == NULL ? "the canaries are starting" : str_or_empty(u->message));
         return;
     }
@@ -324,39 +324,39 @@ static void judge_update(struct plan *p, const struct census *c, struct change_v
         return;
     case UPDATE_PAUSED:
     case UPDATE_ROLLBACK_PAUSED:
-        v->state = u->state == UPDATE_PAUSED ? VERDICT_PAUSED : VERDICT_FAILED;
-        verdict_blame(p, c->s, u->message, v);
+        v->state = u->state == UPDATE_PAUSED ? OUTCOME_PAUSED : OUTCOME_FAILED;
+        outcome_blame(p, c->s, u->message, v);
         return;
     case UPDATE_UPDATING:
     case UPDATE_ROLLBACK_STARTED:
         if (update_ignores_failures(c->s)) /* then update.c never ends it */
             judge_tasks(p, c, v);
-        if (v->state != VERDICT_FAILED)
-            conclude(v, VERDICT_IN_PROGRESS, "%s", str_or_empty(u->message));
+        if (v->state != OUTCOME_FAILED)
+            conclude(v, OUTCOME_IN_PROGRESS, "%s", str_or_empty(u->message));
         return;
     case UPDATE_COMPLETED:
     case UPDATE_ROLLBACK_COMPLETED:
-        v->state = VERDICT_DONE;
+        v->state = OUTCOME_DONE;
         if (update_ignores_failures(c->s))
             judge_tasks(p, c, v);
         return;
     }
 }
 
-struct change_verdict service_verdict(struct plan *p, const struct service *s)
+struct change_outcome service_outcome(struct plan *p, const struct service *s)
 {
     const struct revision *now = revision_present(s);
     struct census c = take_census(p, s);
-    struct change_verdict v = { .revision = s->spec_version, .done = c.done, .wanted = c.wanted };
+    struct change_outcome v = { .revision = s->spec_version, .done = c.done, .wanted = c.wanted };
 
-    if ((now != NULL && now->outcome == VERDICT_DONE) || periodic_is_wanted(&s->spec)) {
-        conclude(&v, VERDICT_DONE, "%s", now == NULL ? "" : str_or_empty(now->reason));
+    if ((now != NULL && now->outcome == OUTCOME_DONE) || periodic_is_wanted(&s->spec)) {
+        conclude(&v, OUTCOME_DONE, "%s", now == NULL ? "" : str_or_empty(now->reason));
     } else {
         judge_update(p, &c, &v);
-        if (v.state == VERDICT_DONE && now != NULL && !allow_is_in_force(p, s))
-            conclude(&v, VERDICT_IN_PROGRESS, "%s", "the nodes are applying its network rules");
+        if (v.state == OUTCOME_DONE && now != NULL && !allow_is_in_force(p, s))
+            conclude(&v, OUTCOME_IN_PROGRESS, "%s", "the nodes are applying its network rules");
     }
-    if (v.state == VERDICT_DONE && is_revert(s))
+    if (v.state == OUTCOME_DONE && is_revert(s))
         conclude_reverted(s, s->spec_version, &v);
     return v;
 }
@@ -375,13 +375,13 @@ static bool is_forgotten(const struct service *s, uint64_t revision)
     return s->revisions.count < 2 || s->revisions.items[1].number > revision;
 }
 
-struct change_verdict verdict_of_revision(struct plan *p, const struct service *s,
+struct change_outcome outcome_of_revision(struct plan *p, const struct service *s,
                                           uint64_t revision)
 {
-    struct change_verdict v = service_verdict(p, s);
+    struct change_outcome v = service_outcome(p, s);
 
     if (is_forgotten(s, revision)) {
-        conclude(&v, VERDICT_UNKNOWN, "revision %" PRIu64 " is no longer in the history", revision);
+        conclude(&v, OUTCOME_UNKNOWN, "revision %" PRIu64 " is no longer in the history", revision);
         return v;
     }
     for (size_t i = 0; i < s->revisions.count; i++) {
@@ -393,11 +393,11 @@ struct change_verdict verdict_of_revision(struct plan *p, const struct service *
         if (r->cause == REVISION_REVERT && is_past)
             conclude_reverted(s, r->number, &v);
         else if (is_later && r->cause == REVISION_ROLLBACK)
-            conclude(&v, VERDICT_ROLLED_BACK, "a user asked for that");
+            conclude(&v, OUTCOME_ROLLED_BACK, "a user asked for that");
         else if (is_later && !r->carries_on && r->cause != REVISION_REVERT)
-            conclude(&v, VERDICT_REPLACED, "revision %" PRIu64 " took its place", r->number);
-        else if (is_past && r->outcome == VERDICT_DONE)
-            conclude(&v, VERDICT_DONE, "%s", str_or_empty(r->reason));
+            conclude(&v, OUTCOME_REPLACED, "revision %" PRIu64 " took its place", r->number);
+        else if (is_past && r->outcome == OUTCOME_DONE)
+            conclude(&v, OUTCOME_DONE, "%s", str_or_empty(r->reason));
         else
             continue;
         break;
@@ -405,37 +405,37 @@ struct change_verdict verdict_of_revision(struct plan *p, const struct service *
     return v;
 }
 
-int verdict_read(const struct store *store, wall_ns now, const struct service *s, uint64_t revision,
-                 struct change_verdict *out)
+int outcome_read(const struct store *store, wall_ns now, const struct service *s, uint64_t revision,
+                 struct change_outcome *out)
 {
     struct plan p;
     int rc;
 
     plan_init(&p, store, (struct control_time){ .wall = now }, NULL); /* it makes nothing */
-    *out = (struct change_verdict){ .revision = s->spec_version };
+    *out = (struct change_outcome){ .revision = s->spec_version };
     if (work_begin(WORK_EXPLAIN, &s->id, s->spec_version))
-        *out = verdict_of_revision(&p, s, revision == 0 ? s->spec_version : revision);
+        *out = outcome_of_revision(&p, s, revision == 0 ? s->spec_version : revision);
     else
-        conclude(out, VERDICT_FAILED, "%s", work_set_aside_text(WORK_EXPLAIN));
+        conclude(out, OUTCOME_FAILED, "%s", work_set_aside_text(WORK_EXPLAIN));
     work_end();
     rc = p.err;
     plan_deinit(&p);
     return rc;
 }
 
-void verdict_record(struct plan *p, const struct id *service_id)
+void outcome_record(struct plan *p, const struct id *service_id)
 {
     const struct service *s = plan_get_service(p, service_id);
     const struct revision *now = revision_present(s);
-    char warning[VERDICT_REASON_LEN_MAX + 1];
-    enum verdict_state state;
+    char warning[OUTCOME_REASON_LEN_MAX + 1];
+    enum outcome_state state;
     struct service *edited;
     struct revision *last;
 
-    if (now == NULL || now->outcome == VERDICT_DONE)
+    if (now == NULL || now->outcome == OUTCOME_DONE)
         return;
-    state = service_verdict(p, s).state;
-    if (p->err != 0 || (state != VERDICT_DONE && state != VERDICT_ROLLED_BACK))
+    state = service_outcome(p, s).state;
+    if (p->err != 0 || (state != OUTCOME_DONE && state != OUTCOME_ROLLED_BACK))
         return;
     allow_name_unconfirmed(p, s, warning, sizeof(warning));
     revision_mend_text(warning);
@@ -443,7 +443,7 @@ void verdict_record(struct plan *p, const struct id *service_id)
     if (edited == NULL)
         return;
     last = &edited->revisions.items[edited->revisions.count - 1];
-    last->outcome = VERDICT_DONE;
+    last->outcome = OUTCOME_DONE;
     if (warning[0] != '\0' && str_set(&last->reason, warning) < 0)
         p->err = -ENOMEM;
 }

@@ -10,36 +10,37 @@
 
 #include "node/control/plan/plan.h"
 
-struct change_verdict {
-    enum verdict_state state;
+struct change_outcome {
+    enum outcome_state state;
     uint64_t revision;                       /* the service's spec_version */
     uint64_t done, wanted;                   /* tasks that are ready; of a job, completed */
     bool may_recover;                        /* it has failed, but its tasks are still tried */
-    char reason[VERDICT_REASON_LEN_MAX + 1]; /* for people; if it is done, a warning or empty */
+    char reason[OUTCOME_REASON_LEN_MAX + 1]; /* for people; if it is done, a warning or empty */
 };
 
 /* Of the last change. Asks for a turn when time alone would change it. p->err: no memory. */
-struct change_verdict service_verdict(struct plan *p, const struct service *s);
+struct change_outcome service_outcome(struct plan *p, const struct service *s);
 
 /* Of the change that made `revision`. Scaling and automatic changes after it carry it on.
- * VERDICT_UNKNOWN: it has left the history. */
-struct change_verdict verdict_of_revision(struct plan *p, const struct service *s,
+ * OUTCOME_UNKNOWN: it has left the history. */
+struct change_outcome outcome_of_revision(struct plan *p, const struct service *s,
                                           uint64_t revision);
 
 /* The same outside of a turn; revision 0 is the last.  -ENOMEM */
-NODISCARD int verdict_read(const struct store *store, wall_ns now, const struct service *s,
-                           uint64_t revision, struct change_verdict *out);
+NODISCARD int outcome_read(const struct store *store, wall_ns now, const struct service *s,
+                           uint64_t revision, struct change_outcome *out);
 
 /* The leader's part: stores "done". */
-void verdict_record(struct plan *p, const struct id *service_id);
+void outcome_record(struct plan *p, const struct id *service_id);
 
 /* `cause`, and the error of the last task of the present spec that has failed. */
-void verdict_blame(struct plan *p, const struct service *s, const char *cause,
-                   struct change_verdict *out);
+void outcome_blame(struct plan *p, const struct service *s, const char *cause,
+                   struct change_outcome *out);
 
-static inline bool verdict_is_bad(enum verdict_state state)
+static inline bool outcome_is_bad(enum outcome_state state)
 {
-    return state != VERDICT_IN_PROGRESS && state != VERDICT_DONE && state != VERDICT_ON_HOLD;
+    return state != OUTCOME_IN_PROGRESS && state != OUTCOME_DONE &&
+           state != OUTCOME_AWAITING_PROMOTION;
 }
 
 #endif /* NODE_CONTROL_TASKS_OUTCOME_H */

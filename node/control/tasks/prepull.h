@@ -7,7 +7,7 @@
  *
  * A slot does not wait if its task serves nobody, or if its node cannot take the new task or is too old to
  * answer. A failed fetch becomes a rejected task in the history, which is what a new task without its image
- * would have been: the update counts it, the verdict quotes it, and the scheduler avoids its node. */
+ * would have been: the update counts it, the outcome quotes it, and the scheduler avoids its node. */
 #ifndef NODE_CONTROL_TASKS_PREPULL_H
 #define NODE_CONTROL_TASKS_PREPULL_H
 

@@ -405,7 +405,7 @@ void replace_advance(struct plan *p, const struct service *s, struct slots *slot
 
 /* --- Nodes without room for both tasks */
 
-static bool is_at_limit(const struct verdicts *v, const struct id *node)
+static bool is_at_limit(const struct filter_results *v, const struct id *node)
 {
     for (size_t i = 0; i < v->count; i++)
         if (id_equal(&v->items[i].node->id, node))
@@ -425,7 +425,7 @@ void replace_make_room(struct plan *p, const struct service *s, struct schedule 
                        struct slots *slots)
 {
     const struct placement *placement = s->spec.task.placement;
-    struct verdicts verdicts = { 0 }; /* the same for all new tasks */
+    struct filter_results results = { 0 }; /* the same for all new tasks */
 
     if (schedule == NULL || placement == NULL || placement->max_replicas == 0)
         return;
@@ -435,9 +435,9 @@ void replace_make_room(struct plan *p, const struct service *s, struct schedule 
 
         if (!lacks_a_place(p, s, slot))
             continue;
-        if (verdicts.count == 0)
-            verdicts = schedule_verdicts(schedule, p, plan_get_task(p, &slot->live));
-        if (!is_at_limit(&verdicts, &plan_get_task(p, &slot->older)->node_id))
+        if (results.count == 0)
+            results = schedule_filter_results(schedule, p, plan_get_task(p, &slot->live));
+        if (!is_at_limit(&results, &plan_get_task(p, &slot->older)->node_id))
             continue;
         stop_old(p, slot);
         t = plan_edit_task(p, &slot->live);

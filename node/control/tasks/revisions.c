@@ -31,7 +31,7 @@ void revision_mend_text(char *text)
 static const struct revision *last_done(const struct revision_list *all)
 {
     for (size_t i = all->count; i-- > 0;)
-        if (all->items[i].outcome == VERDICT_DONE)
+        if (all->items[i].outcome == OUTCOME_DONE)
             return &all->items[i];
     return NULL;
 }
@@ -84,27 +84,27 @@ static int keep_spec(const struct service_spec *spec, struct revision *r)
     return rc == -ENOMEM ? rc : 0; /* one that is too large is not kept */
 }
 
-static int end_present(struct service *s, const struct change_verdict *v, enum revision_cause next)
+static int end_present(struct service *s, const struct change_outcome *v, enum revision_cause next)
 {
     struct revision *r = revision_present(s) != NULL ? &s->revisions.items[s->revisions.count - 1]
                                                      : LIST_ADD(&s->revisions);
-    bool is_open = v->state == VERDICT_IN_PROGRESS || v->state == VERDICT_ON_HOLD;
+    bool is_open = v->state == OUTCOME_IN_PROGRESS || v->state == OUTCOME_AWAITING_PROMOTION;
 
     if (r == NULL)
         return -ENOMEM;
     r->number = s->spec_version;
     if (next == REVISION_REVERT || (next == REVISION_ROLLBACK && is_open))
-        r->outcome = VERDICT_ROLLED_BACK;
-    else if (v->state == VERDICT_ROLLED_BACK) /* that was the revision before it */
-        r->outcome = VERDICT_DONE;
+        r->outcome = OUTCOME_ROLLED_BACK;
+    else if (v->state == OUTCOME_ROLLED_BACK) /* that was the revision before it */
+        r->outcome = OUTCOME_DONE;
     else
-        r->outcome = is_open ? VERDICT_REPLACED : v->state;
-    if (!is_open && r->outcome != VERDICT_DONE && str_set(&r->reason, v->reason) < 0)
+        r->outcome = is_open ? OUTCOME_REPLACED : v->state;
+    if (!is_open && r->outcome != OUTCOME_DONE && str_set(&r->reason, v->reason) < 0)
         return -ENOMEM;
     return keep_spec(&s->spec, r);
 }
 
-int revision_begin(struct service *s, const struct change_verdict *before,
+int revision_begin(struct service *s, const struct change_outcome *before,
                    struct revision_start start)
 {
     char author[REVISION_AUTHOR_LEN_MAX + 1];

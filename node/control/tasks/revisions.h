@@ -21,9 +21,9 @@ struct revision_start {
     bool carries_on;
 };
 
-/* Ends the present revision with the verdict `before`, and counts spec_version up. Call it before the
+/* Ends the present revision with the outcome `before`, and counts spec_version up. Call it before the
  * spec is changed; for a new service `before` is NULL.  -ENOMEM */
-NODISCARD int revision_begin(struct service *s, const struct change_verdict *before,
+NODISCARD int revision_begin(struct service *s, const struct change_outcome *before,
                              struct revision_start start);
 
 /* The caller owns *out. It has no registry login.  ERR_NOT_FOUND: it is not kept; -ENOMEM */

@@ -424,7 +424,7 @@ void service_reconcile(struct plan *p, struct allocator *a, struct schedule **sc
     replace_advance(p, s, &slots); /* new tasks have their nodes now */
     if (p->is_unfinished)
         return;
-    verdict_record(p, service_id);
+    outcome_record(p, service_id);
     history_trim(p, service_id);
     if (!id_is_none(&s->checks))
         canary_check_expire(p, s);

@@ -67,7 +67,7 @@ size_t slot_end(const struct tasks_view *tasks, size_t begin)
     return end;
 }
 
-/* --- Places */
+/* --- Slots */
 
 /* The newer of two live tasks is the slot's. Tasks from a manager of 0.1 name no predecessor. */
 static bool is_newer(const struct task *a, const struct task *b)

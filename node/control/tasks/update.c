@@ -211,7 +211,7 @@ void update_set_status(struct plan *p, const struct id *service_id, enum update_
 static void roll_back(struct plan *p, const struct id *service_id, const char *why)
 {
     struct service *s = plan_edit_service(p, service_id);
-    struct change_verdict failed = { .state = VERDICT_ROLLED_BACK };
+    struct change_outcome failed = { .state = OUTCOME_ROLLED_BACK };
     struct service_spec *previous;
 
     if (s == NULL)
@@ -220,7 +220,7 @@ static void roll_back(struct plan *p, const struct id *service_id, const char *w
         update_set_status(p, service_id, UPDATE_PAUSED, why);
         return;
     }
-    verdict_blame(p, s, why, &failed);
+    outcome_blame(p, s, why, &failed);
     if (revision_begin(s, &failed,
                        (struct revision_start){ .cause = REVISION_REVERT, .at = p->now.wall }) <
         0) {

@@ -33,16 +33,16 @@ static bool has_code(const json_t *reason, const char *code)
     return text_is(reason, "Code", code);
 }
 
-static void judge_reason(const json_t *reason, bool is_fatal, struct stack_verdict *v)
+static void judge_reason(const json_t *reason, bool is_fatal, struct stack_outcome *v)
 {
     if (v->obstacles++ == 0 || (is_fatal && !v->has_failed))
         v->message = text_at(reason, "Message");
     v->has_failed |= is_fatal;
 }
 
-struct stack_verdict stack_judge(const json_t *why, bool was_changed)
+struct stack_outcome stack_judge(const json_t *why, bool was_changed)
 {
-    struct stack_verdict v = { .message = "waiting for its tasks" };
+    struct stack_outcome v = { .message = "waiting for its tasks" };
 
     EACH_ITEM (slot, at(why, "Places")) {
         bool has_ended = has_code(slot.value, "given_up");
@@ -122,7 +122,7 @@ static mono_ns monitor_time(const struct rollout *r, const struct stack_step *s)
     return given == NULL ? MONITOR_NS : (mono_ns)json_integer_value(given);
 }
 
-static bool act_on(const struct rollout *r, struct stack_step *s, const struct stack_verdict *v)
+static bool act_on(const struct rollout *r, struct stack_step *s, const struct stack_outcome *v)
 {
     struct step_times *t = &r->times[s - r->deploy.steps.items];
     struct step_news news = { STEP_WAITING, v->obstacles, v->message };
@@ -150,7 +150,7 @@ static bool poll_step(const struct rollout *r, struct stack_step *s)
 {
     json_auto_t *why = stack_api_get(r->api, "services", s->name, "/why");
     bool is_good = why != NULL && mark_outdated(r->api, s, why);
-    struct stack_verdict v = stack_judge(why, s->is_changed);
+    struct stack_outcome v = stack_judge(why, s->is_changed);
 
     return is_good && (!s->is_job || count_unfinished(r->api, s, &v.obstacles)) && act_on(r, s, &v);
 }

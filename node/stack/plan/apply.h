@@ -14,12 +14,12 @@ bool stack_apply_deploy(struct stack_api *api, const struct stack_plan *plan,
 bool stack_apply_rollback(struct stack_api *api, const struct stack_plan *plan,
                           const struct stack_settings *settings);
 
-/* From the answer to /services/ID/why: such managers have no verdicts. Pure. */
-struct stack_verdict {
+/* From the answer to /services/ID/why: such managers have no outcomes. Pure. */
+struct stack_outcome {
     size_t obstacles;    /* 0: the service is ready */
     bool has_failed;     /* it will not become ready by itself */
     const char *message; /* of the main obstacle; borrowed */
 };
-struct stack_verdict stack_judge(const json_t *why, bool was_changed);
+struct stack_outcome stack_judge(const json_t *why, bool was_changed);
 
 #endif /* NODE_STACK_PLAN_APPLY_H */

@@ -34,7 +34,7 @@ struct stack_submission {
 json_int_t stack_submit(struct stack_api *api, const struct stack_plan *plan, const json_t *status,
                         struct stack_submission *s);
 
-/* Prints the progress until there is a verdict; with `detaches` until all specs are sent. */
+/* Prints the progress until there is an outcome; with `detaches` until all specs are sent. */
 bool stack_follow(struct stack_api *api, const char *name, json_int_t revision, bool detaches);
 
 #endif /* NODE_STACK_PLAN_DEPLOY_H */

@@ -1,7 +1,7 @@
 // The sections that list one kind of object. Each takes the objects, and applies the filter.
 import { h, joined, matches, plural, set, shortImage, size, withCode } from './elements.js';
 import { lastLine } from './logs.js';
-import { VERDICTS, ago, cluster, current, sum } from './model.js';
+import { OUTCOMES, ago, cluster, current, sum } from './model.js';
 import { anchor, badge, bar, between, empty, links, linkTo, list, pressure, section, table } from './parts.js';
 import { usageCells } from './usage.js';
 
@@ -86,7 +86,7 @@ export function history(stack) {
   const changes = r => [...r.Changes.map(changeText), r.ChangesLeftOut && `${r.ChangesLeftOut} more`].filter(Boolean);
   const found = stack.Revisions.filter(r => matches(r.State, r.Author, r.Reason, r.Changes ? changes(r) : [])).reverse();
   if (!stack.last) return section('History', '', empty('Only `shoal stack deploy` keeps a history.'));
-  return list('History', '', found.map(r => [badge(VERDICTS[r.State] ?? ['idle', r.State]),
+  return list('History', '', found.map(r => [badge(OUTCOMES[r.State] ?? ['idle', r.State]),
     h('p', h('b', `Revision ${r.Revision} `),
       set(h('span.soft', joined(cause(r), r.Author, ago(r.Created))), { title: new Date(r.Created).toLocaleString() })),
     r.Reason && h('p', r.Reason), r.Changes && h('p.soft', joined(...changes(r)) || 'no service changed')]));

@@ -26,16 +26,16 @@ export function ago(time) {
 
 // --- States
 
-export const VERDICTS = {
+export const OUTCOMES = {
   done: ['good', 'done'], in_progress: ['busy', 'deploying'], paused: ['bad', 'paused'], failed: ['bad', 'failed'],
   rolled_back: ['warn', 'rolled back'], held: ['warn', 'held'], replaced: ['idle', 'replaced'],
 };
 const UPDATES = {
-  updating: ['busy', 'updating'], paused: VERDICTS.paused,
-  rollback_started: ['warn', 'rollback'], rollback_paused: VERDICTS.paused,
+  updating: ['busy', 'updating'], paused: OUTCOMES.paused,
+  rollback_started: ['warn', 'rollback'], rollback_paused: OUTCOMES.paused,
 };
 const updateOf = ({ Update, Why }) =>
-  UPDATES[Update?.State] && (['failed', 'held'].includes(Why.Verdict) ? VERDICTS[Why.Verdict] : UPDATES[Update.State]);
+  UPDATES[Update?.State] && (['failed', 'held'].includes(Why.Verdict) ? OUTCOMES[Why.Verdict] : UPDATES[Update.State]);
 
 const hasFailed = task => task.State === 'failed' || task.State === 'rejected';
 
@@ -47,7 +47,7 @@ function isRestarting(t, now) {
 
 function taskState(t, now) {
   const tones = { running: 'good', pending: 'warn', failed: 'bad', rejected: 'bad', complete: 'idle' };
-  const backsOff = t.service.Why.Places.some(place => place.TaskID === t.ID && place.Code === 'backs_off');
+  const backsOff = t.service.Why.Places.some(slot => slot.TaskID === t.ID && slot.Code === 'backs_off');
   if (t.State === 'running' && t.node?.State === 'down') return ['bad', 'lost'];
   if (t.State === 'running' && !t.Current) return ['idle', 'stopping'];
   if (t.Current && !hasFailed(t) && t.State !== 'complete' && (backsOff || isRestarting(t, now))) return ['bad', 'restarting'];
@@ -55,7 +55,7 @@ function taskState(t, now) {
 }
 
 function serviceState(s) {
-  const has = (...codes) => s.Why.Places.some(place => codes.includes(place.Code));
+  const has = (...codes) => s.Why.Places.some(slot => codes.includes(slot.Code));
   const fails = has('backs_off', 'given_up', 'image_missing') || s.tasks.some(t => t.state[1] === 'restarting');
   if (updateOf(s) && !(fails && updateOf(s) === UPDATES.updating)) return updateOf(s);
   if (fails) return ['bad', 'failing'];
@@ -73,8 +73,8 @@ function nodeState(n) {
 
 // The worse of its last deploy and its worst service.
 function stackState(stack) {
-  const deploy = VERDICTS[stack.last?.State], states = stack.services.map(s => s.state);
-  if (deploy && deploy !== VERDICTS.done) states.unshift(deploy);
+  const deploy = OUTCOMES[stack.last?.State], states = stack.services.map(s => s.state);
+  if (deploy && deploy !== OUTCOMES.done) states.unshift(deploy);
   return states.sort((a, b) => byTone({ state: a }, { state: b }))[0] ?? ['idle', 'empty'];
 }
 
@@ -139,7 +139,7 @@ function linkOperations(data) {
     Done: current(s).filter(t => !t.Outdated && t.State === 'running').length, Total: s.Desired, Unit: 'tasks',
   }));
   for (const op of data.Operations) {
-    const state = op.State === 'in_progress' ? ['busy', 'in progress'] : VERDICTS[op.State] ?? ['idle', op.State];
+    const state = op.State === 'in_progress' ? ['busy', 'in progress'] : OUTCOMES[op.State] ?? ['idle', op.State];
     Object.assign(op, { Name: op.Target, state, subject: data.byId.get(op.TargetID) });
   }
   data.Operations.sort(worstFirst);

@@ -1,4 +1,4 @@
-"""A manager without verdicts, whose leader is slow to begin an update: service_wait.py SHOAL DIRECTORY"""
+"""A manager without outcomes, whose leader is slow to begin an update: service_wait.py SHOAL DIRECTORY"""
 import json
 import socketserver
 import subprocess

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# `shoal service update` waits for the verdict of its change, and exits by it; also with an older manager.
+# `shoal service update` waits for the outcome of its change, and exits by it; also with an older manager.
 set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
@@ -22,7 +22,7 @@ say "-- an update that fails says so, also when it is repeated"
 expect_exit 0 shoal 1 service create --name app --update-monitor 1ms --restart-delay 100ms --stop-signal KILL web:1 sleep 1d
 expect_error 'the change is paused' shoal 1 service update --entrypoint /missing app
 expect_error 'the change has failed' shoal 1 service update --entrypoint /missing app
-shoal 1 service why app | grep -q '^its last change has failed' || fail "why names no verdict"
+shoal 1 service why app | grep -q '^its last change has failed' || fail "why names no outcome"
 expect_error 'must be a number from 1 to 3' shoal 1 service rollback --to 4 app
 expect_exit 0 shoal 1 service rollback --to 1 app
 expect_error 'the change was rolled back' shoal 1 service update --update-failure-action rollback --entrypoint /missing app

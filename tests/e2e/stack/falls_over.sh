@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A deploy whose manager fails while it waits gets its verdict from another manager of the context.
+# A deploy whose manager fails while it waits gets its outcome from another manager of the context.
 set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh

@@ -1,4 +1,4 @@
-/* From the JSON of a deploy to its verdict: without nodes nothing runs, but it must end. */
+/* From the JSON of a deploy to its outcome: without nodes nothing runs, but it must end. */
 #include "base/check.h"
 #include "node/control/stacks/stacks.h"
 

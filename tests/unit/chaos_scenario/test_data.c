@@ -121,7 +121,7 @@ TEST(test_a_stack_has_services_beside_those_of_the_scenario)
 
 /* --- Values */
 
-static void write_at(unsigned second, enum outcome outcome)
+static void write_at(unsigned second, enum answer_kind outcome)
 {
     ledger_end(&ledger, ledger_begin(&ledger, 1, at(second)), outcome, at(second) + 10);
 }
@@ -133,10 +133,10 @@ static void list_at(unsigned second, const char *answer)
 
 TEST(test_unknown_values_may_be_there_or_not)
 {
-    write_at(1, OUTCOME_UNKNOWN);
-    write_at(1, OUTCOME_UNKNOWN);
-    write_at(1, OUTCOME_FAILED);
-    write_at(2, OUTCOME_OK);
+    write_at(1, ANSWER_UNKNOWN);
+    write_at(1, ANSWER_UNKNOWN);
+    write_at(1, ANSWER_FAILED);
+    write_at(2, ANSWER_OK);
     list_at(2, ""); /* at the same time as the write */
     list_at(60, "[{\"id\":1,\"n\":1000002},{\"n\":1000004,\"time\":21000004}]");
     judge_ledger(&r, VALUES, &ledger);
@@ -147,10 +147,10 @@ TEST(test_unknown_values_may_be_there_or_not)
 
 TEST(test_lost_values_are_reported_with_time_and_fault)
 {
-    write_at(1, OUTCOME_OK);
-    write_at(2, OUTCOME_UNKNOWN);
+    write_at(1, ANSWER_OK);
+    write_at(2, ANSWER_UNKNOWN);
     list_at(3, "1000001\n1000002\n");
-    write_at(8, OUTCOME_OK);
+    write_at(8, ANSWER_OK);
     list_at(9, "1000003");
     list_at(30, "1000003");
     judge_ledger(&r, VALUES, &ledger);
@@ -161,8 +161,8 @@ TEST(test_lost_values_are_reported_with_time_and_fault)
 
 TEST(test_values_that_return_or_were_refused_are_resurrected)
 {
-    write_at(1, OUTCOME_OK);
-    write_at(1, OUTCOME_FAILED);
+    write_at(1, ANSWER_OK);
+    write_at(1, ANSWER_FAILED);
     list_at(9, "");
     list_at(30, "1000001 1000002");
     judge_ledger(&r, VALUES, &ledger);
@@ -172,7 +172,7 @@ TEST(test_values_that_return_or_were_refused_are_resurrected)
 
 TEST(test_a_value_listed_twice_is_duplicated)
 {
-    write_at(1, OUTCOME_OK);
+    write_at(1, ANSWER_OK);
     list_at(2, "1000001,1000001");
     judge_ledger(&r, VALUES, &ledger);
     assert_int_equal(record_findings_of(&r, RULE_DATA_DUPLICATED), 1);
@@ -184,7 +184,7 @@ TEST(test_without_a_last_list_nothing_is_ticked)
     struct buf out;
 
     list_at(1, "");
-    write_at(2, OUTCOME_OK);
+    write_at(2, ANSWER_OK);
     judge_ledger(&r, VALUES, &ledger);
     judge_registers(&r);
     judge_runs(&r);
@@ -199,7 +199,7 @@ TEST(test_without_a_last_list_nothing_is_ticked)
     buf_deinit(&out);
 }
 
-static void operate(unsigned second, enum op_kind kind, uint64_t value, enum outcome outcome)
+static void operate(unsigned second, enum op_kind kind, uint64_t value, enum answer_kind outcome)
 {
     record_op(&r, &(struct record_op){ .called = at(second),
                                        .returned = at(second) + 10,
@@ -211,14 +211,14 @@ static void operate(unsigned second, enum op_kind kind, uint64_t value, enum out
 
 TEST(test_a_register_that_forgets_is_found_among_many_unknown_writes)
 {
-    operate(1, OP_SET, 7, OUTCOME_OK);
+    operate(1, OP_SET, 7, ANSWER_OK);
     for (unsigned i = 0; i < 60; i++)
-        operate(2, OP_SET, 100 + i, OUTCOME_UNKNOWN);
-    operate(3, OP_READ, 130, OUTCOME_OK);
-    operate(60, OP_READ, 130, OUTCOME_OK);
+        operate(2, OP_SET, 100 + i, ANSWER_UNKNOWN);
+    operate(3, OP_READ, 130, ANSWER_OK);
+    operate(60, OP_READ, 130, ANSWER_OK);
     judge_data_register(&r, REGISTER);
     assert_true(record_passed(&r));
-    operate(61, OP_READ, 7, OUTCOME_OK);
+    operate(61, OP_READ, 7, ANSWER_OK);
     judge_data_register(&r, REGISTER);
     assert_only_finding(RULE_DATA_REGISTER, "register 0 of db: no order of its 5 operations "
                                             "explains what was read, after 'cut h2' on h2");
@@ -394,7 +394,7 @@ TEST(test_a_start_on_the_copy_that_a_move_has_left_is_found)
 
 TEST(test_a_list_from_before_the_end_ticks_nothing)
 {
-    write_at(1, OUTCOME_OK);
+    write_at(1, ANSWER_OK);
     list_at(2, "1000001");
     judge_ledger(&r, VALUES, &ledger);
     assert_false(is_checked(RULE_DATA_LOST));
@@ -403,14 +403,14 @@ TEST(test_a_list_from_before_the_end_ticks_nothing)
 
 TEST(test_a_register_is_ticked_only_if_each_key_was_read_at_the_end)
 {
-    operate(1, OP_SET, 7, OUTCOME_OK);
-    operate(2, OP_READ, 7, OUTCOME_OK);
-    operate(60, OP_READ, 0, OUTCOME_OK);
+    operate(1, OP_SET, 7, ANSWER_OK);
+    operate(2, OP_READ, 7, ANSWER_OK);
+    operate(60, OP_READ, 0, ANSWER_OK);
     r.ops[2].key = 1;
     judge_data_register(&r, REGISTER);
     assert_false(is_checked(RULE_DATA_REGISTER));
     assert_true(r.incomplete);
-    operate(61, OP_READ, 7, OUTCOME_OK);
+    operate(61, OP_READ, 7, ANSWER_OK);
     judge_data_register(&r, REGISTER);
     assert_true(is_checked(RULE_DATA_REGISTER));
 }
@@ -441,7 +441,7 @@ TEST(test_the_earliest_finding_need_not_be_the_first_recorded)
 static void fail_every_other_second(unsigned from, unsigned to)
 {
     for (unsigned i = from; i < to; i++) {
-        operate(i, OP_READ, 0, i % 2 == 0 ? OUTCOME_FAILED : OUTCOME_OK);
+        operate(i, OP_READ, 0, i % 2 == 0 ? ANSWER_FAILED : ANSWER_OK);
         record_opinion(&r, &(struct record_opinion){ at(i), true, true });
     }
 }

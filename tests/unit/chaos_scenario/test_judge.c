@@ -41,7 +41,7 @@ static int tear_down(UNUSED void **state)
 }
 
 /* `tenth` of a second after the beginning, answered after 10 ms. */
-static struct record_op op_at(uint64_t tenth, unsigned probe, enum outcome outcome)
+static struct record_op op_at(uint64_t tenth, unsigned probe, enum answer_kind outcome)
 {
     struct record_op op = { .called = r.began + tenth * 100 * NS_PER_MS, .probe = (uint16_t)probe };
 
@@ -51,7 +51,7 @@ static struct record_op op_at(uint64_t tenth, unsigned probe, enum outcome outco
     return op;
 }
 
-static void record_requests(uint64_t from, uint64_t to, enum outcome outcome)
+static void record_requests(uint64_t from, uint64_t to, enum answer_kind outcome)
 {
     for (uint64_t i = from; i < to; i++) {
         struct record_op op = op_at(i, 0, outcome);
@@ -64,9 +64,9 @@ TEST(test_lost_requests_and_outages_are_counted)
 {
     struct probe_summary s;
 
-    record_requests(0, 50, OUTCOME_OK);
-    record_requests(50, 60, OUTCOME_FAILED);
-    record_requests(60, 100, OUTCOME_OK);
+    record_requests(0, 50, ANSWER_OK);
+    record_requests(50, 60, ANSWER_FAILED);
+    record_requests(60, 100, ANSWER_OK);
     summarize(&r, 0, r.began, r.ended, &s);
     assert_int_equal(s.sent, 100);
     assert_int_equal(s.failed, 10);
@@ -133,21 +133,21 @@ static bool has_all_but_7(const void *ctx, unsigned client, uint32_t number)
 TEST(test_only_acknowledged_writes_must_be_there)
 {
     for (uint64_t i = 0; i < 10; i++) {
-        struct record_op op = op_at(i, 1, i == 7 ? OUTCOME_UNKNOWN : OUTCOME_OK);
+        struct record_op op = op_at(i, 1, i == 7 ? ANSWER_UNKNOWN : ANSWER_OK);
 
         op.kind = OP_WRITE;
         record_op(&r, &op);
     }
     judge_writes(&r, 1, has_all_but_7, NULL);
     assert_int_equal(record_findings_of(&r, RULE_WRITES), 0);
-    r.ops[7].outcome = OUTCOME_OK;
+    r.ops[7].outcome = ANSWER_OK;
     judge_writes(&r, 1, has_all_but_7, NULL);
     assert_int_equal(record_findings_of(&r, RULE_WRITES), 1);
 }
 
 TEST(test_a_stale_read_of_a_register_is_found)
 {
-    struct record_op change = op_at(1, 2, OUTCOME_OK), read = op_at(3, 2, OUTCOME_OK);
+    struct record_op change = op_at(1, 2, ANSWER_OK), read = op_at(3, 2, ANSWER_OK);
 
     change.kind = OP_CHANGE;
     change.value = 5;
@@ -177,7 +177,7 @@ static void record_a_run(void)
     record_replicas(&r, &(struct record_replicas){ r.began, 0, 1, 1 });
     (void)strcpy(r.services[0], "web");
     r.service_count = 1;
-    record_requests(0, 100, OUTCOME_OK);
+    record_requests(0, 100, ANSWER_OK);
     record_finding(&r, RULE_RECOVERY, 9 * NS_PER_S, "web: <0> of 1 replicas run");
 }
 
@@ -233,9 +233,9 @@ TEST(test_two_reports_are_compared)
     buf_init(&before, REPORT_MAX);
     buf_init(&after, REPORT_MAX);
     buf_init(&out, REPORT_MAX);
-    record_requests(0, 100, OUTCOME_OK);
+    record_requests(0, 100, ANSWER_OK);
     assert_int_equal(report_json(&r, &before), 0);
-    record_requests(0, 4, OUTCOME_FAILED);
+    record_requests(0, 4, ANSWER_FAILED);
     for (size_t i = 0; i < r.op_count; i++)
         r.ops[i].returned += 10 * NS_PER_MS;
     assert_int_equal(report_json(&r, &after), 0);

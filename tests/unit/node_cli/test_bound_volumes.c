@@ -19,12 +19,12 @@ TEST(test_only_the_claims_of_the_node_count)
 }
 
 /* The state of the drain of a node whose only volume has not moved for so many seconds. */
-static enum verdict_state state_after(const struct volume *v, int64_t seconds, const char *message)
+static enum outcome_state state_after(const struct volume *v, int64_t seconds, const char *message)
 {
     const struct node n = { .spec.availability = AVAILABILITY_DRAIN, .status.state = NODE_READY };
     const struct drain_remains left = { .volumes = v, .volume_count = 1 };
     struct operation op = { 0 };
-    enum verdict_state state;
+    enum outcome_state state;
 
     assert_int_equal(operation_init(&op, OPERATION_DRAIN, "h1", ""), 0);
     assert_int_equal(operation_of_drain(&op, &n, &left, seconds * (int64_t)NS_PER_S), 0);
@@ -45,13 +45,13 @@ TEST(test_the_wait_ends_when_a_move_waits_fails_or_never_begins)
     const struct volume failed = { .name = name, .last_move.error = error },
                         rests = { .name = name };
 
-    assert_int_equal(state_after(&moves, 300, NULL), VERDICT_IN_PROGRESS);
-    assert_int_equal(state_after(&waits, 0, NULL), VERDICT_FAILED);
-    assert_int_equal(state_after(&failed, 1, NULL), VERDICT_IN_PROGRESS);
+    assert_int_equal(state_after(&moves, 300, NULL), OUTCOME_IN_PROGRESS);
+    assert_int_equal(state_after(&waits, 0, NULL), OUTCOME_FAILED);
+    assert_int_equal(state_after(&failed, 1, NULL), OUTCOME_IN_PROGRESS);
     assert_int_equal(state_after(&failed, 3, "volume data is still on h1: no space"),
-                     VERDICT_FAILED);
-    assert_int_equal(state_after(&rests, 3, NULL), VERDICT_IN_PROGRESS);
-    assert_int_equal(state_after(&rests, 300, NULL), VERDICT_FAILED);
+                     OUTCOME_FAILED);
+    assert_int_equal(state_after(&rests, 3, NULL), OUTCOME_IN_PROGRESS);
+    assert_int_equal(state_after(&rests, 300, NULL), OUTCOME_FAILED);
 }
 
 TEST(test_a_volume_with_copies_is_read_from_the_answer_of_the_api)

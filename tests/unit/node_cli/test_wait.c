@@ -24,12 +24,12 @@ TEST(test_patience_ends_and_lasts_longer_for_a_reboot)
 
 TEST(test_only_done_and_held_are_a_success)
 {
-    static const enum verdict_state bad[] = { VERDICT_PAUSED, VERDICT_ROLLED_BACK, VERDICT_FAILED,
-                                              VERDICT_REPLACED, VERDICT_UNKNOWN };
+    static const enum outcome_state bad[] = { OUTCOME_PAUSED, OUTCOME_ROLLED_BACK, OUTCOME_FAILED,
+                                              OUTCOME_REPLACED, OUTCOME_UNKNOWN };
 
-    assert_int_equal(wait_exit_status(VERDICT_IN_PROGRESS), WAIT_AGAIN);
-    assert_int_equal(wait_exit_status(VERDICT_DONE), EXIT_OK);
-    assert_int_equal(wait_exit_status(VERDICT_ON_HOLD), EXIT_OK);
+    assert_int_equal(wait_exit_status(OUTCOME_IN_PROGRESS), WAIT_AGAIN);
+    assert_int_equal(wait_exit_status(OUTCOME_DONE), EXIT_OK);
+    assert_int_equal(wait_exit_status(OUTCOME_AWAITING_PROMOTION), EXIT_OK);
     for (size_t i = 0; i < ARRAY_LEN(bad); i++)
         assert_int_equal(wait_exit_status(bad[i]), EXIT_ERROR);
 }

@@ -69,13 +69,13 @@ int change_roll_back(struct world *w, const struct id *service, uint64_t revisio
     return rc;
 }
 
-struct change_verdict change_verdict_of(struct world *w, const struct id *service,
+struct change_outcome change_outcome_of(struct world *w, const struct id *service,
                                         uint64_t revision)
 {
-    struct change_verdict v;
+    struct change_outcome v;
 
     assert_int_equal(
-        verdict_read(w->store, w->now.wall, store_service(w->store, service), revision, &v), 0);
+        outcome_read(w->store, w->now.wall, store_service(w->store, service), revision, &v), 0);
     return v;
 }
 

@@ -1,4 +1,4 @@
-/* Changes of one service, and their verdicts. */
+/* Changes of one service, and their outcomes. */
 #ifndef TESTS_UNIT_NODE_CONTROL_SUPPORT_CHANGE_H
 #define TESTS_UNIT_NODE_CONTROL_SUPPORT_CHANGE_H
 
@@ -15,11 +15,11 @@ int change_submit(struct world *w, const struct id *service, struct service_spec
 /* To the previous spec if `revision` is 0. */
 int change_roll_back(struct world *w, const struct id *service, uint64_t revision);
 
-struct change_verdict change_verdict_of(struct world *w, const struct id *service,
+struct change_outcome change_outcome_of(struct world *w, const struct id *service,
                                         uint64_t revision);
-#define assert_verdict(w, service, wanted) \
+#define assert_outcome(w, service, wanted) \
     assert_string_equal(                   \
-        enum_text(&verdict_state_names, (int)change_verdict_of(w, service, 0).state), wanted)
+        enum_text(&outcome_state_names, (int)change_outcome_of(w, service, 0).state), wanted)
 
 /* Tasks that run, and are meant to. */
 size_t change_running(struct world *w, const struct id *service, const char *image);

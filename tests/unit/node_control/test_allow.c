@@ -186,9 +186,9 @@ TEST(test_a_change_of_rules_is_done_when_the_nodes_have_confirmed_it)
     pass(&w, 10);
     confirm(&w);
     assert_int_equal(update_from(&w, &db, "'Labels':{'shoal.allow':'web:80'}"), 0);
-    assert_verdict(&w, &db, "in_progress");
+    assert_outcome(&w, &db, "in_progress");
     confirm(&w);
-    assert_verdict(&w, &db, "done");
+    assert_outcome(&w, &db, "done");
     world_deinit(&w);
 }
 
@@ -215,8 +215,8 @@ TEST(test_a_change_of_rules_names_the_nodes_that_have_not_confirmed_it)
     control_set_routed_by(w.control, routed_by_all_but_h2, &w);
     assert_int_equal(update_from(&w, &db, "'Labels':{'shoal.allow':'web:80'}"), 0);
     pass(&w, 6);
-    assert_verdict(&w, &db, "done");
-    assert_non_null(strstr(change_verdict_of(&w, &db, 0).reason, "not confirmed by h2;"));
+    assert_outcome(&w, &db, "done");
+    assert_non_null(strstr(change_outcome_of(&w, &db, 0).reason, "not confirmed by h2;"));
     world_deinit(&w);
 }
 
@@ -315,8 +315,8 @@ TEST(test_every_way_to_remove_all_rules_names_the_nodes_that_have_not_confirmed_
         control_set_routed_by(w.control, routed_by_all_but_h2, &w);
         assert_int_equal(ways[i](&w, &db), 0);
         pass(&w, 6);
-        assert_verdict(&w, &db, "done");
-        if (strstr(change_verdict_of(&w, &db, 0).reason, "not confirmed by h2;") == NULL)
+        assert_outcome(&w, &db, "done");
+        if (strstr(change_outcome_of(&w, &db, 0).reason, "not confirmed by h2;") == NULL)
             fail_msg("way %zu gives no warning", i);
         world_deinit(&w);
     }

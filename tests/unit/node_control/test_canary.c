@@ -89,14 +89,14 @@ TEST(test_canaries_hold_for_ever_and_count_after_the_promotion)
     run(&t, 10);
     world_advance(&t.w, 7200 * SECOND);
     run(&t, 2);
-    assert_verdict(&t.w, &t.web, "held");
+    assert_outcome(&t.w, &t.web, "held");
     assert_int_equal(change_running(&t.w, &t.web, "web:1"), 3);
     assert_int_equal(change_running(&t.w, &t.web, "web:2"), 2);
     canary = world_task(&t.w, &t.web, 4)->id;
     assert_int_equal(promote(&t), 0);
-    assert_verdict(&t.w, &t.web, "in_progress");
+    assert_outcome(&t.w, &t.web, "in_progress");
     run(&t, 15);
-    assert_verdict(&t.w, &t.web, "done");
+    assert_outcome(&t.w, &t.web, "done");
     assert_int_equal(change_running(&t.w, &t.web, "web:2"), 3);
     assert_int_equal(world_count(&t.w, &t.web, TASK_RUNNING), 3);
     assert_true(task_is_live(store_task(t.w.store, &canary)));
@@ -110,15 +110,15 @@ TEST(test_a_rollback_removes_only_the_canaries_also_of_a_second_update)
     start(&t);
     deploy(&t, "bad", NULL);
     run(&t, 10);
-    assert_verdict(&t.w, &t.web, "paused");
+    assert_outcome(&t.w, &t.web, "paused");
     assert_int_equal(promote(&t), ERR_CONFLICT);
     deploy(&t, "web:3", NULL);
     run(&t, 12);
-    assert_verdict(&t.w, &t.web, "held");
+    assert_outcome(&t.w, &t.web, "held");
     assert_int_equal(change_running(&t.w, &t.web, "web:3"), 2);
     assert_int_equal(change_roll_back(&t.w, &t.web, 0), 0);
     run(&t, 3);
-    assert_verdict(&t.w, &t.web, "done");
+    assert_outcome(&t.w, &t.web, "done");
     assert_only_old_tasks_run(&t);
     world_deinit(&t.w);
 }
@@ -135,7 +135,7 @@ TEST(test_old_tasks_fail_move_and_scale_with_the_old_spec)
     set_node(&t.w, 1, AVAILABILITY_DRAIN);
     world_change(&t.w, &t.web, 4, "web:2", NULL);
     run(&t, 30);
-    assert_verdict(&t.w, &t.web, "held");
+    assert_outcome(&t.w, &t.web, "held");
     assert_int_equal(change_running(&t.w, &t.web, "web:1"), 4);
     assert_int_equal(change_running(&t.w, &t.web, "web:2"), 2);
     assert_false(task_is_live(store_task(t.w.store, &t.old[1])));
@@ -177,7 +177,7 @@ TEST(test_canaries_that_never_start_pause_the_update)
     deploy(&t, "slow", NULL);
     world_advance(&t.w, 610 * SECOND);
     run(&t, 1);
-    assert_verdict(&t.w, &t.web, "paused");
+    assert_outcome(&t.w, &t.web, "paused");
     assert_only_old_tasks_run(&t);
     world_deinit(&t.w);
 }
@@ -190,9 +190,9 @@ TEST(test_a_check_that_passes_promotes)
     deploy(&t, "web:2", "true");
     for (int i = 0; i < 30; i++) {
         run(&t, 1);
-        assert_int_not_equal(change_verdict_of(&t.w, &t.web, 0).state, VERDICT_ON_HOLD);
+        assert_int_not_equal(change_outcome_of(&t.w, &t.web, 0).state, OUTCOME_AWAITING_PROMOTION);
     }
-    assert_verdict(&t.w, &t.web, "done");
+    assert_outcome(&t.w, &t.web, "done");
     assert_int_equal(change_running(&t.w, &t.web, "web:2"), 3);
     assert_null(check_of(&t));
     world_deinit(&t.w);
@@ -207,7 +207,7 @@ TEST(test_a_check_that_fails_or_hangs_rolls_back)
         start(&t);
         deploy(&t, "endless", "false");
         run(&t, 15);
-        assert_verdict(&t.w, &t.web, "in_progress");
+        assert_outcome(&t.w, &t.web, "in_progress");
         assert_string_equal(check_of(&t)->spec.task.container->command.items[2], "false");
         STORE_EACH_OF_SERVICE (&it, t.w.store, &check_of(&t)->id, task)
             if (hangs)
@@ -215,8 +215,8 @@ TEST(test_a_check_that_fails_or_hangs_rolls_back)
             else
                 world_report(&t.w, task, TASK_FAILED, 1);
         change_run(&t.w, 5);
-        assert_verdict(&t.w, &t.web, "rolled_back");
-        assert_non_null(strstr(change_verdict_of(&t.w, &t.web, 0).reason, check_of(&t)->spec.name));
+        assert_outcome(&t.w, &t.web, "rolled_back");
+        assert_non_null(strstr(change_outcome_of(&t.w, &t.web, 0).reason, check_of(&t)->spec.name));
         assert_only_old_tasks_run(&t);
         assert_false(change_doctor_says(&t.w, "service web-check-"));
         if (hangs)
@@ -251,8 +251,8 @@ TEST(test_a_check_that_fails_without_a_canary_names_that_canary)
     world_advance(&t.w, SECOND); /* change_run() would report for the lost node too */
     (void)world_settle(&t.w);
     change_run(&t.w, 5);
-    assert_verdict(&t.w, &t.web, "rolled_back");
-    assert_non_null(strstr(change_verdict_of(&t.w, &t.web, 0).reason, "because the canary web."));
+    assert_outcome(&t.w, &t.web, "rolled_back");
+    assert_non_null(strstr(change_outcome_of(&t.w, &t.web, 0).reason, "because the canary web."));
     world_deinit(&t.w);
 }
 

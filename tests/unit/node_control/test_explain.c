@@ -168,7 +168,7 @@ TEST(test_a_global_service_that_no_node_suits)
     world_deinit(&w);
 }
 
-TEST(test_many_places_are_counted)
+TEST(test_many_slots_are_counted)
 {
     struct resources much = { .memory_bytes = ALL_MEMORY + 1 };
     struct resource_requirements memory = { .reservations = &much };
@@ -467,7 +467,7 @@ int main(void)
         cmocka_unit_test(test_the_node_with_most_memory_is_the_example),
         cmocka_unit_test(test_ports_and_replicas_per_node),
         cmocka_unit_test(test_a_global_service_that_no_node_suits),
-        cmocka_unit_test(test_many_places_are_counted),
+        cmocka_unit_test(test_many_slots_are_counted),
         cmocka_unit_test(test_a_failed_task_waits),
         cmocka_unit_test(test_a_missing_image),
         cmocka_unit_test(test_an_old_node_reports_a_missing_image_in_words),

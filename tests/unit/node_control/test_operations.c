@@ -37,9 +37,9 @@ static int get(enum access_role role, const char *id)
 static void expect(const char *id, const char *state, const char *part)
 {
     assert_int_equal(get(ACCESS_ADMIN, id), 0);
-    if (strcmp(enum_text(&verdict_state_names, (int)op.state), state) != 0 ||
+    if (strcmp(enum_text(&outcome_state_names, (int)op.state), state) != 0 ||
         strstr(op.message, part) == NULL)
-        fail_msg("%s is %s: %s", id, enum_text(&verdict_state_names, (int)op.state), op.message);
+        fail_msg("%s is %s: %s", id, enum_text(&outcome_state_names, (int)op.state), op.message);
 }
 
 /* Each listed ID must lead to the same record, and no list may have the password. */
@@ -54,7 +54,7 @@ static void expect_list(enum access_role role, const char *wanted)
 
         len += (size_t)snprintf(text + len, sizeof(text) - len, "%s:%s=%s ",
                                 enum_text(&operation_kind_names, (int)o->kind), o->target,
-                                enum_text(&verdict_state_names, (int)o->state));
+                                enum_text(&outcome_state_names, (int)o->state));
         assert_null(strstr(o->message, PASSWORD));
         assert_int_equal(get(o->kind == OPERATION_BACKUP ? ACCESS_READ : role, o->id), 0);
         assert_true(fields_equal(&operation_type, o, &op));
@@ -96,7 +96,7 @@ TEST(test_every_kind_answers_and_a_new_cluster_has_no_operation)
     expect_list(ACCESS_ADMIN, "");
 }
 
-TEST(test_an_update_has_the_verdict_of_its_revision)
+TEST(test_an_update_has_the_outcome_of_its_revision)
 {
     const struct id web = world_service(&w, "web", 2);
 
@@ -222,7 +222,7 @@ TEST(test_the_role_read_sees_neither_a_reboot_nor_what_a_backup_quotes)
     expect_list(ACCESS_DISCOVER, "");
     assert_int_equal(get(ACCESS_READ, "reboot:cluster"), ERR_FORBIDDEN);
     assert_int_equal(get(ACCESS_READ, "restore:data:" RUN), 0);
-    assert_int_equal(op.state, VERDICT_FAILED);
+    assert_int_equal(op.state, OUTCOME_FAILED);
     assert_null(strstr(op.message, PASSWORD));
 }
 
@@ -252,7 +252,7 @@ int main(void)
 #define IN_WORLD(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         IN_WORLD(test_every_kind_answers_and_a_new_cluster_has_no_operation),
-        IN_WORLD(test_an_update_has_the_verdict_of_its_revision),
+        IN_WORLD(test_an_update_has_the_outcome_of_its_revision),
         IN_WORLD(test_a_drain_ends_when_its_tasks_have_left),
         IN_WORLD(test_a_drain_fails_while_a_task_has_nowhere_to_go),
         IN_WORLD(test_a_drain_waits_only_for_the_volumes_of_its_node),

@@ -16,7 +16,7 @@ static struct id create(struct world *w, const char *image, struct service_mode 
     (void)snprintf(text, sizeof(text), "%s", image);
     spec.task.container = &container;
     assert_int_equal(world_apply(w, admit_service_create(world_admit(w), &spec, &id)), 0);
-    assert_verdict(w, &id, "in_progress"); /* before the leader has looked */
+    assert_outcome(w, &id, "in_progress"); /* before the leader has looked */
     (void)world_settle(w);
     return id;
 }
@@ -28,7 +28,7 @@ static struct id converged(struct world *w)
     world_init(w, 2);
     web = world_service(w, "web", 2);
     change_run(w, 10);
-    assert_verdict(w, &web, "done");
+    assert_outcome(w, &web, "done");
     return web;
 }
 
@@ -40,15 +40,15 @@ TEST(test_done_comes_after_the_monitor_time_and_is_final)
     world_init(&w, 2);
     web = world_service(&w, "web", 2);
     change_run(&w, 4);
-    assert_int_equal(change_verdict_of(&w, &web, 0).done, 2);
-    assert_verdict(&w, &web, "in_progress");
+    assert_int_equal(change_outcome_of(&w, &web, 0).done, 2);
+    assert_outcome(&w, &web, "in_progress");
     change_run(&w, 4);
-    assert_verdict(&w, &web, "done");
+    assert_outcome(&w, &web, "done");
     world_report(&w, world_task(&w, &web, 1), TASK_FAILED, 1);
     (void)world_settle(&w);
-    assert_verdict(&w, &web, "done");
+    assert_outcome(&w, &web, "done");
     world_change(&w, &web, 0, "web:1", NULL);
-    assert_verdict(&w, &web, "done");
+    assert_outcome(&w, &web, "done");
     world_deinit(&w);
 }
 
@@ -58,17 +58,17 @@ TEST(test_scaling_waits_only_for_a_spec_that_no_task_has_proven)
     struct id web = converged(&w);
 
     world_change(&w, &web, 4, "web:1", NULL);
-    assert_verdict(&w, &web, "in_progress");
+    assert_outcome(&w, &web, "in_progress");
     change_run(&w, 3);
-    assert_verdict(&w, &web, "done");
+    assert_outcome(&w, &web, "done");
     world_change(&w, &web, 0, "web:1", NULL);
     change_run(&w, 3);
     world_change(&w, &web, 0, "bad", NULL);
     change_run(&w, 10);
-    assert_verdict(&w, &web, "done");
+    assert_outcome(&w, &web, "done");
     world_change(&w, &web, 2, "bad", NULL);
     change_run(&w, 40);
-    assert_verdict(&w, &web, "failed");
+    assert_outcome(&w, &web, "failed");
     world_deinit(&w);
 }
 
@@ -92,7 +92,7 @@ TEST(test_a_health_check_stands_for_the_default_monitor_time)
         assert_int_equal(world_apply(&w, admit_service_create(world_admit(&w), &spec, &web)), 0);
         (void)world_settle(&w);
         change_run(&w, 3);
-        assert_verdict(&w, &web, wanted[i]);
+        assert_outcome(&w, &web, wanted[i]);
         world_deinit(&w);
     }
 }
@@ -106,14 +106,14 @@ TEST(test_a_crash_loop_at_creation_fails_and_never_looks_done)
     web = create(&w, "bad", (struct service_mode){ 0 }, (struct task_spec){ 0 });
     for (int i = 0; i < 80; i++) {
         change_run(&w, 1);
-        assert_int_not_equal(change_verdict_of(&w, &web, 0).state, VERDICT_DONE);
+        assert_int_not_equal(change_outcome_of(&w, &web, 0).state, OUTCOME_DONE);
         if (i > 30)
-            assert_verdict(&w, &web, "failed");
+            assert_outcome(&w, &web, "failed");
     }
     world_change(&w, &web, 1, "web:2", NULL); /* the failures were those of another spec */
-    assert_verdict(&w, &web, "in_progress");
+    assert_outcome(&w, &web, "in_progress");
     change_run(&w, 15);
-    assert_verdict(&w, &web, "done");
+    assert_outcome(&w, &web, "done");
     world_deinit(&w);
 }
 
@@ -132,15 +132,15 @@ TEST(test_what_never_starts_fails_at_the_deadline_and_may_improve)
     job = create(&w, "web", (struct service_mode){ .global_job = &global },
                  (struct task_spec){ .placement = &nowhere });
     change_run(&w, 590);
-    assert_verdict(&w, &unplaced, "in_progress");
+    assert_outcome(&w, &unplaced, "in_progress");
     change_run(&w, 20);
-    assert_verdict(&w, &slow, "failed");
-    assert_verdict(&w, &job, "failed");
-    assert_verdict(&w, &unplaced, "failed");
-    assert_non_null(strstr(change_verdict_of(&w, &unplaced, 0).reason, "no suitable node"));
+    assert_outcome(&w, &slow, "failed");
+    assert_outcome(&w, &job, "failed");
+    assert_outcome(&w, &unplaced, "failed");
+    assert_non_null(strstr(change_outcome_of(&w, &unplaced, 0).reason, "no suitable node"));
     world_agents(&w); /* the image has come */
     change_run(&w, 6);
-    assert_verdict(&w, &slow, "done");
+    assert_outcome(&w, &slow, "done");
     world_deinit(&w);
 }
 
@@ -157,14 +157,14 @@ TEST(test_a_job_completes_fails_or_is_at_work)
     bad = create(&w, "bad", mode, (struct task_spec){ .restart = &never });
     endless = create(&w, "endless", mode, (struct task_spec){ 0 });
     change_run(&w, 4);
-    assert_verdict(&w, &good, "done");
-    assert_verdict(&w, &bad, "failed");
+    assert_outcome(&w, &good, "done");
+    assert_outcome(&w, &bad, "failed");
     world_advance(&w, 3600 * SECOND);
-    assert_verdict(&w, &endless, "in_progress");
+    assert_outcome(&w, &endless, "in_progress");
     world_deinit(&w);
 }
 
-TEST(test_each_failure_action_has_its_verdict_also_when_repeated)
+TEST(test_each_failure_action_has_its_outcome_also_when_repeated)
 {
     static const char *const wanted[] = { [FAILURE_PAUSE] = "paused",
                                           [FAILURE_CONTINUE] = "failed",
@@ -179,21 +179,21 @@ TEST(test_each_failure_action_has_its_verdict_also_when_repeated)
 
         world_change(&w, &web, 2, "bad", &config);
         change_run(&w, 60);
-        assert_verdict(&w, &web, wanted[i / 2]);
+        assert_outcome(&w, &web, wanted[i / 2]);
         world_change(&w, &web, 2, "bad", &config);
         change_run(&w, 120);
-        assert_true(verdict_is_bad(change_verdict_of(&w, &web, 0).state));
+        assert_true(outcome_is_bad(change_outcome_of(&w, &web, 0).state));
         if (config.failure_action != FAILURE_ROLLBACK)
             assert_int_equal(change_roll_back(&w, &web, 0), 0);
         change_run(&w, 30);
         assert_int_equal(change_running(&w, &web, "web:1"), 2);
-        assert_verdict(&w, &web,
+        assert_outcome(&w, &web,
                        config.failure_action == FAILURE_ROLLBACK ? "rolled_back" : "done");
         world_deinit(&w);
     }
 }
 
-TEST(test_a_change_does_not_get_the_verdict_of_another)
+TEST(test_a_change_does_not_get_the_outcome_of_another)
 {
     struct world w;
     struct id web = converged(&w);
@@ -203,31 +203,31 @@ TEST(test_a_change_does_not_get_the_verdict_of_another)
     world_change(&w, &web, 2, "web:4", NULL);
     world_change(&w, &web, 2, "web:5", NULL);
     world_change(&w, &web, 3, "web:5", NULL);
-    assert_int_equal(change_verdict_of(&w, &web, 5).state, VERDICT_IN_PROGRESS);
+    assert_int_equal(change_outcome_of(&w, &web, 5).state, OUTCOME_IN_PROGRESS);
     change_run(&w, 30);
-    assert_int_equal(change_verdict_of(&w, &web, 1).state, VERDICT_DONE);
-    assert_int_equal(change_verdict_of(&w, &web, 2).state, VERDICT_ROLLED_BACK);
-    assert_int_equal(change_verdict_of(&w, &web, 4).state, VERDICT_REPLACED);
-    assert_int_equal(change_verdict_of(&w, &web, 5).state, VERDICT_DONE);
+    assert_int_equal(change_outcome_of(&w, &web, 1).state, OUTCOME_DONE);
+    assert_int_equal(change_outcome_of(&w, &web, 2).state, OUTCOME_ROLLED_BACK);
+    assert_int_equal(change_outcome_of(&w, &web, 4).state, OUTCOME_REPLACED);
+    assert_int_equal(change_outcome_of(&w, &web, 5).state, OUTCOME_DONE);
     world_deinit(&w);
 }
 
-TEST(test_a_change_that_has_left_the_history_has_an_unknown_verdict)
+TEST(test_a_change_that_has_left_the_history_has_an_unknown_outcome)
 {
     struct world w;
     struct id web = converged(&w);
 
     world_change(&w, &web, 2, "slow", NULL);
     world_change(&w, &web, 2, "web:3", NULL);
-    assert_int_equal(change_verdict_of(&w, &web, 2).state, VERDICT_REPLACED);
+    assert_int_equal(change_outcome_of(&w, &web, 2).state, OUTCOME_REPLACED);
     for (uint64_t i = 0; i < REVISIONS_MAX; i++) {
         world_change(&w, &web, 3 + i % 2, "web:3", NULL);
         change_run(&w, 30);
     }
-    assert_verdict(&w, &web, "done");
-    assert_int_equal(change_verdict_of(&w, &web, 2).state, VERDICT_UNKNOWN);
-    assert_non_null(strstr(change_verdict_of(&w, &web, 2).reason, "revision 2"));
-    assert_true(verdict_is_bad(VERDICT_UNKNOWN));
+    assert_outcome(&w, &web, "done");
+    assert_int_equal(change_outcome_of(&w, &web, 2).state, OUTCOME_UNKNOWN);
+    assert_non_null(strstr(change_outcome_of(&w, &web, 2).reason, "revision 2"));
+    assert_true(outcome_is_bad(OUTCOME_UNKNOWN));
     world_deinit(&w);
 }
 
@@ -240,9 +240,9 @@ int main(void)
         cmocka_unit_test(test_a_crash_loop_at_creation_fails_and_never_looks_done),
         cmocka_unit_test(test_what_never_starts_fails_at_the_deadline_and_may_improve),
         cmocka_unit_test(test_a_job_completes_fails_or_is_at_work),
-        cmocka_unit_test(test_each_failure_action_has_its_verdict_also_when_repeated),
-        cmocka_unit_test(test_a_change_does_not_get_the_verdict_of_another),
-        cmocka_unit_test(test_a_change_that_has_left_the_history_has_an_unknown_verdict),
+        cmocka_unit_test(test_each_failure_action_has_its_outcome_also_when_repeated),
+        cmocka_unit_test(test_a_change_does_not_get_the_outcome_of_another),
+        cmocka_unit_test(test_a_change_that_has_left_the_history_has_an_unknown_outcome),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -76,7 +76,7 @@ static struct id node_of(struct world *w, const struct id *web, uint64_t slot)
 static void assert_reason(struct world *w, const struct id *web, uint64_t revision,
                           const char *text)
 {
-    assert_string_equal(change_verdict_of(w, web, revision).reason, text);
+    assert_string_equal(change_outcome_of(w, web, revision).reason, text);
 }
 
 TEST(test_all_nodes_fetch_at_once_and_no_task_stops_before_its_node_has_the_image)
@@ -99,7 +99,7 @@ TEST(test_all_nodes_fetch_at_once_and_no_task_stops_before_its_node_has_the_imag
     fetched(&w, node_of(&w, &web, 3));
     pass(&w, 30);
     assert_int_equal(change_running(&w, &web, "web:2"), 6);
-    assert_verdict(&w, &web, "done");
+    assert_outcome(&w, &web, "done");
     world_deinit(&w);
 }
 
@@ -136,7 +136,7 @@ TEST(test_every_kind_of_service_waits_for_its_image)
         fetched(&w, w.nodes[0]);
         pass(&w, 20);
         assert_int_equal(change_running(&w, &web, "web:2"), 1);
-        assert_verdict(&w, &web, "done");
+        assert_outcome(&w, &web, "done");
         world_deinit(&w);
     }
 }
@@ -238,7 +238,7 @@ TEST(test_a_failed_fetch_pauses_the_update_and_all_old_tasks_continue)
     update(&w, &web, IMAGE("web:2"));
     not_found(&w, w.nodes[0]);
     pass(&w, 20);
-    assert_verdict(&w, &web, "paused");
+    assert_outcome(&w, &web, "paused");
     assert_reason(&w, &web, 0,
                   "update paused due to failure or early termination of task (3 of 3): " NO_IMAGE);
     assert_why(&w, &web, WHY_IMAGE_MISSING, "fetch_ahead_failed");
@@ -246,7 +246,7 @@ TEST(test_a_failed_fetch_pauses_the_update_and_all_old_tasks_continue)
     assert_int_equal(change_running(&w, &web, "web:1"), 3);
 
     update(&w, &web, ""); /* tries again */
-    assert_verdict(&w, &web, "in_progress");
+    assert_outcome(&w, &web, "in_progress");
     fetched(&w, w.nodes[0]);
     pass(&w, 30);
     assert_int_equal(change_running(&w, &web, "web:2"), 3);
@@ -263,7 +263,7 @@ TEST(test_a_wrong_image_does_not_keep_the_right_one_from_a_node)
     update(&w, &web, IMAGE("web:typo"));
     not_found(&w, w.nodes[0]);
     pass(&w, 20);
-    assert_verdict(&w, &web, "paused");
+    assert_outcome(&w, &web, "paused");
     update(&w, &web, IMAGE("web:2"));
     for (size_t i = 0; i < 3; i++)
         fetched(&w, w.nodes[i]);
@@ -283,7 +283,7 @@ TEST(test_a_failed_fetch_is_rolled_back_without_replacing_a_task)
     update(&w, &web, IMAGE("web:2"));
     not_found(&w, w.nodes[0]);
     pass(&w, 20);
-    assert_verdict(&w, &web, "rolled_back");
+    assert_outcome(&w, &web, "rolled_back");
     assert_true(why_says(&w, &web, NO_IMAGE));
     assert_true(id_equal(&world_task(&w, &web, 1)->id, &task));
     assert_int_equal(count_orders(&w), 0);
@@ -311,7 +311,7 @@ TEST(test_a_failure_is_tolerated_only_when_all_nodes_have_answered)
 TEST(test_a_fetch_that_hangs_ends_the_update_at_its_deadline)
 {
     static const struct {
-        const char *update, *verdict, *reason;
+        const char *update, *outcome, *reason;
     } cases[] = {
         { IMAGE("web:2"), "paused",
           "update paused due to no progress within the deadline: h1 is fetching the new image" },
@@ -325,9 +325,9 @@ TEST(test_a_fetch_that_hangs_ends_the_update_at_its_deadline)
 
         update(&w, &web, cases[i].update);
         pass(&w, 590);
-        assert_verdict(&w, &web, "in_progress");
+        assert_outcome(&w, &web, "in_progress");
         pass(&w, 20);
-        assert_verdict(&w, &web, cases[i].verdict);
+        assert_outcome(&w, &web, cases[i].outcome);
         assert_reason(&w, &web, 0, cases[i].reason);
         assert_int_equal(change_running(&w, &web, "web:1"), 1);
         world_deinit(&w);
@@ -344,9 +344,9 @@ TEST(test_a_fetch_that_advances_is_progress)
     pass(&w, 300);
     answer(&w, w.nodes[0], (struct fetch_status){ .message = unconst("half of it") });
     pass(&w, 590);
-    assert_verdict(&w, &web, "in_progress");
+    assert_outcome(&w, &web, "in_progress");
     pass(&w, 20);
-    assert_verdict(&w, &web, "paused");
+    assert_outcome(&w, &web, "paused");
     world_deinit(&w);
 }
 

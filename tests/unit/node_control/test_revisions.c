@@ -26,7 +26,7 @@ static struct id with_secret(struct world *w)
     assert_int_equal(str_set(&ref->secret_name, name), 0);
     assert_int_equal(change_submit(w, &web, &spec), 0);
     change_run(w, 10);
-    assert_verdict(w, &web, "done");
+    assert_outcome(w, &web, "done");
     return web;
 }
 
@@ -63,15 +63,15 @@ TEST(test_rotation_keeps_a_pause_and_the_target_of_a_rollback)
     assert_in_range(good, 1, 2);
     for (int i = 0; i < 2 * REVISIONS_MAX; i++) {
         (void)rotate(&w);
-        assert_verdict(&w, &web, "paused");
+        assert_outcome(&w, &web, "paused");
         change_run(&w, 6);
     }
     assert_int_equal(change_running(&w, &web, "web:1"), good);
-    assert_int_equal(revision_find(store_service(w.store, &web), 3)->outcome, VERDICT_PAUSED);
+    assert_int_equal(revision_find(store_service(w.store, &web), 3)->outcome, OUTCOME_PAUSED);
     assert_int_equal(change_roll_back(&w, &web, 0), 0);
     change_run(&w, 20);
     assert_int_equal(change_running(&w, &web, "web:1"), 3);
-    assert_verdict(&w, &web, "done");
+    assert_outcome(&w, &web, "done");
     world_deinit(&w);
 }
 
@@ -91,7 +91,7 @@ TEST(test_the_rollback_of_a_release_leaves_a_secret_rotated)
         assert_int_equal(change_submit(&w, &web, &spec), 0);
         change_run(&w, 10);
         key = rotate(&w);
-        assert_verdict(&w, &web, "paused");
+        assert_outcome(&w, &web, "paused");
         assert_int_equal(change_roll_back(&w, &web, names_revision ? 2 : 0), 0);
         change_run(&w, 60);
         assert_int_equal(change_running(&w, &web, "web:1"), 3);
@@ -145,7 +145,7 @@ TEST(test_a_rollback_leaves_two_versions_of_a_secret_side_by_side)
     world_deinit(&w);
 }
 
-TEST(test_a_rotation_that_has_left_the_history_keeps_its_verdict)
+TEST(test_a_rotation_that_has_left_the_history_keeps_its_outcome)
 {
     struct world w;
     struct id web = with_secret(&w);
@@ -153,9 +153,9 @@ TEST(test_a_rotation_that_has_left_the_history_keeps_its_verdict)
     for (int i = 0; i < REVISIONS_MAX + 2; i++)
         (void)rotate(&w);
     assert_null(revision_find(store_service(w.store, &web), 3));
-    assert_int_equal(change_verdict_of(&w, &web, 3).state, VERDICT_IN_PROGRESS);
+    assert_int_equal(change_outcome_of(&w, &web, 3).state, OUTCOME_IN_PROGRESS);
     change_run(&w, 40);
-    assert_int_equal(change_verdict_of(&w, &web, 3).state, VERDICT_DONE);
+    assert_int_equal(change_outcome_of(&w, &web, 3).state, OUTCOME_DONE);
     world_deinit(&w);
 }
 
@@ -253,7 +253,7 @@ int main(void)
         cmocka_unit_test(
             test_a_rotation_that_was_rolled_back_does_not_return_with_a_later_rollback),
         cmocka_unit_test(test_a_rollback_leaves_two_versions_of_a_secret_side_by_side),
-        cmocka_unit_test(test_a_rotation_that_has_left_the_history_keeps_its_verdict),
+        cmocka_unit_test(test_a_rotation_that_has_left_the_history_keeps_its_outcome),
         cmocka_unit_test(test_an_old_revision_keeps_no_secret_and_gets_its_present_version),
         cmocka_unit_test(test_the_old_tasks_beside_canaries_keep_their_secret),
         cmocka_unit_test(test_a_target_whose_secret_is_gone_is_not_kept),

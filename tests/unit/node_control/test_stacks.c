@@ -167,12 +167,12 @@ static void run_agents(struct world *w)
 static void assert_order(struct world *w, const int before[SERVICES])
 {
     for (int i = JOB; i <= WEB && !the_stack(w)->deploy.is_undoing; i++) {
-        struct change_verdict v;
+        struct change_outcome v;
 
         if (version_of(w, i) == before[i])
             continue;
         assert_int_equal(version_of(w, i - 1), version_of(w, i));
-        assert_int_equal(verdict_read(w->store, w->now.wall, service(w, i - 1), 0, &v), 0);
+        assert_int_equal(outcome_read(w->store, w->now.wall, service(w, i - 1), 0, &v), 0);
         if (v.done != v.wanted)
             fail_msg("%s did not wait: %s", names[i], v.reason);
     }
@@ -207,14 +207,14 @@ static void step(struct world *w, struct prng *dice, unsigned one_in)
         assert_order(w, before);
 }
 
-static enum verdict_state finish(struct world *w)
+static enum outcome_state finish(struct world *w)
 {
     for (int i = 0; i < 2000 && stack_is_deploying(the_stack(w)); i++)
         step(w, NULL, 0);
     return last(w)->state;
 }
 
-static enum verdict_state deploy(struct world *w, struct release r)
+static enum outcome_state deploy(struct world *w, struct release r)
 {
     submit(w, r);
     return finish(w);
@@ -286,9 +286,9 @@ TEST(test_a_deploy_finishes_or_reverts_whenever_the_leader_dies)
 
         prng_init(&dice, seed);
         start_world(&w);
-        assert_int_equal(deploy(&w, (struct release){ .number = 1 }), VERDICT_DONE);
+        assert_int_equal(deploy(&w, (struct release){ .number = 1 }), OUTCOME_DONE);
         is_sound = run_seed(&w, &dice, seed % 2 == 0 ? 1 : 5, &version);
-        if (finish(&w) != (is_sound ? VERDICT_DONE : VERDICT_ROLLED_BACK))
+        if (finish(&w) != (is_sound ? OUTCOME_DONE : OUTCOME_ROLLED_BACK))
             fail_msg("seed %u: %d, %s", seed, (int)last(&w)->state, last(&w)->reason);
         assert_runs(&w, is_sound ? version : 1);
         assert_int_equal(last(&w)->number, version);
@@ -321,9 +321,9 @@ TEST(test_a_half_deployed_state_is_never_the_target)
     struct stack_request again;
 
     start_world(&w);
-    assert_int_equal(deploy(&w, (struct release){ .number = 1 }), VERDICT_DONE);
+    assert_int_equal(deploy(&w, (struct release){ .number = 1 }), OUTCOME_DONE);
     assert_int_equal(count_findings(&w, SEVERITY_WARNING), 0);
-    assert_int_equal(deploy(&w, bad), VERDICT_FAILED);
+    assert_int_equal(deploy(&w, bad), OUTCOME_FAILED);
     assert_non_null(strstr(last(&w)->reason, "s_web failed"));
     assert_string_equal(last(&w)->author, "ann");
     assert_true(is_partial(&w));
@@ -339,7 +339,7 @@ TEST(test_a_half_deployed_state_is_never_the_target)
     }
     assert_int_equal(ask(&w, &again), 0);
     fields_deinit(&stack_request_type, &again);
-    assert_int_equal(finish(&w), VERDICT_ROLLED_BACK);
+    assert_int_equal(finish(&w), OUTCOME_ROLLED_BACK);
     assert_runs(&w, 1);
     assert_false(has_secret(&w, "word.2"));
     assert_int_equal(count_findings(&w, SEVERITY_NOTE), 1);
@@ -352,13 +352,13 @@ TEST(test_a_first_deploy_leaves_nothing_unless_its_failure_was_kept)
     struct release bad = { 1, REFUSED, WEB, { 0 } };
 
     start_world(&w);
-    assert_int_equal(deploy(&w, bad), VERDICT_ROLLED_BACK);
+    assert_int_equal(deploy(&w, bad), OUTCOME_ROLLED_BACK);
     assert_runs(&w, 0);
     assert_false(has_secret(&w, "word.1"));
     bad.settings.keeps_failure = true;
-    assert_int_equal(deploy(&w, bad), VERDICT_FAILED);
+    assert_int_equal(deploy(&w, bad), OUTCOME_FAILED);
     bad.settings.keeps_failure = false;
-    assert_int_equal(deploy(&w, bad), VERDICT_FAILED);
+    assert_int_equal(deploy(&w, bad), OUTCOME_FAILED);
     assert_int_equal(version_of(&w, DB), 1);
     world_deinit(&w);
 }
@@ -369,20 +369,20 @@ TEST(test_history_is_bounded_and_keeps_the_secrets_of_its_revisions)
     struct buf bytes;
 
     start_world(&w);
-    assert_int_equal(deploy(&w, (struct release){ .number = 1 }), VERDICT_DONE);
+    assert_int_equal(deploy(&w, (struct release){ .number = 1 }), OUTCOME_DONE);
     assert_int_equal(update_from(&w, &service(&w, DB)->id, "'Labels':{'by':'hand'}"), 0);
-    assert_int_equal(deploy(&w, (struct release){ .number = 2 }), VERDICT_DONE);
-    assert_int_equal(stack_revision(the_stack(&w), 2)->cause, STACK_FOUND);
+    assert_int_equal(deploy(&w, (struct release){ .number = 2 }), OUTCOME_DONE);
+    assert_int_equal(stack_revision(the_stack(&w), 2)->cause, STACK_EXTERNAL_CHANGE);
     assert_int_equal(stack_rollback_target(the_stack(&w), false), 2);
     for (int i = 0; i < STACK_REVISIONS_MAX - 1; i++) {
         assert_true(has_secret(&w, "word.1"));
-        assert_int_equal(deploy(&w, (struct release){ .number = 3 + i % 2 }), VERDICT_DONE);
+        assert_int_equal(deploy(&w, (struct release){ .number = 3 + i % 2 }), OUTCOME_DONE);
     }
     assert_false(has_secret(&w, "word.1"));
     assert_int_equal(store_count(w.store, OBJECT_STACK_CONTENT), STACK_REVISIONS_MAX);
     for (int i = 0; i < STACK_REVISIONS_MAX; i++) /* failures do not push the targets out */
         assert_int_equal(deploy(&w, (struct release){ 5, REFUSED, DB, { 0 } }),
-                         VERDICT_ROLLED_BACK);
+                         OUTCOME_ROLLED_BACK);
     assert_runs(&w, 3);
     assert_int_equal(the_stack(&w)->revisions.count, STACK_REVISIONS_MAX);
     assert_int_equal(store_count(w.store, OBJECT_STACK_CONTENT), 2);
@@ -400,13 +400,13 @@ TEST(test_a_stack_that_is_removed_during_a_deploy_does_not_come_back)
     static struct world w;
 
     start_world(&w);
-    assert_int_equal(deploy(&w, (struct release){ .number = 1 }), VERDICT_DONE);
+    assert_int_equal(deploy(&w, (struct release){ .number = 1 }), OUTCOME_DONE);
     submit(&w, (struct release){ .number = 3 });
     step(&w, NULL, 0);
     for (int i = 0; i < EXTRA; i++)
         assert_int_equal(
             world_apply(&w, admit_service_remove(world_admit(&w), &service(&w, i)->id)), 0);
-    assert_int_equal(finish(&w), VERDICT_FAILED);
+    assert_int_equal(finish(&w), OUTCOME_FAILED);
     assert_runs(&w, 0);
     world_advance(&w, 700 * SECOND);
     (void)world_settle(&w);
@@ -436,10 +436,10 @@ static void submit_with_canary(struct world *w, int number, uint64_t *rollback_t
     fields_deinit(&stack_request_type, &request);
 }
 
-static enum verdict_state shown_state(const struct world *w)
+static enum outcome_state shown_state(const struct world *w)
 {
     struct stack shown;
-    enum verdict_state state;
+    enum outcome_state state;
 
     assert_int_equal(stack_read(w->store, the_stack(w), w->now.wall, &shown), 0);
     state = stack_last(&shown)->state;
@@ -454,24 +454,24 @@ TEST(test_canaries_hold_the_deploy_until_they_are_promoted_or_reverted)
 
     start_world(&w);
     submit_with_canary(&w, 1, NULL);
-    assert_int_equal(finish(&w), VERDICT_DONE);
+    assert_int_equal(finish(&w), OUTCOME_DONE);
     submit_with_canary(&w, 3, NULL);
-    assert_int_equal(finish(&w), VERDICT_ON_HOLD); /* for longer than the timeout */
+    assert_int_equal(finish(&w), OUTCOME_AWAITING_PROMOTION); /* for longer than the timeout */
     assert_non_null(strstr(last(&w)->reason, "shoal service promote s_db"));
     assert_false(stack_is_busy(the_stack(&w)));
     assert_int_equal(version_of(&w, JOB), 1);
     submit_with_canary(&w, 1, &(uint64_t){ 1 });
-    assert_int_equal(finish(&w), VERDICT_DONE);
+    assert_int_equal(finish(&w), OUTCOME_DONE);
     assert_int_equal(world_live(&w, &service(&w, DB)->id), 1);
 
     submit_with_canary(&w, 3, NULL);
-    assert_int_equal(finish(&w), VERDICT_ON_HOLD);
-    assert_int_equal(shown_state(&w), VERDICT_ON_HOLD);
+    assert_int_equal(finish(&w), OUTCOME_AWAITING_PROMOTION);
+    assert_int_equal(shown_state(&w), OUTCOME_AWAITING_PROMOTION);
     db = service(&w, DB);
     assert_int_equal(
         world_apply(&w, admit_service_promote(world_admit(&w), &db->id, db->version.index)), 0);
-    assert_int_equal(shown_state(&w), VERDICT_IN_PROGRESS); /* before the leader has looked */
-    assert_int_equal(finish(&w), VERDICT_DONE);
+    assert_int_equal(shown_state(&w), OUTCOME_IN_PROGRESS); /* before the leader has looked */
+    assert_int_equal(finish(&w), OUTCOME_DONE);
     assert_runs(&w, 3);
     world_deinit(&w);
 }
@@ -489,7 +489,7 @@ TEST(test_requests_that_cannot_work_are_refused_or_end)
     world_upgrade(&w);
     assert_int_equal(str_list_append(&request.services.items[DB].after, names[WEB]), 0);
     assert_int_equal(ask(&w, &request), 0);
-    assert_int_equal(finish(&w), VERDICT_FAILED);
+    assert_int_equal(finish(&w), OUTCOME_FAILED);
     assert_non_null(strstr(last(&w)->reason, "cycle"));
 
     assert_int_equal(str_set(&request.token, "another"), 0);
@@ -524,7 +524,7 @@ TEST(test_a_stack_of_200_services_makes_small_entries)
     }
     assert_int_equal(ask(&w, &request), 0);
     fields_deinit(&stack_request_type, &request);
-    assert_int_equal(finish(&w), VERDICT_DONE);
+    assert_int_equal(finish(&w), OUTCOME_DONE);
     assert_int_equal(store_count(w.store, OBJECT_SERVICE), 200);
     assert_int_equal(transaction_update(&t, OBJECT_STACK, stack_object(the_stack(&w))), 0);
     assert_true(t.changes.items[0].object.len < 16 * KIB); /* each step writes this */
@@ -539,9 +539,11 @@ TEST(test_the_encoding_of_a_stack_stays)
         "8701b93030303030303030303030303030303030303030303030303105a1730691840102"
         "0501060107040783018101c302918301a16102040b0304c308010a040c9182010602a16b";
     struct stack_revision revision = {
-        .number = 2, .cause = STACK_ROLLBACK, .source = 1, .state = VERDICT_FAILED
+        .number = 2, .cause = STACK_ROLLBACK, .source = 1, .state = OUTCOME_FAILED
     };
-    struct stack_step step = { .name = (char[]){ "a" }, .state = STEP_HELD, .revision = 3 };
+    struct stack_step step = { .name = (char[]){ "a" },
+                               .state = STEP_AWAITING_PROMOTION,
+                               .revision = 3 };
     struct stack_part part = { STACK_SECRET, (char[]){ "k" } };
     const struct stack st = {
         .id = { "0000000000000000000000001" },

@@ -59,7 +59,7 @@ static void expect(struct operation *op, const char *wanted)
 {
     char line[2048];
     int len = snprintf(line, sizeof(line), "%s %s %s %d/%d: %s", op->id,
-                       enum_text(&verdict_state_names, (int)op->state), str_or(op->phase, "-"),
+                       enum_text(&outcome_state_names, (int)op->state), str_or(op->phase, "-"),
                        (int)op->done, (int)op->total, op->message);
 
     for (size_t i = 0; i < op->details.count; i++)
@@ -101,7 +101,7 @@ TEST(test_the_record_keeps_its_json)
     op.ended_at = 2 * SECOND;
     op.deadline = 3 * SECOND;
     assert_int_equal(operation_count(&op, "p", 1, 2, "services"), 0);
-    assert_int_equal(operation_say(&op, VERDICT_FAILED, "m"), 0);
+    assert_int_equal(operation_say(&op, OUTCOME_FAILED, "m"), 0);
     assert_int_equal(str_list_append(&op.details, "d"), 0);
     buf_init(&text, KIB);
     assert_int_equal(fields_to_json_text(&operation_type, &op, FIELDS_JSON_PLAIN, &text), 0);
@@ -121,7 +121,7 @@ TEST(test_a_message_that_is_cut_stays_valid)
 {
     struct operation op = named("drain:h1");
 
-    assert_int_equal(operation_say(&op, VERDICT_FAILED, "%*s\xc3\xa4", OPERATION_TEXT_MAX - 1, ""),
+    assert_int_equal(operation_say(&op, OUTCOME_FAILED, "%*s\xc3\xa4", OPERATION_TEXT_MAX - 1, ""),
                      0);
     assert_int_equal(fields_validate(&operation_type, &op, &(struct fault){ "" }), 0);
     fields_deinit(&operation_type, &op);

@@ -156,7 +156,7 @@ void handle_stack_deploy(struct request *r);
 void handle_stack_remove(struct request *r);
 /* volumes.c */
 void handle_cluster_volume_list(struct request *r);
-void handle_volume_abandon(struct request *r);
+void handle_volume_unbind(struct request *r);
 void handle_volume_move(struct request *r);
 void handle_volume_standby(struct request *r);
 void handle_volume_failover(struct request *r);

@@ -156,7 +156,7 @@ static void print_missing(const struct store *s)
     if (store_count(s, OBJECT_VOLUME) + store_count(s, OBJECT_SERVICE) > 0)
         (void)puts("Not in this backup; unless a node still has them, services wait for:");
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
-        if (v->state != VOLUME_ABANDONED)
+        if (v->state != VOLUME_UNBOUND)
             print_volume(v);
     STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service) {
         if (service->spec.task.container == NULL)

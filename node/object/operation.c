@@ -162,7 +162,7 @@ static int describe_move(struct operation *op, const struct volume_move *m)
     if (m->copy.phase == PHASE_COPYING && p->total > 0)
         return operation_say(op, OUTCOME_IN_PROGRESS, "copying, round %" PRIu64 ": %.1f of %.1f MB",
                              p->round, (double)op->done / 1e6, (double)op->total / 1e6);
-    if (m->copy.phase == PHASE_STOPPING || m->copy.phase == PHASE_LAST_PASS)
+    if (m->copy.phase == PHASE_STOPPING || m->copy.phase == PHASE_FINAL_SYNC)
         return operation_say(op, OUTCOME_IN_PROGRESS,
                              "%s; expected pause: %.1fs, and the restart of its tasks", phase,
                              (double)p->pause / NS_PER_S);

@@ -13,30 +13,29 @@
 #define NODE_VOLUMES_MAX    1024 /* that a node lists */
 #define VOLUME_SERVICES_MAX 32   /* that a claim remembers */
 
-#define VOLUME_STATE_LIST(E)                                                             \
-    E(VOLUME_NEW, 0, "new")             /* its first task is placed, and may have run */ \
-    E(VOLUME_HELD, 1, "held")           /* the holder has data */                        \
-    E(VOLUME_MISSING, 2, "missing")     /* the holder had it, and nobody removed it */   \
-    E(VOLUME_ABANDONED, 3, "abandoned") /* no holder: the next task that is placed decides */
+#define VOLUME_STATE_LIST(E)                                                           \
+    E(VOLUME_NEW, 0, "new")           /* its first task is placed, and may have run */ \
+    E(VOLUME_BOUND, 1, "held")        /* the holder has data */                        \
+    E(VOLUME_MISSING, 2, "missing")   /* the holder had it, and nobody removed it */   \
+    E(VOLUME_UNBOUND, 3, "abandoned") /* no holder: the next task that is placed decides */
 FIELDS_ENUM(volume_state, VOLUME_STATE_LIST);
 
-#define VOLUME_FIELDS(X, S)                                                                      \
-    OBJECT_HEAD_FIELDS(X, S)                                                                     \
-    X(S, 5, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, "Name", REQUIRED)                            \
-    X(S, 6, ID, ANY, node_id, "NodeID", OPTIONAL)       /* the holder; it may be removed */      \
-    X(S, 7, STR, LEN(256), node_name, "Node", OPTIONAL) /* of the present or last holder */      \
-    X(S, 8, U64, ANY, epoch, "Epoch", ALWAYS)           /* from 1; grows with each new holder */ \
-    X(S, 9, ENUM, volume_state, state, "State", ALWAYS)                                          \
-    X(S, 10, U64, ANY, size, "Size", OPTIONAL)   /* as the holder has listed it last */          \
-    X(S, 11, TIME, ANY, made_at, NULL, OPTIONAL) /* the same; 0: it has not listed it yet */     \
-    X(S, 12, TIME, ANY, abandoned_at, "AbandonedAt",                                             \
-      OPTIONAL) /* last; by a user, or as a cache */                                             \
-    /* by name: those that have used it since then */                                            \
-    X(S, 13, LIST_STR, COUNT(VOLUME_SERVICES_MAX), services, NULL, OPTIONAL)                     \
-    X(S, 20, OPT, volume_move, move, "Move", OPTIONAL)                                           \
-    X(S, 21, STRUCT, move_outcome, last_move, "LastMove", OPTIONAL)                              \
-    X(S, 22, OPT, volume_standby, standby, "Standby", OPTIONAL)                                  \
-    X(S, 23, LIST, OF(volume_leftover, COPY_ORDERS_MAX), leftovers, NULL, OPTIONAL)              \
+#define VOLUME_FIELDS(X, S)                                                                       \
+    OBJECT_HEAD_FIELDS(X, S)                                                                      \
+    X(S, 5, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, "Name", REQUIRED)                             \
+    X(S, 6, ID, ANY, node_id, "NodeID", OPTIONAL)       /* the holder; it may be removed */       \
+    X(S, 7, STR, LEN(256), node_name, "Node", OPTIONAL) /* of the present or last holder */       \
+    X(S, 8, U64, ANY, epoch, "Epoch", ALWAYS)           /* from 1; grows with each new holder */  \
+    X(S, 9, ENUM, volume_state, state, "State", ALWAYS)                                           \
+    X(S, 10, U64, ANY, size, "Size", OPTIONAL)   /* as the holder has listed it last */           \
+    X(S, 11, TIME, ANY, made_at, NULL, OPTIONAL) /* the same; 0: it has not listed it yet */      \
+    X(S, 12, TIME, ANY, unbound_at, "AbandonedAt", OPTIONAL) /* last; by a user, or as a cache */ \
+    /* by name: those that have used it since then */                                             \
+    X(S, 13, LIST_STR, COUNT(VOLUME_SERVICES_MAX), services, NULL, OPTIONAL)                      \
+    X(S, 20, OPT, volume_move, move, "Move", OPTIONAL)                                            \
+    X(S, 21, STRUCT, move_outcome, last_move, "LastMove", OPTIONAL)                               \
+    X(S, 22, OPT, volume_standby, standby, "Standby", OPTIONAL)                                   \
+    X(S, 23, LIST, OF(volume_leftover, COPY_ORDERS_MAX), leftovers, NULL, OPTIONAL)               \
     X(S, 40, STRUCT, volume_backup, backup, "Backup", OPTIONAL)
 FIELDS_STRUCT(volume, VOLUME_FIELDS);
 

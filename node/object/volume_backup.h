@@ -64,7 +64,7 @@ FIELDS_STRUCT(backup_job, BACKUP_JOB_FIELDS);
     X(S, 5, TIME, ANY, good_at, "GoodAt", OPTIONAL) /* of the last good backup's data */         \
     X(S, 6, STR, LEN(BACKUP_ERROR_MAX), error, "Error", OPTIONAL) /* of the last backup */       \
     X(S, 7, TIME, ANY, next_at, "NextAt", OPTIONAL)                                              \
-    X(S, 8, TIME, ANY, abandoned_at, NULL, OPTIONAL) /* the volume's, as a user has seen it */   \
+    X(S, 8, TIME, ANY, unbound_at, NULL, OPTIONAL) /* the volume's, as a user has seen it */     \
     X(S, 9, LIST, OF(backup_snapshot, BACKUP_SNAPSHOTS_MAX), snapshots, "Snapshots", OPTIONAL)   \
     X(S, 10, TIME, ANY, restored_from, "RestoredFrom", OPTIONAL)                                 \
     X(S, 11, BOOL, ANY, was_missing, NULL, OPTIONAL) /* since a user's last backup or restore */ \

@@ -35,9 +35,9 @@ static void visit_copy(const struct visit *at, const struct volume_copy *c, enum
     if (id_is_none(&at->v->node_id) || id_equal(&at->v->node_id, &c->node_id))
         return;
     order.peer = c->node_id;
-    order.action = c->phase == PHASE_COPYING     ? send
-                   : c->phase == PHASE_LAST_PASS ? COPY_SEND_LAST
-                                                 : COPY_KEEP;
+    order.action = c->phase == PHASE_COPYING      ? send
+                   : c->phase == PHASE_FINAL_SYNC ? COPY_SEND_LAST
+                                                  : COPY_KEEP;
     order.step = c->step;
     order.max_pause = order.action == COPY_SEND_FROZEN ? c->max_pause : 0;
     at->each(at->ctx, &at->v->node_id, &order);

@@ -18,7 +18,7 @@
     E(PHASE_COPYING, 2, "copying")     /* while the tasks run */                  \
     E(PHASE_WAITING, 3, "waiting")     /* the pause would be too long */          \
     E(PHASE_STOPPING, 4, "stopping")   /* from here on no task gets a node */     \
-    E(PHASE_LAST_PASS, 5, "last pass")                                            \
+    E(PHASE_FINAL_SYNC, 5, "last pass")                                           \
     E(PHASE_INSTALLING, 6, "installing") /* the copy gets the volume's name */
 FIELDS_ENUM(copy_phase, COPY_PHASE_LIST);
 

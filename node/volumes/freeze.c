@@ -130,7 +130,7 @@ static void note_runner(void *owner, const struct container_info *c)
 
     if (container_mounts_volume(c, z->request->volume) &&
         (c->state == CONTAINER_RUNNING || c->started >= z->began))
-        z->err = fault_set(&z->fault, ERR_IN_USE, "container %s ran during the last pass",
+        z->err = fault_set(&z->fault, ERR_IN_USE, "container %s ran during the final sync",
                            c->spec->name);
 }
 
@@ -145,7 +145,7 @@ static void end(UNUSED struct background_job *bg, void *arg)
 
     if (z->is_late)
         z->err = fault_set(&z->fault, ERR_TIMEOUT,
-                           "the last pass took longer than the %.1fs for which the tasks may be "
+                           "the final sync took longer than the %.1fs for which the tasks may be "
                            "frozen; raise the label " LABEL_MAX_PAUSE " of their service",
                            (double)z->request->limit / NS_PER_S);
     else if (z->err == 0)

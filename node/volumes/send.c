@@ -105,7 +105,7 @@ static void note_standalone(void *job, const struct container_info *user)
                   user->spec->name, volume);
 }
 
-/* A move stops only tasks, so its last pass would fail. */
+/* A move stops only tasks, so its final sync would fail. */
 static void refuse_standalone(struct background_job *bg, UNUSED void *arg)
 {
     bg->fault.text[0] = '\0';

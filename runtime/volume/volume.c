@@ -290,7 +290,7 @@ int volume_ensure(struct volume_store *store, const struct volume_wish *wish,
     if ((v == NULL || is_vacant) && wish->must_exist)
         rc = fault_set(f, ERR_NOT_FOUND,
                        "volume %s: its data is missing on this node; put it back, or start without "
-                       "it: `shoal volume abandon %s`",
+                       "it: `shoal volume unbind %s`",
                        out_name, out_name);
     else if (v == NULL)
         rc = make_volume(store, wish, out_name, f);

@@ -76,7 +76,7 @@ static int send_pass(const struct copier *c, const struct job *j)
     if (disk_fails(to))
         return -ENOSPC;
     if (order->action == COPY_SEND_LIVE)
-        return 0; /* the last pass replaces all of it */
+        return 0; /* the final sync replaces all of it */
     copy = copy_on(to, &order->copy_id);
     copy->staged = STAGED_COMPLETE;
     copy->content = j->content;

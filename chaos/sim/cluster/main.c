@@ -11,7 +11,7 @@ static struct cluster_options options;
 static struct cluster_result result;
 static struct {
     uint64_t events, entries, acknowledged, refused, unknown, starts, moves, kills, elections;
-    uint64_t joins, failed_joins, leaves, shutdowns, renewals, volume_starts, abandons;
+    uint64_t joins, failed_joins, leaves, shutdowns, renewals, volume_starts, unbinds;
     uint64_t tallies[TALLIES];
     mono_ns slowest;
 } sum;
@@ -105,7 +105,7 @@ static void count(void)
     sum.shutdowns += result.shutdowns;
     sum.renewals += result.renewals;
     sum.volume_starts += result.volume_starts;
-    sum.abandons += result.abandons;
+    sum.unbinds += result.unbinds;
     for (size_t i = 0; i < TALLIES; i++)
         sum.tallies[i] += result.tallies[i];
     sum.slowest = MAX(sum.slowest, result.healed_in);
@@ -121,7 +121,7 @@ static void totals(void)
            " volumes abandoned; healed within %" PRIu64 " s\n",
            sum.events, sum.entries, sum.acknowledged, sum.refused, sum.unknown, sum.starts,
            sum.moves, sum.kills, sum.elections, sum.joins, sum.failed_joins, sum.leaves,
-           sum.shutdowns, sum.renewals, sum.volume_starts, sum.abandons, sum.slowest / NS_PER_S);
+           sum.shutdowns, sum.renewals, sum.volume_starts, sum.unbinds, sum.slowest / NS_PER_S);
     for (size_t i = 0; i < TALLIES; i++)
         printf("%" PRIu64 " %s%s", sum.tallies[i], tally_names[i], i + 1 < TALLIES ? ", " : "\n");
 }

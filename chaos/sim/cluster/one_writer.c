@@ -1,6 +1,6 @@
 /* chaos/sim/cluster/one_writer.c - One writer, whatever the faults. Two tasks of a slot, or with one
  * claimed volume, never run on one computer unless the service asked for start-first. A claimed volume
- * is never in use on two computers unless a user has abandoned it. */
+ * is never in use on two computers unless a user has unbound it. */
 #include <string.h>
 
 #include "chaos/sim/cluster/sim.h"
@@ -36,7 +36,7 @@ static void check_writers_on(const struct computer *at, struct computer *c,
             strcmp(its, name) != 0)
             continue;
         if (at == c ? stops_first(c->world, &k->service)
-                    : !volumes_were_abandoned(c->world, name, MIN(k->epoch, other->epoch)))
+                    : !volumes_were_unbound(c->world, name, MIN(k->epoch, other->epoch)))
             world_fail(c->world, "%u: two writers of %s: task %.6s starts while %.6s runs on %u",
                        c->index, name, k->task.text, other->task.text, at->index);
     }

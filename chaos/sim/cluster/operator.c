@@ -270,16 +270,16 @@ static bool is_content(const struct user *u, const struct store *s)
              service->update_status->state != UPDATE_ROLLBACK_PAUSED));
 }
 
-static void on_abandoned(void *owner, int err, UNUSED const struct fault *why)
+static void on_unbound(void *owner, int err, UNUSED const struct fault *why)
 {
     struct user *u = owner;
 
-    u->world->result.abandons += err == 0;
+    u->world->result.unbinds += err == 0;
     finish(u);
 }
 
 /* Sometimes a user does not wait for the holder; in the end only for a move, if it is drained or gone. */
-static const struct volume *volume_to_abandon(struct user *u, const struct store *s)
+static const struct volume *volume_to_unbind(struct user *u, const struct store *s)
 {
     struct store_iter it;
 
@@ -287,7 +287,7 @@ static const struct volume *volume_to_abandon(struct user *u, const struct store
         const struct node *n = store_node(s, &v->node_id);
         bool stays_away = n == NULL || n->spec.availability != AVAILABILITY_ACTIVE;
 
-        if (v->state != VOLUME_ABANDONED &&
+        if (v->state != VOLUME_UNBOUND &&
             (u->world->healing
                  ? stays_away && v->move == NULL
                  : (stays_away || n->status.state != NODE_READY) && prng_chance(&u->prng, 0.1)))
@@ -296,9 +296,9 @@ static const struct volume *volume_to_abandon(struct user *u, const struct store
     return NULL;
 }
 
-static bool abandons(struct user *u, const struct store *s)
+static bool unbinds(struct user *u, const struct store *s)
 {
-    const struct volume *v = u->volume == NO_VOLUME ? NULL : volume_to_abandon(u, s);
+    const struct volume *v = u->volume == NO_VOLUME ? NULL : volume_to_unbind(u, s);
     struct transaction t = { 0 };
     struct fault refusal = { "" };
     struct admit a;
@@ -306,11 +306,11 @@ static bool abandons(struct user *u, const struct store *s)
     if (v == NULL)
         return false;
     manager_admit(manager_of(u->at), &a, &t, &refusal);
-    if (admit_volume_abandon(&a, v->name) < 0)
+    if (admit_volume_unbind(&a, v->name) < 0)
         world_fail(u->world, "user %s is refused: %s", u->name, refusal.text);
     sim_trace_line(&u->world->trace, u->world->clock.now, "user %s abandons %s", u->name, v->name);
-    volumes_abandoned(u->world, v);
-    manager_propose(manager_of(u->at), &t, on_abandoned, u);
+    volumes_unbound(u->world, v);
+    manager_propose(manager_of(u->at), &t, on_unbound, u);
     return true;
 }
 
@@ -367,7 +367,7 @@ static void on_read(void *owner, int err, const struct fault *why)
     }
     s = manager_store(manager_of(u->at));
     verify(u, s);
-    if (abandons(u, s) || moves(u, s))
+    if (unbinds(u, s) || moves(u, s))
         return;
     if (u->world->healing && is_content(u, s)) {
         finish(u);

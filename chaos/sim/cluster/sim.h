@@ -197,9 +197,9 @@ bool volume_is_written(const struct computer *c, const char *name); /* by a runn
 int volume_read(struct computer *c, const char *name, uint64_t *content); /* ERR_NOT_FOUND */
 const char *volumes_unsettled(const struct store *s);
 void copies_deinit(struct computer *c);
-bool volumes_were_abandoned(const struct world *w, const char *name, uint64_t epoch);
+bool volumes_were_unbound(const struct world *w, const char *name, uint64_t epoch);
 int volumes_attach(struct computer *c, const struct container_spec *spec); /* ERR_NOT_FOUND */
-void volumes_abandoned(struct world *w, const struct volume *v);           /* a user asks for it */
+void volumes_unbound(struct world *w, const struct volume *v);             /* a user asks for it */
 void check_volumes(struct computer *c, const struct sim_container *k);     /* it starts */
 
 /* --- services.c */

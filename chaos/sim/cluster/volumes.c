@@ -1,5 +1,5 @@
 /* chaos/sim/cluster/volumes.c - Volumes without files, and their rule: no task starts without the data
- * that its predecessors have written, unless a user has abandoned it. */
+ * that its predecessors have written, unless a user has unbound it. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -96,27 +96,27 @@ int volumes_attach(struct computer *c, const struct container_spec *spec)
 
 /* --- The rule */
 
-void volumes_abandoned(struct world *w, const struct volume *v)
+void volumes_unbound(struct world *w, const struct volume *v)
 {
     struct sim_data *data = &w->data[number_of(v->name)];
 
-    data->abandoned_epoch = MAX(data->abandoned_epoch, v->epoch);
+    data->unbound_epoch = MAX(data->unbound_epoch, v->epoch);
 }
 
-static bool is_abandoned(const struct sim_data *data, uint64_t epoch)
+static bool is_unbound(const struct sim_data *data, uint64_t epoch)
 {
-    return epoch != 0 && epoch <= data->abandoned_epoch;
+    return epoch != 0 && epoch <= data->unbound_epoch;
 }
 
-bool volumes_were_abandoned(const struct world *w, const char *name, uint64_t epoch)
+bool volumes_were_unbound(const struct world *w, const char *name, uint64_t epoch)
 {
-    return is_abandoned(&w->data[number_of(name)], epoch);
+    return is_unbound(&w->data[number_of(name)], epoch);
 }
 
 /* The task's node was cut off, and has not heard that others go on without it. */
 static bool is_superseded(const struct sim_data *data, const struct sim_container *k)
 {
-    return k->epoch < data->epoch && is_abandoned(data, k->epoch);
+    return k->epoch < data->epoch && is_unbound(data, k->epoch);
 }
 
 static void write_to(struct computer *c, const char *name, const struct sim_container *k)
@@ -155,7 +155,7 @@ void check_volumes(struct computer *c, const struct sim_container *k)
 
         if (data->at != NULL && content == data->content)
             w->result.tallies[TALLY_MOVED_STARTS] += data->at != c;
-        else if (data->at != NULL && !is_superseded(data, k) && !is_abandoned(data, data->epoch))
+        else if (data->at != NULL && !is_superseded(data, k) && !is_unbound(data, data->epoch))
             world_fail(w, "%u: task %.6s starts with %s %s, which was last written on %u", c->index,
                        k->task.text, content == 0 ? "an empty" : "an old copy of", name,
                        data->at->index);

@@ -33,7 +33,7 @@ struct sim_data {
     uint64_t content;          /* the last write that counts, .. */
     const struct computer *at; /* .. where it was made (NULL: there is none) .. */
     uint64_t epoch;            /* .. and under which claim */
-    uint64_t abandoned_epoch;
+    uint64_t unbound_epoch;
 };
 
 #endif /* SIM_CLUSTER_VOLUMES_H */

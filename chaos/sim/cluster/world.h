@@ -108,7 +108,7 @@ struct cluster_result {
     uint64_t acts, entries, acknowledged, refused, unknown, starts, moves, kills, elections;
     uint64_t joins, failed_joins, leaves; /* commands */
     uint64_t shutdowns, renewals;
-    uint64_t volume_starts, abandons;
+    uint64_t volume_starts, unbinds;
     uint64_t tallies[TALLIES];
 };
 

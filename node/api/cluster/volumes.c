@@ -23,7 +23,7 @@ static json_t *claim_row(const struct store *s, const struct volume *v)
     const struct node *n = store_node(s, &v->node_id);
     const char *state = enum_text(&volume_state_names, (int)v->state);
 
-    if (v->state == VOLUME_ABANDONED)
+    if (v->state == VOLUME_UNBOUND)
         return row(v->name, &v->node_id, "", state, 0);
     return row(v->name, &v->node_id, n == NULL ? v->node_name : node_name(n),
                n == NULL ? "orphaned" : state, v->size);
@@ -61,10 +61,10 @@ void handle_cluster_volume_list(struct request *r)
     reply_json(r, MHD_HTTP_OK, cluster_volumes_json(request_store(r), SIZE_MAX));
 }
 
-void handle_volume_abandon(struct request *r)
+void handle_volume_unbind(struct request *r)
 {
     struct admit a = { 0 };
 
     request_admit(r, &a);
-    request_commit(r, admit_volume_abandon(&a, r->args[0]), MHD_HTTP_OK, NULL);
+    request_commit(r, admit_volume_unbind(&a, r->args[0]), MHD_HTTP_OK, NULL);
 }

@@ -313,7 +313,7 @@ static void publish_claim(struct api *api, const char *action, const struct volu
 
 static void events_claim(struct api *api, const struct volume *old, const struct volume *new)
 {
-    if (old != NULL && new != NULL && old->abandoned_at != new->abandoned_at)
+    if (old != NULL && new != NULL && old->unbound_at != new->unbound_at)
         publish_claim(api, "abandon", old);
     if (claim_action(old, new) != NULL)
         publish_claim(api, claim_action(old, new), new != NULL ? new : old);

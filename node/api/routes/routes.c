@@ -168,7 +168,7 @@ static const struct route routes[] = {
     { "POST", "volumes/prune", ROUTE_LOCAL, handle_volume_prune, ACCESS_ADMIN },
     { "GET", "volumes/*", ROUTE_LOCAL, handle_volume_inspect, ACCESS_DISCOVER },
     { "DELETE", "volumes/*", ROUTE_LOCAL, handle_volume_remove, ACCESS_ADMIN },
-    { "POST", "volumes/*/abandon", ROUTE_MANAGER, handle_volume_abandon, ACCESS_ADMIN },
+    { "POST", "volumes/*/abandon", ROUTE_MANAGER, handle_volume_unbind, ACCESS_ADMIN },
     { "POST", "volumes/*/move", ROUTE_MANAGER, handle_volume_move, ACCESS_ADMIN },
     { "POST", "volumes/*/standby", ROUTE_MANAGER, handle_volume_standby, ACCESS_ADMIN },
     { "POST", "volumes/*/failover", ROUTE_MANAGER, handle_volume_failover, ACCESS_ADMIN },

@@ -8,7 +8,7 @@
 
 enum { ANONYMOUS_NAME_LEN = 64 };
 
-json_t *held_volumes(const json_t *rows, const char *node_id)
+json_t *bound_volumes(const json_t *rows, const char *node_id)
 {
     json_t *names = json_array();
 
@@ -31,7 +31,7 @@ static int read_copy(const json_t *json, struct volume_copy *out)
 }
 
 /* The API leaves out the id that the table of a copy requires, so copies are read apart. */
-int held_volume_read(const json_t *json, struct volume *out, struct fault *why)
+int bound_volume_read(const json_t *json, struct volume *out, struct fault *why)
 {
     json_auto_t *rest = json_deep_copy(json);
     int rc;
@@ -102,7 +102,7 @@ int leave_with_warning(struct invocation *in, const char *query)
     if (exit_of(call(in, "POST", NULL, &answer, "/swarm/leave%s", query)) != EXIT_OK)
         return EXIT_ERROR;
     print_warnings(answer);
-    names = rows != NULL ? held_volumes(rows, text_at(info, "Swarm.NodeID"))
+    names = rows != NULL ? bound_volumes(rows, text_at(info, "Swarm.NodeID"))
                          : named_volumes(at(own, "Volumes"));
     warn("this node", names, rows != NULL);
     return EXIT_OK;
@@ -119,7 +119,7 @@ int remove_node_with_warning(struct invocation *in, const char *node, const char
     if (exit_of(call(in, "DELETE", NULL, NULL, "%s%s", path, query)) != EXIT_OK)
         return EXIT_ERROR;
     (void)puts(node);
-    names = held_volumes(rows, text_at(found, "ID"));
+    names = bound_volumes(rows, text_at(found, "ID"));
     warn(node, names, /*are_claimed=*/true);
     return EXIT_OK;
 }

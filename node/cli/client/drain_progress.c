@@ -58,14 +58,14 @@ static bool read_volumes(struct wait *w, struct invocation *in, const char *node
 {
     json_auto_t *rows = NULL;
     int status = wait_try(w, "/cluster/volumes", 404, &rows); /* 404: a daemon from before claims */
-    json_auto_t *names = held_volumes(rows, node);
+    json_auto_t *names = bound_volumes(rows, node);
 
     EACH_ITEM (name, names) {
         json_auto_t *json =
             wait_get(w, "/cluster/volumes/%s", in_url(in, text_at(name.value, "")).text);
         struct volume *v = json == NULL ? NULL : LIST_ADD(out);
 
-        if (v == NULL || held_volume_read(json, v, why) < 0)
+        if (v == NULL || bound_volume_read(json, v, why) < 0)
             return false;
         v->last_move.ended_at = 0; /* The manager's clock may differ from this one. */
     }

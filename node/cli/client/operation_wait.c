@@ -25,7 +25,7 @@ static bool is_maintenance(const char *id)
 bool operation_from_volume(struct operation *op, json_t *json, struct fault *why)
 {
     struct volume v = { 0 };
-    int rc = held_volume_read(json, &v, why);
+    int rc = bound_volume_read(json, &v, why);
 
     if (rc == 0 && op->kind == OPERATION_STANDBY)
         rc = operation_of_standby(op, &v);

@@ -87,7 +87,7 @@ NODISCARD int admit_network_create(struct admit *a, const struct network_spec *s
 NODISCARD int admit_network_remove(struct admit *a, const struct id *id);
 
 /* --- Volumes. Ends the claim, unless a task uses it and has no reason to go elsewhere. No data is removed. */
-NODISCARD int admit_volume_abandon(struct admit *a, const char *name);
+NODISCARD int admit_volume_unbind(struct admit *a, const char *name);
 
 /* --- Copies of a volume: node/control/copies/copies.h. `node` may be empty for a failover, and to end a
  * standby copy. *out_move is set if a move is in progress. */

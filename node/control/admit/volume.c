@@ -26,7 +26,7 @@ int check_stores_volumes(struct admit *a, const struct node *n)
                   node_name(n), what);
 }
 
-int admit_volume_abandon(struct admit *a, const char *name)
+int admit_volume_unbind(struct admit *a, const char *name)
 {
     const struct volume *v = object_volume(store_find_name(a->store, OBJECT_VOLUME, name));
     struct volume changed;
@@ -48,8 +48,8 @@ int admit_volume_abandon(struct admit *a, const char *name)
     rc = fields_copy(&volume_type, v, &changed);
     if (rc < 0)
         return rc;
-    if (v->state != VOLUME_ABANDONED)
-        volume_abandon(&changed, a->wall);
+    if (v->state != VOLUME_UNBOUND)
+        volume_unbind(&changed, a->wall);
     rc = transaction_update(a->out, OBJECT_VOLUME, volume_object(&changed));
     fields_deinit(&volume_type, &changed);
     return rc;

@@ -119,7 +119,7 @@ int backup_request_save(struct plan *p, const struct volume *seen, const struct 
         return ERR_CONFLICT;
     if (r->settings != NULL && set_settings(&v->backup, r->settings) < 0)
         return -ENOMEM;
-    v->backup.abandoned_at = v->abandoned_at;
+    v->backup.unbound_at = v->unbound_at;
     v->backup.was_missing = false;
     return backup_begin(p, &v->id, v->backup.settings, BACKUP_SAVING, &v->node_id, "", why);
 }
@@ -168,7 +168,7 @@ static int claim_for_job(struct plan *p, const char *name, struct volume **out, 
             *out = volume_create(p, name, n);
     if (*out == NULL)
         return -ENOMEM;
-    volume_abandon(*out, p->now.wall);
+    volume_unbind(*out, p->now.wall);
     (*out)->backup.drop_at = p->now.wall;
     return 0;
 }

@@ -131,7 +131,7 @@ int backup_begin(struct plan *p, const struct id *volume, const struct backup_se
 
 int backup_check_source(const struct plan *p, const struct volume *v, struct fault *why)
 {
-    if (v->state != VOLUME_HELD)
+    if (v->state != VOLUME_BOUND)
         return fault_set(why, ERR_CONFLICT, "the volume is %s",
                          enum_text(&volume_state_names, (int)v->state));
     return check_copies(plan_get_node(p, &v->node_id), why) < 0
@@ -189,8 +189,8 @@ static void hand_over(struct plan *p, struct volume *v)
     if (!id_is_none(&v->node_id) && !id_equal(&v->node_id, &to->id))
         volume_add_leftover(p, v, fresh_id(p), v->node_id, COPY_DIVERGE);
     volume_hand_over(p, v, to);
-    v->state = VOLUME_HELD;
-    v->backup.abandoned_at = v->abandoned_at;
+    v->state = VOLUME_BOUND;
+    v->backup.unbound_at = v->unbound_at;
     v->backup.was_missing = false;
     v->backup.restored_from = job->taken_at;
 }
@@ -245,7 +245,7 @@ static int decide(struct plan *p, const struct volume *v, struct fault *why)
     if (job->step == BACKUP_LISTING)
         return STAY;
     if (v->epoch != job->epoch || (job->step != BACKUP_SAVING && v->move != NULL))
-        return fault_set(why, ERR_CONFLICT, "the volume was moved or abandoned meanwhile");
+        return fault_set(why, ERR_CONFLICT, "the volume was moved or unbound meanwhile");
     if (job->step == BACKUP_STOPPING &&
         (check_copies(plan_get_node(p, &v->node_id), why) < 0 || !volume_has_tasks(p, v)))
         return BACKUP_INSTALLING;
@@ -268,7 +268,7 @@ static void begin_due(struct plan *p, const struct volume *seen)
     if (v == NULL)
         return;
     /* Backups of the new, empty volume would push those of the data out of the retention. */
-    if (v->abandoned_at != v->backup.abandoned_at || v->backup.was_missing)
+    if (v->unbound_at != v->backup.unbound_at || v->backup.was_missing)
         fault_set(&why, 0,
                   "its data was %s; restore it, or back up the new data with `shoal volume "
                   "backup %s`",
@@ -286,7 +286,7 @@ static bool drop_claim_of_job(struct plan *p, const struct volume *seen)
 {
     struct volume *v;
 
-    if (seen->state != VOLUME_ABANDONED) {
+    if (seen->state != VOLUME_UNBOUND) {
         if ((v = plan_edit_volume(p, &seen->id)) != NULL)
             v->backup.drop_at = 0;
     } else if (seen->backup.job == NULL && plan_is_due(p, seen->backup.drop_at)) {

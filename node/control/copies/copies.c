@@ -168,7 +168,7 @@ static void follow_leftovers(struct plan *p, const struct volume *seen)
         if (n == NULL)
             removed = MIN(removed, i);
         else if (seen->leftovers.items[i].discards && n->status.state != NODE_READY &&
-                 seen->state != VOLUME_ABANDONED && !volume_has_source(p, seen) &&
+                 seen->state != VOLUME_UNBOUND && !volume_has_source(p, seen) &&
                  (v = plan_edit_volume(p, &seen->id)) != NULL)
             v->leftovers.items[i].discards = false;
     }

@@ -85,7 +85,7 @@ static bool is_idle(const struct plan *p, const struct group *g)
     for (size_t i = 0; i < g->count; i++) {
         const struct volume *v = plan_get_volume(p, &g->volumes[i]);
 
-        if (v->move != NULL || v->state != VOLUME_HELD || volume_is_paused(v))
+        if (v->move != NULL || v->state != VOLUME_BOUND || volume_is_paused(v))
             return false;
     }
     return g->count > 0;
@@ -115,7 +115,7 @@ void drain_volume(struct plan *p, const struct volume *v)
         outdate_error(p, v);
         return;
     }
-    if (v->state != VOLUME_HELD || stops == DRAIN_FAILED_STOPS_MAX ||
+    if (v->state != VOLUME_BOUND || stops == DRAIN_FAILED_STOPS_MAX ||
         check_copies(holder, &why) < 0 || is_cache(p, v))
         return;
     if (move_has_just_failed(&v->last_move) && !plan_is_due(p, retry_at))

@@ -163,8 +163,8 @@ static const struct task *user_of_copy(struct plan *p, const struct volume *v, c
 {
     struct store_iter it;
 
-    /* An abandoned claim serves nobody, and a restore onto a copy needs --replace anyway. */
-    if (v->state == VOLUME_ABANDONED || node_copy(n, v->name) == NULL)
+    /* An unbound claim serves nobody, and a restore onto a copy needs --replace anyway. */
+    if (v->state == VOLUME_UNBOUND || node_copy(n, v->name) == NULL)
         return NULL;
     STORE_EACH_OF_NODE (&it, p->store, &n->id, t) {
         struct wanted_volumes all = volumes_of_task(p, t);

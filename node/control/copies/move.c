@@ -1,6 +1,6 @@
 /* Moves a task's volumes to another node: prepare, copy live, stop the tasks, copy the rest, install.
  *
- *     preparing -> copying -> stopping -> last pass -> installing -> handed over
+ *     preparing -> copying -> stopping -> final sync -> installing -> handed over
  *                   |   ^
  *                  waiting      while the expected pause is too long
  *
@@ -88,7 +88,7 @@ int move_request(struct plan *p, const struct volume *v, const struct node *to, 
     for (size_t i = 0; i < g.count; i++) {
         const struct volume *each = plan_get_volume(p, &g.volumes[i]);
 
-        if (each->state != VOLUME_HELD || each->move != NULL)
+        if (each->state != VOLUME_BOUND || each->move != NULL)
             return fault_set(why, ERR_CONFLICT, "volume %s is %s", each->name,
                              each->move != NULL ? "being moved"
                                                 : enum_text(&volume_state_names, (int)each->state));
@@ -110,7 +110,7 @@ static int check_standby_on(const struct volume *v, const struct id *node, struc
     if (node != NULL && !id_equal(&v->standby->copy.node_id, node))
         return fault_set(why, ERR_CONFLICT,
                          "its task also mounts volume %s, whose standby copy is on another node; "
-                         "abandon that volume first",
+                         "unbind that volume first",
                          v->name);
     return 0;
 }
@@ -164,7 +164,7 @@ static void hand_over(struct plan *p, struct volume *v)
         volume_add_leftover(p, v, v->move->copy.id, former,
                             v->move->is_failover ? COPY_DIVERGE : COPY_RETIRE);
     volume_hand_over(p, v, plan_get_node(p, &v->move->copy.node_id));
-    v->state = VOLUME_HELD;
+    v->state = VOLUME_BOUND;
     v->size = size;
     standby_follow_holder(p, v, &former);
 }
@@ -200,11 +200,11 @@ static void end(struct plan *p, struct volume *v, const char *error)
 static void fail(struct plan *p, struct volume *v, const char *error)
 {
     const struct volume_copy *c = &v->move->copy;
-    bool may_be_last = v->state == VOLUME_ABANDONED && !v->move->is_failover;
+    bool may_be_last = v->state == VOLUME_UNBOUND && !v->move->is_failover;
 
     if (c->phase == PHASE_INSTALLING)
         volume_add_leftover(p, v, c->id, c->node_id, may_be_last ? COPY_DIVERGE : COPY_UNINSTALL);
-    else if (c->phase == PHASE_LAST_PASS && c->epoch == v->epoch && volume_has_source(p, v))
+    else if (c->phase == PHASE_FINAL_SYNC && c->epoch == v->epoch && volume_has_source(p, v))
         volume_discard_copy(p, v, c->id, c->node_id); /* the target would keep a complete copy */
     end(p, v, error);
 }
@@ -251,9 +251,9 @@ static int decide(struct plan *p, const struct volume *v, struct fault *why)
 
     if (check_copies(plan_get_node(p, &m->copy.node_id), why) < 0)
         return fault_prefix(why, ERR_CONFLICT, "the target");
-    if (v->epoch != m->copy.epoch || (needs_source && v->state != VOLUME_HELD) ||
-        (!m->is_failover && v->state == VOLUME_ABANDONED))
-        return fault_set(why, ERR_CONFLICT, "volume %s was abandoned or is missing", v->name);
+    if (v->epoch != m->copy.epoch || (needs_source && v->state != VOLUME_BOUND) ||
+        (!m->is_failover && v->state == VOLUME_UNBOUND))
+        return fault_set(why, ERR_CONFLICT, "volume %s was unbound or is missing", v->name);
     if (needs_source && check_copies(source, why) < 0)
         return fault_prefix(why, ERR_CONFLICT, "the source");
     if (!str_is_empty(m->copy.error))

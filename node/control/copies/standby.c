@@ -108,7 +108,7 @@ static int check_standby(const struct plan *p, const struct volume *v, struct fa
 
     if (plan_get_node(p, &c->node_id) == NULL) /* then there is no copy to speak of */
         return check_copies(NULL, why);
-    if (v->state == VOLUME_ABANDONED || v->state == VOLUME_MISSING)
+    if (v->state == VOLUME_UNBOUND || v->state == VOLUME_MISSING)
         return fault_set(why, ERR_CONFLICT,
                          "the data of which it is a copy was abandoned or is missing; use `shoal "
                          "volume failover`, or overwrite the copy with `shoal volume standby`");
@@ -130,7 +130,7 @@ static int decide(struct plan *p, const struct volume *v, struct fault *why)
     if (check_standby(p, v, why) < 0)
         return c->phase == PHASE_IDLE && strcmp(error, why->text) == 0 ? STAY : ERR_CONFLICT;
     /* The refresh gives way, and keeps the error of the last attempt. */
-    if (v->move != NULL || v->state != VOLUME_HELD || volume_has_leftover_on(v, &c->node_id))
+    if (v->move != NULL || v->state != VOLUME_BOUND || volume_has_leftover_on(v, &c->node_id))
         return c->phase == PHASE_IDLE ? STAY : fault_set(why, ERR_CONFLICT, "%s", error);
     if (c->phase != PHASE_IDLE)
         return c->phase == PHASE_PREPARING && c->is_done ? PHASE_COPYING : STAY;

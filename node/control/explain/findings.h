@@ -22,7 +22,7 @@
 #define TO_LEAVE_SUBNET "if they need to, move its services to a new network"
 #define TO_MEND_CHANGE \
     "mend the cause and update the service; `shoal service history` lists its changes"
-#define TO_ABANDON    ", or give it up: `shoal volume abandon {VOLUME}`{}"
+#define TO_UNBIND     ", or give it up: `shoal volume unbind {VOLUME}`{}"
 #define TO_BACK_UP    "`shoal volume backup {VOLUME}` makes one now"
 #define TO_RESTORE    "`shoal volume restore {}{VOLUME}` brings it back"
 #define TO_AWAIT_DATA "none can be made until its data is back"
@@ -183,10 +183,10 @@
       "mend the cause; `shoal operation wait {ID}` has the details") \
     /* Volumes */ \
     F(FINDING_VOLUME_DOWN, "volume_lost", SEVERITY_WARNING, \
-      "A volume's node is down, and a copy or backup exists.", "{}bring the node back" TO_ABANDON) \
+      "A volume's node is down, and a copy or backup exists.", "{}bring the node back" TO_UNBIND) \
     F(FINDING_VOLUME_LOST, "volume_lost", SEVERITY_WARNING, \
       "A volume is missing, or its node was removed.", \
-      "{}put its data back as docs/guides/volumes.md describes" TO_ABANDON) \
+      "{}put its data back as docs/guides/volumes.md describes" TO_UNBIND) \
     F(FINDING_VOLUME_COPY, "volume_copy", SEVERITY_NOTE, \
       "A node keeps a copy that no service uses.", \
       "save what you need from it, then run `shoal volume rm {VOLUME}` on {NODE}") \
@@ -196,7 +196,7 @@
     F(FINDING_ONLY_COPY, "volume_copy", SEVERITY_NOTE, \
       "A lost volume's name is on one with data.", \
       "keep it, as it may be the only copy; to continue with it, scale the service to 0, run " \
-      "`shoal volume abandon {VOLUME}`, and start the service with the constraint " \
+      "`shoal volume unbind {VOLUME}`, and start the service with the constraint " \
       "node.hostname=={NODE}") \
     F(FINDING_VOLUME_STANDBY, "volume_standby", SEVERITY_WARNING, \
       "A standby copy is not refreshed.", "`shoal volume status {VOLUME}` says how old it is") \

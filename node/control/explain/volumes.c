@@ -98,7 +98,7 @@ static void check_copies(const struct store *s, const struct node *n, struct clu
         const char *name = all->items[i].name;
         const struct volume *v = object_volume(store_find_name(s, OBJECT_VOLUME, name));
 
-        if (v == NULL || v->state == VOLUME_ABANDONED || id_equal(&v->node_id, &n->id) ||
+        if (v == NULL || v->state == VOLUME_UNBOUND || id_equal(&v->node_id, &n->id) ||
             node_copy(n, name) == NULL || is_former_self(n, v))
             continue;
         finding_add_with(out,

@@ -160,7 +160,7 @@ static int examine_drains(struct walk *w)
         if (!s->pending_delete && examine_service(w, s) < 0)
             return -ENOMEM;
     STORE_EACH (&it, w->store, OBJECT_VOLUME, struct volume, v) {
-        struct drain *d = v->state == VOLUME_ABANDONED ? NULL : drain_of(w, &v->node_id);
+        struct drain *d = v->state == VOLUME_UNBOUND ? NULL : drain_of(w, &v->node_id);
         struct volume *copy;
 
         if (d == NULL)

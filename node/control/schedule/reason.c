@@ -134,7 +134,7 @@ void schedule_tie_text(const struct plan *p, const struct task *t, const struct 
     if (apart != NULL)
         (void)snprintf(out, TIE_TEXT_MAX,
                        TIED "%s on %s, but volume %s is on %s; mount only one of them, or start "
-                            "without the data of one: `shoal volume abandon NAME`",
+                            "without the data of one: `shoal volume unbind NAME`",
                        v->name, v->node_name, apart->name, apart->node_name);
     else if (id_is_none(&v->id))
         (void)snprintf(out, TIE_TEXT_MAX,
@@ -144,7 +144,7 @@ void schedule_tie_text(const struct plan *p, const struct task *t, const struct 
     else
         (void)snprintf(out, TIE_TEXT_MAX,
                        TIED "%s on %s, which %s%s; %s%s, or start without the data: `shoal volume "
-                            "abandon %s`",
+                            "unbind %s`",
                        v->name, v->node_name, o.cause, str_or_empty(o.detail), ways, o.remedy,
                        v->name);
 }

@@ -84,14 +84,14 @@ static void add_copy(const struct question *q, struct tie *tie, const struct id 
     *v = (struct volume){ .name = unconst(q->w->name), /* borrows */
                           .node_id = *node,
                           .node_name = unconst(n == NULL ? "its former node" : node_name(n)),
-                          .state = VOLUME_HELD };
+                          .state = VOLUME_BOUND };
     add_claim(tie, v, how == PREFERS || q->w->is_cache || q->w->is_read_only);
 }
 
 static void follow(const struct question *q, struct tie *tie, const struct volume *v)
 {
     tie->wanted.items[tie->wanted.count++] = *q->w;
-    if (v != NULL && v->state != VOLUME_ABANDONED)
+    if (v != NULL && v->state != VOLUME_UNBOUND)
         add_claim(tie, v, volume_is_cache(q->p, q->t, q->w));
 }
 
@@ -110,13 +110,13 @@ static void tie_unclaimed(const struct question *q, struct tie *tie)
     else if (n != NULL)
         v = volume_create(q->p, q->w->name, n);
     if (v != NULL)
-        v->state = VOLUME_HELD;
+        v->state = VOLUME_BOUND;
     if (!q->w->is_read_only)
         follow(q, tie, v);
 }
 
 /* To abandon the holder's data is not to abandon a copy on another node. */
-static void tie_abandoned(const struct question *q, struct tie *tie, const struct volume *v)
+static void tie_unbound(const struct question *q, struct tie *tie, const struct volume *v)
 {
     if (q->w->is_read_only)
         return;
@@ -187,8 +187,8 @@ struct tie tie_of(const struct schedule *s, struct plan *p, const struct task *t
             q.own = plan_get_node(p, &old->node_id);
         if (w.is_shared)
             tie_shared(&q, &tie, v);
-        else if (v != NULL && v->state == VOLUME_ABANDONED)
-            tie_abandoned(&q, &tie, v);
+        else if (v != NULL && v->state == VOLUME_UNBOUND)
+            tie_unbound(&q, &tie, v);
         else if (v != NULL)
             tie_claimed(&q, &tie, v);
         else if (volume_may_be_claimed(p, w.name))

@@ -35,11 +35,11 @@ void volume_hand_over(struct plan *p, struct volume *v, const struct node *n)
         p->err = -ENOMEM;
 }
 
-void volume_abandon(struct volume *v, wall_ns now)
+void volume_unbind(struct volume *v, wall_ns now)
 {
     v->node_id = (struct id){ "" };
-    v->state = VOLUME_ABANDONED;
-    v->abandoned_at = now;
+    v->state = VOLUME_UNBOUND;
+    v->unbound_at = now;
     str_list_clear(&v->services);
     volume_keep_leftovers(v);
 }
@@ -152,8 +152,8 @@ static const struct volume *claim_on(struct plan *p, const char *name, const str
     v = plan_edit_volume(p, &seen->id);
     if (v == NULL)
         return NULL;
-    if (v->state != VOLUME_ABANDONED)
-        volume_abandon(v, p->now.wall);
+    if (v->state != VOLUME_UNBOUND)
+        volume_unbind(v, p->now.wall);
     volume_hand_over(p, v, n);
     return v;
 }
@@ -168,7 +168,7 @@ static bool lists_service(const struct volume *v, const char *service_name)
 
 bool volume_serves(const struct volume *v, const char *service_name)
 {
-    return v->state != VOLUME_ABANDONED &&
+    return v->state != VOLUME_UNBOUND &&
            (v->services.count == 0 || v->services.count == VOLUME_SERVICES_MAX ||
             lists_service(v, service_name));
 }

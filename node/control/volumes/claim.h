@@ -9,7 +9,7 @@
 const struct volume *volume_named(const struct plan *p, const char *name);
 
 /* A claim that keeps the task's slot on the task's node: a replacement could go nowhere else. NULL: none,
- * as for a task without a node, a cache, and a volume that was abandoned or has moved. */
+ * as for a task without a node, a cache, and a volume that was unbound or has moved. */
 const struct volume *task_tying_volume(const struct plan *p, const struct task *t);
 
 static inline bool task_is_tied(const struct plan *p, const struct task *t)
@@ -21,7 +21,7 @@ static inline bool task_is_tied(const struct plan *p, const struct task *t)
  * it. `v` is being edited in `p`. */
 void volume_hand_over(struct plan *p, struct volume *v, const struct node *n);
 
-void volume_abandon(struct volume *v, wall_ns now);
+void volume_unbind(struct volume *v, wall_ns now);
 
 /* The holder's data is gone, so what other nodes were to put away or delete may be all that is left. */
 void volume_keep_leftovers(struct volume *v);

@@ -7,8 +7,8 @@
 #include "node/control/plan/nodes.h"
 #include "node/control/volumes/claim.h"
 
-#define ABANDONED_KEPT_NS (INT64_C(24) * 3600 * 1000000000)
-#define DISCARD_WAIT_NS   (15 * (int64_t)NS_PER_S)
+#define UNBOUND_KEPT_NS (INT64_C(24) * 3600 * 1000000000)
+#define DISCARD_WAIT_NS (15 * (int64_t)NS_PER_S)
 
 /* --- Nodes */
 
@@ -27,10 +27,10 @@ static void set_state(struct plan *p, const struct volume *seen, enum volume_sta
 static void note_listed(struct plan *p, const struct volume *seen, const struct node_volume *listed)
 {
     enum volume_state state =
-        seen->state == VOLUME_NEW && listed->size == 0 ? VOLUME_NEW : VOLUME_HELD;
+        seen->state == VOLUME_NEW && listed->size == 0 ? VOLUME_NEW : VOLUME_BOUND;
     wall_ns made_at = MAX(listed->made_at, 1);
     /* A new holder lists 0 until it has measured. */
-    uint64_t size = listed->size == 0 && seen->state == VOLUME_HELD && seen->epoch > 1
+    uint64_t size = listed->size == 0 && seen->state == VOLUME_BOUND && seen->epoch > 1
                         ? seen->size
                         : listed->size;
     struct volume *v;
@@ -68,7 +68,7 @@ static void release(struct plan *p, const struct volume *seen)
     fields_deinit(&volume_backup_type, &v->backup);
     v->backup.drop_at = p->now.wall + DISCARD_WAIT_NS;
     v->node_id = (struct id){ "" };
-    v->state = VOLUME_ABANDONED;
+    v->state = VOLUME_UNBOUND;
 }
 
 /* Until the holder has listed the volume, its list may be older than the claim. */
@@ -98,7 +98,7 @@ static const struct node *find_heir(const struct plan *p, const struct volume *v
     const struct node *heir = NULL;
     struct store_iter it;
 
-    if (v->state == VOLUME_ABANDONED || v->made_at == 0 ||
+    if (v->state == VOLUME_UNBOUND || v->made_at == 0 ||
         (holder != NULL && holder->status.state != NODE_DOWN))
         return NULL;
     STORE_EACH (&it, p->store, OBJECT_NODE, struct node, stored) {
@@ -122,7 +122,7 @@ static void pass_to_heir(struct plan *p, const struct volume *seen, const struct
     if (v == NULL)
         return;
     volume_hand_over(p, v, heir);
-    v->state = VOLUME_HELD;
+    v->state = VOLUME_BOUND;
     note_listed(p, v, node_copy(heir, v->name));
 }
 
@@ -131,7 +131,7 @@ static bool is_forgotten(const struct plan *p, const struct volume *v)
 {
     struct store_iter it;
 
-    if (v->state != VOLUME_ABANDONED || p->now.wall < v->abandoned_at + ABANDONED_KEPT_NS)
+    if (v->state != VOLUME_UNBOUND || p->now.wall < v->unbound_at + UNBOUND_KEPT_NS)
         return false;
     if (v->standby != NULL || v->move != NULL || v->backup.job != NULL || v->leftovers.count > 0)
         return false; /* their orders are part of the claim */
@@ -206,18 +206,18 @@ static void follow_task(struct plan *p, const struct task *t, const struct task_
         (t->status.state < TASK_RUNNING && !task_is_dead(p, t)))
         return;
     if (!never_started(t))
-        set_state(p, v, VOLUME_HELD);
+        set_state(p, v, VOLUME_BOUND);
     else if (v->epoch == 1 && !may_have_data(p, v))
         plan_remove(p, OBJECT_VOLUME, &v->id);
 }
 
-/* Also one whose volume is missing: to claim that again would abandon it. */
+/* Also one whose volume is missing: to claim that again would unbind it. */
 static bool needs_no_claim(const struct task *t, const struct volume *v)
 {
     const struct task_volume *used = task_volume_find(&t->volumes, v->name);
 
     return v->state == VOLUME_MISSING ||
-           (used != NULL && id_equal(&used->id, &v->id) && v->state != VOLUME_ABANDONED);
+           (used != NULL && id_equal(&used->id, &v->id) && v->state != VOLUME_UNBOUND);
 }
 
 static void hold(struct plan *p, const struct task *t, const char *name)
@@ -227,7 +227,7 @@ static void hold(struct plan *p, const struct task *t, const char *name)
     const struct volume *v = w == NULL ? NULL : volume_claim_for(p, &t->id, w);
 
     if (v != NULL && v->state == VOLUME_NEW)
-        set_state(p, v, VOLUME_HELD);
+        set_state(p, v, VOLUME_BOUND);
 }
 
 /* Of the running writers of a name without a claim, that with the largest copy. */
@@ -253,9 +253,9 @@ static void adopt(struct plan *p, const struct task *t)
             continue;
         if (v == NULL && !w->is_read_only && volume_may_be_claimed(p, w->name))
             hold(p, first_holder(p, t, w->name), w->name);
-        else if (v != NULL && (id_equal(&v->node_id, &t->node_id) ||
-                               (v->state == VOLUME_ABANDONED && !w->is_read_only &&
-                                task_is_settled(p->store, t))))
+        else if (v != NULL &&
+                 (id_equal(&v->node_id, &t->node_id) ||
+                  (v->state == VOLUME_UNBOUND && !w->is_read_only && task_is_settled(p->store, t))))
             hold(p, t, w->name);
     }
 }
@@ -325,14 +325,13 @@ bool volume_changed(const struct volume *before, const struct volume *after)
 {
     if (before == NULL || after == NULL)
         return before != NULL;
-    if (after->abandoned_at != before->abandoned_at)
+    if (after->unbound_at != before->unbound_at)
         log_warn("volumes", "volume %s: its data on %s is abandoned; tasks start without it",
                  after->name, before->node_name);
     if (after->state == VOLUME_MISSING && before->state != VOLUME_MISSING)
         log_warn("volumes", "volume %s: its data is missing on %s; its tasks wait", after->name,
                  after->node_name);
     return !id_equal(&before->node_id, &after->node_id) ||
-           (after->state == VOLUME_ABANDONED &&
-            before->leftovers.count != after->leftovers.count) ||
+           (after->state == VOLUME_UNBOUND && before->leftovers.count != after->leftovers.count) ||
            (before->state == VOLUME_MISSING) != (after->state == VOLUME_MISSING);
 }

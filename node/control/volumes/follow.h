@@ -8,7 +8,7 @@
 /* After nodes have changed: sizes, volumes that were removed or are missing, and holders with a new id. */
 void volumes_follow_nodes(struct plan *p);
 
-/* Before the service is reconciled, which may forget its tasks. A claim is held once a task has run, and
+/* Before the service is reconciled, which may forget its tasks. A claim is bound once a task has run, and
  * ends if its only task never started. Running writers claim what nobody holds. */
 void volumes_follow_tasks(struct plan *p, const struct id *service_id);
 

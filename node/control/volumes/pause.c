@@ -7,7 +7,7 @@
 /* Without a holder, the task could go to a node that is about to put data of that name aside. */
 static bool awaits_leftover(const struct plan *p, const struct volume *v)
 {
-    for (size_t i = 0; v != NULL && v->state == VOLUME_ABANDONED && i < v->leftovers.count; i++) {
+    for (size_t i = 0; v != NULL && v->state == VOLUME_UNBOUND && i < v->leftovers.count; i++) {
         const struct node *n = plan_get_node(p, &v->leftovers.items[i].node_id);
 
         if (n != NULL && n->status.state == NODE_READY)

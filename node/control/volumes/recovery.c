@@ -11,7 +11,7 @@ bool volume_is_lost(const struct store *s, const struct volume *v)
 {
     const struct node *holder = store_node(s, &v->node_id);
 
-    return v->state != VOLUME_ABANDONED &&
+    return v->state != VOLUME_UNBOUND &&
            (v->state == VOLUME_MISSING || holder == NULL || node_is_down(holder));
 }
 

@@ -38,7 +38,7 @@ mv "$WORK/2/state/runtime/volumes/data" "$WORK/aside"
 daemon_start 2
 expect_exit 0 shoal 1 service scale -d db=1
 expect_why db 'volume data on h2, which no longer has it'
-expect_task_error db 'shoal volume abandon data'
+expect_task_error db 'shoal volume unbind data'
 expect_match_within 30 'volume data is missing on h2' shoal 1 doctor
 [ ! -e "$WORK/2/state/runtime/volumes/data" ] || fail "an empty volume was created"
 rm -r "$WORK"/1/state/runtime/volumes/.copies/*
@@ -51,7 +51,7 @@ expect_running 1 db 1
 expect_exit 0 shoal 1 exec db.1 sh -c '[ -s /data/rows ]'
 expect_match_within 30 '^data +h2 +held +2.0 MB' volumes
 
-say "-- abandon lets it start elsewhere, and keeps the old copy"
+say "-- unbind lets it start elsewhere, and keeps the old copy"
 scale_to_0 2
 expect_exit 0 shoal 1 node update --availability pause h2
 expect_exit 0 shoal 1 service scale -d db=1

@@ -83,7 +83,7 @@ expect_prints "$task" rows 1 db
 : >"$(data_on 2)/quit"
 expect_within 30 runs_no_command 2 /data/quit # stopped, it still refers to the volume
 
-say "-- the target dies in the last pass"
+say "-- the target dies in the final sync"
 : >"$WORK/hold"
 expect_exit 0 shoal 1 volume move -d data h3
 expect_within 60 test -e "$WORK/held"

@@ -14,7 +14,7 @@ TEST(test_only_the_claims_of_the_node_count)
     for (size_t i = 0; i < ARRAY_LEN(rows); i++)
         (void)json_array_append_new(all, json_pack("{s:s,s:s,s:s}", "Name", rows[i][0], "NodeID",
                                                    rows[i][1], "State", rows[i][2]));
-    names = held_volumes(all, "n1");
+    names = bound_volumes(all, "n1");
     assert_true(json_equal(names, wanted));
 }
 
@@ -38,7 +38,7 @@ static enum outcome_state state_after(const struct volume *v, int64_t seconds, c
 TEST(test_the_wait_ends_when_a_move_waits_fails_or_never_begins)
 {
     char name[] = "data", error[] = "no space";
-    struct volume_move last = { .copy.phase = PHASE_LAST_PASS },
+    struct volume_move last = { .copy.phase = PHASE_FINAL_SYNC },
                        waiting = { .copy.phase = PHASE_WAITING };
     const struct volume moves = { .name = name, .move = &last, .last_move.error = error },
                         waits = { .name = name, .move = &waiting };
@@ -65,13 +65,13 @@ TEST(test_a_volume_with_copies_is_read_from_the_answer_of_the_api)
     struct fault why = { "" };
     struct volume v;
 
-    assert_int_equal(held_volume_read(json, &v, &why), 0);
+    assert_int_equal(bound_volume_read(json, &v, &why), 0);
     assert_int_equal(v.move->copy.phase, PHASE_WAITING);
     assert_int_equal(v.standby->copy.phase, PHASE_IDLE);
     assert_int_equal(v.standby->copy.since, 0);
     assert_string_equal(v.standby->copy.error, "no space");
     fields_deinit(&volume_type, &v);
-    assert_true(held_volume_read(at(json, "Move"), &v, &why) < 0);
+    assert_true(bound_volume_read(at(json, "Move"), &v, &why) < 0);
 }
 
 int main(void)

@@ -185,7 +185,7 @@ static void test_the_schedule_does_not_back_up_what_replaced_abandoned_data(UNUS
 
     (void)begin(&w);
     lose_h2(&w);
-    assert_int_equal(world_apply(&w, admit_volume_abandon(world_admit(&w), "data")), 0);
+    assert_int_equal(world_apply(&w, admit_volume_unbind(world_admit(&w), "data")), 0);
     pass(&w, 15);
     wait_minutes(&w, 60);
     assert_null(backup(&w)->job);
@@ -269,7 +269,7 @@ static void test_the_holder_stays_while_a_restore_is_installed(UNUSED void **sta
     pass(&w, 15);
     lose_h2(&w);
     assert_int_equal(backup(&w)->job->step, BACKUP_INSTALLING);
-    assert_names_node_rm(world_apply(&w, admit_volume_abandon(world_admit(&w), "data")),
+    assert_names_node_rm(world_apply(&w, admit_volume_unbind(world_admit(&w), "data")),
                          &world_error);
     plan_init(&p, w.store, w.now, world_admit(&w)->ids);
     assert_names_node_rm(failover_request(&p, claim_of(&w, "data"), &id, &why), &why);
@@ -347,7 +347,7 @@ static void test_a_failed_restore_leaves_no_claim_of_its_own(UNUSED void **state
     pass(&w, 2);
     answer_with(&w, "new", COPY_INSTALL, "", 0);
     wait_minutes(&w, 1);
-    assert_int_equal(claim_of(&w, "new")->state, VOLUME_HELD);
+    assert_int_equal(claim_of(&w, "new")->state, VOLUME_BOUND);
     world_deinit(&w);
 }
 
@@ -398,7 +398,7 @@ static void test_the_secrets_of_the_settings_and_of_the_job_stay(UNUSED void **s
     world_deinit(&w);
 }
 
-static void test_an_abandoned_volume_is_restored_on_its_former_holder(UNUSED void **state)
+static void test_an_unbound_volume_is_restored_on_its_former_holder(UNUSED void **state)
 {
     struct world w;
     struct id db = begin(&w);
@@ -409,7 +409,7 @@ static void test_an_abandoned_volume_is_restored_on_its_former_holder(UNUSED voi
     world_report(&w, world_task(&w, &db, 1), TASK_FAILED, 1);
     pass(&w, 2);
     set_node(&w, 0, AVAILABILITY_PAUSE);
-    assert_int_equal(world_apply(&w, admit_volume_abandon(world_admit(&w), "data")), 0);
+    assert_int_equal(world_apply(&w, admit_volume_unbind(world_admit(&w), "data")), 0);
     assert_int_equal(ask(&w, BACKUP_FETCHING, "data", (struct backup_request){ .replaces = true }),
                      0);
     answer(&w, COPY_FETCH, "");
@@ -469,7 +469,7 @@ int main(void)
         cmocka_unit_test(test_a_repository_is_listed_without_a_claim),
         cmocka_unit_test(test_a_restore_cancels_a_backup),
         cmocka_unit_test(test_the_secrets_of_the_settings_and_of_the_job_stay),
-        cmocka_unit_test(test_an_abandoned_volume_is_restored_on_its_former_holder),
+        cmocka_unit_test(test_an_unbound_volume_is_restored_on_its_former_holder),
         cmocka_unit_test(test_a_node_gets_no_more_jobs_than_its_assignment_holds),
     };
 

@@ -157,7 +157,7 @@ TEST(test_a_drain_waits_only_for_the_volumes_of_its_node)
     set_node(&w, 1, AVAILABILITY_DRAIN);
     put(OBJECT_VOLUME,
         &(struct volume){
-            .id = { RUN }, .name = unconst("data"), .node_id = w.nodes[1], .state = VOLUME_HELD });
+            .id = { RUN }, .name = unconst("data"), .node_id = w.nodes[1], .state = VOLUME_BOUND });
     expect("drain:h1", "done", "runs no task");
     expect("drain:h2", "in_progress", "");
     assert_string_equal(op.details.items[0], "waiting for volume data to leave h2");

@@ -476,7 +476,7 @@ static void test_a_failed_move_discards_its_copy_only_if_the_source_is_up(UNUSED
         from = holder(l);
         to = (from + 1) % NODES;
         assert_int_equal(request(l, REQUEST_MOVE, "a", to), 0);
-        step_to(l, i < 2 ? PHASE_LAST_PASS : PHASE_INSTALLING);
+        step_to(l, i < 2 ? PHASE_FINAL_SYNC : PHASE_INSTALLING);
         set_down(l, from, is_source_lost);
         set_down(l, to, true);
         set_down(l, to, false);
@@ -489,7 +489,7 @@ static void test_a_failed_move_discards_its_copy_only_if_the_source_is_up(UNUSED
 
 static void test_a_copy_whose_deletion_waits_is_kept_if_the_newer_data_is_lost(UNUSED void **state)
 {
-    enum { NOTHING, HOLDER_DOWN, MISSING, MADE_AGAIN, ABANDONED, CASES };
+    enum { NOTHING, HOLDER_DOWN, MISSING, MADE_AGAIN, UNBOUND, CASES };
 
     for (int loss = 0; loss < CASES; loss++) {
         struct node_volume listed = { .name = (char[]){ "a" }, .made_at = 5, .size = 1 };
@@ -506,8 +506,8 @@ static void test_a_copy_whose_deletion_waits_is_kept_if_the_newer_data_is_lost(U
         set_down(l, from, loss == HOLDER_DOWN);
         listed.made_at += loss == MADE_AGAIN;
         list_volume(&l->w, &l->w.nodes[from], loss == MISSING ? NULL : &listed);
-        if (loss == ABANDONED)
-            assert_int_equal(world_apply(&l->w, admit_volume_abandon(world_admit(&l->w), "a")), 0);
+        if (loss == UNBOUND)
+            assert_int_equal(world_apply(&l->w, admit_volume_unbind(world_admit(&l->w), "a")), 0);
         set_down(l, old, false);
         l->volume = 0;
         volume_orders(claim_of(&l->w, "a"), obey, l);
@@ -563,7 +563,7 @@ static void test_a_removed_volume_holds_its_name_only_for_a_while(UNUSED void **
     assert_string_equal(err, "waiting for volume a, whose standby copy is being deleted");
     pass(&l->w, 15);
     assert_string_not_equal(claim_of(&l->w, "a")->id.text, removed.text);
-    assert_int_equal(claim_of(&l->w, "a")->state, VOLUME_HELD);
+    assert_int_equal(claim_of(&l->w, "a")->state, VOLUME_BOUND);
     world_deinit(&l->w);
 }
 
@@ -677,7 +677,7 @@ static void test_a_removed_standby_node_is_not_said_to_keep_data(UNUSED void **s
     world_deinit(&l->w);
 }
 
-static void test_what_a_move_has_left_is_kept_after_an_abandon(UNUSED void **state)
+static void test_what_a_move_has_left_is_kept_after_an_unbind(UNUSED void **state)
 {
     struct lab *l = &lab;
     size_t from, to;
@@ -692,11 +692,11 @@ static void test_what_a_move_has_left_is_kept_after_an_abandon(UNUSED void **sta
     set_down(l, from, true);
     set_down(l, to, true);
     for (size_t i = 0; i < ARRAY_LEN(names); i++)
-        assert_int_equal(world_apply(&l->w, admit_volume_abandon(world_admit(&l->w), names[i])), 0);
+        assert_int_equal(world_apply(&l->w, admit_volume_unbind(world_admit(&l->w), names[i])), 0);
     assert_int_equal(claim_of(&l->w, "a")->leftovers.items[0].action, COPY_DIVERGE);
     set_down(l, from, false);
     pass(&l->w, 20);
-    assert_int_equal(claim_of(&l->w, "a")->state, VOLUME_ABANDONED);
+    assert_int_equal(claim_of(&l->w, "a")->state, VOLUME_UNBOUND);
     l->writes = 0;
     assert_true(l->disks[from][0].named > 0);
     steps(l, 10);
@@ -713,7 +713,7 @@ static void test_a_task_returns_to_its_drained_holder_if_the_move_fails(UNUSED v
     lab_init(l);
     from = holder(l);
     set_node(&l->w, from, AVAILABILITY_DRAIN);
-    step_to(l, PHASE_LAST_PASS);
+    step_to(l, PHASE_FINAL_SYNC);
     l->failing = from;
     step_to(l, PHASE_IDLE);
     assert_settled_on(l, from);
@@ -784,7 +784,7 @@ static void test_a_move_does_not_displace_the_copy_of_another_service(UNUSED voi
     world_deinit(&l->w);
 }
 
-static void test_an_abandoned_claim_keeps_its_standby_copy(UNUSED void **state)
+static void test_an_unbound_claim_keeps_its_standby_copy(UNUSED void **state)
 {
     struct lab *l = &lab;
     size_t from, to;
@@ -797,7 +797,7 @@ static void test_an_abandoned_claim_keeps_its_standby_copy(UNUSED void **state)
     for (size_t i = 0; i < NODES; i++)
         set_node(&l->w, i, AVAILABILITY_PAUSE);
     set_down(l, from, true);
-    assert_int_equal(world_apply(&l->w, admit_volume_abandon(world_admit(&l->w), "a")), 0);
+    assert_int_equal(world_apply(&l->w, admit_volume_unbind(world_admit(&l->w), "a")), 0);
     pass(&l->w, 2);
     l->w.now.wall += INT64_C(25) * 3600 * SECOND;
     set_node(&l->w, from, AVAILABILITY_ACTIVE); /* claims are looked at when a node changes */
@@ -861,15 +861,15 @@ static void test_a_target_that_returns_keeps_its_copy_if_the_source_is_lost(UNUS
     world_deinit(&l->w);
 }
 
-static void fail_last_pass(struct lab *l)
+static void fail_final_sync(struct lab *l)
 {
-    step_to(l, PHASE_LAST_PASS);
+    step_to(l, PHASE_FINAL_SYNC);
     l->failing = holder(l);
     step_to(l, PHASE_IDLE);
     l->failing = NODES;
 }
 
-static void test_a_drain_whose_last_pass_fails_waits_longer_and_gives_up(UNUSED void **state)
+static void test_a_drain_whose_final_sync_fails_waits_longer_and_gives_up(UNUSED void **state)
 {
     struct lab *l = &lab;
     size_t from;
@@ -878,7 +878,7 @@ static void test_a_drain_whose_last_pass_fails_waits_longer_and_gives_up(UNUSED 
     from = holder(l);
     set_node(&l->w, from, AVAILABILITY_DRAIN);
     for (int minutes = 1; minutes <= 8; minutes *= 2) {
-        fail_last_pass(l);
+        fail_final_sync(l);
         change_leader(&l->w);
         for (size_t i = 0; i < NODES; i++)
             set_down(l, i, false);
@@ -886,14 +886,14 @@ static void test_a_drain_whose_last_pass_fails_waits_longer_and_gives_up(UNUSED 
         assert_int_equal(phase(l), PHASE_IDLE);
         assert_int_equal(holder(l), from);
     }
-    fail_last_pass(l);
+    fail_final_sync(l);
     steps(l, 1200);
     assert_settled_on(l, from);
     assert_true(why_says(&l->w, &l->service, "the drain has given up after 5 attempts"));
 
     set_node(&l->w, from, AVAILABILITY_ACTIVE);
     set_node(&l->w, from, AVAILABILITY_DRAIN);
-    fail_last_pass(l);
+    fail_final_sync(l);
     steps(l, 80);
     assert_int_not_equal(holder(l), from);
     world_deinit(&l->w);
@@ -919,16 +919,16 @@ int main(void)
         cmocka_unit_test(test_doctor_names_a_copy_that_has_become_a_volume),
         cmocka_unit_test(test_the_advice_for_a_lost_volume_names_all_that_is_kept),
         cmocka_unit_test(test_a_removed_standby_node_is_not_said_to_keep_data),
-        cmocka_unit_test(test_what_a_move_has_left_is_kept_after_an_abandon),
+        cmocka_unit_test(test_what_a_move_has_left_is_kept_after_an_unbind),
         cmocka_unit_test(test_a_task_returns_to_its_drained_holder_if_the_move_fails),
         cmocka_unit_test(test_a_drain_does_not_wait_because_of_a_failure_before_it),
         cmocka_unit_test(test_a_move_stops_nothing_if_a_user_would_remain),
         cmocka_unit_test(test_a_move_does_not_displace_the_copy_of_another_service),
-        cmocka_unit_test(test_an_abandoned_claim_keeps_its_standby_copy),
+        cmocka_unit_test(test_an_unbound_claim_keeps_its_standby_copy),
         cmocka_unit_test(test_a_refresh_that_a_move_interrupts_is_still_due),
         cmocka_unit_test(test_an_old_node_is_refused_by_name),
         cmocka_unit_test(test_a_target_that_returns_keeps_its_copy_if_the_source_is_lost),
-        cmocka_unit_test(test_a_drain_whose_last_pass_fails_waits_longer_and_gives_up),
+        cmocka_unit_test(test_a_drain_whose_final_sync_fails_waits_longer_and_gives_up),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -80,9 +80,9 @@ static void assert_waits(struct world *w, const struct id *id, const char *name)
     assert_why(w, id, WHY_WAITS_FOR_VOLUME, name);
 }
 
-static int abandon(struct world *w)
+static int unbind(struct world *w)
 {
-    int rc = world_apply(w, admit_volume_abandon(world_admit(w), "data"));
+    int rc = world_apply(w, admit_volume_unbind(world_admit(w), "data"));
 
     pass(w, 15);
     return rc;
@@ -250,7 +250,7 @@ TEST(test_a_task_waits_for_a_holder_that_is_away)
     pass(&w, 30);
     assert_waits(&w, &id, "volume_node_removed");
     assert_finding(&w, FINDING_VOLUME_LOST, 1, "volume_node_removed_finding");
-    assert_int_equal(abandon(&w), 0);
+    assert_int_equal(unbind(&w), 0);
     assert_int_equal(world_task(&w, &id, 1)->status.state, TASK_RUNNING);
     assert_int_equal(world_task(&w, &id, 1)->volumes.items[0].epoch, 2);
     assert_false(world_task(&w, &id, 1)->volumes.items[0].must_exist);
@@ -315,10 +315,10 @@ TEST(test_a_constraint_does_not_part_a_task_from_its_volume)
 
     world_init_current(&w, 3);
     id = create_on_h2(&w, DATA);
-    assert_int_equal(abandon(&w), ERR_IN_USE);
+    assert_int_equal(unbind(&w), ERR_IN_USE);
     change(&w, &id, "'TaskTemplate':{'ForceUpdate':1" ON("h3") "}");
     assert_waits(&w, &id, "volume_constraint");
-    assert_int_equal(abandon(&w), 0);
+    assert_int_equal(unbind(&w), 0);
     assert_runs_on(&w, &id, 2);
     world_deinit(&w);
 }
@@ -345,7 +345,7 @@ TEST(test_services_that_share_a_volume_leave_an_abandoned_copy_together)
     db = create_on_h2(&w, DATA);
     other = create(&w, "other", DATA, "");
     set_node(&w, 1, AVAILABILITY_PAUSE);
-    assert_int_equal(abandon(&w), 0);
+    assert_int_equal(unbind(&w), 0);
     change(&w, &db, "'TaskTemplate':{'ForceUpdate':1" ON("h3") "}");
     assert_runs_on(&w, &db, 2);
     assert_runs_on(&w, &other, 2);
@@ -370,7 +370,7 @@ TEST(test_a_cache_is_left_behind_unless_another_service_needs_it)
             assert_waits(&w, &id, "volume_down");
         else
             assert_runs_on(&w, &id, 0);
-        assert_int_equal(claim_of(&w, "data")->abandoned_at != 0, !is_needed);
+        assert_int_equal(claim_of(&w, "data")->unbound_at != 0, !is_needed);
         world_deinit(&w);
     }
 }
@@ -383,7 +383,7 @@ TEST(test_a_removed_volume_ends_its_claim_and_a_missing_one_does_not)
     world_init_current(&w, 2);
     id = create_on_h2(&w, DATA);
     list_volume(&w, &w.nodes[1], NULL); /* older than the task */
-    assert_int_equal(claim_of(&w, "data")->state, VOLUME_HELD);
+    assert_int_equal(claim_of(&w, "data")->state, VOLUME_BOUND);
     list_volume(&w, &w.nodes[1], LISTED(.size = 7));
     assert_int_equal(claim_of(&w, "data")->size, 7);
     change(&w, &id, "'TaskTemplate':{'ForceUpdate':1}");
@@ -641,7 +641,7 @@ TEST(test_failover_and_restore_are_named_once_the_holder_is_lost)
     standby.copy.node_id = w.nodes[2];
     v = (struct volume){ .name = (char[]){ "data" },
                          .node_id = w.nodes[1],
-                         .state = VOLUME_HELD,
+                         .state = VOLUME_BOUND,
                          .standby = &standby,
                          .backup = { .settings = &settings, .good_at = 70 * second } };
     volume_recovery_text(w.store, &v, 100 * second, text);
@@ -684,7 +684,7 @@ TEST(test_a_claim_follows_its_volume_to_a_node_that_has_joined_again)
         assert_runs_on(&w, &id, 2);
         assert_int_equal(world_task(&w, &id, 1)->volumes.count, 1);
         assert_true(world_task(&w, &id, 1)->volumes.items[0].must_exist);
-        assert_int_equal(claim_of(&w, "data")->abandoned_at, 0);
+        assert_int_equal(claim_of(&w, "data")->unbound_at, 0);
         assert_string_equal(advice_for(&w, 1), "");
         list_volume(&w, &w.nodes[2], LISTED(.size = 0)); /* not measured yet */
         assert_int_equal(claim_of(&w, "data")->size, 7);

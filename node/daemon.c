@@ -504,9 +504,10 @@ static int start(struct daemon *d)
     int rc = crashes_watch(d->options.state_dir, d->commit);
 
     if (rc < 0)
-        log_warn("daemon",
-                 "cannot write %s/crashes: %s; a service that crashes the daemon is not set aside",
-                 d->options.state_dir, err_text(rc));
+        log_warn(
+            "daemon",
+            "cannot write %s/crashes: %s; a service that crashes the daemon is not quarantined",
+            d->options.state_dir, err_text(rc));
     watchdog_open(&d->watchdog, &d->loop);
     rc = open_runtime(d);
     if (rc == 0)

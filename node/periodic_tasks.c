@@ -83,7 +83,7 @@ static bool is_awaited(void *ctx, const struct image_info *image)
     bool found;
 
     if (agent != NULL)
-        agent_driver_images_ahead(agent, add_awaited, &set);
+        agent_driver_prepull_images(agent, add_awaited, &set);
     found = service_images_have(&set, image);
     fields_deinit(&service_images_type, &set);
     return found;

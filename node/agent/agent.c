@@ -369,7 +369,7 @@ void agent_started(struct agent *a, mono_ns now)
 
 static bool counts_as_preparing(enum agent_operation_kind kind)
 {
-    return kind == AGENT_IMAGE_ENSURE || kind == AGENT_IMAGE_AHEAD ||
+    return kind == AGENT_IMAGE_ENSURE || kind == AGENT_IMAGE_PREPULL ||
            kind == AGENT_SANDBOX_CREATE || kind == AGENT_CONTAINER_CREATE ||
            kind == AGENT_CONTAINER_START;
 }
@@ -399,8 +399,8 @@ void agent_result(struct agent *a, const struct agent_result *r, mono_ns now, wa
 
     if (u == NULL)
         return; /* of a network row, a cancellation, or an order that was withdrawn */
-    if (r->token == u->ahead.token)
-        unit_ahead_result(u, r, now);
+    if (r->token == u->prepull.token)
+        runner_prepull_result(u, r, now);
     else
         unit_result(u, r, now, wall);
 }
@@ -418,8 +418,8 @@ void agent_progress(struct agent *a, uint64_t token, const char *message)
 {
     struct unit *u = map_get_u64(&a->tokens, token);
 
-    if (u != NULL && token == u->ahead.token)
-        unit_ahead_progress(u, message);
+    if (u != NULL && token == u->prepull.token)
+        runner_prepull_progress(u, message);
     else if (u != NULL)
         unit_progress(u, message);
 }
@@ -436,7 +436,7 @@ void agent_connected(struct agent *a, mono_ns now)
         u->dirty = u->dirty || !u->acknowledged; /* the manager that received it may be gone */
         report_again_if_lost(u); /* a row that is the same there is not sent again */
         /* This leader may have run 0.3.0 when the answer was stored, and so have dropped it. */
-        if (u->ahead.is_ordered)
+        if (u->prepull.is_ordered)
             status_changed(u);
     }
 }
@@ -598,7 +598,7 @@ static int turn_unit(struct agent *a, struct unit *u, mono_ns now, wall_ns wall)
     if (u->task != NULL && !work_begin(WORK_AGENT, &u->task->service_id, u->task->spec_version)) {
         u->settled = true; /* its spec is not read, neither here nor by operations */
         op.task = NULL;
-        status_fail(u, MAIN_CONTAINER, TASK_CAUSE_UNKNOWN, work_set_aside_text(WORK_AGENT));
+        status_fail(u, MAIN_CONTAINER, TASK_CAUSE_UNKNOWN, work_quarantine_text(WORK_AGENT));
     }
     if (unit_may_start(u))
         u->rival = find_rival(a, u);
@@ -615,20 +615,20 @@ static int turn_unit(struct agent *a, struct unit *u, mono_ns now, wall_ns wall)
 }
 
 /* Not by the saved rows alone: they lack the credentials for the registry. */
-static int turn_ahead(struct agent *a, struct unit *u, mono_ns now)
+static int serve_prepull(struct agent *a, struct unit *u, mono_ns now)
 {
-    struct agent_operation op = { .kind = AGENT_IMAGE_AHEAD, .task = u->task };
-    uint64_t withdrawn = a->is_answered ? unit_ahead_follow(u) : 0;
+    struct agent_operation op = { .kind = AGENT_IMAGE_PREPULL, .task = u->task };
+    uint64_t withdrawn = a->is_answered ? runner_prepull_follow(u) : 0;
     int rc;
 
     if (withdrawn != 0)
         (void)end_operation(a, withdrawn); /* it is this unit's */
-    if (!unit_ahead_is_due(u, now))
+    if (!runner_prepull_is_due(u, now))
         return 0;
-    op.container = u->ahead.next;
+    op.container = u->prepull.next;
     rc = begin_operation(a, u, &op, now);
     if (rc == 1)
-        u->ahead.token = op.token;
+        u->prepull.token = op.token;
     return MIN(rc, 0);
 }
 
@@ -642,11 +642,11 @@ static int turn_units(struct agent *a, mono_ns now, wall_ns wall, mono_ns *deadl
 
         n = omap_next(n);
         if (rc == 0)
-            rc = turn_ahead(a, u, now);
+            rc = serve_prepull(a, u, now);
         if (rc < 0)
             return rc;
-        if (u->ahead.retry_at > now)
-            *deadline = MIN(*deadline, u->ahead.retry_at);
+        if (u->prepull.retry_at > now)
+            *deadline = MIN(*deadline, u->prepull.retry_at);
         if (u->token == 0 && u->retry_at > now)
             *deadline = MIN(*deadline, u->retry_at);
         *deadline = MIN(*deadline, cut_off_at(a, u));

@@ -17,7 +17,7 @@
  *     agent_routed          names, virtual IPs and ports are in force as of a turn's `confirm`
  *     agent_shut_down       before the host goes down
  *
- * A task's operations are strictly one after the other, except for AGENT_IMAGE_AHEAD; those of different
+ * A task's operations are strictly one after the other, except for AGENT_IMAGE_PREPULL; those of different
  * tasks run at the same time, at most AGENT_OPERATIONS_MAX of them, not counting old ones. Pure. Not
  * thread-safe. */
 #ifndef NODE_AGENT_AGENT_H
@@ -40,7 +40,8 @@ enum agent_operation_kind {
     AGENT_CONTAINER_REMOVE,
     AGENT_SANDBOX_DESTROY,
     AGENT_IMAGE_PULL_CANCEL,
-    AGENT_IMAGE_AHEAD, /* as AGENT_IMAGE_ENSURE; `container` counts the images of the task's order */
+    /* as AGENT_IMAGE_ENSURE; `container` counts the images of the task's order */
+    AGENT_IMAGE_PREPULL,
 };
 
 /* Pointers borrow until the next call of any agent function. */

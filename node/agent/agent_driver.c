@@ -130,7 +130,7 @@ static void confirm(struct agent_driver *d, uint64_t version)
     overlay_services_when_applied(d->cfg.services, on_applied, d);
 }
 
-/* The agent gives no task to operations of one that is set aside. */
+/* The agent gives no task to operations of one that is quarantined. */
 static void start_noted(struct agent_driver *d, const struct agent_operation *op)
 {
     if (op->task != NULL)
@@ -303,18 +303,18 @@ const struct network *agent_driver_network(const struct agent_driver *d, const s
     return row == NULL ? NULL : row->network;
 }
 
-void agent_driver_images_ahead(const struct agent_driver *d,
-                               void (*on_image)(void *ctx, const char *image), void *ctx)
+void agent_driver_prepull_images(const struct agent_driver *d,
+                                 void (*on_image)(void *ctx, const char *image), void *ctx)
 {
     const struct assigned *row = agent_next_row(d->agent, "task/");
 
     for (; row != NULL && row->task != NULL; row = agent_next_row(d->agent, row->key)) {
         const struct task *t = row->task;
 
-        if (t->ahead == NULL || task_state_is_terminal(t->status.state))
+        if (t->prepull == NULL || task_state_is_terminal(t->status.state))
             continue;
-        for (size_t i = 0; i < t->ahead->images.count; i++)
-            on_image(ctx, t->ahead->images.items[i]);
+        for (size_t i = 0; i < t->prepull->images.count; i++)
+            on_image(ctx, t->prepull->images.items[i]);
     }
 }
 

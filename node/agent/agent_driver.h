@@ -79,9 +79,9 @@ const struct task *agent_driver_task(const struct agent_driver *d, const char *t
 const struct secret *agent_driver_secret(const struct agent_driver *d, const struct id *secret);
 const struct network *agent_driver_network(const struct agent_driver *d, const struct id *network);
 
-/* Calls `on_image` for each image that an update has this node fetch ahead. */
-void agent_driver_images_ahead(const struct agent_driver *d,
-                               void (*on_image)(void *ctx, const char *image), void *ctx);
+/* Calls `on_image` for each image that an update has this node pre-pull. */
+void agent_driver_prepull_images(const struct agent_driver *d,
+                                 void (*on_image)(void *ctx, const char *image), void *ctx);
 
 /* Appends the names and ports of services that this node has refused, as many as fit.  -ENOMEM */
 NODISCARD int agent_driver_refusals(const struct agent_driver *d, struct service_problem_list *out);

@@ -349,7 +349,7 @@ static void set_names(struct agent_driver *d, const struct assigned *row)
 
     if (s != NULL &&
         !work_begin(WORK_ROUTING, &s->service_id, fields_hash(&service_record_type, s)))
-        fault_set(&why, ERR_INVALID, "%s", work_set_aside_text(WORK_ROUTING));
+        fault_set(&why, ERR_INVALID, "%s", work_quarantine_text(WORK_ROUTING));
     else
         rc = set_row(d, row);
     work_end();

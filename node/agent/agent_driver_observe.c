@@ -102,7 +102,7 @@ void operation_report(struct agent_driver *d, const struct driver_operation *op,
     if (err < 0) {
         r.message = message == NULL || message[0] == '\0' ? err_text(err) : message;
         log_warn("agent", "task %s: %s%s", op->task_id.text,
-                 op->kind == AGENT_IMAGE_AHEAD ? "cannot fetch the image of its update: " : "",
+                 op->kind == AGENT_IMAGE_PREPULL ? "cannot fetch the image of its update: " : "",
                  r.message);
     } else if (info != NULL &&
                (op->kind == AGENT_CONTAINER_CREATE || op->kind == AGENT_CONTAINER_START)) {

@@ -32,8 +32,8 @@ static const char *image_of(const struct driver_operation *op, unsigned containe
 {
     const struct sidecar *s = sidecars_get(&op->sidecars, container);
 
-    if (op->kind == AGENT_IMAGE_AHEAD)
-        return op->task.ahead->images.items[container];
+    if (op->kind == AGENT_IMAGE_PREPULL)
+        return op->task.prepull->images.items[container];
     return s == NULL ? op->task.spec.container->image : s->container.image;
 }
 
@@ -254,7 +254,7 @@ void operation_start(struct agent_driver *d, const struct agent_operation *reque
     list_push_back(&d->operations, &op->link);
     switch (op->kind) {
     case AGENT_IMAGE_ENSURE:
-    case AGENT_IMAGE_AHEAD:
+    case AGENT_IMAGE_PREPULL:
         ensure_image(op);
         return;
     case AGENT_SANDBOX_CREATE:

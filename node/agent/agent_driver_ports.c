@@ -29,7 +29,7 @@ struct port_wish publish_wish_of_task(const struct task *t, const struct port *p
                            .port = port,
                            .is_overridden = port_conflict_is_overridden(&t->spec) };
 
-    /* The ports of a new task can be older than its spec; one that is set aside has no spec. */
+    /* The ports of a new task can be older than its spec; one that is quarantined has no spec. */
     w.address = str_or(host_access_port_address(&t->spec, port), port->address);
     return w;
 }

@@ -272,7 +272,7 @@ static void operation_succeeded(struct unit *u, const struct agent_result *r, wa
     case AGENT_NETWORK_SET:
     case AGENT_NETWORK_REMOVE:
     case AGENT_IMAGE_PULL_CANCEL:
-    case AGENT_IMAGE_AHEAD:
+    case AGENT_IMAGE_PREPULL:
         UNREACHABLE("no operation of a unit");
     }
 }

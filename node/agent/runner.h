@@ -48,7 +48,7 @@ struct unit_outcome {
 };
 
 /* See runner_prepull.h. */
-struct unit_ahead {
+struct runner_prepull {
     bool is_ordered;
     unsigned next;  /* index of the image */
     uint64_t token; /* of the operation in progress; 0 = none */
@@ -87,7 +87,7 @@ struct unit {
     unsigned attempts; /* failed attempts of the present operation */
     mono_ns retry_at;  /* not before */
 
-    struct unit_ahead ahead;
+    struct runner_prepull prepull;
 };
 
 static inline bool unit_container_runs(const struct unit_container *c)

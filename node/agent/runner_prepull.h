@@ -2,7 +2,7 @@
  * (node/control/tasks/prepull.h). Private to the agent.
  *
  * This goes on beside the unit's other operations, and never delays them or fails the task. One image
- * follows the other, with the retries that a task's own image gets. The answer is `status.ahead`. */
+ * follows the other, with the retries that a task's own image gets. The answer is `status.prepull`. */
 #ifndef NODE_AGENT_RUNNER_PREPULL_H
 #define NODE_AGENT_RUNNER_PREPULL_H
 
@@ -10,12 +10,12 @@
 
 /* Takes up the order in the task's row, or gives up one that has been withdrawn. Returns the token of an
  * operation whose result must not be passed on any more, or 0. */
-uint64_t unit_ahead_follow(struct unit *u);
+uint64_t runner_prepull_follow(struct unit *u);
 
-/* The image `u->ahead.next` is to be fetched now: set `u->ahead.token` to that of the operation. */
-bool unit_ahead_is_due(const struct unit *u, mono_ns now);
+/* The image `u->prepull.next` is to be fetched now: set `u->prepull.token` to that of the operation. */
+bool runner_prepull_is_due(const struct unit *u, mono_ns now);
 
-void unit_ahead_progress(struct unit *u, const char *message);
-void unit_ahead_result(struct unit *u, const struct agent_result *r, mono_ns now);
+void runner_prepull_progress(struct unit *u, const char *message);
+void runner_prepull_result(struct unit *u, const struct agent_result *r, mono_ns now);
 
 #endif /* NODE_AGENT_RUNNER_PREPULL_H */

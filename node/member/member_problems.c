@@ -42,7 +42,7 @@ bool problems_describe(struct member *m)
     };
     bool has_changed;
 
-    if (work_list_set_aside(&now.services) < 0 || paths_list_missing(m, &now.no_path) < 0 ||
+    if (work_list_quarantined(&now.services) < 0 || paths_list_missing(m, &now.no_path) < 0 ||
         (m->agent != NULL && agent_driver_refusals(m->agent, &now.services) < 0)) {
         fields_deinit(&node_problems_type, &now);
         return false; /* until the next tick */

@@ -75,7 +75,7 @@ static const struct {
     [CAPABILITY_MAINTENANCE] = { .name = "maintenance" },
     [CAPABILITY_GRANTS] = { .name = "grants" },
     [CAPABILITY_NETWORK_RULES] = { .name = "network-rules" },
-    [CAPABILITY_FETCH_AHEAD] = { .name = "fetch-ahead" },
+    [CAPABILITY_PREPULL] = { .name = "fetch-ahead" },
 };
 
 const char *capability_name(enum capability c)

@@ -41,7 +41,7 @@ enum capability {
     CAPABILITY_GRANTS,        /* grant.h: it stores grants, and answers for them */
     CAPABILITY_NETWORK_RULES, /* allow.h */
     CAPABILITY_API_ACCESS,    /* api_access.h: it makes the sockets, and serves them */
-    CAPABILITY_FETCH_AHEAD,   /* it answers a task's fetch_order */
+    CAPABILITY_PREPULL,       /* it answers a task's fetch_order */
 
     CAPABILITY_COUNT
 };

@@ -50,10 +50,10 @@ FIELDS_STRUCT(engine, ENGINE_FIELDS);
 
 /* What a node does not do for a service. */
 #define SERVICE_PROBLEMS_MAX 64 /* of one node */
-#define SERVICE_PROBLEM_FIELDS(X, S)                                                      \
-    X(S, 1, ID, ANY, service_id, NULL, REQUIRED)                                          \
-    X(S, 2, U64, ANY, spec_version, NULL, OPTIONAL)  /* that it concerns; 0 = any */      \
-    X(S, 3, BOOL, ANY, is_set_aside, NULL, OPTIONAL) /* else a name or port is refused */ \
+#define SERVICE_PROBLEM_FIELDS(X, S)                                                        \
+    X(S, 1, ID, ANY, service_id, NULL, REQUIRED)                                            \
+    X(S, 2, U64, ANY, spec_version, NULL, OPTIONAL)    /* that it concerns; 0 = any */      \
+    X(S, 3, BOOL, ANY, is_quarantined, NULL, OPTIONAL) /* else a name or port is refused */ \
     X(S, 4, STR, LEN(512), message, NULL, OPTIONAL)
 FIELDS_STRUCT(service_problem, SERVICE_PROBLEM_FIELDS);
 

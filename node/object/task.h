@@ -67,7 +67,7 @@ FIELDS_STRUCT(fetch_status, FETCH_STATUS_FIELDS);
     X(S, 6, STRUCT, port_status, ports, "PortStatus", ALWAYS)                           \
     X(S, 7, BOOL, ANY, healthy, NULL, OPTIONAL) /* runs, and may receive connections */ \
     X(S, 8, U32, ANY, cause, NULL, OPTIONAL)    /* enum task_cause, of `err` */         \
-    X(S, 50, OPT, fetch_status, ahead, NULL, OPTIONAL)
+    X(S, 50, OPT, fetch_status, prepull, NULL, OPTIONAL)
 FIELDS_STRUCT(task_status, TASK_STATUS_FIELDS);
 
 /* What `err` is about, for programs. A number on the wire, because an older node refuses a constant
@@ -136,7 +136,7 @@ FIELDS_STRUCT(attachment, ATTACHMENT_FIELDS);
     X(S, 37, STRUCT, succession, succession, NULL, OPTIONAL)                                  \
     X(S, 44, BOOL, ANY, rebalanced, "Rebalanced", OPTIONAL) /* made to improve the spread */  \
     X(S, 45, BOOL, ANY, measured, NULL, OPTIONAL)           /* its node reports its load */   \
-    X(S, 50, OPT, fetch_order, ahead, NULL, OPTIONAL)
+    X(S, 50, OPT, fetch_order, prepull, NULL, OPTIONAL)
 FIELDS_STRUCT(task, TASK_FIELDS);
 
 /* A final state: the container does not run any more. */

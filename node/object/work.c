@@ -4,8 +4,9 @@
 
 #include "base/log.h"
 
-#define SET_ASIDE(work) \
-    "set aside, because the daemon crashed twice while it " work "; update or remove the service"
+#define QUARANTINED(work)                                                                    \
+    "quarantined, because the daemon crashed twice while it " work "; update or remove the " \
+                                                                   "service"
 
 static struct {
     struct work_history *history;
@@ -19,15 +20,15 @@ void work_setup(struct work_history *history)
     work.history = history;
 }
 
-const char *work_set_aside_text(enum work_area area)
+const char *work_quarantine_text(enum work_area area)
 {
     static const char *const texts[WORK_AREA_COUNT] = {
-        [WORK_CONTROL] = SET_ASIDE("planned the service's tasks"),
-        [WORK_DISPATCH] = SET_ASIDE("sent the service to the nodes"),
-        [WORK_AGENT] = SET_ASIDE("ran a task of the service"),
-        [WORK_ROUTING] = SET_ASIDE("set up the service's names and ports"),
-        [WORK_API] = SET_ASIDE("showed the service"),
-        [WORK_EXPLAIN] = SET_ASIDE("explained the service's state"),
+        [WORK_CONTROL] = QUARANTINED("planned the service's tasks"),
+        [WORK_DISPATCH] = QUARANTINED("sent the service to the nodes"),
+        [WORK_AGENT] = QUARANTINED("ran a task of the service"),
+        [WORK_ROUTING] = QUARANTINED("set up the service's names and ports"),
+        [WORK_API] = QUARANTINED("showed the service"),
+        [WORK_EXPLAIN] = QUARANTINED("explained the service's state"),
     };
 
     return texts[area];
@@ -60,7 +61,7 @@ bool work_begin(enum work_area area, const struct id *service, uint64_t version)
         return true;
     work_end();
     if (!work.was_skipped[i])
-        log_error("daemon", "service %s: %s", service->text, work_set_aside_text(area));
+        log_error("daemon", "service %s: %s", service->text, work_quarantine_text(area));
     work.was_skipped[i] = true;
     return false;
 }
@@ -92,7 +93,7 @@ bool work_count_crash(uint64_t now_s)
     return true;
 }
 
-int work_list_set_aside(struct service_problem_list *out)
+int work_list_quarantined(struct service_problem_list *out)
 {
     for (size_t i = 0; i < WORK_RECORDS_MAX; i++) {
         const struct work_record *r;
@@ -102,11 +103,11 @@ int work_list_set_aside(struct service_problem_list *out)
             continue;
         r = &work.history->records[i];
         p = LIST_ADD(out);
-        if (p == NULL || str_set(&p->message, work_set_aside_text(r->area)) < 0)
+        if (p == NULL || str_set(&p->message, work_quarantine_text(r->area)) < 0)
             return -ENOMEM;
         p->service_id = r->service;
         p->spec_version = r->version;
-        p->is_set_aside = true;
+        p->is_quarantined = true;
     }
     return 0;
 }

@@ -43,7 +43,7 @@ struct work_history {
 /* Borrows `history` until the next call; NULL turns it off. */
 void work_setup(struct work_history *history);
 
-/* False: it is set aside; skip it. Calls do not nest. work_end() may follow in either case. */
+/* False: it is quarantined; skip it. Calls do not nest. work_end() may follow in either case. */
 NODISCARD bool work_begin(enum work_area area, const struct id *service, uint64_t version);
 void work_end(void);
 
@@ -51,10 +51,10 @@ void work_end(void);
  * handler. */
 bool work_count_crash(uint64_t now_s);
 
-/* "set aside: the daemon crashed twice while it .."; static. */
-const char *work_set_aside_text(enum work_area area);
+/* "quarantined: the daemon crashed twice while it .."; static. */
+const char *work_quarantine_text(enum work_area area);
 
 /* Appends what work_begin() has refused since work_setup(), except WORK_ROUTING.  -ENOMEM */
-NODISCARD int work_list_set_aside(struct service_problem_list *out);
+NODISCARD int work_list_quarantined(struct service_problem_list *out);
 
 #endif /* NODE_OBJECT_WORK_H */

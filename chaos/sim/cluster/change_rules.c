@@ -163,7 +163,7 @@ static void check_stop(struct world *w, const struct store *store,
 
 /* --- No update takes a serving task from a node that has yet to fetch the new image */
 
-static void check_fetched_ahead(struct world *w, const struct store *store, const struct task *next)
+static void check_prepulled(struct world *w, const struct store *store, const struct task *next)
 {
     const struct task *old = store_task(store, &next->succession.old_id);
     const struct service *s = store_service(store, &next->service_id);
@@ -176,7 +176,7 @@ static void check_fetched_ahead(struct world *w, const struct store *store, cons
         !serves(store, old) || !node_takes_tasks(n) || !service_suits_node(s, n) ||
         strcmp(old->spec.container->image, image) == 0)
         return;
-    w->result.tallies[TALLY_FETCHES_AHEAD]++;
+    w->result.tallies[TALLY_PREPULLS]++;
     if (omap_get(&c->images, slice_of_str(image)) == NULL)
         world_fail(w, "task %.6s of %s is replaced before its node has the image %s", old->id.text,
                    s->spec.name, image);
@@ -256,7 +256,7 @@ void check_change_rules(struct world *w, const struct store *store,
         if (c->kind == OBJECT_SERVICE && c->before == NULL && c->after != NULL)
             w->result.tallies[TALLY_CHECKS] += !id_is_none(&object_service(c->after)->checks);
         if (c->kind == OBJECT_TASK && c->before == NULL && c->after != NULL)
-            check_fetched_ahead(w, store, object_task(c->after));
+            check_prepulled(w, store, object_task(c->after));
         if (c->before == NULL || c->after == NULL)
             continue;
         if (c->kind == OBJECT_SERVICE)

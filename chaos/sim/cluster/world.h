@@ -55,30 +55,30 @@
     X(bad_images, "chance of 1000 that an update brings a bad image")
 
 /* What shows that seeds have tried each kind of change. X(constant, text) */
-#define TALLY_LIST(X)                                           \
-    X(TALLY_UPDATES, "good updates")                            \
-    X(TALLY_BAD_UPDATES, "bad updates")                         \
-    X(TALLY_CANARIES, "updates with canaries")                  \
-    X(TALLY_PROMOTIONS, "promotions")                           \
-    X(TALLY_CHECKS, "checks of canaries")                       \
-    X(TALLY_ROLLBACKS, "rollbacks")                             \
-    X(TALLY_REVERTS, "automatic rollbacks")                     \
-    X(TALLY_PAUSES, "pauses")                                   \
-    X(TALLY_SECRETS, "secrets")                                 \
-    X(TALLY_ROTATIONS, "rotations")                             \
-    X(TALLY_SCALINGS, "scalings")                               \
-    X(TALLY_DRAINS, "drains")                                   \
-    X(TALLY_STOPS, "working tasks stopped")                     \
-    X(TALLY_FETCHES_AHEAD, "replacements with the image there") \
-    X(TALLY_JOBS, "changes of jobs")                            \
-    X(TALLY_SCHEDULED_RUNS, "scheduled runs")                   \
-    X(TALLY_JOB_STARTS, "starts of jobs")                       \
-    X(TALLY_DEPLOYS, "deploys")                                 \
-    X(TALLY_DEPLOYS_DONE, "deploys done")                       \
-    X(TALLY_DEPLOYS_REVERTED, "deploys rolled back")            \
-    X(TALLY_DEPLOYS_FAILED, "deploys whose rollback failed")    \
-    X(TALLY_MOVE_REQUESTS, "requests to move a volume")         \
-    X(TALLY_MOVED_STARTS, "starts on a moved volume")           \
+#define TALLY_LIST(X)                                        \
+    X(TALLY_UPDATES, "good updates")                         \
+    X(TALLY_BAD_UPDATES, "bad updates")                      \
+    X(TALLY_CANARIES, "updates with canaries")               \
+    X(TALLY_PROMOTIONS, "promotions")                        \
+    X(TALLY_CHECKS, "checks of canaries")                    \
+    X(TALLY_ROLLBACKS, "rollbacks")                          \
+    X(TALLY_REVERTS, "automatic rollbacks")                  \
+    X(TALLY_PAUSES, "pauses")                                \
+    X(TALLY_SECRETS, "secrets")                              \
+    X(TALLY_ROTATIONS, "rotations")                          \
+    X(TALLY_SCALINGS, "scalings")                            \
+    X(TALLY_DRAINS, "drains")                                \
+    X(TALLY_STOPS, "working tasks stopped")                  \
+    X(TALLY_PREPULLS, "replacements with the image there")   \
+    X(TALLY_JOBS, "changes of jobs")                         \
+    X(TALLY_SCHEDULED_RUNS, "scheduled runs")                \
+    X(TALLY_JOB_STARTS, "starts of jobs")                    \
+    X(TALLY_DEPLOYS, "deploys")                              \
+    X(TALLY_DEPLOYS_DONE, "deploys done")                    \
+    X(TALLY_DEPLOYS_REVERTED, "deploys rolled back")         \
+    X(TALLY_DEPLOYS_FAILED, "deploys whose rollback failed") \
+    X(TALLY_MOVE_REQUESTS, "requests to move a volume")      \
+    X(TALLY_MOVED_STARTS, "starts on a moved volume")        \
     X(TALLY_UNINSTALLS, "hand-overs undone")
 
 #define TALLY_CONSTANT(constant, text) constant,

@@ -37,7 +37,7 @@ static json_t *service_json(const struct service *s)
 }
 
 /* Enough to list it, and to replace its spec by another. */
-static json_t *set_aside_json(const struct service *s)
+static json_t *quarantined_json(const struct service *s)
 {
     const struct service bare = { .id = s->id,
                                   .version = s->version,
@@ -54,7 +54,7 @@ static json_t *set_aside_json(const struct service *s)
 static json_t *listed_json(const struct store *store, const struct service *s, bool with_status)
 {
     json_t *json =
-        work_begin(WORK_API, &s->id, s->spec_version) ? service_json(s) : set_aside_json(s);
+        work_begin(WORK_API, &s->id, s->spec_version) ? service_json(s) : quarantined_json(s);
 
     if (with_status && json_object_set_new(json, "ServiceStatus", status_json(store, s)) < 0) {
         json_decref(json);
@@ -164,7 +164,7 @@ void handle_service_inspect(struct request *r)
     /* Not a part of its spec: clients would send that back as an update. */
     if (!work_begin(WORK_API, &s->id, s->spec_version)) {
         reply_status(r, MHD_HTTP_INTERNAL_SERVER_ERROR, "service %s: %s", s->spec.name,
-                     work_set_aside_text(WORK_API));
+                     work_quarantine_text(WORK_API));
         return;
     }
     json = service_json(s);

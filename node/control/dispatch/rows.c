@@ -549,7 +549,7 @@ int dispatcher_networks(const struct store *s, const struct id *node, struct oma
 }
 
 /* Without its spec the node can keep it running and stop it, but not start it. */
-static void offer_set_aside(const struct derivation *d, const struct task *t)
+static void offer_quarantined(const struct derivation *d, const struct task *t)
 {
     struct task bare = *t; /* borrowed */
 
@@ -576,7 +576,7 @@ static void offer_tasks(const struct derivation *d, const struct omap *which)
             if (is_due)
                 offer_task(d, t);
         } else if (is_due) {
-            offer_set_aside(d, t);
+            offer_quarantined(d, t);
         }
         work_end();
     }

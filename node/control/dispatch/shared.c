@@ -185,7 +185,7 @@ void shared_changed(struct shared_rows *s, const struct store_change *c)
             note(s, &s->due_tasks, id);
         break;
     case OBJECT_NODE:
-    case OBJECT_SERVICE: /* any change: one that was set aside has rows again */
+    case OBJECT_SERVICE: /* any change: one that was quarantined has rows again */
         note(s, &s->due_sources, id);
         break;
     case OBJECT_NETWORK:

@@ -378,10 +378,10 @@ static void explain_running(struct explainer *e, struct why_reason *r, const str
 
 static void explain_fetching(struct explainer *e, struct why_reason *r, const struct task *fetcher)
 {
-    const char *err = ahead_error(e->s, fetcher);
-    char text[AHEAD_TEXT_MAX];
+    const char *err = prepull_error(e->s, fetcher);
+    char text[PREPULL_TEXT_MAX];
 
-    ahead_describe(&e->p, e->s, fetcher, text);
+    prepull_describe(&e->p, e->s, fetcher, text);
     r->code = str_is_empty(err) ? WHY_WAITS_FOR_NODE : WHY_IMAGE_MISSING;
     explain_text(e, &r->err, "%s", err);
     explain_text(e, &r->message, "still runs the previous spec; %s", text);
@@ -496,7 +496,7 @@ static bool is_of_slot(const struct task *t, const struct slot *slot)
 /* Slots and tasks have the same order. */
 static void explain_slots(struct explainer *e, const struct slots *slots)
 {
-    const struct ahead ahead = ahead_read(&e->p, e->s, slots);
+    const struct prepull prepull = prepull_read(&e->p, e->s, slots);
     size_t begin = 0, completed = 0;
 
     for (size_t i = 0; i < slots->count && e->p.err == 0; i++) {
@@ -510,7 +510,7 @@ static void explain_slots(struct explainer *e, const struct slots *slots)
         end = slot_end(&e->tasks, begin);
         of.task = plan_get_task(&e->p, &of.slot->live);
         of.previous = previous_of(e->tasks.items + begin, end - begin);
-        of.fetcher = ahead_lacking(&e->p, e->s, &ahead, of.slot);
+        of.fetcher = prepull_lacking(&e->p, e->s, &prepull, of.slot);
         if (of.task != NULL && has_completed(e, of.task))
             completed++;
         else if (of.task != NULL && !has_converged(e, of.slot, of.task))
@@ -634,7 +634,7 @@ int explain_service(const struct store *s, wall_ns now, const struct id *service
             explain_slots(&e, &slots);
         conclude(&e, &slots);
     } else {
-        explain_text(&e, &why.message, "%s", work_set_aside_text(WORK_EXPLAIN));
+        explain_text(&e, &why.message, "%s", work_quarantine_text(WORK_EXPLAIN));
     }
     work_end();
     rc = e.p.err;

@@ -44,7 +44,7 @@
     E(WHY_ROLLBACK_PAUSED, 25, "rollback_paused")                                                \
     E(WHY_MOVING, 70, "moving")             /* a task has yet to leave the node */               \
     E(WHY_MOVE_BLOCKED, 71, "move_blocked") /* and needs help; at Until it is stopped */         \
-    E(WHY_SET_ASIDE, 34, "set_aside")       /* by a daemon that crashed while it worked on it */ \
+    E(WHY_QUARANTINED, 34, "set_aside")     /* by a daemon that crashed while it worked on it */ \
     E(WHY_REFUSED_BY_NODE, 35, "refused_by_node") /* a name or a port */                         \
     /* of a service that has converged: worth knowing */                                         \
     E(WHY_SCALED_TO_ZERO, 30, "scaled_to_zero")                                                  \

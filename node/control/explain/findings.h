@@ -139,7 +139,7 @@
     F(FINDING_NONE_RUNS, "service_not_ready", SEVERITY_ERROR, \
       "No task runs or is being started, and no change is in progress.", \
       "`shoal service why` has the cause") \
-    F(FINDING_SET_ASIDE, "service_set_aside", SEVERITY_ERROR, \
+    F(FINDING_QUARANTINED, "service_set_aside", SEVERITY_ERROR, \
       "A service has crashed a daemon twice.", \
       "a changed service is tried again; report the crash, with that node's log") \
     F(FINDING_MOVE_BLOCKED, "move_blocked", SEVERITY_WARNING, "A task cannot leave its node.", \

@@ -83,14 +83,14 @@ void health_count_tasks(const struct store *s, const struct service *service,
 
 /* --- Findings */
 
-static void check_set_aside(struct checkup *c, const struct node *n)
+static void check_quarantined(struct checkup *c, const struct node *n)
 {
     for (size_t i = 0; i < n->description.problems.services.count; i++) {
         const struct service_problem *p = &n->description.problems.services.items[i];
         const struct service *s = store_service(c->s, &p->service_id);
 
-        if (p->is_set_aside && s != NULL && explain_problem_concerns(p, s))
-            finding_add(c->out, FINDING_SET_ASIDE, &s->id, "service %s on %s: %s", s->spec.name,
+        if (p->is_quarantined && s != NULL && explain_problem_concerns(p, s))
+            finding_add(c->out, FINDING_QUARANTINED, &s->id, "service %s on %s: %s", s->spec.name,
                         node_name(n), p->message);
     }
 }
@@ -122,7 +122,7 @@ static void check_node(struct checkup *c, const struct node *n)
     c->out->nodes++;
     c->out->nodes_ready += n->status.state == NODE_READY;
     if (n->status.state == NODE_READY) {
-        check_set_aside(c, n);
+        check_quarantined(c, n);
         check_paths(c, n);
     }
     if (is_manager) {

@@ -44,7 +44,7 @@ void explain_policies(struct explainer *e, const struct slots *slots);
 /* allow.c: rules without effect. */
 void explain_rules(struct explainer *e);
 
-/* problems.c: what nodes have set aside or refused. */
+/* problems.c: what nodes have quarantined or refused. */
 void explain_problems(struct explainer *e);
 bool explain_problem_concerns(const struct service_problem *p, const struct service *s);
 

@@ -20,7 +20,7 @@ static void check_update(const struct operation *op, struct cluster_health *out)
     bool needs_help = op->state == OUTCOME_PAUSED || op->state == OUTCOME_FAILED;
 
     /* A service that has crashed the daemon has a finding of its own. */
-    if (strcmp(op->message, work_set_aside_text(WORK_EXPLAIN)) != 0)
+    if (strcmp(op->message, work_quarantine_text(WORK_EXPLAIN)) != 0)
         finding_add(out,
                     op->state == OUTCOME_AWAITING_PROMOTION ? FINDING_CHANGE_AWAITS_PROMOTION
                     : needs_help                            ? FINDING_CHANGE_FAILED

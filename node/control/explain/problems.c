@@ -19,7 +19,7 @@ static bool is_listed(const struct service_why *why, const char *message)
 static void add_problem(struct explainer *e, const struct node *n, const struct service_problem *p)
 {
     struct why_reason *r =
-        explain_service_reason(e, p->is_set_aside ? WHY_SET_ASIDE : WHY_REFUSED_BY_NODE);
+        explain_service_reason(e, p->is_quarantined ? WHY_QUARANTINED : WHY_REFUSED_BY_NODE);
 
     r->node_id = n->id;
     explain_text(e, &r->node, "%s", explain_node_name(n));

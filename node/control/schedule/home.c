@@ -46,7 +46,7 @@ static void settle_home(struct schedule *s, struct plan *p, struct home *h)
         h->candidate = schedule_candidate(s, &old->node_id);
     h->has_images = h->candidate != NULL && old->running_since != 0 &&
                     task_images_may_differ(&old->spec, &h->task->spec) &&
-                    node_has(&h->candidate->node->description, CAPABILITY_FETCH_AHEAD);
+                    node_has(&h->candidate->node->description, CAPABILITY_PREPULL);
     h->predecessor_stops = !task_is_live(old) && task_holds_resources(old);
     h->is_kept = h->candidate != NULL && !(task_is_live(old) && task_holds_resources(old));
     if (h->is_kept)

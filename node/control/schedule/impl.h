@@ -60,7 +60,7 @@ struct home {
     struct candidate *shunned;             /* the task goes there only if no other node suits */
     struct id predecessor_id;
     bool has_volume, predecessor_stops;
-    bool has_images;      /* the node has fetched them ahead: node/control/tasks/prepull.h */
+    bool has_images;      /* the node has pre-pulled them: node/control/tasks/prepull.h */
     bool move_has_failed; /* of its volume: it runs on a drained holder rather than nowhere */
     bool is_kept; /* it counts in service_tasks, so that other slots do not take its place */
 };

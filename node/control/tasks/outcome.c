@@ -244,18 +244,18 @@ static bool is_overdue(struct plan *p, const struct census *c)
 }
 
 static const char *what_is_awaited(struct plan *p, const struct census *c,
-                                   char text[AHEAD_TEXT_MAX])
+                                   char text[PREPULL_TEXT_MAX])
 {
     struct slots slots;
-    struct ahead ahead;
+    struct prepull prepull;
 
     if (c->waiting != NULL)
         return error_of(c->waiting);
     slots = slots_of(p, c->s);
-    ahead = ahead_read(p, c->s, &slots);
-    if (ahead.awaited == NULL)
+    prepull = prepull_read(p, c->s, &slots);
+    if (prepull.awaited == NULL)
         return "the leader has not made or replaced its tasks";
-    ahead_describe(p, c->s, ahead.awaited, text);
+    prepull_describe(p, c->s, prepull.awaited, text);
     return text;
 }
 
@@ -263,7 +263,7 @@ static void judge_tasks(struct plan *p, const struct census *c, struct change_ou
 {
     /* A global job that has run nowhere has not done its work. */
     bool lacks_nodes = c->wanted == 0 && c->s->spec.mode.global_job != NULL;
-    char text[AHEAD_TEXT_MAX];
+    char text[PREPULL_TEXT_MAX];
 
     if (c->settled == c->wanted && c->live == c->wanted && !lacks_nodes)
         v->state = OUTCOME_DONE;
@@ -416,7 +416,7 @@ int outcome_read(const struct store *store, wall_ns now, const struct service *s
     if (work_begin(WORK_EXPLAIN, &s->id, s->spec_version))
         *out = outcome_of_revision(&p, s, revision == 0 ? s->spec_version : revision);
     else
-        conclude(out, OUTCOME_FAILED, "%s", work_set_aside_text(WORK_EXPLAIN));
+        conclude(out, OUTCOME_FAILED, "%s", work_quarantine_text(WORK_EXPLAIN));
     work_end();
     rc = p.err;
     plan_deinit(&p);

@@ -15,18 +15,18 @@ enum answer { FETCHING, FETCHED, FETCH_FAILED };
 
 static bool has_order(const struct service *s, const struct task *t)
 {
-    return t->ahead != NULL && t->ahead->spec_version == s->spec_version;
+    return t->prepull != NULL && t->prepull->spec_version == s->spec_version;
 }
 
 static const struct fetch_status *status_of(const struct service *s, const struct task *t)
 {
     static const struct fetch_status none;
-    const struct fetch_status *status = t->status.ahead;
+    const struct fetch_status *status = t->status.prepull;
 
     return status != NULL && status->spec_version == s->spec_version ? status : &none;
 }
 
-const char *ahead_error(const struct service *s, const struct task *t)
+const char *prepull_error(const struct service *s, const struct task *t)
 {
     return str_or_empty(status_of(s, t)->err);
 }
@@ -35,15 +35,15 @@ static enum answer answer_of(const struct service *s, const struct task *t)
 {
     if (!status_of(s, t)->has_ended)
         return FETCHING;
-    return str_is_empty(ahead_error(s, t)) ? FETCHED : FETCH_FAILED;
+    return str_is_empty(prepull_error(s, t)) ? FETCHED : FETCH_FAILED;
 }
 
-void ahead_describe(struct plan *p, const struct service *s, const struct task *t,
-                    char out[AHEAD_TEXT_MAX])
+void prepull_describe(struct plan *p, const struct service *s, const struct task *t,
+                      char out[PREPULL_TEXT_MAX])
 {
-    const char *detail = str_or(status_of(s, t)->message, ahead_error(s, t));
+    const char *detail = str_or(status_of(s, t)->message, prepull_error(s, t));
 
-    (void)snprintf(out, AHEAD_TEXT_MAX, "%s %s the new image%s%s",
+    (void)snprintf(out, PREPULL_TEXT_MAX, "%s %s the new image%s%s",
                    node_name(plan_get_node(p, &t->node_id)),
                    answer_of(s, t) == FETCH_FAILED ? "cannot fetch" : "is fetching",
                    str_is_empty(detail) ? "" : ": ", detail);
@@ -54,7 +54,7 @@ void ahead_describe(struct plan *p, const struct service *s, const struct task *
 
 static bool can_fetch_for(const struct service *s, const struct node *n)
 {
-    return n != NULL && node_has(&n->description, CAPABILITY_FETCH_AHEAD) && node_takes_tasks(n) &&
+    return n != NULL && node_has(&n->description, CAPABILITY_PREPULL) && node_takes_tasks(n) &&
            !n->description.problems.disk_full && service_suits_node(s, n) &&
            node_has_platform(n, s->spec.task.placement);
 }
@@ -94,10 +94,10 @@ static int compare_fetchers(const void *a, const void *b)
 }
 
 /* One for each slot. */
-static struct ahead list_candidates(struct plan *p, const struct service *s,
-                                    const struct slots *slots)
+static struct prepull list_candidates(struct plan *p, const struct service *s,
+                                      const struct slots *slots)
 {
-    struct ahead a = { 0 };
+    struct prepull a = { 0 };
 
     for (size_t i = 0; i < slots->count; i++) {
         const struct task *t = task_to_keep(p, s, &slots->items[i]);
@@ -117,9 +117,9 @@ static struct ahead list_candidates(struct plan *p, const struct service *s,
     return a;
 }
 
-struct ahead ahead_read(struct plan *p, const struct service *s, const struct slots *slots)
+struct prepull prepull_read(struct plan *p, const struct service *s, const struct slots *slots)
 {
-    struct ahead all = list_candidates(p, s, slots), a = { .items = all.items };
+    struct prepull all = list_candidates(p, s, slots), a = { .items = all.items };
 
     if (all.count == 0)
         return a;
@@ -139,15 +139,15 @@ struct ahead ahead_read(struct plan *p, const struct service *s, const struct sl
     return a;
 }
 
-static const struct fetcher *fetcher_on(const struct ahead *a, const struct id *node)
+static const struct fetcher *fetcher_on(const struct prepull *a, const struct id *node)
 {
     return a->count == 0 ? NULL
                          : bsearch(&(struct fetcher){ .node_id = *node }, a->items, a->count,
                                    sizeof(*a->items), compare_nodes);
 }
 
-const struct task *ahead_lacking(struct plan *p, const struct service *s, const struct ahead *a,
-                                 const struct slot *slot)
+const struct task *prepull_lacking(struct plan *p, const struct service *s, const struct prepull *a,
+                                   const struct slot *slot)
 {
     const struct task *t = a->count == 0 ? NULL : task_to_keep(p, s, slot);
     const struct fetcher *f = t == NULL ? NULL : fetcher_on(a, &t->node_id);
@@ -156,10 +156,10 @@ const struct task *ahead_lacking(struct plan *p, const struct service *s, const 
     return t != NULL && answer_of(s, t) != FETCHED ? t : NULL;
 }
 
-bool ahead_holds(struct plan *p, const struct service *s, const struct ahead *a,
-                 const struct slot *slot)
+bool prepull_holds(struct plan *p, const struct service *s, const struct prepull *a,
+                   const struct slot *slot)
 {
-    return a->awaited != NULL && ahead_lacking(p, s, a, slot) != NULL;
+    return a->awaited != NULL && prepull_lacking(p, s, a, slot) != NULL;
 }
 
 /* --- Orders */
@@ -182,10 +182,10 @@ static struct task *withdraw(struct plan *p, const struct id *task_id)
 {
     struct task *t = plan_edit_task(p, task_id);
 
-    if (t != NULL && t->ahead != NULL) {
-        fields_deinit(&fetch_order_type, t->ahead);
-        free(t->ahead);
-        t->ahead = NULL;
+    if (t != NULL && t->prepull != NULL) {
+        fields_deinit(&fetch_order_type, t->prepull);
+        free(t->prepull);
+        t->prepull = NULL;
     }
     return t;
 }
@@ -196,21 +196,21 @@ static void give_order(struct plan *p, const struct service *s, const struct id 
 
     if (t == NULL)
         return;
-    t->ahead = calloc(1, sizeof(*t->ahead));
-    if (t->ahead == NULL || list_images(&s->spec.task, &t->ahead->images) < 0)
+    t->prepull = calloc(1, sizeof(*t->prepull));
+    if (t->prepull == NULL || list_images(&s->spec.task, &t->prepull->images) < 0)
         p->err = -ENOMEM;
     else
-        t->ahead->spec_version = s->spec_version;
+        t->prepull->spec_version = s->spec_version;
 }
 
 /* A node that has no fetcher for a while, as when its daemon restarts, keeps its order and so the images. */
-static void withdraw_if_superseded(struct plan *p, const struct service *s, const struct ahead *a,
+static void withdraw_if_superseded(struct plan *p, const struct service *s, const struct prepull *a,
                                    const struct id *task_id)
 {
     const struct task *t = id_is_none(task_id) ? NULL : plan_get_task(p, task_id);
     const struct fetcher *f;
 
-    if (t == NULL || t->ahead == NULL)
+    if (t == NULL || t->prepull == NULL)
         return;
     f = fetcher_on(a, &t->node_id);
     if ((f == NULL ? !has_order(s, t) : !id_equal(&f->task_id, task_id)) && plan_step(p))
@@ -218,9 +218,9 @@ static void withdraw_if_superseded(struct plan *p, const struct service *s, cons
 }
 
 /* A task that stops keeps its order: its node keeps the images for as long, for its successor. */
-struct ahead ahead_reconcile(struct plan *p, const struct service *s, const struct slots *slots)
+struct prepull prepull_reconcile(struct plan *p, const struct service *s, const struct slots *slots)
 {
-    struct ahead a = ahead_read(p, s, slots);
+    struct prepull a = prepull_read(p, s, slots);
 
     for (size_t i = 0; i < slots->count; i++) {
         withdraw_if_superseded(p, s, &a, &slots->items[i].live);
@@ -245,17 +245,17 @@ static void add_rejected(struct plan *p, const struct service *s, const struct s
 
     if (t == NULL)
         return;
-    fetcher->ahead->is_rejected = true;
+    fetcher->prepull->is_rejected = true;
     t->node_id = f->node_id;
     t->status.state = TASK_REJECTED;
     t->status.cause = TASK_CAUSE_IMAGE;
     if (str_set(&t->status.message, "preparing") < 0 ||
-        str_set(&t->status.err, ahead_error(s, fetcher)) < 0)
+        str_set(&t->status.err, prepull_error(s, fetcher)) < 0)
         p->err = -ENOMEM;
 }
 
-size_t ahead_reject(struct plan *p, const struct service *s, const struct slots *slots,
-                    const struct ahead *a)
+size_t prepull_reject(struct plan *p, const struct service *s, const struct slots *slots,
+                      const struct prepull *a)
 {
     size_t others = 0;
 
@@ -265,7 +265,7 @@ size_t ahead_reject(struct plan *p, const struct service *s, const struct slots 
 
         if (answer_of(s, t) != FETCH_FAILED)
             continue;
-        if (has_order(s, t) && !t->ahead->is_rejected && plan_step(p))
+        if (has_order(s, t) && !t->prepull->is_rejected && plan_step(p))
             add_rejected(p, s, &slots->items[f->slot], f);
         others += f->slot_count - 1;
     }

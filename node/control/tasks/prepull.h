@@ -13,7 +13,7 @@
 
 #include "node/control/tasks/service.h"
 
-#define AHEAD_TEXT_MAX 512
+#define PREPULL_TEXT_MAX 512
 
 struct fetcher {
     struct id node_id, task_id;
@@ -23,7 +23,7 @@ struct fetcher {
 };
 
 /* In the plan's arena. */
-struct ahead {
+struct prepull {
     struct fetcher *items; /* one for each node, in id order */
     size_t count;
     const struct task *awaited; /* the first fetcher whose node is still at it; NULL: none */
@@ -32,30 +32,31 @@ struct ahead {
 };
 
 /* Changes nothing. */
-struct ahead ahead_read(struct plan *p, const struct service *s, const struct slots *slots);
+struct prepull prepull_read(struct plan *p, const struct service *s, const struct slots *slots);
 
 /* The same; gives the orders that are missing, and withdraws those that are not needed any more. */
-struct ahead ahead_reconcile(struct plan *p, const struct service *s, const struct slots *slots);
+struct prepull prepull_reconcile(struct plan *p, const struct service *s,
+                                 const struct slots *slots);
 
 /* Adds a rejected task for each fetch that has newly failed. Returns the number of the other slots on
  * nodes whose fetch has failed: they would fail, too. */
-size_t ahead_reject(struct plan *p, const struct service *s, const struct slots *slots,
-                    const struct ahead *a);
+size_t prepull_reject(struct plan *p, const struct service *s, const struct slots *slots,
+                      const struct prepull *a);
 
 /* The fetcher whose images the slot needs and its node does not have; NULL: none. */
-const struct task *ahead_lacking(struct plan *p, const struct service *s, const struct ahead *a,
-                                 const struct slot *slot);
+const struct task *prepull_lacking(struct plan *p, const struct service *s, const struct prepull *a,
+                                   const struct slot *slot);
 
 /* After a failed fetch, a slot waits only until all nodes have answered: then the update knows how many
  * have failed. */
-bool ahead_holds(struct plan *p, const struct service *s, const struct ahead *a,
-                 const struct slot *slot);
+bool prepull_holds(struct plan *p, const struct service *s, const struct prepull *a,
+                   const struct slot *slot);
 
 /* Of a fetcher: the error of the last attempt, or "". */
-const char *ahead_error(const struct service *s, const struct task *t);
+const char *prepull_error(const struct service *s, const struct task *t);
 
 /* "h1 is fetching the new image: downloading the image: 12.3 of 80.0 MB" */
-void ahead_describe(struct plan *p, const struct service *s, const struct task *t,
-                    char out[AHEAD_TEXT_MAX]);
+void prepull_describe(struct plan *p, const struct service *s, const struct task *t,
+                      char out[PREPULL_TEXT_MAX]);
 
 #endif /* NODE_CONTROL_TASKS_PREPULL_H */

@@ -242,7 +242,7 @@ void update_fail(struct plan *p, const struct service *s, enum failure_action ac
                  const char *cause)
 {
     struct id id = s->id;
-    char why[AHEAD_TEXT_MAX];
+    char why[PREPULL_TEXT_MAX];
 
     (void)snprintf(why, sizeof(why), "%s %s",
                    is_rolling_back(s)           ? "rollback paused"
@@ -263,7 +263,7 @@ void update_fail(struct plan *p, const struct service *s, enum failure_action ac
 /* Tasks that are not ready come first: the others are the ones that serve. A slot that waits for its images
  * keeps its turn. Returns whether any was replaced. */
 static bool update_some(struct plan *p, const struct service *s, struct slots *slots,
-                        const struct ahead *ahead, size_t room)
+                        const struct prepull *prepull, size_t room)
 {
     bool has_begun = false;
 
@@ -274,7 +274,7 @@ static bool update_some(struct plan *p, const struct service *s, struct slots *s
             if (is_unready(plan_get_task(p, &slot->live)) != (pass == 0) || !is_dirty(p, s, slot))
                 continue;
             room--;
-            if (ahead_holds(p, s, ahead, slot) || !plan_step(p))
+            if (prepull_holds(p, s, prepull, slot) || !plan_step(p))
                 continue;
             replace_begin(p, s, slot, REPLACE_UPDATE);
             has_begun = true;
@@ -319,18 +319,18 @@ static size_t parallelism_of(const struct update_config *c)
 }
 
 /* A fetch that advances is progress. That is noted only now, so that not every report changes the service. */
-static void handle_deadline(struct plan *p, const struct service *s, const struct ahead *ahead,
+static void handle_deadline(struct plan *p, const struct service *s, const struct prepull *prepull,
                             const struct update_progress *now)
 {
-    char what[AHEAD_TEXT_MAX], cause[AHEAD_TEXT_MAX + 64];
-    bool awaits_images = now->busy == 0 && ahead->awaited != NULL;
+    char what[PREPULL_TEXT_MAX], cause[PREPULL_TEXT_MAX + 64];
+    bool awaits_images = now->busy == 0 && prepull->awaited != NULL;
 
-    if (awaits_images && ahead->changed_at > s->update_status->progressed_at) {
-        note_progress(p, &s->id, ahead->changed_at);
+    if (awaits_images && prepull->changed_at > s->update_status->progressed_at) {
+        note_progress(p, &s->id, prepull->changed_at);
         return;
     }
     if (awaits_images)
-        ahead_describe(p, s, ahead->awaited, what);
+        prepull_describe(p, s, prepull->awaited, what);
     else
         (void)snprintf(what, sizeof(what), "%zu of %zu tasks do not run", now->busy, now->total);
     (void)snprintf(cause, sizeof(cause), "due to no progress within the deadline: %s", what);
@@ -338,11 +338,11 @@ static void handle_deadline(struct plan *p, const struct service *s, const struc
 }
 
 static void advance(struct plan *p, const struct id *id, struct slots *slots,
-                    const struct ahead *ahead)
+                    const struct prepull *prepull)
 {
     const struct service *s = plan_get_service(p, id);
     const struct update_config *c = config_of(s);
-    size_t without_images = ahead_reject(p, s, slots, ahead), parallelism = parallelism_of(c);
+    size_t without_images = prepull_reject(p, s, slots, prepull), parallelism = parallelism_of(c);
     struct update_progress now = update_measure(p, s, slots);
     char cause[160];
 
@@ -358,11 +358,11 @@ static void advance(struct plan *p, const struct id *id, struct slots *slots,
     if (now.dirty == 0 && now.busy == 0)
         complete(p, s, &now);
     else if ((now.dirty > 0 && now.busy < parallelism &&
-              update_some(p, s, slots, ahead, parallelism - now.busy)) ||
-             (now.busy == 0 && ahead->has_new_orders))
+              update_some(p, s, slots, prepull, parallelism - now.busy)) ||
+             (now.busy == 0 && prepull->has_new_orders))
         note_progress(p, id, p->now.wall);
     else if (!p->is_unfinished && is_stuck(p, s, &now))
-        handle_deadline(p, s, ahead, &now);
+        handle_deadline(p, s, prepull, &now);
 }
 
 static bool has_dirty(struct plan *p, const struct service *s, const struct slots *slots)
@@ -376,20 +376,20 @@ static bool has_dirty(struct plan *p, const struct service *s, const struct slot
 /* Replaces the old tasks of nodes that were away during the update. If the new ones fail there, the
  * restart policy applies; the other nodes are not rolled back. */
 static void catch_up(struct plan *p, const struct service *s, struct slots *slots,
-                     const struct ahead *ahead)
+                     const struct prepull *prepull)
 {
     const struct update_config *c = config_of(s);
     struct update_progress now = update_measure(p, s, slots);
 
     if (now.dirty > 0 && now.busy < parallelism_of(c))
-        (void)update_some(p, s, slots, ahead, parallelism_of(c) - now.busy);
+        (void)update_some(p, s, slots, prepull, parallelism_of(c) - now.busy);
 }
 
 void update_reconcile(struct plan *p, const struct id *service_id, struct slots *slots)
 {
     const struct service *s = plan_get_service(p, service_id);
     enum update_state state = s->update_status == NULL ? UPDATE_NONE : s->update_status->state;
-    const struct ahead ahead = ahead_reconcile(p, s, slots);
+    const struct prepull prepull = prepull_reconcile(p, s, slots);
 
     switch (state) {
     case UPDATE_PAUSED:
@@ -397,7 +397,7 @@ void update_reconcile(struct plan *p, const struct id *service_id, struct slots 
         return; /* until the user changes the service */
     case UPDATE_COMPLETED:
     case UPDATE_ROLLBACK_COMPLETED:
-        catch_up(p, s, slots, &ahead);
+        catch_up(p, s, slots, &prepull);
         return;
     case UPDATE_NONE:
         if (!has_dirty(p, s, slots))
@@ -408,5 +408,5 @@ void update_reconcile(struct plan *p, const struct id *service_id, struct slots 
     case UPDATE_ROLLBACK_STARTED:
         break;
     }
-    advance(p, service_id, slots, &ahead);
+    advance(p, service_id, slots, &prepull);
 }

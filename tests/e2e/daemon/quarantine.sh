@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A service that crashes the daemon twice is set aside; other services continue, and it can be changed or
+# A service that crashes the daemon twice is quarantined; other services continue, and it can be changed or
 # removed. The crashes are planted by tests/unit/node/planted_crash.c.
 set -eu
 cd "$(dirname "$0")"
@@ -33,17 +33,17 @@ expect_running 1 good 1
 before=$(rows 1 good)
 
 poison planned control
-expect_why planned "on h1: set aside.*planned the service's tasks"
+expect_why planned "on h1: quarantined.*planned the service's tasks"
 expect_exit 1 shoal 1 doctor
-expect_match 'service planned on h1: set aside'
-expect_success 'set aside' cat "$WORK/1/log"
+expect_match 'service planned on h1: quarantined'
+expect_success 'quarantined' cat "$WORK/1/log"
 expect_exit 0 shoal 1 service update --detach --env-add CRASH=no planned
 expect_running 1 planned 1
-expect_absent 'set aside' shoal 1 service why planned
+expect_absent 'quarantined' shoal 1 service why planned
 
 poison started agent
-expect_task_error started 'set aside.*ran a task'
-expect_why started 'on h1: set aside.*ran a task'
+expect_task_error started 'quarantined.*ran a task'
+expect_why started 'on h1: quarantined.*ran a task'
 expect_exit 0 shoal 1 service rm started
 expect_within 25 prints_no started shoal 1 service ls
 
@@ -55,9 +55,9 @@ for _ in 1 2; do
     daemon_start 1
     expect_ready 1 1
 done
-expect_error 'set aside.*showed the service' shoal 1 service inspect shown
+expect_error 'quarantined.*showed the service' shoal 1 service inspect shown
 expect_success shown shoal 1 service ls
 expect_exit 0 shoal 1 service rm shown
 
-expect_absent 'set aside' shoal 1 doctor
+expect_absent 'quarantined' shoal 1 doctor
 expect_prints "$before" rows 1 good

@@ -7,11 +7,11 @@
 
 static void add_order(struct task *t, uint64_t version, size_t images)
 {
-    t->ahead = calloc(1, sizeof(*t->ahead));
-    assert_non_null(t->ahead);
-    t->ahead->spec_version = version;
+    t->prepull = calloc(1, sizeof(*t->prepull));
+    assert_non_null(t->prepull);
+    t->prepull->spec_version = version;
     for (size_t i = 0; i < images; i++)
-        assert_int_equal(str_list_append(&t->ahead->images, "web:2"), 0);
+        assert_int_equal(str_list_append(&t->prepull->images, "web:2"), 0);
 }
 
 /* For task 1. Returns the token of the first fetch. */
@@ -23,7 +23,7 @@ static uint64_t order(struct bench *b, uint64_t version, size_t images)
     assert_int_equal(bench_assign(b, &f), 0);
     bench_turn_later(b);
     assert_int_equal(b->count, 1);
-    assert_int_equal(b->seen[0].kind, AGENT_IMAGE_AHEAD);
+    assert_int_equal(b->seen[0].kind, AGENT_IMAGE_PREPULL);
     return b->seen[0].token;
 }
 
@@ -38,7 +38,7 @@ static const struct fetch_status *next_answer(struct bench *b)
     bench_turn_later(b);
     assert_int_equal(bench_state(b, 1), TASK_RUNNING);
     assert_true(bench_status(b, 1)->healthy);
-    return bench_status(b, 1)->ahead;
+    return bench_status(b, 1)->prepull;
 }
 
 static void succeed(struct bench *b, uint64_t token)

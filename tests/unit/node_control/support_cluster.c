@@ -133,8 +133,8 @@ void world_report_fetch(struct world *w, const struct task *t, struct fetch_stat
     struct reported row = { .task_id = t->id, .status = t->status }; /* borrows */
     struct report report = { .sequence = 1, .tasks = { .items = &row, .count = 1 } };
 
-    answer.spec_version = t->ahead->spec_version;
-    row.status.ahead = &answer;
+    answer.spec_version = t->prepull->spec_version;
+    row.status.prepull = &answer;
     assert_int_equal(control_reported(w->control, &t->node_id, &report, w->now), 0);
 }
 
@@ -143,8 +143,9 @@ void world_fetch_all(struct world *w)
     struct store_iter it;
 
     STORE_EACH (&it, w->store, OBJECT_TASK, struct task, t)
-        if (t->ahead != NULL && task_is_live(t) &&
-            (t->status.ahead == NULL || t->status.ahead->spec_version != t->ahead->spec_version))
+        if (t->prepull != NULL && task_is_live(t) &&
+            (t->status.prepull == NULL ||
+             t->status.prepull->spec_version != t->prepull->spec_version))
             world_report_fetch(w, t, (struct fetch_status){ .has_ended = true });
 }
 

@@ -32,7 +32,7 @@ static const struct task *fetcher_on(struct world *w, const struct id *node)
     struct store_iter it;
 
     STORE_EACH_OF_NODE (&it, w->store, node, t) {
-        if (t->ahead == NULL || !task_is_live(t))
+        if (t->prepull == NULL || !task_is_live(t))
             continue;
         assert_null(found);
         found = t;
@@ -86,11 +86,11 @@ TEST(test_all_nodes_fetch_at_once_and_no_task_stops_before_its_node_has_the_imag
 
     update(&w, &web, IMAGE("web:2"));
     assert_int_equal(count_orders(&w), 3);
-    assert_string_equal(fetcher_on(&w, &w.nodes[0])->ahead->images.items[0], "web:2");
+    assert_string_equal(fetcher_on(&w, &w.nodes[0])->prepull->images.items[0], "web:2");
     pass(&w, 20);
     assert_int_equal(change_running(&w, &web, "web:1"), 6);
     answer(&w, node_of(&w, &web, 1), (struct fetch_status){ .message = unconst("half of it") });
-    assert_why(&w, &web, WHY_WAITS_FOR_NODE, "fetching_ahead");
+    assert_why(&w, &web, WHY_WAITS_FOR_NODE, "prepulling");
     fetched(&w, node_of(&w, &web, 1));
     pass(&w, 20);
     assert_int_equal(change_running(&w, &web, "web:2"), 1);
@@ -152,8 +152,8 @@ TEST(test_the_images_of_sidecars_are_fetched_too)
                     "[{\"Name\": \"proxy\", \"ContainerSpec\": {\"Image\": \"proxy:1\"}}]"),
         0);
     assert_int_equal(change_submit(&w, &web, &spec), 0);
-    assert_int_equal(fetcher_on(&w, &w.nodes[0])->ahead->images.count, 2);
-    assert_string_equal(fetcher_on(&w, &w.nodes[0])->ahead->images.items[1], "proxy:1");
+    assert_int_equal(fetcher_on(&w, &w.nodes[0])->prepull->images.count, 2);
+    assert_string_equal(fetcher_on(&w, &w.nodes[0])->prepull->images.items[1], "proxy:1");
     world_deinit(&w);
 }
 
@@ -241,7 +241,7 @@ TEST(test_a_failed_fetch_pauses_the_update_and_all_old_tasks_continue)
     assert_outcome(&w, &web, "paused");
     assert_reason(&w, &web, 0,
                   "update paused due to failure or early termination of task (3 of 3): " NO_IMAGE);
-    assert_why(&w, &web, WHY_IMAGE_MISSING, "fetch_ahead_failed");
+    assert_why(&w, &web, WHY_IMAGE_MISSING, "prepull_failed");
     assert_int_equal(world_count(&w, &web, TASK_REJECTED), 1);
     assert_int_equal(change_running(&w, &web, "web:1"), 3);
 
@@ -379,7 +379,7 @@ TEST(test_a_later_update_replaces_the_order_and_a_rollback_withdraws_it)
     update(&w, &web, IMAGE("web:2"));
     assert_int_equal(fields_copy(&task_type, fetcher_on(&w, &w.nodes[0]), &earlier), 0);
     update(&w, &web, IMAGE("web:3"));
-    assert_string_equal(fetcher_on(&w, &w.nodes[0])->ahead->images.items[0], "web:3");
+    assert_string_equal(fetcher_on(&w, &w.nodes[0])->prepull->images.items[0], "web:3");
     world_report_fetch(&w, &earlier, (struct fetch_status){ .has_ended = true });
     pass(&w, 10);
     assert_int_equal(change_running(&w, &web, "web:1"), 1);
@@ -387,7 +387,7 @@ TEST(test_a_later_update_replaces_the_order_and_a_rollback_withdraws_it)
     world_deinit(&w);
 }
 
-TEST(test_a_rollback_fetches_the_earlier_image_ahead)
+TEST(test_a_rollback_prepulls_the_earlier_image)
 {
     struct world w;
     struct id web = begin(&w, 1, "");
@@ -455,7 +455,7 @@ int main(void)
         cmocka_unit_test(test_a_fetch_that_advances_is_progress),
         cmocka_unit_test(test_a_node_keeps_its_order_while_it_takes_no_tasks),
         cmocka_unit_test(test_a_later_update_replaces_the_order_and_a_rollback_withdraws_it),
-        cmocka_unit_test(test_a_rollback_fetches_the_earlier_image_ahead),
+        cmocka_unit_test(test_a_rollback_prepulls_the_earlier_image),
         cmocka_unit_test(test_a_new_leader_knows_what_has_been_fetched),
         cmocka_unit_test(test_another_task_takes_the_order_of_one_that_fails),
     };

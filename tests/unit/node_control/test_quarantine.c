@@ -1,4 +1,4 @@
-/* What managers do with a service that is set aside, and with what nodes report of theirs. */
+/* What managers do with a service that is quarantined, and with what nodes report of theirs. */
 #include "node/object/work.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_change.h"
@@ -9,7 +9,7 @@ static struct world w;
 static struct work_history history;
 static struct id web;
 
-static void set_aside(enum work_area area)
+static void quarantine(enum work_area area)
 {
     for (int i = 0; i < WORK_CRASHES_MAX; i++) {
         assert_true(work_begin(area, &web, store_service(w.store, &web)->spec_version));
@@ -24,7 +24,7 @@ TEST(test_control_skips_it_but_removes_it)
 
     (void)world_settle(&w);
     world_agents(&w);
-    set_aside(WORK_CONTROL);
+    quarantine(WORK_CONTROL);
     world_report(&w, world_task(&w, &web, 1), TASK_FAILED, 1);
     world_report(&w, world_task(&w, &other, 1), TASK_FAILED, 1);
     pass(&w, 10);
@@ -45,7 +45,7 @@ TEST(test_the_dispatcher_keeps_its_running_tasks_and_starts_none)
     (void)world_settle(&w);
     world_report(&w, world_task(&w, &web, 1), TASK_RUNNING, 0);
     (void)world_settle(&w);
-    set_aside(WORK_DISPATCH);
+    quarantine(WORK_DISPATCH);
     assert_int_equal(dispatcher_new(&d), 0);
     assert_int_equal(dispatcher_hello(d, &w.nodes[0], &(struct hello){ 0 }), 0);
     assert_int_equal(dispatcher_turn(d, w.store, &out), 0);
@@ -71,7 +71,7 @@ TEST(test_nodes_learn_of_it_again_with_its_next_version)
     web = world_create(&w, "site", 1, (struct task_spec){ 0 },
                        &(struct endpoint_spec){ .ports = { &port, 1 } });
     (void)world_settle(&w);
-    set_aside(WORK_DISPATCH);
+    quarantine(WORK_DISPATCH);
     assert_int_equal(dispatcher_new(&w.dispatcher), 0);
     holder_init(&node, &w.nodes[0]);
     holder_hello(&node, w.dispatcher);
@@ -89,10 +89,10 @@ TEST(test_why_answers_without_explaining_it)
 {
     struct service_why why;
 
-    set_aside(WORK_EXPLAIN);
+    quarantine(WORK_EXPLAIN);
     why = explain(&w, &web);
     assert_false(why.as_desired);
-    assert_string_equal(why.message, work_set_aside_text(WORK_EXPLAIN));
+    assert_string_equal(why.message, work_quarantine_text(WORK_EXPLAIN));
     assert_false(change_doctor_says(&w, "its last change"));
     fields_deinit(&service_why_type, &why);
 }

@@ -72,7 +72,7 @@ static void abort_elsewhere(void)
         (void)pthread_join(thread, NULL);
 }
 
-TEST(test_two_crashes_set_aside_that_work_only)
+TEST(test_two_crashes_quarantine_that_work_only)
 {
     assert_int_equal(live((struct life){ .work = abort }), -SIGABRT);
     assert_int_equal(live((struct life){ .work = segfault }), -SIGSEGV);
@@ -124,7 +124,7 @@ TEST(test_crashes_far_apart_do_not_add_up)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_two_crashes_set_aside_that_work_only, make_dir,
+        cmocka_unit_test_setup_teardown(test_two_crashes_quarantine_that_work_only, make_dir,
                                         remove_dir),
         cmocka_unit_test_setup_teardown(test_other_deaths_do_not_count, make_dir, remove_dir),
         cmocka_unit_test(test_crashes_far_apart_do_not_add_up),

@@ -1,8 +1,8 @@
 /* node/agent/agent.c - Implements the agent's pure core: it keeps a task runner for each task of
  * this node, and decides the order of their operations.
  *
- * Network rows become operations at once and in the order of the assignment, before those of units,
- * so that a sandbox is never made before its network is known. Units are visited in id order.
+ * Network rows become operations at once and in the order of the assignment, before those of task runners,
+ * so that a sandbox is never made before its network is known. Task runners are visited in id order.
  * Reports are gathered for REPORT_INTERVAL_NS, so that a burst of starts is one message; what the
  * managers have not acknowledged, or have lost since, is sent again after a reconnect. */
 #include "node/agent/agent.h"
@@ -25,7 +25,7 @@
 
 #define PLACE_NS           (10 * NS_PER_S) /* a longer operation waits for a server, and loads nothing */
 #define REPORT_INTERVAL_NS (20 * NS_PER_MS)
-#define UNITS_MAX          65536
+#define RUNNERS_MAX        65536
 #define LEAVE_NS_MAX       (1 * NS_PER_S) /* then tasks stop although the routing is not in force */
 #define DEPART_DECISION_NS \
     (12 * NS_PER_S) /* managers wait 5 s for a replacement, 5 s for routing */
@@ -44,8 +44,8 @@ struct row_operation {
 struct agent {
     struct id node_id;
     struct rows rows;
-    struct omap units;              /* task id -> struct unit *, owned */
-    struct map tokens;              /* token -> struct unit *, of operations in progress */
+    struct omap runners;            /* task id -> struct runner *, owned */
+    struct map tokens;              /* token -> struct runner *, of operations in progress */
     struct list queued, handed_out; /* row operations: waiting, and borrowed by the last turn */
     uint64_t next_token;
     struct place {
@@ -72,41 +72,41 @@ struct agent {
     mono_ns disconnected_at;
 };
 
-/* --- Units */
+/* --- Task runners */
 
-static struct unit *find_unit(const struct agent *a, const struct id *id)
+static struct runner *find_runner(const struct agent *a, const struct id *id)
 {
-    return omap_get(&a->units, id_slice(id));
+    return omap_get(&a->runners, id_slice(id));
 }
 
-static int add_unit(struct agent *a, const struct id *id, struct unit **out)
+static int add_runner(struct agent *a, const struct id *id, struct runner **out)
 {
-    struct unit *u = find_unit(a, id);
+    struct runner *tr = find_runner(a, id);
     int rc;
 
-    if (u == NULL) {
-        if (a->units.count >= UNITS_MAX)
+    if (tr == NULL) {
+        if (a->runners.count >= RUNNERS_MAX)
             return ERR_FULL;
-        u = calloc(1, sizeof(*u));
-        if (u == NULL)
+        tr = calloc(1, sizeof(*tr));
+        if (tr == NULL)
             return -ENOMEM;
-        u->id = *id;
-        u->acknowledged = true; /* nothing to report yet */
-        rc = omap_set(&a->units, id_slice(id), u);
+        tr->id = *id;
+        tr->acknowledged = true; /* nothing to report yet */
+        rc = omap_set(&a->runners, id_slice(id), tr);
         if (rc < 0) {
-            free(u);
+            free(tr);
             return rc;
         }
     }
-    *out = u;
+    *out = tr;
     return 0;
 }
 
-static void remove_unit(struct agent *a, struct unit *u)
+static void remove_runner(struct agent *a, struct runner *tr)
 {
-    (void)omap_remove(&a->units, id_slice(&u->id));
-    unit_deinit(u);
-    free(u);
+    (void)omap_remove(&a->runners, id_slice(&tr->id));
+    runner_deinit(tr);
+    free(tr);
 }
 
 /* --- Rows */
@@ -143,42 +143,42 @@ static void free_row_operations(struct list *head)
 
 /* Managers that went back to a backup have lost what they once acknowledged. Details that this daemon has
  * only read from the saved rows may be older than theirs, so of those only the state counts. */
-static void report_again_if_lost(struct unit *u)
+static void report_again_if_lost(struct runner *tr)
 {
-    if (u->task == NULL || !u->acknowledged || u->status.state < u->task->status.state)
+    if (tr->task == NULL || !tr->acknowledged || tr->status.state < tr->task->status.state)
         return;
-    if (u->status.state > u->task->status.state ||
-        (u->reported != 0 && !fields_equal(&task_status_type, &u->status, &u->task->status)))
-        status_changed(u);
+    if (tr->status.state > tr->task->status.state ||
+        (tr->reported != 0 && !fields_equal(&task_status_type, &tr->status, &tr->task->status)))
+        status_changed(tr);
 }
 
 static int on_task_row(struct agent *a, const struct assigned *before, const struct assigned *row)
 {
-    struct unit *u;
+    struct runner *tr;
     int rc;
 
     if (row == NULL) {
-        u = find_unit(a, &before->task->id);
-        if (u != NULL)
-            u->task = NULL;
+        tr = find_runner(a, &before->task->id);
+        if (tr != NULL)
+            tr->task = NULL;
         return 0;
     }
-    rc = add_unit(a, &row->task->id, &u);
-    if (rc == 0 && !u->resources.is_known)
-        rc = exclusive_resources_read(row->task, &a->node_id, &u->resources);
+    rc = add_runner(a, &row->task->id, &tr);
+    if (rc == 0 && !tr->resources.is_known)
+        rc = exclusive_resources_read(row->task, &a->node_id, &tr->resources);
     if (rc < 0)
         return rc;
-    if (u->task == NULL && u->status.state < row->task->status.state) {
+    if (tr->task == NULL && tr->status.state < row->task->status.state) {
         struct task_status status;
 
         rc = fields_copy(&task_status_type, &row->task->status, &status);
         if (rc < 0)
             return rc;
-        fields_deinit(&task_status_type, &u->status);
-        u->status = status;
+        fields_deinit(&task_status_type, &tr->status);
+        tr->status = status;
     }
-    u->task = row->task;
-    report_again_if_lost(u);
+    tr->task = row->task;
+    report_again_if_lost(tr);
     return 0;
 }
 
@@ -261,18 +261,18 @@ int agent_assign(struct agent *a, const struct assign *rows)
 
 /* The saved rows are out of date if saving failed. A task that they lack may be wanted, and a job
  * that they have may have run. */
-static bool awaits_answer(const struct agent *a, const struct unit *u)
+static bool awaits_answer(const struct agent *a, const struct runner *tr)
 {
     return !a->is_answered &&
-           (u->task == NULL || (u->task->desired_state == TASK_COMPLETE && u->cut_off == NULL &&
-                                !u->containers[MAIN_CONTAINER].started && !unit_is_ending(u)));
+           (tr->task == NULL || (tr->task->desired_state == TASK_COMPLETE && tr->cut_off == NULL &&
+                                 !tr->containers[MAIN_CONTAINER].started && !runner_is_ending(tr)));
 }
 
 bool agent_awaits_answer(const struct agent *a)
 {
     if (a->is_answered)
         return false;
-    for (const struct omap_node *n = omap_first(&a->units); n != NULL; n = omap_next(n))
+    for (const struct omap_node *n = omap_first(&a->runners); n != NULL; n = omap_next(n))
         if (awaits_answer(a, omap_value(n)))
             return true;
     return !a->started; /* containers may yet be found */
@@ -318,8 +318,8 @@ int agent_new(const struct id *node_id, struct agent **out)
         return -ENOMEM;
     a->node_id = *node_id;
     rows_init(&a->rows);
-    omap_init(&a->units);
-    map_init(&a->tokens, &no_outsider_chooses_tokens, UNITS_MAX);
+    omap_init(&a->runners);
+    map_init(&a->tokens, &no_outsider_chooses_tokens, RUNNERS_MAX);
     list_init(&a->queued);
     list_init(&a->handed_out);
     *out = a;
@@ -330,13 +330,13 @@ void agent_free(struct agent *a)
 {
     if (a == NULL)
         return;
-    for (const struct omap_node *n = omap_first(&a->units); n != NULL; n = omap_next(n)) {
-        struct unit *u = omap_value(n);
+    for (const struct omap_node *n = omap_first(&a->runners); n != NULL; n = omap_next(n)) {
+        struct runner *tr = omap_value(n);
 
-        unit_deinit(u);
-        free(u);
+        runner_deinit(tr);
+        free(tr);
     }
-    omap_deinit(&a->units);
+    omap_deinit(&a->runners);
     map_deinit(&a->tokens);
     free_row_operations(&a->queued);
     free_row_operations(&a->handed_out);
@@ -348,13 +348,13 @@ void agent_free(struct agent *a)
 
 int agent_observe(struct agent *a, const struct agent_observed *o, wall_ns wall)
 {
-    struct unit *u;
+    struct runner *tr;
     int rc;
 
     CHECK(!a->started);
-    rc = add_unit(a, &o->task_id, &u);
+    rc = add_runner(a, &o->task_id, &tr);
     if (rc == 0)
-        unit_observe(u, o, wall);
+        runner_observe(tr, o, wall);
     return rc;
 }
 
@@ -384,8 +384,8 @@ static struct place *next_place(struct agent *a)
     return next;
 }
 
-/* Returns the unit that waited for the operation; NULL: none did. */
-static struct unit *end_operation(struct agent *a, uint64_t token)
+/* Returns the task runner that waited for the operation; NULL: none did. */
+static struct runner *end_operation(struct agent *a, uint64_t token)
 {
     for (size_t i = 0; i < ARRAY_LEN(a->places); i++)
         if (a->places[i].token == token)
@@ -395,33 +395,33 @@ static struct unit *end_operation(struct agent *a, uint64_t token)
 
 void agent_result(struct agent *a, const struct agent_result *r, mono_ns now, wall_ns wall)
 {
-    struct unit *u = end_operation(a, r->token);
+    struct runner *tr = end_operation(a, r->token);
 
-    if (u == NULL)
+    if (tr == NULL)
         return; /* of a network row, a cancellation, or an order that was withdrawn */
-    if (r->token == u->prepull.token)
-        runner_prepull_result(u, r, now);
+    if (r->token == tr->prepull.token)
+        runner_prepull_result(tr, r, now);
     else
-        unit_result(u, r, now, wall);
+        runner_result(tr, r, now, wall);
 }
 
 void agent_event(struct agent *a, const struct agent_event *e, mono_ns now, wall_ns wall)
 {
-    struct unit *u = find_unit(a, &e->task_id);
+    struct runner *tr = find_runner(a, &e->task_id);
 
     (void)now;
-    if (u != NULL)
-        unit_event(u, e, wall);
+    if (tr != NULL)
+        runner_event(tr, e, wall);
 }
 
 void agent_progress(struct agent *a, uint64_t token, const char *message)
 {
-    struct unit *u = map_get_u64(&a->tokens, token);
+    struct runner *tr = map_get_u64(&a->tokens, token);
 
-    if (u != NULL && token == u->prepull.token)
-        runner_prepull_progress(u, message);
-    else if (u != NULL)
-        unit_progress(u, message);
+    if (tr != NULL && token == tr->prepull.token)
+        runner_prepull_progress(tr, message);
+    else if (tr != NULL)
+        runner_progress(tr, message);
 }
 
 void agent_connected(struct agent *a, mono_ns now)
@@ -430,14 +430,14 @@ void agent_connected(struct agent *a, mono_ns now)
     a->connected = true;
     a->has_sent_goodbye = false;
     a->owes_routed = a->routed != 0;
-    for (const struct omap_node *n = omap_first(&a->units); n != NULL; n = omap_next(n)) {
-        struct unit *u = omap_value(n);
+    for (const struct omap_node *n = omap_first(&a->runners); n != NULL; n = omap_next(n)) {
+        struct runner *tr = omap_value(n);
 
-        u->dirty = u->dirty || !u->acknowledged; /* the manager that received it may be gone */
-        report_again_if_lost(u); /* a row that is the same there is not sent again */
+        tr->dirty = tr->dirty || !tr->acknowledged; /* the manager that received it may be gone */
+        report_again_if_lost(tr); /* a row that is the same there is not sent again */
         /* This leader may have run 0.3.0 when the answer was stored, and so have dropped it. */
-        if (u->prepull.is_ordered)
-            status_changed(u);
+        if (tr->prepull.is_ordered)
+            status_changed(tr);
     }
 }
 
@@ -465,12 +465,12 @@ bool agent_may_depart(const struct agent *a, mono_ns waited)
 {
     bool awaits_managers = a->connected && waited < DEPART_DECISION_NS;
 
-    for (const struct omap_node *n = omap_first(&a->units); n != NULL; n = omap_next(n)) {
-        const struct unit *u = omap_value(n);
+    for (const struct omap_node *n = omap_first(&a->runners); n != NULL; n = omap_next(n)) {
+        const struct runner *tr = omap_value(n);
 
-        if (u->task == NULL || u->task->attachments.count == 0 || !unit_is_active(u))
+        if (tr->task == NULL || tr->task->attachments.count == 0 || !runner_is_active(tr))
             continue;
-        if (u->task->desired_state >= TASK_SHUTDOWN ? waited < DEPART_STOP_NS : awaits_managers)
+        if (tr->task->desired_state >= TASK_SHUTDOWN ? waited < DEPART_STOP_NS : awaits_managers)
             return false;
     }
     return true;
@@ -479,8 +479,8 @@ bool agent_may_depart(const struct agent *a, mono_ns waited)
 void agent_shut_down(struct agent *a)
 {
     a->shutting_down = true;
-    for (const struct omap_node *n = omap_first(&a->units); n != NULL; n = omap_next(n))
-        unit_cut_off(omap_value(n), shut_down_text);
+    for (const struct omap_node *n = omap_first(&a->runners); n != NULL; n = omap_next(n))
+        runner_cut_off(omap_value(n), shut_down_text);
 }
 
 void agent_acknowledged(struct agent *a, uint64_t sequence)
@@ -488,11 +488,11 @@ void agent_acknowledged(struct agent *a, uint64_t sequence)
     if (sequence > a->sequence)
         return; /* of an earlier life of this agent */
     a->acknowledged = MAX(a->acknowledged, sequence);
-    for (const struct omap_node *n = omap_first(&a->units); n != NULL; n = omap_next(n)) {
-        struct unit *u = omap_value(n);
+    for (const struct omap_node *n = omap_first(&a->runners); n != NULL; n = omap_next(n)) {
+        struct runner *tr = omap_value(n);
 
-        if (!u->dirty && u->reported <= sequence)
-            u->acknowledged = true;
+        if (!tr->dirty && tr->reported <= sequence)
+            tr->acknowledged = true;
     }
 }
 
@@ -524,55 +524,56 @@ static int hand_out_rows(struct agent *a)
 }
 
 /* Disconnect policies: how long each task may run without any manager in reach. */
-static mono_ns cut_off_at(const struct agent *a, const struct unit *u)
+static mono_ns cut_off_at(const struct agent *a, const struct runner *tr)
 {
-    if (a->connected || u->cut_off != NULL || u->task == NULL || u->task->spec.disconnect == NULL ||
-        u->task->spec.disconnect->stop_after == 0)
+    if (a->connected || tr->cut_off != NULL || tr->task == NULL ||
+        tr->task->spec.disconnect == NULL || tr->task->spec.disconnect->stop_after == 0)
         return MONO_NEVER;
-    return mono_after(a->disconnected_at, (mono_ns)u->task->spec.disconnect->stop_after);
+    return mono_after(a->disconnected_at, (mono_ns)tr->task->spec.disconnect->stop_after);
 }
 
 /* This host may still send requests to the task. The managers waited for all nodes that they could reach;
  * a node that was cut off learns of the change and of the stop at the same time. Later changes of the
  * routing do not concern it. */
-static bool must_leave_first(struct agent *a, struct unit *u, mono_ns now)
+static bool must_leave_first(struct agent *a, struct runner *tr, mono_ns now)
 {
-    if (u->leaves_with == 0)
-        u->leaves_with = a->asked;
-    if (u->leaves_with <= a->routed || a->shutting_down || unit_is_ending(u) ||
-        u->cut_off != NULL || (u->task != NULL && u->task->attachments.count == 0))
+    if (tr->leaves_with == 0)
+        tr->leaves_with = a->asked;
+    if (tr->leaves_with <= a->routed || a->shutting_down || runner_is_ending(tr) ||
+        tr->cut_off != NULL || (tr->task != NULL && tr->task->attachments.count == 0))
         return false;
     if (a->stops_at == 0)
         a->stops_at = mono_after(now, LEAVE_NS_MAX);
     return now < a->stops_at;
 }
 
-static struct id find_rival(const struct agent *a, const struct unit *u)
+static struct id find_rival(const struct agent *a, const struct runner *tr)
 {
-    for (const struct omap_node *n = omap_first(&a->units); n != NULL; n = omap_next(n)) {
-        const struct unit *other = omap_value(n);
+    for (const struct omap_node *n = omap_first(&a->runners); n != NULL; n = omap_next(n)) {
+        const struct runner *other = omap_value(n);
 
-        if (unit_waits_for(u, other))
+        if (runner_waits_for(tr, other))
             return other->id;
     }
     return (struct id){ "" };
 }
 
 /* 1: `op` has its token and is handed out. 0: the next one to complete or grow old makes room. */
-static int begin_operation(struct agent *a, struct unit *u, struct agent_operation *op, mono_ns now)
+static int begin_operation(struct agent *a, struct runner *tr, struct agent_operation *op,
+                           mono_ns now)
 {
     int rc;
 
     if (counts_as_preparing(op->kind) && next_place(a)->until > now)
         return 0;
-    op->task_id = u->id;
+    op->task_id = tr->id;
     op->token = ++a->next_token;
     rc = add_operation(a, op);
     if (rc < 0)
         return rc;
     if (op->kind == AGENT_IMAGE_PULL_CANCEL)
         return 1;
-    rc = map_set_u64(&a->tokens, op->token, u);
+    rc = map_set_u64(&a->tokens, op->token, tr);
     if (rc < 0) {
         a->operation_count--;
         return rc;
@@ -582,103 +583,104 @@ static int begin_operation(struct agent *a, struct unit *u, struct agent_operati
     return 1;
 }
 
-static int turn_unit(struct agent *a, struct unit *u, mono_ns now, wall_ns wall)
+static int step_runner(struct agent *a, struct runner *tr, mono_ns now, wall_ns wall)
 {
-    struct agent_operation op = { .task = u->task };
+    struct agent_operation op = { .task = tr->task };
     int kind, rc;
 
-    if (u->task == NULL && (a->rows.version == 0 || !a->is_answered))
+    if (tr->task == NULL && (a->rows.version == 0 || !a->is_answered))
         return 0;         /* no assignment yet: running containers stay */
     if (a->shutting_down) /* one that was assigned since */
-        unit_cut_off(u, shut_down_text);
-    if (cut_off_at(a, u) <= now)
-        unit_cut_off(u, "no manager was reachable");
-    if (awaits_answer(a, u))
+        runner_cut_off(tr, shut_down_text);
+    if (cut_off_at(a, tr) <= now)
+        runner_cut_off(tr, "no manager was reachable");
+    if (awaits_answer(a, tr))
         return 0;
-    if (u->task != NULL && !work_begin(WORK_AGENT, &u->task->service_id, u->task->spec_version)) {
-        u->settled = true; /* its spec is not read, neither here nor by operations */
+    if (tr->task != NULL &&
+        !work_begin(WORK_AGENT, &tr->task->service_id, tr->task->spec_version)) {
+        tr->settled = true; /* its spec is not read, neither here nor by operations */
         op.task = NULL;
-        status_fail(u, MAIN_CONTAINER, TASK_CAUSE_UNKNOWN, work_quarantine_text(WORK_AGENT));
+        status_fail(tr, MAIN_CONTAINER, TASK_CAUSE_UNKNOWN, work_quarantine_text(WORK_AGENT));
     }
-    if (unit_may_start(u))
-        u->rival = find_rival(a, u);
-    kind = unit_next(u, now, wall);
+    if (runner_may_start(tr))
+        tr->rival = find_rival(a, tr);
+    kind = runner_next(tr, now, wall);
     work_end();
-    if (kind == UNIT_NOTHING || (kind == AGENT_CONTAINER_STOP && must_leave_first(a, u, now)))
+    if (kind == RUNNER_NOTHING || (kind == AGENT_CONTAINER_STOP && must_leave_first(a, tr, now)))
         return 0;
     op.kind = (enum agent_operation_kind)kind;
-    op.container = u->current;
-    rc = begin_operation(a, u, &op, now);
+    op.container = tr->current;
+    rc = begin_operation(a, tr, &op, now);
     if (rc == 1)
-        unit_begin(u, op.kind, op.token);
+        runner_begin(tr, op.kind, op.token);
     return MIN(rc, 0);
 }
 
 /* Not by the saved rows alone: they lack the credentials for the registry. */
-static int serve_prepull(struct agent *a, struct unit *u, mono_ns now)
+static int serve_prepull(struct agent *a, struct runner *tr, mono_ns now)
 {
-    struct agent_operation op = { .kind = AGENT_IMAGE_PREPULL, .task = u->task };
-    uint64_t withdrawn = a->is_answered ? runner_prepull_follow(u) : 0;
+    struct agent_operation op = { .kind = AGENT_IMAGE_PREPULL, .task = tr->task };
+    uint64_t withdrawn = a->is_answered ? runner_prepull_follow(tr) : 0;
     int rc;
 
     if (withdrawn != 0)
-        (void)end_operation(a, withdrawn); /* it is this unit's */
-    if (!runner_prepull_is_due(u, now))
+        (void)end_operation(a, withdrawn); /* it is this task runner's */
+    if (!runner_prepull_is_due(tr, now))
         return 0;
-    op.container = u->prepull.next;
-    rc = begin_operation(a, u, &op, now);
+    op.container = tr->prepull.next;
+    rc = begin_operation(a, tr, &op, now);
     if (rc == 1)
-        u->prepull.token = op.token;
+        tr->prepull.token = op.token;
     return MIN(rc, 0);
 }
 
-static int turn_units(struct agent *a, mono_ns now, wall_ns wall, mono_ns *deadline)
+static int step_runners(struct agent *a, mono_ns now, wall_ns wall, mono_ns *deadline)
 {
-    const struct omap_node *n = omap_first(&a->units);
+    const struct omap_node *n = omap_first(&a->runners);
 
     while (n != NULL) {
-        struct unit *u = omap_value(n);
-        int rc = turn_unit(a, u, now, wall);
+        struct runner *tr = omap_value(n);
+        int rc = step_runner(a, tr, now, wall);
 
         n = omap_next(n);
         if (rc == 0)
-            rc = serve_prepull(a, u, now);
+            rc = serve_prepull(a, tr, now);
         if (rc < 0)
             return rc;
-        if (u->prepull.retry_at > now)
-            *deadline = MIN(*deadline, u->prepull.retry_at);
-        if (u->token == 0 && u->retry_at > now)
-            *deadline = MIN(*deadline, u->retry_at);
-        *deadline = MIN(*deadline, cut_off_at(a, u));
+        if (tr->prepull.retry_at > now)
+            *deadline = MIN(*deadline, tr->prepull.retry_at);
+        if (tr->token == 0 && tr->retry_at > now)
+            *deadline = MIN(*deadline, tr->retry_at);
+        *deadline = MIN(*deadline, cut_off_at(a, tr));
         if (a->stops_at > now)
             *deadline = MIN(*deadline, a->stops_at);
-        if (unit_is_gone(u))
-            remove_unit(a, u);
+        if (runner_is_gone(tr))
+            remove_runner(a, tr);
     }
     if (next_place(a)->until > now)
         *deadline = MIN(*deadline, next_place(a)->until);
     return 0;
 }
 
-static bool has_news(const struct unit *u)
+static bool has_news(const struct runner *tr)
 {
-    return u->task != NULL && u->dirty;
+    return tr->task != NULL && tr->dirty;
 }
 
 static int build_report(struct agent *a, struct report *out)
 {
-    for (const struct omap_node *n = omap_first(&a->units); n != NULL; n = omap_next(n)) {
-        const struct unit *u = omap_value(n);
+    for (const struct omap_node *n = omap_first(&a->runners); n != NULL; n = omap_next(n)) {
+        const struct runner *tr = omap_value(n);
         struct reported *row;
         int rc;
 
-        if (!has_news(u) || out->tasks.count >= ASSIGNED_MAX)
+        if (!has_news(tr) || out->tasks.count >= ASSIGNED_MAX)
             continue;
         row = LIST_ADD(&out->tasks);
         if (row == NULL)
             return -ENOMEM;
-        row->task_id = u->id;
-        rc = fields_copy(&task_status_type, &u->status, &row->status);
+        row->task_id = tr->id;
+        rc = fields_copy(&task_status_type, &tr->status, &row->status);
         if (rc < 0)
             return rc;
     }
@@ -705,10 +707,10 @@ static int make_report(struct agent *a, mono_ns now, struct agent_output *out)
     }
     a->sequence++;
     for (size_t i = 0; i < report.tasks.count; i++) {
-        struct unit *u = find_unit(a, &report.tasks.items[i].task_id);
+        struct runner *tr = find_runner(a, &report.tasks.items[i].task_id);
 
-        u->dirty = false;
-        u->reported = a->sequence;
+        tr->dirty = false;
+        tr->reported = a->sequence;
     }
     report.routed = a->owes_routed ? a->routed : 0;
     a->owes_routed = false;
@@ -742,7 +744,7 @@ void agent_turn(struct agent *a, mono_ns now, wall_ns wall, struct agent_output 
         return;
     rc = hand_out_rows(a);
     if (rc == 0)
-        rc = turn_units(a, now, wall, &out->deadline_ns);
+        rc = step_runners(a, now, wall, &out->deadline_ns);
     if (rc == 0 && a->asked > a->routed && a->confirming == 0)
         out->confirm = a->confirming = a->asked;
     /* What was begun is handed out even when memory ran out half-way. */

@@ -14,157 +14,157 @@
 #define RETRY_MAX_NS         (30 * NS_PER_S)
 #define PREPARE_ATTEMPTS_MAX 10 /* then a temporary error counts as permanent */
 
-static enum task_state desired(const struct unit *u)
+static enum task_state desired(const struct runner *tr)
 {
-    return u->task == NULL ? TASK_REMOVE : u->task->desired_state;
+    return tr->task == NULL ? TASK_REMOVE : tr->task->desired_state;
 }
 
-static bool has_started(const struct unit *u)
+static bool has_started(const struct runner *tr)
 {
-    return u->containers[sidecars_start_order(&u->sidecars, 0)].started;
+    return tr->containers[sidecars_start_order(&tr->sidecars, 0)].started;
 }
 
-static bool is_unwanted(const struct unit *u)
+static bool is_unwanted(const struct runner *tr)
 {
-    return desired(u) >= TASK_SHUTDOWN || u->cut_off != NULL;
+    return desired(tr) >= TASK_SHUTDOWN || tr->cut_off != NULL;
 }
 
 /* --- One writer */
 
-bool unit_may_start(const struct unit *u)
+bool runner_may_start(const struct runner *tr)
 {
-    return u->token == 0 && desired(u) >= TASK_RUNNING && !is_unwanted(u) && !unit_is_ending(u) &&
-           u->containers[MAIN_CONTAINER].exists && !has_started(u);
+    return tr->token == 0 && desired(tr) >= TASK_RUNNING && !is_unwanted(tr) &&
+           !runner_is_ending(tr) && tr->containers[MAIN_CONTAINER].exists && !has_started(tr);
 }
 
-bool unit_waits_for(const struct unit *u, const struct unit *other)
+bool runner_waits_for(const struct runner *tr, const struct runner *other)
 {
-    bool stops = is_unwanted(other) || !task_is_live(other->task) || unit_is_ending(other);
+    bool stops = is_unwanted(other) || !task_is_live(other->task) || runner_is_ending(other);
 
-    return other != u &&
-           exclusive_resources_must_wait(u->task, &u->resources, &other->resources,
+    return other != tr &&
+           exclusive_resources_must_wait(tr->task, &tr->resources, &other->resources,
                                          stops ? RIVAL_STOPS : RIVAL_STAYS) &&
-           unit_is_active(other);
+           runner_is_active(other);
 }
 
 /* --- What next */
 
-static int choose(struct unit *u, enum agent_operation_kind kind, unsigned number)
+static int choose(struct runner *tr, enum agent_operation_kind kind, unsigned number)
 {
-    u->current = number;
+    tr->current = number;
     return (int)kind;
 }
 
 /* The main container is created first, because the sidecars get its anonymous volumes. */
-static int next_preparation(struct unit *u, wall_ns wall)
+static int next_preparation(struct runner *tr, wall_ns wall)
 {
-    status_advance(u, TASK_PREPARING, "preparing", wall);
-    for (unsigned i = 0; i <= u->sidecars.count; i++)
-        if (!u->containers[i].has_image)
-            return choose(u, AGENT_IMAGE_ENSURE, i);
-    if (!u->has_sandbox)
-        return choose(u, AGENT_SANDBOX_CREATE, MAIN_CONTAINER);
-    for (unsigned i = 0; i <= u->sidecars.count; i++)
-        if (!u->containers[i].exists)
-            return choose(u, AGENT_CONTAINER_CREATE, i);
-    status_advance(u, TASK_READY, "prepared", wall);
-    return UNIT_NOTHING;
+    status_advance(tr, TASK_PREPARING, "preparing", wall);
+    for (unsigned i = 0; i <= tr->sidecars.count; i++)
+        if (!tr->containers[i].has_image)
+            return choose(tr, AGENT_IMAGE_ENSURE, i);
+    if (!tr->has_sandbox)
+        return choose(tr, AGENT_SANDBOX_CREATE, MAIN_CONTAINER);
+    for (unsigned i = 0; i <= tr->sidecars.count; i++)
+        if (!tr->containers[i].exists)
+            return choose(tr, AGENT_CONTAINER_CREATE, i);
+    status_advance(tr, TASK_READY, "prepared", wall);
+    return RUNNER_NOTHING;
 }
 
-static int next_towards_running(struct unit *u, wall_ns wall)
+static int next_towards_running(struct runner *tr, wall_ns wall)
 {
-    if (!has_started(u)) {
-        int op = next_preparation(u, wall);
+    if (!has_started(tr)) {
+        int op = next_preparation(tr, wall);
 
-        if (op != UNIT_NOTHING || desired(u) < TASK_RUNNING)
+        if (op != RUNNER_NOTHING || desired(tr) < TASK_RUNNING)
             return op;
-        if (!id_is_none(&u->rival)) {
-            status_waiting(u);
-            return UNIT_NOTHING;
+        if (!id_is_none(&tr->rival)) {
+            status_waiting(tr);
+            return RUNNER_NOTHING;
         }
-        status_advance(u, TASK_STARTING, "starting", wall);
+        status_advance(tr, TASK_STARTING, "starting", wall);
     }
-    if (!u->has_sandbox) /* adopted: the overlay must know it again */
-        return choose(u, AGENT_SANDBOX_CREATE, MAIN_CONTAINER);
-    for (unsigned position = 0; position <= u->sidecars.count; position++) {
-        unsigned number = sidecars_start_order(&u->sidecars, position);
+    if (!tr->has_sandbox) /* adopted: the overlay must know it again */
+        return choose(tr, AGENT_SANDBOX_CREATE, MAIN_CONTAINER);
+    for (unsigned position = 0; position <= tr->sidecars.count; position++) {
+        unsigned number = sidecars_start_order(&tr->sidecars, position);
 
-        if (!u->containers[number].started)
-            return choose(u, AGENT_CONTAINER_START, number);
-        if (u->containers[number].awaits_health)
+        if (!tr->containers[number].started)
+            return choose(tr, AGENT_CONTAINER_START, number);
+        if (tr->containers[number].awaits_health)
             break;
     }
-    return UNIT_NOTHING;
+    return RUNNER_NOTHING;
 }
 
 /* Looks at all numbers: of a task whose row is gone, only the containers are known. */
-static int next_release(struct unit *u)
+static int next_release(struct runner *tr)
 {
     for (unsigned position = TASK_CONTAINERS_MAX; position-- > 0;) {
-        unsigned number = sidecars_start_order(&u->sidecars, position);
+        unsigned number = sidecars_start_order(&tr->sidecars, position);
 
-        if (unit_container_runs(&u->containers[number]))
-            return choose(u, AGENT_CONTAINER_STOP, number);
+        if (runner_container_runs(&tr->containers[number]))
+            return choose(tr, AGENT_CONTAINER_STOP, number);
     }
     for (unsigned i = TASK_CONTAINERS_MAX; i-- > 0;) /* one that ran has logs */
-        if (u->containers[i].exists && (u->task == NULL || !u->containers[i].started))
-            return choose(u, AGENT_CONTAINER_REMOVE, i);
-    if (u->has_sandbox)
-        return choose(u, AGENT_SANDBOX_DESTROY, MAIN_CONTAINER);
-    return UNIT_NOTHING;
+        if (tr->containers[i].exists && (tr->task == NULL || !tr->containers[i].started))
+            return choose(tr, AGENT_CONTAINER_REMOVE, i);
+    if (tr->has_sandbox)
+        return choose(tr, AGENT_SANDBOX_DESTROY, MAIN_CONTAINER);
+    return RUNNER_NOTHING;
 }
 
 /* Compares a task with what was observed at start. One that ran before and does not any more has
  * failed; it is not started again. False: no memory. */
-static bool settle(struct unit *u, wall_ns wall)
+static bool settle(struct runner *tr, wall_ns wall)
 {
     struct fault why = { "" };
-    int rc = sidecars_read(&u->task->spec, &u->sidecars, &why);
+    int rc = sidecars_read(&tr->task->spec, &tr->sidecars, &why);
 
     if (rc == -ENOMEM)
         return false;
-    u->settled = true;
+    tr->settled = true;
     for (unsigned i = 0; i < TASK_CONTAINERS_MAX; i++) /* the last daemon may have stopped it */
-        if (u->containers[i].exited && desired(u) >= TASK_SHUTDOWN)
-            u->stopping = true;
+        if (tr->containers[i].exited && desired(tr) >= TASK_SHUTDOWN)
+            tr->stopping = true;
     if (rc < 0)
-        status_fail(u, MAIN_CONTAINER, TASK_CAUSE_UNKNOWN, why.text);
-    if (has_started(u))
-        status_advance(u, TASK_STARTING, "adopted", wall);
-    status_update(u, wall); /* an exit explains more than a missing container */
-    for (unsigned i = 0; i <= u->sidecars.count && u->status.state >= TASK_STARTING; i++)
-        if (!u->containers[i].exists)
-            status_fail(u, i, TASK_CAUSE_UNKNOWN, "its container is no longer on this host");
+        status_fail(tr, MAIN_CONTAINER, TASK_CAUSE_UNKNOWN, why.text);
+    if (has_started(tr))
+        status_advance(tr, TASK_STARTING, "adopted", wall);
+    status_update(tr, wall); /* an exit explains more than a missing container */
+    for (unsigned i = 0; i <= tr->sidecars.count && tr->status.state >= TASK_STARTING; i++)
+        if (!tr->containers[i].exists)
+            status_fail(tr, i, TASK_CAUSE_UNKNOWN, "its container is no longer on this host");
     return true;
 }
 
-int unit_next(struct unit *u, mono_ns now, wall_ns wall)
+int runner_next(struct runner *tr, mono_ns now, wall_ns wall)
 {
-    bool unwanted = is_unwanted(u);
+    bool unwanted = is_unwanted(tr);
 
-    if (!u->settled && u->task != NULL && !settle(u, wall))
-        u->retry_at = mono_after(now, RETRY_FIRST_NS);
-    if (u->token != 0) {
-        bool pulls = u->operation == AGENT_IMAGE_ENSURE;
+    if (!tr->settled && tr->task != NULL && !settle(tr, wall))
+        tr->retry_at = mono_after(now, RETRY_FIRST_NS);
+    if (tr->token != 0) {
+        bool pulls = tr->operation == AGENT_IMAGE_ENSURE;
 
-        return unwanted && pulls && !u->stopping ? AGENT_IMAGE_PULL_CANCEL : UNIT_NOTHING;
+        return unwanted && pulls && !tr->stopping ? AGENT_IMAGE_PULL_CANCEL : RUNNER_NOTHING;
     }
-    if (now < u->retry_at)
-        return UNIT_NOTHING;
-    if (unwanted && !unit_is_active(u))
-        status_shut_down(u);
-    status_update(u, wall);
-    if (unwanted || unit_is_ending(u))
-        return next_release(u);
-    return next_towards_running(u, wall);
+    if (now < tr->retry_at)
+        return RUNNER_NOTHING;
+    if (unwanted && !runner_is_active(tr))
+        status_shut_down(tr);
+    status_update(tr, wall);
+    if (unwanted || runner_is_ending(tr))
+        return next_release(tr);
+    return next_towards_running(tr, wall);
 }
 
-bool unit_is_gone(const struct unit *u)
+bool runner_is_gone(const struct runner *tr)
 {
     for (unsigned i = 0; i < TASK_CONTAINERS_MAX; i++)
-        if (u->containers[i].exists)
+        if (tr->containers[i].exists)
             return false;
-    return u->task == NULL && u->token == 0 && !u->has_sandbox;
+    return tr->task == NULL && tr->token == 0 && !tr->has_sandbox;
 }
 
 /* --- What happened */
@@ -175,19 +175,19 @@ static bool is_temporary(int err)
            err == -ENOMEM || err == -ETIMEDOUT || err == -ECONNREFUSED || err == -ENETUNREACH;
 }
 
-bool unit_tries_again(int err, unsigned attempts)
+bool runner_tries_again(int err, unsigned attempts)
 {
     return is_temporary(err) && attempts < PREPARE_ATTEMPTS_MAX;
 }
 
-mono_ns unit_back_off(unsigned attempts)
+mono_ns runner_back_off(unsigned attempts)
 {
     mono_ns delay = RETRY_FIRST_NS << MIN(attempts, 10u);
 
     return MIN(delay, RETRY_MAX_NS);
 }
 
-static void set_exit(struct unit_container *c, int64_t exit_code, bool oom_killed, wall_ns when)
+static void set_exit(struct runner_container *c, int64_t exit_code, bool oom_killed, wall_ns when)
 {
     c->started = c->exited = true; /* the exit can arrive before the result of the start */
     c->exit_code = exit_code;
@@ -196,7 +196,7 @@ static void set_exit(struct unit_container *c, int64_t exit_code, bool oom_kille
 }
 
 /* The status describes the main container. */
-static void take_container(struct unit *u, unsigned number, const struct container_status *c)
+static void take_container(struct runner *tr, unsigned number, const struct container_status *c)
 {
     struct container_status *copy;
 
@@ -207,57 +207,57 @@ static void take_container(struct unit *u, unsigned number, const struct contain
         free(copy);
         return; /* only for show */
     }
-    if (u->status.container != NULL)
-        fields_deinit(&container_status_type, u->status.container);
-    free(u->status.container);
-    u->status.container = copy;
+    if (tr->status.container != NULL)
+        fields_deinit(&container_status_type, tr->status.container);
+    free(tr->status.container);
+    tr->status.container = copy;
 }
 
-static void operation_failed(struct unit *u, const struct agent_result *r, mono_ns now)
+static void operation_failed(struct runner *tr, const struct agent_result *r, mono_ns now)
 {
     bool towards_running =
-        u->operation == AGENT_IMAGE_ENSURE || u->operation == AGENT_SANDBOX_CREATE ||
-        u->operation == AGENT_CONTAINER_CREATE || u->operation == AGENT_CONTAINER_START;
+        tr->operation == AGENT_IMAGE_ENSURE || tr->operation == AGENT_SANDBOX_CREATE ||
+        tr->operation == AGENT_CONTAINER_CREATE || tr->operation == AGENT_CONTAINER_START;
 
-    if (u->stopping && towards_running)
+    if (tr->stopping && towards_running)
         return; /* a cancelled pull: what it was for is not wanted any more */
-    u->attempts++;
+    tr->attempts++;
     if (towards_running) {
         const char *why = r->message == NULL ? err_text(r->err) : r->message;
         enum task_cause cause =
-            u->operation == AGENT_IMAGE_ENSURE ? TASK_CAUSE_IMAGE : TASK_CAUSE_UNKNOWN;
+            tr->operation == AGENT_IMAGE_ENSURE ? TASK_CAUSE_IMAGE : TASK_CAUSE_UNKNOWN;
 
-        if (!unit_tries_again(r->err, u->attempts)) {
-            u->attempts = 0;
-            status_fail(u, u->current, cause, why);
+        if (!runner_tries_again(r->err, tr->attempts)) {
+            tr->attempts = 0;
+            status_fail(tr, tr->current, cause, why);
             return;
         }
-        status_retrying(u, cause, why);
+        status_retrying(tr, cause, why);
     }
-    u->retry_at = mono_after(now, unit_back_off(u->attempts));
+    tr->retry_at = mono_after(now, runner_back_off(tr->attempts));
 }
 
-static void operation_succeeded(struct unit *u, const struct agent_result *r, wall_ns wall)
+static void operation_succeeded(struct runner *tr, const struct agent_result *r, wall_ns wall)
 {
-    struct unit_container *c = &u->containers[u->current];
+    struct runner_container *c = &tr->containers[tr->current];
 
-    switch (u->operation) {
+    switch (tr->operation) {
     case AGENT_IMAGE_ENSURE:
         c->has_image = true;
         break;
     case AGENT_SANDBOX_CREATE:
-        u->has_sandbox = true;
+        tr->has_sandbox = true;
         break;
     case AGENT_CONTAINER_CREATE:
         c->exists = true;
-        take_container(u, u->current, r->container);
+        take_container(tr, tr->current, r->container);
         break;
     case AGENT_CONTAINER_START:
-        take_container(u, u->current, r->container);
+        take_container(tr, tr->current, r->container);
         c->started = true;
         c->awaits_health = r->awaits_health;
         if (r->awaits_readiness)
-            u->readiness = UNIT_UNCHECKED;
+            tr->readiness = RUNNER_UNCHECKED;
         break;
     case AGENT_CONTAINER_STOP:
         if (!c->exited)
@@ -267,13 +267,13 @@ static void operation_succeeded(struct unit *u, const struct agent_result *r, wa
         c->exists = false;
         break;
     case AGENT_SANDBOX_DESTROY:
-        u->has_sandbox = false;
+        tr->has_sandbox = false;
         break;
     case AGENT_NETWORK_SET:
     case AGENT_NETWORK_REMOVE:
     case AGENT_IMAGE_PULL_CANCEL:
     case AGENT_IMAGE_PREPULL:
-        UNREACHABLE("no operation of a unit");
+        UNREACHABLE("no operation of a task runner");
     }
 }
 
@@ -284,34 +284,34 @@ static bool is_release(enum agent_operation_kind kind)
            kind == AGENT_SANDBOX_DESTROY;
 }
 
-void unit_begin(struct unit *u, enum agent_operation_kind kind, uint64_t token)
+void runner_begin(struct runner *tr, enum agent_operation_kind kind, uint64_t token)
 {
     if (kind == AGENT_CONTAINER_STOP || kind == AGENT_IMAGE_PULL_CANCEL)
-        u->stopping = true;
+        tr->stopping = true;
     if (kind == AGENT_IMAGE_PULL_CANCEL)
         return; /* the pull itself stays the operation in progress */
-    CHECK(u->token == 0);
-    u->token = token;
-    u->operation = kind;
+    CHECK(tr->token == 0);
+    tr->token = token;
+    tr->operation = kind;
 }
 
-void unit_result(struct unit *u, const struct agent_result *r, mono_ns now, wall_ns wall)
+void runner_result(struct runner *tr, const struct agent_result *r, mono_ns now, wall_ns wall)
 {
-    CHECK(r->token == u->token);
-    u->token = 0;
-    if (r->err < 0 && !(r->err == ERR_NOT_FOUND && is_release(u->operation))) {
-        operation_failed(u, r, now);
+    CHECK(r->token == tr->token);
+    tr->token = 0;
+    if (r->err < 0 && !(r->err == ERR_NOT_FOUND && is_release(tr->operation))) {
+        operation_failed(tr, r, now);
     } else {
-        u->attempts = 0;
-        u->retry_at = 0;
-        operation_succeeded(u, r, wall);
+        tr->attempts = 0;
+        tr->retry_at = 0;
+        operation_succeeded(tr, r, wall);
     }
-    status_update(u, wall);
+    status_update(tr, wall);
 }
 
-void unit_event(struct unit *u, const struct agent_event *e, wall_ns wall)
+void runner_event(struct runner *tr, const struct agent_event *e, wall_ns wall)
 {
-    struct unit_container *c = &u->containers[e->container];
+    struct runner_container *c = &tr->containers[e->container];
 
     switch (e->kind) {
     case AGENT_EXITED:
@@ -321,53 +321,53 @@ void unit_event(struct unit *u, const struct agent_event *e, wall_ns wall)
         c->awaits_health = false;
         break;
     case AGENT_UNHEALTHY:
-        c->unhealthy = unit_container_runs(c) && !u->stopping;
+        c->unhealthy = runner_container_runs(c) && !tr->stopping;
         break;
     case AGENT_READY:
     case AGENT_NOT_READY:
-        u->readiness = e->kind == AGENT_READY ? UNIT_READY : UNIT_NOT_READY;
-        status_note_output(u, e->output);
-        status_changed(u); /* after a restart, the managers' status may not be the saved one */
+        tr->readiness = e->kind == AGENT_READY ? RUNNER_READY : RUNNER_NOT_READY;
+        status_note_output(tr, e->output);
+        status_changed(tr); /* after a restart, the managers' status may not be the saved one */
         break;
     }
-    status_update(u, wall);
+    status_update(tr, wall);
 }
 
-void unit_progress(struct unit *u, const char *message)
+void runner_progress(struct runner *tr, const char *message)
 {
-    if (u->token == 0 || u->operation != AGENT_IMAGE_ENSURE || u->status.state != TASK_PREPARING ||
-        str_set(&u->status.message, message) < 0)
+    if (tr->token == 0 || tr->operation != AGENT_IMAGE_ENSURE ||
+        tr->status.state != TASK_PREPARING || str_set(&tr->status.message, message) < 0)
         return;
-    status_changed(u);
+    status_changed(tr);
 }
 
 /* --- At start */
 
-void unit_observe(struct unit *u, const struct agent_observed *o, wall_ns wall)
+void runner_observe(struct runner *tr, const struct agent_observed *o, wall_ns wall)
 {
-    struct unit_container *c = &u->containers[o->number];
+    struct runner_container *c = &tr->containers[o->number];
 
-    *c = (struct unit_container){ .has_image = true,
-                                  .exists = true,
-                                  .started = o->started || o->running,
-                                  .awaits_health = o->awaits_health };
+    *c = (struct runner_container){ .has_image = true,
+                                    .exists = true,
+                                    .started = o->started || o->running,
+                                    .awaits_health = o->awaits_health };
     if (o->awaits_readiness)
-        u->readiness = UNIT_UNCHECKED;
-    take_container(u, o->number, o->container);
+        tr->readiness = RUNNER_UNCHECKED;
+    take_container(tr, o->number, o->container);
     if (o->started && !o->running)
         set_exit(c, o->exit_code, o->oom_killed, o->finished != 0 ? o->finished : wall);
 }
 
-void unit_cut_off(struct unit *u, const char *why)
+void runner_cut_off(struct runner *tr, const char *why)
 {
-    if (!unit_is_ending(u) && u->cut_off == NULL)
-        u->cut_off = why;
+    if (!runner_is_ending(tr) && tr->cut_off == NULL)
+        tr->cut_off = why;
 }
 
-void unit_deinit(struct unit *u)
+void runner_deinit(struct runner *tr)
 {
-    fields_deinit(&task_status_type, &u->status);
-    sidecars_clear(&u->sidecars);
-    exclusive_resources_deinit(&u->resources);
-    str_clear(&u->outcome.err);
+    fields_deinit(&task_status_type, &tr->status);
+    sidecars_clear(&tr->sidecars);
+    exclusive_resources_deinit(&tr->resources);
+    str_clear(&tr->outcome.err);
 }

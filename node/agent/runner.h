@@ -1,8 +1,8 @@
 /* node/agent/runner.h - Runs one task on this node: a task runner is the state machine that takes the
  * task's containers from creation to removal. Private to the agent.
  *
- * A unit has at most one operation in progress. `unit_next` looks at what is desired, what is held
- * and what is observed, and returns the next operation; `unit_result` and `unit_event` record what
+ * A task runner has at most one operation in progress. `runner_next` looks at what is desired, what is held
+ * and what is observed, and returns the next operation; `runner_result` and `runner_event` record what
  * happened. Status only goes forward.
  *
  *   prepare   IMAGE_ENSURE  SANDBOX_CREATE  CONTAINER_CREATE     ACCEPTED .. READY
@@ -21,9 +21,9 @@
 #include "node/agent/exclusive_resources.h"
 #include "node/object/sidecar.h"
 
-#define UNIT_OUTPUT_MAX 200 /* of a readiness check, in the status */
+#define RUNNER_OUTPUT_MAX 200 /* of a readiness check, in the status */
 
-struct unit_container {
+struct runner_container {
     bool has_image, exists;
     bool started;       /* once; it never is again */
     bool awaits_health; /* started, first health result is due */
@@ -33,14 +33,14 @@ struct unit_container {
     wall_ns exited_at;
 };
 
-enum unit_readiness {
-    UNIT_READY,     /* also without a check */
-    UNIT_UNCHECKED, /* since the container or this daemon started */
-    UNIT_NOT_READY,
+enum runner_readiness {
+    RUNNER_READY,     /* also without a check */
+    RUNNER_UNCHECKED, /* since the container or this daemon started */
+    RUNNER_NOT_READY,
 };
 
 /* The final status, while containers still run. */
-struct unit_outcome {
+struct runner_outcome {
     enum task_state state; /* TASK_NEW: not decided */
     const char *message;
     char *err; /* owned */
@@ -56,7 +56,7 @@ struct runner_prepull {
     mono_ns retry_at;
 };
 
-struct unit {
+struct runner {
     struct id id;
     const struct task *task; /* the row, borrowed; NULL = the managers have deleted it */
     struct task_status status;
@@ -66,20 +66,20 @@ struct unit {
 
     uint64_t token; /* of the operation in progress; 0 = none */
     enum agent_operation_kind operation;
-    unsigned current; /* the container of that operation, or of the one that unit_next returned */
+    unsigned current; /* the container of that operation, or of the one that runner_next returned */
 
     bool settled;                 /* `task` was compared with what was observed at start */
     struct sidecar_list sidecars; /* of `task`, since then */
-    struct unit_container containers[TASK_CONTAINERS_MAX]; /* by number */
+    struct runner_container containers[TASK_CONTAINERS_MAX]; /* by number */
     bool has_sandbox;
 
     struct exclusive_resources resources;
     struct id rival; /* the task that has to stop before this one starts; or none */
 
-    enum unit_readiness readiness;
-    char readiness_output[UNIT_OUTPUT_MAX + 1];
+    enum runner_readiness readiness;
+    char readiness_output[RUNNER_OUTPUT_MAX + 1];
 
-    struct unit_outcome outcome;
+    struct runner_outcome outcome;
     uint64_t leaves_with; /* the version that has to be routed before it stops */
     bool stopping;        /* stopped by this node: an exit is no failure */
     const char *cut_off;  /* why this node stops it without the managers; NULL = it does not */
@@ -90,45 +90,45 @@ struct unit {
     struct runner_prepull prepull;
 };
 
-static inline bool unit_container_runs(const struct unit_container *c)
+static inline bool runner_container_runs(const struct runner_container *c)
 {
     return c->started && !c->exited;
 }
 
 /* It has failed or finished: what still runs is stopped. */
-static inline bool unit_is_ending(const struct unit *u)
+static inline bool runner_is_ending(const struct runner *tr)
 {
-    return u->outcome.state != TASK_NEW || task_state_is_terminal(u->status.state);
+    return tr->outcome.state != TASK_NEW || task_state_is_terminal(tr->status.state);
 }
 
-enum { UNIT_NOTHING = -1 };
+enum { RUNNER_NOTHING = -1 };
 
-/* What to do now: an agent_operation_kind, or UNIT_NOTHING. */
-int unit_next(struct unit *u, mono_ns now, wall_ns wall);
+/* What to do now: an agent_operation_kind, or RUNNER_NOTHING. */
+int runner_next(struct runner *tr, mono_ns now, wall_ns wall);
 
-/* Its start may be the next step: set `rival` before unit_next(). */
-bool unit_may_start(const struct unit *u);
-bool unit_waits_for(const struct unit *u, const struct unit *other);
+/* Its start may be the next step: set `rival` before runner_next(). */
+bool runner_may_start(const struct runner *tr);
+bool runner_waits_for(const struct runner *tr, const struct runner *other);
 
 /* It has no row and nothing on this host: free it. */
-bool unit_is_gone(const struct unit *u);
+bool runner_is_gone(const struct runner *tr);
 
-/* The operation that unit_next returned is now in progress under `token`. */
-void unit_begin(struct unit *u, enum agent_operation_kind kind, uint64_t token);
-void unit_result(struct unit *u, const struct agent_result *r, mono_ns now, wall_ns wall);
-void unit_event(struct unit *u, const struct agent_event *e, wall_ns wall);
-void unit_progress(struct unit *u, const char *message); /* of fetching its image */
+/* The operation that runner_next returned is now in progress under `token`. */
+void runner_begin(struct runner *tr, enum agent_operation_kind kind, uint64_t token);
+void runner_result(struct runner *tr, const struct agent_result *r, mono_ns now, wall_ns wall);
+void runner_event(struct runner *tr, const struct agent_event *e, wall_ns wall);
+void runner_progress(struct runner *tr, const char *message); /* of fetching its image */
 
 /* Whether a step towards running that has failed so often is tried again, and after how long. */
-bool unit_tries_again(int err, unsigned attempts);
-mono_ns unit_back_off(unsigned attempts);
+bool runner_tries_again(int err, unsigned attempts);
+mono_ns runner_back_off(unsigned attempts);
 
 /* What the runtime found at start. */
-void unit_observe(struct unit *u, const struct agent_observed *o, wall_ns wall);
+void runner_observe(struct runner *tr, const struct agent_observed *o, wall_ns wall);
 /* This node stops the task, whatever its desired state. Unless it has stopped already, its status
  * gets the message `why`, which must stay valid. */
-void unit_cut_off(struct unit *u, const char *why);
+void runner_cut_off(struct runner *tr, const char *why);
 
-void unit_deinit(struct unit *u);
+void runner_deinit(struct runner *tr);
 
 #endif /* NODE_AGENT_RUNNER_H */

@@ -7,77 +7,78 @@
 #include "base/err.h"
 #include "node/agent/runner_status.h"
 
-static const struct fetch_order *order_of(const struct unit *u)
+static const struct fetch_order *order_of(const struct runner *tr)
 {
-    if (u->task == NULL || !task_is_live(u->task) || u->cut_off != NULL || unit_is_ending(u))
+    if (tr->task == NULL || !task_is_live(tr->task) || tr->cut_off != NULL || runner_is_ending(tr))
         return NULL;
-    return u->task->prepull != NULL && u->task->prepull->images.count > 0 ? u->task->prepull : NULL;
+    return tr->task->prepull != NULL && tr->task->prepull->images.count > 0 ? tr->task->prepull
+                                                                            : NULL;
 }
 
-static void drop_answer(struct unit *u)
+static void drop_answer(struct runner *tr)
 {
-    if (u->status.prepull == NULL)
+    if (tr->status.prepull == NULL)
         return;
-    fields_deinit(&fetch_status_type, u->status.prepull);
-    free(u->status.prepull);
-    u->status.prepull = NULL;
-    status_changed(u);
+    fields_deinit(&fetch_status_type, tr->status.prepull);
+    free(tr->status.prepull);
+    tr->status.prepull = NULL;
+    status_changed(tr);
 }
 
 /* An answer that the last daemon gave does not count: the image may have been removed since. */
-uint64_t runner_prepull_follow(struct unit *u)
+uint64_t runner_prepull_follow(struct runner *tr)
 {
-    const struct fetch_order *order = order_of(u);
-    uint64_t token = u->prepull.token;
+    const struct fetch_order *order = order_of(tr);
+    uint64_t token = tr->prepull.token;
 
-    if (order != NULL && u->prepull.is_ordered && u->status.prepull != NULL &&
-        u->status.prepull->spec_version == order->spec_version)
+    if (order != NULL && tr->prepull.is_ordered && tr->status.prepull != NULL &&
+        tr->status.prepull->spec_version == order->spec_version)
         return 0;
-    drop_answer(u);
+    drop_answer(tr);
     if (order != NULL)
-        u->status.prepull =
-            calloc(1, sizeof(*u->status.prepull)); /* without memory: in a later turn */
-    if (u->status.prepull != NULL)
-        u->status.prepull->spec_version = order->spec_version;
-    u->prepull = (struct runner_prepull){ .is_ordered = u->status.prepull != NULL };
+        tr->status.prepull =
+            calloc(1, sizeof(*tr->status.prepull)); /* without memory: in a later turn */
+    if (tr->status.prepull != NULL)
+        tr->status.prepull->spec_version = order->spec_version;
+    tr->prepull = (struct runner_prepull){ .is_ordered = tr->status.prepull != NULL };
     return token;
 }
 
-static bool is_open(const struct unit *u)
+static bool is_open(const struct runner *tr)
 {
-    return u->prepull.is_ordered && u->status.prepull != NULL && !u->status.prepull->has_ended;
+    return tr->prepull.is_ordered && tr->status.prepull != NULL && !tr->status.prepull->has_ended;
 }
 
-bool runner_prepull_is_due(const struct unit *u, mono_ns now)
+bool runner_prepull_is_due(const struct runner *tr, mono_ns now)
 {
-    return is_open(u) && u->prepull.token == 0 && now >= u->prepull.retry_at &&
-           u->prepull.next < u->task->prepull->images.count;
+    return is_open(tr) && tr->prepull.token == 0 && now >= tr->prepull.retry_at &&
+           tr->prepull.next < tr->task->prepull->images.count;
 }
 
-void runner_prepull_progress(struct unit *u, const char *message)
+void runner_prepull_progress(struct runner *tr, const char *message)
 {
-    if (is_open(u))
-        status_set_text(u, &u->status.prepull->message, message);
+    if (is_open(tr))
+        status_set_text(tr, &tr->status.prepull->message, message);
 }
 
-void runner_prepull_result(struct unit *u, const struct agent_result *r, mono_ns now)
+void runner_prepull_result(struct runner *tr, const struct agent_result *r, mono_ns now)
 {
-    const struct fetch_order *order = order_of(u);
-    struct fetch_status *answer = u->status.prepull;
+    const struct fetch_order *order = order_of(tr);
+    struct fetch_status *answer = tr->status.prepull;
 
-    CHECK(r->token == u->prepull.token);
-    u->prepull.token = 0;
-    if (order == NULL || !is_open(u))
+    CHECK(r->token == tr->prepull.token);
+    tr->prepull.token = 0;
+    if (order == NULL || !is_open(tr))
         return;
-    status_set_text(u, &answer->message, NULL);
-    status_set_text(u, &answer->err, r->err == 0 ? NULL : str_or(r->message, err_text(r->err)));
+    status_set_text(tr, &answer->message, NULL);
+    status_set_text(tr, &answer->err, r->err == 0 ? NULL : str_or(r->message, err_text(r->err)));
     if (r->err == 0) {
-        u->prepull.attempts = 0;
-        answer->has_ended = ++u->prepull.next >= order->images.count;
+        tr->prepull.attempts = 0;
+        answer->has_ended = ++tr->prepull.next >= order->images.count;
     } else {
-        answer->has_ended = !unit_tries_again(r->err, ++u->prepull.attempts);
-        u->prepull.retry_at = mono_after(now, unit_back_off(u->prepull.attempts));
+        answer->has_ended = !runner_tries_again(r->err, ++tr->prepull.attempts);
+        tr->prepull.retry_at = mono_after(now, runner_back_off(tr->prepull.attempts));
     }
     if (answer->has_ended)
-        status_changed(u);
+        status_changed(tr);
 }

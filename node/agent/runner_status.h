@@ -7,27 +7,27 @@
 #include "node/agent/runner.h"
 
 /* Does nothing unless `state` is later than the present one. */
-void status_advance(struct unit *u, enum task_state state, const char *message, wall_ns wall);
+void status_advance(struct runner *tr, enum task_state state, const char *message, wall_ns wall);
 
 /* The same state, with the error that keeps it from advancing. */
-void status_retrying(struct unit *u, enum task_cause cause, const char *err);
-void status_waiting(struct unit *u); /* for its rival */
+void status_retrying(struct runner *tr, enum task_cause cause, const char *err);
+void status_waiting(struct runner *tr); /* for its rival */
 
 /* These decide the outcome, unless it is decided already. `number`: the container at fault. */
-void status_fail(struct unit *u, unsigned number, enum task_cause cause, const char *err);
-void status_shut_down(struct unit *u);
+void status_fail(struct runner *tr, unsigned number, enum task_cause cause, const char *err);
+void status_shut_down(struct runner *tr);
 
 /* Keeps the beginning of a readiness check's output, as one line of printable text. */
-void status_note_output(struct unit *u, const char *output);
+void status_note_output(struct runner *tr, const char *output);
 
-/* Call it after any change of the unit. */
-void status_update(struct unit *u, wall_ns wall);
+/* Call it after any change of the task runner. */
+void status_update(struct runner *tr, wall_ns wall);
 
 /* The status goes into the next report. */
-void status_changed(struct unit *u);
-void status_set_text(struct unit *u, char **member, const char *raw); /* NULL: none */
+void status_changed(struct runner *tr);
+void status_set_text(struct runner *tr, char **member, const char *raw); /* NULL: none */
 
 /* Some container runs, or is being started. */
-bool unit_is_active(const struct unit *u);
+bool runner_is_active(const struct runner *tr);
 
 #endif /* NODE_AGENT_RUNNER_STATUS_H */

@@ -398,7 +398,7 @@ void agent_result(struct agent *a, const struct agent_result *r, mono_ns now, wa
     struct runner *tr = end_operation(a, r->token);
 
     if (tr == NULL)
-        return; /* of a network row, a cancellation, or an order that was withdrawn */
+        return; /* of a network row, a cancellation, or a command that was withdrawn */
     if (r->token == tr->prepull.token)
         runner_prepull_result(tr, r, now);
     else
@@ -436,7 +436,7 @@ void agent_connected(struct agent *a, mono_ns now)
         tr->dirty = tr->dirty || !tr->acknowledged; /* the manager that received it may be gone */
         report_again_if_lost(tr); /* a row that is the same there is not sent again */
         /* This leader may have run 0.3.0 when the answer was stored, and so have dropped it. */
-        if (tr->prepull.is_ordered)
+        if (tr->prepull.has_command)
             status_changed(tr);
     }
 }

@@ -40,7 +40,7 @@ enum agent_operation_kind {
     AGENT_CONTAINER_REMOVE,
     AGENT_SANDBOX_DESTROY,
     AGENT_IMAGE_PULL_CANCEL,
-    /* as AGENT_IMAGE_ENSURE; `container` counts the images of the task's order */
+    /* as AGENT_IMAGE_ENSURE; `container` counts the images of the task's command */
     AGENT_IMAGE_PREPULL,
 };
 

@@ -322,8 +322,8 @@ void agent_driver_prepull_images(const struct agent_driver *d,
 
 static bool uses_secrets(const struct assigned *row)
 {
-    for (size_t i = 0; row->cluster != NULL && i < row->cluster->copy_orders.count; i++)
-        if (row->cluster->copy_orders.items[i].backup != NULL)
+    for (size_t i = 0; row->cluster != NULL && i < row->cluster->copy_commands.count; i++)
+        if (row->cluster->copy_commands.items[i].backup != NULL)
             return true;
     return row->has_image_login || (row->task != NULL && row->task->spec.container != NULL &&
                                     row->task->spec.container->secrets.count > 0);

@@ -49,7 +49,7 @@ struct runner_outcome {
 
 /* See runner_prepull.h. */
 struct runner_prepull {
-    bool is_ordered;
+    bool has_command;
     unsigned next;  /* index of the image */
     uint64_t token; /* of the operation in progress; 0 = none */
     unsigned attempts;

@@ -7,7 +7,7 @@
 #include "base/err.h"
 #include "node/agent/runner_status.h"
 
-static const struct fetch_order *order_of(const struct runner *tr)
+static const struct fetch_command *command_of(const struct runner *tr)
 {
     if (tr->task == NULL || !task_is_live(tr->task) || tr->cut_off != NULL || runner_is_ending(tr))
         return NULL;
@@ -28,25 +28,25 @@ static void drop_answer(struct runner *tr)
 /* An answer that the last daemon gave does not count: the image may have been removed since. */
 uint64_t runner_prepull_follow(struct runner *tr)
 {
-    const struct fetch_order *order = order_of(tr);
+    const struct fetch_command *command = command_of(tr);
     uint64_t token = tr->prepull.token;
 
-    if (order != NULL && tr->prepull.is_ordered && tr->status.prepull != NULL &&
-        tr->status.prepull->spec_version == order->spec_version)
+    if (command != NULL && tr->prepull.has_command && tr->status.prepull != NULL &&
+        tr->status.prepull->spec_version == command->spec_version)
         return 0;
     drop_answer(tr);
-    if (order != NULL)
+    if (command != NULL)
         tr->status.prepull =
             calloc(1, sizeof(*tr->status.prepull)); /* without memory: in a later turn */
     if (tr->status.prepull != NULL)
-        tr->status.prepull->spec_version = order->spec_version;
-    tr->prepull = (struct runner_prepull){ .is_ordered = tr->status.prepull != NULL };
+        tr->status.prepull->spec_version = command->spec_version;
+    tr->prepull = (struct runner_prepull){ .has_command = tr->status.prepull != NULL };
     return token;
 }
 
 static bool is_open(const struct runner *tr)
 {
-    return tr->prepull.is_ordered && tr->status.prepull != NULL && !tr->status.prepull->has_ended;
+    return tr->prepull.has_command && tr->status.prepull != NULL && !tr->status.prepull->has_ended;
 }
 
 bool runner_prepull_is_due(const struct runner *tr, mono_ns now)
@@ -63,18 +63,18 @@ void runner_prepull_progress(struct runner *tr, const char *message)
 
 void runner_prepull_result(struct runner *tr, const struct agent_result *r, mono_ns now)
 {
-    const struct fetch_order *order = order_of(tr);
+    const struct fetch_command *command = command_of(tr);
     struct fetch_status *answer = tr->status.prepull;
 
     CHECK(r->token == tr->prepull.token);
     tr->prepull.token = 0;
-    if (order == NULL || !is_open(tr))
+    if (command == NULL || !is_open(tr))
         return;
     status_set_text(tr, &answer->message, NULL);
     status_set_text(tr, &answer->err, r->err == 0 ? NULL : str_or(r->message, err_text(r->err)));
     if (r->err == 0) {
         tr->prepull.attempts = 0;
-        answer->has_ended = ++tr->prepull.next >= order->images.count;
+        answer->has_ended = ++tr->prepull.next >= command->images.count;
     } else {
         answer->has_ended = !runner_tries_again(r->err, ++tr->prepull.attempts);
         tr->prepull.retry_at = mono_after(now, runner_back_off(tr->prepull.attempts));

@@ -8,7 +8,7 @@
 
 #include "node/agent/runner.h"
 
-/* Takes up the order in the task's row, or gives up one that has been withdrawn. Returns the token of an
+/* Takes up the command in the task's row, or gives up one that has been withdrawn. Returns the token of an
  * operation whose result must not be passed on any more, or 0. */
 uint64_t runner_prepull_follow(struct runner *tr);
 

@@ -20,9 +20,9 @@ struct duty {
     uv_work_t work;
     struct upgrade_agent *owner;
     struct peer_reply *reply;
-    struct maintenance_order order;
+    struct maintenance_command command;
     bool is_proven;
-    enum order_outcome outcome;
+    enum command_outcome outcome;
     struct fault why;
     char system[MACHINE_TEXT_CAP];
 };
@@ -31,8 +31,8 @@ static void answer(struct duty *d)
 {
     struct upgrade_agent *m = d->owner;
     const struct manager *manager = m->member == NULL ? NULL : member_manager(m->member);
-    struct maintenance_answer a = { .run = d->order.run,
-                                    .verb = d->order.verb,
+    struct maintenance_answer a = { .run = d->command.run,
+                                    .verb = d->command.verb,
                                     .outcome = d->outcome,
                                     .message = d->why.text,
                                     .version = unconst(shoal_version),
@@ -45,7 +45,7 @@ static void answer(struct duty *d)
     if (manager != NULL)
         a.applied = store_applied(manager_store(manager));
     peer_reply(d->reply, 0, &a);
-    fields_deinit(&maintenance_order_type, &d->order);
+    fields_deinit(&maintenance_command_type, &d->command);
     free(d);
 }
 
@@ -54,12 +54,12 @@ static void obey(uv_work_t *work)
     struct duty *d = CONTAINER_OF(work, struct duty, work);
     struct machine *machine = &d->owner->machine;
 
-    if (d->order.verb == ORDER_DESCRIBE)
-        d->outcome = machine_describe(machine, d->order.action, d->system, &d->why);
-    else if (d->order.verb == ORDER_INSTALL)
-        d->outcome = machine_install(machine, &d->order, d->is_proven, &d->why);
+    if (d->command.verb == COMMAND_DESCRIBE)
+        d->outcome = machine_describe(machine, d->command.action, d->system, &d->why);
+    else if (d->command.verb == COMMAND_INSTALL)
+        d->outcome = machine_install(machine, &d->command, d->is_proven, &d->why);
     else
-        d->outcome = machine_reboot(machine, &d->order, &d->why);
+        d->outcome = machine_reboot(machine, &d->command, &d->why);
 }
 
 static void on_obeyed(uv_work_t *work, UNUSED int status)
@@ -73,34 +73,36 @@ static void on_obeyed(uv_work_t *work, UNUSED int status)
 }
 
 /* The leader sees this node ready, and this process is the new version and has lasted. */
-static bool is_proven(const struct upgrade_agent *m, const struct maintenance_order *order)
+static bool is_proven(const struct upgrade_agent *m, const struct maintenance_command *command)
 {
     struct release_file file;
 
-    return order->is_ready && order->file != NULL && release_file_parse(order->file->name, &file) &&
+    return command->is_ready && command->file != NULL &&
+           release_file_parse(command->file->name, &file) &&
            strcmp(file.version, shoal_version) == 0 && uv_hrtime() - m->opened_at >= PROVEN_NS;
 }
 
-int orders_serve(void *upgrade_agent, const struct peer_call *call)
+int commands_serve(void *upgrade_agent, const struct peer_call *call)
 {
-    const struct maintenance_order *order = call->request;
+    const struct maintenance_command *command = call->request;
     struct upgrade_agent *m = upgrade_agent;
     struct duty *d;
 
-    if ((order->verb == ORDER_FETCH || order->verb == ORDER_INSTALL) && order->file == NULL)
+    if ((command->verb == COMMAND_FETCH || command->verb == COMMAND_INSTALL) &&
+        command->file == NULL)
         return ERR_MALFORMED;
     if (m->is_obeying)
         return ERR_UNAVAILABLE;
     d = calloc(1, sizeof(*d));
-    if (d == NULL || fields_copy(&maintenance_order_type, order, &d->order) < 0) {
+    if (d == NULL || fields_copy(&maintenance_command_type, command, &d->command) < 0) {
         free(d);
         return -ENOMEM;
     }
     d->owner = m;
     d->reply = call->reply;
-    d->is_proven = is_proven(m, order);
-    if (order->verb == ORDER_FETCH) {
-        d->outcome = download_advance(m, order, &d->why);
+    d->is_proven = is_proven(m, command);
+    if (command->verb == COMMAND_FETCH) {
+        d->outcome = download_advance(m, command, &d->why);
         answer(d);
         return 0;
     }

@@ -18,7 +18,7 @@ static void ask_piece(struct upgrade_agent *m);
 
 void download_deinit(struct download *d)
 {
-    fields_deinit(&maintenance_order_type, &d->order);
+    fields_deinit(&maintenance_command_type, &d->command);
     buf_deinit(&d->bytes);
 }
 
@@ -31,7 +31,7 @@ static void on_worked(uv_work_t *work, UNUSED int status)
     d->is_busy = false;
     buf_deinit(&d->bytes);
     if (d->err == 0 || has_fetched)
-        d->outcome = d->err == 0 ? ORDER_DONE : ORDER_FAILED;
+        d->outcome = d->err == 0 ? COMMAND_DONE : COMMAND_FAILED;
     else
         ask_piece(m);
     upgrade_agent_release(m);
@@ -41,7 +41,7 @@ static void look(uv_work_t *work)
 {
     struct upgrade_agent *m = work->data;
 
-    m->download.err = package_cache_verify(m->state_dir, m->download.order.file);
+    m->download.err = package_cache_verify(m->state_dir, m->download.command.file);
 }
 
 static void store(uv_work_t *work)
@@ -49,7 +49,7 @@ static void store(uv_work_t *work)
     struct upgrade_agent *m = work->data;
     struct download *d = &m->download;
 
-    d->err = package_cache_put(m->state_dir, d->order.file, buf_slice(&d->bytes), &d->why);
+    d->err = package_cache_put(m->state_dir, d->command.file, buf_slice(&d->bytes), &d->why);
 }
 
 static void start_work(struct upgrade_agent *m, uv_work_cb what)
@@ -63,9 +63,9 @@ static void start_work(struct upgrade_agent *m, uv_work_cb what)
 static void note_error(struct download *d, int err)
 {
     (void)fault_system(&d->why, err, "it cannot fetch %s from the manager that has received it",
-                       d->order.file->name);
+                       d->command.file->name);
     if (err == ERR_NOT_FOUND || err == ERR_TOO_LARGE)
-        d->outcome = ORDER_FAILED;
+        d->outcome = COMMAND_FAILED;
 }
 
 static void on_piece(void *owner, UNUSED const struct id *node, int err, void *answer)
@@ -92,10 +92,10 @@ static void ask_piece(struct upgrade_agent *m)
 {
     struct download *d = &m->download;
     struct links *links = m->member == NULL ? NULL : member_links(m->member);
-    const struct piece_request request = { .name = d->order.file->name, .offset = d->bytes.len };
+    const struct piece_request request = { .name = d->command.file->name, .offset = d->bytes.len };
     int rc = links == NULL
                  ? ERR_CLOSED
-                 : peer_ask(links, &d->order.source, PEER_PIECE, &request, on_piece, m, NULL);
+                 : peer_ask(links, &d->command.source, PEER_PIECE, &request, on_piece, m, NULL);
 
     if (rc < 0) {
         note_error(d, rc);
@@ -105,25 +105,25 @@ static void ask_piece(struct upgrade_agent *m)
     m->holds++;
 }
 
-enum order_outcome download_advance(struct upgrade_agent *m, const struct maintenance_order *order,
-                                    struct fault *why)
+enum command_outcome download_advance(struct upgrade_agent *m,
+                                      const struct maintenance_command *command, struct fault *why)
 {
     struct download *d = &m->download;
 
     if (m->machine.declines_upgrades)
         return machine_decline(MAINTENANCE_UPGRADE, why);
     if (d->is_busy)
-        return ORDER_PENDING;
-    if (!id_equal(&d->order.run, &order->run)) {
+        return COMMAND_PENDING;
+    if (!id_equal(&d->command.run, &command->run)) {
         download_deinit(d);
         *d = (struct download){ 0 };
         buf_init(&d->bytes, RELEASE_FILE_MAX);
-        if (fields_copy(&maintenance_order_type, order, &d->order) == 0)
+        if (fields_copy(&maintenance_command_type, command, &d->command) == 0)
             start_work(m, look);
-        return ORDER_PENDING;
+        return COMMAND_PENDING;
     }
     *why = d->why;
-    if (d->outcome == ORDER_PENDING)
+    if (d->outcome == COMMAND_PENDING)
         ask_piece(m);
     return d->outcome;
 }

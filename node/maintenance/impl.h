@@ -13,10 +13,10 @@
 
 /* The file that this node fetches, piece by piece. */
 struct download {
-    struct maintenance_order order; /* a copy */
+    struct maintenance_command command; /* a copy */
     struct buf bytes;
     bool is_busy; /* a question or a worker thread has it */
-    enum order_outcome outcome;
+    enum command_outcome outcome;
     struct fault why;
     uv_work_t work;
     int err; /* of the worker thread */
@@ -46,11 +46,11 @@ struct upgrade_agent {
 void upgrade_agent_release(struct upgrade_agent *m); /* may free it */
 
 /* commands.c */
-NODISCARD int orders_serve(void *upgrade_agent, const struct peer_call *call);
+NODISCARD int commands_serve(void *upgrade_agent, const struct peer_call *call);
 
 /* download.c. The first starts or continues it, and tells how far it is. */
-enum order_outcome download_advance(struct upgrade_agent *m, const struct maintenance_order *order,
-                                    struct fault *why);
+enum command_outcome download_advance(struct upgrade_agent *m,
+                                      const struct maintenance_command *command, struct fault *why);
 void download_deinit(struct download *d);
 NODISCARD int pieces_serve(void *upgrade_agent, const struct peer_call *call);
 

@@ -29,7 +29,8 @@ static void on_answer(void *owner, const struct id *node, int err, void *answer)
     upgrade_agent_release(m);
 }
 
-static void send_order(void *ctx, const struct id *node, const struct maintenance_order *order)
+static void send_command(void *ctx, const struct id *node,
+                         const struct maintenance_command *command)
 {
     struct upgrade_agent *m = ctx;
     struct question *q;
@@ -38,8 +39,8 @@ static void send_order(void *ctx, const struct id *node, const struct maintenanc
         if (id_equal(&CONTAINER_OF(link, struct question, link)->node, node))
             return;
     q = calloc(1, sizeof(*q));
-    if (q == NULL ||
-        peer_ask(member_links(m->member), node, PEER_MAINTENANCE, order, on_answer, q, NULL) < 0) {
+    if (q == NULL || peer_ask(member_links(m->member), node, PEER_MAINTENANCE, command, on_answer,
+                              q, NULL) < 0) {
         free(q);
         return;
     }
@@ -93,7 +94,7 @@ static void turn(struct upgrade_agent *m, struct manager *manager)
                                            .voters = manager_voter_count(manager),
                                            .ctx = m,
                                            .is_reachable = is_reachable,
-                                           .send = send_order,
+                                           .send = send_command,
                                            .hand_over = hand_over };
     struct transaction t = { 0 };
     struct fault why = { "out of memory" };

@@ -34,22 +34,22 @@ __asm__(".pushsection .rodata\n"
         ".popsection\n");
 extern const char guard_text[] __attribute__((visibility("hidden")));
 
-static enum order_outcome fail(struct fault *why, const char *format, ...) PRINTF_LIKE(2, 3);
-static enum order_outcome fail(struct fault *why, const char *format, ...)
+static enum command_outcome fail(struct fault *why, const char *format, ...) PRINTF_LIKE(2, 3);
+static enum command_outcome fail(struct fault *why, const char *format, ...)
 {
     va_list args;
 
     va_start(args, format);
     (void)vsnprintf(why->text, sizeof(why->text), format, args);
     va_end(args);
-    return ORDER_FAILED;
+    return COMMAND_FAILED;
 }
 
-enum order_outcome machine_decline(enum maintenance_action action, struct fault *why)
+enum command_outcome machine_decline(enum maintenance_action action, struct fault *why)
 {
     (void)snprintf(why->text, sizeof(why->text), "its daemon has the option no-cluster-%s",
                    enum_text(&maintenance_action_names, (int)action));
-    return ORDER_DECLINED;
+    return COMMAND_DECLINED;
 }
 
 static void trim(char *text)
@@ -80,8 +80,8 @@ static bool run(const char *const argv[], char said[MACHINE_TEXT_CAP])
     return rc == 0 && WIFEXITED(status) && WEXITSTATUS(status) == 0;
 }
 
-static enum order_outcome check_allowed(struct machine *m, enum maintenance_action action,
-                                        struct fault *why)
+static enum command_outcome check_allowed(struct machine *m, enum maintenance_action action,
+                                          struct fault *why)
 {
     static const char *const argv[] = { "systemctl", "show",          "-p", "MainPID",
                                         "--value",   "shoal.service", NULL };
@@ -97,7 +97,7 @@ static enum order_outcome check_allowed(struct machine *m, enum maintenance_acti
                     "its daemon does not run as systemd's shoal.service; start it that way, "
                     "or with --no-cluster-%s to have it skipped",
                     is_upgrade ? "upgrade" : "reboot");
-    return ORDER_DONE;
+    return COMMAND_DONE;
 }
 
 /* With a mistake in the configuration file, which may be newer than this process, no version starts. */
@@ -171,7 +171,7 @@ static bool guard_start(const struct machine *m, struct fault *why)
 }
 
 /* `run` comes last: without it there was no job. */
-static int job_write(const struct machine *m, const struct maintenance_order *order)
+static int job_write(const struct machine *m, const struct maintenance_command *command)
 {
     struct path job = job_of(m), files = path_of("%s/new", job.text), file;
     int rc = state_file_remove(job.text, "run");
@@ -181,8 +181,8 @@ static int job_write(const struct machine *m, const struct maintenance_order *or
     if (rc == 0)
         rc = state_dir_make(files.text);
     if (rc == 0)
-        rc = package_cache_find(m->state_dir, order->file->name, &file);
-    if (rc == 0 && link(file.text, path_of("%s/%s", files.text, order->file->name).text) < 0)
+        rc = package_cache_find(m->state_dir, command->file->name, &file);
+    if (rc == 0 && link(file.text, path_of("%s/%s", files.text, command->file->name).text) < 0)
         rc = err_errno();
     if (rc == 0)
         rc = dir_sync(files.text);
@@ -190,93 +190,93 @@ static int job_write(const struct machine *m, const struct maintenance_order *or
         rc = state_file_write(job.text, "shoal-install", slice_of_str(release_installer()));
     if (rc == 0)
         rc = state_file_write(job.text, "guard.sh", slice_of_str(guard_text));
-    return rc < 0 ? rc : state_file_write(job.text, "run", id_slice(&order->run));
+    return rc < 0 ? rc : state_file_write(job.text, "run", id_slice(&command->run));
 }
 
-static enum order_outcome job_begin(struct machine *m, const struct maintenance_order *order,
-                                    struct fault *why)
+static enum command_outcome job_begin(struct machine *m, const struct maintenance_command *command,
+                                      struct fault *why)
 {
-    enum order_outcome allowed = check_allowed(m, MAINTENANCE_UPGRADE, why);
+    enum command_outcome allowed = check_allowed(m, MAINTENANCE_UPGRADE, why);
     struct release_file file;
     int rc;
 
-    if (allowed != ORDER_DONE)
+    if (allowed != COMMAND_DONE)
         return allowed;
-    if (!release_file_parse(order->file->name, &file) ||
+    if (!release_file_parse(command->file->name, &file) ||
         version_compare(file.version, shoal_version) < 0)
         return fail(why, "it runs %s, and %s is not a newer version", shoal_version,
-                    order->file->name);
-    rc = package_cache_verify(m->state_dir, order->file);
+                    command->file->name);
+    rc = package_cache_verify(m->state_dir, command->file);
     if (rc == 0)
-        rc = job_write(m, order);
+        rc = job_write(m, command);
     if (rc < 0)
-        return fail(why, "cannot prepare the installation of %s: %s", order->file->name,
+        return fail(why, "cannot prepare the installation of %s: %s", command->file->name,
                     err_text(rc));
-    log_info("upgrade", "installing %s", order->file->name);
+    log_info("upgrade", "installing %s", command->file->name);
     if (guard_start(m, why))
-        return ORDER_PENDING;
+        return COMMAND_PENDING;
     IGNORE(
         state_file_write(job_of(m).text, "result", slice_of_str(why->text))); /* or it is retried */
-    return ORDER_FAILED;
+    return COMMAND_FAILED;
 }
 
-/* --- Orders */
+/* --- Commands */
 
-enum order_outcome machine_describe(struct machine *m, enum maintenance_action action,
-                                    char system[MACHINE_TEXT_CAP], struct fault *why)
+enum command_outcome machine_describe(struct machine *m, enum maintenance_action action,
+                                      char system[MACHINE_TEXT_CAP], struct fault *why)
 {
     const char *const argv[] = { "sh", "-c", release_installer(), "shoal-install", "system", NULL };
-    enum order_outcome allowed = check_allowed(m, action, why);
+    enum command_outcome allowed = check_allowed(m, action, why);
     char said[MACHINE_TEXT_CAP];
 
-    if (allowed != ORDER_DONE)
+    if (allowed != COMMAND_DONE)
         return allowed;
     if (job_is_open(m)) {
         (void)guard_start(m, why); /* it may have been killed; a failure shows in the same way */
-        return ORDER_PENDING;
+        return COMMAND_PENDING;
     }
     if (!could_start_again(said))
         return fail(why, "its daemon would not start again: %.300s", said);
     if (action == MAINTENANCE_UPGRADE && !run(argv, system))
         return fail(why, "it cannot tell its system: %.300s", system);
-    return ORDER_DONE;
+    return COMMAND_DONE;
 }
 
-enum order_outcome machine_install(struct machine *m, const struct maintenance_order *order,
-                                   bool is_proven, struct fault *why)
+enum command_outcome machine_install(struct machine *m, const struct maintenance_command *command,
+                                     bool is_proven, struct fault *why)
 {
     char run_id[ID_LEN + 2];
     bool is_ours =
-        job_read(m, "run", run_id, sizeof(run_id)) && strcmp(run_id, order->run.text) == 0;
+        job_read(m, "run", run_id, sizeof(run_id)) && strcmp(run_id, command->run.text) == 0;
 
     if (is_ours && job_read(m, "result", why->text, sizeof(why->text)))
-        return strcmp(why->text, INSTALLED) == 0 ? ORDER_DONE : ORDER_FAILED;
+        return strcmp(why->text, INSTALLED) == 0 ? COMMAND_DONE : COMMAND_FAILED;
     if (!is_ours && !job_is_open(m))
-        return job_begin(m, order, why);
-    if (is_ours && is_proven) /* the next order tries again */
+        return job_begin(m, command, why);
+    if (is_ours && is_proven) /* the next command tries again */
         IGNORE(state_file_write(job_of(m).text, "confirmed", slice_of_str("")));
-    if (check_allowed(m, MAINTENANCE_UPGRADE, why) == ORDER_DONE)
+    if (check_allowed(m, MAINTENANCE_UPGRADE, why) == COMMAND_DONE)
         (void)guard_start(m, why); /* the same */
-    return ORDER_PENDING;
+    return COMMAND_PENDING;
 }
 
-enum order_outcome machine_reboot(struct machine *m, const struct maintenance_order *order,
-                                  struct fault *why)
+enum command_outcome machine_reboot(struct machine *m, const struct maintenance_command *command,
+                                    struct fault *why)
 {
     static const char *const argv[] = { "systemctl", "reboot", NULL };
     char said[MACHINE_TEXT_CAP];
-    enum order_outcome allowed;
+    enum command_outcome allowed;
 
-    if (str_is_empty(order->boot_id) || m->boot_id[0] == '\0')
+    if (str_is_empty(command->boot_id) || m->boot_id[0] == '\0')
         return fail(why, "it has no boot id, so a reboot could not be verified");
-    if (strcmp(order->boot_id, m->boot_id) != 0)
-        return ORDER_DONE;
+    if (strcmp(command->boot_id, m->boot_id) != 0)
+        return COMMAND_DONE;
     if (m->is_rebooting)
-        return ORDER_PENDING;
+        return COMMAND_PENDING;
     allowed = check_allowed(m, MAINTENANCE_REBOOT, why);
-    if (allowed != ORDER_DONE)
+    if (allowed != COMMAND_DONE)
         return allowed;
     log_info("reboot", "rebooting this machine, as a manager has asked");
     m->is_rebooting = run(argv, said);
-    return m->is_rebooting ? ORDER_PENDING : fail(why, "it cannot reboot: %.300s", said);
+    return m->is_rebooting ? COMMAND_PENDING : fail(why, "it cannot reboot: %.300s", said);
 }

@@ -2,7 +2,7 @@
  * an upgrade or a reboot. All calls block, one at a time.
  *
  * It installs and reboots only if this process is the machine's shoal.service: a daemon that was started
- * in another way, as tests start theirs, changes nothing. Each call returns the outcome of its order,
+ * in another way, as tests start theirs, changes nothing. Each call returns the outcome of its command,
  * and explains it in `why`. */
 #ifndef NODE_MAINTENANCE_MACHINE_H
 #define NODE_MAINTENANCE_MACHINE_H
@@ -20,18 +20,18 @@ struct machine {
 };
 
 /* The answer of a node that has opted out. */
-enum order_outcome machine_decline(enum maintenance_action action, struct fault *why);
+enum command_outcome machine_decline(enum maintenance_action action, struct fault *why);
 
 /* Whether it can take part. For an upgrade, `system` gets what release_machine_parse() reads. */
-enum order_outcome machine_describe(struct machine *m, enum maintenance_action action,
-                                    char system[MACHINE_TEXT_CAP], struct fault *why);
+enum command_outcome machine_describe(struct machine *m, enum maintenance_action action,
+                                      char system[MACHINE_TEXT_CAP], struct fault *why);
 
-/* Starts guard.sh with the order's file from the package cache, or tells how far it is. With `is_proven` the
+/* Starts guard.sh with the command's file from the package cache, or tells how far it is. With `is_proven` the
  * new version stays. */
-enum order_outcome machine_install(struct machine *m, const struct maintenance_order *order,
-                                   bool is_proven, struct fault *why);
+enum command_outcome machine_install(struct machine *m, const struct maintenance_command *command,
+                                     bool is_proven, struct fault *why);
 
-enum order_outcome machine_reboot(struct machine *m, const struct maintenance_order *order,
-                                  struct fault *why);
+enum command_outcome machine_reboot(struct machine *m, const struct maintenance_command *command,
+                                    struct fault *why);
 
 #endif /* NODE_MAINTENANCE_MACHINE_H */

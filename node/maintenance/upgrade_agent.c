@@ -29,7 +29,8 @@ int upgrade_agent_open(uv_loop_t *loop, const struct daemon_options *options, st
     list_init(&m->questions);
     CHECK(uv_timer_init(loop, &m->timer) == 0);
     m->timer.data = m;
-    member_set_upgrade_agent(member, &(struct peer_upgrade_agent){ m, orders_serve, pieces_serve });
+    member_set_upgrade_agent(member,
+                             &(struct peer_upgrade_agent){ m, commands_serve, pieces_serve });
     *out = m;
     return 0;
 }

@@ -1,6 +1,6 @@
 /* node/maintenance/upgrade_agent.h - Does this node's part in upgrades and reboots of the cluster.
  *
- * Every node carries out the orders of managers. The leader also runs the coordinator of
+ * Every node carries out the commands of managers. The leader also runs the coordinator of
  * node/control/maintenance, and sends them. */
 #ifndef NODE_MAINTENANCE_UPGRADE_AGENT_H
 #define NODE_MAINTENANCE_UPGRADE_AGENT_H

@@ -140,7 +140,7 @@ static void on_cluster(void *ctx, const struct cluster_record *record)
     const struct member *m = ctx;
 
     if (m->peer_server.copier != NULL)
-        copier_order(m->peer_server.copier, &record->copy_orders);
+        copier_command(m->peer_server.copier, &record->copy_commands);
     if (!str_is_empty(record->overlap) &&
         strcmp(record->overlap, str_or_empty(m->record.overlap)) != 0)
         log_warn("member", "%s", record->overlap);

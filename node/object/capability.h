@@ -37,11 +37,11 @@ enum capability {
     CAPABILITY_EXEC_START,     /* it tells when a command in a task has started */
 
     /* Since 0.4.0 */
-    CAPABILITY_MAINTENANCE,   /* maintenance.h: it stores and leads a run, and takes its orders */
+    CAPABILITY_MAINTENANCE,   /* maintenance.h: it stores and leads a run, and takes its commands */
     CAPABILITY_GRANTS,        /* grant.h: it stores grants, and answers for them */
     CAPABILITY_NETWORK_RULES, /* allow.h */
     CAPABILITY_API_ACCESS,    /* api_access.h: it makes the sockets, and serves them */
-    CAPABILITY_PREPULL,       /* it answers a task's fetch_order */
+    CAPABILITY_PREPULL,       /* it answers a task's fetch_command */
 
     CAPABILITY_COUNT
 };

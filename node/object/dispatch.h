@@ -86,7 +86,7 @@ FIELDS_STRUCT(peer, PEER_FIELDS);
     X(S, 6, U64, ANY, raft_id, NULL, OPTIONAL)  /* of that node; 0 = no manager */               \
     X(S, 7, BOOL, ANY, stopped, NULL, OPTIONAL) /* the cluster knows that its daemon stops */    \
     X(S, 20, LIST, OF(claim, CLAIMS_MAX), claims, NULL, OPTIONAL) /* of that node, answered */   \
-    X(S, 24, LIST, OF(copy_order, COPY_ORDERS_MAX), copy_orders, NULL, OPTIONAL)                 \
+    X(S, 24, LIST, OF(copy_command, COPY_COMMANDS_MAX), copy_commands, NULL, OPTIONAL)           \
     X(S, 50, STR, ANY, overlap, NULL, OPTIONAL) /* a warning about that node's address */
 FIELDS_STRUCT(cluster_record, CLUSTER_RECORD_FIELDS);
 
@@ -138,8 +138,8 @@ FIELDS_STRUCT(reported, REPORTED_FIELDS);
     X(S, 3, OPT, node_description, description, NULL, OPTIONAL) /* when it has changed */         \
     X(S, 4, BOOL, ANY, stopping, NULL, OPTIONAL)                /* the node shuts down */         \
     X(S, 5, U64, ANY, routed, NULL, OPTIONAL) /* names, virtual IPs, ports are at this version */ \
-    X(S, 24, LIST, OF(copy_report, COPY_ORDERS_MAX), copies, NULL, OPTIONAL) /* repeated */       \
-    X(S, 44, LIST, OF(task_load, ASSIGNED_MAX), loads, NULL, OPTIONAL)       /* not acknowledged */
+    X(S, 24, LIST, OF(copy_report, COPY_COMMANDS_MAX), copies, NULL, OPTIONAL) /* repeated */     \
+    X(S, 44, LIST, OF(task_load, ASSIGNED_MAX), loads, NULL, OPTIONAL) /* not acknowledged */
 FIELDS_STRUCT(report, REPORT_FIELDS);
 
 #define HELD_ROW_FIELDS(X, S)                     \

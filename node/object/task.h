@@ -44,15 +44,15 @@ FIELDS_STRUCT(port_status, PORT_STATUS_FIELDS);
 
 /* The images of an update, which the node fetches while this task still runs:
  * node/control/tasks/prepull.h. */
-#define FETCH_ORDER_FIELDS(X, S)                                                          \
+#define FETCH_COMMAND_FIELDS(X, S)                                                        \
     X(S, 1, U64, ANY, spec_version, NULL, OPTIONAL)      /* of the service */             \
     X(S, 2, LIST_STR, COUNT(64), images, NULL, OPTIONAL) /* the main container's first */ \
     X(S, 3, BOOL, ANY, is_rejected, NULL, OPTIONAL)      /* the leader has counted its failure */
-FIELDS_STRUCT(fetch_order, FETCH_ORDER_FIELDS);
+FIELDS_STRUCT(fetch_command, FETCH_COMMAND_FIELDS);
 
 /* The node's answer. While it has not ended, `err` is that of the last attempt. */
 #define FETCH_STATUS_FIELDS(X, S)                                               \
-    X(S, 1, U64, ANY, spec_version, NULL, OPTIONAL) /* of the order */          \
+    X(S, 1, U64, ANY, spec_version, NULL, OPTIONAL) /* of the command */        \
     X(S, 2, BOOL, ANY, has_ended, NULL, OPTIONAL)                               \
     X(S, 3, STR, LEN(OBJECT_TEXT_LEN_MAX), message, NULL, DIAGNOSTIC(OPTIONAL)) \
     X(S, 4, STR, LEN(OBJECT_TEXT_LEN_MAX), err, NULL, DIAGNOSTIC(OPTIONAL))
@@ -136,7 +136,7 @@ FIELDS_STRUCT(attachment, ATTACHMENT_FIELDS);
     X(S, 37, STRUCT, succession, succession, NULL, OPTIONAL)                                  \
     X(S, 44, BOOL, ANY, rebalanced, "Rebalanced", OPTIONAL) /* made to improve the spread */  \
     X(S, 45, BOOL, ANY, measured, NULL, OPTIONAL)           /* its node reports its load */   \
-    X(S, 50, OPT, fetch_order, prepull, NULL, OPTIONAL)
+    X(S, 50, OPT, fetch_command, prepull, NULL, OPTIONAL)
 FIELDS_STRUCT(task, TASK_FIELDS);
 
 /* A final state: the container does not run any more. */

@@ -35,7 +35,7 @@ FIELDS_ENUM(volume_state, VOLUME_STATE_LIST);
     X(S, 20, OPT, volume_move, move, "Move", OPTIONAL)                                            \
     X(S, 21, STRUCT, move_outcome, last_move, "LastMove", OPTIONAL)                               \
     X(S, 22, OPT, volume_standby, standby, "Standby", OPTIONAL)                                   \
-    X(S, 23, LIST, OF(volume_leftover, COPY_ORDERS_MAX), leftovers, NULL, OPTIONAL)               \
+    X(S, 23, LIST, OF(volume_leftover, COPY_COMMANDS_MAX), leftovers, NULL, OPTIONAL)             \
     X(S, 40, STRUCT, volume_backup, backup, "Backup", OPTIONAL)
 FIELDS_STRUCT(volume, VOLUME_FIELDS);
 

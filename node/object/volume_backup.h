@@ -1,6 +1,6 @@
 /* node/object/volume_backup.h - These types record the backups of a volume: docs/formats/volume-backups.md.
  *
- * The managers keep the settings and one job in the volume. The job's node gets it as an order for a copy
+ * The managers keep the settings and one job in the volume. The job's node gets it as a command for a copy
  * (volume_copy.h), and the two secrets as rows of its assignment. */
 #ifndef NODE_OBJECT_VOLUME_BACKUP_H
 #define NODE_OBJECT_VOLUME_BACKUP_H
@@ -29,14 +29,14 @@ FIELDS_STRUCT(backup_settings, BACKUP_SETTINGS_FIELDS);
     X(S, 2, TIME, ANY, time, "Time", ALWAYS)
 FIELDS_STRUCT(backup_snapshot, BACKUP_SNAPSHOT_FIELDS);
 
-#define BACKUP_ORDER_FIELDS(X, S)                                                    \
+#define BACKUP_COMMAND_FIELDS(X, S)                                                  \
     X(S, 1, STRUCT, backup_settings, settings, NULL, REQUIRED)                       \
     X(S, 2, ID, ANY, password_id, NULL, REQUIRED)                                    \
     X(S, 3, ID, ANY, credentials_id, NULL, OPTIONAL)                                 \
     X(S, 4, STR, LEN(64), snapshot, NULL, OPTIONAL) /* to restore; "": the newest */ \
     X(S, 5, ID, ANY, cluster_id, NULL, OPTIONAL)                                     \
     X(S, 6, BOOL, ANY, must_exist, NULL, OPTIONAL) /* the node makes no repository */
-FIELDS_STRUCT(backup_order, BACKUP_ORDER_FIELDS);
+FIELDS_STRUCT(backup_command, BACKUP_COMMAND_FIELDS);
 
 #define BACKUP_STEP_LIST(E)                                                    \
     E(BACKUP_SAVING, 0, "saving")                                              \
@@ -50,7 +50,7 @@ FIELDS_ENUM(backup_step, BACKUP_STEP_LIST);
     X(S, 1, ID, ANY, id, "ID", REQUIRED)                              \
     X(S, 2, ID, ANY, node_id, "NodeID", REQUIRED)                     \
     X(S, 3, ENUM, backup_step, step, "Step", ALWAYS)                  \
-    X(S, 4, STRUCT, backup_order, order, NULL, REQUIRED)              \
+    X(S, 4, STRUCT, backup_command, command, NULL, REQUIRED)          \
     X(S, 5, U64, ANY, epoch, NULL, OPTIONAL)                          \
     X(S, 6, DURATION, RANGE(0, INT64_MAX), max_pause, NULL, OPTIONAL) \
     X(S, 7, TIME, ANY, taken_at, NULL, OPTIONAL) /* of what was fetched */

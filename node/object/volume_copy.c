@@ -11,36 +11,36 @@ FIELDS_DEFINE(move_outcome, MOVE_OUTCOME_FIELDS);
 FIELDS_DEFINE(former_standby, FORMER_STANDBY_FIELDS);
 FIELDS_DEFINE(volume_standby, VOLUME_STANDBY_FIELDS);
 FIELDS_DEFINE(volume_leftover, VOLUME_LEFTOVER_FIELDS);
-FIELDS_DEFINE(copy_order, COPY_ORDER_FIELDS);
+FIELDS_DEFINE(copy_command, COPY_COMMAND_FIELDS);
 FIELDS_DEFINE(copy_report, COPY_REPORT_FIELDS);
 
 struct visit {
     const struct volume *v;
-    void (*each)(void *ctx, const struct id *node, const struct copy_order *order);
+    void (*each)(void *ctx, const struct id *node, const struct copy_command *command);
     void *ctx;
 };
 
 static void visit_copy(const struct visit *at, const struct volume_copy *c, enum copy_action send)
 {
-    struct copy_order order = { .copy_id = c->id, .volume = at->v->name };
+    struct copy_command command = { .copy_id = c->id, .volume = at->v->name };
 
-    order.peer = at->v->node_id;
-    order.action = c->phase == PHASE_IDLE         ? COPY_KEEP
-                   : c->phase == PHASE_INSTALLING ? COPY_INSTALL
-                                                  : COPY_RECEIVE;
-    /* A new order would cancel what the target receives. It prepares once for a move, and once for each
+    command.peer = at->v->node_id;
+    command.action = c->phase == PHASE_IDLE         ? COPY_KEEP
+                     : c->phase == PHASE_INSTALLING ? COPY_INSTALL
+                                                    : COPY_RECEIVE;
+    /* A new command would cancel what the target receives. It prepares once for a move, and once for each
      * refresh, whose two steps follow each other. */
-    order.step = send == COPY_SEND_FROZEN ? c->step - (c->phase == PHASE_COPYING) : 0;
-    at->each(at->ctx, &c->node_id, &order);
+    command.step = send == COPY_SEND_FROZEN ? c->step - (c->phase == PHASE_COPYING) : 0;
+    at->each(at->ctx, &c->node_id, &command);
     if (id_is_none(&at->v->node_id) || id_equal(&at->v->node_id, &c->node_id))
         return;
-    order.peer = c->node_id;
-    order.action = c->phase == PHASE_COPYING      ? send
-                   : c->phase == PHASE_FINAL_SYNC ? COPY_SEND_LAST
-                                                  : COPY_KEEP;
-    order.step = c->step;
-    order.max_pause = order.action == COPY_SEND_FROZEN ? c->max_pause : 0;
-    at->each(at->ctx, &at->v->node_id, &order);
+    command.peer = c->node_id;
+    command.action = c->phase == PHASE_COPYING      ? send
+                     : c->phase == PHASE_FINAL_SYNC ? COPY_SEND_LAST
+                                                    : COPY_KEEP;
+    command.step = c->step;
+    command.max_pause = command.action == COPY_SEND_FROZEN ? c->max_pause : 0;
+    at->each(at->ctx, &at->v->node_id, &command);
 }
 
 static void visit_job(const struct visit *at, struct backup_job *job)
@@ -52,16 +52,17 @@ static void visit_job(const struct visit *at, struct backup_job *job)
     };
 
     at->each(at->ctx, &job->node_id,
-             &(struct copy_order){ .copy_id = job->id,
-                                   .volume = at->v->name,
-                                   .action = actions[job->step],
-                                   .max_pause = job->max_pause,
-                                   .backup = &job->order });
+             &(struct copy_command){ .copy_id = job->id,
+                                     .volume = at->v->name,
+                                     .action = actions[job->step],
+                                     .max_pause = job->max_pause,
+                                     .backup = &job->command });
 }
 
-void volume_orders(const struct volume *v,
-                   void (*each)(void *ctx, const struct id *node, const struct copy_order *order),
-                   void *ctx)
+void volume_each_command(const struct volume *v,
+                         void (*each)(void *ctx, const struct id *node,
+                                      const struct copy_command *command),
+                         void *ctx)
 {
     const struct visit at = { v, each, ctx };
     /* A failover, and what it leaves, has the id of the standby copy. */
@@ -72,16 +73,16 @@ void volume_orders(const struct volume *v,
         const struct volume_leftover *l = &v->leftovers.items[i];
 
         each(ctx, &l->node_id,
-             &(struct copy_order){ .copy_id = l->copy_id,
-                                   .volume = v->name,
-                                   .action = l->action,
-                                   .discards = l->discards });
+             &(struct copy_command){ .copy_id = l->copy_id,
+                                     .volume = v->name,
+                                     .action = l->action,
+                                     .discards = l->discards });
         has_standby = has_standby && !id_equal(&l->copy_id, &v->standby->copy.id);
         has_former = has_former && !id_equal(&l->copy_id, &v->standby->former.id);
     }
     if (has_former)
         each(ctx, &v->standby->former.node_id,
-             &(struct copy_order){
+             &(struct copy_command){
                  .copy_id = v->standby->former.id, .volume = v->name, .action = COPY_KEEP });
     if (v->backup.job != NULL)
         visit_job(&at, v->backup.job);

@@ -1,16 +1,16 @@
 /* node/object/volume_copy.h - These types record the copies of a volume on other nodes:
  * docs/formats/volume-copies.md.
  *
- * The managers keep moves, standby copies and leftovers in the volume. A node's orders follow from them, and
- * come with its cluster record. It repeats the result of an order until the order changes. */
+ * The managers keep moves, standby copies and leftovers in the volume. A node's commands follow from them, and
+ * come with its cluster record. It repeats the result of a command until the command changes. */
 #ifndef NODE_OBJECT_VOLUME_COPY_H
 #define NODE_OBJECT_VOLUME_COPY_H
 
 #include "node/object/labels.h"
 #include "node/object/volume_backup.h"
 
-#define COPY_ORDERS_MAX 4096 /* of one node */
-#define COPY_ERROR_MAX  1024
+#define COPY_COMMANDS_MAX 4096 /* of one node */
+#define COPY_ERROR_MAX    1024
 
 #define COPY_PHASE_LIST(E)                                                        \
     E(PHASE_IDLE, 0, "idle")           /* a standby copy between two refreshes */ \
@@ -43,7 +43,7 @@ FIELDS_ENUM(copy_action, COPY_ACTION_LIST);
     X(S, 2, ID, ANY, node_id, "NodeID", REQUIRED)                                             \
     X(S, 3, ENUM, copy_phase, phase, "Phase", ALWAYS)                                         \
     X(S, 4, TIME, ANY, since, "Since", OPTIONAL)                                              \
-    X(S, 5, U64, ANY, step, NULL, OPTIONAL)     /* tells a new order from the last */         \
+    X(S, 5, U64, ANY, step, NULL, OPTIONAL)     /* tells a new command from the last */       \
     X(S, 6, BOOL, ANY, is_done, NULL, OPTIONAL) /* the work of this phase */                  \
     X(S, 7, STR, LEN(COPY_ERROR_MAX), error, "Error", OPTIONAL)                               \
     X(S, 8, U64, ANY, epoch, NULL, OPTIONAL)                                /* of the data */ \
@@ -105,10 +105,10 @@ FIELDS_STRUCT(volume_standby, VOLUME_STANDBY_FIELDS);
     X(S, 4, BOOL, ANY, discards, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_leftover, VOLUME_LEFTOVER_FIELDS);
 
-/* A node has at most one order for each copy. It deletes a complete copy only after one that `discards`.
+/* A node has at most one command for each copy. It deletes a complete copy only after one that `discards`.
  * Versions before 0.6 skip that tag, so it comes with an action that harms nothing and is reported: to
  * receive from no peer. */
-#define COPY_ORDER_FIELDS(X, S)                                                             \
+#define COPY_COMMAND_FIELDS(X, S)                                                           \
     X(S, 1, ID, ANY, copy_id, NULL, REQUIRED)                                               \
     X(S, 2, STR, LEN(1, 253), volume, NULL, REQUIRED)                                       \
     X(S, 3, ENUM, copy_action, action, NULL, OPTIONAL)                                      \
@@ -116,11 +116,11 @@ FIELDS_STRUCT(volume_leftover, VOLUME_LEFTOVER_FIELDS);
     X(S, 5, ID, ANY, peer, NULL, OPTIONAL)                                                  \
     X(S, 6, DURATION, RANGE(0, INT64_MAX), max_pause, NULL, OPTIONAL) /* of frozen tasks */ \
     X(S, 7, BOOL, ANY, discards, NULL, OPTIONAL)                                            \
-    X(S, 40, OPT, backup_order, backup, NULL, OPTIONAL)
-FIELDS_STRUCT(copy_order, COPY_ORDER_FIELDS);
+    X(S, 40, OPT, backup_command, backup, NULL, OPTIONAL)
+FIELDS_STRUCT(copy_command, COPY_COMMAND_FIELDS);
 
 #define COPY_REPORT_FIELDS(X, S)                                               \
-    X(S, 1, STRUCT, copy_order, order, NULL, REQUIRED)                         \
+    X(S, 1, STRUCT, copy_command, command, NULL, REQUIRED)                     \
     X(S, 2, BOOL, ANY, has_ended, NULL, OPTIONAL)                              \
     X(S, 3, STR, LEN(COPY_ERROR_MAX), error, NULL, OPTIONAL) /* "": success */ \
     X(S, 4, STRUCT, copy_progress, progress, NULL, OPTIONAL)                   \
@@ -134,10 +134,11 @@ struct volume;
  * one that cannot be encoded would make every later plan or report fail.  -ENOMEM */
 NODISCARD int copy_error_set(char **error, const char *text);
 
-/* Calls `each` for the orders of all nodes; they borrow from `v`. */
-void volume_orders(const struct volume *v,
-                   void (*each)(void *ctx, const struct id *node, const struct copy_order *order),
-                   void *ctx);
+/* Calls `each` for the commands of all nodes; they borrow from `v`. */
+void volume_each_command(const struct volume *v,
+                         void (*each)(void *ctx, const struct id *node,
+                                      const struct copy_command *command),
+                         void *ctx);
 
 /* One that concerns the data under the volume's name. */
 bool volume_has_leftover_on(const struct volume *v, const struct id *node);

@@ -28,11 +28,11 @@ static int serve_copy(const struct peer_call *call)
     return call->server->copier == NULL ? ERR_UNAVAILABLE : call->server->serve_copy(call);
 }
 
-static int serve_order(const struct peer_call *call)
+static int serve_command(const struct peer_call *call)
 {
     const struct peer_upgrade_agent *m = call->server->upgrade_agent;
 
-    return m == NULL || m->ctx == NULL ? ERR_UNAVAILABLE : m->serve_order(m->ctx, call);
+    return m == NULL || m->ctx == NULL ? ERR_UNAVAILABLE : m->serve_command(m->ctx, call);
 }
 
 static int serve_piece(const struct peer_call *call)
@@ -70,8 +70,8 @@ const struct peer_row peer_rows[PEER_REQUEST_COUNT] = {
                             serve_copy },
     [PEER_VOLUME_SYNC] = { "volume-sync", LINK_BLOBS, false, &volume_sync_type, &peer_text_type,
                            serve_copy },
-    [PEER_MAINTENANCE] = { "maintenance", LINK_EXEC, true, &maintenance_order_type,
-                           &maintenance_answer_type, serve_order },
+    [PEER_MAINTENANCE] = { "maintenance", LINK_EXEC, true, &maintenance_command_type,
+                           &maintenance_answer_type, serve_command },
     [PEER_PIECE] = { "piece", LINK_BLOBS, false, &piece_request_type, &piece_answer_type,
                      serve_piece },
     [PEER_SERVICE_IMAGES] = { "service-images", LINK_BLOBS, false, NULL, &service_images_type,

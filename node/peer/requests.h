@@ -88,7 +88,7 @@ struct task_api;
 /* node/maintenance/upgrade_agent.h; zeroed: there is none. */
 struct peer_upgrade_agent {
     void *ctx;
-    int (*serve_order)(void *ctx, const struct peer_call *call);
+    int (*serve_command)(void *ctx, const struct peer_call *call);
     int (*serve_piece)(void *ctx, const struct peer_call *call);
 };
 

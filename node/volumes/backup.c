@@ -1,4 +1,4 @@
-/* The orders that use a repository. A snapshot has two entries of the copy's directory: data/, and the
+/* The commands that use a repository. A snapshot has two entries of the copy's directory: data/, and the
  * volume's labels. What is fetched becomes a complete copy (staging.h), which is installed like any other. */
 #include <errno.h>
 #include <fcntl.h>
@@ -57,7 +57,7 @@ static void encode_labels(struct background_job *bg, void *call)
 {
     const struct copy *c = copy_of(bg);
 
-    runtime_volume_inspect(c->copier->cfg.runtime, c->report.order.volume, on_inspected, call);
+    runtime_volume_inspect(c->copier->cfg.runtime, c->report.command.volume, on_inspected, call);
 }
 
 static void swap_listing(struct background_job *bg, void *arg)
@@ -71,7 +71,7 @@ static void swap_listing(struct background_job *bg, void *arg)
 
 /* --- On the thread */
 
-/* A daemon that has just started has its orders from disk, but secrets only from a manager. */
+/* A daemon that has just started has its commands from disk, but secrets only from a manager. */
 static int await_secret(struct background_job *bg, const struct id *id, struct secret *out)
 {
     mono_ns deadline = uv_hrtime() + SECRET_WAIT_S * (mono_ns)NS_PER_S;
@@ -92,7 +92,7 @@ static int await_secret(struct background_job *bg, const struct id *id, struct s
 /* Clusters may share a repository. */
 static struct path cluster_tag(const struct copy *c)
 {
-    return path_of("cluster-%s", c->report.order.backup->cluster_id.text);
+    return path_of("cluster-%s", c->report.command.backup->cluster_id.text);
 }
 
 static int list(struct copy *c, const struct restic *r)
@@ -134,7 +134,7 @@ static int apply_retention(const struct copy *c, const struct restic *r,
 static int make_consistent(struct copy *c)
 {
     c->taken_at = clock_wall_exact();
-    return btrfs_snapshot(copy_data_dir(c, c->report.order.volume).text, c->dir.text)
+    return btrfs_snapshot(copy_data_dir(c, c->report.command.volume).text, c->dir.text)
                ? 0
                : run_send(&c->job);
 }
@@ -160,10 +160,10 @@ static int upload(struct copy *c, const struct restic *r)
 /* The repository is tried first, so that nothing is frozen in vain. Only stale locks are removed. */
 static int save(struct copy *c, const struct restic *r)
 {
-    const struct backup_settings *s = &c->report.order.backup->settings;
+    const struct backup_settings *s = &c->report.command.backup->settings;
     int rc = RESTIC(r, "unlock");
 
-    if (rc == ERR_NOT_FOUND && c->report.order.backup->must_exist)
+    if (rc == ERR_NOT_FOUND && c->report.command.backup->must_exist)
         return fault_prefix(
             &c->job.fault, rc,
             "its earlier backups are not found; mount or reach their disk, or begin "
@@ -215,7 +215,7 @@ static int complete_fetched(struct copy *c)
 
 static int fetch(struct copy *c, const struct restic *r)
 {
-    const char *id = c->report.order.backup->snapshot;
+    const char *id = c->report.command.backup->snapshot;
     struct volume_backup found = { 0 };
     int rc = str_is_empty(id) ? restic_list(r, cluster_tag(c).text, id, &found.snapshots) : 0;
 
@@ -240,15 +240,15 @@ static int fetch(struct copy *c, const struct restic *r)
 static int use_repository(struct copy *c, const struct secret *password,
                           const struct secret *credentials)
 {
-    const struct copy_order *order = &c->report.order;
+    const struct copy_command *command = &c->report.command;
     struct restic r;
-    int rc = restic_open(&r, &c->job, &order->backup->settings, order->volume, c->dir.text,
+    int rc = restic_open(&r, &c->job, &command->backup->settings, command->volume, c->dir.text,
                          bytes_slice(&password->spec.data), bytes_slice(&credentials->spec.data));
 
     if (rc == 0)
-        rc = order->action == COPY_SAVE    ? save(c, &r)
-             : order->action == COPY_FETCH ? fetch(c, &r)
-                                           : list(c, &r);
+        rc = command->action == COPY_SAVE    ? save(c, &r)
+             : command->action == COPY_FETCH ? fetch(c, &r)
+                                             : list(c, &r);
     restic_close(&r);
     return rc;
 }
@@ -256,15 +256,15 @@ static int use_repository(struct copy *c, const struct secret *password,
 int run_backup(struct background_job *bg)
 {
     struct copy *c = copy_of(bg);
-    const struct backup_order *order = c->report.order.backup;
+    const struct backup_command *command = c->report.command.backup;
     struct secret password = { 0 }, credentials = { 0 };
-    int rc = order == NULL ? ERR_MALFORMED : await_secret(bg, &order->password_id, &password);
+    int rc = command == NULL ? ERR_MALFORMED : await_secret(bg, &command->password_id, &password);
 
     c->taken_at = 0;
     baseline_clear(&c->baseline);
     btrfs_snapshot_remove(c->dir.text);
     if (rc == 0)
-        rc = await_secret(bg, &order->credentials_id, &credentials);
+        rc = await_secret(bg, &command->credentials_id, &credentials);
     if (rc == 0)
         rc = tree_remove(c->dir.text); /* of an attempt that was cut short */
     if (rc == 0)

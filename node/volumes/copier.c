@@ -1,16 +1,16 @@
-/* Carries out the managers' orders for the copies of volumes on this node, and reports the results. Each
+/* Carries out the managers' commands for the copies of volumes on this node, and reports the results. Each
  * copy is in one of these states:
  *
- *     ordered -> working -> ended     the result is reported again and again, until the order changes
- *        ^---------'                  cancelled by a new order, or failed at an order that must succeed
- *     without an order -> sweeping -> forgotten
+ *     pending -> working -> ended     the result is reported again and again, until the command changes
+ *        ^---------'                  cancelled by a new command, or failed at a command that must succeed
+ *     without a command -> sweeping -> forgotten
  *
  * Invariants:
- *   - At most one background job works on a copy. A new order cancels it, and begins when it has returned.
- *   - Only the result of the present order is reported.
- *   - An order that puts data away never reports a failure: it is repeated until it succeeds.
+ *   - At most one background job works on a copy. A new command cancels it, and begins when it has returned.
+ *   - Only the result of the present command is reported.
+ *   - A command that puts data away never reports a failure: it is repeated until it succeeds.
  *   - Sweeping turns a complete copy into a volume, unless it came from a backup. Nothing is swept while
- *     the list of orders may have been cut. */
+ *     the list of commands may have been cut. */
 #include "node/volumes/copier.h"
 
 #include <errno.h>
@@ -77,7 +77,7 @@ static struct copy *find_or_add(struct copier *c, const struct id *id)
 static void copy_free(struct copy *c)
 {
     list_remove(&c->link);
-    fields_deinit(&copy_order_type, &c->wanted);
+    fields_deinit(&copy_command_type, &c->wanted);
     fields_deinit(&copy_report_type, &c->report);
     baseline_clear(&c->baseline);
     free(c);
@@ -87,7 +87,7 @@ static void copy_free(struct copy *c)
 
 static bool is_current(const struct copy *c)
 {
-    return c->is_wanted && fields_equal(&copy_order_type, &c->wanted, &c->report.order);
+    return c->is_wanted && fields_equal(&copy_command_type, &c->wanted, &c->report.command);
 }
 
 static void report(struct copier *c)
@@ -128,16 +128,16 @@ static bool is_repeated(enum copy_action action, int err)
            (action == COPY_INSTALL && err == -EINPROGRESS);
 }
 
-static void on_order_done(struct background_job *bg, int err)
+static void on_command_done(struct background_job *bg, int err)
 {
     struct copy *c = copy_of(bg);
     const char *why = bg->fault.text[0] != '\0' ? bg->fault.text : err_text(err);
     /* A former holder's tasks are about to stop, so this is tried at each tick, and logged once. */
-    bool awaits_stop = err == ERR_IN_USE && is_repeated(c->report.order.action, err);
+    bool awaits_stop = err == ERR_IN_USE && is_repeated(c->report.command.action, err);
 
     if (err < 0 && !bg->is_cancelled && !(awaits_stop && c->retry_at != 0))
-        log_warn("volumes", "volume %s: %s", c->report.order.volume, why);
-    if (bg->is_cancelled || (err < 0 && (is_repeated(c->report.order.action, err) ||
+        log_warn("volumes", "volume %s: %s", c->report.command.volume, why);
+    if (bg->is_cancelled || (err < 0 && (is_repeated(c->report.command.action, err) ||
                                          copy_error_set(&c->report.error, why) < 0))) {
         fields_deinit(&copy_report_type, &c->report);
         c->retry_at = bg->is_cancelled ? 0 : uv_hrtime() + (awaits_stop ? NS_PER_S / 2 : RETRY_NS);
@@ -149,7 +149,7 @@ static void on_order_done(struct background_job *bg, int err)
     copy_ended(c);
 }
 
-static void begin_order(struct copy *c)
+static void begin_command(struct copy *c)
 {
     static int (*const runs[])(struct background_job *) = {
         [COPY_RECEIVE] = run_prepare, [COPY_SEND_LIVE] = run_send,
@@ -163,16 +163,16 @@ static void begin_order(struct copy *c)
 
     fields_deinit(&copy_report_type, &c->report);
     c->is_swept = false;
-    rc = fields_copy(&copy_order_type, &c->wanted, &c->report.order);
+    rc = fields_copy(&copy_command_type, &c->wanted, &c->report.command);
     if (rc == 0 && c->wanted.action != COPY_KEEP)
-        rc = copy_start(c, runs[c->wanted.action], on_order_done);
+        rc = copy_start(c, runs[c->wanted.action], on_command_done);
     if (rc < 0)
-        c->report.order.copy_id = (struct id){ "" }; /* the next tick tries again */
+        c->report.command.copy_id = (struct id){ "" }; /* the next tick tries again */
 }
 
 static int run_sweep(struct background_job *bg)
 {
-    int rc = keep_unordered(bg);
+    int rc = keep_without_command(bg);
 
     if (rc < 0)
         return rc;
@@ -190,7 +190,7 @@ static void on_swept(struct background_job *bg, int err)
                  str_or(bg->fault.text, err_text(err)));
     c->is_swept = err == 0;
     c->sweep_at = err == 0 ? 0 : uv_hrtime() + RETRY_NS;
-    c->report.order.copy_id = (struct id){ "" };
+    c->report.command.copy_id = (struct id){ "" };
     baseline_clear(&c->baseline);
     copy_ended(c);
 }
@@ -213,10 +213,10 @@ static void advance(struct copy *c)
     } else if (is_closing || (!c->is_wanted && c->is_swept)) {
         copy_free(c);
     } else if (!c->is_wanted) {
-        if (!c->copier->may_lack_orders && uv_hrtime() >= c->sweep_at)
+        if (!c->copier->may_lack_commands && uv_hrtime() >= c->sweep_at)
             IGNORE(copy_start(c, run_sweep, on_swept)); /* the next tick tries again */
     } else if (!is_current(c) && uv_hrtime() >= c->retry_at) {
-        begin_order(c);
+        begin_command(c);
     }
 }
 
@@ -258,7 +258,7 @@ static void on_call_done(void *owner, UNUSED int err, UNUSED const char *message
     finish_close(c);
 }
 
-static bool has_order_for(const struct copier *c, const char *volume)
+static bool has_command_for(const struct copier *c, const char *volume)
 {
     EACH_COPY(c, copy)
     {
@@ -276,7 +276,7 @@ static void remove_if_expired(void *owner, const struct volume_info *v)
     bool is_due = expires != 0 && expires <= (uint64_t)clock_wall_exact() / NS_PER_S;
     struct copier *c = owner;
 
-    if (c->on_closed != NULL || v->container_count > 0 || has_order_for(c, v->name) ||
+    if (c->on_closed != NULL || v->container_count > 0 || has_command_for(c, v->name) ||
         !(is_due ? retired_is_set(v->mountpoint) : retired_is_vacant(v->mountpoint)))
         return;
     log_info("volumes", "removing volume %s: a move has left it, and nothing has used it since",
@@ -338,27 +338,27 @@ static int note_found(void *arg, UNUSED int dir_fd, const char *name)
     return id_parse(slice_of_str(name), &id) < 0 || find_or_add(arg, &id) != NULL ? 0 : -ENOMEM;
 }
 
-void copier_order(struct copier *c, const struct copy_order_list *orders)
+void copier_command(struct copier *c, const struct copy_command_list *commands)
 {
     if (!c->has_swept)
         IGNORE(dir_each(c->copies_dir.text, note_found, c)); /* usually absent */
     c->has_swept = true;
-    c->may_lack_orders = orders->count >= COPY_ORDERS_MAX;
+    c->may_lack_commands = commands->count >= COPY_COMMANDS_MAX;
     EACH_COPY(c, copy)
     {
         copy->is_wanted = false;
     }
-    for (size_t i = 0; i < orders->count; i++) {
-        struct copy *copy = find_or_add(c, &orders->items[i].copy_id);
-        struct copy_order order;
+    for (size_t i = 0; i < commands->count; i++) {
+        struct copy *copy = find_or_add(c, &commands->items[i].copy_id);
+        struct copy_command command;
 
         if (copy == NULL)
             continue; /* the managers give up after a while */
         copy->is_wanted = true;
-        if (fields_copy(&copy_order_type, &orders->items[i], &order) < 0)
+        if (fields_copy(&copy_command_type, &commands->items[i], &command) < 0)
             continue;
-        fields_deinit(&copy_order_type, &copy->wanted);
-        copy->wanted = order;
+        fields_deinit(&copy_command_type, &copy->wanted);
+        copy->wanted = command;
     }
     advance_all(c);
     if (!uv_is_active((uv_handle_t *)&c->timer) || uv_timer_get_due_in(&c->timer) > TICK_MS)

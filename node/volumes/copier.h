@@ -1,4 +1,4 @@
-/* node/volumes/copier.h - Carries out this node's orders for copies of volumes
+/* node/volumes/copier.h - Carries out this node's commands for copies of volumes
  * (node/object/volume_copy.h), and clears away the copies for which it has none: a complete
  * one becomes a volume, and the others are deleted. */
 #ifndef NODE_VOLUMES_COPIER_H
@@ -25,13 +25,13 @@ NODISCARD int copier_open(const struct copier_config *cfg, struct copier **out);
 /* Cancels what runs, and waits for it. */
 void copier_close(struct copier *c, void (*on_closed)(void *ctx), void *ctx);
 
-/* All orders of this node; copies. The runtime is ready. */
-void copier_order(struct copier *c, const struct copy_order_list *orders);
+/* All commands of this node; copies. The runtime is ready. */
+void copier_command(struct copier *c, const struct copy_command_list *commands);
 
 /* For a node that has left its cluster: a warning that names its complete copies, or "". Blocks briefly. */
 void copier_describe_left(const char *state_dir, struct fault *out);
 
-/* PEER_VOLUME_FILES and PEER_VOLUME_SYNC.  ERR_FORBIDDEN: no order to receive this from that node */
+/* PEER_VOLUME_FILES and PEER_VOLUME_SYNC.  ERR_FORBIDDEN: no command to receive this from that node */
 int copier_serve(const struct peer_call *call);
 
 #endif /* NODE_VOLUMES_COPIER_H */

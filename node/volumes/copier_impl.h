@@ -1,5 +1,5 @@
 /* node/volumes/copier_impl.h - Declares what the files that copy volumes on a node share: the state of
- * each copy, and the work for each order. */
+ * each copy, and the work for each command. */
 #ifndef NODE_VOLUMES_COPIER_IMPL_H
 #define NODE_VOLUMES_COPIER_IMPL_H
 
@@ -21,17 +21,17 @@ struct copier {
     void (*on_closed)(void *ctx); /* set while it closes */
     void *closed_ctx;
     bool has_swept;
-    bool may_lack_orders; /* their list was full, and so perhaps cut */
+    bool may_lack_commands; /* their list was full, and so perhaps cut */
 };
 
-/* One background job at a time works on a copy: its order, a request of the sender, or its removal. */
+/* One background job at a time works on a copy: its command, a request of the sender, or its removal. */
 struct copy {
     struct list link;
     struct copier *copier;
     struct id id;
     struct path dir;
-    struct copy_order wanted;  /* the last order */
-    struct copy_report report; /* of the one that was begun last */
+    struct copy_command wanted; /* the last command */
+    struct copy_report report;  /* of the one that was begun last */
     bool is_wanted, is_busy, is_swept;
     mono_ns retry_at, sweep_at;
     struct background_job job;
@@ -62,7 +62,7 @@ NODISCARD int copy_start(struct copy *c, int (*run)(struct background_job *bg),
                          void (*done)(struct background_job *bg, int err));
 void copy_ended(struct copy *c); /* the last call of `done` */
 
-/* What runs for an order: send.c, receive.c, names.c */
+/* What runs for a command: send.c, receive.c, names.c */
 int run_send(struct background_job *bg);
 int run_prepare(struct background_job *bg);
 int run_install(struct background_job *bg);
@@ -71,7 +71,7 @@ int run_retire(struct background_job *bg);
 int run_backup(struct background_job *bg); /* backup.c */
 int run_hook(struct background_job *bg);   /* hook.c */
 
-int keep_unordered(struct background_job *bg); /* names.c: a complete copy becomes a volume */
-bool copy_is_fetched(const char *dir);         /* backup.c: from a repository */
+int keep_without_command(struct background_job *bg); /* names.c: a complete copy becomes a volume */
+bool copy_is_fetched(const char *dir);               /* backup.c: from a repository */
 
 #endif /* NODE_VOLUMES_COPIER_IMPL_H */

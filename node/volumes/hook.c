@@ -26,7 +26,7 @@ static void note_container(void *owner, const struct container_info *info)
     struct hook *h = owner;
 
     if (h->container == NULL && info->state == CONTAINER_RUNNING &&
-        container_mounts_volume(info, h->c->report.order.volume))
+        container_mounts_volume(info, h->c->report.command.volume))
         h->container = info->spec->id;
 }
 
@@ -77,7 +77,7 @@ static void start(struct background_job *bg, void *arg)
 {
     struct hook *h = arg;
     const struct copier_config *cfg = &h->c->copier->cfg;
-    const char *argv[] = { "/bin/sh", "-c", h->c->report.order.backup->settings.hook, NULL };
+    const char *argv[] = { "/bin/sh", "-c", h->c->report.command.backup->settings.hook, NULL };
 
     runtime_container_list(cfg->runtime, note_container, h);
     if (h->container == NULL) {

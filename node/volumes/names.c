@@ -1,6 +1,6 @@
 /* Decides which data has a volume's name on this node, by installing copies and putting old data aside.
  * Data that loses the name becomes a volume of its own, so it can be listed, mounted and removed like any
- * other. Each order can be repeated after a crash. */
+ * other. Each command can be repeated after a crash. */
 #include <errno.h>
 #include <inttypes.h>
 #include <unistd.h>
@@ -44,7 +44,7 @@ static void remove_volume(struct background_job *bg, UNUSED void *arg)
 {
     const struct copy *c = copy_of(bg);
 
-    runtime_volume_remove(c->copier->cfg.runtime, c->report.order.volume, background_job_on_done,
+    runtime_volume_remove(c->copier->cfg.runtime, c->report.command.volume, background_job_on_done,
                           bg);
 }
 
@@ -77,14 +77,14 @@ static int while_unused(struct background_job *bg, int (*pass)(void *job))
     const struct copy *c = copy_of(bg);
 
     return freeze_during(bg, &(struct freeze_request){ .runtime = c->copier->cfg.runtime,
-                                                       .volume = c->report.order.volume,
+                                                       .volume = c->report.command.volume,
                                                        .pass = pass,
                                                        .arg = bg });
 }
 
 static struct path aside_name(const struct copy *c, enum copy_action how)
 {
-    return path_of("%.200s.%s-%.8s", c->report.order.volume,
+    return path_of("%.200s.%s-%.8s", c->report.command.volume,
                    how == COPY_RETIRE ? "moved" : "diverged", c->id.text);
 }
 
@@ -110,16 +110,17 @@ static int set_aside(struct background_job *bg, const char *data_dir, enum copy_
         return fault_system(&bg->fault, rc, "cannot move %s to volume %s", data_dir, name);
     if (how == COPY_RETIRE)
         IGNORE(retired_set(copy_data_dir(c, name).text)); /* without the mark it is kept */
-    log_info("volumes", "volume %s: this node's data is kept as %s", c->report.order.volume, name);
+    log_info("volumes", "volume %s: this node's data is kept as %s", c->report.command.volume,
+             name);
     return 0;
 }
 
 static int retire(void *job)
 {
     struct background_job *bg = job;
-    const struct copy_order *order = &copy_of(bg)->report.order;
-    struct path data_dir = copy_data_dir(copy_of(bg), order->volume);
-    int rc = set_aside(bg, data_dir.text, order->action);
+    const struct copy_command *command = &copy_of(bg)->report.command;
+    struct path data_dir = copy_data_dir(copy_of(bg), command->volume);
+    int rc = set_aside(bg, data_dir.text, command->action);
 
     if (rc == 0)
         rc = remove_if_empty(bg, data_dir.text);
@@ -152,9 +153,9 @@ static int keep_staged(struct background_job *bg, const char *volume)
     return 1;
 }
 
-/* A copy without an order is kept, because the managers may be new or have gone back to a backup. Versions
+/* A copy without a command is kept, because the managers may be new or have gone back to a backup. Versions
  * before 0.6 did not note the name of its volume. */
-int keep_unordered(struct background_job *bg)
+int keep_without_command(struct background_job *bg)
 {
     const struct copy *c = copy_of(bg);
     const struct path noted = staging_name(c->dir.text);
@@ -162,14 +163,15 @@ int keep_unordered(struct background_job *bg)
 
     if (copy_is_fetched(c->dir.text))
         return 0; /* the repository has it */
-    rc = keep_staged(bg, str_or(noted.text, str_or(c->report.order.volume, "unnamed")));
+    rc = keep_staged(bg, str_or(noted.text, str_or(c->report.command.volume, "unnamed")));
     return MIN(rc, 0);
 }
 
 int run_retire(struct background_job *bg)
 {
     const struct copy *c = copy_of(bg);
-    int rc = c->report.order.action == COPY_DIVERGE ? keep_staged(bg, c->report.order.volume) : 0;
+    int rc =
+        c->report.command.action == COPY_DIVERGE ? keep_staged(bg, c->report.command.volume) : 0;
 
     /* If the copy never left staging, a local volume of this name is unrelated. Leave it alone. */
     return rc == 0 ? while_unused(bg, retire) : MIN(rc, 0);
@@ -179,7 +181,7 @@ static int install(void *job)
 {
     struct background_job *bg = job;
     const struct copy *c = copy_of(bg);
-    struct path data_dir = copy_data_dir(c, c->report.order.volume);
+    struct path data_dir = copy_data_dir(c, c->report.command.volume);
     int rc = set_aside(bg, data_dir.text, COPY_DIVERGE);
 
     return rc < 0 ? rc : staging_install(c->dir.text, data_dir.text, &bg->fault);
@@ -194,7 +196,7 @@ static int try_install(struct background_job *bg, bool *has_volume)
     if (rc <= 0)
         return rc;
     rc = background_job_call(bg, create_volume,
-                             &(struct creation){ c->report.order.volume, &meta.labels });
+                             &(struct creation){ c->report.command.volume, &meta.labels });
     fields_deinit(&volume_sync_type, &meta);
     if (rc < 0)
         return rc;
@@ -210,9 +212,9 @@ int run_install(struct background_job *bg)
     bool has_volume = false;
     int rc = try_install(bg, &has_volume);
 
-    if (rc == ERR_IN_USE && !is_empty(copy_data_dir(c, c->report.order.volume).text))
+    if (rc == ERR_IN_USE && !is_empty(copy_data_dir(c, c->report.command.volume).text))
         has_volume = false; /* its data is untouched */
-    if (rc < 0 && c->report.order.backup != NULL &&
+    if (rc < 0 && c->report.command.backup != NULL &&
         (has_volume || !is_empty(copy_data_dir(c, aside_name(c, COPY_DIVERGE).text).text)))
         return fault_prefix(&bg->fault, -EINPROGRESS, "its restore will be tried again");
     return rc;
@@ -222,7 +224,7 @@ static int uninstall(void *job)
 {
     struct background_job *bg = job;
     const struct copy *c = copy_of(bg);
-    struct path data_dir = copy_data_dir(c, c->report.order.volume);
+    struct path data_dir = copy_data_dir(c, c->report.command.volume);
     int rc = staging_uninstall(c->dir.text, data_dir.text, &bg->fault);
 
     return rc == 1 ? remove_if_empty(bg, data_dir.text) : rc;

@@ -13,12 +13,12 @@ int run_prepare(struct background_job *bg)
     const struct copy *c = copy_of(bg);
     int rc;
 
-    if (c->report.order.discards)
+    if (c->report.command.discards)
         return staging_discard(c->dir.text, &bg->fault);
     rc = rsync_check(&bg->fault);
     if (rc == 0)
         rc = staging_prepare(c->dir.text, 0, NULL, &bg->fault);
-    return rc < 0 ? rc : staging_set_name(c->dir.text, c->report.order.volume, &bg->fault);
+    return rc < 0 ? rc : staging_set_name(c->dir.text, c->report.command.volume, &bg->fault);
 }
 
 static int run_files(struct background_job *bg)
@@ -35,7 +35,7 @@ static void on_files_done(struct background_job *bg, int err)
     struct copy *c = copy_of(bg);
 
     if (err < 0 && !bg->is_cancelled)
-        log_warn("volumes", "copy of volume %s: %s", c->report.order.volume, bg->fault.text);
+        log_warn("volumes", "copy of volume %s: %s", c->report.command.volume, bg->fault.text);
     close(c->socket);
     (void)relay_close(c->relay, err == -EIO ? 0 : MIN(err, 0)); /* rsync has told the sender */
     copy_ended(c);

@@ -28,7 +28,7 @@ static void open_relay(struct background_job *bg, void *request)
     struct copy *c = copy_of(bg);
     const struct copier_config *cfg = &c->copier->cfg;
 
-    background_job_return(bg, relay_open(cfg->loop, cfg->links, &c->report.order.peer, request,
+    background_job_return(bg, relay_open(cfg->loop, cfg->links, &c->report.command.peer, request,
                                          &c->report.progress.sent, &c->relay, &c->socket));
 }
 
@@ -62,7 +62,7 @@ static void on_synced(void *owner, UNUSED const struct id *node, int err, void *
 static void ask_sync(struct copy *c, const struct volume_sync *request)
 {
     int rc = c->job.is_cancelled ? -ECANCELED
-                                 : peer_ask(c->copier->cfg.links, &c->report.order.peer,
+                                 : peer_ask(c->copier->cfg.links, &c->report.command.peer,
                                             PEER_VOLUME_SYNC, request, on_synced, c, &c->question);
 
     if (rc < 0)
@@ -96,7 +96,7 @@ static void on_inspected(void *owner, int err, const char *message, const struct
 static void note_standalone(void *job, const struct container_info *user)
 {
     struct background_job *bg = job;
-    const char *volume = copy_of(bg)->report.order.volume;
+    const char *volume = copy_of(bg)->report.command.volume;
 
     if ((user->state == CONTAINER_RUNNING || user->state == CONTAINER_PAUSED) &&
         container_mounts_volume(user, volume) &&
@@ -117,7 +117,7 @@ static void complete_copy(struct background_job *bg, UNUSED void *arg)
 {
     struct copy *c = copy_of(bg);
 
-    runtime_volume_inspect(c->copier->cfg.runtime, c->report.order.volume, on_inspected, c);
+    runtime_volume_inspect(c->copier->cfg.runtime, c->report.command.volume, on_inspected, c);
 }
 
 /* --- On the thread */
@@ -131,7 +131,7 @@ struct sender {
 /* For a backup, the copy stays on this node. */
 static bool is_local(const struct sender *s)
 {
-    return s->c->report.order.action == COPY_SAVE;
+    return s->c->report.command.action == COPY_SAVE;
 }
 
 static int copy_files(struct sender *s, const struct rsync_pass *pass, uint64_t room)
@@ -257,20 +257,21 @@ static int send_last(void *sender)
 int run_send(struct background_job *bg)
 {
     struct copy *c = copy_of(bg);
-    const struct copy_order *order = &c->report.order;
-    struct sender s = { .c = c, .dir = copy_data_dir(c, order->volume) };
-    int rc = order->action == COPY_SEND_LIVE ? background_job_call(bg, refuse_standalone, NULL) : 0;
+    const struct copy_command *command = &c->report.command;
+    struct sender s = { .c = c, .dir = copy_data_dir(c, command->volume) };
+    int rc =
+        command->action == COPY_SEND_LIVE ? background_job_call(bg, refuse_standalone, NULL) : 0;
 
-    if (rc == 0 && order->action != COPY_SEND_LAST)
+    if (rc == 0 && command->action != COPY_SEND_LAST)
         rc = send_live(&s);
     if (rc < 0)
         return rc;
-    if (order->action == COPY_SEND_LIVE)
+    if (command->action == COPY_SEND_LIVE)
         return background_job_call(bg, refuse_standalone, NULL);
     rc = freeze_during(bg, &(struct freeze_request){ .runtime = c->copier->cfg.runtime,
                                                      .run_dir = c->copier->cfg.run_dir,
-                                                     .volume = order->volume,
-                                                     .limit = (mono_ns)order->max_pause,
+                                                     .volume = command->volume,
+                                                     .limit = (mono_ns)command->max_pause,
                                                      .pass = send_last,
                                                      .arg = &s });
     return rc < 0 || is_local(&s) ? rc : background_job_call(bg, complete_copy, NULL);

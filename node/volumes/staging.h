@@ -19,7 +19,7 @@
 NODISCARD int staging_prepare(const char *dir, uint64_t room, const struct disk_limit *min_free,
                               struct fault *f);
 
-/* The name outlasts the orders, so that a copy without any can be kept under it. "": it is not known. */
+/* The name outlasts the commands, so that a copy without any can be kept under it. "": it is not known. */
 NODISCARD int staging_set_name(const char *dir, const char *volume, struct fault *f);
 struct path staging_name(const char *dir);
 

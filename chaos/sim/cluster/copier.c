@@ -1,7 +1,7 @@
-/* chaos/sim/cluster/copier.c - Carries out the orders of moves as node/volumes does, without files.
+/* chaos/sim/cluster/copier.c - Carries out the commands of moves as node/volumes does, without files.
  *
- * An order has a beginning and, a random time later, an end. Faults come in between, and the adversary
- * also aims at that time. A pass carries what the volume had at its beginning. Orders are lost with the
+ * A command has a beginning and, a random time later, an end. Faults come in between, and the adversary
+ * also aims at that time. A pass carries what the volume had at its beginning. Commands are lost with the
  * daemon; struct sim_copy stays. No user asks for standby copies or backups. */
 #include "node/volumes/copier.h"
 
@@ -20,7 +20,7 @@
 
 struct job {
     struct list link;
-    struct copy_report report; /* owns its order, and borrows its error */
+    struct copy_report report; /* owns its command, and borrows its error */
     uint64_t serial;           /* among those of the daemon */
     uint64_t content;          /* that a pass carries */
     int err;                   /* of its beginning */
@@ -39,7 +39,7 @@ static struct job *job_of_copy(const struct copier *c, const struct id *copy_id)
     LIST_EACH (link, &c->jobs) {
         struct job *j = CONTAINER_OF(link, struct job, link);
 
-        if (id_equal(&j->report.order.copy_id, copy_id))
+        if (id_equal(&j->report.command.copy_id, copy_id))
             return j;
     }
     return NULL;
@@ -62,22 +62,22 @@ static struct sim_copy *copy_on(struct computer *c, const struct id *id)
 
 static int send_pass(const struct copier *c, const struct job *j)
 {
-    const struct copy_order *order = &j->report.order;
-    struct computer *to = computer_by_id(c->computer->world, &order->peer);
+    const struct copy_command *command = &j->report.command;
+    struct computer *to = computer_by_id(c->computer->world, &command->peer);
     const struct copier *other = to == NULL || to->daemon == NULL ? NULL : to->daemon->copier;
-    const struct job *receiver = other == NULL ? NULL : job_of_copy(other, &order->copy_id);
+    const struct job *receiver = other == NULL ? NULL : job_of_copy(other, &command->copy_id);
     struct sim_copy *copy;
 
     if (other == NULL || !computer_reaches(c->computer, to) || !computer_reaches(to, c->computer))
         return ERR_UNAVAILABLE;
-    if (receiver == NULL || receiver->report.order.action != COPY_RECEIVE ||
-        !id_equal(&receiver->report.order.peer, &c->computer->cert.node))
+    if (receiver == NULL || receiver->report.command.action != COPY_RECEIVE ||
+        !id_equal(&receiver->report.command.peer, &c->computer->cert.node))
         return ERR_FORBIDDEN;
     if (disk_fails(to))
         return -ENOSPC;
-    if (order->action == COPY_SEND_LIVE)
+    if (command->action == COPY_SEND_LIVE)
         return 0; /* the final sync replaces all of it */
-    copy = copy_on(to, &order->copy_id);
+    copy = copy_on(to, &command->copy_id);
     copy->staged = STAGED_COMPLETE;
     copy->content = j->content;
     return 0;
@@ -123,78 +123,78 @@ static int uninstall(struct computer *c, const char *name, struct sim_copy *copy
     return 0;
 }
 
-static int retire(struct computer *c, const struct copy_order *order, struct sim_copy *copy)
+static int retire(struct computer *c, const struct copy_command *command, struct sim_copy *copy)
 {
-    bool diverges = order->action == COPY_DIVERGE;
+    bool diverges = command->action == COPY_DIVERGE;
 
     if (diverges && (copy->staged == STAGED_COMPLETE || copy->has_copied)) {
         copy->staged = STAGED_INSTALLED;
         copy->has_copied = true;
         return 0;
     }
-    if (volume_is_written(c, order->volume))
+    if (volume_is_written(c, command->volume))
         return ERR_IN_USE;
-    if (set_aside(volume_on(c, order->volume), diverges ? &copy->has_diverged : &copy->has_moved) ==
-        0)
-        volume_vacate(c, order->volume);
+    if (set_aside(volume_on(c, command->volume),
+                  diverges ? &copy->has_diverged : &copy->has_moved) == 0)
+        volume_vacate(c, command->volume);
     return 0;
 }
 
-static bool sends(const struct copy_order *order)
+static bool sends(const struct copy_command *command)
 {
-    return order->action == COPY_SEND_LIVE || order->action == COPY_SEND_LAST;
+    return command->action == COPY_SEND_LIVE || command->action == COPY_SEND_LAST;
 }
 
 static int begin_work(struct computer *c, struct job *j)
 {
-    const struct copy_order *order = &j->report.order;
-    const struct sim_copy *copy = copy_on(c, &order->copy_id);
+    const struct copy_command *command = &j->report.command;
+    const struct sim_copy *copy = copy_on(c, &command->copy_id);
 
-    if (order->action == COPY_SEND_LAST && volume_is_written(c, order->volume))
+    if (command->action == COPY_SEND_LAST && volume_is_written(c, command->volume))
         return ERR_IN_USE;
-    if (sends(order))
-        return volume_read(c, order->volume, &j->content);
-    if (order->action == COPY_INSTALL && copy->staged == STAGED_NOTHING)
+    if (sends(command))
+        return volume_read(c, command->volume, &j->content);
+    if (command->action == COPY_INSTALL && copy->staged == STAGED_NOTHING)
         return ERR_NOT_FOUND;
-    if (order->action == COPY_INSTALL && copy->staged == STAGED_COMPLETE)
-        volume_make(c, order->volume);
+    if (command->action == COPY_INSTALL && copy->staged == STAGED_COMPLETE)
+        volume_make(c, command->volume);
     return 0;
 }
 
 static int end_work(const struct copier *c, const struct job *j)
 {
-    const struct copy_order *order = &j->report.order;
-    struct sim_copy *copy = copy_on(c->computer, &order->copy_id);
+    const struct copy_command *command = &j->report.command;
+    struct sim_copy *copy = copy_on(c->computer, &command->copy_id);
 
-    if (sends(order))
+    if (sends(command))
         return send_pass(c, j);
     if (disk_fails(c->computer))
         return -EIO;
-    if (order->discards && copy->staged == STAGED_COMPLETE)
+    if (command->discards && copy->staged == STAGED_COMPLETE)
         copy->staged = STAGED_NOTHING;
-    if (order->action == COPY_RECEIVE)
+    if (command->action == COPY_RECEIVE)
         return 0;
-    if (order->action == COPY_INSTALL)
-        return install(c->computer, order->volume, copy);
-    if (order->action == COPY_UNINSTALL)
-        return uninstall(c->computer, order->volume, copy);
-    CHECK(order->action == COPY_RETIRE || order->action == COPY_DIVERGE);
-    return retire(c->computer, order, copy);
+    if (command->action == COPY_INSTALL)
+        return install(c->computer, command->volume, copy);
+    if (command->action == COPY_UNINSTALL)
+        return uninstall(c->computer, command->volume, copy);
+    CHECK(command->action == COPY_RETIRE || command->action == COPY_DIVERGE);
+    return retire(c->computer, command, copy);
 }
 
-/* --- Orders and reports */
+/* --- Commands and reports */
 
 static void finish(const struct copier *c, struct job *j)
 {
-    const struct copy_order *order = &j->report.order;
+    const struct copy_command *command = &j->report.command;
     struct world *w = c->computer->world;
     int rc = j->err < 0 ? j->err : end_work(c, j);
 
     sim_trace_line(&w->trace, w->clock.now, "%u: copy %.6s of %s, %s: %s", c->computer->index,
-                   order->copy_id.text, order->volume,
-                   enum_text(&copy_action_names, (int)order->action),
+                   command->copy_id.text, command->volume,
+                   enum_text(&copy_action_names, (int)command->action),
                    rc == 0 ? "done" : err_text(rc));
-    if (rc < 0 && order->action >= COPY_UNINSTALL)
+    if (rc < 0 && command->action >= COPY_UNINSTALL)
         return; /* managers wait for these to succeed */
     j->report.has_ended = true;
     j->report.error = unconst(rc == 0 ? "" : err_text(rc));
@@ -221,13 +221,13 @@ static void on_tick(void *ctx, uint64_t serial)
     }
 }
 
-/* At this node, its peer or the leader; some time before or just after the order's end. */
-static void invite_fault(const struct copier *c, const struct copy_order *order, mono_ns takes)
+/* At this node, its peer or the leader; some time before or just after the command's end. */
+static void invite_fault(const struct copier *c, const struct copy_command *command, mono_ns takes)
 {
     struct world *w = c->computer->world;
     struct prng *p = &c->computer->prng;
     const struct daemon *leader = leading_daemon(w);
-    struct computer *victims[] = { c->computer, computer_by_id(w, &order->peer),
+    struct computer *victims[] = { c->computer, computer_by_id(w, &command->peer),
                                    leader == NULL ? NULL : leader->computer };
     struct computer *victim = victims[prng_below(p, ARRAY_LEN(victims))];
 
@@ -238,28 +238,28 @@ static void invite_fault(const struct copier *c, const struct copy_order *order,
                              : takes + prng_below(p, 4 * w->options.delay_us + 1) * NS_PER_US);
 }
 
-static void begin(struct copier *c, const struct copy_order *order)
+static void begin(struct copier *c, const struct copy_command *command)
 {
     struct job *j = calloc(1, sizeof(*j));
     mono_ns takes =
-        prng_range(&c->computer->prng, 1, sends(order) ? PASS_MS_MAX : RENAME_MS_MAX) * NS_PER_MS;
+        prng_range(&c->computer->prng, 1, sends(command) ? PASS_MS_MAX : RENAME_MS_MAX) * NS_PER_MS;
 
     CHECK(j != NULL);
-    CHECK(fields_copy(&copy_order_type, order, &j->report.order) == 0);
+    CHECK(fields_copy(&copy_command_type, command, &j->report.command) == 0);
     j->serial = ++c->daemon->copy_jobs;
     j->is_wanted = true;
     list_push_back(&c->jobs, &j->link);
-    if (order->action == COPY_KEEP)
+    if (command->action == COPY_KEEP)
         return;
     j->err = begin_work(c->computer, j);
     loop_after(&c->daemon->loop, takes, on_tick, c->daemon, j->serial);
-    invite_fault(c, order, takes);
+    invite_fault(c, command, takes);
 }
 
 static void job_free(struct job *j)
 {
     list_remove(&j->link);
-    fields_deinit(&copy_order_type, &j->report.order);
+    fields_deinit(&copy_command_type, &j->report.command);
     free(j);
 }
 
@@ -270,23 +270,23 @@ static void drop_unwanted(struct copier *c)
 
         next = link->next;
         if (j->is_wanted)
-            j->is_wanted = false; /* until the next orders say otherwise */
+            j->is_wanted = false; /* until the next commands say otherwise */
         else
             job_free(j);
     }
 }
 
-void copier_order(struct copier *c, const struct copy_order_list *orders)
+void copier_command(struct copier *c, const struct copy_command_list *commands)
 {
     if (c->daemon->loop.dead)
         return;
-    for (size_t i = 0; i < orders->count; i++) {
-        struct job *j = job_of_copy(c, &orders->items[i].copy_id);
+    for (size_t i = 0; i < commands->count; i++) {
+        struct job *j = job_of_copy(c, &commands->items[i].copy_id);
 
-        if (j != NULL && fields_equal(&copy_order_type, &j->report.order, &orders->items[i]))
+        if (j != NULL && fields_equal(&copy_command_type, &j->report.command, &commands->items[i]))
             j->is_wanted = true;
         else
-            begin(c, &orders->items[i]);
+            begin(c, &commands->items[i]);
     }
     drop_unwanted(c);
     for (const struct omap_node *n = omap_first(&c->computer->copies); n != NULL;

@@ -12,8 +12,8 @@ static bool uses_secret(const struct volume_backup *b, const struct id *id, cons
     if (b->settings != NULL &&
         (strcmp(b->settings->password, name) == 0 || strcmp(b->settings->credentials, name) == 0))
         return true;
-    return b->job != NULL && (id_equal(&b->job->order.password_id, id) ||
-                              id_equal(&b->job->order.credentials_id, id));
+    return b->job != NULL && (id_equal(&b->job->command.password_id, id) ||
+                              id_equal(&b->job->command.credentials_id, id));
 }
 
 int check_backups_spare(struct admit *a, const struct id *secret, const char *name)

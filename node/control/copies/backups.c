@@ -25,13 +25,13 @@
 #define RETRY_NS       (300 * (int64_t)NS_PER_S)
 #define RESULT_KEPT_NS (15 * (int64_t)NS_PER_S) /* for the command to read it from the claim */
 
-/* All orders of a node travel in one row of its assignment. A frame has 4 MiB, of which earlier rows may
+/* All commands of a node travel in one row of its assignment. A frame has 4 MiB, of which earlier rows may
  * have taken 1 MiB, and the row also has keys. */
-#define ORDERS_LEN_MAX (3 * MIB - 32 * KIB)
+#define COMMANDS_LEN_MAX (3 * MIB - 32 * KIB)
 
 /* The most that ids, numbers and tags take when they are encoded. */
-#define COPY_ORDER_FIXED_LEN   80
-#define BACKUP_ORDER_FIXED_LEN 144
+#define COPY_COMMAND_FIXED_LEN   80
+#define BACKUP_COMMAND_FIXED_LEN 144
 
 /* Returns when the schedule asks for the next backup, or 0 for never. */
 static wall_ns next_time(const struct backup_settings *s, wall_ns now)
@@ -54,45 +54,45 @@ static int find_secret(const struct plan *p, const char *name, struct id *out, s
     return 0;
 }
 
-static size_t length_of_backup(const struct backup_order *order)
+static size_t length_of_backup(const struct backup_command *command)
 {
-    const struct backup_settings *s = &order->settings;
-    const char *const texts[] = { s->repository, s->password, s->credentials, s->host_key,
-                                  s->schedule,   s->hook,     order->snapshot };
-    size_t len = BACKUP_ORDER_FIXED_LEN;
+    const struct backup_settings *s = &command->settings;
+    const char *const texts[] = { s->repository, s->password, s->credentials,   s->host_key,
+                                  s->schedule,   s->hook,     command->snapshot };
+    size_t len = BACKUP_COMMAND_FIXED_LEN;
 
     for (size_t i = 0; i < ARRAY_LEN(texts); i++)
         len += strlen(str_or_empty(texts[i]));
     return len;
 }
 
-struct orders_length {
+struct commands_length {
     const struct id *node;
     size_t len;
 };
 
-static void add_length(void *ctx, const struct id *node, const struct copy_order *order)
+static void add_length(void *ctx, const struct id *node, const struct copy_command *command)
 {
-    struct orders_length *all = ctx;
+    struct commands_length *all = ctx;
 
     if (id_equal(node, all->node))
-        all->len += COPY_ORDER_FIXED_LEN + strlen(order->volume) +
-                    (order->backup == NULL ? 0 : length_of_backup(order->backup));
+        all->len += COPY_COMMAND_FIXED_LEN + strlen(command->volume) +
+                    (command->backup == NULL ? 0 : length_of_backup(command->backup));
 }
 
-static int check_room(const struct plan *p, const struct id *node, const struct backup_order *order,
-                      struct fault *why)
+static int check_room(const struct plan *p, const struct id *node,
+                      const struct backup_command *command, struct fault *why)
 {
-    struct orders_length all = { node, length_of_backup(order) };
+    struct commands_length all = { node, length_of_backup(command) };
     struct store_iter it;
 
     STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
         const struct volume *v = plan_get_volume(p, &stored->id);
 
         if (v != NULL)
-            volume_orders(v, add_length, &all);
+            volume_each_command(v, add_length, &all);
     }
-    if (all.len <= ORDERS_LEN_MAX)
+    if (all.len <= COMMANDS_LEN_MAX)
         return 0;
     return fault_set(
         why, ERR_CONFLICT,
@@ -109,16 +109,16 @@ int backup_begin(struct plan *p, const struct id *volume, const struct backup_se
     struct volume *v = plan_edit_volume(p, volume);
     struct backup_job job = { .id = fresh_id(p), .node_id = *node, .step = step }; /* borrows */
 
-    if (find_secret(p, settings->password, &job.order.password_id, why) < 0 ||
+    if (find_secret(p, settings->password, &job.command.password_id, why) < 0 ||
         (!str_is_empty(settings->credentials) &&
-         find_secret(p, settings->credentials, &job.order.credentials_id, why) < 0))
+         find_secret(p, settings->credentials, &job.command.credentials_id, why) < 0))
         return ERR_NOT_FOUND;
-    job.order.settings = *settings;
-    job.order.snapshot = unconst(snapshot);
-    if (check_room(p, node, &job.order, why) < 0)
+    job.command.settings = *settings;
+    job.command.snapshot = unconst(snapshot);
+    if (check_room(p, node, &job.command, why) < 0)
         return ERR_CONFLICT;
-    job.order.cluster_id = store_the_cluster(p->store)->id;
-    job.order.must_exist = v != NULL && v->backup.good_at != 0;
+    job.command.cluster_id = store_the_cluster(p->store)->id;
+    job.command.must_exist = v != NULL && v->backup.good_at != 0;
     job.epoch = v == NULL ? 0 : v->epoch;
     job.max_pause = group_max_pause(p, &g);
     if (v == NULL || (v->backup.job = calloc(1, sizeof(job))) == NULL ||

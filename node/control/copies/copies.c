@@ -1,12 +1,12 @@
 /* Steps moves (move.c), standby copies (standby.c) and backups (backups.c), each a struct machine
  * that holds only its decisions. In each turn a machine says whether its volumes stay in their phase,
- * enter another or fail, and this file edits them. Entering a phase is what issues its orders.
+ * enter another or fail, and this file edits them. Entering a phase is what issues its commands.
  *
  * Invariants:
- *   - A report counts only if it repeats an order that its node has now, so a late one changes nothing.
+ *   - A report counts only if it repeats a command that its node has now, so a late one changes nothing.
  *   - The volumes of a group change their phase together, and the failure of one fails all.
- *   - A node is ordered to delete a copy only if a user gave it up, or a newer whole one was seen. The
- *     order is withdrawn if that node is away while the holder's data is out of reach. */
+ *   - A node is told to delete a copy only if a user gave it up, or a newer whole one was seen. The
+ *     command is withdrawn if that node is away while the holder's data is out of reach. */
 #include <errno.h>
 #include <limits.h>
 
@@ -65,21 +65,21 @@ static int step(struct plan *p, const struct machine *m, const struct group *g)
 
 struct match {
     const struct id *node;
-    const struct copy_order *order;
+    const struct copy_command *command;
     bool is_found;
 };
 
-static void match_order(void *ctx, const struct id *node, const struct copy_order *order)
+static void match_command(void *ctx, const struct id *node, const struct copy_command *command)
 {
     struct match *m = ctx;
-    struct copy_order as_read = *order; /* borrows */
+    struct copy_command as_read = *command; /* borrows */
 
-    as_read.discards = order->discards && m->order->discards; /* a node before 0.6 skips it */
-    if (id_equal(node, m->node) && fields_equal(&copy_order_type, &as_read, m->order))
+    as_read.discards = command->discards && m->command->discards; /* a node before 0.6 skips it */
+    if (id_equal(node, m->node) && fields_equal(&copy_command_type, &as_read, m->command))
         m->is_found = true;
 }
 
-/* A node has carried out the order for a leftover. The copy of a failed move is then deleted, unless the
+/* A node has carried out the command for a leftover. The copy of a failed move is then deleted, unless the
  * source is gone: it may be the only one. */
 static void end_leftover(struct plan *p, const struct volume *seen, size_t index)
 {
@@ -100,22 +100,22 @@ static void end_leftover(struct plan *p, const struct volume *seen, size_t index
         v->backup.drop_at = p->now.wall; /* the claim of a removed volume has waited for this */
 }
 
-/* The target's order to receive stands through several phases, but its success ends only the first. */
+/* The target's command to receive stands through several phases, but its success ends only the first. */
 static bool is_awaited(const struct volume_copy *c, const struct copy_report *r)
 {
-    return id_equal(&c->id, &r->order.copy_id) && r->order.action != COPY_KEEP &&
+    return id_equal(&c->id, &r->command.copy_id) && r->command.action != COPY_KEEP &&
            (!str_is_empty(r->error) ||
-            (!c->is_done && (r->order.action != COPY_RECEIVE || c->phase == PHASE_PREPARING)));
+            (!c->is_done && (r->command.action != COPY_RECEIVE || c->phase == PHASE_PREPARING)));
 }
 
 /* Returns the machine whose phase waits for this report, or NULL. */
 static const struct machine *machine_awaiting(const struct volume *v, const struct copy_report *r)
 {
-    if (r->order.backup != NULL)
-        return r->has_ended && r->order.action != COPY_KEEP ? &backup_machine : NULL;
+    if (r->command.backup != NULL)
+        return r->has_ended && r->command.action != COPY_KEEP ? &backup_machine : NULL;
     if (v->move != NULL && is_awaited(&v->move->copy, r))
         return &move_machine;
-    if (v->standby != NULL && r->has_ended && r->order.action != COPY_INSTALL &&
+    if (v->standby != NULL && r->has_ended && r->command.action != COPY_INSTALL &&
         is_awaited(&v->standby->copy, r))
         return &standby_machine;
     return NULL;
@@ -123,22 +123,22 @@ static const struct machine *machine_awaiting(const struct volume *v, const stru
 
 void copies_reported(struct plan *p, const struct id *node, const struct copy_report *r)
 {
-    const struct volume *seen = object_volume(plan_find_name(p, OBJECT_VOLUME, r->order.volume));
+    const struct volume *seen = object_volume(plan_find_name(p, OBJECT_VOLUME, r->command.volume));
     const struct node *n = plan_get_node(p, node);
-    struct match m = { .node = node, .order = &r->order };
-    bool is_job = r->order.backup != NULL;
+    struct match m = { .node = node, .command = &r->command };
+    bool is_job = r->command.backup != NULL;
     const struct machine *machine;
     struct fault why = { "" };
     struct volume *v;
 
     if (seen != NULL)
-        volume_orders(seen, match_order, &m);
+        volume_each_command(seen, match_command, &m);
     if (!m.is_found || (is_job && n == NULL))
         return;
     for (size_t i = 0; !is_job && i < seen->leftovers.count; i++) {
         const struct volume_leftover *l = &seen->leftovers.items[i];
 
-        if (id_equal(&l->copy_id, &r->order.copy_id) && id_equal(&l->node_id, node)) {
+        if (id_equal(&l->copy_id, &r->command.copy_id) && id_equal(&l->node_id, node)) {
             /* A node before 0.6 may fail to prepare the copy that it is to delete. */
             if (r->has_ended && (str_is_empty(r->error) || l->action == COPY_RECEIVE))
                 end_leftover(p, seen, i);

@@ -1,7 +1,7 @@
 /* node/control/copies/copies.h - Decides where copies of volumes go: moves
  * (docs/guides/volume-moves.md), standby copies and failovers. Pure.
  *
- * A request stores the work in the volume. The nodes' orders follow from what is stored
+ * A request stores the work in the volume. The nodes' commands follow from what is stored
  * (node/object/volume_copy.h), so a new leader continues where the last one stopped. */
 #ifndef NODE_CONTROL_COPIES_COPIES_H
 #define NODE_CONTROL_COPIES_COPIES_H

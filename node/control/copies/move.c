@@ -337,7 +337,7 @@ static void reported(struct plan *p, struct volume *v, const struct copy_report 
     m->copy.is_done = r->has_ended;
     if (!str_is_empty(error))
         copy_set_error(p, &m->copy.error, error);
-    if (r->order.action == COPY_SEND_LIVE || r->order.action == COPY_SEND_LAST) {
+    if (r->command.action == COPY_SEND_LIVE || r->command.action == COPY_SEND_LAST) {
         m->progress = r->progress;
         m->progress.pause = pause;
     }

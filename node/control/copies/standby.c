@@ -34,7 +34,7 @@ void standby_return_to_former(struct plan *p, struct volume *v)
     copy_set_error(p, &s->copy.error, "");
 }
 
-/* A copy that is not known to be complete only loses its order: its node knows whether to keep it. */
+/* A copy that is not known to be complete only loses its command: its node knows whether to keep it. */
 static void change_node(struct plan *p, struct volume *v, const struct id *node)
 {
     struct volume_standby *s = v->standby;
@@ -159,7 +159,7 @@ static void reported(struct plan *p, struct volume *v, const struct copy_report 
 {
     struct volume_standby *s = v->standby;
 
-    if (str_is_empty(error) && r->order.action == COPY_RECEIVE) {
+    if (str_is_empty(error) && r->command.action == COPY_RECEIVE) {
         s->copy.is_done = true;
         return;
     }

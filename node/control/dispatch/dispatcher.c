@@ -183,7 +183,8 @@ static void note_node(struct dispatcher *d, const struct id *node)
         feed_changed(f);
 }
 
-static void note_order(void *ctx, const struct id *node, UNUSED const struct copy_order *order)
+static void note_command(void *ctx, const struct id *node,
+                         UNUSED const struct copy_command *command)
 {
     note_node(ctx, node);
 }
@@ -191,7 +192,7 @@ static void note_order(void *ctx, const struct id *node, UNUSED const struct cop
 static void note_volume(struct dispatcher *d, const struct volume *v)
 {
     if (v != NULL)
-        volume_orders(v, note_order, d);
+        volume_each_command(v, note_command, d);
 }
 
 static bool backup_job_ended(const struct volume *before, const struct volume *after)
@@ -221,7 +222,7 @@ static void note_change(struct dispatcher *d, const struct store_change *c)
         if (dispatcher_service_differs(object_service(c->before), object_service(c->after)))
             d->dirty = true;
         break;
-    case OBJECT_VOLUME: /* nodes get claims with their tasks, and orders for copies */
+    case OBJECT_VOLUME: /* nodes get claims with their tasks, and commands for copies */
         note_volume(d, object_volume(c->before));
         note_volume(d, object_volume(c->after));
         if (backup_job_ended(object_volume(c->before), object_volume(c->after)))

@@ -82,8 +82,8 @@ static void offer_backup_secrets(const struct derivation *d)
 
     STORE_EACH (&it, d->store, OBJECT_VOLUME, struct volume, v) {
         if (v->backup.job != NULL && id_equal(&v->backup.job->node_id, d->node)) {
-            offer_secret(d, v->backup.job->order.password_id.text);
-            offer_secret(d, v->backup.job->order.credentials_id.text);
+            offer_secret(d, v->backup.job->command.password_id.text);
+            offer_secret(d, v->backup.job->command.credentials_id.text);
         }
     }
 }
@@ -388,24 +388,24 @@ bool dispatcher_service_differs(const struct service *before, const struct servi
 
 /* --- Of the cluster */
 
-struct orders_of_node {
+struct commands_of_node {
     const struct id *node;
-    struct copy_order_list list; /* the items borrow */
+    struct copy_command_list list; /* the items borrow */
     bool has_failed;
 };
 
-static void add_order(void *ctx, const struct id *node, const struct copy_order *order)
+static void add_command(void *ctx, const struct id *node, const struct copy_command *command)
 {
-    struct orders_of_node *all = ctx;
-    struct copy_order *added;
+    struct commands_of_node *all = ctx;
+    struct copy_command *added;
 
-    if (!id_equal(node, all->node) || all->list.count == COPY_ORDERS_MAX)
+    if (!id_equal(node, all->node) || all->list.count == COPY_COMMANDS_MAX)
         return;
     added = LIST_ADD(&all->list);
     if (added == NULL)
         all->has_failed = true;
     else
-        *added = *order;
+        *added = *command;
 }
 
 static void find_overlap(const struct derivation *d, const struct node *n, char *out, size_t len)
@@ -434,7 +434,7 @@ static void offer_cluster(const struct derivation *d)
     const struct cluster *c = store_the_cluster(d->store);
     const struct node *n = store_node(d->store, d->node);
     struct ca_root roots[4];
-    struct orders_of_node orders = { .node = d->node };
+    struct commands_of_node commands = { .node = d->node };
     struct store_iter it;
     struct cluster_record r;
     char key[DISPATCHER_KEY_MAX], overlap[384];
@@ -458,11 +458,11 @@ static void offer_cluster(const struct derivation *d)
     }
     (void)snprintf(key, sizeof(key), "cluster/%s", c->id.text);
     STORE_EACH (&it, d->store, OBJECT_VOLUME, struct volume, v)
-        volume_orders(v, add_order, &orders);
-    r.copy_orders = orders.list;
-    /* A node deletes a copy for which it has no order. */
-    offer(d, orders.has_failed ? NULL : &(struct assigned){ .key = key, .cluster = &r });
-    free(orders.list.items);
+        volume_each_command(v, add_command, &commands);
+    r.copy_commands = commands.list;
+    /* A node deletes a copy for which it has no command. */
+    offer(d, commands.has_failed ? NULL : &(struct assigned){ .key = key, .cluster = &r });
+    free(commands.list.items);
     offer_backup_secrets(d);
 }
 

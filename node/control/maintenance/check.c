@@ -10,7 +10,7 @@
 
 static bool has_answered(const struct watch *w)
 {
-    return w->answer.verb == ORDER_DESCRIBE;
+    return w->answer.verb == COMMAND_DESCRIBE;
 }
 
 static bool has_target(const struct round *r, const char *version)
@@ -57,13 +57,13 @@ static void judge(struct round *r, struct node_step *v, const struct watch *w)
         node_step_enter(r, v, NODE_STEP_UNNEEDED, "it was removed");
     else if (!has_answered(w))
         judge_silence(r, v, n);
-    else if (a->outcome == ORDER_PENDING)
+    else if (a->outcome == COMMAND_PENDING)
         node_step_enter(r, v, NODE_STEP_FAILED,
                         "an earlier installation has not ended; try again later");
     else if (has_target(r, a->version))
         node_step_enter(r, v, NODE_STEP_UNNEEDED, "");
-    else if (a->outcome != ORDER_DONE)
-        node_step_enter(r, v, a->outcome == ORDER_DECLINED ? NODE_STEP_SKIPPED : NODE_STEP_FAILED,
+    else if (a->outcome != COMMAND_DONE)
+        node_step_enter(r, v, a->outcome == COMMAND_DECLINED ? NODE_STEP_SKIPPED : NODE_STEP_FAILED,
                         str_or_empty(a->message));
     else if (node_manages(n) && store_the_cluster(r->store)->spec.encryption.auto_lock)
         node_step_enter(r, v, NODE_STEP_SKIPPED,

@@ -1,41 +1,41 @@
 /* node/control/maintenance/command.h - Defines what the leader asks of a node during an upgrade or a
  * reboot, and how the node answers.
  *
- * The leader repeats an order until the answer lets the run continue, and so does the next leader: a node
+ * The leader repeats a command until the answer lets the run continue, and so does the next leader: a node
  * carries out each at most once. */
 #ifndef NODE_CONTROL_MAINTENANCE_COMMAND_H
 #define NODE_CONTROL_MAINTENANCE_COMMAND_H
 
 #include "node/object/maintenance.h"
 
-#define ORDER_VERB_LIST(E)                                       \
-    E(ORDER_DESCRIBE, 1, "describe") /* changes nothing */       \
-    E(ORDER_FETCH, 2, "fetch")       /* `file`, from `source` */ \
-    E(ORDER_INSTALL, 3, "install")   /* what it has fetched */   \
-    E(ORDER_REBOOT, 4, "reboot")     /* if it is in `boot_id` */
-FIELDS_ENUM(order_verb, ORDER_VERB_LIST);
+#define COMMAND_VERB_LIST(E)                                       \
+    E(COMMAND_DESCRIBE, 1, "describe") /* changes nothing */       \
+    E(COMMAND_FETCH, 2, "fetch")       /* `file`, from `source` */ \
+    E(COMMAND_INSTALL, 3, "install")   /* what it has fetched */   \
+    E(COMMAND_REBOOT, 4, "reboot")     /* if it is in `boot_id` */
+FIELDS_ENUM(command_verb, COMMAND_VERB_LIST);
 
-#define MAINTENANCE_ORDER_FIELDS(X, S)                        \
+#define MAINTENANCE_COMMAND_FIELDS(X, S)                      \
     X(S, 1, ID, ANY, run, NULL, REQUIRED)                     \
-    X(S, 2, ENUM, order_verb, verb, NULL, REQUIRED)           \
+    X(S, 2, ENUM, command_verb, verb, NULL, REQUIRED)         \
     X(S, 3, ENUM, maintenance_action, action, NULL, REQUIRED) \
     X(S, 4, OPT, maintenance_file, file, NULL, OPTIONAL)      \
     X(S, 5, ID, ANY, source, NULL, OPTIONAL)                  \
     X(S, 6, STR, LEN(64), boot_id, NULL, OPTIONAL)            \
     X(S, 7, BOOL, ANY, is_ready, NULL, OPTIONAL) /* the leader sees the new version ready */
-FIELDS_STRUCT(maintenance_order, MAINTENANCE_ORDER_FIELDS);
+FIELDS_STRUCT(maintenance_command, MAINTENANCE_COMMAND_FIELDS);
 
-#define ORDER_OUTCOME_LIST(E)                            \
-    E(ORDER_PENDING, 0, "pending")                       \
-    E(ORDER_DONE, 1, "done")                             \
-    E(ORDER_FAILED, 2, "failed")     /* see `message` */ \
-    E(ORDER_DECLINED, 3, "declined") /* the node has opted out of this action */
-FIELDS_ENUM(order_outcome, ORDER_OUTCOME_LIST);
+#define COMMAND_OUTCOME_LIST(E)                            \
+    E(COMMAND_PENDING, 0, "pending")                       \
+    E(COMMAND_DONE, 1, "done")                             \
+    E(COMMAND_FAILED, 2, "failed")     /* see `message` */ \
+    E(COMMAND_DECLINED, 3, "declined") /* the node has opted out of this action */
+FIELDS_ENUM(command_outcome, COMMAND_OUTCOME_LIST);
 
 #define MAINTENANCE_ANSWER_FIELDS(X, S)                                                       \
-    X(S, 1, ID, ANY, run, NULL, REQUIRED) /* these two as in the order */                     \
-    X(S, 2, ENUM, order_verb, verb, NULL, REQUIRED)                                           \
-    X(S, 3, ENUM, order_outcome, outcome, NULL, OPTIONAL)                                     \
+    X(S, 1, ID, ANY, run, NULL, REQUIRED) /* these two as in the command */                   \
+    X(S, 2, ENUM, command_verb, verb, NULL, REQUIRED)                                         \
+    X(S, 3, ENUM, command_outcome, outcome, NULL, OPTIONAL)                                   \
     X(S, 4, STR, LEN(400), message, NULL, OPTIONAL)                                           \
     X(S, 5, STR, LEN(64), version, NULL, OPTIONAL) /* of the daemon that answers */           \
     X(S, 6, STR, LEN(64), boot_id, NULL, OPTIONAL)                                            \

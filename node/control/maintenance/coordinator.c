@@ -52,12 +52,12 @@ static int follow(struct coordinator *c, const struct maintenance *m, mono_ns no
 }
 
 /* Returns what a node in this phase is asked, or 0 for nothing. */
-static enum order_verb verb_of(enum node_step_phase phase)
+static enum command_verb verb_of(enum node_step_phase phase)
 {
-    static const enum order_verb verbs[] = {
-        [NODE_STEP_WAITING] = ORDER_DESCRIBE,   [NODE_STEP_FETCHING] = ORDER_FETCH,
-        [NODE_STEP_INSTALLING] = ORDER_INSTALL, [NODE_STEP_DRAINING] = ORDER_DESCRIBE,
-        [NODE_STEP_REBOOTING] = ORDER_REBOOT,
+    static const enum command_verb verbs[] = {
+        [NODE_STEP_WAITING] = COMMAND_DESCRIBE,   [NODE_STEP_FETCHING] = COMMAND_FETCH,
+        [NODE_STEP_INSTALLING] = COMMAND_INSTALL, [NODE_STEP_DRAINING] = COMMAND_DESCRIBE,
+        [NODE_STEP_REBOOTING] = COMMAND_REBOOT,
     };
 
     return (size_t)phase < ARRAY_LEN(verbs) ? verbs[phase] : 0;
@@ -79,27 +79,27 @@ void coordinator_heard(struct coordinator *c, const struct id *node,
     }
 }
 
-static void send_orders(struct round *r)
+static void send_commands(struct round *r)
 {
     const struct maintenance *m = &r->next;
 
     for (size_t i = 0; i < m->steps.count; i++) {
         const struct node_step *v = &m->steps.items[i];
         const struct watch *w = &r->watches[i];
-        struct maintenance_order order = { .run = m->run,
-                                           .verb = verb_of(v->phase),
-                                           .action = m->action,
-                                           .source = m->source,
-                                           .boot_id = v->boot_id };
+        struct maintenance_command command = { .run = m->run,
+                                               .verb = verb_of(v->phase),
+                                               .action = m->action,
+                                               .source = m->source,
+                                               .boot_id = v->boot_id };
         bool is_due =
             m->state == MAINTENANCE_CHECKING ? w->answer.verb == 0 : node_step_is_active(v);
 
-        if (!is_due || order.verb == 0)
+        if (!is_due || command.verb == 0)
             continue;
-        if (order.verb == ORDER_FETCH || order.verb == ORDER_INSTALL)
-            order.file = &m->files.items[v->file];
-        order.is_ready = order.verb == ORDER_INSTALL && node_step_sees_ready(r, w);
-        r->host->send(r->host->ctx, &v->node_id, &order);
+        if (command.verb == COMMAND_FETCH || command.verb == COMMAND_INSTALL)
+            command.file = &m->files.items[v->file];
+        command.is_ready = command.verb == COMMAND_INSTALL && node_step_sees_ready(r, w);
+        r->host->send(r->host->ctx, &v->node_id, &command);
     }
 }
 
@@ -223,7 +223,7 @@ static void advance(struct round *r)
     if (is_void)
         round_halt(r, "%s", void_text);
     else
-        send_orders(r);
+        send_commands(r);
     if (r->next.state == MAINTENANCE_CHECKING) {
         check_nodes(r);
         return;

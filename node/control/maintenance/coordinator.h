@@ -4,10 +4,10 @@
  * The run is in the store. A coordinator has only the last answers and the times of waits, so a new leader
  * starts with a zeroed one. On the leader, several times a second while a run is in progress:
  *
- *     coordinator_turn       propose the changes and await the outcome; send the orders; hand over
+ *     coordinator_turn       propose the changes and await the outcome; send the commands; hand over
  *     coordinator_heard      with each answer
  *
- * Orders follow from what is stored, never from changes that are only proposed. Rules: README.md. */
+ * Commands follow from what is stored, never from changes that are only proposed. Rules: README.md. */
 #ifndef NODE_CONTROL_MAINTENANCE_COORDINATOR_H
 #define NODE_CONTROL_MAINTENANCE_COORDINATOR_H
 
@@ -30,8 +30,8 @@ struct coordinator_host {
     size_t voters; /* of Raft; 0 while they change */
     void *ctx;
     bool (*is_reachable)(void *ctx, const struct id *manager);
-    /* Borrows `order`. May drop it, and calls nothing of the coordinator. */
-    void (*send)(void *ctx, const struct id *node, const struct maintenance_order *order);
+    /* Borrows `command`. May drop it, and calls nothing of the coordinator. */
+    void (*send)(void *ctx, const struct id *node, const struct maintenance_command *command);
     void (*hand_over)(void *ctx); /* asks another manager to lead */
 };
 

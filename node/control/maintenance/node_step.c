@@ -225,7 +225,7 @@ void node_step_continue(struct round *r, struct node_step *v, struct watch *w)
 {
     const struct node *n = store_node(r->store, &v->node_id);
     bool can_leave = v->phase == NODE_STEP_FETCHING || v->phase == NODE_STEP_DRAINING;
-    enum order_outcome outcome = is_fresh(r, w) ? w->answer.outcome : ORDER_PENDING;
+    enum command_outcome outcome = is_fresh(r, w) ? w->answer.outcome : COMMAND_PENDING;
 
     if (n == NULL)
         node_step_give_up(r, v, "it was removed");
@@ -233,7 +233,7 @@ void node_step_continue(struct round *r, struct node_step *v, struct watch *w)
         leave(r, v, NODE_STEP_WAITING, "");
     else if (can_leave && node_is_down(n))
         leave(r, v, NODE_STEP_SKIPPED, "it is down");
-    else if (outcome == ORDER_FAILED || outcome == ORDER_DECLINED)
+    else if (outcome == COMMAND_FAILED || outcome == COMMAND_DECLINED)
         node_step_give_up(r, v, str_or_empty(w->answer.message));
     else if (r->host->now - w->since >= PHASE_NS)
         time_out(r, v, w);
@@ -241,8 +241,8 @@ void node_step_continue(struct round *r, struct node_step *v, struct watch *w)
         drain(r, v, w, n);
     else if (v->phase == NODE_STEP_RESUMING)
         resume(r, v, w);
-    else if (outcome == ORDER_DONE && v->phase == NODE_STEP_FETCHING && may_stop(r, v, w, n))
+    else if (outcome == COMMAND_DONE && v->phase == NODE_STEP_FETCHING && may_stop(r, v, w, n))
         node_step_enter(r, v, NODE_STEP_INSTALLING, "");
-    else if (outcome == ORDER_DONE && !can_leave && node_step_sees_ready(r, w))
+    else if (outcome == COMMAND_DONE && !can_leave && node_step_sees_ready(r, w))
         leave(r, v, v->phase == NODE_STEP_REBOOTING ? NODE_STEP_RESUMING : NODE_STEP_DONE, "");
 }

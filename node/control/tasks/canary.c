@@ -174,7 +174,7 @@ void canary_reconcile(struct plan *p, const struct service *s)
     const struct id id = s->id;
     const struct slots slots = slots_of(p, s);
 
-    (void)prepull_reconcile(p, s, &slots); /* only withdraws the orders of an earlier update */
+    (void)prepull_reconcile(p, s, &slots); /* only withdraws the commands of an earlier update */
     old.spec = *s->previous_spec;
     old.spec_version = s->canary->base_version;
     remove_stale(p, s);

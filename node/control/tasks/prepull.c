@@ -13,7 +13,7 @@
 
 enum answer { FETCHING, FETCHED, FETCH_FAILED };
 
-static bool has_order(const struct service *s, const struct task *t)
+static bool has_command(const struct service *s, const struct task *t)
 {
     return t->prepull != NULL && t->prepull->spec_version == s->spec_version;
 }
@@ -82,15 +82,15 @@ static int compare_nodes(const void *a, const void *b)
     return id_cmp(&((const struct fetcher *)a)->node_id, &((const struct fetcher *)b)->node_id);
 }
 
-/* The first of a node is its fetcher: the one that has the order, or else the last to be replaced. */
+/* The first of a node is its fetcher: the one that has the command, or else the last to be replaced. */
 static int compare_fetchers(const void *a, const void *b)
 {
     const struct fetcher *x = a, *y = b;
-    int order = compare_nodes(a, b);
+    int command = compare_nodes(a, b);
 
-    if (order == 0)
-        order = y->has_order - x->has_order;
-    return order != 0 ? order : (y->slot > x->slot) - (y->slot < x->slot);
+    if (command == 0)
+        command = y->has_command - x->has_command;
+    return command != 0 ? command : (y->slot > x->slot) - (y->slot < x->slot);
 }
 
 /* One for each slot. */
@@ -111,7 +111,7 @@ static struct prepull list_candidates(struct plan *p, const struct service *s,
             break;
         }
         a.items[a.count++] = (struct fetcher){
-            .node_id = t->node_id, .task_id = t->id, .slot = i, .has_order = has_order(s, t)
+            .node_id = t->node_id, .task_id = t->id, .slot = i, .has_command = has_command(s, t)
         };
     }
     return a;
@@ -162,7 +162,7 @@ bool prepull_holds(struct plan *p, const struct service *s, const struct prepull
     return a->awaited != NULL && prepull_lacking(p, s, a, slot) != NULL;
 }
 
-/* --- Orders */
+/* --- Commands */
 
 static int list_images(const struct task_spec *spec, struct str_list *out)
 {
@@ -177,20 +177,20 @@ static int list_images(const struct task_spec *spec, struct str_list *out)
     return rc;
 }
 
-/* Returns the task without an order; NULL: no memory. */
+/* Returns the task without a command; NULL: no memory. */
 static struct task *withdraw(struct plan *p, const struct id *task_id)
 {
     struct task *t = plan_edit_task(p, task_id);
 
     if (t != NULL && t->prepull != NULL) {
-        fields_deinit(&fetch_order_type, t->prepull);
+        fields_deinit(&fetch_command_type, t->prepull);
         free(t->prepull);
         t->prepull = NULL;
     }
     return t;
 }
 
-static void give_order(struct plan *p, const struct service *s, const struct id *task_id)
+static void give_command(struct plan *p, const struct service *s, const struct id *task_id)
 {
     struct task *t = withdraw(p, task_id);
 
@@ -203,7 +203,7 @@ static void give_order(struct plan *p, const struct service *s, const struct id 
         t->prepull->spec_version = s->spec_version;
 }
 
-/* A node that has no fetcher for a while, as when its daemon restarts, keeps its order and so the images. */
+/* A node that has no fetcher for a while, as when its daemon restarts, keeps its command and so the images. */
 static void withdraw_if_superseded(struct plan *p, const struct service *s, const struct prepull *a,
                                    const struct id *task_id)
 {
@@ -213,11 +213,11 @@ static void withdraw_if_superseded(struct plan *p, const struct service *s, cons
     if (t == NULL || t->prepull == NULL)
         return;
     f = fetcher_on(a, &t->node_id);
-    if ((f == NULL ? !has_order(s, t) : !id_equal(&f->task_id, task_id)) && plan_step(p))
+    if ((f == NULL ? !has_command(s, t) : !id_equal(&f->task_id, task_id)) && plan_step(p))
         (void)withdraw(p, task_id); /* p->err says if it failed */
 }
 
-/* A task that stops keeps its order: its node keeps the images for as long, for its successor. */
+/* A task that stops keeps its command: its node keeps the images for as long, for its successor. */
 struct prepull prepull_reconcile(struct plan *p, const struct service *s, const struct slots *slots)
 {
     struct prepull a = prepull_read(p, s, slots);
@@ -227,10 +227,10 @@ struct prepull prepull_reconcile(struct plan *p, const struct service *s, const 
         withdraw_if_superseded(p, s, &a, &slots->items[i].older);
     }
     for (size_t i = 0; i < a.count && p->err == 0; i++) {
-        if (a.items[i].has_order || !plan_step(p))
+        if (a.items[i].has_command || !plan_step(p))
             continue;
-        give_order(p, s, &a.items[i].task_id);
-        a.has_new_orders = true;
+        give_command(p, s, &a.items[i].task_id);
+        a.has_new_commands = true;
     }
     return a;
 }
@@ -265,7 +265,7 @@ size_t prepull_reject(struct plan *p, const struct service *s, const struct slot
 
         if (answer_of(s, t) != FETCH_FAILED)
             continue;
-        if (has_order(s, t) && !t->prepull->is_rejected && plan_step(p))
+        if (has_command(s, t) && !t->prepull->is_rejected && plan_step(p))
             add_rejected(p, s, &slots->items[f->slot], f);
         others += f->slot_count - 1;
     }

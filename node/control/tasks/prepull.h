@@ -1,7 +1,7 @@
 /* node/control/tasks/prepull.h - Has nodes fetch the images of an update while the old tasks still
  * serve. Pure.
  *
- * When an update begins, each node that has such tasks gets an order, in one of them: its fetcher. The node
+ * When an update begins, each node that has such tasks gets a command, in one of them: its fetcher. The node
  * answers in that task's status, so the store has all of it and a new leader continues. A slot is not
  * replaced before its node has answered, and the scheduler then keeps it there unless the spread suffers.
  *
@@ -19,7 +19,7 @@ struct fetcher {
     struct id node_id, task_id;
     size_t slot;       /* index of the task's */
     size_t slot_count; /* on that node, that need the images */
-    bool has_order;
+    bool has_command;
 };
 
 /* In the plan's arena. */
@@ -28,13 +28,13 @@ struct prepull {
     size_t count;
     const struct task *awaited; /* the first fetcher whose node is still at it; NULL: none */
     wall_ns changed_at; /* the last change of a fetcher, such as a report of how far it is */
-    bool has_new_orders;
+    bool has_new_commands;
 };
 
 /* Changes nothing. */
 struct prepull prepull_read(struct plan *p, const struct service *s, const struct slots *slots);
 
-/* The same; gives the orders that are missing, and withdraws those that are not needed any more. */
+/* The same; gives the commands that are missing, and withdraws those that are not needed any more. */
 struct prepull prepull_reconcile(struct plan *p, const struct service *s,
                                  const struct slots *slots);
 

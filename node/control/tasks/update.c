@@ -359,7 +359,7 @@ static void advance(struct plan *p, const struct id *id, struct slots *slots,
         complete(p, s, &now);
     else if ((now.dirty > 0 && now.busy < parallelism &&
               update_some(p, s, slots, prepull, parallelism - now.busy)) ||
-             (now.busy == 0 && prepull->has_new_orders))
+             (now.busy == 0 && prepull->has_new_commands))
         note_progress(p, id, p->now.wall);
     else if (!p->is_unfinished && is_stuck(p, s, &now))
         handle_deadline(p, s, prepull, &now);

@@ -44,7 +44,7 @@ void volume_unbind(struct volume *v, wall_ns now)
     volume_keep_leftovers(v);
 }
 
-/* A copy that a failed failover has left keeps its order, because it remains the standby copy. */
+/* A copy that a failed failover has left keeps its command, because it remains the standby copy. */
 void volume_keep_leftovers(struct volume *v)
 {
     for (size_t i = 0; i < v->leftovers.count; i++) {
@@ -76,7 +76,7 @@ void volume_discard_copy(struct plan *p, struct volume *v, struct id copy_id, st
     for (size_t i = 0; i < v->leftovers.count; i++)
         if (id_equal(&v->leftovers.items[i].copy_id, &copy_id) &&
             id_equal(&v->leftovers.items[i].node_id, &node))
-            return; /* a failed failover has left this copy, and the end of that order decides */
+            return; /* a failed failover has left this copy, and the end of that command decides */
     if (!id_is_none(&copy_id) &&
         (l = volume_add_leftover(p, v, copy_id, node, COPY_RECEIVE)) != NULL)
         l->discards = true;

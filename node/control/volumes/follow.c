@@ -50,8 +50,8 @@ static void note_listed(struct plan *p, const struct volume *seen, const struct 
     v->made_at = made_at;
 }
 
-/* A user has removed the volume, and so its standby copy, unless that is of other data. The order to delete it
- * is part of the claim, which stays for that moment without a holder, and holds tasks back. */
+/* A user has removed the volume, and so its standby copy, unless that is of other data. The command to
+ * delete it is part of the claim, which stays for that moment without a holder, and holds tasks back. */
 static void release(struct plan *p, const struct volume *seen)
 {
     struct volume *v = plan_edit_volume(p, &seen->id);
@@ -134,7 +134,7 @@ static bool is_forgotten(const struct plan *p, const struct volume *v)
     if (v->state != VOLUME_UNBOUND || p->now.wall < v->unbound_at + UNBOUND_KEPT_NS)
         return false;
     if (v->standby != NULL || v->move != NULL || v->backup.job != NULL || v->leftovers.count > 0)
-        return false; /* their orders are part of the claim */
+        return false; /* their commands are part of the claim */
     STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n)
         if (node_copy(n, v->name) != NULL)
             return false;

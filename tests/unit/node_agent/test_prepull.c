@@ -5,7 +5,7 @@
 #include "base/err.h"
 #include "tests/unit/node_agent/support_agent.h"
 
-static void add_order(struct task *t, uint64_t version, size_t images)
+static void add_command(struct task *t, uint64_t version, size_t images)
 {
     t->prepull = calloc(1, sizeof(*t->prepull));
     assert_non_null(t->prepull);
@@ -15,11 +15,11 @@ static void add_order(struct task *t, uint64_t version, size_t images)
 }
 
 /* For task 1. Returns the token of the first fetch. */
-static uint64_t order(struct bench *b, uint64_t version, size_t images)
+static uint64_t command(struct bench *b, uint64_t version, size_t images)
 {
     struct assign f = { 0 };
 
-    add_order(frame_task(&f, 1, TASK_RUNNING), version, images);
+    add_command(frame_task(&f, 1, TASK_RUNNING), version, images);
     assert_int_equal(bench_assign(b, &f), 0);
     bench_turn_later(b);
     assert_int_equal(b->count, 1);
@@ -52,7 +52,7 @@ TEST(test_the_answer_follows_the_last_image)
     struct bench b;
 
     open_with_task(&b);
-    succeed(&b, order(&b, 7, 2));
+    succeed(&b, command(&b, 7, 2));
     bench_turn_later(&b);
     assert_null(b.report);
     assert_int_equal(b.count, 1);
@@ -71,7 +71,7 @@ TEST(test_progress_is_reported_beside_the_status_of_the_task)
     struct bench b;
 
     open_with_task(&b);
-    agent_progress(b.agent, order(&b, 7, 1), "half of it");
+    agent_progress(b.agent, command(&b, 7, 1), "half of it");
     assert_string_equal(next_answer(&b)->message, "half of it");
     assert_string_equal(bench_status(&b, 1)->message, "started");
     bench_close(&b);
@@ -83,7 +83,7 @@ TEST(test_a_fetch_is_repeated_like_that_of_a_task_and_never_fails_the_task)
     struct bench b;
 
     open_with_task(&b);
-    (void)order(&b, 7, 1);
+    (void)command(&b, 7, 1);
     bench_answer(&b, 0, ERR_UNAVAILABLE);
     answer = next_answer(&b);
     assert_false(answer->has_ended);
@@ -102,14 +102,14 @@ TEST(test_a_fetch_is_repeated_like_that_of_a_task_and_never_fails_the_task)
     bench_close(&b);
 }
 
-TEST(test_the_result_of_an_earlier_order_does_not_answer_a_later_one)
+TEST(test_the_result_of_an_earlier_command_does_not_answer_a_later_one)
 {
     uint64_t first, second;
     struct bench b;
 
     open_with_task(&b);
-    first = order(&b, 7, 1);
-    second = order(&b, 8, 1);
+    first = command(&b, 7, 1);
+    second = command(&b, 8, 1);
     succeed(&b, first);
     bench_turn_later(&b);
     assert_null(b.report);
@@ -118,12 +118,12 @@ TEST(test_the_result_of_an_earlier_order_does_not_answer_a_later_one)
     bench_close(&b);
 }
 
-TEST(test_a_withdrawn_order_is_not_tried_again)
+TEST(test_a_withdrawn_command_is_not_tried_again)
 {
     struct bench b;
 
     open_with_task(&b);
-    (void)order(&b, 7, 1);
+    (void)command(&b, 7, 1);
     bench_answer(&b, 0, ERR_UNAVAILABLE);
     bench_task(&b, 1, TASK_RUNNING);
     assert_null(next_answer(&b));
@@ -139,7 +139,7 @@ TEST(test_a_fetch_that_hangs_does_not_keep_the_task)
     uint64_t token;
 
     open_with_task(&b);
-    token = order(&b, 7, 1);
+    token = command(&b, 7, 1);
     frame_gone(&f, "task", 1);
     assert_int_equal(bench_assign(&b, &f), 0);
     assert_int_equal(bench_settle(&b), 3); /* stop, remove, destroy */
@@ -154,7 +154,7 @@ TEST(test_a_new_leader_gets_the_answer_again)
     struct bench b;
 
     open_with_task(&b);
-    succeed(&b, order(&b, 7, 1));
+    succeed(&b, command(&b, 7, 1));
     assert_true(next_answer(&b)->has_ended);
     agent_acknowledged(b.agent, b.report->sequence);
     agent_disconnected(b.agent, b.now);
@@ -170,14 +170,14 @@ TEST(test_after_a_restart_the_fetch_waits_for_a_manager_and_its_credentials)
     struct bench b;
 
     bench_open_stopped(&b);
-    add_order(frame_task(&f, 1, TASK_RUNNING), 7, 1);
+    add_command(frame_task(&f, 1, TASK_RUNNING), 7, 1);
     assert_int_equal(agent_load(b.agent, &f), 0);
     fields_deinit(&assign_type, &f);
     assert_int_equal(agent_observe(b.agent, &found, b.wall), 0);
     agent_started(b.agent, b.now);
     assert_int_equal(bench_settle(&b), 1); /* its sandbox */
     b.version = 1;
-    (void)order(&b, 7, 1);
+    (void)command(&b, 7, 1);
     bench_close(&b);
 }
 
@@ -187,8 +187,8 @@ int main(void)
         cmocka_unit_test(test_the_answer_follows_the_last_image),
         cmocka_unit_test(test_progress_is_reported_beside_the_status_of_the_task),
         cmocka_unit_test(test_a_fetch_is_repeated_like_that_of_a_task_and_never_fails_the_task),
-        cmocka_unit_test(test_the_result_of_an_earlier_order_does_not_answer_a_later_one),
-        cmocka_unit_test(test_a_withdrawn_order_is_not_tried_again),
+        cmocka_unit_test(test_the_result_of_an_earlier_command_does_not_answer_a_later_one),
+        cmocka_unit_test(test_a_withdrawn_command_is_not_tried_again),
         cmocka_unit_test(test_a_fetch_that_hangs_does_not_keep_the_task),
         cmocka_unit_test(test_a_new_leader_gets_the_answer_again),
         cmocka_unit_test(test_after_a_restart_the_fetch_waits_for_a_manager_and_its_credentials),

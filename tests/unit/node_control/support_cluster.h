@@ -45,9 +45,9 @@ void world_advance(struct world *w, int64_t ns);
 /* Every task on a live node goes to the state that is desired of it; then settles. */
 void world_agents(struct world *w);
 void world_report(struct world *w, const struct task *t, enum task_state state, int64_t exit_code);
-/* Answers the task's order to pre-pull, whose version it fills in. Does not settle. */
+/* Answers the task's command to pre-pull, whose version it fills in. Does not settle. */
 void world_report_fetch(struct world *w, const struct task *t, struct fetch_status answer);
-void world_fetch_all(struct world *w); /* each order without an answer succeeds */
+void world_fetch_all(struct world *w); /* each command without an answer succeeds */
 
 struct id world_service(struct world *w, const char *name, uint64_t replicas);
 /* The same with a task of the caller's, of the image web:1, and what it publishes; settles. */

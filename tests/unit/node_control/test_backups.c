@@ -39,11 +39,11 @@ struct answer {
     struct id node;
 };
 
-static void note_order(void *ctx, const struct id *node, const struct copy_order *order)
+static void note_command(void *ctx, const struct id *node, const struct copy_command *command)
 {
     struct answer *a = ctx;
 
-    a->report.order = *order;
+    a->report.command = *command;
     a->node = *node;
 }
 
@@ -53,8 +53,8 @@ static void answer_with(struct world *w, const char *name, enum copy_action acti
     struct answer a = { .report = { .has_ended = true, .error = unconst(error) } };
 
     a.report.taken_at = taken_at;
-    volume_orders(claim_of(w, name), note_order, &a);
-    assert_int_equal(a.report.order.action, action);
+    volume_each_command(claim_of(w, name), note_command, &a);
+    assert_int_equal(a.report.command.action, action);
     assert_int_equal(control_reported(w->control, &a.node,
                                       &(struct report){ .copies = { &a.report, 1 } }, w->now),
                      0);
@@ -317,11 +317,11 @@ static void test_a_repository_is_made_only_before_its_first_good_backup(UNUSED v
 
     (void)begin(&w);
     assert_int_equal(save(&w, HOURLY), 0);
-    assert_true(backup(&w)->job->order.must_exist);
-    assert_false(id_is_none(&backup(&w)->job->order.cluster_id));
+    assert_true(backup(&w)->job->command.must_exist);
+    assert_false(id_is_none(&backup(&w)->job->command.cluster_id));
     answer(&w, COPY_SAVE, "");
     assert_int_equal(save(&w, SETTINGS("/c", .keep_last = 0)), 0);
-    assert_false(backup(&w)->job->order.must_exist);
+    assert_false(backup(&w)->job->command.must_exist);
     world_deinit(&w);
 }
 

@@ -37,7 +37,8 @@ static struct {
     size_t count, managers, leader;
     struct coordinator coordinator;
     struct prng prng;
-    unsigned loss; /* percent of orders, answers and proposals; a fifth as many changes of leader */
+    /* percent of commands, answers and proposals; a fifth as many changes of leader */
+    unsigned loss;
     bool is_handing_over;
     bool is_cramped; /* tasks have no other node */
     size_t most_active;
@@ -113,43 +114,45 @@ static void go_away(size_t i)
     s.machines[i].away = 1 + (unsigned)prng_below(&s.prng, 12);
 }
 
-static enum order_outcome install(size_t i, const struct maintenance_order *order)
+static enum command_outcome install(size_t i, const struct maintenance_command *command)
 {
     struct machine *m = &s.machines[i];
 
     if (m->job == JOB_NONE) {
-        assert_non_null(strstr(order->file->name, m->system));
+        assert_non_null(strstr(command->file->name, m->system));
         m->job = JOB_INSTALLING;
         m->installs++;
         go_away(i);
     }
-    if (m->job == JOB_ON_TRIAL && order->is_ready)
+    if (m->job == JOB_ON_TRIAL && command->is_ready)
         m->job = JOB_DONE;
-    return m->job == JOB_DONE ? ORDER_DONE : m->job == JOB_UNDONE ? ORDER_FAILED : ORDER_PENDING;
+    return m->job == JOB_DONE     ? COMMAND_DONE
+           : m->job == JOB_UNDONE ? COMMAND_FAILED
+                                  : COMMAND_PENDING;
 }
 
-static enum order_outcome reboot(size_t i, bool is_same_boot)
+static enum command_outcome reboot(size_t i, bool is_same_boot)
 {
     struct store_iter it;
 
     if (!is_same_boot)
-        return ORDER_DONE;
+        return COMMAND_DONE;
     STORE_EACH_OF_NODE (&it, s.w.store, &s.w.nodes[i], t)
         assert_true(task_state_is_terminal(t->status.state) || s.is_cramped);
     s.machines[i].boots++;
     go_away(i);
-    return ORDER_PENDING;
+    return COMMAND_PENDING;
 }
 
-static void take_order(UNUSED void *ctx, const struct id *node,
-                       const struct maintenance_order *order)
+static void take_command(UNUSED void *ctx, const struct id *node,
+                         const struct maintenance_command *command)
 {
     size_t i = index_of(node);
     struct machine *m = &s.machines[i];
     char boot[16], text[128], why[] = "it says no";
-    struct maintenance_answer a = { .run = order->run,
-                                    .verb = order->verb,
-                                    .outcome = ORDER_DONE,
+    struct maintenance_answer a = { .run = command->run,
+                                    .verb = command->verb,
+                                    .outcome = COMMAND_DONE,
                                     .message = why,
                                     .version = unconst(m->version),
                                     .boot_id = boot,
@@ -162,14 +165,14 @@ static void take_order(UNUSED void *ctx, const struct id *node,
     (void)snprintf(text, sizeof(text), "system=%s\narch=x86_64\ninstalled=deb\nversion=%s\n",
                    m->system, m->version);
     if (m->is_declining) {
-        assert_int_equal(order->verb, ORDER_DESCRIBE);
-        a.outcome = ORDER_DECLINED;
-    } else if (order->verb == ORDER_FETCH && chance(50)) {
-        a.outcome = ORDER_PENDING;
-    } else if (order->verb == ORDER_INSTALL) {
-        a.outcome = install(i, order);
-    } else if (order->verb == ORDER_REBOOT) {
-        a.outcome = reboot(i, strcmp(order->boot_id, boot) == 0);
+        assert_int_equal(command->verb, COMMAND_DESCRIBE);
+        a.outcome = COMMAND_DECLINED;
+    } else if (command->verb == COMMAND_FETCH && chance(50)) {
+        a.outcome = COMMAND_PENDING;
+    } else if (command->verb == COMMAND_INSTALL) {
+        a.outcome = install(i, command);
+    } else if (command->verb == COMMAND_REBOOT) {
+        a.outcome = reboot(i, strcmp(command->boot_id, boot) == 0);
     }
     if (!chance(s.loss))
         assert_int_equal(fields_copy(&maintenance_answer_type, &a, &m->late), 0);
@@ -267,7 +270,7 @@ static void tick(void)
                                            .now = s.w.now.mono,
                                            .voters = s.managers,
                                            .is_reachable = is_reachable,
-                                           .send = take_order,
+                                           .send = take_command,
                                            .hand_over = hand_over };
     struct maintenance before;
 
@@ -529,7 +532,7 @@ TEST(test_no_manager_stops_while_another_is_lost)
     assert_int_equal(count_installs(), 1);
 }
 
-TEST(test_a_restored_run_gives_no_orders)
+TEST(test_a_restored_run_gives_no_commands)
 {
     struct cluster restored;
 
@@ -640,16 +643,19 @@ static void expect_bytes(const struct fields *type, const void *object, struct s
 TEST(test_messages_keep_their_bytes)
 {
     char x[] = "x";
-    const struct maintenance_order order = {
-        { RUN }, ORDER_INSTALL, MAINTENANCE_UPGRADE, &(struct maintenance_file){ x, x }, { RUN },
-        x,       true
-    };
+    const struct maintenance_command command = { { RUN },
+                                                 COMMAND_INSTALL,
+                                                 MAINTENANCE_UPGRADE,
+                                                 &(struct maintenance_file){ x, x },
+                                                 { RUN },
+                                                 x,
+                                                 true };
     const struct maintenance_answer answer = {
-        { RUN }, ORDER_REBOOT, ORDER_DECLINED, x, x, x, 9, x
+        { RUN }, COMMAND_REBOOT, COMMAND_DECLINED, x, x, x, 9, x
     };
     const struct piece_request piece = { x, 9 };
 
-    EXPECT_BYTES(&maintenance_order_type, &order,
+    EXPECT_BYTES(&maintenance_command_type, &command,
                  "\x87\x01\xb9" RUN "\x02\x03\x03\x01\x04\x82\x01\xa1x\x02\xa1x\x05\xb9" RUN
                  "\x06\xa1x\x07\xc3");
     EXPECT_BYTES(&maintenance_answer_type, &answer,
@@ -664,9 +670,9 @@ TEST(test_order_of_versions)
 
     for (size_t i = 0; i < ARRAY_LEN(rising); i++)
         for (size_t k = 0; k < ARRAY_LEN(rising); k++) {
-            int order = version_compare(rising[i], rising[k]);
+            int command = version_compare(rising[i], rising[k]);
 
-            assert_int_equal((order > 0) - (order < 0), (i > k) - (i < k));
+            assert_int_equal((command > 0) - (command < 0), (i > k) - (i < k));
         }
 }
 
@@ -681,7 +687,7 @@ int main(void)
         cmocka_unit_test_teardown(test_a_node_that_loses_the_version_is_named, tear_down),
         cmocka_unit_test_teardown(test_a_node_that_stays_away_stops_the_run, tear_down),
         cmocka_unit_test_teardown(test_no_manager_stops_while_another_is_lost, tear_down),
-        cmocka_unit_test_teardown(test_a_restored_run_gives_no_orders, tear_down),
+        cmocka_unit_test_teardown(test_a_restored_run_gives_no_commands, tear_down),
         cmocka_unit_test_teardown(test_refusals_change_nothing, tear_down),
         cmocka_unit_test_teardown(test_a_reboot_costs_the_majority_only_by_force, tear_down),
         cmocka_unit_test_teardown(test_a_node_that_cannot_store_the_run_is_not_promoted, tear_down),

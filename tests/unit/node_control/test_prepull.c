@@ -25,7 +25,7 @@ static void update(struct world *w, const struct id *web, const char *json)
     assert_int_equal(update_from(w, web, json), 0);
 }
 
-/* NULL: the node has no order. */
+/* NULL: the node has no command. */
 static const struct task *fetcher_on(struct world *w, const struct id *node)
 {
     const struct task *found = NULL;
@@ -40,7 +40,7 @@ static const struct task *fetcher_on(struct world *w, const struct id *node)
     return found;
 }
 
-static size_t count_orders(struct world *w)
+static size_t count_commands(struct world *w)
 {
     size_t count = 0;
 
@@ -85,7 +85,7 @@ TEST(test_all_nodes_fetch_at_once_and_no_task_stops_before_its_node_has_the_imag
     struct id web = begin(&w, 3, "'Mode': {'Replicated': {'Replicas': 6}}");
 
     update(&w, &web, IMAGE("web:2"));
-    assert_int_equal(count_orders(&w), 3);
+    assert_int_equal(count_commands(&w), 3);
     assert_string_equal(fetcher_on(&w, &w.nodes[0])->prepull->images.items[0], "web:2");
     pass(&w, 20);
     assert_int_equal(change_running(&w, &web, "web:1"), 6);
@@ -103,13 +103,13 @@ TEST(test_all_nodes_fetch_at_once_and_no_task_stops_before_its_node_has_the_imag
     world_deinit(&w);
 }
 
-TEST(test_more_nodes_than_one_turn_has_steps_for_all_get_their_order)
+TEST(test_more_nodes_than_one_turn_has_steps_for_all_get_their_command)
 {
     struct world w;
     struct id web = begin(&w, PLAN_STEPS_MAX + 10, "'Mode': {'Global': {}}");
 
     update(&w, &web, IMAGE("web:2"));
-    assert_int_equal(count_orders(&w), w.node_count);
+    assert_int_equal(count_commands(&w), w.node_count);
     assert_int_equal(change_running(&w, &web, "web:1"), w.node_count);
     world_deinit(&w);
 }
@@ -182,7 +182,7 @@ TEST(test_an_update_with_the_same_image_does_not_wait)
     struct id web = begin(&w, 1, "");
 
     update(&w, &web, "'TaskTemplate': {'ForceUpdate': 1}");
-    assert_int_equal(count_orders(&w), 0);
+    assert_int_equal(count_commands(&w), 0);
     assert_int_equal(change_running(&w, &web, "web:1"), 0);
     world_deinit(&w);
 }
@@ -211,7 +211,7 @@ TEST(test_a_node_that_will_not_get_the_new_task_is_not_asked)
     update(&w, &web,
            "'TaskTemplate': {'ContainerSpec': {'Image': 'web:2'}, 'Placement': {'Constraints': "
            "['node.hostname==h2']}}");
-    assert_int_equal(count_orders(&w), 0);
+    assert_int_equal(count_commands(&w), 0);
     pass(&w, 10);
     assert_int_equal(change_running(&w, &web, "web:2"), 1);
     world_deinit(&w);
@@ -286,7 +286,7 @@ TEST(test_a_failed_fetch_is_rolled_back_without_replacing_a_task)
     assert_outcome(&w, &web, "rolled_back");
     assert_true(why_says(&w, &web, NO_IMAGE));
     assert_true(id_equal(&world_task(&w, &web, 1)->id, &task));
-    assert_int_equal(count_orders(&w), 0);
+    assert_int_equal(count_commands(&w), 0);
     world_deinit(&w);
 }
 
@@ -353,7 +353,7 @@ TEST(test_a_fetch_that_advances_is_progress)
 /* --- Changes meanwhile */
 
 /* Without it the node could remove the image. */
-TEST(test_a_node_keeps_its_order_while_it_takes_no_tasks)
+TEST(test_a_node_keeps_its_command_while_it_takes_no_tasks)
 {
     struct world w;
     struct id web = begin(&w, 1, THREE);
@@ -363,11 +363,11 @@ TEST(test_a_node_keeps_its_order_while_it_takes_no_tasks)
     pass(&w, 10);
     set_node(&w, 0, AVAILABILITY_PAUSE);
     pass(&w, 10);
-    assert_int_equal(count_orders(&w), 1);
+    assert_int_equal(count_commands(&w), 1);
     world_deinit(&w);
 }
 
-TEST(test_a_later_update_replaces_the_order_and_a_rollback_withdraws_it)
+TEST(test_a_later_update_replaces_the_command_and_a_rollback_withdraws_it)
 {
     struct world w;
     struct id web = begin(&w, 1, "");
@@ -375,7 +375,7 @@ TEST(test_a_later_update_replaces_the_order_and_a_rollback_withdraws_it)
 
     update(&w, &web, IMAGE("web:2"));
     assert_int_equal(change_roll_back(&w, &web, 0), 0);
-    assert_int_equal(count_orders(&w), 0);
+    assert_int_equal(count_commands(&w), 0);
     update(&w, &web, IMAGE("web:2"));
     assert_int_equal(fields_copy(&task_type, fetcher_on(&w, &w.nodes[0]), &earlier), 0);
     update(&w, &web, IMAGE("web:3"));
@@ -420,7 +420,7 @@ TEST(test_a_new_leader_knows_what_has_been_fetched)
     world_deinit(&w);
 }
 
-TEST(test_another_task_takes_the_order_of_one_that_fails)
+TEST(test_another_task_takes_the_command_of_one_that_fails)
 {
     struct world w;
     struct id web = begin(&w, 1, THREE), first;
@@ -438,7 +438,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(
             test_all_nodes_fetch_at_once_and_no_task_stops_before_its_node_has_the_image),
-        cmocka_unit_test(test_more_nodes_than_one_turn_has_steps_for_all_get_their_order),
+        cmocka_unit_test(test_more_nodes_than_one_turn_has_steps_for_all_get_their_command),
         cmocka_unit_test(test_every_kind_of_service_waits_for_its_image),
         cmocka_unit_test(test_the_images_of_sidecars_are_fetched_too),
         cmocka_unit_test(
@@ -453,11 +453,11 @@ int main(void)
         cmocka_unit_test(test_a_failure_is_tolerated_only_when_all_nodes_have_answered),
         cmocka_unit_test(test_a_fetch_that_hangs_ends_the_update_at_its_deadline),
         cmocka_unit_test(test_a_fetch_that_advances_is_progress),
-        cmocka_unit_test(test_a_node_keeps_its_order_while_it_takes_no_tasks),
-        cmocka_unit_test(test_a_later_update_replaces_the_order_and_a_rollback_withdraws_it),
+        cmocka_unit_test(test_a_node_keeps_its_command_while_it_takes_no_tasks),
+        cmocka_unit_test(test_a_later_update_replaces_the_command_and_a_rollback_withdraws_it),
         cmocka_unit_test(test_a_rollback_prepulls_the_earlier_image),
         cmocka_unit_test(test_a_new_leader_knows_what_has_been_fetched),
-        cmocka_unit_test(test_another_task_takes_the_order_of_one_that_fails),
+        cmocka_unit_test(test_another_task_takes_the_command_of_one_that_fails),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -16,7 +16,7 @@ static const char *const names[] = { "a", "b" };
 /* What a node has of a volume: the number of writes in each place. */
 struct disk {
     uint64_t named, staged;
-    unsigned discards; /* orders to delete a copy that it has carried out */
+    unsigned discards; /* commands to delete a copy that it has carried out */
 };
 
 struct lab {
@@ -25,7 +25,7 @@ struct lab {
     struct disk disks[NODES][2];
     uint64_t writes;
     int64_t pause;
-    size_t volume;  /* whose orders are visited */
+    size_t volume;  /* whose commands are visited */
     size_t failing; /* a node; NODES: none */
     bool is_down[NODES];
     bool is_old; /* the nodes skip the tag that discards */
@@ -40,28 +40,28 @@ static size_t number_of(const struct lab *l, const struct id *node)
     return 0;
 }
 
-static void obey(void *ctx, const struct id *node, const struct copy_order *order)
+static void obey(void *ctx, const struct id *node, const struct copy_command *command)
 {
     struct lab *l = ctx;
-    struct copy_report r = { .order = *order, .has_ended = true, .taken_at = l->w.now.wall };
+    struct copy_report r = { .command = *command, .has_ended = true, .taken_at = l->w.now.wall };
     size_t at = number_of(l, node);
     struct disk *own = &l->disks[at][l->volume];
     char error[600] = "x";
 
-    if (l->is_down[at] || order->action == COPY_KEEP)
+    if (l->is_down[at] || command->action == COPY_KEEP)
         return;
     for (size_t i = 1; i + 2 < sizeof(error); i += 2) /* the managers cut it inside a character */
         memcpy(error + i, "\xc3\xa4", 3);
     r.progress.pause = l->pause;
-    r.order.discards = order->discards && !l->is_old;
-    own->discards += r.order.discards;
+    r.command.discards = command->discards && !l->is_old;
+    own->discards += r.command.discards;
     if (at == l->failing)
         r.error = error;
-    else if (order->action >= COPY_SEND_LIVE && order->action <= COPY_SEND_FROZEN)
-        l->disks[number_of(l, &order->peer)][l->volume].staged = own->named;
-    else if (order->action == COPY_INSTALL)
+    else if (command->action >= COPY_SEND_LIVE && command->action <= COPY_SEND_FROZEN)
+        l->disks[number_of(l, &command->peer)][l->volume].staged = own->named;
+    else if (command->action == COPY_INSTALL)
         own->named = own->staged;
-    else if (order->action != COPY_RECEIVE)
+    else if (command->action != COPY_RECEIVE)
         own->named = 0;
     assert_int_equal(
         control_reported(l->w.control, node, &(struct report){ .copies = { &r, 1 } }, l->w.now), 0);
@@ -86,7 +86,7 @@ static void write_once(struct lab *l)
 static void step(struct lab *l)
 {
     for (l->volume = 0; l->volume < ARRAY_LEN(names); l->volume++)
-        volume_orders(claim_of(&l->w, names[l->volume]), obey, l);
+        volume_each_command(claim_of(&l->w, names[l->volume]), obey, l);
     write_once(l);
     (void)world_settle(&l->w);
     write_once(l);
@@ -225,11 +225,11 @@ static void test_a_drain_waits_above_the_limit_until_the_pause_is_accepted(UNUSE
     world_deinit(&l->w);
 }
 
-/* The nodes carry out the orders of one volume, and those of the other wait. */
+/* The nodes carry out the commands of one volume, and those of the other wait. */
 static void step_volume(struct lab *l, size_t volume)
 {
     l->volume = volume;
-    volume_orders(claim_of(&l->w, names[volume]), obey, l);
+    volume_each_command(claim_of(&l->w, names[volume]), obey, l);
     (void)world_settle(&l->w);
 }
 
@@ -332,22 +332,23 @@ static void test_a_volume_that_is_made_again_spares_the_standby_copy(UNUSED void
 
 struct wanted_node {
     const struct id *node;
-    bool has_order;
+    bool has_command;
 };
 
-static void note_order(void *ctx, const struct id *node, UNUSED const struct copy_order *order)
+static void note_command(void *ctx, const struct id *node,
+                         UNUSED const struct copy_command *command)
 {
     struct wanted_node *w = ctx;
 
-    w->has_order = w->has_order || id_equal(node, w->node);
+    w->has_command = w->has_command || id_equal(node, w->node);
 }
 
-static bool has_order(const struct lab *l, size_t node)
+static bool has_command(const struct lab *l, size_t node)
 {
     struct wanted_node w = { .node = &l->w.nodes[node] };
 
-    volume_orders(claim_of(&l->w, "a"), note_order, &w);
-    return w.has_order;
+    volume_each_command(claim_of(&l->w, "a"), note_command, &w);
+    return w.has_command;
 }
 
 /* Returns the node that has complete copies of both volumes. */
@@ -371,11 +372,11 @@ static void test_the_old_standby_copy_goes_when_the_new_one_is_complete(UNUSED v
     l->failing = new;
     assert_int_equal(request(l, REQUEST_STANDBY, "a", new), 0);
     steps(l, 20);
-    assert_true(has_order(l, old));
+    assert_true(has_command(l, old));
     assert_int_equal(l->disks[old][0].discards, 0);
     l->failing = NODES;
     steps(l, 20);
-    assert_false(has_order(l, old));
+    assert_false(has_command(l, old));
     assert_int_equal(l->disks[old][0].discards, 1);
     assert_int_equal(l->disks[new][0].discards, 0);
     world_deinit(&l->w);
@@ -423,7 +424,7 @@ static void test_off_discards_the_copies_also_on_nodes_that_were_away(UNUSED voi
         steps(l, 2);
         assert_int_equal(l->disks[old][0].discards, !is_old);
         assert_int_equal(l->disks[new][0].discards, !is_old);
-        assert_false(has_order(l, old) || has_order(l, new));
+        assert_false(has_command(l, old) || has_command(l, new));
         world_deinit(&l->w);
     }
 }
@@ -446,7 +447,7 @@ static void test_a_removal_discards_only_a_copy_of_the_removed_data(UNUSED void 
         list_volume(&l->w, from, &listed);
         l->volume = 0;
         if (!is_other_data)
-            volume_orders(claim_of(&l->w, "a"), obey, l);
+            volume_each_command(claim_of(&l->w, "a"), obey, l);
         (void)world_settle(&l->w);
         assert_null(claim_of(&l->w, "a"));
         assert_int_equal(l->disks[to][0].discards, !is_other_data);
@@ -481,7 +482,7 @@ static void test_a_failed_move_discards_its_copy_only_if_the_source_is_up(UNUSED
         set_down(l, to, true);
         set_down(l, to, false);
         steps(l, 4);
-        assert_false(has_order(l, to));
+        assert_false(has_command(l, to));
         assert_int_equal(l->disks[to][0].discards, !is_source_lost);
         world_deinit(&l->w);
     }
@@ -510,9 +511,9 @@ static void test_a_copy_whose_deletion_waits_is_kept_if_the_newer_data_is_lost(U
             assert_int_equal(world_apply(&l->w, admit_volume_unbind(world_admit(&l->w), "a")), 0);
         set_down(l, old, false);
         l->volume = 0;
-        volume_orders(claim_of(&l->w, "a"), obey, l);
+        volume_each_command(claim_of(&l->w, "a"), obey, l);
         (void)world_settle(&l->w);
-        assert_false(has_order(l, old));
+        assert_false(has_command(l, old));
         assert_int_equal(l->disks[old][0].discards, loss == NOTHING);
         world_deinit(&l->w);
     }

@@ -31,10 +31,10 @@ static int ask(struct copier *c, const struct id *from, const struct id *copy_id
                                              .request = &(struct volume_files){ *copy_id, 0 } });
 }
 
-static void test_only_the_holder_is_admitted_and_only_with_an_order(UNUSED void **state)
+static void test_only_the_holder_is_admitted_and_only_with_a_command(UNUSED void **state)
 {
     char dir[] = "/tmp/shoal-copier.XXXXXX", name[] = "data";
-    struct copy_order order = { .copy_id = copy, .volume = name, .peer = holder };
+    struct copy_command command = { .copy_id = copy, .volume = name, .peer = holder };
     bool is_closed = false;
     struct copier *c;
     uv_loop_t loop;
@@ -46,14 +46,14 @@ static void test_only_the_holder_is_admitted_and_only_with_an_order(UNUSED void 
             &(struct copier_config){ .loop = &loop, .state_dir = dir, .send = ignore_frame }, &c),
         0);
     assert_int_equal(ask(c, &holder, &copy), ERR_FORBIDDEN);
-    copier_order(c, &(struct copy_order_list){ &order, 1 });
+    copier_command(c, &(struct copy_command_list){ &command, 1 });
     assert_int_equal(ask(c, &holder, &copy), ERR_FORBIDDEN);
-    order.action = COPY_RECEIVE;
-    copier_order(c, &(struct copy_order_list){ &order, 1 });
+    command.action = COPY_RECEIVE;
+    copier_command(c, &(struct copy_command_list){ &command, 1 });
     assert_int_equal(ask(c, &other, &copy), ERR_FORBIDDEN);
     assert_int_equal(ask(c, &holder, &other), ERR_FORBIDDEN);
     assert_int_equal(ask(c, &holder, &copy), ERR_IN_USE); /* it still prepares */
-    copier_order(c, &(struct copy_order_list){ 0 });
+    copier_command(c, &(struct copy_command_list){ 0 });
     assert_int_equal(ask(c, &holder, &copy), ERR_FORBIDDEN);
 
     copier_close(c, note_closed, &is_closed);
@@ -66,7 +66,7 @@ static void test_only_the_holder_is_admitted_and_only_with_an_order(UNUSED void 
 /* Whether a copy on disk survives so many orders for others. */
 static bool is_kept_beside(size_t count)
 {
-    static struct copy_order orders[COPY_ORDERS_MAX];
+    static struct copy_command commands[COPY_COMMANDS_MAX];
     char dir[] = "/tmp/shoal-copier.XXXXXX", name[] = "data";
     bool is_closed = false, is_kept;
     struct copier *c;
@@ -77,15 +77,15 @@ static bool is_kept_beside(size_t count)
     data = path_of("%s/runtime/volumes/.copies/%s", dir, copy.text);
     assert_int_equal(dir_make(data.text, 0700), 0);
     for (size_t i = 0; i < count; i++) {
-        orders[i] = (struct copy_order){ .action = COPY_KEEP, .volume = name };
-        (void)snprintf(orders[i].copy_id.text, sizeof(orders[i].copy_id.text), "%025zu", i);
+        commands[i] = (struct copy_command){ .action = COPY_KEEP, .volume = name };
+        (void)snprintf(commands[i].copy_id.text, sizeof(commands[i].copy_id.text), "%025zu", i);
     }
     assert_int_equal(uv_loop_init(&loop), 0);
     assert_int_equal(
         copier_open(
             &(struct copier_config){ .loop = &loop, .state_dir = dir, .send = ignore_frame }, &c),
         0);
-    copier_order(c, &(struct copy_order_list){ orders, count });
+    copier_command(c, &(struct copy_command_list){ commands, count });
     copier_close(c, note_closed, &is_closed); /* it waits for a removal that has begun */
     assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
     assert_int_equal(uv_loop_close(&loop), 0);
@@ -94,10 +94,10 @@ static bool is_kept_beside(size_t count)
     return is_kept;
 }
 
-static void test_no_copy_is_removed_while_orders_may_be_missing(UNUSED void **state)
+static void test_no_copy_is_removed_while_commands_may_be_missing(UNUSED void **state)
 {
-    assert_false(is_kept_beside(COPY_ORDERS_MAX - 1));
-    assert_true(is_kept_beside(COPY_ORDERS_MAX));
+    assert_false(is_kept_beside(COPY_COMMANDS_MAX - 1));
+    assert_true(is_kept_beside(COPY_COMMANDS_MAX));
 }
 
 static void test_a_missing_rsync_is_named(UNUSED void **state)
@@ -112,8 +112,8 @@ static void test_a_missing_rsync_is_named(UNUSED void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_only_the_holder_is_admitted_and_only_with_an_order),
-        cmocka_unit_test(test_no_copy_is_removed_while_orders_may_be_missing),
+        cmocka_unit_test(test_only_the_holder_is_admitted_and_only_with_a_command),
+        cmocka_unit_test(test_no_copy_is_removed_while_commands_may_be_missing),
         cmocka_unit_test(test_a_missing_rsync_is_named),
     };
 

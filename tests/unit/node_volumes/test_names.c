@@ -1,4 +1,4 @@
-/* Orders that give data another name, against a real runtime. */
+/* Commands that give data another name, against a real runtime. */
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -39,7 +39,7 @@ static void note_closed(void *is_closed)
 }
 
 /* As a daemon that has just started. */
-static void obey(const struct copy_order_list *orders, const char *until_gone)
+static void obey(const struct copy_command_list *commands, const char *until_gone)
 {
     const struct copier_config cfg = {
         .loop = &loop, .state_dir = dir, .runtime = runtime, .send = on_frame
@@ -49,7 +49,7 @@ static void obey(const struct copy_order_list *orders, const char *until_gone)
 
     has_ended = false;
     assert_int_equal(copier_open(&cfg, &c), 0);
-    copier_order(c, orders);
+    copier_command(c, commands);
     LOOP_UNTIL(&loop, 60, until_gone == NULL ? has_ended : access(until_gone, F_OK) < 0);
     copier_close(c, note_closed, &is_closed);
     LOOP_UNTIL(&loop, 60, is_closed);
@@ -74,7 +74,7 @@ TEST(test_a_complete_copy_that_was_never_installed_becomes_a_volume)
 {
     struct path staged = path_of("%s/runtime/volumes/.copies/%s", dir, copy.text);
     char name[] = "db";
-    struct copy_order order = { .copy_id = copy, .volume = name, .action = COPY_DIVERGE };
+    struct copy_command command = { .copy_id = copy, .volume = name, .action = COPY_DIVERGE };
     struct fault f = { "" };
 
     if (opened < 0)
@@ -83,9 +83,9 @@ TEST(test_a_complete_copy_that_was_never_installed_becomes_a_volume)
     write_rows(path_of("%s/data", staged.text).text, "7\n");
     assert_int_equal(
         staging_sync(staged.text, &(struct volume_sync){ .copy_id = copy, .taken_at = 5 }, &f), 0);
-    obey(&(struct copy_order_list){ &order, 1 }, NULL);
-    obey(&(struct copy_order_list){ &order, 1 }, NULL);
-    obey(&(struct copy_order_list){ 0 }, staged.text);
+    obey(&(struct copy_command_list){ &command, 1 }, NULL);
+    obey(&(struct copy_command_list){ &command, 1 }, NULL);
+    obey(&(struct copy_command_list){ 0 }, staged.text);
     assert_int_equal(rows_of("db.copied-c0000000"), 7);
     assert_int_equal(rows_of("db"), 1); /* the node's own data is not the move's */
 }
@@ -107,22 +107,22 @@ static void complete(const struct id *id)
 
 static void receive(const struct id *id, bool discards)
 {
-    struct copy_order order = {
+    struct copy_command command = {
         .copy_id = *id, .volume = (char[]){ "db" }, .action = COPY_RECEIVE, .discards = discards
     };
 
-    obey(&(struct copy_order_list){ &order, 1 }, NULL);
+    obey(&(struct copy_command_list){ &command, 1 }, NULL);
 }
 
-/* Whether the copy is that volume, once no order names it. */
+/* Whether the copy is that volume, once no command names it. */
 static bool becomes(const struct id *id, const char *volume)
 {
-    obey(&(struct copy_order_list){ 0 }, dir_of(id).text);
+    obey(&(struct copy_command_list){ 0 }, dir_of(id).text);
     return access(path_of("%s/runtime/volumes/%s", dir, volume).text, F_OK) == 0 &&
            rows_of(volume) == 7;
 }
 
-TEST(test_a_complete_copy_without_an_order_becomes_a_volume)
+TEST(test_a_complete_copy_without_a_command_becomes_a_volume)
 {
     const struct id named = { "n000000000000000000000000" }, old = { "o000000000000000000000000" };
 
@@ -166,7 +166,7 @@ TEST(test_a_copy_that_cannot_become_a_volume_stays)
         SKIP("the runtime needs root, crun and conmon");
     complete(&id);
     write_rows(taken.text, "1\n");
-    obey(&(struct copy_order_list){ 0 }, "/nonexistent"); /* closing waits for what has begun */
+    obey(&(struct copy_command_list){ 0 }, "/nonexistent"); /* closing waits for what has begun */
     assert_int_equal(staging_describe(dir_of(&id).text, &meta, &(struct fault){ "" }), 1);
     fields_deinit(&volume_sync_type, &meta);
     assert_int_equal(rows_of("unnamed.copied-s0000000"), 1);
@@ -206,7 +206,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_complete_copy_that_was_never_installed_becomes_a_volume),
-        cmocka_unit_test(test_a_complete_copy_without_an_order_becomes_a_volume),
+        cmocka_unit_test(test_a_complete_copy_without_a_command_becomes_a_volume),
         cmocka_unit_test(test_a_copy_goes_if_it_is_discarded_or_incomplete_or_from_a_repository),
         cmocka_unit_test(test_a_copy_that_cannot_become_a_volume_stays),
     };

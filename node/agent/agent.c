@@ -46,14 +46,14 @@ struct agent {
     struct rows rows;
     struct omap runners;            /* task id -> struct runner *, owned */
     struct map tokens;              /* token -> struct runner *, of operations in progress */
-    struct list queued, handed_out; /* row operations: waiting, and borrowed by the last turn */
+    struct list queued, handed_out; /* row operations: waiting, and borrowed by the last pass */
     uint64_t next_token;
     struct place {
         uint64_t token;
         mono_ns until; /* from then on it is free */
     } places[AGENT_OPERATIONS_MAX];
 
-    struct agent_operation *operations; /* of the last turn */
+    struct agent_operation *operations; /* of the last pass */
     size_t operation_count, operation_cap;
 
     struct report report; /* the last one */
@@ -496,7 +496,7 @@ void agent_acknowledged(struct agent *a, uint64_t sequence)
     }
 }
 
-/* --- Turns */
+/* --- Reconcile passes */
 
 static int add_operation(struct agent *a, const struct agent_operation *op)
 {
@@ -733,7 +733,7 @@ const struct report *agent_last_report(struct agent *a)
     return out.report;
 }
 
-void agent_turn(struct agent *a, mono_ns now, wall_ns wall, struct agent_output *out)
+void agent_pass(struct agent *a, mono_ns now, wall_ns wall, struct agent_output *out)
 {
     int rc;
 

@@ -8,13 +8,13 @@
  * The host:
  *     agent_new, agent_load(rows of the last run), then agent_observe for each container that
  *     the runtime re-adopted, then agent_started
- *     agent_assign          an ASSIGN frame; persist what it changed before the next turn
+ *     agent_assign          an ASSIGN frame; persist what it changed before the next pass
  *     agent_result          an operation has completed
  *     agent_event           a container exited, its health changed
- *     agent_turn            after any of these or at the deadline: start the operations in
+ *     agent_pass            after any of these or at the deadline: start the operations in
  *                           order of the list, send the report
  *     agent_acknowledged    the managers have a report in their log
- *     agent_routed          names, virtual IPs and ports are in force as of a turn's `confirm`
+ *     agent_routed          names, virtual IPs and ports are in force as of a pass's `confirm`
  *     agent_shut_down       before the host goes down
  *
  * A task's operations are strictly one after the other, except for AGENT_IMAGE_PREPULL; those of different
@@ -150,11 +150,11 @@ bool agent_may_depart(const struct agent *a, mono_ns waited);
  * its exit code, and starts nothing any more. Cannot be undone. */
 void agent_shut_down(struct agent *a);
 
-/* For a driver that closes before the next turn, or before the next report is due: what the managers have not
+/* For a driver that closes before the next pass, or before the next report is due: what the managers have not
  * yet been told of a shutdown. NULL: nothing. Borrowed until the next call of any function here. */
 const struct report *agent_last_report(struct agent *a);
 
-/* When memory runs out, the rest of the turn is tried again at an early deadline. */
-void agent_turn(struct agent *a, mono_ns now, wall_ns wall, struct agent_output *out);
+/* When memory runs out, the rest of the pass is tried again at an early deadline. */
+void agent_pass(struct agent *a, mono_ns now, wall_ns wall, struct agent_output *out);
 
 #endif /* NODE_AGENT_AGENT_H */

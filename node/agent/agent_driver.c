@@ -139,28 +139,28 @@ static void start_noted(struct agent_driver *d, const struct agent_operation *op
     work_end();
 }
 
-static void turn(struct agent_driver *d)
+static void run_pass(struct agent_driver *d)
 {
-    mono_ns listen_at = listen_turn(d, uv_hrtime());
-    mono_ns load_at = load_turn(d, uv_hrtime());
+    mono_ns listen_at = listen_pass(d, uv_hrtime());
+    mono_ns load_at = load_pass(d, uv_hrtime());
     struct agent_output out;
     mono_ns stop_at, publish_at;
 
     d->awake = false;
-    agent_turn(d->agent, uv_hrtime(), clock_wall(), &out);
+    agent_pass(d->agent, uv_hrtime(), clock_wall(), &out);
     out.deadline_ns = MIN(out.deadline_ns, load_at);
     if (out.report != NULL)
         send_report(d, out.report);
     for (size_t i = 0; i < out.operations.count; i++)
         start_noted(d, &out.operations.items[i]);
-    stop_at = stop_turn(d, uv_hrtime());
+    stop_at = stop_pass(d, uv_hrtime());
     out.deadline_ns = MIN(out.deadline_ns, stop_at);
-    publish_at = publish_turn(d, uv_hrtime());
+    publish_at = publish_pass(d, uv_hrtime());
     out.deadline_ns = MIN(out.deadline_ns, publish_at);
     if (out.confirm != 0)
         confirm(d, out.confirm);
     settle(d);
-    /* Operations that completed while they were started need another turn: nothing else would wake
+    /* Operations that completed while they were started need another pass: nothing else would wake
      * the loop. */
     set_deadline(d, d->awake ? 0 : MIN(out.deadline_ns, listen_at));
 }
@@ -177,7 +177,7 @@ static void on_pump(uv_prepare_t *pump)
     }
     if (d->row_changed && start_writing(d) == 0)
         return;
-    turn(d);
+    run_pass(d);
 }
 
 /* --- Inputs */
@@ -430,7 +430,7 @@ void agent_driver_close(struct agent_driver *d, void (*on_closed)(void *ctx), vo
 
     if (last != NULL)
         send_report(d, last);
-    (void)stop_turn(d, MONO_NEVER); /* sends the signals that wait */
+    (void)stop_pass(d, MONO_NEVER); /* sends the signals that wait */
     while ((link = list_pop_front(&d->operations)) != NULL)
         CONTAINER_OF(link, struct driver_operation, link)->driver = NULL;
     listen_clear(d);

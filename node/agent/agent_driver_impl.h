@@ -27,7 +27,7 @@ struct agent_driver {
     uv_prepare_t pump;
     uv_timer_t timer;
     int open_handles;
-    bool awake; /* something happened since the last turn */
+    bool awake; /* something happened since the last pass */
     enum agent_phase phase;
     bool settled;             /* overlay and services have removed what no row needs */
     struct list operations;   /* struct driver_operation.link: in progress */
@@ -95,25 +95,25 @@ void operation_report(struct agent_driver *d, const struct driver_operation *op,
 void operation_progress(void *owner, const struct pull_progress *p);
 
 /* A container of the task has started. True: it counts as running only after an AGENT_HEALTHY, which comes
- * from listen_turn. */
+ * from listen_pass. */
 bool listen_await(struct agent_driver *d, const struct task *task, unsigned number,
                   const struct container_info *info);
-mono_ns listen_turn(struct agent_driver *d, mono_ns now); /* when it is due again */
+mono_ns listen_pass(struct agent_driver *d, mono_ns now); /* when it is due again */
 void listen_clear(struct agent_driver *d);
 
 /* The load of tasks that are autoscaled. */
 void load_note(struct agent_driver *d, const struct assign *rows);
-mono_ns load_turn(struct agent_driver *d, mono_ns now); /* when it is due again */
+mono_ns load_pass(struct agent_driver *d, mono_ns now); /* when it is due again */
 void load_close(struct agent_driver *d);
 
-/* The container is stopped by the next stop_turn or a later one, which returns when it is due again. */
+/* The container is stopped by the next stop_pass or a later one, which returns when it is due again. */
 void stop_begin(struct driver_operation *op, mono_ns now);
-mono_ns stop_turn(struct agent_driver *d, mono_ns now);
+mono_ns stop_pass(struct agent_driver *d, mono_ns now);
 
 /* Which published ports go to the overlay. The decision comes before the assignment is saved. */
 NODISCARD int publish_loaded(struct agent_driver *d, mono_ns now); /* -ENOMEM */
 NODISCARD int publish_decide(struct agent_driver *d, mono_ns now); /* -ENOMEM */
-mono_ns publish_turn(struct agent_driver *d, mono_ns now);         /* when it is due again */
+mono_ns publish_pass(struct agent_driver *d, mono_ns now);         /* when it is due again */
 struct port_wish publish_wish_of_service(const struct service_record *s, const struct port *port);
 struct port_wish publish_wish_of_task(const struct task *t, const struct port *port);
 

@@ -67,7 +67,7 @@ static bool is_over(struct agent_driver *d, struct listen_wait *w, mono_ns now)
     return now >= w->since + LISTEN_WAIT_NS || listens(d, &w->task_id);
 }
 
-mono_ns listen_turn(struct agent_driver *d, mono_ns now)
+mono_ns listen_pass(struct agent_driver *d, mono_ns now)
 {
     mono_ns next = MONO_NEVER;
 

@@ -72,7 +72,7 @@ void load_note(struct agent_driver *d, const struct assign *rows)
             d->load_at = mono_after(uv_hrtime(), LOAD_INTERVAL_NS);
 }
 
-mono_ns load_turn(struct agent_driver *d, mono_ns now)
+mono_ns load_pass(struct agent_driver *d, mono_ns now)
 {
     if (now < d->load_at)
         return d->load_at;

@@ -206,7 +206,7 @@ static bool reopen_task(struct agent_driver *d, const struct task *t)
     return true;
 }
 
-mono_ns publish_turn(struct agent_driver *d, mono_ns now)
+mono_ns publish_pass(struct agent_driver *d, mono_ns now)
 {
     bool are_open = true;
 

@@ -54,7 +54,7 @@ int agent_driver_refusals(const struct agent_driver *d, struct service_problem_l
         struct service_problem *p;
 
         if (row == NULL)
-            continue; /* the next turn removes it */
+            continue; /* the next pass removes it */
         p = LIST_ADD(out);
         if (p == NULL || str_set(&p->message, d->refusals.items[i].value) < 0)
             return -ENOMEM;

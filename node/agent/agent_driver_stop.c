@@ -44,7 +44,7 @@ void stop_begin(struct driver_operation *op, mono_ns now)
     op->signal_by = mono_after(now, ACCEPT_WAIT_NS);
 }
 
-mono_ns stop_turn(struct agent_driver *d, mono_ns now)
+mono_ns stop_pass(struct agent_driver *d, mono_ns now)
 {
     mono_ns next = MONO_NEVER;
 

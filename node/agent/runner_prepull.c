@@ -37,7 +37,7 @@ uint64_t runner_prepull_follow(struct runner *tr)
     drop_answer(tr);
     if (command != NULL)
         tr->status.prepull =
-            calloc(1, sizeof(*tr->status.prepull)); /* without memory: in a later turn */
+            calloc(1, sizeof(*tr->status.prepull)); /* without memory: in a later pass */
     if (tr->status.prepull != NULL)
         tr->status.prepull->spec_version = command->spec_version;
     tr->prepull = (struct runner_prepull){ .has_command = tr->status.prepull != NULL };

@@ -10,11 +10,11 @@
  *                                         term; control_stop when it loses leadership
  *     control_changed                     after every store_apply; control_reset after a restore
  *     control_heard, control_reported     liveness of nodes; reports of their agents
- *     control_turn                        after any of these calls, or at the deadline:
+ *     control_pass                        after any of these calls, or at the deadline:
  *                                         propose the plan, then
- *     control_planned                     its outcome; until then turns make no further plan
+ *     control_planned                     its outcome; until then passes make no further plan
  *
- * Users' requests do not wait for turns: admit.h makes a transaction of each, which is proposed at
+ * Users' requests do not wait for passes: admit.h makes a transaction of each, which is proposed at
  * once.
  *
  * Pure: randomness is a seed, clocks are arguments. Not thread-safe. */
@@ -49,7 +49,7 @@ enum control_hearing {
     CONTROL_LEFT,        /* it announced that it stops */
 };
 
-/* The result of a turn. The caller frees `plan` (transaction_type). */
+/* The result of a reconcile pass. The caller frees `plan` (transaction_type). */
 struct control_output {
     struct transaction plan; /* without changes: nothing to propose */
     mono_ns deadline_ns;     /* call again then at the latest */
@@ -72,23 +72,23 @@ void control_heard(struct control *c, const struct id *node, enum control_hearin
 NODISCARD int control_reported(struct control *c, const struct id *node, const struct report *r,
                                struct control_time now);
 
-/* The load of a node's tasks, for autoscaling. No turn is due because of it. */
+/* The load of a node's tasks, for autoscaling. No pass is due because of it. */
 void control_measured(struct control *c, const struct store *s, const struct id *node,
                       const struct task_load_list *loads, struct control_time now);
 
 /* Every node that is ready routes by the store as of entry `index`, or later: names, virtual IPs and
- * ports. True: a turn is due because of it. */
+ * ports. True: a pass is due because of it. */
 bool control_routed(struct control *c, uint64_t index);
-/* How to ask the same of one node, during a turn. */
+/* How to ask the same of one node, during a pass. */
 void control_set_routed_by(struct control *c,
                            uint64_t (*routed_by)(void *ctx, const struct id *node), void *ctx);
 
 /* Makes at most one plan.  -ENOMEM: nothing was decided, try again */
-NODISCARD int control_turn(struct control *c, const struct store *s, struct control_time now,
+NODISCARD int control_pass(struct control *c, const struct store *s, struct control_time now,
                            struct control_output *out);
 
 /* The plan's outcome: 0, or why it was not applied (ERR_STALE, ERR_UNKNOWN_OUTCOME, ..); then the
- * next turn computes it again. */
+ * next pass computes it again. */
 void control_planned(struct control *c, int err);
 
 /* The highest report sequence of a node that is in the log: what an ACK says. */

@@ -7,7 +7,7 @@
 #include "node/maintenance/impl.h"
 #include "node/manager/manager.h"
 
-#define TURN_MS      250
+#define PASS_MS      250
 #define HAND_OVER_NS (2 * NS_PER_S) /* between attempts */
 
 /* At most one for each node. */
@@ -22,7 +22,7 @@ static void on_answer(void *owner, const struct id *node, int err, void *answer)
     struct question *q = owner;
     struct upgrade_agent *m = q->owner;
 
-    if (err == 0) /* otherwise the next turn asks again */
+    if (err == 0) /* otherwise the next pass asks again */
         coordinator_heard(&m->coordinator, node, answer, uv_hrtime());
     list_remove(&q->link);
     free(q);
@@ -72,7 +72,7 @@ static void on_proposed(void *owner, UNUSED int err, UNUSED const struct fault *
 {
     struct upgrade_agent *m = owner;
 
-    m->is_proposing = false; /* after an error the next turn decides again */
+    m->is_proposing = false; /* after an error the next pass decides again */
     upgrade_agent_release(m);
 }
 
@@ -87,7 +87,7 @@ static struct manager *leading_manager(const struct upgrade_agent *m)
     return maintenance_in_progress(manager_store(manager)) == NULL ? NULL : manager;
 }
 
-static void turn(struct upgrade_agent *m, struct manager *manager)
+static void run_pass(struct upgrade_agent *m, struct manager *manager)
 {
     const struct coordinator_host host = { .self = *member_node_id(m->member),
                                            .now = uv_hrtime(),
@@ -101,7 +101,7 @@ static void turn(struct upgrade_agent *m, struct manager *manager)
     struct admit a;
 
     manager_admit(manager, &a, &t, &why);
-    if (coordinator_turn(&m->coordinator, &host, &a) < 0) {
+    if (coordinator_pass(&m->coordinator, &host, &a) < 0) {
         log_warn_limited("turn", "maintenance", "cannot take the next step: %s", why.text);
     } else if (t.changes.count > 0) {
         m->is_proposing = true;
@@ -120,12 +120,12 @@ static void on_timer(uv_timer_t *timer)
         (void)uv_timer_stop(timer); /* cannot fail */
         coordinator_deinit(&m->coordinator);
     } else if (!m->is_proposing) {
-        turn(m, manager);
+        run_pass(m, manager);
     }
 }
 
 void upgrade_agent_tick(struct upgrade_agent *m)
 {
     if (!uv_is_active((uv_handle_t *)&m->timer) && leading_manager(m) != NULL)
-        (void)uv_timer_start(&m->timer, on_timer, 0, TURN_MS); /* an open handle */
+        (void)uv_timer_start(&m->timer, on_timer, 0, PASS_MS); /* an open handle */
 }

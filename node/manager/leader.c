@@ -105,7 +105,7 @@ void manager_hand_over(struct manager *m)
         raft_driver_transfer(m->raft, 0);
 }
 
-/* --- One turn */
+/* --- One reconcile pass */
 
 static void acknowledge(struct manager *m, const struct id *node, uint64_t sequence)
 {
@@ -129,7 +129,7 @@ static void on_planned(void *owner, int err, const struct fault *why)
     manager_wake(m);
 }
 
-static void turn_control(struct manager *m, mono_ns *deadline)
+static void run_control(struct manager *m, mono_ns *deadline)
 {
     struct control_output out;
     struct id node;
@@ -137,7 +137,7 @@ static void turn_control(struct manager *m, mono_ns *deadline)
 
     if (m->planning)
         return;
-    if (control_turn(m->control, m->store, manager_now(), &out) < 0) {
+    if (control_pass(m->control, m->store, manager_now(), &out) < 0) {
         *deadline = MIN(*deadline, mono_after(uv_hrtime(), MEMORY_RETRY_NS));
         return;
     }
@@ -153,25 +153,25 @@ static void turn_control(struct manager *m, mono_ns *deadline)
 }
 
 /* Nodes that have caught up may let tasks stop, or others count as started. */
-static void turn_routing(struct manager *m, mono_ns *deadline)
+static void run_routing(struct manager *m, mono_ns *deadline)
 {
     if (control_routed(m->control, dispatcher_routed(m->dispatcher, m->store)))
         *deadline = 0;
 }
 
-static void turn_following(struct manager *m, mono_ns *deadline)
+static void run_following(struct manager *m, mono_ns *deadline)
 {
     if (dispatcher_follow(m->dispatcher, m->store) == 1)
         *deadline = 0;
 }
 
-static void turn_dispatcher(struct manager *m, mono_ns *deadline)
+static void run_dispatcher(struct manager *m, mono_ns *deadline)
 {
     struct dispatcher_output out;
     size_t asked = 0;
 
-    if (uv_hrtime() >= m->pace.next_turn) {
-        if (dispatcher_turn(m->dispatcher, m->store, &out) < 0) {
+    if (uv_hrtime() >= m->pace.next_pass) {
+        if (dispatcher_pass(m->dispatcher, m->store, &out) < 0) {
             *deadline = MIN(*deadline, mono_after(uv_hrtime(), MEMORY_RETRY_NS));
             return;
         }
@@ -185,10 +185,10 @@ static void turn_dispatcher(struct manager *m, mono_ns *deadline)
         dispatcher_output_deinit(&out);
         dispatcher_pace_sent(&m->pace, asked, uv_hrtime());
     } else {
-        turn_following(m, deadline);
+        run_following(m, deadline);
     }
     if (dispatcher_is_due(m->dispatcher))
-        *deadline = MIN(*deadline, m->pace.next_turn);
+        *deadline = MIN(*deadline, m->pace.next_pass);
     else if (dispatcher_awaits_queues(m->dispatcher))
         *deadline = MIN(*deadline, mono_after(uv_hrtime(), QUEUES_POLL_NS));
 }
@@ -210,7 +210,7 @@ static void on_changed_members(void *owner, int err, raft_index index, int apply
     manager_wake(m);
 }
 
-static void turn_members(struct manager *m, mono_ns *deadline)
+static void run_members(struct manager *m, mono_ns *deadline)
 {
     struct raft_conf_op op;
 
@@ -250,12 +250,12 @@ void leader_on_pump(uv_prepare_t *pump)
         return;
     m->awake = false;
     if (m->leading) {
-        turn_control(m, &deadline);
-        turn_dispatcher(m, &deadline);
-        turn_routing(m, &deadline);
-        turn_members(m, &deadline);
+        run_control(m, &deadline);
+        run_dispatcher(m, &deadline);
+        run_routing(m, &deadline);
+        run_members(m, &deadline);
     } else {
-        turn_following(m, &deadline);
+        run_following(m, &deadline);
     }
     now = uv_hrtime();
     if (deadline != MONO_NEVER)

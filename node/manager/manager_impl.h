@@ -82,7 +82,7 @@ void request_propose_plan(struct manager *m, struct transaction *t, manager_done
 void request_on_forwarded(void *ctx, struct forward_request *request, struct slice bytes);
 void request_give_up(struct manager *m); /* answers requests that wait for a leader */
 
-/* leader.c: gaining and losing leadership; the leader's turn */
+/* leader.c: gaining and losing leadership; the leader's pass */
 void leader_on_role(void *ctx, const struct raft_status *status);
 void leader_on_pump(uv_prepare_t *pump);
 

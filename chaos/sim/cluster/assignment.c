@@ -89,7 +89,7 @@ static void request_all(struct dispatcher *d, const struct store *s, const struc
     while (dispatcher_is_due(d)) {
         struct dispatcher_output frames;
 
-        CHECK(dispatcher_turn(d, s, &frames) == 0);
+        CHECK(dispatcher_pass(d, s, &frames) == 0);
         for (size_t i = 0; i < frames.count; i++) {
             struct dispatch frame;
 

@@ -15,7 +15,7 @@
 #include "node/store/survey.h"
 #include "overlaynet/address/ipam.h"
 
-#define REBUILT_TASKS_MAX 8192 /* in one turn */
+#define REBUILT_TASKS_MAX 8192 /* in one pass */
 
 struct allocator {
     struct ipam *ipam; /* NULL: leadership has just begun */

@@ -15,12 +15,12 @@ void allocator_free(struct allocator *a);
 
 /* Leadership begins. */
 void allocator_start(struct allocator *a);
-/* The next turns rebuild the leases from the store. Addresses released lately stay last in line. */
+/* The next passes rebuild the leases from the store. Addresses released lately stay last in line. */
 void allocator_reset(struct allocator *a);
 /* Releases the addresses of what has stopped or is gone. */
 void allocator_changed(struct allocator *a, const struct store_changes *changes);
-/* Before the other functions, each turn. False: it is still rebuilding the leases, or p->err says why it
- * cannot; nothing may be allocated in this turn. */
+/* Before the other functions, each pass. False: it is still rebuilding the leases, or p->err says why it
+ * cannot; nothing may be allocated in this pass. */
 bool allocator_begin(struct allocator *a, struct plan *p);
 
 /* Gives networks their VNI and subnets, and nodes their addresses on ingress networks. */

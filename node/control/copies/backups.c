@@ -230,7 +230,7 @@ static void reported(struct plan *p, struct volume *v, const struct copy_report 
     }
 }
 
-/* --- Turns */
+/* --- Reconcile passes */
 
 static int decide(struct plan *p, const struct volume *v, struct fault *why)
 {

@@ -1,5 +1,5 @@
 /* Steps moves (move.c), standby copies (standby.c) and backups (backups.c), each a struct machine
- * that holds only its decisions. In each turn a machine says whether its volumes stay in their phase,
+ * that holds only its decisions. In each pass a machine says whether its volumes stay in their phase,
  * enter another or fail, and this file edits them. Entering a phase is what issues its commands.
  *
  * Invariants:
@@ -153,9 +153,9 @@ void copies_reported(struct plan *p, const struct id *node, const struct copy_re
         machine->reported(p, v, r, why.text);
 }
 
-/* --- Turns */
+/* --- Reconcile passes */
 
-/* Forgets the leftover of a removed node, one in each turn: the change brings another turn. A node that is
+/* Forgets the leftover of a removed node, one in each pass: the change brings another pass. A node that is
  * away has not yet deleted its copy, and keeps it if the holder's data is gone: it may be the last one. */
 static void follow_leftovers(struct plan *p, const struct volume *seen)
 {

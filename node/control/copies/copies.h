@@ -19,7 +19,7 @@ NODISCARD int failover_request(struct plan *p, const struct volume *v, struct id
 NODISCARD int standby_request(struct plan *p, const struct volume *v, const struct node *on,
                               int64_t interval, struct fault *why);
 
-/* --- Turns */
+/* --- Reconcile passes */
 
 void copies_reported(struct plan *p, const struct id *node, const struct copy_report *r);
 

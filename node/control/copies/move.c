@@ -282,7 +282,7 @@ static void enter(struct plan *p, struct volume *v, int phase)
     copy_enter(p, &v->move->copy, (enum copy_phase)phase);
     if (phase == PHASE_STOPPING)
         v->move->paused_at = p->now.wall;
-    (void)is_overdue(p, v->move); /* requests a turn for the end of the new phase */
+    (void)is_overdue(p, v->move); /* requests a pass for the end of the new phase */
 }
 
 /* A move stops only the tasks that have the claim. Any other task would go on writing at the source. */

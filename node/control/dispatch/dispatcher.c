@@ -13,8 +13,8 @@
 #include "node/control/dispatch/rows.h"
 
 #define AGENTS_MAX     16384
-#define TURN_ROWS_MAX  4096       /* that a turn derives: some 20 ms */
-#define TURN_BYTES_MAX (8 * MIB)  /* that it writes, and that links then encrypt */
+#define PASS_ROWS_MAX  4096       /* that a pass derives: some 20 ms */
+#define PASS_BYTES_MAX (8 * MIB)  /* that it writes, and that links then encrypt */
 #define QUEUES_LEN     (48 * MIB) /* divided among the nodes that are behind, ... */
 #define QUEUE_LEN_MIN  (16 * KIB) /* ... but at least this for each */
 
@@ -23,7 +23,7 @@ struct dispatcher {
     struct shared_rows shared;
     dispatcher_queued queued;
     void *queues;
-    struct id resume;  /* the first node that the last turn left out */
+    struct id resume;  /* the first node that the last pass left out */
     size_t queued_len; /* in all queues after it */
     size_t behind;     /* nodes that it left with rows to be sent */
     uint64_t derived;  /* entry that the assignments were derived from last */
@@ -226,7 +226,7 @@ static void note_change(struct dispatcher *d, const struct store_change *c)
         note_volume(d, object_volume(c->before));
         note_volume(d, object_volume(c->after));
         if (backup_job_ended(object_volume(c->before), object_volume(c->after)))
-            d->dirty = true; /* only a whole pass takes its secrets back */
+            d->dirty = true; /* only a whole scan takes its secrets back */
         break;
     case OBJECT_REMOVAL:
     case OBJECT_STACK:
@@ -261,7 +261,7 @@ void dispatcher_reachable(struct dispatcher *d, const struct id *node, enum cont
     d->is_due = d->is_due || !shared_is_current(&d->shared);
 }
 
-/* --- Turns */
+/* --- Reconcile passes */
 
 bool dispatcher_is_due(const struct dispatcher *d)
 {
@@ -285,7 +285,7 @@ static int update_shared(struct dispatcher *d, const struct store *s, size_t *bu
 
 int dispatcher_follow(struct dispatcher *d, const struct store *s)
 {
-    size_t budget = TURN_ROWS_MAX;
+    size_t budget = PASS_ROWS_MAX;
 
     return update_shared(d, s, &budget);
 }
@@ -295,16 +295,17 @@ static size_t queued_for(const struct dispatcher *d, const struct feed *f)
     return d->queued == NULL || !f->connected ? 0 : d->queued(d->queues, &f->node);
 }
 
-static int turn_feed(struct dispatcher *d, struct feed *f, struct feed_turn *turn, size_t queue_len)
+static int serve_feed(struct dispatcher *d, struct feed *f, struct feed_pass *pass,
+                      size_t queue_len)
 {
-    size_t before = turn->bytes;
+    size_t before = pass->bytes;
     int rc = 0;
 
     if (!feed_is_due(f, &d->shared)) {
-        f->derived = store_applied(turn->store);
+        f->derived = store_applied(pass->store);
         return 0;
     }
-    if (turn->rows >= TURN_ROWS_MAX || turn->bytes >= TURN_BYTES_MAX) {
+    if (pass->rows >= PASS_ROWS_MAX || pass->bytes >= PASS_BYTES_MAX) {
         if (id_is_none(&d->resume))
             d->resume = f->node;
         d->behind++;
@@ -312,15 +313,15 @@ static int turn_feed(struct dispatcher *d, struct feed *f, struct feed_turn *tur
     }
     f->queued = queued_for(d, f);
     if (f->queued < queue_len)
-        rc = feed_serve(f, turn, queue_len - f->queued);
-    f->queued += turn->bytes - before;
+        rc = feed_serve(f, pass, queue_len - f->queued);
+    f->queued += pass->bytes - before;
     d->awaits_queues = d->awaits_queues || feed_is_due(f, &d->shared);
     d->behind += feed_is_due(f, &d->shared);
     return rc;
 }
 
-/* Begins where the last turn ran out of time, so that no node waits for ever. */
-static int turn_feeds(struct dispatcher *d, struct feed_turn *turn)
+/* Begins where the last pass ran out of time, so that no node waits for ever. */
+static int serve_feeds(struct dispatcher *d, struct feed_pass *pass)
 {
     const struct omap_node *n = omap_lower_bound(&d->feeds, id_slice(&d->resume));
     size_t share = d->queued_len >= QUEUES_LEN ? 0 : QUEUES_LEN / (d->behind + 1);
@@ -342,16 +343,16 @@ static int turn_feeds(struct dispatcher *d, struct feed_turn *turn)
         if (f->queued > 0)
             f->queued = queued_for(d, f);
         if (f->connected)
-            rc = turn_feed(d, f, turn, queue_len);
+            rc = serve_feed(d, f, pass, queue_len);
         d->queued_len += f->queued;
     }
     return rc;
 }
 
-int dispatcher_turn(struct dispatcher *d, const struct store *s, struct dispatcher_output *out)
+int dispatcher_pass(struct dispatcher *d, const struct store *s, struct dispatcher_output *out)
 {
-    struct feed_turn turn = { .store = s, .shared = &d->shared, .out = out };
-    size_t budget = TURN_ROWS_MAX;
+    struct feed_pass pass = { .store = s, .shared = &d->shared, .out = out };
+    size_t budget = PASS_ROWS_MAX;
     int rc;
 
     *out = (struct dispatcher_output){ 0 };
@@ -362,10 +363,10 @@ int dispatcher_turn(struct dispatcher *d, const struct store *s, struct dispatch
         return MIN(rc, 0);
     out->refusal = d->shared.refusal;
     d->shared.refusal.text[0] = '\0';
-    turn.rows = (TURN_ROWS_MAX - budget) / 2; /* feeds get their share of every turn */
-    buf_init(&turn.frame, FRAME_LEN_MAX);
-    rc = turn_feeds(d, &turn);
-    buf_deinit(&turn.frame);
+    pass.rows = (PASS_ROWS_MAX - budget) / 2; /* feeds get their share of every pass */
+    buf_init(&pass.frame, FRAME_LEN_MAX);
+    rc = serve_feeds(d, &pass);
+    buf_deinit(&pass.frame);
     if (rc < 0) { /* nothing is sent now: next time everything is */
         for (const struct omap_node *n = omap_first(&d->feeds); n != NULL; n = omap_next(n))
             feed_forget(omap_value(n));

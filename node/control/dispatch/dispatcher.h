@@ -5,7 +5,7 @@
  * what each node has (feed.h) and sends only differences. A node continues from the version that it
  * holds, also from another leader's: docs/formats/dispatch.md.
  *
- * Pure, like control.h. Every manager passes it the store's changes. The leader takes turns; the others
+ * Pure, like control.h. Every manager passes it the store's changes. The leader runs passes; the others
  * call dispatcher_follow(). */
 #ifndef NODE_CONTROL_DISPATCH_DISPATCHER_H
 #define NODE_CONTROL_DISPATCH_DISPATCHER_H
@@ -35,7 +35,7 @@ typedef size_t (*dispatcher_queued)(void *ctx, const struct id *node);
 NODISCARD int dispatcher_new(struct dispatcher **out); /* -ENOMEM */
 void dispatcher_free(struct dispatcher *d);
 
-/* Without it, frames count as gone once a turn has returned them. */
+/* Without it, frames count as gone once a pass has returned them. */
 void dispatcher_set_queues(struct dispatcher *d, dispatcher_queued queued, void *ctx);
 
 /* The leader is listed as a manager even after a demotion. */
@@ -63,17 +63,17 @@ bool dispatcher_confirmed(struct dispatcher *d, const struct id *node, uint64_t 
 uint64_t dispatcher_routed(const struct dispatcher *d, const struct store *s);
 uint64_t dispatcher_routed_by(const struct dispatcher *d, const struct id *node); /* by that one */
 
-/* Whether a turn has work to do now, and whether it will have when queues have become shorter. */
+/* Whether a pass has work to do now, and whether it will have when queues have become shorter. */
 bool dispatcher_is_due(const struct dispatcher *d);
 bool dispatcher_awaits_queues(const struct dispatcher *d);
 
-/* The part of a turn that sends nothing, as short as a turn. 1: there is more to do.  -ENOMEM */
+/* The part of a pass that sends nothing, as short as a pass. 1: there is more to do.  -ENOMEM */
 NODISCARD int dispatcher_follow(struct dispatcher *d, const struct store *s);
 
-/* The frames to send now. A turn is short, because Raft's heartbeats wait for it, and what waits in all
- * queues is limited: the rest is left for later turns. The caller frees with dispatcher_output_deinit.
+/* The frames to send now. A pass is short, because Raft's heartbeats wait for it, and what waits in all
+ * queues is limited: the rest is left for later passes. The caller frees with dispatcher_output_deinit.
  *   -ENOMEM: try again */
-NODISCARD int dispatcher_turn(struct dispatcher *d, const struct store *s,
+NODISCARD int dispatcher_pass(struct dispatcher *d, const struct store *s,
                               struct dispatcher_output *out);
 void dispatcher_output_deinit(struct dispatcher_output *out);
 

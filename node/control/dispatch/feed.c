@@ -19,12 +19,12 @@
 /* An own row that the node has. */
 struct sent_row {
     uint64_t hash;
-    uint64_t seen; /* the pass that still had it */
+    uint64_t seen; /* the scan that still had it */
 };
 
-struct pass {
+struct scan {
     struct feed *feed;
-    struct feed_turn *turn;
+    struct feed_pass *pass;
     struct derivation rows;
     struct frames frames;
 };
@@ -137,17 +137,17 @@ static int join(struct feed *f, const struct shared_rows *shared, struct id topi
 
 /* Makes the feed join and leave the topics of networks, as the node's tasks and containers have
  * joined and left those networks. */
-static int update_topics(struct feed *f, const struct feed_turn *turn)
+static int update_topics(struct feed *f, const struct feed_pass *pass)
 {
     int rc;
 
     omap_deinit(&f->networks);
-    rc = dispatcher_networks(turn->store, &f->node, &f->networks);
+    rc = dispatcher_networks(pass->store, &f->node, &f->networks);
     if (rc == 0)
-        rc = join(f, turn->shared, peers_topic);
+        rc = join(f, pass->shared, peers_topic);
     for (const struct omap_node *n = omap_first(&f->networks); n != NULL && rc == 0;
          n = omap_next(n))
-        rc = join(f, turn->shared, omap_key_id(n));
+        rc = join(f, pass->shared, omap_key_id(n));
     for (const struct omap_node *n = omap_first(&f->positions); n != NULL; n = omap_next(n)) {
         struct shared_position *at = omap_value(n);
         bool is_leaving = omap_key(n).len > 0 && omap_get(&f->networks, omap_key(n)) == NULL;
@@ -182,26 +182,26 @@ static bool is_lost(const struct feed *f, const struct shared_rows *shared)
     return f->is_resuming && holds_other_network(f);
 }
 
-static int prepare(struct feed *f, const struct feed_turn *turn)
+static int prepare(struct feed *f, const struct feed_pass *pass)
 {
     int rc = 0;
 
-    if (f->version > store_applied(turn->store)) { /* of a log that was replaced by a backup */
+    if (f->version > store_applied(pass->store)) { /* of a log that was replaced by a backup */
         feed_forget(f);
         f->confirmed = 0;
     }
     if (f->needs_topics)
-        rc = update_topics(f, turn);
-    if (rc == 0 && is_lost(f, turn->shared)) {
+        rc = update_topics(f, pass);
+    if (rc == 0 && is_lost(f, pass->shared)) {
         feed_forget(f);
-        rc = update_topics(f, turn);
+        rc = update_topics(f, pass);
     }
     f->is_resuming = false;
     return rc;
 }
 
 /* False: there is more than the frames had room for. */
-static bool send_shared(struct pass *p)
+static bool send_shared(struct scan *p)
 {
     struct feed *f = p->feed;
     size_t before = p->frames.len;
@@ -212,7 +212,7 @@ static bool send_shared(struct pass *p)
         struct id topic = topic_at(n);
 
         n = omap_next(n);
-        is_done = shared_read(p->turn->shared, &topic, at, &p->frames);
+        is_done = shared_read(p->pass->shared, &topic, at, &p->frames);
         if (is_done && at->is_leaving)
             free(omap_remove(&f->positions, id_slice(&topic)));
     }
@@ -222,7 +222,7 @@ static bool send_shared(struct pass *p)
 
 /* --- Own rows */
 
-static bool send_row(struct pass *p, const struct assigned *row)
+static bool send_row(struct scan *p, const struct assigned *row)
 {
     if (strncmp(row->key, "port/", 5) == 0 ||
         (row->task != NULL && allow_concerns(&row->task->labels)))
@@ -233,7 +233,7 @@ static bool send_row(struct pass *p, const struct assigned *row)
 /* Sends the row if the node has another one or none. */
 static void offer(void *ctx, const struct assigned *row)
 {
-    struct pass *p = ctx;
+    struct scan *p = ctx;
     struct sent_row *sent = row == NULL ? NULL : omap_get(&p->feed->sent, slice_of_str(row->key));
     uint64_t hash;
 
@@ -241,25 +241,25 @@ static void offer(void *ctx, const struct assigned *row)
         p->frames.err = -ENOMEM;
         return;
     }
-    if (sent != NULL && sent->seen == p->feed->pass)
+    if (sent != NULL && sent->seen == p->feed->scan)
         return;
-    p->turn->rows++;
+    p->pass->rows++;
     hash = assigned_hash(row);
     if (sent != NULL)
-        sent->seen = p->feed->pass;
+        sent->seen = p->feed->scan;
     if ((sent != NULL && sent->hash == hash) || !send_row(p, row))
         return;
     sent = omap_open_record(&p->feed->sent, slice_of_str(row->key), sizeof(*sent));
     if (sent == NULL)
         p->frames.err = -ENOMEM;
     else
-        *sent = (struct sent_row){ .hash = hash, .seen = p->feed->pass };
+        *sent = (struct sent_row){ .hash = hash, .seen = p->feed->scan };
 }
 
-/* Rows that this pass did not offer are gone. */
+/* Rows that this scan did not offer are gone. */
 static void withdraw(void *ctx, const char *prefix)
 {
-    struct pass *p = ctx;
+    struct scan *p = ctx;
     const struct omap_node *n = omap_lower_bound(&p->feed->sent, slice_of_str(prefix));
 
     while (n != NULL && omap_has_prefix(n, slice_of_str(prefix))) {
@@ -268,16 +268,16 @@ static void withdraw(void *ctx, const char *prefix)
         char text[DISPATCHER_KEY_MAX];
 
         n = omap_next(n);
-        if (sent->seen == p->feed->pass)
+        if (sent->seen == p->feed->scan)
             continue;
-        p->turn->rows++;
+        p->pass->rows++;
         (void)snprintf(text, sizeof(text), "%.*s", (int)key.len, (const char *)key.ptr);
         (void)send_row(p, &(struct assigned){ .key = text, .gone = true }); /* the key is valid */
         free(omap_remove(&p->feed->sent, slice_of_str(text)));
     }
 }
 
-static void send_own(struct pass *p)
+static void send_own(struct scan *p)
 {
     struct feed *f = p->feed;
 
@@ -305,14 +305,14 @@ static uint64_t sum_of_rows(const struct feed *f, const struct shared_rows *shar
     return sum;
 }
 
-static int end_version(struct pass *p)
+static int end_version(struct scan *p)
 {
     struct feed *f = p->feed;
     struct assign *head = &p->frames.head;
-    uint64_t sum = f->needs_sum ? sum_of_rows(f, p->turn->shared) : 0;
+    uint64_t sum = f->needs_sum ? sum_of_rows(f, p->pass->shared) : 0;
     int rc;
 
-    f->serial = p->turn->shared->serial;
+    f->serial = p->pass->shared->serial;
     f->derived = head->version;
     if (p->frames.open->len == 0 && head->part == 0 && !f->needs_sum)
         return p->frames.err; /* nothing differs */
@@ -329,32 +329,32 @@ static int end_version(struct pass *p)
     return rc;
 }
 
-int feed_serve(struct feed *f, struct feed_turn *turn, size_t room)
+int feed_serve(struct feed *f, struct feed_pass *pass, size_t room)
 {
-    int rc = prepare(f, turn);
-    struct pass p = { .feed = f,
-                      .turn = turn,
-                      .rows = { .store = turn->store,
-                                .unreachable = &turn->shared->unreachable,
+    int rc = prepare(f, pass);
+    struct scan p = { .feed = f,
+                      .pass = pass,
+                      .rows = { .store = pass->store,
+                                .unreachable = &pass->shared->unreachable,
                                 .node = &f->node,
                                 .networks = &f->networks,
                                 .ctx = &p,
                                 .on_row = offer,
                                 .on_complete = withdraw },
                       .frames = { .node = &f->node,
-                                  .out = turn->out,
-                                  .open = &turn->frame,
+                                  .out = pass->out,
+                                  .open = &pass->frame,
                                   .head = { .base = f->version,
-                                            .version = store_applied(turn->store),
+                                            .version = store_applied(pass->store),
                                             .session = f->session,
                                             .part = f->parts },
                                   .room = f->session == 0 ? SIZE_MAX : room } };
 
     if (rc < 0)
         return rc;
-    f->pass++;
+    f->scan++;
     if (f->needs_topics)
-        turn->rows +=
+        pass->rows +=
             f->sent.count / 4; /* its tasks are visited, also those that stay as they are */
     if (f->needs_topics && f->needs_all)
         dispatcher_network_rows(&p.rows);
@@ -367,6 +367,6 @@ int feed_serve(struct feed *f, struct feed_turn *turn, size_t room)
         rc = frames_end(&p.frames);
         f->parts = p.frames.head.part;
     }
-    turn->bytes += p.frames.len;
+    pass->bytes += p.frames.len;
     return rc;
 }

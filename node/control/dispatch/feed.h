@@ -3,7 +3,7 @@
  *
  * Of the node's own rows (rows.h) a feed remembers the hashes, of the shared ones (shared.h) a position
  * in each topic. The frames of one version have its networks first, then shared rows, then the other own
- * rows: a task starts when the names that it may ask for are there. They may take several turns. */
+ * rows: a task starts when the names that it may ask for are there. They may take several passes. */
 #ifndef NODE_CONTROL_DISPATCH_FEED_H
 #define NODE_CONTROL_DISPATCH_FEED_H
 
@@ -13,7 +13,7 @@ struct feed {
     struct id node;
     bool connected;
     size_t queued;    /* bytes that wait for it, at most; the dispatcher's */
-    uint64_t session; /* 0: an agent before 0.4.0, which gets each version in one turn */
+    uint64_t session; /* 0: an agent before 0.4.0, which gets each version in one pass */
 
     struct omap sent;      /* key of an own row -> struct sent_row *, owned */
     struct omap networks;  /* ids of those that it is on */
@@ -21,7 +21,7 @@ struct feed {
     uint64_t version;      /* that it has after the last complete frames; 0: none, or unknown */
     uint64_t serial;       /* of the shared rows, then */
     uint64_t derived;      /* the last entry that changed nothing else for it */
-    uint64_t pass;
+    uint64_t scan;
 
     uint64_t last_version; /* that it was ever sent, ... */
     bool is_repeated;      /* ... and more than once: the number does not tell what it has */
@@ -40,7 +40,7 @@ struct feed {
     uint64_t asked, confirmed; /* ... of the last frame that asked for it, and as it reported */
 };
 
-struct feed_turn {
+struct feed_pass {
     const struct store *store;
     const struct shared_rows *shared; /* current */
     struct dispatcher_output *out;
@@ -60,6 +60,6 @@ bool feed_is_due(const struct feed *f, const struct shared_rows *shared);
 
 /* Writes frames with about `room` bytes of shared rows at most; it stays due if there are more.
  *   -ENOMEM: call feed_forget() */
-NODISCARD int feed_serve(struct feed *f, struct feed_turn *turn, size_t room);
+NODISCARD int feed_serve(struct feed *f, struct feed_pass *pass, size_t room);
 
 #endif /* NODE_CONTROL_DISPATCH_FEED_H */

@@ -7,7 +7,7 @@
 void dispatcher_pace_sent(struct dispatcher_pace *p, size_t nodes_asked, mono_ns now)
 {
     if (nodes_asked >= PACE_NODES_MIN)
-        *p = (struct dispatcher_pace){ .next_turn = mono_after(now, PACE_WAIT_MAX_NS),
+        *p = (struct dispatcher_pace){ .next_pass = mono_after(now, PACE_WAIT_MAX_NS),
                                        .sent_at = now,
                                        .missing = nodes_asked * 3 / 4 };
 }
@@ -15,5 +15,5 @@ void dispatcher_pace_sent(struct dispatcher_pace *p, size_t nodes_asked, mono_ns
 void dispatcher_pace_confirmed(struct dispatcher_pace *p, mono_ns now)
 {
     if (p->missing > 0 && --p->missing == 0)
-        p->next_turn = MIN(p->next_turn, mono_after(now, 3 * (now - p->sent_at)));
+        p->next_pass = MIN(p->next_pass, mono_after(now, 3 * (now - p->sent_at)));
 }

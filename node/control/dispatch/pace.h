@@ -2,7 +2,7 @@
  * makes its next pass. Pure.
  *
  * Many changes concern all nodes: a node joins, a task starts on a shared network. One frame to each
- * node for each change would cost the square of the cluster's size. So after a turn that has asked
+ * node for each change would cost the square of the cluster's size. So after a pass that has asked
  * many nodes to confirm, the next one waits four times as long as most of them took. Changes gather
  * meanwhile: the busier the nodes are, the larger the batches become. Small clusters never wait. */
 #ifndef NODE_CONTROL_DISPATCH_PACE_H
@@ -16,7 +16,7 @@
 #define PACE_WAIT_MAX_NS (2 * NS_PER_S) /* well below the time for which tasks are drained */
 
 struct dispatcher_pace { /* zeroed: no wait */
-    mono_ns next_turn;   /* at the earliest */
+    mono_ns next_pass;   /* at the earliest */
     mono_ns sent_at;
     size_t missing; /* confirmations */
 };

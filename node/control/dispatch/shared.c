@@ -20,7 +20,7 @@ struct shared_row {
     struct topic *topic;
     uint64_t serial;
     uint64_t hash; /* 0 if it is gone */
-    uint64_t pass; /* that derived it last */
+    uint64_t scan; /* that derived it last */
     struct id source;
     bool is_gone;
     size_t len;
@@ -276,7 +276,7 @@ static int put(struct update *u, struct shared_row *before, const struct assigne
                               .topic = t,
                               .serial = ++s->serial,
                               .hash = hash,
-                              .pass = s->pass,
+                              .scan = s->scan,
                               .source = source,
                               .is_gone = row->gone,
                               .len = u->encoded.len };
@@ -299,7 +299,7 @@ static void offer(void *ctx, const struct assigned *row)
 
     u->work++;
     if (before != NULL && !before->is_gone && before->hash == hash)
-        before->pass = u->shared->pass;
+        before->scan = u->shared->scan;
     else if (row->endpoint != NULL)
         rc = put(u, before, row, row->endpoint->network_id, row->endpoint->node_id, hash);
     else if (row->service != NULL)
@@ -310,12 +310,12 @@ static void offer(void *ctx, const struct assigned *row)
         u->err = rc;
 }
 
-/* Unless this pass has derived it. */
+/* Unless this scan has derived it. */
 static void withdraw(struct update *u, struct shared_row *r)
 {
     char key[DISPATCHER_KEY_MAX];
 
-    if (u->err < 0 || r->is_gone || r->pass == u->shared->pass)
+    if (u->err < 0 || r->is_gone || r->scan == u->shared->scan)
         return;
     u->work++;
     key_of(r, key);
@@ -362,7 +362,7 @@ static void update_each(struct update *u, struct omap *due, size_t budget,
     while (due->count > 0 && u->work < budget && u->err == 0) {
         struct id id = omap_key_id(omap_first(due));
 
-        u->shared->pass++;
+        u->shared->scan++;
         u->work++;
         update(u, &id);
         if (u->err == 0)

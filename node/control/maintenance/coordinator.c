@@ -182,7 +182,7 @@ static void finish(struct round *r)
     }
 }
 
-/* --- A turn */
+/* --- A reconcile pass */
 
 static void begin_next(struct round *r)
 {
@@ -253,7 +253,7 @@ static bool is_sound(const struct maintenance *m)
     return m->steps.count > 0;
 }
 
-int coordinator_turn(struct coordinator *c, const struct coordinator_host *host, struct admit *a)
+int coordinator_pass(struct coordinator *c, const struct coordinator_host *host, struct admit *a)
 {
     const struct maintenance *m = maintenance_in_progress(a->store);
     struct round r = { .host = host, .admit = a, .store = a->store };

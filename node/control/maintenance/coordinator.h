@@ -4,7 +4,7 @@
  * The run is in the store. A coordinator has only the last answers and the times of waits, so a new leader
  * starts with a zeroed one. On the leader, several times a second while a run is in progress:
  *
- *     coordinator_turn       propose the changes and await the outcome; send the commands; hand over
+ *     coordinator_pass       propose the changes and await the outcome; send the commands; hand over
  *     coordinator_heard      with each answer
  *
  * Commands follow from what is stored, never from changes that are only proposed. Rules: README.md. */
@@ -36,7 +36,7 @@ struct coordinator_host {
 };
 
 /* Appends the next changes, if any, to a->out.  -ENOMEM */
-NODISCARD int coordinator_turn(struct coordinator *c, const struct coordinator_host *host,
+NODISCARD int coordinator_pass(struct coordinator *c, const struct coordinator_host *host,
                                struct admit *a);
 
 /* Takes the contents of `answer`, unless it is out of date. */

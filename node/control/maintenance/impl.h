@@ -25,7 +25,7 @@ struct round {
     struct admit *admit;
     const struct store *store;
     struct watch *watches;
-    struct maintenance next; /* a copy of the stored run, changed by this turn */
+    struct maintenance next; /* a copy of the stored run, changed by this pass */
     int err;
 };
 

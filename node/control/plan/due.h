@@ -4,7 +4,7 @@
 
 #include "node/control/plan/plan.h"
 
-/* True if that time has come. Otherwise it requests a turn for then. */
+/* True if that time has come. Otherwise it requests a pass for then. */
 static inline bool plan_is_due(struct plan *p, wall_ns when)
 {
     if (p->now.wall < when)

@@ -216,7 +216,7 @@ bool nodes_reconcile(struct liveness *l, struct plan *p)
         enum node_state state = state_of(l, p, n, &at);
         struct id id = n->id;
 
-        if (!has_removed && has_failed_to_join(l, p, n)) { /* one a turn: a manager must remain */
+        if (!has_removed && has_failed_to_join(l, p, n)) { /* one a pass: a manager must remain */
             plan_remove(p, OBJECT_NODE, &id);
             (void)plan_create_as(p, OBJECT_REMOVAL, &id); /* p->err says if it failed */
             has_removed = true;

@@ -20,7 +20,7 @@ struct plan_entry {
 };
 
 /* --- The cache. Reconcilers look each task of a service up a dozen times: the trees would take most of
- * a turn. It is a hash table with linear probing, at most half full. */
+ * a pass. It is a hash table with linear probing, at most half full. */
 
 struct cached {
     const struct object *object; /* as the plan has it; NULL: removed, or the place is free */

@@ -1,6 +1,6 @@
 /* node/control/plan/plan.h - A plan is the leader's working view of the store during one reconcile pass.
  *
- * The store, overlaid with the changes of this turn: all reconcilers of a turn see each other's
+ * The store, overlaid with the changes of this pass: all reconcilers of a pass see each other's
  * changes, and the result is one transaction with one change per object. Private to control. */
 #ifndef NODE_CONTROL_PLAN_PLAN_H
 #define NODE_CONTROL_PLAN_PLAN_H
@@ -10,8 +10,8 @@
 #include "base/prng.h"
 #include "node/control/control.h"
 
-#define PLAN_STEPS_MAX  256       /* of one service in one turn; see plan_step() */
-#define PLAN_EFFORT_MAX 4000      /* then a turn begins nothing more; one is a look at one task */
+#define PLAN_STEPS_MAX  256       /* of one service in one pass; see plan_step() */
+#define PLAN_EFFORT_MAX 4000      /* then a pass begins nothing more; one is a look at one task */
 #define PLAN_LEN_MAX    (2 * MIB) /* of the objects in a plan: a log entry holds 4 MiB */
 
 struct tasks_view {
@@ -32,31 +32,31 @@ struct plan {
     struct plan_cache *cache;                 /* NULL: the plan is small */
     struct id listed_service;                 /* the last whose tasks were asked for .. */
     struct tasks_view listed_tasks;           /* .. and those that the store has of it */
-    struct arena arena;                       /* lists that live as long as the turn */
+    struct arena arena;                       /* lists that live as long as the pass */
     struct omap changed[OBJECT_KIND_MAX + 1]; /* id -> struct plan_entry * */
     bool alters_stored[OBJECT_KIND_MAX + 1];  /* false: `changed` has only new objects */
-    mono_ns deadline;                         /* of the next turn, if nothing happens before */
+    mono_ns deadline;                         /* of the next pass, if nothing happens before */
     uint64_t routed;       /* every reachable node routes by this entry, or a later one */
-    struct omap *awaiting; /* ids of services that need a turn when `routed` grows; may be NULL */
+    struct omap *awaiting; /* ids of services that need a pass when `routed` grows; may be NULL */
     struct confirmations confirmations;
     size_t effort;      /* so far; see PLAN_EFFORT_MAX */
     size_t steps;       /* that the current service has left */
-    bool is_unfinished; /* it was refused one, and needs another turn */
+    bool is_unfinished; /* it was refused one, and needs another pass */
     int err;            /* -ENOMEM: the plan is invalid */
-    bool cut; /* by plan_finish: it does not fit one entry; the next turn decides the rest */
+    bool cut; /* by plan_finish: it does not fit one entry; the next pass decides the rest */
 };
 
 void plan_init(struct plan *p, const struct store *s, struct control_time now, struct prng *rng);
 void plan_deinit(struct plan *p);
 
-/* The object as of this turn: changed, created or stored. NULL: none, or removed. */
+/* The object as of this pass: changed, created or stored. NULL: none, or removed. */
 const struct object *plan_get(const struct plan *p, unsigned kind, const struct id *id);
 /* The same for an object of the store, without looking it up again. */
 const struct object *plan_current(const struct plan *p, unsigned kind, const struct object *stored);
 /* The same by its name. */
 const struct object *plan_find_name(const struct plan *p, unsigned kind, const char *name);
 
-/* A copy to change; the same one for the rest of the turn. NULL: no such object, or -ENOMEM. */
+/* A copy to change; the same one for the rest of the pass. NULL: no such object, or -ENOMEM. */
 struct object *plan_edit(struct plan *p, unsigned kind, const struct id *id);
 
 /* A new object with a fresh id, all else zero. NULL: no memory. */
@@ -90,11 +90,11 @@ struct objects_view {
 struct objects_view plan_all(struct plan *p, unsigned kind);
 struct tasks_view plan_tasks_of_service(struct plan *p, const struct id *service);
 
-/* Whether the current service may begin, start, stop or remove one more task in this turn. A caller that
+/* Whether the current service may begin, start, stop or remove one more task in this pass. A caller that
  * is allowed to must change something, or the service would never be finished. After one refusal all
  * further steps are refused, so none builds on another that was left out. */
 bool plan_step(struct plan *p);
-/* The same for a step that is free if `t` was made in this turn: what was begun is written whole. */
+/* The same for a step that is free if `t` was made in this pass: what was begun is written whole. */
 bool plan_step_with(struct plan *p, const struct task *t);
 
 static inline bool plan_has_time(const struct plan *p)
@@ -102,10 +102,10 @@ static inline bool plan_has_time(const struct plan *p)
     return p->effort < PLAN_EFFORT_MAX;
 }
 
-/* Requests a turn at that time. */
+/* Requests a pass at that time. */
 void plan_wake_at(struct plan *p, wall_ns when);
 
-/* Requests a turn for the service when nodes have confirmed their routing. */
+/* Requests a pass for the service when nodes have confirmed their routing. */
 void plan_await_routing(struct plan *p, const struct id *service_id);
 
 /* The transaction: everything that differs from the store. If one log entry cannot hold it all, the

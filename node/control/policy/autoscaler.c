@@ -100,7 +100,7 @@ static void toggle_status(struct plan *p, const struct id *service)
         p->err = -ENOMEM;
 }
 
-/* The same for all services, so that they share a turn. */
+/* The same for all services, so that they share a pass. */
 static mono_ns next_decision(const struct plan *p)
 {
     return (p->now.mono / LOAD_INTERVAL_NS + 1) * LOAD_INTERVAL_NS;
@@ -199,7 +199,7 @@ static void decide(struct autoscaler *a, struct plan *p, const struct id *id,
     s->autoscale->unmeasured = p->now.mono >= w->complete_at + NOTICE_NS;
 }
 
-mono_ns autoscaler_turn(struct autoscaler *a, struct plan *p)
+mono_ns autoscaler_pass(struct autoscaler *a, struct plan *p)
 {
     struct id id;
 

@@ -27,6 +27,6 @@ void autoscaler_measured(struct autoscaler *a, const struct store *s, const stru
 void autoscaler_reconcile(struct autoscaler *a, struct plan *p, const struct service *s);
 
 /* Returns when it is due again. */
-mono_ns autoscaler_turn(struct autoscaler *a, struct plan *p);
+mono_ns autoscaler_pass(struct autoscaler *a, struct plan *p);
 
 #endif /* NODE_CONTROL_POLICY_AUTOSCALER_H */

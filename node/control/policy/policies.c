@@ -63,11 +63,11 @@ static void remove_replaced(struct timers *replaced, struct plan *p)
     }
 }
 
-void policies_turn(struct policies *all, struct plan *p, struct allocator *a,
+void policies_pass(struct policies *all, struct plan *p, struct allocator *a,
                    struct schedule **schedule)
 {
-    mono_ns scale_at = autoscaler_turn(&all->autoscaler, p);
-    mono_ns move_at = rebalancer_turn(&all->rebalancer, p, a, schedule);
+    mono_ns scale_at = autoscaler_pass(&all->autoscaler, p);
+    mono_ns move_at = rebalancer_pass(&all->rebalancer, p, a, schedule);
 
     if (!all->knows_replaced) {
         find_replaced(&all->replaced, p, OBJECT_SECRET);

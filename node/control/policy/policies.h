@@ -20,10 +20,10 @@ struct policies {
 void policies_clear(struct policies *all);
 void policies_changed(struct policies *all, const struct store_change *c);
 
-/* A turn: policies_reconcile follows each service that is reconciled; policies_turn comes last and
+/* A reconcile pass: policies_reconcile follows each service that is reconciled; policies_pass comes last and
  * sets `deadline`. */
 void policies_reconcile(struct policies *all, struct plan *p, const struct id *service);
-void policies_turn(struct policies *all, struct plan *p, struct allocator *a,
+void policies_pass(struct policies *all, struct plan *p, struct allocator *a,
                    struct schedule **schedule);
 
 #endif /* NODE_CONTROL_POLICY_POLICIES_H */

@@ -10,10 +10,10 @@
 #include "node/control/tasks/replace.h"
 #include "node/object/sidecar.h"
 
-#define REST_NS           (500 * NS_PER_MS) /* between two turns that examine services */
+#define REST_NS           (500 * NS_PER_MS) /* between two passes that examine services */
 #define RETRY_NS          (2 * NS_PER_S)    /* of a service that will soon be steady */
 #define FAILURE_MEMORY_NS (INT64_C(3600) * 1000000000)
-#define EXAMINED_MAX      32 /* services in a turn */
+#define EXAMINED_MAX      32 /* services in a pass */
 #define ARRIVING_MAX      4  /* moved tasks that start on one node at the same time */
 
 /* --- Which services, and when */
@@ -323,7 +323,7 @@ static void unpin(struct plan *p, const struct id *task_id)
         t->node_id = (struct id){ "" };
 }
 
-mono_ns rebalancer_turn(struct rebalancer *r, struct plan *p, struct allocator *a,
+mono_ns rebalancer_pass(struct rebalancer *r, struct plan *p, struct allocator *a,
                         struct schedule **schedule)
 {
     const struct str_map *labels = &store_the_cluster(p->store)->spec.labels;

@@ -16,7 +16,7 @@ const char *rebalance_obstacle(const struct service_spec *spec);
 
 /* Zeros are a valid state. */
 struct rebalancer {
-    struct timers changed;  /* nodes, since the last turn */
+    struct timers changed;  /* nodes, since the last pass */
     struct timers unsteady; /* nodes, by the time of their last change */
     struct timers queue;    /* services */
     bool has_queued_all;
@@ -27,7 +27,7 @@ void rebalancer_clear(struct rebalancer *r);
 void rebalancer_changed(struct rebalancer *r, const struct store_change *c);
 
 /* After the services were reconciled: starts at most one move. Returns when it is due again. */
-mono_ns rebalancer_turn(struct rebalancer *r, struct plan *p, struct allocator *a,
+mono_ns rebalancer_pass(struct rebalancer *r, struct plan *p, struct allocator *a,
                         struct schedule **schedule);
 
 #endif /* NODE_CONTROL_POLICY_REBALANCE_H */

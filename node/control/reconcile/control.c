@@ -1,6 +1,6 @@
-/* One turn: reports and liveness go into the plan, then the services in the work queue are reconciled, then
- * the plan becomes one transaction. Raft's heartbeats wait for a turn, so it is limited; the next one
- * continues. */
+/* One reconcile pass: reports and liveness go into the plan, then the services in the work queue are
+ * reconciled, then the plan becomes one transaction. Raft's heartbeats wait for a pass, so it is limited;
+ * the next one continues. */
 #include "node/control/control.h"
 
 #include <errno.h>
@@ -31,8 +31,8 @@
 #include "node/object/work.h"
 #include "node/store/survey.h"
 
-#define REPORTS_MAX       65536 /* waiting for a turn */
-#define TURN_REPORTED_MAX 512   /* objects that reports change in one turn */
+#define REPORTS_MAX       65536 /* waiting for a pass */
+#define PASS_REPORTED_MAX 512   /* objects that reports change in one pass */
 #define TASKS_PER_STEP    32    /* a look at so many costs as much as a step */
 
 struct queued_report {
@@ -414,7 +414,7 @@ static void merge_reports(struct control *c, struct plan *p)
 {
     struct list *link;
 
-    while (p->changed[OBJECT_TASK].count + p->changed[OBJECT_NODE].count < TURN_REPORTED_MAX &&
+    while (p->changed[OBJECT_TASK].count + p->changed[OBJECT_NODE].count < PASS_REPORTED_MAX &&
            (link = list_pop_front(&c->reports)) != NULL) {
         struct queued_report *q = CONTAINER_OF(link, struct queued_report, link);
         struct reporter *r = reporter_of(c, &q->node);
@@ -451,7 +451,7 @@ static void complete_queue(struct control *c, const struct store *s)
         mark_dirty(c, id);
 }
 
-/* Each turn of a service looks at all its tasks. Where that takes longer than the steps, small turns would
+/* Each pass of a service looks at all its tasks. Where that takes longer than the steps, small passes would
  * be no shorter, only more. The most that is allowed still fits one log entry. */
 static size_t steps_for(size_t tasks)
 {
@@ -502,7 +502,7 @@ static void reconcile_services(struct control *c, struct plan *p)
         if (!plan_has_time(p))
             break;
     }
-    policies_turn(&c->policies, p, c->allocator, &schedule);
+    policies_pass(&c->policies, p, c->allocator, &schedule);
 }
 
 /* No task has been attached in this plan yet. */
@@ -549,7 +549,7 @@ static void decide(struct control *c, struct plan *p)
     reconcile_services(c, p);
 }
 
-static mono_ns next_turn(const struct control *c)
+static mono_ns next_pass(const struct control *c)
 {
     if (c->all_dirty || c->nodes_dirty || c->networks_dirty || c->volumes_dirty ||
         !c->is_queue_complete || !list_is_empty(&c->reports))
@@ -571,15 +571,15 @@ static void continue_later(struct control *c)
     control_reset(c);
 }
 
-static int plan_turn(struct control *c, const struct store *s, struct control_time now,
+static int plan_pass(struct control *c, const struct store *s, struct control_time now,
                      struct control_output *out)
 {
     struct plan plan;
     bool cut;
     int rc;
 
-    if (now.mono < next_turn(c)) {
-        out->deadline_ns = next_turn(c);
+    if (now.mono < next_pass(c)) {
+        out->deadline_ns = next_pass(c);
         return 0;
     }
     if (now.mono >= c->deadline)
@@ -609,7 +609,7 @@ static int plan_turn(struct control *c, const struct store *s, struct control_ti
     }
     if (cut)
         continue_later(c);
-    out->deadline_ns = MAX(next_turn(c), now.mono);
+    out->deadline_ns = MAX(next_pass(c), now.mono);
     if (out->plan.changes.count > 0)
         c->planning = true;
     else
@@ -618,10 +618,10 @@ static int plan_turn(struct control *c, const struct store *s, struct control_ti
 }
 
 /* A step of a deploy is a request like a user's, so it is an entry of its own. */
-static int deploy_turn(struct control *c, const struct store *s, struct control_time now,
+static int deploy_pass(struct control *c, const struct store *s, struct control_time now,
                        struct control_output *out)
 {
-    int rc = now.mono < c->stacks.due ? 0 : stacks_turn(&c->stacks, s, now, &c->rng, &out->plan);
+    int rc = now.mono < c->stacks.due ? 0 : stacks_pass(&c->stacks, s, now, &c->rng, &out->plan);
 
     if (rc < 0)
         c->stacks.due = 0;
@@ -629,7 +629,7 @@ static int deploy_turn(struct control *c, const struct store *s, struct control_
     return rc;
 }
 
-int control_turn(struct control *c, const struct store *s, struct control_time now,
+int control_pass(struct control *c, const struct store *s, struct control_time now,
                  struct control_output *out)
 {
     int rc = 0;
@@ -640,10 +640,10 @@ int control_turn(struct control *c, const struct store *s, struct control_time n
     if (c->stacks_went_last)
         c->stacks_went_last = false;
     else
-        rc = deploy_turn(c, s, now, out);
+        rc = deploy_pass(c, s, now, out);
     if (rc == 0 && !c->planning)
-        rc = plan_turn(c, s, now, out);
-    out->deadline_ns = MAX(MIN(MIN(out->deadline_ns, next_turn(c)), c->stacks.due), now.mono);
+        rc = plan_pass(c, s, now, out);
+    out->deadline_ns = MAX(MIN(MIN(out->deadline_ns, next_pass(c)), c->stacks.due), now.mono);
     return rc;
 }
 

@@ -1,6 +1,6 @@
 /* node/control/reconcile/work_queue.h - Decides which services are reconciled next. Pure.
  *
- * A queue, first come first served, so that a turn can stop at any service. Besides by changes, a
+ * A queue, first come first served, so that a pass can stop at any service. Besides by changes, a
  * service enters it at its deadline, or when what its tasks lack may have become free. */
 #ifndef NODE_CONTROL_RECONCILE_WORK_QUEUE_H
 #define NODE_CONTROL_RECONCILE_WORK_QUEUE_H

@@ -7,7 +7,7 @@
 #include "node/control/volumes/wanted.h"
 #include "node/store/survey.h"
 
-/* A task that got a node in this turn, or claimed room there. The store's index of the node lacks it. */
+/* A task that got a node in this pass, or claimed room there. The store's index of the node lacks it. */
 struct arrival {
     struct id task_id;
     const struct arrival *next;

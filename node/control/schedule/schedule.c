@@ -164,8 +164,8 @@ const struct task *candidate_first_task(struct plan *p, const struct candidate *
 
 /* --- Counting the tasks of a service */
 
-/* The nodes are counted once per turn, perhaps before this task's service had its part in it. */
-static bool stops_in_this_turn(const struct plan *p, const struct task *t)
+/* The nodes are counted once per pass, perhaps before this task's service had its part in it. */
+static bool stops_in_this_pass(const struct plan *p, const struct task *t)
 {
     const struct task *stored =
         task_holds_resources(t) && !task_is_live(t) ? store_task(p->store, &t->id) : NULL;
@@ -205,7 +205,7 @@ static void count_service(struct schedule *s, struct plan *p, const struct id *s
             s->seats[s->seat_count++] = (struct seat){ .slot = t->slot, .candidate = c };
             c->service_tasks++;
         }
-        if (stops_in_this_turn(p, t))
+        if (stops_in_this_pass(p, t))
             count_stopping(c);
         if (count_failure(p, t) > 0)
             c->has_failed = s->has_failures = true;
@@ -654,7 +654,7 @@ static void serve(struct schedule *s, struct plan *p, const struct task *stored)
         decide(s, p, t);
 }
 
-/* They take or claim their room before any other task of the turn. `current` is last, because the counts
+/* They take or claim their room before any other task of the pass. `current` is last, because the counts
  * of a service that has yet to be reconciled must not be kept. */
 static void serve_waiting(struct schedule *s, struct plan *p, const struct id *current)
 {

@@ -19,7 +19,7 @@
 
 struct schedule;
 
-/* Counts the tasks of all nodes, once per turn; then keeps the counts up to date.
+/* Counts the tasks of all nodes, once per pass; then keeps the counts up to date.
  * Borrowed from the plan's arena. NULL: out of memory (p->err). */
 struct schedule *schedule_new(struct plan *p);
 

@@ -47,7 +47,7 @@ static int sweep(struct admit *a)
     return 0;
 }
 
-/* Of the stacks after `turn`, or of the others. An error of one stack must not stop the rest. */
+/* Of the stacks after `changed_last`, or of the others. An error of one stack must not stop the rest. */
 static int advance_one(struct stacks *all, struct admit *a, bool is_after, struct control_time now)
 {
     wall_ns listens_since = now.wall - (wall_ns)(now.mono - all->led_since);
@@ -56,7 +56,7 @@ static int advance_one(struct stacks *all, struct admit *a, bool is_after, struc
     STORE_EACH (&it, a->store, OBJECT_STACK, struct stack, st) {
         int rc;
 
-        if (!stack_is_deploying(st) || (id_cmp(&st->id, &all->turn) > 0) != is_after)
+        if (!stack_is_deploying(st) || (id_cmp(&st->id, &all->changed_last) > 0) != is_after)
             continue;
         all->due = MIN(all->due, mono_after(now.mono, WATCH_NS));
         rc = deploy_advance(a, st, listens_since);
@@ -68,14 +68,14 @@ static int advance_one(struct stacks *all, struct admit *a, bool is_after, struc
             fields_deinit(&transaction_type, a->out);
         }
         if (a->out->changes.count > 0) {
-            all->turn = st->id;
+            all->changed_last = st->id;
             break;
         }
     }
     return 0;
 }
 
-int stacks_turn(struct stacks *all, const struct store *s, struct control_time now,
+int stacks_pass(struct stacks *all, const struct store *s, struct control_time now,
                 struct prng *ids, struct transaction *out)
 {
     struct fault why = { "" };

@@ -3,7 +3,7 @@
  *
  * A request stores what is wanted. Then each transaction of the leader holds one change of a service,
  * made by admit.h as for a user, together with the stack that notes it: whoever leads next continues
- * there, and nothing is done twice. control_turn() calls stacks_turn(), so a simulator needs only
+ * there, and nothing is done twice. control_pass() calls stacks_pass(), so a simulator needs only
  * admit_stack_deploy(). */
 #ifndef NODE_CONTROL_STACKS_STACKS_H
 #define NODE_CONTROL_STACKS_STACKS_H
@@ -58,14 +58,14 @@ NODISCARD int stack_read(const struct store *s, const struct stack *st, wall_ns 
 struct stacks {
     mono_ns due, sweep_at;
     mono_ns led_since;
-    struct id turn; /* the stack that changed last; the others come first */
+    struct id changed_last; /* the stack that changed last; the others come first */
 };
 
 void stacks_start(struct stacks *all, mono_ns now);
 void stacks_changed(struct stacks *all, const struct store_change *change);
 
 /* Appends the next step of one stack to `out`, which is empty, or nothing. Sets `due`.  -ENOMEM */
-NODISCARD int stacks_turn(struct stacks *all, const struct store *s, struct control_time now,
+NODISCARD int stacks_pass(struct stacks *all, const struct store *s, struct control_time now,
                           struct prng *ids, struct transaction *out);
 
 #endif /* NODE_CONTROL_STACKS_STACKS_H */

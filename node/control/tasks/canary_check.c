@@ -13,7 +13,7 @@
 #include "node/control/tasks/revisions.h"
 #include "node/object/sidecar.h"
 
-#define POLL_NS   ((int64_t)NS_PER_S) /* its tasks give a turn only to the job */
+#define POLL_NS   ((int64_t)NS_PER_S) /* its tasks give a pass only to the job */
 #define LINGER_NS (3600 * (int64_t)NS_PER_S)
 
 /* On the service's first network; "" if it has none. */

@@ -18,7 +18,7 @@ struct change_outcome {
     char reason[OUTCOME_REASON_LEN_MAX + 1]; /* for people; if it is done, a warning or empty */
 };
 
-/* Of the last change. Asks for a turn when time alone would change it. p->err: no memory. */
+/* Of the last change. Asks for a pass when time alone would change it. p->err: no memory. */
 struct change_outcome service_outcome(struct plan *p, const struct service *s);
 
 /* Of the change that made `revision`. Scaling and automatic changes after it carry it on.
@@ -26,7 +26,7 @@ struct change_outcome service_outcome(struct plan *p, const struct service *s);
 struct change_outcome outcome_of_revision(struct plan *p, const struct service *s,
                                           uint64_t revision);
 
-/* The same outside of a turn; revision 0 is the last.  -ENOMEM */
+/* The same outside of a pass; revision 0 is the last.  -ENOMEM */
 NODISCARD int outcome_read(const struct store *store, wall_ns now, const struct service *s,
                            uint64_t revision, struct change_outcome *out);
 

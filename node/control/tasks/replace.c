@@ -1,5 +1,5 @@
 /* Replaces the task of a slot. While the old task runs beside the new one, the replacement is open, and
- * each turn judges it again. replace.h says for each cause how long that lasts.
+ * each pass judges it again. replace.h says for each cause how long that lasts.
  *
  *     open -> done, overdue       the old task stops
  *         `-> undone, failed      the new task stops, and the old one continues

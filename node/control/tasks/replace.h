@@ -75,7 +75,7 @@ void replace_begin(struct plan *p, const struct service *s, struct slot *slot,
 /* Another attempt in place of the slot's live task. A replacement that is open continues with it. */
 void replace_retry(struct plan *p, const struct service *s, struct slot *slot, struct restart when);
 
-/* Carries out the outcomes, and asks for a turn when the next one is due. */
+/* Carries out the outcomes, and asks for a pass when the next one is due. */
 void replace_advance(struct plan *p, const struct service *s, struct slots *slots);
 
 /* After scheduling: an update stops first where only the limit of replicas per node keeps the new task

@@ -18,7 +18,7 @@ static size_t position_of(const struct objects_view *nodes, const struct id *id)
 {
     size_t low = 0, high = nodes->count;
 
-    while (low < high) { /* in id order; no turn makes nodes */
+    while (low < high) { /* in id order; no pass makes nodes */
         size_t middle = low + (high - low) / 2;
         int order = id_cmp(&nodes->items[middle]->id, id);
 

@@ -330,7 +330,7 @@ static void place_tasks(struct plan *p, struct allocator *a, struct schedule **s
     }
 }
 
-/* Tasks made in this turn, before ports were allocated, get the ports now. */
+/* Tasks made in this pass, before ports were allocated, get the ports now. */
 static void refresh_ports(struct plan *p, const struct id *service_id)
 {
     const struct service *s = plan_get_service(p, service_id);

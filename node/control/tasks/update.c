@@ -1,4 +1,4 @@
-/* Runs the rolling update of a service, computed from the store in each turn.
+/* Runs the rolling update of a service, computed from the store in each pass.
  *
  *     none -> updating -> completed
  *                |-> paused
@@ -304,7 +304,7 @@ static void complete(struct plan *p, const struct service *s, const struct updat
     struct id id = s->id;
 
     if (now->unrouted > 0)
-        return; /* a turn follows when the nodes route to it */
+        return; /* a pass follows when the nodes route to it */
     if (!plan_is_due(p, now->settles_at))
         return;
     if (is_rolling_back(s))

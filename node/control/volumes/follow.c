@@ -178,7 +178,7 @@ static bool may_write(const struct task *t, const struct volume *v)
     return t != NULL && task_volume_find(&t->volumes, v->name) != NULL && !never_started(t);
 }
 
-/* The store's index of the holder lacks the tasks that were placed in this turn. */
+/* The store's index of the holder lacks the tasks that were placed in this pass. */
 static bool may_have_data(struct plan *p, const struct volume *v)
 {
     struct store_iter it;

@@ -14,14 +14,14 @@
 #define REPLICAS_MAX   1000 /* of one service */
 #define SERVICES_MAX   1000
 #define ZONES          10
-#define HELLOS_AT_ONCE 50 /* between two turns */
+#define HELLOS_AT_ONCE 50 /* between two passes */
 
 static struct world w;
 static struct id services[SERVICES_MAX];
 static size_t service_count, replicas;
 static struct id network; /* of all services; may be none */
 static size_t sent;       /* bytes, since the last line */
-static clock_t started, deciding, longest_turn, longest_dispatch;
+static clock_t started, deciding, longest_pass, longest_dispatch;
 
 /* The leader's link to a node, and what the node knows. */
 static struct agent_end {
@@ -37,7 +37,7 @@ static struct omap end_by_node;
  * memory counts, its time does not. Above WITNESS_ROWS_MAX there is none: it would add 100 MB. */
 #define WITNESS_ROWS_MAX 20000
 static struct holder witness;
-static clock_t witnessing; /* in this turn */
+static clock_t witnessing; /* in this pass */
 
 static void print_line(const char *what, size_t tasks)
 {
@@ -49,11 +49,11 @@ static void print_line(const char *what, size_t tasks)
            "(dispatch %3.0f), %4ld MB peak\n",
            what, seconds, seconds * 1e6 / (double)tasks,
            (double)deciding / CLOCKS_PER_SEC * 1e6 / (double)tasks, (double)sent / 1e6,
-           (double)longest_turn / CLOCKS_PER_SEC * 1e3,
+           (double)longest_pass / CLOCKS_PER_SEC * 1e3,
            (double)longest_dispatch / CLOCKS_PER_SEC * 1e3, usage.ru_maxrss / 1024);
     fflush(stdout);
     sent = 0;
-    deciding = longest_turn = longest_dispatch = 0;
+    deciding = longest_pass = longest_dispatch = 0;
     started = clock();
 }
 
@@ -107,7 +107,7 @@ static void dispatch(void)
     clock_t begin = clock();
 
     witnessing = 0;
-    CHECK(dispatcher_turn(w.dispatcher, w.store, &out) == 0);
+    CHECK(dispatcher_pass(w.dispatcher, w.store, &out) == 0);
     for (size_t i = 0; i < out.count; i++)
         send_frame(&out.items[i]);
     dispatcher_output_deinit(&out);
@@ -125,7 +125,7 @@ static bool turn(void)
     clock_t begin = clock();
     bool has_plan;
 
-    CHECK(control_turn(w.control, w.store, w.now, &out) == 0);
+    CHECK(control_pass(w.control, w.store, w.now, &out) == 0);
     deciding += clock() - begin;
     has_plan = out.plan.changes.count > 0;
     if (has_plan)
@@ -133,7 +133,7 @@ static bool turn(void)
     else
         fields_deinit(&transaction_type, &out.plan);
     dispatch();
-    longest_turn = MAX(longest_turn, clock() - begin - witnessing);
+    longest_pass = MAX(longest_pass, clock() - begin - witnessing);
     return has_plan || out.deadline_ns <= w.now.mono || dispatcher_is_due(w.dispatcher) ||
            dispatcher_awaits_queues(w.dispatcher);
 }
@@ -407,7 +407,7 @@ static void run(size_t nodes, size_t tasks, bool has_network)
         witness.node = (struct id){ "" };
     if (has_network)
         create_network();
-    deciding = longest_turn = longest_dispatch = 0;
+    deciding = longest_pass = longest_dispatch = 0;
     started = clock();
     create_services();
     print_line("create, place, store", tasks);

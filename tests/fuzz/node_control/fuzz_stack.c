@@ -25,7 +25,7 @@ static void run(struct store *store, struct prng *ids, size_t services)
         CHECK(i < 10 + 10 * services);
         now.mono += 60 * NS_PER_S;
         now.wall += 60 * (wall_ns)NS_PER_S;
-        CHECK(stacks_turn(&leader, store, now, ids, &t) == 0);
+        CHECK(stacks_pass(&leader, store, now, ids, &t) == 0);
         apply(store, &t, now.wall);
     }
 }

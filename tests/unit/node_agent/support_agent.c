@@ -108,15 +108,15 @@ void bench_task(struct bench *b, unsigned n, enum task_state desired)
     assert_int_equal(bench_assign(b, &f), 0);
 }
 
-/* --- Turns */
+/* --- Reconcile passes */
 
-void bench_turn(struct bench *b)
+void bench_pass(struct bench *b)
 {
     struct agent_output out;
 
     b->now += MS;
     b->wall += (int64_t)MS;
-    agent_turn(b->agent, b->now, b->wall, &out);
+    agent_pass(b->agent, b->now, b->wall, &out);
     b->count = 0;
     for (size_t i = 0; i < out.operations.count; i++) {
         const struct agent_operation *op = &out.operations.items[i];
@@ -133,10 +133,10 @@ void bench_turn(struct bench *b)
     b->report = out.report;
 }
 
-void bench_turn_later(struct bench *b)
+void bench_pass_later(struct bench *b)
 {
     b->now += 20 * MS;
-    bench_turn(b);
+    bench_pass(b);
 }
 
 void bench_answer(struct bench *b, size_t i, int err)
@@ -154,7 +154,7 @@ size_t bench_settle(struct bench *b)
     size_t total = 0;
 
     for (int turn = 0; turn < 100; turn++) {
-        bench_turn(b);
+        bench_pass(b);
         if (b->count == 0)
             return total;
         for (size_t i = 0; i < b->count; i++)
@@ -173,7 +173,7 @@ void bench_start_task(struct bench *b, unsigned n)
     assert_int_equal(agent_version(b->agent) == 0 ? bench_assign_all(b, &f) : bench_assign(b, &f),
                      0);
     (void)bench_settle(b);
-    bench_turn_later(b);
+    bench_pass_later(b);
 }
 
 /* --- Reports. One is due at most every 20 ms, so the test waits that long. */

@@ -20,10 +20,10 @@ struct bench {
     struct agent *agent;
     mono_ns now;
     wall_ns wall;
-    struct seen seen[OPERATIONS_SEEN_MAX]; /* of the last turn */
+    struct seen seen[OPERATIONS_SEEN_MAX]; /* of the last pass */
     size_t count;
     mono_ns deadline;
-    const struct report *report; /* of the last turn; NULL: none */
+    const struct report *report; /* of the last pass; NULL: none */
     uint64_t version;
 };
 
@@ -41,9 +41,9 @@ int bench_assign(struct bench *b, struct assign *f); /* as a difference; frees t
 int bench_assign_all(struct bench *b, struct assign *f);
 void bench_task(struct bench *b, unsigned n, enum task_state desired); /* that one row */
 
-void bench_turn(struct bench *b);
-void bench_turn_later(struct bench *b);                /* after 20 ms: a report is due */
-void bench_answer(struct bench *b, size_t i, int err); /* operation i of the last turn */
+void bench_pass(struct bench *b);
+void bench_pass_later(struct bench *b);                /* after 20 ms: a report is due */
+void bench_answer(struct bench *b, size_t i, int err); /* operation i of the last pass */
 /* Turns until nothing is asked for, all answered with success. Returns how many there were. */
 size_t bench_settle(struct bench *b);
 

@@ -33,15 +33,15 @@ TEST(test_a_task_is_prepared_step_by_step)
 
     open_with_task(&b, TASK_RUNNING);
     for (size_t i = 0; i < ARRAY_LEN(steps); i++) {
-        bench_turn(&b);
+        bench_pass(&b);
         assert_int_equal(b.count, 1);
         assert_int_equal(b.seen[0].kind, steps[i]);
         token = b.seen[0].token;
-        bench_turn(&b);
+        bench_pass(&b);
         assert_int_equal(b.count, 0); /* one after the other */
         agent_result(b.agent, &(struct agent_result){ .token = token }, b.now, b.wall);
     }
-    bench_turn_later(&b);
+    bench_pass_later(&b);
     assert_int_equal(bench_state(&b, 1), TASK_RUNNING);
     assert_true(bench_status(&b, 1)->healthy);
     bench_close(&b);
@@ -53,10 +53,10 @@ TEST(test_a_replacement_waits_prepared)
 
     open_with_task(&b, TASK_READY);
     assert_int_equal(bench_settle(&b), 3);
-    bench_turn_later(&b);
+    bench_pass_later(&b);
     assert_int_equal(bench_state(&b, 1), TASK_READY);
     bench_task(&b, 1, TASK_RUNNING);
-    bench_turn(&b);
+    bench_pass(&b);
     assert_int_equal(b.seen[0].kind, AGENT_CONTAINER_START);
     bench_close(&b);
 }
@@ -70,14 +70,14 @@ TEST(test_networks_come_before_tasks)
     (void)frame_task(&f, 1, TASK_RUNNING); /* the frame owns it */
     frame_network(&f, 2);
     assert_int_equal(bench_assign_all(&b, &f), 0);
-    bench_turn(&b);
+    bench_pass(&b);
     assert_int_equal(b.count, 2);
     assert_int_equal(b.seen[0].kind, AGENT_NETWORK_SET);
     assert_int_equal(b.seen[1].kind, AGENT_IMAGE_ENSURE);
     f = (struct assign){ 0 };
     frame_gone(&f, "network", 2);
     assert_int_equal(bench_assign(&b, &f), 0);
-    bench_turn(&b);
+    bench_pass(&b);
     assert_int_equal(b.seen[0].kind, AGENT_NETWORK_REMOVE);
     bench_close(&b);
 }
@@ -91,13 +91,13 @@ TEST(test_so_many_are_prepared_at_once)
     for (unsigned n = 1; n <= AGENT_OPERATIONS_MAX + 4; n++)
         (void)frame_task(&f, n, TASK_RUNNING); /* the frame owns it */
     assert_int_equal(bench_assign_all(&b, &f), 0);
-    bench_turn(&b);
+    bench_pass(&b);
     assert_int_equal(b.count, AGENT_OPERATIONS_MAX);
     bench_answer(&b, 0, 0);
-    bench_turn(&b);
+    bench_pass(&b);
     assert_int_equal(b.count, 1);
     b.now += 10 * NS_PER_S; /* those that stall give up their places */
-    bench_turn(&b);
+    bench_pass(&b);
     assert_int_equal(b.count, 4);
     bench_close(&b);
 }
@@ -110,22 +110,22 @@ TEST(test_with_a_health_check_running_means_healthy)
 
     open_with_task(&b, TASK_RUNNING);
     for (int step = 0; step < 3; step++) {
-        bench_turn(&b);
+        bench_pass(&b);
         bench_answer(&b, 0, 0);
     }
-    bench_turn(&b);
+    bench_pass(&b);
     agent_result(b.agent, &(struct agent_result){ .token = b.seen[0].token, .awaits_health = true },
                  b.now, b.wall);
-    bench_turn_later(&b);
+    bench_pass_later(&b);
     assert_int_equal(bench_state(&b, 1), TASK_STARTING);
     agent_event(b.agent, &healthy, b.now, b.wall);
-    bench_turn_later(&b);
+    bench_pass_later(&b);
     assert_int_equal(bench_state(&b, 1), TASK_RUNNING);
     agent_event(b.agent, &sick, b.now, b.wall);
-    bench_turn(&b);
+    bench_pass(&b);
     assert_int_equal(b.seen[0].kind, AGENT_CONTAINER_STOP);
     exit_task(&b, 1, 143);
-    bench_turn_later(&b);
+    bench_pass_later(&b);
     assert_int_equal(bench_state(&b, 1), TASK_FAILED);
     assert_string_equal(bench_status(&b, 1)->err, "dockerexec: unhealthy container");
     bench_close(&b);
@@ -156,7 +156,7 @@ TEST(test_how_it_ended_is_told)
         bench_open(&b);
         bench_start_task(&b, 1);
         agent_event(b.agent, &e, b.now, b.wall);
-        bench_turn_later(&b);
+        bench_pass_later(&b);
         assert_int_equal(bench_state(&b, 1), rows[i].state);
         if (rows[i].err != NULL)
             assert_string_equal(bench_status(&b, 1)->err, rows[i].err);
@@ -184,10 +184,10 @@ TEST(test_a_task_stops_after_its_host_has_stopped_routing_to_it)
     bench_open(&b);
     bench_start_task(&b, 1);
     assign_stop_with_routing(&b);
-    bench_turn(&b);
+    bench_pass(&b);
     assert_int_equal(b.count, 0);
     agent_routed(b.agent, b.version);
-    bench_turn(&b);
+    bench_pass(&b);
     assert_int_equal(b.seen[0].kind, AGENT_CONTAINER_STOP);
     bench_close(&b);
 }
@@ -201,10 +201,10 @@ TEST(test_a_stop_does_not_wait_for_later_changes_of_the_routing)
     bench_start_task(&b, 1);
     assign_stop_with_routing(&b);
     version = b.version;
-    bench_turn(&b);
+    bench_pass(&b);
     assert_int_equal(bench_assign(&b, &(struct assign){ .confirm = true }), 0);
     agent_routed(b.agent, version);
-    bench_turn(&b);
+    bench_pass(&b);
     assert_int_equal(b.count, 1);
     assert_int_equal(b.seen[0].kind, AGENT_CONTAINER_STOP);
     bench_close(&b);
@@ -217,11 +217,11 @@ TEST(test_a_task_stops_in_the_end_when_the_routing_cannot_be_changed)
     bench_open(&b);
     bench_start_task(&b, 1);
     assign_stop_with_routing(&b);
-    bench_turn(&b);
+    bench_pass(&b);
     assert_int_equal(b.count, 0);
     assert_true(b.deadline <= b.now + NS_PER_S);
     b.now = b.deadline;
-    bench_turn(&b);
+    bench_pass(&b);
     assert_int_equal(b.seen[0].kind, AGENT_CONTAINER_STOP);
     bench_close(&b);
 }
@@ -234,21 +234,21 @@ TEST(test_what_is_shut_down_has_not_failed)
     bench_open(&b);
     bench_start_task(&b, 1);
     bench_task(&b, 1, TASK_SHUTDOWN);
-    bench_turn(&b);
+    bench_pass(&b);
     assert_int_equal(b.seen[0].kind, AGENT_CONTAINER_STOP);
     exit_task(&b, 1, 137);
     bench_answer(&b, 0, 0);
-    bench_turn_later(&b);
+    bench_pass_later(&b);
     assert_int_equal(bench_state(&b, 1), TASK_SHUTDOWN);
     bench_answer(&b, 0, 0); /* the sandbox */
-    bench_turn(&b);
+    bench_pass(&b);
     assert_int_equal(b.count, 0); /* its logs may still be asked for */
     frame_gone(&f, "task", 1);
     assert_int_equal(bench_assign(&b, &f), 0);
-    bench_turn(&b);
+    bench_pass(&b);
     assert_int_equal(b.seen[0].kind, AGENT_CONTAINER_REMOVE);
     bench_answer(&b, 0, ERR_NOT_FOUND); /* somebody else removed it: as good */
-    bench_turn(&b);
+    bench_pass(&b);
     assert_int_equal(b.count, 0);
     bench_close(&b);
 }
@@ -265,12 +265,12 @@ TEST(test_a_failed_stop_or_removal_is_tried_again_after_a_pause)
     frame_gone(&f, "task", 1);
     assert_int_equal(bench_assign(&b, &f), 0);
     for (size_t i = 0; i < ARRAY_LEN(steps); i++) {
-        bench_turn(&b);
+        bench_pass(&b);
         bench_answer(&b, 0, -EROFS);
-        bench_turn(&b);
+        bench_pass(&b);
         assert_int_equal(b.count, 0);
         b.now = b.deadline;
-        bench_turn(&b);
+        bench_pass(&b);
         assert_int_equal(b.count, 1);
         assert_int_equal(b.seen[0].kind, steps[i]);
         bench_answer(&b, 0, 0);
@@ -284,17 +284,17 @@ TEST(test_an_unwanted_pull_is_cancelled)
     uint64_t pull;
 
     open_with_task(&b, TASK_RUNNING);
-    bench_turn(&b);
+    bench_pass(&b);
     pull = b.seen[0].token;
     bench_task(&b, 1, TASK_SHUTDOWN);
-    bench_turn(&b);
+    bench_pass(&b);
     assert_int_equal(b.count, 1);
     assert_int_equal(b.seen[0].kind, AGENT_IMAGE_PULL_CANCEL);
-    bench_turn(&b);
+    bench_pass(&b);
     assert_int_equal(b.count, 0); /* once */
     agent_result(b.agent, &(struct agent_result){ .token = pull, .err = ERR_CLOSED }, b.now,
                  b.wall);
-    bench_turn_later(&b);
+    bench_pass_later(&b);
     assert_int_equal(bench_state(&b, 1), TASK_SHUTDOWN);
     bench_close(&b);
 }
@@ -306,12 +306,12 @@ TEST(test_an_image_that_is_nowhere_rejects_the_task)
     struct bench b;
 
     open_with_task(&b, TASK_RUNNING);
-    bench_turn(&b);
+    bench_pass(&b);
     agent_result(b.agent,
                  &(struct agent_result){
                      .token = b.seen[0].token, .err = ERR_NOT_FOUND, .message = "No such image" },
                  b.now, b.wall);
-    bench_turn_later(&b);
+    bench_pass_later(&b);
     assert_int_equal(bench_state(&b, 1), TASK_REJECTED);
     assert_string_equal(bench_status(&b, 1)->err, "No such image");
     assert_int_equal(bench_status(&b, 1)->cause, TASK_CAUSE_IMAGE);
@@ -325,13 +325,13 @@ TEST(test_an_error_that_is_not_utf8_can_be_reported)
     struct bench b;
 
     open_with_task(&b, TASK_RUNNING);
-    bench_turn(&b);
+    bench_pass(&b);
     agent_result(b.agent,
                  &(struct agent_result){ .token = b.seen[0].token,
                                          .err = ERR_NOT_FOUND,
                                          .message = "\xff, whole \xc3\xa9, cut \xe2\x82" },
                  b.now, b.wall);
-    bench_turn_later(&b);
+    bench_pass_later(&b);
     assert_string_equal(bench_status(&b, 1)->err, "?, whole \xc3\xa9, cut ??");
     bench_close(&b);
 }
@@ -344,19 +344,19 @@ TEST(test_what_may_pass_is_tried_again_with_pauses)
     int tries = 0;
 
     open_with_task(&b, TASK_RUNNING);
-    bench_turn(&b);
+    bench_pass(&b);
     while (b.count == 1) {
         bench_answer(&b, 0, ERR_UNAVAILABLE);
         tries++;
         b.now += 20 * MS;
-        bench_turn(&b);
+        bench_pass(&b);
         if (bench_state(&b, 1) == TASK_REJECTED)
             break;
         assert_int_equal(b.count, 0);
         assert_true(b.deadline - b.now >= pause || b.deadline - b.now > 25 * NS_PER_S);
         pause = b.deadline - b.now;
         b.now = b.deadline;
-        bench_turn(&b);
+        bench_pass(&b);
     }
     assert_int_equal(tries, 10);
     assert_int_equal(bench_state(&b, 1), TASK_REJECTED);
@@ -372,25 +372,25 @@ TEST(test_what_is_tried_again_says_why)
     bench_open(&b);
     (void)frame_task(&f, 1, TASK_RUNNING); /* the frame owns it */
     assert_int_equal(bench_assign_all(&b, &f), 0);
-    bench_turn(&b);
+    bench_pass(&b);
     for (int i = 0; i < 2; i++) {
         agent_result(b.agent,
                      &(struct agent_result){ .token = b.seen[0].token,
                                              .err = ERR_UNAVAILABLE,
                                              .message = "the registry is away" },
                      b.now, b.wall);
-        bench_turn_later(&b);
+        bench_pass_later(&b);
         assert_int_equal(b.report != NULL, i == 0); /* the same again is no news */
         assert_int_equal(bench_state(&b, 1), i == 0 ? TASK_PREPARING : TASK_NEW);
         if (i == 0)
             assert_string_equal(bench_status(&b, 1)->err, "the registry is away");
         b.now = b.deadline;
-        bench_turn(&b);
+        bench_pass(&b);
         assert_int_equal(b.count, 1);
     }
     bench_answer(&b, 0, 0);
     (void)bench_settle(&b);
-    bench_turn_later(&b);
+    bench_pass_later(&b);
     assert_int_equal(bench_state(&b, 1), TASK_RUNNING);
     assert_true(str_is_empty(bench_status(&b, 1)->err)); /* it has passed */
     bench_close(&b);
@@ -402,13 +402,13 @@ TEST(test_a_container_that_does_not_start_has_failed)
 
     open_with_task(&b, TASK_RUNNING);
     for (int step = 0; step < 3; step++) {
-        bench_turn(&b);
+        bench_pass(&b);
         bench_answer(&b, 0, 0);
     }
-    bench_turn(&b);
+    bench_pass(&b);
     assert_int_equal(b.seen[0].kind, AGENT_CONTAINER_START);
     bench_answer(&b, 0, ERR_INVALID);
-    bench_turn_later(&b);
+    bench_pass_later(&b);
     assert_int_equal(bench_state(&b, 1), TASK_FAILED);
     bench_close(&b);
 }
@@ -451,7 +451,7 @@ TEST(test_what_ran_before_is_adopted)
     observe(&b, 1, true, 0);
     observe(&b, 2, false, 4); /* ended while nobody watched */
     start(&b);                /* of 3 there is no trace */
-    bench_turn(&b);
+    bench_pass(&b);
     assert_int_equal(b.count, 1);
     assert_int_equal(b.seen[0].kind, AGENT_SANDBOX_CREATE); /* the overlay must know it again */
     assert_true(id_equal(&b.seen[0].task_id, &ran_on));
@@ -473,11 +473,11 @@ TEST(test_without_an_assignment_nothing_is_stopped)
     observe(&b, 1, true, 0);
     observe(&b, 2, true, 0);
     start(&b);
-    bench_turn(&b);
+    bench_pass(&b);
     assert_int_equal(b.count, 0);
     frame_task(&f, 1, TASK_RUNNING)->status.state = TASK_STARTING;
     assert_int_equal(bench_assign_all(&b, &f), 0);
-    bench_turn_later(&b);
+    bench_pass_later(&b);
     assert_int_equal(b.count, 2);
     assert_int_equal(b.seen[0].kind + b.seen[1].kind, AGENT_SANDBOX_CREATE + AGENT_CONTAINER_STOP);
     assert_int_equal(bench_state(&b, 1), TASK_RUNNING);
@@ -497,7 +497,7 @@ TEST(test_a_task_that_the_saved_rows_lack_is_kept_and_not_repeated)
     assert_int_equal(bench_settle(&b), 0);
     (void)frame_task(&f, 1, TASK_COMPLETE); /* the frame owns it */
     assert_int_equal(bench_assign_all(&b, &f), 0);
-    bench_turn_later(&b);
+    bench_pass_later(&b);
     assert_int_equal(b.count, 0);
     assert_int_equal(bench_state(&b, 1), TASK_COMPLETE);
     bench_close(&b);
@@ -528,7 +528,7 @@ TEST(test_a_task_that_ran_before_is_not_started_again)
     bench_open(&b);
     frame_task(&f, 1, TASK_RUNNING)->status.state = TASK_RUNNING;
     assert_int_equal(bench_assign_all(&b, &f), 0);
-    bench_turn_later(&b);
+    bench_pass_later(&b);
     assert_int_equal(b.count, 0);
     assert_int_equal(bench_state(&b, 1), TASK_FAILED);
     bench_close(&b);
@@ -550,15 +550,15 @@ TEST(test_its_disconnect_policy_stops_a_task)
     assert_int_equal(bench_assign_all(&b, &f), 0);
     (void)bench_settle(&b);
     agent_disconnected(b.agent, b.now);
-    bench_turn(&b);
+    bench_pass(&b);
     assert_int_equal(b.count, 0);
     b.now = b.deadline; /* it knows when to look again */
-    bench_turn(&b);
+    bench_pass(&b);
     assert_int_equal(b.count, 1);
     assert_int_equal(b.seen[0].kind, AGENT_CONTAINER_STOP);
     exit_task(&b, 2, 143);
     agent_connected(b.agent, b.now);
-    bench_turn_later(&b);
+    bench_pass_later(&b);
     assert_int_equal(bench_state(&b, 2), TASK_SHUTDOWN);
     assert_string_equal(bench_status(&b, 2)->message, "no manager was reachable");
     bench_close(&b);
@@ -576,7 +576,7 @@ TEST(test_before_the_host_goes_down_tasks_end_as_shut_down)
     bench_task(&b, 3, TASK_RUNNING); /* not prepared yet */
     agent_shut_down(b.agent);
     exit_task(&b, 1, 0); /* before the agent had its turn */
-    bench_turn_later(&b);
+    bench_pass_later(&b);
     assert_non_null(b.report);
     assert_true(b.report->stopping);
     assert_int_equal(bench_state(&b, 1), TASK_SHUTDOWN);
@@ -587,7 +587,7 @@ TEST(test_before_the_host_goes_down_tasks_end_as_shut_down)
                     b.seen[i].kind == AGENT_SANDBOX_DESTROY);
     exit_task(&b, 2, 3);
     bench_task(&b, 4, TASK_RUNNING); /* the managers had not heard of it yet */
-    bench_turn_later(&b);
+    bench_pass_later(&b);
     assert_int_equal(bench_state(&b, 2), TASK_SHUTDOWN);
     assert_int_equal(bench_state(&b, 4), TASK_SHUTDOWN);
     for (size_t i = 0; i < b.count; i++)
@@ -601,14 +601,14 @@ TEST(test_a_node_without_tasks_says_goodbye_too)
 
     bench_open(&b);
     agent_shut_down(b.agent);
-    bench_turn_later(&b);
+    bench_pass_later(&b);
     assert_non_null(b.report);
     assert_true(b.report->stopping);
     assert_int_equal(b.report->tasks.count, 0);
-    bench_turn_later(&b);
+    bench_pass_later(&b);
     assert_null(b.report); /* once .. */
     agent_connected(b.agent, b.now);
-    bench_turn_later(&b);
+    bench_pass_later(&b);
     assert_non_null(b.report); /* .. on each connection */
     bench_close(&b);
 }
@@ -620,7 +620,7 @@ TEST(test_a_goodbye_that_is_not_yet_due_is_the_last_report)
 
     bench_open(&b);
     agent_shut_down(b.agent);
-    bench_turn_later(&b);
+    bench_pass_later(&b);
     agent_connected(b.agent, b.now);
     last = agent_last_report(b.agent);
     assert_non_null(last);
@@ -664,15 +664,15 @@ TEST(test_a_report_is_repeated_until_it_is_in_the_log)
     bench_open(&b);
     bench_start_task(&b, 1);
     assert_int_equal(bench_state(&b, 1), TASK_RUNNING);
-    bench_turn_later(&b);
+    bench_pass_later(&b);
     assert_null(b.report); /* said once on one connection */
     agent_disconnected(b.agent, b.now);
     agent_connected(b.agent, b.now);
-    bench_turn_later(&b);
+    bench_pass_later(&b);
     assert_int_equal(bench_state(&b, 1), TASK_RUNNING);
     store_report(&b);
     agent_connected(b.agent, b.now);
-    bench_turn_later(&b);
+    bench_pass_later(&b);
     assert_null(b.report);
     bench_close(&b);
 }
@@ -684,7 +684,7 @@ static void open_with_failed_task(struct bench *b)
     bench_start_task(b, 1);
     exit_task(b, 1, 1);
     (void)bench_settle(b);
-    bench_turn_later(b);
+    bench_pass_later(b);
     assert_int_equal(bench_state(b, 1), TASK_FAILED);
 }
 
@@ -710,7 +710,7 @@ TEST(test_managers_that_went_back_hear_the_end_of_a_task_again)
         b.now += 20 * MS;
         if (how != ROW_NEVER_CAME)
             assign_status(&b, &(struct task_status){ .state = TASK_RUNNING, .healthy = true });
-        bench_turn(&b);
+        bench_pass(&b);
         assert_int_equal(bench_state(&b, 1), TASK_FAILED);
         assert_int_equal(b.count, 0); /* it is not started again */
         bench_close(&b);
@@ -727,7 +727,7 @@ TEST(test_managers_that_went_back_hear_the_details_of_a_task_again)
     agent_connected(b.agent, b.now);
     assign_status(&b,
                   &(struct task_status){ .state = TASK_RUNNING, .cause = TASK_CAUSE_READINESS });
-    bench_turn_later(&b);
+    bench_pass_later(&b);
     assert_int_equal(bench_state(&b, 1), TASK_RUNNING);
     assert_true(bench_status(&b, 1)->healthy);
     bench_close(&b);
@@ -751,7 +751,7 @@ TEST(test_of_a_saved_status_only_a_later_state_is_reported)
         agent_started(b.agent, b.now);
         agent_connected(b.agent, b.now);
         assign_status(&b, &(struct task_status){ .state = TASK_RUNNING, .healthy = true });
-        bench_turn(&b);
+        bench_pass(&b);
         assert_int_equal(bench_state(&b, 1), has_failed ? TASK_FAILED : TASK_NEW);
         bench_close(&b);
     }
@@ -764,11 +764,11 @@ TEST(test_reports_are_gathered)
     bench_open(&b);
     bench_start_task(&b, 1);
     exit_task(&b, 1, 0);
-    bench_turn(&b);
+    bench_pass(&b);
     assert_null(b.report); /* 1 ms after the last one */
     assert_true(b.deadline <= b.now + 20 * MS);
     b.now = b.deadline;
-    bench_turn(&b);
+    bench_pass(&b);
     assert_int_equal(bench_state(&b, 1), TASK_COMPLETE);
     bench_close(&b);
 }
@@ -788,18 +788,18 @@ TEST(test_a_long_report_is_continued)
     for (unsigned n = ASSIGNED_MAX + 1; n <= ASSIGNED_MAX + 10; n++)
         frame_task(&f, n, TASK_SHUTDOWN)->status.state = TASK_ASSIGNED;
     assert_int_equal(bench_assign_all(&b, &f), 0);
-    bench_turn_later(&b);
+    bench_pass_later(&b);
     told += b.report->tasks.count;
     assert_int_equal(told, ASSIGNED_MAX);
     b.now = b.deadline - MS;
-    bench_turn(&b);
+    bench_pass(&b);
     assert_non_null(b.report);
     told += b.report->tasks.count;
     assert_int_equal(told, ASSIGNED_MAX + 10);
     agent_connected(b.agent, b.now); /* nothing was acknowledged: all of it again */
-    bench_turn_later(&b);
+    bench_pass_later(&b);
     assert_int_equal(b.report->tasks.count, ASSIGNED_MAX);
-    bench_turn_later(&b);
+    bench_pass_later(&b);
     assert_int_equal(b.report->tasks.count, 10);
     bench_close(&b);
 }

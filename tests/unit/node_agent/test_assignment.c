@@ -51,7 +51,7 @@ TEST(test_it_confirms_versions_of_a_restored_log)
 
         assert_int_equal(
             agent_assign(b.agent, &(struct assign){ .version = versions[i], .confirm = true }), 0);
-        agent_turn(b.agent, NS_PER_S, 0, &out);
+        agent_pass(b.agent, NS_PER_S, 0, &out);
         assert_int_equal(out.confirm, versions[i]);
         agent_routed(b.agent, out.confirm);
     }
@@ -82,7 +82,7 @@ TEST(test_a_row_must_be_what_its_key_says)
         assert_int_equal(str_set(&wrong.rows.items[0].key, keys[i]), 0);
         assert_int_equal(bench_assign_all(&b, &wrong), ERR_MALFORMED);
     }
-    bench_turn(&b);
+    bench_pass(&b);
     assert_int_equal(b.count, 0);
     bench_close(&b);
 }
@@ -97,11 +97,11 @@ TEST(test_a_cut_assignment_changes_nothing)
     (void)frame_task(&f, 2, TASK_RUNNING); /* the frame owns it */
     f.more = true;
     assert_int_equal(bench_assign_all(&b, &f), 0);
-    bench_turn(&b);
+    bench_pass(&b);
     assert_int_equal(b.count, 0);
     (void)frame_task(&f, 2, TASK_RUNNING); /* from the start again, in one */
     assert_int_equal(bench_assign_all(&b, &f), 0);
-    bench_turn(&b);
+    bench_pass(&b);
     assert_int_equal(b.count, 2); /* 1 is stopped, 2 prepared */
     bench_close(&b);
 }
@@ -132,7 +132,7 @@ TEST(test_memory_may_run_out_at_any_point)
         if (failed)
             assert_int_equal(agent_version(b.agent), 0);
         assert_int_equal(bench_assign_all(&b, &again), 0);
-        bench_turn(&b);
+        bench_pass(&b);
         assert_int_equal(b.count, 2);
         assert_int_equal(b.seen[0].kind, AGENT_NETWORK_SET);
         assert_int_equal(b.seen[1].kind, AGENT_IMAGE_ENSURE);
@@ -166,22 +166,22 @@ TEST(test_memory_may_run_out_in_a_difference)
         failed = oom_has_failed();
         assert_int_equal(rc, failed ? -ENOMEM : 0); /* after a failure all of it comes again */
         fields_deinit(&assign_type, &f);
-        bench_turn(&b); /* what it points to is still there */
+        bench_pass(&b); /* what it points to is still there */
         for (size_t i = 0; i < b.count; i++)
             bench_answer(&b, i, 0);
         assert_int_equal(bench_assign_all(&b, &again), 0);
         (void)bench_settle(&b);
-        bench_turn_later(&b);
+        bench_pass_later(&b);
         assert_int_equal(agent_row_count(b.agent), 2);
         agent_connected(b.agent, b.now);
-        bench_turn_later(&b);
+        bench_pass_later(&b);
         assert_int_equal(bench_state(&b, 1), TASK_RUNNING);
         assert_int_equal(bench_state(&b, 2), TASK_READY);
         bench_close(&b);
     }
 }
 
-TEST(test_a_turn_without_memory_is_taken_again)
+TEST(test_a_pass_without_memory_is_taken_again)
 {
     bool failed = true;
 
@@ -193,7 +193,7 @@ TEST(test_a_turn_without_memory_is_taken_again)
         (void)frame_task(&f, 1, TASK_RUNNING); /* the frame owns it */
         assert_int_equal(bench_assign_all(&b, &f), 0);
         oom_fail_at(n);
-        bench_turn(&b);
+        bench_pass(&b);
         failed = oom_has_failed();
         if (failed && b.count == 0)
             assert_true(b.deadline <= b.now + 100 * MS);
@@ -201,7 +201,7 @@ TEST(test_a_turn_without_memory_is_taken_again)
             bench_answer(&b, i, 0);
         (void)bench_settle(&b);
         agent_connected(b.agent, b.now);
-        bench_turn_later(&b);
+        bench_pass_later(&b);
         assert_int_equal(bench_state(&b, 1), TASK_RUNNING);
         bench_close(&b);
     }
@@ -217,7 +217,7 @@ int main(void)
         cmocka_unit_test(test_a_cut_assignment_changes_nothing),
         cmocka_unit_test(test_memory_may_run_out_at_any_point),
         cmocka_unit_test(test_memory_may_run_out_in_a_difference),
-        cmocka_unit_test(test_a_turn_without_memory_is_taken_again),
+        cmocka_unit_test(test_a_pass_without_memory_is_taken_again),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -24,11 +24,11 @@ static void assign(struct bench *b, enum task_state desired, enum task_state rep
     assert_int_equal(bench_assign_all(b, &f), 0);
 }
 
-/* The next turn has just this operation, which gets the result "r". */
+/* The next pass has just this operation, which gets the result "r". */
 static void step_with(struct bench *b, enum agent_operation_kind kind, unsigned container,
                       struct agent_result r)
 {
-    bench_turn_later(b);
+    bench_pass_later(b);
     assert_int_equal(b->count, 1);
     assert_int_equal(b->seen[0].kind, kind);
     assert_int_equal(b->seen[0].container, container);
@@ -41,10 +41,10 @@ static void step(struct bench *b, enum agent_operation_kind kind, unsigned conta
     step_with(b, kind, container, (struct agent_result){ 0 });
 }
 
-/* The next turn has no operation. */
+/* The next pass has no operation. */
 static const struct task_status *rest(struct bench *b)
 {
-    bench_turn_later(b);
+    bench_pass_later(b);
     assert_int_equal(b->count, 0);
     return bench_status(b, 1);
 }
@@ -134,7 +134,7 @@ TEST(test_a_container_that_starts_while_another_exits_is_stopped)
 
     open_prepared(&b);
     step(&b, AGENT_CONTAINER_START, PROXY);
-    bench_turn(&b);
+    bench_pass(&b);
     start = b.seen[0].token;
     event(&b, AGENT_EXITED, PROXY);
     assert_int_equal(rest(&b)->state, TASK_STARTING);

@@ -37,7 +37,7 @@ static bool starts(struct bench *b, uint64_t *stop)
     bool started = false;
 
     for (int turn = 0; turn < 8; turn++) {
-        bench_turn(b);
+        bench_pass(b);
         for (size_t i = 0; i < b->count; i++) {
             if (b->seen[i].kind == AGENT_CONTAINER_STOP) {
                 *stop = b->seen[i].token;
@@ -53,13 +53,13 @@ static bool starts(struct bench *b, uint64_t *stop)
 
 static void assert_starts_after_the_stop(struct bench *b, uint64_t stop)
 {
-    bench_turn_later(b);
+    bench_pass_later(b);
     assert_int_equal(bench_state(b, NEW), TASK_READY);
     assert_int_equal(bench_status(b, NEW)->cause, TASK_CAUSE_RIVAL);
     assert_non_null(strstr(bench_status(b, NEW)->message, "to stop"));
     agent_result(b->agent, &(struct agent_result){ .token = stop }, b->now, b->wall);
     assert_true(starts(b, &stop));
-    bench_turn_later(b);
+    bench_pass_later(b);
     assert_true(bench_status(b, NEW)->healthy);
 }
 

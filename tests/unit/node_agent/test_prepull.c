@@ -21,7 +21,7 @@ static uint64_t command(struct bench *b, uint64_t version, size_t images)
 
     add_command(frame_task(&f, 1, TASK_RUNNING), version, images);
     assert_int_equal(bench_assign(b, &f), 0);
-    bench_turn_later(b);
+    bench_pass_later(b);
     assert_int_equal(b->count, 1);
     assert_int_equal(b->seen[0].kind, AGENT_IMAGE_PREPULL);
     return b->seen[0].token;
@@ -35,7 +35,7 @@ static void open_with_task(struct bench *b)
 
 static const struct fetch_status *next_answer(struct bench *b)
 {
-    bench_turn_later(b);
+    bench_pass_later(b);
     assert_int_equal(bench_state(b, 1), TASK_RUNNING);
     assert_true(bench_status(b, 1)->healthy);
     return bench_status(b, 1)->prepull;
@@ -53,7 +53,7 @@ TEST(test_the_answer_follows_the_last_image)
 
     open_with_task(&b);
     succeed(&b, command(&b, 7, 2));
-    bench_turn_later(&b);
+    bench_pass_later(&b);
     assert_null(b.report);
     assert_int_equal(b.count, 1);
     assert_int_equal(b.seen[0].container, 1);
@@ -91,7 +91,7 @@ TEST(test_a_fetch_is_repeated_like_that_of_a_task_and_never_fails_the_task)
     assert_int_equal(b.count, 0);
     assert_true(b.deadline < b.now + NS_PER_S);
     b.now = b.deadline;
-    bench_turn(&b);
+    bench_pass(&b);
     assert_int_equal(b.count, 1);
     bench_answer(&b, 0, -ENOSPC);
     answer = next_answer(&b);
@@ -111,7 +111,7 @@ TEST(test_the_result_of_an_earlier_command_does_not_answer_a_later_one)
     first = command(&b, 7, 1);
     second = command(&b, 8, 1);
     succeed(&b, first);
-    bench_turn_later(&b);
+    bench_pass_later(&b);
     assert_null(b.report);
     succeed(&b, second);
     assert_int_equal(next_answer(&b)->spec_version, 8);

@@ -95,7 +95,7 @@ void world_init(struct world *w, size_t nodes)
         fields_deinit(&node_type, &n);
     }
     control_start(w->control, w->store, w->now);
-    (void)control_routed(w->control, UINT64_MAX); /* no turn is due */
+    (void)control_routed(w->control, UINT64_MAX); /* no pass is due */
     for (size_t i = 0; i < nodes; i++)
         control_heard(w->control, &w->nodes[i], CONTROL_ALIVE, w->now);
     (void)world_settle(w);
@@ -156,11 +156,11 @@ size_t world_settle(struct world *w)
     for (int turn = 0; turn < 100; turn++) {
         struct control_output out;
 
-        assert_int_equal(control_turn(w->control, w->store, w->now, &out), 0);
+        assert_int_equal(control_pass(w->control, w->store, w->now, &out), 0);
         if (out.plan.changes.count == 0) {
             fields_deinit(&transaction_type, &out.plan);
             if (out.deadline_ns <= w->now.mono)
-                continue; /* the turn had no time for all services */
+                continue; /* the pass had no time for all services */
             w->plans += plans;
             return plans;
         }

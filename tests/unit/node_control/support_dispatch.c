@@ -74,7 +74,7 @@ void holders_serve(struct holder *all, size_t count, struct dispatcher *d, const
         struct dispatcher_output out;
 
         assert_true(turn < 10000);
-        assert_int_equal(dispatcher_turn(d, s, &out), 0);
+        assert_int_equal(dispatcher_pass(d, s, &out), 0);
         assert_string_equal(out.refusal.text, "");
         for (size_t i = 0; i < out.count; i++)
             for (size_t k = 0; k < count; k++)

@@ -155,7 +155,7 @@ TEST(test_a_task_whose_node_returns_is_not_stopped_for_one_that_only_has_a_node)
     run(&t, 10);
     node = store_task(t.w.store, &t.old[0])->node_id;
     control_heard(t.w.control, &node, CONTROL_UNREACHABLE, t.w.now);
-    assert_int_equal(control_turn(t.w.control, t.w.store, t.w.now, &out), 0);
+    assert_int_equal(control_pass(t.w.control, t.w.store, t.w.now, &out), 0);
     world_plan(&t.w, &out); /* only one */
     STORE_EACH_OF_SERVICE (&it, t.w.store, &t.web, task)
         is_placed |= task->slot == 1 && task->status.state == TASK_ASSIGNED;

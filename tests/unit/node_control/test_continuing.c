@@ -311,7 +311,7 @@ TEST(test_a_lost_frame_is_noticed_although_the_version_is_the_same)
     serve();
     dispatcher_reachable(w.dispatcher, &w.nodes[2], CONTROL_UNREACHABLE);
     unreachable[2] = true;
-    assert_int_equal(dispatcher_turn(w.dispatcher, w.store, &out), 0);
+    assert_int_equal(dispatcher_pass(w.dispatcher, w.store, &out), 0);
     dispatcher_output_deinit(&out);
     for (size_t i = 0; i < NODES; i++)
         cut(i);
@@ -324,12 +324,12 @@ TEST(test_a_node_that_reads_nothing_is_sent_nothing_more)
 
     room = 0;
     world_change(&w, &web, 50, "web:1", NULL);
-    assert_int_equal(dispatcher_turn(w.dispatcher, w.store, &out), 0);
+    assert_int_equal(dispatcher_pass(w.dispatcher, w.store, &out), 0);
     assert_int_equal(out.count, 0);
     assert_false(dispatcher_is_due(w.dispatcher));
     assert_true(dispatcher_awaits_queues(w.dispatcher));
     room = 1000;
-    assert_int_equal(dispatcher_turn(w.dispatcher, w.store, &out), 0);
+    assert_int_equal(dispatcher_pass(w.dispatcher, w.store, &out), 0);
     assert_int_equal(out.count, NODES);
     for (size_t i = 0; i < out.count; i++) {
         assert_in_range(out.items[i].frame.len, room, 2 * room);
@@ -371,7 +371,7 @@ TEST(test_nodes_get_their_rows_wherever_memory_runs_out)
         world_change(&w, &db, 1 + n % 2, "web:1", NULL);
         world_agents(&w);
         oom_fail_at(n);
-        IGNORE(dispatcher_turn(w.dispatcher, w.store, &out)); /* its frames tell */
+        IGNORE(dispatcher_pass(w.dispatcher, w.store, &out)); /* its frames tell */
         has_failed = oom_has_failed();
         for (size_t i = 0; i < out.count; i++)
             for (size_t k = 0; k < NODES; k++)
@@ -442,7 +442,7 @@ static void turn(void)
     struct dispatcher_output out;
 
     room = prng_chance(&rng, 0.5) ? DISPATCHER_QUEUE_LEN_MAX : (size_t)prng_range(&rng, 0, 900);
-    assert_int_equal(dispatcher_turn(w.dispatcher, w.store, &out), 0);
+    assert_int_equal(dispatcher_pass(w.dispatcher, w.store, &out), 0);
     for (size_t i = 0; i < out.count; i++)
         for (size_t k = 0; k < NODES; k++)
             if (id_equal(&out.items[i].node, &w.nodes[k])) {

@@ -88,7 +88,7 @@ TEST(test_a_service_that_waits_is_not_forgotten_over_others)
     world_agents(&w); /* its successor is prepared and waits */
     (void)world_service(&w, "other", 1);
     world_agents(&w);
-    assert_int_equal(control_turn(w.control, w.store, w.now, &out), 0);
+    assert_int_equal(control_pass(w.control, w.store, w.now, &out), 0);
     assert_true(out.deadline_ns <= w.now.mono + 5 * NS_PER_S);
     fields_deinit(&transaction_type, &out.plan);
     world_deinit(&w);
@@ -375,7 +375,7 @@ TEST(test_a_report_that_does_not_fit_is_not_acknowledged)
     report.tasks = rows;
     (void)world_service(&w, "few", 10); /* these changes come first */
     assert_int_equal(control_reported(w.control, &w.nodes[0], &report, w.now), 0);
-    assert_int_equal(control_turn(w.control, w.store, w.now, &out), 0);
+    assert_int_equal(control_pass(w.control, w.store, w.now, &out), 0);
     assert_true(out.plan.changes.count <= CHANGES_MAX);
     world_plan(&w, &out);
     assert_int_equal(control_acknowledged(w.control, &w.nodes[0]), 0);

@@ -14,19 +14,19 @@
 struct bench {
     struct world w;
     struct dispatcher *dispatcher;
-    struct dispatcher_output out; /* of the last turn */
+    struct dispatcher_output out; /* of the last pass */
     struct assign told[5];        /* its frames */
     struct id service, ingress;
 };
 
-static void forget_turn(struct bench *b)
+static void forget_pass(struct bench *b)
 {
     for (size_t i = 0; i < ARRAY_LEN(b->told); i++)
         fields_deinit(&assign_type, &b->told[i]);
     dispatcher_output_deinit(&b->out);
 }
 
-static void decode_turn(struct bench *b)
+static void decode_pass(struct bench *b)
 {
     assert_true(b->out.count <= ARRAY_LEN(b->told));
     for (size_t i = 0; i < b->out.count; i++)
@@ -35,10 +35,10 @@ static void decode_turn(struct bench *b)
 
 static void turn(struct bench *b)
 {
-    forget_turn(b);
+    forget_pass(b);
     dispatcher_reset(b->dispatcher);
-    assert_int_equal(dispatcher_turn(b->dispatcher, b->w.store, &b->out), 0);
-    decode_turn(b);
+    assert_int_equal(dispatcher_pass(b->dispatcher, b->w.store, &b->out), 0);
+    decode_pass(b);
 }
 
 static void hello(struct bench *b, size_t node, uint64_t version)
@@ -71,7 +71,7 @@ static void open_told(struct bench *b)
 
 static void close_bench(struct bench *b)
 {
-    forget_turn(b);
+    forget_pass(b);
     dispatcher_free(b->dispatcher);
     world_deinit(&b->w);
 }
@@ -94,7 +94,7 @@ static const struct assign *told(const struct bench *b, size_t node)
     return NULL;
 }
 
-/* The row that the last turn had for a node. NULL: none. */
+/* The row that the last pass had for a node. NULL: none. */
 static const struct assigned *row_of(const struct bench *b, size_t node, const char *kind,
                                      const struct id *id, const struct id *network)
 {
@@ -318,10 +318,10 @@ TEST(test_after_memory_ran_out_everything_is_told_again)
         open_bench(&b);
         hello(&b, 0, 0);
         oom_fail_at(n);
-        rc = dispatcher_turn(b.dispatcher, b.w.store, &b.out);
+        rc = dispatcher_pass(b.dispatcher, b.w.store, &b.out);
         failed = oom_has_failed();
         assert_int_equal(rc, failed ? -ENOMEM : 0);
-        decode_turn(&b);
+        decode_pass(&b);
         if (failed) {
             assert_int_equal(b.out.count, 0);
             turn(&b);
@@ -334,13 +334,13 @@ TEST(test_after_memory_ran_out_everything_is_told_again)
 
 /* --- Which nodes route by the latest endpoints */
 
-/* Takes the frames of one turn; true: one asks node `i` to confirm `*version`. */
+/* Takes the frames of one pass; true: one asks node `i` to confirm `*version`. */
 static bool is_asked(struct world *w, struct dispatcher *d, size_t i, uint64_t *version)
 {
     struct dispatcher_output out;
     bool asked = false;
 
-    assert_int_equal(dispatcher_turn(d, w->store, &out), 0);
+    assert_int_equal(dispatcher_pass(d, w->store, &out), 0);
     for (size_t j = 0; j < out.count; j++)
         if (id_equal(&out.items[j].node, &w->nodes[i]) && out.items[j].confirm) {
             *version = out.items[j].version;
@@ -474,9 +474,9 @@ TEST(test_deriving_all_rows_finds_nothing_that_the_changes_missed)
             world_advance(&b.w, 3 * SECOND);
             (void)world_settle(&b.w);
             if (prng_chance(&rng, 0.3))
-                continue; /* several changes in one turn */
-            forget_turn(&b);
-            assert_int_equal(dispatcher_turn(b.dispatcher, b.w.store, &b.out), 0);
+                continue; /* several changes in one pass */
+            forget_pass(&b);
+            assert_int_equal(dispatcher_pass(b.dispatcher, b.w.store, &b.out), 0);
             turn(&b);
             if (b.out.count > 0)
                 fail_msg("seed %d, step %d: %s was missed", (int)seed, step,

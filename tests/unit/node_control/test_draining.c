@@ -84,7 +84,7 @@ TEST(test_an_unreachable_node_is_waited_for_for_a_while)
     world_advance(&w, 5 * SECOND - 1);
     (void)world_settle(&w);
     assert_int_equal(count_leaving(&w, &web), 2);
-    assert_int_equal(control_turn(w.control, w.store, w.now, &out), 0);
+    assert_int_equal(control_pass(w.control, w.store, w.now, &out), 0);
     assert_true(out.deadline_ns <= w.now.mono + 1);
     world_advance(&w, 1);
     (void)world_settle(&w);

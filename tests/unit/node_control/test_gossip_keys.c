@@ -124,7 +124,7 @@ TEST(test_the_deadline_is_when_the_period_ends)
 
     world_with_key(&w, 1);
     world_advance(&w, HOUR);
-    assert_int_equal(control_turn(w.control, w.store, w.now, &out), 0);
+    assert_int_equal(control_pass(w.control, w.store, w.now, &out), 0);
     assert_int_equal(out.deadline_ns, w.now.mono + (mono_ns)(11 * HOUR));
     fields_deinit(&transaction_type, &out.plan);
     world_deinit(&w);

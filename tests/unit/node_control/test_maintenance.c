@@ -276,7 +276,7 @@ static void tick(void)
 
     if (is_up(s.leader)) {
         assert_int_equal(fields_copy(&maintenance_type, stored(), &before), 0);
-        assert_int_equal(coordinator_turn(&s.coordinator, &host, world_admit(&s.w)), 0);
+        assert_int_equal(coordinator_pass(&s.coordinator, &host, world_admit(&s.w)), 0);
         (void)world_apply(&s.w, chance(s.loss) ? ERR_STALE : 0);
         check_step(&before, stored());
         fields_deinit(&maintenance_type, &before);

@@ -63,7 +63,7 @@ static void expect_list(enum access_role role, const char *wanted)
     operations_deinit(&all);
 }
 
-/* Stores the object as it is, without a turn of the leader. */
+/* Stores the object as it is, without a pass of the leader. */
 static void put(unsigned kind, const void *object)
 {
     const struct object *o = object;

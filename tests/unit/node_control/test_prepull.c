@@ -103,7 +103,7 @@ TEST(test_all_nodes_fetch_at_once_and_no_task_stops_before_its_node_has_the_imag
     world_deinit(&w);
 }
 
-TEST(test_more_nodes_than_one_turn_has_steps_for_all_get_their_command)
+TEST(test_more_nodes_than_one_pass_has_steps_for_all_get_their_command)
 {
     struct world w;
     struct id web = begin(&w, PLAN_STEPS_MAX + 10, "'Mode': {'Global': {}}");
@@ -438,7 +438,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(
             test_all_nodes_fetch_at_once_and_no_task_stops_before_its_node_has_the_image),
-        cmocka_unit_test(test_more_nodes_than_one_turn_has_steps_for_all_get_their_command),
+        cmocka_unit_test(test_more_nodes_than_one_pass_has_steps_for_all_get_their_command),
         cmocka_unit_test(test_every_kind_of_service_waits_for_its_image),
         cmocka_unit_test(test_the_images_of_sidecars_are_fetched_too),
         cmocka_unit_test(

@@ -48,7 +48,7 @@ TEST(test_the_dispatcher_keeps_its_running_tasks_and_starts_none)
     quarantine(WORK_DISPATCH);
     assert_int_equal(dispatcher_new(&d), 0);
     assert_int_equal(dispatcher_hello(d, &w.nodes[0], &(struct hello){ 0 }), 0);
-    assert_int_equal(dispatcher_turn(d, w.store, &out), 0);
+    assert_int_equal(dispatcher_pass(d, w.store, &out), 0);
     told = decoded(&out.items[0]);
     for (size_t i = 0; i < told.rows.count; i++) {
         const struct task *t = told.rows.items[i].task;

@@ -1,4 +1,4 @@
-/* Turns stay short in large clusters, and nothing is left undone for it. */
+/* Passes stay short in large clusters, and nothing is left undone for it. */
 #include <stdio.h>
 
 #include "node/control/dispatch/pace.h"
@@ -8,7 +8,7 @@
 
 static struct world w;
 
-TEST(test_services_that_a_turn_has_no_time_for_come_next)
+TEST(test_services_that_a_pass_has_no_time_for_come_next)
 {
     struct id services[8];
     struct control_output out;
@@ -20,7 +20,7 @@ TEST(test_services_that_a_turn_has_no_time_for_come_next)
         (void)snprintf(name, sizeof(name), "s%zu", i);
         services[i] = world_service(&w, name, 600);
     }
-    assert_int_equal(control_turn(w.control, w.store, w.now, &out), 0);
+    assert_int_equal(control_pass(w.control, w.store, w.now, &out), 0);
     assert_in_range(out.plan.changes.count, PLAN_STEPS_MAX, 3 * 600);
     assert_int_equal(out.deadline_ns, w.now.mono);
     world_plan(&w, &out);
@@ -40,7 +40,7 @@ static void settle_in_small_plans(void)
 
     for (int turn = 0;; turn++) {
         assert_true(turn < 100);
-        assert_int_equal(control_turn(w.control, w.store, w.now, &out), 0);
+        assert_int_equal(control_pass(w.control, w.store, w.now, &out), 0);
         assert_in_range(out.plan.changes.count, 0, 2 * PLAN_STEPS_MAX + 2);
         if (out.plan.changes.count > 0) {
             world_plan(&w, &out);
@@ -111,7 +111,7 @@ TEST(test_a_large_service_is_made_updated_moved_and_removed_in_small_plans)
     world_deinit(&w);
 }
 
-TEST(test_many_tasks_that_fit_nowhere_all_get_their_reason_and_then_cost_no_turns)
+TEST(test_many_tasks_that_fit_nowhere_all_get_their_reason_and_then_cost_no_passes)
 {
     struct resources one = { .nano_cpus = SECOND };
     struct task_spec task = { .resources =
@@ -185,14 +185,14 @@ static size_t dispatch(void)
     struct dispatcher_output out;
     size_t count = 0;
 
-    assert_int_equal(dispatcher_turn(w.dispatcher, w.store, &out), 0);
+    assert_int_equal(dispatcher_pass(w.dispatcher, w.store, &out), 0);
     for (size_t i = 0; i < out.count; i++)
         count += out.items[i].version != 0;
     dispatcher_output_deinit(&out);
     return count;
 }
 
-TEST(test_nodes_that_connect_at_once_are_served_in_several_turns)
+TEST(test_nodes_that_connect_at_once_are_served_in_several_passes)
 {
     size_t served;
 
@@ -216,26 +216,26 @@ TEST(test_the_dispatcher_goes_at_the_pace_of_most_nodes)
     struct dispatcher_pace pace = { 0 };
 
     dispatcher_pace_sent(&pace, PACE_NODES_MIN - 1, NS_PER_S);
-    assert_int_equal(pace.next_turn, 0);
+    assert_int_equal(pace.next_pass, 0);
     dispatcher_pace_sent(&pace, 100, NS_PER_S);
     for (int i = 0; i < 74; i++)
         dispatcher_pace_confirmed(&pace, NS_PER_S + NS_PER_MS);
-    assert_int_equal(pace.next_turn, NS_PER_S + PACE_WAIT_MAX_NS);
+    assert_int_equal(pace.next_pass, NS_PER_S + PACE_WAIT_MAX_NS);
     dispatcher_pace_confirmed(&pace, NS_PER_S + 10 * NS_PER_MS);
     dispatcher_pace_confirmed(&pace, NS_PER_S + 30 * NS_PER_MS); /* a slow node changes nothing */
-    assert_int_equal(pace.next_turn, NS_PER_S + 40 * NS_PER_MS);
+    assert_int_equal(pace.next_pass, NS_PER_S + 40 * NS_PER_MS);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_services_that_a_turn_has_no_time_for_come_next),
+        cmocka_unit_test(test_services_that_a_pass_has_no_time_for_come_next),
         cmocka_unit_test(test_a_large_service_is_made_updated_moved_and_removed_in_small_plans),
         cmocka_unit_test(
-            test_many_tasks_that_fit_nowhere_all_get_their_reason_and_then_cost_no_turns),
+            test_many_tasks_that_fit_nowhere_all_get_their_reason_and_then_cost_no_passes),
         cmocka_unit_test(test_a_new_leader_gives_no_address_before_it_knows_those_of_all_tasks),
         cmocka_unit_test(test_a_waiting_task_gets_what_a_task_of_another_service_frees),
-        cmocka_unit_test(test_nodes_that_connect_at_once_are_served_in_several_turns),
+        cmocka_unit_test(test_nodes_that_connect_at_once_are_served_in_several_passes),
         cmocka_unit_test(test_the_dispatcher_goes_at_the_pace_of_most_nodes),
     };
 

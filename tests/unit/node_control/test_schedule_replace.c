@@ -126,7 +126,7 @@ TEST(test_a_replacement_moves_if_it_has_no_volume_or_its_cache_does_not_fit)
 }
 
 /* As in a stack: the nodes are counted before the second service stops its task. */
-TEST(test_services_that_are_updated_in_one_turn_stay)
+TEST(test_services_that_are_updated_in_one_pass_stay)
 {
     struct id ids[2], nodes[2];
     struct world w;
@@ -209,7 +209,7 @@ static struct id create_on(struct world *w, const struct id *node, const char *n
     return id;
 }
 
-/* A new leader gives all services a turn, the rivals perhaps first. */
+/* A new leader gives all services a pass, the rivals perhaps first. */
 TEST(test_a_waiting_replacement_keeps_its_room)
 {
     struct id id, node, old;
@@ -294,7 +294,7 @@ TEST(test_failures_and_the_way_back_stay_with_the_volume)
     world_deinit(&w);
 }
 
-TEST(test_pending_tasks_that_are_placed_in_one_turn_do_not_share_a_host_port)
+TEST(test_pending_tasks_that_are_placed_in_one_pass_do_not_share_a_host_port)
 {
     struct world w;
     struct id id;
@@ -413,14 +413,14 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_an_update_leaves_each_slot_on_its_node),
         cmocka_unit_test(test_a_replacement_moves_if_it_has_no_volume_or_its_cache_does_not_fit),
-        cmocka_unit_test(test_services_that_are_updated_in_one_turn_stay),
+        cmocka_unit_test(test_services_that_are_updated_in_one_pass_stay),
         cmocka_unit_test(test_a_slot_that_never_ran_leaves_a_node_that_rejects_it),
         cmocka_unit_test(test_a_slot_that_ran_stays_on_a_node_that_rejects_it),
         cmocka_unit_test(test_a_waiting_replacement_keeps_its_room),
         cmocka_unit_test(test_a_waiting_replacement_says_why),
         cmocka_unit_test(test_a_replacement_does_not_wait_for_too_little_room),
         cmocka_unit_test(test_failures_and_the_way_back_stay_with_the_volume),
-        cmocka_unit_test(test_pending_tasks_that_are_placed_in_one_turn_do_not_share_a_host_port),
+        cmocka_unit_test(test_pending_tasks_that_are_placed_in_one_pass_do_not_share_a_host_port),
         cmocka_unit_test(test_thousands_of_replacements_wait_at_once),
         cmocka_unit_test(test_a_second_start_first_update_stays_with_the_volume),
         cmocka_unit_test(test_a_predecessor_runs_on_if_a_stopping_task_frees_enough),

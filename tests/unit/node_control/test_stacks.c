@@ -178,7 +178,7 @@ static void assert_order(struct world *w, const int before[SERVICES])
     }
 }
 
-/* One turn. `dice` may end the leader before or after its entry is in the log; NULL: it lives. */
+/* One pass. `dice` may end the leader before or after its entry is in the log; NULL: it lives. */
 static void step(struct world *w, struct prng *dice, unsigned one_in)
 {
     bool dies = dice != NULL && prng_u64(dice) % one_in == 0;
@@ -187,7 +187,7 @@ static void step(struct world *w, struct prng *dice, unsigned one_in)
 
     for (int i = 0; i < SERVICES; i++)
         before[i] = version_of(w, i);
-    assert_int_equal(control_turn(w->control, w->store, w->now, &out), 0);
+    assert_int_equal(control_pass(w->control, w->store, w->now, &out), 0);
     if (out.plan.changes.count == 0) {
         fields_deinit(&transaction_type, &out.plan);
         if (out.deadline_ns > w->now.mono)

@@ -67,7 +67,7 @@ static void dispatch(void)
 
     assert_int_equal(dispatcher_new(&d), 0);
     assert_int_equal(dispatcher_hello(d, &w.nodes[0], &(struct hello){ 0 }), 0);
-    assert_int_equal(dispatcher_turn(d, w.store, &out), 0);
+    assert_int_equal(dispatcher_pass(d, w.store, &out), 0);
     if (out.refusal.text[0] != '\0')
         fail_msg("%s: cannot be sent: %s", sweep_case, out.refusal.text);
     for (size_t i = 0; i < out.count; i++) {

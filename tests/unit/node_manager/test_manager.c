@@ -234,7 +234,7 @@ TEST(test_an_agent_whose_hello_was_lost_is_sent_to_say_it_again)
 
     assert_int_equal(manager_dispatch_frame(leader->manager, &node, &frame), 0);
     assert_int_equal(leader->redirects, 1);
-    seat_propose(leader, "back"); /* a turn goes by */
+    seat_propose(leader, "back"); /* a pass goes by */
     assert_int_equal(seat_wait(leader), 0);
     assert_int_equal(leader->acks, acks);
     frame = (struct dispatch){ .kind = DISPATCH_HELLO, .hello = &hello };
@@ -255,7 +255,7 @@ TEST(test_assignments_are_tried_again_when_memory_ran_out)
 
     do {
         assert_int_equal(dispatcher_hello(m->dispatcher, seat_id(leader), &(struct hello){ 0 }), 0);
-        m->pace.next_turn = 0;
+        m->pace.next_pass = 0;
         assert_int_equal(uv_timer_stop(&m->timer), 0);
         manager_wake(m);
         m->planning = true; /* the control would set the timer too */

@@ -238,9 +238,9 @@ struct fields_hiding {
     bool (*hides_key)(const char *key); /* of any MAP_STR; may be NULL */
 };
 
-/* Removes the members with one of the marks from `json`, at any depth; those with ALWAYS become empty.
+/* Removes the fields with one of the marks from `json`, at any depth; those with ALWAYS become empty.
  * `json` is an object in the form of `type`, an array of such, or NULL. Names match in any case, and
- * members that the table lacks stay. */
+ * fields that the table lacks stay. */
 void fields_hide(const struct fields *type, const struct fields_hiding *hiding,
                  struct json_t *json);
 

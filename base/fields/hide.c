@@ -1,4 +1,4 @@
-/* base/fields/hide.c - Takes marked members out of JSON.
+/* base/fields/hide.c - Takes marked fields out of JSON.
  *
  * It works on JSON and not on objects, so that it also serves answers that were put together by hand,
  * or kept as a client sent them. It allocates nothing that it depends on: it cannot fail half-way. */
@@ -20,7 +20,7 @@ static json_t *empty_like(const json_t *value)
 
 static void hide_in_map(const struct field *f, const struct fields_hiding *hiding, json_t *map)
 {
-    EACH_MEMBER (m, map) {
+    EACH_FIELD (m, map) {
         if (f->kind == FIELD_STRUCT)
             fields_hide(f->type, hiding, m.value);
         else if (hiding->hides_key != NULL && hiding->hides_key(m.key))
@@ -28,7 +28,7 @@ static void hide_in_map(const struct field *f, const struct fields_hiding *hidin
     }
 }
 
-/* False: the member is gone. */
+/* False: the field is gone. */
 static bool hide_member(const struct field *f, const struct fields_hiding *hiding,
                         const struct json_member *m)
 {
@@ -49,8 +49,8 @@ void fields_hide(const struct fields *type, const struct fields_hiding *hiding, 
 {
     EACH_ITEM (item, json)
         fields_hide(type, hiding, item.value);
-    EACH_MEMBER (m, json) {
-        for (uint32_t i = 0; i < type->count; i++) { /* several rows may describe one member */
+    EACH_FIELD (m, json) {
+        for (uint32_t i = 0; i < type->count; i++) { /* several rows may describe one field */
             const char *name = json_name(&type->rows[i]);
 
             if (name != NULL && strcasecmp(name, m.key) == 0 &&

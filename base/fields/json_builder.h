@@ -1,4 +1,4 @@
-/* base/fields/json_builder.h - Builds a JSON object that no field table describes, one member a line.
+/* base/fields/json_builder.h - Builds a JSON object that no field table describes, one field a line.
  *
  *     struct json_builder b = { 0 };
  *
@@ -6,7 +6,7 @@
  *     json_put_int(&b, "pids_stats.current", pids);
  *     return json_built(&b);
  *
- * Dots in a path separate the keys of nested objects, which are created as needed. Members keep the
+ * Dots in a path separate the keys of nested objects, which are created as needed. Fields keep the
  * order in which they are put. The builder keeps its first failure, so only the result is checked. */
 #ifndef BASE_FIELDS_JSON_BUILDER_H
 #define BASE_FIELDS_JSON_BUILDER_H

@@ -35,8 +35,8 @@ static inline struct json_member json_member_first(const json_t *object)
     for (struct json_item i = { .array = (of) }; \
          (i.value = json_array_get(i.array, i.index)) != NULL; i.index++)
 
-/* In the order of insertion. The body may delete the current member. */
-#define EACH_MEMBER(m, of)                                              \
+/* In the order of insertion. The body may delete the current field. */
+#define EACH_FIELD(m, of)                                               \
     for (struct json_member m = json_member_first(of); m.value != NULL; \
          m = json_member_at(m.object, m.next))
 

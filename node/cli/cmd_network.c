@@ -47,8 +47,8 @@ static const struct option_def create_options[] = {
     OPTIONS_END,
 };
 
-/* The subnet of the same family that has no such member yet. */
-static json_t *subnet_of(json_t *configs, const char *member, const char *address)
+/* The subnet of the same family that has no such field yet. */
+static json_t *subnet_of(json_t *configs, const char *field, const char *address)
 {
     bool wants_ip6 = strchr(address, ':') != NULL;
 
@@ -56,24 +56,23 @@ static json_t *subnet_of(json_t *configs, const char *member, const char *addres
         json_t *config = json_array_get(configs, i);
         bool is_ip6 = strchr(text_at(config, "Subnet"), ':') != NULL;
 
-        if (json_object_get(config, member) == NULL && is_ip6 == wants_ip6)
+        if (json_object_get(config, field) == NULL && is_ip6 == wants_ip6)
             return config;
     }
     return NULL;
 }
 
-static int set_in_subnets(const struct args *a, const char *option, const char *member,
-                          json_t *body)
+static int set_in_subnets(const struct args *a, const char *option, const char *field, json_t *body)
 {
     const struct str_list *values = args_list(a, option);
 
     for (size_t i = 0; i < values->count; i++) {
-        json_t *config = subnet_of(spec_at(body, "IPAM.Config"), member, values->items[i]);
+        json_t *config = subnet_of(spec_at(body, "IPAM.Config"), field, values->items[i]);
 
         if (config == NULL)
             return spec_refuse(option, values->items[i],
                                "must be in one of the subnets given with --subnet, one per subnet");
-        spec_put(config, member, json_string(values->items[i]));
+        spec_put(config, field, json_string(values->items[i]));
     }
     return 0;
 }

@@ -36,7 +36,7 @@ static const struct option_def update_options[] = {
 static void add_problems(struct listing *t, const json_t *node)
 {
     static const struct {
-        const char *member, *text;
+        const char *field, *text;
     } problems[] = {
         { "DiskFull", "disk full" },
         { "LogLags", "log lags" },
@@ -47,7 +47,7 @@ static void add_problems(struct listing *t, const json_t *node)
     size_t len = 0;
 
     for (size_t i = 0; i < ARRAY_LEN(problems); i++)
-        if (json_is_true(json_object_get(reported, problems[i].member)))
+        if (json_is_true(json_object_get(reported, problems[i].field)))
             len += (size_t)snprintf(text + len, sizeof(text) - len, "%s%s", len > 0 ? ", " : "",
                                     problems[i].text);
     if (json_array_size(json_object_get(reported, "NoPathTo")) > 0 &&

@@ -310,7 +310,7 @@ static json_t *fetch_existing(struct stack_api *api, const char *name)
 {
     json_t *stack = stack_api_fetch(api, name);
 
-    EACH_MEMBER (objects, stack) {
+    EACH_FIELD (objects, stack) {
         if (json_object_size(objects.value) > 0)
             return stack;
     }
@@ -403,8 +403,8 @@ static int run_remove(struct invocation *in)
                                  : NULL;
         bool is_gone = stack != NULL;
 
-        EACH_MEMBER (objects, stack) { /* services come first */
-            EACH_MEMBER (m, objects.value)
+        EACH_FIELD (objects, stack) { /* services come first */
+            EACH_FIELD (m, objects.value)
                 is_gone &= stack_api_remove(&api, objects.key, m.key);
         }
         if (is_gone)

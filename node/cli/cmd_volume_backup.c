@@ -64,7 +64,7 @@ static const struct option_def restore_options[] = {
 
 /* Those of repository_options come first. */
 static const struct {
-    const char *option, *member;
+    const char *option, *field;
     bool is_count;
 } settings[] = {
     { "repository", "Repository", false },
@@ -92,7 +92,7 @@ static bool add_settings(const struct invocation *in, size_t count, json_t *body
             continue;
         if ((settings[i].is_count &&
              (text[0] == '\0' || text[strspn(text, "0123456789")] != '\0')) ||
-            json_object_set_new(all, settings[i].member,
+            json_object_set_new(all, settings[i].field,
                                 settings[i].is_count ? json_integer((json_int_t)leading_uint(text))
                                                      : json_string(text)) < 0) {
             (void)fprintf(stderr, "shoal: --%s: invalid value\n", settings[i].option);

@@ -118,7 +118,7 @@ static void find_layers(struct thinning *t)
             note_layer(t, plain_name(text_at(image.value, "Config")), layer.index,
                        plain_name(text_at(layer.value, "")));
     }
-    EACH_MEMBER (m, t->documents) {
+    EACH_FIELD (m, t->documents) {
         EACH_ITEM (layer, at(m.value, "layers"))
             note_layer(t, blob_of(at(m.value, "config")).text, layer.index,
                        blob_of(layer.value).text);

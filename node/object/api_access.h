@@ -1,6 +1,6 @@
 /* node/object/api_access.h - A label gives a service's tasks a socket of the API: docs/guides/tools.md. Pure.
  *
- * It is a label of the main container, because Docker's clients drop members that they do not know. Only
+ * It is a label of the main container, because Docker's clients drop fields that they do not know. Only
  * the spec is read: the labels of an image grant nothing. */
 #ifndef NODE_OBJECT_API_ACCESS_H
 #define NODE_OBJECT_API_ACCESS_H

@@ -1,6 +1,6 @@
 /* node/object/capability.h - A capability is a feature that a node of an older version may lack. Pure.
  *
- * A node lists its capabilities among the plugins of its engine: an older manager drops members that
+ * A node lists its capabilities among the plugins of its engine: an older manager drops fields that
  * it does not know, but stores that list. A new feature adds a name here and a row in capability.c. */
 #ifndef NODE_OBJECT_CAPABILITY_H
 #define NODE_OBJECT_CAPABILITY_H

@@ -1,7 +1,7 @@
 /* node/object/host_access.h - A task can get parts of its host: privileges, devices, and ports on one address
  * or interface (docs/guides/gpus-and-devices.md). Pure.
  *
- * They are labels of the container, because Docker's clients drop members that they do not know: an
+ * They are labels of the container, because Docker's clients drop fields that they do not know: an
  * update with one of them would open a port on all addresses. */
 #ifndef NODE_OBJECT_HOST_ACCESS_H
 #define NODE_OBJECT_HOST_ACCESS_H

@@ -17,7 +17,7 @@ static inline bool role_includes(enum access_role role, enum access_role needed)
     return needed != 0 && role >= needed;
 }
 
-/* Takes out of `json`, which has the form of `type`, what the role may not see: the members that the
+/* Takes out of `json`, which has the form of `type`, what the role may not see: the fields that the
  * tables mark, and the labels of label_is_sensitive(). Accepts NULL. */
 void role_hide(enum access_role role, const struct fields *type, struct json_t *json);
 

@@ -1,6 +1,6 @@
 /* node/object/sidecar.h - Sidecars are further containers of a task: docs/guides/sidecars.md.
  *
- * They are JSON in a label of the main container, because Docker's clients drop members that they do
+ * They are JSON in a label of the main container, because Docker's clients drop fields that they do
  * not know. The containers of a task have numbers: the main one is 0, the sidecars follow in the order
  * of the list. Pure. */
 #ifndef NODE_OBJECT_SIDECAR_H

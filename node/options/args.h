@@ -32,7 +32,7 @@ enum option_kind {
     OPTION_CPUS,     /* "1.5": billionths */
     OPTION_MODE,     /* of a file: octal, "0440" */
     OPTION_WORDS,    /* a command line, split as a shell does: a list of texts */
-    OPTION_MEMBER,   /* one text: a list of it */
+    OPTION_FIELD,    /* one text: a list of it */
     OPTION_PAIR,     /* KEY=VALUE, repeatable: a map; without '=' the value is "" */
     OPTION_LIST,     /* repeatable: a list */
 };

@@ -6,21 +6,20 @@
 #include "node/object/sidecar.h"
 #include "node/object/text/template.h"
 
-static int check(const char *member, const char *text, struct fault *err)
+static int check(const char *field, const char *text, struct fault *err)
 {
     struct fault why = { "" };
     int rc = str_is_empty(text) ? 0 : template_check(slice_of_str(text), TEMPLATE_OF_SPEC, &why);
 
-    return rc == ERR_INVALID ? fault_set(err, rc, "ContainerSpec.%s: %.200s", member, why.text)
-                             : rc;
+    return rc == ERR_INVALID ? fault_set(err, rc, "ContainerSpec.%s: %.200s", field, why.text) : rc;
 }
 
-static int check_map(const char *member, const struct str_map *map, struct fault *err)
+static int check_map(const char *field, const struct str_map *map, struct fault *err)
 {
     int rc = 0;
 
     for (size_t i = 0; i < map->count && rc == 0; i++)
-        rc = check(member, map->items[i].value, err);
+        rc = check(field, map->items[i].value, err);
     return rc;
 }
 

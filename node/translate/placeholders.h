@@ -5,7 +5,7 @@
 
 #include "node/object/service.h"
 
-/* ERR_INVALID: `err` names the member and the placeholder that no node could expand; -ENOMEM */
+/* ERR_INVALID: `err` names the field and the placeholder that no node could expand; -ENOMEM */
 NODISCARD int placeholders_check(const struct service_spec *spec, struct fault *err);
 
 #endif /* NODE_TRANSLATE_PLACEHOLDERS_H */

@@ -326,7 +326,7 @@ void handle_network_inspect(struct request *r)
         n = find_network(r);
     if (n == NULL)
         return;
-    containers = standalone_members_json(r->api->cfg.local, r->api->cfg.runtime, n);
+    containers = standalone_fields_json(r->api->cfg.local, r->api->cfg.runtime, n);
     networks_add_tasks(r, n, containers);
     b.root = network_json(n);
     b.has_failed = b.root == NULL;

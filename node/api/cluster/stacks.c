@@ -27,7 +27,7 @@ static int put_status(const struct store *store, const struct stack *st, struct 
         rc = fields_to_json(&stack_type, st, FIELDS_JSON_PLAIN, &json);
     if (rc < 0)
         return rc;
-    EACH_MEMBER (m, json)
+    EACH_FIELD (m, json)
         json_put(b, m.key, json_incref(m.value));
     json_decref(json);
     json_put(b, "Partial", json_boolean(is_partial));
@@ -88,13 +88,13 @@ void handle_stack_revision(struct request *r)
     reply_json(r, MHD_HTTP_OK, request_shown(r, &stack_content_type, json));
 }
 
-/* As POST /services/create: no member is accepted and then ignored. */
-static int check_members(struct request *r, json_t *spec)
+/* As POST /services/create: no field is accepted and then ignored. */
+static int check_fields(struct request *r, json_t *spec)
 {
     if (r->warnings == NULL)
         r->warnings = json_array();
-    return members_check(r->api->router->members("POST", "services/create")->body, spec,
-                         r->warnings, &r->err);
+    return api_fields_check(r->api->router->api_fields("POST", "services/create")->body, spec,
+                            r->warnings, &r->err);
 }
 
 /* Registries are slow, so a deploy has its images resolved before, one service at a time. */
@@ -107,7 +107,7 @@ void handle_stack_resolve(struct request *r)
 
     if (request_json(r) == NULL)
         return;
-    rc = r->state == NULL ? check_members(r, r->json) : 0; /* it is called again for each image */
+    rc = r->state == NULL ? check_fields(r, r->json) : 0; /* it is called again for each image */
     if (rc < 0) {
         reply_error(r, rc, r->err.text);
         return;
@@ -127,7 +127,7 @@ void handle_stack_resolve(struct request *r)
 static int complete_spec(struct request *r, json_t *json, struct stack_service *s)
 {
     const char *login = json_string_value(json_object_get(json, "RegistryAuth"));
-    int rc = check_members(r, json_object_get(json, "Spec"));
+    int rc = check_fields(r, json_object_get(json, "Spec"));
 
     if (rc == 0)
         rc = zone_file_attach(s->spec);

@@ -27,15 +27,15 @@ static const json_t *layers_of(const json_t *config)
     return json_object_get(json_object_get(config, "rootfs"), "diff_ids");
 }
 
-/* Compares `member` of the elements, or without one the elements. */
-static bool begins_with(const json_t *list, const json_t *start, const char *member)
+/* Compares `field` of the elements, or without one the elements. */
+static bool begins_with(const json_t *list, const json_t *start, const char *field)
 {
     for (size_t i = 0; i < json_array_size(start); i++) {
         const json_t *a = json_array_get(list, i), *b = json_array_get(start, i);
 
-        if (a != NULL && member != NULL) {
-            a = json_object_get(a, member);
-            b = json_object_get(b, member);
+        if (a != NULL && field != NULL) {
+            a = json_object_get(a, field);
+            b = json_object_get(b, field);
         }
         if (a != b && !json_equal(a, b))
             return false;

@@ -96,7 +96,7 @@ static int add_missing_variables(json_t *env, const json_t *from)
     return 0;
 }
 
-static int merge_member(json_t *config, const char *name, json_t *value)
+static int merge_field(json_t *config, const char *name, json_t *value)
 {
     json_t *present = json_object_get(config, name);
 
@@ -130,8 +130,8 @@ static json_t *merged_config(const struct container_info *info, const struct ima
 
     drop_unset_variables(json_object_get(container, "Env"));
     for (size_t i = 0; ok && i < ARRAY_LEN(members); i++)
-        ok = merge_member(config, members[i], json_object_get(container, members[i])) == 0 &&
-             merge_member(config, members[i], json_object_get(body, members[i])) == 0;
+        ok = merge_field(config, members[i], json_object_get(container, members[i])) == 0 &&
+             merge_field(config, members[i], json_object_get(body, members[i])) == 0;
     json_decref(container);
     if (ok)
         return config;

@@ -26,7 +26,7 @@ static json_t *texts_json(const struct str_list *texts)
     return list;
 }
 
-/* `to` with the members of `part`. Takes both; NULL, also as an argument: no memory. */
+/* `to` with the fields of `part`. Takes both; NULL, also as an argument: no memory. */
 static json_t *joined(json_t *to, json_t *part)
 {
     if (json_object_update(to, part) < 0) {
@@ -65,7 +65,7 @@ static json_t *env_json(const struct container_spec *s, const struct image_run *
     return list;
 }
 
-/* The members that no table has in the form in which they are shown. */
+/* The fields that no table has in the form in which they are shown. */
 static json_t *other_config_json(const struct container_spec *s, const struct image_run *run)
 {
     struct json_builder b = { 0 };
@@ -173,7 +173,7 @@ static json_t *paths_json(const struct container_spec *s, struct spec_paths path
     return list;
 }
 
-/* The members that the request and the spec have in common. */
+/* The fields that the request and the spec have in common. */
 static json_t *carried_json(const struct container_spec *s)
 {
     struct create_host h = { 0 };

@@ -262,7 +262,7 @@ static void add_id_to_aliases(json_t *details, const char *id)
 {
     json_auto_t *short_id = json_sprintf("%.12s", id);
 
-    EACH_MEMBER (m, sent_member(details, "NetworkSettings.Networks")) {
+    EACH_FIELD (m, sent_field(details, "NetworkSettings.Networks")) {
         json_t *aliases = json_object_get(m.value, "Aliases");
         bool is_missing = json_array_size(aliases) > 0;
 

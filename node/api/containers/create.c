@@ -57,7 +57,7 @@ static int check_numbers(json_t *body, struct fault *err)
     };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
-        json_int_t n = json_integer_value(sent_member(body, rows[i].path));
+        json_int_t n = json_integer_value(sent_field(body, rows[i].path));
 
         if (n != 0 && (n < rows[i].min || n > rows[i].max))
             return fault_set(err, ERR_INVALID, "%s: Invalid value %lld, %s", rows[i].path,
@@ -80,7 +80,7 @@ static int check_policy(const char *name, struct fault *err)
 
 static int check_ports(json_t *bindings, struct fault *err)
 {
-    EACH_MEMBER (m, bindings) {
+    EACH_FIELD (m, bindings) {
         if (strspn(m.key, "0123456789") != strcspn(m.key, "/"))
             return fault_set(
                 err, ERR_INVALID,
@@ -91,7 +91,7 @@ static int check_ports(json_t *bindings, struct fault *err)
 
 int container_check_phrases(json_t *body, struct fault *err)
 {
-    json_int_t shares = json_integer_value(sent_member(body, "HostConfig.CpuShares"));
+    json_int_t shares = json_integer_value(sent_field(body, "HostConfig.CpuShares"));
     int rc = check_numbers(body, err);
 
     if (shares < 0)
@@ -102,9 +102,9 @@ int container_check_phrases(json_t *body, struct fault *err)
         return fault_set(err, ERR_INVALID,
                          "config cannot be empty in order to create a container; name an Image");
     if (rc == 0)
-        rc = check_policy(json_string_value(sent_member(body, "HostConfig.RestartPolicy.Name")),
-                          err);
-    return rc < 0 ? rc : check_ports(sent_member(body, "HostConfig.PortBindings"), err);
+        rc =
+            check_policy(json_string_value(sent_field(body, "HostConfig.RestartPolicy.Name")), err);
+    return rc < 0 ? rc : check_ports(sent_field(body, "HostConfig.PortBindings"), err);
 }
 
 /* --- Logs */
@@ -292,10 +292,10 @@ static int take_paths(json_t *given, const struct str_list *paths, struct contai
 int container_create_sent(json_t *body, const struct create_host *host, struct container_spec *spec)
 {
     int rc =
-        take_paths(sent_member(body, "HostConfig.MaskedPaths"), &host->masked_paths, &spec->masked);
+        take_paths(sent_field(body, "HostConfig.MaskedPaths"), &host->masked_paths, &spec->masked);
 
     if (rc == 0)
-        rc = take_paths(sent_member(body, "HostConfig.ReadonlyPaths"), &host->read_only_paths,
+        rc = take_paths(sent_field(body, "HostConfig.ReadonlyPaths"), &host->read_only_paths,
                         &spec->frozen);
     return rc < 0 ? rc : sent_keep(body, &spec->request);
 }

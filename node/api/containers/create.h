@@ -1,7 +1,7 @@
 /* node/api/containers/create.h - Turns the body of POST /containers/create into the spec of a
  * standalone container, one that belongs to no service.
  *
- * Its id has 64 hex digits, so no agent takes it for a task's. Members that are not in these tables
+ * Its id has 64 hex digits, so no agent takes it for a task's. Fields that are not in these tables
  * are refused or harmless: api_fields.c. Networks, ports and restart policy: standalone.h.
  *
  * A member with the name of one in struct container_spec, or in its limits or access, is carried there
@@ -132,12 +132,12 @@ FIELDS_STRUCT(container_create, CONTAINER_CREATE_FIELDS);
 
 /* Makes a new spec of `msg`. `name` may be NULL. VolumesFrom, Runtime and a
  * platform are left to the request, which knows the host.
- *   ERR_INVALID, ERR_UNSUPPORTED: `err` names the member; -ENOMEM */
+ *   ERR_INVALID, ERR_UNSUPPORTED: `err` names the field; -ENOMEM */
 NODISCARD int container_create_spec(const struct container_create *msg, const char *id,
                                     const char *name, struct container_spec *out,
                                     struct fault *err);
 
-/* What only the text of the request has (sent.h): members for inspections, and empty lists of paths.
+/* What only the text of the request has (sent.h): fields for inspections, and empty lists of paths.
  *   -ENOMEM */
 NODISCARD int container_create_sent(struct json_t *body, const struct create_host *host,
                                     struct container_spec *spec);

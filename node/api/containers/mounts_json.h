@@ -10,7 +10,7 @@
 /* "Mounts": what is mounted, with the names of anonymous volumes and the paths on this host. */
 json_t *mounts_json(const struct container_info *info);
 
-/* The members Binds, Mounts and Tmpfs of HostConfig: what was asked for. */
+/* The fields Binds, Mounts and Tmpfs of HostConfig: what was asked for. */
 json_t *mounts_requested_json(const struct container_spec *spec);
 
 #endif /* NODE_API_CONTAINERS_MOUNTS_JSON_H */

@@ -222,13 +222,13 @@ static bool is_in_range(const char *range, uint32_t port, const char *protocol)
 }
 
 static bool has_port(const struct filters *f, const char *key, const json_t *summary,
-                     const char *member)
+                     const char *field)
 {
     const json_t *ports = json_object_get(summary, "Ports");
 
     for (size_t i = 0; i < json_array_size(ports); i++) {
         const json_t *p = json_array_get(ports, i);
-        uint32_t port = (uint32_t)json_integer_value(json_object_get(p, member));
+        uint32_t port = (uint32_t)json_integer_value(json_object_get(p, field));
 
         for (size_t k = 0; port != 0 && k < filters_count(f, key); k++)
             if (is_in_range(filters_value(f, key, k), port,

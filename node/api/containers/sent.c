@@ -68,15 +68,15 @@ static json_t *member_of(json_t *object, const char *name, size_t len)
     return value;
 }
 
-json_t *sent_member(json_t *body, const char *path)
+json_t *sent_field(json_t *body, const char *path)
 {
     size_t len = strcspn(path, ".");
     json_t *value = member_of(body, path, len);
 
-    return path[len] == '\0' ? value : sent_member(value, path + len + 1);
+    return path[len] == '\0' ? value : sent_field(value, path + len + 1);
 }
 
-/* Members without an effect are read by no table, so they may have any type. */
+/* Fields without an effect are read by no table, so they may have any type. */
 static bool is_given(const json_t *value, enum form form)
 {
     switch (form) {
@@ -102,7 +102,7 @@ int sent_keep(json_t *body, char **out)
     int rc = kept == NULL ? -1 : 0;
 
     for (size_t i = 0; rc == 0 && i < ARRAY_LEN(members); i++) {
-        json_t *value = sent_member(body, members[i].path);
+        json_t *value = sent_field(body, members[i].path);
 
         if (is_given(value, members[i].form))
             rc = json_object_set(kept, members[i].path, value);
@@ -115,7 +115,7 @@ int sent_keep(json_t *body, char **out)
     return rc;
 }
 
-/* Without memory the member stays as the spec has it. */
+/* Without memory the field stays as the spec has it. */
 static void restore(json_t *object, const char *path, enum form form, json_t *value)
 {
     size_t len = strcspn(path, ".");

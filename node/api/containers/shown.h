@@ -17,7 +17,7 @@ FIELDS_STRUCT(shown_health, SHOWN_HEALTH_FIELDS);
     X(S, 2, STRUCT, shown_health, health, "Health", OPTIONAL)
 FIELDS_STRUCT(shown_state, SHOWN_STATE_FIELDS);
 
-/* In a list, and inspected. Config has the request's members, and those of the image. */
+/* In a list, and inspected. Config has the request's fields, and those of the image. */
 #define SHOWN_CONTAINER_FIELDS(X, S)                              \
     X(S, 1, STR, ANY, command, "Command", SENSITIVE(ALWAYS))      \
     X(S, 2, STR, ANY, path, "Path", SENSITIVE(ALWAYS))            \

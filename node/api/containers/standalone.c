@@ -21,7 +21,7 @@ FIELDS_DEFINE(network_connect, NETWORK_CONNECT_FIELDS);
 
 static int wrap_bindings(json_t *body)
 {
-    json_t *map = sent_member(body, "HostConfig.PortBindings");
+    json_t *map = sent_field(body, "HostConfig.PortBindings");
 
     for (void *it = json_object_iter(map); it != NULL; it = json_object_iter_next(map, it))
         if (json_object_iter_set_new(

@@ -128,7 +128,7 @@ static json_t *networks_json(const struct local *l, const struct local_record *r
     return networks;
 }
 
-struct members_search {
+struct api_fields_search {
     const struct local *local;
     const struct network *network;
     json_t *found;
@@ -136,7 +136,7 @@ struct members_search {
 
 static void add_member(void *owner, const struct container_info *info)
 {
-    const struct members_search *s = owner;
+    const struct api_fields_search *s = owner;
     const struct local_record *r = local_record(s->local, info->spec->id);
     const struct local_endpoint *e =
         r == NULL || !r->is_connected ? NULL : record_endpoint(r, s->network->spec.name);
@@ -154,9 +154,9 @@ static void add_member(void *owner, const struct container_info *info)
     put(s->found, r->id, json_built(&b));
 }
 
-json_t *standalone_members_json(const struct local *l, struct runtime *rt, const struct network *n)
+json_t *standalone_fields_json(const struct local *l, struct runtime *rt, const struct network *n)
 {
-    struct members_search s = { .local = l, .network = n, .found = json_object() };
+    struct api_fields_search s = { .local = l, .network = n, .found = json_object() };
 
     if (l != NULL)
         runtime_container_list(rt, add_member, &s);

@@ -19,6 +19,6 @@ void standalone_add_details(json_t *container, const struct local *l,
                             const struct container_info *info);
 
 /* "Containers" of a network: a new value. */
-json_t *standalone_members_json(const struct local *l, struct runtime *rt, const struct network *n);
+json_t *standalone_fields_json(const struct local *l, struct runtime *rt, const struct network *n);
 
 #endif /* NODE_API_CONTAINERS_STANDALONE_JSON_H */

@@ -1,7 +1,7 @@
 /* node/api/http/api_fields_check.c - Checks the fields of a request's JSON body against a table: it
  * finds each field's row, and compares the value with the default.
  *
- * A body is walked from the top. Paths of members do not name the elements of lists: the Type of any
+ * A body is walked from the top. Paths of fields do not name the elements of lists: the Type of any
  * element of HostConfig.Mounts is HostConfig.Mounts.Type. */
 #include <errno.h>
 #include <jansson.h>
@@ -16,7 +16,7 @@
 #define PATH_LEN_MAX 512
 
 struct check {
-    const struct api_member *table;
+    const struct api_field *table;
     json_t *warnings;
     struct fault *err;
 };
@@ -46,15 +46,14 @@ static int covers(const char *prefix, const char *path)
 }
 
 /* `*len`: how much of `path` the best row covers. */
-static const struct api_member *find_best(const struct api_member *table, const char *path,
-                                          int *len)
+static const struct api_field *find_best(const struct api_field *table, const char *path, int *len)
 {
-    const struct api_member *best = NULL;
+    const struct api_field *best = NULL;
 
     *len = -1;
-    for (const struct api_member *m = table; m != NULL && m->path != NULL; m++) {
+    for (const struct api_field *m = table; m != NULL && m->path != NULL; m++) {
         int n = covers(m->path, path), below;
-        const struct api_member *found = m;
+        const struct api_field *found = m;
 
         if (n < 0)
             continue;
@@ -74,19 +73,19 @@ static const struct api_member *find_best(const struct api_member *table, const 
     return best;
 }
 
-const struct api_member *members_row(const struct api_member *table, const char *path)
+const struct api_field *api_fields_row(const struct api_field *table, const char *path)
 {
     int len;
 
     return find_best(table, path, &len);
 }
 
-/* Whether there are rows for members below `path`. */
-static bool has_rows_below(const struct api_member *table, const char *path)
+/* Whether there are rows for fields below `path`. */
+static bool has_rows_below(const struct api_field *table, const char *path)
 {
     size_t len = strlen(path);
 
-    for (const struct api_member *m = table; m != NULL && m->path != NULL; m++) {
+    for (const struct api_field *m = table; m != NULL && m->path != NULL; m++) {
         int n = covers(m->path, path);
 
         if (m->include != NULL && n >= 0) {
@@ -118,7 +117,7 @@ static bool is_word_of(const char *words, const char *text)
 }
 
 /* null, false, 0, "", and lists and objects that have nothing else; or a word of the row. */
-static bool is_default(const struct api_member *m, json_t *value)
+static bool is_default(const struct api_field *m, json_t *value)
 {
     char number[32];
     const char *key;
@@ -158,11 +157,11 @@ static bool is_default(const struct api_member *m, json_t *value)
     return true;
 }
 
-static int judge(const struct check *c, const struct api_member *m, const char *name, json_t *value)
+static int judge(const struct check *c, const struct api_field *m, const char *name, json_t *value)
 {
-    if ((m->class != MEMBER_REFUSED && m->class != MEMBER_WARNED) || is_default(m, value))
+    if ((m->class != API_FIELD_REFUSED && m->class != API_FIELD_WARNED) || is_default(m, value))
         return 0;
-    if (m->class == MEMBER_WARNED)
+    if (m->class == API_FIELD_WARNED)
         return json_array_append_new(c->warnings, json_sprintf("%s: %s", name, m->text)) < 0
                    ? -ENOMEM
                    : 0;
@@ -210,7 +209,7 @@ static int walk_object(const struct check *c, const struct place *at, json_t *ob
 
 static int walk(const struct check *c, const struct place *at, json_t *value)
 {
-    const struct api_member *m = members_row(c->table, at->path);
+    const struct api_field *m = api_fields_row(c->table, at->path);
     json_t *item;
     size_t i;
     int rc = 0;
@@ -227,19 +226,20 @@ static int walk(const struct check *c, const struct place *at, json_t *value)
     return rc;
 }
 
-int members_check(const struct api_member *table, json_t *body, json_t *warnings, struct fault *err)
+int api_fields_check(const struct api_field *table, json_t *body, json_t *warnings,
+                     struct fault *err)
 {
     const struct check c = { table, warnings, err };
 
     return json_is_object(body) ? walk_object(&c, &(struct place){ "", "" }, body) : 0;
 }
 
-int members_check_text(const struct api_member *table, const char *name, const char *value,
-                       json_t *warnings, struct fault *err)
+int api_fields_check_text(const struct api_field *table, const char *name, const char *value,
+                          json_t *warnings, struct fault *err)
 {
     static const char *const falses[] = { "0", "no", "false", "none" };
     const struct check c = { table, warnings, err };
-    const struct api_member *m = members_row(table, name);
+    const struct api_field *m = api_fields_row(table, name);
     json_t *text;
     int rc;
 

@@ -135,13 +135,13 @@ static bool is_wanted(const struct filters *f, const json_t *event)
 }
 
 /* "exec_start: sh -c .." without the command. False: no memory. */
-static bool hide_command(json_t *event, const char *member)
+static bool hide_command(json_t *event, const char *field)
 {
-    const char *action = text_of(event, member);
+    const char *action = text_of(event, field);
     size_t len = strcspn(action, ":");
 
     return strncmp(action, "exec_", strlen("exec_")) != 0 || action[len] == '\0' ||
-           json_object_set_new(event, member, json_stringn(action, len)) == 0;
+           json_object_set_new(event, field, json_stringn(action, len)) == 0;
 }
 
 /* Returns owned. NULL: no memory. */
@@ -168,8 +168,8 @@ static void send_event(struct request *r, json_t *event)
         (void)stream_json(r, json_incref(shown)); /* false: it was cut off */
 }
 
-/* Members of older APIs, which clients before Docker 25 cannot do without. */
-static void add_old_members(json_t *event)
+/* Fields of older APIs, which clients before Docker 25 cannot do without. */
+static void add_old_fields(json_t *event)
 {
     json_t *actor = json_object_get(event, "Actor");
     bool of_container = strcmp(text_of(event, "Type"), "container") == 0;
@@ -201,7 +201,7 @@ static void publish(struct api *api, const char *type, const char *action, const
     event = json_built(&b);
     if (event == NULL)
         return; /* out of memory: clients look at the state anyway */
-    add_old_members(event);
+    add_old_fields(event);
     keep(&api->events, event);
     LIST_EACH_SAFE (it, &api->requests) {
         struct request *r = CONTAINER_OF(it, struct request, link);

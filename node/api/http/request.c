@@ -81,7 +81,7 @@ static void find_route(struct request *r, const char *method)
     r->path[len] = '\0';
     r->route = r->api->router->find(method, r->path, r->args, &other_method);
     if (r->route != NULL) {
-        r->members = r->api->router->members(r->route->method, r->route->pattern);
+        r->api_fields = r->api->router->api_fields(r->route->method, r->route->pattern);
         if ((r->route->flags & ROUTE_BACKUP) != 0)
             buf_init(&r->body, BACKUP_LEN_MAX);
         return;
@@ -289,8 +289,8 @@ static enum MHD_Result check_parameter(void *cls, enum MHD_ValueKind kind, const
     struct query_check *c = cls;
 
     (void)kind;
-    c->rc = members_check_text(c->r->members->query, name, str_or_empty(value), c->r->warnings,
-                               &c->r->err);
+    c->rc = api_fields_check_text(c->r->api_fields->query, name, str_or_empty(value),
+                                  c->r->warnings, &c->r->err);
     if (c->rc == 0 && strcmp(name, "platform") == 0 &&
         !is_platform_of_import(c->r, str_or_empty(value)))
         c->rc = platform_check(value, &c->r->err);
@@ -307,7 +307,7 @@ static bool check_query(struct request *r)
     const char *credentials = request_header(r, auth);
     struct query_check c = { .r = r };
 
-    if (r->is_checked || r->members == NULL)
+    if (r->is_checked || r->api_fields == NULL)
         return true;
     r->is_checked = true;
     r->warnings = json_array();
@@ -517,8 +517,8 @@ json_t *request_json(struct request *r)
                      why.column, why.text);
         return NULL;
     }
-    if (r->members != NULL)
-        rc = members_check(r->members->body, r->json, r->warnings, &r->err);
+    if (r->api_fields != NULL)
+        rc = api_fields_check(r->api_fields->body, r->json, r->warnings, &r->err);
     if (rc == 0)
         return r->json;
     reply_error(r, rc, r->err.text);

@@ -8,7 +8,7 @@
 #include "node/object/role.h"
 
 struct api;
-struct members;
+struct api_fields;
 struct request;
 
 #define ROUTE_ARGS_MAX 2
@@ -42,7 +42,7 @@ struct router {
     const struct route *(*find)(const char *method, char *path, char *args[ROUTE_ARGS_MAX],
                                 bool *other_method);
     const char *(*unserved)(const char *method, char *path);
-    const struct members *(*members)(const char *method, const char *pattern);
+    const struct api_fields *(*api_fields)(const char *method, const char *pattern);
     void (*fail_progress)(struct request *r, int err, const char *message);
     void (*on_closed)(struct api *api); /* frees what handlers keep between requests */
 };

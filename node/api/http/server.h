@@ -104,10 +104,10 @@ struct request {
     bool has_begun;             /* it is past its headers */
     struct audit *audit;        /* NULL: none, or it is logged */
 
-    const struct members *members; /* NULL: not a route of Docker's */
-    bool is_checked;               /* against them, without its body */
-    json_t *warnings;              /* array, for the answer; see request_warnings */
-    json_t *json;                  /* the body, once request_json or request_parse has read it */
+    const struct api_fields *api_fields; /* NULL: not a route of Docker's */
+    bool is_checked;                     /* against them, without its body */
+    json_t *warnings;                    /* array, for the answer; see request_warnings */
+    json_t *json; /* the body, once request_json or request_parse has read it */
 
     struct buf body;
     size_t discarded;

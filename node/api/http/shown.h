@@ -1,7 +1,7 @@
 /* node/api/http/shown.h - Marks the fields that not every role may see in answers that are built by
  * hand. request_shown() hides them by these tables.
  *
- * They have only the members that lead to something that a role may not see. */
+ * They have only the fields that lead to something that a role may not see. */
 #ifndef NODE_API_HTTP_SHOWN_H
 #define NODE_API_HTTP_SHOWN_H
 

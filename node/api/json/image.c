@@ -26,8 +26,8 @@ static json_t *config_of(const struct image_info *image)
     return config != NULL ? config : json_null();
 }
 
-/* A new reference to a member, or null. */
-static json_t *member(const json_t *object, const char *name)
+/* A new reference to a field, or null. */
+static json_t *field(const json_t *object, const char *name)
 {
     json_t *value = json_object_get(object, name);
 
@@ -49,7 +49,7 @@ json_t *image_summary_json(const struct image_info *image)
     json_put_int(&b, "Containers", (json_int_t)image->container_count);
     json_put_int(&b, "Created", (json_int_t)(image->created / (wall_ns)NS_PER_S));
     json_put_text(&b, "Id", image->id);
-    json_put(&b, "Labels", member(json_object_get(config, "config"), "Labels"));
+    json_put(&b, "Labels", field(json_object_get(config, "config"), "Labels"));
     json_put_text(&b, "ParentId", "");
     json_put(&b, "RepoDigests", image_names_json(image->repo_digests));
     json_put(&b, "RepoTags", image_names_json(image->names));
@@ -100,7 +100,7 @@ json_t *image_detail_json(const struct image_info *image)
     json_put_text(&b, "Created", created);
     json_put_text(&b, "Author", text_member(config, "author"));
     json_put(&b, "Config",
-             json_is_object(json_object_get(config, "config")) ? member(config, "config")
+             json_is_object(json_object_get(config, "config")) ? field(config, "config")
                                                                : json_object());
     json_put_text(&b, "Architecture", image->architecture);
     json_put_text(&b, "Variant", str_or_empty(image->variant));
@@ -110,7 +110,7 @@ json_t *image_detail_json(const struct image_info *image)
     json_put_text(&b, "GraphDriver.Name", "overlayfs");
     json_put(&b, "GraphDriver.Data", json_null());
     json_put_text(&b, "RootFS.Type", "layers");
-    json_put(&b, "RootFS.Layers", member(json_object_get(config, "rootfs"), "diff_ids"));
+    json_put(&b, "RootFS.Layers", field(json_object_get(config, "rootfs"), "diff_ids"));
     json_put_text(&b, "Metadata.LastTagTime", never);
     return json_built(&b);
 }

@@ -5,6 +5,6 @@
 #include "node/api/http/api_fields.h"
 
 /* `method` and `pattern` of a row of routes.c: "POST", "containers/create". NULL: not Docker's */
-const struct members *members_find(const char *method, const char *pattern);
+const struct api_fields *api_fields_find(const char *method, const char *pattern);
 
 #endif /* NODE_API_ROUTES_API_FIELDS_H */

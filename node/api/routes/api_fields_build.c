@@ -3,7 +3,7 @@
 
 #define OF_CONTAINERS "containers do not inherit it from their image"
 
-const struct api_member members_build_query[] = {
+const struct api_field api_fields_build_query[] = {
     SERVED("dockerfile"),
     SERVED("t"),
     SERVED("extrahosts"),
@@ -39,7 +39,7 @@ const struct api_member members_build_query[] = {
     END,
 };
 
-const struct api_member members_build_prune_query[] = {
+const struct api_field api_fields_build_prune_query[] = {
     SERVED("keep-storage"),
     SERVED("reserved-space"),
     SERVED("max-used-space"),
@@ -49,12 +49,12 @@ const struct api_member members_build_prune_query[] = {
     END,
 };
 
-const struct api_member members_commit_query[] = {
+const struct api_field api_fields_commit_query[] = {
     SERVED("container"), SERVED("repo"),  SERVED("tag"),     SERVED("comment"),
     SERVED("author"),    SERVED("pause"), SERVED("changes"), END,
 };
 
-const struct api_member members_commit_body[] = {
+const struct api_field api_fields_commit_body[] = {
     HARMLESS("Hostname", OF_CONTAINERS),        HARMLESS("Domainname", OF_CONTAINERS),
     HARMLESS("AttachStdin", OF_CONTAINERS),     HARMLESS("AttachStdout", OF_CONTAINERS),
     HARMLESS("AttachStderr", OF_CONTAINERS),    HARMLESS("Tty", OF_CONTAINERS),

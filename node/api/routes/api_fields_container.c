@@ -1,11 +1,11 @@
-/* node/api/routes/api_fields_container.c - Members of requests about containers and commands in them. */
+/* node/api/routes/api_fields_container.c - Fields of requests about containers and commands in them. */
 #include "node/api/routes/api_fields_rows.h"
 
 #define USE_CPUS          "is not supported; limit CPU time with NanoCpus, CpuQuota or CpuShares"
 #define FIXED_AT_CREATION "cannot be changed; create another container"
 #define NO_BLOCK_LIMITS   "limits of block devices are not supported"
 
-const struct api_member members_mount[] = {
+const struct api_field api_fields_mount[] = {
     HARMLESS("Consistency", "an option of Docker Desktop for macOS"),
     REFUSED("TmpfsOptions.Options", "is not supported; use SizeBytes and Mode"),
     END,
@@ -13,7 +13,7 @@ const struct api_member members_mount[] = {
 
 #define ONLY_REPORTED "only an inspection reports it"
 
-const struct api_member members_endpoint[] = {
+const struct api_field api_fields_endpoint[] = {
     REFUSED("IPAMConfig.LinkLocalIPs", "link-local addresses are not supported"),
     HARMLESS("GwPriority", "the default route does not lead through any of the networks"),
     HARMLESS("NetworkID", ONLY_REPORTED),
@@ -29,22 +29,22 @@ const struct api_member members_endpoint[] = {
 
 /* --- Containers */
 
-const struct api_member members_container_list_query[] = {
+const struct api_field api_fields_container_list_query[] = {
     SERVED("all"), SERVED("limit"), SERVED("size"), SERVED("filters"), END,
 };
-const struct api_member members_container_inspect_query[] = {
+const struct api_field api_fields_container_inspect_query[] = {
     SERVED("size"),
     END,
 };
-const struct api_member members_stats_query[] = { SERVED("stream"), SERVED("one-shot"), END };
-const struct api_member members_start_query[] = {
+const struct api_field api_fields_stats_query[] = { SERVED("stream"), SERVED("one-shot"), END };
+const struct api_field api_fields_start_query[] = {
     HARMLESS("detachKeys", "the keys count for attach, which has its own parameter"),
     REFUSED("checkpoint", "checkpoints are not supported"),
     REFUSED("checkpoint-dir", "checkpoints are not supported"),
     END,
 };
-const struct api_member members_kill_query[] = { SERVED("signal"), END };
-const struct api_member members_attach_query[] = {
+const struct api_field api_fields_kill_query[] = { SERVED("signal"), END };
+const struct api_field api_fields_attach_query[] = {
     SERVED("detachKeys"),
     SERVED("logs"),
     SERVED("stream"),
@@ -53,16 +53,16 @@ const struct api_member members_attach_query[] = {
     SERVED("stderr"),
     END,
 };
-const struct api_member members_wait_query[] = { SERVED("condition"), END };
-const struct api_member members_remove_query[] = {
+const struct api_field api_fields_wait_query[] = { SERVED("condition"), END };
+const struct api_field api_fields_remove_query[] = {
     SERVED("v"),
     SERVED("force"),
     REFUSED("link", "needs the name of a link, CONTAINER/ALIAS"),
     END,
 };
-const struct api_member members_create_query[] = { SERVED("name"), SERVED("platform"), END };
+const struct api_field api_fields_create_query[] = { SERVED("name"), SERVED("platform"), END };
 
-static const struct api_member resource_rows[] = {
+static const struct api_field resource_rows[] = {
     REFUSED("BlkioWeight", NO_BLOCK_LIMITS),
     REFUSED("BlkioWeightDevice", NO_BLOCK_LIMITS),
     REFUSED("BlkioDeviceReadBps", NO_BLOCK_LIMITS),
@@ -82,7 +82,7 @@ static const struct api_member resource_rows[] = {
     END,
 };
 
-const struct api_member members_container_update_body[] = {
+const struct api_field api_fields_container_update_body[] = {
     INCLUDE("", resource_rows),
     REFUSED("CgroupParent", FIXED_AT_CREATION),
     REFUSED("Devices", FIXED_AT_CREATION),
@@ -93,13 +93,13 @@ const struct api_member members_container_update_body[] = {
     END,
 };
 
-static const struct api_member host_config_rows[] = {
+static const struct api_field host_config_rows[] = {
     INCLUDE("", resource_rows),
     HARMLESS("DeviceRequests.Capabilities", "a device comes with all that its CDI file lists"),
     REFUSED("DeviceRequests.Options", "is not supported; change the CDI file of the device"),
     HARMLESS("ContainerIDFile", "the client writes this file"),
     REFUSED_UNLESS("VolumeDriver", "local", "volume drivers other than local are not supported"),
-    INCLUDE("Mounts", members_mount),
+    INCLUDE("Mounts", api_fields_mount),
     REFUSED("Cgroup", "sharing a cgroup is not supported"),
     REFUSED("StorageOpt", "limits of the writable layer are not supported; use a volume"),
     REFUSED_UNLESS("UsernsMode", "host", "user namespaces are not supported"),
@@ -107,18 +107,18 @@ static const struct api_member host_config_rows[] = {
     END,
 };
 
-const struct api_member members_container_create_body[] = {
+const struct api_field api_fields_container_create_body[] = {
     HARMLESS("AttachStdin", "clients attach with a request of its own"),
     HARMLESS("AttachStdout", "clients attach with a request of its own"),
     HARMLESS("AttachStderr", "clients attach with a request of its own"),
     HARMLESS("ArgsEscaped", "Windows only"),
     HARMLESS("OnBuild", "only builds use it"),
     INCLUDE("HostConfig", host_config_rows),
-    INCLUDE("NetworkingConfig.EndpointsConfig.*", members_endpoint),
+    INCLUDE("NetworkingConfig.EndpointsConfig.*", api_fields_endpoint),
     END,
 };
 
-const struct api_member members_exec_create_body[] = {
+const struct api_field api_fields_exec_create_body[] = {
     REFUSED("Privileged", "is not supported; give the container the capability with CapAdd"),
     HARMLESS("Detach", "the request that starts the command decides"),
     END,

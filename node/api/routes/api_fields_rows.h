@@ -5,25 +5,25 @@
 
 #include "node/api/http/api_fields.h"
 
-#define SERVED(name)                           \
-    {                                          \
-        .path = (name), .class = MEMBER_SERVED \
+#define SERVED(name)                              \
+    {                                             \
+        .path = (name), .class = API_FIELD_SERVED \
     }
-#define REFUSED(name, way_out)                                     \
-    {                                                              \
-        .path = (name), .class = MEMBER_REFUSED, .text = (way_out) \
+#define REFUSED(name, way_out)                                        \
+    {                                                                 \
+        .path = (name), .class = API_FIELD_REFUSED, .text = (way_out) \
     }
-#define WARNED(name, way_out)                                     \
-    {                                                             \
-        .path = (name), .class = MEMBER_WARNED, .text = (way_out) \
+#define WARNED(name, way_out)                                        \
+    {                                                                \
+        .path = (name), .class = API_FIELD_WARNED, .text = (way_out) \
     }
-#define HARMLESS(name, reason)                                     \
-    {                                                              \
-        .path = (name), .class = MEMBER_HARMLESS, .text = (reason) \
+#define HARMLESS(name, reason)                                        \
+    {                                                                 \
+        .path = (name), .class = API_FIELD_HARMLESS, .text = (reason) \
     }
-#define REFUSED_UNLESS(name, words, way_out)                                            \
-    {                                                                                   \
-        .path = (name), .class = MEMBER_REFUSED, .text = (way_out), .defaults = (words) \
+#define REFUSED_UNLESS(name, words, way_out)                                               \
+    {                                                                                      \
+        .path = (name), .class = API_FIELD_REFUSED, .text = (way_out), .defaults = (words) \
     }
 #define INCLUDE(name, table)               \
     {                                      \
@@ -36,26 +36,26 @@
 
 /* --- api_fields_build.c */
 
-extern const struct api_member members_build_query[];
-extern const struct api_member members_build_prune_query[];
-extern const struct api_member members_commit_query[];
-extern const struct api_member members_commit_body[];
+extern const struct api_field api_fields_build_query[];
+extern const struct api_field api_fields_build_prune_query[];
+extern const struct api_field api_fields_commit_query[];
+extern const struct api_field api_fields_commit_body[];
 
 /* --- api_fields_container.c */
 
-extern const struct api_member members_mount[];
-extern const struct api_member members_endpoint[];
-extern const struct api_member members_container_list_query[];
-extern const struct api_member members_container_inspect_query[];
-extern const struct api_member members_stats_query[];
-extern const struct api_member members_start_query[];
-extern const struct api_member members_kill_query[];
-extern const struct api_member members_attach_query[];
-extern const struct api_member members_wait_query[];
-extern const struct api_member members_remove_query[];
-extern const struct api_member members_create_query[];
-extern const struct api_member members_container_create_body[];
-extern const struct api_member members_container_update_body[];
-extern const struct api_member members_exec_create_body[];
+extern const struct api_field api_fields_mount[];
+extern const struct api_field api_fields_endpoint[];
+extern const struct api_field api_fields_container_list_query[];
+extern const struct api_field api_fields_container_inspect_query[];
+extern const struct api_field api_fields_stats_query[];
+extern const struct api_field api_fields_start_query[];
+extern const struct api_field api_fields_kill_query[];
+extern const struct api_field api_fields_attach_query[];
+extern const struct api_field api_fields_wait_query[];
+extern const struct api_field api_fields_remove_query[];
+extern const struct api_field api_fields_create_query[];
+extern const struct api_field api_fields_container_create_body[];
+extern const struct api_field api_fields_container_update_body[];
+extern const struct api_field api_fields_exec_create_body[];
 
 #endif /* NODE_API_ROUTES_API_FIELDS_ROWS_H */

@@ -322,7 +322,7 @@ int api_open(const struct api_config *cfg, struct api **out, struct fault *why)
         .version = route_version,
         .find = route_find,
         .unserved = route_unserved,
-        .members = members_find,
+        .api_fields = api_fields_find,
         .fail_progress = progress_fail,
         .on_closed = execs_free,
     };

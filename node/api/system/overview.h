@@ -1,6 +1,6 @@
 /* node/api/system/overview.h - Gathers what the web page shows of the cluster into one JSON object.
  *
- * Every member is chosen by name. Environment, commands, labels, paths of mounts, secrets and configs
+ * Every field is chosen by name. Environment, commands, labels, paths of mounts, secrets and configs
  * are not among them, and a new field of a spec does not appear by itself. */
 #ifndef NODE_API_SYSTEM_OVERVIEW_H
 #define NODE_API_SYSTEM_OVERVIEW_H

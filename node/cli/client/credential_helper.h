@@ -7,7 +7,7 @@
 #include "base/attr.h"
 #include "base/errmsg.h"
 
-/* Runs docker-credential-`name`. *out is owned and has the members of X-Registry-Auth; NULL if the helper
+/* Runs docker-credential-`name`. *out is owned and has the fields of X-Registry-Auth; NULL if the helper
  * has no login for `server`.  ERR_UNAVAILABLE */
 NODISCARD int credential_helper_get(const char *name, const char *server, json_t **out,
                                     struct fault *why);

@@ -40,7 +40,7 @@ json_t *docker_login_read(struct fault *why)
 /* Its key in the object; NULL: none. */
 static const char *server_of(const json_t *by_server, const char *registry)
 {
-    EACH_MEMBER (m, by_server) {
+    EACH_FIELD (m, by_server) {
         if (reference_is_registry(m.key, registry))
             return m.key;
     }
@@ -159,7 +159,7 @@ json_t *docker_login_for_pull(const char *image)
 
 static void add_logins(const json_t *config, const char *list, json_t *logins)
 {
-    EACH_MEMBER (m, at(config, list)) {
+    EACH_FIELD (m, at(config, list)) {
         struct slice host = reference_login_registry(m.key);
         char registry[256];
         struct fault why;

@@ -1,7 +1,7 @@
 /* node/cli/spec/access.h - These functions give a service its privileges, devices, seccomp profile and
  * addresses of ports.
  *
- * Options and compose keys fill members that the API does not have: Privileged and Devices of a container,
+ * Options and compose keys fill fields that the API does not have: Privileged and Devices of a container,
  * HostIP of a port. Folding turns those into the labels of node/object/host_access.h. */
 #ifndef NODE_CLI_SPEC_ACCESS_H
 #define NODE_CLI_SPEC_ACCESS_H

@@ -28,7 +28,7 @@ struct spec_entry {
     /* Appends what NAME-rm `text` refers to, in the form that is() takes; NULL: the text itself. */
     int (*name)(const struct spec_names *names, const char *option, const char *text, json_t *out);
     bool (*is)(const json_t *entry, const json_t *name);
-    /* The path of the member that identifies an entry. It is compared where `same` or `is` is NULL;
+    /* The path of the field that identifies an entry. It is compared where `same` or `is` is NULL;
      * without it the whole entry is. */
     const char *key;
 };

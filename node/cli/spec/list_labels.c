@@ -32,7 +32,7 @@ static int change_rules(const char *option, enum option_form form, const char *t
 static void put_rules(const json_t *rules, json_t *labels)
 {
     (void)json_object_set_new(labels, ALLOW_LABEL, json_string(""));
-    EACH_MEMBER (rule, rules) {
+    EACH_FIELD (rule, rules) {
         const char *others = str_or_empty(json_string_value(json_object_get(labels, ALLOW_LABEL)));
 
         (void)json_object_set_new(
@@ -61,7 +61,7 @@ static int change_hosts(const char *option, enum option_form form, const char *t
 static void put_hosts(const json_t *hosts, json_t *labels)
 {
     (void)json_object_del(labels, HTTPS_HOSTS_LABEL);
-    EACH_MEMBER (host, hosts) {
+    EACH_FIELD (host, hosts) {
         const char *others = json_string_value(json_object_get(labels, HTTPS_HOSTS_LABEL));
 
         (void)json_object_set_new(labels, HTTPS_HOSTS_LABEL,

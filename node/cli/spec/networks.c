@@ -7,7 +7,7 @@
 
 static const struct spec_row parts[] = {
     { "name", OPTION_TEXT, "Target" },
-    { "alias", OPTION_MEMBER, "Aliases" },
+    { "alias", OPTION_FIELD, "Aliases" },
     { NULL, OPTION_TEXT, NULL },
 };
 

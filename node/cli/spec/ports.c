@@ -158,7 +158,7 @@ static bool is_same(const json_t *entry, const json_t *added)
            (number_of(added, "PublishedPort") != 0 || has_same(entry, added, "TargetPort"));
 }
 
-/* All given members are equal; the default protocol is TCP. */
+/* All given fields are equal; the default protocol is TCP. */
 static bool is_named(const json_t *entry, const json_t *name)
 {
     const json_t *protocol = json_object_get(name, "Protocol");

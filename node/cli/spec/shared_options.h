@@ -5,8 +5,8 @@
 
 #include "node/cli/spec/list.h"
 
-/* X(option, letter, kind, placeholder, key of a compose service, member of a task's ContainerSpec,
- *   member of POST /containers/create, help) */
+/* X(option, letter, kind, placeholder, key of a compose service, field of a task's ContainerSpec,
+ *   field of POST /containers/create, help) */
 /* clang-format off */
 #define SHARED_OPTIONS(X)                                                                         \
     X("hostname", 0, OPTION_TEXT, "NAME", "hostname", "Hostname", "Hostname",                     \
@@ -26,7 +26,7 @@
       "signal that stops the container")
 
 /* Those that can be repeated; compose files have forms of their own.
- * X(option, letter, kind, placeholder, entry, the two members, help, placeholder and help of -rm) */
+ * X(option, letter, kind, placeholder, entry, the two fields, help, placeholder and help of -rm) */
 #define SHARED_LISTS(X)                                                                           \
     X("env", 'e', OPTION_LIST, "KEY=VALUE", &spec_env_entry, "Env", "Env",                        \
       "set an environment variable; KEY alone copies its current value",                          \

@@ -151,7 +151,7 @@ static json_t *value_of(enum option_kind kind, const char *text)
 {
     switch (kind) {
     case OPTION_TEXT:
-    case OPTION_MEMBER:
+    case OPTION_FIELD:
         return json_string(text);
     case OPTION_FLAG:
         return switch_of(text);
@@ -192,7 +192,7 @@ static const char *expected_of(enum option_kind kind)
         [OPTION_CPUS] = "must be a number of CPUs, such as 0.5",
         [OPTION_MODE] = "must be an octal file mode, such as 0440",
         [OPTION_WORDS] = "has an unclosed quote",
-        [OPTION_MEMBER] = "must be text in UTF-8",
+        [OPTION_FIELD] = "must be text in UTF-8",
         [OPTION_PAIR] = "must be KEY=VALUE",
         [OPTION_LIST] = "must be text in UTF-8",
     };
@@ -208,7 +208,7 @@ int spec_value_set(const struct spec_row *row, const char *text, json_t *spec,
     *expected = expected_of(row->kind);
     if (value == NULL)
         return ERR_INVALID;
-    if (row->kind == OPTION_MEMBER) {
+    if (row->kind == OPTION_FIELD) {
         (void)json_array_append_new(spec_array(spec, row->path), value);
     } else if (row->kind == OPTION_PAIR) {
         (void)json_object_update(spec_object(spec, row->path), value);

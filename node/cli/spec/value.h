@@ -28,7 +28,7 @@ json_t *spec_at(json_t *spec, const char *path);
 /* Puts `value` (taken) at `path`; NULL removes the old value. */
 void spec_put(json_t *spec, const char *path, json_t *value);
 
-/* Puts the value that `text` describes at the row's path: members and pairs are added, others
+/* Puts the value that `text` describes at the row's path: fields and pairs are added, others
  * replace the old value.  ERR_INVALID: `*expected` says what the text must be; nothing changed */
 NODISCARD int spec_value_set(const struct spec_row *row, const char *text, json_t *spec,
                              const char **expected);

@@ -42,7 +42,7 @@ static json_t *images_of(const json_t *stack)
 {
     json_t *images = json_object();
 
-    EACH_MEMBER (s, at(stack, "services")) {
+    EACH_FIELD (s, at(stack, "services")) {
         json_auto_t *sidecars = stack_get_sidecars(s.value);
 
         (void)json_object_set_new(images, text_at(s.value, STACK_CONTAINER ".Image"), json_true());
@@ -102,11 +102,11 @@ static enum source source_of(const struct session *s, const struct job *j)
         return SOURCE_BUILD;
     if (s->b->policy == STACK_BUILD_NEVER)
         return SOURCE_IMAGE;
-    EACH_MEMBER (m, s->running) {
+    EACH_FIELD (m, s->running) {
         if (is_built_for(j, m.key))
             return SOURCE_BUILD;
     }
-    EACH_MEMBER (m, s->running) {
+    EACH_FIELD (m, s->running) {
         if (slice_equal(reference_untagged(reference_familiar(m.key)),
                         reference_untagged(reference_familiar(image))))
             return SOURCE_IMAGE;
@@ -185,7 +185,7 @@ static void choose(struct session *s, struct job *j)
  * image: then the service keeps the name that it has. */
 static bool find_running(const struct session *s, struct job *j, const json_t *digest)
 {
-    EACH_MEMBER (m, s->running) {
+    EACH_FIELD (m, s->running) {
         const char *pin = strchr(m.key, '@');
 
         if (pin == NULL || !is_built_for(j, m.key))
@@ -303,7 +303,7 @@ static void assign(const struct session *s, const char *service, json_t *task)
 
 static void assign_all(const struct session *s, json_t *stack)
 {
-    EACH_MEMBER (m, at(stack, "services")) {
+    EACH_FIELD (m, at(stack, "services")) {
         json_t *sidecars = stack_get_sidecars(m.value);
 
         assign(s, m.key, spec_at(m.value, "TaskTemplate"));
@@ -322,7 +322,7 @@ static void assign_all(const struct session *s, json_t *stack)
 static bool run(struct session *s, json_t *stack)
 {
     s->end = &s->first;
-    EACH_MEMBER (m, at(stack, "Builds"))
+    EACH_FIELD (m, at(stack, "Builds"))
         s->jobs[s->count++] = (struct job){ .service = m.key, .build = m.value };
     for (size_t i = 0; i < s->count; i++)
         choose(s, &s->jobs[i]);

@@ -81,7 +81,7 @@ static int find_bases(const char *text, const json_t *query, struct bases *out)
     struct fault ignored;
     int rc = 0;
 
-    EACH_MEMBER (m, json_object_get(query, "buildargs"))
+    EACH_FIELD (m, json_object_get(query, "buildargs"))
         rc = rc < 0 ? rc : str_map_set(&args, m.key, json_string_value(m.value));
     if (rc == 0)
         rc = bases_find(text, &args, json_string_value(json_object_get(query, "target")), out,

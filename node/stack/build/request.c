@@ -30,7 +30,7 @@ static bool write_path(struct client *client, const json_t *query, const char *i
                        struct buf *path)
 {
     buf_putf(path, "/build?dockerfile=" CONTEXT_DOCKERFILE "&t=%s", image);
-    EACH_MEMBER (m, query) {
+    EACH_FIELD (m, query) {
         EACH_ITEM (item, m.value)
             put_parameter(client, m.key, item.value, path);
         if (!json_is_array(m.value))

@@ -11,7 +11,7 @@
 
 #define REPOSITORY_LEN_MAX 200
 
-/* Each reads a value into the member `path` of the build.  Errors: see r->c->why */
+/* Each reads a value into the field `path` of the build.  Errors: see r->c->why */
 typedef int (*key_reader)(struct stack_reader *r, const struct compose_value *v, const char *path,
                           json_t *build);
 

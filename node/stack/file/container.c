@@ -15,15 +15,15 @@ static const struct spec_row container_rows[] = {
     { "command", OPTION_WORDS, "Args" },
     { "labels", OPTION_PAIR, "Labels" },
     SHARED_OPTIONS(AS_COMPOSE_ROW),
-    { "group_add", OPTION_MEMBER, "Groups" },
+    { "group_add", OPTION_FIELD, "Groups" },
     { "privileged", OPTION_FLAG, "Privileged" },
     { "stdin_open", OPTION_FLAG, "OpenStdin" },
     { "isolation", OPTION_TEXT, "Isolation" },
     { "stop_grace_period", OPTION_DURATION, "StopGracePeriod" },
     { "sysctls", OPTION_PAIR, "Sysctls" },
-    { "dns", OPTION_MEMBER, "DNSConfig.Nameservers" },
-    { "dns_search", OPTION_MEMBER, "DNSConfig.Search" },
-    { "dns_opt", OPTION_MEMBER, "DNSConfig.Options" },
+    { "dns", OPTION_FIELD, "DNSConfig.Nameservers" },
+    { "dns_search", OPTION_FIELD, "DNSConfig.Search" },
+    { "dns_opt", OPTION_FIELD, "DNSConfig.Options" },
     { "healthcheck.interval", OPTION_DURATION, "Healthcheck.Interval" },
     { "healthcheck.timeout", OPTION_DURATION, "Healthcheck.Timeout" },
     { "healthcheck.retries", OPTION_COUNT, "Healthcheck.Retries" },
@@ -32,7 +32,7 @@ static const struct spec_row container_rows[] = {
     { NULL, OPTION_TEXT, NULL },
 };
 
-/* Of two rows for one member, the later wins. */
+/* Of two rows for one field, the later wins. */
 static const struct spec_row resource_rows[] = {
     { "cpus", OPTION_CPUS, "Limits.NanoCPUs" },
     { "mem_limit", OPTION_BYTES, "Limits.MemoryBytes" },

@@ -250,7 +250,7 @@ static void move_to_main(const char *sidecar, json_t *from, json_t *to)
         (void)json_array_extend(spec_array(to, path), spec_at(from, path));
         spec_put(from, path, NULL);
     }
-    EACH_MEMBER (m, at(from, "TaskTemplate.Resources.Reservations")) {
+    EACH_FIELD (m, at(from, "TaskTemplate.Resources.Reservations")) {
         json_t *reserved = spec_object(to, "TaskTemplate.Resources.Reservations");
         json_int_t sum;
 
@@ -323,7 +323,7 @@ static void read_dependency(struct stack_reader *r, const struct compose_value *
 
 static bool needs_any(const json_t *dependencies, const json_t *of)
 {
-    EACH_MEMBER (m, dependencies) {
+    EACH_FIELD (m, dependencies) {
         if (json_object_get(of, m.key) != NULL)
             return true;
     }
@@ -336,12 +336,12 @@ static void check_cycles(struct stack_reader *r, json_t *left, size_t prefix_len
 {
     for (size_t count = 0; count != json_object_size(left);) {
         count = json_object_size(left);
-        EACH_MEMBER (m, left) {
+        EACH_FIELD (m, left) {
             if (!needs_any(m.value, left))
                 (void)json_object_del(left, m.key);
         }
     }
-    EACH_MEMBER (m, left)
+    EACH_FIELD (m, left)
         READER_REFUSE(r, find_service(r, m.key + prefix_len),
                       "can never start: its `depends_on` leads into a cycle");
     json_decref(left);

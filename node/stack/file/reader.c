@@ -91,12 +91,12 @@ static void set_collection(struct stack_reader *r, struct compose_value *v,
         return;
     COMPOSE_EACH (entry, v) {
         entry->is_used = is_kind(r, entry, COMPOSE_TEXT);
-        if (row->kind == OPTION_MEMBER && entry->text[0] == '\0')
+        if (row->kind == OPTION_FIELD && entry->text[0] == '\0')
             continue;
         if (row->kind == OPTION_PAIR)
             (void)json_object_set_new(spec_object(spec, row->path), entry->key,
                                       json_string(entry->text));
-        else if (row->kind == OPTION_MEMBER)
+        else if (row->kind == OPTION_FIELD)
             reader_entry(r, entry, &spec_text_entry, entry->text, row->path, spec);
         else
             (void)json_array_append_new(spec_array(spec, row->path), json_string(entry->text));
@@ -111,7 +111,7 @@ void reader_rows(struct stack_reader *r, struct compose_value *map, const struct
 
         if (v == NULL)
             continue;
-        if (row->kind == OPTION_PAIR || row->kind == OPTION_MEMBER ||
+        if (row->kind == OPTION_PAIR || row->kind == OPTION_FIELD ||
             (row->kind == OPTION_WORDS && v->kind != COMPOSE_TEXT))
             set_collection(r, v, row, spec);
         else if (row->kind == OPTION_WORDS)

@@ -31,7 +31,7 @@ struct compose_value *reader_take(struct stack_reader *r, struct compose_value *
                                   const char *path, enum compose_kind kind);
 bool reader_flag(struct stack_reader *r, struct compose_value *map, const char *path);
 
-/* A row's `option` is a dotted path in `map`. OPTION_MEMBER reads a list, OPTION_PAIR a mapping,
+/* A row's `option` is a dotted path in `map`. OPTION_FIELD reads a list, OPTION_PAIR a mapping,
  * OPTION_WORDS a list or a command line. */
 void reader_rows(struct stack_reader *r, struct compose_value *map, const struct spec_row *rows,
                  json_t *spec);

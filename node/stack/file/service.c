@@ -14,7 +14,7 @@ static const struct spec_row service_rows[] = {
     { "logging.options", OPTION_PAIR, "TaskTemplate.LogDriver.Options" },
     { "deploy.labels", OPTION_PAIR, "Labels" },
     { "deploy.endpoint_mode", OPTION_TEXT, "EndpointSpec.Mode" },
-    { "deploy.placement.constraints", OPTION_MEMBER, "TaskTemplate.Placement.Constraints" },
+    { "deploy.placement.constraints", OPTION_FIELD, "TaskTemplate.Placement.Constraints" },
     { "deploy.placement.max_replicas_per_node", OPTION_COUNT,
       "TaskTemplate.Placement.MaxReplicas" },
     { "deploy.restart_policy.condition", OPTION_TEXT, RESTART ".Condition" },
@@ -147,7 +147,7 @@ static void attach(struct stack_reader *r, const struct compose_value *service,
                    struct compose_value *v, json_t *list)
 {
     static const struct spec_row rows[] = {
-        { "aliases", OPTION_MEMBER, "Aliases" },
+        { "aliases", OPTION_FIELD, "Aliases" },
         { "driver_opts", OPTION_PAIR, "DriverOpts" },
         { NULL, OPTION_TEXT, NULL },
     };

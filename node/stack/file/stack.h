@@ -29,7 +29,7 @@
 struct stack_data_kind {
     const char *collection, *noun;
     const char *references; /* their path in a service's spec */
-    const char *id, *name;  /* members of a reference */
+    const char *id, *name;  /* fields of a reference */
 };
 #define STACK_DATA_KINDS 2
 extern const struct stack_data_kind stack_data_kinds[STACK_DATA_KINDS];

@@ -161,7 +161,7 @@ json_t *stack_api_fetch(struct stack_api *api, const char *name)
         json_decref(stack);
         return NULL;
     }
-    EACH_MEMBER (service, at(stack, "services"))
+    EACH_FIELD (service, at(stack, "services"))
         name_networks(service.value, networks);
     json_decref(networks);
     return stack;
@@ -176,7 +176,7 @@ bool stack_api_read_logins(struct stack_api *api, const json_t *stack)
     bool is_good = config != NULL;
 
     api->logins = json_object();
-    EACH_MEMBER (service, at(stack, "services")) {
+    EACH_FIELD (service, at(stack, "services")) {
         const char *image = text_at(service.value, STACK_CONTAINER ".Image");
         json_auto_t *value = NULL;
 
@@ -190,7 +190,7 @@ bool stack_api_read_logins(struct stack_api *api, const json_t *stack)
 
 const char *stack_api_login(const struct stack_api *api, const char *image)
 {
-    EACH_MEMBER (login, api->logins) {
+    EACH_FIELD (login, api->logins) {
         if (stack_is_same_tag(login.key, image))
             return json_string_value(login.value);
     }

@@ -199,7 +199,7 @@ static bool list_steps(struct rollout *r)
 {
     struct stack_step_list *steps = &r->deploy.steps;
 
-    EACH_MEMBER (m, at(r->plan->wanted, "services")) {
+    EACH_FIELD (m, at(r->plan->wanted, "services")) {
         struct stack_step *s = steps_add(steps, m.key);
 
         if (s == NULL)
@@ -209,7 +209,7 @@ static bool list_steps(struct rollout *r)
         s->is_job = stack_is_job(m.value);
     }
     for (size_t i = 0; i < steps->count; i++)
-        EACH_MEMBER (m, stack_get(r->plan->wanted, "After", steps->items[i].name)) {
+        EACH_FIELD (m, stack_get(r->plan->wanted, "After", steps->items[i].name)) {
             if (steps_order(steps, &steps->items[i], m.key) < 0)
                 return false;
         }
@@ -226,11 +226,11 @@ static bool apply(struct stack_api *api, const struct stack_plan *plan,
     struct rollout r = { .api = api, .plan = plan, .settings = settings, .restores = restores };
     bool is_good = list_steps(&r) || stack_report("out of memory");
 
-    EACH_MEMBER (objects, plan->created) {
-        EACH_MEMBER (m, objects.value)
+    EACH_FIELD (objects, plan->created) {
+        EACH_FIELD (m, objects.value)
             is_good = is_good && stack_api_create(api, objects.key, m.value);
     }
-    EACH_MEMBER (m, plan->removed) /* first: a renamed service needs the ports */
+    EACH_FIELD (m, plan->removed) /* first: a renamed service needs the ports */
         is_good = is_good && stack_api_remove(api, "services", m.key);
     is_good = is_good && wait_without_id(&(struct wait){ .look = roll_out, .ctx = &r }) == EXIT_OK;
     fields_deinit(&stack_deploy_type, &r.deploy);
@@ -252,7 +252,7 @@ static bool is_obsolete(const struct stack_plan *plan, const char *collection, c
         return true;
     if (stack_get(plan->wanted, collection, text_at(spec, "Name")) != NULL)
         return false;
-    EACH_MEMBER (successor, at(plan->wanted, collection)) {
+    EACH_FIELD (successor, at(plan->wanted, collection)) {
         if (strcmp(stack_plan_base_name(successor.value), stack_plan_base_name(spec)) == 0)
             return true;
     }
@@ -265,8 +265,8 @@ static void clean(struct stack_api *api, const struct stack_plan *plan)
     json_auto_t *recorded = stack_plan_references(plan->current),
                 *used = stack_plan_references(plan->wanted);
 
-    EACH_MEMBER (names, used) {
-        EACH_MEMBER (m, at(plan->current, names.key)) {
+    EACH_FIELD (names, used) {
+        EACH_FIELD (m, at(plan->current, names.key)) {
             if (stack_get(recorded, names.key, m.key) == NULL &&
                 stack_get(used, names.key, m.key) == NULL && is_obsolete(plan, names.key, m.value))
                 (void)stack_api_remove(api, names.key, m.key); /* the next change tries again */
@@ -281,8 +281,8 @@ static bool undo(struct stack_api *api, const struct stack_plan *failed,
     struct stack_plan plan = { .wanted = stack_record_of(failed), .prunes = true };
     bool is_good = stack_plan_make(api, &plan) && apply(api, &plan, settings, /*restores=*/true);
 
-    EACH_MEMBER (objects, plan.current) {
-        EACH_MEMBER (m, objects.value) {
+    EACH_FIELD (objects, plan.current) {
+        EACH_FIELD (m, objects.value) {
             if (stack_get(plan.wanted, objects.key, m.key) == NULL)
                 is_good = is_good && stack_api_remove(api, objects.key, m.key);
         }

@@ -140,7 +140,7 @@ static json_t *service_json(struct stack_api *api, const struct stack_plan *plan
             json_put_text(&b, "RegistryAuth", login + strlen(STACK_LOGIN_HEADER));
     }
     after = json_array();
-    EACH_MEMBER (dependency, stack_get(plan->wanted, "After", name))
+    EACH_FIELD (dependency, stack_get(plan->wanted, "After", name))
         (void)json_array_append_new(after, json_string(dependency.key));
     json_put_text(&b, "Name", name);
     json_put(&b, "After", after);
@@ -153,13 +153,13 @@ static json_t *request_json(struct stack_api *api, const struct stack_plan *plan
     json_auto_t *request = json_object();
     json_t *settings = NULL;
 
-    EACH_MEMBER (m, at(plan->wanted, "services")) {
+    EACH_FIELD (m, at(plan->wanted, "services")) {
         if (json_array_append_new(spec_array(request, "Services"),
                                   service_json(api, plan, m.key, m.value)) < 0)
             return NULL;
     }
     for (size_t i = 0; i < ARRAY_LEN(part_kinds); i++)
-        EACH_MEMBER (m, at(plan->wanted, part_kinds[i]))
+        EACH_FIELD (m, at(plan->wanted, part_kinds[i]))
             (void)json_array_append_new(spec_array(request, "Parts"),
                                         part_json(part_kinds[i], m.key));
     if (fields_to_json(&stack_settings_type, &s->settings, FIELDS_JSON_PLAIN, &settings) < 0) {
@@ -177,8 +177,8 @@ static json_t *request_json(struct stack_api *api, const struct stack_plan *plan
 
 static bool create_parts(struct stack_api *api, const struct stack_plan *plan, json_t *created)
 {
-    EACH_MEMBER (objects, plan->created) {
-        EACH_MEMBER (m, objects.value) {
+    EACH_FIELD (objects, plan->created) {
+        EACH_FIELD (m, objects.value) {
             if (!stack_api_create(api, objects.key, m.value))
                 return false;
             (void)json_array_append_new(created, part_json(objects.key, m.key));

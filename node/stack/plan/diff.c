@@ -57,7 +57,7 @@ static void add_line(const char *path, const json_t *value, json_t *lines)
 
 static void flatten(const char *parent, const json_t *object, json_t *lines)
 {
-    EACH_MEMBER (m, object) {
+    EACH_FIELD (m, object) {
         json_auto_t *owned = json_sprintf("%s%s%s", parent, *parent == '\0' ? "" : ".", m.key);
         const char *path = text_at(owned, "");
 
@@ -76,7 +76,7 @@ static void drop_empty(json_t *value)
 {
     EACH_ITEM (item, value)
         drop_empty(item.value);
-    EACH_MEMBER (m, value) {
+    EACH_FIELD (m, value) {
         drop_empty(m.value);
         if ((json_is_object(m.value) || json_is_array(m.value)) &&
             json_object_size(m.value) + json_array_size(m.value) == 0)
@@ -117,7 +117,7 @@ static json_t *lines_of(const json_t *original)
 
 static void add_missing(char sign, const json_t *lines, const json_t *others, json_t *by_path)
 {
-    EACH_MEMBER (line, lines) {
+    EACH_FIELD (line, lines) {
         const char *path = text_at(line.value, "");
 
         if (json_object_get(others, line.key) != NULL)
@@ -137,7 +137,7 @@ json_t *stack_diff_service(const json_t *before, const json_t *after)
 
     add_missing('-', old, new, by_path);
     add_missing('+', new, old, by_path);
-    EACH_MEMBER (group, by_path)
+    EACH_FIELD (group, by_path)
         (void)json_array_extend(lines, group.value);
     return lines;
 }

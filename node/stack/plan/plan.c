@@ -57,7 +57,7 @@ static json_t *choose_version(struct stack_api *api, const struct stack_plan *pl
 {
     const char *base = text_at(spec, "Name");
 
-    EACH_MEMBER (held, at(plan->current, collection)) {
+    EACH_FIELD (held, at(plan->current, collection)) {
         bool is_same = json_equal(at(held.value, "Data"), at(spec, "Data"));
 
         if (strcmp(stack_plan_base_name(held.value), base) != 0 ||
@@ -79,7 +79,7 @@ static void rename_data(json_t *stack, const struct stack_data_kind *kind, const
 {
     json_t *spec = stack_get(stack, kind->collection, base);
 
-    EACH_MEMBER (service, at(stack, "services")) {
+    EACH_FIELD (service, at(stack, "services")) {
         EACH_ITEM (ref, at(service.value, kind->references)) {
             if (text_is(ref.value, kind->name, base))
                 spec_put(ref.value, kind->name, json_string(name));
@@ -97,7 +97,7 @@ static bool choose_versions(struct stack_api *api, struct stack_plan *plan,
     json_auto_t *declared = json_copy(spec_at(plan->wanted, kind->collection));
     bool is_good = true;
 
-    EACH_MEMBER (m, declared) {
+    EACH_FIELD (m, declared) {
         json_auto_t *name = NULL;
 
         if (!is_good || at(m.value, "Data") == NULL)
@@ -118,7 +118,7 @@ static bool choose_versions(struct stack_api *api, struct stack_plan *plan,
 
 static bool is_subset(const json_t *part, const json_t *whole)
 {
-    EACH_MEMBER (m, part) {
+    EACH_FIELD (m, part) {
         if (!is_subset(m.value, json_object_get(whole, m.key)))
             return false;
     }
@@ -131,7 +131,7 @@ static bool is_subset(const json_t *part, const json_t *whole)
 
 static bool plan_objects(struct stack_api *api, struct stack_plan *plan, const char *collection)
 {
-    EACH_MEMBER (m, at(plan->wanted, collection)) {
+    EACH_FIELD (m, at(plan->wanted, collection)) {
         const json_t *held = stack_get(plan->current, collection, m.key);
 
         if (held == NULL && json_object_size(m.value) > 0) { /* a record has only names */
@@ -140,7 +140,7 @@ static bool plan_objects(struct stack_api *api, struct stack_plan *plan, const c
             (void)json_object_set(spec_object(plan->created, collection), m.key, m.value);
             continue;
         }
-        EACH_MEMBER (setting, m.value) {
+        EACH_FIELD (setting, m.value) {
             if (strcmp(setting.key, "Data") != 0 &&
                 !is_subset(setting.value, at(held, setting.key)))
                 (void)stack_report("warning: %.*s %s exists and keeps its setting %s; to change "
@@ -151,18 +151,18 @@ static bool plan_objects(struct stack_api *api, struct stack_plan *plan, const c
     return true;
 }
 
-static void add_references(json_t *names, const json_t *list, const char *member,
+static void add_references(json_t *names, const json_t *list, const char *field,
                            const char *service)
 {
     EACH_ITEM (ref, list)
-        (void)json_object_set_new(names, text_at(ref.value, member), json_string(service));
+        (void)json_object_set_new(names, text_at(ref.value, field), json_string(service));
 }
 
 json_t *stack_plan_references(const json_t *stack)
 {
     json_t *all = json_object();
 
-    EACH_MEMBER (s, at(stack, "services")) {
+    EACH_FIELD (s, at(stack, "services")) {
         add_references(spec_object(all, "networks"), at(s.value, "TaskTemplate.Networks"), "Target",
                        s.key);
         for (size_t i = 0; i < STACK_DATA_KINDS; i++) {
@@ -180,8 +180,8 @@ static bool check_references(struct stack_api *api, const struct stack_plan *pla
     json_auto_t *all = stack_plan_references(plan->wanted);
     bool is_good = true;
 
-    EACH_MEMBER (names, all) {
-        EACH_MEMBER (m, names.value) {
+    EACH_FIELD (names, all) {
+        EACH_FIELD (m, names.value) {
             json_auto_t *object = NULL;
 
             if (stack_get(plan->created, names.key, m.key) != NULL ||
@@ -270,7 +270,7 @@ static bool plan_service(struct stack_api *api, struct stack_plan *plan, const c
         (void)json_object_set_new(plan->changed, name, json_array());
         return check_free(api, "services", name);
     }
-    EACH_MEMBER (mode, at(spec, "Mode")) {
+    EACH_FIELD (mode, at(spec, "Mode")) {
         if (stack_get(held, "Mode", mode.key) == NULL)
             return stack_report("the mode of %s cannot change; run `shoal service rm %s` first",
                                 name, name);
@@ -295,9 +295,9 @@ bool stack_plan_make(struct stack_api *api, struct stack_plan *plan)
     for (size_t i = 0; i < STACK_DATA_KINDS && is_good; i++)
         is_good = choose_versions(api, plan, &stack_data_kinds[i]) &&
                   plan_objects(api, plan, stack_data_kinds[i].collection);
-    EACH_MEMBER (s, at(plan->wanted, "services"))
+    EACH_FIELD (s, at(plan->wanted, "services"))
         is_good = is_good && plan_service(api, plan, s.key, s.value);
-    EACH_MEMBER (s, at(plan->current, "services")) {
+    EACH_FIELD (s, at(plan->current, "services")) {
         if (stack_get(plan->wanted, "services", s.key) != NULL)
             continue;
         if (plan->prunes)
@@ -339,12 +339,12 @@ static void print_change(char sign, const char *collection, const char *name, co
 
 void stack_plan_print(const struct stack_plan *plan)
 {
-    EACH_MEMBER (objects, plan->created) {
-        EACH_MEMBER (m, objects.value)
+    EACH_FIELD (objects, plan->created) {
+        EACH_FIELD (m, objects.value)
             print_change('+', objects.key, m.key, NULL);
     }
-    EACH_MEMBER (m, plan->removed)
+    EACH_FIELD (m, plan->removed)
         print_change('-', "services", m.key, NULL);
-    EACH_MEMBER (m, plan->changed)
+    EACH_FIELD (m, plan->changed)
         print_change(json_array_size(m.value) > 0 ? '~' : '+', "services", m.key, m.value);
 }

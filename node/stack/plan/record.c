@@ -17,7 +17,7 @@ static json_t *newest(const json_t *current)
 {
     json_t *found = NULL;
 
-    EACH_MEMBER (config, at(current, "configs")) {
+    EACH_FIELD (config, at(current, "configs")) {
         if (number_of(config.value) > number_of(found))
             found = config.value;
     }
@@ -33,8 +33,8 @@ json_t *stack_record_of(const struct stack_plan *plan)
 {
     json_t *record = stack_new(text_at(plan->current, "Name"));
 
-    EACH_MEMBER (objects, plan->current) {
-        EACH_MEMBER (m, objects.value)
+    EACH_FIELD (objects, plan->current) {
+        EACH_FIELD (m, objects.value)
             (void)json_object_set_new(spec_at(record, objects.key), m.key, json_object());
     }
     spec_put(record, "services", json_deep_copy(at(plan->current, "services")));

@@ -45,7 +45,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
         files[1] = slice_of(feed + 1, len - files[0].len - 1);
     }
     stack = stack_file_read(&host, &request);
-    EACH_MEMBER (service, at(stack, "services")) {
+    EACH_FIELD (service, at(stack, "services")) {
         json_t *lines = stack_diff_service(service.value, service.value);
 
         CHECK(json_array_size(lines) == 0);

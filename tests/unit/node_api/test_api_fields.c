@@ -1,5 +1,5 @@
-/* Every member of every request of Docker's API has a class, and is treated accordingly. The list of
- * routes and members is docker_requests.txt; the counts stand in the folder's README. */
+/* Every field of every request of Docker's API has a class, and is treated accordingly. The list of
+ * routes and fields is docker_requests.txt; the counts stand in the folder's README. */
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -51,7 +51,7 @@ static const struct {
 
 struct counts {
     size_t served, refused, warned, harmless;
-    size_t unsupported; /* members of routes that are refused as a whole */
+    size_t unsupported; /* fields of routes that are refused as a whole */
 };
 
 /* --- The list */
@@ -86,7 +86,7 @@ static json_t *sample(char kind)
                          : json_string("x");
 }
 
-/* A body with this member alone. */
+/* A body with this field alone. */
 static json_t *body_with(const char *member, char kind)
 {
     size_t len = strcspn(member, ".[{");
@@ -130,33 +130,33 @@ static void check_field_table(const char *route, const char *member, char kind)
     fail_msg("%s: %s has no row in api_fields.c, and %s", route, member, last.text);
 }
 
-static int check(const struct members *m, const char *member, char kind, json_t *warnings,
+static int check(const struct api_fields *m, const char *member, char kind, json_t *warnings,
                  struct fault *err)
 {
     json_t *body;
     int rc;
 
     if (member[0] == '?' || member[0] == '#')
-        return members_check_text(m->query, member + 1, kind == 'b' ? "1" : "x", warnings, err);
+        return api_fields_check_text(m->query, member + 1, kind == 'b' ? "1" : "x", warnings, err);
     body = body_with(member, kind == 'o' ? 'O' : kind); /* {} is a default */
-    rc = members_check(m == NULL ? NULL : m->body, body, warnings, err);
+    rc = api_fields_check(m == NULL ? NULL : m->body, body, warnings, err);
     json_decref(body);
     return rc;
 }
 
-static void check_member(const char *route, const struct members *m, const char *member, char kind,
-                         struct counts *counts)
+static void check_member(const char *route, const struct api_fields *m, const char *member,
+                         char kind, struct counts *counts)
 {
     bool in_query = member[0] == '?' || member[0] == '#';
-    static const struct api_member by_field_table = { .class = MEMBER_SERVED };
-    const struct api_member *row;
+    static const struct api_field by_field_table = { .class = API_FIELD_SERVED };
+    const struct api_field *row;
     json_t *warnings = json_array();
     struct fault err = { "" };
     char path[256];
     int rc;
 
     path_of(member + in_query, path);
-    row = m == NULL ? NULL : members_row(in_query ? m->query : m->body, path);
+    row = m == NULL ? NULL : api_fields_row(in_query ? m->query : m->body, path);
     if (row == NULL && !in_query)
         row = &by_field_table;
     if (row == NULL) {
@@ -166,24 +166,24 @@ static void check_member(const char *route, const struct members *m, const char 
     if (kind == 'b' && row->defaults != NULL && strcmp(row->defaults, "true") == 0)
         kind = 'B';
     rc = check(m, member, kind, warnings, &err);
-    if (rc != (row->class == MEMBER_REFUSED ? ERR_UNSUPPORTED : 0))
+    if (rc != (row->class == API_FIELD_REFUSED ? ERR_UNSUPPORTED : 0))
         fail_msg("%s: %s gives %d %s", route, member, rc, err.text);
-    assert_int_equal(json_array_size(warnings), row->class == MEMBER_WARNED ? 1 : 0);
+    assert_int_equal(json_array_size(warnings), row->class == API_FIELD_WARNED ? 1 : 0);
     json_decref(warnings);
-    if (row->class != MEMBER_SERVED)
+    if (row->class != API_FIELD_SERVED)
         assert_true(row->text != NULL && row->text[0] != '\0');
-    if (row->class == MEMBER_REFUSED)
+    if (row->class == API_FIELD_REFUSED)
         assert_non_null(strstr(err.text, row->text));
-    if (row->class == MEMBER_SERVED && !in_query)
+    if (row->class == API_FIELD_SERVED && !in_query)
         check_field_table(route, member, kind);
-    counts->served += row->class == MEMBER_SERVED;
-    counts->refused += row->class == MEMBER_REFUSED;
-    counts->warned += row->class == MEMBER_WARNED;
-    counts->harmless += row->class == MEMBER_HARMLESS;
+    counts->served += row->class == API_FIELD_SERVED;
+    counts->refused += row->class == API_FIELD_REFUSED;
+    counts->warned += row->class == API_FIELD_WARNED;
+    counts->harmless += row->class == API_FIELD_HARMLESS;
 }
 
 /* "GET /containers/{id}/json" to what route.c finds. False: the route is refused as a whole. */
-static bool is_supported(const char *route, const struct members **out)
+static bool is_supported(const char *route, const struct api_fields **out)
 {
     char method[16], path[128], *args[ROUTE_ARGS_MAX], copy[128];
     const struct route *found;
@@ -193,7 +193,7 @@ static bool is_supported(const char *route, const struct members **out)
     (void)snprintf(copy, sizeof(copy), "%s", path);
     found = route_find(method, path, args, &other);
     if (found != NULL) {
-        *out = members_find(found->method, found->pattern);
+        *out = api_fields_find(found->method, found->pattern);
         return true;
     }
     if (route_unserved(method, copy) == NULL)
@@ -205,7 +205,7 @@ static struct counts walk_list(void)
 {
     FILE *f = fopen(LIST, "re");
     char line[256], route[128] = "", *save = NULL;
-    const struct members *m = NULL;
+    const struct api_fields *m = NULL;
     struct counts counts = { 0 };
     bool supported = false;
 
@@ -235,7 +235,7 @@ static struct counts walk_list(void)
     return counts;
 }
 
-TEST(test_every_member_of_a_docker_request_has_a_class)
+TEST(test_every_field_of_a_docker_request_has_a_class)
 {
     struct counts c = walk_list();
     char expected[256], text[32768];
@@ -268,7 +268,7 @@ TEST(test_values_that_mean_the_default_are_not_refused)
         ("{\"NetworkingConfig\":{\"EndpointsConfig\":{\"a.b\":{\"IPAMConfig\":{\"LinkLocalIPs\":["
          "\"c\"]}}}}}"),
     };
-    const struct members *m = members_find("POST", "containers/create");
+    const struct api_fields *m = api_fields_find("POST", "containers/create");
     struct fault err;
 
     for (size_t i = 0; i < ARRAY_LEN(defaults) + ARRAY_LEN(refused); i++) {
@@ -278,7 +278,8 @@ TEST(test_values_that_mean_the_default_are_not_refused)
 
         assert_non_null(body);
         print_message("  %s\n", text);
-        assert_int_equal(members_check(m->body, body, warnings, &err), good ? 0 : ERR_UNSUPPORTED);
+        assert_int_equal(api_fields_check(m->body, body, warnings, &err),
+                         good ? 0 : ERR_UNSUPPORTED);
         json_decref(body);
         json_decref(warnings);
     }
@@ -302,7 +303,7 @@ TEST(test_the_api_refuses_what_it_would_ignore)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_every_member_of_a_docker_request_has_a_class),
+        cmocka_unit_test(test_every_field_of_a_docker_request_has_a_class),
         cmocka_unit_test(test_values_that_mean_the_default_are_not_refused),
         cmocka_unit_test(test_the_api_refuses_what_it_would_ignore),
     };

@@ -1,4 +1,4 @@
-/* Each member of a creation has its effect, comes back as it was sent, and is accepted again.
+/* Each field of a creation has its effect, comes back as it was sent, and is accepted again.
  * Networks, ports and restart policies need a daemon: tests/e2e/local/recreate.sh. */
 #include <jansson.h>
 #include <signal.h>
@@ -145,7 +145,8 @@ static int spec_of(json_t *request, struct container_spec *spec, struct fault *e
 {
     struct container_create msg = { 0 };
     json_t *warnings = json_array();
-    int rc = members_check(members_find("POST", "containers/create")->body, request, warnings, err);
+    int rc = api_fields_check(api_fields_find("POST", "containers/create")->body, request, warnings,
+                              err);
 
     *spec = (struct container_spec){ 0 };
     if (rc == 0)
@@ -259,7 +260,7 @@ TEST(test_each_option_has_its_effect)
     buf_deinit(&plain);
 }
 
-TEST(test_each_served_member_is_among_the_options)
+TEST(test_each_served_field_is_among_the_options)
 {
     const struct fields *types[] = { &container_create_type, &create_host_type,
                                      &create_mount_type,     &create_bind_type,
@@ -362,7 +363,7 @@ static void assert_shown(json_t *sent, const json_t *shown)
     json_object_foreach (sent, key, value) {
         const json_t *got = json_object_get(shown, key);
 
-        if (strcmp(key, "HostConfig") == 0 || strcmp(key, "Volumes") == 0) /* have more members */
+        if (strcmp(key, "HostConfig") == 0 || strcmp(key, "Volumes") == 0) /* have more fields */
             assert_shown(value, got);
         else if (strcmp(key, "Env") != 0 && !json_equal(value, got) &&
                  !(json_is_string(value) && json_string_length(value) == 0))
@@ -448,7 +449,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_option_has_its_effect),
-        cmocka_unit_test(test_each_served_member_is_among_the_options),
+        cmocka_unit_test(test_each_served_field_is_among_the_options),
         cmocka_unit_test(test_refusals_have_the_phrases_that_clients_know),
         cmocka_unit_test(test_what_only_docker_refuses_stays_accepted),
         cmocka_unit_test(test_a_container_comes_back_as_sent_and_can_be_made_from_its_inspection),

@@ -98,7 +98,7 @@ TEST(test_filters_of_lists)
     world_close(&w);
 }
 
-TEST(test_events_have_the_members_that_older_clients_read)
+TEST(test_events_have_the_fields_that_older_clients_read)
 {
     struct world w;
 
@@ -150,7 +150,7 @@ int main(void)
         cmocka_unit_test_teardown(test_a_killed_container_can_be_removed_at_once, world_sweep_host),
         cmocka_unit_test_teardown(test_a_command_waits_for_a_start_in_progress, world_sweep_host),
         cmocka_unit_test_teardown(test_filters_of_lists, world_sweep_host),
-        cmocka_unit_test_teardown(test_events_have_the_members_that_older_clients_read,
+        cmocka_unit_test_teardown(test_events_have_the_fields_that_older_clients_read,
                                   world_sweep_host),
         cmocka_unit_test_teardown(test_clients_that_ask_for_no_upgrade_get_a_plain_answer,
                                   world_sweep_host),

@@ -1,5 +1,5 @@
 /* What was sent comes back in an inspection, and an inspection is accepted as a request. Each kind of
- * object is tried with none of its members, with all, and with random choices of them. */
+ * object is tried with none of its fields, with all, and with random choices of them. */
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -60,7 +60,7 @@ static json_t *choose(const struct kind *k, struct prng *random, unsigned round)
     return request;
 }
 
-/* An answer may have more members. */
+/* An answer may have more fields. */
 static void assert_within(json_t *sent, const json_t *answer, const char *name)
 {
     const char *key;

@@ -155,7 +155,7 @@ static bool runs_on(struct world *w, const char *architecture)
     return is_suited;
 }
 
-/* As clients update: they send back what they have read, with one member set. */
+/* As clients update: they send back what they have read, with one field set. */
 static void change(struct world *w, const char *member, const char *value)
 {
     json_t *service = ask_json(w, "GET", "/services/web", NULL, 200);

@@ -54,7 +54,7 @@
 #define OVERLAY_ATTACHMENTS_MAX 64
 #define OVERLAY_PUBLISH_MAX     1024
 #define OVERLAY_SERVERS_MAX     16
-#define OVERLAY_LANES_MAX       7
+#define OVERLAY_THREADS_MAX     7
 #define OVERLAY_NETWORKS_MAX    4096
 #define OVERLAY_PEERS_MAX       4096
 #define OVERLAY_ENDPOINTS_MAX   1000000
@@ -99,7 +99,7 @@ struct overlay_config {
     uint8_t static_secret[OVERLAY_KEY_LEN]; /* X25519; copied, wiped on close */
     uint8_t static_public[OVERLAY_KEY_LEN];
     struct ip_endpoint bind;   /* none = all addresses of both families; port 0 = default */
-    unsigned lanes;            /* data-path threads; 0 = one per core, at most 4 */
+    unsigned threads;          /* data-path threads; 0 = one per core, at most 4 */
     uint32_t underlay_mtu;     /* 0 = of the interface with the default route, else 1500 */
     struct ip_prefix egress4;  /* addresses of sandboxes on the host's bridge for external
                                 * connectivity; they never leave the host. None = automatic:
@@ -386,7 +386,7 @@ bool overlay_is_seen_at(const struct overlay *o, const struct ip_addr *addr);
 struct overlay_status {
     size_t networks, peers, peers_up, peers_cut, endpoints, sandboxes, local_sandboxes;
     size_t memory_bytes; /* of the endpoint and peer tables */
-    unsigned lanes;
+    unsigned threads;
     const char *cipher_engine; /* "libipsec-mb", "libsodium" */
     bool udp_gso, udp_gro;     /* offloads of the kernel; slower paths are used without */
     bool tap_uso;

@@ -18,9 +18,9 @@ void sim_disk_deinit(struct sim_disk *d)
     disk_mem_free(d->mem);
 }
 
-static void run_next(void *ctx, uint64_t lane);
+static void run_next(void *ctx, uint64_t queue);
 
-/* arg carries lane and generation, so that an operation of a dead process never runs. */
+/* arg carries queue and generation, so that an operation of a dead process never runs. */
 static void on_latency_over(void *ctx, uint64_t arg)
 {
     struct sim_disk *d = ctx;
@@ -28,36 +28,36 @@ static void on_latency_over(void *ctx, uint64_t arg)
     sim_process_run(d->process, (uint32_t)(arg >> 8), run_next, d, arg & 0xff);
 }
 
-static void schedule_next(struct sim_disk *d, unsigned lane)
+static void schedule_next(struct sim_disk *d, unsigned queue)
 {
     mono_ns latency =
         d->latency_min + prng_below(&d->prng, 2 * (d->latency_mean - d->latency_min) + 1);
 
     sim_clock_after(d->process->clock, latency, on_latency_over, d,
-                    (uint64_t)d->process->generation << 8 | lane);
+                    (uint64_t)d->process->generation << 8 | queue);
 }
 
-static void run_next(void *ctx, uint64_t lane)
+static void run_next(void *ctx, uint64_t queue)
 {
     struct sim_disk *d = ctx;
-    int rc = disk_mem_run(d->mem, &d->lanes[lane].job.ops[d->lanes[lane].next++]);
+    int rc = disk_mem_run(d->mem, &d->queues[queue].job.ops[d->queues[queue].next++]);
 
-    if (rc >= 0 && d->lanes[lane].next < d->lanes[lane].job.op_count) {
-        schedule_next(d, (unsigned)lane);
+    if (rc >= 0 && d->queues[queue].next < d->queues[queue].job.op_count) {
+        schedule_next(d, (unsigned)queue);
         return;
     }
-    d->lanes[lane].busy = false;
-    d->done(d->ctx, (unsigned)lane, rc < 0 ? rc : 0);
+    d->queues[queue].busy = false;
+    d->done(d->ctx, (unsigned)queue, rc < 0 ? rc : 0);
 }
 
-void sim_disk_submit(struct sim_disk *d, unsigned lane, const struct disk_job *job)
+void sim_disk_submit(struct sim_disk *d, unsigned queue, const struct disk_job *job)
 {
-    CHECK(!d->lanes[lane].busy);
+    CHECK(!d->queues[queue].busy);
     CHECK(job->op_count > 0);
-    d->lanes[lane].busy = true;
-    d->lanes[lane].job = *job;
-    d->lanes[lane].next = 0;
-    schedule_next(d, lane);
+    d->queues[queue].busy = true;
+    d->queues[queue].job = *job;
+    d->queues[queue].next = 0;
+    schedule_next(d, queue);
 }
 
 static uint64_t draw(void *ctx)
@@ -67,7 +67,7 @@ static uint64_t draw(void *ctx)
 
 void sim_disk_crash(struct sim_disk *d, enum disk_mem_crash_mode mode)
 {
-    for (unsigned lane = 0; lane < SIM_DISK_LANES; lane++)
-        d->lanes[lane].busy = false;
+    for (unsigned queue = 0; queue < SIM_DISK_QUEUES; queue++)
+        d->queues[queue].busy = false;
     disk_mem_crash(d->mem, mode, draw, &d->prng);
 }

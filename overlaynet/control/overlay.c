@@ -1,4 +1,4 @@
-/* Opening and closing: state directory, sockets, lanes, worker, timers. */
+/* Opening and closing: state directory, sockets, data-path threads, worker, timers. */
 #include "overlaynet/overlay.h"
 
 #include <errno.h>
@@ -54,12 +54,12 @@ static uint32_t find_underlay_mtu(void)
     return mtu >= 576 ? (uint32_t)mtu : OVERLAY_UNDERLAY_MTU_DEFAULT;
 }
 
-static unsigned choose_lanes(const struct overlay_config *cfg)
+static unsigned choose_threads(const struct overlay_config *cfg)
 {
     long cores = sysconf(_SC_NPROCESSORS_ONLN);
 
-    if (cfg->lanes != 0)
-        return cfg->lanes;
+    if (cfg->threads != 0)
+        return cfg->threads;
     return (unsigned)MIN(MAX(cores, 1), 4);
 }
 
@@ -70,9 +70,9 @@ static int check_config(const struct overlay_config *cfg, struct fault *why)
     if (strlen(cfg->state_dir) > 180 || strlen(cfg->run_dir) > 180)
         return fault_set(why, ERR_INVALID,
                          "paths of the state and run directory must be at most 180 bytes long");
-    if (cfg->lanes > OVERLAY_LANES_MAX)
+    if (cfg->threads > OVERLAY_THREADS_MAX)
         return fault_set(why, ERR_INVALID, "data-path threads: must be at most %d",
-                         OVERLAY_LANES_MAX);
+                         OVERLAY_THREADS_MAX);
     if (cfg->underlay_mtu != 0 && (cfg->underlay_mtu < 1280 || cfg->underlay_mtu > 65535))
         return fault_set(why, ERR_INVALID, "underlay MTU: must be from 1280 to 65535");
     if ((cfg->egress4.addr.len != 0 &&
@@ -102,7 +102,7 @@ static void fill_config(struct overlay *o, const struct overlay_config *cfg)
     o->underlay_mtu = cfg->underlay_mtu != 0 ? cfg->underlay_mtu : find_underlay_mtu();
 }
 
-static void on_lane_note(void *ctx)
+static void on_thread_note(void *ctx)
 {
     struct overlay *o = ctx;
 
@@ -113,7 +113,7 @@ static void on_notes(uv_async_t *async)
 {
     struct overlay *o = CONTAINER_OF(async, struct overlay, notes);
 
-    if (o->fabric.lanes[0] != NULL) /* the node may have left its cluster meanwhile */
+    if (o->fabric.threads[0] != NULL) /* the node may have left its cluster meanwhile */
         overlay_take_notes(o);
 }
 
@@ -122,7 +122,7 @@ static void on_reconcile(uv_timer_t *timer)
     overlay_reconcile(CONTAINER_OF(timer, struct overlay, reconcile_timer));
 }
 
-static int open_lanes(struct overlay *o, unsigned count)
+static int open_threads(struct overlay *o, unsigned count)
 {
     struct underlay u;
     int rc = underlay_open(&o->cfg.bind, count, &u);
@@ -133,17 +133,17 @@ static int open_lanes(struct overlay *o, unsigned count)
     o->fabric.udp_gro = u.gro;
     atomic_init(&o->fabric.udp_gso, u.gso);
     for (unsigned i = 0; i < count; i++) {
-        struct lane_config cfg = { .fabric = &o->fabric,
-                                   .index = i,
-                                   .udp_fd = u.udp_fds[i],
-                                   .send_fd = u.send_fds[i],
-                                   .family = u.family,
-                                   .on_note = on_lane_note,
-                                   .ctx = o };
+        struct datapath_config cfg = { .fabric = &o->fabric,
+                                       .index = i,
+                                       .udp_fd = u.udp_fds[i],
+                                       .send_fd = u.send_fds[i],
+                                       .family = u.family,
+                                       .on_note = on_thread_note,
+                                       .ctx = o };
 
         if (rc == 0)
-            rc = lane_new(&cfg, &o->fabric.lanes[i]);
-        if (rc < 0) { /* those that no lane has taken */
+            rc = datapath_new(&cfg, &o->fabric.threads[i]);
+        if (rc < 0) { /* those that no data-path thread has taken */
             (void)close(u.udp_fds[i]);
             if (u.send_fds[i] != u.udp_fds[i])
                 (void)close(u.send_fds[i]);
@@ -159,40 +159,40 @@ static void open_link_port(struct overlay *o, uint16_t port)
     struct underlay u;
 
     o->link_port = 0;
-    if (port == 0 || port == o->cfg.bind.port || underlay_open(&at, o->fabric.lane_count, &u) < 0)
+    if (port == 0 || port == o->cfg.bind.port || underlay_open(&at, o->fabric.thread_count, &u) < 0)
         return;
     o->link_port = port;
-    for (unsigned i = 0; i < u.lane_count; i++) {
-        if (lane_take_link_port(o->fabric.lanes[i], u.udp_fds[i]) < 0)
+    for (unsigned i = 0; i < u.thread_count; i++) {
+        if (datapath_take_link_port(o->fabric.threads[i], u.udp_fds[i]) < 0)
             o->link_port = 0;
         if (u.send_fds[i] != u.udp_fds[i])
-            (void)close(u.send_fds[i]); /* the lane has a port of its own already */
+            (void)close(u.send_fds[i]); /* the data-path thread has a port of its own already */
     }
 }
 
-static int run_lanes(struct overlay *o)
+static int run_threads(struct overlay *o)
 {
     int rc = 0;
 
-    for (unsigned i = 0; i < o->fabric.lane_count && rc == 0; i++)
-        if (o->fabric.lanes[i] != NULL)
-            rc = lane_run(o->fabric.lanes[i]);
+    for (unsigned i = 0; i < o->fabric.thread_count && rc == 0; i++)
+        if (o->fabric.threads[i] != NULL)
+            rc = datapath_run(o->fabric.threads[i]);
     return rc;
 }
 
-static void pause_lanes(struct overlay *o)
+static void pause_threads(struct overlay *o)
 {
-    for (unsigned i = 0; i < o->fabric.lane_count; i++)
-        if (o->fabric.lanes[i] != NULL)
-            lane_pause(o->fabric.lanes[i]);
+    for (unsigned i = 0; i < o->fabric.thread_count; i++)
+        if (o->fabric.threads[i] != NULL)
+            datapath_pause(o->fabric.threads[i]);
 }
 
-static void free_lanes(struct overlay *o)
+static void free_threads(struct overlay *o)
 {
-    pause_lanes(o); /* they use each other's hatches */
-    for (unsigned i = 0; i < o->fabric.lane_count; i++) {
-        lane_free(o->fabric.lanes[i]);
-        o->fabric.lanes[i] = NULL;
+    pause_threads(o); /* they use each other's hatches */
+    for (unsigned i = 0; i < o->fabric.thread_count; i++) {
+        datapath_free(o->fabric.threads[i]);
+        o->fabric.threads[i] = NULL;
     }
 }
 
@@ -202,21 +202,21 @@ static int open_data_path(struct overlay *o, struct fault *why)
     int rc;
 
     session_local_init(&o->local, o->cfg.static_secret, o->cfg.static_public, suites,
-                       (uint8_t)o->fabric.lane_count, o->boot);
+                       (uint8_t)o->fabric.thread_count, o->boot);
     o->fabric.number = be_get(o->local.key_id, PACKET_NUMBER_LEN);
     o->fabric.relays = !o->cfg.no_relay;
     o->fabric.relay_rate = o->cfg.relay_rate;
-    rc = open_lanes(o, o->fabric.lane_count);
+    rc = open_threads(o, o->fabric.thread_count);
     return rc < 0 ? fault_system(why, rc, "cannot open data port %u/udp", o->cfg.bind.port) : 0;
 }
 
-static int init_fabric(struct overlay *o, unsigned lanes)
+static int init_fabric(struct overlay *o, unsigned threads)
 {
-    o->fabric.lane_count = lanes;
-    o->fabric.common = aligned_alloc(64, (lanes * sizeof(*o->fabric.common) + 63) / 64 * 64);
+    o->fabric.thread_count = threads;
+    o->fabric.common = aligned_alloc(64, (threads * sizeof(*o->fabric.common) + 63) / 64 * 64);
     if (o->fabric.common == NULL)
         return -ENOMEM;
-    memset(o->fabric.common, 0, lanes * sizeof(*o->fabric.common));
+    memset(o->fabric.common, 0, threads * sizeof(*o->fabric.common));
     randombytes_buf(o->fabric.ip_secret, sizeof(o->fabric.ip_secret));
     return 0;
 }
@@ -236,7 +236,7 @@ static void init_tables(struct overlay *o)
 
 static void free_overlay(struct overlay *o)
 {
-    free_lanes(o);
+    free_threads(o);
     o->is_closing = true;
     overlay_free_sandboxes(o);
     overlay_free_tables(o);
@@ -264,7 +264,7 @@ static int open_parts(struct overlay *o, struct fault *why)
     if (rc == 0)
         rc = succession_take(o->state_dir, &o->succession, why);
     if (rc == 0)
-        rc = init_fabric(o, choose_lanes(&o->cfg));
+        rc = init_fabric(o, choose_threads(&o->cfg));
     if (rc == 0 && !id_is_none(&o->cfg.node_id))
         rc = open_data_path(o, why);
     if (rc == 0)
@@ -288,7 +288,7 @@ static int open_handles(struct overlay *o, struct fault *why)
     o->open_handles = 4;
     rc = worker_new(o->loop, &o->worker);
     if (rc == 0)
-        rc = run_lanes(o);
+        rc = run_threads(o);
     if (rc == 0)
         rc = overlay_host_watch(o);
     return rc < 0 ? fault_set(why, rc, "cannot start threads: %s", err_text(rc)) : 0;
@@ -331,7 +331,7 @@ int overlay_open(const struct overlay_config *cfg, struct overlay **out, struct 
 
 static void close_data_path(struct overlay *o)
 {
-    free_lanes(o);
+    free_threads(o);
     (void)uv_timer_stop(&o->timer);
     reclaim_poll(&o->fabric.reclaim); /* wipes the keys of sessions */
     o->cfg.node_id = (struct id){ 0 };
@@ -356,7 +356,7 @@ int overlay_join(struct overlay *o, const struct overlay_identity *identity, str
     if (rc == 0) {
         o->hides_addresses = identity->hides_addresses;
         open_link_port(o, identity->link_port);
-        rc = run_lanes(o);
+        rc = run_threads(o);
         if (rc < 0)
             (void)fault_system(why, rc, "cannot start threads");
     }
@@ -386,7 +386,7 @@ void overlay_leave(struct overlay *o)
 
 void overlay_pause(struct overlay *o)
 {
-    pause_lanes(o);
+    pause_threads(o);
     worker_pause(o->worker);
 }
 
@@ -394,7 +394,7 @@ int overlay_resume(struct overlay *o)
 {
     int rc = worker_resume(o->worker);
 
-    return rc < 0 ? rc : run_lanes(o);
+    return rc < 0 ? rc : run_threads(o);
 }
 
 /* --- Closing --------------------------------------------------------------------------------- */
@@ -422,7 +422,7 @@ static void on_watch_closed(void *ctx)
 {
     struct overlay *o = ctx;
 
-    free_lanes(o); /* before the handle that they wake */
+    free_threads(o); /* before the handle that they wake */
     close_handle(o, (uv_handle_t *)&o->notes);
     close_handle(o, (uv_handle_t *)&o->timer);
     close_handle(o, (uv_handle_t *)&o->reconcile_timer);

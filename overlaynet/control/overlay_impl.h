@@ -19,7 +19,7 @@
 #define OVERLAY_RECONCILE_MS         30000
 #define OVERLAY_MESH_PEERS_MAX       16 /* with more peers, sessions are made on demand .. */
 #define OVERLAY_IDLE_NS              (60 * NS_PER_S) /* .. and not renewed after so long without traffic */
-#define OVERLAY_HINTS                16              /* of unknown peers, for each lane .. */
+#define OVERLAY_HINTS                16 /* of unknown peers, for each data-path thread .. */
 #define OVERLAY_HINTS_NS             (100 * NS_PER_MS) /* .. in so long */
 #define OVERLAY_CUT_NS               (4 * NS_PER_S) /* without a route: then a peer's backends are avoided */
 #define OVERLAY_RELAYS_TRIED         3              /* at a time */
@@ -69,7 +69,7 @@ struct net {
     size_t local_count;     /* endpoints of this node */
     size_t interface_count; /* of sandboxes that exist or are being made */
     enum net_state state;
-    bool is_published; /* lanes know it */
+    bool is_published; /* data-path threads know it */
     bool is_syncing;   /* unencrypted: static entries are being written .. */
     bool is_dirty;     /* .. and have changed since */
 };
@@ -153,10 +153,10 @@ void overlay_run_timers(struct overlay *o);
 /* overlay_send.c: packets of the control thread. What is lost is sent again by a timer. */
 void overlay_send_packet(struct overlay *o, struct peer *p, const struct path_route *route,
                          struct slice packet);
-/* From the own port of `lane`, unless that is 0. A probe is padded instead of having a body. */
+/* From the own port of `thread`, unless that is 0. A probe is padded instead of having a body. */
 void overlay_send_control(struct overlay *o, struct peer *p, const struct path_route *route,
-                          unsigned lane, const struct packet_control *c, struct slice body);
-void overlay_take_parcels(struct overlay *o, struct lane *l);
+                          unsigned thread, const struct packet_control *c, struct slice body);
+void overlay_take_parcels(struct overlay *o, struct datapath_thread *l);
 struct peer *overlay_peer_of_number(const struct overlay *o, uint64_t number);
 
 /* overlay_path.c: routes, and their MTU */

@@ -36,7 +36,7 @@ void overlay_net_submit(struct overlay *o, struct net *n, enum op_kind kind)
         return; /* the next reconciliation tries again */
     op->network = (struct plumb_network){ .id = n->spec.id,
                                           .mtu = overlay_net_mtu(o, n),
-                                          .lanes = o->fabric.lane_count,
+                                          .threads = o->fabric.thread_count,
                                           .is_local = n->spec.local,
                                           .is_vxlan = !n->spec.encrypted,
                                           .vni = n->spec.vni,
@@ -118,7 +118,7 @@ void overlay_vxlan_sync_done(struct overlay *o, struct op *op)
         overlay_sync_vxlan(n, /*refresh=*/false);
 }
 
-static void up_without_lanes(struct net *n)
+static void up_without_threads(struct net *n)
 {
     n->state = NET_UP;
     overlay_emit(n->overlay, OVERLAY_NETWORK_READY, &n->spec.id, 0, 0, "");
@@ -129,7 +129,7 @@ static void close_taps(const struct op *op)
 {
     if (op->network.is_vxlan || op->network.is_local)
         return;
-    for (unsigned i = 0; i < op->network.lanes; i++)
+    for (unsigned i = 0; i < op->network.threads; i++)
         (void)close(op->tap_fds[i]);
 }
 
@@ -143,7 +143,7 @@ void overlay_net_done(struct overlay *o, struct op *op, bool is_cancelled)
             return;
         }
         if (op->network.is_vxlan || op->network.is_local) {
-            up_without_lanes(n);
+            up_without_threads(n);
             return;
         }
         o->fabric.tap_uso = op->has_uso;

@@ -1,4 +1,4 @@
-/* Desired state: which networks there are. Lanes know one from the moment its TAP exists; a change
+/* Desired state: which networks there are. Data-path threads know one from the moment its TAP exists; a change
  * of what sandboxes were made for is refused. */
 #include <errno.h>
 #include <stdlib.h>
@@ -58,7 +58,8 @@ static void free_fabric_network(void *object)
 
 static struct fabric_network *new_fabric_network(struct overlay *o, const struct overlay_network *s)
 {
-    size_t len = sizeof(struct fabric_network) + o->fabric.lane_count * sizeof(struct fabric_port);
+    size_t len =
+        sizeof(struct fabric_network) + o->fabric.thread_count * sizeof(struct fabric_port);
     struct fabric_network *f = aligned_alloc(64, (len + 63) / 64 * 64);
 
     if (f == NULL)
@@ -67,7 +68,7 @@ static struct fabric_network *new_fabric_network(struct overlay *o, const struct
     f->vni = s->vni;
     f->subnet4 = s->subnet4;
     f->subnet6 = s->subnet6;
-    f->port_count = o->fabric.lane_count;
+    f->port_count = o->fabric.thread_count;
     table_init(&f->by_mac, &o->fabric.reclaim);
     table_init(&f->by_ip, &o->fabric.reclaim);
     for (unsigned i = 0; i < f->port_count; i++) {
@@ -135,7 +136,7 @@ void overlay_net_publish(struct net *n, const int *tap_fds)
         n->fabric->ports[i].tap_fd = tap_fds[i];
     rc = table_set(&o->fabric.networks, n->spec.vni, n->fabric, &old);
     for (unsigned i = 0; rc == 0 && i < n->fabric->port_count; i++)
-        rc = lane_watch(o->fabric.lanes[i], &n->fabric->ports[i]);
+        rc = datapath_watch(o->fabric.threads[i], &n->fabric->ports[i]);
     n->is_published = true;
     n->state = rc == 0 ? NET_UP : NET_FAILED;
     overlay_emit(o, rc == 0 ? OVERLAY_NETWORK_READY : OVERLAY_NETWORK_FAILED, &n->spec.id, rc, 0,
@@ -149,8 +150,8 @@ static void free_net(struct net *n)
     overlay_forget_endpoints(n);
     if (n->is_published) {
         for (unsigned i = 0; i < n->fabric->port_count; i++)
-            if (o->fabric.lanes[i] != NULL)
-                lane_unwatch(o->fabric.lanes[i], &n->fabric->ports[i]);
+            if (o->fabric.threads[i] != NULL)
+                datapath_unwatch(o->fabric.threads[i], &n->fabric->ports[i]);
         (void)table_remove(&o->fabric.networks, n->spec.vni); /* n->fabric, retired here */
     }
     reclaim_later(&o->fabric.reclaim, n->fabric, free_fabric_network);

@@ -36,7 +36,7 @@ struct op {
     struct overlay *overlay;
     enum op_kind kind;
     struct plumb_network network;
-    int tap_fds[OVERLAY_LANES_MAX];
+    int tap_fds[OVERLAY_THREADS_MAX];
     bool has_uso;
     struct sandbox *record;
     struct plumb_sandbox sandbox;

@@ -1,5 +1,5 @@
-/* Driver of the paths: feeds the machines for route and MTU of each peer, and shows the lanes what they
- * have found.
+/* Driver of the paths: feeds the machines for route and MTU of each peer, and shows the data-path threads
+ * what they have found.
  *
  * A peer of an earlier version has no paths. Its route is where its session last heard it from. */
 #include <stdlib.h>
@@ -163,7 +163,7 @@ void overlay_path_on_handshake(struct peer *p, const struct fabric_note *note)
         path_suggest(p->path, &note->from, uv_hrtime());
 }
 
-/* --- What the lanes see ---------------------------------------------------------------------- */
+/* --- What the data-path threads see ----------------------------------------------------------- */
 
 /* In front of a packet on the wire. A relay's second hop may be over IPv6. */
 static uint32_t outer_len(const struct path_route *route)
@@ -189,12 +189,12 @@ static void measure(struct overlay *o, struct peer *p, mono_ns now)
         pmtu_start(&p->pmtu, now);
 }
 
-/* An earlier version follows the source of every packet, so the lanes' ports cannot be tried. They are
- * taken to work unless a NAT has changed its address. */
-static uint8_t own_lanes(const struct peer *p)
+/* An earlier version follows the source of every packet, so the data-path threads' ports cannot be tried.
+ * They are taken to work unless a NAT has changed its address. */
+static uint8_t own_threads(const struct peer *p)
 {
     if (p->path != NULL)
-        return p->path->own_lanes;
+        return p->path->own_threads;
     return is_configured(p) ? (uint8_t)~1U : 0;
 }
 
@@ -203,7 +203,7 @@ static bool is_same_path(const struct fabric_path *a, const struct fabric_path *
     return a->kind == b->kind && a->addr_len == b->addr_len &&
            memcmp(&a->addr, &b->addr, a->addr_len) == 0 && a->piece_max == b->piece_max &&
            a->piece_limit == b->piece_limit && a->is_link_port == b->is_link_port &&
-           a->own_lanes == b->own_lanes && a->number == b->number && a->relay == b->relay;
+           a->own_threads == b->own_threads && a->number == b->number && a->relay == b->relay;
 }
 
 /* If that fails, the earlier one stays. */
@@ -215,7 +215,7 @@ static void publish(struct overlay *o, struct peer *p)
                                 .piece_max = p->pmtu.size - overhead,
                                 .piece_limit = p->pmtu.limit - overhead,
                                 .is_link_port = p->route.address.is_link_port,
-                                .own_lanes = own_lanes(p),
+                                .own_threads = own_threads(p),
                                 .number = p->key_number,
                                 .relay = p->route.relay };
 
@@ -265,7 +265,7 @@ static void keep_machine(struct overlay *o, struct peer *p, mono_ns now)
     } else if (p->path == NULL && p->route.kind != PATH_NONE) {
         p->path = malloc(sizeof(*p->path));
         if (p->path != NULL)
-            path_start(p->path, &p->route, o->fabric.lane_count, p->fabric.session.is_preferred,
+            path_start(p->path, &p->route, o->fabric.thread_count, p->fabric.session.is_preferred,
                        now);
         overlay_path_configure(o, p);
     }
@@ -313,7 +313,7 @@ static void obey(struct overlay *o, struct peer *p, struct path_output *out, mon
 
         if (m->kind == PATH_OFFER || m->kind == PATH_COUNTER)
             m->address_count = overlay_own_addresses(o, m->addresses);
-        overlay_send_control(o, p, route, m->kind == PATH_PING ? m->lane : 0,
+        overlay_send_control(o, p, route, m->kind == PATH_PING ? m->thread : 0,
                              &(struct packet_control){ .kind = PACKET_PATH },
                              slice_of(body, path_message_write(m, body)));
         if (path_route_equal(route, &p->route))

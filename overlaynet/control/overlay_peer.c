@@ -1,6 +1,6 @@
 /* Driver of the sessions: feeds the pure machine of each peer, and does what it says.
  *
- * Packets and hints come from the lanes through their rings; time from one timer that follows the
+ * Packets and hints come from the data-path threads through their rings; time from one timer that follows the
  * earliest deadline; randomness from the system. Where packets go is up to overlay_path.c. */
 #include <sodium.h>
 #include <stdlib.h>
@@ -45,13 +45,13 @@ static void draw_chance(const struct overlay *o, struct session_chance *chance)
     chance->block = choose_block(o);
 }
 
-/* --- What lanes see -------------------------------------------------------------------------- */
+/* --- What data-path threads see --------------------------------------------------------------- */
 
 static void free_rx(void *object)
 {
     struct fabric_rx *rx = object;
 
-    sodium_memzero(rx, sizeof(*rx) + rx->lane_count * sizeof(rx->lanes[0]));
+    sodium_memzero(rx, sizeof(*rx) + rx->thread_count * sizeof(rx->threads[0]));
     free(rx);
 }
 
@@ -59,7 +59,7 @@ static void free_tx(void *object)
 {
     struct fabric_tx *tx = object;
 
-    sodium_memzero(tx, sizeof(*tx) + tx->lane_count * sizeof(tx->lanes[0]));
+    sodium_memzero(tx, sizeof(*tx) + tx->thread_count * sizeof(tx->threads[0]));
     free(tx);
 }
 
@@ -82,7 +82,7 @@ static void publish_tx(struct overlay *o, struct peer *p, struct fabric_tx *tx)
 
 static struct fabric_rx *new_rx(struct overlay *o, struct peer *p, const struct session_keys *k)
 {
-    struct fabric_rx *rx = calloc(1, sizeof(*rx) + k->remote_lanes * sizeof(rx->lanes[0]));
+    struct fabric_rx *rx = calloc(1, sizeof(*rx) + k->remote_threads * sizeof(rx->threads[0]));
 
     if (rx == NULL)
         return NULL;
@@ -91,18 +91,19 @@ static struct fabric_rx *new_rx(struct overlay *o, struct peer *p, const struct 
     rx->block = k->local_block;
     rx->is_ready = true;
     rx->suite = k->suite;
-    rx->lane_count = k->remote_lanes;
-    session_lane_key(k->receive, k->suite, PACKET_LANE_CONTROL, rx->control_key);
-    for (unsigned i = 0; i < rx->lane_count; i++) {
-        session_lane_key(k->receive, k->suite, i, rx->lanes[i].key);
-        rx->lanes[i].serial = ++o->next_serial;
+    rx->thread_count = k->remote_threads;
+    session_thread_key(k->receive, k->suite, PACKET_THREAD_CONTROL, rx->control_key);
+    for (unsigned i = 0; i < rx->thread_count; i++) {
+        session_thread_key(k->receive, k->suite, i, rx->threads[i].key);
+        rx->threads[i].serial = ++o->next_serial;
     }
     return rx;
 }
 
 static struct fabric_tx *new_tx(struct overlay *o, const struct session_keys *k)
 {
-    size_t len = sizeof(struct fabric_tx) + o->fabric.lane_count * sizeof(struct fabric_tx_lane);
+    size_t len =
+        sizeof(struct fabric_tx) + o->fabric.thread_count * sizeof(struct fabric_tx_thread);
     struct fabric_tx *tx = aligned_alloc(64, (len + 63) / 64 * 64);
 
     if (tx == NULL)
@@ -110,11 +111,11 @@ static struct fabric_tx *new_tx(struct overlay *o, const struct session_keys *k)
     memset(tx, 0, len);
     tx->remote_block = k->remote_block;
     tx->suite = k->suite;
-    tx->lane_count = o->fabric.lane_count;
-    session_lane_key(k->send, k->suite, PACKET_LANE_CONTROL, tx->control_key);
-    for (unsigned i = 0; i < o->fabric.lane_count; i++) {
-        session_lane_key(k->send, k->suite, i, tx->lanes[i].key);
-        tx->lanes[i].serial = ++o->next_serial;
+    tx->thread_count = o->fabric.thread_count;
+    session_thread_key(k->send, k->suite, PACKET_THREAD_CONTROL, tx->control_key);
+    for (unsigned i = 0; i < o->fabric.thread_count; i++) {
+        session_thread_key(k->send, k->suite, i, tx->threads[i].key);
+        tx->threads[i].serial = ++o->next_serial;
     }
     return tx;
 }
@@ -145,8 +146,8 @@ static void activate(struct overlay *o, struct peer *p, uint16_t block)
     overlay_path_follow(o, p);
     publish_tx(o, p, p->next_tx);
     p->next_tx = NULL;
-    for (unsigned i = 0; i < o->fabric.lane_count; i++)
-        lane_wake(o->fabric.lanes[i]);
+    for (unsigned i = 0; i < o->fabric.thread_count; i++)
+        datapath_wake(o->fabric.threads[i]);
 }
 
 static void retire_block(struct overlay *o, struct peer *p, uint16_t block)
@@ -157,8 +158,8 @@ static void retire_block(struct overlay *o, struct peer *p, uint16_t block)
         free_tx(p->next_tx);
         p->next_tx = NULL;
     }
-    for (unsigned i = 0; i < o->fabric.lane_count && o->fabric.lanes[i] != NULL; i++)
-        lane_purge_keys(o->fabric.lanes[i]);
+    for (unsigned i = 0; i < o->fabric.thread_count && o->fabric.threads[i] != NULL; i++)
+        datapath_purge_keys(o->fabric.threads[i]);
 }
 
 static void peer_up(struct overlay *o, struct peer *p)
@@ -210,7 +211,7 @@ static void run_commands(struct overlay *o, struct peer *p, struct session_outpu
     overlay_path_follow(o, p);
 }
 
-/* The lanes must find the peer when the WELCOME to a HELLO of ours arrives. */
+/* The data-path threads must find the peer when the WELCOME to a HELLO of ours arrives. */
 static void mark_pending(struct overlay *o, struct peer *p, uint16_t block)
 {
     struct fabric_rx *rx = calloc(1, sizeof(*rx));
@@ -366,7 +367,7 @@ void overlay_peer_drop_sessions(struct overlay *o, struct peer *p)
     heap_remove(&o->timers, &p->timer);
 }
 
-/* --- Notes of the lanes ---------------------------------------------------------------------- */
+/* --- Notes of the data-path threads ----------------------------------------------------------- */
 
 /* A note may be about a peer that was removed since: its address is only a key. */
 static struct peer *known_peer(const struct overlay *o, const struct fabric_peer *fabric)
@@ -376,7 +377,7 @@ static struct peer *known_peer(const struct overlay *o, const struct fabric_peer
     return p != NULL && p->fabric.is_stated ? p : NULL;
 }
 
-/* Only a peer's first lane sends from its data port, so the address alone is enough. The port tells
+/* Only a peer's first data-path thread sends from its data port, so the address alone is enough. The port tells
  * apart peers behind one address. */
 static struct peer *peer_at(const struct overlay *o, const struct ip_endpoint *addr)
 {
@@ -409,7 +410,7 @@ static struct ip_endpoint roaming_source(const struct peer *p, const struct fabr
     return roams ? note->from.address.at : (struct ip_endpoint){ 0 };
 }
 
-static void on_handshake(struct overlay *o, struct lane *l, struct peer *p,
+static void on_handshake(struct overlay *o, struct datapath_thread *l, struct peer *p,
                          const struct fabric_note *note)
 {
     struct ip_endpoint from = roaming_source(p, note);
@@ -452,7 +453,7 @@ static void on_heard(struct overlay *o, struct peer *p, const struct fabric_note
         overlay_path_on_control(o, p, note);
 }
 
-static void on_note(struct overlay *o, struct lane *l, const struct fabric_note *note)
+static void on_note(struct overlay *o, struct datapath_thread *l, const struct fabric_note *note)
 {
     struct peer *p =
         note->kind == FABRIC_POKE ? peer_at(o, &note->from.address.at) : known_peer(o, note->peer);
@@ -497,8 +498,8 @@ static void refill_hints(struct overlay *o)
         return;
     o->hints_at = now;
     o->has_taken_hints = false;
-    for (unsigned i = 0; i < o->fabric.lane_count; i++)
-        atomic_store_explicit(&o->fabric.lanes[i]->poke_credit, OVERLAY_HINTS,
+    for (unsigned i = 0; i < o->fabric.thread_count; i++)
+        atomic_store_explicit(&o->fabric.threads[i]->poke_credit, OVERLAY_HINTS,
                               memory_order_relaxed);
 }
 
@@ -506,10 +507,10 @@ void overlay_take_notes(struct overlay *o)
 {
     struct fabric_note note;
 
-    for (unsigned i = 0; i < o->fabric.lane_count; i++) {
-        while (lane_take_note(o->fabric.lanes[i], &note))
-            on_note(o, o->fabric.lanes[i], &note);
-        overlay_take_parcels(o, o->fabric.lanes[i]);
+    for (unsigned i = 0; i < o->fabric.thread_count; i++) {
+        while (datapath_take_note(o->fabric.threads[i], &note))
+            on_note(o, o->fabric.threads[i], &note);
+        overlay_take_parcels(o, o->fabric.threads[i]);
     }
     refill_hints(o);
     reclaim_poll(&o->fabric.reclaim);

@@ -32,7 +32,7 @@ static int set_endpoint(struct overlay *o, const struct plumb_interface *iface, 
     };
 
     if (network_of(o, iface)->spec.local)
-        return 0; /* the table is for lanes and peers */
+        return 0; /* the table is for data-path threads and peers */
     memcpy(e.mac, iface->mac, OVERLAY_MAC_LEN);
     return overlay_endpoint_set(o, &e);
 }

@@ -7,7 +7,7 @@
 #include "overlaynet/control/overlay_impl.h"
 
 #define PACKET_LEN_MAX   (PACKET_CONTROL_LEN_MAX + PACKET_OVERHEAD)
-#define PARCELS_PER_TURN 64 /* of one lane: the loop has other work */
+#define PARCELS_PER_TURN 64 /* of one data-path thread: the loop has other work */
 
 struct peer *overlay_peer_of_number(const struct overlay *o, uint64_t number)
 {
@@ -16,16 +16,16 @@ struct peer *overlay_peer_of_number(const struct overlay *o, uint64_t number)
     return peer == NULL ? NULL : CONTAINER_OF(peer, struct peer, fabric);
 }
 
-static void send_udp(struct overlay *o, const struct path_address *to, unsigned lane,
+static void send_udp(struct overlay *o, const struct path_address *to, unsigned thread,
                      struct slice packet)
 {
-    const struct lane *l = o->fabric.lanes[lane];
+    const struct datapath_thread *l = o->fabric.threads[thread];
     struct sockaddr_storage addr;
     socklen_t addr_len = 0;
 
     if (l == NULL || underlay_sockaddr(o->family, &to->at, &addr, &addr_len) < 0)
         return;
-    (void)sendto(lane != 0          ? l->send_fd
+    (void)sendto(thread != 0        ? l->send_fd
                  : to->is_link_port ? l->link_port_fd
                                     : l->udp_fd,
                  packet.ptr, packet.len, MSG_DONTWAIT | MSG_NOSIGNAL, (struct sockaddr *)&addr,
@@ -41,7 +41,8 @@ static bool seal(struct peer *p, enum packet_type type, uint8_t *packet, size_t 
 
     if (tx == NULL)
         return false;
-    h.session = (uint16_t)((unsigned)tx->remote_block << PACKET_LANE_BITS | PACKET_LANE_CONTROL);
+    h.session =
+        (uint16_t)((unsigned)tx->remote_block << PACKET_THREAD_BITS | PACKET_THREAD_CONTROL);
     h.counter = tx->control_counter++;
     packet_header_write(&h, packet);
     aead_prepare(&key, tx->suite, tx->control_key);
@@ -80,7 +81,7 @@ void overlay_send_packet(struct overlay *o, struct peer *p, const struct path_ro
 }
 
 void overlay_send_control(struct overlay *o, struct peer *p, const struct path_route *route,
-                          unsigned lane, const struct packet_control *c, struct slice body)
+                          unsigned thread, const struct packet_control *c, struct slice body)
 {
     size_t len =
         c->kind == PACKET_PROBE ? (size_t)c->size - PACKET_OVERHEAD : PACKET_CONTROL_LEN + body.len;
@@ -93,8 +94,8 @@ void overlay_send_control(struct overlay *o, struct peer *p, const struct path_r
         memcpy(packet + PACKET_HEADER_LEN + PACKET_CONTROL_LEN, body.ptr, body.len);
     if (!seal(p, PACKET_CONTROL, packet, len))
         return;
-    if (lane != 0)
-        send_udp(o, &route->address, lane, slice_of(packet, len + PACKET_OVERHEAD));
+    if (thread != 0)
+        send_udp(o, &route->address, thread, slice_of(packet, len + PACKET_OVERHEAD));
     else
         overlay_send_packet(o, p, route, slice_of(packet, len + PACKET_OVERHEAD));
 }
@@ -132,13 +133,13 @@ static void take_parcel(struct overlay *o, const struct fabric_parcel *parcel, s
                             slice_of(bytes.ptr + at, MIN(len, bytes.len - at)));
 }
 
-void overlay_take_parcels(struct overlay *o, struct lane *l)
+void overlay_take_parcels(struct overlay *o, struct datapath_thread *l)
 {
-    uint8_t bytes[LANE_PARCEL_MAX];
+    uint8_t bytes[DATAPATH_PARCEL_MAX];
     struct fabric_parcel parcel;
 
     for (int i = 0; i < PARCELS_PER_TURN; i++) {
-        size_t len = lane_take_parcel(l, bytes);
+        size_t len = datapath_take_parcel(l, bytes);
 
         if (len < sizeof(parcel))
             return;
@@ -152,9 +153,9 @@ void overlay_carried(struct overlay *o, struct slice packet)
 {
     struct packet_header h;
 
-    if (o->fabric.lanes[0] != NULL && packet_header_read(packet.ptr, packet.len, &h) == 0 &&
+    if (o->fabric.threads[0] != NULL && packet_header_read(packet.ptr, packet.len, &h) == 0 &&
         h.type < PACKET_RELAY) /* a full hatch drops it, as a router would */
-        (void)lane_hand_over(&o->fabric, &h, packet, &(struct path_route){ .kind = PATH_LINK });
+        (void)datapath_hand_over(&o->fabric, &h, packet, &(struct path_route){ .kind = PATH_LINK });
 }
 
 bool overlay_may_forward(struct overlay *o, struct slice packet)

@@ -1,5 +1,6 @@
-/* Finds peers that do not answer new connections, long before a keep-alive is missed. Lanes read no clock
- * for it: a SYN is overdue when two checks in a row have seen it. Without SYNs there are no checks. */
+/* Finds peers that do not answer new connections, long before a keep-alive is missed. Data-path threads
+ * read no clock for it: a SYN is overdue when two checks in a row have seen it. Without SYNs there are no
+ * checks. */
 #include "overlaynet/control/overlay_impl.h"
 
 #define SILENCE_CHECK_NS (100 * NS_PER_MS)

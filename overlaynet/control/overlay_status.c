@@ -1,4 +1,4 @@
-/* Figures: sums over what each lane counts for itself, and what there is of everything. */
+/* Figures: sums over what each data-path thread counts for itself, and what there is of everything. */
 #include "base/err.h"
 #include "overlaynet/control/overlay_impl.h"
 
@@ -35,7 +35,7 @@ int overlay_stats(const struct overlay *o, const struct id *network_id,
 
         while (map_next(&o->nets, &it))
             add_network(&sum, it.value);
-        for (unsigned i = 0; i < o->fabric.lane_count; i++)
+        for (unsigned i = 0; i < o->fabric.thread_count; i++)
             add_counters(&sum, &o->fabric.common[i]);
         sum.drops.relay_limit += o->forwards_refused;
     }
@@ -84,7 +84,7 @@ void overlay_status(const struct overlay *o, struct overlay_status *out)
         .sandboxes = o->sandboxes.count,
         .local_sandboxes = o->local_sandbox_count,
         .memory_bytes = bytes,
-        .lanes = o->fabric.lane_count,
+        .threads = o->fabric.thread_count,
         .cipher_engine = aead_engine(),
         .udp_gso = atomic_load_explicit(&o->fabric.udp_gso, memory_order_relaxed),
         .udp_gro = o->fabric.udp_gro,

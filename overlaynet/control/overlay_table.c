@@ -1,6 +1,6 @@
 /* Desired state: nodes, and the node of each endpoint.
  *
- * Lanes read the endpoint tables while they change here; so an endpoint is never changed but
+ * Data-path threads read the endpoint tables while they change here; so an endpoint is never changed but
  * replaced, and what is taken out goes to the reclaimer. A peer object exists for every node that
  * an endpoint names, stated or not; only a stated one can have keys. */
 #include <errno.h>
@@ -329,9 +329,9 @@ static int displace_all(struct net *n, const struct overlay_endpoint *e)
     int rc = displace(n, table_get(&n->fabric->by_mac, fabric_mac_key(e->mac)), e);
 
     if (rc == 0 && !ip_is_none(&e->ip4))
-        rc = displace(n, lane_find_ip(f, n->fabric, &e->ip4), e);
+        rc = displace(n, datapath_find_ip(f, n->fabric, &e->ip4), e);
     if (rc == 0 && !ip_is_none(&e->ip6))
-        rc = displace(n, lane_find_ip(f, n->fabric, &e->ip6), e);
+        rc = displace(n, datapath_find_ip(f, n->fabric, &e->ip6), e);
     return rc;
 }
 
@@ -415,7 +415,7 @@ int overlay_endpoint_set(struct overlay *o, const struct overlay_endpoint *endpo
     if (p == NULL)
         add_local(n);
     o->endpoint_count++;
-    /* The new one goes in before the old one goes out: lanes always find one of them. */
+    /* The new one goes in before the old one goes out: data-path threads always find one of them. */
     rc = insert_endpoint(n, e);
     if (rc < 0)
         remove_endpoint(n, e);

@@ -18,7 +18,7 @@
 #define NONCE_LEN 12
 
 static struct {
-    bool is_started; /* from then on, lanes may be reading */
+    bool is_started; /* from then on, data-path threads may be reading */
     bool has_aes;
     bool use_sodium;
 #ifdef SHOAL_HAVE_IPSEC_MB

@@ -1,7 +1,7 @@
 /* overlaynet/datapath/backlog.h - Holds Ethernet frames while they wait for a handshake with their
  * destination's node.
  *
- * One for each lane, oldest first. When it is full, a new frame replaces the oldest ones, so a node
+ * One for each data-path thread, oldest first. When it is full, a new frame replaces the oldest ones, so a node
  * that never answers cannot keep frames for others out. */
 #ifndef OVERLAYNET_DATAPATH_BACKLOG_H
 #define OVERLAYNET_DATAPATH_BACKLOG_H

@@ -28,11 +28,11 @@ static struct msghdr message_for(const struct fabric_path *path, struct iovec *i
     return m;
 }
 
-static int socket_for(const struct lane *l, const struct fabric_path *path)
+static int socket_for(const struct datapath_thread *dp, const struct fabric_path *path)
 {
-    if ((path->own_lanes >> l->index & 1) != 0)
-        return l->send_fd;
-    return path->is_link_port ? l->link_port_fd : l->udp_fd;
+    if ((path->own_threads >> dp->index & 1) != 0)
+        return dp->send_fd;
+    return path->is_link_port ? dp->link_port_fd : dp->udp_fd;
 }
 
 /* True when the message went; waits a little for room, so that a burst is slowed and not lost. */
@@ -46,11 +46,11 @@ static bool send_message(int fd, const struct msghdr *m, int *out_errno)
         *out_errno = errno;
         if ((errno != EAGAIN && errno != ENOBUFS) || attempt == 1)
             return false;
-        (void)poll(&p, 1, LANE_SEND_WAIT_MS); /* either way we try once more */
+        (void)poll(&p, 1, DATAPATH_SEND_WAIT_MS); /* either way we try once more */
     }
 }
 
-static bool send_with_offload(struct lane *l, const struct lane_burst *b)
+static bool send_with_offload(struct datapath_thread *dp, const struct datapath_burst *b)
 {
     _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(uint16_t))] = { 0 };
     struct iovec iov = { .iov_base = b->bytes, .iov_len = b->len };
@@ -68,22 +68,22 @@ static bool send_with_offload(struct lane *l, const struct lane_burst *b)
         c->cmsg_len = CMSG_LEN(sizeof(size));
         memcpy(CMSG_DATA(c), &size, sizeof(size));
     }
-    if (send_message(socket_for(l, b->path), &m, &error))
+    if (send_message(socket_for(dp, b->path), &m, &error))
         return true;
     if (b->count > 1 && (error == EIO || error == EINVAL || error == EOPNOTSUPP)) {
         /* A device without checksum offload refuses: for good, as the route may not change. */
-        atomic_store_explicit(&l->fabric->udp_gso, false, memory_order_relaxed);
+        atomic_store_explicit(&dp->fabric->udp_gso, false, memory_order_relaxed);
         return false;
     }
     fabric_count(&b->counters->drop_tx_underlay, b->count);
     return true;
 }
 
-static void send_one_by_one(struct lane *l, const struct lane_burst *b)
+static void send_one_by_one(struct datapath_thread *dp, const struct datapath_burst *b)
 {
-    struct mmsghdr messages[LANE_BURST_PACKETS];
-    struct iovec iov[LANE_BURST_PACKETS];
-    int fd = socket_for(l, b->path);
+    struct mmsghdr messages[DATAPATH_BURST_PACKETS];
+    struct iovec iov[DATAPATH_BURST_PACKETS];
+    int fd = socket_for(dp, b->path);
     unsigned done = 0;
 
     for (unsigned i = 0; i < b->count; i++) {
@@ -107,35 +107,36 @@ static void send_one_by_one(struct lane *l, const struct lane_burst *b)
     }
 }
 
-void lane_flush_burst(struct lane *l)
+void datapath_flush_burst(struct datapath_thread *dp)
 {
-    struct lane_burst *b = &l->burst;
+    struct datapath_burst *b = &dp->burst;
 
     if (b->path == NULL)
         return;
     if (b->path->kind == PATH_LINK) {
         struct fabric_parcel parcel = { .number = b->path->number, .packet_len = b->packet_len };
 
-        if (!lane_send_parcel(l, &parcel, slice_of(b->bytes, b->len)))
+        if (!datapath_send_parcel(dp, &parcel, slice_of(b->bytes, b->len)))
             fabric_count(&b->counters->drop_tx_underlay, b->count);
-    } else if (b->count == 1 || atomic_load_explicit(&l->fabric->udp_gso, memory_order_relaxed)) {
-        if (!send_with_offload(l, b))
-            send_one_by_one(l, b);
+    } else if (b->count == 1 || atomic_load_explicit(&dp->fabric->udp_gso, memory_order_relaxed)) {
+        if (!send_with_offload(dp, b))
+            send_one_by_one(dp, b);
     } else {
-        send_one_by_one(l, b);
+        send_one_by_one(dp, b);
     }
     b->path = NULL;
 }
 
 /* Room for a packet behind those that wait; sends them first when it does not fit them. */
-static uint8_t *burst_room(struct lane *l, struct fabric_counters *counters,
+static uint8_t *burst_room(struct datapath_thread *dp, struct fabric_counters *counters,
                            const struct fabric_path *path, size_t packet_len)
 {
-    struct lane_burst *b = &l->burst;
+    struct datapath_burst *b = &dp->burst;
 
-    if (b->path != NULL && (b->path != path || b->is_closed || packet_len > b->packet_len ||
-                            b->count == LANE_BURST_PACKETS || b->len + packet_len > LANE_BURST_MAX))
-        lane_flush_burst(l);
+    if (b->path != NULL &&
+        (b->path != path || b->is_closed || packet_len > b->packet_len ||
+         b->count == DATAPATH_BURST_PACKETS || b->len + packet_len > DATAPATH_BURST_MAX))
+        datapath_flush_burst(dp);
     if (b->path == NULL) {
         b->path = path;
         b->packet_len = packet_len;
@@ -152,22 +153,23 @@ static uint8_t *burst_room(struct lane *l, struct fabric_counters *counters,
 
 /* --- Sealing --------------------------------------------------------------------------------- */
 
-static void tell_spent(struct lane *l, struct fabric_peer *peer, struct fabric_tx_lane *key)
+static void tell_spent(struct datapath_thread *dp, struct fabric_peer *peer,
+                       struct fabric_tx_thread *key)
 {
     struct fabric_note note = { .kind = FABRIC_SPENT, .peer = peer };
 
     if (key->spent_told)
         return;
     key->spent_told = true;
-    lane_note(l, &note);
+    datapath_note(dp, &note);
 }
 
-/* Sets the counter of this lane's next packet to a peer. False: its key is used up. */
-static bool next_counter(struct lane *l, struct fabric_peer *peer, struct fabric_tx_lane *key,
-                         struct packet_header *h)
+/* Sets the counter of this thread's next packet to a peer. False: its key is used up. */
+static bool next_counter(struct datapath_thread *dp, struct fabric_peer *peer,
+                         struct fabric_tx_thread *key, struct packet_header *h)
 {
     if (key->counter >= SESSION_PACKETS_RENEW) {
-        tell_spent(l, peer, key);
+        tell_spent(dp, peer, key);
         if (key->counter >= SESSION_PACKETS_MAX)
             return false;
     }
@@ -190,39 +192,39 @@ static bool find_hop(struct fabric_peer *peer, struct hop *out)
     return out->tx != NULL && out->path != NULL;
 }
 
-static uint16_t session_index(const struct lane *l, const struct fabric_tx *tx)
+static uint16_t session_index(const struct datapath_thread *dp, const struct fabric_tx *tx)
 {
-    return (uint16_t)((unsigned)tx->remote_block << PACKET_LANE_BITS | l->index);
+    return (uint16_t)((unsigned)tx->remote_block << PACKET_THREAD_BITS | dp->index);
 }
 
 /* Room for a packet behind the request to forward it. NULL: the key of the relay is used up. */
-static uint8_t *relay_room(struct lane *l, struct fabric_counters *c, const struct hop *relay,
-                           uint64_t number, size_t packet_len)
+static uint8_t *relay_room(struct datapath_thread *dp, struct fabric_counters *c,
+                           const struct hop *relay, uint64_t number, size_t packet_len)
 {
-    struct fabric_tx_lane *key = &relay->tx->lanes[l->index];
-    struct packet_header h = { .type = PACKET_RELAY, .session = session_index(l, relay->tx) };
+    struct fabric_tx_thread *key = &relay->tx->threads[dp->index];
+    struct packet_header h = { .type = PACKET_RELAY, .session = session_index(dp, relay->tx) };
     uint8_t *out;
 
-    if (!next_counter(l, relay->peer, key, &h))
+    if (!next_counter(dp, relay->peer, key, &h))
         return NULL;
-    out = burst_room(l, c, relay->path, PACKET_RELAY_LEN + packet_len);
+    out = burst_room(dp, c, relay->path, PACKET_RELAY_LEN + packet_len);
     packet_header_write(&h, out);
     be_put(out + PACKET_HEADER_LEN, number, PACKET_NUMBER_LEN);
-    aead_seal(lane_key(l->tx_keys, key->serial, relay->tx->suite, key->key), h.counter, out,
+    aead_seal(datapath_key(dp->tx_keys, key->serial, relay->tx->suite, key->key), h.counter, out,
               out + PACKET_HEADER_LEN, PACKET_NUMBER_LEN, out + PACKET_HEADER_LEN);
     return out + PACKET_RELAY_LEN;
 }
 
 /* `relay` is NULL without one. */
-static void seal_frame(struct lane *l, struct fabric_port *port, const struct hop *to,
+static void seal_frame(struct datapath_thread *dp, struct fabric_port *port, const struct hop *to,
                        const struct hop *relay, struct segment_cut *cut)
 {
     const struct fabric_tx *tx = to->tx;
-    struct fabric_tx_lane *key = &to->tx->lanes[l->index];
-    const struct aead_key *prepared = lane_key(l->tx_keys, key->serial, tx->suite, key->key);
+    struct fabric_tx_thread *key = &to->tx->threads[dp->index];
+    const struct aead_key *prepared = datapath_key(dp->tx_keys, key->serial, tx->suite, key->key);
     struct packet_header h = {
         .type = PACKET_DATA,
-        .session = session_index(l, tx),
+        .session = session_index(dp, tx),
         .vni = port->network->vni,
         .flags = cut->checksum_partial ? PACKET_CHECKSUM_PARTIAL : 0,
     };
@@ -233,14 +235,14 @@ static void seal_frame(struct lane *l, struct fabric_port *port, const struct ho
     while ((len = segment_cut_next(cut, &piece)) != 0) {
         uint8_t *out;
 
-        if (!next_counter(l, to->peer, key, &h)) {
+        if (!next_counter(dp, to->peer, key, &h)) {
             out = NULL;
         } else if (relay == NULL) {
-            out = burst_room(l, &port->counters, to->path, len + PACKET_OVERHEAD);
+            out = burst_room(dp, &port->counters, to->path, len + PACKET_OVERHEAD);
         } else {
-            out = relay_room(l, &port->counters, relay, to->path->number, len + PACKET_OVERHEAD);
+            out = relay_room(dp, &port->counters, relay, to->path->number, len + PACKET_OVERHEAD);
             /* The relay's key may have taken its place. */
-            prepared = lane_key(l->tx_keys, key->serial, tx->suite, key->key);
+            prepared = datapath_key(dp->tx_keys, key->serial, tx->suite, key->key);
         }
         if (out == NULL) {
             fabric_count(&port->counters.drop_tx_key_spent, 1);
@@ -274,14 +276,15 @@ static void reply_to_sender(struct fabric_port *port, const uint8_t *frame, size
 }
 
 /* No endpoint has it, and none is behind it: other addresses are reached through gateways. */
-static bool is_free(const struct lane *l, const struct fabric_network *n, const struct ip_addr *a)
+static bool is_free(const struct datapath_thread *dp, const struct fabric_network *n,
+                    const struct ip_addr *a)
 {
-    return atomic_load_explicit(&l->fabric->is_settled, memory_order_relaxed) &&
+    return atomic_load_explicit(&dp->fabric->is_settled, memory_order_relaxed) &&
            (ip_prefix_has(&n->subnet4, a) || ip_prefix_has(&n->subnet6, a));
 }
 
-struct fabric_endpoint *lane_find_ip(const struct fabric *f, const struct fabric_network *n,
-                                     const struct ip_addr *a)
+struct fabric_endpoint *datapath_find_ip(const struct fabric *f, const struct fabric_network *n,
+                                         const struct ip_addr *a)
 {
     struct fabric_endpoint *e = table_get(&n->by_ip, fabric_ip_key(f, a));
 
@@ -296,8 +299,8 @@ struct fabric_endpoint *lane_find_ip(const struct fabric *f, const struct fabric
 static const uint8_t absent_mac[FRAME_MAC_LEN] = { 0x02, 0x53, 0x48, 0x4f, 0x41, 0x4c };
 
 /* ARP and neighbour discovery end here; endpoints of this host answer for themselves. */
-static void answer_question(struct lane *l, struct fabric_port *port, const uint8_t *frame,
-                            const struct frame_view *view)
+static void answer_question(struct datapath_thread *dp, struct fabric_port *port,
+                            const uint8_t *frame, const struct frame_view *view)
 {
     struct ip_addr asked = neigh_question(frame, view);
     const struct fabric_endpoint *e;
@@ -305,8 +308,8 @@ static void answer_question(struct lane *l, struct fabric_port *port, const uint
 
     if (ip_is_none(&asked))
         return;
-    e = lane_find_ip(l->fabric, port->network, &asked);
-    if (e == NULL ? !is_free(l, port->network, &asked) : e->peer == NULL)
+    e = datapath_find_ip(dp->fabric, port->network, &asked);
+    if (e == NULL ? !is_free(dp, port->network, &asked) : e->peer == NULL)
         return;
     reply_to_sender(port, reply,
                     neigh_answer(frame, view, e == NULL ? absent_mac : e->identity.mac, reply));
@@ -336,17 +339,17 @@ static struct ip_addr destination_of(const uint8_t *frame, const struct frame_vi
 /* The sender remembers a MAC that no endpoint has. If the address has another endpoint by now, the
  * frame goes there and the sender is corrected; if it has none, the sender is told at once. NULL: it
  * need not be encrypted. */
-static const struct fabric_endpoint *redirect(struct lane *l, struct fabric_port *port,
+static const struct fabric_endpoint *redirect(struct datapath_thread *dp, struct fabric_port *port,
                                               uint8_t *frame, const struct frame_view *view,
                                               const struct vnet_header *vnet)
 {
     struct ip_addr to = destination_of(frame, view);
-    const struct fabric_endpoint *e = lane_find_ip(l->fabric, port->network, &to);
+    const struct fabric_endpoint *e = datapath_find_ip(dp->fabric, port->network, &to);
     uint8_t reply[MAX(NEIGH_REPLY_LEN_MAX, ERROR_REPLY_LEN_MAX)];
 
     if (e == NULL) {
         fabric_count(&port->counters.drop_tx_unknown_destination, 1);
-        if (is_free(l, port->network, &to))
+        if (is_free(dp, port->network, &to))
             reply_to_sender(port, reply, error_reply_refused(frame, view, reply));
         return NULL;
     }
@@ -358,7 +361,7 @@ static const struct fabric_endpoint *redirect(struct lane *l, struct fabric_port
     return NULL;
 }
 
-static bool is_allowed(struct lane *l, struct fabric_port *port, const uint8_t *frame,
+static bool is_allowed(struct datapath_thread *dp, struct fabric_port *port, const uint8_t *frame,
                        const struct frame_view *view)
 {
     const struct fabric_endpoint *source =
@@ -372,7 +375,7 @@ static bool is_allowed(struct lane *l, struct fabric_port *port, const uint8_t *
     case GUARD_PASS:
         return true;
     case GUARD_RESOLVE:
-        answer_question(l, port, frame, view);
+        answer_question(dp, port, frame, view);
         return false;
     case GUARD_FORGED_SOURCE:
         fabric_count(&port->counters.drop_tx_forged_source, 1);
@@ -388,63 +391,64 @@ static bool is_allowed(struct lane *l, struct fabric_port *port, const uint8_t *
 }
 
 /* One note until the control thread clears `flag`. */
-static void note_once(struct lane *l, _Atomic bool *flag, enum fabric_note_kind kind,
+static void note_once(struct datapath_thread *dp, _Atomic bool *flag, enum fabric_note_kind kind,
                       struct fabric_peer *peer)
 {
     if (atomic_load_explicit(flag, memory_order_relaxed))
         return;
     atomic_store_explicit(flag, true, memory_order_relaxed);
-    if (!lane_note(l, &(struct fabric_note){ .kind = kind, .peer = peer }))
+    if (!datapath_note(dp, &(struct fabric_note){ .kind = kind, .peer = peer }))
         atomic_store_explicit(flag, false, memory_order_relaxed); /* the next frame tries */
 }
 
-static void note_syn(struct lane *l, struct fabric_peer *peer)
+static void note_syn(struct datapath_thread *dp, struct fabric_peer *peer)
 {
     if (atomic_load(&peer->syn) == FABRIC_SYN_ANSWERED)
         atomic_store(&peer->syn, FABRIC_SYN_SENT);
-    note_once(l, &l->fabric->has_sent_syn, FABRIC_SYN, peer);
+    note_once(dp, &dp->fabric->has_sent_syn, FABRIC_SYN, peer);
 }
 
 /* A node to which this one has a direct path. If it has none yet, one is made. */
-static bool find_direct(struct lane *l, uint64_t number, struct hop *out)
+static bool find_direct(struct datapath_thread *dp, uint64_t number, struct hop *out)
 {
-    struct fabric_peer *peer = number == 0 ? NULL : table_get(&l->fabric->key_ids, number);
+    struct fabric_peer *peer = number == 0 ? NULL : table_get(&dp->fabric->key_ids, number);
 
     if (peer == NULL)
         return false;
-    note_once(l, &peer->is_used, FABRIC_USED, peer);
+    note_once(dp, &peer->is_used, FABRIC_USED, peer);
     return find_hop(peer, out) && out->path->kind == PATH_DIRECT;
 }
 
 /* Data goes on as it is: its receiver does not care where it comes from. */
-void lane_forward(struct lane *l, uint64_t number, enum packet_type type, struct slice packet)
+void datapath_forward(struct datapath_thread *dp, uint64_t number, enum packet_type type,
+                      struct slice packet)
 {
     struct packet_header h = { .type = PACKET_RELAYED,
-                               .session = PACKET_LANE_CONTROL,
-                               .counter = l->fabric->number };
+                               .session = PACKET_THREAD_CONTROL,
+                               .counter = dp->fabric->number };
     size_t head = type == PACKET_DATA ? 0 : PACKET_HEADER_LEN;
     struct hop to;
     uint8_t *out;
 
-    if (!fabric_may_relay(l->fabric, type, packet.len)) {
-        fabric_count(&l->common->drop_relay_limit, 1);
+    if (!fabric_may_relay(dp->fabric, type, packet.len)) {
+        fabric_count(&dp->common->drop_relay_limit, 1);
         return;
     }
-    if (!find_direct(l, number, &to)) {
-        fabric_count(&l->common->drop_relay_no_path, 1);
+    if (!find_direct(dp, number, &to)) {
+        fabric_count(&dp->common->drop_relay_no_path, 1);
         return;
     }
-    out = burst_room(l, l->common, to.path, head + packet.len);
+    out = burst_room(dp, dp->common, to.path, head + packet.len);
     if (head > 0)
         packet_header_write(&h, out);
     memcpy(out + head, packet.ptr, packet.len);
-    fabric_count(&l->common->relayed_packets, 1);
-    fabric_count(&l->common->relayed_bytes, packet.len);
+    fabric_count(&dp->common->relayed_packets, 1);
+    fabric_count(&dp->common->relayed_bytes, packet.len);
 }
 
 /* False: it has to wait for keys. */
-static bool send_to_peer(struct lane *l, struct fabric_port *port, struct fabric_peer *peer,
-                         uint8_t *frame, const struct frame_view *view,
+static bool send_to_peer(struct datapath_thread *dp, struct fabric_port *port,
+                         struct fabric_peer *peer, uint8_t *frame, const struct frame_view *view,
                          const struct vnet_header *vnet)
 {
     struct fabric_counters *c = &port->counters;
@@ -453,7 +457,7 @@ static bool send_to_peer(struct lane *l, struct fabric_port *port, struct fabric
     int rc;
 
     if (!find_hop(peer, &to) ||
-        (to.path->kind == PATH_RELAY && !find_direct(l, to.path->relay, &relay)))
+        (to.path->kind == PATH_RELAY && !find_direct(dp, to.path->relay, &relay)))
         return false;
     rc = segment_cut_start(&cut, frame, view, vnet, to.path->piece_max);
     if (rc == ERR_TOO_LARGE && to.path->piece_limit > to.path->piece_max)
@@ -466,13 +470,13 @@ static bool send_to_peer(struct lane *l, struct fabric_port *port, struct fabric
     }
     fabric_count(&c->tx_frames, 1);
     fabric_count(&c->tx_bytes, view->len);
-    seal_frame(l, port, &to, to.path->kind == PATH_RELAY ? &relay : NULL, &cut);
+    seal_frame(dp, port, &to, to.path->kind == PATH_RELAY ? &relay : NULL, &cut);
     return true;
 }
 
 /* False: it has to wait for keys. */
-static bool send_frame(struct lane *l, struct fabric_port *port, uint8_t *frame, size_t len,
-                       const struct vnet_header *vnet)
+static bool send_frame(struct datapath_thread *dp, struct fabric_port *port, uint8_t *frame,
+                       size_t len, const struct vnet_header *vnet)
 {
     struct fabric_counters *c = &port->counters;
     const struct fabric_endpoint *dest;
@@ -483,75 +487,75 @@ static bool send_frame(struct lane *l, struct fabric_port *port, uint8_t *frame,
         return true;
     }
     if (view.protocol == FRAME_PROTO_UDP)
-        l->turn.sent++;
+        dp->turn.sent++;
     else
-        l->turn.others++;
-    if (!is_allowed(l, port, frame, &view))
+        dp->turn.others++;
+    if (!is_allowed(dp, port, frame, &view))
         return true;
     dest = table_get(&port->network->by_mac, fabric_mac_key(frame));
     if (dest == NULL)
-        dest = redirect(l, port, frame, &view, vnet);
+        dest = redirect(dp, port, frame, &view, vnet);
     else if (dest->peer == NULL)
         fabric_count(&c->drop_tx_unknown_destination, 1);
     if (dest == NULL || dest->peer == NULL)
         return true;
     if (!atomic_load_explicit(&dest->peer->has_own_frames, memory_order_relaxed))
         atomic_store_explicit(&dest->peer->has_own_frames, true, memory_order_relaxed);
-    note_once(l, &dest->peer->is_used, FABRIC_USED, dest->peer);
+    note_once(dp, &dest->peer->is_used, FABRIC_USED, dest->peer);
     if (frame_is_syn(frame, &view))
-        note_syn(l, dest->peer);
-    return send_to_peer(l, port, dest->peer, frame, &view, vnet);
+        note_syn(dp, dest->peer);
+    return send_to_peer(dp, port, dest->peer, frame, &view, vnet);
 }
 
 /* --- Frames that wait for keys */
 
-static struct fabric_port *port_of(const struct lane *l, const struct waiting_frame *f)
+static struct fabric_port *port_of(const struct datapath_thread *dp, const struct waiting_frame *f)
 {
-    struct fabric_network *n = table_get(&l->fabric->networks, f->vni);
+    struct fabric_network *n = table_get(&dp->fabric->networks, f->vni);
 
-    return n == NULL ? NULL : &n->ports[l->index];
+    return n == NULL ? NULL : &n->ports[dp->index];
 }
 
-void lane_trim_backlog(struct lane *l)
+void datapath_trim_backlog(struct datapath_thread *dp)
 {
     struct waiting_frame *f;
 
-    while (l->backlog.bytes > 0 && (f = backlog_surplus(&l->backlog, clock_mono())) != NULL) {
-        struct fabric_port *port = port_of(l, f);
+    while (dp->backlog.bytes > 0 && (f = backlog_surplus(&dp->backlog, clock_mono())) != NULL) {
+        struct fabric_port *port = port_of(dp, f);
 
         if (port != NULL)
             fabric_count(&port->counters.drop_tx_no_session, 1);
-        backlog_remove(&l->backlog, f);
+        backlog_remove(&dp->backlog, f);
     }
 }
 
 /* They are checked again: their endpoints may have changed. */
-void lane_send_backlog(struct lane *l)
+void datapath_send_backlog(struct datapath_thread *dp)
 {
-    LIST_EACH_SAFE (link, &l->backlog.frames) {
+    LIST_EACH_SAFE (link, &dp->backlog.frames) {
         struct waiting_frame *f = CONTAINER_OF(link, struct waiting_frame, link);
-        struct fabric_port *port = port_of(l, f);
+        struct fabric_port *port = port_of(dp, f);
 
-        if (port == NULL || send_frame(l, port, f->bytes, f->len, &f->vnet))
-            backlog_remove(&l->backlog, f);
+        if (port == NULL || send_frame(dp, port, f->bytes, f->len, &f->vnet))
+            backlog_remove(&dp->backlog, f);
     }
 }
 
-static void send_or_keep(struct lane *l, struct fabric_port *port, uint8_t *frame, size_t len,
-                         const struct vnet_header *vnet)
+static void send_or_keep(struct datapath_thread *dp, struct fabric_port *port, uint8_t *frame,
+                         size_t len, const struct vnet_header *vnet)
 {
-    if (!send_frame(l, port, frame, len, vnet) &&
-        !backlog_add(&l->backlog, port->network->vni, vnet, slice_of(frame, len), clock_mono()))
+    if (!send_frame(dp, port, frame, len, vnet) &&
+        !backlog_add(&dp->backlog, port->network->vni, vnet, slice_of(frame, len), clock_mono()))
         fabric_count(&port->counters.drop_tx_no_session, 1);
 }
 
-void lane_read_tap(struct lane *l, struct fabric_port *port)
+void datapath_read_tap(struct datapath_thread *dp, struct fabric_port *port)
 {
     size_t bytes = 0;
 
-    for (int i = 0; i < LANE_FRAMES_PER_TURN && bytes < LANE_BYTES_PER_TURN; i++) {
+    for (int i = 0; i < DATAPATH_FRAMES_PER_TURN && bytes < DATAPATH_BYTES_PER_TURN; i++) {
         struct vnet_header vnet;
-        ssize_t n = read(port->tap_fd, l->frame, LANE_FRAME_ROOM);
+        ssize_t n = read(port->tap_fd, dp->frame, DATAPATH_FRAME_ROOM);
 
         if (n < 0)
             break; /* EAGAIN: nothing more; EBADFD: the device is gone, reconciliation sees it */
@@ -560,7 +564,7 @@ void lane_read_tap(struct lane *l, struct fabric_port *port)
             continue;
         }
         bytes += (size_t)n;
-        memcpy(&vnet, l->frame, VNET_LEN);
-        send_or_keep(l, port, l->frame + VNET_LEN, (size_t)n - VNET_LEN, &vnet);
+        memcpy(&vnet, dp->frame, VNET_LEN);
+        send_or_keep(dp, port, dp->frame + VNET_LEN, (size_t)n - VNET_LEN, &vnet);
     }
 }

@@ -9,7 +9,7 @@
 #define RELAY_BURST_NS (100 * NS_PER_MS)
 
 static_assert(PATH_MESSAGE_LEN_MAX >= SESSION_HELLO_LEN, "a note holds either");
-static_assert(PATH_LANES_MAX == OVERLAY_LANES_MAX, "one bit for each");
+static_assert(PATH_THREADS_MAX == OVERLAY_THREADS_MAX, "one bit for each");
 
 bool fabric_may_relay(struct fabric *f, enum packet_type type, size_t len)
 {

@@ -1,13 +1,13 @@
 /* overlaynet/datapath/fabric.h - Declares the tables, keys and counters that the overlay's control
  * thread shares with the data-path threads.
  *
- * The control thread writes, lanes read; objects are replaced, never changed under a reader, and
- * freed through the reclaimer. Each lane owns its own part of a session (one key and counter for
- * sending, one key and replay window for each lane of the peer that is steered to it), its
+ * The control thread writes, data-path threads read; objects are replaced, never changed under a reader, and
+ * freed through the reclaimer. Each data-path thread owns its own part of a session (one key and counter for
+ * sending, one key and replay window for each data-path thread of the peer that is steered to it), its
  * sockets, its TAP queues and its counters, so nothing on the path of a packet is locked.
  * Only a few flags are shared for writing; they are written when they change.
  *
- *     control --(tables, sessions)--> lanes --(ring: handshakes, control packets, hints)--> control
+ *     control --(tables, sessions)--> data path --(ring: handshakes, control packets, hints)--> control
  */
 #ifndef OVERLAYNET_DATAPATH_FABRIC_H
 #define OVERLAYNET_DATAPATH_FABRIC_H
@@ -29,7 +29,7 @@
 #include "overlaynet/wire/replay.h"
 #include "overlaynet/wire/session.h"
 
-struct lane;
+struct datapath_thread;
 
 /* Where packets to a peer go. Immutable; replaced when the peer moves. */
 struct fabric_path {
@@ -39,15 +39,16 @@ struct fabric_path {
     size_t piece_limit; /* frames that cannot be divided are sent up to this length */
     enum path_kind kind;
     bool is_link_port; /* PATH_DIRECT: packets leave from that port .. */
-    uint8_t own_lanes; /* .. except those of lane i if bit i is set, which leave from its own */
-    uint64_t number;   /* of the peer's key */
-    uint64_t relay;    /* PATH_RELAY: of the relay's; its path is used */
+    /* .. except those of data-path thread i if bit i is set, which leave from its own */
+    uint8_t own_threads;
+    uint64_t number; /* of the peer's key */
+    uint64_t relay;  /* PATH_RELAY: of the relay's; its path is used */
 };
 
-/* Keys to send under. Each lane advances its own counter only. */
-struct fabric_tx_lane {
+/* Keys to send under. Each data-path thread advances its own counter only. */
+struct fabric_tx_thread {
     _Alignas(64) uint64_t counter;
-    uint64_t serial; /* names the key for ever: lanes keep prepared keys by it */
+    uint64_t serial; /* names the key for ever: data-path threads keep prepared keys by it */
     uint8_t key[AEAD_KEY_LEN];
     bool spent_told;
 };
@@ -57,12 +58,12 @@ struct fabric_tx {
     enum aead_suite suite;
     uint8_t control_key[AEAD_KEY_LEN]; /* control thread only, as the next */
     uint64_t control_counter;
-    unsigned lane_count;
-    struct fabric_tx_lane lanes[]; /* one for each of our lanes */
+    unsigned thread_count;
+    struct fabric_tx_thread threads[]; /* one for each of our data-path threads */
 };
 
-/* Keys to open with. A lane touches only those parts that are steered to it. */
-struct fabric_rx_lane {
+/* Keys to open with. A data-path thread touches only those parts that are steered to it. */
+struct fabric_rx_thread {
     uint64_t serial;
     uint64_t forgeries;
     bool is_heard; /* the control thread was told that the session is proven */
@@ -76,17 +77,17 @@ struct fabric_rx {
     uint16_t block;
     bool is_ready; /* false: only waiting for a WELCOME */
     enum aead_suite suite;
-    uint8_t control_key[AEAD_KEY_LEN]; /* lane 0 only, as the next */
+    uint8_t control_key[AEAD_KEY_LEN]; /* data-path thread 0 only, as the next */
     uint64_t control_next;             /* above every counter that has arrived */
     uint64_t control_seen;             /* bit i: control_next - 1 - i has arrived */
-    unsigned lane_count;
-    struct fabric_rx_lane lanes[]; /* one for each lane of the peer */
+    unsigned thread_count;
+    struct fabric_rx_thread threads[]; /* one for each data-path thread of the peer */
 };
 
 /* Whether a peer has sent data since a TCP SYN went to it. */
 enum fabric_syn {
-    FABRIC_SYN_ANSWERED, /* set by lanes */
-    FABRIC_SYN_SENT,     /* set by lanes */
+    FABRIC_SYN_ANSWERED, /* set by data-path threads */
+    FABRIC_SYN_SENT,     /* set by data-path threads */
     FABRIC_SYN_WAITING,  /* set by the control thread: sent before its last check */
 };
 
@@ -95,9 +96,9 @@ struct fabric_peer {
     struct id node_id;
     _Atomic(struct fabric_tx *) tx;     /* NULL = no keys: nothing is sent */
     _Atomic(struct fabric_path *) path; /* set before tx */
-    _Atomic uint64_t stamp_seen;        /* lanes drop older HELLOs at once */
-    _Atomic bool is_used;               /* set by lanes when they send; cleared by its timer */
-    _Atomic bool has_own_frames;        /* the same, but not for what concerns it only as a relay */
+    _Atomic uint64_t stamp_seen;        /* data-path threads drop older HELLOs at once */
+    _Atomic bool is_used;        /* set by data-path threads when they send; cleared by its timer */
+    _Atomic bool has_own_frames; /* the same, but not for what concerns it only as a relay */
     _Atomic(enum fabric_syn) syn;
     bool is_stated;         /* the key below is valid */
     struct session session; /* control thread, except its immutable MAC keys */
@@ -118,7 +119,7 @@ struct fabric_endpoint {
     X(rx_frames)               \
     X(rx_bytes) X(rx_packets) X(answered) X(gathered) X(relayed_packets) X(relayed_bytes)
 
-/* Written by one lane; read by anyone. */
+/* Written by one data-path thread; read by anyone. */
 struct fabric_counters {
 #define FABRIC_MEMBER(name) _Atomic uint64_t name;
     FABRIC_COUNTER_LIST(FABRIC_MEMBER)
@@ -128,7 +129,7 @@ struct fabric_counters {
 #undef FABRIC_DROP
 };
 
-/* One lane's end of a network. */
+/* One data-path thread's end of a network. */
 struct fabric_port {
     struct fabric_network *network;
     int tap_fd;
@@ -142,7 +143,7 @@ struct fabric_network {
     struct table by_mac; /* struct fabric_endpoint, by fabric_mac_key() */
     struct table by_ip;  /* the same, by fabric_ip_key() */
     unsigned port_count;
-    struct fabric_port ports[]; /* one for each lane */
+    struct fabric_port ports[]; /* one for each data-path thread */
 };
 
 struct fabric {
@@ -151,12 +152,12 @@ struct fabric {
     struct table key_ids;  /* struct fabric_peer, by the number of its key id */
     _Atomic(struct fabric_rx *) rx[PACKET_BLOCKS];
     uint64_t ip_secret[2]; /* hash key of by_ip */
-    unsigned lane_count;
-    struct lane *lanes[OVERLAY_LANES_MAX];
-    struct fabric_counters *common; /* one for each lane: what belongs to no network */
+    unsigned thread_count;
+    struct datapath_thread *threads[OVERLAY_THREADS_MAX];
+    struct fabric_counters *common; /* one for each data-path thread: what belongs to no network */
     _Atomic bool udp_gso;           /* switched off when a device refuses it */
     _Atomic bool is_settled;        /* all endpoints are known: other addresses are refused */
-    _Atomic bool has_sent_syn;      /* set by lanes; cleared by the check of all peers */
+    _Atomic bool has_sent_syn; /* set by data-path threads; cleared by the check of all peers */
     bool udp_gro, tap_uso;
     uint64_t number;           /* of this node's key */
     bool relays;               /* it forwards packets between others .. */
@@ -186,7 +187,7 @@ static inline void fabric_count(_Atomic uint64_t *counter, uint64_t n)
                           memory_order_relaxed);
 }
 
-/* --- From lanes to the control thread -------------------------------------------------------- */
+/* --- From data-path threads to the control thread --------------------------------------------- */
 
 enum fabric_note_kind {
     FABRIC_HANDSHAKE, /* bytes: a packet whose MAC is right */

@@ -68,7 +68,7 @@ void reclaim_later(struct reclaim *r, void *object, void (*free_fn)(void *))
     item = malloc(sizeof(*item));
     if (item == NULL) {
         while (!is_unused(r, epoch))
-            (void)sched_yield(); /* cannot fail on Linux; a turn of a lane is short */
+            (void)sched_yield(); /* cannot fail on Linux; a turn of a data-path thread is short */
         free_fn(object);
         return;
     }

@@ -1,9 +1,9 @@
 /* overlaynet/datapath/reclaim.h - Frees memory only when no data-path thread can still be reading it
  * (quiescent-state reclamation).
  *
- * A lane says with every turn of its loop that it holds nothing from before (McKenney & Slingwine,
+ * A data-path thread says with every turn of its loop that it holds nothing from before (McKenney & Slingwine,
  * "Read-Copy Update", 1998). What the control thread takes out of a shared table is freed once
- * every lane has said so, or sleeps. Readers pay one store per turn; there is no lock. */
+ * every data-path thread has said so, or sleeps. Readers pay one store per turn; there is no lock. */
 #ifndef OVERLAYNET_DATAPATH_RECLAIM_H
 #define OVERLAYNET_DATAPATH_RECLAIM_H
 
@@ -30,14 +30,14 @@ struct reclaim {
 void reclaim_init(struct reclaim *r);
 void reclaim_deinit(struct reclaim *r); /* no reader is left: frees everything */
 
-/* Control thread: calls free_fn(object) when no lane can hold it any more. Takes `object`; NULL
- * is no object. Out of memory it waits for the lanes instead. */
+/* Control thread: calls free_fn(object) when no data-path thread can hold it any more. Takes `object`; NULL
+ * is no object. Out of memory it waits for the data-path threads instead. */
 void reclaim_later(struct reclaim *r, void *object, void (*free_fn)(void *));
 
 /* Control thread, now and then: frees what can be freed. */
 void reclaim_poll(struct reclaim *r);
 
-/* Lane: begins a turn, in which shared objects may be used; ends it before sleeping. */
+/* Data-path thread: begins a turn, in which shared objects may be used; ends it before sleeping. */
 static inline void reclaim_enter(struct reclaim *r, struct reclaim_reader *reader)
 {
     uint64_t epoch = atomic_load_explicit(&r->epoch, memory_order_relaxed);

@@ -1,11 +1,11 @@
 /* overlaynet/datapath/table.h - Implements a hash table with one writer and with readers that never
  * wait.
  *
- * Keys are non-zero 64-bit numbers, values pointers. The writer is the control thread; lanes read
+ * Keys are non-zero 64-bit numbers, values pointers. The writer is the control thread; data-path threads read
  * while it writes. A slot's key never changes once set, a removed entry leaves its key with a NULL
  * value, and growing builds a new array and swaps it in: so a reader sees an entry before or after
  * a change, never half of one. What is removed or replaced is given to the owner's reclaimer
- * (reclaim.h) and freed when no lane can hold it any more. */
+ * (reclaim.h) and freed when no data-path thread can hold it any more. */
 #ifndef OVERLAYNET_DATAPATH_TABLE_H
 #define OVERLAYNET_DATAPATH_TABLE_H
 

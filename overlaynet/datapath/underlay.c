@@ -1,5 +1,5 @@
-/* One socket for each lane on one port; a filter on the group reads the session index of a packet
- * and names the socket, so a session stays in its lane. */
+/* One socket for each thread on one port; a filter on the group reads the session index of a packet
+ * and names the socket, so a session stays in its thread. */
 #include "overlaynet/datapath/underlay.h"
 
 #include <errno.h>
@@ -55,14 +55,14 @@ static int open_socket(int family, const struct ip_endpoint *at, bool share)
     return fd;
 }
 
-/* (index & lane mask) of the packet -> socket; control and handshakes go to lane 0. */
-static int steer(int fd, unsigned lane_count)
+/* (index & thread mask) of the packet -> socket; control and handshakes go to thread 0. */
+static int steer(int fd, unsigned thread_count)
 {
     struct sock_filter code[] = {
         BPF_STMT(BPF_LD | BPF_H | BPF_ABS, 2),
-        BPF_STMT(BPF_ALU | BPF_AND | BPF_K, PACKET_LANE_MASK),
-        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, PACKET_LANE_CONTROL, 2, 0),
-        BPF_STMT(BPF_ALU | BPF_MOD | BPF_K, lane_count),
+        BPF_STMT(BPF_ALU | BPF_AND | BPF_K, PACKET_THREAD_MASK),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, PACKET_THREAD_CONTROL, 2, 0),
+        BPF_STMT(BPF_ALU | BPF_MOD | BPF_K, thread_count),
         BPF_STMT(BPF_RET | BPF_A, 0),
         BPF_STMT(BPF_RET | BPF_K, 0),
     };
@@ -80,7 +80,7 @@ static bool has_option(int fd, int name, int value)
 
 static void close_all(struct underlay *u)
 {
-    for (unsigned i = 0; i < u->lane_count; i++) {
+    for (unsigned i = 0; i < u->thread_count; i++) {
         if (u->send_fds[i] >= 0 && u->send_fds[i] != u->udp_fds[i])
             (void)close(u->send_fds[i]);
         if (u->udp_fds[i] >= 0)
@@ -88,22 +88,22 @@ static void close_all(struct underlay *u)
     }
 }
 
-int underlay_open(const struct ip_endpoint *at, unsigned lane_count, struct underlay *out)
+int underlay_open(const struct ip_endpoint *at, unsigned thread_count, struct underlay *out)
 {
     struct ip_endpoint own = { .addr = at->addr };
     struct underlay u = { .family = at->addr.len == IP4_LEN ? AF_INET : AF_INET6,
-                          .lane_count = lane_count,
+                          .thread_count = thread_count,
                           .gso = true,
                           .gro = true };
     int rc = 0;
 
-    for (unsigned i = 0; i < lane_count; i++)
+    for (unsigned i = 0; i < thread_count; i++)
         u.udp_fds[i] = u.send_fds[i] = -1;
-    for (unsigned i = 0; i < lane_count && rc >= 0; i++) {
-        rc = open_socket(u.family, at, lane_count > 1);
+    for (unsigned i = 0; i < thread_count && rc >= 0; i++) {
+        rc = open_socket(u.family, at, thread_count > 1);
         if (rc == -EAFNOSUPPORT && i == 0 && ip_is_none(&at->addr)) {
             u.family = AF_INET; /* a host without IPv6 */
-            rc = open_socket(u.family, at, lane_count > 1);
+            rc = open_socket(u.family, at, thread_count > 1);
         }
         if (rc < 0)
             break;
@@ -115,8 +115,8 @@ int underlay_open(const struct ip_endpoint *at, unsigned lane_count, struct unde
             rc = u.send_fds[i] = open_socket(u.family, &own, /*share=*/false);
         }
     }
-    if (rc >= 0 && lane_count > 1)
-        rc = steer(u.udp_fds[0], lane_count);
+    if (rc >= 0 && thread_count > 1)
+        rc = steer(u.udp_fds[0], thread_count);
     if (rc < 0) {
         close_all(&u);
         return rc;

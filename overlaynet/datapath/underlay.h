@@ -12,15 +12,16 @@
 
 struct underlay {
     int family; /* AF_INET6 serves both families where the kernel has it */
-    unsigned lane_count;
-    int udp_fds[OVERLAY_LANES_MAX];  /* share the data port */
-    int send_fds[OVERLAY_LANES_MAX]; /* of lane 0 the same socket; others have ports of their own */
+    unsigned thread_count;
+    int udp_fds[OVERLAY_THREADS_MAX]; /* share the data port */
+    /* of thread 0 the same socket; others have ports of their own */
+    int send_fds[OVERLAY_THREADS_MAX];
     bool gso, gro;
 };
 
 /* Opens the sockets; the caller takes them. `bind` as in struct overlay_config, port set.
  *   -EADDRINUSE, other errors of socket(2) and bind(2); nothing is left open */
-NODISCARD int underlay_open(const struct ip_endpoint *bind, unsigned lane_count,
+NODISCARD int underlay_open(const struct ip_endpoint *bind, unsigned thread_count,
                             struct underlay *out);
 
 /* The socket address of an endpoint in the family of the sockets.

@@ -5,7 +5,7 @@
  * restart adopts, a later one repairs; *changes counts what was changed.
  *
  *     namespace net-<network>           namespace of a sandbox
- *       br0 --- tap0 ===> lanes            (or clear0: kernel VXLAN; or sl-<network> of the host)
+ *       br0 --- tap0 ===> data path        (or clear0: kernel VXLAN; or sl-<network> of the host)
  *        |----- p<endpoint> ------------- eth0
  *                                         egress0 ------- e<sandbox> --- shoal0 (host) --- world
  *
@@ -23,7 +23,8 @@
 #include "overlaynet/overlay.h"
 #include "overlaynet/wire/guard.h"
 
-#define PLUMB_GSO_SEGS 44 /* pieces of one large frame that fit one call: LANE_BURST_MAX / 1472 */
+#define PLUMB_GSO_SEGS \
+    44 /* pieces of one large frame that fit one call: DATAPATH_BURST_MAX / 1472 */
 
 struct plumb;
 
@@ -46,7 +47,7 @@ struct plumb_interface {
 struct plumb_network {
     struct id id;
     uint32_t mtu;
-    unsigned lanes;
+    unsigned threads;
     bool is_vxlan; /* kernel VXLAN instead of a TAP, with the next three */
     uint32_t vni;
     uint16_t vxlan_port;
@@ -82,7 +83,7 @@ struct ip_prefix plumb_egress4(const struct plumb *p);
 /* Restores rules and settings of the host that other programs removed: uplink_check(). */
 NODISCARD int plumb_host_check(struct plumb *p, unsigned *changes, struct fault *why);
 
-/* Brings a network up. With `tap_fds` (for network->lanes descriptors, which the caller takes) the
+/* Brings a network up. With `tap_fds` (for network->threads descriptors, which the caller takes) the
  * TAP's queues are opened too; without, only the rest is checked. */
 NODISCARD int plumb_network_up(struct plumb *p, const struct plumb_network *network, int *tap_fds,
                                bool *out_uso, unsigned *changes, struct fault *why);

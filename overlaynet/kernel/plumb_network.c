@@ -89,13 +89,13 @@ fail:
     return rc;
 }
 
-static int open_tap(struct wired_network *n, unsigned lanes, int *tap_fds, bool *out_uso)
+static int open_tap(struct wired_network *n, unsigned threads, int *tap_fds, bool *out_uso)
 {
     int home, rc = netns_enter(n->netns, &home);
 
     if (rc < 0)
         return rc;
-    rc = tap_open(TAP, tap_fds, lanes, out_uso);
+    rc = tap_open(TAP, tap_fds, threads, out_uso);
     netns_leave(home);
     return rc;
 }
@@ -185,12 +185,12 @@ int plumb_network_up(struct plumb *p, const struct plumb_network *network, int *
     if (network->is_vxlan)
         rc = open_vxlan(p, n, network, changes);
     else if (tap_fds != NULL)
-        rc = open_tap(n, network->lanes, tap_fds, out_uso);
+        rc = open_tap(n, network->threads, tap_fds, out_uso);
     if (rc < 0)
         return fault_set(why, rc, "device %s: %s", uplink, err_text(rc));
     rc = bring_uplink_up(n, uplink, network->mtu, changes);
     if (rc < 0) {
-        for (unsigned i = 0; !network->is_vxlan && tap_fds != NULL && i < network->lanes; i++)
+        for (unsigned i = 0; !network->is_vxlan && tap_fds != NULL && i < network->threads; i++)
             (void)close(tap_fds[i]);
         return fault_set(why, rc, "device %s: %s", uplink, err_text(rc));
     }

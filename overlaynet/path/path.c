@@ -105,17 +105,17 @@ void path_configure(struct peer_path *p, const struct path_address *addresses, s
     p->search_at = now;
 }
 
-void path_start(struct peer_path *p, const struct path_route *first, unsigned lane_count,
+void path_start(struct peer_path *p, const struct path_route *first, unsigned thread_count,
                 bool leads, mono_ns now)
 {
-    CHECK(first->kind != PATH_NONE && lane_count <= PATH_LANES_MAX);
+    CHECK(first->kind != PATH_NONE && thread_count <= PATH_THREADS_MAX);
     *p = (struct peer_path){ .is_working = true,
                              .idle = leads ? PATH_IDLE_NS : PATH_IDLE_NS + PATH_WAIT_NS,
                              .answered_at = now,
                              .search_at = now,
                              .pause = PATH_SEARCH_MIN_NS,
-                             .lane_count = lane_count,
-                             .lanes_at = MONO_NEVER,
+                             .thread_count = thread_count,
+                             .threads_at = MONO_NEVER,
                              .chosen_at = now };
     p->candidates[0] = (struct path_candidate){ .route = *first, .added_at = now };
     ask(chosen(p), now);
@@ -135,8 +135,8 @@ static void choose(struct peer_path *p, struct path_candidate *c, mono_ns now)
         chosen(p)->ping_at = MONO_NEVER;
     p->chosen = (unsigned)(c - p->candidates);
     p->chosen_at = now;
-    p->own_lanes = p->lanes_pending = p->lanes_doubted = 0;
-    p->lanes_at = now;
+    p->own_threads = p->threads_pending = p->threads_doubted = 0;
+    p->threads_at = now;
 }
 
 static void on_answer(struct peer_path *p, struct path_candidate *c, mono_ns now)
@@ -178,8 +178,8 @@ void path_on_used(struct peer_path *p, mono_ns now)
     p->busy_until = mono_after(now, 2 * PATH_BUSY_NS);
     if (p->is_working && !c->is_asked)
         c->ping_at = MIN(c->ping_at, MAX(now, mono_after(p->answered_at, PATH_BUSY_NS)));
-    if (p->lanes_at == MONO_NEVER)
-        p->lanes_at = now;
+    if (p->threads_at == MONO_NEVER)
+        p->threads_at = now;
 }
 
 void path_search_anew(struct peer_path *p, mono_ns now)
@@ -223,24 +223,24 @@ static void send_ping(struct peer_path *p, struct path_candidate *c, mono_ns now
         now, round_trip_wait(PATH_WAIT_NS, 2, measured != 0 ? measured : path_round_trip(p)));
 }
 
-/* A lane gives up its own port when a ping and its repetition are lost. */
-static void ping_lanes(struct peer_path *p, mono_ns now, struct path_output *out)
+/* A thread gives up its own port when a ping and its repetition are lost. */
+static void ping_threads(struct peer_path *p, mono_ns now, struct path_output *out)
 {
-    uint8_t doubted = p->lanes_pending & p->own_lanes;
+    uint8_t doubted = p->threads_pending & p->own_threads;
 
-    p->lanes_at = MONO_NEVER;
-    if (now >= p->busy_until || path_route(p)->kind != PATH_DIRECT || p->lane_count < 2)
+    p->threads_at = MONO_NEVER;
+    if (now >= p->busy_until || path_route(p)->kind != PATH_DIRECT || p->thread_count < 2)
         return;
-    p->own_lanes &= (uint8_t) ~(doubted & p->lanes_doubted);
-    p->lanes_doubted = doubted;
-    for (unsigned lane = 1; lane < p->lane_count; lane++) {
+    p->own_threads &= (uint8_t) ~(doubted & p->threads_doubted);
+    p->threads_doubted = doubted;
+    for (unsigned thread = 1; thread < p->thread_count; thread++) {
         struct path_message *m = add_send(out, path_route(p), PATH_PING);
 
-        m->lane = (uint8_t)lane;
+        m->thread = (uint8_t)thread;
         m->stamp = now;
-        p->lanes_pending |= (uint8_t)(1U << lane);
+        p->threads_pending |= (uint8_t)(1U << thread);
     }
-    p->lanes_at = mono_after(now, PATH_LANES_NS);
+    p->threads_at = mono_after(now, PATH_THREADS_NS);
 }
 
 static void search(struct peer_path *p, mono_ns now, struct path_output *out)
@@ -291,13 +291,13 @@ void path_on_timer(struct peer_path *p, mono_ns now, struct path_output *out)
         ask(c, now);
         send_ping(p, c, now, out);
     }
-    if (now >= p->lanes_at)
-        ping_lanes(p, now, out);
+    if (now >= p->threads_at)
+        ping_threads(p, now, out);
 }
 
 mono_ns path_deadline(const struct peer_path *p)
 {
-    mono_ns at = is_settled(p) ? p->lanes_at : MIN(p->lanes_at, p->search_at);
+    mono_ns at = is_settled(p) ? p->threads_at : MIN(p->threads_at, p->search_at);
 
     for (size_t i = 0; i < PATH_ROUTES_MAX; i++)
         if (p->candidates[i].route.kind != PATH_NONE)
@@ -310,14 +310,14 @@ mono_ns path_deadline(const struct peer_path *p)
 static void on_ping(struct peer_path *p, const struct path_message *m,
                     const struct path_route *from, mono_ns now, struct path_output *out)
 {
-    struct path_message *pong = add_send(out, m->lane == 0 ? from : path_route(p), PATH_PONG);
+    struct path_message *pong = add_send(out, m->thread == 0 ? from : path_route(p), PATH_PONG);
     struct path_candidate *c = chosen(p);
 
     pong->slot = m->slot;
-    pong->lane = m->lane;
+    pong->thread = m->thread;
     pong->stamp = m->stamp;
-    if (m->lane != 0)
-        return; /* nothing receives at a lane's own port */
+    if (m->thread != 0)
+        return; /* nothing receives at a thread's own port */
     tell_address(pong, from);
     path_suggest(p, from, now);
     /* The peer's pings show that both directions work, as long as they come. */
@@ -330,12 +330,12 @@ static void on_pong(struct peer_path *p, const struct path_message *m, mono_ns n
 {
     struct path_candidate *c;
 
-    if (m->stamp > now || m->slot >= PATH_ROUTES_MAX || m->lane >= p->lane_count)
+    if (m->stamp > now || m->slot >= PATH_ROUTES_MAX || m->thread >= p->thread_count)
         return;
-    if (m->lane != 0) {
+    if (m->thread != 0) {
         if (m->stamp >= p->chosen_at && path_route(p)->kind == PATH_DIRECT) {
-            p->own_lanes |= (uint8_t)(1U << m->lane);
-            p->lanes_pending &= (uint8_t) ~(1U << m->lane);
+            p->own_threads |= (uint8_t)(1U << m->thread);
+            p->threads_pending &= (uint8_t) ~(1U << m->thread);
         }
         return;
     }

@@ -23,12 +23,12 @@
 #include "overlaynet/path/path_message.h"
 
 #define PATH_ROUTES_MAX       24
-#define PATH_LANES_MAX        7
+#define PATH_THREADS_MAX      7
 #define PATH_TRIES            3
 #define PATH_WAIT_NS          (500 * NS_PER_MS) /* for a pong; twice the round trip if that is longer */
 #define PATH_BUSY_NS          (1 * NS_PER_S) /* between pings while packets are sent .. */
 #define PATH_IDLE_NS          (5 * NS_PER_S) /* .. and while not; then only one of the nodes pings */
-#define PATH_LANES_NS         (2 * NS_PER_S) /* between pings from the lanes' own ports, while busy */
+#define PATH_THREADS_NS       (2 * NS_PER_S) /* between pings from the threads' own ports, while busy */
 #define PATH_SEARCH_MIN_NS    (2 * NS_PER_S) /* between searches; it doubles up to .. */
 #define PATH_SEARCH_MAX_NS    (70 * NS_PER_S) /* .. this, in which a NAT forgets a failed attempt .. */
 #define PATH_SEARCH_DIRECT_NS (600 * NS_PER_S) /* .. or this, on a direct route */
@@ -57,11 +57,11 @@ struct peer_path {
     mono_ns idle;    /* between pings: longer on the node that does not lead */
     mono_ns answered_at, busy_until;
     mono_ns search_at, pause;
-    unsigned lane_count;
-    uint8_t own_lanes;     /* bit i: packets from the own port of lane i arrive */
-    uint8_t lanes_pending; /* their last ping is not answered yet */
-    uint8_t lanes_doubted; /* nor was the one before */
-    mono_ns lanes_at, chosen_at;
+    unsigned thread_count;
+    uint8_t own_threads;     /* bit i: packets from the own port of thread i arrive */
+    uint8_t threads_pending; /* their last ping is not answered yet */
+    uint8_t threads_doubted; /* nor was the one before */
+    mono_ns threads_at, chosen_at;
 };
 
 struct path_send {
@@ -70,14 +70,14 @@ struct path_send {
 };
 
 struct path_output {
-    struct path_send sends[PATH_ROUTES_MAX + PATH_LANES_MAX + 1];
+    struct path_send sends[PATH_ROUTES_MAX + PATH_THREADS_MAX + 1];
     size_t count;
     bool wants_relays;        /* name some by path_suggest() */
     struct path_address seen; /* an address of this node, as the peer sees it; or none */
 };
 
 /* `first` has carried the handshake. `leads` is true on one of the two nodes: it pings while idle. */
-void path_start(struct peer_path *p, const struct path_route *first, unsigned lane_count,
+void path_start(struct peer_path *p, const struct path_route *first, unsigned thread_count,
                 bool leads, mono_ns now);
 
 /* Replaces the addresses that the peer is configured with. */

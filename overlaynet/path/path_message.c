@@ -19,7 +19,7 @@ size_t path_message_write(const struct path_message *m, uint8_t out[PATH_MESSAGE
     out[0] = (uint8_t)m->kind;
     out[1] = m->is_steady;
     out[2] = m->slot;
-    out[3] = m->lane;
+    out[3] = m->thread;
     for (int i = 0; i < 8; i++)
         out[4 + i] = (uint8_t)(m->stamp >> (56 - 8 * i));
     for (size_t i = 0; i < m->address_count; i++) {
@@ -55,7 +55,7 @@ int path_message_read(struct slice bytes, struct path_message *out)
     if (bytes.len < PATH_MESSAGE_HEAD_LEN || b[0] < PATH_PING || b[0] > PATH_COUNTER || b[1] > 1)
         return ERR_MALFORMED;
     m = (struct path_message){
-        .kind = (enum path_message_kind)b[0], .is_steady = b[1] != 0, .slot = b[2], .lane = b[3]
+        .kind = (enum path_message_kind)b[0], .is_steady = b[1] != 0, .slot = b[2], .thread = b[3]
     };
     for (int i = 0; i < 8; i++)
         m.stamp = m.stamp << 8 | b[4 + i];

@@ -22,7 +22,7 @@ struct path_address {
 
 enum path_message_kind {
     PATH_PING = 1,
-    PATH_PONG = 2,    /* repeats slot, lane and stamp */
+    PATH_PONG = 2,    /* repeats slot, thread and stamp */
     PATH_OFFER = 3,   /* the sender's addresses; it pings the receiver's now */
     PATH_COUNTER = 4, /* the answer to an offer */
 };
@@ -31,7 +31,7 @@ struct path_message {
     enum path_message_kind kind;
     bool is_steady; /* ping: the sender uses this route, and its last ping was answered */
     uint8_t slot;   /* the sender's number of the route */
-    uint8_t lane;   /* not 0: the ping left from that lane's own port */
+    uint8_t thread; /* not 0: the ping left from that thread's own port */
     uint64_t stamp; /* the sender's clock */
     /* Of a ping or pong: at most one, the receiver's as the sender sees it. */
     struct path_address addresses[PATH_ADDRESSES_MAX];

@@ -9,7 +9,7 @@ mono_ns pace_after(struct pace *p, const struct pace_turn *turn, mono_ns now)
     mono_ns length;
 
     if (is_mixed || (datagrams > 0 && receives != p->receives)) {
-        /* A request that waits for its answer shares the lane: start counting again. */
+        /* A request that waits for its answer shares the data-path thread: start counting again. */
         *p = (struct pace){ .receives = receives, .since = now };
         return 0;
     }

@@ -1,14 +1,14 @@
 /* overlaynet/wire/pace.h - Decides how long a data-path thread lets datagrams gather before it
  * takes more of them. Pure.
  *
- * Waking a lane costs more than sealing or opening a datagram. A lane that takes each one as it
- * comes finds one to three together and is woken for every few, which makes a dense stream dear;
+ * Waking a data-path thread costs more than sealing or opening a datagram. A data-path thread that takes
+ * each one as it comes finds one to three together and is woken for every few, which makes a dense stream dear;
  * one that leaves them where they are for a moment handles many with one call. Network cards
  * moderate their interrupts for the same reason.
  *
  * Only streams of datagrams are paced, only dense ones, and only while they go one way and nothing
- * else passes the lane: TCP, or a question whose answer goes the other way, never meet the wait.
- * The lane of the sender leaves them in the TAP, the one of the receiver in the socket. */
+ * else passes the data-path thread: TCP, or a question whose answer goes the other way, never meet the wait.
+ * The data-path thread of the sender leaves them in the TAP, the one of the receiver in the socket. */
 #ifndef OVERLAYNET_WIRE_PACE_H
 #define OVERLAYNET_WIRE_PACE_H
 
@@ -21,7 +21,7 @@
 #define PACE_WAIT_NS   (100 * NS_PER_US)
 #define PACE_HOLD_NS   (10 * NS_PER_MS) /* a sender that loses the processor comes back */
 
-/* What a turn of the lane's loop has handled. */
+/* What a turn of the data-path thread's loop has handled. */
 struct pace_turn {
     unsigned sent;     /* datagrams from containers */
     unsigned received; /* datagrams from the wire */

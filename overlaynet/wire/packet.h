@@ -40,18 +40,18 @@ enum packet_type {
 #define PACKET_NUMBER_LEN 8
 #define PACKET_RELAY_LEN  (PACKET_OVERHEAD + PACKET_NUMBER_LEN) /* in front of the packet */
 
-/* The low bits of a session index name the sender's lane: its key and counter. */
-#define PACKET_LANE_BITS    3
-#define PACKET_LANE_MASK    ((1U << PACKET_LANE_BITS) - 1)
-#define PACKET_LANE_CONTROL PACKET_LANE_MASK /* the lane of control packets */
-#define PACKET_BLOCKS       (1U << (16 - PACKET_LANE_BITS))
+/* The low bits of a session index name the sender's thread: its key and counter. */
+#define PACKET_THREAD_BITS    3
+#define PACKET_THREAD_MASK    ((1U << PACKET_THREAD_BITS) - 1)
+#define PACKET_THREAD_CONTROL PACKET_THREAD_MASK /* the thread of control packets */
+#define PACKET_BLOCKS         (1U << (16 - PACKET_THREAD_BITS))
 
 #define PACKET_CHECKSUM_PARTIAL 0x01 /* flags: TCP or UDP checksum is not filled in */
 #define PACKET_FLAGS_KNOWN      0x01
 
 struct packet_header {
     enum packet_type type;
-    uint16_t session; /* block << PACKET_LANE_BITS | lane */
+    uint16_t session; /* block << PACKET_THREAD_BITS | thread */
     uint32_t vni;     /* 0 except in data */
     uint8_t flags;
     uint64_t counter; /* handshakes: the initiator's stamp */

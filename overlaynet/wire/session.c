@@ -16,7 +16,7 @@
 #include "base/time/round_trip.h"
 
 static const char label_mac[] = "shoal overlay mac 1";
-static const char label_lane[] = "shoal overlay lane 1";
+static const char label_thread[] = "shoal overlay lane 1";
 static const char label_prologue[] = "shoal overlay 1";
 
 /* --- Keys ------------------------------------------------------------------------------------ */
@@ -30,26 +30,26 @@ void session_key_id(const uint8_t public_key[NOISE_KEY_LEN], uint8_t out[SESSION
 }
 
 void session_local_init(struct session_local *l, const uint8_t secret[NOISE_KEY_LEN],
-                        const uint8_t public_key[NOISE_KEY_LEN], uint8_t suites, uint8_t lanes,
+                        const uint8_t public_key[NOISE_KEY_LEN], uint8_t suites, uint8_t threads,
                         uint32_t boot)
 {
-    CHECK(lanes >= 1 && lanes <= PACKET_LANE_CONTROL);
+    CHECK(threads >= 1 && threads <= PACKET_THREAD_CONTROL);
     memcpy(l->static_secret, secret, NOISE_KEY_LEN);
     memcpy(l->static_public, public_key, NOISE_KEY_LEN);
     session_key_id(public_key, l->key_id);
     l->suites = suites;
-    l->lanes = lanes;
+    l->threads = threads;
     l->stamp = (uint64_t)boot << 32;
 }
 
-void session_lane_key(const uint8_t direction[NOISE_KEY_LEN], enum aead_suite suite, unsigned lane,
-                      uint8_t out[AEAD_KEY_LEN])
+void session_thread_key(const uint8_t direction[NOISE_KEY_LEN], enum aead_suite suite,
+                        unsigned thread, uint8_t out[AEAD_KEY_LEN])
 {
-    uint8_t input[sizeof(label_lane) + 2];
+    uint8_t input[sizeof(label_thread) + 2];
 
-    memcpy(input, label_lane, sizeof(label_lane));
-    input[sizeof(label_lane)] = (uint8_t)suite;
-    input[sizeof(label_lane) + 1] = (uint8_t)lane;
+    memcpy(input, label_thread, sizeof(label_thread));
+    input[sizeof(label_thread)] = (uint8_t)suite;
+    input[sizeof(label_thread) + 1] = (uint8_t)thread;
     (void)crypto_generichash(out, AEAD_KEY_LEN, input, sizeof(input), direction, NOISE_KEY_LEN);
 }
 
@@ -267,7 +267,7 @@ static void send_hello(struct session *s, struct session_local *l, mono_ns now,
                        const struct session_chance *chance, struct session_output *out)
 {
     struct packet_header h = { .type = PACKET_HELLO };
-    uint8_t payload[SESSION_HELLO_PAYLOAD_LEN] = { l->suites, l->lanes };
+    uint8_t payload[SESSION_HELLO_PAYLOAD_LEN] = { l->suites, l->threads };
     uint8_t *at = out->packet;
     size_t len = 0;
 
@@ -285,7 +285,7 @@ static void send_hello(struct session *s, struct session_local *l, mono_ns now,
     s->attempts++;
     s->handshake_at = mono_after(now, retry_delay(s, chance->jitter));
     s->pending_stamp = ++l->stamp;
-    h.session = (uint16_t)(s->pending_block << PACKET_LANE_BITS);
+    h.session = (uint16_t)(s->pending_block << PACKET_THREAD_BITS);
     h.counter = s->pending_stamp;
     packet_header_write(&h, at);
     memcpy(at + PACKET_HEADER_LEN, l->key_id, SESSION_KEY_ID_LEN);
@@ -302,15 +302,15 @@ static void send_hello(struct session *s, struct session_local *l, mono_ns now,
 }
 
 static void send_welcome(const struct session *s, const struct packet_header *hello,
-                         struct noise_handshake *noise, const struct session_keys *k, uint8_t lanes,
-                         struct session_output *out)
+                         struct noise_handshake *noise, const struct session_keys *k,
+                         uint8_t threads, struct session_output *out)
 {
     struct packet_header h = { .type = PACKET_WELCOME,
                                .session = hello->session,
                                .counter = hello->counter };
     uint8_t payload[SESSION_WELCOME_PAYLOAD_LEN] = { (uint8_t)(k->local_block >> 8),
                                                      (uint8_t)k->local_block, (uint8_t)k->suite,
-                                                     lanes };
+                                                     threads };
     uint8_t *at = out->packet;
     size_t len = 0;
 
@@ -337,9 +337,9 @@ static int take_keys(struct noise_handshake *noise, struct session_keys *k)
     return rc;
 }
 
-static bool is_lane_count(uint8_t lanes)
+static bool is_thread_count(uint8_t threads)
 {
-    return lanes >= 1 && lanes <= PACKET_LANE_CONTROL;
+    return threads >= 1 && threads <= PACKET_THREAD_CONTROL;
 }
 
 static int on_hello(struct session *s, struct session_local *l, const struct packet_header *h,
@@ -363,7 +363,7 @@ static int on_hello(struct session *s, struct session_local *l, const struct pac
     rc = start_noise(&noise, s, l, NOISE_RESPONDER, packet.ptr, chance->ephemeral);
     if (rc == 0)
         rc = noise_read(&noise, message, payload, sizeof(payload), &len);
-    if (rc == 0 && (len != sizeof(payload) || !is_lane_count(payload[1])))
+    if (rc == 0 && (len != sizeof(payload) || !is_thread_count(payload[1])))
         rc = ERR_MALFORMED;
     if (rc == 0 && (payload[0] & l->suites) == 0)
         rc = ERR_UNSUPPORTED;
@@ -373,10 +373,10 @@ static int on_hello(struct session *s, struct session_local *l, const struct pac
         .suite =
             (payload[0] & l->suites & AEAD_AES256GCM) != 0 ? AEAD_AES256GCM : AEAD_CHACHA20POLY1305,
         .local_block = (uint16_t)chance->block,
-        .remote_block = h->session >> PACKET_LANE_BITS,
-        .remote_lanes = payload[1],
+        .remote_block = h->session >> PACKET_THREAD_BITS,
+        .remote_threads = payload[1],
     };
-    send_welcome(s, h, &noise, k, l->lanes, out);
+    send_welcome(s, h, &noise, k, l->threads, out);
     rc = take_keys(&noise, k);
     if (rc < 0) {
         out->packet_len = 0;
@@ -407,14 +407,14 @@ static int on_welcome(struct session *s, const struct packet_header *h, struct s
     int rc;
 
     if (!s->is_pending || h->counter != s->pending_stamp ||
-        h->session != s->pending_block << PACKET_LANE_BITS)
+        h->session != s->pending_block << PACKET_THREAD_BITS)
         return ERR_STALE;
     rc = noise_read(&s->noise, message, payload, sizeof(payload), &len);
     if (rc < 0)
         return rc; /* the HELLO is spent; the next one goes out at handshake_at */
     if (len != sizeof(payload) || be_get16(payload) >= PACKET_BLOCKS ||
         (payload[2] != AEAD_AES256GCM && payload[2] != AEAD_CHACHA20POLY1305) ||
-        !is_lane_count(payload[3]))
+        !is_thread_count(payload[3]))
         return ERR_MALFORMED;
     if ((payload[2] & l->suites) == 0)
         return ERR_UNSUPPORTED;
@@ -422,7 +422,7 @@ static int on_welcome(struct session *s, const struct packet_header *h, struct s
         .suite = (enum aead_suite)payload[2],
         .local_block = s->pending_block,
         .remote_block = be_get16(payload),
-        .remote_lanes = payload[3],
+        .remote_threads = payload[3],
     };
     rc = take_keys(&s->noise, k);
     if (rc < 0)

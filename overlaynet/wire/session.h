@@ -49,7 +49,7 @@
 #define SESSION_POKE_NS       (1 * NS_PER_S)  /* at most one handshake on an unknown peer's hint */
 
 /* Packets under one key: far below what AES-GCM bears (RFC 9001 B.1: 2^28 of up to 2 KiB leave a
- * distinguishing advantage below 2^-57), above what 120 s can carry on a 10 Gbit/s lane. */
+ * distinguishing advantage below 2^-57), above what 120 s can carry on a 10 Gbit/s thread. */
 #define SESSION_PACKETS_RENEW (UINT64_C(1) << 27)
 #define SESSION_PACKETS_MAX   (UINT64_C(1) << 28)
 #define SESSION_FORGERIES_MAX (UINT64_C(1) << 36) /* RFC 9001 6.6, the stricter suite */
@@ -71,14 +71,14 @@ struct session_local {
     uint8_t static_secret[NOISE_KEY_LEN];
     uint8_t static_public[NOISE_KEY_LEN];
     uint8_t key_id[SESSION_KEY_ID_LEN];
-    uint8_t suites; /* set of enum aead_suite */
-    uint8_t lanes;  /* data lanes that this node sends from: 1 to PACKET_LANE_CONTROL */
-    uint64_t stamp; /* of the last HELLO; the next one is larger */
+    uint8_t suites;  /* set of enum aead_suite */
+    uint8_t threads; /* data threads that this node sends from: 1 to PACKET_THREAD_CONTROL */
+    uint64_t stamp;  /* of the last HELLO; the next one is larger */
 };
 
 /* Fills the derived fields. `boot` grows with every start of this node, for ever. */
 void session_local_init(struct session_local *l, const uint8_t secret[NOISE_KEY_LEN],
-                        const uint8_t public_key[NOISE_KEY_LEN], uint8_t suites, uint8_t lanes,
+                        const uint8_t public_key[NOISE_KEY_LEN], uint8_t suites, uint8_t threads,
                         uint32_t boot);
 
 /* The name of a static key in HELLO packets. */
@@ -94,16 +94,16 @@ struct session_chance {
 /* Keys of one session. Secret. */
 struct session_keys {
     enum aead_suite suite;
-    uint16_t local_block;  /* the peer addresses packets to this block of ours */
-    uint16_t remote_block; /* ours go to this one */
-    uint8_t remote_lanes;  /* data lanes that the peer sends from */
+    uint16_t local_block;   /* the peer addresses packets to this block of ours */
+    uint16_t remote_block;  /* ours go to this one */
+    uint8_t remote_threads; /* data threads that the peer sends from */
     uint8_t send[NOISE_KEY_LEN];
     uint8_t receive[NOISE_KEY_LEN];
 };
 
-/* The key of one lane in one direction. */
-void session_lane_key(const uint8_t direction[NOISE_KEY_LEN], enum aead_suite suite, unsigned lane,
-                      uint8_t out[AEAD_KEY_LEN]);
+/* The key of one thread in one direction. */
+void session_thread_key(const uint8_t direction[NOISE_KEY_LEN], enum aead_suite suite,
+                        unsigned thread, uint8_t out[AEAD_KEY_LEN]);
 
 enum session_command_kind {
     SESSION_INSTALL,  /* receive under `keys` from now on; its block was the one offered */

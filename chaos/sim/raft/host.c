@@ -68,7 +68,7 @@ static void drop_memory(struct sim_host *h)
     h->raft = NULL;
     if (h->wal != NULL) {
         for (unsigned queue = 0; queue < WAL_QUEUE_COUNT; queue++)
-            if (h->disk.lanes[queue].busy)
+            if (h->disk.queues[queue].busy)
                 wal_job_done(h->wal, (enum wal_queue)queue, -ECANCELED);
         wal_free(h->wal);
         h->wal = NULL;
@@ -453,7 +453,7 @@ void host_pump(struct sim_host *h)
     struct disk_job job;
 
     for (unsigned queue = 0; queue < WAL_QUEUE_COUNT; queue++)
-        if (!h->disk.lanes[queue].busy && wal_take_job(h->wal, (enum wal_queue)queue, &job))
+        if (!h->disk.queues[queue].busy && wal_take_job(h->wal, (enum wal_queue)queue, &job))
             sim_disk_submit(&h->disk, queue, &job);
 }
 

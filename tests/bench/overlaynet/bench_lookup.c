@@ -1,5 +1,5 @@
 /* What a look-up costs in a small and in a large network: nanoseconds, for a working set of 64
- * endpoints, as a lane sees them. */
+ * endpoints, as a data-path thread sees them. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>

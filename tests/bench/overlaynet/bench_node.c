@@ -3,7 +3,7 @@
  * not be told each other's.
  *
  *   usage: bench_overlaynet_node NAME RUN_DIR STATE_DIR ADDR [option=value ..]
- *          options: lanes, mtu, port, engine=libsodium, cipher=chacha, egress=PREFIX|auto
+ *          options: threads, mtu, port, engine=libsodium, cipher=chacha, egress=PREFIX|auto
  *   commands, each answered by one line that begins with its first word, or with "error":
  *     net NAME VNI SUBNET4|- SUBNET6|- [internal] [unencrypted] [mtu=N]     nonet NAME
  *     peer NAME ADDR [PORT [nopaths]]                                nopeer NAME
@@ -262,9 +262,9 @@ static void do_status(void)
     char egress[IP_PREFIX_TEXT_MAX];
 
     overlay_status(overlay, &s);
-    printf("status networks=%zu peers=%zu up=%zu endpoints=%zu sandboxes=%zu memory=%zu lanes=%u "
+    printf("status networks=%zu peers=%zu up=%zu endpoints=%zu sandboxes=%zu memory=%zu threads=%u "
            "engine=%s gso=%d gro=%d uso=%d drift=%" PRIu64 " egress=%s\n",
-           s.networks, s.peers, s.peers_up, s.endpoints, s.sandboxes, s.memory_bytes, s.lanes,
+           s.networks, s.peers, s.peers_up, s.endpoints, s.sandboxes, s.memory_bytes, s.threads,
            s.cipher_engine, s.udp_gso, s.udp_gro, s.tap_uso, s.drift_total,
            ip_prefix_format(&s.egress4, egress));
     fflush(stdout);
@@ -416,8 +416,8 @@ int main(int argc, char **argv)
     cfg.state_dir = argv[3];
     cfg.bind.addr = addr_of(argv[4]);
     for (int i = 5; i < argc; i++) {
-        if (strncmp(argv[i], "lanes=", 6) == 0)
-            cfg.lanes = (unsigned)strtoul(argv[i] + 6, NULL, 10);
+        if (strncmp(argv[i], "threads=", 8) == 0)
+            cfg.threads = (unsigned)strtoul(argv[i] + 8, NULL, 10);
         else if (strncmp(argv[i], "mtu=", 4) == 0)
             cfg.underlay_mtu = (uint32_t)strtoul(argv[i] + 4, NULL, 10);
         else if (strncmp(argv[i], "port=", 5) == 0)

@@ -28,7 +28,7 @@ group_up() { # SYSTEM CLIENT SERVER [RELAY]
     local HOSTS="${*:2}"
     for h in $HOSTS; do
         # shellcheck disable=SC2086
-        node_start "$h" ${LANES:-lanes=2}
+        node_start "$h" ${THREADS:-threads=2}
         say "$h" net back 4096 10.0.9.0/24 - >/dev/null
     done
     all_know

@@ -192,7 +192,7 @@ if [ $PATHS = 1 ]; then
 else
     direct_wire
     # shellcheck disable=SC2086
-    ours_up ${LANES:-lanes=2}
+    ours_up ${THREADS:-threads=2}
     vxlan_up
     serve encrypted
     serve vxlan

@@ -19,7 +19,7 @@ drop() { host sw nft add rule bridge provider f "$@" drop; }
 drop_pair() { drop ip saddr 10.99.0.2 ip daddr 10.99.0.3; drop ip saddr 10.99.0.3 ip daddr 10.99.0.2; }
 paths() { shoal 1 node paths --format json | jq -r '[.FROM, .TO, .ROUTE, .VIA] | join(" ")'; }
 in_h2() { shoal 2 exec "$(shoal 2 ps --format json | jq -r .ID)" sh -c "$1" </dev/null; }
-# Many flows, so that all lanes have some; each asks for a large header too.
+# Many flows, so that all data-path threads have some; each asks for a large header too.
 all_answered() {
     in_h2 "curl -sf -m 20 -Z -H 'X: $(printf '%03000d' 0)' 'http://web/?[1-32]'" >"$WORK/answers" &&
         [ "$(grep -c confidential "$WORK/answers")" = 32 ] && grep -q h3 "$WORK/answers"

@@ -6,7 +6,7 @@
 mesh() { # HOST..
     lab_up "$@"
     for h in "$@"; do
-        node_start "$h" lanes=1
+        node_start "$h" threads=1
         say "$h" net back 4096 10.0.9.0/24 fd00:9::/64 >/dev/null
     done
     all_know

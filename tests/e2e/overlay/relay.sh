@@ -1,5 +1,5 @@
 #!/bin/bash
-# Two hosts that are cut off from each other talk through a third. Each has another number of lanes, and
+# Two hosts that are cut off from each other talk through a third. Each has another number of data-path threads, and
 # only the data port is open: no flow hangs.
 . "${SHOAL_SOURCE:?}/tests/e2e/lib_overlay.sh"
 command -v nft >/dev/null || skip "needs nft"
@@ -7,9 +7,9 @@ command -v nft >/dev/null || skip "needs nft"
 lab_up a b c
 on_host wire nft 'add table bridge t; add chain bridge t f { type filter hook forward priority 0; }
     add rule bridge t f iifname { a, b } oifname { a, b } drop; add rule bridge t f udp sport != 7947 drop'
-node_start a lanes=4
-node_start b lanes=3
-node_start c lanes=2
+node_start a threads=4
+node_start b threads=3
+node_start c threads=2
 for h in a b c; do say $h net back 4096 10.0.9.0/24 fd00:9::/64 >/dev/null; done
 all_know
 sandbox c other back 10.0.9.31 fd00:9::31

@@ -5,8 +5,8 @@
 command -v iperf3 >/dev/null || skip "needs iperf3"
 
 lab_up a b
-node_start a lanes=2
-node_start b lanes=2
+node_start a threads=2
+node_start b threads=2
 for h in a b; do say $h net back 4096 10.0.9.0/24 fd00:9::/64 >/dev/null; done
 all_know
 sandbox a web back 10.0.9.11 fd00:9::11

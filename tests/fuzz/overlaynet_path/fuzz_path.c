@@ -16,7 +16,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct peer_path p;
     mono_ns now = 1;
 
-    path_start(&p, &from, PATH_LANES_MAX, /*leads=*/true, now);
+    path_start(&p, &from, PATH_THREADS_MAX, /*leads=*/true, now);
     for (size_t at = 0; at < size && data[at] < size - at; at += 1 + (size_t)data[at]) {
         now += 300 * NS_PER_MS;
         if (path_message_read(slice_of(data + at + 1, data[at]), &m) == 0) {

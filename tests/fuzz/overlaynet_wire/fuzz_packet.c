@@ -18,7 +18,7 @@ static void start(void)
     static uint8_t secret[32] = { 1 }, peer_secret[32] = { 2 };
     uint8_t public_key[32], peer_public[32];
 
-    if (local.lanes != 0)
+    if (local.threads != 0)
         return;
     CHECK(sodium_init() >= 0);
     crypto_scalarmult_base(public_key, secret);

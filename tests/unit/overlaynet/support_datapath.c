@@ -12,7 +12,7 @@
 #include "overlaynet/datapath/underlay.h"
 #include "tests/support/unit.h"
 
-struct lane_bench *bench;
+struct datapath_bench *bench;
 uint8_t bench_frame[FRAME_LEN_MAX], bench_packet[70000];
 const struct vnet_header bench_plain = { 0 };
 
@@ -56,25 +56,25 @@ static void make_session(void)
     static const uint8_t secret_in[32] = { 1 }, secret_out[32] = { 2 };
     uint8_t key[AEAD_KEY_LEN];
 
-    bench->rx = calloc(1, sizeof(*bench->rx) + sizeof(bench->rx->lanes[0]));
+    bench->rx = calloc(1, sizeof(*bench->rx) + sizeof(bench->rx->threads[0]));
     bench->rx->peer = &bench->peer;
     bench->rx->block = BENCH_BLOCK;
     bench->rx->is_ready = true;
     bench->rx->suite = AEAD_CHACHA20POLY1305;
-    bench->rx->lane_count = 1;
-    bench->rx->lanes[0].serial = 1;
-    session_lane_key(secret_in, AEAD_CHACHA20POLY1305, 0, bench->rx->lanes[0].key);
-    session_lane_key(secret_in, AEAD_CHACHA20POLY1305, 0, key);
-    aead_prepare(&bench->to_lane, AEAD_CHACHA20POLY1305, key);
+    bench->rx->thread_count = 1;
+    bench->rx->threads[0].serial = 1;
+    session_thread_key(secret_in, AEAD_CHACHA20POLY1305, 0, bench->rx->threads[0].key);
+    session_thread_key(secret_in, AEAD_CHACHA20POLY1305, 0, key);
+    aead_prepare(&bench->to_thread, AEAD_CHACHA20POLY1305, key);
     atomic_init(&bench->fabric.rx[BENCH_BLOCK], bench->rx);
     bench->tx = aligned_alloc(64, 512);
     memset(bench->tx, 0, 512);
     bench->tx->remote_block = BENCH_REMOTE_BLOCK;
     bench->tx->suite = AEAD_CHACHA20POLY1305;
-    bench->tx->lane_count = 1;
-    bench->tx->lanes[0].serial = 2;
-    session_lane_key(secret_out, AEAD_CHACHA20POLY1305, 0, bench->tx->lanes[0].key);
-    aead_prepare(&bench->from_lane, AEAD_CHACHA20POLY1305, bench->tx->lanes[0].key);
+    bench->tx->thread_count = 1;
+    bench->tx->threads[0].serial = 2;
+    session_thread_key(secret_out, AEAD_CHACHA20POLY1305, 0, bench->tx->threads[0].key);
+    aead_prepare(&bench->from_thread, AEAD_CHACHA20POLY1305, bench->tx->threads[0].key);
 }
 
 /* The socket that plays the other node. */
@@ -106,18 +106,18 @@ static void make_networks(void)
     bench_add_endpoint(bench->network, &bench->remote, &bob, &bench->peer);
 }
 
-static void start_lane(const struct underlay *u)
+static void start_thread(const struct underlay *u)
 {
-    const struct lane_config cfg = { .fabric = &bench->fabric,
-                                     .udp_fd = u->udp_fds[0],
-                                     .send_fd = u->send_fds[0],
-                                     .family = u->family,
-                                     .on_note = on_note };
+    const struct datapath_config cfg = { .fabric = &bench->fabric,
+                                         .udp_fd = u->udp_fds[0],
+                                         .send_fd = u->send_fds[0],
+                                         .family = u->family,
+                                         .on_note = on_note };
 
-    assert_int_equal(lane_new(&cfg, &bench->lane), 0);
-    bench->fabric.lanes[0] = bench->lane;
-    assert_int_equal(lane_watch(bench->lane, &bench->network->ports[0]), 0);
-    assert_int_equal(lane_run(bench->lane), 0);
+    assert_int_equal(datapath_new(&cfg, &bench->thread), 0);
+    bench->fabric.threads[0] = bench->thread;
+    assert_int_equal(datapath_watch(bench->thread, &bench->network->ports[0]), 0);
+    assert_int_equal(datapath_run(bench->thread), 0);
 }
 
 int bench_set_up(UNUSED void **state)
@@ -125,7 +125,7 @@ int bench_set_up(UNUSED void **state)
     struct ip_endpoint any = { .addr = { .len = 4, .bytes = { 127, 0, 0, 1 } } };
     struct fabric *f;
     struct underlay u;
-    socklen_t len = sizeof(bench->lane_addr);
+    socklen_t len = sizeof(bench->thread_addr);
 
     assert_int_equal(aead_start(), 0);
     bench = aligned_alloc(64, (sizeof(*bench) + 63) / 64 * 64);
@@ -134,21 +134,21 @@ int bench_set_up(UNUSED void **state)
     reclaim_init(&f->reclaim);
     table_init(&f->networks, &f->reclaim);
     table_init(&f->key_ids, &f->reclaim);
-    f->lane_count = 1;
+    f->thread_count = 1;
     f->common = aligned_alloc(64, (sizeof(*f->common) + 63) / 64 * 64);
     memset(f->common, 0, sizeof(*f->common));
     assert_int_equal(underlay_open(&any, 1, &u), 0);
     f->udp_gro = u.gro;
     f->tap_uso = true;
     atomic_init(&f->udp_gso, u.gso);
-    assert_int_equal(getsockname(u.udp_fds[0], (struct sockaddr *)&bench->lane_addr, &len), 0);
+    assert_int_equal(getsockname(u.udp_fds[0], (struct sockaddr *)&bench->thread_addr, &len), 0);
     open_wire();
     make_networks();
     make_session();
     atomic_init(&bench->peer.tx, bench->tx);
     atomic_store(&bench->peer.is_used, true);
     atomic_init(&bench->peer.path, &bench->path);
-    start_lane(&u);
+    start_thread(&u);
     return 0;
 }
 
@@ -156,7 +156,7 @@ int bench_tear_down(UNUSED void **state)
 {
     struct fabric_network *nets[] = { bench->network, bench->other_network };
 
-    lane_free(bench->lane);
+    datapath_free(bench->thread);
     for (size_t i = 0; i < ARRAY_LEN(nets); i++) {
         (void)close(nets[i]->ports[0].tap_fd);
         table_deinit(&nets[i]->by_mac);
@@ -179,21 +179,21 @@ int bench_tear_down(UNUSED void **state)
 
 void bench_send_wire(const uint8_t *bytes, size_t len)
 {
-    assert_int_equal(sendto(bench->wire, bytes, len, 0, (struct sockaddr *)&bench->lane_addr,
-                            sizeof(bench->lane_addr)),
+    assert_int_equal(sendto(bench->wire, bytes, len, 0, (struct sockaddr *)&bench->thread_addr,
+                            sizeof(bench->thread_addr)),
                      (ssize_t)len);
 }
 
 size_t bench_seal(size_t len, uint32_t vni, uint8_t flags)
 {
     struct packet_header h = { .type = PACKET_DATA,
-                               .session = BENCH_BLOCK << PACKET_LANE_BITS,
+                               .session = BENCH_BLOCK << PACKET_THREAD_BITS,
                                .vni = vni,
                                .flags = flags,
                                .counter = bench->counter++ };
 
     packet_header_write(&h, bench_packet);
-    aead_seal(&bench->to_lane, h.counter, bench_packet, bench_frame, len,
+    aead_seal(&bench->to_thread, h.counter, bench_packet, bench_frame, len,
               bench_packet + PACKET_HEADER_LEN);
     return len + PACKET_OVERHEAD;
 }
@@ -254,7 +254,7 @@ struct fabric_counters *bench_net_counters(void)
     return &bench->network->ports[0].counters;
 }
 
-struct fabric_counters *bench_lane_counters(void)
+struct fabric_counters *bench_thread_counters(void)
 {
     return &bench->fabric.common[0];
 }

@@ -1,9 +1,9 @@
-/* tests/unit/overlaynet/support_datapath.h - One lane between a TAP and a wire that the test holds.
+/* tests/unit/overlaynet/support_datapath.h - One data-path thread between a TAP and a wire that the test holds.
  *
  * The TAP is a pair of datagram sockets, the wire a UDP socket on loopback that plays the other
  * node and knows the session's keys. So every attack is made with packets of the right form. */
-#ifndef TESTS_SUPPORT_LANE_H
-#define TESTS_SUPPORT_LANE_H
+#ifndef TESTS_SUPPORT_THREAD_H
+#define TESTS_SUPPORT_THREAD_H
 
 #include <netinet/in.h>
 
@@ -15,21 +15,21 @@
 #define BENCH_REMOTE_BLOCK 99
 #define BENCH_WAIT_MS      10000
 
-struct lane_bench {
+struct datapath_bench {
     struct fabric fabric;
-    struct lane *lane;
+    struct datapath_thread *thread;
     struct fabric_network *network, *other_network; /* the peer takes part in the first only */
     struct fabric_endpoint local, remote, stranger; /* alice, bob; the test's own */
     struct fabric_peer peer, other_peer;
     struct fabric_rx *rx;
     struct fabric_tx *tx;
     struct fabric_path path;
-    struct aead_key to_lane, from_lane; /* of the other node */
+    struct aead_key to_thread, from_thread; /* of the other node */
     uint64_t counter;
     int tap, wire;
-    struct sockaddr_in lane_addr;
+    struct sockaddr_in thread_addr;
 };
-extern struct lane_bench *bench;
+extern struct datapath_bench *bench;
 extern uint8_t bench_frame[FRAME_LEN_MAX], bench_packet[70000]; /* the test's scratch */
 extern const struct vnet_header bench_plain;
 
@@ -52,11 +52,11 @@ void bench_send_tap(const struct vnet_header *h, const uint8_t *bytes, size_t le
 bool bench_is_readable(int fd, int ms);
 
 struct fabric_counters *bench_net_counters(void);
-struct fabric_counters *bench_lane_counters(void);
+struct fabric_counters *bench_thread_counters(void);
 uint64_t bench_read(const _Atomic uint64_t *c);
 /* Waits for a counter to reach a value; never sleeps longer than it must. */
 void bench_await(const _Atomic uint64_t *c, uint64_t value);
 /* A packet that must get through: what was sent before it has then been handled. */
 void bench_assert_works(void);
 
-#endif /* TESTS_SUPPORT_LANE_H */
+#endif /* TESTS_SUPPORT_THREAD_H */

@@ -60,7 +60,7 @@ static void open_host(void)
                                   .state_dir = sandboxes.dir,
                                   .run_dir = sandboxes.dir,
                                   .node_id = sandboxes.node_id,
-                                  .lanes = 1,
+                                  .threads = 1,
                                   .no_egress = true };
     struct overlay_services_config config = { .loop = &sandboxes.loop,
                                               .run_dir = sandboxes.dir,

@@ -108,7 +108,7 @@ TEST(test_flows_that_alternate_are_joined_each)
 TEST(test_more_flows_than_joins_lose_nothing)
 {
     static uint8_t got[70000];
-    enum { FLOWS = LANE_JOINS + 3, ROUNDS = 2, PAYLOAD = 100 };
+    enum { FLOWS = DATAPATH_JOINS + 3, ROUNDS = 2, PAYLOAD = 100 };
     unsigned next[FLOWS] = { 0 }, count = 0;
 
     if (!bench->fabric.udp_gro || !atomic_load(&bench->fabric.udp_gso))

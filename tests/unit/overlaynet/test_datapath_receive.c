@@ -1,4 +1,4 @@
-/* Packets that a lane accepts from the wire: only those that a peer may send, encrypted by it.
+/* Packets that a data-path thread accepts from the wire: only those that a peer may send, encrypted by it.
  */
 #include <string.h>
 
@@ -15,13 +15,13 @@ TEST(test_a_dense_stream_from_the_wire_is_gathered)
     uint8_t got[2048];
     unsigned sent = 0;
 
-    while (bench_read(&bench_lane_counters()->gathered) < 3 && sent < 1000000) {
+    while (bench_read(&bench_thread_counters()->gathered) < 3 && sent < 1000000) {
         bench_send_wire(bench_packet, bench_seal(bench_make_reply(50), BENCH_VNI, 0));
         sent++;
         while (recv(bench->tap, got, sizeof(got), MSG_DONTWAIT) > 0)
             ;
     }
-    assert_true(bench_read(&bench_lane_counters()->gathered) >= 3);
+    assert_true(bench_read(&bench_thread_counters()->gathered) >= 3);
     bench_await(&bench_net_counters()->rx_packets, sent);
     while (recv(bench->tap, got, sizeof(got), MSG_DONTWAIT) > 0)
         ;
@@ -37,11 +37,11 @@ TEST(test_cleartext_and_noise_are_refused)
     memcpy(bench_packet, vxlan, sizeof(vxlan));
     memcpy(bench_packet + 8, bench_frame, len);
     bench_send_wire(bench_packet, len + 8);
-    bench_await(&bench_lane_counters()->drop_rx_malformed, ++count);
+    bench_await(&bench_thread_counters()->drop_rx_malformed, ++count);
     for (size_t n = 0; n < PACKET_OVERHEAD; n += 5) {
         (void)bench_seal(len, BENCH_VNI, 0);
         bench_send_wire(bench_packet, n);
-        bench_await(&bench_lane_counters()->drop_rx_malformed, ++count);
+        bench_await(&bench_thread_counters()->drop_rx_malformed, ++count);
     }
     bench_assert_works();
 }
@@ -75,12 +75,12 @@ TEST(test_replayed_packets_are_refused)
     (void)recv(bench->tap, got, sizeof(got), 0);
     for (int i = 0; i < 10; i++)
         bench_send_wire(copy, whole);
-    bench_await(&bench_lane_counters()->drop_rx_replay, 10);
+    bench_await(&bench_thread_counters()->drop_rx_replay, 10);
     bench->counter = REPLAY_WINDOW + 10; /* the window moves past the first packets */
     bench_assert_works();
     bench->counter = 5;
     bench_send_wire(bench_packet, bench_seal(len, BENCH_VNI, 0));
-    bench_await(&bench_lane_counters()->drop_rx_replay, 11);
+    bench_await(&bench_thread_counters()->drop_rx_replay, 11);
     bench->counter = REPLAY_WINDOW + 9; /* late, but inside the window */
     bench_assert_works();
 }
@@ -91,7 +91,7 @@ TEST(test_a_forged_counter_does_not_move_the_window)
 
     memset(bench_packet + 8, 0xf0, 8);
     bench_send_wire(bench_packet, whole);
-    bench_await(&bench_lane_counters()->drop_rx_forged, 1);
+    bench_await(&bench_thread_counters()->drop_rx_forged, 1);
     bench_assert_works();
 }
 
@@ -100,7 +100,7 @@ TEST(test_networks_are_separate)
     size_t len = bench_make_reply(10);
 
     bench_send_wire(bench_packet, bench_seal(len, 9999, 0)); /* we do not take part */
-    bench_await(&bench_lane_counters()->drop_rx_unknown_network, 1);
+    bench_await(&bench_thread_counters()->drop_rx_unknown_network, 1);
     bench_send_wire(bench_packet, bench_seal(len, BENCH_VNI + 1, 0)); /* the peer does not */
     bench_await(&bench->other_network->ports[0].counters.drop_rx_forged_source, 1);
     bench_assert_works();
@@ -146,7 +146,7 @@ TEST(test_encrypted_nonsense_is_no_frame)
     bench_send_wire(bench_packet, bench_seal(13, BENCH_VNI, 0));
     bench_send_wire(bench_packet, bench_seal(20, BENCH_VNI, 0));
     bench_send_wire(bench_packet, bench_seal(0, BENCH_VNI, 0));
-    bench_await(&bench_lane_counters()->drop_rx_bad_frame, 3);
+    bench_await(&bench_thread_counters()->drop_rx_bad_frame, 3);
     (void)frame_make(&(struct frame_recipe){ .version = 4, .protocol = 1, .payload_len = 30 },
                      bench_frame);
     memcpy(bench_frame, alice.mac, 6);
@@ -165,23 +165,23 @@ TEST(test_sessions_of_before_are_unknown_and_hints_are_few)
     struct fabric_note note;
     int pokes = 0;
 
-    atomic_store(&bench->lane->poke_credit, 3);
+    atomic_store(&bench->thread->poke_credit, 3);
     for (int i = 0; i < 50; i++) {
         struct packet_header h = { .type = PACKET_CONTROL,
-                                   .session = 500 << PACKET_LANE_BITS | PACKET_LANE_CONTROL };
+                                   .session = 500 << PACKET_THREAD_BITS | PACKET_THREAD_CONTROL };
 
         (void)bench_seal(len, BENCH_VNI, 0);
         packet_header_write(&h, bench_packet);
         bench_send_wire(bench_packet, len + PACKET_OVERHEAD);
     }
-    bench_await(&bench_lane_counters()->drop_rx_unknown_session, 50);
-    while (lane_take_note(bench->lane, &note))
+    bench_await(&bench_thread_counters()->drop_rx_unknown_session, 50);
+    while (datapath_take_note(bench->thread, &note))
         pokes += note.kind == FABRIC_POKE;
     assert_int_equal(pokes, 3);
     bench_assert_works();
 }
 
-TEST(test_handshake_floods_stop_at_the_lane)
+TEST(test_handshake_floods_stop_at_the_thread)
 {
     static const uint8_t me[32] = { 9 }, them[32] = { 8 };
     uint8_t public_me[32], public_them[32], key_id[8];
@@ -206,20 +206,20 @@ TEST(test_handshake_floods_stop_at_the_lane)
             memcpy(bench_packet + PACKET_HEADER_LEN, key_id, sizeof(key_id));
         bench_send_wire(bench_packet, SESSION_HELLO_LEN);
         if (i % 50 == 49)
-            bench_await(&bench_lane_counters()->drop_handshake_unknown_peer, (uint64_t)i + 1);
+            bench_await(&bench_thread_counters()->drop_handshake_unknown_peer, (uint64_t)i + 1);
     }
-    while (lane_take_note(bench->lane, &note))
+    while (datapath_take_note(bench->thread, &note))
         assert_int_not_equal(note.kind, FABRIC_HANDSHAKE);
     crypto_generichash(bench_packet + SESSION_HELLO_LEN - SESSION_MAC_LEN, SESSION_MAC_LEN,
                        bench_packet, SESSION_HELLO_LEN - SESSION_MAC_LEN,
                        bench->peer.session.mac_receive, 32);
     atomic_store(&bench->peer.stamp_seen, 100);
     bench_send_wire(bench_packet, SESSION_HELLO_LEN);
-    bench_await(&bench_lane_counters()->drop_handshake_replay, 1);
+    bench_await(&bench_thread_counters()->drop_handshake_replay, 1);
     atomic_store(&bench->peer.stamp_seen, 99);
-    for (int i = 0; i < LANE_NOTES + 20; i++)
+    for (int i = 0; i < DATAPATH_NOTES + 20; i++)
         bench_send_wire(bench_packet, SESSION_HELLO_LEN);
-    bench_await(&bench_lane_counters()->drop_handshake_overflow, 20); /* bounded, and counted */
+    bench_await(&bench_thread_counters()->drop_handshake_overflow, 20); /* bounded, and counted */
     bench_assert_works();
 }
 
@@ -227,14 +227,14 @@ TEST(test_handshake_floods_stop_at_the_lane)
 static size_t make_relay_request(size_t inner_len)
 {
     struct packet_header h = { .type = PACKET_RELAY,
-                               .session = BENCH_BLOCK << PACKET_LANE_BITS,
+                               .session = BENCH_BLOCK << PACKET_THREAD_BITS,
                                .counter = bench->counter++ };
     void *old = NULL;
 
     assert_int_equal(table_set(&bench->fabric.key_ids, 5, &bench->peer, &old), 0);
     packet_header_write(&h, bench_packet);
     be_put(bench_packet + PACKET_HEADER_LEN, 5, PACKET_NUMBER_LEN);
-    aead_seal(&bench->to_lane, h.counter, bench_packet, bench_packet + PACKET_HEADER_LEN,
+    aead_seal(&bench->to_thread, h.counter, bench_packet, bench_packet + PACKET_HEADER_LEN,
               PACKET_NUMBER_LEN, bench_packet + PACKET_HEADER_LEN);
     randombytes_buf(bench_packet + PACKET_RELAY_LEN, inner_len);
     packet_header_write(&(struct packet_header){ .type = PACKET_DATA },
@@ -244,11 +244,11 @@ static size_t make_relay_request(size_t inner_len)
 
 static void set_relay(bool relays, uint64_t rate)
 {
-    lane_pause(bench->lane);
+    datapath_pause(bench->thread);
     bench->path.kind = PATH_DIRECT;
     bench->fabric.relays = relays;
     bench->fabric.relay_rate = rate;
-    assert_int_equal(lane_run(bench->lane), 0);
+    assert_int_equal(datapath_run(bench->thread), 0);
 }
 
 TEST(test_a_relay_forwards_each_authentic_request_once)
@@ -259,27 +259,27 @@ TEST(test_a_relay_forwards_each_authentic_request_once)
     set_relay(true, 0);
     bench_packet[PACKET_HEADER_LEN] ^= 1;
     bench_send_wire(bench_packet, len);
-    bench_await(&bench_lane_counters()->drop_rx_forged, 1);
+    bench_await(&bench_thread_counters()->drop_rx_forged, 1);
     bench_packet[PACKET_HEADER_LEN] ^= 1;
     bench_send_wire(bench_packet, len);
     bench_send_wire(bench_packet, len);
-    bench_await(&bench_lane_counters()->drop_rx_replay, 1);
+    bench_await(&bench_thread_counters()->drop_rx_replay, 1);
     assert_true(bench_is_readable(bench->wire, BENCH_WAIT_MS));
     assert_int_equal(recv(bench->wire, got, sizeof(got), 0), 100);
     assert_memory_equal(got, bench_packet + PACKET_RELAY_LEN, 100);
-    assert_int_equal(bench_read(&bench_lane_counters()->relayed_packets), 1);
+    assert_int_equal(bench_read(&bench_thread_counters()->relayed_packets), 1);
 }
 
 TEST(test_a_relay_keeps_its_limit)
 {
     set_relay(false, 0);
     bench_send_wire(bench_packet, make_relay_request(1000));
-    bench_await(&bench_lane_counters()->drop_relay_limit, 1);
+    bench_await(&bench_thread_counters()->drop_relay_limit, 1);
     set_relay(true, 1); /* the first packet takes all of the next quarter of an hour */
     for (int i = 0; i < 3; i++)
         bench_send_wire(bench_packet, make_relay_request(1000));
-    bench_await(&bench_lane_counters()->drop_relay_limit, 3);
-    assert_int_equal(bench_read(&bench_lane_counters()->relayed_bytes), 1000);
+    bench_await(&bench_thread_counters()->drop_relay_limit, 3);
+    assert_int_equal(bench_read(&bench_thread_counters()->relayed_bytes), 1000);
 }
 
 TEST(test_control_packets_may_overtake_each_other_but_not_repeat)
@@ -292,7 +292,8 @@ TEST(test_control_packets_may_overtake_each_other_but_not_repeat)
     aead_prepare(&key, bench->rx->suite, bench->rx->control_key);
     for (size_t i = 0; i < ARRAY_LEN(counters); i++) {
         struct packet_header h = { .type = PACKET_CONTROL,
-                                   .session = BENCH_BLOCK << PACKET_LANE_BITS | PACKET_LANE_CONTROL,
+                                   .session =
+                                       BENCH_BLOCK << PACKET_THREAD_BITS | PACKET_THREAD_CONTROL,
                                    .counter = counters[i] };
         uint8_t *body = bench_packet + PACKET_HEADER_LEN;
 
@@ -302,10 +303,10 @@ TEST(test_control_packets_may_overtake_each_other_but_not_repeat)
         bench_send_wire(bench_packet, PACKET_OVERHEAD + PACKET_CONTROL_LEN);
     }
     bench_assert_works();
-    while (lane_take_note(bench->lane, &note))
+    while (datapath_take_note(bench->thread, &note))
         notes += note.kind == FABRIC_CONTROL;
     assert_int_equal(notes, 4);
-    assert_int_equal(bench_read(&bench_lane_counters()->drop_rx_replay), 3);
+    assert_int_equal(bench_read(&bench_thread_counters()->drop_rx_replay), 3);
 }
 
 int main(void)
@@ -320,7 +321,7 @@ int main(void)
         BENCH_TEST(test_a_peer_speaks_for_its_own_endpoints_only),
         BENCH_TEST(test_encrypted_nonsense_is_no_frame),
         BENCH_TEST(test_sessions_of_before_are_unknown_and_hints_are_few),
-        BENCH_TEST(test_handshake_floods_stop_at_the_lane),
+        BENCH_TEST(test_handshake_floods_stop_at_the_thread),
         BENCH_TEST(test_a_relay_forwards_each_authentic_request_once),
         BENCH_TEST(test_a_relay_keeps_its_limit),
         BENCH_TEST(test_control_packets_may_overtake_each_other_but_not_repeat),

@@ -1,4 +1,4 @@
-/* What a lane sends of what a container says, and what it refuses to. */
+/* What a data-path thread sends of what a container says, and what it refuses to. */
 #include <string.h>
 
 #include <poll.h>
@@ -22,9 +22,9 @@ TEST(test_a_frame_leaves_encrypted)
     assert_int_equal(n, len + PACKET_OVERHEAD);
     assert_null(memmem(bench_packet, (size_t)n, "MARKER", 6));
     assert_int_equal(packet_header_read(bench_packet, (size_t)n, &h), 0);
-    assert_int_equal(h.session, BENCH_REMOTE_BLOCK << PACKET_LANE_BITS);
+    assert_int_equal(h.session, BENCH_REMOTE_BLOCK << PACKET_THREAD_BITS);
     assert_int_equal(h.vni, BENCH_VNI);
-    assert_true(aead_open(&bench->from_lane, h.counter, bench_packet,
+    assert_true(aead_open(&bench->from_thread, h.counter, bench_packet,
                           bench_packet + PACKET_HEADER_LEN, (size_t)n - PACKET_HEADER_LEN,
                           bench_packet + PACKET_HEADER_LEN));
     assert_memory_equal(bench_packet + PACKET_HEADER_LEN, bench_frame, len);
@@ -82,16 +82,16 @@ TEST(test_a_spent_key_encrypts_nothing)
                             bench_frame);
     struct fabric_note note;
 
-    bench->tx->lanes[0].counter = SESSION_PACKETS_MAX - 1;
+    bench->tx->threads[0].counter = SESSION_PACKETS_MAX - 1;
     bench_send_tap(&bench_plain, bench_frame, len);
     assert_true(bench_is_readable(bench->wire, BENCH_WAIT_MS));
     (void)recv(bench->wire, bench_packet, sizeof(bench_packet), 0);
     bench_send_tap(&bench_plain, bench_frame, len);
     bench_await(&bench_net_counters()->drop_tx_key_spent, 1);
     assert_false(bench_is_readable(bench->wire, 0));
-    assert_true(lane_take_note(bench->lane, &note));
+    assert_true(datapath_take_note(bench->thread, &note));
     assert_int_equal(note.kind, FABRIC_SPENT); /* once, and the control thread renews */
-    assert_false(lane_take_note(bench->lane, &note));
+    assert_false(datapath_take_note(bench->thread, &note));
 }
 
 /* And each is sent in the end. */
@@ -102,7 +102,7 @@ TEST(test_a_dense_stream_of_datagrams_is_gathered)
         bench_frame);
     unsigned sent = 0;
 
-    while (bench_read(&bench_lane_counters()->gathered) < 3 && sent < 1000000) {
+    while (bench_read(&bench_thread_counters()->gathered) < 3 && sent < 1000000) {
         struct pollfd room = { .fd = bench->tap, .events = POLLOUT };
 
         assert_true(poll(&room, 1, BENCH_WAIT_MS) > 0);
@@ -110,7 +110,7 @@ TEST(test_a_dense_stream_of_datagrams_is_gathered)
         sent++;
         (void)recv(bench->wire, bench_packet, sizeof(bench_packet), MSG_DONTWAIT);
     }
-    assert_true(bench_read(&bench_lane_counters()->gathered) >= 3);
+    assert_true(bench_read(&bench_thread_counters()->gathered) >= 3);
     bench_await(&bench_net_counters()->tx_frames, sent);
 }
 
@@ -284,16 +284,16 @@ TEST(test_a_frame_asks_for_keys_and_waits_for_them)
                             bench_frame);
     struct fabric_note note;
 
-    lane_pause(bench->lane);
+    datapath_pause(bench->thread);
     atomic_store(&bench->peer.tx, NULL);
     atomic_store(&bench->peer.is_used, false);
     bench_send_tap(&bench_plain, bench_frame, len);
-    lane_read_tap(bench->lane, &bench->network->ports[0]);
-    assert_true(lane_take_note(bench->lane, &note));
+    datapath_read_tap(bench->thread, &bench->network->ports[0]);
+    assert_true(datapath_take_note(bench->thread, &note));
     assert_int_equal(note.kind, FABRIC_USED);
     atomic_store(&bench->peer.tx, bench->tx);
-    lane_wake(bench->lane);
-    assert_int_equal(lane_run(bench->lane), 0);
+    datapath_wake(bench->thread);
+    assert_int_equal(datapath_run(bench->thread), 0);
     assert_true(bench_is_readable(bench->wire, BENCH_WAIT_MS));
     assert_int_equal(recv(bench->wire, bench_packet, sizeof(bench_packet), 0),
                      len + PACKET_OVERHEAD);

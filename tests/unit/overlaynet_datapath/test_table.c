@@ -1,4 +1,4 @@
-/* The lanes' hash table: against a plain array, and with readers beside the writer. */
+/* The data-path threads' hash table: against a plain array, and with readers beside the writer. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

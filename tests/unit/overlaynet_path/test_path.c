@@ -6,7 +6,7 @@
 #include "tests/support/unit.h"
 
 #define FLIGHTS_MAX 512
-#define LANES       4
+#define THREADS     4
 #define RELAY       77
 
 /* Best first. */
@@ -23,7 +23,7 @@ struct flight {
 static struct world {
     struct peer_path paths[2];
     bool is_open[2][WAYS]; /* by sender */
-    bool is_busy, drops_lane_ports;
+    bool is_busy, drops_thread_ports;
     mono_ns mapping; /* not 0: PUBLIC lets in only what answers a packet of at most this age */
     mono_ns sent_public[2];
     mono_ns now, delay;
@@ -63,7 +63,7 @@ static bool passes(unsigned from, enum way way, const struct path_message *m)
 {
     if (way == PUBLIC)
         w.sent_public[from] = w.now;
-    if (m->kind == PATH_PING && m->lane != 0 && w.drops_lane_ports)
+    if (m->kind == PATH_PING && m->thread != 0 && w.drops_thread_ports)
         return false;
     return w.is_open[from][way] &&
            (way != PUBLIC || w.mapping == 0 || w.now < w.sent_public[!from] + w.mapping);
@@ -144,7 +144,7 @@ static void start(enum way first)
     for (unsigned i = 0; i < 2; i++) {
         struct path_route route = route_to(!i, first), configured = route_to(!i, CONFIGURED);
 
-        path_start(&w.paths[i], &route, LANES, i == 0, w.now);
+        path_start(&w.paths[i], &route, THREADS, i == 0, w.now);
         path_configure(&w.paths[i], &configured.address, 1, w.now);
     }
 }
@@ -206,18 +206,18 @@ TEST(test_a_relayed_pair_pauses_for_a_minute_and_is_direct_within_ninety_seconds
     expect_both(PUBLIC);
 }
 
-TEST(test_lanes_use_their_own_ports_only_while_these_get_through)
+TEST(test_threads_use_their_own_ports_only_while_these_get_through)
 {
     start(CONFIGURED);
-    w.is_busy = w.drops_lane_ports = true;
+    w.is_busy = w.drops_thread_ports = true;
     run(10 * NS_PER_S);
-    assert_int_equal(w.paths[0].own_lanes, 0);
-    w.drops_lane_ports = false;
+    assert_int_equal(w.paths[0].own_threads, 0);
+    w.drops_thread_ports = false;
     run(3 * NS_PER_S);
-    assert_int_equal(w.paths[0].own_lanes, 0x0e);
-    w.drops_lane_ports = true;
-    run(3 * PATH_LANES_NS);
-    assert_int_equal(w.paths[0].own_lanes, 0);
+    assert_int_equal(w.paths[0].own_threads, 0x0e);
+    w.drops_thread_ports = true;
+    run(3 * PATH_THREADS_NS);
+    assert_int_equal(w.paths[0].own_threads, 0);
     expect_both(CONFIGURED);
 }
 
@@ -296,7 +296,7 @@ int main(void)
         cmocka_unit_test(test_two_nats_are_opened_from_both_sides),
         cmocka_unit_test(
             test_a_relayed_pair_pauses_for_a_minute_and_is_direct_within_ninety_seconds),
-        cmocka_unit_test(test_lanes_use_their_own_ports_only_while_these_get_through),
+        cmocka_unit_test(test_threads_use_their_own_ports_only_while_these_get_through),
         cmocka_unit_test(test_both_end_on_the_best_way_that_works_in_both_directions),
         cmocka_unit_test(test_a_pair_without_a_way_knows_it_and_recovers),
         cmocka_unit_test(test_a_far_pair_finds_the_best_way_and_keeps_it),

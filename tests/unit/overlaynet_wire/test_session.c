@@ -124,7 +124,7 @@ static void tick(struct node *n)
     obey(n, &out);
 }
 
-/* Hands a handshake packet to a node, behind the test of its MAC as the lanes have it. */
+/* Hands a handshake packet to a node, behind the test of its MAC as the threads have it. */
 static int receive(struct node *n, const struct packet *p, const struct ip_endpoint *from)
 {
     struct session_chance c;
@@ -226,7 +226,7 @@ TEST(test_two_nodes_agree_in_one_round_trip)
     assert_connected(&a, &b);
     assert_true(b.is_up);
     assert_int_equal(a.keys[a.active].suite, AEAD_AES256GCM);
-    assert_int_equal(a.keys[a.active].remote_lanes, 2);
+    assert_int_equal(a.keys[a.active].remote_threads, 2);
 }
 
 TEST(test_crossing_hellos_end_in_one_session)
@@ -472,18 +472,18 @@ TEST(test_the_address_follows_authentic_packets_only)
     assert_int_equal(session_addr(&b.session).port, 4000);
 }
 
-TEST(test_lane_keys_differ_in_direction_lane_and_suite)
+TEST(test_thread_keys_differ_in_direction_thread_and_suite)
 {
     uint8_t key[6][AEAD_KEY_LEN];
 
     start_both();
     settle(&a, &b);
-    session_lane_key(a.keys[a.active].send, AEAD_AES256GCM, 0, key[0]);
-    session_lane_key(a.keys[a.active].send, AEAD_AES256GCM, 1, key[1]);
-    session_lane_key(a.keys[a.active].send, AEAD_CHACHA20POLY1305, 0, key[2]);
-    session_lane_key(a.keys[a.active].receive, AEAD_AES256GCM, 0, key[3]);
-    session_lane_key(a.keys[a.active].send, AEAD_AES256GCM, PACKET_LANE_CONTROL, key[4]);
-    session_lane_key(b.keys[b.active].receive, AEAD_AES256GCM, 0, key[5]);
+    session_thread_key(a.keys[a.active].send, AEAD_AES256GCM, 0, key[0]);
+    session_thread_key(a.keys[a.active].send, AEAD_AES256GCM, 1, key[1]);
+    session_thread_key(a.keys[a.active].send, AEAD_CHACHA20POLY1305, 0, key[2]);
+    session_thread_key(a.keys[a.active].receive, AEAD_AES256GCM, 0, key[3]);
+    session_thread_key(a.keys[a.active].send, AEAD_AES256GCM, PACKET_THREAD_CONTROL, key[4]);
+    session_thread_key(b.keys[b.active].receive, AEAD_AES256GCM, 0, key[5]);
     for (int i = 0; i < 5; i++)
         for (int k = i + 1; k < 5; k++)
             assert_memory_not_equal(key[i], key[k], AEAD_KEY_LEN);
@@ -578,7 +578,7 @@ int main(void)
         cmocka_unit_test_setup(test_pokes_cannot_cause_a_flood, setup),
         cmocka_unit_test_setup(test_strangers_and_damaged_packets_leave_no_state, setup),
         cmocka_unit_test_setup(test_the_address_follows_authentic_packets_only, setup),
-        cmocka_unit_test_setup(test_lane_keys_differ_in_direction_lane_and_suite, setup),
+        cmocka_unit_test_setup(test_thread_keys_differ_in_direction_thread_and_suite, setup),
         cmocka_unit_test_setup(test_nothing_is_answered_without_a_free_block, setup),
         cmocka_unit_test_setup(test_random_networks_end_connected, setup),
         cmocka_unit_test(test_a_hello_to_a_far_peer_is_not_repeated_before_its_answer_can_arrive),

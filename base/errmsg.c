@@ -9,7 +9,7 @@
 #include "base/err.h"
 #include "base/utf8.h"
 
-int fault_set(struct fault *f, int err, const char *format, ...)
+int errmsg_set(struct errmsg *f, int err, const char *format, ...)
 {
     va_list args;
 
@@ -21,7 +21,7 @@ int fault_set(struct fault *f, int err, const char *format, ...)
 }
 
 /* Adds what fits. */
-static void append(struct fault *f, const char *text)
+static void append(struct errmsg *f, const char *text)
 {
     size_t len = strlen(f->text), more = strlen(text);
 
@@ -31,7 +31,7 @@ static void append(struct fault *f, const char *text)
     utf8_repair(f->text);
 }
 
-int fault_system(struct fault *f, int err, const char *what_format, ...)
+int errmsg_system(struct errmsg *f, int err, const char *what_format, ...)
 {
     va_list args;
 
@@ -43,9 +43,9 @@ int fault_system(struct fault *f, int err, const char *what_format, ...)
     return err;
 }
 
-int fault_prefix(struct fault *f, int err, const char *format, ...)
+int errmsg_prefix(struct errmsg *f, int err, const char *format, ...)
 {
-    struct fault rest = *f;
+    struct errmsg rest = *f;
     va_list args;
 
     va_start(args, format);

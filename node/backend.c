@@ -85,7 +85,7 @@ static enum reachability reachability(void *ctx, const struct id *node)
 
 static void refuse(api_proposed done, void *owner)
 {
-    const struct fault why = { "This node is not a swarm manager." };
+    const struct errmsg why = { "This node is not a swarm manager." };
 
     done(owner, ERR_UNAVAILABLE, &why);
 }
@@ -100,7 +100,7 @@ static void read_barrier(void *ctx, api_proposed done, void *owner)
         manager_read(manager, done, owner);
 }
 
-static void admit(void *ctx, struct admit *a, struct transaction *out, struct fault *err)
+static void admit(void *ctx, struct admit *a, struct transaction *out, struct errmsg *err)
 {
     manager_admit(member_manager(ctx), a, out, err);
 }
@@ -137,7 +137,7 @@ static void unlock(void *ctx, const char *key, api_done done, void *owner)
     member_unlock(ctx, key, done, owner);
 }
 
-static int draft_backup(void *ctx, struct backup_draft *out, struct fault *why)
+static int draft_backup(void *ctx, struct backup_draft *out, struct errmsg *why)
 {
     return member_draft_backup(ctx, out, why);
 }
@@ -220,17 +220,17 @@ void backend_init(struct api_backend *out, struct member *m)
 }
 
 static int open_networks(void *ctx, struct overlay **out_overlay,
-                         struct overlay_services **out_services, struct fault *why)
+                         struct overlay_services **out_services, struct errmsg *why)
 {
     return member_networks(ctx, out_overlay, out_services, why);
 }
 
 static int attachable_network(void *ctx, const char *key, const struct network **out,
-                              struct fault *why)
+                              struct errmsg *why)
 {
     *out = NULL;
     if (member_answers(ctx) == NULL)
-        return fault_set(why, ERR_NOT_FOUND, "network %s not found", key);
+        return errmsg_set(why, ERR_NOT_FOUND, "network %s not found", key);
     return store(ctx) == NULL ? 0 : claims_network(store(ctx), key, out, why);
 }
 

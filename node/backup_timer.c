@@ -25,7 +25,7 @@ struct backup_timer {
     struct backup_draft draft;
     mono_ns age; /* of the newest backup before this one */
     int err;
-    struct fault why;
+    struct errmsg why;
 };
 
 static void on_timer(uv_timer_t *timer);
@@ -47,7 +47,7 @@ static void wait_for(struct backup_timer *t, mono_ns delay)
               0);
 }
 
-static void retry(struct backup_timer *t, const struct fault *why)
+static void retry(struct backup_timer *t, const struct errmsg *why)
 {
     log_error("backup", "scheduled backup to %s failed and will be retried: %s", t->cfg.dir,
               why->text);
@@ -81,7 +81,7 @@ static void on_written(uv_work_t *work, int status)
     }
 }
 
-static void on_refreshed(void *owner, int err, const struct fault *why)
+static void on_refreshed(void *owner, int err, const struct errmsg *why)
 {
     struct backup_timer *t = owner;
 

@@ -12,7 +12,7 @@
 
 struct backup_timer;
 
-typedef void (*backup_refreshed)(void *owner, int err, const struct fault *why);
+typedef void (*backup_refreshed)(void *owner, int err, const struct errmsg *why);
 
 struct backup_timer_config {
     uv_loop_t *loop;
@@ -23,7 +23,7 @@ struct backup_timer_config {
     void *ctx;
     /* Calls `done` once, when the store is up to date. False: not a manager; `done` is not called. */
     bool (*refresh)(void *ctx, backup_refreshed done, void *owner);
-    int (*draft)(void *ctx, struct backup_draft *out, struct fault *why);
+    int (*draft)(void *ctx, struct backup_draft *out, struct errmsg *why);
 };
 
 NODISCARD int backup_timer_open(const struct backup_timer_config *cfg,

@@ -438,7 +438,7 @@ static int open_task_api(struct daemon *d)
                                          .ctx = d,
                                          .cluster = describe_cluster,
                                          .answer = answer_task };
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     int rc = task_api_open(&cfg, &d->task_api, &why);
 
     if (rc < 0)
@@ -467,7 +467,7 @@ static int open_local(struct daemon *d)
     struct local_config cfg = { .loop = &d->loop,
                                 .state_dir = d->options.state_dir,
                                 .runtime = d->runtime };
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     int rc;
 
     backend_init_local(&cfg, d->member);
@@ -489,7 +489,7 @@ static int open_api(struct daemon *d)
                               .commit = d->commit,
                               .local = d->local,
                               .runtime = d->runtime };
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     int rc;
 
     backend_init(&cfg.backend, d->member);

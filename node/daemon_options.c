@@ -235,7 +235,7 @@ static int check_subnet(const char *name, const char *text)
 static int check_generic(const struct str_list *texts)
 {
     struct resources parsed = { 0 };
-    struct fault err = { "out of memory" };
+    struct errmsg err = { "out of memory" };
     int rc = 0;
 
     for (size_t i = 0; i < texts->count && rc == 0; i++) { /* one by one, to know which is bad */
@@ -389,7 +389,7 @@ static int fill(const struct args *a, struct daemon_options *out)
 int daemon_options_parse(int argc, char **argv, const char *config, struct daemon_options *out)
 {
     static struct args a; /* *out borrows from it */
-    struct fault err = { "out of memory" };
+    struct errmsg err = { "out of memory" };
     int rc;
 
     args_deinit(&a);

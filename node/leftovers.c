@@ -33,7 +33,7 @@ struct groups {
 /* False: this host has no control groups that the runtime could have used. */
 static bool find_groups(const struct daemon_options *o, struct groups *out)
 {
-    struct fault ignored;
+    struct errmsg ignored;
 
     out->parent = o->cgroup_parent == NULL ? "/shoal" : o->cgroup_parent;
     return cgroup_detect(&out->host, &ignored) == 0;
@@ -93,7 +93,7 @@ static void await_monitors(const struct groups *g)
 static void remove_groups(const struct daemon_options *o)
 {
     struct conmon_cgroup monitors;
-    struct fault ignored;
+    struct errmsg ignored;
     struct groups g;
 
     if (!find_groups(o, &g) || conmon_cgroup_open(&monitors, g.host.layout, g.parent, &ignored) < 0)
@@ -128,23 +128,23 @@ static int find_mount_below(const char *dir, struct path *out)
 }
 
 /* Nothing is deleted while anything is mounted there: it may be a user's data. */
-static int remove_part(const char *path, struct fault *why)
+static int remove_part(const char *path, struct errmsg *why)
 {
     char dir[PATH_MAX];
     struct path mounted;
     int rc;
 
     if (realpath(path, dir) == NULL)
-        return errno == ENOENT ? 0 : fault_system(why, -errno, "%s", path);
+        return errno == ENOENT ? 0 : errmsg_system(why, -errno, "%s", path);
     while ((rc = find_mount_below(dir, &mounted)) > 0) {
         /* Otherwise, unmounting a copy of the host's mounts would unmount the originals too. */
         if (mount(NULL, mounted.text, NULL, MS_REC | MS_PRIVATE, NULL) < 0 ||
             umount2(mounted.text, MNT_DETACH) < 0)
-            return fault_system(why, -errno, "cannot unmount %s", mounted.text);
+            return errmsg_system(why, -errno, "cannot unmount %s", mounted.text);
     }
     if (rc == 0)
         rc = tree_remove(path);
-    return rc < 0 ? fault_system(why, rc, "cannot remove %s", path) : 0;
+    return rc < 0 ? errmsg_system(why, rc, "cannot remove %s", path) : 0;
 }
 
 static void remove_sockets(const struct daemon_options *o)
@@ -159,7 +159,7 @@ static void remove_sockets(const struct daemon_options *o)
         (void)unlink(o->socket); /* of a daemon that was killed; usually there is none */
 }
 
-int leftovers_remove(const struct daemon_options *options, struct fault *why)
+int leftovers_remove(const struct daemon_options *options, struct errmsg *why)
 {
     static const char *const parts[] = { "runtime", "task-api", "frozen" };
     int rc = 0;

@@ -15,6 +15,6 @@ bool leftovers_have_containers(const struct daemon_options *options);
 void leftovers_kill_containers(const struct daemon_options *options);
 
 /* Files of other programs in the run directory stay, and so do control groups that others use. */
-NODISCARD int leftovers_remove(const struct daemon_options *options, struct fault *why);
+NODISCARD int leftovers_remove(const struct daemon_options *options, struct errmsg *why);
 
 #endif /* NODE_LEFTOVERS_H */

@@ -47,7 +47,7 @@ static bool refresh_store(void *ctx, backup_refreshed done, void *owner)
     return manager != NULL;
 }
 
-static int draft_backup(void *ctx, struct backup_draft *out, struct fault *why)
+static int draft_backup(void *ctx, struct backup_draft *out, struct errmsg *why)
 {
     return member_draft_backup(ctx, out, why);
 }
@@ -110,7 +110,7 @@ void periodic_tasks_on_container(struct periodic_tasks *p, const struct containe
         image_gc_note_use(p->images, info->image_id);
 }
 
-static void on_https_refreshed(UNUSED void *owner, int err, UNUSED const struct fault *why)
+static void on_https_refreshed(UNUSED void *owner, int err, UNUSED const struct errmsg *why)
 {
     if (err == 0) /* otherwise the next tick tries again */
         log_info("https", "updated the routes of the proxy");
@@ -120,7 +120,7 @@ static void on_https_refreshed(UNUSED void *owner, int err, UNUSED const struct 
 static void refresh_https(struct manager *manager)
 {
     struct transaction t = { 0 };
-    struct fault why = { "out of memory" };
+    struct errmsg why = { "out of memory" };
     struct admit a;
 
     if (manager == NULL || !manager_is_leader(manager))

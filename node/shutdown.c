@@ -21,7 +21,7 @@ struct shutdown {
     uv_loop_t loop;
     struct runtime *runtime;
     size_t running; /* as found */
-    struct fault *why;
+    struct errmsg *why;
     int err;
 };
 
@@ -68,7 +68,7 @@ static void on_ready(void *owner, int err, const char *message)
     struct shutdown *s = owner;
 
     if (err < 0) {
-        s->err = fault_set(s->why, err, "cannot list the containers: %s", message);
+        s->err = errmsg_set(s->why, err, "cannot list the containers: %s", message);
         runtime_close(s->runtime, on_closed, s);
         return;
     }
@@ -86,7 +86,7 @@ static void ignore_event(void *owner, enum container_event_kind kind,
     (void)info;
 }
 
-static int stop_rest(const struct daemon_options *options, struct fault *why)
+static int stop_rest(const struct daemon_options *options, struct errmsg *why)
 {
     struct shutdown s = { .why = why };
     struct runtime_config cfg = {
@@ -97,7 +97,7 @@ static int stop_rest(const struct daemon_options *options, struct fault *why)
     if (rc == 0)
         rc = daemon_open_runtime(options, &cfg, &s.runtime);
     if (rc < 0)
-        return fault_system(why, rc, "cannot list the containers");
+        return errmsg_system(why, rc, "cannot list the containers");
     (void)uv_run(&s.loop, UV_RUN_DEFAULT);
     (void)uv_loop_close(&s.loop); /* the process exits anyway */
     return s.err;
@@ -106,7 +106,7 @@ static int stop_rest(const struct daemon_options *options, struct fault *why)
 /* --- The host */
 
 /* Containers stop before the traffic process does: they may need the network to save their work. */
-static int clear_host(const struct daemon_options *options, struct fault *why)
+static int clear_host(const struct daemon_options *options, struct errmsg *why)
 {
     int rc = stop_rest(options, why);
 
@@ -122,7 +122,7 @@ int shutdown_main(const struct daemon_options *options)
 {
     int lock = state_lock_open(options->state_dir);
     int rc = lock < 0 ? lock : stop_daemon(lock);
-    struct fault why = { "" };
+    struct errmsg why = { "" };
 
     if (rc < 0) {
         (void)fprintf(stderr, "shoal: %s/lock: %s: run as root\n", options->state_dir,

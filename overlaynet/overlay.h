@@ -125,7 +125,7 @@ struct overlay_config {
  *   -EPERM (capabilities), -EADDRINUSE, ERR_INVALID (a rule at its field is broken), ERR_CORRUPT
  *   (the epoch file), ERR_CONFLICT (egress4 conflicts with a route of this host), -ENOMEM, .. */
 NODISCARD int overlay_open(const struct overlay_config *cfg, struct overlay **out,
-                           struct fault *why);
+                           struct errmsg *why);
 
 /* Stops the data path, forgets all keys, leaves kernel state. Pending operations end with
  * ERR_CLOSED before `done`. Accepts NULL (then `done` is not called). */
@@ -151,7 +151,7 @@ struct overlay_identity {
  * both. Leaving closes them, forgets all keys and removes peers, and the networks and sandboxes that
  * are not local.  -EADDRINUSE, -ENOMEM; nothing has changed then */
 NODISCARD int overlay_join(struct overlay *o, const struct overlay_identity *identity,
-                           struct fault *why);
+                           struct errmsg *why);
 void overlay_leave(struct overlay *o);
 
 /* The first `cap` destinations that this host has a route to, except by default and by local networks.

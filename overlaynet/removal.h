@@ -11,6 +11,6 @@
  * The directories are those of overlay_config. If no overlay was opened with `run_dir` in this namespace,
  * the kernel is left alone: what is there belongs to another daemon. Blocks. */
 NODISCARD int overlay_remove_from_host(const char *state_dir, const char *run_dir,
-                                       struct fault *why);
+                                       struct errmsg *why);
 
 #endif /* OVERLAYNET_REMOVAL_H */

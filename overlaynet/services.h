@@ -38,7 +38,7 @@ struct overlay_services_config {
 
 /* The caller owns *out: overlay_services_close().  On failure `why` has a sentence. */
 NODISCARD int overlay_services_open(const struct overlay_services_config *cfg,
-                                    struct overlay_services **out, struct fault *why);
+                                    struct overlay_services **out, struct errmsg *why);
 void overlay_services_close(struct overlay_services *s, void (*done)(void *ctx), void *ctx);
 void overlay_services_settle(struct overlay_services *s);
 

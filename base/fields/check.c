@@ -67,7 +67,7 @@ static void make_printable(struct text *t)
     }
 }
 
-int field_fail(struct fault *err, int code, const struct field_path *at, const char *format, ...)
+int field_fail(struct errmsg *err, int code, const struct field_path *at, const char *format, ...)
 {
     struct text t;
     va_list args;
@@ -94,7 +94,7 @@ static bool may_be_absent(const struct field *f)
     return f->shape == FIELD_ONE && presence_of(f) != FIELD_REQUIRED;
 }
 
-static int fail_range(const struct field *f, const struct field_path *at, struct fault *err)
+static int fail_range(const struct field *f, const struct field_path *at, struct errmsg *err)
 {
     int64_t min = f->min;
     uint64_t max = f->max;
@@ -120,7 +120,7 @@ static int fail_range(const struct field *f, const struct field_path *at, struct
 }
 
 static int check_unsigned(const struct field *f, uint64_t v, const struct field_path *at,
-                          struct fault *err)
+                          struct errmsg *err)
 {
     if (unsigned_in_range(f, v) || (v == 0 && may_be_absent(f)))
         return 0;
@@ -128,7 +128,7 @@ static int check_unsigned(const struct field *f, uint64_t v, const struct field_
 }
 
 static int check_signed(const struct field *f, int64_t v, const struct field_path *at,
-                        struct fault *err)
+                        struct errmsg *err)
 {
     if (signed_in_range(f, v) || (v == 0 && may_be_absent(f)))
         return 0;
@@ -136,7 +136,7 @@ static int check_signed(const struct field *f, int64_t v, const struct field_pat
 }
 
 static int check_real(const struct field *f, double v, const struct field_path *at,
-                      struct fault *err)
+                      struct errmsg *err)
 {
     if (!isfinite(v))
         return field_fail(err, ERR_INVALID, at, "must be a finite number");
@@ -147,7 +147,7 @@ static int check_real(const struct field *f, double v, const struct field_path *
     return fail_range(f, at, err);
 }
 
-static int check_enum(const struct field *f, int v, const struct field_path *at, struct fault *err)
+static int check_enum(const struct field *f, int v, const struct field_path *at, struct errmsg *err)
 {
     for (size_t i = 0; i < f->names->count; i++) {
         if (f->names->rows[i].value == v)
@@ -159,7 +159,7 @@ static int check_enum(const struct field *f, int v, const struct field_path *at,
 }
 
 static int check_len(const struct field *f, size_t len, const struct field_path *at,
-                     struct fault *err)
+                     struct errmsg *err)
 {
     if (unsigned_in_range(f, len) || (len == 0 && may_be_absent(f)))
         return 0;
@@ -190,7 +190,7 @@ static bool is_plain(struct slice text)
 }
 
 int text_check(const struct field *f, struct slice text, const struct field_path *at,
-               struct fault *err)
+               struct errmsg *err)
 {
     int rc = check_len(f, text.len, at, err);
 
@@ -203,7 +203,7 @@ int text_check(const struct field *f, struct slice text, const struct field_path
     return 0;
 }
 
-int key_check(const char *key, size_t len, const struct field_path *at, struct fault *err)
+int key_check(const char *key, size_t len, const struct field_path *at, struct errmsg *err)
 {
     if (len > FIELDS_KEY_LEN_MAX)
         return field_fail(err, ERR_INVALID, at, "key is %zu bytes long, at most %d are allowed",
@@ -215,7 +215,8 @@ int key_check(const char *key, size_t len, const struct field_path *at, struct f
     return 0;
 }
 
-int count_check(const struct field *f, size_t count, const struct field_path *at, struct fault *err)
+int count_check(const struct field *f, size_t count, const struct field_path *at,
+                struct errmsg *err)
 {
     if (count <= f->count_max)
         return 0;
@@ -224,7 +225,7 @@ int count_check(const struct field *f, size_t count, const struct field_path *at
 }
 
 static int check_id(const struct field *f, const struct id *id, const struct field_path *at,
-                    struct fault *err)
+                    struct errmsg *err)
 {
     struct id same;
 
@@ -239,7 +240,7 @@ static int check_id(const struct field *f, const struct id *id, const struct fie
 }
 
 int value_check(const struct field *f, const void *value, const struct field_path *at,
-                struct fault *err)
+                struct errmsg *err)
 {
     switch ((enum field_kind)f->kind) {
     case FIELD_U32:
@@ -272,7 +273,7 @@ int value_check(const struct field *f, const void *value, const struct field_pat
 /* --- Objects */
 
 static int check_one_of(const struct fields *type, const void *obj, const struct field_path *at,
-                        struct fault *err)
+                        struct errmsg *err)
 {
     struct text names;
     char buf[160] = "";
@@ -299,7 +300,7 @@ static int check_one_of(const struct fields *type, const void *obj, const struct
 }
 
 int struct_check(const struct fields *type, const void *obj, const struct field_path *at,
-                 struct fault *err)
+                 struct errmsg *err)
 {
     for (uint32_t i = 0; i < type->count; i++) {
         const struct field *f = &type->rows[i];
@@ -314,10 +315,10 @@ int struct_check(const struct fields *type, const void *obj, const struct field_
 }
 
 static int check_object(const struct fields *type, const void *obj, const struct field_path *at,
-                        unsigned depth, struct fault *err);
+                        unsigned depth, struct errmsg *err);
 
 static int check_value(const struct field *f, const void *value, const struct field_path *at,
-                       unsigned depth, struct fault *err)
+                       unsigned depth, struct errmsg *err)
 {
     if (f->kind == FIELD_STRUCT)
         return check_object(f->type, value, at, depth + 1, err);
@@ -325,7 +326,7 @@ static int check_value(const struct field *f, const void *value, const struct fi
 }
 
 static int check_items(const struct field *f, const struct any_list *list, struct field_path *at,
-                       unsigned depth, struct fault *err)
+                       unsigned depth, struct errmsg *err)
 {
     const char *before = NULL;
     int rc = count_check(f, list->count, at, err);
@@ -353,7 +354,7 @@ static int check_items(const struct field *f, const struct any_list *list, struc
 }
 
 static int check_field(const struct field *f, const void *obj, struct field_path *at,
-                       unsigned depth, struct fault *err)
+                       unsigned depth, struct errmsg *err)
 {
     const void *member = member_const(f, obj);
 
@@ -374,7 +375,7 @@ static int check_field(const struct field *f, const void *obj, struct field_path
 }
 
 static int check_object(const struct fields *type, const void *obj, const struct field_path *at,
-                        unsigned depth, struct fault *err)
+                        unsigned depth, struct errmsg *err)
 {
     int rc;
 
@@ -389,7 +390,7 @@ static int check_object(const struct fields *type, const void *obj, const struct
     return rc;
 }
 
-int fields_validate(const struct fields *type, const void *obj, struct fault *err)
+int fields_validate(const struct fields *type, const void *obj, struct errmsg *err)
 {
     return check_object(type, obj, NULL, 1, err);
 }

@@ -15,7 +15,7 @@
 struct decoder {
     struct wire_reader in;
     uint64_t budget; /* bytes that may still be allocated */
-    struct fault *err;
+    struct errmsg *err;
 };
 
 static const char *const kind_texts[] = {
@@ -398,7 +398,7 @@ static int decode_struct(struct decoder *d, const struct fields *type, void *obj
     return type->rule == FIELDS_ALL ? 0 : malformed(struct_check(type, obj, at, d->err));
 }
 
-int fields_decode(const struct fields *type, struct slice bytes, void *obj, struct fault *err)
+int fields_decode(const struct fields *type, struct slice bytes, void *obj, struct errmsg *err)
 {
     struct decoder d = { .in = wire_reader_of(bytes),
                          .budget = fields_alloc_budget(bytes.len),

@@ -11,7 +11,7 @@
 
 struct encoder {
     struct wire_writer w;
-    struct fault *err;
+    struct errmsg *err;
     uint64_t alloc; /* what decoding the result will allocate */
     bool check;     /* off for hashing: invalid objects have hashes too */
 };
@@ -247,7 +247,7 @@ static int flush_to_buf(struct wire_writer *w, const void *bytes, size_t len)
     return rc;
 }
 
-int fields_encode(const struct fields *type, const void *obj, struct buf *out, struct fault *err)
+int fields_encode(const struct fields *type, const void *obj, struct buf *out, struct errmsg *err)
 {
     struct buf_encoder b = { .e = { .w.flush = flush_to_buf, .err = err, .check = true },
                              .out = out };

@@ -194,7 +194,7 @@ NODISCARD int enum_parse(const struct enum_names *names, const char *text, int *
  *   ERR_TOO_LARGE  over the buffer's limit, too deep, or too large to be decoded again
  *   -ENOMEM */
 NODISCARD int fields_encode(const struct fields *type, const void *obj, struct buf *out,
-                            struct fault *err);
+                            struct errmsg *err);
 
 /* Reads one object that fills all of `bytes`. Unknown tags are skipped. The result owns all that it
  * points to: fields_deinit(). *obj is overwritten, so it must own nothing.
@@ -203,7 +203,7 @@ NODISCARD int fields_encode(const struct fields *type, const void *obj, struct b
  *   ERR_TOO_LARGE  nested too deep, or would need more memory than FIELDS_ALLOC_FACTOR allows
  *   -ENOMEM */
 NODISCARD int fields_decode(const struct fields *type, struct slice bytes, void *obj,
-                            struct fault *err);
+                            struct errmsg *err);
 
 /* --- JSON: Docker's dialect. Times are RFC 3339, durations integers of nanoseconds, BYTES
  * base64, FIXED lower-case hex; a U64 above INT64_MAX is a text of digits. */
@@ -223,7 +223,7 @@ NODISCARD int fields_to_json(const struct fields *type, const void *obj, unsigne
  * leaves it as it is. *obj is overwritten, so it must own nothing.
  *   ERR_INVALID (breaks the table), ERR_TOO_LARGE (too deep), -ENOMEM */
 NODISCARD int fields_from_json(const struct fields *type, struct json_t *json, unsigned flags,
-                               void *obj, struct fault *err);
+                               void *obj, struct errmsg *err);
 
 /* Appends compact JSON text. Fails as fields_to_json, and ERR_TOO_LARGE over the buffer's limit. */
 NODISCARD int fields_to_json_text(const struct fields *type, const void *obj, unsigned flags,
@@ -231,7 +231,7 @@ NODISCARD int fields_to_json_text(const struct fields *type, const void *obj, un
 
 /* Fails as fields_from_json, and ERR_MALFORMED: the text is not JSON, or has a name twice. */
 NODISCARD int fields_from_json_text(const struct fields *type, struct slice text, unsigned flags,
-                                    void *obj, struct fault *err);
+                                    void *obj, struct errmsg *err);
 
 struct fields_hiding {
     unsigned marks;                     /* FIELD_IS_SENSITIVE and the like */
@@ -247,7 +247,7 @@ void fields_hide(const struct fields *type, const struct fields_hiding *hiding,
 /* --- Objects */
 
 /* Checks all limits, presence and one-of rules: ERR_INVALID, ERR_TOO_LARGE (too deep). */
-NODISCARD int fields_validate(const struct fields *type, const void *obj, struct fault *err);
+NODISCARD int fields_validate(const struct fields *type, const void *obj, struct errmsg *err);
 
 /* Deep copy; *dst is overwritten. -ENOMEM */
 NODISCARD int fields_copy(const struct fields *type, const void *src, void *dst);

@@ -17,7 +17,7 @@
 
 struct reader {
     unsigned flags;
-    struct fault *err;
+    struct errmsg *err;
 };
 
 static int object_from_json(const struct reader *r, const struct fields *type, json_t *json,
@@ -440,7 +440,7 @@ static int object_from_json(const struct reader *r, const struct fields *type, j
 }
 
 int fields_from_json(const struct fields *type, struct json_t *json, unsigned flags, void *obj,
-                     struct fault *err)
+                     struct errmsg *err)
 {
     struct reader r = { .flags = flags, .err = err };
     int rc;
@@ -453,7 +453,7 @@ int fields_from_json(const struct fields *type, struct json_t *json, unsigned fl
 }
 
 int fields_from_json_text(const struct fields *type, struct slice text, unsigned flags, void *obj,
-                          struct fault *err)
+                          struct errmsg *err)
 {
     json_error_t why;
     json_t *json = json_loadb((const char *)text.ptr, text.len, JSON_REJECT_DUPLICATES, &why);

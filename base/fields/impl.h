@@ -169,22 +169,22 @@ struct field_path {
 #define NO_INDEX SIZE_MAX
 
 /* Writes "path: reason" and returns `code`. `err` may be NULL, as may `at`: the whole object. */
-int field_fail(struct fault *err, int code, const struct field_path *at, const char *format, ...)
+int field_fail(struct errmsg *err, int code, const struct field_path *at, const char *format, ...)
     PRINTF_LIKE(4, 5);
 
 /* Checks a value against the limits of its row, and that a text is UTF-8 without NUL bytes.
  * Does not check the fields of STRUCT values. ERR_INVALID */
 NODISCARD int value_check(const struct field *f, const void *value, const struct field_path *at,
-                          struct fault *err);
+                          struct errmsg *err);
 NODISCARD int text_check(const struct field *f, struct slice text, const struct field_path *at,
-                         struct fault *err);
+                         struct errmsg *err);
 NODISCARD int key_check(const char *key, size_t len, const struct field_path *at,
-                        struct fault *err);
+                        struct errmsg *err);
 NODISCARD int count_check(const struct field *f, size_t count, const struct field_path *at,
-                          struct fault *err);
+                          struct errmsg *err);
 
 /* Checks presence and the type's one-of rule for the object itself, not for objects inside it. */
 NODISCARD int struct_check(const struct fields *type, const void *obj, const struct field_path *at,
-                           struct fault *err);
+                           struct errmsg *err);
 
 #endif /* BASE_FIELDS_IMPL_H */

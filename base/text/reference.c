@@ -120,7 +120,7 @@ static int parse(char *text, struct reference *r)
     return 0;
 }
 
-int reference_parse(const char *text, struct reference *out, struct fault *f)
+int reference_parse(const char *text, struct reference *out, struct errmsg *f)
 {
     struct reference r = { 0 };
     char copy[REFERENCE_TEXT_MAX];
@@ -133,10 +133,10 @@ int reference_parse(const char *text, struct reference *out, struct fault *f)
             return 0;
         }
     }
-    return fault_set(f, ERR_INVALID,
-                     "image reference \"%.200s\": must be [registry/]name[:tag][@sha256:digest], "
-                     "the name in lower case",
-                     text);
+    return errmsg_set(f, ERR_INVALID,
+                      "image reference \"%.200s\": must be [registry/]name[:tag][@sha256:digest], "
+                      "the name in lower case",
+                      text);
 }
 
 void reference_format_repository(const struct reference *r, char out[REFERENCE_TEXT_MAX])

@@ -20,7 +20,7 @@ struct reference {
 };
 
 /* Fills in "docker.io", "library/" and ":latest" as Docker does.  ERR_INVALID */
-NODISCARD int reference_parse(const char *text, struct reference *out, struct fault *f);
+NODISCARD int reference_parse(const char *text, struct reference *out, struct errmsg *f);
 
 /* The full name; with a digest the tag is left out, because the digest decides. */
 void reference_format(const struct reference *r, char out[REFERENCE_TEXT_MAX]);

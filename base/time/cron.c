@@ -82,7 +82,7 @@ static bool take_item(const char **at, enum cron_field field, struct cron *c)
     return true;
 }
 
-static int take_field(const char **at, enum cron_field field, struct cron *c, struct fault *why)
+static int take_field(const char **at, enum cron_field field, struct cron *c, struct errmsg *why)
 {
     bool is_good;
 
@@ -92,9 +92,9 @@ static int take_field(const char **at, enum cron_field field, struct cron *c, st
         is_good = take_item(at, field, c);
     while (is_good && skip(at, ','));
     if (!is_good || strcspn(*at, SPACE) != 0)
-        return fault_set(why, ERR_INVALID,
-                         "the %s must be %lu to %lu, *, or a form such as 1,3 or 1-5 or */2",
-                         ranges[field].what, ranges[field].low, ranges[field].high);
+        return errmsg_set(why, ERR_INVALID,
+                          "the %s must be %lu to %lu, *, or a form such as 1,3 or 1-5 or */2",
+                          ranges[field].what, ranges[field].low, ranges[field].high);
     *at += strspn(*at, SPACE);
     return 0;
 }
@@ -135,27 +135,28 @@ static const char *expand(const char *text, struct cron *c)
     return text;
 }
 
-static int parse_interval(const char *at, struct cron *c, struct fault *why)
+static int parse_interval(const char *at, struct cron *c, struct errmsg *why)
 {
     int64_t ns;
 
     if (count_words(at) != 2 || duration_parse_days(first_word(next_word(at)), &c->every_ns) < 0 ||
         c->every_ns < SECOND || c->every_ns > YEAR_S * SECOND)
-        return fault_set(why, ERR_INVALID, "the interval must be 1s to a year, such as @every 90m");
+        return errmsg_set(why, ERR_INVALID,
+                          "the interval must be 1s to a year, such as @every 90m");
     c->is_extended |=
         at[strlen(EVERY)] != ' ' || duration_parse(slice_of_str(at + strlen(EVERY) + 1), &ns) < 0;
     return 0;
 }
 
-static int parse_fields(const char *at, struct cron *c, struct fault *why)
+static int parse_fields(const char *at, struct cron *c, struct errmsg *why)
 {
     size_t count = count_words(at);
     int rc = 0;
 
     if (*at == '@' || (count != CRON_FIELDS && count != CRON_FIELDS - 1))
-        return fault_set(why, ERR_INVALID,
-                         "must be minute, hour, day, month and weekday, such as \"0 3 * * *\", or "
-                         "@hourly, @daily, @weekly, @monthly, @yearly or @every TIME");
+        return errmsg_set(why, ERR_INVALID,
+                          "must be minute, hour, day, month and weekday, such as \"0 3 * * *\", or "
+                          "@hourly, @daily, @weekly, @monthly, @yearly or @every TIME");
     c->either_day = true;
     c->is_extended |= count == CRON_FIELDS;
     if (count == CRON_FIELDS)
@@ -175,7 +176,7 @@ struct slice cron_zone(const char *text)
     return first_word(text + strcspn(text, "=") + 1);
 }
 
-int cron_parse(const char *text, struct cron *out, struct fault *why)
+int cron_parse(const char *text, struct cron *out, struct errmsg *why)
 {
     const char *at = text + strspn(text, SPACE);
     struct cron c = { .is_extended = strpbrk(text, "\r\n") != NULL };

@@ -32,7 +32,7 @@ struct cron {
 /* The ZONE of a schedule that begins with CRON_TZ=ZONE or TZ=ZONE, for the caller to load; else empty. */
 struct slice cron_zone(const char *text);
 
-NODISCARD int cron_parse(const char *text, struct cron *out, struct fault *why); /* ERR_INVALID */
+NODISCARD int cron_parse(const char *text, struct cron *out, struct errmsg *why); /* ERR_INVALID */
 
 /* The first time later than `after`; 0: none, as for 30 February. */
 wall_ns cron_next(const struct cron *c, const struct time_zone *z, wall_ns after);

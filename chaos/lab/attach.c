@@ -19,29 +19,32 @@ static bool is_local(enum fault_kind kind)
     return kind == FAULT_PAUSE || kind == FAULT_CPU || kind == FAULT_CUT;
 }
 
-static int check_scenario(const struct scenario *s, struct fault *why)
+static int check_scenario(const struct scenario *s, struct errmsg *why)
 {
     if (scenario_needs_lab(s) != NULL)
-        return fault_set(why, ERR_UNSUPPORTED, "%s: only a lab can do this", scenario_needs_lab(s));
+        return errmsg_set(why, ERR_UNSUPPORTED, "%s: only a lab can do this",
+                          scenario_needs_lab(s));
     if (s->service_count > 0)
-        return fault_set(why, ERR_UNSUPPORTED,
-                         "service %s: only a lab makes services; name those that run in probes",
-                         s->services[0].name);
+        return errmsg_set(why, ERR_UNSUPPORTED,
+                          "service %s: only a lab makes services; name those that run in probes",
+                          s->services[0].name);
     for (size_t i = 0; i < s->probe_count; i++) {
         if (s->probes[i].kind == PROBE_DNS)
-            return fault_set(why, ERR_UNSUPPORTED, "probe dns: only a lab can ask from containers");
+            return errmsg_set(why, ERR_UNSUPPORTED,
+                              "probe dns: only a lab can ask from containers");
         if (s->probes[i].kind < PROBE_WRITES && s->probes[i].port == 0)
-            return fault_set(why, ERR_INVALID, "probe %s: the published port is missing: port=8080",
-                             s->probes[i].target);
+            return errmsg_set(why, ERR_INVALID,
+                              "probe %s: the published port is missing: port=8080",
+                              s->probes[i].target);
     }
     for (size_t i = 0; i < s->fault_count; i++) {
         const struct scenario_fault *f = &s->faults[i];
 
         if (!is_local(f->kind) && (fault_flags(f->kind) & FAULT_REMOTE) == 0)
-            return fault_set(why, ERR_UNSUPPORTED, "%s: only a lab can do this", f->text);
+            return errmsg_set(why, ERR_UNSUPPORTED, "%s: only a lab can do this", f->text);
         if (f->kind == FAULT_SCALE && f->length == 0)
-            return fault_set(why, ERR_INVALID, "%s: the length is missing, such as: for 30s",
-                             f->text);
+            return errmsg_set(why, ERR_INVALID, "%s: the length is missing, such as: for 30s",
+                              f->text);
     }
     return 0;
 }
@@ -74,7 +77,7 @@ static void take_node(struct lab *lab, const json_t *n, size_t i)
                  node->manages ? "manager" : "worker", i == 0 ? ", this node" : "");
 }
 
-static int list_nodes(struct lab *lab, struct fault *why)
+static int list_nodes(struct lab *lab, struct errmsg *why)
 {
     struct api_request r = { .socket = lab->options->attach, .method = "GET", .url = "/info" };
     json_t *info = NULL, *nodes = NULL;
@@ -84,12 +87,12 @@ static int list_nodes(struct lab *lab, struct fault *why)
 
     r.timeout_ms = CALL_MS;
     if (api_call(&r, &info, text, sizeof(text)) != 200)
-        rc = fault_set(why, ERR_UNAVAILABLE, "cannot connect to %s: %s", r.socket, text);
+        rc = errmsg_set(why, ERR_UNAVAILABLE, "cannot connect to %s: %s", r.socket, text);
     r.url = "/nodes";
     if (rc == 0 && api_call(&r, &nodes, text, sizeof(text)) != 200)
-        rc = fault_set(why, ERR_UNSUPPORTED, "run this on a manager: %s", text);
+        rc = errmsg_set(why, ERR_UNSUPPORTED, "run this on a manager: %s", text);
     if (rc == 0 && json_array_size(nodes) > CLUSTER_NODES_MAX)
-        rc = fault_set(why, ERR_TOO_LARGE, "at most %d nodes", CLUSTER_NODES_MAX);
+        rc = errmsg_set(why, ERR_TOO_LARGE, "at most %d nodes", CLUSTER_NODES_MAX);
     for (size_t i = 0; rc == 0 && i < json_array_size(nodes); i++) {
         const json_t *n = json_array_get(nodes, i);
         bool own = strcmp(api_text(n, "ID"), api_text(info, "Swarm.NodeID")) == 0;
@@ -103,7 +106,7 @@ static int list_nodes(struct lab *lab, struct fault *why)
     return rc;
 }
 
-int attach(struct lab *lab, struct fault *why)
+int attach(struct lab *lab, struct errmsg *why)
 {
     int rc = check_scenario(lab->scenario, why);
 

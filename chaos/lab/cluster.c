@@ -21,7 +21,7 @@
 enum { START_S = 20, CALL_MS = 20000, SERVICE_PORT = 80 };
 
 static int call(const struct lab *lab, size_t node, const char *method, const char *url,
-                const json_t *body, json_t **out, struct fault *why)
+                const json_t *body, json_t **out, struct errmsg *why)
 {
     struct api_request r = {
         .socket = lab->nodes[node].socket, .method = method, .url = url, .body = body
@@ -33,7 +33,7 @@ static int call(const struct lab *lab, size_t node, const char *method, const ch
     status = api_call(&r, out, text, sizeof(text));
     if (status >= 0 && status < 400)
         return 0;
-    return fault_set(why, ERR_UNAVAILABLE, "h%zu: %s %.100s: %s", node + 1, method, url, text);
+    return errmsg_set(why, ERR_UNAVAILABLE, "h%zu: %s %.100s: %s", node + 1, method, url, text);
 }
 
 json_t *cluster_get_within(struct lab *lab, const char *path, unsigned timeout_ms)
@@ -70,14 +70,14 @@ json_t *cluster_get(struct lab *lab, const char *path)
     return cluster_get_within(lab, path, cluster_read_ms(lab));
 }
 
-int cluster_post(struct lab *lab, const char *url, const json_t *body, struct fault *why)
+int cluster_post(struct lab *lab, const char *url, const json_t *body, struct errmsg *why)
 {
     return call(lab, 0, "POST", url, body, NULL, why);
 }
 
 /* --- Nodes */
 
-static int wait_for_daemon(struct lab *lab, size_t node, struct fault *why)
+static int wait_for_daemon(struct lab *lab, size_t node, struct errmsg *why)
 {
     struct api_request r = { .socket = lab->nodes[node].socket, .method = "GET", .url = "/_ping" };
     mono_ns until = mono_after(clock_mono(), START_S * NS_PER_S);
@@ -85,9 +85,9 @@ static int wait_for_daemon(struct lab *lab, size_t node, struct fault *why)
     r.timeout_ms = 1000;
     while (!keeper_machine(lab->keeper, node)->ready || api_call(&r, NULL, NULL, 0) != 200) {
         if (clock_mono() > until || lab_is_interrupted())
-            return fault_set(why, ERR_UNAVAILABLE,
-                             "h%zu: its daemon does not answer; see %s/%zu/log", node + 1,
-                             lab->dir.path, node + 1);
+            return errmsg_set(why, ERR_UNAVAILABLE,
+                              "h%zu: its daemon does not answer; see %s/%zu/log", node + 1,
+                              lab->dir.path, node + 1);
         lab_sleep(lab, 5 * NS_PER_MS);
     }
     return 0;
@@ -97,7 +97,7 @@ struct joining {
     struct lab *lab;
     size_t node;
     const char *token;
-    struct fault why;
+    struct errmsg why;
     int rc;
 };
 
@@ -122,7 +122,7 @@ static void *join(void *ctx)
 }
 
 /* All others at the same time. */
-static int join_all(struct lab *lab, const json_t *swarm, struct fault *why)
+static int join_all(struct lab *lab, const json_t *swarm, struct errmsg *why)
 {
     struct joining joins[CLUSTER_NODES_MAX];
     pthread_t threads[CLUSTER_NODES_MAX];
@@ -147,7 +147,7 @@ static int join_all(struct lab *lab, const json_t *swarm, struct fault *why)
     return rc;
 }
 
-int cluster_make(struct lab *lab, struct fault *why)
+int cluster_make(struct lab *lab, struct errmsg *why)
 {
     json_t *body, *id = NULL, *swarm = NULL;
     int rc = wait_for_daemon(lab, 0, why);
@@ -170,7 +170,7 @@ int cluster_make(struct lab *lab, struct fault *why)
 
 /* --- Services */
 
-static int load_image(struct lab *lab, struct fault *why)
+static int load_image(struct lab *lab, struct errmsg *why)
 {
     struct api_request r = { .socket = lab->nodes[0].socket, .method = "POST" };
     struct buf tar;
@@ -185,7 +185,7 @@ static int load_image(struct lab *lab, struct fault *why)
         r.len = tar.len;
         r.timeout_ms = CALL_MS;
         if (api_call(&r, NULL, text, sizeof(text)) != 200)
-            rc = fault_set(why, ERR_UNAVAILABLE, "h1: cannot import an image: %s", text);
+            rc = errmsg_set(why, ERR_UNAVAILABLE, "h1: cannot import an image: %s", text);
     }
     buf_deinit(&tar);
     return rc;
@@ -204,7 +204,7 @@ static const char *const health_check[] = {
 /* Answers what it has accepted before it stops: a lost request is then the cluster's fault. */
 static const char web_server[] = "trap 'sleep 0.5; exit 0' TERM; httpd -f -p 80 -h /www & wait";
 
-static int create_service(struct lab *lab, const struct scenario_service *s, struct fault *why)
+static int create_service(struct lab *lab, const struct scenario_service *s, struct errmsg *why)
 {
     bool is_web = s->image[0] == '\0' && s->command[0] == '\0';
     const char *command = is_web ? web_server : s->command;
@@ -235,7 +235,7 @@ static int create_service(struct lab *lab, const struct scenario_service *s, str
 
 /* --- What a user brings */
 
-static int load_archive(struct lab *lab, const char *path, struct fault *why)
+static int load_archive(struct lab *lab, const char *path, struct errmsg *why)
 {
     struct api_request r = { .socket = lab->nodes[0].socket,
                              .method = "POST",
@@ -246,11 +246,11 @@ static int load_archive(struct lab *lab, const char *path, struct fault *why)
     void *bytes;
 
     if (fd < 0 || fstat(fd, &st) < 0 || st.st_size == 0)
-        return fault_system(why, err_errno(), "cannot read %s", path);
+        return errmsg_system(why, err_errno(), "cannot read %s", path);
     bytes = mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
     (void)close(fd); /* stays mapped */
     if (bytes == MAP_FAILED)
-        return fault_system(why, err_errno(), "cannot read %s", path);
+        return errmsg_system(why, err_errno(), "cannot read %s", path);
     r.url = "/images/load?quiet=1";
     r.bytes = bytes;
     r.len = (size_t)st.st_size;
@@ -261,19 +261,19 @@ static int load_archive(struct lab *lab, const char *path, struct fault *why)
     (void)munmap(bytes, (size_t)st.st_size);
     return text[0] == '\0'
                ? 0
-               : fault_set(why, ERR_INVALID, "cannot load %s: %s%s", path, text,
-                           strstr(text, "No space") == NULL
-                               ? ""
-                               : "; give the nodes more room, such as: cluster disk=8g");
+               : errmsg_set(why, ERR_INVALID, "cannot load %s: %s%s", path, text,
+                            strstr(text, "No space") == NULL
+                                ? ""
+                                : "; give the nodes more room, such as: cluster disk=8g");
 }
 
-static int deploy(struct lab *lab, struct fault *why)
+static int deploy(struct lab *lab, struct errmsg *why)
 {
     char *file = realpath(lab->options->stack, NULL); /* commands run in the scenario's folder */
     struct arguments a = { 0 };
 
     if (file == NULL)
-        return fault_system(why, err_errno(), "cannot read %s", lab->options->stack);
+        return errmsg_system(why, err_errno(), "cannot read %s", lab->options->stack);
     arguments_add(&a, "stack");
     arguments_add(&a, "deploy");
     arguments_add(&a, "--detach");
@@ -283,7 +283,7 @@ static int deploy(struct lab *lab, struct fault *why)
     return lab_command_run(lab, "--stack", &a, why);
 }
 
-int services_make(struct lab *lab, struct fault *why)
+int services_make(struct lab *lab, struct errmsg *why)
 {
     const struct scenario *s = lab->scenario;
     json_t *network = json_pack("{s:s, s:s}", "Name", NETWORK, "Driver", "overlay");

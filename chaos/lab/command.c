@@ -42,7 +42,7 @@ static void be_command(const struct lab *lab, char *const *argv, int output)
 }
 
 int lab_command_start(struct lab *lab, const struct arguments *a, struct lab_command *out,
-                      struct fault *why)
+                      struct errmsg *why)
 {
     mono_ns limit = MAX(lab->scenario->recovery, LIMIT_MIN_S * NS_PER_S);
     struct lab_command c = { .until = mono_after(clock_mono(), limit) };
@@ -54,11 +54,11 @@ int lab_command_start(struct lab *lab, const struct arguments *a, struct lab_com
     arguments_add(&all, "%s", choose_socket(lab));
     names_translate(lab, a, &all);
     if (all.overflowed)
-        return fault_set(why, ERR_TOO_LARGE, "the command is too long");
+        return errmsg_set(why, ERR_TOO_LARGE, "the command is too long");
     arguments_vector(&all, argv);
     c.output = memfd_create("output", MFD_CLOEXEC);
     if (c.output < 0)
-        return fault_system(why, err_errno(), "cannot make a file for the command's output");
+        return errmsg_system(why, err_errno(), "cannot make a file for the command's output");
     c.pid = fork();
     if (c.pid == 0)
         be_command(lab, argv, c.output);
@@ -66,7 +66,7 @@ int lab_command_start(struct lab *lab, const struct arguments *a, struct lab_com
         int rc = err_errno();
 
         (void)close(c.output); /* in memory */
-        return fault_system(why, rc, "cannot start the command");
+        return errmsg_system(why, rc, "cannot start the command");
     }
     *out = c;
     return 0;
@@ -86,15 +86,15 @@ static const char *last_line(const struct lab_command *c, char tail[TAIL_MAX + 1
     return newline == NULL ? tail : newline + 1;
 }
 
-int lab_command_poll(struct lab_command *c, struct fault *why)
+int lab_command_poll(struct lab_command *c, struct errmsg *why)
 {
     char tail[TAIL_MAX + 1];
     int status = 0;
 
     if (waitpid(c->pid, &status, WNOHANG) == 0)
-        return clock_mono() < c->until ? -EAGAIN : fault_set(why, ERR_TIMEOUT, "timed out");
+        return clock_mono() < c->until ? -EAGAIN : errmsg_set(why, ERR_TIMEOUT, "timed out");
     c->exited = true;
-    return status == 0 ? 0 : fault_set(why, ERR_INVALID, "failed: %s", last_line(c, tail));
+    return status == 0 ? 0 : errmsg_set(why, ERR_INVALID, "failed: %s", last_line(c, tail));
 }
 
 void lab_command_deinit(struct lab_command *c)
@@ -108,7 +108,7 @@ void lab_command_deinit(struct lab_command *c)
 }
 
 static int run_to_exit(struct lab *lab, const struct arguments *a, struct lab_command *c,
-                       struct fault *why)
+                       struct errmsg *why)
 {
     int rc = lab_command_start(lab, a, c, why);
 
@@ -116,21 +116,21 @@ static int run_to_exit(struct lab *lab, const struct arguments *a, struct lab_co
         return rc;
     while ((rc = lab_command_poll(c, why)) == -EAGAIN) {
         if (lab_is_interrupted())
-            return fault_set(why, -EINTR, "interrupted");
+            return errmsg_set(why, -EINTR, "interrupted");
         lab_sleep(lab, LOOK_MS * NS_PER_MS);
     }
     return rc;
 }
 
 int lab_command_run(struct lab *lab, const char *title, const struct arguments *a,
-                    struct fault *why)
+                    struct errmsg *why)
 {
     struct lab_command c = { 0 };
-    struct fault cause = { "" };
+    struct errmsg cause = { "" };
     int rc = run_to_exit(lab, a, &c, &cause);
 
     lab_command_deinit(&c);
-    return rc == 0 ? 0 : fault_set(why, rc, "%s: %s", title, cause.text);
+    return rc == 0 ? 0 : errmsg_set(why, rc, "%s: %s", title, cause.text);
 }
 
 static bool has_printed(const struct lab_command *c, const char *text)
@@ -145,7 +145,7 @@ static bool has_printed(const struct lab_command *c, const char *text)
 static bool is_met(struct lab *lab, const struct scenario_command *e, char *why, size_t len)
 {
     struct lab_command c = { 0 };
-    struct fault cause = { "" };
+    struct errmsg cause = { "" };
     char tail[TAIL_MAX + 1];
     bool met;
 

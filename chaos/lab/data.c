@@ -61,7 +61,7 @@ static json_t *client_spec(const struct scenario_data *d, const json_t *task)
                      "TaskTemplate", "ContainerSpec", container, "Networks", networks);
 }
 
-int data_clients_make(struct lab *lab, struct fault *why)
+int data_clients_make(struct lab *lab, struct errmsg *why)
 {
     int rc = 0;
 
@@ -71,7 +71,7 @@ int data_clients_make(struct lab *lab, struct fault *why)
                *spec = client_spec(d, api_at(service, "Spec.TaskTemplate"));
 
         if (service == NULL)
-            rc = fault_set(why, ERR_INVALID, "data: there is no service '%s'", d->service);
+            rc = errmsg_set(why, ERR_INVALID, "data: there is no service '%s'", d->service);
         else if (needs_containers(d) && cluster_post(lab, "/services/create", spec, why) < 0)
             rc = ERR_INVALID; /* such as the name of an image: no network is to blame */
         json_decref(service);
@@ -386,7 +386,7 @@ static enum data_verb try_register(struct lab *lab, size_t probe, size_t node, s
     return op.outcome == ANSWER_OK && op.matched ? DATA_VERBS : DATA_SWAP;
 }
 
-static int try_out(struct lab *lab, size_t probe, struct buf *output, struct fault *why)
+static int try_out(struct lab *lab, size_t probe, struct buf *output, struct errmsg *why)
 {
     const struct scenario_probe *p = &lab->scenario->probes[probe];
     mono_ns until = mono_after(clock_mono(), lab->scenario->recovery);
@@ -405,9 +405,9 @@ static int try_out(struct lab *lab, size_t probe, struct buf *output, struct fau
         if (failed == DATA_VERBS)
             return 0;
         if (clock_mono() > until)
-            return fault_set(why, ERR_INVALID, "'data %s %s' does not work, before any fault: %s",
-                             data_of(lab, probe)->service, data_verb_word(failed),
-                             said(output, text));
+            return errmsg_set(why, ERR_INVALID, "'data %s %s' does not work, before any fault: %s",
+                              data_of(lab, probe)->service, data_verb_word(failed),
+                              said(output, text));
         lab_sleep(lab, RETRY_MS * NS_PER_MS);
     }
     return -EINTR;
@@ -416,7 +416,7 @@ static int try_out(struct lab *lab, size_t probe, struct buf *output, struct fau
 /* HTTP requests move a thread into another network, which the main thread must not. */
 struct background_job {
     struct lab *lab;
-    struct fault *why;
+    struct errmsg *why;
     int rc;
 };
 
@@ -439,12 +439,12 @@ static int run_job(struct background_job *e, void *(*run)(void *ctx))
     int rc = -pthread_create(&thread, NULL, run, e);
 
     if (rc < 0)
-        return fault_system(e->why, rc, "cannot start a client");
+        return errmsg_system(e->why, rc, "cannot start a client");
     (void)pthread_join(thread, NULL); /* cannot fail for a thread of ours */
     return e->rc;
 }
 
-int data_start(struct lab *lab, struct fault *why)
+int data_start(struct lab *lab, struct errmsg *why)
 {
     int rc = lab->scenario->data_count == 0
                  ? 0
@@ -504,7 +504,7 @@ static void *verify_all(void *ctx)
     return NULL;
 }
 
-int data_verify(struct lab *lab, struct fault *why)
+int data_verify(struct lab *lab, struct errmsg *why)
 {
     return run_job(&(struct background_job){ lab, why, 0 }, verify_all);
 }

@@ -60,7 +60,7 @@ static int make_device(struct lab_disk *d, uint64_t bytes)
 }
 
 /* Writes as little as it can: every block that is written takes memory. */
-static int format(const struct lab_disk *d, struct fault *why)
+static int format(const struct lab_disk *d, struct errmsg *why)
 {
     const char *argv[] = { "mke2fs",  "-q",
                            "-text4",  "-b4096",
@@ -73,10 +73,10 @@ static int format(const struct lab_disk *d, struct fault *why)
     buf_init(&output, 160);
     rc = process_run(argv, NULL, -1, FORMAT_MS, &output, &status);
     if (rc < 0)
-        rc = fault_system(why, rc, "cannot run mke2fs (package e2fsprogs) for a node's disk");
+        rc = errmsg_system(why, rc, "cannot run mke2fs (package e2fsprogs) for a node's disk");
     else if (status != 0)
-        rc = fault_set(why, -EIO, "mke2fs cannot format a node's disk: %.*s", (int)output.len,
-                       output.len == 0 ? "" : (const char *)output.ptr);
+        rc = errmsg_set(why, -EIO, "mke2fs cannot format a node's disk: %.*s", (int)output.len,
+                        output.len == 0 ? "" : (const char *)output.ptr);
     buf_deinit(&output);
     return rc;
 }
@@ -90,12 +90,12 @@ static int mount_disk(const struct lab_disk *d)
     return rc;
 }
 
-int lab_disk_make(struct lab_disk *d, uint64_t bytes, struct fault *why)
+int lab_disk_make(struct lab_disk *d, uint64_t bytes, struct errmsg *why)
 {
     int rc = make_device(d, bytes);
 
     if (rc < 0)
-        return fault_system(why, rc, "cannot get a loop device for a node's disk");
+        return errmsg_system(why, rc, "cannot get a loop device for a node's disk");
     rc = format(d, why);
     if (rc < 0)
         return rc;
@@ -105,7 +105,7 @@ int lab_disk_make(struct lab_disk *d, uint64_t bytes, struct fault *why)
         rc = err_errno();
     if (rc == 0)
         rc = dir_sync(d->folder);
-    return rc < 0 ? fault_system(why, rc, "cannot mount %s at %s", d->device, d->folder) : 0;
+    return rc < 0 ? errmsg_system(why, rc, "cannot mount %s at %s", d->device, d->folder) : 0;
 }
 
 int lab_disk_open(const struct lab_disk *d)

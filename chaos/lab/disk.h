@@ -21,7 +21,7 @@ struct lab_disk { /* shared by the keeper and its guards */
 };
 
 /* Makes and mounts it at d->folder. The caller's process keeps the device open. */
-NODISCARD int lab_disk_make(struct lab_disk *d, uint64_t bytes, struct fault *why);
+NODISCARD int lab_disk_make(struct lab_disk *d, uint64_t bytes, struct errmsg *why);
 
 /* A descriptor of its top folder, never of what lies below the mount.  -ENODEV: not mounted */
 NODISCARD int lab_disk_open(const struct lab_disk *d);

@@ -54,7 +54,7 @@ static int full_begin(struct guard *g)
 {
     int rc = fill(g);
 
-    return rc < 0 ? fault_system(&g->why, rc, "cannot fill the node's disk") : 0;
+    return rc < 0 ? errmsg_system(&g->why, rc, "cannot fill the node's disk") : 0;
 }
 
 static int full_end(UNUSED struct guard *g)
@@ -89,9 +89,9 @@ static int run_program(struct guard *g, const char *const *argv)
     int status = 0, rc = process_spawn(argv, NULL, process_inherit, fds, ARRAY_LEN(fds), &pid);
 
     if (rc < 0)
-        return fault_system(&g->why, rc, "cannot start %s", argv[0]);
+        return errmsg_system(&g->why, rc, "cannot start %s", argv[0]);
     if (waitpid(pid, &status, 0) < 0 || status != 0)
-        return fault_set(&g->why, -EIO, "%s failed with status %d", argv[0], status);
+        return errmsg_set(&g->why, -EIO, "%s failed with status %d", argv[0], status);
     return 0;
 }
 
@@ -121,7 +121,7 @@ static int power_off(struct guard *g)
         (void)kill(g->machine->process_one, SIGKILL);
     while (g->machine->process_one != 0 || g->machine->daemon != 0 || g->machine->disk.is_down) {
         if (clock_mono() > until)
-            return fault_set(&g->why, ERR_TIMEOUT, "the node's processes do not exit");
+            return errmsg_set(&g->why, ERR_TIMEOUT, "the node's processes do not exit");
         (void)usleep(5000);
     }
     return 0;
@@ -198,7 +198,7 @@ static int damage_begin(struct guard *g)
             break;
     }
     if (rc == 0 && (d == NULL || e == NULL))
-        rc = fault_set(&g->why, -ENOENT, "the node has no log that could be damaged");
+        rc = errmsg_set(&g->why, -ENOENT, "the node has no log that could be damaged");
     if (d != NULL)
         (void)closedir(d); /* read only */
     return rc;

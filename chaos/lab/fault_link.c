@@ -73,7 +73,7 @@ static int begin(struct guard *g)
     int rc = netlink_open(&nl);
 
     if (rc == 0 && netlink_index(nl, side.text) != 0)
-        rc = fault_set(&g->why, ERR_EXISTS, "the node's link is bad already");
+        rc = errmsg_set(&g->why, ERR_EXISTS, "the node's link is bad already");
     if (rc == 0)
         rc = netlink_add_bridge(nl, &bridge);
     for (int i = 0; i < 2 && rc == 0; i++) {
@@ -89,8 +89,9 @@ static int begin(struct guard *g)
         rc = set_master(nl, 'p', node, side);
     netlink_close(nl);
     heap_init(&bad_link.waiting);
-    return rc < 0 && g->why.text[0] == '\0' ? fault_system(&g->why, rc, "cannot take over the link")
-                                            : rc;
+    return rc < 0 && g->why.text[0] == '\0'
+               ? errmsg_system(&g->why, rc, "cannot take over the link")
+               : rc;
 }
 
 static int end(struct guard *g)
@@ -101,7 +102,7 @@ static int end(struct guard *g)
     uint32_t index;
 
     if (rc < 0)
-        return fault_system(&g->why, rc, "cannot restore the link");
+        return errmsg_system(&g->why, rc, "cannot restore the link");
     index = netlink_index(nl, link_name('x', node).text);
     if (index != 0) {
         IGNORE(set_master(nl, 'p', node, first_bridge(g->config, node))); /* gone with its power */

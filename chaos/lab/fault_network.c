@@ -97,7 +97,7 @@ static int set_cut(struct guard *g, bool is_cut)
     int rc = set_rules(g, own, is_cut);
 
     if (rc == -ESRCH && is_cut)
-        return fault_set(&g->why, rc, "the node has no power");
+        return errmsg_set(&g->why, rc, "the node has no power");
     for (size_t i = 0; i < g->config->nodes && (rc == 0 || rc == -ESRCH); i++)
         if (g->order->peers >> i & 1 && is_hidden_from(g, i, own))
             rc = set_rules(g, i, is_cut);

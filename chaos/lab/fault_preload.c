@@ -60,7 +60,7 @@ static int begin(struct guard *g)
     struct timespec now;
 
     if (c == NULL)
-        return fault_system(&g->why, err_errno(), "cannot reach the node's clock and disk");
+        return errmsg_system(&g->why, err_errno(), "cannot reach the node's clock and disk");
     (void)clock_gettime(CLOCK_REALTIME, &now); /* always there */
     if (g->order->kind == FAULT_CLOCK) {
         c->speed_from = (int64_t)now.tv_sec * (int64_t)NS_PER_S + now.tv_nsec;
@@ -80,7 +80,7 @@ static int end(struct guard *g)
     struct preload_control *c = open_control(g);
 
     if (c == NULL)
-        return fault_system(&g->why, err_errno(), "cannot reach the node's clock and disk");
+        return errmsg_system(&g->why, err_errno(), "cannot reach the node's clock and disk");
     if (g->order->kind == FAULT_CLOCK)
         c->speed = c->offset_ns = 0;
     else if (g->order->kind == FAULT_DISK_SLOW)

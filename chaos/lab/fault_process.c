@@ -14,9 +14,9 @@ static int send_signal(struct guard *g, int number)
     pid_t pid = g->machine->daemon;
 
     if (pid <= 0)
-        return fault_set(&g->why, -ESRCH, "the node's daemon does not run");
+        return errmsg_set(&g->why, -ESRCH, "the node's daemon does not run");
     return kill(pid, number) < 0
-               ? fault_system(&g->why, err_errno(), "cannot signal the daemon %d", (int)pid)
+               ? errmsg_system(&g->why, err_errno(), "cannot signal the daemon %d", (int)pid)
                : 0;
 }
 
@@ -74,14 +74,14 @@ static int power_begin(struct guard *g)
     int stop = SIGSTOP, rc;
 
     if (pid <= 0)
-        return fault_set(&g->why, -ESRCH, "the node has no power already");
+        return errmsg_set(&g->why, -ESRCH, "the node has no power already");
     g->machine->stopping = true;
     g->machine->power_from = g->until;
     IGNORE(machine_run(pid, signal_all, &stop)); /* another fault may just take its power */
     rc = lab_disk_cut_power(&g->machine->disk);
     if (kill(pid, SIGKILL) < 0)
-        return fault_system(&g->why, err_errno(), "cannot kill process 1");
-    return rc < 0 ? fault_system(&g->why, rc, "cannot stop the node's disk") : 0;
+        return errmsg_system(&g->why, err_errno(), "cannot kill process 1");
+    return rc < 0 ? errmsg_system(&g->why, rc, "cannot stop the node's disk") : 0;
 }
 
 static int power_end(struct guard *g)
@@ -112,7 +112,7 @@ static int freeze_begin(struct guard *g)
 
     for (int i = 0; i < 2; i++) /* and what was just being started */
         if (machine_run(g->machine->process_one, signal_all, &number) < 0)
-            return fault_set(&g->why, -ESRCH, "the node has no power");
+            return errmsg_set(&g->why, -ESRCH, "the node has no power");
     return 0;
 }
 
@@ -131,8 +131,8 @@ const struct fault_work work_freeze = { .begin = freeze_begin, .end = freeze_end
 static int kill_task_begin(struct guard *g)
 {
     return kill(g->order->victim, SIGKILL) < 0
-               ? fault_system(&g->why, err_errno(), "cannot kill the container of %s",
-                              g->order->service)
+               ? errmsg_system(&g->why, err_errno(), "cannot kill the container of %s",
+                               g->order->service)
                : 0;
 }
 
@@ -156,7 +156,7 @@ static void cpu_hold(struct guard *g)
 static int cpu_begin(struct guard *g)
 {
     if (!(g->order->given >> OPTION_CPU_SHARE & 1))
-        return fault_set(&g->why, ERR_INVALID, "cpu: the share is missing, such as share=10%%");
+        return errmsg_set(&g->why, ERR_INVALID, "cpu: the share is missing, such as share=10%%");
     return send_signal(g, SIGCONT);
 }
 
@@ -187,10 +187,10 @@ static int memory_begin(struct guard *g)
     uint64_t used;
 
     if (pid <= 0 || read_used(pid, &used) < 0)
-        return fault_set(&g->why, -ESRCH, "the node's daemon does not run");
+        return errmsg_set(&g->why, -ESRCH, "the node's daemon does not run");
     limit.rlim_cur = used + (uint64_t)g->order->options[OPTION_SPARE];
     return prlimit(pid, RLIMIT_AS, &limit, NULL) < 0
-               ? fault_system(&g->why, err_errno(), "cannot limit the daemon's memory")
+               ? errmsg_system(&g->why, err_errno(), "cannot limit the daemon's memory")
                : 0;
 }
 

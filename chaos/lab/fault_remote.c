@@ -36,7 +36,7 @@ static int call(struct guard *g, const char *method, const char *url, const json
         if (g->order->socket[0] != '\0')
             break;
     }
-    return fault_set(&g->why, ERR_UNAVAILABLE, "%s %s: %s", method, url, why);
+    return errmsg_set(&g->why, ERR_UNAVAILABLE, "%s %s: %s", method, url, why);
 }
 
 /* Reads an object, lets `change` edit its spec, and stores it; retries after a concurrent change. */

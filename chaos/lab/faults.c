@@ -102,7 +102,7 @@ static void note_failure(struct lab *lab, size_t fault, const char *why)
         f->ended = clock_mono();
 }
 
-static void end_step(struct lab *lab, size_t fault, int rc, const struct fault *why)
+static void end_step(struct lab *lab, size_t fault, int rc, const struct errmsg *why)
 {
     (void)pthread_mutex_lock(&lab->lock);
     lab->record->faults[fault].ended = clock_mono();
@@ -116,7 +116,7 @@ static void end_step(struct lab *lab, size_t fault, int rc, const struct fault *
 static void start_step(struct lab *lab, const struct scenario_fault *s)
 {
     struct record_fault f = { .phase = s->phase, .began = clock_mono(), .is_command = true };
-    struct fault why = { "too many commands run at the same time" };
+    struct errmsg why = { "too many commands run at the same time" };
     size_t number, i = 0;
     int rc = ERR_FULL;
 
@@ -138,7 +138,7 @@ static void poll_steps(struct lab *lab)
 {
     for (size_t i = 0; i < ARRAY_LEN(lab->steps); i++) {
         struct lab_step *s = &lab->steps[i];
-        struct fault why = { "" };
+        struct errmsg why = { "" };
         int rc = s->command.pid == 0 ? -EAGAIN : lab_command_poll(&s->command, &why);
 
         if (rc == -EAGAIN)
@@ -265,7 +265,7 @@ static bool may_stop(const struct lab *lab, const struct event *e)
     return false;
 }
 
-int events_take(struct lab *lab, int timeout_ms, struct fault *why)
+int events_take(struct lab *lab, int timeout_ms, struct errmsg *why)
 {
     struct event e;
     int rc;
@@ -274,7 +274,7 @@ int events_take(struct lab *lab, int timeout_ms, struct fault *why)
     while ((rc = keeper_next_event(lab->keeper, timeout_ms, &e)) == 0) {
         timeout_ms = 0;
         if (e.kind == EVENT_FAILED && e.order == 0)
-            return fault_set(why, ERR_UNAVAILABLE, "%s", e.text);
+            return errmsg_set(why, ERR_UNAVAILABLE, "%s", e.text);
         (void)pthread_mutex_lock(&lab->lock);
         if (e.kind == EVENT_CRASHED && !may_stop(lab, &e))
             record_finding(lab->record, RULE_CRASH, e.at, "the daemon of h%zu: %s", e.node + 1,
@@ -284,5 +284,5 @@ int events_take(struct lab *lab, int timeout_ms, struct fault *why)
         lab->is_ready = lab->is_ready || e.kind == EVENT_READY;
         (void)pthread_mutex_unlock(&lab->lock);
     }
-    return rc == ERR_TIMEOUT ? 0 : fault_set(why, rc, "the lab's keeper is gone");
+    return rc == ERR_TIMEOUT ? 0 : errmsg_set(why, rc, "the lab's keeper is gone");
 }

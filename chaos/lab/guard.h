@@ -16,7 +16,7 @@ struct guard {
     struct machine *machines, *machine; /* all; that of the order's node */
     mono_ns until;
     int lab; /* closed when the lab is gone */
-    struct fault why;
+    struct errmsg why;
 };
 
 struct fault_work {

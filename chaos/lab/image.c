@@ -78,7 +78,7 @@ static const char *find_busybox(void)
     return NULL;
 }
 
-int image_make(struct buf *tar, struct fault *why)
+int image_make(struct buf *tar, struct errmsg *why)
 {
     static const char *const folders[] = {
         "bin/", "dev/", "etc/", "proc/", "sys/", "tmp/", "www/"
@@ -92,9 +92,9 @@ int image_make(struct buf *tar, struct fault *why)
     int rc = 0;
 
     if (busybox == NULL)
-        return fault_set(why, ERR_UNSUPPORTED,
-                         "busybox is not installed, of which the services' image is made: install "
-                         "busybox-static, or name images in the scenario");
+        return errmsg_set(why, ERR_UNSUPPORTED,
+                          "busybox is not installed, of which the services' image is made: install "
+                          "busybox-static, or name images in the scenario");
     for (size_t i = 0; i < ARRAY_LEN(folders) && rc == 0; i++)
         rc = put_header(tar, folders[i], '5', "", 0);
     if (rc == 0)
@@ -109,5 +109,5 @@ int image_make(struct buf *tar, struct fault *why)
     }
     if (rc == 0)
         rc = buf_append(tar, end, sizeof(end));
-    return rc < 0 ? fault_system(why, rc, "cannot make the services' image") : 0;
+    return rc < 0 ? errmsg_system(why, rc, "cannot make the services' image") : 0;
 }

@@ -8,6 +8,6 @@
 #include "base/errmsg.h"
 
 /* Appends a root file system as tar. ERR_UNSUPPORTED: there is no static busybox here */
-NODISCARD int image_make(struct buf *tar, struct fault *why);
+NODISCARD int image_make(struct buf *tar, struct errmsg *why);
 
 #endif /* CHAOS_LAB_IMAGE_H */

@@ -68,14 +68,14 @@ static void report(const struct keeping *k, enum event_kind kind, const struct o
 
 /* --- Machines */
 
-static int make_disk(const struct keeping *k, size_t node, struct fault *why)
+static int make_disk(const struct keeping *k, size_t node, struct errmsg *why)
 {
     struct lab_disk *disk = &k->machines[node].disk;
     char path[LAB_PATH_MAX + 32];
     int rc = dir_make(lab_path(&k->config.dir, node, "run", path, sizeof(path)), 0700);
 
     if (rc < 0)
-        return fault_system(why, rc, "cannot make %s", path);
+        return errmsg_system(why, rc, "cannot make %s", path);
     (void)lab_path(&k->config.dir, node, "state", disk->folder, sizeof(disk->folder));
     return lab_disk_make(disk, k->config.disk, why);
 }
@@ -104,13 +104,13 @@ static void read_notify(struct keeping *k)
     }
 }
 
-static int prepare(struct keeping *k, struct fault *why)
+static int prepare(struct keeping *k, struct errmsg *why)
 {
     int rc = 0;
 
     if (unshare(CLONE_NEWNS | CLONE_NEWNET) < 0 ||
         mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0)
-        return fault_system(why, err_errno(), "cannot make namespaces: a lab needs root");
+        return errmsg_system(why, err_errno(), "cannot make namespaces: a lab needs root");
     for (size_t i = 0; i < k->config.nodes && rc == 0; i++)
         rc = make_disk(k, i, why);
     if (rc < 0)
@@ -118,14 +118,14 @@ static int prepare(struct keeping *k, struct fault *why)
     for (size_t i = 0; i < k->config.nodes && rc == 0; i++)
         rc = open_notify(k, i);
     if (rc < 0)
-        return fault_system(why, rc, "cannot make the nodes' sockets");
+        return errmsg_system(why, rc, "cannot make the nodes' sockets");
     if (k->config.preload)
         rc = preload_install(&k->config.dir, k->config.nodes, k->preload, sizeof(k->preload));
     if (rc < 0)
-        return fault_system(why, rc, "cannot write the library for clocks and disks");
+        return errmsg_system(why, rc, "cannot write the library for clocks and disks");
     rc = netlink_open(&k->nl);
     if (rc < 0)
-        return fault_system(why, rc, "cannot make the lab's network");
+        return errmsg_system(why, rc, "cannot make the lab's network");
     return wiring_make(&k->config, k->nl, why);
 }
 
@@ -161,15 +161,15 @@ static pid_t start_daemon(const struct keeping *k, size_t node)
 }
 
 /* As soon as the machine is off, since other faults work on its disk meanwhile. */
-static int restart_disk(struct machine *m, struct fault *why)
+static int restart_disk(struct machine *m, struct errmsg *why)
 {
     int rc = m->process_one == 0 && m->disk.is_down ? lab_disk_restart(&m->disk) : 0;
 
-    return rc < 0 && rc != -EBUSY ? fault_system(why, rc, "cannot mount %s again", m->disk.folder)
+    return rc < 0 && rc != -EBUSY ? errmsg_system(why, rc, "cannot mount %s again", m->disk.folder)
                                   : 0;
 }
 
-static int give_power(struct keeping *k, size_t machine, struct fault *why)
+static int give_power(struct keeping *k, size_t machine, struct errmsg *why)
 {
     struct machine *m = &k->machines[machine];
     pid_t pid;
@@ -179,7 +179,7 @@ static int give_power(struct keeping *k, size_t machine, struct fault *why)
         return rc;
     pid = machine_start(machine);
     if (pid < 0)
-        return fault_system(why, (int)pid, "cannot start a machine");
+        return errmsg_system(why, (int)pid, "cannot start a machine");
     rc = wiring_connect(&k->config, k->nl, machine, pid, m->moves, why);
     m->process_one = pid; /* only now may faults find it */
     return rc;
@@ -209,7 +209,7 @@ static bool reconcile(struct keeping *k)
 
     for (size_t i = 0; i < machine_count(k); i++) {
         struct machine *m = &k->machines[i];
-        struct fault why = { "" };
+        struct errmsg why = { "" };
 
         if (give_power(k, i, &why) < 0) {
             report(k, EVENT_FAILED, NULL, i, why.text);
@@ -344,7 +344,7 @@ static void end_all(struct keeping *k)
 static void run(struct keeping *k)
 {
     struct pollfd inputs[] = { { .fd = k->orders, .events = POLLIN }, { .fd = k->lab } };
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     struct order order;
 
     if (!k->config.attached && prepare(k, &why) < 0) {
@@ -410,7 +410,7 @@ static int start(struct keeper *k, const struct keeper_config *config)
     return k->pid < 0 ? err_errno() : 0;
 }
 
-int keeper_start(const struct keeper_config *config, struct keeper **out, struct fault *why)
+int keeper_start(const struct keeper_config *config, struct keeper **out, struct errmsg *why)
 {
     struct keeper *k = calloc(1, sizeof(*k));
     int rc;
@@ -422,7 +422,7 @@ int keeper_start(const struct keeper_config *config, struct keeper **out, struct
     rc = k->machines == MAP_FAILED ? -ENOMEM : start(k, config);
     if (rc < 0) {
         free(k);
-        return fault_system(why, rc, "cannot start the lab's keeper");
+        return errmsg_system(why, rc, "cannot start the lab's keeper");
     }
     *out = k;
     return 0;

@@ -84,7 +84,7 @@ struct keeper;
 
 /* Copies `config`. Returns once the process runs; EVENT_READY follows.  -ENOMEM, errors of fork(2) */
 NODISCARD int keeper_start(const struct keeper_config *config, struct keeper **out,
-                           struct fault *why);
+                           struct errmsg *why);
 
 /* Waits at most so long.  ERR_TIMEOUT, ERR_CLOSED (the keeper is gone) */
 NODISCARD int keeper_next_event(struct keeper *k, int timeout_ms, struct event *out);

@@ -79,26 +79,26 @@ int lab_thread(struct lab *lab, void *(*run)(void *ctx), void *ctx)
 
 /* --- Making it */
 
-static int check_machine(struct fault *why)
+static int check_machine(struct errmsg *why)
 {
     static const char *const programs[] = { "nft", "conmon", "crun" };
     char path[128];
 
     if (geteuid() != 0)
-        return fault_set(why, ERR_UNSUPPORTED, "a lab makes network namespaces: run it as root");
+        return errmsg_set(why, ERR_UNSUPPORTED, "a lab makes network namespaces: run it as root");
     for (size_t i = 0; i < ARRAY_LEN(programs); i++) {
         (void)snprintf(path, sizeof(path), "/usr/sbin/%s", programs[i]);
         if (access(path, X_OK) == 0)
             continue;
         (void)snprintf(path, sizeof(path), "/usr/bin/%s", programs[i]);
         if (access(path, X_OK) < 0)
-            return fault_set(why, ERR_UNSUPPORTED, "%s is not installed, which nodes need",
-                             programs[i]);
+            return errmsg_set(why, ERR_UNSUPPORTED, "%s is not installed, which nodes need",
+                              programs[i]);
     }
     return 0;
 }
 
-static int start_keeper(struct lab *lab, struct keeper_config *config, struct fault *why)
+static int start_keeper(struct lab *lab, struct keeper_config *config, struct errmsg *why)
 {
     config->nodes = lab->node_count;
     for (size_t i = 0; i < lab->node_count; i++)
@@ -119,7 +119,7 @@ static uint64_t room_for_images(const struct str_list *archives)
     return room;
 }
 
-static int find_program(const char *given, char *out, size_t len, struct fault *why)
+static int find_program(const char *given, char *out, size_t len, struct errmsg *why)
 {
     const char *path = given == NULL ? "/proc/self/exe" : given;
     char *found = realpath(path, NULL);
@@ -128,10 +128,10 @@ static int find_program(const char *given, char *out, size_t len, struct fault *
     if (rc == 0 && (size_t)snprintf(out, len, "%s", found) >= len)
         rc = -ENAMETOOLONG;
     free(found);
-    return rc == 0 ? 0 : fault_system(why, rc, "cannot run %s on the nodes", path);
+    return rc == 0 ? 0 : errmsg_system(why, rc, "cannot run %s on the nodes", path);
 }
 
-static int start_machines(struct lab *lab, struct fault *why)
+static int start_machines(struct lab *lab, struct errmsg *why)
 {
     struct keeper_config config = { .disk = lab->scenario->disk };
     int rc = find_program(lab->options->program, config.program, sizeof(config.program), why);
@@ -168,7 +168,7 @@ static int start_machines(struct lab *lab, struct fault *why)
 static mono_ns settle(struct lab *lab, mono_ns limit, mono_ns stays, char *why, size_t len)
 {
     mono_ns until = mono_after(clock_mono(), limit + stays), since = 0;
-    struct fault gone;
+    struct errmsg gone;
 
     do {
         mono_ns now = clock_mono();
@@ -188,7 +188,7 @@ static mono_ns settle(struct lab *lab, mono_ns limit, mono_ns stays, char *why, 
 }
 
 /* Large images and slow starts take their time, so the limit is on the time without progress. */
-static int wait_for_services(struct lab *lab, struct fault *why)
+static int wait_for_services(struct lab *lab, struct errmsg *why)
 {
     mono_ns began = clock_mono(), moved = began;
     char missing[300] = "";
@@ -204,16 +204,16 @@ static int wait_for_services(struct lab *lab, struct fault *why)
             moved = clock_mono();
         best = MAX(best, points);
         if (clock_mono() - moved > START_S * NS_PER_S)
-            return fault_set(why, ERR_UNAVAILABLE,
-                             "the services do not start (--image FILE loads a missing image, "
-                             "--keep leaves the lab to look at): %s",
-                             missing);
+            return errmsg_set(why, ERR_UNAVAILABLE,
+                              "the services do not start (--image FILE loads a missing image, "
+                              "--keep leaves the lab to look at): %s",
+                              missing);
         lab_progress(lab, "waiting: %s", missing);
     }
     return 0;
 }
 
-static int make(struct lab *lab, struct fault *why)
+static int make(struct lab *lab, struct errmsg *why)
 {
     char missing[300] = "";
     int rc = start_machines(lab, why);
@@ -223,7 +223,7 @@ static int make(struct lab *lab, struct fault *why)
     if (rc < 0)
         return rc;
     if (settle(lab, START_S * NS_PER_S, 0, missing, sizeof(missing)) == 0)
-        return fault_set(why, ERR_UNAVAILABLE, "the cluster is not ready: %s", missing);
+        return errmsg_set(why, ERR_UNAVAILABLE, "the cluster is not ready: %s", missing);
     lab->record->ready_in = clock_mono() - lab->record->began;
     lab_progress(lab, "%u managers and %u workers are ready", lab->scenario->managers,
                  lab->scenario->workers);
@@ -254,14 +254,14 @@ static bool clients_are_served(struct lab *lab)
 }
 
 /* A server needs a moment after its container runs. */
-static int wait_for_clients(struct lab *lab, struct fault *why)
+static int wait_for_clients(struct lab *lab, struct errmsg *why)
 {
     mono_ns until = mono_after(clock_mono(), START_S * NS_PER_S);
 
     while (!clients_are_served(lab) && !lab_is_interrupted()) {
         if (clock_mono() > until)
-            return fault_set(why, ERR_UNAVAILABLE,
-                             "a service does not answer its clients, before any fault");
+            return errmsg_set(why, ERR_UNAVAILABLE,
+                              "a service does not answer its clients, before any fault");
         lab_sleep(lab, LOOK_MS * NS_PER_MS);
     }
     return 0;
@@ -271,7 +271,7 @@ static int wait_for_clients(struct lab *lab, struct fault *why)
 
 /* Starts the phase's faults in time and waits until all have ended. */
 static int carry_out(struct lab *lab, const struct fault_plan *plan, unsigned phase,
-                     struct fault *why)
+                     struct errmsg *why)
 {
     mono_ns began = clock_mono(), length = fault_plan_phase_length(plan, lab->scenario, phase);
     size_t next = 0;
@@ -296,7 +296,7 @@ static int carry_out(struct lab *lab, const struct fault_plan *plan, unsigned ph
 }
 
 static int run_phase(struct lab *lab, const struct fault_plan *plan, unsigned phase,
-                     struct fault *why)
+                     struct errmsg *why)
 {
     struct record_phase *p = &lab->record->phases[phase];
     char missing[300] = "", took[DURATION_TEXT_MAX];
@@ -329,13 +329,13 @@ static int run_phase(struct lab *lab, const struct fault_plan *plan, unsigned ph
     return 0;
 }
 
-static int run_phases(struct lab *lab, struct fault *why)
+static int run_phases(struct lab *lab, struct errmsg *why)
 {
     struct fault_plan plan;
     int rc = fault_plan_make(lab->scenario, lab->options->seed, &plan);
 
     if (rc < 0)
-        rc = fault_system(why, rc, "cannot plan the faults");
+        rc = errmsg_system(why, rc, "cannot plan the faults");
     for (unsigned i = 0; i < lab->scenario->phase_count && rc == 0 && !lab_is_interrupted(); i++)
         rc = run_phase(lab, &plan, i, why);
     fault_plan_deinit(&plan);
@@ -353,7 +353,7 @@ static void end_threads(struct lab *lab)
 }
 
 /* Takes part in a running cluster instead of making one. */
-static int join_running(struct lab *lab, struct fault *why)
+static int join_running(struct lab *lab, struct errmsg *why)
 {
     struct keeper_config config = { .attached = true };
     char missing[300] = "";
@@ -366,8 +366,8 @@ static int join_running(struct lab *lab, struct fault *why)
         rc = start_keeper(lab, &config, why);
     /* Long enough for a task that is just being stopped. */
     if (rc == 0 && settle(lab, START_S * NS_PER_S, 0, missing, sizeof(missing)) == 0)
-        rc = fault_set(why, ERR_UNAVAILABLE, "the cluster is not well before any fault: %s",
-                       missing);
+        rc = errmsg_set(why, ERR_UNAVAILABLE, "the cluster is not well before any fault: %s",
+                        missing);
     return rc;
 }
 
@@ -412,7 +412,7 @@ static size_t count_elections(const struct lab *lab)
     return count;
 }
 
-static int run(struct lab *lab, struct fault *why)
+static int run(struct lab *lab, struct errmsg *why)
 {
     struct record *r = lab->record;
     size_t elections;
@@ -438,8 +438,8 @@ static int run(struct lab *lab, struct fault *why)
         usage_measure(lab, &before);
     elections = count_elections(lab);
     if (rc == 0 && elections == 0 && lab->scenario->elections >= 0)
-        rc = fault_set(why, ERR_INVALID,
-                       "'expect elections=' needs daemons with the log level info");
+        rc = errmsg_set(why, ERR_INVALID,
+                        "'expect elections=' needs daemons with the log level info");
     if (rc == 0)
         rc = run_phases(lab, why);
     r->ended = clock_mono();
@@ -508,7 +508,7 @@ static void save_logs(const struct lab *lab)
     }
 }
 
-int lab_run(const struct lab_options *options, struct record *record, struct fault *why)
+int lab_run(const struct lab_options *options, struct record *record, struct errmsg *why)
 {
     struct sigaction ending = { .sa_handler = on_interrupt };
     struct lab *lab;
@@ -519,7 +519,7 @@ int lab_run(const struct lab_options *options, struct record *record, struct fau
     lab = calloc(1, sizeof(*lab));
     if (lab == NULL || curl_global_init(CURL_GLOBAL_DEFAULT) != 0) {
         free(lab);
-        return fault_system(why, -ENOMEM, "lab");
+        return errmsg_system(why, -ENOMEM, "lab");
     }
     (void)sigaction(SIGINT, &ending, NULL);
     (void)sigaction(SIGTERM, &ending, NULL);

@@ -32,6 +32,6 @@ struct lab_options {
  *   ERR_UNSUPPORTED  this machine cannot run a lab; `why` says what is missing
  *   ERR_UNAVAILABLE  the cluster did not come up
  *   -EINTR           interrupted; the record has what happened until then */
-NODISCARD int lab_run(const struct lab_options *options, struct record *record, struct fault *why);
+NODISCARD int lab_run(const struct lab_options *options, struct record *record, struct errmsg *why);
 
 #endif /* CHAOS_LAB_LAB_H */

@@ -147,21 +147,21 @@ static void sweep(void)
 }
 
 /* The folder gets its name once it is locked: under that name, another lab would sweep it away. */
-int lab_dir_make(struct lab_dir *d, struct fault *why)
+int lab_dir_make(struct lab_dir *d, struct errmsg *why)
 {
     char made[] = NEW "XXXXXX";
     int rc;
 
     sweep();
     if (mkdtemp(made) == NULL)
-        return fault_system(why, err_errno(), "cannot make a folder in /tmp");
+        return errmsg_system(why, err_errno(), "cannot make a folder in /tmp");
     (void)snprintf(d->path, sizeof(d->path), "%s", made);
     rc = take_lock(d);
     if (rc < 0)
-        return fault_system(why, rc, "cannot lock %s", made);
+        return errmsg_system(why, rc, "cannot lock %s", made);
     (void)snprintf(d->path, sizeof(d->path), PATTERN "%s", made + strlen(NEW));
     name_group(d);
     if (file_rename(made, d->path) < 0)
-        return fault_system(why, err_errno(), "cannot rename %s to %s", made, d->path);
+        return errmsg_system(why, err_errno(), "cannot rename %s to %s", made, d->path);
     return 0;
 }

@@ -19,7 +19,7 @@ struct lab_dir {
 };
 
 /* Removes what dead labs left, then makes a new folder.  Errors of mkdtemp(3) and flock(2) */
-NODISCARD int lab_dir_make(struct lab_dir *d, struct fault *why);
+NODISCARD int lab_dir_make(struct lab_dir *d, struct errmsg *why);
 
 /* Kills what is left in the control groups and removes them and the folder. Returns -EBUSY when a
  * process does not die within some seconds. */

@@ -90,8 +90,8 @@ struct lab {
 };
 
 /* --- cluster.c: from daemons to a cluster with services */
-NODISCARD int cluster_make(struct lab *lab, struct fault *why);
-NODISCARD int services_make(struct lab *lab, struct fault *why);
+NODISCARD int cluster_make(struct lab *lab, struct errmsg *why);
+NODISCARD int services_make(struct lab *lab, struct errmsg *why);
 
 /* GET from the first manager that answers; NULL: none did. The caller owns the result. */
 json_t *cluster_get(struct lab *lab, const char *path);
@@ -99,11 +99,12 @@ json_t *cluster_get_within(struct lab *lab, const char *path,
                            unsigned timeout_ms); /* for each node */
 unsigned cluster_read_ms(const struct lab *lab); /* that of cluster_get() */
 
-NODISCARD int cluster_post(struct lab *lab, const char *url, const json_t *body, struct fault *why);
+NODISCARD int cluster_post(struct lab *lab, const char *url, const json_t *body,
+                           struct errmsg *why);
 
 /* --- names.c: services by the names that the scenario uses */
-NODISCARD int names_learn(struct lab *lab, struct fault *why); /* once the stack is deployed */
-NODISCARD int names_check(struct lab *lab, struct fault *why); /* and finds the probes' ports */
+NODISCARD int names_learn(struct lab *lab, struct errmsg *why); /* once the stack is deployed */
+NODISCARD int names_check(struct lab *lab, struct errmsg *why); /* and finds the probes' ports */
 const char *service_prefix(const struct lab *lab, const char *name); /* "" = none */
 json_t *lab_service_get(struct lab *lab, const char *name);          /* owned; NULL = none */
 void names_translate(const struct lab *lab, const struct arguments *a,
@@ -119,10 +120,10 @@ void run_take_specs(struct record_run *run, const json_t *service, const json_t 
 NODISCARD int opinions_start(struct lab *lab);
 
 /* --- data.c: the user's own data */
-NODISCARD int data_clients_make(struct lab *lab, struct fault *why);
-NODISCARD int data_start(struct lab *lab, struct fault *why); /* returns once the commands work */
+NODISCARD int data_clients_make(struct lab *lab, struct errmsg *why);
+NODISCARD int data_start(struct lab *lab, struct errmsg *why); /* returns once the commands work */
 void data_turn(struct lab *lab, size_t probe, unsigned client, struct prng *p);
-NODISCARD int data_verify(struct lab *lab, struct fault *why); /* after the clients have ended */
+NODISCARD int data_verify(struct lab *lab, struct errmsg *why); /* after the clients have ended */
 
 /* --- container.c */
 /* Runs `sh -c command` beside that first process, with more variables ("NAME=value"); appends what it
@@ -136,11 +137,11 @@ pid_t container_process(const struct lab *lab, size_t node, const char *containe
 
 /* --- command.c: `shoal` commands; `a` is what follows that word */
 NODISCARD int lab_command_start(struct lab *lab, const struct arguments *a, struct lab_command *out,
-                                struct fault *why);
-NODISCARD int lab_command_poll(struct lab_command *c, struct fault *why); /* -EAGAIN: it runs */
-void lab_command_deinit(struct lab_command *c);                           /* kills it if it runs */
+                                struct errmsg *why);
+NODISCARD int lab_command_poll(struct lab_command *c, struct errmsg *why); /* -EAGAIN: it runs */
+void lab_command_deinit(struct lab_command *c);                            /* kills it if it runs */
 NODISCARD int lab_command_run(struct lab *lab, const char *title, const struct arguments *a,
-                              struct fault *why);
+                              struct errmsg *why);
 
 /* Whether a text that is expected after the current phase is not printed. */
 bool output_is_missing(struct lab *lab, char *why, size_t len);
@@ -192,10 +193,10 @@ bool names_are_unsettled(const struct lab *lab, const char *service, const json_
 void fault_start(struct lab *lab, const struct plan_event *e);
 bool faults_left(struct lab *lab);
 uint64_t faulted_nodes(struct lab *lab); /* bit per node */
-NODISCARD int events_take(struct lab *lab, int timeout_ms, struct fault *why);
+NODISCARD int events_take(struct lab *lab, int timeout_ms, struct errmsg *why);
 
 /* --- attach.c: a running cluster */
-NODISCARD int attach(struct lab *lab, struct fault *why);
+NODISCARD int attach(struct lab *lab, struct errmsg *why);
 /* Which of the nodes may be treated so; 0: none, `why` says why not. */
 uint64_t attach_permit(struct lab *lab, enum fault_kind kind, uint64_t nodes, char *why,
                        size_t len);

@@ -33,12 +33,12 @@ json_t *lab_service_get(struct lab *lab, const char *name)
 }
 
 /* A service of the scenario keeps its name, even if the stack has one of the same. */
-int names_learn(struct lab *lab, struct fault *why)
+int names_learn(struct lab *lab, struct errmsg *why)
 {
     json_t *services = cluster_get_within(lab, "/services", ASK_MS);
 
     if (services == NULL)
-        return fault_set(
+        return errmsg_set(
             why, ERR_UNAVAILABLE,
             "cannot list the services of the stack: no manager answers; see the nodes' logs");
     lab->record->stack_prefix = STACK "_";
@@ -54,8 +54,9 @@ int names_learn(struct lab *lab, struct fault *why)
     }
     json_decref(services);
     if (lab->stack_services.overflowed)
-        return fault_set(why, ERR_TOO_LARGE,
-                         "the names of the stack's services do not fit: use fewer or shorter ones");
+        return errmsg_set(
+            why, ERR_TOO_LARGE,
+            "the names of the stack's services do not fit: use fewer or shorter ones");
     return 0;
 }
 
@@ -107,7 +108,7 @@ static bool uses_port(const struct scenario *s, const struct scenario_probe *p)
     return p->kind <= PROBE_TCP;
 }
 
-static int find_port(struct lab *lab, size_t probe, struct fault *why)
+static int find_port(struct lab *lab, size_t probe, struct errmsg *why)
 {
     const struct scenario_probe *p = &lab->scenario->probes[probe];
     json_t *service = p->port != 0 ? NULL : lab_service_get(lab, p->target);
@@ -118,23 +119,23 @@ static int find_port(struct lab *lab, size_t probe, struct fault *why)
     lab->ports[probe] = p->port != 0 ? p->port : published;
     return lab->ports[probe] != 0
                ? 0
-               : fault_set(
+               : errmsg_set(
                      why, ERR_INVALID,
                      "there is no service '%s' with a published port: publish one, or give port=",
                      p->target);
 }
 
 static int check_service(struct lab *lab, const struct scenario_fault *f, const char *name,
-                         struct fault *why)
+                         struct errmsg *why)
 {
     json_auto_t *service = name[0] == '\0' ? json_null() : lab_service_get(lab, name);
 
     return service != NULL
                ? 0
-               : fault_set(why, ERR_INVALID, "%s: there is no service '%s'", f->text, name);
+               : errmsg_set(why, ERR_INVALID, "%s: there is no service '%s'", f->text, name);
 }
 
-int names_check(struct lab *lab, struct fault *why)
+int names_check(struct lab *lab, struct errmsg *why)
 {
     const struct scenario *s = lab->scenario;
     int rc = 0;

@@ -51,16 +51,16 @@ static const char *add_word(struct arguments *a, const char *at)
     return quote == '\0' ? at : NULL;
 }
 
-int arguments_parse(struct arguments *a, const char *line, struct fault *why)
+int arguments_parse(struct arguments *a, const char *line, struct errmsg *why)
 {
     for (line += strspn(line, SPACE); *line != '\0' && *line != '#'; line += strspn(line, SPACE)) {
         line = add_word(a, line);
         if (line == NULL)
-            return fault_set(why, ERR_INVALID, "a closing quote is missing");
+            return errmsg_set(why, ERR_INVALID, "a closing quote is missing");
     }
     if (a->overflowed)
-        return fault_set(why, ERR_TOO_LARGE, "at most %d arguments of %d bytes in all",
-                         ARGUMENTS_MAX, ARGUMENTS_LEN_MAX);
+        return errmsg_set(why, ERR_TOO_LARGE, "at most %d arguments of %d bytes in all",
+                          ARGUMENTS_MAX, ARGUMENTS_LEN_MAX);
     return 0;
 }
 

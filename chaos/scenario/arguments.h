@@ -23,7 +23,7 @@ void arguments_add_from(struct arguments *a, const struct arguments *more, size_
 
 /* Appends the words of `line`. Single or double quotes keep spaces and # in a word; nothing is
  * expanded.  ERR_INVALID, ERR_TOO_LARGE */
-NODISCARD int arguments_parse(struct arguments *a, const char *line, struct fault *why);
+NODISCARD int arguments_parse(struct arguments *a, const char *line, struct errmsg *why);
 
 /* Borrowed from `a`; "" beyond the last. */
 const char *arguments_at(const struct arguments *a, size_t index);

@@ -89,7 +89,7 @@ static struct scenario_data *find_or_add(struct scenario *s, const char *service
     return d;
 }
 
-static int parse_settings(struct scenario_data *d, struct words *w, struct fault *why)
+static int parse_settings(struct scenario_data *d, struct words *w, struct errmsg *why)
 {
     const int64_t ms = (int64_t)NS_PER_MS, hour = (int64_t)(3600 * NS_PER_S);
     const struct value_def defs[] = {
@@ -111,7 +111,7 @@ static bool names_variable(const char *command, const char *name)
 }
 
 static int take_command(struct scenario_data *d, enum data_verb verb, const char *command,
-                        struct fault *why)
+                        struct errmsg *why)
 {
     static const char *const needs[DATA_VERBS][3] = {
         [DATA_WRITE] = { "$N" },
@@ -121,26 +121,26 @@ static int take_command(struct scenario_data *d, enum data_verb verb, const char
     };
 
     if (d->commands[verb][0] != '\0')
-        return fault_set(why, ERR_INVALID, "'data %s %s' is given twice", d->service,
-                         data_verb_word(verb));
+        return errmsg_set(why, ERR_INVALID, "'data %s %s' is given twice", d->service,
+                          data_verb_word(verb));
     for (size_t i = 0; i < ARRAY_LEN(needs[verb]) && needs[verb][i] != NULL; i++)
         if (!names_variable(command, needs[verb][i]))
-            return fault_set(why, ERR_INVALID, "the command of '%s' must contain %s",
-                             data_verb_word(verb), needs[verb][i]);
+            return errmsg_set(why, ERR_INVALID, "the command of '%s' must contain %s",
+                              data_verb_word(verb), needs[verb][i]);
     (void)snprintf(d->commands[verb], sizeof(d->commands[verb]), "%s", command);
     return 0;
 }
 
-int data_line_parse(struct scenario *s, struct words *w, struct fault *why)
+int data_line_parse(struct scenario *s, struct words *w, struct errmsg *why)
 {
     struct scenario_data *d;
 
     if (w->count < 3 || (w->count == 3 && strchr(w->items[2], '=') == NULL) ||
         strlen(w->items[1]) >= DATA_NAME_MAX - strlen(DATA_CLIENT_PREFIX))
-        return fault_set(why, ERR_INVALID, "must have the form: data SERVICE write COMMAND");
+        return errmsg_set(why, ERR_INVALID, "must have the form: data SERVICE write COMMAND");
     d = find_or_add(s, w->items[1]);
     if (d == NULL)
-        return fault_set(why, ERR_TOO_LARGE, "at most %d services with data", SCENARIO_DATA_MAX);
+        return errmsg_set(why, ERR_TOO_LARGE, "at most %d services with data", SCENARIO_DATA_MAX);
     w->at = 2;
     if (strchr(w->items[2], '=') != NULL)
         return parse_settings(d, w, why);
@@ -150,19 +150,19 @@ int data_line_parse(struct scenario *s, struct words *w, struct fault *why)
     for (unsigned verb = 0; verb < DATA_VERBS; verb++)
         if (strcmp(w->items[2], data_verb_word((enum data_verb)verb)) == 0)
             return take_command(d, (enum data_verb)verb, words_rest(w), why);
-    return fault_set(why, ERR_INVALID,
-                     "prepare, write, list, get, set, swap, refused or options must follow "
-                     "'data %s', not '%s'",
-                     d->service, w->items[2]);
+    return errmsg_set(why, ERR_INVALID,
+                      "prepare, write, list, get, set, swap, refused or options must follow "
+                      "'data %s', not '%s'",
+                      d->service, w->items[2]);
 }
 
-static int add_load(struct scenario *s, size_t data, enum probe_kind kind, struct fault *why)
+static int add_load(struct scenario *s, size_t data, enum probe_kind kind, struct errmsg *why)
 {
     const struct scenario_data *d = &s->data[data];
     struct scenario_probe *p = &s->probes[s->probe_count];
 
     if (s->probe_count == SCENARIO_PROBES_MAX)
-        return fault_set(why, ERR_TOO_LARGE, "at most %d probes and loads", SCENARIO_PROBES_MAX);
+        return errmsg_set(why, ERR_TOO_LARGE, "at most %d probes and loads", SCENARIO_PROBES_MAX);
     *p = (struct scenario_probe){ .kind = kind, .every = d->every, .port = d->port, .data = data };
     p->clients = d->clients != 0 ? d->clients : s->managers + s->workers;
     memcpy(p->target, d->service, sizeof(p->target));
@@ -170,7 +170,7 @@ static int add_load(struct scenario *s, size_t data, enum probe_kind kind, struc
     return 0;
 }
 
-int data_lines_finish(struct scenario *s, struct fault *why)
+int data_lines_finish(struct scenario *s, struct errmsg *why)
 {
     for (size_t i = 0; i < s->data_count; i++) {
         const struct scenario_data *d = &s->data[i];
@@ -180,9 +180,9 @@ int data_lines_finish(struct scenario *s, struct fault *why)
             has[verb] = d->commands[verb][0] != '\0';
         if (has[DATA_WRITE] != has[DATA_LIST] || has[DATA_GET] != has[DATA_SET] ||
             (has[DATA_SWAP] && !has[DATA_GET]) || (!has[DATA_WRITE] && !has[DATA_GET]))
-            return fault_set(why, ERR_INVALID,
-                             "data %s: needs both 'write' and 'list', or both 'get' and 'set'",
-                             d->service);
+            return errmsg_set(why, ERR_INVALID,
+                              "data %s: needs both 'write' and 'list', or both 'get' and 'set'",
+                              d->service);
         if ((has[DATA_WRITE] && add_load(s, i, PROBE_VALUES, why) < 0) ||
             (has[DATA_GET] && add_load(s, i, PROBE_DATA_REGISTER, why) < 0))
             return ERR_TOO_LARGE;

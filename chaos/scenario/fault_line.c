@@ -41,7 +41,7 @@ bool fault_has(const struct scenario_fault *f, enum fault_option option)
     return f->given >> option & 1;
 }
 
-static int parse_kind(struct scenario_fault *f, struct words *w, struct fault *why)
+static int parse_kind(struct scenario_fault *f, struct words *w, struct errmsg *why)
 {
     char names[400] = "";
 
@@ -56,26 +56,26 @@ static int parse_kind(struct scenario_fault *f, struct words *w, struct fault *w
         (void)snprintf(names + len, sizeof(names) - len, "%s%s", i == 0 ? "" : ", ", kinds[i].word);
     }
     if (w->at >= w->count)
-        return fault_set(why, ERR_INVALID, "a fault is missing, such as: kill leader for 5s");
-    return fault_set(why, ERR_INVALID, "a fault must be one of %s, not '%s'", names,
-                     w->items[w->at]);
+        return errmsg_set(why, ERR_INVALID, "a fault is missing, such as: kill leader for 5s");
+    return errmsg_set(why, ERR_INVALID, "a fault must be one of %s, not '%s'", names,
+                      w->items[w->at]);
 }
 
-static int parse_where(struct scenario_fault *f, struct words *w, struct fault *why)
+static int parse_where(struct scenario_fault *f, struct words *w, struct errmsg *why)
 {
     unsigned flags = fault_flags(f->kind);
 
     if ((flags & FAULT_SERVICE) != 0) {
         if (w->at >= w->count || strlen(w->items[w->at]) >= sizeof(f->service))
-            return fault_set(why, ERR_INVALID, "%s: the name of a service is missing",
-                             fault_word(f->kind));
+            return errmsg_set(why, ERR_INVALID, "%s: the name of a service is missing",
+                              fault_word(f->kind));
         (void)snprintf(f->service, sizeof(f->service), "%s", w->items[w->at++]);
         return 0;
     }
     if ((flags & FAULT_SITE) != 0) {
         if (w->at >= w->count || strlen(w->items[w->at]) >= sizeof(f->site))
-            return fault_set(why, ERR_INVALID, "%s: the name of a site is missing",
-                             fault_word(f->kind));
+            return errmsg_set(why, ERR_INVALID, "%s: the name of a site is missing",
+                              fault_word(f->kind));
         (void)snprintf(f->site, sizeof(f->site), "%s", w->items[w->at++]);
         return 0;
     }
@@ -84,14 +84,14 @@ static int parse_where(struct scenario_fault *f, struct words *w, struct fault *
     if ((flags & FAULT_FROM) == 0)
         return 0;
     if (w->at >= w->count || strcmp(w->items[w->at], "from") != 0)
-        return fault_set(why, ERR_INVALID, "%s: 'from' is missing, such as: %s leader from others",
-                         fault_word(f->kind), fault_word(f->kind));
+        return errmsg_set(why, ERR_INVALID, "%s: 'from' is missing, such as: %s leader from others",
+                          fault_word(f->kind), fault_word(f->kind));
     w->at++;
     return selector_parse(&f->from, w->items, w->count, &w->at, why);
 }
 
 /* "for 5s", which may stand before or after the options. */
-static int parse_length(struct scenario_fault *f, struct words *w, struct fault *why)
+static int parse_length(struct scenario_fault *f, struct words *w, struct errmsg *why)
 {
     int64_t length = 0;
 
@@ -100,7 +100,7 @@ static int parse_length(struct scenario_fault *f, struct words *w, struct fault 
             continue;
         if (i + 1 == w->count || value_parse(w->items[i + 1], VALUE_DURATION, &length) < 0 ||
             length <= 0 || length > (int64_t)(24 * 3600 * NS_PER_S))
-            return fault_set(why, ERR_INVALID, "a length such as 5s must follow 'for'");
+            return errmsg_set(why, ERR_INVALID, "a length such as 5s must follow 'for'");
         f->length = (mono_ns)length;
         memmove(&w->items[i], &w->items[i + 2], (w->count - i - 2) * sizeof(w->items[0]));
         w->count -= 2;
@@ -109,7 +109,7 @@ static int parse_length(struct scenario_fault *f, struct words *w, struct fault 
     return 0;
 }
 
-static int parse_options(struct scenario_fault *f, struct words *w, struct fault *why)
+static int parse_options(struct scenario_fault *f, struct words *w, struct errmsg *why)
 {
     struct value_def defs[FAULT_OPTION_COUNT];
     size_t count = 0;
@@ -129,7 +129,7 @@ static int parse_options(struct scenario_fault *f, struct words *w, struct fault
     return values_parse(w, defs, count, why);
 }
 
-int fault_line_parse(struct scenario_fault *f, struct words *w, struct fault *why)
+int fault_line_parse(struct scenario_fault *f, struct words *w, struct errmsg *why)
 {
     const char *text = words_rest(w);
 
@@ -139,15 +139,15 @@ int fault_line_parse(struct scenario_fault *f, struct words *w, struct fault *wh
     if (parse_kind(f, w, why) < 0)
         return ERR_INVALID;
     if (f->kind == FAULT_COMMAND && w->at == w->count)
-        return fault_set(why, ERR_INVALID, "a command is missing, such as: shoal service ls");
+        return errmsg_set(why, ERR_INVALID, "a command is missing, such as: shoal service ls");
     if (f->kind == FAULT_COMMAND)
         return arguments_parse(&f->command, words_rest(w), why);
     if (parse_where(f, w, why) < 0 || parse_length(f, w, why) < 0 || parse_options(f, w, why) < 0)
         return ERR_INVALID;
     if (f->length == 0 && (fault_flags(f->kind) & FAULT_BRIEF) == 0)
-        return fault_set(why, ERR_INVALID, "%s: the length is missing, such as: for 5s", f->text);
+        return errmsg_set(why, ERR_INVALID, "%s: the length is missing, such as: for 5s", f->text);
     if (f->kind == FAULT_SCALE && !fault_has(f, OPTION_REPLICAS))
-        return fault_set(why, ERR_INVALID, "%s: the number is missing, such as: replicas=5",
-                         f->text);
+        return errmsg_set(why, ERR_INVALID, "%s: the number is missing, such as: replicas=5",
+                          f->text);
     return 0;
 }

@@ -44,7 +44,7 @@ static bool gives_up_volume(const char *command, const struct record_run *run)
     struct arguments a = { 0 };
     bool is_named = false, is_meant;
 
-    if (arguments_parse(&a, command, &(struct fault){ "" }) < 0 ||
+    if (arguments_parse(&a, command, &(struct errmsg){ "" }) < 0 ||
         strcmp(arguments_at(&a, 1), "volume") != 0)
         return false;
     is_meant =

@@ -11,7 +11,7 @@
 
 enum { RECOVERY_DEFAULT_S = 60, DISK_DEFAULT_MIB = 1024 };
 
-static int parse_cluster(struct scenario *s, struct words *w, struct fault *why)
+static int parse_cluster(struct scenario *s, struct words *w, struct errmsg *why)
 {
     uint64_t managers = s->managers, workers = s->workers;
     const struct value_def defs[] = {
@@ -27,17 +27,17 @@ static int parse_cluster(struct scenario *s, struct words *w, struct fault *why)
     return 0;
 }
 
-static int take_name(struct words *w, char *out, size_t len, const char *of, struct fault *why)
+static int take_name(struct words *w, char *out, size_t len, const char *of, struct errmsg *why)
 {
     if (w->at >= w->count || strchr(w->items[w->at], '=') != NULL)
-        return fault_set(why, ERR_INVALID, "the name of a %s is missing", of);
+        return errmsg_set(why, ERR_INVALID, "the name of a %s is missing", of);
     if (strlen(w->items[w->at]) >= len)
-        return fault_set(why, ERR_INVALID, "the name '%s' is too long", w->items[w->at]);
+        return errmsg_set(why, ERR_INVALID, "the name '%s' is too long", w->items[w->at]);
     (void)snprintf(out, len, "%s", w->items[w->at++]);
     return 0;
 }
 
-static int parse_service(struct scenario *s, struct words *w, struct fault *why)
+static int parse_service(struct scenario *s, struct words *w, struct errmsg *why)
 {
     struct scenario_service *v = &s->services[s->service_count];
     uint64_t global = 0, start_first = 0;
@@ -51,7 +51,7 @@ static int parse_service(struct scenario *s, struct words *w, struct fault *why)
     };
 
     if (s->service_count == SCENARIO_SERVICES_MAX)
-        return fault_set(why, ERR_TOO_LARGE, "at most %d services", SCENARIO_SERVICES_MAX);
+        return errmsg_set(why, ERR_TOO_LARGE, "at most %d services", SCENARIO_SERVICES_MAX);
     *v = (struct scenario_service){ .replicas = 1 };
     if (take_name(w, v->name, sizeof(v->name), "service", why) < 0 ||
         values_parse(w, defs, ARRAY_LEN(defs), why) < 0)
@@ -79,7 +79,7 @@ const char *probe_word(enum probe_kind kind)
                                          : probes[kind].word;
 }
 
-static int parse_probe(struct scenario *s, struct words *w, struct fault *why)
+static int parse_probe(struct scenario *s, struct words *w, struct errmsg *why)
 {
     struct scenario_probe *p = &s->probes[s->probe_count];
     const struct value_def defs[] = {
@@ -91,7 +91,7 @@ static int parse_probe(struct scenario *s, struct words *w, struct fault *why)
     const char *line = w->items[0], *word = w->count > 1 ? w->items[1] : "";
 
     if (s->probe_count == SCENARIO_PROBES_MAX)
-        return fault_set(why, ERR_TOO_LARGE, "at most %d probes and loads", SCENARIO_PROBES_MAX);
+        return errmsg_set(why, ERR_TOO_LARGE, "at most %d probes and loads", SCENARIO_PROBES_MAX);
     for (size_t i = 0; i < ARRAY_LEN(probes); i++) {
         if (strcmp(probes[i].line, line) != 0 || strcmp(probes[i].word, word) != 0)
             continue;
@@ -106,25 +106,25 @@ static int parse_probe(struct scenario *s, struct words *w, struct fault *why)
         s->probe_count++;
         return values_parse(w, defs, ARRAY_LEN(defs), why);
     }
-    return fault_set(why, ERR_INVALID, "%s must be %s, not '%s'", line,
-                     line[0] == 'p' ? "http, tcp or dns" : "writes or register", word);
+    return errmsg_set(why, ERR_INVALID, "%s must be %s, not '%s'", line,
+                      line[0] == 'p' ? "http, tcp or dns" : "writes or register", word);
 }
 
 /* --- Commands and their options */
 
-static int take_options(struct arguments *options, const struct words *w, struct fault *why)
+static int take_options(struct arguments *options, const struct words *w, struct errmsg *why)
 {
     if (words_rest(w)[0] != '-')
-        return fault_set(why, ERR_INVALID, "options are missing, such as: --name value");
+        return errmsg_set(why, ERR_INVALID, "options are missing, such as: --name value");
     return arguments_parse(options, words_rest(w), why);
 }
 
-static int parse_daemon(struct scenario *s, struct words *w, struct fault *why)
+static int parse_daemon(struct scenario *s, struct words *w, struct errmsg *why)
 {
     return take_options(&s->daemon_options, w, why);
 }
 
-static int parse_options(struct scenario *s, struct words *w, struct fault *why)
+static int parse_options(struct scenario *s, struct words *w, struct errmsg *why)
 {
     char name[SCENARIO_NAME_MAX];
 
@@ -133,36 +133,36 @@ static int parse_options(struct scenario *s, struct words *w, struct fault *why)
     for (size_t i = 0; i < s->service_count; i++)
         if (strcmp(s->services[i].name, name) == 0)
             return take_options(&s->services[i].options, w, why);
-    return fault_set(why, ERR_INVALID, "there is no service '%s' above this line", name);
+    return errmsg_set(why, ERR_INVALID, "there is no service '%s' above this line", name);
 }
 
-static int parse_setup(struct scenario *s, struct words *w, struct fault *why)
+static int parse_setup(struct scenario *s, struct words *w, struct errmsg *why)
 {
     struct scenario_command *c = &s->setups[s->setup_count];
 
     if (s->setup_count == SCENARIO_COMMANDS_MAX)
-        return fault_set(why, ERR_TOO_LARGE, "at most %d setup lines", SCENARIO_COMMANDS_MAX);
+        return errmsg_set(why, ERR_TOO_LARGE, "at most %d setup lines", SCENARIO_COMMANDS_MAX);
     if (w->count < 3 || strcmp(w->items[w->at++], "shoal") != 0)
-        return fault_set(why, ERR_INVALID, "a command is missing: setup shoal volume create data");
+        return errmsg_set(why, ERR_INVALID, "a command is missing: setup shoal volume create data");
     (void)snprintf(c->text, sizeof(c->text), "%s", w->line);
     s->setup_count++;
     return arguments_parse(&c->arguments, words_rest(w), why);
 }
 
 /* expect "TEXT" in shoal ARGUMENT.. */
-static int parse_expect_output(struct scenario *s, const struct words *w, struct fault *why)
+static int parse_expect_output(struct scenario *s, const struct words *w, struct errmsg *why)
 {
     struct scenario_command *c = &s->expectations[s->expectation_count];
     struct arguments all = { 0 };
 
     if (s->expectation_count == SCENARIO_COMMANDS_MAX)
-        return fault_set(why, ERR_TOO_LARGE, "at most %d expected texts", SCENARIO_COMMANDS_MAX);
+        return errmsg_set(why, ERR_TOO_LARGE, "at most %d expected texts", SCENARIO_COMMANDS_MAX);
     if (arguments_parse(&all, words_rest(w), why) < 0)
         return ERR_INVALID;
     if (all.count < 4 || arguments_at(&all, 0)[0] == '\0' ||
         strcmp(arguments_at(&all, 1), "in") != 0 || strcmp(arguments_at(&all, 2), "shoal") != 0)
-        return fault_set(why, ERR_INVALID,
-                         "must have the form: expect \"3/3\" in shoal service ls");
+        return errmsg_set(why, ERR_INVALID,
+                          "must have the form: expect \"3/3\" in shoal service ls");
     (void)snprintf(c->text, sizeof(c->text), "%s", w->line);
     (void)snprintf(c->expected, sizeof(c->expected), "%s", arguments_at(&all, 0));
     arguments_add_from(&c->arguments, &all, 3);
@@ -189,7 +189,7 @@ const char *scenario_needs_lab(const struct scenario *s)
     return s->daemon_options.count > 0 ? "options of the daemon" : NULL;
 }
 
-static int parse_expect(struct scenario *s, struct words *w, struct fault *why)
+static int parse_expect(struct scenario *s, struct words *w, struct errmsg *why)
 {
     const struct value_def defs[] = {
         { "recovery", VALUE_DURATION, 0, (int64_t)(3600 * NS_PER_S), &s->recovery },
@@ -208,7 +208,7 @@ static int parse_expect(struct scenario *s, struct words *w, struct fault *why)
 
 /* --- Faults and phases */
 
-static int next_phase(struct scenario *s, struct fault *why)
+static int next_phase(struct scenario *s, struct errmsg *why)
 {
     const struct scenario_phase *last = &s->phases[s->phase_count - 1];
     bool used = last->random_for > 0 || s->expectation_count > 0 ||
@@ -217,18 +217,18 @@ static int next_phase(struct scenario *s, struct fault *why)
     if (!used)
         return 0;
     if (s->phase_count == SCENARIO_PHASES_MAX)
-        return fault_set(why, ERR_TOO_LARGE, "at most %d phases", SCENARIO_PHASES_MAX);
+        return errmsg_set(why, ERR_TOO_LARGE, "at most %d phases", SCENARIO_PHASES_MAX);
     s->phases[s->phase_count++] = (struct scenario_phase){ 0 };
     return 0;
 }
 
 static int add_fault(struct scenario *s, struct words *w, mono_ns at, uint64_t weight,
-                     struct fault *why)
+                     struct errmsg *why)
 {
     struct scenario_fault *f = &s->faults[s->fault_count];
 
     if (s->fault_count == SCENARIO_FAULTS_MAX)
-        return fault_set(why, ERR_TOO_LARGE, "at most %d faults", SCENARIO_FAULTS_MAX);
+        return errmsg_set(why, ERR_TOO_LARGE, "at most %d faults", SCENARIO_FAULTS_MAX);
     *f = (struct scenario_fault){ .phase = (unsigned)s->phase_count - 1, .at = at };
     f->weight = weight;
     if (fault_line_parse(f, w, why) < 0)
@@ -237,22 +237,22 @@ static int add_fault(struct scenario *s, struct words *w, mono_ns at, uint64_t w
     return 0;
 }
 
-static int parse_at(struct scenario *s, struct words *w, struct fault *why)
+static int parse_at(struct scenario *s, struct words *w, struct errmsg *why)
 {
     uint64_t at = 0;
 
     if (w->count < 3 || value_parse(w->items[1], VALUE_DURATION, &at) < 0 || (int64_t)at < 0)
-        return fault_set(why, ERR_INVALID, "a time and a fault are missing: at 5s kill leader");
+        return errmsg_set(why, ERR_INVALID, "a time and a fault are missing: at 5s kill leader");
     w->at = 2;
     return add_fault(s, w, at, 0, why);
 }
 
-static int parse_then(struct scenario *s, struct words *w, struct fault *why)
+static int parse_then(struct scenario *s, struct words *w, struct errmsg *why)
 {
     return next_phase(s, why) < 0 ? ERR_INVALID : add_fault(s, w, 0, 0, why);
 }
 
-static int parse_random(struct scenario *s, struct words *w, struct fault *why)
+static int parse_random(struct scenario *s, struct words *w, struct errmsg *why)
 {
     uint64_t length = 0, every = 5 * NS_PER_S;
     const struct value_def defs[] = {
@@ -261,7 +261,7 @@ static int parse_random(struct scenario *s, struct words *w, struct fault *why)
 
     if (w->count < 2 || value_parse(w->items[1], VALUE_DURATION, &length) < 0 ||
         (int64_t)length <= 0 || length > 24 * 3600 * NS_PER_S)
-        return fault_set(why, ERR_INVALID, "a length is missing: random 60s every=5s");
+        return errmsg_set(why, ERR_INVALID, "a length is missing: random 60s every=5s");
     w->at = 2;
     if (values_parse(w, defs, ARRAY_LEN(defs), why) < 0 || next_phase(s, why) < 0)
         return ERR_INVALID;
@@ -270,22 +270,22 @@ static int parse_random(struct scenario *s, struct words *w, struct fault *why)
     return 0;
 }
 
-static int parse_choice(struct scenario *s, struct words *w, struct fault *why)
+static int parse_choice(struct scenario *s, struct words *w, struct errmsg *why)
 {
     uint64_t weight = 0;
 
     if (value_parse(w->items[0], VALUE_NUMBER, &weight) < 0 || weight == 0 || weight > 1000000)
-        return fault_set(why, ERR_INVALID, "the weight '%s' must be 1 to 1000000", w->items[0]);
+        return errmsg_set(why, ERR_INVALID, "the weight '%s' must be 1 to 1000000", w->items[0]);
     if (s->phases[s->phase_count - 1].random_for == 0)
-        return fault_set(why, ERR_INVALID, "a weight belongs below a line such as: random 60s");
+        return errmsg_set(why, ERR_INVALID, "a weight belongs below a line such as: random 60s");
     return add_fault(s, w, 0, weight, why);
 }
 
-static int parse_line(struct scenario *s, struct words *w, struct fault *why)
+static int parse_line(struct scenario *s, struct words *w, struct errmsg *why)
 {
     static const struct {
         const char *word;
-        int (*parse)(struct scenario *s, struct words *w, struct fault *why);
+        int (*parse)(struct scenario *s, struct words *w, struct errmsg *why);
     } lines[] = {
         { "cluster", parse_cluster }, { "service", parse_service },
         { "probe", parse_probe },     { "load", parse_probe },
@@ -304,11 +304,11 @@ static int parse_line(struct scenario *s, struct words *w, struct fault *why)
     for (size_t i = 0; i < ARRAY_LEN(lines); i++)
         if (strcmp(lines[i].word, word) == 0)
             return lines[i].parse(s, w, why);
-    return fault_set(why, ERR_INVALID,
-                     "a line must begin with cluster, internet, site, network, "
-                     "daemon, setup, service, options, probe, "
-                     "load, data, at, then, random, expect or a weight, not '%s'",
-                     word);
+    return errmsg_set(why, ERR_INVALID,
+                      "a line must begin with cluster, internet, site, network, "
+                      "daemon, setup, service, options, probe, "
+                      "load, data, at, then, random, expect or a weight, not '%s'",
+                      word);
 }
 
 /* --- What one line cannot know */
@@ -321,7 +321,7 @@ static bool has_service(const struct scenario *s, const char *name)
     return false;
 }
 
-static int check_whole(const struct scenario *s, bool has_stack, struct fault *why)
+static int check_whole(const struct scenario *s, bool has_stack, struct errmsg *why)
 {
     for (size_t i = 0; i < s->phase_count; i++) {
         uint64_t weights = 0;
@@ -329,8 +329,8 @@ static int check_whole(const struct scenario *s, bool has_stack, struct fault *w
         for (size_t k = 0; k < s->fault_count; k++)
             weights += s->faults[k].phase == i ? s->faults[k].weight : 0;
         if (s->phases[i].random_for > 0 && weights == 0)
-            return fault_set(why, ERR_INVALID,
-                             "random faults are missing below 'random': 3 kill node for 5s");
+            return errmsg_set(why, ERR_INVALID,
+                              "random faults are missing below 'random': 3 kill node for 5s");
     }
     if (topology_check(s, why) < 0)
         return ERR_INVALID;
@@ -339,12 +339,12 @@ static int check_whole(const struct scenario *s, bool has_stack, struct fault *w
     /* Without services of its own a scenario is about those of a stack. */
     for (size_t i = 0; s->service_count > 0 && i < s->probe_count; i++)
         if (s->probes[i].target[0] != '\0' && !has_service(s, s->probes[i].target))
-            return fault_set(why, ERR_INVALID, "probe: there is no service '%s'",
-                             s->probes[i].target);
+            return errmsg_set(why, ERR_INVALID, "probe: there is no service '%s'",
+                              s->probes[i].target);
     for (size_t i = 0; s->service_count > 0 && i < s->fault_count; i++)
         if (s->faults[i].service[0] != '\0' && !has_service(s, s->faults[i].service))
-            return fault_set(why, ERR_INVALID, "%s: there is no service '%s'", s->faults[i].text,
-                             s->faults[i].service);
+            return errmsg_set(why, ERR_INVALID, "%s: there is no service '%s'", s->faults[i].text,
+                              s->faults[i].service);
     return 0;
 }
 
@@ -366,10 +366,10 @@ static size_t line_length(const char *at, const char *end, const char **next)
     return (size_t)(stop - at);
 }
 
-static int parse_text(struct slice text, bool has_stack, struct scenario *out, struct fault *why)
+static int parse_text(struct slice text, bool has_stack, struct scenario *out, struct errmsg *why)
 {
     const char *at = (const char *)text.ptr, *end = at + text.len;
-    struct fault cause = { "" };
+    struct errmsg cause = { "" };
 
     *out = (struct scenario){ .managers = 3,
                               .workers = 2,
@@ -381,7 +381,7 @@ static int parse_text(struct slice text, bool has_stack, struct scenario *out, s
                               .down = -1 };
     topology_init(&out->topology);
     if (text.len > SCENARIO_TEXT_MAX)
-        return fault_set(why, ERR_TOO_LARGE, "a scenario has at most %d bytes", SCENARIO_TEXT_MAX);
+        return errmsg_set(why, ERR_TOO_LARGE, "a scenario has at most %d bytes", SCENARIO_TEXT_MAX);
     if (text.len >= 3 && memcmp(at, "\xef\xbb\xbf", 3) == 0) /* a byte order mark */
         at += 3;
     for (unsigned number = 1; at < end; number++) {
@@ -390,23 +390,23 @@ static int parse_text(struct slice text, bool has_stack, struct scenario *out, s
         struct words w;
 
         if (words_split(&w, at, len) < 0)
-            return fault_set(why, ERR_TOO_LARGE, "line %u: has more than %d bytes or %d words",
-                             number, SCENARIO_LINE_MAX - 1, WORDS_MAX);
+            return errmsg_set(why, ERR_TOO_LARGE, "line %u: has more than %d bytes or %d words",
+                              number, SCENARIO_LINE_MAX - 1, WORDS_MAX);
         if (w.count == 0 && w.is_comment)
             take_title(out, w.line);
         if (w.count > 0 && parse_line(out, &w, &cause) < 0)
-            return fault_set(why, ERR_INVALID, "line %u: %s", number, cause.text);
+            return errmsg_set(why, ERR_INVALID, "line %u: %s", number, cause.text);
         at = next;
     }
     return data_lines_finish(out, why) < 0 ? ERR_INVALID : check_whole(out, has_stack, why);
 }
 
-int scenario_parse(struct slice text, struct scenario *out, struct fault *why)
+int scenario_parse(struct slice text, struct scenario *out, struct errmsg *why)
 {
     return parse_text(text, false, out, why);
 }
 
-int scenario_parse_for_stack(struct slice text, struct scenario *out, struct fault *why)
+int scenario_parse_for_stack(struct slice text, struct scenario *out, struct errmsg *why)
 {
     return parse_text(text, true, out, why);
 }

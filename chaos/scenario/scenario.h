@@ -198,10 +198,10 @@ struct scenario {
 
 /* Reads a scenario. `why` says "line 3: ..".
  *   ERR_INVALID, ERR_TOO_LARGE (more than a limit above) */
-NODISCARD int scenario_parse(struct slice text, struct scenario *out, struct fault *why);
+NODISCARD int scenario_parse(struct slice text, struct scenario *out, struct errmsg *why);
 
 /* The same beside a compose file, whose services it may name. */
-NODISCARD int scenario_parse_for_stack(struct slice text, struct scenario *out, struct fault *why);
+NODISCARD int scenario_parse_for_stack(struct slice text, struct scenario *out, struct errmsg *why);
 
 /* A statement other than a fault that only a lab can carry out, borrowed from `s`; NULL = none. */
 const char *scenario_needs_lab(const struct scenario *s);

@@ -73,7 +73,7 @@ static bool parse_role(const char *word, struct selector_term *t, bool has_amoun
 }
 
 static int parse_term(struct selector_term *t, char *const *words, size_t count, size_t *at,
-                      struct fault *why)
+                      struct errmsg *why)
 {
     bool has_amount = false;
 
@@ -83,19 +83,19 @@ static int parse_term(struct selector_term *t, char *const *words, size_t count,
         ++*at;
     }
     if (*at >= count)
-        return fault_set(why, ERR_INVALID,
-                         "nodes are missing: name a role such as leader, worker or 2 nodes");
+        return errmsg_set(why, ERR_INVALID,
+                          "nodes are missing: name a role such as leader, worker or 2 nodes");
     if (!has_amount && (t->node = parse_named(words[*at])) > 0)
         t->role = SELECT_NAMED;
     else if (!parse_role(words[*at], t, has_amount))
-        return fault_set(why, ERR_INVALID,
-                         "nodes must be leader, follower, manager, worker, node, others or a name "
-                         "such as h1, not '%s'",
-                         words[*at]);
+        return errmsg_set(why, ERR_INVALID,
+                          "nodes must be leader, follower, manager, worker, node, others or a name "
+                          "such as h1, not '%s'",
+                          words[*at]);
     ++*at;
     if (*at + 1 < count && strcmp(words[*at], "of") == 0) {
         if (strlen(words[*at + 1]) >= sizeof(t->service))
-            return fault_set(why, ERR_INVALID, "the service's name is too long");
+            return errmsg_set(why, ERR_INVALID, "the service's name is too long");
         (void)snprintf(t->service, sizeof(t->service), "%s", words[*at + 1]);
         *at += 2;
     }
@@ -103,15 +103,15 @@ static int parse_term(struct selector_term *t, char *const *words, size_t count,
 }
 
 int selector_parse(struct selector *s, char *const *words, size_t count, size_t *at,
-                   struct fault *why)
+                   struct errmsg *why)
 {
     int rc;
 
     *s = (struct selector){ 0 };
     for (;;) {
         if (s->count == SELECTOR_TERMS_MAX)
-            return fault_set(why, ERR_INVALID, "at most %d sets of nodes can be joined by 'and'",
-                             SELECTOR_TERMS_MAX);
+            return errmsg_set(why, ERR_INVALID, "at most %d sets of nodes can be joined by 'and'",
+                              SELECTOR_TERMS_MAX);
         rc = parse_term(&s->terms[s->count++], words, count, at, why);
         if (rc < 0 || *at >= count || strcmp(words[*at], "and") != 0)
             return rc;

@@ -57,7 +57,7 @@ struct cluster_view {
 
 /* Reads a selector from words[*at], and moves *at behind it.  ERR_INVALID */
 NODISCARD int selector_parse(struct selector *s, char *const *words, size_t count, size_t *at,
-                             struct fault *why);
+                             struct errmsg *why);
 
 /* Bit i: node i is selected. `without` never is. 0: none fits at the moment. */
 uint64_t selector_resolve(const struct selector *s, const struct cluster_view *view,

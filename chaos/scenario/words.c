@@ -103,7 +103,7 @@ static const char *example_of(enum value_type type)
 }
 
 static int set_value(struct words *w, const struct value_def *d, const char *text,
-                     struct fault *why)
+                     struct errmsg *why)
 {
     int64_t value = 0;
 
@@ -113,21 +113,21 @@ static int set_value(struct words *w, const struct value_def *d, const char *tex
             w->at = w->count;
         }
         if (strlen(text) >= (size_t)d->high)
-            return fault_set(why, ERR_INVALID, "%s is too long", d->name);
+            return errmsg_set(why, ERR_INVALID, "%s is too long", d->name);
         (void)snprintf(d->out, (size_t)d->high, "%s", text);
         return 0;
     }
     if (value_parse(text, d->type, &value) < 0)
-        return fault_set(why, ERR_INVALID, "%s must be a value such as %s, not '%s'", d->name,
-                         example_of(d->type), text);
+        return errmsg_set(why, ERR_INVALID, "%s must be a value such as %s, not '%s'", d->name,
+                          example_of(d->type), text);
     if (value < d->low || value > d->high)
-        return fault_set(why, ERR_INVALID, "%s=%s is out of its range", d->name, text);
+        return errmsg_set(why, ERR_INVALID, "%s=%s is out of its range", d->name, text);
     memcpy(d->out, &value, sizeof(value));
     return 0;
 }
 
 static int unknown_name(const char *word, const struct value_def *defs, size_t count,
-                        struct fault *why)
+                        struct errmsg *why)
 {
     char names[256] = "";
 
@@ -136,11 +136,11 @@ static int unknown_name(const char *word, const struct value_def *defs, size_t c
 
         (void)snprintf(names + len, sizeof(names) - len, "%s%s=", i == 0 ? "" : ", ", defs[i].name);
     }
-    return fault_set(why, ERR_INVALID, "'%s' is not known here; %s%s", word,
-                     count == 0 ? "nothing may follow" : "there are: ", names);
+    return errmsg_set(why, ERR_INVALID, "'%s' is not known here; %s%s", word,
+                      count == 0 ? "nothing may follow" : "there are: ", names);
 }
 
-int values_parse(struct words *w, const struct value_def *defs, size_t count, struct fault *why)
+int values_parse(struct words *w, const struct value_def *defs, size_t count, struct errmsg *why)
 {
     while (w->at < w->count) {
         char *word = w->items[w->at++], *equals = strchr(word, '=');

@@ -47,14 +47,14 @@ struct value_def {
 
 /* Reads the rest of the words, each as name=value.  ERR_INVALID */
 NODISCARD int values_parse(struct words *w, const struct value_def *defs, size_t count,
-                           struct fault *why);
+                           struct errmsg *why);
 
 /* Reads a fault from w->at on: "kill leader for 5s".  ERR_INVALID */
-NODISCARD int fault_line_parse(struct scenario_fault *f, struct words *w, struct fault *why);
+NODISCARD int fault_line_parse(struct scenario_fault *f, struct words *w, struct errmsg *why);
 
 /* Reads a `data` line; after the last line, checks them and adds their loads.
  *   ERR_INVALID, ERR_TOO_LARGE */
-NODISCARD int data_line_parse(struct scenario *s, struct words *w, struct fault *why);
-NODISCARD int data_lines_finish(struct scenario *s, struct fault *why);
+NODISCARD int data_line_parse(struct scenario *s, struct words *w, struct errmsg *why);
+NODISCARD int data_lines_finish(struct scenario *s, struct errmsg *why);
 
 #endif /* CHAOS_SCENARIO_WORDS_H */

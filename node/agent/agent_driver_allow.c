@@ -20,7 +20,7 @@ struct task_allow {
 static size_t read_rules(const struct str_map *labels, struct overlay_rule *out)
 {
     const char *at = str_map_get(labels, ALLOW_LABEL);
-    struct fault ignored;
+    struct errmsg ignored;
     struct allow_rule r;
     size_t count = 0;
     int rc;

@@ -133,7 +133,7 @@ struct task_sandbox {
     struct ip_addr name_servers[OVERLAY_SERVERS_MAX];
 };
 NODISCARD int sandbox_of_task(const struct agent_driver *d, const struct task *task,
-                              struct task_sandbox *out, struct fault *err);
+                              struct task_sandbox *out, struct errmsg *err);
 /* Who may connect to it. The caller owns *out: free(); NULL: anyone.  -ENOMEM */
 NODISCARD int allow_of_task(const struct task *task, struct overlay_allow **out);
 /* Gives its sandbox, if it has one, the rules of this row.  -ENOMEM */

@@ -330,32 +330,32 @@ static int remove_row(struct agent_driver *d, const struct assigned *row)
     return 0;
 }
 
-static void describe_bad_alias(const struct service_record *s, struct fault *why)
+static void describe_bad_alias(const struct service_record *s, struct errmsg *why)
 {
     for (size_t i = 0; i < s->aliases.count; i++)
         if (!services_is_name(s->aliases.items[i]))
-            fault_set(why, ERR_INVALID,
-                      "alias %zu on network %s is not a host name and does not resolve; change or "
-                      "remove it",
-                      i + 1, s->network_id.text);
+            errmsg_set(why, ERR_INVALID,
+                       "alias %zu on network %s is not a host name and does not resolve; change or "
+                       "remove it",
+                       i + 1, s->network_id.text);
 }
 
 /* Of a service, or of one of its tasks. */
 static void set_names(struct agent_driver *d, const struct assigned *row)
 {
     const struct service_record *s = row->service;
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     int rc = 0;
 
     if (s != NULL &&
         !work_begin(WORK_ROUTING, &s->service_id, fields_hash(&service_record_type, s)))
-        fault_set(&why, ERR_INVALID, "%s", work_quarantine_text(WORK_ROUTING));
+        errmsg_set(&why, ERR_INVALID, "%s", work_quarantine_text(WORK_ROUTING));
     else
         rc = set_row(d, row);
     work_end();
     if (rc < 0)
-        fault_system(&why, rc, "cannot set up %s",
-                     s != NULL ? "its names and ports" : "the address of a task");
+        errmsg_system(&why, rc, "cannot set up %s",
+                      s != NULL ? "its names and ports" : "the address of a task");
     else if (s != NULL && why.text[0] == '\0')
         describe_bad_alias(s, &why);
     if (why.text[0] != '\0')
@@ -394,7 +394,7 @@ static const struct assigned *network_of(const struct agent_driver *d, const str
 }
 
 static int add_attachment(const struct agent_driver *d, const struct task *task, size_t i,
-                          struct task_sandbox *out, struct fault *err)
+                          struct task_sandbox *out, struct errmsg *err)
 {
     const struct attachment *a = &task->attachments.items[i];
     struct overlay_attachment *interface = &out->attachments[out->sandbox.attachment_count];
@@ -442,7 +442,7 @@ static bool has_egress(const struct agent_driver *d, const struct task *task)
 }
 
 /* The resolver asks these for names outside the cluster. */
-static int add_name_servers(const struct task *task, struct task_sandbox *out, struct fault *err)
+static int add_name_servers(const struct task *task, struct task_sandbox *out, struct errmsg *err)
 {
     const struct task_container *c = task->spec.container;
     size_t count = c == NULL || c->dns == NULL ? 0 : c->dns->nameservers.count;
@@ -451,10 +451,10 @@ static int add_name_servers(const struct task *task, struct task_sandbox *out, s
         const char *text = c->dns->nameservers.items[i];
 
         if (i == OVERLAY_SERVERS_MAX)
-            return fault_set(err, ERR_FULL, "%zu name servers: must be at most %d", count,
-                             OVERLAY_SERVERS_MAX);
+            return errmsg_set(err, ERR_FULL, "%zu name servers: must be at most %d", count,
+                              OVERLAY_SERVERS_MAX);
         if (ip_parse(slice_of_str(text), &out->name_servers[i]) < 0)
-            return fault_set(err, ERR_INVALID, "name server %s: must be an IP address", text);
+            return errmsg_set(err, ERR_INVALID, "name server %s: must be an IP address", text);
     }
     out->sandbox.name_servers = out->name_servers;
     out->sandbox.name_server_count = count;
@@ -462,7 +462,7 @@ static int add_name_servers(const struct task *task, struct task_sandbox *out, s
 }
 
 int sandbox_of_task(const struct agent_driver *d, const struct task *task, struct task_sandbox *out,
-                    struct fault *err)
+                    struct errmsg *err)
 {
     *out = (struct task_sandbox){ .sandbox = { .id = task->id, .egress = has_egress(d, task) } };
     out->sandbox.attachments = out->attachments;
@@ -482,8 +482,8 @@ int sandbox_of_task(const struct agent_driver *d, const struct task *task, struc
         if (p->publish_mode != PUBLISH_HOST)
             continue;
         if (parse_addr(wish.address, &host_addr) < 0)
-            return fault_set(err, ERR_INVALID, "address %s of port %u: must be an IP address",
-                             wish.address, p->published_port);
+            return errmsg_set(err, ERR_INVALID, "address %s of port %u: must be an IP address",
+                              wish.address, p->published_port);
         if (p->published_port != 0 && !ports_admit(d->ports, &wish))
             continue;
         out->publish[out->sandbox.publish_count++] = (struct overlay_publish){

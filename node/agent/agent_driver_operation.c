@@ -74,7 +74,7 @@ static void on_image_inspected(void *owner, int err, const char *message,
 
 static void ensure_image(struct driver_operation *op)
 {
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     int rc = sidecars_read(&op->task.spec, &op->sidecars, &why);
 
     if (rc < 0)
@@ -102,7 +102,7 @@ static void attach_sandbox(struct driver_operation *op)
     const struct task *present = agent_driver_task(op->driver, op->task_id.text);
     struct overlay_allow *allow = NULL;
     struct task_sandbox wanted;
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     int rc = sandbox_of_task(op->driver, &op->task, &wanted, &why);
 
     if (rc == 0)
@@ -127,7 +127,7 @@ static void on_sandbox_made(void *owner, int err, const char *message)
 static void create_sandbox(struct driver_operation *op)
 {
     struct task_sandbox wanted;
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     int rc;
 
     if (wants_host_network(&op->task)) {
@@ -151,7 +151,7 @@ static void destroy_sandbox(struct driver_operation *op)
 
 /* --- Container */
 
-static int translate(struct driver_operation *op, struct container_spec *spec, struct fault *why)
+static int translate(struct driver_operation *op, struct container_spec *spec, struct errmsg *why)
 {
     struct agent_driver *d = op->driver;
     char netns[NETNS_PATH_MAX], gateway[IP_TEXT_MAX];
@@ -179,7 +179,7 @@ static int translate(struct driver_operation *op, struct container_spec *spec, s
 }
 
 static int share_volumes(const struct driver_operation *op, struct container_spec *spec,
-                         struct fault *why)
+                         struct errmsg *why)
 {
     const struct sidecar *s = sidecars_get(&op->sidecars, op->container);
     const struct container_info *from;
@@ -188,20 +188,20 @@ static int share_volumes(const struct driver_operation *op, struct container_spe
         return 0;
     from = runtime_container_inspect(op->driver->cfg.runtime, op->task_id.text);
     if (from == NULL)
-        return fault_set(why, ERR_NOT_FOUND, "the main container is no longer on this host");
+        return errmsg_set(why, ERR_NOT_FOUND, "the main container is no longer on this host");
     return container_mounts_from(from->spec, from->volumes, /*read_only=*/false, spec);
 }
 
 static void create_container(struct driver_operation *op)
 {
     struct container_spec spec = { 0 };
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     char option[ALLOW_OPTION_MAX];
     int rc = sidecars_read(&op->task.spec, &op->sidecars, &why);
 
     /* The managers may have placed it before the daemon restarted with other options. */
     if (rc == 0 && host_access_is_denied(&op->task.spec, op->driver->cfg.description, option))
-        rc = fault_set(&why, ERR_INVALID, "this node's daemon needs the option %s", option);
+        rc = errmsg_set(&why, ERR_INVALID, "this node's daemon needs the option %s", option);
     if (rc == 0)
         rc = translate(op, &spec, &why);
     if (rc == 0)

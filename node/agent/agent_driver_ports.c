@@ -197,7 +197,7 @@ static bool reopen_task(struct agent_driver *d, const struct task *t)
 {
     const struct container_info *info = runtime_container_inspect(d->cfg.runtime, t->id.text);
     struct task_sandbox wanted;
-    struct fault why = { "" };
+    struct errmsg why = { "" };
 
     if (info == NULL || info->state != CONTAINER_RUNNING ||
         sandbox_of_task(d, t, &wanted, &why) < 0)

@@ -16,7 +16,7 @@ static int add_volume(const struct template_context *context, const char *source
     int rc;
 
     buf_init(&name, OBJECT_TEXT_LEN_MAX);
-    rc = template_expand(context, slice_of_str(source), &name, &(struct fault){ "" });
+    rc = template_expand(context, slice_of_str(source), &name, &(struct errmsg){ "" });
     if (rc == 0)
         rc = buf_append_byte(&name, 0);
     if (rc == 0)
@@ -50,7 +50,7 @@ int exclusive_resources_read(const struct task *t, const struct id *node_id,
                                      .service_id = t->service_id,
                                      .slot = t->slot };
     struct sidecar_list sidecars;
-    int rc = sidecars_read(&t->spec, &sidecars, &(struct fault){ "" });
+    int rc = sidecars_read(&t->spec, &sidecars, &(struct errmsg){ "" });
 
     if (rc != -ENOMEM)
         rc = add_volumes(&context, t->spec.container, &f.volumes);

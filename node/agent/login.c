@@ -9,7 +9,7 @@
 bool login_applies(const char *main_image, const char *image)
 {
     struct reference own, other;
-    struct fault ignored;
+    struct errmsg ignored;
 
     return reference_parse(main_image, &own, &ignored) == 0 &&
            reference_parse(image, &other, &ignored) == 0 &&

@@ -118,7 +118,7 @@ static int next_release(struct runner *tr)
  * failed; it is not started again. False: no memory. */
 static bool settle(struct runner *tr, wall_ns wall)
 {
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     int rc = sidecars_read(&tr->task->spec, &tr->sidecars, &why);
 
     if (rc == -ENOMEM)

@@ -51,7 +51,7 @@ struct backup_draft;
 /* `err` is 0 or a code of base/err.h, `why` then a sentence for people, borrowed for the call. Each
  * is called exactly once, perhaps before the function that took it returns. */
 typedef void (*api_done)(void *owner, int err, const char *why);
-typedef void (*api_proposed)(void *owner, int err, const struct fault *why);
+typedef void (*api_proposed)(void *owner, int err, const struct errmsg *why);
 /* On success `why` is "" or a warning, and `info` is borrowed for the call. */
 typedef void (*api_image_resolved)(void *owner, int err, const char *why,
                                    const struct distribution_info *info);
@@ -99,7 +99,7 @@ struct api_backend {
     /* After it the store may be read and is not stale. */
     void (*read)(void *ctx, api_proposed done, void *owner);
     /* Fills a struct admit for one request; `out` and `err` are the caller's. */
-    void (*admit)(void *ctx, struct admit *a, struct transaction *out, struct fault *err);
+    void (*admit)(void *ctx, struct admit *a, struct transaction *out, struct errmsg *err);
     /* Takes the contents of `t` and leaves it empty. On success it is applied here too. */
     void (*propose)(void *ctx, struct transaction *t, api_proposed done, void *owner);
 
@@ -113,7 +113,7 @@ struct api_backend {
     void (*leave)(void *ctx, enum api_leave how, api_done done, void *owner);
     /* ERR_UNAUTHENTICATED: a wrong key. NULL: nodes of this program never lock. */
     void (*unlock)(void *ctx, const char *key, api_done done, void *owner);
-    int (*draft_backup)(void *ctx, struct backup_draft *out, struct fault *why); /* manager */
+    int (*draft_backup)(void *ctx, struct backup_draft *out, struct errmsg *why); /* manager */
     /* Changes `backup`. `advertise` may be NULL or "": chosen. */
     void (*restore)(void *ctx, struct backup *backup, const char *advertise, api_done done,
                     void *owner);
@@ -167,7 +167,7 @@ struct api_config {
 /* Listens with mode 0660. The group is docker if it exists. As with dockerd, access to the socket
  * means root access to the host. `why` is for people.
  *   ERR_EXISTS (someone answers there), -ENOMEM, errno of bind */
-NODISCARD int api_open(const struct api_config *cfg, struct api **out, struct fault *why);
+NODISCARD int api_open(const struct api_config *cfg, struct api **out, struct errmsg *why);
 
 /* Call when the runtime is ready, so that the first request does not fail. */
 void api_start(struct api *api);

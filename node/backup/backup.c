@@ -39,7 +39,7 @@ static void key_id_of(const uint8_t key[BACKUP_KEY_LEN], uint8_t out[KEY_ID_LEN]
 /* --- Writing */
 
 int backup_draft_init(struct backup_draft *d, const struct store *s, const struct identity *self,
-                      uint64_t boot_epoch, wall_ns now, struct fault *why)
+                      uint64_t boot_epoch, wall_ns now, struct errmsg *why)
 {
     struct backup_record *r = &d->record;
     struct buf snapshot;
@@ -49,14 +49,14 @@ int backup_draft_init(struct backup_draft *d, const struct store *s, const struc
                                  .node = self->cert.node,
                                  .boot_epoch = boot_epoch };
     if (store_node(s, &r->node) == NULL || backup_key_of(store_the_cluster(s), d->key) < 0)
-        return fault_set(why, ERR_UNAVAILABLE,
-                         "this manager has not received the cluster's state yet; try again");
+        return errmsg_set(why, ERR_UNAVAILABLE,
+                          "this manager has not received the cluster's state yet; try again");
     buf_init(&snapshot, BACKUP_LEN_MAX);
     rc = store_snapshot(s, &snapshot);
     if (rc < 0) {
         buf_wipe(&snapshot);
         backup_draft_deinit(d);
-        return fault_system(why, rc, "cannot copy the cluster's state (at most 1 GiB)");
+        return errmsg_system(why, rc, "cannot copy the cluster's state (at most 1 GiB)");
     }
     r->snapshot.ptr = buf_take(&snapshot, &r->snapshot.len);
     memcpy(r->node_seed, self->keys.identity_seed, CLUSTER_KEY_LEN);
@@ -111,36 +111,36 @@ int backup_encode(const struct backup_draft *d, struct buf *out)
 /* --- Reading */
 
 static int decrypt(struct slice file, const uint8_t key[BACKUP_KEY_LEN], struct buf *out,
-                   struct fault *why)
+                   struct errmsg *why)
 {
     uint8_t key_id[KEY_ID_LEN], *plain;
     struct header h;
     int rc;
 
     if (file.len <= sizeof(h) + TAG_LEN || memcmp(file.ptr, magic, sizeof(magic)) != 0)
-        return fault_set(why, ERR_MALFORMED, "not a backup made by `shoal backup`");
+        return errmsg_set(why, ERR_MALFORMED, "not a backup made by `shoal backup`");
     memcpy(&h, file.ptr, sizeof(h));
     if (h.format != FORMAT)
-        return fault_set(why, ERR_UNSUPPORTED,
-                         "backup format %d is not supported; use the version of Shoal that made it",
-                         h.format);
+        return errmsg_set(
+            why, ERR_UNSUPPORTED,
+            "backup format %d is not supported; use the version of Shoal that made it", h.format);
     key_id_of(key, key_id);
     if (memcmp(key_id, h.key_id, KEY_ID_LEN) != 0)
-        return fault_set(
+        return errmsg_set(
             why, ERR_INVALID,
             "wrong backup key; use the key that the cluster had when the backup was made");
     rc = buf_extend(out, file.len - sizeof(h) - TAG_LEN, &plain);
     if (rc < 0)
-        return fault_system(why, rc, "cannot decrypt the backup");
+        return errmsg_system(why, rc, "cannot decrypt the backup");
     if (crypto_aead_xchacha20poly1305_ietf_decrypt(plain, NULL, NULL, file.ptr + sizeof(h),
                                                    file.len - sizeof(h), file.ptr, sizeof(h),
                                                    h.nonce, key) != 0)
-        return fault_set(why, ERR_MALFORMED,
-                         "the backup is damaged or incomplete; use another copy");
+        return errmsg_set(why, ERR_MALFORMED,
+                          "the backup is damaged or incomplete; use another copy");
     return 0;
 }
 
-static int unpack(struct slice frame, struct backup *out, struct fault *why)
+static int unpack(struct slice frame, struct backup *out, struct errmsg *why)
 {
     unsigned long long len = ZSTD_getFrameContentSize(frame.ptr, frame.len); /* errors are huge */
     struct buf record;
@@ -155,14 +155,14 @@ static int unpack(struct slice frame, struct backup *out, struct fault *why)
         rc = backup_decode_record(buf_slice(&record), out);
     buf_wipe(&record);
     if (rc == ERR_MALFORMED)
-        return fault_set(
+        return errmsg_set(
             why, rc,
             "cannot read the objects in the backup; use the version of Shoal that made it");
-    return rc < 0 ? fault_system(why, rc, "cannot read the backup") : 0;
+    return rc < 0 ? errmsg_system(why, rc, "cannot read the backup") : 0;
 }
 
 int backup_decode(struct slice file, const uint8_t key[BACKUP_KEY_LEN], struct backup *out,
-                  struct fault *why)
+                  struct errmsg *why)
 {
     struct buf frame;
     int rc;

@@ -31,7 +31,7 @@ struct backup_draft {
 /* ERR_UNAVAILABLE (the store does not have the cluster or this node yet), ERR_TOO_LARGE, -ENOMEM */
 NODISCARD int backup_draft_init(struct backup_draft *d, const struct store *s,
                                 const struct identity *self, uint64_t boot_epoch, wall_ns now,
-                                struct fault *why);
+                                struct errmsg *why);
 void backup_draft_deinit(struct backup_draft *d); /* wipes; accepts a zeroed one */
 
 /* Fills the empty buffer `out` with the file's bytes.  ERR_TOO_LARGE, -ENOMEM */
@@ -50,7 +50,7 @@ struct backup {
  *   ERR_MALFORMED (not a backup, or damaged), ERR_INVALID (another key),
  *   ERR_UNSUPPORTED (a newer format), -ENOMEM */
 NODISCARD int backup_decode(struct slice file, const uint8_t key[BACKUP_KEY_LEN],
-                            struct backup *out, struct fault *why);
+                            struct backup *out, struct errmsg *why);
 /* The part of it that follows decryption and decompression.  ERR_MALFORMED, -ENOMEM */
 NODISCARD int backup_decode_record(struct slice record, struct backup *out);
 void backup_deinit(struct backup *b); /* wipes; accepts a zeroed one */

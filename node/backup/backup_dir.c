@@ -84,7 +84,7 @@ static const char *path_of(const char *dir, const struct id *node, time_t time, 
     return out;
 }
 
-static int write_draft(const char *path, const struct backup_draft *draft, struct fault *why)
+static int write_draft(const char *path, const struct backup_draft *draft, struct errmsg *why)
 {
     struct backup verified = { 0 };
     struct buf bytes;
@@ -92,7 +92,7 @@ static int write_draft(const char *path, const struct backup_draft *draft, struc
 
     buf_init(&bytes, BACKUP_LEN_MAX);
     rc = backup_encode(draft, &bytes);
-    rc = rc < 0 ? fault_system(why, rc, "cannot encode the backup")
+    rc = rc < 0 ? errmsg_system(why, rc, "cannot encode the backup")
                 : backup_file_write(path, buf_slice(&bytes), draft->key, &verified, why);
     backup_deinit(&verified);
     buf_deinit(&bytes);
@@ -100,7 +100,7 @@ static int write_draft(const char *path, const struct backup_draft *draft, struc
 }
 
 int backup_dir_add(const char *dir, const struct backup_draft *draft, unsigned keep,
-                   struct fault *why)
+                   struct errmsg *why)
 {
     const struct id *node = &draft->record.node;
     time_t now = draft->record.created_at / (wall_ns)NS_PER_S;
@@ -108,12 +108,12 @@ int backup_dir_add(const char *dir, const struct backup_draft *draft, unsigned k
     int rc = state_dir_make(dir);
 
     if (rc < 0)
-        return fault_system(why, rc, "cannot create the directory");
+        return errmsg_system(why, rc, "cannot create the directory");
     rc = write_draft(path_of(dir, node, now, path), draft, why);
     if (rc < 0)
         return rc;
     for (struct survey s = survey(dir, node, now); s.count > keep; s = survey(dir, node, now))
         if (unlink(path_of(dir, node, s.oldest, path)) < 0)
-            return fault_system(why, err_errno(), "cannot remove the old backup %s", path);
+            return errmsg_system(why, err_errno(), "cannot remove the old backup %s", path);
     return 0;
 }

@@ -14,6 +14,6 @@ wall_ns backup_dir_newest(const char *dir, const struct id *node, wall_ns now);
 /* Creates `dir` if needed and adds a verified backup. Then removes the oldest others of that node until
  * `keep` are left. Errors of backup_file_write() */
 NODISCARD int backup_dir_add(const char *dir, const struct backup_draft *draft, unsigned keep,
-                             struct fault *why);
+                             struct errmsg *why);
 
 #endif /* NODE_BACKUP_BACKUP_DIR_H */

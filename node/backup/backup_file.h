@@ -7,12 +7,12 @@
 
 /* Reads `fd` to its end. Results as backup_decode(); also ERR_TOO_LARGE, negative errno */
 NODISCARD int backup_file_read(int fd, const uint8_t key[BACKUP_KEY_LEN], struct backup *out,
-                               struct fault *why);
+                               struct errmsg *why);
 
 /* Writes and syncs a temporary file with mode 0600, reads it back into *out, and only then renames it to
  * `path`. After an error an earlier file at `path` is unchanged. Errors as above */
 NODISCARD int backup_file_write(const char *path, struct slice bytes,
                                 const uint8_t key[BACKUP_KEY_LEN], struct backup *out,
-                                struct fault *why);
+                                struct errmsg *why);
 
 #endif /* NODE_BACKUP_BACKUP_FILE_H */

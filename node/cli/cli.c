@@ -96,7 +96,7 @@ static int run(const struct command *c, int argc, char **argv, const char *socke
                const struct cli_program *program)
 {
     struct invocation in = { .command = c, .program = program };
-    struct fault err = { "out of memory" };
+    struct errmsg err = { "out of memory" };
     int result = EXIT_USAGE;
 
     if (args_parse(&in.args, c->options, argc, argv, c->stop_at_first, &err) < 0) {

@@ -27,7 +27,7 @@ static int usage(const char *text)
     return EXIT_USAGE;
 }
 
-static int failure(const struct fault *why)
+static int failure(const struct errmsg *why)
 {
     (void)fprintf(stderr, "shoal: %s\n", why->text);
     return EXIT_ERROR;
@@ -114,7 +114,7 @@ static int grant_ssh_text(struct invocation *in, const char *text, wall_ns expir
 
 static int grant_ssh_key(struct invocation *in, const char *path, wall_ns expires_at)
 {
-    struct fault why;
+    struct errmsg why;
     struct buf text;
     int rc;
 
@@ -123,7 +123,7 @@ static int grant_ssh_key(struct invocation *in, const char *path, wall_ns expire
     if (rc == 0)
         rc = buf_append_byte(&text, '\0');
     if (rc < 0)
-        (void)fault_system(&why, rc, "%s", path);
+        (void)errmsg_system(&why, rc, "%s", path);
     rc = rc < 0 ? failure(&why) : grant_ssh_text(in, (const char *)text.ptr, expires_at);
     buf_deinit(&text);
     return rc;
@@ -133,7 +133,7 @@ static int grant_ssh_key(struct invocation *in, const char *path, wall_ns expire
 static int grant_certificate(struct invocation *in, const char *path, wall_ns expires_at)
 {
     struct credential c = { .kind = CREDENTIAL_CERTIFICATE };
-    struct fault why;
+    struct errmsg why;
     wall_ns until;
 
     if (issue_read_grantee(path, c.digest, &until, &why) < 0)
@@ -224,7 +224,7 @@ static int read_order(const struct invocation *in, struct issue_order *out)
     return read_expiry(in, CERTIFICATE_LIFE, &out->until);
 }
 
-static int ensure_ca(const struct issue_order *order, struct fault *why)
+static int ensure_ca(const struct issue_order *order, struct errmsg *why)
 {
     const struct issue_order ca = { .name = "Shoal API CA",
                                     .use = ISSUE_CA,
@@ -246,7 +246,7 @@ static int ensure_ca(const struct issue_order *order, struct fault *why)
 static int run_cert(struct invocation *in)
 {
     struct issue_order order;
-    struct fault why;
+    struct errmsg why;
 
     if (read_order(in, &order) != EXIT_OK)
         return EXIT_USAGE;

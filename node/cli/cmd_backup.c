@@ -102,7 +102,7 @@ static bool collect(void *ctx, const uint8_t *bytes, size_t len)
 
 static int save(const struct invocation *in, struct slice bytes, const uint8_t key[BACKUP_KEY_LEN])
 {
-    struct fault why;
+    struct errmsg why;
     struct backup b;
 
     if (backup_file_write(in->args.positional[0], bytes, key, &b, &why) < 0)
@@ -205,7 +205,7 @@ static int restore_from(struct invocation *in, int fd)
 {
     uint8_t key[BACKUP_KEY_LEN];
     char text[256];
-    struct fault why;
+    struct errmsg why;
     struct backup b;
     int result;
 

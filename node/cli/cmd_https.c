@@ -171,7 +171,7 @@ static int run_list(struct invocation *in)
     EACH_ITEM (s, services) {
         const char *label = stack_label(at(s.value, "Spec"), HTTPS_HOSTS_LABEL);
         struct https_host host;
-        struct fault why;
+        struct errmsg why;
         int rc;
 
         while ((rc = https_hosts_next(&label, &host, &why)) > 0) {

@@ -44,7 +44,7 @@ static int run_recover(struct invocation *in)
 {
     json_auto_t *state = get_json(in, "/swarm/recovery"), *info = NULL, *body = NULL;
     struct state_summary summary;
-    struct fault why;
+    struct errmsg why;
     int status;
 
     if (state == NULL)

@@ -154,7 +154,7 @@ static int run_status(struct invocation *in)
         struct operation op = { 0 };
 
         if (operation_init(&op, OPERATION_MOVE, text_at(v, "Name"), text_at(v, "Move.ID")) < 0 ||
-            !operation_from_volume(&op, v, &(struct fault){ "" }))
+            !operation_from_volume(&op, v, &(struct errmsg){ "" }))
             str_clear(&op.message); /* The phase alone is shown then. */
         print_node(in, "it moves to", text_at(v, "Move.Copy.NodeID"));
         printable_printf(stdout, ": %s\n", str_or(op.message, text_at(v, "Move.Copy.Phase")));

@@ -24,20 +24,20 @@ struct thinning {
     json_t *layers; /* member -> its diff id */
     const json_t *known;
     struct thinned_archive result;
-    struct fault *f;
+    struct errmsg *f;
     char piece[64 * KIB];
 };
 
 static int unreadable(struct thinning *t)
 {
-    return fault_set(t->f, ERR_MALFORMED, "cannot read the archive: %s; is it complete?",
-                     str_or(archive_error_string(t->in), "not a tar"));
+    return errmsg_set(t->f, ERR_MALFORMED, "cannot read the archive: %s; is it complete?",
+                      str_or(archive_error_string(t->in), "not a tar"));
 }
 
 static int unwritable(struct thinning *t)
 {
-    return fault_set(t->f, -EIO, "cannot write to a temporary file: %s",
-                     strerror(archive_errno(t->out)));
+    return errmsg_set(t->f, -EIO, "cannot write to a temporary file: %s",
+                      strerror(archive_errno(t->out)));
 }
 
 static const char *plain_name(const char *name)
@@ -52,10 +52,10 @@ static int each_member(struct thinning *t, int fd,
     int got, rc = 0;
 
     if (lseek(fd, 0, SEEK_SET) < 0)
-        return fault_set(t->f, ERR_MALFORMED, "the archive must be a file, not a pipe");
+        return errmsg_set(t->f, ERR_MALFORMED, "the archive must be a file, not a pipe");
     t->in = archive_read_new();
     if (t->in == NULL)
-        return fault_system(t->f, -ENOMEM, "archive");
+        return errmsg_system(t->f, -ENOMEM, "archive");
     (void)archive_read_support_filter_gzip(t->in);
     (void)archive_read_support_filter_zstd(t->in);
     (void)archive_read_support_filter_xz(t->in);
@@ -160,13 +160,13 @@ static int copy(struct thinning *t, int from_fd, int to_fd)
 }
 
 int image_archive_thin(int from_fd, const json_t *known, int to_fd, struct thinned_archive *out,
-                       struct fault *f)
+                       struct errmsg *f)
 {
     json_auto_t *documents = json_object(), *layers = json_object();
     struct thinning t = {
         .out = archive_write_new(), .documents = documents, .layers = layers, .known = known, .f = f
     };
-    int rc = t.out == NULL ? fault_system(f, -ENOMEM, "archive")
+    int rc = t.out == NULL ? errmsg_system(f, -ENOMEM, "archive")
                            : each_member(&t, from_fd, read_document);
 
     if (rc == 0) {

@@ -18,6 +18,6 @@ struct thinned_archive {
 /* `known` has diff ids as keys. `from_fd` must be a file; it is read twice, from its start.
  *   ERR_MALFORMED, -EIO, -ENOMEM */
 NODISCARD int image_archive_thin(int from_fd, const json_t *known, int to_fd,
-                                 struct thinned_archive *out, struct fault *f);
+                                 struct thinned_archive *out, struct errmsg *f);
 
 #endif /* NODE_CLI_IMAGE_ARCHIVE_H */

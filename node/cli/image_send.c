@@ -117,7 +117,7 @@ static json_t *known_layers(struct client *client)
 static int send_missing(struct client *client, int from_fd, const json_t *known, int fd)
 {
     struct thinned_archive thin;
-    struct fault why;
+    struct errmsg why;
 
     if (image_archive_thin(from_fd, known, fd, &thin, &why) < 0) {
         printable_printf(stderr, "shoal: %s\n", why.text);

@@ -26,7 +26,7 @@ int ui_run(struct invocation *in)
                                    .ctx = in->client,
                                    .get = get };
     struct ui_server *server;
-    struct fault why;
+    struct errmsg why;
 
     if (exit_of(call(in, "GET", NULL, NULL, "/overview")) != EXIT_OK)
         return EXIT_ERROR;

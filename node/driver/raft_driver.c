@@ -285,7 +285,7 @@ static int settle_log(struct raft_driver *d, const struct wal_recovery *found)
 
 /* The machine's own copy may be older than the log's base: a snapshot was installed since. */
 static int restore_installed(struct raft_driver *d, const struct wal_recovery *found,
-                             struct wal_snapshot_found *installed, struct fault *why)
+                             struct wal_snapshot_found *installed, struct errmsg *why)
 {
     struct disk_reader reader = raft_disk_reader(d->disk);
     int rc = wal_snapshot_read(&d->wal_cfg, &reader, installed);
@@ -296,15 +296,15 @@ static int restore_installed(struct raft_driver *d, const struct wal_recovery *f
     if (rc == 0 && index > d->cfg.applied) {
         rc = d->cfg.machine.restore(d->cfg.machine.ctx, index, installed->bytes);
         if (rc < 0)
-            return fault_system(why, rc, "cannot restore the installed snapshot");
+            return errmsg_system(why, rc, "cannot restore the installed snapshot");
         d->cfg.applied = index;
     }
     if (d->cfg.applied < found->base.last.index)
-        return fault_set(why, ERR_CORRUPT,
-                         "entries %llu to %llu are missing from the log; remove this node from the "
-                         "cluster and join it again",
-                         (unsigned long long)d->cfg.applied + 1,
-                         (unsigned long long)found->base.last.index);
+        return errmsg_set(
+            why, ERR_CORRUPT,
+            "entries %llu to %llu are missing from the log; remove this node from the "
+            "cluster and join it again",
+            (unsigned long long)d->cfg.applied + 1, (unsigned long long)found->base.last.index);
     return 0;
 }
 
@@ -326,7 +326,7 @@ static void bootstrap_after_applied(struct raft_start *start, uint8_t conf[RAFT_
     start->bootstrap = NULL;
 }
 
-static int start_core(struct raft_driver *d, struct wal_recovery *found, struct fault *why)
+static int start_core(struct raft_driver *d, struct wal_recovery *found, struct errmsg *why)
 {
     static const struct hash_seed no_seed;
     struct raft_config cfg = {
@@ -369,19 +369,19 @@ static int start_core(struct raft_driver *d, struct wal_recovery *found, struct 
     d->role_changed = true;
 out:
     if (rc < 0 && why->text[0] == '\0')
-        fault_system(why, rc, "the raft log does not match the state on disk");
+        errmsg_system(why, rc, "the raft log does not match the state on disk");
     free(installed.memory);
     return rc;
 }
 
-static int open_log(struct raft_driver *d, struct fault *why)
+static int open_log(struct raft_driver *d, struct errmsg *why)
 {
     struct disk_reader reader = raft_disk_reader(d->disk);
     struct wal_recovery found = { 0 };
     int rc = wal_open(&d->wal_cfg, &reader, &d->wal, &found);
 
     if (rc < 0)
-        return fault_system(why, rc, "cannot read the raft log");
+        return errmsg_system(why, rc, "cannot read the raft log");
     if (found.torn_bytes > 0)
         log_info("raft", "dropped %llu bytes of an interrupted write at the end of the log",
                  (unsigned long long)found.torn_bytes);
@@ -390,14 +390,14 @@ static int open_log(struct raft_driver *d, struct fault *why)
                   found.detail,
                   found.acknowledged.term == 0 ? "" : "; the leader will send the lost entries");
     if (found.is_new && ((d->cfg.applied > 0 && d->cfg.bootstrap == NULL) || d->cfg.needs_log)) {
-        rc = fault_set(why, ERR_CORRUPT,
-                       "the raft log is missing, but this manager was a member of the cluster; "
-                       "restore it from a backup, or remove this node and join it again");
+        rc = errmsg_set(why, ERR_CORRUPT,
+                        "the raft log is missing, but this manager was a member of the cluster; "
+                        "restore it from a backup, or remove this node and join it again");
     }
     if (rc == 0) {
         rc = settle_log(d, &found);
         if (rc < 0)
-            fault_system(why, rc, "cannot write the raft log");
+            errmsg_system(why, rc, "cannot write the raft log");
     }
     if (rc == 0)
         rc = start_core(d, &found, why);
@@ -438,7 +438,7 @@ static int allocate(struct raft_driver *d)
 }
 
 int raft_driver_open(const struct raft_driver_config *cfg, struct raft_driver **out,
-                     struct fault *why)
+                     struct errmsg *why)
 {
     struct raft_disk_events events = { .on_done = on_disk_done };
     struct raft_driver *d = calloc(1, sizeof(*d));
@@ -457,7 +457,7 @@ int raft_driver_open(const struct raft_driver_config *cfg, struct raft_driver **
         raft_driver_wal_config(cfg, cfg->key, &d->wal_cfg);
         rc = raft_disk_open(cfg->loop, cfg->dir, &events, &d->disk);
         if (rc < 0)
-            fault_system(why, rc, "%s", cfg->dir);
+            errmsg_system(why, rc, "%s", cfg->dir);
     }
     if (rc == 0)
         rc = open_log(d, why);

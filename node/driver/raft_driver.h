@@ -91,7 +91,7 @@ struct raft_driver_config {
  * behind it, and starts. Copies `cfg`. On failure `why` has a sentence.
  *   ERR_CORRUPT, ERR_WRONG_CLUSTER (the directory is another cluster's), -ENOMEM, errno */
 NODISCARD int raft_driver_open(const struct raft_driver_config *cfg, struct raft_driver **out,
-                               struct fault *why);
+                               struct errmsg *why);
 
 /* A message of the transport; malformed ones are counted. ERR_MALFORMED: drop the peer's link. */
 NODISCARD int raft_driver_receive(struct raft_driver *d, raft_node_id from, struct slice bytes);

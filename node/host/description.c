@@ -80,7 +80,7 @@ int description_of_machine(const struct machine_addresses *a, struct node_descri
     out->resources.nano_cpus = cpu_count() * INT64_C(1000000000);
     out->resources.memory_bytes = (int64_t)uv_get_total_memory();
     if (rc == 0 && a->generic != NULL)
-        rc = generic_parse(a->generic, &out->resources.generic, &(struct fault){ "" });
+        rc = generic_parse(a->generic, &out->resources.generic, &(struct errmsg){ "" });
     if (rc == 0)
         rc = describe_engine(out);
     if (rc == 0)

@@ -14,21 +14,22 @@ static int no_password(UNUSED char *out, UNUSED int size, UNUSED int writes, UNU
     return -1;
 }
 
-static int judge(X509 *first, EVP_PKEY *key, struct fault *why)
+static int judge(X509 *first, EVP_PKEY *key, struct errmsg *why)
 {
     if (first == NULL || key == NULL)
-        return fault_set(why, ERR_INVALID,
-                         "must contain a certificate chain and its private key, as PEM and without "
-                         "a password; it has no readable %s",
-                         first == NULL ? "certificate" : "key");
+        return errmsg_set(
+            why, ERR_INVALID,
+            "must contain a certificate chain and its private key, as PEM and without "
+            "a password; it has no readable %s",
+            first == NULL ? "certificate" : "key");
     if (X509_check_private_key(first, key) != 1)
-        return fault_set(why, ERR_INVALID,
-                         "has a private key that does not belong to its first certificate; give "
-                         "the site's certificate first, and the key that it was issued for");
+        return errmsg_set(why, ERR_INVALID,
+                          "has a private key that does not belong to its first certificate; give "
+                          "the site's certificate first, and the key that it was issued for");
     if (X509_get_ext_by_NID(first, NID_subject_alt_name, -1) < 0 &&
         X509_NAME_get_index_by_NID(X509_get_subject_name(first), NID_commonName, -1) < 0)
-        return fault_set(why, ERR_INVALID,
-                         "has a certificate without a host name; give the site's certificate");
+        return errmsg_set(why, ERR_INVALID,
+                          "has a certificate without a host name; give the site's certificate");
     return 0;
 }
 
@@ -38,7 +39,7 @@ static BIO *reader_of(struct slice pem)
                            pem.len > INT_MAX ? 0 : (int)pem.len);
 }
 
-int https_certificate_check(struct slice pem, struct fault *why)
+int https_certificate_check(struct slice pem, struct errmsg *why)
 {
     BIO *chain = reader_of(pem), *keys = reader_of(pem);
     int rc = -ENOMEM;
@@ -57,7 +58,7 @@ int https_certificate_check(struct slice pem, struct fault *why)
     return rc;
 }
 
-bool https_certificate_has_expired(struct slice pem, wall_ns now, struct fault *why)
+bool https_certificate_has_expired(struct slice pem, wall_ns now, struct errmsg *why)
 {
     BIO *chain = reader_of(pem);
     X509 *first = chain == NULL ? NULL : PEM_read_bio_X509(chain, NULL, no_password, NULL);
@@ -67,7 +68,7 @@ bool https_certificate_has_expired(struct slice pem, wall_ns now, struct fault *
                    ASN1_TIME_cmp_time_t(end, now / (wall_ns)NS_PER_S) <= 0;
 
     if (is_over)
-        (void)fault_set(
+        (void)errmsg_set(
             why, ERR_EXPIRED, "has a certificate that expired at %04d-%02d-%02dT%02d:%02d:%02dZ",
             tm.tm_year + 1900, tm.tm_mon + 1, tm.tm_mday, tm.tm_hour, tm.tm_min, tm.tm_sec);
     X509_free(first);

@@ -9,9 +9,9 @@
 
 /* Whether the proxy could load it: PEM with a key, and a chain that begins with that key's certificate.
  *   ERR_INVALID: `why` continues the sentence "secret NAME .."  -ENOMEM */
-NODISCARD int https_certificate_check(struct slice pem, struct fault *why);
+NODISCARD int https_certificate_check(struct slice pem, struct errmsg *why);
 
 /* Whether its first certificate has expired. If so, `why` continues the same sentence. */
-bool https_certificate_has_expired(struct slice pem, wall_ns now, struct fault *why);
+bool https_certificate_has_expired(struct slice pem, wall_ns now, struct errmsg *why);
 
 #endif /* NODE_HTTPS_CERTIFICATE_H */

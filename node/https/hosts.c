@@ -23,7 +23,7 @@ static bool is_host_name(const char *name)
     }
 }
 
-int https_hosts_next(const char **at, struct https_host *out, struct fault *why)
+int https_hosts_next(const char **at, struct https_host *out, struct errmsg *why)
 {
     const char *entry = *at == NULL ? "" : *at + strspn(*at, SEPARATORS);
     size_t len = strcspn(entry, SEPARATORS), name_len = strcspn(entry, SEPARATORS ":");
@@ -41,9 +41,9 @@ int https_hosts_next(const char **at, struct https_host *out, struct fault *why)
             port = 0;
     }
     if (!is_host_name(out->name) || port == 0)
-        return fault_set(why, ERR_INVALID,
-                         "must be HOST or HOST:PORT, such as app.example.com:8080, in ASCII and "
-                         "without wildcards");
+        return errmsg_set(why, ERR_INVALID,
+                          "must be HOST or HOST:PORT, such as app.example.com:8080, in ASCII and "
+                          "without wildcards");
     out->port = (unsigned)port;
     *at = entry + len;
     return 1;

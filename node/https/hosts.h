@@ -13,6 +13,6 @@ struct https_host {
 };
 
 /* Reads one entry and advances *at, which may be NULL. Returns 1, or 0 at the end.  ERR_INVALID */
-NODISCARD int https_hosts_next(const char **at, struct https_host *out, struct fault *why);
+NODISCARD int https_hosts_next(const char **at, struct https_host *out, struct errmsg *why);
 
 #endif /* NODE_HTTPS_HOSTS_H */

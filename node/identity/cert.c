@@ -20,7 +20,7 @@ static_assert(CERT_DIGEST_LEN == crypto_hash_sha256_BYTES, "SHA256");
 
 int cert_encode(const struct cert *c, struct buf *out)
 {
-    struct fault err;
+    struct errmsg err;
 
     return fields_encode(&cert_type, c, out,
                          &err); /* the code is enough: the certificate is ours */
@@ -28,7 +28,7 @@ int cert_encode(const struct cert *c, struct buf *out)
 
 int cert_decode(struct slice bytes, struct cert *out)
 {
-    struct fault err;
+    struct errmsg err;
     struct cert c;
     int rc;
 

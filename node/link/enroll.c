@@ -254,7 +254,7 @@ static size_t next_frame(void *ctx, struct conn *c, uint8_t *out)
 {
     struct enroll *e = ctx;
     struct enroll_request r = { .availability = e->availability };
-    struct fault err;
+    struct errmsg err;
     struct buf body;
     size_t len = 0;
 
@@ -295,7 +295,7 @@ static int check_grant(const struct enroll *e, const struct enroll_answer *a)
 
 static int receive_grant(struct enroll *e, struct slice body)
 {
-    struct fault err;
+    struct errmsg err;
     int rc = fields_decode(&enroll_answer_type, body, &e->answer, &err);
 
     if (rc < 0)
@@ -314,7 +314,7 @@ static int receive_grant(struct enroll *e, struct slice body)
 static int receive_refusal(struct enroll *e, struct slice body)
 {
     struct enroll_refusal r;
-    struct fault err;
+    struct errmsg err;
     int rc = fields_decode(&enroll_refusal_type, body, &r, &err);
 
     if (rc < 0)

@@ -93,7 +93,7 @@ int enrollment_frame(struct links *l, struct conn *c, const struct frame *f)
 {
     struct enrollment *e = c->owner;
     struct enroll_request request;
-    struct fault err;
+    struct errmsg err;
     int rc;
 
     if (f->type != FRAME_ENROLL || e->ticket != 0)
@@ -133,7 +133,7 @@ static struct enrollment *find_ticket(const struct links *l, uint64_t ticket)
 static int set_answer(struct links *l, struct enrollment *e, enum frame_type type,
                       const struct fields *fields, const void *message)
 {
-    struct fault err;
+    struct errmsg err;
     int rc = fields_encode(fields, message, &e->answer, &err);
 
     if (rc < 0) {

@@ -9,7 +9,7 @@
 int offer_encode(struct buf *out)
 {
     const struct link_offer offer = { .oldest = LINK_VERSION, .newest = LINK_VERSION };
-    struct fault err;
+    struct errmsg err;
 
     return fields_encode(&link_offer_type, &offer, out, &err);
 }
@@ -17,7 +17,7 @@ int offer_encode(struct buf *out)
 int offer_check(struct slice payload)
 {
     struct link_offer offer;
-    struct fault err;
+    struct errmsg err;
     int rc = fields_decode(&link_offer_type, payload, &offer, &err);
 
     if (rc < 0)
@@ -29,7 +29,7 @@ int hello_encode(const struct identity *identity, enum link_purpose purpose, str
 {
     struct cert cert = identity->cert;
     struct link_hello h = { .version = LINK_VERSION, .purpose = purpose, .knows_relays = true };
-    struct fault err;
+    struct errmsg err;
     int rc;
 
     rc = trust_to_roots(&identity->trust, &h.roots);
@@ -44,7 +44,7 @@ int hello_encode(const struct identity *identity, enum link_purpose purpose, str
 
 int hello_decode(struct slice payload, struct link_hello *out)
 {
-    struct fault err;
+    struct errmsg err;
     struct link_hello h;
 
     if (fields_decode(&link_hello_type, payload, &h, &err) < 0)

@@ -19,7 +19,7 @@
 /* One object in one file. The object is the caller's to free. */
 static int read_object(const char *dir, const char *name, const struct fields *type, void *obj)
 {
-    struct fault err;
+    struct errmsg err;
     struct buf bytes;
     int rc;
 
@@ -38,7 +38,7 @@ static int read_object(const char *dir, const char *name, const struct fields *t
 static int write_object(const char *dir, const char *name, const struct fields *type,
                         const void *obj)
 {
-    struct fault err;
+    struct errmsg err;
     struct buf bytes;
     int rc;
 

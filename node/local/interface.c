@@ -45,20 +45,20 @@ static bool is_generated(const struct network *n, const struct local_endpoint *e
     return memcmp(mac, ours, sizeof(ours)) == 0;
 }
 
-static int admit_mac(const struct network *n, struct local_endpoint *e, struct fault *why)
+static int admit_mac(const struct network *n, struct local_endpoint *e, struct errmsg *why)
 {
     uint8_t mac[OVERLAY_MAC_LEN];
 
     if (str_is_empty(e->mac))
         return 0;
     if (!interface_parse_mac(e->mac, mac))
-        return fault_set(
+        return errmsg_set(
             why, ERR_INVALID,
             "invalid MAC address %s: must be a unicast address such as 02:42:ac:11:00:02", e->mac);
     if (is_generated(n, e, mac))
         str_clear(&e->mac);
     else if (e->is_of_cluster)
-        return fault_set(
+        return errmsg_set(
             why, ERR_UNSUPPORTED,
             "MAC address %s: network %s is of the cluster, which chooses them; use a local network",
             e->mac, e->network);
@@ -90,12 +90,12 @@ static bool is_free_name(const char *name)
 }
 
 static int admit_name(const struct local_record *r, const char *name, struct local_endpoint *e,
-                      struct fault *why)
+                      struct errmsg *why)
 {
     uint64_t number;
 
     if (!is_free_name(name))
-        return fault_set(
+        return errmsg_set(
             why, ERR_INVALID,
             "interface name \"%.64s\": must be 1 to 15 letters, digits, _ or -, and not "
             "lo, egress0, all or default",
@@ -106,10 +106,10 @@ static int admit_name(const struct local_record *r, const char *name, struct loc
 
         interface_name(other, used);
         if (strcmp(used, name) == 0 && strcmp(other->network, str_or_empty(e->network)) != 0)
-            return fault_set(why, ERR_INVALID,
-                             "error renaming interface to %s: file exists: that one is on network "
-                             "%s; choose another name",
-                             name, other->network);
+            return errmsg_set(why, ERR_INVALID,
+                              "error renaming interface to %s: file exists: that one is on network "
+                              "%s; choose another name",
+                              name, other->network);
     }
     if (strncmp(name, "eth", 3) == 0 && (name[3] != '0' || name[4] == '\0') &&
         parse_uint(name + 3, 0, LOCAL_ENDPOINTS_MAX - 1, &number))
@@ -120,7 +120,7 @@ static int admit_name(const struct local_record *r, const char *name, struct loc
 }
 
 int interface_admit(const struct local_record *r, const struct network *n, struct local_endpoint *e,
-                    struct fault *why)
+                    struct errmsg *why)
 {
     int rc = admit_mac(n, e, why);
 
@@ -131,10 +131,10 @@ int interface_admit(const struct local_record *r, const struct network *n, struc
         if (strcmp(option->key, NAME_OPTION) == 0)
             rc = admit_name(r, option->value, e, why);
         else if (!str_is_empty(option->value))
-            rc = fault_set(why, ERR_UNSUPPORTED,
-                           "option %.100s of an endpoint: only " NAME_OPTION " is supported; set "
-                           "kernel parameters with --sysctl",
-                           option->key);
+            rc = errmsg_set(why, ERR_UNSUPPORTED,
+                            "option %.100s of an endpoint: only " NAME_OPTION " is supported; set "
+                            "kernel parameters with --sysctl",
+                            option->key);
     }
     return rc;
 }

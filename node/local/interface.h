@@ -16,6 +16,6 @@ void interface_name(const struct local_endpoint *e, char out[OVERLAY_IFNAME_MAX]
  * named. An address that is only repeated from an inspection is dropped.
  *   ERR_INVALID, ERR_UNSUPPORTED */
 NODISCARD int interface_admit(const struct local_record *r, const struct network *n,
-                              struct local_endpoint *e, struct fault *why);
+                              struct local_endpoint *e, struct errmsg *why);
 
 #endif /* NODE_LOCAL_INTERFACE_H */

@@ -84,7 +84,7 @@ const char *local_start_error(const struct local *l, const char *id)
 
 /* --- Opening */
 
-static int load(struct local *l, struct fault *why)
+static int load(struct local *l, struct errmsg *why)
 {
     struct local_file file = { 0 };
     struct standalone *c;
@@ -100,7 +100,7 @@ static int load(struct local *l, struct fault *why)
     return rc;
 }
 
-int local_open(const struct local_config *cfg, struct local **out, struct fault *why)
+int local_open(const struct local_config *cfg, struct local **out, struct errmsg *why)
 {
     struct local *l = calloc(1, sizeof(*l));
     struct hash_seed seed;

@@ -31,18 +31,18 @@ struct local_config {
     void *ctx; /* of the functions below */
     /* Called when they are first needed: until then the host's network stays untouched. */
     int (*open_networks)(void *ctx, struct overlay **out_overlay,
-                         struct overlay_services **out_services, struct fault *why);
+                         struct overlay_services **out_services, struct errmsg *why);
 
     /* Networks of the cluster. On success *out is NULL if only the managers can know. */
     int (*attachable_network)(void *ctx, const char *key, const struct network **out,
-                              struct fault *why);
+                              struct errmsg *why);
     int (*claim)(void *ctx, struct claim_list *claims); /* all of them; takes the contents */
     const struct claim_list *(*answers)(void *ctx);     /* NULL: in no cluster */
     const struct network *(*assigned_network)(void *ctx, const struct id *id); /* NULL: none */
 };
 
 /*   ERR_MALFORMED (the file is damaged), errors of reading it */
-NODISCARD int local_open(const struct local_config *cfg, struct local **out, struct fault *why);
+NODISCARD int local_open(const struct local_config *cfg, struct local **out, struct errmsg *why);
 void local_start(struct local *l);
 void local_on_container(struct local *l, enum container_event_kind kind,
                         const struct container_info *info);
@@ -58,7 +58,7 @@ void local_network_create(struct local *l, const struct network_spec *spec, stru
                           runtime_done done, void *owner);
 
 /* On disk after local_save().  ERR_FORBIDDEN: it is the default one, or a running container uses it */
-NODISCARD int local_network_remove(struct local *l, const struct network *n, struct fault *why);
+NODISCARD int local_network_remove(struct local *l, const struct network *n, struct errmsg *why);
 
 /* Done when all changes so far are on disk. */
 void local_save(struct local *l, runtime_done done, void *owner);
@@ -84,7 +84,8 @@ void local_container_renamed(struct local *l, const char *id);
 /* Whether it may have that policy; setting checks it too. Both accept NULL for `l`.
  *   ERR_INVALID, ERR_CONFLICT (it is removed when it exits) */
 NODISCARD int local_container_check_restart(const struct local *l, const char *id,
-                                            const struct local_restart *restart, struct fault *why);
+                                            const struct local_restart *restart,
+                                            struct errmsg *why);
 void local_container_set_restart(struct local *l, const char *id,
                                  const struct local_restart *restart, runtime_done done,
                                  void *owner);

@@ -11,21 +11,21 @@
 #include "node/local/policy.h"
 #include "runtime/spec/spec.h"
 
-static int check_aliases(const struct local_endpoint *e, struct fault *why)
+static int check_aliases(const struct local_endpoint *e, struct errmsg *why)
 {
     if (e->aliases.count > 0 && strcmp(e->network, LOCAL_DEFAULT_NETWORK) == 0)
-        return fault_set(why, ERR_INVALID,
-                         "network-scoped aliases are only supported for user-defined networks");
+        return errmsg_set(why, ERR_INVALID,
+                          "network-scoped aliases are only supported for user-defined networks");
     for (size_t i = 0; i < e->aliases.count; i++)
         if (!names_is_word(e->aliases.items[i]))
-            return fault_set(why, ERR_INVALID, "alias \"%s\": must be a host name",
-                             e->aliases.items[i]);
+            return errmsg_set(why, ERR_INVALID, "alias \"%s\": must be a host name",
+                              e->aliases.items[i]);
     return 0;
 }
 
 /* On a worker the managers check it, when the container starts. */
 static int use_cluster_network(const struct local *l, struct local_endpoint *e,
-                               const struct network **out, struct fault *why)
+                               const struct network **out, struct errmsg *why)
 {
     int rc = l->cfg.attachable_network(l->cfg.ctx, e->network, out, why);
     size_t len = 0;
@@ -33,7 +33,7 @@ static int use_cluster_network(const struct local *l, struct local_endpoint *e,
     for (size_t i = 0; i < e->aliases.count; i++)
         len += strlen(e->aliases.items[i]);
     if (rc == 0 && len > CLAIM_ALIASES_LEN_MAX)
-        return fault_set(
+        return errmsg_set(
             why, ERR_INVALID,
             "aliases on a network of the cluster: must be at most %d characters together",
             CLAIM_ALIASES_LEN_MAX);
@@ -53,33 +53,34 @@ static void replace_endpoint(struct local_endpoint *old, struct local_endpoint *
 }
 
 int local_admit_endpoint(const struct local *l, struct local_record *r, struct local_endpoint *e,
-                         bool replaces, struct fault *why)
+                         bool replaces, struct errmsg *why)
 {
     const struct network *n = local_network(l, e->network);
     struct local_endpoint *old;
     int rc = 0;
 
     if (id_is_none(&r->sandbox_id))
-        return fault_set(why, ERR_INVALID, "%s; create it again without network mode %s",
-                         strcmp(r->mode, "none") == 0
-                             ? "container cannot be connected to multiple networks with one of the "
-                               "networks in private (none) mode"
-                             : "container sharing network namespace with another container or host "
-                               "cannot be connected to any other network",
-                         r->mode);
+        return errmsg_set(
+            why, ERR_INVALID, "%s; create it again without network mode %s",
+            strcmp(r->mode, "none") == 0
+                ? "container cannot be connected to multiple networks with one of the "
+                  "networks in private (none) mode"
+                : "container sharing network namespace with another container or host "
+                  "cannot be connected to any other network",
+            r->mode);
     if (n == NULL && (strlen(e->network) > OBJECT_NAME_LEN_MAX || !names_is_word(e->network)))
-        return fault_set(why, ERR_NOT_FOUND, "network %.100s not found", e->network);
+        return errmsg_set(why, ERR_NOT_FOUND, "network %.100s not found", e->network);
     if (n == NULL)
         rc = use_cluster_network(l, e, &n, why);
     if (rc == 0 && n != NULL)
         rc = str_set(&e->network, n->spec.name);
     old = rc == 0 ? record_endpoint(r, e->network) : NULL;
     if (old != NULL && !(replaces && e->is_of_cluster))
-        rc =
-            fault_set(why, ERR_FORBIDDEN,
-                      e->is_of_cluster ? "container %.12s is already attached to network %s"
-                                       : "endpoint of container %.12s already exists in network %s",
-                      r->id, e->network);
+        rc = errmsg_set(why, ERR_FORBIDDEN,
+                        e->is_of_cluster
+                            ? "container %.12s is already attached to network %s"
+                            : "endpoint of container %.12s already exists in network %s",
+                        r->id, e->network);
     if (rc == 0 && n != NULL && n->subnets.count > 0)
         rc = subnets_check(n, e, why);
     if (rc == 0)
@@ -97,12 +98,12 @@ int local_admit_endpoint(const struct local *l, struct local_record *r, struct l
     else if (rc == 0)
         rc = record_add_endpoint(r, e);
     return rc == ERR_FULL
-               ? fault_set(why, ERR_INVALID, "networks of a container: must be at most %d",
-                           LOCAL_ENDPOINTS_MAX)
+               ? errmsg_set(why, ERR_INVALID, "networks of a container: must be at most %d",
+                            LOCAL_ENDPOINTS_MAX)
                : rc;
 }
 
-static int admit_endpoints(const struct local *l, struct local_record *r, struct fault *why)
+static int admit_endpoints(const struct local *l, struct local_record *r, struct errmsg *why)
 {
     struct local_record given = { .endpoints = r->endpoints };
     int rc = 0;
@@ -124,18 +125,19 @@ static int admit_endpoints(const struct local *l, struct local_record *r, struct
 /* The container asks our resolver, and that asks the name servers of the request. On the default
  * network, where Docker has no resolver, programs expect to find those in resolv.conf too. */
 static int use_sandbox(const struct local *l, struct container_spec *spec, struct local_record *r,
-                       struct fault *why)
+                       struct errmsg *why)
 {
     bool is_default = r->endpoints.count == 1 && record_endpoint(r, LOCAL_DEFAULT_NETWORK) != NULL;
     char path[OVERLAY_PATH_MAX];
     int rc;
 
     if (spec->dns_servers.count > OVERLAY_SERVERS_MAX)
-        return fault_set(why, ERR_INVALID, "name servers: must be at most %d", OVERLAY_SERVERS_MAX);
+        return errmsg_set(why, ERR_INVALID, "name servers: must be at most %d",
+                          OVERLAY_SERVERS_MAX);
     for (size_t i = 0; i < spec->dns_servers.count; i++)
         if (subnets_addr(spec->dns_servers.items[i]).len == 0)
-            return fault_set(why, ERR_INVALID, "name server %.64s: must be an IP address",
-                             spec->dns_servers.items[i]);
+            return errmsg_set(why, ERR_INVALID, "name server %.64s: must be an IP address",
+                              spec->dns_servers.items[i]);
     r->name_servers = spec->dns_servers;
     spec->dns_servers = (struct str_list){ 0 };
     r->sandbox_id = local_new_id();
@@ -166,7 +168,7 @@ static int use_host(struct container_spec *spec)
 }
 
 static int use_container(const struct local *l, struct container_spec *spec, struct local_record *r,
-                         struct fault *why)
+                         struct errmsg *why)
 {
     const char *key = record_shared_container(r);
     const struct container_info *other = runtime_container_inspect(l->cfg.runtime, key);
@@ -174,17 +176,18 @@ static int use_container(const struct local *l, struct container_spec *spec, str
     int rc;
 
     if (other == NULL && strcmp(key, str_or_empty(spec->name)) == 0)
-        return fault_set(why, ERR_INVALID,
-                         "network mode: cannot join own network namespace; name another container");
+        return errmsg_set(
+            why, ERR_INVALID,
+            "network mode: cannot join own network namespace; name another container");
     if (other == NULL)
-        return fault_set(why, ERR_INVALID, "network mode: No such container: %s", key);
+        return errmsg_set(why, ERR_INVALID, "network mode: No such container: %s", key);
     if (str_is_empty(other->spec->netns_path))
-        return fault_set(why, ERR_INVALID,
-                         "container %s has no network to share; give it an internal one", key);
+        return errmsg_set(why, ERR_INVALID,
+                          "container %s has no network to share; give it an internal one", key);
     if (ports_published_count(r) > 0)
-        return fault_set(why, ERR_INVALID, LOCAL_CONFLICT("port publishing"), key);
+        return errmsg_set(why, ERR_INVALID, LOCAL_CONFLICT("port publishing"), key);
     if (spec->dns_servers.count > 0 || r->gateway_names.count > 0)
-        return fault_set(why, ERR_INVALID, LOCAL_CONFLICT("dns or host-gateway"), key);
+        return errmsg_set(why, ERR_INVALID, LOCAL_CONFLICT("dns or host-gateway"), key);
     rc = str_set(&spec->netns_path, other->spec->netns_path);
     if (rc == 0)
         rc = share_hostname(spec, spec_hostname(other->spec, hostname));
@@ -195,7 +198,7 @@ static int use_container(const struct local *l, struct container_spec *spec, str
 }
 
 static int use_mode(struct local *l, struct container_spec *spec, struct local_record *r,
-                    struct fault *why)
+                    struct errmsg *why)
 {
     int rc;
 
@@ -210,17 +213,17 @@ static int use_mode(struct local *l, struct container_spec *spec, struct local_r
 }
 
 int local_admit_container(struct local *l, struct container_spec *spec, struct local_record *r,
-                          struct fault *why)
+                          struct errmsg *why)
 {
     int rc = policy_check(r, &r->restart, why);
 
     if (r->ports.count > LOCAL_PORTS_MAX || ports_published_count(r) > OVERLAY_PUBLISH_MAX)
-        return fault_set(why, ERR_INVALID, "ports: must be at most %d exposed and %d published",
-                         LOCAL_PORTS_MAX, OVERLAY_PUBLISH_MAX);
+        return errmsg_set(why, ERR_INVALID, "ports: must be at most %d exposed and %d published",
+                          LOCAL_PORTS_MAX, OVERLAY_PUBLISH_MAX);
     for (size_t i = 0; i < r->gateway_names.count; i++)
         if (!names_is_word(r->gateway_names.items[i]))
-            return fault_set(why, ERR_INVALID, "extra host \"%.64s\": must be a host name",
-                             r->gateway_names.items[i]);
+            return errmsg_set(why, ERR_INVALID, "extra host \"%.64s\": must be a host name",
+                              r->gateway_names.items[i]);
     if (rc == 0)
         rc = str_set(&r->id, spec->id);
     if (rc == 0)

@@ -42,7 +42,7 @@ static void fail(struct call *call, int err, const char *message)
     call->next = call->err == 0 ? call->kind->undo : NULL;
     if (call->err == 0)
         call->err =
-            fault_set(&call->failure, err, "%s", message[0] != '\0' ? message : err_text(err));
+            errmsg_set(&call->failure, err, "%s", message[0] != '\0' ? message : err_text(err));
 }
 
 /* False: a step waits; the call may even have finished inside it. */
@@ -53,7 +53,7 @@ static bool run_steps(struct call *call)
 
         call->why.text[0] = '\0';
         if (call->container->local->phase == LOCAL_CLOSING)
-            rc = fault_set(&call->why, ERR_CLOSED, "the daemon is stopping");
+            rc = errmsg_set(&call->why, ERR_CLOSED, "the daemon is stopping");
         else
             rc = (*call->next++)(call);
         if (rc == STEP_WAITS)

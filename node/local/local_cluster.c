@@ -32,14 +32,14 @@ static int add_names(const struct standalone *c, const struct local_endpoint *e,
 
 /* It names the address that the container has, in case the managers have lost their answer. */
 static int add_claim(const struct standalone *c, const struct local_endpoint *e,
-                     struct claim_list *claims, struct fault *why)
+                     struct claim_list *claims, struct errmsg *why)
 {
     bool is_granted = !str_is_empty(e->leased.ip4);
     const struct local_addrs *addrs = is_granted ? &e->leased : &e->fixed;
     struct claim *claim;
 
     if (claims->count == CLAIMS_MAX)
-        return fault_set(
+        return errmsg_set(
             why, ERR_FULL,
             "this node has %d containers on networks of the cluster already; stop some",
             CLAIMS_MAX);
@@ -54,7 +54,7 @@ static int add_claim(const struct standalone *c, const struct local_endpoint *e,
     return add_names(c, e, &claim->names);
 }
 
-static int send_claims(struct local *l, struct fault *why)
+static int send_claims(struct local *l, struct errmsg *why)
 {
     struct node_description all = { 0 };
     struct map_iter it = { 0 };
@@ -73,7 +73,7 @@ static int send_claims(struct local *l, struct fault *why)
     return rc;
 }
 
-int cluster_claim(struct standalone *c, struct fault *why)
+int cluster_claim(struct standalone *c, struct errmsg *why)
 {
     struct local *l = c->local;
 
@@ -88,7 +88,7 @@ int cluster_claim(struct standalone *c, struct fault *why)
 
 void cluster_withdraw(struct local *l, struct local_endpoint *e)
 {
-    struct fault why;
+    struct errmsg why;
 
     e->generation = 0;
     fields_deinit(&local_addrs_type, &e->leased);
@@ -97,7 +97,7 @@ void cluster_withdraw(struct local *l, struct local_endpoint *e)
 
 /* --- Answers */
 
-int cluster_take_answer(const struct standalone *c, struct local_endpoint *e, struct fault *why)
+int cluster_take_answer(const struct standalone *c, struct local_endpoint *e, struct errmsg *why)
 {
     const struct local_config *cfg = &c->local->cfg;
     const struct claim_list *answers = cfg->answers(cfg->ctx);
@@ -105,26 +105,27 @@ int cluster_take_answer(const struct standalone *c, struct local_endpoint *e, st
     const struct network *n;
 
     if (answers == NULL)
-        return fault_set(why, ERR_FORBIDDEN,
-                         "Could not attach to network %s: this node is not part of a swarm",
-                         e->network);
+        return errmsg_set(why, ERR_FORBIDDEN,
+                          "Could not attach to network %s: this node is not part of a swarm",
+                          e->network);
     answer = claim_find(answers, &c->record.sandbox_id, e->generation);
     if (answer != NULL && !str_is_empty(answer->refusal))
-        return fault_set(why, ERR_FORBIDDEN, "Could not attach to network %s: %s", e->network,
-                         answer->refusal);
+        return errmsg_set(why, ERR_FORBIDDEN, "Could not attach to network %s: %s", e->network,
+                          answer->refusal);
     n = answer == NULL ? NULL : cfg->assigned_network(cfg->ctx, &answer->network_id);
     if (n == NULL)
-        return fault_set(why, ERR_TIMEOUT,
-                         "Could not attach to network %s: no answer from the managers; they need a "
-                         "quorum, and a leader that runs no early build of 0.1.0",
-                         e->network);
+        return errmsg_set(
+            why, ERR_TIMEOUT,
+            "Could not attach to network %s: no answer from the managers; they need a "
+            "quorum, and a leader that runs no early build of 0.1.0",
+            e->network);
     e->network_id = n->id;
     if (str_set(&e->network, n->spec.name) < 0 || str_set(&e->leased.ip4, answer->addr) < 0)
         return -ENOMEM;
     return str_set(&e->leased.ip6, answer->addr6);
 }
 
-static int take_answers(struct standalone *c, struct fault *why)
+static int take_answers(struct standalone *c, struct errmsg *why)
 {
     int rc = 0;
 
@@ -149,7 +150,7 @@ int cluster_await(struct call *call, mono_ns deadline)
 mono_ns cluster_turn(struct standalone *c, mono_ns now)
 {
     struct call *call = c->awaiting;
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     int rc = ERR_CLOSED;
 
     if (call == NULL)
@@ -166,7 +167,7 @@ mono_ns cluster_turn(struct standalone *c, mono_ns now)
 
 bool cluster_is_refused(struct standalone *c)
 {
-    struct fault why;
+    struct errmsg why;
 
     return c->record.is_connected && take_answers(c, &why) == ERR_FORBIDDEN;
 }

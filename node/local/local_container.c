@@ -80,7 +80,7 @@ static const struct call_kind creation = { STEPS(save, create_container), STEPS(
 void local_container_create(struct local *l, struct container_spec *spec,
                             struct local_record *record, runtime_done done, void *owner)
 {
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     struct standalone *c = NULL;
     struct call *call = NULL;
     int rc = l->phase == LOCAL_CLOSING ? ERR_CLOSED : local_admit_container(l, spec, record, &why);
@@ -90,8 +90,8 @@ void local_container_create(struct local *l, struct container_spec *spec,
     if (rc == 0)
         rc = standalone_add(l, record, &c);
     if (rc == ERR_FULL)
-        (void)fault_set(&why, rc, "this node has %d containers already; remove some",
-                        LOCAL_CONTAINERS_MAX);
+        (void)errmsg_set(&why, rc, "this node has %d containers already; remove some",
+                         LOCAL_CONTAINERS_MAX);
     fields_deinit(&local_record_type, record);
     if (rc < 0)
         done(owner, rc, why.text);
@@ -135,8 +135,8 @@ static int check_shared_network(struct call *call)
     other = runtime_container_inspect(call->container->local->cfg.runtime, id);
     if (other != NULL && other->pid != 0)
         return 0;
-    return fault_set(&call->why, ERR_CONFLICT,
-                     "cannot join network namespace of a non running container: %.12s", id);
+    return errmsg_set(&call->why, ERR_CONFLICT,
+                      "cannot join network namespace of a non running container: %.12s", id);
 }
 
 static int take_ports(struct call *call)
@@ -185,7 +185,7 @@ static int start_container(struct call *call)
     int rc;
 
     if (c->record.is_stopped)
-        return fault_set(&call->why, ERR_CONFLICT, "the container was stopped during its start");
+        return errmsg_set(&call->why, ERR_CONFLICT, "the container was stopped during its start");
     rc = names_write_hosts(c, &call->why);
     if (rc < 0)
         return rc;
@@ -286,10 +286,10 @@ static int remove_endpoint(struct call *call)
     struct local_endpoint *e = record_endpoint(&c->record, n != NULL ? n->spec.name : key);
 
     if (e == NULL && n == NULL && c->local->cfg.answers(c->local->cfg.ctx) == NULL)
-        return fault_set(&call->why, ERR_NOT_FOUND, "network %s not found", key);
+        return errmsg_set(&call->why, ERR_NOT_FOUND, "network %s not found", key);
     if (e == NULL)
-        return fault_set(&call->why, ERR_FORBIDDEN,
-                         "container %.12s is not connected to network %s", c->record.id, key);
+        return errmsg_set(&call->why, ERR_FORBIDDEN,
+                          "container %.12s is not connected to network %s", c->record.id, key);
     drop_endpoint(c, e);
     return 0;
 }
@@ -352,7 +352,7 @@ static int drop_refused(struct call *call)
 
     for (size_t i = c->record.endpoints.count; i-- > 0;) {
         struct local_endpoint *e = &c->record.endpoints.items[i];
-        struct fault why;
+        struct errmsg why;
 
         if (!e->is_of_cluster || cluster_take_answer(c, e, &why) != ERR_FORBIDDEN)
             continue;

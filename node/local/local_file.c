@@ -19,17 +19,17 @@ struct waiter {
 };
 
 /* What the table cannot require, because requests have the name elsewhere. */
-static int check_endpoints(const struct local_record *r, struct fault *why)
+static int check_endpoints(const struct local_record *r, struct errmsg *why)
 {
     for (size_t i = 0; i < r->endpoints.count; i++)
         if (str_is_empty(r->endpoints.items[i].network))
-            return fault_set(why, ERR_MALFORMED, "an endpoint has no network");
+            return errmsg_set(why, ERR_MALFORMED, "an endpoint has no network");
     return 0;
 }
 
-int local_file_read(const struct local *l, struct local_file *out, struct fault *why)
+int local_file_read(const struct local *l, struct local_file *out, struct errmsg *why)
 {
-    struct fault cause = { "" };
+    struct errmsg cause = { "" };
     struct buf bytes;
     int rc;
 
@@ -42,7 +42,7 @@ int local_file_read(const struct local *l, struct local_file *out, struct fault 
     buf_deinit(&bytes);
     if (rc == 0 || rc == -ENOENT)
         return 0;
-    return fault_set(
+    return errmsg_set(
         why, rc,
         "cannot read %s/" FILE_NAME
         ": %s; restore it, or remove it and create local networks and standalone containers again",
@@ -53,7 +53,7 @@ static int encode(const struct local *l, struct buf *out)
 {
     struct local_file file = { .networks = l->networks }; /* borrows, as do its records */
     struct map_iter it = { 0 };
-    struct fault why;
+    struct errmsg why;
     int rc;
 
     file.containers.items = calloc(l->containers.count + 1, sizeof(*file.containers.items));
@@ -79,12 +79,12 @@ static void on_written(uv_work_t *work, int status)
 {
     struct local *l = work->data;
     struct local_writer *w = &l->writer;
-    struct fault why = { "" };
+    struct errmsg why = { "" };
 
     (void)status; /* it is never cancelled */
     buf_deinit(&w->bytes);
     if (w->err < 0) {
-        (void)fault_system(&why, w->err, "cannot save %s/" FILE_NAME, l->cfg.state_dir);
+        (void)errmsg_system(&why, w->err, "cannot save %s/" FILE_NAME, l->cfg.state_dir);
         log_error("local", "%s", why.text);
     }
     LIST_EACH_SAFE (it, &w->current) {

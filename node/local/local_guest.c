@@ -32,13 +32,13 @@ static void on_created(void *ctx, int err, const char *why)
         sandbox_attach(&g->place, on_attached, g);
 }
 
-static int lease(struct standalone *place, struct fault *why)
+static int lease(struct standalone *place, struct errmsg *why)
 {
     struct local_endpoint *e = LIST_ADD(&place->record.endpoints);
     int rc = local_open_networks(place->local, why);
 
     if (rc == 0 && (e == NULL || str_set(&e->network, LOCAL_DEFAULT_NETWORK) < 0))
-        rc = fault_system(why, -ENOMEM, "network");
+        rc = errmsg_system(why, -ENOMEM, "network");
     if (rc == 0)
         rc = local_default_network(place->local, why);
     place->record.sandbox_id = local_new_id();
@@ -49,7 +49,7 @@ static int lease(struct standalone *place, struct fault *why)
 void local_guest_open(struct local *l, struct local_guest **out, runtime_done done, void *owner)
 {
     struct local_guest *g = malloc(sizeof(*g));
-    struct fault why = { "out of memory" };
+    struct errmsg why = { "out of memory" };
     int rc = -ENOMEM;
 
     *out = g;

@@ -70,29 +70,29 @@ const struct container_info *standalone_info(const struct standalone *c); /* NUL
 bool standalone_is_running(const struct standalone *c);
 
 /* --- local_file.c */
-NODISCARD int local_file_read(const struct local *l, struct local_file *out, struct fault *why);
+NODISCARD int local_file_read(const struct local *l, struct local_file *out, struct errmsg *why);
 void local_changed(struct local *l); /* saves; a failure is logged */
 
 /* --- local_network.c */
-NODISCARD int local_open_networks(struct local *l, struct fault *why);
-NODISCARD int local_default_network(struct local *l, struct fault *why);
+NODISCARD int local_open_networks(struct local *l, struct errmsg *why);
+NODISCARD int local_default_network(struct local *l, struct errmsg *why);
 const struct network *local_network_named(const struct local *l, const char *name);
 /* Makes it known to the overlay. */
-NODISCARD int local_network_set(struct local *l, const struct network *n, struct fault *why);
+NODISCARD int local_network_set(struct local *l, const struct network *n, struct errmsg *why);
 
 /* --- local_admit.c: checks requests, and replaces keys by what is stored */
 NODISCARD int local_admit_container(struct local *l, struct container_spec *spec,
-                                    struct local_record *r, struct fault *why);
+                                    struct local_record *r, struct errmsg *why);
 /* Takes the contents of `e`; it becomes the last endpoint of `r`. */
 NODISCARD int local_admit_endpoint(const struct local *l, struct local_record *r,
                                    struct local_endpoint *e,
                                    bool replaces /* one on the same network of the cluster */,
-                                   struct fault *why);
+                                   struct errmsg *why);
 
 /* --- local_sandbox.c */
-int sandbox_check_port(void *local, const struct overlay_publish *port, struct fault *why);
-NODISCARD int sandbox_lease(struct standalone *c, struct fault *why);
-NODISCARD int sandbox_set_names(struct standalone *c, struct fault *why);
+int sandbox_check_port(void *local, const struct overlay_publish *port, struct errmsg *why);
+NODISCARD int sandbox_lease(struct standalone *c, struct errmsg *why);
+NODISCARD int sandbox_set_names(struct standalone *c, struct errmsg *why);
 void sandbox_create(struct standalone *c, overlay_done done, void *ctx);
 void sandbox_attach(struct standalone *c, overlay_done done, void *ctx);
 void sandbox_release_endpoint(struct standalone *c, struct local_endpoint *e);
@@ -101,8 +101,8 @@ void sandbox_release(struct standalone *c);
 /* --- local_names.c */
 bool names_is_word(const char *name); /* fits into a line of /etc/hosts */
 NODISCARD int names_check_links(const struct local *l, const struct local_endpoint *e,
-                                struct fault *why);
-NODISCARD int names_write_hosts(const struct standalone *c, struct fault *why);
+                                struct errmsg *why);
+NODISCARD int names_write_hosts(const struct standalone *c, struct errmsg *why);
 
 /* --- local_call.c
  *
@@ -123,8 +123,8 @@ struct call {
     const struct call_kind *kind;
     const call_step *next;
     int err; /* the first one, with its text in `failure` */
-    struct fault failure;
-    struct fault why;               /* of the current step */
+    struct errmsg failure;
+    struct errmsg why;              /* of the current step */
     struct container_spec spec;     /* of a creation */
     struct local_endpoint endpoint; /* of a connection or disconnection */
     bool has_added;                 /* .. the endpoint to the record */
@@ -141,11 +141,11 @@ void call_continue(void *owner, int err, const char *message);
 
 /* --- local_cluster.c */
 bool cluster_has_endpoints(const struct local_record *r);
-NODISCARD int cluster_claim(struct standalone *c, struct fault *why);
+NODISCARD int cluster_claim(struct standalone *c, struct errmsg *why);
 void cluster_withdraw(struct local *l, struct local_endpoint *e);
 /*   ERR_TIMEOUT: there is none yet. ERR_FORBIDDEN: refused */
 NODISCARD int cluster_take_answer(const struct standalone *c, struct local_endpoint *e,
-                                  struct fault *why);
+                                  struct errmsg *why);
 /* A step. With MONO_NEVER it waits as long as the container runs. */
 NODISCARD int cluster_await(struct call *call, mono_ns deadline);
 /* Continues a call that waits, which may free `c`. Returns when it is due again. */

@@ -146,18 +146,18 @@ int local_unlink(struct local *l, const char *id, const char *alias)
     return 0;
 }
 
-int names_check_links(const struct local *l, const struct local_endpoint *e, struct fault *why)
+int names_check_links(const struct local *l, const struct local_endpoint *e, struct errmsg *why)
 {
     for (size_t i = 0; i < e->links.count; i++) {
         struct link link;
 
         find_link(l, e->links.items[i], &link);
         if (!names_is_word(link.alias))
-            return fault_set(why, ERR_INVALID, "link \"%s\": must be CONTAINER or CONTAINER:ALIAS",
-                             e->links.items[i]);
+            return errmsg_set(why, ERR_INVALID, "link \"%s\": must be CONTAINER or CONTAINER:ALIAS",
+                              e->links.items[i]);
         if (link.info == NULL && is_default(e))
-            return fault_set(why, ERR_INVALID, "could not get container for %s: No such container",
-                             link.name);
+            return errmsg_set(why, ERR_INVALID, "could not get container for %s: No such container",
+                              link.name);
     }
     return 0;
 }
@@ -183,7 +183,7 @@ static const struct local_record *network_owner(const struct local *l, const cha
 
 /* As in Docker, the other container must run only on the default network. */
 static int add_link(const struct local *l, const struct local_endpoint *e, const char *text,
-                    struct buf *out, struct fault *why)
+                    struct buf *out, struct errmsg *why)
 {
     const struct local_endpoint *theirs = NULL;
     const struct local_record *other = NULL;
@@ -197,9 +197,9 @@ static int add_link(const struct local *l, const struct local_endpoint *e, const
     if (other != NULL && other->is_connected)
         theirs = record_endpoint(other, e->network);
     if (theirs == NULL && is_default(e))
-        return fault_set(why, ERR_CONFLICT,
-                         "Cannot link to a non running container: start %s on network %s first",
-                         link.name, e->network);
+        return errmsg_set(why, ERR_CONFLICT,
+                          "Cannot link to a non running container: start %s on network %s first",
+                          link.name, e->network);
     if (theirs == NULL)
         return 0;
     local_names(link.info->spec, theirs, &names);
@@ -229,7 +229,7 @@ static struct ip_addr host_gateway(const struct standalone *c)
 }
 
 static int add_hosts(const struct standalone *c, const struct container_spec *spec, struct buf *out,
-                     struct fault *why)
+                     struct errmsg *why)
 {
     const struct local_record *r = &c->record, *owner = network_owner(c->local, r->id);
     struct ip_addr gateway = host_gateway(c);
@@ -257,7 +257,7 @@ static int add_hosts(const struct standalone *c, const struct container_spec *sp
     return rc;
 }
 
-int names_write_hosts(const struct standalone *c, struct fault *why)
+int names_write_hosts(const struct standalone *c, struct errmsg *why)
 {
     const struct container_info *info = standalone_info(c);
     struct buf lines;

@@ -77,18 +77,18 @@ const char *local_network_user(const struct local *l, const struct network *n)
 
 /* --- The overlay */
 
-int local_open_networks(struct local *l, struct fault *why)
+int local_open_networks(struct local *l, struct errmsg *why)
 {
     int rc = 0;
 
     if (l->phase == LOCAL_CLOSING)
-        return fault_set(why, ERR_CLOSED, "the daemon is stopping");
+        return errmsg_set(why, ERR_CLOSED, "the daemon is stopping");
     if (l->overlay == NULL)
         rc = l->cfg.open_networks(l->cfg.ctx, &l->overlay, &l->services, why);
-    return rc < 0 ? fault_prefix(why, rc, "cannot set up the networks of this host") : 0;
+    return rc < 0 ? errmsg_prefix(why, rc, "cannot set up the networks of this host") : 0;
 }
 
-int local_network_set(struct local *l, const struct network *n, struct fault *why)
+int local_network_set(struct local *l, const struct network *n, struct errmsg *why)
 {
     const struct ipam_network *subnets = ipam_network_get(l->ipam, slice_of_str(n->spec.name));
     struct overlay_network network = { .id = n->id,
@@ -105,7 +105,7 @@ int local_network_set(struct local *l, const struct network *n, struct fault *wh
         return rc;
     (void)snprintf(network.name, sizeof(network.name), "%s", n->spec.name);
     rc = overlay_network_set(l->overlay, &network);
-    return rc < 0 ? fault_system(why, rc, "network %s", n->spec.name) : 0;
+    return rc < 0 ? errmsg_system(why, rc, "network %s", n->spec.name) : 0;
 }
 
 /* --- Changes */
@@ -121,21 +121,21 @@ static void forget(struct local *l, const struct network *n)
     memmove(slot, slot + 1, (--l->networks.count - index) * sizeof(*slot));
 }
 
-static int add(struct local *l, const struct network_spec *spec, struct id id, struct fault *why)
+static int add(struct local *l, const struct network_spec *spec, struct id id, struct errmsg *why)
 {
     struct ip_prefix routes[HOST_ROUTES_MAX];
     int route_count = overlay_host_routes(routes, ARRAY_LEN(routes)), rc;
     struct network *n;
 
     if (route_count < 0)
-        return fault_system(why, route_count, "routes of this host");
+        return errmsg_system(why, route_count, "routes of this host");
     if (local_network_named(l, spec->name) != NULL)
-        return fault_set(why, ERR_EXISTS, "network with name %s already exists", spec->name);
+        return errmsg_set(why, ERR_EXISTS, "network with name %s already exists", spec->name);
     if (l->networks.count == LOCAL_NETWORKS_MAX)
-        return fault_set(why, ERR_FULL, "this host has %d networks already; remove some",
-                         LOCAL_NETWORKS_MAX);
+        return errmsg_set(why, ERR_FULL, "this host has %d networks already; remove some",
+                          LOCAL_NETWORKS_MAX);
     if (spec->enable_ipv6 && !overlay_services_ip6())
-        return fault_set(why, ERR_INVALID, "the kernel of this host has no IPv6; omit --ipv6");
+        return errmsg_set(why, ERR_INVALID, "the kernel of this host has no IPv6; omit --ipv6");
     n = LIST_ADD(&l->networks);
     if (n == NULL)
         return -ENOMEM;
@@ -161,7 +161,7 @@ static bool hides_route(const struct local *l, const struct network *n)
 }
 
 /* No user chose its subnet, so it makes way for a new route, such as that of dockerd's bridge. */
-int local_default_network(struct local *l, struct fault *why)
+int local_default_network(struct local *l, struct errmsg *why)
 {
     const struct network *n = local_network_named(l, LOCAL_DEFAULT_NETWORK);
     char name[] = LOCAL_DEFAULT_NETWORK;
@@ -197,7 +197,7 @@ void local_network_create(struct local *l, const struct network_spec *spec, stru
                           runtime_done done, void *owner)
 {
     struct creation *c = malloc(sizeof(*c));
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     struct id id = local_new_id();
     /* First, so that the subnet of external connectivity is among the host's routes. */
     int rc = c == NULL ? -ENOMEM : local_open_networks(l, &why);
@@ -214,25 +214,25 @@ void local_network_create(struct local *l, const struct network_spec *spec, stru
     local_save(l, on_saved, c);
 }
 
-int local_network_remove(struct local *l, const struct network *n, struct fault *why)
+int local_network_remove(struct local *l, const struct network *n, struct errmsg *why)
 {
     const char *user = local_network_user(l, n);
     int rc;
 
     if (strcmp(n->spec.name, LOCAL_DEFAULT_NETWORK) == 0)
-        return fault_set(why, ERR_FORBIDDEN, "%s is a pre-defined network and cannot be removed",
-                         n->spec.name);
+        return errmsg_set(why, ERR_FORBIDDEN, "%s is a pre-defined network and cannot be removed",
+                          n->spec.name);
     if (user != NULL)
-        return fault_set(why, ERR_FORBIDDEN,
-                         "error while removing network: network %s has active endpoints; stop or "
-                         "disconnect container %.12s",
-                         n->spec.name, user);
+        return errmsg_set(why, ERR_FORBIDDEN,
+                          "error while removing network: network %s has active endpoints; stop or "
+                          "disconnect container %.12s",
+                          n->spec.name, user);
     rc = local_network_set(l, n, why); /* an earlier run may have left it in the kernel */
     if (rc < 0)
         return rc;
     rc = overlay_network_remove(l->overlay, &n->id);
     if (rc < 0)
-        return fault_system(why, rc, "network %s", n->spec.name);
+        return errmsg_system(why, rc, "network %s", n->spec.name);
     forget(l, n);
     local_changed(l);
     return 0;

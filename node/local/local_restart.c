@@ -128,16 +128,16 @@ void local_container_stopping(struct local *l, const char *id)
 }
 
 int local_container_check_restart(const struct local *l, const char *id,
-                                  const struct local_restart *restart, struct fault *why)
+                                  const struct local_restart *restart, struct errmsg *why)
 {
     const struct local_record *r = local_record(l, id);
 
     if (r == NULL)
-        return fault_set(why, ERR_INVALID, LOCAL_NO_RECORD);
+        return errmsg_set(why, ERR_INVALID, LOCAL_NO_RECORD);
     if (r->auto_remove && restart->policy != LOCAL_NEVER)
-        return fault_set(why, ERR_CONFLICT,
-                         "Restart policy cannot be updated because AutoRemove is enabled for the "
-                         "container; create it again without --rm");
+        return errmsg_set(why, ERR_CONFLICT,
+                          "Restart policy cannot be updated because AutoRemove is enabled for the "
+                          "container; create it again without --rm");
     return policy_check(r, restart, why);
 }
 
@@ -146,7 +146,7 @@ void local_container_set_restart(struct local *l, const char *id,
                                  void *owner)
 {
     struct standalone *c = standalone_find(l, id);
-    struct fault why = { "" };
+    struct errmsg why = { "" };
 
     if (local_container_check_restart(l, id, restart, &why) < 0 || c == NULL) {
         done(owner, ERR_INVALID, why.text);

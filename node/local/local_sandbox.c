@@ -38,7 +38,7 @@ static int try_bind(const struct overlay_publish *port)
     return rc;
 }
 
-int sandbox_check_port(void *local, const struct overlay_publish *port, struct fault *why)
+int sandbox_check_port(void *local, const struct overlay_publish *port, struct errmsg *why)
 {
     const struct local *l = local;
     const char *service = overlay_services_publisher(l->services, port->protocol, port->host_port);
@@ -46,7 +46,7 @@ int sandbox_check_port(void *local, const struct overlay_publish *port, struct f
     int rc;
 
     if (service != NULL)
-        return fault_set(why, -EADDRINUSE, "port is already allocated by service %s", service);
+        return errmsg_set(why, -EADDRINUSE, "port is already allocated by service %s", service);
     while (map_next(&l->containers, &it)) {
         const struct standalone *c = it.value;
         const struct container_info *info;
@@ -54,22 +54,23 @@ int sandbox_check_port(void *local, const struct overlay_publish *port, struct f
         if (!c->record.is_connected || !ports_overlap(&c->record, c->record.ports.count, port))
             continue;
         info = standalone_info(c);
-        return fault_set(why, -EADDRINUSE, "port is already allocated by container %s",
-                         info != NULL && !str_is_empty(info->spec->name) ? info->spec->name
-                                                                         : c->record.id);
+        return errmsg_set(why, -EADDRINUSE, "port is already allocated by container %s",
+                          info != NULL && !str_is_empty(info->spec->name) ? info->spec->name
+                                                                          : c->record.id);
     }
     rc = try_bind(port);
     if (rc == -EADDRINUSE)
-        return fault_set(why, rc,
-                         "address already in use by a program of this host; see `ss -lntup`");
+        return errmsg_set(why, rc,
+                          "address already in use by a program of this host; see `ss -lntup`");
     if (rc == -EADDRNOTAVAIL)
-        return fault_set(why, rc, "cannot assign requested address: it must be one of this host's");
-    return rc < 0 ? fault_system(why, rc, "bind") : 0;
+        return errmsg_set(why, rc,
+                          "cannot assign requested address: it must be one of this host's");
+    return rc < 0 ? errmsg_system(why, rc, "bind") : 0;
 }
 
 /* --- Addresses and names */
 
-static int check_mac(const struct standalone *c, const struct local_endpoint *e, struct fault *why)
+static int check_mac(const struct standalone *c, const struct local_endpoint *e, struct errmsg *why)
 {
     const struct network *n = local_network_named(c->local, e->network);
     uint8_t mac[OVERLAY_MAC_LEN];
@@ -83,15 +84,16 @@ static int check_mac(const struct standalone *c, const struct local_endpoint *e,
 
         if (r != &c->record && r->is_connected && theirs != NULL &&
             memcmp(local_attachment(r, theirs, n).mac, mac, sizeof(mac)) == 0)
-            return fault_set(why, ERR_CONFLICT,
-                             "MAC address %s: container %.12s has it on network %s; choose another",
-                             e->mac, r->id, e->network);
+            return errmsg_set(
+                why, ERR_CONFLICT,
+                "MAC address %s: container %.12s has it on network %s; choose another", e->mac,
+                r->id, e->network);
     }
     return 0;
 }
 
 /* Repeating it changes nothing for endpoints that have their addresses. */
-int sandbox_lease(struct standalone *c, struct fault *why)
+int sandbox_lease(struct standalone *c, struct errmsg *why)
 {
     struct local *l = c->local;
     int rc = local_open_networks(l, why);
@@ -125,7 +127,7 @@ struct overlay_attachment local_attachment(const struct local_record *r,
     return a;
 }
 
-int sandbox_set_names(struct standalone *c, struct fault *why)
+int sandbox_set_names(struct standalone *c, struct errmsg *why)
 {
     const struct container_info *info = standalone_info(c);
 
@@ -147,7 +149,7 @@ int sandbox_set_names(struct standalone *c, struct fault *why)
                                                             .alias_count = names.count,
                                                             .ready = true });
         if (rc < 0)
-            return fault_system(why, rc, "names on network %s", e->network);
+            return errmsg_system(why, rc, "names on network %s", e->network);
     }
     return 0;
 }

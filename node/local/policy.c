@@ -4,16 +4,16 @@
 #include "base/err.h"
 
 int policy_check(const struct local_record *r, const struct local_restart *restart,
-                 struct fault *why)
+                 struct errmsg *why)
 {
     if (restart->count_max > 0 && restart->policy != LOCAL_ON_FAILURE &&
         restart->policy != LOCAL_NEVER)
-        return fault_set(
+        return errmsg_set(
             why, ERR_INVALID,
             "invalid restart policy: maximum retry count can only be used with 'on-failure'");
     if (r->auto_remove && restart->policy != LOCAL_NEVER)
-        return fault_set(why, ERR_INVALID,
-                         "an 'AutoRemove' container cannot have a restart policy");
+        return errmsg_set(why, ERR_INVALID,
+                          "an 'AutoRemove' container cannot have a restart policy");
     return 0;
 }
 

@@ -11,7 +11,7 @@
 
 /* Whether the container of `r` may have that policy.  ERR_INVALID */
 NODISCARD int policy_check(const struct local_record *r, const struct local_restart *restart,
-                           struct fault *why);
+                           struct errmsg *why);
 
 enum policy_moment { POLICY_AT_EXIT, POLICY_AT_DAEMON_START };
 bool policy_restarts(const struct local_record *r, enum policy_moment moment, int exit_code);

@@ -53,30 +53,30 @@ static int add_port(struct local_record *r, const struct local_port *p, const ch
 }
 
 int ports_bind(struct local_record *r, const char *target, const char *host_addr,
-               const char *host_ports, struct fault *why)
+               const char *host_ports, struct errmsg *why)
 {
     static const struct ip_addr loopback6 = { .len = IP6_LEN, .bytes = { [IP6_LEN - 1] = 1 } };
     struct local_port p = { .is_bound = true };
     struct ip_addr addr = subnets_addr(host_addr);
 
     if (!read_target(target, &p))
-        return fault_set(why, ERR_INVALID,
-                         "invalid port specification: \"%.32s\": must be 1 to 65535, tcp or udp",
-                         target);
+        return errmsg_set(why, ERR_INVALID,
+                          "invalid port specification: \"%.32s\": must be 1 to 65535, tcp or udp",
+                          target);
     if (!read_range(host_ports, &p))
-        return fault_set(
+        return errmsg_set(
             why, ERR_INVALID,
             "invalid port specification: \"%.32s\": must be a port or a range of ports",
             host_ports);
     if (host_addr[0] != '\0' && ip_is_none(&addr))
-        return fault_set(why, ERR_INVALID, "host address \"%.64s\": must be an IP address",
-                         host_addr);
+        return errmsg_set(why, ERR_INVALID, "host address \"%.64s\": must be an IP address",
+                          host_addr);
     if (ip_equal(&addr, &loopback6))
-        return fault_set(why, ERR_INVALID, "publishing at ::1 is not supported; use 127.0.0.1");
+        return errmsg_set(why, ERR_INVALID, "publishing at ::1 is not supported; use 127.0.0.1");
     if (r->ports.count >= OVERLAY_PUBLISH_MAX)
-        return fault_set(why, ERR_INVALID,
-                         "published ports: must be at most %d; use the host network for more",
-                         OVERLAY_PUBLISH_MAX);
+        return errmsg_set(why, ERR_INVALID,
+                          "published ports: must be at most %d; use the host network for more",
+                          OVERLAY_PUBLISH_MAX);
     return add_port(r, &p, host_addr);
 }
 
@@ -149,7 +149,7 @@ static bool is_fixed_later(const struct local_record *r, size_t index,
     return false;
 }
 
-static int choose(struct local_record *r, size_t index, struct ports_host *host, struct fault *why)
+static int choose(struct local_record *r, size_t index, struct ports_host *host, struct errmsg *why)
 {
     struct local_port *p = &r->ports.items[index];
     struct overlay_publish port = ports_publish_of(p);
@@ -162,23 +162,23 @@ static int choose(struct local_record *r, size_t index, struct ports_host *host,
     for (uint32_t i = 0; i < count && rc == -EADDRINUSE; i++) {
         port.host_port = (uint16_t)(first + (start + i) % count);
         if (ports_overlap(r, index, &port) || (count > 1 && is_fixed_later(r, index, &port)))
-            (void)fault_set(why, rc,
-                            "port is already allocated: this container publishes it twice");
+            (void)errmsg_set(why, rc,
+                             "port is already allocated: this container publishes it twice");
         else
             rc = host->check(host->ctx, &port, why);
     }
     if (rc < 0)
-        return fault_prefix(why, rc, "Bind for %s:%u failed",
-                            ip_is_none(&port.host_addr) ? "0.0.0.0"
-                                                        : ip_format(&port.host_addr, text),
-                            port.host_port);
+        return errmsg_prefix(why, rc, "Bind for %s:%u failed",
+                             ip_is_none(&port.host_addr) ? "0.0.0.0"
+                                                         : ip_format(&port.host_addr, text),
+                             port.host_port);
     if (p->first == 0 && p->chosen == 0)
         host->next = port.host_port - first + 1;
     p->chosen = port.host_port;
     return 0;
 }
 
-int ports_choose(struct local_record *r, struct ports_host *host, struct fault *why)
+int ports_choose(struct local_record *r, struct ports_host *host, struct errmsg *why)
 {
     int rc = 0;
 

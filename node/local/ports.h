@@ -12,7 +12,7 @@
 /* Adds a published port. `target` is "80" or "80/udp"; `host_ports` is "", "8080" or "8080-8090";
  * `host_addr` may be "".  ERR_INVALID, -ENOMEM */
 NODISCARD int ports_bind(struct local_record *r, const char *target, const char *host_addr,
-                         const char *host_ports, struct fault *why);
+                         const char *host_ports, struct errmsg *why);
 
 /* After all ports_bind(): adds a port unless it is published. Text that is no TCP or UDP port is skipped,
  * because images may have anything there.  -ENOMEM */
@@ -29,11 +29,11 @@ bool ports_overlap(const struct local_record *r, size_t count, const struct over
 struct ports_host {
     uint32_t next; /* where the search for an automatic port continues */
     /* 0: the port is free. -EADDRINUSE: it is not. Any other error ends the search. */
-    int (*check)(void *ctx, const struct overlay_publish *port, struct fault *why);
+    int (*check)(void *ctx, const struct overlay_publish *port, struct errmsg *why);
     void *ctx;
 };
 
 /* Sets `chosen` of each published port: the previous one if it is free.  Errors of check() */
-NODISCARD int ports_choose(struct local_record *r, struct ports_host *host, struct fault *why);
+NODISCARD int ports_choose(struct local_record *r, struct ports_host *host, struct errmsg *why);
 
 #endif /* NODE_LOCAL_PORTS_H */

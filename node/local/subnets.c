@@ -23,7 +23,7 @@ struct ip_addr subnets_addr(const char *text)
 }
 
 int subnets_parse(const struct subnet_config_list *configs, struct ipam_network *out,
-                  struct fault *why)
+                  struct errmsg *why)
 {
     *out = (struct ipam_network){ 0 };
     for (size_t i = 0; i < configs->count; i++) {
@@ -33,14 +33,14 @@ int subnets_parse(const struct subnet_config_list *configs, struct ipam_network 
         struct ip_prefix subnet, *slot;
 
         if (ip_prefix_parse(slice_of_str(text), &subnet) < 0)
-            return fault_set(why, ERR_INVALID, "invalid subnet \"%s\": must be like 172.20.0.0/16",
-                             text);
+            return errmsg_set(why, ERR_INVALID, "invalid subnet \"%s\": must be like 172.20.0.0/16",
+                              text);
         if (!str_is_empty(c->gateway) && ip_is_none(&gateway))
-            return fault_set(why, ERR_INVALID, "invalid gateway \"%s\": must be an IP address",
-                             c->gateway);
+            return errmsg_set(why, ERR_INVALID, "invalid gateway \"%s\": must be an IP address",
+                              c->gateway);
         slot = subnet.addr.len == IP4_LEN ? &out->subnet4 : &out->subnet6;
         if (!ip_is_none(&slot->addr))
-            return fault_set(
+            return errmsg_set(
                 why, ERR_INVALID,
                 "subnet %s: a network must have at most one subnet of each address family", text);
         if (ipam_range_parse(c->ip_range, &subnet,
@@ -54,14 +54,14 @@ int subnets_parse(const struct subnet_config_list *configs, struct ipam_network 
 
 /* --- A new network */
 
-static int check_name(const char *name, struct fault *why)
+static int check_name(const char *name, struct errmsg *why)
 {
     for (const char *c = name; *c != '\0'; c++) {
         bool is_plain =
             (*c >= 'a' && *c <= 'z') || (*c >= 'A' && *c <= 'Z') || (*c >= '0' && *c <= '9');
 
         if (!is_plain && strchr("_.-", *c) == NULL)
-            return fault_set(
+            return errmsg_set(
                 why, ERR_INVALID,
                 "network name \"%s\": must have only letters, digits, '_', '.' and '-'", name);
     }
@@ -81,7 +81,7 @@ bool subnets_is_foreign_option(const char *key)
            strcmp(key, "encrypted") != 0;
 }
 
-static int read_options(struct network *n, struct fault *why)
+static int read_options(struct network *n, struct errmsg *why)
 {
     for (size_t i = 0; i < n->spec.options.count; i++) {
         const struct str_map_item *option = &n->spec.options.items[i];
@@ -90,37 +90,37 @@ static int read_options(struct network *n, struct fault *why)
         if (is_always_so(option) || subnets_is_foreign_option(option->key))
             continue;
         if (strcmp(option->key, MTU_OPTION) != 0)
-            return fault_set(why, ERR_UNSUPPORTED,
-                             "option %.100s is not supported for bridge networks; omit it",
-                             option->key);
+            return errmsg_set(why, ERR_UNSUPPORTED,
+                              "option %.100s is not supported for bridge networks; omit it",
+                              option->key);
         if (!parse_int(option->value, MTU_MIN, MTU_MAX, &mtu))
-            return fault_set(why, ERR_INVALID, MTU_OPTION ": must be from %d to %d", MTU_MIN,
-                             MTU_MAX);
+            return errmsg_set(why, ERR_INVALID, MTU_OPTION ": must be from %d to %d", MTU_MIN,
+                              MTU_MAX);
         n->mtu = (uint32_t)mtu;
     }
     return 0;
 }
 
-static int check_spec(struct network *n, struct ipam_network *want, struct fault *why)
+static int check_spec(struct network *n, struct ipam_network *want, struct errmsg *why)
 {
     const struct network_spec *s = &n->spec;
     int rc = check_name(s->name, why);
 
     if (rc == 0 && (s->ingress || (!str_is_empty(s->scope) && strcmp(s->scope, "local") != 0)))
-        rc =
-            fault_set(why, ERR_INVALID,
-                      "a bridge network belongs to one host; use --driver overlay for the cluster");
+        rc = errmsg_set(
+            why, ERR_INVALID,
+            "a bridge network belongs to one host; use --driver overlay for the cluster");
     if (rc == 0)
         rc = read_options(n, why);
     if (rc == 0 && s->ipam != NULL)
         rc = subnets_parse(&s->ipam->configs, want, why);
     if (rc == 0 && !s->enable_ipv6 && !ip_is_none(&want->subnet6.addr))
-        rc = fault_set(why, ERR_INVALID, "an IPv6 subnet needs --ipv6 (EnableIPv6)");
+        rc = errmsg_set(why, ERR_INVALID, "an IPv6 subnet needs --ipv6 (EnableIPv6)");
     return rc;
 }
 
 static int check_routes(const struct ip_prefix *subnet, const struct ip_prefix *routes,
-                        size_t count, struct fault *why)
+                        size_t count, struct errmsg *why)
 {
     const struct ip_prefix *route =
         ip_is_none(&subnet->addr) ? NULL : egress_subnet_conflict(subnet, routes, count);
@@ -128,9 +128,9 @@ static int check_routes(const struct ip_prefix *subnet, const struct ip_prefix *
 
     if (route == NULL)
         return 0;
-    return fault_set(why, ERR_CONFLICT,
-                     "subnet %s would hide the route %s of this host; choose another",
-                     ip_prefix_format(subnet, a), ip_prefix_format(route, b));
+    return errmsg_set(why, ERR_CONFLICT,
+                      "subnet %s would hide the route %s of this host; choose another",
+                      ip_prefix_format(subnet, a), ip_prefix_format(route, b));
 }
 
 /* Routes of less than 8 bits are the default routes of VPNs. */
@@ -145,7 +145,7 @@ static bool is_routed(const struct ip_prefix *subnet, const struct ip_prefix *ro
 /* With the first IPv4 subnet of the pools that is free. */
 static int create_automatic(struct ipam *ipam, const struct network_spec *s,
                             struct ipam_network want, const struct ip_prefix *routes,
-                            size_t route_count, struct ipam_network *out, struct fault *why)
+                            size_t route_count, struct ipam_network *out, struct errmsg *why)
 {
     static const struct {
         uint32_t first, count;
@@ -167,9 +167,9 @@ static int create_automatic(struct ipam *ipam, const struct network_spec *s,
     }
     if (!ip_is_none(&want.subnet6.addr))
         return ERR_CONFLICT; /* `why` names the subnet */
-    return fault_set(why, ERR_EXHAUSTED,
-                     "all predefined address pools have been fully subnetted; remove unused "
-                     "networks, or give --subnet");
+    return errmsg_set(why, ERR_EXHAUSTED,
+                      "all predefined address pools have been fully subnetted; remove unused "
+                      "networks, or give --subnet");
 }
 
 static int add_config(struct network *n, const struct ip_prefix *subnet,
@@ -189,7 +189,7 @@ static int add_config(struct network *n, const struct ip_prefix *subnet,
 }
 
 int subnets_admit(struct ipam *ipam, struct network *n, const struct ip_prefix *routes,
-                  size_t route_count, struct fault *why)
+                  size_t route_count, struct errmsg *why)
 {
     struct slice key = slice_of_str(n->spec.name);
     struct ipam_network want = { 0 }, got = { 0 };
@@ -204,18 +204,18 @@ int subnets_admit(struct ipam *ipam, struct network *n, const struct ip_prefix *
     else if (rc == 0)
         rc = ipam_network_create(ipam, key, &want, n->spec.enable_ipv6, &got, why);
     if (rc == ERR_CONFLICT)
-        return fault_prefix(why, ERR_FORBIDDEN,
-                            "Pool overlaps with other one on this address space");
+        return errmsg_prefix(why, ERR_FORBIDDEN,
+                             "Pool overlaps with other one on this address space");
     if (rc < 0)
         return rc;
     if (add_config(n, &got.subnet4, &got.range4, &got.gateway4) == 0 &&
         add_config(n, &got.subnet6, &got.range6, &got.gateway6) == 0)
         return 0;
     ipam_network_remove(ipam, key);
-    return fault_system(why, -ENOMEM, "network %s", n->spec.name);
+    return errmsg_system(why, -ENOMEM, "network %s", n->spec.name);
 }
 
-int subnets_restore(struct ipam *ipam, const struct network *n, struct fault *why)
+int subnets_restore(struct ipam *ipam, const struct network *n, struct errmsg *why)
 {
     struct ipam_network stored, got;
     int rc = subnets_parse(&n->subnets, &stored, why);
@@ -228,24 +228,24 @@ int subnets_restore(struct ipam *ipam, const struct network *n, struct fault *wh
 /* --- Addresses */
 
 static int check_fixed(const struct network *n, const char *text, const struct ip_prefix *subnet,
-                       struct fault *why)
+                       struct errmsg *why)
 {
     struct ip_addr addr = subnets_addr(text);
 
     if (str_is_empty(text))
         return 0;
     if (strcmp(n->spec.name, LOCAL_DEFAULT_NETWORK) == 0)
-        return fault_set(why, ERR_INVALID,
-                         "user specified IP address is supported on user defined networks only");
+        return errmsg_set(why, ERR_INVALID,
+                          "user specified IP address is supported on user defined networks only");
     if (ip_is_none(&addr) || !ip_prefix_has(subnet, &addr))
-        return fault_set(why, ERR_INVALID,
-                         "invalid endpoint settings: no configured subnet of network %s contains "
-                         "the IP address %s",
-                         n->spec.name, text);
+        return errmsg_set(why, ERR_INVALID,
+                          "invalid endpoint settings: no configured subnet of network %s contains "
+                          "the IP address %s",
+                          n->spec.name, text);
     return 0;
 }
 
-int subnets_check(const struct network *n, const struct local_endpoint *e, struct fault *why)
+int subnets_check(const struct network *n, const struct local_endpoint *e, struct errmsg *why)
 {
     struct ipam_network subnets;
     int rc = subnets_parse(&n->subnets, &subnets, why);
@@ -256,7 +256,7 @@ int subnets_check(const struct network *n, const struct local_endpoint *e, struc
 }
 
 static int lease_one(struct ipam *ipam, const struct id *owner, struct local_endpoint *e,
-                     uint8_t family, struct fault *why)
+                     uint8_t family, struct errmsg *why)
 {
     const char *fixed = family == IP4_LEN ? e->fixed.ip4 : e->fixed.ip6;
     char **leased = family == IP4_LEN ? &e->leased.ip4 : &e->leased.ip6;
@@ -270,22 +270,22 @@ static int lease_one(struct ipam *ipam, const struct id *owner, struct local_end
     if (!str_is_empty(fixed))
         ipam_set_position(ipam, key, position);
     if (rc == ERR_CONFLICT && !str_is_empty(fixed))
-        return fault_set(why, ERR_FORBIDDEN,
-                         "Address already in use: another container has %s on network %s", fixed,
-                         e->network);
+        return errmsg_set(why, ERR_FORBIDDEN,
+                          "Address already in use: another container has %s on network %s", fixed,
+                          e->network);
     if (rc < 0 && str_is_empty(fixed))
         rc = ipam_allocate(ipam, key, id_slice(owner), family, &addr, why);
     return rc < 0 ? rc : str_set(leased, ip_format(&addr, text));
 }
 
 int subnets_lease(struct ipam *ipam, const struct id *owner, struct local_endpoint *e,
-                  struct fault *why)
+                  struct errmsg *why)
 {
     const struct ipam_network *n = ipam_network_get(ipam, slice_of_str(e->network));
     int rc;
 
     if (n == NULL)
-        return fault_set(why, ERR_NOT_FOUND, "network %s not found", e->network);
+        return errmsg_set(why, ERR_NOT_FOUND, "network %s not found", e->network);
     rc = lease_one(ipam, owner, e, IP4_LEN, why);
     if (rc == 0)
         rc = ip_is_none(&n->subnet6.addr) ? str_set(&e->leased.ip6, NULL)

@@ -316,7 +316,7 @@ static int new_forward(struct log_forwarder *f, const struct container_info *inf
 {
     const struct str_map *options = &info->spec->log_options;
     struct forward *w = calloc(1, sizeof(*w));
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     int rc = w == NULL ? -ENOMEM : 0;
 
     for (size_t i = 0; i < options->count && rc == 0; i++)

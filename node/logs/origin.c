@@ -64,7 +64,7 @@ static char *join_command(const struct container_spec *spec)
 
 static char *make_tag(const struct log_collector *to, const struct log_tag_values *values)
 {
-    struct fault ignored;
+    struct errmsg ignored;
     struct buf text;
     size_t len;
 

@@ -23,7 +23,7 @@ struct duty {
     struct maintenance_command command;
     bool is_proven;
     enum command_outcome outcome;
-    struct fault why;
+    struct errmsg why;
     char system[MACHINE_TEXT_CAP];
 };
 

@@ -62,8 +62,8 @@ static void start_work(struct upgrade_agent *m, uv_work_cb what)
 
 static void note_error(struct download *d, int err)
 {
-    (void)fault_system(&d->why, err, "it cannot fetch %s from the manager that has received it",
-                       d->command.file->name);
+    (void)errmsg_system(&d->why, err, "it cannot fetch %s from the manager that has received it",
+                        d->command.file->name);
     if (err == ERR_NOT_FOUND || err == ERR_TOO_LARGE)
         d->outcome = COMMAND_FAILED;
 }
@@ -106,7 +106,7 @@ static void ask_piece(struct upgrade_agent *m)
 }
 
 enum command_outcome download_advance(struct upgrade_agent *m,
-                                      const struct maintenance_command *command, struct fault *why)
+                                      const struct maintenance_command *command, struct errmsg *why)
 {
     struct download *d = &m->download;
 

@@ -17,7 +17,7 @@ struct download {
     struct buf bytes;
     bool is_busy; /* a question or a worker thread has it */
     enum command_outcome outcome;
-    struct fault why;
+    struct errmsg why;
     uv_work_t work;
     int err; /* of the worker thread */
 };
@@ -50,7 +50,8 @@ NODISCARD int commands_serve(void *upgrade_agent, const struct peer_call *call);
 
 /* download.c. The first starts or continues it, and tells how far it is. */
 enum command_outcome download_advance(struct upgrade_agent *m,
-                                      const struct maintenance_command *command, struct fault *why);
+                                      const struct maintenance_command *command,
+                                      struct errmsg *why);
 void download_deinit(struct download *d);
 NODISCARD int pieces_serve(void *upgrade_agent, const struct peer_call *call);
 

@@ -68,7 +68,7 @@ static void hand_over(void *ctx)
     manager_hand_over(member_manager(m->member));
 }
 
-static void on_proposed(void *owner, UNUSED int err, UNUSED const struct fault *why)
+static void on_proposed(void *owner, UNUSED int err, UNUSED const struct errmsg *why)
 {
     struct upgrade_agent *m = owner;
 
@@ -97,7 +97,7 @@ static void run_pass(struct upgrade_agent *m, struct manager *manager)
                                            .send = send_command,
                                            .hand_over = hand_over };
     struct transaction t = { 0 };
-    struct fault why = { "out of memory" };
+    struct errmsg why = { "out of memory" };
     struct admit a;
 
     manager_admit(manager, &a, &t, &why);

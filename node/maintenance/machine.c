@@ -34,8 +34,8 @@ __asm__(".pushsection .rodata\n"
         ".popsection\n");
 extern const char guard_text[] __attribute__((visibility("hidden")));
 
-static enum command_outcome fail(struct fault *why, const char *format, ...) PRINTF_LIKE(2, 3);
-static enum command_outcome fail(struct fault *why, const char *format, ...)
+static enum command_outcome fail(struct errmsg *why, const char *format, ...) PRINTF_LIKE(2, 3);
+static enum command_outcome fail(struct errmsg *why, const char *format, ...)
 {
     va_list args;
 
@@ -45,7 +45,7 @@ static enum command_outcome fail(struct fault *why, const char *format, ...)
     return COMMAND_FAILED;
 }
 
-enum command_outcome machine_decline(enum maintenance_action action, struct fault *why)
+enum command_outcome machine_decline(enum maintenance_action action, struct errmsg *why)
 {
     (void)snprintf(why->text, sizeof(why->text), "its daemon has the option no-cluster-%s",
                    enum_text(&maintenance_action_names, (int)action));
@@ -81,7 +81,7 @@ static bool run(const char *const argv[], char said[MACHINE_TEXT_CAP])
 }
 
 static enum command_outcome check_allowed(struct machine *m, enum maintenance_action action,
-                                          struct fault *why)
+                                          struct errmsg *why)
 {
     static const char *const argv[] = { "systemctl", "show",          "-p", "MainPID",
                                         "--value",   "shoal.service", NULL };
@@ -154,7 +154,7 @@ static bool guard_runs(const struct machine *m)
 }
 
 /* A second guard waits for the first, and then finds its result. So each has a name of its own. */
-static bool guard_start(const struct machine *m, struct fault *why)
+static bool guard_start(const struct machine *m, struct errmsg *why)
 {
     struct path job = job_of(m), script = path_of("%s/guard.sh", job.text);
     char unit[64], seconds[16], said[MACHINE_TEXT_CAP];
@@ -194,7 +194,7 @@ static int job_write(const struct machine *m, const struct maintenance_command *
 }
 
 static enum command_outcome job_begin(struct machine *m, const struct maintenance_command *command,
-                                      struct fault *why)
+                                      struct errmsg *why)
 {
     enum command_outcome allowed = check_allowed(m, MAINTENANCE_UPGRADE, why);
     struct release_file file;
@@ -223,7 +223,7 @@ static enum command_outcome job_begin(struct machine *m, const struct maintenanc
 /* --- Commands */
 
 enum command_outcome machine_describe(struct machine *m, enum maintenance_action action,
-                                      char system[MACHINE_TEXT_CAP], struct fault *why)
+                                      char system[MACHINE_TEXT_CAP], struct errmsg *why)
 {
     const char *const argv[] = { "sh", "-c", release_installer(), "shoal-install", "system", NULL };
     enum command_outcome allowed = check_allowed(m, action, why);
@@ -243,7 +243,7 @@ enum command_outcome machine_describe(struct machine *m, enum maintenance_action
 }
 
 enum command_outcome machine_install(struct machine *m, const struct maintenance_command *command,
-                                     bool is_proven, struct fault *why)
+                                     bool is_proven, struct errmsg *why)
 {
     char run_id[ID_LEN + 2];
     bool is_ours =
@@ -261,7 +261,7 @@ enum command_outcome machine_install(struct machine *m, const struct maintenance
 }
 
 enum command_outcome machine_reboot(struct machine *m, const struct maintenance_command *command,
-                                    struct fault *why)
+                                    struct errmsg *why)
 {
     static const char *const argv[] = { "systemctl", "reboot", NULL };
     char said[MACHINE_TEXT_CAP];

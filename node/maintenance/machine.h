@@ -20,18 +20,18 @@ struct machine {
 };
 
 /* The answer of a node that has opted out. */
-enum command_outcome machine_decline(enum maintenance_action action, struct fault *why);
+enum command_outcome machine_decline(enum maintenance_action action, struct errmsg *why);
 
 /* Whether it can take part. For an upgrade, `system` gets what release_machine_parse() reads. */
 enum command_outcome machine_describe(struct machine *m, enum maintenance_action action,
-                                      char system[MACHINE_TEXT_CAP], struct fault *why);
+                                      char system[MACHINE_TEXT_CAP], struct errmsg *why);
 
 /* Starts guard.sh with the command's file from the package cache, or tells how far it is. With `is_proven` the
  * new version stays. */
 enum command_outcome machine_install(struct machine *m, const struct maintenance_command *command,
-                                     bool is_proven, struct fault *why);
+                                     bool is_proven, struct errmsg *why);
 
 enum command_outcome machine_reboot(struct machine *m, const struct maintenance_command *command,
-                                    struct fault *why);
+                                    struct errmsg *why);
 
 #endif /* NODE_MAINTENANCE_MACHINE_H */

@@ -115,7 +115,7 @@ static void acknowledge(struct manager *m, const struct id *node, uint64_t seque
     m->cfg.send_dispatch(m->cfg.ctx, node, &frame);
 }
 
-static void on_planned(void *owner, int err, const struct fault *why)
+static void on_planned(void *owner, int err, const struct errmsg *why)
 {
     struct manager *m = owner;
 

@@ -63,7 +63,7 @@ static void start_commit(struct manager *m)
 /* --- Entries and snapshots */
 
 static int apply_transaction(struct manager *m, raft_index index, struct slice data,
-                             struct fault *why)
+                             struct errmsg *why)
 {
     struct transaction t = { 0 };
     struct store_changes changes;
@@ -92,7 +92,7 @@ static int apply_transaction(struct manager *m, raft_index index, struct slice d
     return 0;
 }
 
-static void keep_refusal(struct manager *m, raft_index index, const struct fault *why)
+static void keep_refusal(struct manager *m, raft_index index, const struct errmsg *why)
 {
     m->refusals[m->next_refusal] = (struct refusal){ .index = index, .why = *why };
     m->next_refusal = (m->next_refusal + 1) % REFUSALS_KEPT;
@@ -101,7 +101,7 @@ static void keep_refusal(struct manager *m, raft_index index, const struct fault
 static int on_apply(void *ctx, raft_index index, raft_term term, struct slice data)
 {
     struct manager *m = ctx;
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     int rc;
 
     (void)term;
@@ -117,9 +117,9 @@ static int on_apply(void *ctx, raft_index index, raft_term term, struct slice da
     return rc;
 }
 
-struct fault machine_refusal(const struct manager *m, raft_index index)
+struct errmsg machine_refusal(const struct manager *m, raft_index index)
 {
-    struct fault none = { "" };
+    struct errmsg none = { "" };
 
     for (size_t i = 0; i < REFUSALS_KEPT; i++) {
         if (m->refusals[i].index == index)

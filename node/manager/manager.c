@@ -128,7 +128,7 @@ static void free_manager(struct manager *m)
     free(m);
 }
 
-static int open_store(struct manager *m, const char *path, struct fault *why)
+static int open_store(struct manager *m, const char *path, struct errmsg *why)
 {
     int rc = store_disk_open(path, m->cfg.data_key, &m->disk, why);
 
@@ -136,7 +136,7 @@ static int open_store(struct manager *m, const char *path, struct fault *why)
 }
 
 /* The log still has what was in it, or else the other managers. */
-static int replace_store(struct manager *m, const char *path, struct fault *why)
+static int replace_store(struct manager *m, const char *path, struct errmsg *why)
 {
     int rc;
 
@@ -151,7 +151,7 @@ static int replace_store(struct manager *m, const char *path, struct fault *why)
     if (rc == 0)
         rc = store_new(&m->store);
     if (rc < 0)
-        return fault_system(why, rc, "cannot replace %s", path);
+        return errmsg_system(why, rc, "cannot replace %s", path);
     return open_store(m, path, why);
 }
 
@@ -167,7 +167,7 @@ static size_t queued_for(void *links, const struct id *node)
     return link_queued(links, node, LINK_DISPATCH);
 }
 
-static int open_parts(struct manager *m, struct fault *why)
+static int open_parts(struct manager *m, struct errmsg *why)
 {
     struct control_config control = { .node_id = m->cfg.node_id,
                                       .unreachable_grace_ns = UNREACHABLE_GRACE_NS,
@@ -193,7 +193,7 @@ static int open_parts(struct manager *m, struct fault *why)
     if (rc == 0)
         rc = dispatcher_new(&m->dispatcher);
     if (rc < 0)
-        return fault_set(why, rc, "%s", err_text(rc));
+        return errmsg_set(why, rc, "%s", err_text(rc));
     control_set_routed_by(m->control, routed_by, m);
     dispatcher_set_queues(m->dispatcher, queued_for, m->cfg.links);
     (void)snprintf(path, sizeof(path), "%s/store", m->cfg.state_dir);
@@ -206,7 +206,7 @@ int manager_write_store(const char *state_dir, const uint8_t data_key[MANAGER_KE
 {
     struct store_disk *disk = NULL;
     struct store_batch *all = NULL;
-    struct fault why;
+    struct errmsg why;
     char path[4096];
     int rc;
 
@@ -228,7 +228,7 @@ int manager_copy_store(const char *state_dir, const uint8_t data_key[MANAGER_KEY
 {
     struct store_disk *disk = NULL;
     struct store *s = NULL;
-    struct fault why;
+    struct errmsg why;
     char path[4096];
     int rc = store_new(&s);
 
@@ -244,7 +244,7 @@ int manager_copy_store(const char *state_dir, const uint8_t data_key[MANAGER_KEY
     return rc;
 }
 
-static int open_raft(struct manager *m, struct fault *why)
+static int open_raft(struct manager *m, struct errmsg *why)
 {
     struct raft_driver_config cfg = {
         .loop = m->cfg.loop,
@@ -282,7 +282,7 @@ static int open_raft(struct manager *m, struct fault *why)
     return rc;
 }
 
-int manager_open(const struct manager_config *cfg, struct manager **out, struct fault *why)
+int manager_open(const struct manager_config *cfg, struct manager **out, struct errmsg *why)
 {
     struct manager *m = calloc(1, sizeof(*m));
     int rc;

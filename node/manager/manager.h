@@ -50,7 +50,7 @@ struct manager_config {
 };
 
 NODISCARD int manager_open(const struct manager_config *cfg, struct manager **out,
-                           struct fault *why);
+                           struct errmsg *why);
 void manager_close(struct manager *m, void (*on_closed)(void *ctx), void *ctx);
 
 /* Before manager_open() with `bootstrap`: the cluster starts with these objects. Blocks.
@@ -66,12 +66,12 @@ const struct store *manager_store(const struct manager *m);
 
 /* `err` with `why` for people. On success the change is applied on this manager too. Takes the
  * contents of `t` and leaves it empty. */
-typedef void (*manager_done)(void *owner, int err, const struct fault *why);
+typedef void (*manager_done)(void *owner, int err, const struct errmsg *why);
 void manager_propose(struct manager *m, struct transaction *t, manager_done done, void *owner);
 void manager_read(struct manager *m, manager_done done, void *owner);
 
 /* Fills a struct admit for one request; `out` and `err` are the caller's. */
-void manager_admit(struct manager *m, struct admit *a, struct transaction *out, struct fault *err);
+void manager_admit(struct manager *m, struct admit *a, struct transaction *out, struct errmsg *err);
 
 bool manager_is_leader(const struct manager *m);
 void manager_hand_over(struct manager *m); /* a leader asks the best other manager to lead */

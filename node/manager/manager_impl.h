@@ -13,7 +13,7 @@
 /* Why an entry was not applied: its proposer is answered only after the whole batch. */
 struct refusal {
     raft_index index;
-    struct fault why;
+    struct errmsg why;
 };
 #define REFUSALS_KEPT 64 /* older ones have only their error code */
 
@@ -68,7 +68,7 @@ void manager_finish_close(struct manager *m); /* frees it once nothing is pendin
 /* machine.c: the store behind the log, and its copy on disk */
 struct raft_driver_machine machine_of(struct manager *m);
 /* Why the entry at `index` was refused; "": not known any more. */
-struct fault machine_refusal(const struct manager *m, raft_index index);
+struct errmsg machine_refusal(const struct manager *m, raft_index index);
 
 /* route.c: raft's messages on the links. NULL: unknown */
 const struct id *route_to(const struct manager *m, raft_node_id to);

@@ -90,7 +90,7 @@ static int will_manage(const struct change *c, bool *out)
     return rc == -ENOMEM ? rc : 0;
 }
 
-int membership_check(const struct store *s, const struct transaction *t, struct fault *why)
+int membership_check(const struct store *s, const struct transaction *t, struct errmsg *why)
 {
     size_t lost = 0, gained = 0;
 

@@ -22,6 +22,6 @@ enum membership_step membership_next(const struct store *s, const struct raft_co
  * checked when it was made, but two together could leave the cluster without a manager.
  *   ERR_INVALID (no manager would remain), -ENOMEM */
 NODISCARD int membership_check(const struct store *s, const struct transaction *t,
-                               struct fault *why);
+                               struct errmsg *why);
 
 #endif /* NODE_MANAGER_MEMBERSHIP_H */

@@ -46,7 +46,7 @@ static void free_waiter(struct waiter *w)
     free(w);
 }
 
-static void answer(struct waiter *w, int err, const struct fault *why, uint64_t index)
+static void answer(struct waiter *w, int err, const struct errmsg *why, uint64_t index)
 {
     if (w->forwarded != NULL)
         forward_answer(w->forwarded, err, why->text[0] != '\0' ? why->text : err_text(err), index);
@@ -57,7 +57,7 @@ static void answer(struct waiter *w, int err, const struct fault *why, uint64_t 
 
 static void answer_text(struct waiter *w, int err, const char *text)
 {
-    struct fault why;
+    struct errmsg why;
 
     (void)snprintf(why.text, sizeof(why.text), "%s", text);
     answer(w, err, &why, 0);
@@ -88,7 +88,7 @@ static bool may_retry(const struct waiter *w, int err)
 static void on_proposed(void *owner, int err, raft_index index, int apply_result)
 {
     struct waiter *w = owner;
-    struct fault why = { "" };
+    struct errmsg why = { "" };
 
     if (may_retry(w, err)) {
         wait_for_leader(w);
@@ -107,7 +107,7 @@ static void on_proposed(void *owner, int err, raft_index index, int apply_result
 static void on_caught_up(void *owner, int err, raft_index index, int apply_result)
 {
     struct waiter *w = owner;
-    struct fault nothing = { "" };
+    struct errmsg nothing = { "" };
 
     (void)err; /* it is committed in any case; after a failed read this manager may lag */
     (void)apply_result;
@@ -117,7 +117,7 @@ static void on_caught_up(void *owner, int err, raft_index index, int apply_resul
 static void on_forwarded(void *owner, int err, const char *text, uint64_t index)
 {
     struct waiter *w = owner;
-    struct fault why = { "" };
+    struct errmsg why = { "" };
 
     if (may_retry(w, err)) {
         wait_for_leader(w);
@@ -158,7 +158,7 @@ static struct waiter *new_waiter(struct manager *m, manager_done done, void *own
     return w;
 }
 
-static int encode(struct manager *m, struct transaction *t, struct buf *out, struct fault *why)
+static int encode(struct manager *m, struct transaction *t, struct buf *out, struct errmsg *why)
 {
     int rc;
 
@@ -174,7 +174,7 @@ static struct waiter *new_proposal(struct manager *m, struct transaction *t, man
                                    void *owner)
 {
     struct waiter *w = new_waiter(m, done, owner);
-    struct fault why = { "out of memory" };
+    struct errmsg why = { "out of memory" };
     int rc = -ENOMEM;
 
     if (w != NULL)
@@ -223,7 +223,7 @@ void request_on_forwarded(void *ctx, struct forward_request *request, struct sli
 static void on_read(void *owner, int err, raft_index index, int apply_result)
 {
     struct waiter *w = owner;
-    struct fault nothing = { "" };
+    struct errmsg nothing = { "" };
 
     (void)apply_result;
     if (err == ERR_BEHIND)
@@ -243,7 +243,7 @@ static void on_read(void *owner, int err, raft_index index, int apply_result)
 void manager_read(struct manager *m, manager_done done, void *owner)
 {
     struct waiter *w = new_waiter(m, done, owner);
-    struct fault why = { "out of memory" };
+    struct errmsg why = { "out of memory" };
 
     if (w == NULL)
         done(owner, -ENOMEM, &why);
@@ -277,7 +277,7 @@ void request_give_up(struct manager *m)
                     ERR_UNAVAILABLE, "this manager is stopping");
 }
 
-void manager_admit(struct manager *m, struct admit *a, struct transaction *out, struct fault *err)
+void manager_admit(struct manager *m, struct admit *a, struct transaction *out, struct errmsg *err)
 {
     *a = (struct admit){
         .store = m->store, .ids = &m->ids, .wall = clock_wall(), .out = out, .err = err

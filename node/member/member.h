@@ -37,7 +37,7 @@ struct backup;
 struct backup_draft;
 struct claim_list;
 struct daemon_options;
-struct fault;
+struct errmsg;
 struct id;
 struct links;
 struct manager;
@@ -89,7 +89,7 @@ bool member_announce_stop(struct member *m, void (*done)(void *ctx), void *ctx);
 /* The networks of this host, in a cluster or not; opened by the first call. Borrowed until
  * member_take_traffic() or member_close().  Errors of overlay_open() */
 NODISCARD int member_networks(struct member *m, struct overlay **out_overlay,
-                              struct overlay_services **out_services, struct fault *why);
+                              struct overlay_services **out_services, struct errmsg *why);
 
 /* Replaces this node's claims (node/object/claim.h); takes the contents of `claims`.  -ENOMEM */
 NODISCARD int member_claim(struct member *m, struct claim_list *claims);
@@ -116,7 +116,7 @@ void member_recover(struct member *m, const struct init_params *init, member_don
 
 /* As backup_draft_init(), of this manager's store as it is now.  ERR_UNAVAILABLE: not a manager */
 NODISCARD int member_draft_backup(const struct member *m, struct backup_draft *out,
-                                  struct fault *why);
+                                  struct errmsg *why);
 
 /* Makes this node the only manager of the cluster in the backup. Borrows and changes `b`. Done when it
  * accepts changes.  ERR_EXISTS: already in a cluster */

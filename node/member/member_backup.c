@@ -20,12 +20,12 @@
 
 #define CALL_WORKERS_NS (INT64_C(7) * 24 * 3600 * 1000000000) /* after a restore */
 
-int member_draft_backup(const struct member *m, struct backup_draft *out, struct fault *why)
+int member_draft_backup(const struct member *m, struct backup_draft *out, struct errmsg *why)
 {
     const struct manager *manager = member_manager(m);
 
     if (manager == NULL)
-        return fault_set(why, ERR_UNAVAILABLE, "this node is not a manager");
+        return errmsg_set(why, ERR_UNAVAILABLE, "this node is not a manager");
     return backup_draft_init(out, manager_store(manager), &m->identity, m->file.boot_epoch,
                              clock_wall(), why);
 }

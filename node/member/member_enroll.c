@@ -103,7 +103,7 @@ static int sign_again(struct enrolment *e)
     return cert_sign(c, &e->grant.cert);
 }
 
-static void on_joined(void *owner, int err, const struct fault *why)
+static void on_joined(void *owner, int err, const struct errmsg *why)
 {
     struct enrolment *e = owner;
 
@@ -144,7 +144,7 @@ static int entitlement_of(const struct cluster *cluster, const uint8_t secret[TO
 static int make_node(const struct link_enrollment *request, struct entitlement to, struct node *out)
 {
     uint8_t bits[ID_RANDOM_LEN];
-    struct fault err;
+    struct errmsg err;
     int rc = fields_decode(&node_description_type, request->description, &out->description, &err);
 
     if (rc < 0)
@@ -162,14 +162,14 @@ static int make_node(const struct link_enrollment *request, struct entitlement t
 }
 
 /* A node that did not get its answer asks again, with the same request. */
-static int check_repeated(const struct node *known, const struct node *asking, struct fault *why)
+static int check_repeated(const struct node *known, const struct node *asking, struct errmsg *why)
 {
     const struct str_list *a = &known->description.link_addrs, *b = &asking->description.link_addrs;
 
     if (known->spec.role == asking->spec.role && a->count > 0 && b->count > 0 &&
         strcmp(a->items[0], b->items[0]) == 0)
         return 0;
-    return fault_set(
+    return errmsg_set(
         why, ERR_CONFLICT,
         "node %s has the same keys, as when a machine is cloned; run the command again, "
         "which uses new keys",
@@ -177,20 +177,20 @@ static int check_repeated(const struct node *known, const struct node *asking, s
 }
 
 /* The id comes from the token. Only the node that has used it may ask again. */
-static int check_unused(const struct store *s, const struct node *asking, struct fault *why)
+static int check_unused(const struct store *s, const struct node *asking, struct errmsg *why)
 {
     const struct node *known = store_node(s, &asking->id);
 
     if (known == NULL ? store_removal(s, &asking->id) == NULL
                       : memcmp(known->identity_key, asking->identity_key, CLUSTER_KEY_LEN) == 0)
         return 0;
-    return fault_set(why, ERR_UNAUTHENTICATED,
-                     "this join token admits one node, and node %s has used it: get a new one",
-                     asking->id.text);
+    return errmsg_set(why, ERR_UNAUTHENTICATED,
+                      "this join token admits one node, and node %s has used it: get a new one",
+                      asking->id.text);
 }
 
 static int prepare_join(struct member *m, const struct link_enrollment *request,
-                        struct enrolment *e, struct transaction *t, struct fault *why)
+                        struct enrolment *e, struct transaction *t, struct errmsg *why)
 {
     const struct cluster *cluster = store_the_cluster(manager_store(member_manager(m)));
     struct node node = { 0 };
@@ -200,13 +200,13 @@ static int prepare_join(struct member *m, const struct link_enrollment *request,
 
     rc = entitlement_of(cluster, request->secret, &to);
     if (rc == ERR_EXPIRED)
-        return fault_set(why, ERR_UNAUTHENTICATED,
-                         "this join token has expired after %d minutes: get a new one",
-                         SINGLE_USE_MINUTES);
+        return errmsg_set(why, ERR_UNAUTHENTICATED,
+                          "this join token has expired after %d minutes: get a new one",
+                          SINGLE_USE_MINUTES);
     if (rc < 0)
-        return fault_set(why, rc, WRONG_TOKEN);
+        return errmsg_set(why, rc, WRONG_TOKEN);
     if (request->availability > AVAILABILITY_DRAIN)
-        return fault_set(why, ERR_INVALID, "availability: must be active, pause or drain");
+        return errmsg_set(why, ERR_INVALID, "availability: must be active, pause or drain");
     rc = make_node(request, to, &node);
     if (rc == 0 && to.is_single_use)
         rc = check_unused(manager_store(member_manager(m)), &node, why);
@@ -230,7 +230,7 @@ static int prepare_join(struct member *m, const struct link_enrollment *request,
 static void join(struct member *m, const struct link_enrollment *request, struct enrolment *e)
 {
     struct transaction t = { 0 };
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     int rc = prepare_join(m, request, e, &t, &why);
 
     if (rc < 0 || t.changes.count == 0) {
@@ -243,7 +243,7 @@ static void join(struct member *m, const struct link_enrollment *request, struct
 
 /* Without the read, a manager that is behind would accept a token that was rotated, and refuse its
  * successor. */
-static void on_up_to_date(void *owner, int err, const struct fault *why)
+static void on_up_to_date(void *owner, int err, const struct errmsg *why)
 {
     struct enrolment *e = owner;
 
@@ -276,7 +276,7 @@ static void renew(struct member *m, const struct link_enrollment *request, struc
     grant_or_refuse(e, rc, err_text(rc));
 }
 
-static void answer_all(struct enrolment *e, int err, const struct fault *why)
+static void answer_all(struct enrolment *e, int err, const struct errmsg *why)
 {
     for (struct enrolment *next; e != NULL; e = next) {
         next = e->next;
@@ -293,7 +293,7 @@ static struct enrolment *take_doubted(struct member *m)
     return first;
 }
 
-static void on_shared_read(void *owner, int err, const struct fault *why)
+static void on_shared_read(void *owner, int err, const struct errmsg *why)
 {
     struct member *m = ((struct enrolment *)owner)->member;
 

@@ -15,7 +15,7 @@ struct reading {
     void *owner;
 };
 
-static void on_read(void *owner, int err, UNUSED const struct fault *why)
+static void on_read(void *owner, int err, UNUSED const struct errmsg *why)
 {
     struct reading *r = owner;
     const struct manager *manager = member_manager(r->member);

@@ -9,7 +9,7 @@
 static int add_spec(struct service_images *set, const struct service_spec *spec)
 {
     struct sidecar_list sidecars;
-    struct fault ignored;
+    struct errmsg ignored;
     int rc;
 
     if (spec == NULL || spec->task.container == NULL)

@@ -124,7 +124,7 @@ void init_forget(struct member *m)
     m->new_node = NULL;
 }
 
-static void on_cluster_made(void *owner, int err, const struct fault *why)
+static void on_cluster_made(void *owner, int err, const struct errmsg *why)
 {
     struct member *m = owner;
 
@@ -147,7 +147,7 @@ static void on_cluster_made(void *owner, int err, const struct fault *why)
 void init_on_leading(struct member *m)
 {
     struct transaction t = { 0 };
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     struct admit admit;
     int rc;
 

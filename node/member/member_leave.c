@@ -75,7 +75,7 @@ static bool is_last_manager(const struct member *m)
     return true;
 }
 
-static void on_demoted(void *owner, int err, const struct fault *why)
+static void on_demoted(void *owner, int err, const struct errmsg *why)
 {
     struct member *m = owner;
 
@@ -92,7 +92,7 @@ static void demote_self(struct member *m)
 {
     const struct node *n = store_node(manager_store(m->manager), &m->identity.cert.node);
     struct transaction t = { 0 };
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     struct node_spec spec;
     struct admit admit;
     int rc = n == NULL ? ERR_NOT_FOUND : fields_copy(&node_spec_type, &n->spec, &spec);

@@ -107,14 +107,14 @@ void member_unlock(struct member *m, const char *text, member_done done, void *o
     }
     rc = rekey_run(m, key);
     if (rc < 0) {
-        struct fault why;
+        struct errmsg why;
 
         fields_deinit(&member_file_type, &m->file); /* the next attempt reads it again */
         sodium_memzero(key, sizeof(key));
-        fault_set(&why, rc,
-                  "the key is right, but the change of the data key cannot be finished in %s: %s; "
-                  "mend that and unlock again",
-                  m->cfg.options->state_dir, err_text(rc));
+        errmsg_set(&why, rc,
+                   "the key is right, but the change of the data key cannot be finished in %s: %s; "
+                   "mend that and unlock again",
+                   m->cfg.options->state_dir, err_text(rc));
         done(owner, rc, why.text);
         return;
     }

@@ -45,7 +45,7 @@ static void on_overlay_event(void *ctx, const struct overlay_event *event)
                  event->detail);
 }
 
-static int open_overlay(struct member *m, struct fault *why)
+static int open_overlay(struct member *m, struct errmsg *why)
 {
     char state[DAEMON_PATH_MAX + 64];
     struct overlay_config cfg = { .loop = m->cfg.loop,
@@ -66,7 +66,7 @@ static int open_overlay(struct member *m, struct fault *why)
 }
 
 /* Once: they stay open until the program stops. */
-static int open_networks(struct member *m, struct fault *why)
+static int open_networks(struct member *m, struct errmsg *why)
 {
     int rc = m->overlay == NULL ? open_overlay(m, why) : 0;
     struct overlay_services_config cfg = { .loop = m->cfg.loop,
@@ -75,11 +75,11 @@ static int open_networks(struct member *m, struct fault *why)
 
     if (rc == 0 && m->services == NULL)
         rc = overlay_services_open(&cfg, &m->services, why);
-    return rc < 0 && why->text[0] == '\0' ? fault_set(why, rc, "%s", err_text(rc)) : rc;
+    return rc < 0 && why->text[0] == '\0' ? errmsg_set(why, rc, "%s", err_text(rc)) : rc;
 }
 
 int member_networks(struct member *m, struct overlay **out_overlay,
-                    struct overlay_services **out_services, struct fault *why)
+                    struct overlay_services **out_services, struct errmsg *why)
 {
     int rc = open_networks(m, why);
 
@@ -97,7 +97,7 @@ static int join_overlay(struct member *m)
                                          .static_public = m->identity.keys.static_key,
                                          .port = (uint16_t)m->data_port,
                                          .hides_addresses = !str_is_empty(m->file.data_addr) };
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     struct endpoint_text listen;
     int rc = open_networks(m, &why);
 
@@ -232,7 +232,7 @@ int member_start_manager(struct member *m, bool bootstrap)
         .on_removed = role_on_removed,
         .on_failed = on_manager_failed,
     };
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     int rc;
 
     memcpy(cfg.data_key, m->data_key, sizeof(cfg.data_key));
@@ -520,7 +520,7 @@ static void close_rest(void *ctx)
 static void reset_membership(struct member *m)
 {
     int err = m->abandoned;
-    struct fault warning;
+    struct errmsg warning;
 
     m->is_closing = m->forgets = false;
     m->abandoned = 0;

@@ -11,7 +11,7 @@
 #define HOST_CHECK_NS (30 * NS_PER_S)
 
 /* A read succeeds only once this manager has applied all that was committed before. */
-static void on_read(void *owner, int err, const struct fault *why)
+static void on_read(void *owner, int err, const struct errmsg *why)
 {
     struct member *m = owner;
 

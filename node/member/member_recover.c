@@ -74,7 +74,7 @@ void member_recover(struct member *m, const struct init_params *init, member_don
     member_stop_manager(m); /* member_parts.c opens it again */
 }
 
-static void on_recovered(void *owner, int err, const struct fault *why)
+static void on_recovered(void *owner, int err, const struct errmsg *why)
 {
     struct member *m = owner;
 
@@ -119,7 +119,7 @@ static int demote_others(struct member *m, struct transaction *t)
 void recover_on_leading(struct member *m)
 {
     struct transaction t = { 0 };
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     int rc;
 
     if (!m->file.recovers || m->manager == NULL || !manager_is_leader(m->manager))

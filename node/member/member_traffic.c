@@ -65,7 +65,7 @@ void traffic_turn(struct member *m)
 static int send_frame(struct member *m, const struct id *to, const struct dispatch *frame)
 {
     struct buf bytes;
-    struct fault err = { "" };
+    struct errmsg err = { "" };
     int rc;
 
     buf_init(&bytes, FRAME_LEN_MAX);
@@ -244,7 +244,7 @@ static void on_dispatch(void *ctx, const struct link_peer *from, enum link_chann
 {
     struct member *m = ctx;
     struct dispatch frame = { 0 };
-    struct fault err;
+    struct errmsg err;
 
     (void)channel;
     if (fields_decode(&dispatch_type, message, &frame, &err) < 0) {

@@ -46,7 +46,7 @@ static bool take_rule(const char **at, struct allow_rule *out)
     return true;
 }
 
-int allow_next(const char **at, struct allow_rule *out, struct fault *why)
+int allow_next(const char **at, struct allow_rule *out, struct errmsg *why)
 {
     const char *entry = *at == NULL ? "" : *at + strspn(*at, SEPARATORS), *end = entry;
     size_t len = strcspn(entry, SEPARATORS);
@@ -56,8 +56,8 @@ int allow_next(const char **at, struct allow_rule *out, struct fault *why)
     *at = entry + len;
     if (take_rule(&end, out) && end == *at)
         return 1;
-    return fault_set(why, ERR_INVALID,
-                     "must be SERVICE, SERVICE:PORT or SERVICE:PORT/udp, such as web:5432/tcp");
+    return errmsg_set(why, ERR_INVALID,
+                      "must be SERVICE, SERVICE:PORT or SERVICE:PORT/udp, such as web:5432/tcp");
 }
 
 const char *allow_format(const struct allow_rule *r, char out[ALLOW_RULE_TEXT_MAX])
@@ -135,7 +135,7 @@ bool allow_equal(const struct str_map *a, const struct str_map *b)
            has_same(a, b, ALLOW_ONLY_LABEL);
 }
 
-static int check_list(const struct str_map *labels, struct fault *err)
+static int check_list(const struct str_map *labels, struct errmsg *err)
 {
     const char *at = str_map_get(labels, ALLOW_LABEL);
     struct allow_rule r;
@@ -143,21 +143,21 @@ static int check_list(const struct str_map *labels, struct fault *err)
 
     for (unsigned number = 1; (rc = allow_next(&at, &r, err)) != 0; number++) {
         if (rc < 0)
-            return fault_prefix(err, rc, "rule %u", number);
+            return errmsg_prefix(err, rc, "rule %u", number);
         if (number > ALLOW_RULES_MAX)
-            return fault_set(err, ERR_INVALID, "must have at most %d rules", ALLOW_RULES_MAX);
+            return errmsg_set(err, ERR_INVALID, "must have at most %d rules", ALLOW_RULES_MAX);
         if (!allow_resolve(&r, labels))
-            return fault_set(err, ERR_INVALID,
-                             "rule %u: %s cannot be a service of this stack; for one outside it, "
-                             "write /%s",
-                             number, r.source, r.source);
+            return errmsg_set(err, ERR_INVALID,
+                              "rule %u: %s cannot be a service of this stack; for one outside it, "
+                              "write /%s",
+                              number, r.source, r.source);
     }
     return 0;
 }
 
-int allow_check(const struct str_map *labels, struct fault *err)
+int allow_check(const struct str_map *labels, struct errmsg *err)
 {
     int rc = check_list(labels, err);
 
-    return rc < 0 ? fault_prefix(err, rc, "label " ALLOW_LABEL " (--allow)") : 0;
+    return rc < 0 ? errmsg_prefix(err, rc, "label " ALLOW_LABEL " (--allow)") : 0;
 }

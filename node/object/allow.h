@@ -22,7 +22,7 @@ struct allow_rule {
 
 /* Reads one rule and advances *at, which may be NULL, also past a wrong one. Returns 1, or 0 at the
  * end.  ERR_INVALID */
-NODISCARD int allow_next(const char **at, struct allow_rule *out, struct fault *why);
+NODISCARD int allow_next(const char **at, struct allow_rule *out, struct errmsg *why);
 const char *allow_format(const struct allow_rule *r, char out[ALLOW_RULE_TEXT_MAX]);
 
 /* Gives it the full name of its source, for a service with these labels. False: that is too long. */
@@ -43,6 +43,6 @@ bool allow_concerns(const struct str_map *labels);
 bool allow_equal(const struct str_map *a, const struct str_map *b);
 
 /* Checks the rules in the labels of a service.  ERR_INVALID */
-NODISCARD int allow_check(const struct str_map *labels, struct fault *err);
+NODISCARD int allow_check(const struct str_map *labels, struct errmsg *err);
 
 #endif /* NODE_OBJECT_ALLOW_H */

@@ -31,9 +31,9 @@ static inline struct generic_resource_list generic_reserved(const struct task_sp
 /* Appends what a node offers, each text being "KIND=COUNT" or "KIND=NAME". The caller frees *out also
  * after an error.  ERR_INVALID: `err` begins with the text; -ENOMEM */
 NODISCARD int generic_parse(const struct str_list *texts, struct generic_resource_list *out,
-                            struct fault *err);
+                            struct errmsg *err);
 
 /* Whether a service may reserve these.  ERR_INVALID */
-NODISCARD int generic_check_reserved(const struct generic_resource_list *list, struct fault *err);
+NODISCARD int generic_check_reserved(const struct generic_resource_list *list, struct errmsg *err);
 
 #endif /* NODE_OBJECT_GENERIC_H */

@@ -58,17 +58,17 @@ static bool is_device_name(struct slice name)
            (name.ptr[0] == '/' || memchr(name.ptr, '=', name.len) != NULL);
 }
 
-int host_access_check(const struct task_container *c, struct fault *err)
+int host_access_check(const struct task_container *c, struct errmsg *err)
 {
     const char *at = str_map_get(&c->labels, DEVICES_LABEL);
     struct device_text d;
 
     while (host_access_next_device(&at, &d))
         if (!is_device_name(d.source) || d.permissions.len > 3)
-            return fault_set(err, ERR_INVALID,
-                             "device '%.*s': must be /PATH[:/TARGET][:rwm] without \"..\", or a "
-                             "CDI name such as nvidia.com/gpu=all",
-                             (int)MIN(d.source.len, 100), (const char *)d.source.ptr);
+            return errmsg_set(err, ERR_INVALID,
+                              "device '%.*s': must be /PATH[:/TARGET][:rwm] without \"..\", or a "
+                              "CDI name such as nvidia.com/gpu=all",
+                              (int)MIN(d.source.len, 100), (const char *)d.source.ptr);
     return 0;
 }
 
@@ -102,7 +102,7 @@ static struct sidecar_list sidecars_with_access(const struct task_spec *spec)
     if (strstr(text, PRIVILEGED_LABEL) != NULL || strstr(text, DEVICES_LABEL) != NULL ||
         strstr(text, "eccomp") != NULL || strstr(text, "\\u") != NULL)
         IGNORE(
-            sidecars_read(spec, &list, &(struct fault){ "" })); /* then no node starts the task */
+            sidecars_read(spec, &list, &(struct errmsg){ "" })); /* then no node starts the task */
     return list;
 }
 

@@ -188,7 +188,7 @@ static const char *refusal_of(const char *key, unsigned places)
 }
 
 int labels_check_values(const struct str_map *labels, unsigned places, const char *prefix,
-                        struct fault *why)
+                        struct errmsg *why)
 {
     for (size_t i = 0; i < labels->count; i++) {
         const char *key = labels->items[i].key;
@@ -197,20 +197,20 @@ int labels_check_values(const struct str_map *labels, unsigned places, const cha
         if (d == NULL || label_accepts(d, str_or_empty(labels->items[i].value)))
             continue;
         if (d->names_option)
-            return fault_set(why, ERR_INVALID, "label %s (--%s): must be %s", key, d->option,
-                             d->values);
-        return fault_set(why, ERR_INVALID, "label %s: must be %s", key, d->values);
+            return errmsg_set(why, ERR_INVALID, "label %s (--%s): must be %s", key, d->option,
+                              d->values);
+        return errmsg_set(why, ERR_INVALID, "label %s: must be %s", key, d->values);
     }
     return 0;
 }
 
-int labels_check(const struct str_map *labels, unsigned places, struct fault *why)
+int labels_check(const struct str_map *labels, unsigned places, struct errmsg *why)
 {
     for (size_t i = 0; i < labels->count; i++) {
         const char *key = labels->items[i].key, *refusal = refusal_of(key, places);
 
         if (refusal != NULL && label_find(key, places) == NULL)
-            return fault_set(why, ERR_INVALID, "label %.*s: %s", KEY_LEN_MAX, key, refusal);
+            return errmsg_set(why, ERR_INVALID, "label %.*s: %s", KEY_LEN_MAX, key, refusal);
     }
     return labels_check_values(labels, places, OURS, why);
 }
@@ -270,21 +270,21 @@ static const char *place_of(const struct label_def *d)
                                              : "the cluster: see `shoal update --help`";
 }
 
-bool label_warning(const char *key, unsigned places, struct fault *out)
+bool label_warning(const char *key, unsigned places, struct errmsg *out)
 {
     const struct label_def *d = label_find(key, LABEL_ANYWHERE);
 
     if (!begins(key, OURS) || label_find(key, places) != NULL)
         return false;
     if (d != NULL && !d->is_written_by_shoal) {
-        (void)fault_set(out, 0, "label %.*s has no effect here: it is a label of %s", KEY_LEN_MAX,
-                        key, place_of(d));
+        (void)errmsg_set(out, 0, "label %.*s has no effect here: it is a label of %s", KEY_LEN_MAX,
+                         key, place_of(d));
     } else {
         bool is_here = ((d = nearest(key, places))->places & places) != 0;
 
-        (void)fault_set(out, 0, "label %.*s has no effect: no such setting; the nearest is %s%s%s",
-                        KEY_LEN_MAX, key, d->key, is_here ? "" : ", a label of ",
-                        is_here ? "" : place_of(d));
+        (void)errmsg_set(out, 0, "label %.*s has no effect: no such setting; the nearest is %s%s%s",
+                         KEY_LEN_MAX, key, d->key, is_here ? "" : ", a label of ",
+                         is_here ? "" : place_of(d));
     }
     utf8_repair(out->text); /* the key may be cut within a character */
     return true;
@@ -292,7 +292,7 @@ bool label_warning(const char *key, unsigned places, struct fault *out)
 
 int labels_warn(const struct str_map *labels, unsigned places, struct str_list *out)
 {
-    struct fault warning;
+    struct errmsg warning;
     int rc = 0;
 
     for (size_t i = 0; i < labels->count && out->count < LABEL_WARNINGS_MAX && rc == 0; i++)
@@ -320,7 +320,7 @@ int labels_warn_of_service(const struct service_spec *spec, struct str_list *out
     if (rc < 0 || spec->task.container == NULL)
         return rc;
     rc = warn_of_container(spec->task.container, LABEL_ON_CONTAINER, out);
-    IGNORE(sidecars_read(&spec->task, &sidecars, &(struct fault){ "" })); /* then there are none */
+    IGNORE(sidecars_read(&spec->task, &sidecars, &(struct errmsg){ "" })); /* then there are none */
     for (size_t i = 0; i < sidecars.count && rc == 0; i++)
         rc = warn_of_container(&sidecars.items[i].container, LABEL_ON_SIDECAR, out);
     sidecars_clear(&sidecars);

@@ -254,16 +254,16 @@ uint64_t labels_need(const struct str_map *labels, unsigned places);
 
 /* Checks the values of the keys that begin with `prefix`. */
 NODISCARD int labels_check_values(const struct str_map *labels, unsigned places, const char *prefix,
-                                  struct fault *why);
+                                  struct errmsg *why);
 /* Checks all values, and refuses the few unknown or misplaced keys that are not merely warned of. */
-NODISCARD int labels_check(const struct str_map *labels, unsigned places, struct fault *why);
+NODISCARD int labels_check(const struct str_map *labels, unsigned places, struct errmsg *why);
 
 /* --- Warnings about labels below "shoal." that have no effect where they are
  *
  * Each is a sentence in valid UTF-8 that names the label, and the nearest valid key or the right place. */
 
 /* False: the key deserves none. */
-bool label_warning(const char *key, unsigned places, struct fault *out);
+bool label_warning(const char *key, unsigned places, struct errmsg *out);
 
 /* Both append to `out`, until it has LABEL_WARNINGS_MAX texts. The second also reads the labels of the
  * service's containers and mounts.  -ENOMEM */

@@ -46,7 +46,7 @@ int operation_init(struct operation *op, enum operation_kind kind, const char *t
     return operation_say(op, OUTCOME_UNKNOWN, "the cluster has no record of operation %s", op->id);
 }
 
-int operation_parse(struct operation *op, const char *id, struct fault *why)
+int operation_parse(struct operation *op, const char *id, struct errmsg *why)
 {
     char word[17] = "", target[257] = "", instance[33] = "";
     int kind, end = 0;
@@ -55,9 +55,9 @@ int operation_parse(struct operation *op, const char *id, struct fault *why)
     (void)sscanf(id, "%16[^:]:%256[^:]%n:%32[0-9a-z]%n", word, target, &end, instance, &end);
     if (end == 0 || id[end] != '\0' || !utf8_is_valid(slice_of_str(id)) ||
         enum_parse(&operation_kind_names, word, &kind) < 0)
-        return fault_set(why, ERR_INVALID,
-                         "the ID of an operation is KIND:TARGET or KIND:TARGET:INSTANCE, such as "
-                         "update:web:3; `shoal operation ls` lists them");
+        return errmsg_set(why, ERR_INVALID,
+                          "the ID of an operation is KIND:TARGET or KIND:TARGET:INSTANCE, such as "
+                          "update:web:3; `shoal operation ls` lists them");
     return operation_init(op, (enum operation_kind)kind, target, instance);
 }
 

@@ -79,7 +79,7 @@ NODISCARD int operation_init(struct operation *op, enum operation_kind kind, con
                              const char *instance);
 
 /* Does the same with the parts of an ID.  ERR_INVALID: `why` says what an ID looks like. */
-NODISCARD int operation_parse(struct operation *op, const char *id, struct fault *why);
+NODISCARD int operation_parse(struct operation *op, const char *id, struct errmsg *why);
 
 /* Replaces the target and the instance, and with them the ID. Both may be the record's own. */
 NODISCARD int operation_rename(struct operation *op, const char *target, const char *instance);

@@ -10,7 +10,7 @@
 #define START_PERIOD_NS   ((int64_t)(2 * NS_PER_S))
 #define START_INTERVAL_NS ((int64_t)(250 * NS_PER_MS))
 
-static int read_words(const char *text, struct str_list *test, struct fault *err)
+static int read_words(const char *text, struct str_list *test, struct errmsg *err)
 {
     json_t *words = json_loads(text, 0, NULL);
     size_t count = json_array_size(words);
@@ -23,27 +23,27 @@ static int read_words(const char *text, struct str_list *test, struct fault *err
     }
     json_decref(words);
     if (rc == ERR_INVALID)
-        return fault_set(err, rc,
-                         "must be a shell command or a JSON array of fewer than %d strings",
-                         OBJECT_LIST_MAX);
+        return errmsg_set(err, rc,
+                          "must be a shell command or a JSON array of fewer than %d strings",
+                          OBJECT_LIST_MAX);
     return rc;
 }
 
 /* For a shell, "[ -e file ]" is a command; it always has a blank after the bracket. */
-static int read_command(const char *text, struct str_list *test, struct fault *err)
+static int read_command(const char *text, struct str_list *test, struct errmsg *err)
 {
     int rc;
 
     if (text[0] == '\0' || strlen(text) > TASK_ARGUMENT_LEN_MAX)
-        return fault_set(err, ERR_INVALID, "must be a command of 1 to %d bytes",
-                         TASK_ARGUMENT_LEN_MAX);
+        return errmsg_set(err, ERR_INVALID, "must be a command of 1 to %d bytes",
+                          TASK_ARGUMENT_LEN_MAX);
     if (strncmp(text, "[\"", 2) == 0)
         return read_words(text, test, err);
     rc = str_list_append(test, "CMD-SHELL");
     return rc < 0 ? rc : str_list_append(test, text);
 }
 
-int readiness_read(const struct str_map *labels, struct health_config *out, struct fault *err)
+int readiness_read(const struct str_map *labels, struct health_config *out, struct errmsg *err)
 {
     const char *command = str_map_get(labels, READINESS_CMD_LABEL);
     int rc = labels_check_values(labels, LABEL_ON_CONTAINER, READINESS_LABEL_PREFIX, err);
@@ -60,9 +60,9 @@ int readiness_read(const struct str_map *labels, struct health_config *out, stru
 
         return key == NULL
                    ? 0
-                   : fault_set(err, ERR_INVALID,
-                               "label %.100s: needs " READINESS_CMD_LABEL " (--ready-cmd)", key);
+                   : errmsg_set(err, ERR_INVALID,
+                                "label %.100s: needs " READINESS_CMD_LABEL " (--ready-cmd)", key);
     }
     rc = read_command(command, &out->test, err);
-    return rc == ERR_INVALID ? fault_prefix(err, rc, "label " READINESS_CMD_LABEL) : rc;
+    return rc == ERR_INVALID ? errmsg_prefix(err, rc, "label " READINESS_CMD_LABEL) : rc;
 }

@@ -9,6 +9,6 @@
 /* The check with all defaults filled in; its `test` is empty if there is none. The caller owns *out
  * (health_config_type), also after an error.  ERR_INVALID, -ENOMEM */
 NODISCARD int readiness_read(const struct str_map *labels, struct health_config *out,
-                             struct fault *err);
+                             struct errmsg *err);
 
 #endif /* NODE_OBJECT_READINESS_H */

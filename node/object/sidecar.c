@@ -16,7 +16,7 @@ FIELDS_DEFINE(sidecar, SIDECAR_FIELDS);
 
 /* --- The label */
 
-static int read_one(json_t *json, struct sidecar_list *list, struct fault *err)
+static int read_one(json_t *json, struct sidecar_list *list, struct errmsg *err)
 {
     struct sidecar *s = LIST_ADD(list);
     int rc =
@@ -25,38 +25,38 @@ static int read_one(json_t *json, struct sidecar_list *list, struct fault *err)
     if (rc == -ENOMEM)
         return rc;
     if (rc < 0)
-        return fault_prefix(err, ERR_INVALID, "sidecar %zu", list->count);
+        return errmsg_prefix(err, ERR_INVALID, "sidecar %zu", list->count);
     if (strspn(s->name, ALPHANUMERIC) == 0 || s->name[strspn(s->name, ALPHANUMERIC "_-")] != '\0')
-        return fault_set(
+        return errmsg_set(
             err, ERR_INVALID,
             "name '%s': must be letters, digits, '_' and '-', and begin with a letter or digit",
             s->name);
     if (sidecars_find(list, slice_of_str(s->name)) != list->count)
-        return fault_set(err, ERR_INVALID, "name '%s': must be unique", s->name);
+        return errmsg_set(err, ERR_INVALID, "name '%s': must be unique", s->name);
     return 0;
 }
 
-static int read_all(const char *text, struct sidecar_list *out, struct fault *err)
+static int read_all(const char *text, struct sidecar_list *out, struct errmsg *err)
 {
     json_error_t why;
     json_t *array;
     int rc = 0;
 
     if (strlen(text) > SIDECARS_LEN_MAX)
-        return fault_set(err, ERR_INVALID, "must be at most %d bytes", SIDECARS_LEN_MAX);
+        return errmsg_set(err, ERR_INVALID, "must be at most %d bytes", SIDECARS_LEN_MAX);
     array = json_loads(text, JSON_REJECT_DUPLICATES, &why);
     if (array == NULL)
-        return fault_set(err, ERR_INVALID, "must be a JSON array: %s", why.text);
+        return errmsg_set(err, ERR_INVALID, "must be a JSON array: %s", why.text);
     if (!json_is_array(array) || json_array_size(array) > SIDECARS_MAX)
-        rc = fault_set(err, ERR_INVALID, "must be a JSON array of at most %d sidecars",
-                       SIDECARS_MAX);
+        rc = errmsg_set(err, ERR_INVALID, "must be a JSON array of at most %d sidecars",
+                        SIDECARS_MAX);
     for (size_t i = 0; i < json_array_size(array) && rc == 0; i++)
         rc = read_one(json_array_get(array, i), out, err);
     json_decref(array);
     return rc;
 }
 
-int sidecars_read(const struct task_spec *spec, struct sidecar_list *out, struct fault *err)
+int sidecars_read(const struct task_spec *spec, struct sidecar_list *out, struct errmsg *err)
 {
     const char *text =
         spec->container == NULL ? NULL : str_map_get(&spec->container->labels, SIDECARS_LABEL);
@@ -67,8 +67,8 @@ int sidecars_read(const struct task_spec *spec, struct sidecar_list *out, struct
     if (rc == 0)
         return 0;
     sidecars_clear(out);
-    return rc == ERR_INVALID ? fault_prefix(err, rc, "label " SIDECARS_LABEL)
-                             : fault_system(err, rc, "label " SIDECARS_LABEL);
+    return rc == ERR_INVALID ? errmsg_prefix(err, rc, "label " SIDECARS_LABEL)
+                             : errmsg_system(err, rc, "label " SIDECARS_LABEL);
 }
 
 int sidecars_write(const struct sidecar_list *list, struct task_spec *spec)

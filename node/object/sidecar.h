@@ -32,7 +32,7 @@ FIELDS_STRUCT(sidecar, SIDECAR_FIELDS);
 /* The caller owns *out: sidecars_clear(). It is empty without the label, and after an error.
  *   ERR_INVALID, -ENOMEM */
 NODISCARD int sidecars_read(const struct task_spec *spec, struct sidecar_list *out,
-                            struct fault *err);
+                            struct errmsg *err);
 /* Sets the label; equal lists give equal texts.  -ENOMEM */
 NODISCARD int sidecars_write(const struct sidecar_list *list, struct task_spec *spec);
 void sidecars_clear(struct sidecar_list *list);

@@ -87,7 +87,7 @@ void step_start(struct stack_step *s, bool is_awaited, wall_ns now)
 }
 
 bool step_observe(struct stack_step *s, const struct step_news *news, int64_t timeout, wall_ns now,
-                  struct fault *why)
+                  struct errmsg *why)
 {
     if (news->obstacles > s->most || news->obstacles < s->fewest) {
         s->most = MAX(s->most, news->obstacles);
@@ -99,11 +99,11 @@ bool step_observe(struct stack_step *s, const struct step_news *news, int64_t ti
         s->progressed_at = now;
     s->state = news->state;
     if (s->state == STEP_FAILED) {
-        (void)fault_set(why, ERR_INVALID, "%s failed: %s", s->name, news->message);
+        (void)errmsg_set(why, ERR_INVALID, "%s failed: %s", s->name, news->message);
     } else if (s->state == STEP_WAITING && timeout > 0 && now - s->progressed_at > timeout) {
         s->state = STEP_FAILED;
-        (void)fault_set(why, ERR_INVALID, "%s made no progress within --timeout: %s", s->name,
-                        news->message);
+        (void)errmsg_set(why, ERR_INVALID, "%s made no progress within --timeout: %s", s->name,
+                         news->message);
     }
     return s->state != STEP_FAILED;
 }

@@ -35,6 +35,6 @@ void step_start(struct stack_step *s, bool is_awaited, wall_ns now);
 
 /* False: the step has failed, and `why` says so. A timeout of 0 is none. */
 bool step_observe(struct stack_step *s, const struct step_news *news, int64_t timeout, wall_ns now,
-                  struct fault *why);
+                  struct errmsg *why);
 
 #endif /* NODE_OBJECT_STACK_STEPS_H */

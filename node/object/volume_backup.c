@@ -66,7 +66,7 @@ static size_t server_len(const char *text)
 
 /* The message never repeats the text, which may have a password. */
 int repository_parse(const char *text, enum repository_kind *out_kind, struct slice *out_server,
-                     struct fault *why)
+                     struct errmsg *why)
 {
     const char *sftp = after(text, "sftp://"), *s3 = after(text, "s3:https://");
     size_t user = sftp == NULL ? 0 : strspn(sftp, HOST_BYTES);
@@ -82,9 +82,10 @@ int repository_parse(const char *text, enum repository_kind *out_kind, struct sl
     } else if (s3 != NULL && server_len(s3) > 0) {
         *out_kind = REPOSITORY_S3;
     } else {
-        return fault_set(why, ERR_INVALID,
-                         "the repository must be /DIRECTORY, sftp://USER@HOST[:PORT]//DIRECTORY or "
-                         "s3:https://HOST/BUCKET, without a password");
+        return errmsg_set(
+            why, ERR_INVALID,
+            "the repository must be /DIRECTORY, sftp://USER@HOST[:PORT]//DIRECTORY or "
+            "s3:https://HOST/BUCKET, without a password");
     }
     return 0;
 }

@@ -89,6 +89,6 @@ enum repository_kind { REPOSITORY_DIRECTORY, REPOSITORY_SFTP, REPOSITORY_S3 };
 
 /* *out_server borrows "user@host:port" of SFTP.  ERR_INVALID */
 NODISCARD int repository_parse(const char *text, enum repository_kind *out_kind,
-                               struct slice *out_server, struct fault *why);
+                               struct slice *out_server, struct errmsg *why);
 
 #endif /* NODE_OBJECT_VOLUME_BACKUP_H */

@@ -90,7 +90,7 @@ static int set_value(struct option *o, const char *value)
 
 /* The value of an option: behind '=', else the next argument. */
 static int take_value(struct option *o, const char *attached, int argc, char **argv, int *i,
-                      struct fault *err)
+                      struct errmsg *err)
 {
     char name[OPTION_NAME_MAX];
 
@@ -106,7 +106,7 @@ static int take_value(struct option *o, const char *attached, int argc, char **a
 }
 
 /* Updates change lists entry by entry: --env becomes --env-add and --env-rm. */
-static int refuse_unknown(struct args *a, const char *name, size_t len, struct fault *err)
+static int refuse_unknown(struct args *a, const char *name, size_t len, struct errmsg *err)
 {
     char add[OPTION_NAME_MAX];
     int shown = (int)MIN(len, 50);
@@ -122,7 +122,7 @@ static int refuse_unknown(struct args *a, const char *name, size_t len, struct f
     return ERR_INVALID;
 }
 
-static int take_long(struct args *a, int argc, char **argv, int *i, struct fault *err)
+static int take_long(struct args *a, int argc, char **argv, int *i, struct errmsg *err)
 {
     const char *name = argv[*i] + 2, *equals = strchr(name, '=');
     size_t len = equals == NULL ? strlen(name) : (size_t)(equals - name);
@@ -137,7 +137,7 @@ static int take_long(struct args *a, int argc, char **argv, int *i, struct fault
     return take_value(o, equals == NULL ? NULL : equals + 1, argc, argv, i, err);
 }
 
-static int take_short(struct args *a, int argc, char **argv, int *i, struct fault *err)
+static int take_short(struct args *a, int argc, char **argv, int *i, struct errmsg *err)
 {
     const char *letters = argv[*i] + 1;
     int rc = 0;
@@ -161,7 +161,7 @@ static int take_short(struct args *a, int argc, char **argv, int *i, struct faul
 }
 
 int args_parse(struct args *a, const struct option_def *defs, int argc, char **argv,
-               bool stop_at_first, struct fault *err)
+               bool stop_at_first, struct errmsg *err)
 {
     bool only_arguments = false;
     int rc = 0;

@@ -88,7 +88,7 @@ struct args {
 
 /* Borrows argv. ERR_INVALID: `err` says what is wrong.  -ENOMEM. args_deinit() in any case. */
 NODISCARD int args_parse(struct args *a, const struct option_def *defs, int argc, char **argv,
-                         bool stop_at_first, struct fault *err);
+                         bool stop_at_first, struct errmsg *err);
 void args_deinit(struct args *a);
 
 bool args_flag(const struct args *a, const char *name);

@@ -73,7 +73,7 @@ static bool is_plain_text(struct slice s)
 
 /* NULL: `why` says what is wrong. */
 static const struct option_def *take_name(struct slice *s, const struct options *known,
-                                          struct fault *why)
+                                          struct errmsg *why)
 {
     char name[OPTION_NAME_MAX];
     size_t len = 0;
@@ -88,28 +88,28 @@ static const struct option_def *take_name(struct slice *s, const struct options 
     name[len] = '\0';
     has_blank = take_blanks(s);
     if (len == 0 || !(slice_strip(s, "=") || has_blank || s->len == 0)) {
-        (void)fault_set(why, ERR_INVALID, "must be NAME = VALUE, or a comment that starts with #");
+        (void)errmsg_set(why, ERR_INVALID, "must be NAME = VALUE, or a comment that starts with #");
         return NULL;
     }
     for (size_t i = 0; i < known->count; i++)
         if (strcmp(known->items[i].def->name, name) == 0)
             return known->items[i].def;
-    (void)fault_set(why, ERR_INVALID, "%s: not an option of this file; shoal-daemon(8) lists them",
-                    name);
+    (void)errmsg_set(why, ERR_INVALID, "%s: not an option of this file; shoal-daemon(8) lists them",
+                     name);
     return NULL;
 }
 
-static int take_quoted(struct slice *s, const char *close, struct slice *out, struct fault *why)
+static int take_quoted(struct slice *s, const char *close, struct slice *out, struct errmsg *why)
 {
     for (*out = slice_of(s->ptr, 0); !slice_strip(s, close); out->len++) {
         if (s->len == 0)
-            return fault_set(why, ERR_INVALID, "the quote is not closed; add %s", close);
+            return errmsg_set(why, ERR_INVALID, "the quote is not closed; add %s", close);
         skip(s, 1);
     }
     return 0;
 }
 
-static int take_value(struct slice *s, struct slice *out, struct fault *why)
+static int take_value(struct slice *s, struct slice *out, struct errmsg *why)
 {
     (void)take_blanks(s);
     *out = slice_of(s->ptr, 0);
@@ -123,7 +123,7 @@ static int take_value(struct slice *s, struct slice *out, struct fault *why)
     return 0;
 }
 
-static int read_flag(struct slice *value, struct fault *why)
+static int read_flag(struct slice *value, struct errmsg *why)
 {
     static const char *const words[][2] = {
         { "false", "true" }, { "no", "yes" }, { "off", "on" }, { "0", "1" }
@@ -135,12 +135,12 @@ static int read_flag(struct slice *value, struct fault *why)
                 *value = slice_of_str(words[0][is_on]);
                 return 0;
             }
-    return fault_set(why, ERR_INVALID, "must be true or false");
+    return errmsg_set(why, ERR_INVALID, "must be true or false");
 }
 
 /* `rest` follows the name. */
 static int read_value(struct slice rest, const struct option_def *def, struct slice *out,
-                      struct fault *why)
+                      struct errmsg *why)
 {
     int rc = take_value(&rest, out, why);
 
@@ -148,34 +148,34 @@ static int read_value(struct slice rest, const struct option_def *def, struct sl
         return rc;
     (void)take_blanks(&rest);
     if (!is_over(rest))
-        return fault_set(why, ERR_INVALID,
-                         "text follows the value; put each value on a line of its own, one with "
-                         "spaces in quotes, and # before a comment");
+        return errmsg_set(why, ERR_INVALID,
+                          "text follows the value; put each value on a line of its own, one with "
+                          "spaces in quotes, and # before a comment");
     if (!is_plain_text(*out))
-        return fault_set(why, ERR_INVALID,
-                         "the value has a control character or is not UTF-8; type it again");
+        return errmsg_set(why, ERR_INVALID,
+                          "the value has a control character or is not UTF-8; type it again");
     if (def->kind == OPTION_FLAG)
         return read_flag(out, why);
     if (out->len == 0)
-        return fault_set(why, ERR_INVALID, "needs a value: %s; remove the line for the default",
-                         def->placeholder);
+        return errmsg_set(why, ERR_INVALID, "needs a value: %s; remove the line for the default",
+                          def->placeholder);
     return 0;
 }
 
-static int check_room(const struct config *c, const struct option_def *def, struct fault *why)
+static int check_room(const struct config *c, const struct option_def *def, struct errmsg *why)
 {
     if (c->count == CONFIG_SETTINGS_MAX)
-        return fault_set(why, ERR_INVALID, "a file may have at most %d settings",
-                         CONFIG_SETTINGS_MAX);
+        return errmsg_set(why, ERR_INVALID, "a file may have at most %d settings",
+                          CONFIG_SETTINGS_MAX);
     for (size_t i = 0; i < c->count && def->kind != OPTION_LIST && def->kind != OPTION_PAIR; i++)
         if (c->settings[i].def == def)
-            return fault_set(why, ERR_INVALID, "is already set in line %u; remove one of the two",
-                             c->settings[i].line);
+            return errmsg_set(why, ERR_INVALID, "is already set in line %u; remove one of the two",
+                              c->settings[i].line);
     return 0;
 }
 
 static int add_line(struct config *c, struct slice line, unsigned number,
-                    const struct options *known, struct fault *why)
+                    const struct options *known, struct errmsg *why)
 {
     struct config_setting s = { .line = number };
     struct slice whole = line, value = slice_of_str("true");
@@ -194,7 +194,7 @@ static int add_line(struct config *c, struct slice line, unsigned number,
     if (rc == 0)
         rc = check_room(c, s.def, why);
     if (rc < 0)
-        return fault_prefix(why, rc, "%s", s.def->name);
+        return errmsg_prefix(why, rc, "%s", s.def->name);
     s.value = calloc(value.len + 1, 1);
     if (s.value == NULL)
         return -ENOMEM;
@@ -219,7 +219,7 @@ int config_parse(struct slice text, const struct option_def *defs, config_refuse
     }
     options_expand(defs, &known);
     for (unsigned number = 1; text.len > 0; number++) {
-        struct fault why;
+        struct errmsg why;
         int rc = add_line(out, take_line(&text), number, &known, &why);
 
         if (rc == -ENOMEM)

@@ -15,7 +15,7 @@
 static bool is_built_image(const char *text)
 {
     struct reference ref;
-    struct fault ignored;
+    struct errmsg ignored;
 
     return strlen(text) < REFERENCE_TEXT_MAX && reference_parse(text, &ref, &ignored) == 0 &&
            strcmp(ref.registry, CLUSTER_REGISTRY) == 0 && ref.tag[0] != '\0' &&
@@ -75,13 +75,13 @@ struct sharing {
     void *owner;
     size_t open; /* questions, and one while they are being asked */
     int err;
-    struct fault why;
+    struct errmsg why;
 };
 
 static void note_failure(struct sharing *s, const struct id *node, const char *why)
 {
-    s->err = fault_set(&s->why, ERR_UNAVAILABLE, "no other manager has taken a copy; node %s: %s",
-                       node->text, why);
+    s->err = errmsg_set(&s->why, ERR_UNAVAILABLE, "no other manager has taken a copy; node %s: %s",
+                        node->text, why);
 }
 
 static void close_question(struct sharing *s)

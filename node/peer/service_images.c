@@ -56,7 +56,7 @@ int service_images_add(struct service_images *set, const char *image)
 {
     char full[REFERENCE_TEXT_MAX];
     struct reference ref;
-    struct fault ignored;
+    struct errmsg ignored;
 
     if (strncmp(image, "sha256:", 7) == 0 || reference_parse(image, &ref, &ignored) < 0)
         return add(set, image); /* an id */

@@ -77,25 +77,25 @@ static int on_socket_end(struct files_relay *r)
     return 0;
 }
 
-static int explain(const struct client *c, int reason, struct fault *why)
+static int explain(const struct client *c, int reason, struct errmsg *why)
 {
     if (c->has_result)
-        return fault_set(why, (int)c->result.err, "%s", str_or_empty(c->result.message));
+        return errmsg_set(why, (int)c->result.err, "%s", str_or_empty(c->result.message));
     if (reason == ERR_UNSUPPORTED)
-        return fault_set(
+        return errmsg_set(
             why, ERR_UNSUPPORTED,
             "node %s does not serve files of tasks; upgrade it, or run the command there",
             c->node.text);
     if (reason == ERR_FULL)
-        return fault_set(why, reason, "node %s is at its limit of %d remote commands; retry later",
-                         c->node.text, TASK_EXEC_SERVED_MAX);
-    return fault_system(why, reason, "the transfer with node %s was interrupted", c->node.text);
+        return errmsg_set(why, reason, "node %s is at its limit of %d remote commands; retry later",
+                          c->node.text, TASK_EXEC_SERVED_MAX);
+    return errmsg_system(why, reason, "the transfer with node %s was interrupted", c->node.text);
 }
 
 static void on_closed(struct files_relay *r, int reason)
 {
     struct client *c = CONTAINER_OF(r, struct client, relay);
-    struct fault why;
+    struct errmsg why;
     int err = explain(c, reason, &why);
 
     c->call.done(c->call.owner, err, why.text);

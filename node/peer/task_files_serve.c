@@ -17,7 +17,7 @@ struct serving {
     struct files_relay relay;
     bool is_done, is_closed; /* the runtime's call; the relay */
     int err;
-    struct fault why;
+    struct errmsg why;
 };
 
 /* --- From the runtime */
@@ -58,7 +58,7 @@ static void on_done(void *owner, int err, const char *message)
     struct serving *s = owner;
 
     s->is_done = true;
-    s->err = fault_set(&s->why, err, "%s", message);
+    s->err = errmsg_set(&s->why, err, "%s", message);
     if (s->is_closed)
         free(s);
     else if (!s->relay.is_sender || s->relay.has_socket_ended)

@@ -83,7 +83,7 @@ static bool parse_unix(const char *path, struct api_url *out)
     return true;
 }
 
-int api_url_parse(const char *text, struct api_url *out, struct fault *why)
+int api_url_parse(const char *text, struct api_url *out, struct errmsg *why)
 {
     bool ok;
 
@@ -96,8 +96,9 @@ int api_url_parse(const char *text, struct api_url *out, struct fault *why)
         ok = parse_unix(strncmp(text, "unix://", 7) == 0 ? text + 7 : text, out);
     if (ok)
         return 0;
-    return fault_set(why, ERR_INVALID,
-                     "%.256s: must be the path of the node's unix socket, ssh://[USER@]HOST[:PORT] "
-                     "or tcp://HOST[:PORT]",
-                     text);
+    return errmsg_set(
+        why, ERR_INVALID,
+        "%.256s: must be the path of the node's unix socket, ssh://[USER@]HOST[:PORT] "
+        "or tcp://HOST[:PORT]",
+        text);
 }

@@ -36,6 +36,6 @@ struct api_url {
 NODISCARD int host_port_parse(struct slice text, struct host_port *out);
 
 /*   ERR_INVALID */
-NODISCARD int api_url_parse(const char *text, struct api_url *out, struct fault *why);
+NODISCARD int api_url_parse(const char *text, struct api_url *out, struct errmsg *why);
 
 #endif /* NODE_REMOTE_API_URL_H */

@@ -22,14 +22,14 @@
 #include "node/remote/tcp.h"
 #include "node/remote/tls.h"
 
-static int dial_unix(const struct api_url *url, struct fault *why)
+static int dial_unix(const struct api_url *url, struct errmsg *why)
 {
     int fd = socket_connect(url->socket);
 
     if (fd >= 0)
         return fd;
-    return fault_set(why, fd,
-                     "is `shoal daemon` running, and do you have permission to use the socket?");
+    return errmsg_set(why, fd,
+                      "is `shoal daemon` running, and do you have permission to use the socket?");
 }
 
 /* Reaps the children of earlier connections, and no others. NULL: there is no room to note another. */
@@ -47,13 +47,13 @@ static pid_t *place_for_child(void)
 }
 
 /* Calls `run` in a child whose standard input and output are the other end of the returned socket. */
-static int start_child(void (*run)(void *arg), void *arg, struct fault *why)
+static int start_child(void (*run)(void *arg), void *arg, struct errmsg *why)
 {
     int pair[2], rc = socket_pair(pair);
     pid_t pid, *place = place_for_child();
 
     if (rc < 0)
-        return fault_system(why, rc, "cannot create a socket");
+        return errmsg_system(why, rc, "cannot create a socket");
     pid = fork();
     if (pid == 0) {
         /* Ctrl-C is for the command, which may pass it on and wait for the container's output. */
@@ -67,7 +67,7 @@ static int start_child(void (*run)(void *arg), void *arg, struct fault *why)
     }
     if (place != NULL)
         *place = pid;
-    rc = pid < 0 ? fault_system(why, err_errno(), "cannot start a process") : pair[0];
+    rc = pid < 0 ? errmsg_system(why, err_errno(), "cannot start a process") : pair[0];
     (void)close(pair[1]); /* nothing was written to either */
     if (rc < 0)
         (void)close(pair[0]);
@@ -145,11 +145,11 @@ static void run_relay(void *ssl)
         (void)fprintf(stderr, "shoal: TLS: %s\n", tls_failure(ssl));
 }
 
-static int load_certificates(SSL_CTX **out, struct fault *why)
+static int load_certificates(SSL_CTX **out, struct errmsg *why)
 {
     const char *dir = getenv("SHOAL_CERT_PATH"), *home = getenv("HOME");
     char in_home[PATH_MAX];
-    struct fault cause;
+    struct errmsg cause;
     int rc;
 
     if (dir == NULL || dir[0] == '\0')
@@ -159,13 +159,13 @@ static int load_certificates(SSL_CTX **out, struct fault *why)
     rc = str_is_empty(getenv(ACCESS_TOKEN_VARIABLE)) ? tls_context(dir, out, &cause)
                                                      : tls_guest_context(dir, out, &cause);
     if (rc < 0)
-        return fault_set(why, rc,
-                         "%s; set SHOAL_CERT_PATH to a directory with ca.pem, cert.pem and key.pem",
-                         cause.text);
+        return errmsg_set(
+            why, rc, "%s; set SHOAL_CERT_PATH to a directory with ca.pem, cert.pem and key.pem",
+            cause.text);
     return 0;
 }
 
-static int start_tls(SSL_CTX *ctx, int fd, const char *host, struct fault *why)
+static int start_tls(SSL_CTX *ctx, int fd, const char *host, struct errmsg *why)
 {
     void (*on_pipe)(int) = signal(SIGPIPE, SIG_IGN); /* OpenSSL uses write(2); also for the child */
     SSL *ssl = SSL_new(ctx);
@@ -174,7 +174,7 @@ static int start_tls(SSL_CTX *ctx, int fd, const char *host, struct fault *why)
     tcp_set_interactive(fd);
     if (ssl == NULL || SSL_set_fd(ssl, fd) != 1 || SSL_set1_host(ssl, host) != 1 ||
         SSL_connect(ssl) != 1)
-        rc = fault_set(why, ERR_UNAUTHENTICATED, "TLS: %s", tls_failure(ssl));
+        rc = errmsg_set(why, ERR_UNAUTHENTICATED, "TLS: %s", tls_failure(ssl));
     else
         rc = start_child(run_relay, ssl, why);
     SSL_free(ssl);
@@ -182,7 +182,7 @@ static int start_tls(SSL_CTX *ctx, int fd, const char *host, struct fault *why)
     return rc;
 }
 
-static int dial_tls(const struct api_url *url, struct fault *why)
+static int dial_tls(const struct api_url *url, struct errmsg *why)
 {
     SSL_CTX *ctx = NULL;
     int fd, rc = load_certificates(&ctx, why);
@@ -198,7 +198,7 @@ static int dial_tls(const struct api_url *url, struct fault *why)
     return rc;
 }
 
-int dial(const char *url, struct fault *why)
+int dial(const char *url, struct errmsg *why)
 {
     struct api_url parts;
     int rc = api_url_parse(url, &parts, why);
@@ -209,5 +209,5 @@ int dial(const char *url, struct fault *why)
         rc = start_child(run_ssh, &parts, why);
     else
         rc = parts.scheme == API_TLS ? dial_tls(&parts, why) : dial_unix(&parts, why);
-    return rc < 0 ? fault_prefix(why, rc, "cannot connect to %s", url) : rc;
+    return rc < 0 ? errmsg_prefix(why, rc, "cannot connect to %s", url) : rc;
 }

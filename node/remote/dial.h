@@ -13,7 +13,7 @@
 
 /* Returns the socket. `url`: see api_url.h. Certificates are in $SHOAL_CERT_PATH, else
  * $DOCKER_CERT_PATH, else ~/.docker.  ERR_INVALID, ERR_UNAUTHENTICATED, errors of connect(2) */
-NODISCARD int dial(const char *url, struct fault *why);
+NODISCARD int dial(const char *url, struct errmsg *why);
 
 enum { SSH_OPTIONS_MAX = 4, SSH_ARGUMENTS_MAX = SSH_OPTIONS_MAX + 12 };
 

@@ -40,7 +40,7 @@ static X509 *read_certificate(const char *path)
     return cert;
 }
 
-static int read_ca(const char *dir, struct pair *out, struct fault *why)
+static int read_ca(const char *dir, struct pair *out, struct errmsg *why)
 {
     BIO *in;
 
@@ -49,13 +49,13 @@ static int read_ca(const char *dir, struct pair *out, struct fault *why)
     out->key = in == NULL ? NULL : PEM_read_bio_PrivateKey(in, NULL, NULL, NULL);
     BIO_free(in);
     if (out->key == NULL || X509_check_private_key(out->cert, out->key) != 1)
-        return fault_set(why, ERR_INVALID, "cannot load cert.pem and key.pem of the CA in %s: %s",
-                         dir, tls_failure(NULL));
+        return errmsg_set(why, ERR_INVALID, "cannot load cert.pem and key.pem of the CA in %s: %s",
+                          dir, tls_failure(NULL));
     if (X509_check_ca(out->cert) == 0)
-        return fault_set(why, ERR_INVALID, "%s/cert.pem is not the certificate of a CA", dir);
+        return errmsg_set(why, ERR_INVALID, "%s/cert.pem is not the certificate of a CA", dir);
     if (X509_cmp_current_time(X509_get0_notAfter(out->cert)) <= 0)
-        return fault_set(why, ERR_INVALID, "the CA in %s has expired; name a new one with --ca",
-                         dir);
+        return errmsg_set(why, ERR_INVALID, "the CA in %s has expired; name a new one with --ca",
+                          dir);
     return 0;
 }
 
@@ -78,12 +78,12 @@ static int write_pem(const char *dir, const char *name, X509 *cert, EVP_PKEY *ke
     return rc;
 }
 
-static int write_files(const char *dir, const struct pair *made, X509 *ca, struct fault *why)
+static int write_files(const char *dir, const struct pair *made, X509 *ca, struct errmsg *why)
 {
     int rc;
 
     if (mkdir(dir, 0700) < 0)
-        return fault_system(why, err_errno(), "cannot create the directory %s", dir);
+        return errmsg_system(why, err_errno(), "cannot create the directory %s", dir);
     rc = write_pem(dir, "ca.pem", ca, NULL);
     if (rc == 0)
         rc = write_pem(dir, "cert.pem", made->cert, NULL);
@@ -92,7 +92,7 @@ static int write_files(const char *dir, const struct pair *made, X509 *ca, struc
     if (rc == 0)
         return 0;
     issue_undo(dir);
-    return fault_system(why, rc, "cannot write into %s", dir);
+    return errmsg_system(why, rc, "cannot write into %s", dir);
 }
 
 void issue_undo(const char *dir)
@@ -202,15 +202,15 @@ static bool make_pair(const struct issue_order *o, const struct pair *ca, struct
                      EVP_PKEY_id(ca->key) == EVP_PKEY_ED25519 ? NULL : EVP_sha256()) > 0;
 }
 
-int issue_certificate(const struct issue_order *order, const char *dir, struct fault *why)
+int issue_certificate(const struct issue_order *order, const char *dir, struct errmsg *why)
 {
     struct pair loaded = { 0 }, made = { 0 };
     const struct pair *ca = order->use == ISSUE_CA ? &made : &loaded;
     int rc = order->use == ISSUE_CA ? 0 : read_ca(order->ca_dir, &loaded, why);
 
     if (rc == 0 && !make_pair(order, ca, &made))
-        rc = fault_set(why, ERR_INVALID, "cannot make the certificate of %s: %s", order->name,
-                       tls_failure(NULL));
+        rc = errmsg_set(why, ERR_INVALID, "cannot make the certificate of %s: %s", order->name,
+                        tls_failure(NULL));
     if (rc == 0)
         rc = write_files(dir, &made, ca->cert, why);
     pair_deinit(&made);
@@ -219,7 +219,7 @@ int issue_certificate(const struct issue_order *order, const char *dir, struct f
 }
 
 int issue_read_grantee(const char *path, uint8_t out_digest[CREDENTIAL_DIGEST_LEN],
-                       wall_ns *out_until, struct fault *why)
+                       wall_ns *out_until, struct errmsg *why)
 {
     X509 *cert = read_certificate(path);
     struct tm end;
@@ -227,9 +227,10 @@ int issue_read_grantee(const char *path, uint8_t out_digest[CREDENTIAL_DIGEST_LE
 
     if (cert == NULL || X509_digest(cert, EVP_sha256(), out_digest, NULL) != 1 ||
         ASN1_TIME_to_tm(X509_get0_notAfter(cert), &end) != 1)
-        rc = fault_set(why, ERR_INVALID, "cannot load %s: %s", path, tls_failure(NULL));
+        rc = errmsg_set(why, ERR_INVALID, "cannot load %s: %s", path, tls_failure(NULL));
     else if (!tls_needs_grant(cert))
-        rc = fault_set(why, ERR_INVALID,
+        rc =
+            errmsg_set(why, ERR_INVALID,
                        "%s is an admin's certificate on every node that trusts its CA, and a grant "
                        "cannot change that; make another with `shoal access cert`",
                        path);

@@ -25,12 +25,12 @@ struct issue_order {
 /* Creates `dir` with ca.pem, cert.pem and key.pem. After an error there is none.
  *   -EEXIST and other errors of files, ERR_INVALID */
 NODISCARD int issue_certificate(const struct issue_order *order, const char *dir,
-                                struct fault *why);
+                                struct errmsg *why);
 void issue_undo(const char *dir);
 
 /* The digest and the end of a certificate in a PEM file.
  *   ERR_INVALID: it is none, or one that does not need a grant */
 NODISCARD int issue_read_grantee(const char *path, uint8_t out_digest[CREDENTIAL_DIGEST_LEN],
-                                 wall_ns *out_until, struct fault *why);
+                                 wall_ns *out_until, struct errmsg *why);
 
 #endif /* NODE_REMOTE_ISSUE_H */

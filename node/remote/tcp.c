@@ -41,7 +41,7 @@ static int listen_at(const struct addrinfo *a)
     return bind(fd, a->ai_addr, a->ai_addrlen) == 0 && listen(fd, BACKLOG) == 0 ? fd : discard(fd);
 }
 
-int tcp_listen(const char *address, struct fault *why)
+int tcp_listen(const char *address, struct errmsg *why)
 {
     const struct addrinfo hints = { .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICHOST };
     struct addrinfo *found;
@@ -50,13 +50,13 @@ int tcp_listen(const char *address, struct fault *why)
 
     if (host_port_parse(slice_of_str(address), &at) < 0 || at.port[0] == '\0' ||
         getaddrinfo(at.host, at.port, &hints, &found) != 0)
-        return fault_set(
+        return errmsg_set(
             why, ERR_INVALID,
             "cannot listen on %s: must be an IP address and a port, such as 127.0.0.1:8000",
             address);
     fd = listen_at(found);
     freeaddrinfo(found);
-    return fd < 0 ? fault_system(why, fd, "cannot listen on %s", address) : fd;
+    return fd < 0 ? errmsg_system(why, fd, "cannot listen on %s", address) : fd;
 }
 
 static int connect_to(const struct addrinfo *a)
@@ -73,18 +73,18 @@ static int connect_to(const struct addrinfo *a)
     return fd;
 }
 
-int tcp_connect(const struct host_port *to, struct fault *why)
+int tcp_connect(const struct host_port *to, struct errmsg *why)
 {
     const struct addrinfo hints = { .ai_socktype = SOCK_STREAM };
     struct addrinfo *found;
     int fd = ERR_NOT_FOUND, rc = getaddrinfo(to->host, to->port, &hints, &found);
 
     if (rc != 0)
-        return fault_set(why, ERR_NOT_FOUND, "%s", gai_strerror(rc));
+        return errmsg_set(why, ERR_NOT_FOUND, "%s", gai_strerror(rc));
     for (const struct addrinfo *a = found; a != NULL && fd < 0; a = a->ai_next)
         fd = connect_to(a);
     freeaddrinfo(found);
-    return fd < 0 ? fault_set(why, fd, "%s", err_text(fd)) : fd;
+    return fd < 0 ? errmsg_set(why, fd, "%s", err_text(fd)) : fd;
 }
 
 void tcp_set_interactive(int fd)

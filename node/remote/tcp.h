@@ -10,11 +10,11 @@
 
 /* Returns a non-blocking socket that listens at "10.0.0.1:80" or "[::1]:80"; port 0 is any.
  *   ERR_INVALID, errors of bind(2) */
-NODISCARD int tcp_listen(const char *address, struct fault *why);
+NODISCARD int tcp_listen(const char *address, struct errmsg *why);
 
 /* Returns a connected, blocking socket, whose calls time out after TCP_CONNECT_S.
  *   ERR_NOT_FOUND, errors of connect(2) */
-NODISCARD int tcp_connect(const struct host_port *to, struct fault *why);
+NODISCARD int tcp_connect(const struct host_port *to, struct errmsg *why);
 
 /* Sends keystrokes at once, and notices within minutes that the peer has vanished. */
 void tcp_set_interactive(int fd);

@@ -46,7 +46,7 @@ static int load_revoked(SSL_CTX *ctx, const char *path)
            X509_STORE_set_flags(store, X509_V_FLAG_CRL_CHECK) == 1;
 }
 
-static int load_files(SSL_CTX *ctx, const char *dir, bool is_guest, struct fault *why)
+static int load_files(SSL_CTX *ctx, const char *dir, bool is_guest, struct errmsg *why)
 {
     static const struct {
         const char *name;
@@ -66,7 +66,7 @@ static int load_files(SSL_CTX *ctx, const char *dir, bool is_guest, struct fault
             continue;
         ERR_clear_error();
         if (files[i].load(ctx, path) != 1)
-            return fault_set(why, ERR_INVALID, "cannot load %s: %s", path, tls_failure(NULL));
+            return errmsg_set(why, ERR_INVALID, "cannot load %s: %s", path, tls_failure(NULL));
     }
     return 0;
 }
@@ -113,7 +113,7 @@ static int on_verify(int is_good, X509_STORE_CTX *store)
     return 1;
 }
 
-static int open_context(const char *dir, bool is_guest, SSL_CTX **out, struct fault *why)
+static int open_context(const char *dir, bool is_guest, SSL_CTX **out, struct errmsg *why)
 {
     SSL_CTX *ctx = SSL_CTX_new(TLS_method());
     int rc;
@@ -121,7 +121,7 @@ static int open_context(const char *dir, bool is_guest, SSL_CTX **out, struct fa
     if (ctx == NULL || SSL_CTX_set_min_proto_version(ctx, TLS1_2_VERSION) != 1 ||
         SSL_CTX_set_cipher_list(ctx, "ECDHE+AESGCM:ECDHE+CHACHA20") != 1 ||
         SSL_CTX_set_num_tickets(ctx, 0) != 1)
-        rc = fault_system(why, -ENOMEM, "cannot set up TLS");
+        rc = errmsg_system(why, -ENOMEM, "cannot set up TLS");
     else
         rc = load_files(ctx, dir, is_guest, why);
     if (rc < 0) {
@@ -136,12 +136,12 @@ static int open_context(const char *dir, bool is_guest, SSL_CTX **out, struct fa
     return 0;
 }
 
-int tls_context(const char *dir, SSL_CTX **out, struct fault *why)
+int tls_context(const char *dir, SSL_CTX **out, struct errmsg *why)
 {
     return open_context(dir, /*is_guest=*/false, out, why);
 }
 
-int tls_guest_context(const char *dir, SSL_CTX **out, struct fault *why)
+int tls_guest_context(const char *dir, SSL_CTX **out, struct errmsg *why)
 {
     return open_context(dir, /*is_guest=*/true, out, why);
 }

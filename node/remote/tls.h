@@ -26,10 +26,10 @@ struct tls_peer {
 };
 
 /* The caller owns *out: SSL_CTX_free().  ERR_INVALID, -ENOMEM */
-NODISCARD int tls_context(const char *dir, SSL_CTX **out, struct fault *why);
+NODISCARD int tls_context(const char *dir, SSL_CTX **out, struct errmsg *why);
 
 /* The same for a client with a token, which needs only ca.pem. */
-NODISCARD int tls_guest_context(const char *dir, SSL_CTX **out, struct fault *why);
+NODISCARD int tls_guest_context(const char *dir, SSL_CTX **out, struct errmsg *why);
 
 /* For a server: clients may also come without a certificate. */
 void tls_allow_guests(SSL_CTX *ctx);

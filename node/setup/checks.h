@@ -13,7 +13,7 @@
 /* For a machine that is not an active member. It read its clock between `began` and `ended` of ours.
  * `manager` is the address that it is to join.  ERR_UNSUPPORTED */
 NODISCARD int checks_of_newcomer(const struct facts *f, wall_ns began, wall_ns ended,
-                                 const char *manager, struct fault *why);
+                                 const char *manager, struct errmsg *why);
 
 /* Whether that version is installed whole, and its daemon runs. */
 bool checks_runs_version(const struct facts *f, const char *version);

@@ -110,7 +110,7 @@ int login_end(struct login *l)
     (void)close(l->socket); /* ssh has ended */
     (void)close(l->errors_fd);
     if (rc < 0)
-        return fault_set(&l->errors, rc, "the step did not end in time");
+        return errmsg_set(&l->errors, rc, "the step did not end in time");
     return WIFEXITED(status) ? WEXITSTATUS(status) : ERR_CLOSED;
 }
 

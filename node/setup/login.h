@@ -18,7 +18,7 @@ struct login {
     mono_ns deadline;
 
     struct buf output;
-    struct fault errors; /* the end of standard error, as one line; after login_end() */
+    struct errmsg errors; /* the end of standard error, as one line; after login_end() */
 
     pid_t pid;
     int socket, errors_fd;

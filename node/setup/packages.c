@@ -48,28 +48,28 @@ static bool contradicts_sums(const char *dir, const char *name, const char *sum)
     return differs;
 }
 
-static int add(struct packages *p, const char *dir, const char *name, struct fault *why)
+static int add(struct packages *p, const char *dir, const char *name, struct errmsg *why)
 {
     struct path path = path_of("%s/%s", dir, name);
     size_t i = p->count;
     int rc;
 
     if (i == PACKAGES_MAX)
-        return fault_set(why, ERR_FULL, "%s: more than %d release files; name one", dir,
-                         PACKAGES_MAX);
+        return errmsg_set(why, ERR_FULL, "%s: more than %d release files; name one", dir,
+                          PACKAGES_MAX);
     p->files[i].fd = open(path.text, O_RDONLY | O_CLOEXEC);
     if (p->files[i].fd < 0)
-        return fault_system(why, err_errno(), "%s", path.text);
+        return errmsg_system(why, err_errno(), "%s", path.text);
     p->count++;
     p->names[i] = strdup(name);
     rc = p->names[i] == NULL ? -ENOMEM : sum_of(p->files[i].fd, p->files[i].sum);
     if (rc < 0)
-        return fault_system(why, rc, "%s", path.text);
+        return errmsg_system(why, rc, "%s", path.text);
     if (contradicts_sums(dir, name, p->files[i].sum))
-        return fault_set(why, ERR_CORRUPT,
-                         "%s: its checksum is not the one in " RELEASE_SUMS_NAME
-                         "; get the file again",
-                         path.text);
+        return errmsg_set(why, ERR_CORRUPT,
+                          "%s: its checksum is not the one in " RELEASE_SUMS_NAME
+                          "; get the file again",
+                          path.text);
     return 0;
 }
 
@@ -78,7 +78,7 @@ static int add(struct packages *p, const char *dir, const char *name, struct fau
 struct search {
     struct packages *packages;
     const char *dir;
-    struct fault *why;
+    struct errmsg *why;
     char other[RELEASE_WORD_CAP]; /* a version that is not the wanted one */
     bool has_several_others;
 };
@@ -102,10 +102,10 @@ static int search(struct search *s)
 {
     int rc = dir_each(s->dir, add_if_wanted, s);
 
-    return rc < 0 && s->why->text[0] == '\0' ? fault_system(s->why, rc, "%s", s->dir) : rc;
+    return rc < 0 && s->why->text[0] == '\0' ? errmsg_system(s->why, rc, "%s", s->dir) : rc;
 }
 
-static int open_directory(struct packages *p, const char *dir, struct fault *why)
+static int open_directory(struct packages *p, const char *dir, struct errmsg *why)
 {
     struct search s = { .packages = p, .dir = dir, .why = why };
     int rc = search(&s);
@@ -113,8 +113,8 @@ static int open_directory(struct packages *p, const char *dir, struct fault *why
     if (rc < 0 || p->count > 0)
         return rc;
     if (s.other[0] == '\0' || s.has_several_others)
-        return fault_set(why, ERR_INVALID, "%s has %s; name one file", dir,
-                         s.has_several_others ? "several versions of Shoal" : "no release files");
+        return errmsg_set(why, ERR_INVALID, "%s has %s; name one file", dir,
+                          s.has_several_others ? "several versions of Shoal" : "no release files");
     memcpy(p->version, s.other, sizeof(p->version));
     return search(&s);
 }
@@ -128,7 +128,7 @@ static const char *cut_name(char *path)
     return slash + 1;
 }
 
-int packages_open(struct packages *p, const char *path, struct fault *why)
+int packages_open(struct packages *p, const char *path, struct errmsg *why)
 {
     const char *named = path == NULL ? PROCESS_OWN_PROGRAM : path;
     char dir[PATH_MAX + 2];
@@ -136,10 +136,10 @@ int packages_open(struct packages *p, const char *path, struct fault *why)
     struct stat status;
 
     *p = (struct packages){ 0 };
-    *why = (struct fault){ "" };
+    *why = (struct errmsg){ "" };
     (void)snprintf(p->version, sizeof(p->version), "%s", shoal_version);
     if (realpath(named, dir) == NULL || stat(dir, &status) < 0)
-        return fault_system(why, err_errno(), "%s", named);
+        return errmsg_system(why, err_errno(), "%s", named);
     if (path == NULL) {
         (void)cut_name(dir); /* the program's own */
         return access(dir, R_OK) < 0
@@ -149,10 +149,10 @@ int packages_open(struct packages *p, const char *path, struct fault *why)
     if (S_ISDIR(status.st_mode))
         return open_directory(p, path, why);
     if (!release_file_parse(path, &file))
-        return fault_set(why, ERR_INVALID,
-                         "%s: a release file is named shoal_VERSION~SYSTEM_ARCH.deb or "
-                         "shoal-VERSION-linux-ARCH.tar.gz",
-                         path);
+        return errmsg_set(why, ERR_INVALID,
+                          "%s: a release file is named shoal_VERSION~SYSTEM_ARCH.deb or "
+                          "shoal-VERSION-linux-ARCH.tar.gz",
+                          path);
     memcpy(p->version, file.version, sizeof(p->version));
     (void)snprintf(dir, sizeof(dir), "%s%s", strchr(path, '/') == NULL ? "./" : "", path);
     return add(p, dir, cut_name(dir), why);
@@ -160,7 +160,7 @@ int packages_open(struct packages *p, const char *path, struct fault *why)
 
 /* --- This computer's installation */
 
-static int repack(const char *dir, struct fault *why)
+static int repack(const char *dir, struct errmsg *why)
 {
     const char *const argv[] = { "sh", "-s", "repack", dir, NULL };
     int status = 0,
@@ -173,10 +173,10 @@ static int repack(const char *dir, struct fault *why)
     while (said.len > 0 && said.ptr[said.len - 1] == '\n')
         said.len--;
     if (rc < 0)
-        (void)fault_system(why, rc, "cannot run shoal-install");
+        (void)errmsg_system(why, rc, "cannot run shoal-install");
     else if (status != 0)
-        rc = fault_set(why, ERR_UNAVAILABLE, "%.*s", (int)said.len,
-                       str_or_empty((const char *)said.ptr));
+        rc = errmsg_set(why, ERR_UNAVAILABLE, "%.*s", (int)said.len,
+                        str_or_empty((const char *)said.ptr));
     buf_deinit(&said);
     if (input >= 0)
         (void)close(input); /* only in memory */
@@ -190,21 +190,21 @@ static int remove_file(void *arg, int dir_fd, const char *name)
     return 0;
 }
 
-int packages_add_own(struct packages *p, struct fault *why)
+int packages_add_own(struct packages *p, struct errmsg *why)
 {
     struct path dir = path_of("%.*s/shoal.XXXXXX", PATH_MAX / 2, str_or(getenv("TMPDIR"), "/tmp"));
     struct search s = { .packages = p, .dir = dir.text, .why = why };
     int rc;
 
-    *why = (struct fault){ "" };
+    *why = (struct errmsg){ "" };
     if (mkdtemp(dir.text) == NULL)
-        return fault_system(why, err_errno(), "cannot create %s", dir.text);
+        return errmsg_system(why, err_errno(), "cannot create %s", dir.text);
     rc = repack(dir.text, why);
     if (rc == 0)
         rc = search(&s);
     if (rc == 0 && s.other[0] != '\0')
-        rc = fault_set(why, ERR_CONFLICT, "it is version %s, and version %s is installed here",
-                       p->version, s.other);
+        rc = errmsg_set(why, ERR_CONFLICT, "it is version %s, and version %s is installed here",
+                        p->version, s.other);
     IGNORE(dir_each(dir.text, remove_file, NULL)); /* the open file remains readable */
     (void)rmdir(dir.text);
     return rc;

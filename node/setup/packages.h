@@ -21,10 +21,10 @@ struct packages {
 /* Opens the file or the files of the directory that `path` names; with NULL, those of this program's
  * version beside it, which may be none. Of several versions in a directory it takes this program's.
  * A SHA256SUMS beside a file must agree with it. packages_close() in any case. */
-NODISCARD int packages_open(struct packages *p, const char *path, struct fault *why);
+NODISCARD int packages_open(struct packages *p, const char *path, struct errmsg *why);
 
 /* Adds a release file made from this computer's installation. */
-NODISCARD int packages_add_own(struct packages *p, struct fault *why);
+NODISCARD int packages_add_own(struct packages *p, struct errmsg *why);
 
 void packages_close(struct packages *p);
 

@@ -85,7 +85,7 @@ static void log_in(struct run *r, struct setup_machine *m, const char *step, con
     struct target *t = target_of(r, m);
     struct login *l = &t->login;
     struct script_command command;
-    struct fault why;
+    struct errmsg why;
     int rc;
 
     *l = (struct login){ .file = -1, .deadline = mono_after(clock_mono(), STEP_WAIT_NS) };
@@ -107,7 +107,7 @@ static void log_in(struct run *r, struct setup_machine *m, const char *step, con
     t->is_logged_in = rc == 0;
     if (rc < 0) {
         login_deinit(l);
-        (void)fault_system(&why, rc, "cannot run ssh");
+        (void)errmsg_system(&why, rc, "cannot run ssh");
         setup_on_failure(m, why.text);
     }
 }
@@ -116,13 +116,13 @@ static void join(struct run *r, struct setup_machine *m)
 {
     bool is_manager = r->request->goal == SETUP_MANAGERS;
     json_auto_t *answer = NULL;
-    struct fault why;
+    struct errmsg why;
     int status = client_try(r->client, "POST",
                             is_manager ? "/swarm/token?role=manager" : "/swarm/token?role=worker",
                             NULL, &answer, why.text, sizeof(why.text));
 
     if (exit_of(status) != EXIT_OK) {
-        (void)fault_prefix(&why, status, "the manager gave no join token");
+        (void)errmsg_prefix(&why, status, "the manager gave no join token");
         setup_on_failure(m, why.text);
         return;
     }
@@ -170,7 +170,7 @@ static void create(struct run *r, struct setup_machine *m)
 {
     const struct target *t = target_of(r, m);
     json_auto_t *info = NULL;
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     int status = client_point_at(r->client, api_url_of(t, m).text) < 0 ? ERR_INVALID : 200;
 
     if (exit_of(status) == EXIT_OK && m->facts.daemon.state == DAEMON_ALONE) {
@@ -189,7 +189,7 @@ static void create(struct run *r, struct setup_machine *m)
 
 static void pack(struct run *r)
 {
-    struct fault why;
+    struct errmsg why;
 
     (void)printf("Packing Shoal %s from this computer's installation\n", r->packages.version);
     (void)fflush(stdout);
@@ -201,7 +201,7 @@ static void pack(struct run *r)
 static void look(struct run *r)
 {
     json_auto_t *nodes = NULL;
-    struct fault why;
+    struct errmsg why;
 
     IGNORE(client_try(r->client, "GET", "/nodes", NULL, &nodes, why.text, sizeof(why.text)));
     setup_on_nodes(&r->setup, nodes, clock_mono());
@@ -299,7 +299,7 @@ static bool read_urls(struct run *r)
     for (size_t i = 0; i < r->setup.count; i++) {
         struct target *t = &r->targets[i];
         const struct host_port *at = &t->url.at;
-        struct fault why;
+        struct errmsg why;
 
         t->given = r->request->urls[i];
         if (api_url_parse(t->given, &t->url, &why) < 0 || t->url.scheme != API_SSH ||
@@ -343,7 +343,7 @@ static int conclude(const struct run *r, struct cli_context *known)
 int setup_run(const struct setup_request *request, struct client *client, struct cli_context *known)
 {
     struct run r = { .request = request, .client = client };
-    struct fault why;
+    struct errmsg why;
     int status = EXIT_ERROR;
 
     r.targets = calloc(request->count, sizeof(*r.targets));

@@ -14,7 +14,7 @@
 #define EACH_MACHINE(s, m) \
     for (struct setup_machine *m = (s)->machines; m < (s)->machines + (s)->count; m++)
 #define FAIL(m, ...) \
-    ((void)fault_set(&(m)->problem, ERR_INVALID, __VA_ARGS__), (m)->phase = PHASE_FAILED)
+    ((void)errmsg_set(&(m)->problem, ERR_INVALID, __VA_ARGS__), (m)->phase = PHASE_FAILED)
 
 static size_t count_in(const struct setup *s, enum setup_phase phase)
 {
@@ -280,7 +280,7 @@ void setup_on_failure(struct setup_machine *m, const char *why)
 void setup_on_packed(struct setup *s, const char *problem)
 {
     s->is_busy = s->may_pack = false;
-    (void)fault_set(&s->pack_problem, 0, "%s", problem);
+    (void)errmsg_set(&s->pack_problem, 0, "%s", problem);
 }
 
 static bool says(const json_t *node, const char *part, const char *name, const char *value)

@@ -50,9 +50,9 @@ struct setup_machine {
     const char *name;
     enum setup_phase phase;
     struct facts facts;
-    struct fault problem; /* PHASE_FAILED */
-    size_t file;          /* PHASE_TO_INSTALL: index of `files` */
-    bool is_manager;      /* PHASE_READY */
+    struct errmsg problem; /* PHASE_FAILED */
+    size_t file;           /* PHASE_TO_INSTALL: index of `files` */
+    bool is_manager;       /* PHASE_READY */
     bool is_changed;
 
     bool is_busy;
@@ -79,7 +79,7 @@ struct setup {
     bool has_looked;
     unsigned looks_lost;
     mono_ns look_due;
-    struct fault pack_problem;
+    struct errmsg pack_problem;
 };
 
 struct setup_action {

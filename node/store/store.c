@@ -92,8 +92,9 @@ static bool has_same_keys(unsigned kind, const struct object *a, const struct ob
 
     if (a_name == NULL || b_name == NULL ? a_name != b_name : strcmp(a_name, b_name) != 0)
         return false;
-    return kind != OBJECT_TASK || (id_equal(&object_task(a)->service_id, &object_task(b)->service_id) &&
-                                   id_equal(&object_task(a)->node_id, &object_task(b)->node_id));
+    return kind != OBJECT_TASK ||
+           (id_equal(&object_task(a)->service_id, &object_task(b)->service_id) &&
+            id_equal(&object_task(a)->node_id, &object_task(b)->node_id));
 }
 
 /* --- The survey. It follows a transaction only when all of it is applied, so it is never undone. */
@@ -236,7 +237,8 @@ void store_free(struct store *s)
 
 /* --- Applying */
 
-static void blame(struct fault *culprit, const struct change *c, const char *name, const char *what)
+static void blame(struct errmsg *culprit, const struct change *c, const char *name,
+                  const char *what)
 {
     if (culprit != NULL)
         (void)snprintf(culprit->text, sizeof(culprit->text), "%s %s%s%s: %s",
@@ -245,7 +247,7 @@ static void blame(struct fault *culprit, const struct change *c, const char *nam
 }
 
 static int decode_change(const struct change *c, uint64_t index, wall_ns at,
-                         const struct object *before, struct object **out, struct fault *culprit)
+                         const struct object *before, struct object **out, struct errmsg *culprit)
 {
     struct object *object = object_new(c->kind);
     int rc;
@@ -271,7 +273,7 @@ static int decode_change(const struct change *c, uint64_t index, wall_ns at,
 
 /* Conditions that every change must meet, from any proposer. */
 static int check_change(const struct change *c, uint64_t index, const struct object *before,
-                        struct fault *culprit)
+                        struct errmsg *culprit)
 {
     if (c->op == CHANGE_CREATE && before != NULL) {
         blame(culprit, c, NULL, "already exists");
@@ -293,7 +295,7 @@ static int check_change(const struct change *c, uint64_t index, const struct obj
 }
 
 static int apply_change(struct store *s, const struct change *c, uint64_t index, wall_ns at,
-                        struct store_change *out, struct fault *culprit)
+                        struct store_change *out, struct errmsg *culprit)
 {
     struct object *before, *after = NULL;
     const struct object *holder;
@@ -355,7 +357,7 @@ static int undo_changes(struct store *s)
 }
 
 /* The node that took the request has checked this too, but before any revocation that overtook it. */
-static int check_grant(const struct store *s, const struct transaction *t, struct fault *culprit)
+static int check_grant(const struct store *s, const struct transaction *t, struct errmsg *culprit)
 {
     const struct grant *g = store_grant(s, &t->grant);
 
@@ -369,7 +371,7 @@ static int check_grant(const struct store *s, const struct transaction *t, struc
 }
 
 int store_apply(struct store *s, uint64_t index, const struct transaction *t,
-                struct store_changes *out, struct fault *culprit)
+                struct store_changes *out, struct errmsg *culprit)
 {
     int rc = 0;
 

@@ -46,7 +46,7 @@ void store_free(struct store *s);
  *   ERR_MALFORMED  an object does not decode, or appears twice
  *   -ENOMEM        the manager must stop: it cannot keep up with the log */
 NODISCARD int store_apply(struct store *s, uint64_t index, const struct transaction *t,
-                          struct store_changes *out, struct fault *culprit);
+                          struct store_changes *out, struct errmsg *culprit);
 
 /* The index of the last entry that store_apply was given, or of the restored snapshot. */
 uint64_t store_applied(const struct store *s);

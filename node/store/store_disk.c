@@ -157,7 +157,7 @@ static int close_on_exec(MDB_env *env)
 }
 
 int store_disk_open(const char *path, const uint8_t key[STORE_DISK_KEY_LEN],
-                    struct store_disk **out, struct fault *why)
+                    struct store_disk **out, struct errmsg *why)
 {
     struct store_disk *d = calloc(1, sizeof(*d));
     MDB_envinfo info;
@@ -180,7 +180,7 @@ int store_disk_open(const char *path, const uint8_t key[STORE_DISK_KEY_LEN],
     if (rc == 0)
         rc = open_database(d);
     if (rc < 0) {
-        fault_system(why, rc, "%s", path);
+        errmsg_system(why, rc, "%s", path);
         store_disk_close(d);
         return rc;
     }
@@ -203,7 +203,7 @@ void store_disk_close(struct store_disk *d)
 /* --- Loading */
 
 static int load_row(const struct store_disk *d, struct store *s, MDB_val key, MDB_val value,
-                    struct buf *scratch, uint64_t *applied, struct fault *why)
+                    struct buf *scratch, uint64_t *applied, struct errmsg *why)
 {
     const uint8_t *bytes = key.mv_data;
     int rc;
@@ -220,12 +220,12 @@ static int load_row(const struct store_disk *d, struct store *s, MDB_val key, MD
     if (rc == 0)
         rc = store_load_object(s, bytes[0], buf_slice(scratch));
     if (rc < 0)
-        fault_system(why, rc, "cannot read the stored %s %.25s", object_kind_text(bytes[0]),
-                     (const char *)bytes + 1);
+        errmsg_system(why, rc, "cannot read the stored %s %.25s", object_kind_text(bytes[0]),
+                      (const char *)bytes + 1);
     return rc == -ENOMEM || rc == 0 ? rc : ERR_CORRUPT;
 }
 
-int store_disk_load(struct store_disk *d, struct store *s, struct fault *why)
+int store_disk_load(struct store_disk *d, struct store *s, struct errmsg *why)
 {
     MDB_txn *txn = NULL;
     MDB_cursor *cursor = NULL;

@@ -24,11 +24,11 @@ struct store_batch;
 /* `path` is a directory, made if needed; blocks.  ERR_CORRUPT (also: another key), errno, -ENOMEM
  */
 NODISCARD int store_disk_open(const char *path, const uint8_t key[STORE_DISK_KEY_LEN],
-                              struct store_disk **out, struct fault *why);
+                              struct store_disk **out, struct errmsg *why);
 void store_disk_close(struct store_disk *d); /* accepts NULL; wipes the key */
 
 /* Fills an empty store. `why` names the object that cannot be decrypted.  ERR_CORRUPT, -ENOMEM */
-NODISCARD int store_disk_load(struct store_disk *d, struct store *s, struct fault *why);
+NODISCARD int store_disk_load(struct store_disk *d, struct store *s, struct errmsg *why);
 
 /* --- Batches: changes in order, on the loop's thread until committed. */
 NODISCARD int store_batch_new(struct store_batch **out); /* -ENOMEM */

@@ -32,7 +32,7 @@ static int open_dir(const char *dir)
     return fd;
 }
 
-int task_api_open(const struct task_api_config *cfg, struct task_api **out, struct fault *why)
+int task_api_open(const struct task_api_config *cfg, struct task_api **out, struct errmsg *why)
 {
     const struct path dir = path_of("%s/task-api", cfg->run_dir);
     struct task_api *t = calloc(1, sizeof(*t));
@@ -41,7 +41,7 @@ int task_api_open(const struct task_api_config *cfg, struct task_api **out, stru
 
     if (dir_fd < 0) {
         free(t);
-        return fault_system(why, dir_fd, "directory %s", dir.text);
+        return errmsg_system(why, dir_fd, "directory %s", dir.text);
     }
     t->cfg = *cfg;
     t->cfg.run_dir = NULL;

@@ -40,7 +40,7 @@ struct task_api_config {
 
 /* Copies `cfg`.  -ENOMEM, negative errno */
 NODISCARD int task_api_open(const struct task_api_config *cfg, struct task_api **out,
-                            struct fault *why);
+                            struct errmsg *why);
 void task_api_start(struct task_api *t);
 void task_api_close(struct task_api *t);
 void task_api_free(struct task_api *t); /* accepts NULL */

@@ -9,7 +9,7 @@
 #include "chaos/scenario/search/shrink.h"
 
 int chaos_try_seeds(struct lab_options *options, uint64_t count, struct record *record,
-                    struct fault *why)
+                    struct errmsg *why)
 {
     for (uint64_t done = 1;; done++, options->seed++) {
         int rc = lab_run(options, record, why);
@@ -32,7 +32,7 @@ static int try_in_lab(void *ctx, struct slice text, size_t faults)
 {
     struct shrinking *s = ctx;
     struct record record = { 0 };
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     int rc = (s->options.stack != NULL ? scenario_parse_for_stack
                                        : scenario_parse)(text, &s->scenario, &why);
     bool fails;

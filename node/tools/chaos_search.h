@@ -7,7 +7,7 @@
 /* As lab_run(), for up to `count` seeds from options->seed on. Stops at the first run that does not
  * pass; options->seed and `record` are those of the last run. */
 NODISCARD int chaos_try_seeds(struct lab_options *options, uint64_t count, struct record *record,
-                              struct fault *why);
+                              struct errmsg *why);
 
 /* Prints the smallest scenario that breaks the first rule that `failed` has broken. `text` is that of
  * options->scenario.  -EINTR, and errors that it has printed */

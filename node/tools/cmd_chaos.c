@@ -98,7 +98,7 @@ static int read_text(const char *path, struct buf *text, enum text_encoding *enc
 /* `text` gets the file, as from read_text(). */
 static int read_scenario(const char *path, bool has_stack, struct buf *text, struct scenario *out)
 {
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     enum text_encoding encoding;
     int result = EXIT_ERROR;
 
@@ -107,7 +107,7 @@ static int read_scenario(const char *path, bool has_stack, struct buf *text, str
                             : scenario_parse)(slice_of(text->ptr, text->len - 1), out, &why);
 
         if (rc == 0 && out->fault_count + out->probe_count + out->expectation_count == 0)
-            rc = fault_set(
+            rc = errmsg_set(
                 &why, ERR_INVALID,
                 "has no fault and checks nothing; add a line such as: at 2s power worker for 10s");
         if (rc < 0)
@@ -256,7 +256,7 @@ static int run_scenario(struct invocation *in, const char *command, struct lab_o
     const struct str_list *reports = args_list(&in->args, "report");
     struct scenario *scenario = calloc(1, sizeof(*scenario));
     struct record record = { 0 };
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     const char *slash = strrchr(path, '/');
     static char folder[PATH_MAX_LEN];
     struct buf text;

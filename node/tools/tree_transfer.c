@@ -16,10 +16,10 @@ struct job {
     const char *top;
     struct channel channel;
     int err;
-    struct fault why;
+    struct errmsg why;
 };
 
-static int report(const struct fault *why)
+static int report(const struct errmsg *why)
 {
     (void)fputs("shoal: ", stderr);
     printable_put(why->text, stderr);
@@ -71,7 +71,7 @@ static int transfer(struct client *c, const char *url, struct job *j)
         (void)shutdown(fds[0], SHUT_RDWR);
         (void)pthread_join(thread, NULL);
     } else {
-        j->err = fault_system(&j->why, -rc, "cannot start a thread");
+        j->err = errmsg_system(&j->why, -rc, "cannot start a thread");
     }
     (void)close(fds[0]);
     (void)close(fds[1]);

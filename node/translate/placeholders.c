@@ -6,15 +6,16 @@
 #include "node/object/sidecar.h"
 #include "node/object/text/template.h"
 
-static int check(const char *field, const char *text, struct fault *err)
+static int check(const char *field, const char *text, struct errmsg *err)
 {
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     int rc = str_is_empty(text) ? 0 : template_check(slice_of_str(text), TEMPLATE_OF_SPEC, &why);
 
-    return rc == ERR_INVALID ? fault_set(err, rc, "ContainerSpec.%s: %.200s", field, why.text) : rc;
+    return rc == ERR_INVALID ? errmsg_set(err, rc, "ContainerSpec.%s: %.200s", field, why.text)
+                             : rc;
 }
 
-static int check_map(const char *field, const struct str_map *map, struct fault *err)
+static int check_map(const char *field, const struct str_map *map, struct errmsg *err)
 {
     int rc = 0;
 
@@ -23,7 +24,7 @@ static int check_map(const char *field, const struct str_map *map, struct fault 
     return rc;
 }
 
-static int check_mount(const struct mount *m, struct fault *err)
+static int check_mount(const struct mount *m, struct errmsg *err)
 {
     int rc = check("Mounts.Source", m->source, err);
 
@@ -37,7 +38,7 @@ static int check_mount(const struct mount *m, struct fault *err)
     return rc;
 }
 
-static int check_container(const struct task_container *c, struct fault *err)
+static int check_container(const struct task_container *c, struct errmsg *err)
 {
     int rc = c == NULL ? 0 : check("Hostname", c->hostname, err);
 
@@ -48,7 +49,7 @@ static int check_container(const struct task_container *c, struct fault *err)
     return rc;
 }
 
-int placeholders_check(const struct service_spec *spec, struct fault *err)
+int placeholders_check(const struct service_spec *spec, struct errmsg *err)
 {
     struct sidecar_list sidecars;
     int rc = sidecars_read(&spec->task, &sidecars, err);
@@ -56,7 +57,7 @@ int placeholders_check(const struct service_spec *spec, struct fault *err)
     for (size_t i = 0; i < sidecars.count && rc == 0; i++) {
         rc = check_container(&sidecars.items[i].container, err);
         if (rc == ERR_INVALID)
-            fault_prefix(err, rc, "sidecar %s", sidecars.items[i].name);
+            errmsg_prefix(err, rc, "sidecar %s", sidecars.items[i].name);
     }
     sidecars_clear(&sidecars);
     return rc < 0 ? rc : check_container(spec->task.container, err);

@@ -6,6 +6,6 @@
 #include "node/object/service.h"
 
 /* ERR_INVALID: `err` names the field and the placeholder that no node could expand; -ENOMEM */
-NODISCARD int placeholders_check(const struct service_spec *spec, struct fault *err);
+NODISCARD int placeholders_check(const struct service_spec *spec, struct errmsg *err);
 
 #endif /* NODE_TRANSLATE_PLACEHOLDERS_H */

@@ -26,7 +26,8 @@ static const struct sidecar *sidecar_of(const struct translate_input *in)
     return sidecars_get(&in->sidecars, in->container);
 }
 
-static int expand(const struct translate_input *in, const char *text, char **out, struct fault *err)
+static int expand(const struct translate_input *in, const char *text, char **out,
+                  struct errmsg *err)
 {
     struct buf b;
     int rc;
@@ -50,7 +51,7 @@ static int copy_strings(struct str_list *to, const struct str_list *from)
 }
 
 static int expand_map(const struct translate_input *in, const struct str_map *from,
-                      struct str_map *to, struct fault *err)
+                      struct str_map *to, struct errmsg *err)
 {
     int rc = 0;
 
@@ -66,7 +67,7 @@ static int expand_map(const struct translate_input *in, const struct str_map *fr
 }
 
 static int translate_process(const struct translate_input *in, const struct task_container *c,
-                             struct container_spec *out, struct fault *err)
+                             struct container_spec *out, struct errmsg *err)
 {
     int rc = 0;
 
@@ -96,7 +97,7 @@ static int translate_health(const struct health_config *h, struct container_heal
 }
 
 static int translate_checks(const struct task_container *c, struct container_spec *out,
-                            struct fault *err)
+                            struct errmsg *err)
 {
     struct health_config readiness;
     int rc = readiness_read(&c->labels, &readiness, err);
@@ -159,7 +160,7 @@ static bool wants_resolver(const struct translate_input *in, const struct task_c
 }
 
 static int translate_names(const struct translate_input *in, const struct task_container *c,
-                           struct container_spec *out, struct fault *err)
+                           struct container_spec *out, struct errmsg *err)
 {
     int rc = expand(in, c->hostname, &out->hostname, err);
 
@@ -184,7 +185,7 @@ static int translate_names(const struct translate_input *in, const struct task_c
 
 /* A relative target is below the root. */
 static int translate_target(const struct translate_input *in, const char *target, char **out,
-                            struct fault *err)
+                            struct errmsg *err)
 {
     char path[EXPANDED_LEN_MAX + 1];
     int rc = expand(in, target, out, err);
@@ -196,7 +197,7 @@ static int translate_target(const struct translate_input *in, const char *target
 }
 
 static int translate_mount(const struct translate_input *in, const struct mount *m,
-                           struct container_mount *out, struct fault *err)
+                           struct container_mount *out, struct errmsg *err)
 {
     static const enum container_mount_kind kinds[] = {
         [MOUNT_BIND] = CONTAINER_MOUNT_BIND,
@@ -231,7 +232,7 @@ static int translate_mount(const struct translate_input *in, const struct mount 
 }
 
 static int translate_mounts(const struct translate_input *in, const struct task_container *c,
-                            struct container_spec *out, struct fault *err)
+                            struct container_spec *out, struct errmsg *err)
 {
     for (size_t i = 0; i < c->mounts.count; i++) {
         struct container_mount *m = LIST_ADD(&out->mounts);
@@ -284,7 +285,7 @@ static int translate_rights(const struct translate_input *in, const struct task_
     return rc;
 }
 
-static int translate_log(const struct driver *d, struct container_spec *out, struct fault *err)
+static int translate_log(const struct driver *d, struct container_spec *out, struct errmsg *err)
 {
     struct log_options o;
     int rc = d == NULL ? 0 : log_options_read(d->name, &d->options, &o, err);
@@ -349,7 +350,7 @@ static int translate_identity(const struct translate_input *in, struct container
 }
 
 static int translate_container(const struct translate_input *in, const struct task_container *c,
-                               struct container_spec *out, struct fault *err)
+                               struct container_spec *out, struct errmsg *err)
 {
     int rc = CARRY(task_container, c, container_spec, out, "env", "hostname", "hosts", "mounts",
                    "secrets", "configs");
@@ -379,7 +380,7 @@ static int translate_container(const struct translate_input *in, const struct ta
 
 /* It shares the network of the main container, so by default also the names on it. */
 static int translate_sidecar(const struct translate_input *in, const struct sidecar *s,
-                             struct container_spec *out, struct fault *err)
+                             struct container_spec *out, struct errmsg *err)
 {
     const struct task_container *shared = in->context.task->spec.container;
     struct task_container c = s->container; /* borrowed */
@@ -401,13 +402,13 @@ static int translate_sidecar(const struct translate_input *in, const struct side
     return rc < 0 ? rc : str_map_set(&out->labels, SIDECAR_NAME_LABEL, s->name);
 }
 
-int translate_task(const struct translate_input *in, struct container_spec *out, struct fault *err)
+int translate_task(const struct translate_input *in, struct container_spec *out, struct errmsg *err)
 {
     const struct task *task = in->context.task;
     int rc;
 
     if (task->spec.container == NULL)
-        return fault_set(err, ERR_INVALID, "the task has no ContainerSpec");
+        return errmsg_set(err, ERR_INVALID, "the task has no ContainerSpec");
     if (sidecar_of(in) != NULL)
         return translate_sidecar(in, sidecar_of(in), out, err);
     rc = translate_container(in, task->spec.container, out, err);

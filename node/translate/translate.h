@@ -34,6 +34,6 @@ struct translate_input {
  *   ERR_UNAVAILABLE  a secret or config has not arrived: `err` names it
  *   -ENOMEM */
 NODISCARD int translate_task(const struct translate_input *in, struct container_spec *out,
-                             struct fault *err);
+                             struct errmsg *err);
 
 #endif /* NODE_TRANSLATE_TRANSLATE_H */

@@ -41,7 +41,7 @@ static const char *first_name(const char *name, const struct rotation *r)
 }
 
 static int find_data(const struct translate_input *in, const struct data_ref *ref, struct data *out,
-                     struct fault *err)
+                     struct errmsg *err)
 {
     bool is_secret = strcmp(ref->kind, "secret") == 0;
     const struct object *found =
@@ -120,7 +120,7 @@ static int append_variable(const struct str_list *env, const char *name, struct 
 
 /* By the name that the file has in the task; as it is stored, also if it has a template itself. */
 static int append_data(void *owner, const char *function, const char *name, struct buf *out,
-                       struct fault *err)
+                       struct errmsg *err)
 {
     struct source *s = owner;
     const struct task_container *c = s->container;
@@ -147,7 +147,7 @@ static int append_data(void *owner, const char *function, const char *name, stru
 }
 
 static int expand(struct source *s, const struct data_ref *ref, struct slice text, struct buf *out,
-                  struct fault *err)
+                  struct errmsg *err)
 {
     struct template_context context = s->in->context;
     char why[sizeof(err->text)];
@@ -182,26 +182,27 @@ static int parse_owner(const char *text, uint32_t *out)
     return 0;
 }
 
-static int set_path(const struct data_ref *ref, const char *name, char **out, struct fault *err)
+static int set_path(const struct data_ref *ref, const char *name, char **out, struct errmsg *err)
 {
     char path[CONTAINER_PATH_LEN_MAX + 1], resolved[NORMAL_PATH_MAX];
     int len = snprintf(path, sizeof(path), "%s%s", name[0] == '/' ? "" : ref->directory, name);
 
     if (len >= (int)sizeof(path))
-        return fault_set(err, ERR_INVALID, "%s %.64s: the path of its file is longer than %d bytes",
-                         ref->kind, text_of(ref), CONTAINER_PATH_LEN_MAX);
+        return errmsg_set(err, ERR_INVALID,
+                          "%s %.64s: the path of its file is longer than %d bytes", ref->kind,
+                          text_of(ref), CONTAINER_PATH_LEN_MAX);
     if (!path_has_parent(path))
         return str_set(out, path);
     if (strcmp(strrchr(path, '/'), "/..") != 0 &&
         path_normalize_in_root(path, PATH_RESOLVE_PARENTS, resolved))
         return str_set(out, resolved);
-    return fault_set(err, ERR_INVALID,
-                     "%s %.64s: target \"%.150s\": must be a file inside the container", ref->kind,
-                     text_of(ref), name);
+    return errmsg_set(err, ERR_INVALID,
+                      "%s %.64s: target \"%.150s\": must be a file inside the container", ref->kind,
+                      text_of(ref), name);
 }
 
 static int set_owner(const struct file_target *target, struct container_file *out,
-                     struct fault *err)
+                     struct errmsg *err)
 {
     if (parse_owner(target->uid, &out->uid) == 0 && parse_owner(target->gid, &out->gid) == 0)
         return 0;
@@ -211,7 +212,7 @@ static int set_owner(const struct file_target *target, struct container_file *ou
 }
 
 static int fill_file(const struct data_ref *ref, const struct data *data,
-                     struct container_file *file, struct fault *err)
+                     struct container_file *file, struct errmsg *err)
 {
     const struct file_target *target = ref->target;
     int rc;
@@ -228,7 +229,7 @@ static int fill_file(const struct data_ref *ref, const struct data *data,
 
 /* A config with a secret in it is treated as one. */
 static int add_file(struct source *s, const struct data_ref *ref, struct container_spec *out,
-                    struct fault *err)
+                    struct errmsg *err)
 {
     struct buf expanded;
     struct data data;
@@ -249,7 +250,7 @@ static int add_file(struct source *s, const struct data_ref *ref, struct contain
 }
 
 int translate_files(const struct translate_input *in, const struct task_container *c,
-                    struct container_spec *out, struct fault *err)
+                    struct container_spec *out, struct errmsg *err)
 {
     struct source s = { .in = in, .container = c, .env = &out->env };
     int rc = 0;

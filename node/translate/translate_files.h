@@ -7,6 +7,6 @@
 
 /* `out` has the environment already, which templates may read. Fails as translate_task(). */
 NODISCARD int translate_files(const struct translate_input *in, const struct task_container *c,
-                              struct container_spec *out, struct fault *err);
+                              struct container_spec *out, struct errmsg *err);
 
 #endif /* NODE_TRANSLATE_TRANSLATE_FILES_H */

@@ -46,7 +46,7 @@ static int format_variable(const struct generic_resource_list *assigned, const c
 }
 
 static int add_variable(const struct task *t, const char *kind, struct str_list *env,
-                        struct fault *err)
+                        struct errmsg *err)
 {
     struct buf text;
     int rc;
@@ -57,13 +57,13 @@ static int add_variable(const struct task *t, const char *kind, struct str_list 
         rc = str_list_append(env, (const char *)text.ptr);
     buf_deinit(&text);
     if (rc == ERR_NOT_FOUND)
-        return fault_set(err, ERR_INVALID,
-                         "generic resource %s was not assigned to the task; upgrade all managers",
-                         kind);
+        return errmsg_set(err, ERR_INVALID,
+                          "generic resource %s was not assigned to the task; upgrade all managers",
+                          kind);
     return rc;
 }
 
-int translate_generic(const struct task *t, struct container_spec *out, struct fault *err)
+int translate_generic(const struct task *t, struct container_spec *out, struct errmsg *err)
 {
     struct generic_resource_list reserved = generic_reserved(&t->spec);
     int rc = 0;

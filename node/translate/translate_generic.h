@@ -9,6 +9,6 @@
 /* Adds DOCKER_RESOURCE_<KIND> for each kind, and the names that are CDI devices.
  *   ERR_INVALID: a reservation was not assigned; -ENOMEM */
 NODISCARD int translate_generic(const struct task *t, struct container_spec *out,
-                                struct fault *err);
+                                struct errmsg *err);
 
 #endif /* NODE_TRANSLATE_TRANSLATE_GENERIC_H */

@@ -91,7 +91,7 @@ static enum MHD_Result on_request(void *cls, struct MHD_Connection *conn, const 
     return reply(conn, MHD_HTTP_OK, d.file->type, slice_of_str(d.file->text));
 }
 
-int ui_open(const struct ui_config *cfg, struct ui_server **out, struct fault *why)
+int ui_open(const struct ui_config *cfg, struct ui_server **out, struct errmsg *why)
 {
     uint8_t random[UI_TOKEN_LEN / 2];
     char address[TCP_ADDRESS_MAX];
@@ -109,7 +109,7 @@ int ui_open(const struct ui_config *cfg, struct ui_server **out, struct fault *w
     if (s == NULL || s->daemon == NULL) {
         (void)close(fd); /* nothing was written */
         free(s);
-        return fault_system(why, -ENOMEM, "cannot start the web server");
+        return errmsg_system(why, -ENOMEM, "cannot start the web server");
     }
     s->cfg = *cfg;
     randombytes_buf(random, sizeof(random));

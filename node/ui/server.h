@@ -18,7 +18,7 @@ struct ui_config {
 };
 
 /* The caller owns *out: ui_close().  ERR_INVALID, -ENOMEM, errors of bind(2) */
-NODISCARD int ui_open(const struct ui_config *cfg, struct ui_server **out, struct fault *why);
+NODISCARD int ui_open(const struct ui_config *cfg, struct ui_server **out, struct errmsg *why);
 void ui_close(struct ui_server *s);
 
 const char *ui_url(const struct ui_server *s); /* of the page, with its token; borrowed */

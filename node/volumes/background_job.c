@@ -46,7 +46,7 @@ int background_job_start(struct background_job *bg, uv_loop_t *loop)
 {
     int rc;
 
-    bg->fault.text[0] = '\0';
+    bg->errmsg.text[0] = '\0';
     bg->is_cancelled = false;
     rc = uv_async_init(loop, &bg->wake, on_wake);
     if (rc < 0)
@@ -55,7 +55,7 @@ int background_job_start(struct background_job *bg, uv_loop_t *loop)
     CHECK(uv_sem_init(&bg->returned, 0) == 0);
     rc = uv_thread_create(&bg->thread, run, bg);
     if (rc < 0) {
-        bg->result = fault_system(&bg->fault, rc, "cannot start a thread");
+        bg->result = errmsg_system(&bg->errmsg, rc, "cannot start a thread");
         uv_close((uv_handle_t *)&bg->wake, on_closed);
     }
     return 0;
@@ -80,6 +80,6 @@ void background_job_on_done(void *job, int err, const char *message)
     struct background_job *bg = job;
 
     if (err < 0)
-        fault_set(&bg->fault, err, "%s", message);
+        errmsg_set(&bg->errmsg, err, "%s", message);
     background_job_return(bg, err);
 }

@@ -14,10 +14,10 @@
 
 /* Embedded in its owner, who zeroes it and sets the first two members. */
 struct background_job {
-    int (*run)(struct background_job *bg); /* on the thread; explains an error in `fault` */
+    int (*run)(struct background_job *bg); /* on the thread; explains an error in `errmsg` */
     /* on the loop; may free `bg` or start it again */
     void (*done)(struct background_job *bg, int err);
-    struct fault fault;
+    struct errmsg errmsg;
     atomic_bool is_cancelled; /* set by the loop; `run` looks at it now and then */
 
     uv_thread_t thread;
@@ -36,7 +36,7 @@ int background_job_call(struct background_job *bg,
                         void (*call)(struct background_job *bg, void *arg), void *arg);
 void background_job_return(struct background_job *bg, int result);
 
-/* background_job_return() as a runtime_done; the message of an error goes to `fault`. */
+/* background_job_return() as a runtime_done; the message of an error goes to `errmsg`. */
 void background_job_on_done(void *job, int err, const char *message);
 
 #endif /* NODE_VOLUMES_BACKGROUND_JOB_H */

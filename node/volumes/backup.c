@@ -82,8 +82,9 @@ static int await_secret(struct background_job *bg, const struct id *id, struct s
                ERR_NOT_FOUND &&
            !bg->is_cancelled) {
         if (uv_hrtime() >= deadline)
-            return fault_set(&bg->fault, rc, "no manager has sent secret %s within %d s; try again",
-                             id->text, SECRET_WAIT_S);
+            return errmsg_set(&bg->errmsg, rc,
+                              "no manager has sent secret %s within %d s; try again", id->text,
+                              SECRET_WAIT_S);
         (void)usleep(SECRET_POLL_US);
     }
     return rc;
@@ -144,16 +145,17 @@ static int upload(struct copy *c, const struct restic *r)
     const struct path tag = path_of("job-%s", c->id.text);
     int rc = RESTIC(r, "backup", "--host", "shoal", "--tag", cluster_tag(c).text, "--tag", tag.text,
                     "data", "labels");
-    struct fault cause = c->job.fault;
+    struct errmsg cause = c->job.errmsg;
 
     /* What was written of it would keep the repository full. */
     if (rc == -ENOSPC)
         IGNORE(RESTIC(r, "prune", "--max-repack-size", "0"));
     /* It would be restored as the newest, and count for the retention. */
     if (rc == -ENODATA && RESTIC(r, "forget", "--tag", tag.text, "latest") < 0)
-        fault_prefix(&cause, rc,
-                     "remove the incomplete snapshot with the tag %s by `restic forget`", tag.text);
-    c->job.fault = cause;
+        errmsg_prefix(&cause, rc,
+                      "remove the incomplete snapshot with the tag %s by `restic forget`",
+                      tag.text);
+    c->job.errmsg = cause;
     return rc;
 }
 
@@ -164,14 +166,14 @@ static int save(struct copy *c, const struct restic *r)
     int rc = RESTIC(r, "unlock");
 
     if (rc == ERR_NOT_FOUND && c->report.command.backup->must_exist)
-        return fault_prefix(
-            &c->job.fault, rc,
+        return errmsg_prefix(
+            &c->job.errmsg, rc,
             "its earlier backups are not found; mount or reach their disk, or begin "
             "again after `shoal volume backup --off`");
     if (rc == ERR_NOT_FOUND)
         rc = RESTIC(r, "init");
     if (rc == 0) {
-        c->job.fault.text[0] = '\0';
+        c->job.errmsg.text[0] = '\0';
         rc = write_labels(c);
     }
     if (rc == 0 && !str_is_empty(s->hook))
@@ -185,7 +187,7 @@ static int save(struct copy *c, const struct restic *r)
         return rc;
     }
     rc = apply_retention(c, r, s);
-    return rc < 0 ? fault_prefix(&c->job.fault, rc, "it is saved, but old ones were not removed")
+    return rc < 0 ? errmsg_prefix(&c->job.errmsg, rc, "it is saved, but old ones were not removed")
                   : list(c, r);
 }
 
@@ -206,9 +208,9 @@ static int complete_fetched(struct copy *c)
         rc = fields_decode(&volume_sync_type, buf_slice(&bytes), &meta, NULL);
     buf_deinit(&bytes);
     if (rc < 0)
-        return fault_system(&c->job.fault, rc, "the labels in the backup");
+        return errmsg_system(&c->job.errmsg, rc, "the labels in the backup");
     meta.taken_at = c->taken_at;
-    rc = staging_sync(c->dir.text, &meta, &c->job.fault);
+    rc = staging_sync(c->dir.text, &meta, &c->job.errmsg);
     fields_deinit(&volume_sync_type, &meta);
     return rc;
 }
@@ -222,8 +224,8 @@ static int fetch(struct copy *c, const struct restic *r)
     if (rc == 0 && found.snapshots.count == 0)
         rc = restic_list(r, NULL, id, &found.snapshots);
     if (rc == 0 && found.snapshots.count == 0) {
-        rc = fault_set(&c->job.fault, ERR_NOT_FOUND, "repository %.400s has no backup %s",
-                       r->repository.text, id);
+        rc = errmsg_set(&c->job.errmsg, ERR_NOT_FOUND, "repository %.400s has no backup %s",
+                        r->repository.text, id);
     } else if (rc == 0) {
         const struct backup_snapshot *s = &found.snapshots.items[found.snapshots.count - 1];
 
@@ -233,7 +235,7 @@ static int fetch(struct copy *c, const struct restic *r)
     }
     fields_deinit(&volume_backup_type, &found);
     if (rc == -ENOSPC)
-        return fault_set(&c->job.fault, rc, "no space left on its disk; make room there");
+        return errmsg_set(&c->job.errmsg, rc, "no space left on its disk; make room there");
     return rc < 0 ? rc : complete_fetched(c);
 }
 

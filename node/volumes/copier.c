@@ -131,7 +131,7 @@ static bool is_repeated(enum copy_action action, int err)
 static void on_command_done(struct background_job *bg, int err)
 {
     struct copy *c = copy_of(bg);
-    const char *why = bg->fault.text[0] != '\0' ? bg->fault.text : err_text(err);
+    const char *why = bg->errmsg.text[0] != '\0' ? bg->errmsg.text : err_text(err);
     /* A former holder's tasks are about to stop, so this is tried at each tick, and logged once. */
     bool awaits_stop = err == ERR_IN_USE && is_repeated(c->report.command.action, err);
 
@@ -187,7 +187,7 @@ static void on_swept(struct background_job *bg, int err)
 
     if (err < 0)
         log_warn("volumes", "the copy in %s stays, as it cannot become a volume: %s", c->dir.text,
-                 str_or(bg->fault.text, err_text(err)));
+                 str_or(bg->errmsg.text, err_text(err)));
     c->is_swept = err == 0;
     c->sweep_at = err == 0 ? 0 : uv_hrtime() + RETRY_NS;
     c->report.command.copy_id = (struct id){ "" };
@@ -311,22 +311,22 @@ static int note_left(void *arg, UNUSED int dir_fd, const char *id)
     struct left_copies *left = arg;
     const struct path dir = path_of("%s/%s", left->dir.text, id), name = staging_name(dir.text);
 
-    if (!copy_is_fetched(dir.text) && staging_describe(dir.text, NULL, &(struct fault){ "" }) == 1)
+    if (!copy_is_fetched(dir.text) && staging_describe(dir.text, NULL, &(struct errmsg){ "" }) == 1)
         left->names = path_of("%.400s %s", left->names.text, str_or(name.text, "unnamed"));
     return 0;
 }
 
-void copier_describe_left(const char *state_dir, struct fault *out)
+void copier_describe_left(const char *state_dir, struct errmsg *out)
 {
     struct left_copies left = { .dir = path_of("%s/" COPIES_DIR, state_dir) };
 
-    *out = (struct fault){ "" };
+    *out = (struct errmsg){ "" };
     IGNORE(dir_each(left.dir.text, note_left, &left)); /* usually absent */
     if (left.names.text[0] != '\0')
-        fault_set(out, 0,
-                  "this node keeps copies of volumes:%.400s%s; each becomes a volume "
-                  "NAME.copied-ID after `shoal init` or `shoal join`",
-                  left.names.text, strlen(left.names.text) > 400 ? "..." : "");
+        errmsg_set(out, 0,
+                   "this node keeps copies of volumes:%.400s%s; each becomes a volume "
+                   "NAME.copied-ID after `shoal init` or `shoal join`",
+                   left.names.text, strlen(left.names.text) > 400 ? "..." : "");
 }
 
 /* --- Life */

@@ -29,7 +29,7 @@ void copier_close(struct copier *c, void (*on_closed)(void *ctx), void *ctx);
 void copier_command(struct copier *c, const struct copy_command_list *commands);
 
 /* For a node that has left its cluster: a warning that names its complete copies, or "". Blocks briefly. */
-void copier_describe_left(const char *state_dir, struct fault *out);
+void copier_describe_left(const char *state_dir, struct errmsg *out);
 
 /* PEER_VOLUME_FILES and PEER_VOLUME_SYNC.  ERR_FORBIDDEN: no command to receive this from that node */
 int copier_serve(const struct peer_call *call);

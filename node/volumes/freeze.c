@@ -23,7 +23,7 @@ struct freeze {
     size_t pending; /* calls of the runtime, and the closing of the timer */
     bool is_awaited, is_thawed, is_late;
     int err;
-    struct fault fault;
+    struct errmsg errmsg;
 };
 
 bool container_mounts_volume(const struct container_info *c, const char *volume)
@@ -47,10 +47,10 @@ static void note_user(void *owner, const struct container_info *c)
     if (!container_mounts_volume(c, z->request->volume))
         return;
     if (z->request->limit == 0 && (c->state == CONTAINER_RUNNING || c->state == CONTAINER_PAUSED))
-        z->err = fault_set(&z->fault, ERR_IN_USE, "container %s uses volume %s; stop it first",
-                           c->spec->name, z->request->volume);
+        z->err = errmsg_set(&z->errmsg, ERR_IN_USE, "container %s uses volume %s; stop it first",
+                            c->spec->name, z->request->volume);
     else if (c->state == CONTAINER_RUNNING && str_list_append(&z->ids, c->spec->id) < 0)
-        z->err = fault_system(&z->fault, -ENOMEM, "cannot freeze containers");
+        z->err = errmsg_system(&z->errmsg, -ENOMEM, "cannot freeze containers");
 }
 
 static void find_users(struct background_job *bg, void *arg)
@@ -76,7 +76,7 @@ static void on_paused(void *owner, int err, const char *message)
     struct freeze *z = owner;
 
     if (err < 0 && err != ERR_CONFLICT && err != ERR_NOT_FOUND)
-        z->err = fault_set(&z->fault, err, "cannot freeze a container: %s", message);
+        z->err = errmsg_set(&z->errmsg, err, "cannot freeze a container: %s", message);
     step_done(z);
 }
 
@@ -130,8 +130,8 @@ static void note_runner(void *owner, const struct container_info *c)
 
     if (container_mounts_volume(c, z->request->volume) &&
         (c->state == CONTAINER_RUNNING || c->started >= z->began))
-        z->err = fault_set(&z->fault, ERR_IN_USE, "container %s ran during the final sync",
-                           c->spec->name);
+        z->err = errmsg_set(&z->errmsg, ERR_IN_USE, "container %s ran during the final sync",
+                            c->spec->name);
 }
 
 static void on_timer_closed(uv_handle_t *timer)
@@ -144,10 +144,10 @@ static void end(UNUSED struct background_job *bg, void *arg)
     struct freeze *z = arg;
 
     if (z->is_late)
-        z->err = fault_set(&z->fault, ERR_TIMEOUT,
-                           "the final sync took longer than the %.1fs for which the tasks may be "
-                           "frozen; raise the label " LABEL_MAX_PAUSE " of their service",
-                           (double)z->request->limit / NS_PER_S);
+        z->err = errmsg_set(&z->errmsg, ERR_TIMEOUT,
+                            "the final sync took longer than the %.1fs for which the tasks may be "
+                            "frozen; raise the label " LABEL_MAX_PAUSE " of their service",
+                            (double)z->request->limit / NS_PER_S);
     else if (z->err == 0)
         runtime_container_list(z->request->runtime, note_runner, z);
     z->is_awaited = true;
@@ -171,7 +171,7 @@ static int mark(struct freeze *z, bool is_frozen)
         else
             (void)unlink(file.text); /* a mark too many thaws what is not frozen */
     }
-    return rc < 0 ? fault_system(&z->fault, rc, "%s/frozen", z->request->run_dir) : 0;
+    return rc < 0 ? errmsg_system(&z->errmsg, rc, "%s/frozen", z->request->run_dir) : 0;
 }
 
 int freeze_during(struct background_job *bg, const struct freeze_request *request)
@@ -193,7 +193,7 @@ int freeze_during(struct background_job *bg, const struct freeze_request *reques
     if (request->limit != 0)
         CHECK(pthread_mutex_unlock(&one_at_a_time) == 0);
     str_list_clear(&z.ids);
-    return z.err < 0 ? fault_set(&bg->fault, z.err, "%s", z.fault.text) : rc;
+    return z.err < 0 ? errmsg_set(&bg->errmsg, z.err, "%s", z.errmsg.text) : rc;
 }
 
 static int recover_one(void *runtime, int dir_fd, const char *id)

@@ -14,7 +14,7 @@ struct freeze_request {
     const char *run_dir;
     const char *volume;
     mono_ns limit;          /* 0: nothing is frozen, because nothing may use the volume */
-    int (*pass)(void *arg); /* on the thread; explains an error in the background job's fault */
+    int (*pass)(void *arg); /* on the thread; explains an error in the job's `errmsg` */
     void *arg;
 };
 

@@ -50,15 +50,15 @@ static void on_timer_closed(uv_handle_t *timer)
 static void on_end(void *owner, int err, const char *message, int exit_code)
 {
     struct hook *h = owner;
-    struct fault *f = &h->c->job.fault;
+    struct errmsg *f = &h->c->job.errmsg;
 
     if (h->is_late)
-        h->result = fault_set(f, -ETIMEDOUT, "the hook was killed at its time limit of %d minutes",
-                              LIMIT_MINUTES);
+        h->result = errmsg_set(f, -ETIMEDOUT, "the hook was killed at its time limit of %d minutes",
+                               LIMIT_MINUTES);
     else if (err < 0)
-        h->result = fault_set(f, err, "the hook cannot run: %s", message);
+        h->result = errmsg_set(f, err, "the hook cannot run: %s", message);
     else if (exit_code != 0)
-        h->result = fault_set(f, -EIO, "the hook exited with code %d: %s", exit_code, h->errors);
+        h->result = errmsg_set(f, -EIO, "the hook exited with code %d: %s", exit_code, h->errors);
     uv_close((uv_handle_t *)&h->timer, on_timer_closed);
 }
 
@@ -82,8 +82,8 @@ static void start(struct background_job *bg, void *arg)
     runtime_container_list(cfg->runtime, note_container, h);
     if (h->container == NULL) {
         background_job_return(
-            bg, fault_set(&bg->fault, ERR_NOT_FOUND,
-                          "the hook cannot run: no running container mounts the volume"));
+            bg, errmsg_set(&bg->errmsg, ERR_NOT_FOUND,
+                           "the hook cannot run: no running container mounts the volume"));
         return;
     }
     CHECK(uv_timer_init(cfg->loop, &h->timer) == 0);

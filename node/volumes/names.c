@@ -25,9 +25,9 @@ static void on_created(void *job, int err, const char *message, const struct vol
     struct background_job *bg = job;
 
     if (err == 0 && v->options->count > 0)
-        background_job_return(bg, fault_set(&bg->fault, ERR_CONFLICT,
-                                            "it has a volume %s with mount options; remove that",
-                                            v->name));
+        background_job_return(bg, errmsg_set(&bg->errmsg, ERR_CONFLICT,
+                                             "it has a volume %s with mount options; remove that",
+                                             v->name));
     else
         background_job_on_done(bg, err, message);
 }
@@ -69,7 +69,7 @@ static int remove_if_empty(struct background_job *bg, const char *data_dir)
         return 0;
     rc = retired_set(data_dir);
     (void)background_job_call(bg, remove_volume, NULL);
-    return rc < 0 && rc != -ENOENT ? fault_system(&bg->fault, rc, "cannot mark %s", data_dir) : 0;
+    return rc < 0 && rc != -ENOENT ? errmsg_system(&bg->errmsg, rc, "cannot mark %s", data_dir) : 0;
 }
 
 static int while_unused(struct background_job *bg, int (*pass)(void *job))
@@ -107,7 +107,7 @@ static int set_aside(struct background_job *bg, const char *data_dir, enum copy_
         return rc;
     rc = data_dir_move(data_dir, copy_data_dir(c, name).text);
     if (rc < 0)
-        return fault_system(&bg->fault, rc, "cannot move %s to volume %s", data_dir, name);
+        return errmsg_system(&bg->errmsg, rc, "cannot move %s to volume %s", data_dir, name);
     if (how == COPY_RETIRE)
         IGNORE(retired_set(copy_data_dir(c, name).text)); /* without the mark it is kept */
     log_info("volumes", "volume %s: this node's data is kept as %s", c->report.command.volume,
@@ -134,7 +134,7 @@ static int keep_staged(struct background_job *bg, const char *volume)
     const struct copy *c = copy_of(bg);
     const struct path name = path_of("%.200s.copied-%.8s", volume, c->id.text);
     const struct path data_dir = copy_data_dir(c, name.text);
-    int rc = staging_describe(c->dir.text, NULL, &(struct fault){ "" });
+    int rc = staging_describe(c->dir.text, NULL, &(struct errmsg){ "" });
 
     if (rc == 0 || rc == ERR_NOT_FOUND)
         return !is_empty(data_dir.text); /* done before */
@@ -142,7 +142,7 @@ static int keep_staged(struct background_job *bg, const char *volume)
     rc = background_job_call(bg, create_volume,
                              &(struct creation){ name.text, &(struct str_map){ 0 } });
     if (rc == 0)
-        rc = staging_install(c->dir.text, data_dir.text, &bg->fault);
+        rc = staging_install(c->dir.text, data_dir.text, &bg->errmsg);
     if (rc < 0)
         return rc;
     log_warn(
@@ -184,14 +184,14 @@ static int install(void *job)
     struct path data_dir = copy_data_dir(c, c->report.command.volume);
     int rc = set_aside(bg, data_dir.text, COPY_DIVERGE);
 
-    return rc < 0 ? rc : staging_install(c->dir.text, data_dir.text, &bg->fault);
+    return rc < 0 ? rc : staging_install(c->dir.text, data_dir.text, &bg->errmsg);
 }
 
 static int try_install(struct background_job *bg, bool *has_volume)
 {
     const struct copy *c = copy_of(bg);
     struct volume_sync meta = { 0 };
-    int rc = staging_describe(c->dir.text, &meta, &bg->fault);
+    int rc = staging_describe(c->dir.text, &meta, &bg->errmsg);
 
     if (rc <= 0)
         return rc;
@@ -216,7 +216,7 @@ int run_install(struct background_job *bg)
         has_volume = false; /* its data is untouched */
     if (rc < 0 && c->report.command.backup != NULL &&
         (has_volume || !is_empty(copy_data_dir(c, aside_name(c, COPY_DIVERGE).text).text)))
-        return fault_prefix(&bg->fault, -EINPROGRESS, "its restore will be tried again");
+        return errmsg_prefix(&bg->errmsg, -EINPROGRESS, "its restore will be tried again");
     return rc;
 }
 
@@ -225,14 +225,14 @@ static int uninstall(void *job)
     struct background_job *bg = job;
     const struct copy *c = copy_of(bg);
     struct path data_dir = copy_data_dir(c, c->report.command.volume);
-    int rc = staging_uninstall(c->dir.text, data_dir.text, &bg->fault);
+    int rc = staging_uninstall(c->dir.text, data_dir.text, &bg->errmsg);
 
     return rc == 1 ? remove_if_empty(bg, data_dir.text) : rc;
 }
 
 int run_uninstall(struct background_job *bg)
 {
-    int rc = staging_describe(copy_of(bg)->dir.text, NULL, &(struct fault){ "" });
+    int rc = staging_describe(copy_of(bg)->dir.text, NULL, &(struct errmsg){ "" });
 
     /* If the copy was never installed, a local volume of this name is unrelated, and may be in use. */
     return rc == 0 ? while_unused(bg, uninstall) : 0;

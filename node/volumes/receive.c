@@ -14,17 +14,17 @@ int run_prepare(struct background_job *bg)
     int rc;
 
     if (c->report.command.discards)
-        return staging_discard(c->dir.text, &bg->fault);
-    rc = rsync_check(&bg->fault);
+        return staging_discard(c->dir.text, &bg->errmsg);
+    rc = rsync_check(&bg->errmsg);
     if (rc == 0)
-        rc = staging_prepare(c->dir.text, 0, NULL, &bg->fault);
-    return rc < 0 ? rc : staging_set_name(c->dir.text, c->report.command.volume, &bg->fault);
+        rc = staging_prepare(c->dir.text, 0, NULL, &bg->errmsg);
+    return rc < 0 ? rc : staging_set_name(c->dir.text, c->report.command.volume, &bg->errmsg);
 }
 
 static int run_files(struct background_job *bg)
 {
     const struct copy *c = copy_of(bg);
-    int rc = staging_prepare(c->dir.text, c->room, &c->copier->cfg.min_free, &bg->fault);
+    int rc = staging_prepare(c->dir.text, c->room, &c->copier->cfg.min_free, &bg->errmsg);
 
     return rc < 0 ? rc : rsync_receive(bg, c->dir.text, c->socket);
 }
@@ -35,7 +35,7 @@ static void on_files_done(struct background_job *bg, int err)
     struct copy *c = copy_of(bg);
 
     if (err < 0 && !bg->is_cancelled)
-        log_warn("volumes", "copy of volume %s: %s", c->report.command.volume, bg->fault.text);
+        log_warn("volumes", "copy of volume %s: %s", c->report.command.volume, bg->errmsg.text);
     close(c->socket);
     (void)relay_close(c->relay, err == -EIO ? 0 : MIN(err, 0)); /* rsync has told the sender */
     copy_ended(c);
@@ -58,7 +58,7 @@ static int serve_files(struct copy *c, const struct peer_call *call)
 
 static int run_sync(struct background_job *bg)
 {
-    return staging_sync(copy_of(bg)->dir.text, &copy_of(bg)->sync, &bg->fault);
+    return staging_sync(copy_of(bg)->dir.text, &copy_of(bg)->sync, &bg->errmsg);
 }
 
 static void on_sync_done(struct background_job *bg, UNUSED int err)
@@ -66,7 +66,7 @@ static void on_sync_done(struct background_job *bg, UNUSED int err)
     struct copy *c = copy_of(bg);
 
     fields_deinit(&volume_sync_type, &c->sync);
-    peer_reply(c->reply, 0, &(struct peer_text){ bg->fault.text });
+    peer_reply(c->reply, 0, &(struct peer_text){ bg->errmsg.text });
     copy_ended(c);
 }
 

@@ -59,12 +59,12 @@ int restic_open(struct restic *r, struct background_job *bg, const struct backup
                           .host_key_fd = memory_file("* ", slice_of_str(s->host_key)) };
     rc = MIN(r->password_fd, MIN(r->credentials_fd, r->host_key_fd));
     if (rc < 0)
-        return fault_system(&bg->fault, rc, "cannot pass the secrets to restic");
-    rc = repository_parse(s->repository, &r->kind, &r->server, &bg->fault);
+        return errmsg_system(&bg->errmsg, rc, "cannot pass the secrets to restic");
+    rc = repository_parse(s->repository, &r->kind, &r->server, &bg->errmsg);
     /* restic would make it, also where a disk should have been mounted. */
     if (rc == 0 && r->kind == REPOSITORY_DIRECTORY && access(s->repository, F_OK) < 0)
-        return fault_set(&bg->fault, -ENOENT, "directory %.400s: %s; create or mount it",
-                         s->repository, err_text(err_errno()));
+        return errmsg_set(&bg->errmsg, -ENOENT, "directory %.400s: %s; create or mount it",
+                          s->repository, err_text(err_errno()));
     return rc;
 }
 
@@ -127,31 +127,31 @@ static int await(const struct background_job *bg, pid_t pid, int *status)
 /* The cause comes first; a trace of calls may follow. */
 static int explain(const struct restic *r, int status, int errors_fd)
 {
-    struct fault *f = &r->job->fault;
+    struct errmsg *f = &r->job->errmsg;
     char text[4096] = "";
     ssize_t len = pread(errors_fd, text, sizeof(text) - 1, 0);
 
     for (ssize_t i = 0; i < len; i++)
         text[i] = text[i] >= ' ' && text[i] <= '~' ? text[i] : ' ';
     if (WIFEXITED(status) && WEXITSTATUS(status) == EXIT_NOT_FOUND)
-        return fault_set(f, -ENOENT, "restic is not installed; install the package restic");
+        return errmsg_set(f, -ENOENT, "restic is not installed; install the package restic");
     if (WIFEXITED(status) && WEXITSTATUS(status) == EXIT_INCOMPLETE)
-        return fault_set(f, -ENODATA, "restic could not read all files: %.*s", ERRORS_LEN, text);
+        return errmsg_set(f, -ENODATA, "restic could not read all files: %.*s", ERRORS_LEN, text);
     if (strstr(text, "wrong password") != NULL)
-        return fault_set(f, ERR_FORBIDDEN,
-                         "wrong password for repository %.400s; name the secret that it was made "
-                         "with",
-                         r->repository.text);
+        return errmsg_set(f, ERR_FORBIDDEN,
+                          "wrong password for repository %.400s; name the secret that it was made "
+                          "with",
+                          r->repository.text);
     if (strstr(text, "Host key verification failed") != NULL)
-        return fault_set(f, ERR_UNAUTHENTICATED,
-                         "the server of repository %.400s has another key than --host-key",
-                         r->repository.text);
+        return errmsg_set(f, ERR_UNAUTHENTICATED,
+                          "the server of repository %.400s has another key than --host-key",
+                          r->repository.text);
     if (strstr(text, "no space left") != NULL)
-        return fault_set(f, -ENOSPC, "no space left; make room for repository %.150s: %.*s",
-                         r->repository.text, ERRORS_LEN, text);
-    return fault_set(f, strstr(text, "Is there a repository") != NULL ? ERR_NOT_FOUND : -EIO,
-                     "repository %.150s: %.*s", r->repository.text, ERRORS_LEN,
-                     str_or(text, "restic was killed"));
+        return errmsg_set(f, -ENOSPC, "no space left; make room for repository %.150s: %.*s",
+                          r->repository.text, ERRORS_LEN, text);
+    return errmsg_set(f, strstr(text, "Is there a repository") != NULL ? ERR_NOT_FOUND : -EIO,
+                      "repository %.150s: %.*s", r->repository.text, ERRORS_LEN,
+                      str_or(text, "restic was killed"));
 }
 
 int restic_run(const struct restic *r, const char *const *args, struct buf *output)
@@ -168,7 +168,7 @@ int restic_run(const struct restic *r, const char *const *args, struct buf *outp
     if (rc == 0 && status == 0 && output != NULL)
         rc = lseek(output_fd, 0, SEEK_SET) < 0 ? err_errno() : file_read_fd(output_fd, output);
     if (rc < 0)
-        fault_system(&r->job->fault, rc, "cannot run restic through setpriv");
+        errmsg_system(&r->job->errmsg, rc, "cannot run restic through setpriv");
     else if (status != 0)
         rc = explain(r, status, errors_fd);
     if (errors_fd >= 0)
@@ -224,7 +224,7 @@ int restic_list(const struct restic *r, const char *tag, const char *id,
 
         rc = all == NULL ? ERR_MALFORMED : read_listing(all, id, out);
         if (rc < 0)
-            fault_system(&r->job->fault, rc, "cannot read restic's list of snapshots");
+            errmsg_system(&r->job->errmsg, rc, "cannot read restic's list of snapshots");
     }
     buf_deinit(&text);
     return rc;

@@ -18,7 +18,7 @@ struct restic {
 };
 
 /* Borrows `s` and `dir`. restic_close() also after an error. Errors are explained in the background job's
- * fault. */
+ * error message. */
 NODISCARD int restic_open(struct restic *r, struct background_job *bg,
                           const struct backup_settings *s, const char *volume, const char *dir,
                           struct slice password, struct slice credentials);

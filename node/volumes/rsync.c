@@ -37,14 +37,14 @@ static const char receiver_config[] = "log file = /dev/null\n"
                                       "write only = yes\n"
                                       "refuse options = inplace append log-file iconv\n";
 
-static int explain_spawn(struct fault *f, int err)
+static int explain_spawn(struct errmsg *f, int err)
 {
     if (err == -ENOENT)
-        return fault_set(f, err, "rsync is not installed; install the package rsync");
-    return fault_system(f, err, "cannot run rsync");
+        return errmsg_set(f, err, "rsync is not installed; install the package rsync");
+    return errmsg_system(f, err, "cannot run rsync");
 }
 
-int rsync_check(struct fault *f)
+int rsync_check(struct errmsg *f)
 {
     struct buf output;
     int status, rc;
@@ -57,18 +57,18 @@ int rsync_check(struct fault *f)
 }
 
 /* A container may put a link in the place of a directory at any moment, and so may a sender. */
-static int bind_confined(const char *dir, struct fault *f)
+static int bind_confined(const char *dir, struct errmsg *f)
 {
     if (mount(dir, dir, NULL, MS_BIND, NULL) < 0 ||
         mount(NULL, dir, NULL,
               MS_REMOUNT | MS_BIND | MS_NODEV | MS_NOSUID | MS_NOEXEC | MOUNT_NOSYMFOLLOW,
               NULL) < 0)
-        return fault_system(f, -errno, "cannot confine rsync to %s", dir);
+        return errmsg_system(f, -errno, "cannot confine rsync to %s", dir);
     return 0;
 }
 
 /* `other` may be NULL. */
-static int confine(const char *dir, const char *other, struct fault *f)
+static int confine(const char *dir, const char *other, struct errmsg *f)
 {
     static _Thread_local bool is_confined;
     int rc;
@@ -76,7 +76,7 @@ static int confine(const char *dir, const char *other, struct fault *f)
     if (is_confined)
         return 0;
     if (unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) < 0)
-        return fault_system(f, -errno, "cannot confine rsync to %s", dir);
+        return errmsg_system(f, -errno, "cannot confine rsync to %s", dir);
     rc = bind_confined(dir, f);
     if (rc == 0 && other != NULL)
         rc = bind_confined(other, f);
@@ -112,12 +112,12 @@ static int judge(struct background_job *bg, int status, const char *text)
     int code = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 
     if (bg->is_cancelled)
-        return fault_set(&bg->fault, -ECANCELED, "the copy was cancelled");
+        return errmsg_set(&bg->errmsg, -ECANCELED, "the copy was cancelled");
     if (code == 0)
         return 0;
     if (strstr(text, "No space left on device") != NULL)
-        return fault_set(&bg->fault, -ENOSPC, "%s", text);
-    fault_set(&bg->fault, -EIO, "rsync exited with code %d: %s", code, text);
+        return errmsg_set(&bg->errmsg, -ENOSPC, "%s", text);
+    errmsg_set(&bg->errmsg, -EIO, "rsync exited with code %d: %s", code, text);
     return code == EXIT_VANISHED ? RSYNC_VANISHED : code == EXIT_PARTIAL ? RSYNC_PARTIAL : -EIO;
 }
 
@@ -130,7 +130,7 @@ static int run(struct background_job *bg, const char *const argv[], const char *
     pid_t pid;
 
     if (pipe2(output, O_CLOEXEC) < 0)
-        return explain_spawn(&bg->fault, -errno);
+        return explain_spawn(&bg->errmsg, -errno);
     fds[0] = (struct process_fds){ .child_fd = 2, .our_fd = output[1] };
     rc = process_spawn(argv, dir, NULL, fds, count, &pid);
     close(output[1]);
@@ -144,7 +144,7 @@ static int run(struct background_job *bg, const char *const argv[], const char *
         rc = process_wait(pid, EXIT_WAIT_MS, &status);
     }
     close(output[0]);
-    return rc < 0 ? explain_spawn(&bg->fault, rc) : judge(bg, status, text);
+    return rc < 0 ? explain_spawn(&bg->errmsg, rc) : judge(bg, status, text);
 }
 
 /* To the directory `to`, or if that is NULL through the socket. */
@@ -155,7 +155,7 @@ static int transfer(struct background_job *bg, const char *dir, const struct rsy
                              "--force", "--blocking-io", "--rsh",         remote_shell };
     struct process_fds fds[] = { { 0 }, { 3, socket }, { 0, pass->list_fd } };
     size_t n = 8;
-    int rc = confine(dir, to, &bg->fault);
+    int rc = confine(dir, to, &bg->errmsg);
 
     if (rc < 0)
         return rc;
@@ -198,7 +198,7 @@ int rsync_receive(struct background_job *bg, const char *staging, int socket)
         file_write(path_of("%s/rsyncd.conf", staging).text, slice_of_str(receiver_config), 0600);
 
     if (rc < 0)
-        return fault_system(&bg->fault, rc, "%s", staging);
-    rc = confine(path_of("%s/data", staging).text, NULL, &bg->fault);
+        return errmsg_system(&bg->errmsg, rc, "%s", staging);
+    rc = confine(path_of("%s/data", staging).text, NULL, &bg->errmsg);
     return rc < 0 ? rc : run(bg, argv, staging, fds, ARRAY_LEN(fds));
 }

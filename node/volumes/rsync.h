@@ -8,7 +8,7 @@
 
 #include "node/volumes/background_job.h"
 
-NODISCARD int rsync_check(struct fault *f); /* that it is installed */
+NODISCARD int rsync_check(struct errmsg *f); /* that it is installed */
 
 enum rsync_files {
     RSYNC_ALL,       /* compares the contents of every file, and deletes */
@@ -22,7 +22,7 @@ struct rsync_pass {
     bool has_holes; /* zeros become holes; the receiver then has to look at every byte */
 };
 
-/* Results besides 0 and errors, with `fault` set. A volume in use causes both. */
+/* Results besides 0 and errors, with `errmsg` set. A volume in use causes both. */
 enum { RSYNC_VANISHED = 1, RSYNC_PARTIAL = 2 };
 
 NODISCARD int rsync_send(struct background_job *bg, const char *dir, const struct rsync_pass *pass,

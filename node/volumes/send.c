@@ -40,10 +40,10 @@ static void close_relay(struct background_job *bg, UNUSED void *arg)
 static int explain_peer(struct background_job *bg, int err)
 {
     if (err == -ENOSPC)
-        return fault_set(&bg->fault, err,
-                         "the target has no space left on its disk; make room "
-                         "there, or choose another node");
-    return fault_set(&bg->fault, err, "the connection to the target failed: %s", err_text(err));
+        return errmsg_set(&bg->errmsg, err,
+                          "the target has no space left on its disk; make room "
+                          "there, or choose another node");
+    return errmsg_set(&bg->errmsg, err, "the connection to the target failed: %s", err_text(err));
 }
 
 static void on_synced(void *owner, UNUSED const struct id *node, int err, void *answer)
@@ -55,7 +55,7 @@ static void on_synced(void *owner, UNUSED const struct id *node, int err, void *
     if (err < 0)
         err = explain_peer(&c->job, err);
     else if (!str_is_empty(why->text))
-        err = fault_set(&c->job.fault, -EIO, "on the target: %s", why->text);
+        err = errmsg_set(&c->job.errmsg, -EIO, "on the target: %s", why->text);
     background_job_return(&c->job, err);
 }
 
@@ -101,16 +101,16 @@ static void note_standalone(void *job, const struct container_info *user)
     if ((user->state == CONTAINER_RUNNING || user->state == CONTAINER_PAUSED) &&
         container_mounts_volume(user, volume) &&
         str_map_get(&user->spec->labels, "com.docker.swarm.task.id") == NULL)
-        fault_set(&bg->fault, ERR_IN_USE, "container %s uses volume %s; stop it first",
-                  user->spec->name, volume);
+        errmsg_set(&bg->errmsg, ERR_IN_USE, "container %s uses volume %s; stop it first",
+                   user->spec->name, volume);
 }
 
 /* A move stops only tasks, so its final sync would fail. */
 static void refuse_standalone(struct background_job *bg, UNUSED void *arg)
 {
-    bg->fault.text[0] = '\0';
+    bg->errmsg.text[0] = '\0';
     runtime_container_list(copy_of(bg)->copier->cfg.runtime, note_standalone, bg);
-    background_job_return(bg, bg->fault.text[0] == '\0' ? 0 : ERR_IN_USE);
+    background_job_return(bg, bg->errmsg.text[0] == '\0' ? 0 : ERR_IN_USE);
 }
 
 static void complete_copy(struct background_job *bg, UNUSED void *arg)
@@ -137,14 +137,14 @@ static bool is_local(const struct sender *s)
 static int copy_files(struct sender *s, const struct rsync_pass *pass, uint64_t room)
 {
     struct background_job *bg = &s->c->job;
-    int rc = staging_prepare(s->c->dir.text, room, NULL, &bg->fault);
+    int rc = staging_prepare(s->c->dir.text, room, NULL, &bg->errmsg);
 
     if (rc == 0)
         rc = rsync_copy(bg, s->dir.text, pass, path_of("%s/data", s->c->dir.text).text);
     return rc != -ENOSPC
                ? rc
-               : fault_set(
-                     &bg->fault, rc,
+               : errmsg_set(
+                     &bg->errmsg, rc,
                      "no space left on its disk for a second copy of the volume; make room there");
 }
 
@@ -209,10 +209,10 @@ static int send_round(struct sender *s, enum changes_use use)
     int rc;
 
     if (list == NULL)
-        return fault_system(&bg->fault, -errno, "cannot make a list of files");
+        return errmsg_system(&bg->errmsg, -errno, "cannot make a list of files");
     rc = changes_find(s->dir.text, &s->c->baseline, use, &bg->is_cancelled, list, &found);
     if (rc < 0)
-        fault_system(&bg->fault, rc, "cannot read %s", s->dir.text);
+        errmsg_system(&bg->errmsg, rc, "cannot read %s", s->dir.text);
     s->progress.round++;
     s->progress.total = found.bytes;
     (void)background_job_call(bg, set_progress, &s->progress);

@@ -55,7 +55,7 @@ static int move(const char *from, const char *to)
     return rc < 0 ? (rc == -EEXIST ? -ENOTEMPTY : rc) : dir_sync(path_of("%s/..", to).text);
 }
 
-static int link_copy(const char *dir, uint64_t time, struct fault *f)
+static int link_copy(const char *dir, uint64_t time, struct errmsg *f)
 {
     struct path from = copy_path(dir, time), to = path_of("%s/linking", dir);
     int status = 0, rc = tree_remove(to.text);
@@ -66,8 +66,8 @@ static int link_copy(const char *dir, uint64_t time, struct fault *f)
         rc = process_run((const char *const[]){ "cp", "-al", "--", from.text, to.text, NULL }, NULL,
                          -1, LINK_TIMEOUT_MS, &output, &status);
     if (rc == 0 && status != 0)
-        rc = fault_set(f, -EIO, "cannot link the files of the last copy: %.*s", (int)output.len,
-                       output.len == 0 ? "" : (const char *)buf_slice(&output).ptr);
+        rc = errmsg_set(f, -EIO, "cannot link the files of the last copy: %.*s", (int)output.len,
+                        output.len == 0 ? "" : (const char *)buf_slice(&output).ptr);
     buf_deinit(&output);
     return rc < 0 ? rc : file_rename(to.text, path_of("%s/data", dir).text);
 }
@@ -86,7 +86,7 @@ static bool has_room(const char *dir, uint64_t room, const struct disk_limit *mi
 }
 
 int staging_prepare(const char *dir, uint64_t room, const struct disk_limit *min_free,
-                    struct fault *f)
+                    struct errmsg *f)
 {
     struct path data = path_of("%s/data", dir);
     uint64_t newest = newest_copy(dir);
@@ -96,7 +96,7 @@ int staging_prepare(const char *dir, uint64_t room, const struct disk_limit *min
         rc = newest == 0 ? dir_make(data.text, 0700) : link_copy(dir, newest, f);
     if (rc == 0 && !has_room(dir, room, min_free))
         rc = -ENOSPC;
-    return rc < 0 && f->text[0] == '\0' ? fault_system(f, rc, "%s", dir) : rc;
+    return rc < 0 && f->text[0] == '\0' ? errmsg_system(f, rc, "%s", dir) : rc;
 }
 
 struct path staging_name(const char *dir)
@@ -111,17 +111,17 @@ struct path staging_name(const char *dir)
     return name;
 }
 
-int staging_set_name(const char *dir, const char *volume, struct fault *f)
+int staging_set_name(const char *dir, const char *volume, struct errmsg *f)
 {
     int rc = strcmp(staging_name(dir).text, volume) == 0
                  ? 0
                  : state_file_write(dir, "volume", slice_of_str(volume));
 
-    return rc < 0 ? fault_system(f, rc, "%s/volume", dir) : 0;
+    return rc < 0 ? errmsg_system(f, rc, "%s/volume", dir) : 0;
 }
 
 /* A full disk may refuse a new name, but not a removal. */
-int staging_discard(const char *dir, struct fault *f)
+int staging_discard(const char *dir, struct errmsg *f)
 {
     uint64_t time;
     int rc = 0;
@@ -130,7 +130,7 @@ int staging_discard(const char *dir, struct fault *f)
         rc = move(copy_path(dir, time).text, path_of("%s/discarded-%" PRIu64, dir, time).text);
     if (rc < 0)
         rc = tree_remove(dir);
-    return rc < 0 ? fault_system(f, rc, "cannot delete the copy in %s", dir) : 0;
+    return rc < 0 ? errmsg_system(f, rc, "cannot delete the copy in %s", dir) : 0;
 }
 
 static int sync_file_system(const char *dir)
@@ -173,13 +173,13 @@ static int complete(const char *dir, const struct volume_sync *request)
     return rc < 0 ? rc : dir_each(dir, remove_older, own.text);
 }
 
-int staging_sync(const char *dir, const struct volume_sync *request, struct fault *f)
+int staging_sync(const char *dir, const struct volume_sync *request, struct errmsg *f)
 {
     int rc = sync_file_system(dir);
 
     if (rc == 0 && request->taken_at != 0)
         rc = complete(dir, request);
-    return rc < 0 ? fault_system(f, rc, "cannot write the copy to disk") : 0;
+    return rc < 0 ? errmsg_system(f, rc, "cannot write the copy to disk") : 0;
 }
 
 /* Returns the time of the copy that was noted for installing and has left the directory, or 0. */
@@ -192,7 +192,7 @@ static uint64_t installed_copy(const char *dir)
     return exists(copy_path(dir, time).text) || newest_copy(dir) > time ? 0 : time;
 }
 
-int staging_describe(const char *dir, struct volume_sync *out, struct fault *f)
+int staging_describe(const char *dir, struct volume_sync *out, struct errmsg *f)
 {
     struct volume_sync unwanted = { 0 };
     uint64_t newest = 0;
@@ -200,11 +200,11 @@ int staging_describe(const char *dir, struct volume_sync *out, struct fault *f)
     int rc = dir_each(dir, note_copy, &newest);
 
     if (rc < 0 && rc != -ENOENT)
-        return fault_system(f, rc, "cannot read %s", dir);
+        return errmsg_system(f, rc, "cannot read %s", dir);
     if (installed_copy(dir) != 0)
         return 0;
     if (newest == 0)
-        return fault_set(f, ERR_NOT_FOUND, "there is no complete copy in %s", dir);
+        return errmsg_set(f, ERR_NOT_FOUND, "there is no complete copy in %s", dir);
     buf_init(&bytes, LINK_HEADER_LEN_MAX);
     rc = state_file_read(dir, "meta", &bytes);
     if (rc == 0)
@@ -212,10 +212,10 @@ int staging_describe(const char *dir, struct volume_sync *out, struct fault *f)
                            NULL);
     fields_deinit(&volume_sync_type, &unwanted);
     buf_deinit(&bytes);
-    return rc < 0 ? fault_system(f, rc, "%s/meta", dir) : 1;
+    return rc < 0 ? errmsg_system(f, rc, "%s/meta", dir) : 1;
 }
 
-int staging_install(const char *dir, const char *data_dir, struct fault *f)
+int staging_install(const char *dir, const char *data_dir, struct errmsg *f)
 {
     uint64_t time = newest_copy(dir);
     /* Its files are also the copy's, whose counts of links would be wrong. */
@@ -225,7 +225,7 @@ int staging_install(const char *dir, const char *data_dir, struct fault *f)
         rc = state_file_write(dir, "installed", slice_of_str(path_of("%" PRIu64 "\n", time).text));
     if (rc == 0)
         rc = move(copy_path(dir, time).text, data_dir);
-    return rc < 0 ? fault_system(f, rc, "cannot move the copy to %s", data_dir) : 0;
+    return rc < 0 ? errmsg_system(f, rc, "cannot move the copy to %s", data_dir) : 0;
 }
 
 int data_dir_move(const char *from, const char *to)
@@ -235,11 +235,11 @@ int data_dir_move(const char *from, const char *to)
     return rc < 0 ? rc : made;
 }
 
-int staging_uninstall(const char *dir, const char *data_dir, struct fault *f)
+int staging_uninstall(const char *dir, const char *data_dir, struct errmsg *f)
 {
     uint64_t time = installed_copy(dir);
     int rc =
         time == 0 || !exists(data_dir) ? 0 : data_dir_move(data_dir, copy_path(dir, time).text);
 
-    return rc < 0 ? fault_system(f, rc, "cannot take the copy back from %s", data_dir) : time != 0;
+    return rc < 0 ? errmsg_system(f, rc, "cannot take the copy back from %s", data_dir) : time != 0;
 }

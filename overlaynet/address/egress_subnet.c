@@ -52,7 +52,7 @@ static bool find_piece(const struct egress_subnet_input *in, unsigned bits_min,
 }
 
 int egress_subnet_choose(const struct egress_subnet_input *in, struct ip_prefix *out,
-                         struct fault *why)
+                         struct errmsg *why)
 {
     const struct ip_prefix *route;
     char a[IP_PREFIX_TEXT_MAX], b[IP_PREFIX_TEXT_MAX];
@@ -67,17 +67,17 @@ int egress_subnet_choose(const struct egress_subnet_input *in, struct ip_prefix 
         route = egress_subnet_conflict(out, in->routes, in->route_count);
         if (route == NULL)
             return 0;
-        return fault_set(why, ERR_CONFLICT,
-                         "egress subnet %s conflicts with the route %s of this host; configure "
-                         "another subnet, or none to choose one automatically",
-                         ip_prefix_format(out, a), ip_prefix_format(route, b));
+        return errmsg_set(why, ERR_CONFLICT,
+                          "egress subnet %s conflicts with the route %s of this host; configure "
+                          "another subnet, or none to choose one automatically",
+                          ip_prefix_format(out, a), ip_prefix_format(route, b));
     }
     *out = in->current;
     if (out->addr.len != 0 && egress_subnet_conflict(out, in->routes, in->route_count) == NULL)
         return 0;
     if (find_piece(in, 1, out) || find_piece(in, BITS, out))
         return 0;
-    return fault_set(why, ERR_CONFLICT,
-                     "all private subnets conflict with routes of this host; configure an egress "
-                     "subnet that it does not use");
+    return errmsg_set(why, ERR_CONFLICT,
+                      "all private subnets conflict with routes of this host; configure an egress "
+                      "subnet that it does not use");
 }

@@ -29,7 +29,7 @@ struct egress_subnet_input {
 /* Of IPv4.
  *   ERR_CONFLICT  with a route of the host; `why` names both */
 NODISCARD int egress_subnet_choose(const struct egress_subnet_input *in, struct ip_prefix *out,
-                                   struct fault *why);
+                                   struct errmsg *why);
 
 /* The first route that conflicts with a subnet of any family; NULL = none. */
 const struct ip_prefix *egress_subnet_conflict(const struct ip_prefix *subnet,

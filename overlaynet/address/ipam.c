@@ -9,7 +9,7 @@
 #include "base/err.h"
 #include "overlaynet/address/ipam_impl.h"
 
-void ipam_explain(struct fault *why, const char *format, ...)
+void ipam_explain(struct errmsg *why, const char *format, ...)
 {
     va_list args;
 
@@ -106,7 +106,7 @@ static const struct network *find_overlap(const struct ipam *t, const struct ip_
 /* --- Networks -------------------------------------------------------------------------------- */
 
 static int check_subnet(struct slice network, const struct ip_prefix *subnet, uint8_t len,
-                        uint8_t bits_min, uint8_t bits_max, struct fault *why)
+                        uint8_t bits_min, uint8_t bits_max, struct errmsg *why)
 {
     char text[IP_PREFIX_TEXT_MAX];
 
@@ -127,7 +127,7 @@ static int check_subnet(struct slice network, const struct ip_prefix *subnet, ui
 
 /* A gateway that is none becomes the first address. */
 static int check_gateway(struct slice network, const struct ip_prefix *subnet,
-                         struct ip_addr *gateway, struct fault *why)
+                         struct ip_addr *gateway, struct errmsg *why)
 {
     char a[IP_TEXT_MAX], b[IP_PREFIX_TEXT_MAX];
 
@@ -143,7 +143,7 @@ static int check_gateway(struct slice network, const struct ip_prefix *subnet,
 }
 
 int ipam_range_parse(const char *text, const struct ip_prefix *subnet, struct ip_prefix *out,
-                     struct fault *why)
+                     struct errmsg *why)
 {
     struct ip_prefix range;
 
@@ -174,7 +174,7 @@ static void narrow(struct ip_range *r, const struct ip_prefix *subnet,
         ip_range_narrow(r, ip_prefix_offset(subnet, &range->addr), ip_prefix_size(range));
 }
 
-static int check_network(struct slice network, struct ipam_network *n, struct fault *why)
+static int check_network(struct slice network, struct ipam_network *n, struct errmsg *why)
 {
     int rc;
 
@@ -196,7 +196,7 @@ static int check_network(struct slice network, struct ipam_network *n, struct fa
 }
 
 static int check_overlap(const struct ipam *t, struct slice network, const struct ip_prefix *subnet,
-                         struct fault *why)
+                         struct errmsg *why)
 {
     const struct network *other = find_overlap(t, subnet);
     const struct ip_prefix *theirs;
@@ -211,7 +211,7 @@ static int check_overlap(const struct ipam *t, struct slice network, const struc
     return ERR_CONFLICT;
 }
 
-static int check_vni(const struct ipam *t, struct slice network, uint32_t vni, struct fault *why)
+static int check_vni(const struct ipam *t, struct slice network, uint32_t vni, struct errmsg *why)
 {
     const struct network *other = vni == 0 ? NULL : map_get_u64(&t->vnis, vni);
 
@@ -224,7 +224,7 @@ static int check_vni(const struct ipam *t, struct slice network, uint32_t vni, s
 
 /* The next piece of a pool that overlaps nothing. */
 static int choose_subnet(struct ipam *t, struct slice network, int family, struct ip_prefix *out,
-                         struct fault *why)
+                         struct errmsg *why)
 {
     const struct ip_prefix *pool = family == FAMILY4 ? &t->cfg.pool4 : &t->cfg.pool6;
     uint8_t bits = family == FAMILY4 ? t->cfg.subnet4_bits : 64;
@@ -310,7 +310,7 @@ struct ip_prefix ipam_subnet_avoiding(struct ipam *t, bool is_large, const struc
     return found;
 }
 
-static int choose_vni(struct ipam *t, struct slice network, uint32_t *out, struct fault *why)
+static int choose_vni(struct ipam *t, struct slice network, uint32_t *out, struct errmsg *why)
 {
     const uint32_t all = IPAM_VNI_MAX - IPAM_VNI_MIN + 1;
 
@@ -329,7 +329,7 @@ static int choose_vni(struct ipam *t, struct slice network, uint32_t *out, struc
 }
 
 static int insert_network(struct ipam *t, struct slice id, const struct ipam_network *subnets,
-                          struct fault *why)
+                          struct errmsg *why)
 {
     struct network *n = calloc(1, sizeof(*n));
     int rc = -ENOMEM;
@@ -361,7 +361,7 @@ out:
 
 /* What creation and restoration have in common; fills gateways of `n`. */
 static int admit_network(const struct ipam *t, struct slice id, struct ipam_network *n,
-                         struct fault *why)
+                         struct errmsg *why)
 {
     int rc;
 
@@ -380,7 +380,7 @@ static int admit_network(const struct ipam *t, struct slice id, struct ipam_netw
 }
 
 int ipam_network_create(struct ipam *t, struct slice network, const struct ipam_network *want,
-                        bool want6, struct ipam_network *out, struct fault *why)
+                        bool want6, struct ipam_network *out, struct errmsg *why)
 {
     struct ipam_network n = *want;
     int rc;
@@ -402,7 +402,7 @@ int ipam_network_create(struct ipam *t, struct slice network, const struct ipam_
 }
 
 int ipam_network_restore(struct ipam *t, struct slice network, const struct ipam_network *stored,
-                         struct fault *why)
+                         struct errmsg *why)
 {
     struct ipam_network n = *stored;
     int rc;

@@ -21,7 +21,7 @@
  * decides what comes out. The first address of a subnet is its gateway; the network and broadcast
  * addresses are never leased. In IPv6 the lowest 2^20 addresses of a subnet are used.
  *
- * Functions that can refuse a user's wish take a struct fault and put a sentence in it that
+ * Functions that can refuse a user's wish take a struct errmsg and put a sentence in it that
  * names the network, the value and the figures. Not thread-safe. */
 #ifndef OVERLAYNET_ADDRESS_IPAM_H
 #define OVERLAYNET_ADDRESS_IPAM_H
@@ -68,7 +68,7 @@ struct ipam_network {
 
 /* Reads the range of a subnet, which may be none; an empty text is no range.  ERR_INVALID */
 NODISCARD int ipam_range_parse(const char *text, const struct ip_prefix *subnet,
-                               struct ip_prefix *out, struct fault *why);
+                               struct ip_prefix *out, struct errmsg *why);
 
 struct ipam_usage {
     uint64_t size4, leased4; /* leasable addresses and how many of them are leased */
@@ -91,12 +91,12 @@ struct ip_prefix ipam_ula(const uint8_t random[5]);
  *   free VNI; `why` has the figures), ERR_FULL, -ENOMEM */
 NODISCARD int ipam_network_create(struct ipam *t, struct slice network,
                                   const struct ipam_network *want, bool want6,
-                                  struct ipam_network *out, struct fault *why);
+                                  struct ipam_network *out, struct errmsg *why);
 
 /* Adds a network as stored.
  *   ERR_EXISTS, ERR_CONFLICT (another network's subnet or VNI), ERR_INVALID, ERR_FULL, -ENOMEM */
 NODISCARD int ipam_network_restore(struct ipam *t, struct slice network,
-                                   const struct ipam_network *stored, struct fault *why);
+                                   const struct ipam_network *stored, struct errmsg *why);
 
 /* An IPv4 subnet for ipam_network_create() that overlaps no network and nothing in `avoid`. A large
  * one is cut from the end of the pool: a sixteenth of it, at most a /16. Others begin with the second
@@ -116,13 +116,13 @@ const struct ipam_network *ipam_network_get(const struct ipam *t, struct slice n
  *   ERR_NOT_FOUND (network, or it has no subnet of the family), ERR_EXHAUSTED (`why`: "network
  *   back: 253 of 253 addresses of 10.0.3.0/24 are leased"), ERR_TOO_LARGE (owner), -ENOMEM */
 NODISCARD int ipam_allocate(struct ipam *t, struct slice network, struct slice owner,
-                            uint8_t family_len, struct ip_addr *out, struct fault *why);
+                            uint8_t family_len, struct ip_addr *out, struct errmsg *why);
 
 /* Leases a certain address: on rebuild, and where a user names one. Repeating it is no error.
  *   ERR_NOT_FOUND (network), ERR_INVALID (outside the subnet, network or broadcast address, the
  *   gateway), ERR_CONFLICT (leased to another owner, or the owner has another one), -ENOMEM */
 NODISCARD int ipam_reserve(struct ipam *t, struct slice network, struct slice owner,
-                           const struct ip_addr *addr, struct fault *why);
+                           const struct ip_addr *addr, struct errmsg *why);
 
 /* The owner's address; none when it has none there. */
 struct ip_addr ipam_lookup(const struct ipam *t, struct slice network, struct slice owner,

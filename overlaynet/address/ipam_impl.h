@@ -35,6 +35,6 @@ struct ipam {
 /* An id as printf arguments for "%.*s". */
 #define TEXT(s) (int)(s).len, (const char *)(s).ptr
 
-PRINTF_LIKE(2, 3) void ipam_explain(struct fault *why, const char *format, ...);
+PRINTF_LIKE(2, 3) void ipam_explain(struct errmsg *why, const char *format, ...);
 
 #endif /* OVERLAYNET_ADDRESS_IPAM_IMPL_H */

@@ -43,7 +43,7 @@ static void drop_lease_if_empty(struct network *n, struct slice owner, struct le
 }
 
 static void explain_full(const struct network *n, struct slice network, int family,
-                         struct fault *why)
+                         struct errmsg *why)
 {
     const struct ip_prefix *range = family == FAMILY4 ? &n->subnets.range4 : &n->subnets.range6;
     const struct ip_range *r = &n->range[family];
@@ -59,7 +59,7 @@ static void explain_full(const struct network *n, struct slice network, int fami
 }
 
 int ipam_allocate(struct ipam *t, struct slice network, struct slice owner, uint8_t family_len,
-                  struct ip_addr *out, struct fault *why)
+                  struct ip_addr *out, struct errmsg *why)
 {
     int family = family_len == IP4_LEN ? FAMILY4 : FAMILY6;
     struct network *n = map_get(&t->networks, network);
@@ -94,7 +94,7 @@ int ipam_allocate(struct ipam *t, struct slice network, struct slice owner, uint
 }
 
 int ipam_reserve(struct ipam *t, struct slice network, struct slice owner,
-                 const struct ip_addr *addr, struct fault *why)
+                 const struct ip_addr *addr, struct errmsg *why)
 {
     int family = addr->len == IP4_LEN ? FAMILY4 : FAMILY6;
     struct network *n = map_get(&t->networks, network);

@@ -63,25 +63,25 @@ static unsigned choose_threads(const struct overlay_config *cfg)
     return (unsigned)MIN(MAX(cores, 1), 4);
 }
 
-static int check_config(const struct overlay_config *cfg, struct fault *why)
+static int check_config(const struct overlay_config *cfg, struct errmsg *why)
 {
     if (cfg->loop == NULL)
-        return fault_set(why, ERR_INVALID, "the event loop must be set");
+        return errmsg_set(why, ERR_INVALID, "the event loop must be set");
     if (strlen(cfg->state_dir) > 180 || strlen(cfg->run_dir) > 180)
-        return fault_set(why, ERR_INVALID,
-                         "paths of the state and run directory must be at most 180 bytes long");
+        return errmsg_set(why, ERR_INVALID,
+                          "paths of the state and run directory must be at most 180 bytes long");
     if (cfg->threads > OVERLAY_THREADS_MAX)
-        return fault_set(why, ERR_INVALID, "data-path threads: must be at most %d",
-                         OVERLAY_THREADS_MAX);
+        return errmsg_set(why, ERR_INVALID, "data-path threads: must be at most %d",
+                          OVERLAY_THREADS_MAX);
     if (cfg->underlay_mtu != 0 && (cfg->underlay_mtu < 1280 || cfg->underlay_mtu > 65535))
-        return fault_set(why, ERR_INVALID, "underlay MTU: must be from 1280 to 65535");
+        return errmsg_set(why, ERR_INVALID, "underlay MTU: must be from 1280 to 65535");
     if ((cfg->egress4.addr.len != 0 &&
          (cfg->egress4.addr.len != IP4_LEN || cfg->egress4.bits < IPAM_SUBNET4_BITS_MIN ||
           cfg->egress4.bits > IPAM_SUBNET4_BITS_MAX)) ||
         (cfg->egress6.addr.len != 0 && cfg->egress6.addr.len != IP6_LEN))
-        return fault_set(why, ERR_INVALID,
-                         "egress subnets: must be an IPv4 /%d to /%d and an IPv6 subnet",
-                         IPAM_SUBNET4_BITS_MIN, IPAM_SUBNET4_BITS_MAX);
+        return errmsg_set(why, ERR_INVALID,
+                          "egress subnets: must be an IPv4 /%d to /%d and an IPv6 subnet",
+                          IPAM_SUBNET4_BITS_MIN, IPAM_SUBNET4_BITS_MAX);
     return 0;
 }
 
@@ -196,7 +196,7 @@ static void free_threads(struct overlay *o)
     }
 }
 
-static int open_data_path(struct overlay *o, struct fault *why)
+static int open_data_path(struct overlay *o, struct errmsg *why)
 {
     uint8_t suites = o->cfg.no_hardware_aes ? AEAD_CHACHA20POLY1305 : aead_suites();
     int rc;
@@ -207,7 +207,7 @@ static int open_data_path(struct overlay *o, struct fault *why)
     o->fabric.relays = !o->cfg.no_relay;
     o->fabric.relay_rate = o->cfg.relay_rate;
     rc = open_threads(o, o->fabric.thread_count);
-    return rc < 0 ? fault_system(why, rc, "cannot open data port %u/udp", o->cfg.bind.port) : 0;
+    return rc < 0 ? errmsg_system(why, rc, "cannot open data port %u/udp", o->cfg.bind.port) : 0;
 }
 
 static int init_fabric(struct overlay *o, unsigned threads)
@@ -249,7 +249,7 @@ static void free_overlay(struct overlay *o)
     free(o);
 }
 
-static int open_parts(struct overlay *o, struct fault *why)
+static int open_parts(struct overlay *o, struct errmsg *why)
 {
     struct plumb_config plumb = { .run_dir = o->run_dir,
                                   .egress4 = o->cfg.egress4,
@@ -259,7 +259,7 @@ static int open_parts(struct overlay *o, struct fault *why)
     int rc;
 
     if (mkdir(o->state_dir, 0700) < 0 && errno != EEXIST)
-        return fault_set(why, -errno, "cannot create %s: %s", o->state_dir, strerror(errno));
+        return errmsg_set(why, -errno, "cannot create %s: %s", o->state_dir, strerror(errno));
     rc = succession_announce(o->state_dir, &o->boot, why);
     if (rc == 0)
         rc = succession_take(o->state_dir, &o->succession, why);
@@ -274,12 +274,12 @@ static int open_parts(struct overlay *o, struct fault *why)
     return rc;
 }
 
-static int open_handles(struct overlay *o, struct fault *why)
+static int open_handles(struct overlay *o, struct errmsg *why)
 {
     int rc = uv_async_init(o->loop, &o->notes, on_notes);
 
     if (rc < 0)
-        return fault_set(why, rc, "event loop: %s", err_text(rc));
+        return errmsg_set(why, rc, "event loop: %s", err_text(rc));
     (void)uv_timer_init(o->loop, &o->timer); /* these do not fail */
     (void)uv_timer_init(o->loop, &o->reconcile_timer);
     (void)uv_timer_init(o->loop, &o->host_timer);
@@ -291,10 +291,10 @@ static int open_handles(struct overlay *o, struct fault *why)
         rc = run_threads(o);
     if (rc == 0)
         rc = overlay_host_watch(o);
-    return rc < 0 ? fault_set(why, rc, "cannot start threads: %s", err_text(rc)) : 0;
+    return rc < 0 ? errmsg_set(why, rc, "cannot start threads: %s", err_text(rc)) : 0;
 }
 
-int overlay_open(const struct overlay_config *cfg, struct overlay **out, struct fault *why)
+int overlay_open(const struct overlay_config *cfg, struct overlay **out, struct errmsg *why)
 {
     struct overlay *o;
     int rc = check_config(cfg, why);
@@ -340,7 +340,7 @@ static void close_data_path(struct overlay *o)
     sodium_memzero(&o->local, sizeof(o->local));
 }
 
-int overlay_join(struct overlay *o, const struct overlay_identity *identity, struct fault *why)
+int overlay_join(struct overlay *o, const struct overlay_identity *identity, struct errmsg *why)
 {
     int rc;
 
@@ -358,7 +358,7 @@ int overlay_join(struct overlay *o, const struct overlay_identity *identity, str
         open_link_port(o, identity->link_port);
         rc = run_threads(o);
         if (rc < 0)
-            (void)fault_system(why, rc, "cannot start threads");
+            (void)errmsg_system(why, rc, "cannot start threads");
     }
     if (rc < 0)
         close_data_path(o);

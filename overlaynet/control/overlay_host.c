@@ -39,11 +39,11 @@ void overlay_host_done(struct overlay *o, struct op *op, bool is_cancelled)
         overlay_emit(o, OVERLAY_HOST_REPAIRED, &o->cfg.node_id, 0, op->changes,
                      "restored rules of this host for containers' traffic");
     if (op->rc < 0) {
-        if (strcmp(op->why.text, o->host_fault.text) != 0) /* told once */
+        if (strcmp(op->why.text, o->host_errmsg.text) != 0) /* told once */
             overlay_emit(o, OVERLAY_HOST_FAILED, &o->cfg.node_id, op->rc, 0, op->why.text);
         (void)uv_timer_start(&o->host_timer, on_host_timer, OVERLAY_HOST_RETRY_MS, 0);
     }
-    o->host_fault = op->why;
+    o->host_errmsg = op->why;
     if (o->is_host_dirty)
         overlay_host_check(o);
 }

@@ -87,7 +87,7 @@ struct overlay {
     struct host_watch *host_watch; /* NULL = none */
     bool is_host_checked;          /* .. by a job that is in progress */
     bool is_host_dirty;            /* .. and has changed since it began */
-    struct fault host_fault;       /* of the last check; "" = none */
+    struct errmsg host_errmsg;     /* of the last check; "" = none */
     struct worker *worker;
     struct plumb *plumb; /* worker thread */
     struct fabric fabric;

@@ -47,7 +47,7 @@ struct op {
     size_t keep_count;
     int rc;
     unsigned changes;
-    struct fault why;
+    struct errmsg why;
     overlay_done done;
     void *ctx;
 };

@@ -62,15 +62,15 @@ static bool is_ifname(const char *name)
 /* --- Specs ----------------------------------------------------------------------------------- */
 
 static int fill_interface(struct overlay *o, const struct overlay_attachment *a,
-                          struct plumb_interface *out, struct fault *why)
+                          struct plumb_interface *out, struct errmsg *why)
 {
     const struct net *n = overlay_find_net(o, &a->network_id);
 
     if (n == NULL)
-        return fault_set(why, ERR_NOT_FOUND, "network %.25s is not known on this node",
-                         a->network_id.text);
+        return errmsg_set(why, ERR_NOT_FOUND, "network %.25s is not known on this node",
+                          a->network_id.text);
     if (!is_ifname(a->ifname))
-        return fault_set(why, ERR_INVALID, "'%.15s' is not a valid interface name", a->ifname);
+        return errmsg_set(why, ERR_INVALID, "'%.15s' is not a valid interface name", a->ifname);
     *out = (struct plumb_interface){
         .network_id = a->network_id,
         .endpoint_id = a->endpoint_id,
@@ -99,22 +99,23 @@ static int copy_ports(const struct overlay_publish *ports, size_t count, struct 
     return 0;
 }
 
-static int fill_ports(const struct overlay_sandbox *s, struct plumb_sandbox *out, struct fault *why)
+static int fill_ports(const struct overlay_sandbox *s, struct plumb_sandbox *out,
+                      struct errmsg *why)
 {
     if (s->publish_count > 0 && !s->egress)
-        return fault_set(why, ERR_INVALID,
-                         "published ports need a sandbox with external connectivity");
+        return errmsg_set(why, ERR_INVALID,
+                          "published ports need a sandbox with external connectivity");
     if (s->publish_count > OVERLAY_PUBLISH_MAX)
-        return fault_set(why, ERR_INVALID, "%zu published ports: must be at most %d",
-                         s->publish_count, OVERLAY_PUBLISH_MAX);
+        return errmsg_set(why, ERR_INVALID, "%zu published ports: must be at most %d",
+                          s->publish_count, OVERLAY_PUBLISH_MAX);
     for (size_t i = 0; i < s->publish_count; i++) {
         const struct overlay_publish *port = &s->publish[i];
 
         if ((port->protocol != IPPROTO_TCP && port->protocol != IPPROTO_UDP) ||
             port->host_port == 0 || port->target_port == 0)
-            return fault_set(why, ERR_INVALID,
-                             "published port %u: must be TCP or UDP, from 1 to 65535",
-                             port->host_port);
+            return errmsg_set(why, ERR_INVALID,
+                              "published port %u: must be TCP or UDP, from 1 to 65535",
+                              port->host_port);
     }
     return copy_ports(s->publish, s->publish_count, out);
 }
@@ -131,7 +132,7 @@ static bool is_all_internal(struct overlay *o, const struct overlay_sandbox *s)
 }
 
 static int fill_spec(struct overlay *o, const struct overlay_sandbox *s, struct plumb_sandbox *out,
-                     struct fault *why)
+                     struct errmsg *why)
 {
     int rc;
 
@@ -139,17 +140,17 @@ static int fill_spec(struct overlay *o, const struct overlay_sandbox *s, struct 
         .id = s->id, .local = s->local, .in_host = s->in_host, .egress = s->egress
     };
     if (id_is_none(&s->id))
-        return fault_set(why, ERR_INVALID, "a sandbox must have an id");
+        return errmsg_set(why, ERR_INVALID, "a sandbox must have an id");
     if (s->attachment_count > OVERLAY_ATTACHMENTS_MAX)
-        return fault_set(why, ERR_INVALID, "%zu networks: must be at most %d", s->attachment_count,
-                         OVERLAY_ATTACHMENTS_MAX);
+        return errmsg_set(why, ERR_INVALID, "%zu networks: must be at most %d", s->attachment_count,
+                          OVERLAY_ATTACHMENTS_MAX);
     if (s->in_host && s->egress)
-        return fault_set(why, ERR_INVALID,
-                         "a sandbox in the host's namespace cannot have external connectivity "
-                         "of its own");
+        return errmsg_set(why, ERR_INVALID,
+                          "a sandbox in the host's namespace cannot have external connectivity "
+                          "of its own");
     if (s->egress && !s->local && is_all_internal(o, s))
-        return fault_set(why, ERR_INVALID,
-                         "a sandbox with only internal networks has no external connectivity");
+        return errmsg_set(why, ERR_INVALID,
+                          "a sandbox with only internal networks has no external connectivity");
     rc = fill_ports(s, out, why);
     for (size_t i = 0; rc == 0 && i < s->attachment_count; i++) {
         rc = fill_interface(o, &s->attachments[i], &out->interfaces[i], why);
@@ -161,7 +162,7 @@ static int fill_spec(struct overlay *o, const struct overlay_sandbox *s, struct 
 /* Makes endpoints of all interfaces; on failure those that `was` did not have are removed again. */
 static int set_endpoints(struct overlay *o, const struct overlay_sandbox *s,
                          const struct plumb_sandbox *spec, const struct plumb_sandbox *was,
-                         struct fault *why)
+                         struct errmsg *why)
 {
     for (size_t i = 0; i < spec->interface_count; i++) {
         int rc = set_endpoint(o, &spec->interfaces[i], s->attachments[i].generation);
@@ -171,9 +172,9 @@ static int set_endpoints(struct overlay *o, const struct overlay_sandbox *s,
         for (size_t k = 0; k < i; k++)
             if (was == NULL || !has_interface(was, &spec->interfaces[k]))
                 remove_endpoint(o, &spec->interfaces[k]);
-        return fault_set(why, rc, "endpoint %s: %s", spec->interfaces[i].endpoint_id.text,
-                         rc == ERR_CONFLICT ? "its address belongs to another endpoint"
-                                            : err_text(rc));
+        return errmsg_set(why, rc, "endpoint %s: %s", spec->interfaces[i].endpoint_id.text,
+                          rc == ERR_CONFLICT ? "its address belongs to another endpoint"
+                                             : err_text(rc));
     }
     return 0;
 }
@@ -217,7 +218,7 @@ static void complete_later(struct overlay *o, int rc, const char *why, overlay_d
     op->rc = rc;
     op->done = done;
     op->ctx = ctx;
-    (void)fault_set(&op->why, rc, "%s", why);
+    (void)errmsg_set(&op->why, rc, "%s", why);
     worker_submit(o->worker, &op->work);
 }
 
@@ -289,7 +290,7 @@ void overlay_sandbox_create(struct overlay *o, const struct overlay_sandbox *san
                             overlay_done done, void *ctx)
 {
     struct plumb_sandbox spec = { 0 };
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     struct sandbox *s = find_sandbox(o, &sandbox->id);
     int rc = o->is_closing ? ERR_CLOSED : fill_spec(o, sandbox, &spec, &why);
 

@@ -79,7 +79,7 @@ void overlay_status(const struct overlay *o, struct overlay_status *out)
         .peers = o->peers.count,
         .peers_up = o->peers_up,
         .peers_cut = o->peers_cut,
-        .host_error = o->host_fault.text,
+        .host_error = o->host_errmsg.text,
         .endpoints = o->endpoint_count,
         .sandboxes = o->sandboxes.count,
         .local_sandboxes = o->local_sandbox_count,

@@ -99,10 +99,10 @@ static int remove_interfaces(struct namespaces *n)
     return rc;
 }
 
-int overlay_remove_from_host(const char *state_dir, const char *run_dir, struct fault *why)
+int overlay_remove_from_host(const char *state_dir, const char *run_dir, struct errmsg *why)
 {
     struct namespaces namespaces = { .dir = path_of("%s/netns", run_dir) };
-    struct fault other = { "" };
+    struct errmsg other = { "" };
     int rc = succession_end(state_dir, why); /* that process would restore the rules */
 
     if (rc < 0)
@@ -120,15 +120,15 @@ int overlay_remove_from_host(const char *state_dir, const char *run_dir, struct 
     }
     rc = forwarding_restore(run_dir);
     if (rc < 0)
-        return fault_system(why, rc, "cannot restore the settings in /proc/sys/net");
+        return errmsg_system(why, rc, "cannot restore the settings in /proc/sys/net");
     rc = remove_tables();
     if (rc < 0)
-        return fault_system(why, rc, "cannot delete the tables " INGRESS_TABLE ", " EGRESS_TABLE);
+        return errmsg_system(why, rc, "cannot delete the tables " INGRESS_TABLE ", " EGRESS_TABLE);
     if (firewalls_withdraw(&other) < 0) /* the chain accepts only for interfaces that go next */
         log_warn("overlay", "%s; if there is a chain " FIREWALL_CHAIN ", delete it", other.text);
     rc = remove_interfaces(&namespaces);
     if (rc < 0)
-        return fault_system(why, rc, "cannot remove the networks in %s", namespaces.dir.text);
+        return errmsg_system(why, rc, "cannot remove the networks in %s", namespaces.dir.text);
     settings_forget(run_dir);
     return 0;
 }

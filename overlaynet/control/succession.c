@@ -20,7 +20,7 @@ static void epoch_path(const char *dir, char out[OVERLAY_PATH_MAX + 16])
 }
 
 /* 0 without a file. */
-static int read_epoch(const char *path, uint32_t *out, struct fault *why)
+static int read_epoch(const char *path, uint32_t *out, struct errmsg *why)
 {
     char text[32];
     const char *end = text;
@@ -29,25 +29,25 @@ static int read_epoch(const char *path, uint32_t *out, struct fault *why)
 
     *out = 0;
     if (rc < 0)
-        return rc == -ENOENT ? 0 : fault_system(why, rc, "cannot read %s", path);
+        return rc == -ENOENT ? 0 : errmsg_system(why, rc, "cannot read %s", path);
     if (!take_int(&end, 0, UINT32_MAX - 1, &stored) || *end != '\n')
-        return fault_set(why, ERR_CORRUPT,
-                         "%s is damaged; remove it if the clock of this host is right", path);
+        return errmsg_set(why, ERR_CORRUPT,
+                          "%s is damaged; remove it if the clock of this host is right", path);
     *out = (uint32_t)stored;
     return 0;
 }
 
-static int write_epoch(const char *path, uint32_t epoch, struct fault *why)
+static int write_epoch(const char *path, uint32_t epoch, struct errmsg *why)
 {
     char text[32];
     int rc;
 
     (void)snprintf(text, sizeof(text), "%" PRIu32 "\n", epoch);
     rc = file_replace(path, slice_of_str(text), 0600, FILE_SYNCED);
-    return rc < 0 ? fault_system(why, rc, "cannot write %s", path) : 0;
+    return rc < 0 ? errmsg_system(why, rc, "cannot write %s", path) : 0;
 }
 
-int succession_announce(const char *state_dir, uint32_t *out, struct fault *why)
+int succession_announce(const char *state_dir, uint32_t *out, struct errmsg *why)
 {
     char path[OVERLAY_PATH_MAX + 16];
     uint32_t last;
@@ -64,7 +64,7 @@ int succession_announce(const char *state_dir, uint32_t *out, struct fault *why)
 bool succession_is_over(const char *state_dir, uint32_t boot)
 {
     char path[OVERLAY_PATH_MAX + 16];
-    struct fault why;
+    struct errmsg why;
     uint32_t epoch;
 
     epoch_path(state_dir, path);
@@ -72,7 +72,7 @@ bool succession_is_over(const char *state_dir, uint32_t boot)
            epoch != boot; /* 0: the node has left the cluster */
 }
 
-int succession_take(const char *state_dir, int *out, struct fault *why)
+int succession_take(const char *state_dir, int *out, struct errmsg *why)
 {
     char path[OVERLAY_PATH_MAX + 16];
     int fd;
@@ -80,7 +80,7 @@ int succession_take(const char *state_dir, int *out, struct fault *why)
     (void)snprintf(path, sizeof(path), "%s/lock", state_dir);
     fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (fd < 0)
-        return fault_system(why, err_errno(), "cannot open %s", path);
+        return errmsg_system(why, err_errno(), "cannot open %s", path);
     for (long waited_ms = 0; waited_ms < SUCCESSION_WAIT_MS;) {
         long pause_ms = 1 + waited_ms / 64;
 
@@ -92,11 +92,11 @@ int succession_take(const char *state_dir, int *out, struct fault *why)
         waited_ms += pause_ms;
     }
     (void)close(fd);
-    return fault_set(why, ERR_IN_USE, "another process still holds %s: stop it (see fuser %s)",
-                     path, path);
+    return errmsg_set(why, ERR_IN_USE, "another process still holds %s: stop it (see fuser %s)",
+                      path, path);
 }
 
-int succession_end(const char *state_dir, struct fault *why)
+int succession_end(const char *state_dir, struct errmsg *why)
 {
     int fd = open(path_of("%s/lock", state_dir).text, O_RDWR | O_CLOEXEC);
     char path[OVERLAY_PATH_MAX + 16];
@@ -104,7 +104,7 @@ int succession_end(const char *state_dir, struct fault *why)
     int rc;
 
     if (fd < 0)
-        return errno == ENOENT ? 0 : fault_system(why, -errno, "cannot open %s/lock", state_dir);
+        return errno == ENOENT ? 0 : errmsg_system(why, -errno, "cannot open %s/lock", state_dir);
     rc = flock(fd, LOCK_EX | LOCK_NB);
     (void)close(fd);
     if (rc == 0)

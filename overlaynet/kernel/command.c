@@ -10,7 +10,7 @@
 #include "base/sys/process.h"
 #include "base/sys/temporary.h"
 
-static void keep_first_line(const struct buf *output, size_t from, struct fault *why)
+static void keep_first_line(const struct buf *output, size_t from, struct errmsg *why)
 {
     const char *text = (const char *)output->ptr + from;
     size_t len = output->len - from;
@@ -18,24 +18,24 @@ static void keep_first_line(const struct buf *output, size_t from, struct fault 
 
     if (end != NULL)
         len = (size_t)(end - text);
-    (void)fault_set(why, 0, "%.*s", (int)len, len == 0 ? "" : text);
+    (void)errmsg_set(why, 0, "%.*s", (int)len, len == 0 ? "" : text);
 }
 
-int command_run(char *const argv[], const char *input, struct buf *output, struct fault *why)
+int command_run(char *const argv[], const char *input, struct buf *output, struct errmsg *why)
 {
     int in = temporary_open_memory("input", slice_of_str(str_or_empty(input))), status = 0, rc;
     size_t from = output->len;
 
     if (in < 0)
-        return fault_system(why, in, "input of %s", argv[0]);
+        return errmsg_system(why, in, "input of %s", argv[0]);
     rc = process_run_until_idle((const char *const *)argv, process_inherit, in, COMMAND_TIMEOUT_MS,
                                 output, &status);
     (void)close(in);
     if (rc == -ETIMEDOUT)
-        return fault_set(why, ERR_TIMEOUT, "%s did not finish within %d s", argv[0],
-                         COMMAND_TIMEOUT_MS / 1000);
+        return errmsg_set(why, ERR_TIMEOUT, "%s did not finish within %d s", argv[0],
+                          COMMAND_TIMEOUT_MS / 1000);
     if (rc < 0)
-        return fault_system(why, rc, "cannot start %s", argv[0]);
+        return errmsg_system(why, rc, "cannot start %s", argv[0]);
     if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
         return 0;
     keep_first_line(output, from, why);

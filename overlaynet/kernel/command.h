@@ -13,6 +13,6 @@
  *   -ENOENT (no such program), ERR_INVALID (it failed; `why` has the first line that it printed),
  *   ERR_TIMEOUT (it was killed), errors of posix_spawn and pipe */
 NODISCARD int command_run(char *const argv[], const char *input, struct buf *output,
-                          struct fault *why);
+                          struct errmsg *why);
 
 #endif /* OVERLAYNET_KERNEL_COMMAND_H */

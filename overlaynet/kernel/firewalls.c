@@ -24,7 +24,7 @@
 /* --- nf_tables ------------------------------------------------------------------------------- */
 
 static int accept_in_chain(struct firewall_table *t, size_t chain, unsigned *changes,
-                           struct fault *why)
+                           struct errmsg *why)
 {
     struct nft_batch b;
     size_t before;
@@ -38,9 +38,9 @@ static int accept_in_chain(struct firewall_table *t, size_t chain, unsigned *cha
     firewall_write_jump(t, chain, before, &b);
     rc = nft_finish(&b);
     if (rc < 0)
-        return fault_system(why, rc,
-                            "chain %s of table %s drops containers' traffic, and cannot be changed",
-                            t->chains[chain].name, t->name);
+        return errmsg_system(
+            why, rc, "chain %s of table %s drops containers' traffic, and cannot be changed",
+            t->chains[chain].name, t->name);
     (*changes)++;
     return 0;
 }
@@ -81,7 +81,7 @@ static int write_withdrawal(const struct firewall_table *t, size_t ours, struct 
     return rc < 0 ? rc : buf_append_byte(out, '\0');
 }
 
-static int withdraw_from_table(const struct firewall_table *t, struct fault *why)
+static int withdraw_from_table(const struct firewall_table *t, struct errmsg *why)
 {
     size_t ours = find_our_chain(t);
     struct buf change;
@@ -94,7 +94,7 @@ static int withdraw_from_table(const struct firewall_table *t, struct fault *why
     if (rc == 0)
         rc = nft_load((const char *)change.ptr, why);
     buf_deinit(&change);
-    return rc < 0 ? fault_prefix(why, rc, "rules of table %s", t->name) : 0;
+    return rc < 0 ? errmsg_prefix(why, rc, "rules of table %s", t->name) : 0;
 }
 
 static bool is_own(const struct firewall_table *t)
@@ -131,7 +131,7 @@ static bool has_filter_table(const struct legacy *l)
     return strstr(names, "filter\n") != NULL;
 }
 
-static int run(const char *const *argv, const char *input, struct buf *output, struct fault *why)
+static int run(const char *const *argv, const char *input, struct buf *output, struct errmsg *why)
 {
     char words[8][64], *copy[9] = { NULL }; /* posix_spawn wants them writable */
 
@@ -144,7 +144,7 @@ static int run(const char *const *argv, const char *input, struct buf *output, s
 }
 
 static int read_legacy(const struct legacy *l, struct buf *text, struct firewall_table *t,
-                       struct fault *why)
+                       struct errmsg *why)
 {
     const char *const list[] = { l->tool, "-w", "-t", "filter", "-S", NULL };
     int rc = run(list, NULL, text, why);
@@ -153,14 +153,14 @@ static int read_legacy(const struct legacy *l, struct buf *text, struct firewall
 }
 
 static int change_legacy(const struct legacy *l, const struct buf *change, struct buf *output,
-                         struct fault *why)
+                         struct errmsg *why)
 {
     const char *const restore[] = { l->restore, "-w", "--noflush", NULL };
 
     return run(restore, (const char *)change->ptr, output, why);
 }
 
-static int accept_in_legacy(const struct legacy *l, unsigned *changes, struct fault *why)
+static int accept_in_legacy(const struct legacy *l, unsigned *changes, struct errmsg *why)
 {
     struct firewall_table t = { 0 };
     struct buf text, change;
@@ -183,14 +183,14 @@ static int accept_in_legacy(const struct legacy *l, unsigned *changes, struct fa
         *changes += rc == 0;
     }
     if (rc < 0)
-        (void)fault_prefix(why, rc, "rules of %s", l->tool);
+        (void)errmsg_prefix(why, rc, "rules of %s", l->tool);
     firewall_table_deinit(&t);
     buf_deinit(&text);
     buf_deinit(&change);
     return rc;
 }
 
-static int withdraw_from_legacy(const struct legacy *l, struct fault *why)
+static int withdraw_from_legacy(const struct legacy *l, struct errmsg *why)
 {
     struct firewall_table t = { 0 };
     struct buf text, change;
@@ -209,12 +209,12 @@ static int withdraw_from_legacy(const struct legacy *l, struct fault *why)
     firewall_table_deinit(&t);
     buf_deinit(&text);
     buf_deinit(&change);
-    return rc < 0 ? fault_prefix(why, rc, "rules of %s", l->tool) : 0;
+    return rc < 0 ? errmsg_prefix(why, rc, "rules of %s", l->tool) : 0;
 }
 
 /* --- firewalld ------------------------------------------------------------------------------- */
 
-static int firewall_cmd(const char *const *options, struct buf *output, struct fault *why)
+static int firewall_cmd(const char *const *options, struct buf *output, struct errmsg *why)
 {
     const char *argv[8] = { "firewall-cmd" };
 
@@ -232,15 +232,15 @@ static bool has_zone(const struct firewall_table *t)
     return false;
 }
 
-static int write_file(const char *path, const char *text, struct fault *why)
+static int write_file(const char *path, const char *text, struct errmsg *why)
 {
     int rc = file_write(path, slice_of_str(text), 0644);
 
-    return rc < 0 ? fault_system(why, rc, "cannot write %s", path) : 0;
+    return rc < 0 ? errmsg_system(why, rc, "cannot write %s", path) : 0;
 }
 
 /* Packets of the zone may go anywhere but to this host itself. */
-static int make_zone(unsigned *changes, struct fault *why)
+static int make_zone(unsigned *changes, struct errmsg *why)
 {
     static const char *const which[] = { "--get-zone-of-interface=" EGRESS_BRIDGE, NULL };
     static const char *const reload[] = { "--reload", NULL };
@@ -271,7 +271,7 @@ static int make_zone(unsigned *changes, struct fault *why)
     if (rc == 0)
         rc = firewall_cmd(reload, &output, why);
     if (rc < 0)
-        (void)fault_prefix(why, rc, "firewalld drops containers' traffic");
+        (void)errmsg_prefix(why, rc, "firewalld drops containers' traffic");
     *changes += rc == 0;
 out:
     buf_deinit(&output);
@@ -281,7 +281,7 @@ out:
 /* --- All of them ----------------------------------------------------------------------------- */
 
 static int accept_in_table(struct firewalls *f, struct firewall_table *t, unsigned *changes,
-                           struct fault *why)
+                           struct errmsg *why)
 {
     int rc = 0;
 
@@ -297,7 +297,7 @@ static int accept_in_table(struct firewalls *f, struct firewall_table *t, unsign
 }
 
 /* The first error stays; its successors say no more. */
-static void keep_first(int *first, int rc, struct fault *why, const struct fault *reason)
+static void keep_first(int *first, int rc, struct errmsg *why, const struct errmsg *reason)
 {
     if (*first == 0 && rc < 0) {
         *first = rc;
@@ -305,7 +305,7 @@ static void keep_first(int *first, int rc, struct fault *why, const struct fault
     }
 }
 
-static int list_tables(struct nft_tables *out, struct fault *why)
+static int list_tables(struct nft_tables *out, struct errmsg *why)
 {
     int rc = nft_list_forwarding(out);
 
@@ -313,13 +313,13 @@ static int list_tables(struct nft_tables *out, struct fault *why)
         nft_tables_deinit(out);
         rc = nft_list_forwarding(out);
     }
-    return rc < 0 ? fault_system(why, rc, "cannot read the rules of other firewalls") : 0;
+    return rc < 0 ? errmsg_system(why, rc, "cannot read the rules of other firewalls") : 0;
 }
 
-int firewalls_accept(struct firewalls *f, unsigned *changes, struct fault *why)
+int firewalls_accept(struct firewalls *f, unsigned *changes, struct errmsg *why)
 {
     struct nft_tables tables;
-    struct fault reason = { "" };
+    struct errmsg reason = { "" };
     bool has_firewalld = false;
     int rc = list_tables(&tables, why), first = rc;
 
@@ -336,10 +336,10 @@ int firewalls_accept(struct firewalls *f, unsigned *changes, struct fault *why)
     return first;
 }
 
-int firewalls_withdraw(struct fault *why)
+int firewalls_withdraw(struct errmsg *why)
 {
     struct nft_tables tables;
-    struct fault reason = { "" };
+    struct errmsg reason = { "" };
     int rc = list_tables(&tables, why), first = rc;
 
     for (size_t i = 0; rc == 0 && i < tables.count; i++)

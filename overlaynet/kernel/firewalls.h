@@ -20,10 +20,10 @@ struct firewalls {
 
 /* Changes what is missing; *changes counts the chains. A firewall that cannot be changed does not keep
  * the others from being changed; the first error is returned, with its reason in `why`. */
-NODISCARD int firewalls_accept(struct firewalls *f, unsigned *changes, struct fault *why);
+NODISCARD int firewalls_accept(struct firewalls *f, unsigned *changes, struct errmsg *why);
 
 /* Deletes the chain and the jumps to it, with errors as above. The zone and the policy of firewalld stay:
  * they are configuration, which outlasts a boot, and each change of it needs a reload. */
-NODISCARD int firewalls_withdraw(struct fault *why);
+NODISCARD int firewalls_withdraw(struct errmsg *why);
 
 #endif /* OVERLAYNET_KERNEL_FIREWALLS_H */

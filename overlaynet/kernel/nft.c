@@ -13,7 +13,7 @@
 #define NFT_OUTPUT_MAX 4096
 #define SEND_ROOM_MIN  (128 << 10) /* bytes that fit a socket as it is */
 
-int nft_load(const char *text, struct fault *why)
+int nft_load(const char *text, struct errmsg *why)
 {
     char *argv[] = { (char[]){ "nft" }, (char[]){ "-f" }, (char[]){ "-" }, NULL };
     struct buf output;
@@ -30,7 +30,7 @@ static bool is_old;
 static void read_version(void)
 {
     char *argv[] = { (char[]){ "nft" }, (char[]){ "--version" }, NULL };
-    struct fault ignored; /* nft_load() reports an nft that does not run */
+    struct errmsg ignored; /* nft_load() reports an nft that does not run */
     struct buf output;
 
     buf_init(&output, NFT_OUTPUT_MAX);

@@ -17,7 +17,7 @@
 /* Runs `nft -f -` with `text` in the thread's network namespace: one transaction. Waits for it. On
  * failure `why` has the first line of nft's messages.
  *   -ENOENT (no nft), ERR_INVALID (refused), ERR_TIMEOUT, errors of posix_spawn and pipe */
-NODISCARD int nft_load(const char *text, struct fault *why);
+NODISCARD int nft_load(const char *text, struct errmsg *why);
 
 /* Whether nft is older than 1.0.6, as in Ubuntu 22.04, and needs simpler rules. The first call runs it. */
 bool nft_is_old(void);

@@ -32,25 +32,25 @@ void plumb_gateway_name(const struct id *network_id, char out[OVERLAY_IFNAME_MAX
 
 /* --- Life ------------------------------------------------------------------------------------ */
 
-int plumb_new(const struct plumb_config *cfg, struct plumb **out, struct fault *why)
+int plumb_new(const struct plumb_config *cfg, struct plumb **out, struct errmsg *why)
 {
     struct plumb *p = calloc(1, sizeof(*p));
     char path[OVERLAY_PATH_MAX];
     int rc;
 
     if (p == NULL)
-        return fault_set(why, -ENOMEM, "out of memory");
+        return errmsg_set(why, -ENOMEM, "out of memory");
     list_init(&p->networks);
     (void)snprintf(p->run_dir, sizeof(p->run_dir), "%s", cfg->run_dir);
     (void)snprintf(path, sizeof(path), "%.200s/netns", cfg->run_dir);
     if ((mkdir(cfg->run_dir, 0755) < 0 && errno != EEXIST) ||
         (mkdir(path, 0755) < 0 && errno != EEXIST)) {
-        rc = fault_set(why, -errno, "cannot create %s: %s", path, strerror(errno));
+        rc = errmsg_set(why, -errno, "cannot create %s: %s", path, strerror(errno));
         goto fail;
     }
     rc = netlink_open(&p->host);
     if (rc < 0) {
-        (void)fault_set(why, rc, "cannot open a netlink socket: %s", err_text(rc));
+        (void)errmsg_set(why, rc, "cannot open a netlink socket: %s", err_text(rc));
         goto fail;
     }
     if (!cfg->no_egress) {
@@ -87,7 +87,7 @@ struct ip_prefix plumb_egress4(const struct plumb *p)
     return p->uplink == NULL ? (struct ip_prefix){ 0 } : uplink_subnet4(p->uplink);
 }
 
-int plumb_host_check(struct plumb *p, unsigned *changes, struct fault *why)
+int plumb_host_check(struct plumb *p, unsigned *changes, struct errmsg *why)
 {
     return p->uplink == NULL ? 0 : uplink_check(p->uplink, changes, why);
 }

@@ -74,19 +74,19 @@ struct plumb_sandbox {
 
 /* Creates the directories.
  *   ERR_CONFLICT (the egress subnet overlaps a route), -ENOMEM, errors of the kernel */
-NODISCARD int plumb_new(const struct plumb_config *cfg, struct plumb **out, struct fault *why);
+NODISCARD int plumb_new(const struct plumb_config *cfg, struct plumb **out, struct errmsg *why);
 void plumb_free(struct plumb *p); /* kernel objects stay; accepts NULL */
 
 /* The subnet of sandboxes' external connectivity; none without. */
 struct ip_prefix plumb_egress4(const struct plumb *p);
 
 /* Restores rules and settings of the host that other programs removed: uplink_check(). */
-NODISCARD int plumb_host_check(struct plumb *p, unsigned *changes, struct fault *why);
+NODISCARD int plumb_host_check(struct plumb *p, unsigned *changes, struct errmsg *why);
 
 /* Brings a network up. With `tap_fds` (for network->threads descriptors, which the caller takes) the
  * TAP's queues are opened too; without, only the rest is checked. */
 NODISCARD int plumb_network_up(struct plumb *p, const struct plumb_network *network, int *tap_fds,
-                               bool *out_uso, unsigned *changes, struct fault *why);
+                               bool *out_uso, unsigned *changes, struct errmsg *why);
 void plumb_network_down(struct plumb *p, const struct id *network_id);
 
 /* Makes the static entries of an unencrypted network those of `remotes`, sorted by MAC, which it takes
@@ -97,9 +97,9 @@ NODISCARD int plumb_vxlan_sync(struct plumb *p, const struct id *network_id,
 /* Brings a sandbox up; its networks are up. Ports of removed endpoints are deleted.
  * A failed creation is undone by plumb_sandbox_down(). */
 NODISCARD int plumb_sandbox_up(struct plumb *p, const struct plumb_sandbox *sandbox,
-                               unsigned *changes, struct fault *why);
+                               unsigned *changes, struct errmsg *why);
 NODISCARD int plumb_sandbox_down(struct plumb *p, const struct plumb_sandbox *sandbox,
-                                 struct fault *why);
+                                 struct errmsg *why);
 
 /* Removes namespaces under run_dir and links of ours that belong to none of the ids (networks and
  * sandboxes together). */

@@ -33,7 +33,7 @@ void plumb_forget_network(struct wired_network *n);
 /* One filtered veth pair, from its network to the namespace `netns` of `nl`; -1 = the host's. */
 NODISCARD int plumb_connect(struct plumb *p, struct netlink *nl, int netns,
                             const struct plumb_interface *iface, unsigned *changes,
-                            struct fault *why);
+                            struct errmsg *why);
 
 /* Opens a socket inside the namespace; the thread is in it for no longer than that. */
 NODISCARD int plumb_open_netlink(int netns, struct netlink **out);

@@ -160,7 +160,7 @@ static int open_vxlan(struct plumb *p, struct wired_network *n, const struct plu
 }
 
 int plumb_network_up(struct plumb *p, const struct plumb_network *network, int *tap_fds,
-                     bool *out_uso, unsigned *changes, struct fault *why)
+                     bool *out_uso, unsigned *changes, struct errmsg *why)
 {
     struct wired_network *n = plumb_find_network(p, &network->id);
     struct netlink_link bridge = { .name = BRIDGE, .mtu = network->mtu, .up = true };
@@ -170,7 +170,7 @@ int plumb_network_up(struct plumb *p, const struct plumb_network *network, int *
     if (n == NULL) {
         rc = wire_network(p, &network->id, &n, changes);
         if (rc < 0)
-            return fault_set(why, rc, "namespace of the network: %s", err_text(rc));
+            return errmsg_set(why, rc, "namespace of the network: %s", err_text(rc));
     }
     rc = netlink_add_bridge(n->nl, &bridge);
     if (rc == 0)
@@ -179,7 +179,7 @@ int plumb_network_up(struct plumb *p, const struct plumb_network *network, int *
         rc = bring_link_up(n->nl, BRIDGE, &(struct netlink_link){ .mtu = network->mtu, .up = true },
                            &n->bridge, changes);
     if (rc < 0)
-        return fault_set(why, rc, "bridge %s: %s", BRIDGE, err_text(rc));
+        return errmsg_set(why, rc, "bridge %s: %s", BRIDGE, err_text(rc));
     if (network->is_local)
         return plumb_connect(p, p->host, -1, &network->gateway, changes, why);
     if (network->is_vxlan)
@@ -187,12 +187,12 @@ int plumb_network_up(struct plumb *p, const struct plumb_network *network, int *
     else if (tap_fds != NULL)
         rc = open_tap(n, network->threads, tap_fds, out_uso);
     if (rc < 0)
-        return fault_set(why, rc, "device %s: %s", uplink, err_text(rc));
+        return errmsg_set(why, rc, "device %s: %s", uplink, err_text(rc));
     rc = bring_uplink_up(n, uplink, network->mtu, changes);
     if (rc < 0) {
         for (unsigned i = 0; !network->is_vxlan && tap_fds != NULL && i < network->threads; i++)
             (void)close(tap_fds[i]);
-        return fault_set(why, rc, "device %s: %s", uplink, err_text(rc));
+        return errmsg_set(why, rc, "device %s: %s", uplink, err_text(rc));
     }
     return 0;
 }

@@ -124,7 +124,7 @@ static bool is_port_right(const struct wired_network *n, const struct netlink_fo
 }
 
 int plumb_connect(struct plumb *p, struct netlink *nl, int netns,
-                  const struct plumb_interface *iface, unsigned *changes, struct fault *why)
+                  const struct plumb_interface *iface, unsigned *changes, struct errmsg *why)
 {
     struct wired_network *n = plumb_find_network(p, &iface->network_id);
     struct guard_identity who = identity_of(iface);
@@ -133,7 +133,7 @@ int plumb_connect(struct plumb *p, struct netlink *nl, int netns,
     int rc;
 
     if (n == NULL)
-        return fault_set(why, ERR_NOT_FOUND, "network %s is not up", iface->network_id.text);
+        return errmsg_set(why, ERR_NOT_FOUND, "network %s is not up", iface->network_id.text);
     port_name(&iface->endpoint_id, name);
     rc = netlink_find(n->nl, name, &port);
     if (rc == 0 && netlink_index(nl, iface->ifname) == 0) {
@@ -152,7 +152,7 @@ int plumb_connect(struct plumb *p, struct netlink *nl, int netns,
     if (rc == 0)
         rc = set_up_interface(nl, netns, iface, changes);
     if (rc < 0)
-        return fault_set(why, rc, "interface %s: %s", iface->ifname, err_text(rc));
+        return errmsg_set(why, rc, "interface %s: %s", iface->ifname, err_text(rc));
     return 0;
 }
 
@@ -193,7 +193,7 @@ static int remove_strays(struct netlink *nl, const struct plumb_sandbox *sandbox
 
 static int connect_interfaces(struct plumb *p, struct netlink *nl, int netns,
                               const struct plumb_sandbox *sandbox, unsigned *changes,
-                              struct fault *why)
+                              struct errmsg *why)
 {
     int rc = 0;
 
@@ -203,7 +203,7 @@ static int connect_interfaces(struct plumb *p, struct netlink *nl, int netns,
 }
 
 int plumb_sandbox_up(struct plumb *p, const struct plumb_sandbox *sandbox, unsigned *changes,
-                     struct fault *why)
+                     struct errmsg *why)
 {
     struct netlink_link up = { .up = true };
     struct netlink *nl = NULL;
@@ -213,11 +213,11 @@ int plumb_sandbox_up(struct plumb *p, const struct plumb_sandbox *sandbox, unsig
     if (sandbox->in_host)
         return connect_interfaces(p, p->host, -1, sandbox, changes, why);
     if (sandbox->egress && p->uplink == NULL)
-        return fault_set(why, ERR_UNSUPPORTED, "external connectivity is disabled on this node");
+        return errmsg_set(why, ERR_UNSUPPORTED, "external connectivity is disabled on this node");
     plumb_sandbox_path(p->run_dir, &sandbox->id, path);
     netns = netns_open(path, &created);
     if (netns < 0)
-        return fault_set(why, netns, "namespace %s: %s", path, err_text(netns));
+        return errmsg_set(why, netns, "namespace %s: %s", path, err_text(netns));
     *changes += created != 0;
     rc = plumb_open_netlink(netns, &nl);
     if (rc == 0)
@@ -225,7 +225,7 @@ int plumb_sandbox_up(struct plumb *p, const struct plumb_sandbox *sandbox, unsig
     if (rc == 0 && created == 0)
         rc = remove_strays(nl, sandbox, changes);
     if (rc < 0)
-        (void)fault_set(why, rc, "namespace %s: %s", path, err_text(rc));
+        (void)errmsg_set(why, rc, "namespace %s: %s", path, err_text(rc));
     else
         rc = connect_interfaces(p, nl, netns, sandbox, changes, why);
     if (!sandbox->egress && created == 0 && p->uplink != NULL)
@@ -277,7 +277,7 @@ static void empty_namespace(const char *netns_path, const struct plumb_sandbox *
     (void)close(netns);
 }
 
-int plumb_sandbox_down(struct plumb *p, const struct plumb_sandbox *sandbox, struct fault *why)
+int plumb_sandbox_down(struct plumb *p, const struct plumb_sandbox *sandbox, struct errmsg *why)
 {
     char path[OVERLAY_PATH_MAX], port[OVERLAY_IFNAME_MAX];
     int rc;
@@ -297,5 +297,5 @@ int plumb_sandbox_down(struct plumb *p, const struct plumb_sandbox *sandbox, str
     if (p->uplink != NULL)
         uplink_disconnect(p->uplink, &sandbox->id);
     rc = netns_delete(path);
-    return rc < 0 ? fault_set(why, rc, "namespace %s: %s", path, err_text(rc)) : 0;
+    return rc < 0 ? errmsg_set(why, rc, "namespace %s: %s", path, err_text(rc)) : 0;
 }

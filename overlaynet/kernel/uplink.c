@@ -63,7 +63,7 @@ static void count_port(void *ctx, const struct netlink_found *found)
 }
 
 /* A bridge with another subnet goes, when no sandbox is on it. */
-static int choose_subnets(struct uplink *u, const struct uplink_config *cfg, struct fault *why)
+static int choose_subnets(struct uplink *u, const struct uplink_config *cfg, struct errmsg *why)
 {
     struct host_routes routes = { .bridge = u->bridge };
     struct egress_subnet_input in = { .configured = cfg->egress4, .last = cfg->last4 };
@@ -76,7 +76,7 @@ static int choose_subnets(struct uplink *u, const struct uplink_config *cfg, str
     if (rc == 0)
         rc = routes.err;
     if (rc < 0) {
-        (void)fault_system(why, rc, "routes of this host");
+        (void)errmsg_system(why, rc, "routes of this host");
         goto out;
     }
     in.current = routes.current;
@@ -89,7 +89,7 @@ static int choose_subnets(struct uplink *u, const struct uplink_config *cfg, str
     u->subnet6 = cfg->egress6;
     conflict = egress_subnet_conflict(&u->subnet6, routes.items, routes.count);
     if (conflict != NULL) {
-        rc = fault_set(
+        rc = errmsg_set(
             why, ERR_CONFLICT,
             "egress subnet %s conflicts with the route %s of this host; configure another one",
             ip_prefix_format(&u->subnet6, a), ip_prefix_format(conflict, b));
@@ -178,14 +178,14 @@ static int open_leases(struct uplink *u, const char *netns_dir)
 }
 
 int uplink_new(struct netlink *nl, const struct uplink_config *cfg, struct uplink **out,
-               struct fault *why)
+               struct errmsg *why)
 {
     struct uplink *u = calloc(1, sizeof(*u));
     unsigned changes = 0;
     int rc;
 
     if (u == NULL)
-        return fault_system(why, -ENOMEM, "external connectivity");
+        return errmsg_system(why, -ENOMEM, "external connectivity");
     u->nl = nl;
     list_init(&u->published);
     buf_init(&u->rules, RULES_TEXT_MAX);
@@ -193,7 +193,7 @@ int uplink_new(struct netlink *nl, const struct uplink_config *cfg, struct uplin
     (void)snprintf(u->run_dir, sizeof(u->run_dir), "%s", cfg->run_dir);
     rc = forwarding_begin(u->run_dir, u->bridge == 0 ? FORWARDING_HOST_NEW : FORWARDING_HOST_USED);
     if (rc < 0) {
-        (void)fault_system(why, rc, "cannot record this host's settings in %s", u->run_dir);
+        (void)errmsg_system(why, rc, "cannot record this host's settings in %s", u->run_dir);
         goto fail;
     }
     rc = choose_subnets(u, cfg, why);
@@ -203,7 +203,7 @@ int uplink_new(struct netlink *nl, const struct uplink_config *cfg, struct uplin
     if (rc == 0)
         rc = open_leases(u, cfg->netns_dir);
     if (rc < 0) {
-        (void)fault_system(why, rc, "bridge " EGRESS_BRIDGE);
+        (void)errmsg_system(why, rc, "bridge " EGRESS_BRIDGE);
         goto fail;
     }
     rc = uplink_load_rules(u, &changes, why);
@@ -289,18 +289,18 @@ static int make_port(struct uplink *u, const char *port, int netns, const uint8_
 }
 
 int uplink_connect(struct uplink *u, const struct id *sandbox_id, struct netlink *sandbox,
-                   int netns, unsigned *changes, struct fault *why)
+                   int netns, unsigned *changes, struct errmsg *why)
 {
     struct guard_identity who = { .has_ip4 = true, .has_ip6 = true };
     char name[OVERLAY_IFNAME_MAX];
     struct ip_addr addr4, addr6;
-    struct fault lease_why = { "" };
+    struct errmsg lease_why = { "" };
     struct netlink_found port;
     int rc;
 
     rc = ipam_allocate(u->leases, lease_network, id_slice(sandbox_id), IP4_LEN, &addr4, &lease_why);
     if (rc < 0)
-        return fault_set(why, rc, "external connectivity: %s", lease_why.text);
+        return errmsg_set(why, rc, "external connectivity: %s", lease_why.text);
     addr6 = uplink_addr6(u, &addr4);
     mac_for(sandbox_id, &addr4, who.mac);
     memcpy(who.ip4, addr4.bytes, IP4_LEN);
@@ -323,7 +323,7 @@ int uplink_connect(struct uplink *u, const struct id *sandbox_id, struct netlink
     }
     if (rc == 0)
         rc = set_up_sandbox(u, sandbox, netns, &addr4, &addr6);
-    return rc < 0 ? fault_set(why, rc, "interface %s: %s", UPLINK_IFNAME, err_text(rc)) : 0;
+    return rc < 0 ? errmsg_set(why, rc, "interface %s: %s", UPLINK_IFNAME, err_text(rc)) : 0;
 }
 
 void uplink_disconnect(struct uplink *u, const struct id *sandbox_id)
@@ -341,7 +341,7 @@ void uplink_disconnect(struct uplink *u, const struct id *sandbox_id)
 
 void uplink_settle(struct uplink *u)
 {
-    struct fault why;
+    struct errmsg why;
 
     u->is_settled = true;
     IGNORE(uplink_load_ports(u, &why)); /* stale then */

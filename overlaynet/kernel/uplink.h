@@ -31,7 +31,7 @@ struct uplink_config {
  * uplink_free(). Firewalls that cannot be changed are no error here: uplink_check() reports them.
  *   ERR_CONFLICT  an egress subnet conflicts with a route of this host */
 NODISCARD int uplink_new(struct netlink *nl, const struct uplink_config *cfg, struct uplink **out,
-                         struct fault *why);
+                         struct errmsg *why);
 void uplink_free(struct uplink *u); /* kernel objects stay; accepts NULL */
 
 struct ip_prefix uplink_subnet4(const struct uplink *u);
@@ -41,15 +41,15 @@ void uplink_port_name(const struct id *sandbox_id, char out[OVERLAY_IFNAME_MAX])
 
 /* Restores what other programs removed: our rules, forwarding, and the acceptance of containers'
  * traffic by other firewalls. *changes counts what was missing. */
-NODISCARD int uplink_check(struct uplink *u, unsigned *changes, struct fault *why);
+NODISCARD int uplink_check(struct uplink *u, unsigned *changes, struct errmsg *why);
 
 /* Connects a sandbox, or finds it connected. `sandbox` belongs to the namespace `netns`. */
 NODISCARD int uplink_connect(struct uplink *u, const struct id *sandbox_id, struct netlink *sandbox,
-                             int netns, unsigned *changes, struct fault *why);
+                             int netns, unsigned *changes, struct errmsg *why);
 /* Ports of this host that lead to the sandbox, which is connected; they replace the previous ones.
  *   ERR_CONFLICT  another sandbox has one of them */
 NODISCARD int uplink_publish(struct uplink *u, const struct id *sandbox_id,
-                             const struct overlay_publish *ports, size_t count, struct fault *why);
+                             const struct overlay_publish *ports, size_t count, struct errmsg *why);
 
 void uplink_disconnect(struct uplink *u, const struct id *sandbox_id);
 

@@ -41,10 +41,10 @@ struct ip_addr uplink_addr6(const struct uplink *u, const struct ip_addr *addr4)
 NODISCARD int uplink_set_gateways(struct uplink *u);
 
 /* uplink_rules.c: loads the table if it is missing, differs or has lost rules. */
-NODISCARD int uplink_load_rules(struct uplink *u, unsigned *changes, struct fault *why);
+NODISCARD int uplink_load_rules(struct uplink *u, unsigned *changes, struct errmsg *why);
 
 /* uplink_ports.c */
-NODISCARD int uplink_load_ports(struct uplink *u, struct fault *why); /* all; no others remain */
+NODISCARD int uplink_load_ports(struct uplink *u, struct errmsg *why); /* all; no others remain */
 void uplink_close_ports(struct uplink *u, const struct id *sandbox_id);
 void uplink_free_ports(struct uplink *u);
 

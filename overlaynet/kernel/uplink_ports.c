@@ -23,7 +23,7 @@ static void add_ports(const struct uplink *u, const struct published *p, uint8_t
 }
 
 /* Writes all of both maps in one transaction. */
-int uplink_load_ports(struct uplink *u, struct fault *why)
+int uplink_load_ports(struct uplink *u, struct errmsg *why)
 {
     struct nft_batch b;
     int rc;
@@ -38,12 +38,12 @@ int uplink_load_ports(struct uplink *u, struct fault *why)
         add_ports(u, CONTAINER_OF(it, struct published, link), IP6_LEN, &b);
     rc = nft_finish(&b);
     u->is_stale = rc < 0;
-    return rc < 0 ? fault_system(why, rc, "rules of published ports") : 0;
+    return rc < 0 ? errmsg_system(why, rc, "rules of published ports") : 0;
 }
 
 /* Only adds if it can: deleting is slow (nft_send), and until all sandboxes are set again after a restart,
  * ports of the others must stay open. */
-static int open_ports(struct uplink *u, const struct published *p, struct fault *why)
+static int open_ports(struct uplink *u, const struct published *p, struct errmsg *why)
 {
     struct nft_batch b;
 
@@ -102,7 +102,7 @@ static struct published *find_published(const struct uplink *u, const struct id 
 void uplink_close_ports(struct uplink *u, const struct id *sandbox_id)
 {
     struct published *p = find_published(u, sandbox_id);
-    struct fault why;
+    struct errmsg why;
 
     if (p == NULL)
         return;
@@ -130,7 +130,7 @@ static bool overlaps(const struct overlay_publish *port, const struct overlay_pu
 }
 
 static int check_conflicts(const struct uplink *u, const struct published *wanted,
-                           struct fault *why)
+                           struct errmsg *why)
 {
     for (size_t i = 0; i < wanted->count; i++) {
         const struct overlay_publish *port = &wanted->ports[i];
@@ -143,14 +143,14 @@ static int check_conflicts(const struct uplink *u, const struct published *wante
                 is_taken = is_taken || overlaps(port, p->ports, p->count);
         }
         if (is_taken)
-            return fault_set(why, ERR_CONFLICT, "port %u of this host leads to another sandbox",
-                             port->host_port);
+            return errmsg_set(why, ERR_CONFLICT, "port %u of this host leads to another sandbox",
+                              port->host_port);
     }
     return 0;
 }
 
 int uplink_publish(struct uplink *u, const struct id *sandbox_id,
-                   const struct overlay_publish *ports, size_t count, struct fault *why)
+                   const struct overlay_publish *ports, size_t count, struct errmsg *why)
 {
     struct published *old = find_published(u, sandbox_id), *p;
     size_t len = count * sizeof(*ports);
@@ -162,7 +162,7 @@ int uplink_publish(struct uplink *u, const struct id *sandbox_id,
         return 0;
     p = malloc(sizeof(*p) + len);
     if (p == NULL)
-        return fault_system(why, -ENOMEM, "published ports");
+        return errmsg_system(why, -ENOMEM, "published ports");
     p->sandbox_id = *sandbox_id;
     p->count = count;
     if (count > 0)

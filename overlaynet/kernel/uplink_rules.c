@@ -46,7 +46,7 @@ static int write_rules(struct uplink *u, struct buf *out)
     return rc;
 }
 
-static int declare_maps(struct fault *why)
+static int declare_maps(struct errmsg *why)
 {
     struct nft_batch b;
     int rc;
@@ -54,10 +54,10 @@ static int declare_maps(struct fault *why)
     nft_batch_begin(&b, EGRESS_TABLE, NFT_TEXT_MAX);
     egress_declare_maps(&b);
     rc = nft_finish(&b);
-    return rc < 0 ? fault_system(why, rc, "cannot create the maps of published ports") : 0;
+    return rc < 0 ? errmsg_system(why, rc, "cannot create the maps of published ports") : 0;
 }
 
-int uplink_load_rules(struct uplink *u, unsigned *changes, struct fault *why)
+int uplink_load_rules(struct uplink *u, unsigned *changes, struct errmsg *why)
 {
     bool is_there = u->rules.len > 0 && !nft_has_lost_rules(EGRESS_TABLE, u->rule_count);
     struct buf text;
@@ -66,7 +66,7 @@ int uplink_load_rules(struct uplink *u, unsigned *changes, struct fault *why)
     buf_init(&text, u->rules.limit);
     rc = write_rules(u, &text);
     if (rc < 0) {
-        (void)fault_system(why, rc, "rules of external connectivity");
+        (void)errmsg_system(why, rc, "rules of external connectivity");
         goto out;
     }
     if (!is_there || text.len != u->rules.len || memcmp(text.ptr, u->rules.ptr, text.len) != 0) {
@@ -93,7 +93,7 @@ out:
     return rc;
 }
 
-int uplink_check(struct uplink *u, unsigned *changes, struct fault *why)
+int uplink_check(struct uplink *u, unsigned *changes, struct errmsg *why)
 {
     int rc = uplink_load_rules(u, changes, why);
 
@@ -102,7 +102,7 @@ int uplink_check(struct uplink *u, unsigned *changes, struct fault *why)
     IGNORE(uplink_set_gateways(u)); /* without the bridge, the checks of sandboxes report it */
     rc = forwarding_enable(u->run_dir);
     if (rc < 0)
-        return fault_system(why, rc,
-                            "cannot turn on IP forwarding; containers reach only this host");
+        return errmsg_system(why, rc,
+                             "cannot turn on IP forwarding; containers reach only this host");
     return firewalls_accept(&u->firewalls, changes, why);
 }

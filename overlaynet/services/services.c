@@ -185,7 +185,7 @@ static int take_seat(struct rule_target *target, struct rules_op *op)
     rc = set_servers(target, seat);
     if (rc < 0) {
         resolver_seat_close(seat);
-        return fault_set(&op->why, rc, "name servers of the container: %s", err_text(rc));
+        return errmsg_set(&op->why, rc, "name servers of the container: %s", err_text(rc));
     }
     resolver_seat_close(target->seat); /* of an attach that was under way too */
     target->seat = seat;
@@ -433,7 +433,7 @@ static void on_cut(void *ctx, const struct id *node_id, bool is_cut)
 }
 
 int overlay_services_open(const struct overlay_services_config *cfg, struct overlay_services **out,
-                          struct fault *why)
+                          struct errmsg *why)
 {
     struct overlay_services *s = calloc(1, sizeof(*s));
     int rc;
@@ -445,13 +445,13 @@ int overlay_services_open(const struct overlay_services_config *cfg, struct over
     randombytes_buf(&s->seed, sizeof(s->seed));
     rc = worker_new(cfg->loop, &s->worker);
     if (rc < 0) {
-        fault_system(why, rc, "cannot start the thread for names and ports");
+        errmsg_system(why, rc, "cannot start the thread for names and ports");
         free(s);
         return rc;
     }
     rc = resolver_new(cfg->loop, &s->table, &s->resolver);
     if (rc < 0)
-        fault_system(why, rc, "cannot start the resolver");
+        errmsg_system(why, rc, "cannot start the resolver");
     services_table_init(&s->table, &s->seed);
     map_init(&s->targets, &s->seed, OVERLAY_SANDBOXES_MAX);
     (void)uv_timer_init(cfg->loop, &s->flush);
@@ -462,7 +462,7 @@ int overlay_services_open(const struct overlay_services_config *cfg, struct over
     if (rc == 0) {
         rc = host_watch_new(cfg->loop, on_host_changed, s, &s->watch);
         if (rc < 0)
-            fault_system(why, rc, "cannot watch the host's rules");
+            errmsg_system(why, rc, "cannot watch the host's rules");
     }
     if (rc < 0) {
         overlay_services_close(s, NULL, NULL);

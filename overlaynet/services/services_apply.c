@@ -114,7 +114,7 @@ static int send_rules(const struct services_apply_sandbox *a)
 }
 
 /* Without zones, which a kernel may lack, only connections with equal source ports suffer. */
-static int load_text(const struct services_apply_sandbox *a, struct fault *why)
+static int load_text(const struct services_apply_sandbox *a, struct errmsg *why)
 {
     const char *text = (const char *)a->text->ptr;
 
@@ -123,7 +123,7 @@ static int load_text(const struct services_apply_sandbox *a, struct fault *why)
     return nft_load(text + a->zones_len, why);
 }
 
-static int load_allow(const struct services_apply_sandbox *a, struct fault *why)
+static int load_allow(const struct services_apply_sandbox *a, struct errmsg *why)
 {
     struct buf text;
     int rc;
@@ -138,11 +138,11 @@ static int load_allow(const struct services_apply_sandbox *a, struct fault *why)
     buf_deinit(&text);
     a->counts->allow = nft_count_rules(ALLOW_TABLE);
     if (rc < 0) /* -ENOENT would tell callers that the sandbox is gone */
-        return fault_prefix(why, rc == -ENOENT ? ERR_UNSUPPORTED : rc, "network rules");
+        return errmsg_prefix(why, rc == -ENOENT ? ERR_UNSUPPORTED : rc, "network rules");
     return 0;
 }
 
-static int load(const struct services_apply_sandbox *a, struct fault *why)
+static int load(const struct services_apply_sandbox *a, struct errmsg *why)
 {
     int rc = a->allow_text != NULL && a->allowed_before == NULL ? load_allow(a, why) : 0;
 
@@ -150,13 +150,13 @@ static int load(const struct services_apply_sandbox *a, struct fault *why)
         return rc;
     rc = send_rules(a);
     if (rc == -ENOENT) { /* which tells callers that the sandbox is gone */
-        (void)fault_set(why, rc, "rules of virtual IPs: %s",
-                        a->is_whole ? "the kernel lacks an expression of nf_tables"
-                                    : "another program removed them");
+        (void)errmsg_set(why, rc, "rules of virtual IPs: %s",
+                         a->is_whole ? "the kernel lacks an expression of nf_tables"
+                                     : "another program removed them");
         return ERR_UNSUPPORTED;
     }
     if (rc < 0) {
-        (void)fault_set(why, rc, "rules of virtual IPs: %s", err_text(rc));
+        (void)errmsg_set(why, rc, "rules of virtual IPs: %s", err_text(rc));
         return rc;
     }
     if (a->plan->served_count > 0)
@@ -173,7 +173,7 @@ static int load(const struct services_apply_sandbox *a, struct fault *why)
     return rc;
 }
 
-static int restore_rules(const struct services_apply_sandbox *a, struct fault *why)
+static int restore_rules(const struct services_apply_sandbox *a, struct errmsg *why)
 {
     struct services_apply_sandbox whole = *a;
 
@@ -197,28 +197,28 @@ static bool must_end_flows(const struct services_apply_sandbox *a)
            conntrack_has_flows(*a->netlink);
 }
 
-static int end_flows(const struct services_apply_sandbox *a, struct fault *why)
+static int end_flows(const struct services_apply_sandbox *a, struct errmsg *why)
 {
     int rc = must_end_flows(a) ? conntrack_forget_leads(a->leads) : 0;
 
     if (rc < 0)
-        (void)fault_system(why, rc, "flows to virtual IPs");
+        (void)errmsg_system(why, rc, "flows to virtual IPs");
     return rc;
 }
 
-static int apply_inside(const struct services_apply_sandbox *a, struct fault *why)
+static int apply_inside(const struct services_apply_sandbox *a, struct errmsg *why)
 {
     int rc = a->opens_sockets ? resolver_sockets_open(a->sockets) : 0;
 
     if (rc < 0) {
-        (void)fault_set(why, rc, "resolver at " OVERLAY_RESOLVER_ADDRESS ": %s", err_text(rc));
+        (void)errmsg_set(why, rc, "resolver at " OVERLAY_RESOLVER_ADDRESS ": %s", err_text(rc));
         return rc;
     }
     rc = a->is_check ? restore_rules(a, why) : load(a, why);
     if (rc == 0 && (a->has_text || (a->is_check && !a->clears_text))) {
         rc = make_marked_routes(a);
         if (rc < 0)
-            (void)fault_set(why, rc, "routes back to gateways: %s", err_text(rc));
+            (void)errmsg_set(why, rc, "routes back to gateways: %s", err_text(rc));
     }
     if (rc == 0)
         rc = end_flows(a, why);
@@ -254,15 +254,15 @@ static int send_changes(const struct services_apply_sandbox *a)
 }
 
 static int run_inside(const struct services_apply_sandbox *a,
-                      int (*run)(const struct services_apply_sandbox *a, struct fault *why),
-                      struct fault *why)
+                      int (*run)(const struct services_apply_sandbox *a, struct errmsg *why),
+                      struct errmsg *why)
 {
     int netns = netns_open_existing(a->netns_path);
     int home, rc;
 
     rc = netns < 0 ? netns : netns_enter(netns, &home);
     if (rc < 0) {
-        (void)fault_set(why, rc, "namespace of the sandbox: %s", err_text(rc));
+        (void)errmsg_set(why, rc, "namespace of the sandbox: %s", err_text(rc));
     } else {
         rc = run(a, why);
         netns_leave(home);
@@ -272,7 +272,7 @@ static int run_inside(const struct services_apply_sandbox *a,
     return rc;
 }
 
-int services_apply_sandbox(const struct services_apply_sandbox *a, struct fault *why)
+int services_apply_sandbox(const struct services_apply_sandbox *a, struct errmsg *why)
 {
     if (changes_only_elements(a) && send_changes(a) == 0)
         return must_end_flows(a) ? run_inside(a, end_flows, why) : 0;
@@ -342,7 +342,7 @@ static int renew_flows(const struct services_apply_host *a)
     return conntrack_forget_udp(a->udp_before, a->udp_before_count, a->udp, a->udp_count);
 }
 
-static int load_host(const struct services_apply_host *a, struct fault *why)
+static int load_host(const struct services_apply_host *a, struct errmsg *why)
 {
     bool is_intact = !nft_has_lost_rules(INGRESS_TABLE, a->counts->main);
     int rc;
@@ -355,14 +355,14 @@ static int load_host(const struct services_apply_host *a, struct fault *why)
     return rc;
 }
 
-int services_apply_host(const struct services_apply_host *a, struct fault *why)
+int services_apply_host(const struct services_apply_host *a, struct errmsg *why)
 {
     int rc = load_host(a, why);
 
     if (rc == 0) {
         rc = renew_flows(a);
         if (rc < 0)
-            (void)fault_system(why, rc, "UDP flows to published ports");
+            (void)errmsg_system(why, rc, "UDP flows to published ports");
     }
 
     if (rc < 0 || a->network_count == 0)
@@ -370,17 +370,17 @@ int services_apply_host(const struct services_apply_host *a, struct fault *why)
     forwarding_forget_resets_soon(a->run_dir); /* the rules make clients wait that long */
     rc = forwarding_enable(a->run_dir);
     if (rc < 0)
-        (void)fault_system(why, rc, "cannot turn on IP forwarding");
+        (void)errmsg_system(why, rc, "cannot turn on IP forwarding");
     for (size_t i = 0; rc == 0 && i < a->network_count; i++) {
         rc = allow_loopback(&a->networks[i], a->has_ip6[i]);
         if (rc < 0)
-            (void)fault_set(why, rc, "the host has no interface on ingress network %s yet",
-                            a->networks[i].text);
+            (void)errmsg_set(why, rc, "the host has no interface on ingress network %s yet",
+                             a->networks[i].text);
     }
     if (rc == 0 && overlay_services_ip6()) {
         rc = set_neighbours(a);
         if (rc < 0)
-            (void)fault_set(why, rc, "IPv6 neighbours on the ingress network: %s", err_text(rc));
+            (void)errmsg_set(why, rc, "IPv6 neighbours on the ingress network: %s", err_text(rc));
     }
     return rc == -ENOENT ? ERR_UNAVAILABLE : rc;
 }

@@ -58,7 +58,7 @@ struct services_apply_sandbox {
 
 /* On failure `why` has a sentence.
  *   -ENOENT (no such namespace, no such table), ERR_INVALID (text refused), errors of the kernel */
-NODISCARD int services_apply_sandbox(const struct services_apply_sandbox *a, struct fault *why);
+NODISCARD int services_apply_sandbox(const struct services_apply_sandbox *a, struct errmsg *why);
 
 struct services_apply_host {
     struct services_rule_counts *counts; /* as for a sandbox */
@@ -79,6 +79,6 @@ struct services_apply_host {
 
 /* In the host's namespace.
  *   ERR_UNAVAILABLE  a interface is not there yet: try again */
-NODISCARD int services_apply_host(const struct services_apply_host *a, struct fault *why);
+NODISCARD int services_apply_host(const struct services_apply_host *a, struct errmsg *why);
 
 #endif /* OVERLAYNET_SERVICES_SERVICES_APPLY_H */

@@ -112,7 +112,7 @@ struct rules_op {
     struct ingress_neighbour *neighbours;
     struct ingress_udp_target *udp;
     int rc;
-    struct fault why;
+    struct errmsg why;
     overlay_done done; /* NULL: a flush */
     void *ctx;
 };

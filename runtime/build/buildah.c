@@ -57,7 +57,7 @@ static unsigned minor_of(const char *text)
                            : (unsigned)leading_uint(version + strlen("buildah version 1."));
 }
 
-int buildah_check_installed(unsigned *out_minor, struct fault *f)
+int buildah_check_installed(unsigned *out_minor, struct errmsg *f)
 {
     struct buf said;
     int status, rc;
@@ -68,15 +68,15 @@ int buildah_check_installed(unsigned *out_minor, struct fault *f)
     *out_minor = minor_of(buf_append_byte(&said, 0) < 0 ? "" : (const char *)said.ptr);
     buf_deinit(&said);
     if (rc == -ENOENT)
-        return fault_set(
+        return errmsg_set(
             f, ERR_UNSUPPORTED,
             "building images needs buildah on this host; install it with `apt install buildah`");
     if (rc == 0 && *out_minor < MINOR_MIN)
-        return fault_set(f, ERR_UNSUPPORTED,
-                         "building images needs buildah 1.%d or later, and this host has 1.%u; "
-                         "install a newer one, or build on another node",
-                         MINOR_MIN, *out_minor);
-    return rc < 0 ? fault_system(f, rc, "buildah") : 0;
+        return errmsg_set(f, ERR_UNSUPPORTED,
+                          "building images needs buildah 1.%d or later, and this host has 1.%u; "
+                          "install a newer one, or build on another node",
+                          MINOR_MIN, *out_minor);
+    return rc < 0 ? errmsg_system(f, rc, "buildah") : 0;
 }
 
 /* With NO_PROXY, a proxy among the build arguments is one for RUN only. */
@@ -162,7 +162,7 @@ static void forward_output(const struct buildah *b, pid_t pid, int fd, struct ta
 }
 
 /* Its last line: "Error: building at STEP "RUN make": while running runtime: exit status 2". */
-static int explain(struct tail *tail, struct fault *f)
+static int explain(struct tail *tail, struct errmsg *f)
 {
     char *line, *found;
     size_t len;
@@ -177,45 +177,45 @@ static int explain(struct tail *tail, struct fault *f)
         *found = '\0';
     found = strstr(line, "Error: ");
     if (found == NULL)
-        return fault_set(f, ERR_INVALID, "buildah failed; its last output: %.500s", line);
+        return errmsg_set(f, ERR_INVALID, "buildah failed; its last output: %.500s", line);
     line = found + strlen("Error: ");
     len = strlen(line);
     if (len / 2 <= CAUSE_BYTES)
-        return fault_set(f, ERR_INVALID, "%s", line);
-    return fault_set(f, ERR_INVALID, "%.*s ... %s", CAUSE_BYTES, line, line + len - CAUSE_BYTES);
+        return errmsg_set(f, ERR_INVALID, "%s", line);
+    return errmsg_set(f, ERR_INVALID, "%.*s ... %s", CAUSE_BYTES, line, line + len - CAUSE_BYTES);
 }
 
 int buildah_run(const struct buildah *b, const char *const *args, const char *result,
-                struct fault *f)
+                struct errmsg *f)
 {
     struct tail tail = { .len = 0 };
     pid_t pid = 0;
     int status, rc, fd = start(b, args, result, &pid);
 
     if (fd < 0)
-        return fault_system(f, fd, "cannot start buildah");
+        return errmsg_system(f, fd, "cannot start buildah");
     forward_output(b, pid, fd, &tail);
     close(fd);
     rc = process_wait(pid, COMMAND_TIMEOUT_MS, &status);
     if (is_cancelled(b))
-        return fault_set(f, ERR_CLOSED, "the build was cancelled");
+        return errmsg_set(f, ERR_CLOSED, "the build was cancelled");
     if (rc < 0)
-        return fault_system(f, rc, "buildah");
+        return errmsg_system(f, rc, "buildah");
     return WIFEXITED(status) && WEXITSTATUS(status) == 0 ? 0 : explain(&tail, f);
 }
 
-int buildah_read(const struct buildah *b, const char *name, struct buf *out, struct fault *f)
+int buildah_read(const struct buildah *b, const char *name, struct buf *out, struct errmsg *f)
 {
     struct path path = path_of("%s/%s", b->work.text, name);
     int rc = file_read(AT_FDCWD, path.text, out);
 
-    return rc < 0 ? fault_system(f, rc, "%s", path.text) : 0;
+    return rc < 0 ? errmsg_system(f, rc, "%s", path.text) : 0;
 }
 
-int buildah_write(const struct buildah *b, const char *name, struct slice bytes, struct fault *f)
+int buildah_write(const struct buildah *b, const char *name, struct slice bytes, struct errmsg *f)
 {
     struct path path = path_of("%s/%s", b->work.text, name);
     int rc = file_write(path.text, bytes, 0600);
 
-    return rc < 0 ? fault_system(f, rc, "%s", path.text) : 0;
+    return rc < 0 ? errmsg_system(f, rc, "%s", path.text) : 0;
 }

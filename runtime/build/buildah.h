@@ -20,20 +20,20 @@ struct buildah {
 };
 
 /* *out_minor is N of version 1.N.  ERR_UNSUPPORTED: it is missing or too old */
-NODISCARD int buildah_check_installed(unsigned *out_minor, struct fault *f);
+NODISCARD int buildah_check_installed(unsigned *out_minor, struct errmsg *f);
 
 /* `args` is NULL-terminated. With `result`, its standard output goes to that file of `work`.
  *   ERR_INVALID (it failed; `f` has its own words), ERR_CLOSED (cancelled), errno */
 NODISCARD int buildah_run(const struct buildah *b, const char *const *args, const char *result,
-                          struct fault *f);
+                          struct errmsg *f);
 
 /* Writes to output_fd; gives up when cancelled or when the reader has gone. */
 void buildah_print(const struct buildah *b, struct slice text);
 
 /* Files of `work`. */
 NODISCARD int buildah_read(const struct buildah *b, const char *name, struct buf *out,
-                           struct fault *f);
+                           struct errmsg *f);
 NODISCARD int buildah_write(const struct buildah *b, const char *name, struct slice bytes,
-                            struct fault *f);
+                            struct errmsg *f);
 
 #endif /* RUNTIME_BUILD_BUILDAH_H */

@@ -56,7 +56,7 @@ static const char *dockerfile_name(const struct builder *b)
     return str_or(b->options.dockerfile, "Dockerfile");
 }
 
-static int read_dockerfile(struct builder *b, int root_fd, struct fault *f)
+static int read_dockerfile(struct builder *b, int root_fd, struct errmsg *f)
 {
     const char *name = dockerfile_name(b);
     int rc;
@@ -68,13 +68,13 @@ static int read_dockerfile(struct builder *b, int root_fd, struct fault *f)
     if (rc == 0)
         rc = buf_append_byte(&b->dockerfile, 0);
     if (rc == -ENOENT)
-        return fault_set(f, ERR_INVALID,
-                         "%.200s: not a file in the build context; name the Dockerfile with --file",
-                         name);
+        return errmsg_set(
+            f, ERR_INVALID,
+            "%.200s: not a file in the build context; name the Dockerfile with --file", name);
     if (rc == ERR_TOO_LARGE ||
         (rc == 0 && strlen((const char *)b->dockerfile.ptr) + 1 < b->dockerfile.len))
-        return fault_set(f, ERR_INVALID, "%.200s: must be text of less than 1 MiB", name);
-    return rc < 0 ? fault_system(f, rc, "%.200s", name) : 0;
+        return errmsg_set(f, ERR_INVALID, "%.200s: must be text of less than 1 MiB", name);
+    return rc < 0 ? errmsg_system(f, rc, "%.200s", name) : 0;
 }
 
 /* Docker reads "! src" as "!src"; buildah does not. */
@@ -92,7 +92,7 @@ static void trim_exceptions(struct buf *text)
     text->len = len;
 }
 
-static int copy_ignore_file(struct builder *b, int root_fd, struct fault *f)
+static int copy_ignore_file(struct builder *b, int root_fd, struct errmsg *f)
 {
     struct buf text;
     int rc;
@@ -100,13 +100,13 @@ static int copy_ignore_file(struct builder *b, int root_fd, struct fault *f)
     buf_init(&text, DOCKERFILE_BYTES_MAX);
     rc = read_in_context(root_fd, ".dockerignore", &text);
     trim_exceptions(&text);
-    rc = rc < 0 && rc != -ENOENT ? fault_system(f, rc, ".dockerignore")
+    rc = rc < 0 && rc != -ENOENT ? errmsg_system(f, rc, ".dockerignore")
                                  : buildah_write(&b->buildah, "steps/ignore", buf_slice(&text), f);
     buf_deinit(&text);
     return rc;
 }
 
-static int unpack_context(struct builder *b, int context_fd, struct fault *f)
+static int unpack_context(struct builder *b, int context_fd, struct errmsg *f)
 {
     struct path root = path_of("%s/steps/context", b->buildah.work.text);
     struct unpack u = { .cancel = b->buildah.cancel };
@@ -114,9 +114,9 @@ static int unpack_context(struct builder *b, int context_fd, struct fault *f)
 
     u.root_fd = rc < 0 ? -1 : open(root.text, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (u.root_fd < 0)
-        return fault_system(f, rc < 0 ? rc : -errno, "%s", root.text);
+        return errmsg_system(f, rc < 0 ? rc : -errno, "%s", root.text);
     rc = unpack_tar(&u, context_fd, f);
-    rc = rc < 0 ? fault_prefix(f, rc, "build context") : read_dockerfile(b, u.root_fd, f);
+    rc = rc < 0 ? errmsg_prefix(f, rc, "build context") : read_dockerfile(b, u.root_fd, f);
     if (rc == 0)
         rc = copy_ignore_file(b, u.root_fd, f);
     close(u.root_fd);
@@ -124,7 +124,7 @@ static int unpack_context(struct builder *b, int context_fd, struct fault *f)
     return rc;
 }
 
-static int find_bases(struct builder *b, struct fault *f)
+static int find_bases(struct builder *b, struct errmsg *f)
 {
     const struct image_platform *host = manifest_host_platform();
     const char *const platform[][2] = { { "BUILDOS", host->os },
@@ -138,13 +138,13 @@ static int find_bases(struct builder *b, struct fault *f)
         rc = str_map_set(&b->args, platform[i][0], platform[i][1]);
     for (size_t i = 0; rc == 0 && i < given->count; i++)
         rc = str_map_set(&b->args, given->items[i].key, given->items[i].value);
-    rc = rc < 0 ? fault_system(f, rc, "arguments")
+    rc = rc < 0 ? errmsg_system(f, rc, "arguments")
                 : bases_find((const char *)b->dockerfile.ptr, &b->args, b->options.target,
                              &b->bases, f);
-    return rc < 0 ? fault_prefix(f, rc, "%.200s", dockerfile_name(b)) : 0;
+    return rc < 0 ? errmsg_prefix(f, rc, "%.200s", dockerfile_name(b)) : 0;
 }
 
-int builder_prepare(struct builder *b, int context_fd, struct fault *f)
+int builder_prepare(struct builder *b, int context_fd, struct errmsg *f)
 {
     int rc = compose_check_names(&b->options.names, f);
 
@@ -226,23 +226,23 @@ static void add_options(struct arguments *a, const struct build_options *o)
     add_ulimit(a, "nproc", RLIMIT_NPROC);
 }
 
-static int keep_id(const struct builder *b, const char *steps, struct fault *f)
+static int keep_id(const struct builder *b, const char *steps, struct errmsg *f)
 {
     int rc, fd = open(steps, O_PATH | O_DIRECTORY | O_CLOEXEC);
     struct buf id;
 
     if (fd < 0)
-        return fault_system(f, err_errno(), "%s", steps);
+        return errmsg_system(f, err_errno(), "%s", steps);
     buf_init(&id, KIB);
     rc = read_in_context(fd, "id", &id);
-    rc = rc < 0 ? fault_system(f, rc, "id of the image")
+    rc = rc < 0 ? errmsg_system(f, rc, "id of the image")
                 : buildah_write(&b->buildah, "id", buf_slice(&id), f);
     buf_deinit(&id);
     close(fd);
     return rc;
 }
 
-static int run_instructions(struct builder *b, struct fault *f)
+static int run_instructions(struct builder *b, struct errmsg *f)
 {
     static const char *const fixed[] = { "build",           "--layers",
                                          "--format=docker", "--pull=never",
@@ -269,14 +269,14 @@ static int run_instructions(struct builder *b, struct fault *f)
         add(&a, "--dns=%s", b->name_server);
     add_options(&a, &b->options);
     add(&a, "%s/context", work);
-    rc = a.failed ? fault_system(f, -ENOMEM, "build")
+    rc = a.failed ? errmsg_system(f, -ENOMEM, "build")
                   : buildah_run(&steps, (const char *const *)a.items, NULL, f);
     for (size_t i = 0; i < a.count; i++)
         free(a.items[i]);
     fields_deinit(&confinement_type, &a.extras);
     if (rc == ERR_INVALID && strstr(f->text, " only supports the ") != NULL)
-        fault_prefix(f, rc, "buildah 1.%u lacks an option; remove it, or install a newer buildah",
-                     b->buildah_minor);
+        errmsg_prefix(f, rc, "buildah 1.%u lacks an option; remove it, or install a newer buildah",
+                      b->buildah_minor);
     return rc < 0 ? rc : keep_id(b, work, f);
 }
 
@@ -289,7 +289,7 @@ struct provided {
     struct stage_base *bases;
 };
 
-static int provide_base(struct builder *b, size_t i, struct provided *p, struct fault *f)
+static int provide_base(struct builder *b, size_t i, struct provided *p, struct errmsg *f)
 {
     const char *name = b->bases.images.items[i];
     char line[512];
@@ -305,12 +305,12 @@ static int provide_base(struct builder *b, size_t i, struct provided *p, struct 
     (void)snprintf(line, sizeof(line), "Using %.400s as %s\n", name, digest_hex(&id));
     buildah_print(&b->buildah, slice_of_str(line));
     if (str_list_append(&p->ids, digest_hex(&id)) < 0)
-        return fault_system(f, -ENOMEM, "build");
+        return errmsg_system(f, -ENOMEM, "build");
     p->bases[i] = (struct stage_base){ .id = p->ids.items[i], .config = &p->configs[i].config };
     return 0;
 }
 
-static int write_heredocs(const struct builder *b, const struct str_map *files, struct fault *f)
+static int write_heredocs(const struct builder *b, const struct str_map *files, struct errmsg *f)
 {
     struct path top = path_of("%s/steps/heredocs", b->buildah.work.text);
     int rc = dir_make(top.text, 0755);
@@ -325,10 +325,10 @@ static int write_heredocs(const struct builder *b, const struct str_map *files, 
         if (rc == 0 && chmod(path.text, 0644) < 0) /* whatever the umask is */
             rc = err_errno();
     }
-    return rc < 0 ? fault_system(f, rc, "%s", top.text) : 0;
+    return rc < 0 ? errmsg_system(f, rc, "%s", top.text) : 0;
 }
 
-static int write_dockerfile(struct builder *b, const struct provided *p, struct fault *f)
+static int write_dockerfile(struct builder *b, const struct provided *p, struct errmsg *f)
 {
     struct rewrite r = {
         .stages = { .args = &b->args, .bases = p->bases, .base_count = p->ids.count },
@@ -343,9 +343,9 @@ static int write_dockerfile(struct builder *b, const struct provided *p, struct 
     rc = bases_replace(&b->bases, (const char *)b->dockerfile.ptr, &p->ids, &text);
     if (rc == 0)
         rc = buf_append_byte(&text, 0);
-    rc = rc < 0 ? fault_system(f, rc, "names of images")
+    rc = rc < 0 ? errmsg_system(f, rc, "names of images")
                 : rewrite_dockerfile(&r, (const char *)text.ptr, f);
-    rc = rc < 0 ? fault_prefix(f, rc, "%.200s", dockerfile_name(b))
+    rc = rc < 0 ? errmsg_prefix(f, rc, "%.200s", dockerfile_name(b))
                 : buildah_write(&b->buildah, "steps/Dockerfile", buf_slice(&r.text), f);
     if (rc == 0)
         rc = write_heredocs(b, &r.files, f);
@@ -360,7 +360,7 @@ static int write_dockerfile(struct builder *b, const struct provided *p, struct 
     return rc;
 }
 
-static int provide_bases(struct builder *b, struct fault *f)
+static int provide_bases(struct builder *b, struct errmsg *f)
 {
     size_t count = b->bases.images.count;
     struct provided p = { .configs = calloc(count + 1, sizeof(*p.configs)),
@@ -370,7 +370,7 @@ static int provide_bases(struct builder *b, struct fault *f)
     if (p.configs == NULL || p.bases == NULL) {
         free(p.configs);
         free(p.bases);
-        return fault_system(f, -ENOMEM, "build");
+        return errmsg_system(f, -ENOMEM, "build");
     }
     for (size_t i = 0; rc == 0 && i < count; i++)
         rc = provide_base(b, i, &p, f);
@@ -390,7 +390,7 @@ static void remove_containers(const struct builder *b)
     struct buildah quiet = { .storage = b->buildah.storage,
                              .work = b->buildah.work,
                              .output_fd = -1 };
-    struct fault f;
+    struct errmsg f;
 
     cgroup_remove(b->cgroups, b->cgroup.text);
     if (buildah_run(&quiet, (const char *[]){ "rm", "--all", NULL }, NULL, &f) < 0)
@@ -398,7 +398,7 @@ static void remove_containers(const struct builder *b)
                  f.text);
 }
 
-int builder_run(struct builder *b, struct digest *out_id, struct fault *f)
+int builder_run(struct builder *b, struct digest *out_id, struct errmsg *f)
 {
     struct blob_use use;
     int rc;

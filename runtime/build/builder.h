@@ -28,9 +28,9 @@ struct builder {
 };
 
 /* Unpacks the context and finds the images that the Dockerfile uses. */
-NODISCARD int builder_prepare(struct builder *b, int context_fd, struct fault *f);
+NODISCARD int builder_prepare(struct builder *b, int context_fd, struct errmsg *f);
 /* Those images are in the store, and no other build runs. */
-NODISCARD int builder_run(struct builder *b, struct digest *out_id, struct fault *f);
+NODISCARD int builder_run(struct builder *b, struct digest *out_id, struct errmsg *f);
 void builder_deinit(struct builder *b);
 
 #endif /* RUNTIME_BUILD_BUILDER_H */

@@ -88,7 +88,7 @@ int confine_spawn(const struct confinement *c, int out_fd, int err_fd, pid_t *ou
 
 /* --- Becoming the program. These return only after an error. */
 
-static int read_plan(struct confinement *out, struct fault *f)
+static int read_plan(struct confinement *out, struct errmsg *f)
 {
     struct buf bytes;
     int rc;
@@ -101,11 +101,11 @@ static int read_plan(struct confinement *out, struct fault *f)
     close(PLAN_FD);
     close(EXECUTABLE_FD);
     if (rc < 0 || out->argv.count == 0 || out->writable.count == 0)
-        return fault_set(f, ERR_INVALID, "only the daemon runs `shoal " COMMAND "`");
+        return errmsg_set(f, ERR_INVALID, "only the daemon runs `shoal " COMMAND "`");
     return 0;
 }
 
-static int execute(const struct confinement *c, struct fault *f)
+static int execute(const struct confinement *c, struct errmsg *f)
 {
     char **argv = calloc(c->argv.count + 1, sizeof(*argv));
     int rc = argv == NULL ? -1 : 0;
@@ -117,31 +117,31 @@ static int execute(const struct confinement *c, struct fault *f)
         memcpy(argv, c->argv.items, c->argv.count * sizeof(*argv));
         (void)execvp(argv[0], argv);
     }
-    rc = fault_system(f, err_errno(), "%s", c->argv.items[0]);
+    rc = errmsg_system(f, err_errno(), "%s", c->argv.items[0]);
     free(argv);
     return rc;
 }
 
 /* Passes through the network of the steps, which the root then holds. */
-static int enter_root(const struct confinement *c, struct fault *f)
+static int enter_root(const struct confinement *c, struct errmsg *f)
 {
     int rc = 0, host_fd = open_path("/proc/self/ns/net");
 
     if (host_fd < 0)
-        return fault_system(f, host_fd, "the host's network");
+        return errmsg_system(f, host_fd, "the host's network");
     if (!str_is_empty(c->netns) &&
         (strcmp(c->netns, CONFINE_EMPTY_NETNS) == 0 ? unshare(CLONE_NEWNET)
                                                     : setns(NETNS_FD, CLONE_NEWNET)) < 0)
-        rc = fault_system(f, err_errno(), "%s", c->netns);
+        rc = errmsg_system(f, err_errno(), "%s", c->netns);
     if (rc == 0)
         rc = confine_enter_root(c, f);
     if (rc == 0 && setns(host_fd, CLONE_NEWNET) < 0)
-        rc = fault_system(f, err_errno(), "the host's network");
+        rc = errmsg_system(f, err_errno(), "the host's network");
     close(host_fd);
     return rc;
 }
 
-static void run_program(struct fault *f)
+static void run_program(struct errmsg *f)
 {
     struct confinement c = { 0 };
     int rc = read_plan(&c, f);
@@ -149,7 +149,7 @@ static void run_program(struct fault *f)
     if (rc == 0)
         rc = enter_root(&c, f);
     close(NETNS_FD);
-    (void)fault_prefix(f, rc < 0 ? rc : execute(&c, f), "cannot confine the build");
+    (void)errmsg_prefix(f, rc < 0 ? rc : execute(&c, f), "cannot confine the build");
     fields_deinit(&confinement_type, &c);
 }
 
@@ -167,7 +167,7 @@ static bool is_bind(const json_t *mount)
 }
 
 /* For RUN --network=none. The runtime sets up the loopback interface. */
-static int add_network_namespace(const char *path, json_t *config, struct fault *f)
+static int add_network_namespace(const char *path, json_t *config, struct errmsg *f)
 {
     json_t *namespaces = json_object_get(json_object_get(config, "linux"), "namespaces");
 
@@ -179,11 +179,11 @@ static int add_network_namespace(const char *path, json_t *config, struct fault 
     }
     if (json_array_append_new(namespaces, json_pack("{s:s}", "type", "network")) < 0 ||
         json_dump_file(config, path, JSON_COMPACT) < 0)
-        return fault_set(f, -EIO, "cannot take the network from this step");
+        return errmsg_set(f, -EIO, "cannot take the network from this step");
     return 0;
 }
 
-static int check_mounts(const char *bundle, struct fault *f)
+static int check_mounts(const char *bundle, struct errmsg *f)
 {
     struct path path = path_of("%s/config.json", bundle);
     json_auto_t *config = json_load_file(path.text, 0, NULL);
@@ -191,14 +191,14 @@ static int check_mounts(const char *bundle, struct fault *f)
     bool has_network = true;
 
     if (config == NULL)
-        return fault_set(f, ERR_MALFORMED, "cannot read the configuration of this step");
+        return errmsg_set(f, ERR_MALFORMED, "cannot read the configuration of this step");
     for (size_t i = 0; i < json_array_size(mounts); i++) {
         const json_t *mount = json_array_get(mounts, i);
         const char *source = str_or_empty(json_string_value(json_object_get(mount, "source")));
         const char *target = str_or_empty(json_string_value(json_object_get(mount, "destination")));
 
         if (is_bind(mount) && !confine_may_mount(source))
-            return fault_set(
+            return errmsg_set(
                 f, ERR_FORBIDDEN,
                 "mount at %.200s: its source must be in the context, a stage or a cache", target);
         has_network &= strcmp(target, REWRITE_NO_NETWORK) != 0;
@@ -206,18 +206,18 @@ static int check_mounts(const char *bundle, struct fault *f)
     return has_network ? 0 : add_network_namespace(path.text, config, f);
 }
 
-static int leave_host_network(struct fault *f)
+static int leave_host_network(struct errmsg *f)
 {
     int rc = 0, fd = open_path(CONFINE_STEP_NETNS);
 
     if (fd < 0 || setns(fd, CLONE_NEWNET) < 0)
-        rc = fault_system(f, fd < 0 ? fd : err_errno(), "the network of this step");
+        rc = errmsg_system(f, fd < 0 ? fd : err_errno(), "the network of this step");
     if (fd >= 0)
         close(fd);
     return rc;
 }
 
-static void run_runtime(int argc, char **argv, struct fault *f)
+static void run_runtime(int argc, char **argv, struct errmsg *f)
 {
     if (leave_host_network(f) < 0)
         return;
@@ -225,12 +225,12 @@ static void run_runtime(int argc, char **argv, struct fault *f)
         if (strcmp(argv[i], "--bundle") == 0 && check_mounts(argv[i + 1], f) < 0)
             return;
     (void)execv(CONFINE_REAL_RUNTIME, argv);
-    (void)fault_system(f, err_errno(), "OCI runtime");
+    (void)errmsg_system(f, err_errno(), "OCI runtime");
 }
 
 void confine_main(int argc, char **argv)
 {
-    struct fault f = { "" };
+    struct errmsg f = { "" };
 
     if (argc > 0 && strcmp(argv[0], CONFINE_RUNTIME) == 0)
         run_runtime(argc, argv, &f);

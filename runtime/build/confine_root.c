@@ -69,13 +69,13 @@ static const char *const scratch_dirs[] = { "/run", "/tmp", "/var", "/dev/shm" }
 
 /* --- Mounts. `to` is a path in the new root, which is the working directory. */
 
-static int mount_new(const char *type, const char *to, const char *options, struct fault *f)
+static int mount_new(const char *type, const char *to, const char *options, struct errmsg *f)
 {
     int rc = dir_make(to + 1, 0755);
 
     if (rc == 0 && mount(type, to + 1, type, MS_NOSUID | MS_NODEV, options) < 0)
         rc = err_errno();
-    return rc < 0 ? fault_system(f, rc, "%s", to) : 0;
+    return rc < 0 ? errmsg_system(f, rc, "%s", to) : 0;
 }
 
 static int make_mount_point(const char *path, bool is_dir)
@@ -103,7 +103,7 @@ static int make_read_only(const char *path)
 }
 
 /* `flags`: MS_RDONLY, MS_REC or none. */
-static int bind_path(const char *from, const char *to, unsigned long flags, struct fault *f)
+static int bind_path(const char *from, const char *to, unsigned long flags, struct errmsg *f)
 {
     struct stat st;
     int rc = stat(from, &st) < 0 ? err_errno() : make_mount_point(to + 1, S_ISDIR(st.st_mode));
@@ -112,12 +112,12 @@ static int bind_path(const char *from, const char *to, unsigned long flags, stru
         rc = err_errno();
     if (rc == 0 && (flags & MS_RDONLY) != 0)
         rc = make_read_only(to + 1);
-    return rc < 0 ? fault_system(f, rc, "%s", from) : 0;
+    return rc < 0 ? errmsg_system(f, rc, "%s", from) : 0;
 }
 
 /* --- Contents */
 
-static int add_system(struct fault *f)
+static int add_system(struct errmsg *f)
 {
     int rc = mount_new("proc", "/proc", NULL, f);
 
@@ -131,12 +131,12 @@ static int add_system(struct fault *f)
         if (access(host_paths[i], F_OK) == 0)
             rc = bind_path(host_paths[i], host_paths[i], MS_RDONLY, f);
     if (rc == 0 && (dir_make("var/tmp", 0755) < 0 || symlink("../run", "var/run") < 0))
-        rc = fault_system(f, err_errno(), "/var");
+        rc = errmsg_system(f, err_errno(), "/var");
     return rc;
 }
 
 /* buildah needs the file, also where the host has none. */
-static int add_resolv_conf(struct fault *f)
+static int add_resolv_conf(struct errmsg *f)
 {
     char text[16 * KIB];
     int rc;
@@ -144,10 +144,10 @@ static int add_resolv_conf(struct fault *f)
     if (file_read_text("/etc/resolv.conf", text, sizeof(text)) < 0)
         text[0] = '\0';
     rc = file_write("etc/resolv.conf", slice_of_str(text), 0644);
-    return rc < 0 ? fault_system(f, rc, "/etc/resolv.conf") : 0;
+    return rc < 0 ? errmsg_system(f, rc, "/etc/resolv.conf") : 0;
 }
 
-static int add_settings(struct fault *f)
+static int add_settings(struct errmsg *f)
 {
     for (size_t i = 0; i < ARRAY_LEN(own_files); i++) {
         struct path path = path_of("%s/%s", own_files[i].dir, own_files[i].name);
@@ -156,16 +156,16 @@ static int add_settings(struct fault *f)
         if (rc == 0)
             rc = file_write(path.text, slice_of_str(own_files[i].text), own_files[i].mode);
         if (rc < 0)
-            return fault_system(f, rc, "/%s", path.text);
+            return errmsg_system(f, rc, "/%s", path.text);
     }
     if (access(PACKAGED_SETTINGS, F_OK) == 0 &&
         mount("tmpfs", &PACKAGED_SETTINGS[1], "tmpfs", MS_RDONLY, "mode=755") < 0)
-        return fault_system(f, err_errno(), PACKAGED_SETTINGS);
+        return errmsg_system(f, err_errno(), PACKAGED_SETTINGS);
     return 0;
 }
 
 /* A copy: after an upgrade the running executable has no name that could be bound. */
-static int copy_executable(const char *to, struct fault *f)
+static int copy_executable(const char *to, struct errmsg *f)
 {
     int from = open("/proc/self/exe", O_RDONLY | O_CLOEXEC);
     int fd = from < 0 ? -1 : open(to + 1, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0700), rc;
@@ -173,7 +173,7 @@ static int copy_executable(const char *to, struct fault *f)
 
     while (n > 0)
         n = sendfile(fd, from, NULL, 16 * MIB);
-    rc = n < 0 ? fault_system(f, err_errno(), "%s", to) : 0;
+    rc = n < 0 ? errmsg_system(f, err_errno(), "%s", to) : 0;
     if (fd >= 0)
         close(fd);
     if (from >= 0)
@@ -181,7 +181,7 @@ static int copy_executable(const char *to, struct fault *f)
     return rc;
 }
 
-static int fill(const struct confinement *c, struct fault *f)
+static int fill(const struct confinement *c, struct errmsg *f)
 {
     int rc = add_system(f);
 
@@ -212,7 +212,7 @@ static int wait_for_signal(void *unused)
 /* Mounts that were copied into another user namespace are locked: not even root can make them writable
  * again, as the OCI runtime would for a step that asks for it. Passing through one keeps the locks.
  * Where the kernel allows none, confine_may_mount() alone protects them. */
-static int lock_mounts(struct fault *f)
+static int lock_mounts(struct errmsg *f)
 {
     static _Alignas(16) char stack[64 * KIB];
     pid_t pid =
@@ -223,7 +223,7 @@ static int lock_mounts(struct fault *f)
         return 0;
     fd = open(path_of("/proc/%d/ns/mnt", pid).text, O_RDONLY | O_CLOEXEC);
     if (fd < 0 || setns(fd, CLONE_NEWNS) < 0 || unshare(CLONE_NEWNS) < 0)
-        rc = fault_system(f, err_errno(), "user namespace");
+        rc = errmsg_system(f, err_errno(), "user namespace");
     if (fd >= 0)
         close(fd);
     (void)kill(pid, SIGKILL);
@@ -231,21 +231,21 @@ static int lock_mounts(struct fault *f)
     return rc;
 }
 
-int confine_enter_root(const struct confinement *c, struct fault *f)
+int confine_enter_root(const struct confinement *c, struct errmsg *f)
 {
     const char *work = c->writable.items[0];
     struct path root = path_of("%s/root", work);
     int rc = mount_new("tmpfs", path_of("/%s", root.text).text, "mode=755", f);
 
     if (rc == 0)
-        rc = chdir(root.text) < 0 ? fault_system(f, err_errno(), "%s", root.text) : fill(c, f);
+        rc = chdir(root.text) < 0 ? errmsg_system(f, err_errno(), "%s", root.text) : fill(c, f);
     if (rc < 0)
         return rc;
     if (syscall(SYS_pivot_root, ".", ".") < 0 || umount2(".", MNT_DETACH) < 0 || chdir("/") < 0 ||
         make_read_only("/") < 0)
-        return fault_system(f, err_errno(), "pivot_root");
+        return errmsg_system(f, err_errno(), "pivot_root");
     rc = lock_mounts(f);
-    return rc == 0 && chdir(work) < 0 ? fault_system(f, err_errno(), "%s", work) : rc;
+    return rc == 0 && chdir(work) < 0 ? errmsg_system(f, err_errno(), "%s", work) : rc;
 }
 
 /* --- Mounts of steps */

@@ -10,7 +10,7 @@
 #define CONFINE_STEP_NETNS   "/shoal/network" /* that of the caller of confine_enter_root() */
 
 /* For a process with one thread and its own mount and PID namespaces. */
-NODISCARD int confine_enter_root(const struct confinement *c, struct fault *f);
+NODISCARD int confine_enter_root(const struct confinement *c, struct errmsg *f);
 
 /* In that root: whether a step may have `path` mounted. Not what steers the kernel, or contains it. */
 bool confine_may_mount(const char *path);

@@ -18,18 +18,18 @@
 #define MEDIA_DOCKER_LAYER  "application/vnd.docker.image.rootfs.diff.tar.gzip"
 #define RESULT_BLOBS        "result/blobs/sha256"
 
-static int make_dir(const struct buildah *b, const char *name, struct fault *f)
+static int make_dir(const struct buildah *b, const char *name, struct errmsg *f)
 {
     struct path path = path_of("%s/%s", b->work.text, name);
     int rc = dir_make(path.text, 0700);
 
-    return rc < 0 ? fault_system(f, rc, "%s", path.text) : 0;
+    return rc < 0 ? errmsg_system(f, rc, "%s", path.text) : 0;
 }
 
 /* --- To buildah */
 
 static int export_config(const struct buildah *b, struct image_store *store,
-                         const struct image *image, struct descriptor *d, struct fault *f)
+                         const struct image *image, struct descriptor *d, struct errmsg *f)
 {
     struct digest id;
     json_t *config;
@@ -41,11 +41,11 @@ static int export_config(const struct buildah *b, struct image_store *store,
     text = json_dumps(config, JSON_COMPACT);
     json_decref(config);
     if (text == NULL)
-        return fault_system(f, -ENOMEM, "config");
+        return errmsg_system(f, -ENOMEM, "config");
     id = digest_of(slice_of_str(text));
     d->size = strlen(text);
     if (str_set(&d->digest, id.text) < 0 || str_set(&d->media_type, MEDIA_DOCKER_CONFIG) < 0)
-        rc = fault_system(f, -ENOMEM, "config");
+        rc = errmsg_system(f, -ENOMEM, "config");
     else
         rc = buildah_write(b, path_of("base/%s", digest_hex(&id)).text, slice_of_str(text), f);
     free(text);
@@ -53,7 +53,7 @@ static int export_config(const struct buildah *b, struct image_store *store,
 }
 
 static int export_layer(const struct buildah *b, struct image_store *store, struct descriptor *d,
-                        struct fault *f)
+                        struct errmsg *f)
 {
     struct digest blob = descriptor_digest(d);
     struct path from = blob_path(&store->blobs, &blob),
@@ -64,10 +64,10 @@ static int export_layer(const struct buildah *b, struct image_store *store, stru
         rc = -errno;
     if (rc == 0)
         rc = str_set(&d->media_type, MEDIA_DOCKER_LAYER);
-    return rc < 0 ? fault_system(f, rc, "layer %s", blob.text) : 0;
+    return rc < 0 ? errmsg_system(f, rc, "layer %s", blob.text) : 0;
 }
 
-static int export_manifest(const struct buildah *b, struct manifest *m, struct fault *f)
+static int export_manifest(const struct buildah *b, struct manifest *m, struct errmsg *f)
 {
     struct buf text;
     int rc = str_set(&m->media_type, MEDIA_DOCKER_MANIFEST);
@@ -75,14 +75,14 @@ static int export_manifest(const struct buildah *b, struct manifest *m, struct f
     buf_init(&text, MANIFEST_BYTES_MAX);
     if (rc == 0)
         rc = fields_to_json_text(&manifest_type, m, FIELDS_JSON_PLAIN, &text);
-    rc = rc < 0 ? fault_system(f, rc, "manifest")
+    rc = rc < 0 ? errmsg_system(f, rc, "manifest")
                 : buildah_write(b, "base/manifest.json", buf_slice(&text), f);
     buf_deinit(&text);
     return rc;
 }
 
 /* Only this command sees the store's blobs. */
-static int pull_base(const struct buildah *b, const struct image_store *store, struct fault *f)
+static int pull_base(const struct buildah *b, const struct image_store *store, struct errmsg *f)
 {
     struct path blobs = path_of("%s/sha256", store->blobs.dir.text);
     const struct confinement extras = { .readable = blobs.text };
@@ -94,7 +94,7 @@ static int pull_base(const struct buildah *b, const struct image_store *store, s
 }
 
 int exchange_export(const struct buildah *b, struct image_store *store, const char *name,
-                    struct digest *out_id, struct fault *f)
+                    struct digest *out_id, struct errmsg *f)
 {
     struct manifest m;
     struct image image;
@@ -117,13 +117,13 @@ int exchange_export(const struct buildah *b, struct image_store *store, const ch
         *out_id = descriptor_digest(m.config);
     fields_deinit(&manifest_type, &m);
     image_deinit(&image);
-    return rc < 0 ? fault_prefix(f, rc, "base image %.200s", name) : 0;
+    return rc < 0 ? errmsg_prefix(f, rc, "base image %.200s", name) : 0;
 }
 
 /* --- From buildah */
 
 static int read_digest(const struct buildah *b, const char *file, struct digest *out,
-                       struct fault *f)
+                       struct errmsg *f)
 {
     struct buf text;
     int rc;
@@ -132,14 +132,14 @@ static int read_digest(const struct buildah *b, const char *file, struct digest 
     rc = buildah_read(b, file, &text, f);
     if (rc == 0 &&
         digest_parse(slice_of(text.ptr, MIN(text.len, (size_t)DIGEST_TEXT_LEN)), out) < 0)
-        rc = fault_set(f, ERR_MALFORMED, "buildah did not report the digest of the image");
+        rc = errmsg_set(f, ERR_MALFORMED, "buildah did not report the digest of the image");
     buf_deinit(&text);
     return rc;
 }
 
 /* The blobs that the store has for the layers, and a mark in result/ for each. */
 static int mark_known(const struct buildah *b, struct image_store *store, struct slice config_text,
-                      struct layer_blobs *out, struct fault *f)
+                      struct layer_blobs *out, struct errmsg *f)
 {
     struct image_config config;
     int rc = image_config_parse(config_text, &config, f);
@@ -160,7 +160,7 @@ static int mark_known(const struct buildah *b, struct image_store *store, struct
 }
 
 static int write_result(const struct buildah *b, const struct digest *id, struct layer_blobs *out,
-                        struct fault *f)
+                        struct errmsg *f)
 {
     const char *const args[] = { "push",         "--quiet",    "--digestfile=digest",
                                  digest_hex(id), "oci:result", NULL };
@@ -183,7 +183,7 @@ static int write_result(const struct buildah *b, const struct digest *id, struct
 }
 
 static int import_layer(const struct buildah *b, struct blob_store *store,
-                        const struct digest *blob, struct fault *f)
+                        const struct digest *blob, struct errmsg *f)
 {
     int fd = open(path_of("%s/" RESULT_BLOBS "/%s", b->work.text, digest_hex(blob)).text,
                   O_RDONLY | O_CLOEXEC);
@@ -199,19 +199,19 @@ static int import_layer(const struct buildah *b, struct blob_store *store,
     blob_write_abort(store, &writer);
     if (fd >= 0)
         close(fd);
-    return rc < 0 ? fault_system(f, rc, "layer %s", blob->text) : 0;
+    return rc < 0 ? errmsg_system(f, rc, "layer %s", blob->text) : 0;
 }
 
 /* Fills the gaps of `layers`. */
 static int import_layers(const struct buildah *b, struct image_store *store,
-                         const struct digest *id, struct layer_blobs *layers, struct fault *f)
+                         const struct digest *id, struct layer_blobs *layers, struct errmsg *f)
 {
     struct layer_blobs written = { .count = 0 };
     int rc = write_result(b, id, &written, f);
 
     if (rc == 0 && written.count != layers->count)
-        return fault_set(f, ERR_MALFORMED, "buildah wrote %zu of %zu layers", written.count,
-                         layers->count);
+        return errmsg_set(f, ERR_MALFORMED, "buildah wrote %zu of %zu layers", written.count,
+                          layers->count);
     for (size_t i = 0; rc == 0 && i < layers->count; i++) {
         if (layers->items[i].text[0] != '\0')
             continue;
@@ -223,7 +223,7 @@ static int import_layers(const struct buildah *b, struct image_store *store,
 
 /* The config in result/ is converted and has lost Docker's members. */
 static int read_config(const struct buildah *b, const struct digest *id, struct buf *out,
-                       struct fault *f)
+                       struct errmsg *f)
 {
     const char *const args[] = { "inspect", "--type=image", "--format={{.Config}}", digest_hex(id),
                                  NULL };
@@ -233,7 +233,7 @@ static int read_config(const struct buildah *b, const struct digest *id, struct 
 }
 
 int exchange_import(const struct buildah *b, struct image_store *store, const char *id_file,
-                    const struct str_list *names, struct digest *out_id, struct fault *f)
+                    const struct str_list *names, struct digest *out_id, struct errmsg *f)
 {
     struct layer_blobs layers = { .count = 0 };
     struct composition image = { .layers = &layers, .names = names, .cancel = b->cancel };

@@ -308,7 +308,7 @@ static int read_env(struct change *c)
     return rc;
 }
 
-static int apply(struct change *c, struct slice keyword, struct fault *f)
+static int apply(struct change *c, struct slice keyword, struct errmsg *f)
 {
     struct dockerfile ahead = c->file;
 
@@ -324,24 +324,24 @@ static int apply(struct change *c, struct slice keyword, struct fault *f)
             rc = row->apply(c);
         str_map_clear(&c->env);
         if (rc == ERR_INVALID)
-            return fault_set(f, rc, "must be %s %s", row->keyword, row->usage);
-        return rc < 0 ? fault_system(f, rc, "%s", row->keyword) : 0;
+            return errmsg_set(f, rc, "must be %s %s", row->keyword, row->usage);
+        return rc < 0 ? errmsg_system(f, rc, "%s", row->keyword) : 0;
     }
-    return fault_set(
+    return errmsg_set(
         f, ERR_INVALID,
         "must be CMD, ENTRYPOINT, ENV, EXPOSE, HEALTHCHECK, LABEL, ONBUILD, STOPSIGNAL, "
         "USER, VOLUME or WORKDIR; other instructions need `docker build`");
 }
 
-int image_config_change(json_t *config, const char *text, struct fault *f)
+int image_config_change(json_t *config, const char *text, struct errmsg *f)
 {
     struct change c = { .file = dockerfile_begin(text), .config = config };
     struct slice keyword;
     int rc = 0;
 
     if (!utf8_is_valid(slice_of_str(text)))
-        return fault_set(f, ERR_INVALID, "change: must be UTF-8");
+        return errmsg_set(f, ERR_INVALID, "change: must be UTF-8");
     while (rc == 0 && dockerfile_next_instruction(&c.file, &keyword))
         rc = apply(&c, keyword, f);
-    return rc < 0 ? fault_prefix(f, rc, "change \"%.200s\"", text) : 0;
+    return rc < 0 ? errmsg_prefix(f, rc, "change \"%.200s\"", text) : 0;
 }

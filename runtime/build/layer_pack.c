@@ -188,13 +188,13 @@ static int write_tar(struct pack *p, const char *upper)
 }
 
 int layer_pack(struct blob_store *store, const char *upper, const atomic_bool *cancel,
-               struct digest *out, struct fault *f)
+               struct digest *out, struct errmsg *f)
 {
     struct pack *p = calloc(1, sizeof(*p));
     int rc;
 
     if (p == NULL)
-        return fault_system(f, -ENOMEM, "layer");
+        return errmsg_system(f, -ENOMEM, "layer");
     p->cancel = cancel;
     rc = blob_write_begin(store, &p->writer);
     if (rc == 0)
@@ -202,12 +202,12 @@ int layer_pack(struct blob_store *store, const char *upper, const atomic_bool *c
     if (rc == 0)
         rc = blob_write_commit(store, &p->writer, NULL, out);
     if (rc == ERR_UNSUPPORTED)
-        fault_set(f, rc,
-                  "/%.300s: overlayfs has stored only a reference to it; load the kernel module "
-                  "overlay with redirect_dir=off metacopy=off",
-                  p->path);
+        errmsg_set(f, rc,
+                   "/%.300s: overlayfs has stored only a reference to it; load the kernel module "
+                   "overlay with redirect_dir=off metacopy=off",
+                   p->path);
     else if (rc < 0)
-        fault_system(f, rc, "/%.300s", p->path);
+        errmsg_system(f, rc, "/%.300s", p->path);
     blob_write_abort(store, &p->writer);
     free(p);
     return rc;

@@ -12,6 +12,6 @@
 /* Stores an uncompressed tar, so *out is the diff id too. Follows no link, even while the container
  * changes its files.  ERR_UNSUPPORTED, ERR_CLOSED (cancelled), errno */
 NODISCARD int layer_pack(struct blob_store *store, const char *upper, const atomic_bool *cancel,
-                         struct digest *out, struct fault *f);
+                         struct digest *out, struct errmsg *f);
 
 #endif /* RUNTIME_BUILD_LAYER_PACK_H */

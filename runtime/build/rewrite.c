@@ -20,7 +20,7 @@ struct pass {
     struct dockerfile file;
     const char *copied; /* the text before it is done */
     size_t file_bytes;
-    struct fault *f;
+    struct errmsg *f;
     bool mounts_stage;        /* anywhere in the text */
     bool has_unkeyed_trigger; /* so far */
 
@@ -48,8 +48,8 @@ static int refuse(struct pass *p, const char *why)
 {
     const char *line = (const char *)p->keyword.ptr;
 
-    return fault_set(p->f, ERR_INVALID, "%.*s: %s", (int)MIN(strcspn(line, "\r\n"), 200u), line,
-                     why);
+    return errmsg_set(p->f, ERR_INVALID, "%.*s: %s", (int)MIN(strcspn(line, "\r\n"), 200u), line,
+                      why);
 }
 
 /* --- The cache. buildah's key for a RUN is its text, without the files that it mounts. */
@@ -449,7 +449,7 @@ static int rewrite_instruction(struct pass *p)
     return rc;
 }
 
-int rewrite_dockerfile(struct rewrite *r, const char *text, struct fault *f)
+int rewrite_dockerfile(struct rewrite *r, const char *text, struct errmsg *f)
 {
     struct pass p = { .r = r, .file = dockerfile_begin(text), .copied = text, .f = f };
     int rc = 0;
@@ -464,9 +464,9 @@ int rewrite_dockerfile(struct rewrite *r, const char *text, struct fault *f)
         rc = buf_error(&r->text);
     }
     if (rc == ERR_TOO_LARGE)
-        return fault_set(f, rc,
-                         "its here-documents exceed 8 MiB or 1024 files; use files of the context");
-    return rc == -ENOMEM ? fault_system(f, rc, "here-documents") : rc;
+        return errmsg_set(
+            f, rc, "its here-documents exceed 8 MiB or 1024 files; use files of the context");
+    return rc == -ENOMEM ? errmsg_system(f, rc, "here-documents") : rc;
 }
 
 void rewrite_deinit(struct rewrite *r)

@@ -35,7 +35,7 @@ struct rewrite {
 
 /* `text` is the result of bases_replace(). Call rewrite_deinit() in any case.
  *   ERR_INVALID, ERR_TOO_LARGE, -ENOMEM */
-NODISCARD int rewrite_dockerfile(struct rewrite *r, const char *text, struct fault *f);
+NODISCARD int rewrite_dockerfile(struct rewrite *r, const char *text, struct errmsg *f);
 void rewrite_deinit(struct rewrite *r);
 
 #endif /* RUNTIME_BUILD_REWRITE_H */

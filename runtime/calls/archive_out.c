@@ -40,12 +40,12 @@ static la_ssize_t on_output(struct archive *out, void *arg, const void *bytes, s
     return n;
 }
 
-static int archive_fault(struct save_job *s)
+static int archive_error(struct save_job *s)
 {
     int err = archive_errno(s->out);
 
-    return fault_set(&s->job.fault, err > 0 && err < 4096 ? -err : -EIO, "save: %s",
-                     archive_error_string(s->out));
+    return errmsg_set(&s->job.errmsg, err > 0 && err < 4096 ? -err : -EIO, "save: %s",
+                      archive_error_string(s->out));
 }
 
 static int put_header(struct save_job *s, const char *name, uint64_t size)
@@ -54,12 +54,12 @@ static int put_header(struct save_job *s, const char *name, uint64_t size)
     int rc;
 
     if (e == NULL)
-        return fault_system(&s->job.fault, -ENOMEM, "save");
+        return errmsg_system(&s->job.errmsg, -ENOMEM, "save");
     archive_entry_set_pathname(e, name);
     archive_entry_set_filetype(e, AE_IFREG);
     archive_entry_set_perm(e, 0644);
     archive_entry_set_size(e, (la_int64_t)size);
-    rc = archive_write_header(s->out, e) == ARCHIVE_OK ? 0 : archive_fault(s);
+    rc = archive_write_header(s->out, e) == ARCHIVE_OK ? 0 : archive_error(s);
     archive_entry_free(e);
     return rc;
 }
@@ -70,27 +70,27 @@ static int put_text(struct save_job *s, const char *name, const char *text)
     int rc = put_header(s, name, len);
 
     if (rc == 0 && archive_write_data(s->out, text, len) != (la_ssize_t)len)
-        rc = archive_fault(s);
+        rc = archive_error(s);
     return rc;
 }
 
 static int copy_blob(struct save_job *s, int fd, uint64_t size)
 {
     uint8_t *chunk = malloc(256 * KIB);
-    int rc = chunk == NULL ? fault_system(&s->job.fault, -ENOMEM, "save") : 0;
+    int rc = chunk == NULL ? errmsg_system(&s->job.errmsg, -ENOMEM, "save") : 0;
 
     while (rc == 0 && size > 0) {
         ssize_t n = read(fd, chunk, MIN(size, 256 * KIB));
 
         if (n <= 0)
-            rc = fault_set(&s->job.fault, n < 0 ? -errno : ERR_CORRUPT,
-                           "save: a blob is shorter than its size");
+            rc = errmsg_set(&s->job.errmsg, n < 0 ? -errno : ERR_CORRUPT,
+                            "save: a blob is shorter than its size");
         else if (archive_write_data(s->out, chunk, (size_t)n) != n)
-            rc = archive_fault(s);
+            rc = archive_error(s);
         else
             size -= (uint64_t)n;
         if (rc == 0 && atomic_load(&s->job.rt->closing))
-            rc = fault_set(&s->job.fault, ERR_CLOSED, "the runtime is closing");
+            rc = errmsg_set(&s->job.errmsg, ERR_CLOSED, "the runtime is closing");
     }
     free(chunk);
     return rc;
@@ -108,9 +108,9 @@ static int put_blob(struct save_job *s, const char *digest_text)
     IGNORE(digest_parse(slice_of_str(digest_text), &digest)); /* checked when it was parsed */
     rc = blob_open(&s->job.rt->images.blobs, &digest, &fd, &size);
     if (rc < 0)
-        return fault_system(&s->job.fault, rc, "blob %s", digest_text);
+        return errmsg_system(&s->job.errmsg, rc, "blob %s", digest_text);
     rc = omap_set(&s->written, slice_of_str(digest_text), s);
-    rc = rc < 0 ? fault_system(&s->job.fault, rc, "save") : put_header(s, name.text, size);
+    rc = rc < 0 ? errmsg_system(&s->job.errmsg, rc, "save") : put_header(s, name.text, size);
     if (rc == 0)
         rc = copy_blob(s, fd, size);
     close(fd);
@@ -157,14 +157,14 @@ static int describe(struct save_job *s, const struct image *image, const struct 
     if (rc == 0 && name != NULL)
         rc = json_array_append_new(json_object_get(saved, "RepoTags"),
                                    json_string(reference_familiar(name)));
-    return rc < 0 || saved == NULL ? fault_system(&s->job.fault, -ENOMEM, "save") : 0;
+    return rc < 0 || saved == NULL ? errmsg_system(&s->job.errmsg, -ENOMEM, "save") : 0;
 }
 
 /* The name as it is in full, or NULL when the image was named by its id. */
 static const char *full_name(const char *text, char out[REFERENCE_TEXT_MAX])
 {
     struct reference ref;
-    struct fault ignored;
+    struct errmsg ignored;
     size_t hex = strspn(text, "0123456789abcdef");
 
     if (strncmp(text, "sha256:", 7) == 0 || text[hex] == '\0' ||
@@ -181,14 +181,14 @@ static int save_one(struct save_job *s, const char *text)
     struct manifest m = { 0 };
     struct image image;
     struct buf bytes;
-    int rc = image_resolve(store, text, &image, &s->job.fault);
+    int rc = image_resolve(store, text, &image, &s->job.errmsg);
 
     if (rc < 0)
         return rc;
     buf_init(&bytes, MANIFEST_BYTES_MAX);
-    rc = blob_read(&store->blobs, &image.manifest, &bytes, &s->job.fault);
+    rc = blob_read(&store->blobs, &image.manifest, &bytes, &s->job.errmsg);
     if (rc == 0)
-        rc = manifest_parse(buf_slice(&bytes), &m, &s->job.fault);
+        rc = manifest_parse(buf_slice(&bytes), &m, &s->job.errmsg);
     if (rc == 0)
         rc = describe(s, &image, &m, bytes.len, full_name(text, name));
     if (rc == 0)
@@ -209,7 +209,7 @@ static int save_named(struct save_job *s, const char *text)
     char repository[REFERENCE_TEXT_MAX];
     struct image_references refs;
     struct reference ref;
-    struct fault ignored;
+    struct errmsg ignored;
     size_t found = 0;
     int rc;
 
@@ -218,7 +218,7 @@ static int save_named(struct save_job *s, const char *text)
     reference_format_repository(&ref, repository);
     rc = image_references_copy(&s->job.rt->images, &refs);
     if (rc < 0)
-        return fault_system(&s->job.fault, rc, "save");
+        return errmsg_system(&s->job.errmsg, rc, "save");
     for (size_t i = 0; rc == 0 && i < refs.names.count; i++) {
         const char *name = refs.names.items[i].key;
 
@@ -235,7 +235,8 @@ static int save_named(struct save_job *s, const char *text)
 static int put_json(struct save_job *s, const char *name, const json_t *json)
 {
     char *text = json_dumps(json, JSON_COMPACT);
-    int rc = text == NULL ? fault_system(&s->job.fault, -ENOMEM, "save") : put_text(s, name, text);
+    int rc =
+        text == NULL ? errmsg_system(&s->job.errmsg, -ENOMEM, "save") : put_text(s, name, text);
 
     free(text);
     return rc;
@@ -259,7 +260,7 @@ static int save_all(struct save_job *s)
     rc = put_json(s, "index.json", index);
     json_decref(index);
     if (rc == 0 && archive_write_close(s->out) != ARCHIVE_OK)
-        rc = archive_fault(s);
+        rc = archive_error(s);
     return rc;
 }
 
@@ -281,7 +282,7 @@ static int run_save(struct job *job)
     int rc;
 
     blob_use_begin(&job->rt->images.blobs, &use);
-    rc = open_archive(s) ? save_all(s) : fault_system(&job->fault, -ENOMEM, "save");
+    rc = open_archive(s) ? save_all(s) : errmsg_system(&job->errmsg, -ENOMEM, "save");
     blob_use_end(&job->rt->images.blobs, &use);
     s->has_failed = rc < 0;
     if (s->out != NULL)
@@ -314,7 +315,7 @@ void runtime_image_save(struct runtime *rt, const char *const *names, int fd, ru
     s->owner = owner;
     for (size_t i = 0; names[i] != NULL && s->job.err == 0; i++) {
         if (str_list_append(&s->names, names[i]) < 0)
-            s->job.err = fault_system(&s->job.fault, -ENOMEM, "save");
+            s->job.err = errmsg_system(&s->job.errmsg, -ENOMEM, "save");
     }
     job_start(&s->job, POOL_SLOW);
 }

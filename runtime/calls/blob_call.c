@@ -15,8 +15,8 @@ static int parse(struct job *j, const char *text, struct digest *out)
 {
     if (digest_parse(slice_of_str(text), out) == 0)
         return 0;
-    return fault_set(&j->fault, ERR_INVALID, "digest \"%.80s\": must be sha256: and 64 hex digits",
-                     text);
+    return errmsg_set(&j->errmsg, ERR_INVALID,
+                      "digest \"%.80s\": must be sha256: and 64 hex digits", text);
 }
 
 /* --- What is missing */
@@ -66,12 +66,12 @@ static int need_below(struct missing_job *m, struct digest *digest, unsigned dep
     need(m, &(struct descriptor){ .digest = digest->text });
     if (m->count > 0)
         return 0;
-    rc = image_read_manifest(&m->job.rt->images, digest, &manifest, &m->job.fault);
+    rc = image_read_manifest(&m->job.rt->images, digest, &manifest, &m->job.errmsg);
     if (rc < 0)
         return rc;
     if (manifest_is_index(&manifest)) {
-        rc = manifest_descend(&manifest, depth, digest, &m->job.fault);
-        rc = rc < 0 ? fault_prefix(&m->job.fault, rc, "image %s", m->digest_text)
+        rc = manifest_descend(&manifest, depth, digest, &m->job.errmsg);
+        rc = rc < 0 ? errmsg_prefix(&m->job.errmsg, rc, "image %s", m->digest_text)
                     : need_below(m, digest, depth + 1);
     } else {
         need(m, manifest.config);
@@ -132,7 +132,7 @@ static int run_open(struct job *job)
     if (rc == 0) {
         rc = blob_open(&job->rt->images.blobs, &digest, &o->fd, &o->size);
         if (rc < 0)
-            fault_system(&job->fault, rc, "blob %s", digest.text);
+            errmsg_system(&job->errmsg, rc, "blob %s", digest.text);
     }
     return rc;
 }
@@ -287,12 +287,12 @@ static int run_write(struct job *job)
     int rc = open_writer(in);
 
     if (rc == 0 && in->bytes.len > in->size - in->writer.hash.len)
-        return fault_set(&job->fault, ERR_TOO_LARGE,
-                         "blob %s: longer than the announced %llu bytes", in->digest.text,
-                         (unsigned long long)in->size);
+        return errmsg_set(&job->errmsg, ERR_TOO_LARGE,
+                          "blob %s: longer than the announced %llu bytes", in->digest.text,
+                          (unsigned long long)in->size);
     if (rc == 0)
         rc = blob_write(&in->writer, buf_slice(&in->bytes));
-    return rc < 0 ? fault_system(&job->fault, rc, "blob %s", in->digest.text) : 0;
+    return rc < 0 ? errmsg_system(&job->errmsg, rc, "blob %s", in->digest.text) : 0;
 }
 
 static int run_commit(struct job *job)
@@ -303,8 +303,8 @@ static int run_commit(struct job *job)
     if (rc == 0)
         rc = blob_write_commit(&in->rt->images.blobs, &in->writer, &in->digest, NULL);
     if (rc == ERR_CORRUPT)
-        return fault_set(&job->fault, rc, "blob %s: digest mismatch", in->digest.text);
-    return rc < 0 ? fault_system(&job->fault, rc, "blob %s", in->digest.text) : 0;
+        return errmsg_set(&job->errmsg, rc, "blob %s: digest mismatch", in->digest.text);
+    return rc < 0 ? errmsg_system(&job->errmsg, rc, "blob %s", in->digest.text) : 0;
 }
 
 static void report_commit(struct job *job)
@@ -333,7 +333,7 @@ void runtime_blob_write(struct blob_ingest *in, struct slice bytes, runtime_done
     buf_clear(&in->bytes);
     rc = buf_append_slice(&in->bytes, bytes);
     if (rc < 0)
-        in->job.err = fault_system(&in->job.fault, rc, "blob %s", in->digest.text);
+        in->job.err = errmsg_system(&in->job.errmsg, rc, "blob %s", in->digest.text);
     job_start(&in->job, POOL_SLOW);
 }
 

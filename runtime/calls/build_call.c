@@ -159,7 +159,7 @@ static int run_open(struct job *job)
     struct runtime_build *b = CONTAINER_OF(job, struct runtime_build, job);
 
     b->builder.buildah.work = blob_scratch_path(&job->rt->images.blobs);
-    return builder_prepare(&b->builder, b->context_fd, &job->fault);
+    return builder_prepare(&b->builder, b->context_fd, &job->errmsg);
 }
 
 static void report_open(struct job *job)
@@ -189,10 +189,10 @@ struct runtime_build *runtime_build_open(struct runtime *rt, const struct build_
     };
     if (read_queue(rt).build_count >= BUILD_COUNT_MAX)
         b->job.err =
-            fault_set(&b->job.fault, ERR_FULL,
-                      "%d builds are in progress on this host; try again later", BUILD_COUNT_MAX);
+            errmsg_set(&b->job.errmsg, ERR_FULL,
+                       "%d builds are in progress on this host; try again later", BUILD_COUNT_MAX);
     else if (fields_copy(&build_options_type, options, &b->builder.options) < 0)
-        b->job.err = fault_system(&b->job.fault, -ENOMEM, "build");
+        b->job.err = errmsg_system(&b->job.errmsg, -ENOMEM, "build");
     enqueue(rt, &b->open, abort_build);
     job_start(&b->job, POOL_SLOW);
     return b;
@@ -206,7 +206,7 @@ static int run_build(struct job *job)
 
     (void)utimensat(AT_FDCWD, b->builder.buildah.storage.text, NULL,
                     0); /* its last use, if it exists */
-    return builder_run(&b->builder, &b->id, &job->fault);
+    return builder_run(&b->builder, &b->id, &job->errmsg);
 }
 
 static void report_build(struct job *job)
@@ -225,7 +225,7 @@ static void start_run(struct runtime_build *b)
     b->state = BUILD_USING_CACHE;
     b->job = (struct job){ .rt = b->job.rt, .run = run_build, .done = report_build };
     if (atomic_load(&b->cancel))
-        b->job.err = fault_set(&b->job.fault, ERR_CLOSED, "the build was cancelled");
+        b->job.err = errmsg_set(&b->job.errmsg, ERR_CLOSED, "the build was cancelled");
     job_start(&b->job, POOL_SLOW);
 }
 
@@ -273,7 +273,7 @@ static int run_prune(struct job *job)
     p->freed_bytes = size;
     /* A crash must not leave half a cache. */
     rc = file_rename(cache.text, aside.text) < 0 ? -errno : tree_remove(aside.text);
-    return rc < 0 ? fault_system(&job->fault, rc, "%s", cache.text) : 0;
+    return rc < 0 ? errmsg_system(&job->errmsg, rc, "%s", cache.text) : 0;
 }
 
 static void report_prune(struct job *job)

@@ -26,18 +26,18 @@ struct commit_job {
 static int add_layer(struct commit_job *j, struct layer_blobs *layers)
 {
     struct runtime *rt = j->job.rt;
-    struct fault *f = &j->job.fault;
+    struct errmsg *f = &j->job.errmsg;
     int rc;
 
     if (layers->count == LAYER_COUNT_MAX)
-        return fault_set(f, ERR_TOO_LARGE,
-                         "its image has the maximum of %d layers; export and import the container",
-                         LAYER_COUNT_MAX);
+        return errmsg_set(f, ERR_TOO_LARGE,
+                          "its image has the maximum of %d layers; export and import the container",
+                          LAYER_COUNT_MAX);
     rc = layer_pack(&rt->images.blobs, path_of("%s/upper", j->dir.text).text, &rt->closing,
                     &layers->items[layers->count++], f);
     /* A removal begins with this file. */
     if (access(path_of("%s/spec", j->dir.text).text, F_OK) < 0)
-        return fault_set(f, ERR_NOT_FOUND, "it was removed meanwhile");
+        return errmsg_set(f, ERR_NOT_FOUND, "it was removed meanwhile");
     return rc;
 }
 
@@ -55,9 +55,9 @@ static int store_image(struct commit_job *j, json_t *config, const struct layer_
         json_object_update(config, j->members) == 0)
         text = json_dumps(config, JSON_COMPACT);
     if (text == NULL)
-        return fault_system(&j->job.fault, -ENOMEM, "image config");
+        return errmsg_system(&j->job.errmsg, -ENOMEM, "image config");
     image.config = slice_of_str(text);
-    rc = compose_image(&j->job.rt->images, &image, &j->id, &j->job.fault);
+    rc = compose_image(&j->job.rt->images, &image, &j->id, &j->job.errmsg);
     free(text);
     return rc;
 }
@@ -70,14 +70,14 @@ static int run_commit(struct job *job)
     struct blob_use use;
     struct image base;
     json_t *config = NULL;
-    int rc = image_open(store, &j->manifest, &base, &job->fault);
+    int rc = image_open(store, &j->manifest, &base, &job->errmsg);
 
     if (rc < 0)
         return rc;
     blob_use_begin(&store->blobs, &use);
-    rc = compose_read_config(store, &base, &config, &job->fault);
+    rc = compose_read_config(store, &base, &config, &job->errmsg);
     if (rc == 0)
-        rc = layer_blobs_read(store, &j->manifest, &layers, &job->fault);
+        rc = layer_blobs_read(store, &j->manifest, &layers, &job->errmsg);
     if (rc == 0)
         rc = add_layer(j, &layers);
     if (rc == 0)
@@ -85,7 +85,7 @@ static int run_commit(struct job *job)
     blob_use_end(&store->blobs, &use);
     json_decref(config);
     image_deinit(&base);
-    return rc < 0 ? fault_prefix(&job->fault, rc, "cannot commit the container") : 0;
+    return rc < 0 ? errmsg_prefix(&job->errmsg, rc, "cannot commit the container") : 0;
 }
 
 static void report_commit(struct job *job)
@@ -109,8 +109,8 @@ static int copy_options(struct commit_job *j, const struct commit_options *o)
     j->members = json_deep_copy(j->history);
     if (json_object_set_new(j->members, "config", json_loads(o->config, 0, NULL)) < 0 ||
         (o->name != NULL && str_list_append(&j->names, o->name) < 0))
-        return fault_system(&j->job.fault, -ENOMEM, "commit");
-    return compose_check_names(&j->names, &j->job.fault);
+        return errmsg_system(&j->job.errmsg, -ENOMEM, "commit");
+    return compose_check_names(&j->names, &j->job.errmsg);
 }
 
 void runtime_container_commit(struct runtime *rt, const char *id,
@@ -124,7 +124,7 @@ void runtime_container_commit(struct runtime *rt, const char *id,
     j->owner = owner;
     if (c == NULL || !c->listed ||
         digest_parse(slice_of_str(c->record.manifest), &j->manifest) < 0) {
-        j->job.err = fault_set(&j->job.fault, ERR_NOT_FOUND, "No such container: %.200s", id);
+        j->job.err = errmsg_set(&j->job.errmsg, ERR_NOT_FOUND, "No such container: %.200s", id);
     } else {
         j->dir = c->state_dir;
         j->job.err = copy_options(j, options);

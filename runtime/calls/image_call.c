@@ -16,7 +16,7 @@ static int run_inspect(struct job *job)
 {
     struct image_job *j = CONTAINER_OF(job, struct image_job, job);
     struct image image;
-    int rc = image_resolve(&job->rt->images, j->name, &image, &job->fault);
+    int rc = image_resolve(&job->rt->images, j->name, &image, &job->errmsg);
 
     return rc < 0 ? rc : image_job_describe(j, &image);
 }
@@ -64,13 +64,13 @@ static int run_list(struct job *job)
     int rc = image_references_copy(store, &refs);
 
     if (rc < 0)
-        return fault_system(&job->fault, rc, "images");
+        return errmsg_system(&job->errmsg, rc, "images");
     l->count = 0;
     l->items = calloc(refs.names.count + 1, sizeof(struct image_description *));
-    rc = l->items == NULL ? fault_system(&job->fault, -ENOMEM, "images") : 0;
+    rc = l->items == NULL ? errmsg_system(&job->errmsg, -ENOMEM, "images") : 0;
     for (size_t i = 0; rc == 0 && i < refs.names.count; i++) {
         struct digest manifest;
-        struct fault ignored = { "" };
+        struct errmsg ignored = { "" };
         struct image image;
 
         if (digest_parse(slice_of_str(refs.names.items[i].value.manifest), &manifest) < 0 ||
@@ -129,17 +129,17 @@ static int run_tag(struct job *job)
     char full[REFERENCE_TEXT_MAX];
     struct reference ref;
     struct image image;
-    int rc = reference_parse(j->other, &ref, &job->fault);
+    int rc = reference_parse(j->other, &ref, &job->errmsg);
 
     if (rc == 0 && ref.digest.text[0] != '\0')
-        rc = fault_set(&job->fault, ERR_INVALID, "tag %.300s: must not have a digest", j->other);
+        rc = errmsg_set(&job->errmsg, ERR_INVALID, "tag %.300s: must not have a digest", j->other);
     if (rc == 0 && strcmp(ref.repository, "library/sha256") == 0)
-        rc = fault_set(&job->fault, ERR_INVALID,
-                       "tag %.300s: refusing to create an ambiguous tag using digest algorithm as "
-                       "name; choose another name",
-                       j->other);
+        rc = errmsg_set(&job->errmsg, ERR_INVALID,
+                        "tag %.300s: refusing to create an ambiguous tag using digest algorithm as "
+                        "name; choose another name",
+                        j->other);
     if (rc == 0)
-        rc = image_resolve(&job->rt->images, j->name, &image, &job->fault);
+        rc = image_resolve(&job->rt->images, j->name, &image, &job->errmsg);
     if (rc < 0)
         return rc;
     reference_format(&ref, full);
@@ -149,7 +149,7 @@ static int run_tag(struct job *job)
                                                  .index = image.index,
                                                  .origin = origin_of_tag(j->name, j->other),
                                                  .named_at = clock_wall_exact() },
-                        &job->fault);
+                        &job->errmsg);
     image_deinit(&image);
     return rc;
 }

@@ -67,7 +67,7 @@ static void describe_manifest(struct image_store *store, struct image_descriptio
 {
     struct image_info *info = &d->info;
     struct manifest m;
-    struct fault ignored;
+    struct errmsg ignored;
     struct buf text;
 
     info->manifest_type = d->manifest_type;
@@ -113,10 +113,10 @@ static void fill_info(struct image_store *store, struct image_description *d,
 }
 
 int image_describe(struct image_store *store, struct image *image, struct image_description **out,
-                   struct fault *f)
+                   struct errmsg *f)
 {
     struct image_description *d = calloc(1, sizeof(*d));
-    struct fault ignored;
+    struct errmsg ignored;
     int rc = d == NULL ? -ENOMEM : 0;
 
     if (rc == 0) {
@@ -140,7 +140,7 @@ int image_describe(struct image_store *store, struct image *image, struct image_
     }
     if (rc < 0) {
         image_description_free(d);
-        return f->text[0] != '\0' ? rc : fault_system(f, rc, "image");
+        return f->text[0] != '\0' ? rc : errmsg_system(f, rc, "image");
     }
     *out = d;
     return 0;

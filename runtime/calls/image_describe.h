@@ -18,7 +18,7 @@ struct image_description {
 
 /* On a thread. Takes the config out of `image`; returns *out owned: image_description_free(). */
 NODISCARD int image_describe(struct image_store *store, struct image *image,
-                             struct image_description **out, struct fault *f);
+                             struct image_description **out, struct errmsg *f);
 void image_description_free(struct image_description *d); /* accepts NULL */
 
 /* On the loop: how many containers are of it. */

@@ -20,8 +20,8 @@ struct image_job *image_job_new(struct runtime *rt, const char *name, int (*run)
     j->fd = -1;
     if (name != NULL && strlen(name) > REFERENCE_LEN_MAX)
         j->job.err =
-            fault_set(&j->job.fault, ERR_INVALID, "image name of %zu bytes: must be at most %d",
-                      strlen(name), REFERENCE_LEN_MAX);
+            errmsg_set(&j->job.errmsg, ERR_INVALID, "image name of %zu bytes: must be at most %d",
+                       strlen(name), REFERENCE_LEN_MAX);
     else if (name != NULL)
         (void)snprintf(j->name, sizeof(j->name), "%s", name); /* length checked */
     return j;
@@ -60,7 +60,7 @@ void image_job_report_plain(struct job *job)
 
 int image_job_describe(struct image_job *j, struct image *image)
 {
-    int rc = image_describe(&j->job.rt->images, image, &j->description, &j->job.fault);
+    int rc = image_describe(&j->job.rt->images, image, &j->description, &j->job.errmsg);
 
     image_deinit(image);
     return rc;
@@ -74,11 +74,11 @@ int image_job_open_source(struct image_job *j, bool *out_is_dir)
     if (j->fd >= 0)
         return 0;
     if (j->path == NULL || stat(j->path, &st) < 0)
-        return fault_system(&j->job.fault, j->path == NULL ? -ENOENT : -errno, "archive %s",
-                            str_or_empty(j->path));
+        return errmsg_system(&j->job.errmsg, j->path == NULL ? -ENOENT : -errno, "archive %s",
+                             str_or_empty(j->path));
     *out_is_dir = S_ISDIR(st.st_mode);
     if (*out_is_dir)
         return 0;
     j->fd = open(j->path, O_RDONLY | O_CLOEXEC);
-    return j->fd < 0 ? fault_system(&j->job.fault, -errno, "archive %s", j->path) : 0;
+    return j->fd < 0 ? errmsg_system(&j->job.errmsg, -errno, "archive %s", j->path) : 0;
 }

@@ -45,9 +45,9 @@ static int run_load(struct job *job)
     if (rc < 0)
         return rc;
     rc = archive_load(&job->rt->images, is_dir ? l->image.path : NULL, l->image.fd, &progress,
-                      note_loaded, l, &job->fault);
+                      note_loaded, l, &job->errmsg);
     if (rc < 0 && l->image.path != NULL)
-        fault_prefix(&job->fault, rc, "%.200s", l->image.path);
+        errmsg_prefix(&job->errmsg, rc, "%.200s", l->image.path);
     return rc;
 }
 
@@ -94,17 +94,18 @@ static int run_import(struct job *job)
     int rc = 0;
 
     if (j->name[0] != '\0') {
-        rc = reference_parse(j->name, &ref, &job->fault);
+        rc = reference_parse(j->name, &ref, &job->errmsg);
         if (rc == 0)
             reference_format(&ref, full);
     }
     if (rc == 0)
         rc = image_job_open_source(j, &is_dir);
     if (rc == 0 && is_dir)
-        rc = fault_set(&job->fault, ERR_INVALID, "%s: is a directory; must be a tar file", j->path);
+        rc = errmsg_set(&job->errmsg, ERR_INVALID, "%s: is a directory; must be a tar file",
+                        j->path);
     if (rc == 0)
         rc = archive_import(&job->rt->images, j->fd, j->name[0] != '\0' ? full : NULL, j->config,
-                            clock_wall_exact(), &progress, &image, &job->fault);
+                            clock_wall_exact(), &progress, &image, &job->errmsg);
     return rc < 0 ? rc : image_job_describe(j, &image);
 }
 
@@ -125,7 +126,7 @@ void runtime_image_import(struct runtime *rt, const char *path, int fd, const ch
 
 /* The manifest for this host, and the index that has it, if any. */
 static int find_meaning(struct image_store *store, const struct digest *digest,
-                        struct image_meaning *out, struct fault *f)
+                        struct image_meaning *out, struct errmsg *f)
 {
     bool is_index;
     int rc = image_choose_manifest(store, digest, &out->manifest, &is_index, f);
@@ -138,24 +139,24 @@ static int find_meaning(struct image_store *store, const struct digest *digest,
 /* A peer says which digest the image has. If the reference has one too, that counts: the two are the
  * same, or the peer's is the manifest that the reference's index has for this host. */
 static int choose_meaning(struct image_store *store, const struct reference *ref,
-                          const struct digest *digest, struct image_meaning *out, struct fault *f)
+                          const struct digest *digest, struct image_meaning *out, struct errmsg *f)
 {
     struct image_meaning pinned = { .named_at = 0 };
-    struct fault ignored;
+    struct errmsg ignored;
     int rc = find_meaning(store, digest, out, f);
 
     if (rc < 0 || ref->digest.text[0] == '\0' || digest_equal(&ref->digest, digest))
         return rc;
     if (find_meaning(store, &ref->digest, &pinned, &ignored) < 0 ||
         !digest_equal(&pinned.manifest, &out->manifest))
-        return fault_set(f, ERR_CORRUPT, "digest mismatch: %s is not image %s", digest->text,
-                         ref->digest.text);
+        return errmsg_set(f, ERR_CORRUPT, "digest mismatch: %s is not image %s", digest->text,
+                          ref->digest.text);
     *out = pinned;
     return 0;
 }
 
 static int set_names(struct image_store *store, const struct reference *ref,
-                     const struct image_meaning *meaning, struct fault *f)
+                     const struct image_meaning *meaning, struct errmsg *f)
 {
     const struct digest *top =
         meaning->index.text[0] != '\0' ? &meaning->index : &meaning->manifest;
@@ -183,20 +184,20 @@ static int register_image(struct image_job *j, const struct reference *ref,
                                                  j->arrival != NULL ? j->arrival->intake : NULL };
     struct image_meaning meaning = { .named_at = 0 }; /* the other node has named it */
     struct image image;
-    int rc = choose_meaning(store, ref, digest, &meaning, &job->fault);
+    int rc = choose_meaning(store, ref, digest, &meaning, &job->errmsg);
 
     if (rc == 0 && meaning.index.text[0] == '\0')
-        rc = image_check_platform(store, &meaning.manifest, &job->fault);
+        rc = image_check_platform(store, &meaning.manifest, &job->errmsg);
     if (rc == 0)
-        rc = image_unpack(store, &meaning.manifest, &progress, &image, &job->fault);
+        rc = image_unpack(store, &meaning.manifest, &progress, &image, &job->errmsg);
     if (rc < 0)
         return rc;
     meaning.config = image.config_digest;
     meaning.origin = IMAGE_FROM_PEER;
-    rc = set_names(store, ref, &meaning, &job->fault);
+    rc = set_names(store, ref, &meaning, &job->errmsg);
     image.index = meaning.index;
     if (rc == 0)
-        rc = image_describe(store, &image, &j->description, &job->fault);
+        rc = image_describe(store, &image, &j->description, &job->errmsg);
     image_deinit(&image);
     return rc;
 }
@@ -207,11 +208,11 @@ static int run_register(struct job *job)
     struct digest digest;
     struct reference ref;
     struct blob_use use;
-    int rc = reference_parse(j->name, &ref, &job->fault);
+    int rc = reference_parse(j->name, &ref, &job->errmsg);
 
     if (rc == 0 && digest_parse(slice_of_str(j->other), &digest) < 0)
-        rc = fault_set(&job->fault, ERR_INVALID,
-                       "digest \"%.80s\": must be sha256: and 64 hex digits", j->other);
+        rc = errmsg_set(&job->errmsg, ERR_INVALID,
+                        "digest \"%.80s\": must be sha256: and 64 hex digits", j->other);
     if (rc < 0)
         return rc;
     blob_use_begin(&job->rt->images.blobs, &use);

@@ -52,7 +52,7 @@ static void note_used(struct runtime *rt, struct remove_job *r)
     }
     r->used = calloc(count + 1, sizeof(*r->used));
     if (r->used == NULL) {
-        r->image.job.err = fault_system(&r->image.job.fault, -ENOMEM, "images");
+        r->image.job.err = errmsg_system(&r->image.job.errmsg, -ENOMEM, "images");
         return;
     }
     note_containers(rt, r, true);
@@ -73,13 +73,13 @@ static bool is_among(const struct digest *all, size_t count, const struct digest
 static int remove_names(struct remove_job *r, const struct image *image, const char *full)
 {
     struct image_store *store = &r->image.job.rt->images;
-    struct fault *f = &r->image.job.fault;
+    struct errmsg *f = &r->image.job.errmsg;
     struct image_references refs;
     bool last = true, is_running = is_among(r->used, r->running_count, &image->manifest);
     int rc = image_references_copy(store, &refs);
 
     if (rc < 0)
-        return fault_system(f, rc, "image %s", r->image.name);
+        return errmsg_system(f, rc, "image %s", r->image.name);
     for (size_t i = 0; i < refs.names.count; i++) {
         const struct image_reference_map_item *item = &refs.names.items[i];
 
@@ -88,9 +88,9 @@ static int remove_names(struct remove_job *r, const struct image *image, const c
                 strcmp(item->key, full) == 0 || strchr(item->key, '@') != NULL;
     }
     if (last && !r->is_forced && is_among(r->used, r->used_count, &image->manifest))
-        rc = fault_set(f, ERR_IN_USE,
-                       "image %s: image is being used by a container; remove the container first",
-                       r->image.name);
+        rc = errmsg_set(f, ERR_IN_USE,
+                        "image %s: image is being used by a container; remove the container first",
+                        r->image.name);
     for (size_t i = 0; rc == 0 && i < refs.names.count; i++) {
         const struct image_reference_map_item *item = &refs.names.items[i];
 
@@ -112,12 +112,12 @@ static int remove_named(struct remove_job *r)
     struct job *job = &r->image.job;
     struct image_store *store = &job->rt->images;
     char full[REFERENCE_TEXT_MAX];
-    struct fault ignored;
+    struct errmsg ignored;
     struct reference ref;
     struct image image;
     struct image_references refs;
     bool by_name = false;
-    int rc = image_resolve(store, r->image.name, &image, &job->fault);
+    int rc = image_resolve(store, r->image.name, &image, &job->errmsg);
 
     if (rc < 0)
         return rc;
@@ -139,7 +139,7 @@ static int run_remove(struct job *job)
 
     return rc < 0
                ? rc
-               : image_collect(&job->rt->images, r->used, r->used_count, &r->result, &job->fault);
+               : image_collect(&job->rt->images, r->used, r->used_count, &r->result, &job->errmsg);
 }
 
 static void report_remove(struct job *job)
@@ -191,8 +191,8 @@ static int run_prune(struct job *job)
         else if (rc != ERR_IN_USE && rc != ERR_NOT_FOUND)
             return rc;
     }
-    job->fault.text[0] = '\0';
-    return image_collect(&job->rt->images, r->used, r->used_count, &r->result, &job->fault);
+    job->errmsg.text[0] = '\0';
+    return image_collect(&job->rt->images, r->used, r->used_count, &r->result, &job->errmsg);
 }
 
 static void report_prune(struct job *job)
@@ -219,7 +219,7 @@ void runtime_image_prune(
     r->image.owner = owner;
     for (size_t i = 0; i < names->count; i++)
         if (str_list_append(&r->names, names->items[i]) < 0)
-            r->image.job.err = fault_system(&r->image.job.fault, -ENOMEM, "images");
+            r->image.job.err = errmsg_system(&r->image.job.errmsg, -ENOMEM, "images");
     note_used(rt, r);
     job_start(&r->image.job, POOL_SLOW);
 }

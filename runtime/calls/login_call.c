@@ -25,8 +25,8 @@ static int set_registry(struct login *l, const char *server)
     if (host.len == 0)
         host = slice_of_str("docker.io");
     if (host.len >= sizeof(l->reference.registry))
-        return fault_set(&l->job.fault, ERR_INVALID, "registry %.80s..: the name is too long",
-                         (const char *)host.ptr);
+        return errmsg_set(&l->job.errmsg, ERR_INVALID, "registry %.80s..: the name is too long",
+                          (const char *)host.ptr);
     memcpy(l->reference.registry, host.ptr, host.len);
     return 0;
 }
@@ -39,11 +39,11 @@ static int run_login(struct job *job)
                                                   .cancel = &job->rt->closing,
                                                   .attempts = 2 };
     struct registry_set registries;
-    int rc = registry_set_open(&registries, &l->reference, &auth, &options, &job->fault);
+    int rc = registry_set_open(&registries, &l->reference, &auth, &options, &job->errmsg);
 
     if (rc < 0)
         return rc;
-    rc = registry_check_login(&registries.items[registries.count - 1], &job->fault);
+    rc = registry_check_login(&registries.items[registries.count - 1], &job->errmsg);
     registry_set_close(&registries);
     return rc;
 }
@@ -66,6 +66,6 @@ void runtime_registry_login(struct runtime *rt, const char *server,
     l->owner = owner;
     l->job.err = set_registry(l, server);
     if (credentials_copy(&l->credentials, auth) < 0)
-        l->job.err = fault_system(&l->job.fault, -ENOMEM, "login");
+        l->job.err = errmsg_system(&l->job.errmsg, -ENOMEM, "login");
     job_start(&l->job, POOL_SLOW);
 }

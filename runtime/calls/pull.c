@@ -40,7 +40,7 @@ struct pull {
     uv_mutex_t mutex; /* guards what follows */
     size_t next;      /* 0 = config, i = layer i - 1 */
     int err;
-    struct fault fault;
+    struct errmsg errmsg;
 };
 
 static void report(struct pull *p, enum pull_phase phase, const char *digest, uint64_t current,
@@ -68,16 +68,16 @@ static int fetch_manifest(struct pull *p, const char *what, struct manifest *out
     here = digest_parse(slice_of_str(what), &known) == 0 && blob_find(blobs, &known, &size) == 0;
     if (here) {
         *out_digest = known;
-        rc = blob_read(blobs, &known, &text, &p->job.fault);
+        rc = blob_read(blobs, &known, &text, &p->job.errmsg);
     } else {
-        rc = registry_set_get_manifest(&p->registries, what, &text, out_digest, &p->job.fault);
+        rc = registry_set_get_manifest(&p->registries, what, &text, out_digest, &p->job.errmsg);
     }
     if (rc == 0)
-        rc = manifest_parse(buf_slice(&text), out, &p->job.fault);
+        rc = manifest_parse(buf_slice(&text), out, &p->job.errmsg);
     if (rc == 0 && !here) {
         rc = blob_put(blobs, buf_slice(&text), out_digest);
         if (rc < 0) {
-            fault_system(&p->job.fault, rc, "manifest");
+            errmsg_system(&p->job.errmsg, rc, "manifest");
             fields_deinit(&manifest_type, out);
         }
     }
@@ -97,7 +97,7 @@ static int resolve(struct pull *p)
     for (unsigned depth = 0; rc == 0 && manifest_is_index(&p->manifest); depth++) {
         struct digest next;
 
-        rc = manifest_descend(&p->manifest, depth, &next, &p->job.fault);
+        rc = manifest_descend(&p->manifest, depth, &next, &p->job.errmsg);
         fields_deinit(&manifest_type, &p->manifest);
         if (rc == 0)
             rc = fetch_manifest(p, next.text, &p->manifest, &p->manifest_digest);
@@ -127,7 +127,7 @@ static void on_bytes(void *arg, uint64_t count)
     report(d->pull, PULL_DOWNLOADING, d->digest.text, count, d->size);
 }
 
-static int fetch_blob(struct pull *p, const struct descriptor *descriptor, struct fault *f)
+static int fetch_blob(struct pull *p, const struct descriptor *descriptor, struct errmsg *f)
 {
     struct blob_store *blobs = &p->job.rt->images.blobs;
     struct download d = { .pull = p, .size = descriptor->size };
@@ -167,7 +167,7 @@ static void download_main(void *arg)
     const struct descriptor *d;
 
     while (take(p, &d)) {
-        struct fault f;
+        struct errmsg f;
         int rc = fetch_blob(p, d, &f);
 
         if (rc == 0)
@@ -175,7 +175,7 @@ static void download_main(void *arg)
         uv_mutex_lock(&p->mutex);
         if (p->err == 0) {
             p->err = rc;
-            p->fault = f;
+            p->errmsg = f;
         }
         uv_mutex_unlock(&p->mutex);
     }
@@ -188,7 +188,7 @@ static int download(struct pull *p)
     int rc = uv_mutex_init(&p->mutex);
 
     if (rc < 0)
-        return fault_system(&p->job.fault, rc, "download");
+        return errmsg_system(&p->job.errmsg, rc, "download");
     while (count + 1 < DOWNLOAD_THREADS && count < p->manifest.layers.count &&
            uv_thread_create(&threads[count], download_main, p) == 0)
         count++;
@@ -197,7 +197,7 @@ static int download(struct pull *p)
         CHECK(uv_thread_join(&threads[i]) == 0);
     uv_mutex_destroy(&p->mutex);
     if (p->err < 0)
-        p->job.fault = p->fault;
+        p->job.errmsg = p->errmsg;
     return p->err;
 }
 
@@ -219,11 +219,11 @@ static int name_it(struct pull *p, const struct image *image)
     (void)snprintf(repository, sizeof(repository), "%s/%s", p->reference.registry,
                    p->reference.repository);
     (void)snprintf(name, sizeof(name), "%s@%s", repository, p->top.text);
-    rc = image_set_name(store, name, &meaning, &p->job.fault);
+    rc = image_set_name(store, name, &meaning, &p->job.errmsg);
     if (rc < 0 || p->reference.digest.text[0] != '\0')
         return rc;
     reference_format(&p->reference, name);
-    return image_set_name(store, name, &meaning, &p->job.fault);
+    return image_set_name(store, name, &meaning, &p->job.errmsg);
 }
 
 static int pull_with(struct pull *p, struct image *image)
@@ -237,9 +237,10 @@ static int pull_with(struct pull *p, struct image *image)
     if (rc == 0)
         rc = download(p);
     if (rc == 0 && digest_equal(&p->top, &p->manifest_digest))
-        rc = image_check_platform(&p->job.rt->images, &p->top, &p->job.fault);
+        rc = image_check_platform(&p->job.rt->images, &p->top, &p->job.errmsg);
     if (rc == 0)
-        rc = image_unpack(&p->job.rt->images, &p->manifest_digest, &progress, image, &p->job.fault);
+        rc =
+            image_unpack(&p->job.rt->images, &p->manifest_digest, &progress, image, &p->job.errmsg);
     if (rc == 0) {
         rc = name_it(p, image);
         if (rc < 0)
@@ -258,11 +259,11 @@ static int open_registries(struct pull *p)
                                                   .cancel = &p->job.rt->closing,
                                                   .attempts = p->is_inquiry ? INQUIRY_ATTEMPTS : 0,
                                                   .is_inquiry = p->is_inquiry };
-    int rc = reference_parse(p->text, &p->reference, &p->job.fault);
+    int rc = reference_parse(p->text, &p->reference, &p->job.errmsg);
 
     return rc < 0
                ? rc
-               : registry_set_open(&p->registries, &p->reference, &auth, &options, &p->job.fault);
+               : registry_set_open(&p->registries, &p->reference, &auth, &options, &p->job.errmsg);
 }
 
 static int run_pull(struct job *job)
@@ -276,7 +277,7 @@ static int run_pull(struct job *job)
         return rc;
     image = calloc(1, sizeof(*image));
     if (image == NULL)
-        return fault_system(&job->fault, -ENOMEM, "pull");
+        return errmsg_system(&job->errmsg, -ENOMEM, "pull");
     blob_use_begin(&job->rt->images.blobs, &use);
     p->intake = intake_new(&job->rt->images, &job->rt->closing);
     rc = pull_with(p, image);
@@ -285,7 +286,7 @@ static int run_pull(struct job *job)
     if (rc == 0)
         image_deinit(image);
     free(image);
-    return rc < 0 ? fault_prefix(&job->fault, rc, "image %.300s", p->text) : 0;
+    return rc < 0 ? errmsg_prefix(&job->errmsg, rc, "image %.300s", p->text) : 0;
 }
 
 static void free_pull(struct pull *p)
@@ -302,7 +303,7 @@ static void report_pull(struct job *job)
 
     progress_free(p->progress);
     if (job->err < 0)
-        p->done(p->owner, job->err, job->fault.text, NULL);
+        p->done(p->owner, job->err, job->errmsg.text, NULL);
     else
         runtime_image_inspect(job->rt, p->text, p->done, p->owner);
     free_pull(p);
@@ -316,7 +317,7 @@ static struct pull *new_pull(struct runtime *rt, const char *reference,
 
     (void)snprintf(p->text, sizeof(p->text), "%s", reference);
     if (credentials_copy(&p->credentials, auth) < 0)
-        p->job.err = fault_system(&p->job.fault, -ENOMEM, "pull");
+        p->job.err = errmsg_system(&p->job.errmsg, -ENOMEM, "pull");
     p->owner = owner;
     return p;
 }
@@ -358,14 +359,14 @@ static int inquire_config(struct inquiry *q, const struct descriptor *descriptor
     struct image_platform platform;
     struct digest digest = { "" };
     struct buf text;
-    int rc = fetch_blob(p, descriptor, &p->job.fault);
+    int rc = fetch_blob(p, descriptor, &p->job.errmsg);
 
     buf_init(&text, IMAGE_CONFIG_BYTES_MAX);
     IGNORE(digest_parse(slice_of_str(descriptor->digest), &digest)); /* checked when parsed */
     if (rc == 0)
-        rc = blob_read(&p->job.rt->images.blobs, &digest, &text, &p->job.fault);
+        rc = blob_read(&p->job.rt->images.blobs, &digest, &text, &p->job.errmsg);
     if (rc == 0)
-        rc = image_config_parse(buf_slice(&text), &config, &p->job.fault);
+        rc = image_config_parse(buf_slice(&text), &config, &p->job.errmsg);
     buf_deinit(&text);
     if (rc < 0)
         return rc;
@@ -424,7 +425,7 @@ static int run_inquiry(struct job *job)
     blob_use_end(&job->rt->images.blobs, &use);
     if (rc == ERR_UNAVAILABLE && registry_set_has_answered(&q->pull.registries))
         rc = -EREMOTEIO; /* it exists, unlike one that cannot be reached */
-    return rc < 0 ? fault_prefix(&job->fault, rc, "image %.300s", q->pull.text) : 0;
+    return rc < 0 ? errmsg_prefix(&job->errmsg, rc, "image %.300s", q->pull.text) : 0;
 }
 
 static void report_inquiry(struct job *job)

@@ -50,7 +50,7 @@ static int push_blob(struct push *p, struct registry *r, const struct descriptor
     int rc;
 
     IGNORE(digest_parse(slice_of_str(d->digest), &blob.digest)); /* checked when parsed */
-    rc = registry_push_blob(r, &p->job.rt->images.blobs, &blob, &was_there, &p->job.fault);
+    rc = registry_push_blob(r, &p->job.rt->images.blobs, &blob, &was_there, &p->job.errmsg);
     if (rc == 0)
         report(p, was_there ? PUSH_WAS_THERE : PUSH_DONE, d, d->size);
     return rc;
@@ -59,7 +59,7 @@ static int push_blob(struct push *p, struct registry *r, const struct descriptor
 static int push_image(struct push *p, struct registry *r, struct slice text)
 {
     struct manifest m = { 0 };
-    int rc = manifest_parse(text, &m, &p->job.fault);
+    int rc = manifest_parse(text, &m, &p->job.errmsg);
 
     if (rc < 0)
         return rc;
@@ -69,7 +69,7 @@ static int push_image(struct push *p, struct registry *r, struct slice text)
         rc = push_blob(p, r, m.config);
     if (rc == 0)
         rc = registry_push_manifest(r, p->reference.tag, str_or(m.media_type, MEDIA_OCI_MANIFEST),
-                                    text, &p->job.fault);
+                                    text, &p->job.errmsg);
     fields_deinit(&manifest_type, &m);
     return rc;
 }
@@ -81,12 +81,12 @@ static int find_image(struct push *p, struct buf *manifest)
     int rc;
 
     if (image == NULL)
-        return fault_system(&p->job.fault, -ENOMEM, "push");
-    rc = image_resolve(store, p->name, image, &p->job.fault);
+        return errmsg_system(&p->job.errmsg, -ENOMEM, "push");
+    rc = image_resolve(store, p->name, image, &p->job.errmsg);
     if (rc == 0) {
         p->digest = image->manifest;
         image_deinit(image);
-        rc = blob_read(&store->blobs, &p->digest, manifest, &p->job.fault);
+        rc = blob_read(&store->blobs, &p->digest, manifest, &p->job.errmsg);
         p->size = manifest->len;
     }
     free(image);
@@ -102,18 +102,18 @@ static int run_push(struct job *job)
     struct registry_set registries;
     struct blob_use use;
     struct buf text;
-    int rc = reference_parse(p->name, &p->reference, &job->fault);
+    int rc = reference_parse(p->name, &p->reference, &job->errmsg);
 
     if (rc == 0 && p->reference.tag[0] == '\0')
-        rc = fault_set(&job->fault, ERR_INVALID, "image %.300s: must have a tag to be pushed",
-                       p->name);
+        rc = errmsg_set(&job->errmsg, ERR_INVALID, "image %.300s: must have a tag to be pushed",
+                        p->name);
     if (rc < 0)
         return rc;
     buf_init(&text, MANIFEST_BYTES_MAX);
     blob_use_begin(&job->rt->images.blobs, &use);
     rc = find_image(p, &text);
     if (rc == 0)
-        rc = registry_set_open(&registries, &p->reference, &auth, &options, &job->fault);
+        rc = registry_set_open(&registries, &p->reference, &auth, &options, &job->errmsg);
     if (rc == 0) {
         struct registry *origin = &registries.items[registries.count - 1];
 
@@ -146,6 +146,6 @@ void runtime_image_push(struct runtime *rt, const char *name, const struct regis
     p->owner = owner;
     p->progress = progress_new(rt, on_progress, owner);
     if (credentials_copy(&p->credentials, auth) < 0)
-        p->job.err = fault_system(&p->job.fault, -ENOMEM, "push");
+        p->job.err = errmsg_system(&p->job.errmsg, -ENOMEM, "push");
     job_start(&p->job, POOL_SLOW);
 }

@@ -70,13 +70,13 @@ static int run_start(struct job *job)
 {
     struct serving *s = CONTAINER_OF(job, struct serving, job);
     struct registry_config config;
-    int rc = registry_config_read(job->rt->config.registry_config, &config, &job->fault);
+    int rc = registry_config_read(job->rt->config.registry_config, &config, &job->errmsg);
 
     if (rc < 0)
         return rc;
     if (config.serve != NULL)
         rc = server_start(config.serve, &job->rt->images, &job->rt->closing, &s->server,
-                          &job->fault);
+                          &job->errmsg);
     fields_deinit(&registry_config_type, &config);
     return rc;
 }
@@ -88,7 +88,7 @@ static void report_start(struct job *job)
 
     if (job->err < 0)
         log_error("registry", "%s; the built-in registry stays off until the daemon restarts",
-                  job->fault.text);
+                  job->errmsg.text);
     if (s->server == NULL || atomic_load(&rt->closing)) {
         server_stop(s->server);
         free(s);

@@ -137,10 +137,10 @@ static struct volume_job *new_job(struct runtime *rt, const char *name, int (*ru
 
 static int find(struct volume_job *j, const char *name)
 {
-    int rc = volume_find(&j->job.rt->volumes, name, note_volume, j, &j->job.fault);
+    int rc = volume_find(&j->job.rt->volumes, name, note_volume, j, &j->job.errmsg);
 
     if (rc == 0 && j->copy_err < 0)
-        rc = fault_system(&j->job.fault, j->copy_err, "volume %s", name);
+        rc = errmsg_system(&j->job.errmsg, j->copy_err, "volume %s", name);
     return rc;
 }
 
@@ -152,7 +152,7 @@ static int run_create(struct job *job)
                                       .options = &j->wish.options,
                                       .now = clock_wall_exact() };
     char name[CONTAINER_NAME_LEN_MAX + 1];
-    int rc = volume_ensure(&job->rt->volumes, &wish, name, &job->fault);
+    int rc = volume_ensure(&job->rt->volumes, &wish, name, &job->errmsg);
 
     return rc < 0 ? rc : find(j, name);
 }
@@ -166,7 +166,7 @@ void runtime_volume_create(struct runtime *rt, const char *name, const struct st
     if (rc == 0)
         rc = copy_map(options, &j->wish.options);
     if (rc < 0)
-        j->job.err = fault_system(&j->job.fault, rc, "volume");
+        j->job.err = errmsg_system(&j->job.errmsg, rc, "volume");
     j->done = done;
     job_start(&j->job, POOL_SLOW); /* it waits for the removal of one with that name */
 }
@@ -192,7 +192,7 @@ static int run_list(struct job *job)
     struct volume_job *j = CONTAINER_OF(job, struct volume_job, job);
 
     volume_each(&job->rt->volumes, note_volume, j);
-    return j->copy_err < 0 ? fault_system(&job->fault, j->copy_err, "volumes") : 0;
+    return j->copy_err < 0 ? errmsg_system(&job->errmsg, j->copy_err, "volumes") : 0;
 }
 
 void runtime_volume_list(struct runtime *rt,
@@ -221,8 +221,8 @@ static int run_sizes(struct job *job)
     for (size_t i = 0; i < j->count; i++)
         j->copies[i].bytes = tree_size(j->copies[i].mountpoint.text, &job->rt->closing);
     if (atomic_load(&job->rt->closing))
-        return fault_set(&job->fault, ERR_CLOSED, "the runtime is closing");
-    return j->copy_err < 0 ? fault_system(&job->fault, j->copy_err, "volumes") : 0;
+        return errmsg_set(&job->errmsg, ERR_CLOSED, "the runtime is closing");
+    return j->copy_err < 0 ? errmsg_system(&job->errmsg, j->copy_err, "volumes") : 0;
 }
 
 static void report_sizes(struct job *job)
@@ -250,7 +250,7 @@ static int run_remove(struct job *job)
 {
     struct volume_job *j = CONTAINER_OF(job, struct volume_job, job);
 
-    return volume_remove(&job->rt->volumes, j->name, &job->fault);
+    return volume_remove(&job->rt->volumes, j->name, &job->errmsg);
 }
 
 void runtime_volume_remove(struct runtime *rt, const char *name, runtime_done done, void *owner)

@@ -27,21 +27,21 @@ static int begin_rename(struct op *op)
     int rc;
 
     if (!name_is_valid(r->wanted))
-        return fault_set(&op->fault, ERR_INVALID,
-                         "Invalid container name (%.150s): must be letters, digits and _.-, and "
-                         "begin with a letter or digit",
-                         r->wanted);
+        return errmsg_set(&op->errmsg, ERR_INVALID,
+                          "Invalid container name (%.150s): must be letters, digits and _.-, and "
+                          "begin with a letter or digit",
+                          r->wanted);
     if (omap_get(&c->rt->by_name, slice_of_str(r->wanted)) == c)
-        return fault_set(&op->fault, ERR_INVALID,
-                         "Renaming a container with the same name as its current name");
-    rc = container_check_name_free(c->rt, r->wanted, &op->fault);
+        return errmsg_set(&op->errmsg, ERR_INVALID,
+                          "Renaming a container with the same name as its current name");
+    rc = container_check_name_free(c->rt, r->wanted, &op->errmsg);
     if (rc < 0)
         return rc;
     r->name = strdup(r->wanted);
     if (r->name != NULL && omap_set(&c->rt->by_name, slice_of_str(r->name), c) == 0)
         return 0;
     free(r->name);
-    return fault_system(&op->fault, -ENOMEM, "container %s", c->record.spec.id);
+    return errmsg_system(&op->errmsg, -ENOMEM, "container %s", c->record.spec.id);
 }
 
 static int run_rename(struct op *op)
@@ -49,7 +49,7 @@ static int run_rename(struct op *op)
     struct container_record record = op->container->record; /* borrows */
 
     record.spec.name = CONTAINER_OF(op, struct rename, op)->name;
-    return record_write(op->container->state_dir.text, &record, &op->fault);
+    return record_write(op->container->state_dir.text, &record, &op->errmsg);
 }
 
 static void finish_rename(struct op *op)
@@ -90,10 +90,11 @@ static int begin_move(struct op *op)
     struct move *m = CONTAINER_OF(op, struct move, op);
 
     if (strlen(m->wanted) > CONTAINER_PATH_LEN_MAX)
-        return fault_set(&op->fault, ERR_INVALID, "network namespace: must be at most %d bytes",
-                         CONTAINER_PATH_LEN_MAX);
-    return str_set(&m->path, m->wanted) < 0 ? fault_system(&op->fault, -ENOMEM, "network namespace")
-                                            : 0;
+        return errmsg_set(&op->errmsg, ERR_INVALID, "network namespace: must be at most %d bytes",
+                          CONTAINER_PATH_LEN_MAX);
+    return str_set(&m->path, m->wanted) < 0
+               ? errmsg_system(&op->errmsg, -ENOMEM, "network namespace")
+               : 0;
 }
 
 static int run_move(struct op *op)
@@ -101,7 +102,7 @@ static int run_move(struct op *op)
     struct container_record record = op->container->record; /* borrows */
 
     record.spec.netns_path = CONTAINER_OF(op, struct move, op)->path;
-    return record_write(op->container->state_dir.text, &record, &op->fault);
+    return record_write(op->container->state_dir.text, &record, &op->errmsg);
 }
 
 static void finish_move(struct op *op)
@@ -122,7 +123,7 @@ void runtime_container_set_netns(struct runtime *rt, const char *id, const char 
     struct move *m = calloc(1, sizeof(*m));
 
     if (m == NULL) {
-        runtime_fail_later(rt, done, owner, -ENOMEM, &(struct fault){ "out of memory" });
+        runtime_fail_later(rt, done, owner, -ENOMEM, &(struct errmsg){ "out of memory" });
         return;
     }
     m->op = (struct op){ .steps = &steps, .done = done, .owner = owner };
@@ -147,7 +148,7 @@ void runtime_container_settle(struct runtime *rt, const char *id, runtime_done d
     struct op *op = malloc(sizeof(*op));
 
     if (op == NULL) {
-        runtime_fail_later(rt, done, owner, -ENOMEM, &(struct fault){ "out of memory" });
+        runtime_fail_later(rt, done, owner, -ENOMEM, &(struct errmsg){ "out of memory" });
         return;
     }
     *op = (struct op){ .steps = &steps, .done = done, .owner = owner };
@@ -180,8 +181,8 @@ static int begin_update(struct op *op)
         resources_merge(&op->container->record.spec.limits, &u->change);
 
     if (fields_copy(&container_limits_type, &merged, &u->limits) < 0)
-        return fault_system(&op->fault, -ENOMEM, "limits");
-    return resources_check(&u->limits, &op->fault);
+        return errmsg_system(&op->errmsg, -ENOMEM, "limits");
+    return resources_check(&u->limits, &op->errmsg);
 }
 
 /* crun 1.8 cannot remove these two limits: it writes -1 as an unsigned number. So they are removed
@@ -200,7 +201,7 @@ static int lift_for_crun(const struct container *c, struct container_limits *fro
 }
 
 static int apply_limits(const struct container *c, const struct container_limits *from,
-                        const struct container_limits *to, struct fault *f)
+                        const struct container_limits *to, struct errmsg *f)
 {
     struct path file = path_of("%s/resources.json", c->run_dir.text);
     struct container_limits before = *from;
@@ -212,13 +213,13 @@ static int apply_limits(const struct container *c, const struct container_limits
         return 0;
     rc = c->rt->oci.is_crun ? lift_for_crun(c, &before, to) : 0;
     if (rc < 0)
-        return fault_system(f, rc, "cannot remove a limit");
+        return errmsg_system(f, rc, "cannot remove a limit");
     launch_spec_input(c, &in);
     buf_init(&text, RESOURCES_JSON_MAX);
     rc = spec_update_json(&in, &before, to, &text, f);
     if (rc == 0) {
         rc = file_write(file.text, buf_slice(&text), 0600);
-        rc = rc < 0 ? fault_system(f, rc, "%s", file.text)
+        rc = rc < 0 ? errmsg_system(f, rc, "%s", file.text)
                     : oci_update(&c->rt->oci, c->record.spec.id, file.text, f);
     }
     buf_deinit(&text);
@@ -230,15 +231,15 @@ static int run_update(struct op *op)
     const struct update *u = CONTAINER_OF(op, struct update, op);
     const struct container *c = op->container;
     struct container_record record = c->record; /* borrows */
-    struct fault ignored;
-    int rc = cgroup_check_cpusets(&u->limits, &op->fault);
+    struct errmsg ignored;
+    int rc = cgroup_check_cpusets(&u->limits, &op->errmsg);
 
     if (rc < 0)
         return rc;
     record.spec.limits = u->limits;
-    rc = apply_limits(c, &c->record.spec.limits, &u->limits, &op->fault);
+    rc = apply_limits(c, &c->record.spec.limits, &u->limits, &op->errmsg);
     if (rc == 0 || container_has_exited(c)) /* then they are for its next start */
-        rc = record_write(c->state_dir.text, &record, &op->fault);
+        rc = record_write(c->state_dir.text, &record, &op->errmsg);
     if (rc < 0) /* some of them may be in force */
         IGNORE(apply_limits(c, &u->limits, &c->record.spec.limits, &ignored));
     return rc;
@@ -272,7 +273,7 @@ void runtime_container_update(struct runtime *rt, const char *id,
 
     if (u == NULL || fields_copy(&container_limits_type, change, &u->change) < 0) {
         free(u);
-        runtime_fail_later(rt, done, owner, -ENOMEM, &(struct fault){ "out of memory" });
+        runtime_fail_later(rt, done, owner, -ENOMEM, &(struct errmsg){ "out of memory" });
         return;
     }
     u->op = (struct op){ .steps = &steps, .done = report_update, .owner = u };

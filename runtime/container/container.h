@@ -15,7 +15,7 @@ void container_enqueue(struct container *c, struct op *op);
 void container_enqueue_steps(struct runtime *rt, const char *id, struct op *op);
 /*   ERR_EXISTS: a container has that name */
 NODISCARD int container_check_name_free(const struct runtime *rt, const char *name,
-                                        struct fault *f);
+                                        struct errmsg *f);
 /* SIGKILL to a container that is being stopped. */
 void container_force(struct container *c);
 

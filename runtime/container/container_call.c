@@ -33,9 +33,9 @@ static struct container_job *new_job(struct runtime *rt, const char *id, int (*r
     j->owner = owner;
     (void)snprintf(j->id, sizeof(j->id), "%s", id);
     if (c == NULL) {
-        j->job.err = fault_set(&j->job.fault, ERR_NOT_FOUND, "No such container: %.80s", id);
+        j->job.err = errmsg_set(&j->job.errmsg, ERR_NOT_FOUND, "No such container: %.80s", id);
     } else if (c->info.pid == 0) {
-        j->job.err = fault_set(&j->job.fault, ERR_CONFLICT, "container %s is not running", id);
+        j->job.err = errmsg_set(&j->job.errmsg, ERR_CONFLICT, "container %s is not running", id);
     } else {
         memcpy(j->cgroup_path, c->cgroup_path, sizeof(j->cgroup_path)); /* the same size */
         j->run_dir = c->run_dir;
@@ -96,7 +96,7 @@ static int run_stats(struct job *job)
     int rc = cgroup_stats(&job->rt->cgroup, j->cgroup_path, &j->stats);
 
     if (rc < 0)
-        return fault_set(&job->fault, ERR_CONFLICT, "container %s is not running", j->id);
+        return errmsg_set(&job->errmsg, ERR_CONFLICT, "container %s is not running", j->id);
     add_network(j->pid, &j->stats);
     add_connections(j->pid, &j->stats);
     return 0;
@@ -130,11 +130,11 @@ static int run_resize(struct job *job)
     int len, rc = 0;
 
     if (fd < 0)
-        return fault_system(&job->fault, -errno, "container %s: resize", j->id);
+        return errmsg_system(&job->errmsg, -errno, "container %s: resize", j->id);
     /* conmon's order 1: rows, columns */
     len = snprintf(order, sizeof(order), "1 %u %u\n", (unsigned)j->rows, (unsigned)j->columns);
     if (write(fd, order, (size_t)len) != len)
-        rc = fault_system(&job->fault, -errno, "container %s: resize", j->id);
+        rc = errmsg_system(&job->errmsg, -errno, "container %s: resize", j->id);
     close(fd);
     return rc;
 }
@@ -166,8 +166,8 @@ static int run_user_check(struct job *job)
     int rc;
 
     if (root < 0)
-        return fault_system(&job->fault, -errno, "container %s: its files", j->id);
-    rc = launch_user_in(root, j->user, &(struct str_list){ 0 }, &user, &job->fault);
+        return errmsg_system(&job->errmsg, -errno, "container %s: its files", j->id);
+    rc = launch_user_in(root, j->user, &(struct str_list){ 0 }, &user, &job->errmsg);
     close(root);
     return rc;
 }

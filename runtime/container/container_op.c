@@ -11,12 +11,12 @@
 
 static void fail(struct runtime *rt, runtime_done done, void *owner, int err, const char *id)
 {
-    struct fault f;
+    struct errmsg f;
 
     if (err == ERR_NOT_FOUND)
-        fault_set(&f, err, "No such container: %.80s", id);
+        errmsg_set(&f, err, "No such container: %.80s", id);
     else
-        fault_system(&f, err, "container %.80s", id);
+        errmsg_system(&f, err, "container %.80s", id);
     runtime_fail_later(rt, done, owner, err, &f);
 }
 
@@ -48,9 +48,9 @@ void container_enqueue_steps(struct runtime *rt, const char *id, struct op *op)
 
     op->kind = OP_STEPS;
     if (!rt->is_ready || atomic_load(&rt->closing)) {
-        op->err = fault_set(&op->fault, ERR_CLOSED, "the runtime is not open");
+        op->err = errmsg_set(&op->errmsg, ERR_CLOSED, "the runtime is not open");
     } else if (c == NULL) {
-        op->err = fault_set(&op->fault, ERR_NOT_FOUND, "No such container: %.80s", id);
+        op->err = errmsg_set(&op->errmsg, ERR_NOT_FOUND, "No such container: %.80s", id);
     } else {
         container_enqueue(c, op);
         return;
@@ -59,42 +59,42 @@ void container_enqueue_steps(struct runtime *rt, const char *id, struct op *op)
     runtime_later(rt, &op->later);
 }
 
-int container_check_name_free(const struct runtime *rt, const char *name, struct fault *f)
+int container_check_name_free(const struct runtime *rt, const char *name, struct errmsg *f)
 {
     const struct container *holder = omap_get(&rt->by_name, slice_of_str(name));
 
     if (holder == NULL)
         return 0;
-    return fault_set(f, ERR_EXISTS,
-                     "Conflict. The container name \"/%s\" is already in use by container "
-                     "\"%s\". You have to remove (or rename) that container to be able to reuse "
-                     "that name.",
-                     name, holder->record.spec.id);
+    return errmsg_set(f, ERR_EXISTS,
+                      "Conflict. The container name \"/%s\" is already in use by container "
+                      "\"%s\". You have to remove (or rename) that container to be able to reuse "
+                      "that name.",
+                      name, holder->record.spec.id);
 }
 
-static int check_new(struct runtime *rt, const struct container_spec *spec, struct fault *f)
+static int check_new(struct runtime *rt, const struct container_spec *spec, struct errmsg *f)
 {
     const char *name = str_or_empty(spec->name);
-    struct fault error;
+    struct errmsg error;
     int rc;
 
     if (atomic_load(&rt->closing) || !rt->is_ready)
-        return fault_set(f, ERR_CLOSED, "container: the runtime is not open");
+        return errmsg_set(f, ERR_CLOSED, "container: the runtime is not open");
     rc = container_spec_validate(spec, &error);
     if (rc < 0)
-        return fault_set(f, rc, "%s", error.text);
+        return errmsg_set(f, rc, "%s", error.text);
     if (runtime_find_id(rt, spec->id) != NULL)
-        return fault_set(f, ERR_EXISTS, "container %s already exists", spec->id);
+        return errmsg_set(f, ERR_EXISTS, "container %s already exists", spec->id);
     rc = container_check_name_free(rt, name, f);
     if (rc < 0)
         return rc;
     if (rt->container_count >= CONTAINER_COUNT_MAX)
-        return fault_set(f, ERR_FULL,
-                         "container %s: this node has %d containers already; remove some", spec->id,
-                         CONTAINER_COUNT_MAX);
+        return errmsg_set(f, ERR_FULL,
+                          "container %s: this node has %d containers already; remove some",
+                          spec->id, CONTAINER_COUNT_MAX);
     if (spec->init && rt->init_path[0] == '\0')
-        return fault_set(f, ERR_UNSUPPORTED,
-                         "Init: no init program on this host; install tini or catatonit");
+        return errmsg_set(f, ERR_UNSUPPORTED,
+                          "Init: no init program on this host; install tini or catatonit");
     return 0;
 }
 
@@ -103,7 +103,7 @@ void runtime_container_create(struct runtime *rt, const struct container_spec *s
 {
     static const struct str_map no_volumes;
     struct container *c = NULL;
-    struct fault f = { "" };
+    struct errmsg f = { "" };
     struct op *op = calloc(1, sizeof(*op));
     int rc = op == NULL ? -ENOMEM : container_new(rt, &c);
 
@@ -134,7 +134,7 @@ void runtime_container_create(struct runtime *rt, const struct container_spec *s
     return;
 fail:
     if (f.text[0] == '\0')
-        fault_system(&f, rc, "container %.64s", str_or_empty(spec->id));
+        errmsg_system(&f, rc, "container %.64s", str_or_empty(spec->id));
     if (c != NULL)
         container_release(c);
     free(op);
@@ -244,13 +244,13 @@ void runtime_container_kill(struct runtime *rt, const char *id, int signal, runt
         return;
     op->container = c;
     if (!container_is_running(c) || c->init_fd < 0)
-        op->err = fault_set(&op->fault, ERR_CONFLICT, "container %s is not running", id);
+        op->err = errmsg_set(&op->errmsg, ERR_CONFLICT, "container %s is not running", id);
     else
         op->err = process_signal(c->init_fd, signal);
     if (op->err == -ESRCH)
-        op->err = fault_set(&op->fault, ERR_CONFLICT, "container %s is not running", id);
-    else if (op->err < 0 && op->fault.text[0] == '\0')
-        fault_system(&op->fault, op->err, "container %s: signal %d", id, signal);
+        op->err = errmsg_set(&op->errmsg, ERR_CONFLICT, "container %s is not running", id);
+    else if (op->err < 0 && op->errmsg.text[0] == '\0')
+        errmsg_system(&op->errmsg, op->err, "container %s: signal %d", id, signal);
     if (op->err == 0 && signal == SIGKILL &&
         container_is_paused(c)) { /* frozen, it could not die */
         container_enqueue(c, op);

@@ -24,7 +24,7 @@ void container_finish_op(struct later *l)
 {
     struct op *op = CONTAINER_OF(l, struct op, later);
 
-    op->done(op->owner, op->err, op->fault.text);
+    op->done(op->owner, op->err, op->errmsg.text);
     free(op);
 }
 
@@ -40,7 +40,7 @@ static void end_op(struct op *op, int err)
         atomic_store(&c->removing, false);
     op->err = err;
     if (err == 0)
-        op->fault.text[0] = '\0';
+        op->errmsg.text[0] = '\0';
     op->later.run = container_finish_op;
     runtime_later(c->rt, &op->later);
 }
@@ -51,15 +51,15 @@ static int set_paused(struct op *op, bool is_paused)
 {
     struct container *c = op->container;
     int rc =
-        oci_command(&c->rt->oci, is_paused ? "pause" : "resume", c->record.spec.id, &op->fault);
+        oci_command(&c->rt->oci, is_paused ? "pause" : "resume", c->record.spec.id, &op->errmsg);
 
     if (rc < 0 && container_has_exited(c))
-        return fault_set(&op->fault, ERR_CONFLICT, "container %s is not running",
-                         c->record.spec.id);
+        return errmsg_set(&op->errmsg, ERR_CONFLICT, "container %s is not running",
+                          c->record.spec.id);
     if (rc < 0)
         return rc;
     c->next.paused = is_paused;
-    return record_write_state(c->state_dir.text, &c->next, &op->fault);
+    return record_write_state(c->state_dir.text, &c->next, &op->errmsg);
 }
 
 /* The signal follows, also after an error. */
@@ -69,7 +69,7 @@ static int prepare_stop(struct op *op)
 
     c->next.restart_due = op->to_restart;
     return c->next.paused ? set_paused(op, /*is_paused=*/false)
-                          : record_write_state(c->state_dir.text, &c->next, &op->fault);
+                          : record_write_state(c->state_dir.text, &c->next, &op->errmsg);
 }
 
 static void run_op(struct work *w)
@@ -79,10 +79,10 @@ static void run_op(struct work *w)
 
     switch (op->kind) {
     case OP_CREATE:
-        op->err = launch_create(c, &op->fault);
+        op->err = launch_create(c, &op->errmsg);
         return;
     case OP_START:
-        op->err = launch_start(c, &op->fault);
+        op->err = launch_start(c, &op->errmsg);
         return;
     case OP_PAUSE:
     case OP_UNPAUSE:
@@ -92,7 +92,7 @@ static void run_op(struct work *w)
         op->err = prepare_stop(op);
         return;
     case OP_REMOVE:
-        op->err = launch_remove(c, op->how, &op->fault);
+        op->err = launch_remove(c, op->how, &op->errmsg);
         return;
     case OP_STEPS:
         op->err = op->steps->run(op);
@@ -252,10 +252,10 @@ static void on_stop_timer(uv_timer_t *timer)
         container_force(c);
         return;
     }
-    fault_set(&op->fault, ERR_TIMEOUT,
-              "container %s: still running %llu s after SIGKILL: one of its processes is stuck in "
-              "the kernel, usually on a failed disk or network mount",
-              c->record.spec.id, (unsigned long long)(KILL_WAIT_NS / NS_PER_S));
+    errmsg_set(&op->errmsg, ERR_TIMEOUT,
+               "container %s: still running %llu s after SIGKILL: one of its processes is stuck in "
+               "the kernel, usually on a failed disk or network mount",
+               c->record.spec.id, (unsigned long long)(KILL_WAIT_NS / NS_PER_S));
     end_op(op, ERR_TIMEOUT);
     container_pump(c);
 }
@@ -284,7 +284,7 @@ static void begin_stop(struct op *op)
 
 static void refuse(struct op *op, int err, const char *why)
 {
-    fault_set(&op->fault, err, "container %s %s", op->container->record.spec.id, why);
+    errmsg_set(&op->errmsg, err, "container %s %s", op->container->record.spec.id, why);
     end_op(op, err);
 }
 
@@ -409,9 +409,9 @@ void container_abort_ops(struct container *c)
     while ((link = list_first(&c->ops)) != NULL) {
         struct op *op = CONTAINER_OF(link, struct op, link);
 
-        fault_set(&op->fault, ERR_CLOSED, "container %s: %s", c->record.spec.id,
-                  atomic_load(&c->rt->closing) ? "the runtime is closing"
-                                               : "its removal is already in progress");
+        errmsg_set(&op->errmsg, ERR_CLOSED, "container %s: %s", c->record.spec.id,
+                   atomic_load(&c->rt->closing) ? "the runtime is closing"
+                                                : "its removal is already in progress");
         c->busy = true;
         end_op(op, ERR_CLOSED);
     }

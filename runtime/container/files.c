@@ -42,7 +42,7 @@ struct copy {
     runtime_done done;
     void *owner;
     int err;
-    struct fault fault;
+    struct errmsg errmsg;
 };
 
 /* --- The path */
@@ -73,28 +73,28 @@ static void find_link_target(struct copy *c, int root_fd)
         close(fd);
 }
 
-static int find_path(struct copy *c, const struct view *v, struct fault *f)
+static int find_path(struct copy *c, const struct view *v, struct errmsg *f)
 {
     const int64_t seconds_max = INT64_MAX / (int64_t)NS_PER_S - 1;
     struct stat st;
 
     if (v->root_fd < 0)
-        return fault_set(f, v->root_fd, "%s", v->root_fault.text);
+        return errmsg_set(f, v->root_fd, "%s", v->root_error.text);
     c->path_fd = file_open_in_root(v->root_fd, c->path.text,
                                    c->on_found != NULL ? O_PATH | O_NOFOLLOW : O_PATH, 0);
     if (c->path_fd == -ENOENT)
-        return fault_set(f, ERR_NOT_FOUND, "Could not find the file %.300s in container %s",
-                         c->path.text, c->id);
+        return errmsg_set(f, ERR_NOT_FOUND, "Could not find the file %.300s in container %s",
+                          c->path.text, c->id);
     if (c->path_fd == -ENOTDIR) /* clients look for it in lower case */
-        return fault_set(f, ERR_INVALID, "%.300s: not a directory", c->path.text);
+        return errmsg_set(f, ERR_INVALID, "%.300s: not a directory", c->path.text);
     if (c->path_fd < 0)
-        return fault_set(f, ERR_INVALID, "%.300s: %s", c->path.text, err_text(c->path_fd));
+        return errmsg_set(f, ERR_INVALID, "%.300s: %s", c->path.text, err_text(c->path_fd));
     if (walk_is_kernel_file(c->path_fd))
-        return fault_set(f, ERR_INVALID,
-                         "%.300s: files of /proc and /sys cannot be copied; read them with exec",
-                         c->path.text);
+        return errmsg_set(f, ERR_INVALID,
+                          "%.300s: files of /proc and /sys cannot be copied; read them with exec",
+                          c->path.text);
     if (fstat(c->path_fd, &st) < 0)
-        return fault_system(f, -errno, "%.300s", c->path.text);
+        return errmsg_system(f, -errno, "%.300s", c->path.text);
     if (S_ISLNK(st.st_mode))
         find_link_target(c, v->root_fd);
     c->name = last_part(c->path.text);
@@ -113,12 +113,12 @@ static int send_path(struct copy *c)
 {
     const char *top = strcmp(c->info.name, "/") == 0 ? "" : c->info.name;
 
-    return c->channel.socket < 0 ? 0 : tar_send(c->path_fd, top, &c->channel, &c->fault);
+    return c->channel.socket < 0 ? 0 : tar_send(c->path_fd, top, &c->channel, &c->errmsg);
 }
 
 static int send_root(struct copy *c)
 {
-    return tar_send(c->container->view->merged_fd, NULL, &c->channel, &c->fault);
+    return tar_send(c->container->view->merged_fd, NULL, &c->channel, &c->errmsg);
 }
 
 static int receive(struct copy *c)
@@ -132,21 +132,21 @@ static int receive(struct copy *c)
     int rc;
 
     if (!S_ISDIR(c->info.mode))
-        return fault_set(&c->fault, ERR_INVALID, "%.300s: extraction point is not a directory",
-                         c->path.text);
+        return errmsg_set(&c->errmsg, ERR_INVALID, "%.300s: extraction point is not a directory",
+                          c->path.text);
     if (target.has_owner) {
         struct user user;
 
         rc = launch_user_in(c->container->view->root_fd, user_text, &(struct str_list){ 0 }, &user,
-                            &c->fault);
+                            &c->errmsg);
         if (rc < 0)
             return rc;
         target.uid = user.uid;
         target.gid = user.gid;
     }
-    rc = tar_receive(&target, &c->channel, &c->fault);
-    return rc == -EROFS ? fault_prefix(&c->fault, ERR_FORBIDDEN,
-                                       "a mount or the container rootfs is marked read-only")
+    rc = tar_receive(&target, &c->channel, &c->errmsg);
+    return rc == -EROFS ? errmsg_prefix(&c->errmsg, ERR_FORBIDDEN,
+                                        "a mount or the container rootfs is marked read-only")
                         : rc;
 }
 
@@ -159,8 +159,8 @@ static int compare(struct copy *c)
     int rc;
 
     if (trees.upper_fd < 0)
-        return fault_system(&c->fault, -errno, "%s", upper.text);
-    rc = changes_from_image(&trees, &c->changes, &c->fault);
+        return errmsg_system(&c->errmsg, -errno, "%s", upper.text);
+    rc = changes_from_image(&trees, &c->changes, &c->errmsg);
     close(trees.upper_fd);
     return rc;
 }
@@ -184,7 +184,7 @@ static void report(struct work *w)
     for (const struct omap_node *n = omap_first(&c->changes); n != NULL && c->err == 0;
          n = omap_next(n))
         c->each(c->owner, (const char *)omap_key(n).ptr, *(enum file_change *)omap_value(n));
-    c->done(c->owner, c->err, c->err == 0 ? "" : c->fault.text);
+    c->done(c->owner, c->err, c->err == 0 ? "" : c->errmsg.text);
     omap_deinit(&c->changes);
     free(c);
 }
@@ -211,7 +211,7 @@ static int begin_open(struct op *op)
     struct copy *c = op->owner;
 
     if (view_ref(op->container) < 0)
-        return fault_system(&op->fault, -ENOMEM, "container %s", c->id);
+        return errmsg_system(&op->errmsg, -ENOMEM, "container %s", c->id);
     c->container = op->container;
     return 0;
 }
@@ -219,11 +219,11 @@ static int begin_open(struct op *op)
 static int run_open(struct op *op)
 {
     struct copy *c = op->owner;
-    int rc = view_open(c->container, &op->fault);
+    int rc = view_open(c->container, &op->errmsg);
 
     if (rc < 0 || c->path.text[0] == '\0')
         return rc;
-    rc = find_path(c, c->container->view, &op->fault);
+    rc = find_path(c, c->container->view, &op->errmsg);
     if (rc < 0)
         close_view(c);
     return rc;
@@ -255,7 +255,7 @@ static void on_opened(void *owner, int err, const char *message)
         enqueue(c);
         return;
     }
-    c->err = fault_set(&c->fault, err, "%s", message);
+    c->err = errmsg_set(&c->errmsg, err, "%s", message);
     report(&c->work);
 }
 

@@ -21,17 +21,17 @@
 #include "runtime/host/tree.h"
 
 /* Secrets never reach a disk: they are stored on a tmpfs, whatever RUN is. */
-static int mount_secrets(struct runtime *rt, struct fault *f)
+static int mount_secrets(struct runtime *rt, struct errmsg *f)
 {
     struct path dir = path_of("%s/secrets", rt->run_dir.text);
     struct statfs fs;
 
     if (statfs(dir.text, &fs) < 0)
-        return fault_system(f, -errno, "%s", dir.text);
+        return errmsg_system(f, -errno, "%s", dir.text);
     if (fs.f_type == TMPFS_MAGIC && access(path_of("%s/.mounted", dir.text).text, F_OK) == 0)
         return 0;
     if (mount("tmpfs", dir.text, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, "mode=0700") < 0)
-        return fault_system(f, -errno, "%s: tmpfs", dir.text);
+        return errmsg_system(f, -errno, "%s: tmpfs", dir.text);
     return file_write(path_of("%s/.mounted", dir.text).text, slice_of_str(""), 0600);
 }
 
@@ -42,7 +42,7 @@ static int load_container(struct opening *o, const char *id)
     struct path spec = path_of("%s/spec", dir.text);
     struct container *c;
     enum recovered how;
-    struct fault f;
+    struct errmsg f;
     int rc = container_new(rt, &c);
 
     if (rc < 0)
@@ -50,7 +50,7 @@ static int load_container(struct opening *o, const char *id)
     container_set_paths(c, id);
     rc = access(spec.text, F_OK) < 0 ? -ENOENT : record_load(dir.text, &c->record, &c->next, &f);
     if (rc == 0 && strcmp(c->record.spec.id, id) != 0)
-        rc = fault_set(&f, ERR_CORRUPT, "%s: the record of another container", spec.text);
+        rc = errmsg_set(&f, ERR_CORRUPT, "%s: the record of another container", spec.text);
     if (rc < 0 && rc != -ENOENT) { /* its files may hold data */
         log_error("runtime", "container %s: %s; ignoring it, its files stay in %s", id, f.text,
                   dir.text);
@@ -138,7 +138,7 @@ static int sweep(struct opening *o)
         int rc = dir_each(dirs[i].text, sweep_entry, &s);
 
         if (rc < 0)
-            return fault_system(&o->fault, rc, "%s", dirs[i].text);
+            return errmsg_system(&o->errmsg, rc, "%s", dirs[i].text);
     }
     return 0;
 }
@@ -148,12 +148,12 @@ void opening_find_containers(struct work *w)
     struct opening *o = CONTAINER_OF(w, struct opening, work);
     struct path dir = path_of("%s/containers", o->rt->state_dir.text);
 
-    o->err = mount_secrets(o->rt, &o->fault);
+    o->err = mount_secrets(o->rt, &o->errmsg);
     if (o->err < 0)
         return;
     o->err = dir_each(dir.text, load_entry, o);
     if (o->err < 0)
-        fault_system(&o->fault, o->err, "%s", dir.text);
+        errmsg_system(&o->errmsg, o->err, "%s", dir.text);
     else
         o->err = sweep(o);
 }

@@ -42,7 +42,7 @@ static void run_done(struct later *l)
 void job_start(struct job *j, enum work_pool pool)
 {
     if (j->err == 0 && (!j->rt->is_ready || atomic_load(&j->rt->closing)))
-        j->err = fault_set(&j->fault, ERR_CLOSED, "the runtime is not open");
+        j->err = errmsg_set(&j->errmsg, ERR_CLOSED, "the runtime is not open");
     if (j->err < 0) {
         j->later.run = run_done;
         runtime_later(j->rt, &j->later);

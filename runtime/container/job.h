@@ -1,7 +1,7 @@
 /* runtime/container/job.h - Runs a call about images, blobs or volumes as a job: the work is done
  * on a thread, and the result is reported on the loop.
  *
- * A job is embedded in the call's own struct. `run` fills in err and fault; `done` reports and
+ * A job is embedded in the call's own struct. `run` fills in err and errmsg; `done` reports and
  * frees. Progress reaches the loop through the job, only the latest for each layer, so that a slow
  * reader does not fill memory. */
 #ifndef RUNTIME_CONTAINER_JOB_H
@@ -16,7 +16,7 @@ struct job {
     int (*run)(struct job *j);   /* on a thread */
     void (*done)(struct job *j); /* on the loop; frees */
     int err;
-    struct fault fault;
+    struct errmsg errmsg;
 };
 
 /* Allocates a zeroed struct of `size` that begins with a struct job. */
@@ -27,7 +27,7 @@ void job_start(struct job *j, enum work_pool pool);
 
 static inline const char *job_message(const struct job *j)
 {
-    return j->err == 0 ? "" : j->fault.text;
+    return j->err == 0 ? "" : j->errmsg.text;
 }
 
 /* Progress across threads. */

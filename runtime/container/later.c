@@ -36,19 +36,19 @@ struct failure {
     runtime_done done;
     void *owner;
     int err;
-    struct fault fault;
+    struct errmsg errmsg;
 };
 
 static void run_failure(struct later *l)
 {
     struct failure *failure = CONTAINER_OF(l, struct failure, later);
 
-    failure->done(failure->owner, failure->err, failure->fault.text);
+    failure->done(failure->owner, failure->err, failure->errmsg.text);
     free(failure);
 }
 
 void runtime_fail_later(struct runtime *rt, runtime_done done, void *owner, int err,
-                        const struct fault *f)
+                        const struct errmsg *f)
 {
     struct failure *failure = calloc(1, sizeof(*failure));
 
@@ -56,7 +56,7 @@ void runtime_fail_later(struct runtime *rt, runtime_done done, void *owner, int 
     failure->done = done;
     failure->owner = owner;
     failure->err = err;
-    failure->fault = *f;
+    failure->errmsg = *f;
     failure->later.run = run_failure;
     runtime_later(rt, &failure->later);
 }

@@ -50,7 +50,7 @@ static struct path exit_path(const struct container *c)
 
 /* --- Create */
 
-static int write_secrets(struct container *c, struct fault *f)
+static int write_secrets(struct container *c, struct errmsg *f)
 {
     struct container_file_list *secrets = &c->record.spec.secrets;
     struct path dir = launch_secrets_dir(c);
@@ -70,12 +70,12 @@ static int write_secrets(struct container *c, struct fault *f)
         sodium_memzero(s->bytes.ptr, s->bytes.len);
         bytes_clear(&s->bytes);
     }
-    return rc < 0 ? fault_system(f, rc, "cannot store the secrets") : 0;
+    return rc < 0 ? errmsg_system(f, rc, "cannot store the secrets") : 0;
 }
 
 /* A volume for the mount `m`, or for the image's own VOLUME `target` when `m` is NULL. */
 static int attach_volume(struct container *c, const struct container_mount *m, const char *target,
-                         struct fault *f)
+                         struct errmsg *f)
 {
     struct volume_wish wish = { .now = c->record.created, .created = &c->event_volumes };
     char name[CONTAINER_NAME_LEN_MAX + 1];
@@ -93,7 +93,7 @@ static int attach_volume(struct container *c, const struct container_mount *m, c
     if (rc == 0 && str_is_empty(wish.name)) {
         rc = str_map_set(&c->record.volumes, target, name);
         if (rc < 0)
-            fault_system(f, rc, "container %s", id_of(c));
+            errmsg_system(f, rc, "container %s", id_of(c));
     }
     return rc;
 }
@@ -108,7 +108,7 @@ bool launch_is_mounted_over(const struct container_spec *spec, const char *targe
 }
 
 /* *count is the number of mounts that are attached, also after an error. */
-static int attach_volumes(struct container *c, size_t *count, struct fault *f)
+static int attach_volumes(struct container *c, size_t *count, struct errmsg *f)
 {
     const struct container_spec *spec = &c->record.spec;
     int rc = 0;
@@ -140,7 +140,7 @@ static void note_anonymous(void *arg, const struct volume_info *v)
 static bool is_inherited_anonymous(struct container *c, const struct container_mount *m)
 {
     bool anonymous = m->was_anonymous;
-    struct fault ignored;
+    struct errmsg ignored;
 
     if (m->origin == ORIGIN_INHERITED && c->record.spec.runs_once)
         IGNORE(volume_find(&c->rt->volumes, m->source, note_anonymous, &anonymous, &ignored));
@@ -149,7 +149,7 @@ static bool is_inherited_anonymous(struct container *c, const struct container_m
 
 static void detach_volume(struct container *c, const char *name, bool removes)
 {
-    struct fault ignored;
+    struct errmsg ignored;
 
     volume_unref(&c->rt->volumes, name);
     if (removes &&
@@ -172,14 +172,14 @@ static void detach_volumes(struct container *c, size_t mount_count, enum contain
         detach_volume(c, c->record.volumes.items[i].value, removes);
 }
 
-int launch_load_image(struct container *c, struct fault *f)
+int launch_load_image(struct container *c, struct errmsg *f)
 {
     struct image *image = calloc(1, sizeof(*image));
     struct digest manifest;
     int rc;
 
     if (image == NULL)
-        return fault_system(f, -ENOMEM, "container %s", id_of(c));
+        return errmsg_system(f, -ENOMEM, "container %s", id_of(c));
     rc = digest_parse(slice_of_str(c->record.manifest), &manifest);
     if (rc == 0)
         rc = image_open(&c->rt->images, &manifest, image, f);
@@ -198,27 +198,27 @@ int launch_load_image(struct container *c, struct fault *f)
     return rc;
 }
 
-static int find_image(struct container *c, struct fault *f)
+static int find_image(struct container *c, struct errmsg *f)
 {
     struct image *image = calloc(1, sizeof(*image));
     int rc;
 
     if (image == NULL)
-        return fault_system(f, -ENOMEM, "container %s", id_of(c));
+        return errmsg_system(f, -ENOMEM, "container %s", id_of(c));
     rc = image_resolve(&c->rt->images, c->record.spec.image, image, f);
     if (rc == 0) {
         rc = str_set(&c->record.image_id, image->config_digest.text);
         if (rc == 0)
             rc = str_set(&c->record.manifest, image->manifest.text);
         if (rc < 0)
-            fault_system(f, rc, "container %s", id_of(c));
+            errmsg_system(f, rc, "container %s", id_of(c));
         image_deinit(image);
     }
     free(image);
     return rc == 0 ? launch_load_image(c, f) : rc;
 }
 
-static int make_dirs(struct container *c, struct fault *f)
+static int make_dirs(struct container *c, struct errmsg *f)
 {
     struct path upper = path_of("%s/upper", c->state_dir.text);
     struct path work = path_of("%s/work", c->state_dir.text);
@@ -229,10 +229,10 @@ static int make_dirs(struct container *c, struct fault *f)
         rc = -errno;
     if (rc == 0)
         rc = dir_make(work.text, 0700);
-    return rc < 0 ? fault_system(f, rc, "%s", c->state_dir.text) : 0;
+    return rc < 0 ? errmsg_system(f, rc, "%s", c->state_dir.text) : 0;
 }
 
-int launch_create(struct container *c, struct fault *f)
+int launch_create(struct container *c, struct errmsg *f)
 {
     struct blob_use use;
     size_t attached = 0;
@@ -294,7 +294,7 @@ static uint64_t unrotated_bytes_max(const struct container *c)
            LOG_EXCESS_BYTES_MAX;
 }
 
-static int create_process(struct container *c, struct fault *f)
+static int create_process(struct container *c, struct errmsg *f)
 {
     const struct container_spec *spec = &c->record.spec;
     struct path log = path_of("%s/log", c->state_dir.text);
@@ -313,7 +313,7 @@ static int create_process(struct container *c, struct fault *f)
 
     args.lock_fd = open_lock(c);
     if (args.lock_fd < 0)
-        return fault_system(f, args.lock_fd, "cannot lock %s", c->run_dir.text);
+        return errmsg_system(f, args.lock_fd, "cannot lock %s", c->run_dir.text);
     rc = oci_create(&c->rt->oci, &args, &created, f);
     close(args.lock_fd);
     if (rc < 0)
@@ -336,7 +336,7 @@ void launch_mark_exited(struct container *c, uint32_t exit_code, const char *err
     IGNORE(str_set(&c->next.error, error)); /* without it the exit code must do */
 }
 
-static int run_start(struct container *c, struct fault *f)
+static int run_start(struct container *c, struct errmsg *f)
 {
     struct path exit_file = exit_path(c);
     int rc;
@@ -350,7 +350,7 @@ static int run_start(struct container *c, struct fault *f)
     if (rc == 0)
         rc = str_set(&c->next.boot_id, c->rt->boot_id);
     if (rc < 0)
-        return fault_system(f, rc, "container %s", id_of(c));
+        return errmsg_system(f, rc, "container %s", id_of(c));
     rc = create_process(c, f);
     propagation_release(c);
     if (rc == 0)
@@ -366,9 +366,9 @@ static int run_start(struct container *c, struct fault *f)
     return record_write_state(c->state_dir.text, &c->next, f);
 }
 
-int launch_start(struct container *c, struct fault *f)
+int launch_start(struct container *c, struct errmsg *f)
 {
-    struct fault ignored;
+    struct errmsg ignored;
     bool volumes_used = false;
     int exit_code, rc;
 
@@ -376,7 +376,7 @@ int launch_start(struct container *c, struct fault *f)
     launch_clean_up(c); /* whatever an earlier run left */
     rc = dir_make(c->run_dir.text, 0711);
     if (rc < 0)
-        fault_system(f, rc, "%s", c->run_dir.text);
+        errmsg_system(f, rc, "%s", c->run_dir.text);
     if (rc == 0)
         rc = bundle_prepare(c, f);
     if (rc == 0) {
@@ -470,7 +470,7 @@ static void remove_traces(struct container *c)
  * any case, because it cannot delete a container that was only half created. */
 void launch_clean_up(struct container *c)
 {
-    struct fault f;
+    struct errmsg f;
     int rc = oci_delete(&c->rt->oci, id_of(c), &f);
 
     if (access(c->run_dir.text, F_OK) == 0) {
@@ -487,7 +487,7 @@ void launch_clean_up(struct container *c)
 void launch_collect(struct container *c)
 {
     struct path exit_file = exit_path(c);
-    struct fault f;
+    struct errmsg f;
     uint32_t code = CONTAINER_EXIT_UNKNOWN;
     const char *error = "";
     bool has_status = launch_read_exit_code(c, &code) == 0;
@@ -515,7 +515,7 @@ void launch_collect(struct container *c)
         (void)unlink(exit_file.text); /* the record has it now */
 }
 
-int launch_remove(struct container *c, enum container_remove how, struct fault *f)
+int launch_remove(struct container *c, enum container_remove how, struct errmsg *f)
 {
     struct path spec = path_of("%s/spec", c->state_dir.text);
     struct path exit_file = exit_path(c);
@@ -523,7 +523,7 @@ int launch_remove(struct container *c, enum container_remove how, struct fault *
     int rc;
 
     if (unlink(spec.text) < 0 && errno != ENOENT) /* now it is no container any more */
-        return fault_system(f, -errno, "container %s", id_of(c));
+        return errmsg_system(f, -errno, "container %s", id_of(c));
     launch_clean_up(c);
     (void)unlink(exit_file.text); /* usually taken already */
     rc = tree_remove(secrets.text);

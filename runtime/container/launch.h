@@ -14,8 +14,8 @@ NODISCARD int launch_read_exit_code(const struct container *c, uint32_t *out);
 
 /* bundle.c: everything up to config.json, volumes in use. Undone by launch_clean_up() and
  * bundle_unuse_volumes(). */
-NODISCARD int bundle_prepare(struct container *c, struct fault *f);
-NODISCARD int bundle_make_working_dir(const struct container *c, struct fault *f);
+NODISCARD int bundle_prepare(struct container *c, struct errmsg *f);
+NODISCARD int bundle_make_working_dir(const struct container *c, struct errmsg *f);
 
 struct sources {
     struct spec_source *items;
@@ -24,7 +24,7 @@ struct sources {
 };
 /* Of all mounts, or no volume is in use. Needs the root file system. The caller frees both arrays in
  * any case. */
-NODISCARD int bundle_find_sources(struct container *c, struct sources *out, struct fault *f);
+NODISCARD int bundle_find_sources(struct container *c, struct sources *out, struct errmsg *f);
 /* Where a part of a volume, or the copy of a shared source, is mounted, for the mount with that index. */
 struct path bundle_subpath(const struct container *c, size_t mount);
 /* Of the first so many mounts and image volumes; SIZE_MAX = all. */

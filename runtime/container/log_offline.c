@@ -20,7 +20,7 @@ static bool has_name(const struct search *s, const char *id)
     struct path dir = path_of("%s/%.128s", s->containers, id);
     struct container_record record;
     struct container_state_record state;
-    struct fault ignored;
+    struct errmsg ignored;
     bool same;
 
     if (record_load(dir.text, &record, &state, &ignored) < 0)
@@ -47,15 +47,15 @@ static int note_if_meant(void *arg, int dir_fd, const char *id)
     return 0;
 }
 
-static int find(const char *containers, const char *key, struct path *out, struct fault *f)
+static int find(const char *containers, const char *key, struct path *out, struct errmsg *f)
 {
     struct search s = { .containers = containers, .key = key };
     int rc = dir_each(containers, note_if_meant, &s);
 
     if (rc < 0 && rc != -ENOENT)
-        return fault_system(f, rc, "%s", containers);
+        return errmsg_system(f, rc, "%s", containers);
     if (key[0] == '\0' || s.found_count == 0 || (s.found_count > 1 && !s.exact))
-        return fault_set(f, ERR_NOT_FOUND, "No such container: %.80s in %s", key, containers);
+        return errmsg_set(f, ERR_NOT_FOUND, "No such container: %.80s in %s", key, containers);
     *out = path_of("%s/%s", containers, s.found);
     return 0;
 }
@@ -66,7 +66,7 @@ int runtime_logs_offline(const char *state_dir, const char *key, const struct lo
                          void *owner, char message[RUNTIME_MESSAGE_MAX])
 {
     struct log_reader *reader = malloc(sizeof(*reader));
-    struct fault f = { "" };
+    struct errmsg f = { "" };
     struct log_record r;
     struct path dir;
     int rc;
@@ -85,7 +85,7 @@ int runtime_logs_offline(const char *state_dir, const char *key, const struct lo
         } while (rc == 0 && !reader->at_end);
         log_reader_deinit(reader);
         if (rc < 0)
-            fault_system(&f, rc, "logs of container %.80s", key);
+            errmsg_system(&f, rc, "logs of container %.80s", key);
     }
     free(reader);
     (void)snprintf(message, RUNTIME_MESSAGE_MAX, "%s", f.text);

@@ -23,7 +23,7 @@ struct runtime_logs {
 
     struct log_reader reader; /* the thread's while `reading`, as the next two */
     int err;
-    struct fault fault;
+    struct errmsg errmsg;
 
     bool reading, again, held, ended, closed;
     uv_fs_event_t watch;
@@ -38,7 +38,7 @@ static void run_read(struct work *w)
     int rc = log_reader_fill(&l->reader);
 
     if (rc < 0)
-        l->err = fault_system(&l->fault, rc, "logs of container %s", l->id);
+        l->err = errmsg_system(&l->errmsg, rc, "logs of container %s", l->id);
 }
 
 /* --- On the loop */
@@ -47,7 +47,7 @@ static void free_logs(struct runtime_logs *l)
 {
     list_remove(&l->link);
     log_reader_deinit(&l->reader);
-    l->on_end(l->owner, l->err, l->err == 0 ? "" : l->fault.text);
+    l->on_end(l->owner, l->err, l->err == 0 ? "" : l->errmsg.text);
     free(l);
 }
 
@@ -153,16 +153,16 @@ static int begin(struct runtime_logs *l, const struct container *c)
     int rc = 0;
 
     if (atomic_load(&l->rt->closing))
-        return fault_set(&l->fault, ERR_CLOSED, "the runtime is closing");
+        return errmsg_set(&l->errmsg, ERR_CLOSED, "the runtime is closing");
     if (c == NULL)
-        return fault_set(&l->fault, ERR_NOT_FOUND, "container %s: no such container", l->id);
+        return errmsg_set(&l->errmsg, ERR_NOT_FOUND, "container %s: no such container", l->id);
     if (c->record.spec.log_none)
-        return fault_set(&l->fault, ERR_UNSUPPORTED, "container %s: keeps no logs", l->id);
+        return errmsg_set(&l->errmsg, ERR_UNSUPPORTED, "container %s: keeps no logs", l->id);
     log_reader_init(&l->reader, c->state_dir.text, &l->options);
     l->ended = c->info.state == CONTAINER_EXITED && !c->busy;
     if (l->options.follow && !l->ended)
         rc = start_watch(l);
-    return rc < 0 ? fault_system(&l->fault, rc, "logs of container %s", l->id) : 0;
+    return rc < 0 ? errmsg_system(&l->errmsg, rc, "logs of container %s", l->id) : 0;
 }
 
 struct runtime_logs *

@@ -24,7 +24,7 @@
 
 /* --- First part: no container is touched yet */
 
-static int make_dirs(struct runtime *rt, struct fault *f)
+static int make_dirs(struct runtime *rt, struct errmsg *f)
 {
     static const char *const state[] = { "containers", "exits" };
     static const char *const run[] = { "containers", "secrets" };
@@ -35,19 +35,19 @@ static int make_dirs(struct runtime *rt, struct fault *f)
 
         rc = dir_make(p.text, 0711);
         if (rc < 0)
-            return fault_system(f, rc, "%s", p.text);
+            return errmsg_system(f, rc, "%s", p.text);
     }
     for (size_t i = 0; rc == 0 && i < ARRAY_LEN(run); i++) {
         struct path p = path_of("%s/%s", rt->run_dir.text, run[i]);
 
         rc = dir_make(p.text, 0711);
         if (rc < 0)
-            return fault_system(f, rc, "%s", p.text);
+            return errmsg_system(f, rc, "%s", p.text);
     }
     return 0;
 }
 
-static int read_boot_id(struct runtime *rt, struct fault *f)
+static int read_boot_id(struct runtime *rt, struct errmsg *f)
 {
     struct buf text;
     int rc;
@@ -59,7 +59,7 @@ static int read_boot_id(struct runtime *rt, struct fault *f)
         rt->boot_id[strcspn(rt->boot_id, "\n")] = '\0';
     }
     buf_deinit(&text);
-    return rc < 0 ? fault_system(f, rc, "/proc/sys/kernel/random/boot_id") : 0;
+    return rc < 0 ? errmsg_system(f, rc, "/proc/sys/kernel/random/boot_id") : 0;
 }
 
 static void find_init(struct runtime *rt)
@@ -80,7 +80,7 @@ static void find_init(struct runtime *rt)
 static int open_host(struct opening *o)
 {
     struct runtime *rt = o->rt;
-    struct fault *f = &o->fault;
+    struct errmsg *f = &o->errmsg;
     int rc = make_dirs(rt, f);
 
     if (rc == 0)
@@ -107,7 +107,7 @@ static int open_host(struct opening *o)
         rc = seccomp_cache_init(&rt->seccomp);
         o->seccomp_open = rc == 0;
         if (rc < 0)
-            fault_system(f, rc, "system call filters");
+            errmsg_system(f, rc, "system call filters");
     }
     find_init(rt);
     rt->facts = facts_find();
@@ -128,7 +128,7 @@ static void run_open_host(uv_work_t *request)
 static void ready(struct runtime *rt, int err)
 {
     struct opening *o = rt->opening;
-    struct fault f = o->fault;
+    struct errmsg f = o->errmsg;
 
     rt->is_ready = err == 0;
     if (!atomic_load(&rt->closing)) {
@@ -239,7 +239,7 @@ static void on_host_open(uv_work_t *request, int status)
     if (rc == 0 && !atomic_load(&rt->closing)) {
         rc = work_pools_new(rt->loop, threads, enter_thread, rt, &rt->pools);
         if (rc < 0)
-            fault_system(&o->fault, rc, "threads");
+            errmsg_system(&o->errmsg, rc, "threads");
     }
     o->request.loop = NULL; /* done with */
     if (atomic_load(&rt->closing)) {

@@ -15,7 +15,7 @@ struct opening {
     struct str_list unreadable; /* ids of those whose record cannot be read: left alone */
     size_t unsettled;           /* whose end has still to be reported */
     int err;
-    struct fault fault;
+    struct errmsg errmsg;
 };
 
 /* Begins the three parts of opening; the first runs on libuv's pool. */

@@ -78,16 +78,16 @@ static int select_lines(struct listing *l, char *all, const struct pids *pids)
     int rc;
 
     if (column == SIZE_MAX)
-        return fault_set(&l->job.fault, ERR_INVALID,
-                         "ps %s: its output has no column PID; add it, or omit the options",
-                         l->arguments);
+        return errmsg_set(&l->job.errmsg, ERR_INVALID,
+                          "ps %s: its output has no column PID; add it, or omit the options",
+                          l->arguments);
     rc = buf_append_str(&l->table, line);
     while (rc == 0 && (line = strtok_r(NULL, "\n", &save)) != NULL)
         if (has_pid(pids, leading_int(word_at(line, column))))
             rc = buf_printf(&l->table, "\n%s", line);
     if (rc == 0)
         rc = buf_append_byte(&l->table, '\0');
-    return rc < 0 ? fault_system(&l->job.fault, rc, "ps") : 0;
+    return rc < 0 ? errmsg_system(&l->job.errmsg, rc, "ps") : 0;
 }
 
 static int run_ps(struct listing *l, struct buf *all)
@@ -98,13 +98,13 @@ static int run_ps(struct listing *l, struct buf *all)
     int status = 0, rc;
 
     if (words == NULL)
-        return fault_system(&l->job.fault, -ENOMEM, "ps");
+        return errmsg_system(&l->job.errmsg, -ENOMEM, "ps");
     for (char *word = strtok_r(words, " \t", &save); word != NULL;
          word = strtok_r(NULL, " \t", &save)) {
         if (count > ARGUMENTS_MAX) {
             free(words);
-            return fault_set(&l->job.fault, ERR_INVALID, "ps takes at most %d arguments",
-                             ARGUMENTS_MAX);
+            return errmsg_set(&l->job.errmsg, ERR_INVALID, "ps takes at most %d arguments",
+                              ARGUMENTS_MAX);
         }
         argv[count++] = word;
     }
@@ -113,13 +113,13 @@ static int run_ps(struct listing *l, struct buf *all)
     if (rc == 0)
         rc = buf_append_byte(all, '\0');
     if (rc == -ENOENT)
-        return fault_set(&l->job.fault, ERR_UNSUPPORTED,
-                         "this host has no ps; install it (package procps)");
+        return errmsg_set(&l->job.errmsg, ERR_UNSUPPORTED,
+                          "this host has no ps; install it (package procps)");
     if (rc < 0)
-        return fault_system(&l->job.fault, rc, "ps %s", l->arguments);
+        return errmsg_system(&l->job.errmsg, rc, "ps %s", l->arguments);
     if (status != 0)
-        return fault_set(&l->job.fault, ERR_INVALID, "ps %s: %.300s", l->arguments,
-                         (const char *)all->ptr);
+        return errmsg_set(&l->job.errmsg, ERR_INVALID, "ps %s: %.300s", l->arguments,
+                          (const char *)all->ptr);
     return 0;
 }
 
@@ -134,7 +134,7 @@ static int run(struct job *job)
     rc = run_ps(l, &all); /* first: its own lines are none of the container's */
     if (rc == 0) {
         cgroup_each_process(&job->rt->cgroup, l->cgroup_path, add_pid, &pids);
-        rc = pids.rc < 0 ? fault_system(&job->fault, pids.rc, "ps")
+        rc = pids.rc < 0 ? errmsg_system(&job->errmsg, pids.rc, "ps")
                          : select_lines(l, (char *)all.ptr, &pids);
     }
     free(pids.items);
@@ -166,11 +166,11 @@ void runtime_container_processes(struct runtime *rt, const char *id, const char 
     buf_init(&l->table, TABLE_BYTES_MAX);
     l->arguments = strdup(arguments);
     if (l->arguments == NULL)
-        l->job.err = fault_system(&l->job.fault, -ENOMEM, "ps");
+        l->job.err = errmsg_system(&l->job.errmsg, -ENOMEM, "ps");
     else if (c == NULL)
-        l->job.err = fault_set(&l->job.fault, ERR_NOT_FOUND, "No such container: %.80s", id);
+        l->job.err = errmsg_set(&l->job.errmsg, ERR_NOT_FOUND, "No such container: %.80s", id);
     else if (c->info.pid == 0)
-        l->job.err = fault_set(&l->job.fault, ERR_CONFLICT, "container %s is not running", id);
+        l->job.err = errmsg_set(&l->job.errmsg, ERR_CONFLICT, "container %s is not running", id);
     else
         memcpy(l->cgroup_path, c->cgroup_path, sizeof(l->cgroup_path)); /* the same size */
     job_start(&l->job, POOL_QUICK);

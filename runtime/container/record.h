@@ -54,11 +54,12 @@ FIELDS_STRUCT(container_record, CONTAINER_RECORD_FIELDS);
 FIELDS_STRUCT(container_state_record, CONTAINER_STATE_FIELDS);
 
 /* `dir` is STATE/containers/ID. */
-NODISCARD int record_write(const char *dir, const struct container_record *record, struct fault *f);
+NODISCARD int record_write(const char *dir, const struct container_record *record,
+                           struct errmsg *f);
 NODISCARD int record_write_state(const char *dir, const struct container_state_record *state,
-                                 struct fault *f);
+                                 struct errmsg *f);
 /*   ERR_CORRUPT: unreadable; the container cannot be kept */
 NODISCARD int record_load(const char *dir, struct container_record *record,
-                          struct container_state_record *state, struct fault *f);
+                          struct container_state_record *state, struct errmsg *f);
 
 #endif /* RUNTIME_CONTAINER_RECORD_H */

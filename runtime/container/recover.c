@@ -18,7 +18,7 @@ static const char *id_of(const struct container *c)
 static void adopt_volume_refs(struct container *c, bool running)
 {
     const struct container_spec *spec = &c->record.spec;
-    struct fault ignored;
+    struct errmsg ignored;
 
     for (size_t i = 0; i < spec->mounts.count; i++) {
         const struct container_mount *m = &spec->mounts.items[i];
@@ -55,14 +55,14 @@ static void settle_start(struct container *c)
 /* Usually it is there already. In another group it may be killed together with this daemon. */
 static void place_monitor(const struct container *c)
 {
-    struct fault f;
+    struct errmsg f;
     int rc = conmon_cgroup_add(&c->rt->monitors, (pid_t)c->next.conmon_pid, &f);
 
     if (rc < 0 && rc != -ESRCH) /* -ESRCH: it has just ended */
         log_warn("runtime", "container %s: %s", id_of(c), f.text);
 }
 
-int launch_recover(struct container *c, enum recovered *out, struct fault *f)
+int launch_recover(struct container *c, enum recovered *out, struct errmsg *f)
 {
     bool same_boot = strcmp(str_or_empty(c->next.boot_id), c->rt->boot_id) == 0;
     uint32_t code;

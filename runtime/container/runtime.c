@@ -175,7 +175,7 @@ int runtime_open(const struct runtime_config *config, struct runtime **out)
 
 void runtime_outlive_service(const struct runtime *rt)
 {
-    struct fault f = { "" };
+    struct errmsg f = { "" };
 
     if (conmon_cgroup_add(&rt->monitors, getpid(), &f) < 0)
         log_warn("runtime", "%s", f.text);

@@ -104,7 +104,7 @@ void runtime_on_later(uv_async_t *async);   /* of later_async */
 
 /* For calls that fail before anything has begun. Copies `f`. */
 void runtime_fail_later(struct runtime *rt, runtime_done done, void *owner, int err,
-                        const struct fault *f);
+                        const struct errmsg *f);
 
 /* --- Containers */
 
@@ -120,7 +120,7 @@ enum container_op {
 
 struct op;
 
-/* Of OP_STEPS. An error is in op->fault. */
+/* Of OP_STEPS. An error is in op->errmsg. */
 struct op_steps {
     int (*begin)(struct op *op);   /* on the loop, at its turn; an error ends the operation */
     int (*run)(struct op *op);     /* on a thread */
@@ -142,7 +142,7 @@ struct op {
     runtime_done done;
     void *owner;
     int err;
-    struct fault fault;
+    struct errmsg errmsg;
 };
 
 struct waiter {
@@ -222,20 +222,20 @@ void container_abort_ops(struct container *c); /* they fail with ERR_CLOSED */
 void container_refresh(struct container *c);   /* info from state */
 
 /* launch.c: on a thread */
-NODISCARD int launch_create(struct container *c, struct fault *f);
-NODISCARD int launch_start(struct container *c, struct fault *f);
+NODISCARD int launch_create(struct container *c, struct errmsg *f);
+NODISCARD int launch_start(struct container *c, struct errmsg *f);
 void launch_collect(struct container *c);  /* after the end: status, counters, clean-up */
 void launch_clean_up(struct container *c); /* mounts, namespaces, bundle; idempotent */
-NODISCARD int launch_remove(struct container *c, enum container_remove how, struct fault *f);
+NODISCARD int launch_remove(struct container *c, enum container_remove how, struct errmsg *f);
 /* Corrects a state that a killed daemon left. Cleans up after a start that was interrupted. */
 enum recovered { RECOVERED_IDLE, RECOVERED_RUNNING, RECOVERED_ENDED /* while we were away */ };
-NODISCARD int launch_recover(struct container *c, enum recovered *out, struct fault *f);
-NODISCARD int launch_load_image(struct container *c, struct fault *f);
+NODISCARD int launch_recover(struct container *c, enum recovered *out, struct errmsg *f);
+NODISCARD int launch_load_image(struct container *c, struct errmsg *f);
 void launch_spec_input(const struct container *c, struct spec_input *in);
 NODISCARD int launch_user(const struct container *c, const char *user_text,
-                          const struct str_list *groups, struct user *out, struct fault *f);
+                          const struct str_list *groups, struct user *out, struct errmsg *f);
 NODISCARD int launch_user_in(int root, const char *user_text, const struct str_list *groups,
-                             struct user *out, struct fault *f);
+                             struct user *out, struct errmsg *f);
 void launch_netns_path(const struct container *c, char out[PATH_TEXT_MAX]);
 
 /* health.c */

@@ -34,7 +34,7 @@ static int run(struct job *job)
     for (size_t i = 0; i < s->count; i++)
         s->items[i].bytes = tree_size(s->items[i].upper.text, &job->rt->closing);
     return atomic_load(&job->rt->closing)
-               ? fault_set(&job->fault, ERR_CLOSED, "the runtime is closing")
+               ? errmsg_set(&job->errmsg, ERR_CLOSED, "the runtime is closing")
                : 0;
 }
 
@@ -72,7 +72,7 @@ static void start_walk(struct runtime *rt)
     rt->is_sizing = true;
     s->items = calloc(rt->container_count + 1, sizeof(*s->items));
     if (s->items == NULL)
-        s->job.err = fault_system(&s->job.fault, -ENOMEM, "sizes of containers");
+        s->job.err = errmsg_system(&s->job.errmsg, -ENOMEM, "sizes of containers");
     LIST_EACH (it, &rt->containers) {
         const struct container *c = CONTAINER_OF(it, struct container, link);
         struct sized *item = s->items == NULL ? NULL : &s->items[s->count];

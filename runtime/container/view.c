@@ -84,28 +84,28 @@ static int by_target(const void *a, const void *b)
     return strcmp(((const struct spec_source *)a)->target, ((const struct spec_source *)b)->target);
 }
 
-static int mount_sources(const char *rootfs, struct sources *sources, struct fault *f)
+static int mount_sources(const char *rootfs, struct sources *sources, struct errmsg *f)
 {
     int root = open(rootfs, O_PATH | O_DIRECTORY | O_CLOEXEC), rc = 0;
 
     if (root < 0)
-        return fault_system(f, -errno, "%s", rootfs);
+        return errmsg_system(f, -errno, "%s", rootfs);
     qsort(sources->items, sources->count, sizeof(*sources->items), by_target);
     for (size_t i = 0; rc == 0 && i < sources->count; i++) {
         const struct spec_source *s = &sources->items[i];
 
         rc = s->host_path == NULL ? 0 : mount_source(root, s);
         if (rc < 0)
-            fault_system(f, rc, "cannot mount %.300s", s->target);
+            errmsg_system(f, rc, "cannot mount %.300s", s->target);
     }
     close(root);
     return rc;
 }
 
-static int open_stopped(struct container *c, const char *rootfs, struct fault *f)
+static int open_stopped(struct container *c, const char *rootfs, struct errmsg *f)
 {
     struct sources sources = { 0 };
-    struct fault ignored;
+    struct errmsg ignored;
     int rc;
 
     if (c->next.phase == PHASE_CREATED) /* files are copied there before the first start */
@@ -121,23 +121,23 @@ static int open_stopped(struct container *c, const char *rootfs, struct fault *f
         return rc;
     if (c->record.spec.read_only &&
         mount(NULL, rootfs, NULL, MS_REMOUNT | MS_BIND | MS_RDONLY, NULL) < 0)
-        return fault_system(f, -errno, "%s", rootfs);
+        return errmsg_system(f, -errno, "%s", rootfs);
     rc = mount_tree_copy(rootfs, MOUNT_TREE_RECURSIVE);
-    return rc < 0 ? fault_system(f, rc, "%s", rootfs) : rc;
+    return rc < 0 ? errmsg_system(f, rc, "%s", rootfs) : rc;
 }
 
 /* --- The view */
 
-static int open_running(const struct container *c, struct fault *f)
+static int open_running(const struct container *c, struct errmsg *f)
 {
     int fd = c->init_fd < 0 ? -ESRCH : mount_tree_of_process(c->init_fd);
 
     if (fd == -ESRCH && c->conmon_fd >= 0)
         IGNORE(process_wait_fd(c->conmon_fd, MONITOR_EXIT_MS)); /* else the next attempt waits */
-    return fd < 0 ? fault_system(f, fd, "cannot open the container's mounts") : fd;
+    return fd < 0 ? errmsg_system(f, fd, "cannot open the container's mounts") : fd;
 }
 
-static int open_image(const struct container *c, int *out, struct fault *f)
+static int open_image(const struct container *c, int *out, struct errmsg *f)
 {
     struct path dir = path_of("%s/image", c->run_dir.text);
     int rc = rootfs_mount_image(c, dir.text, f);
@@ -146,25 +146,25 @@ static int open_image(const struct container *c, int *out, struct fault *f)
         return rc;
     *out = mount_tree_copy(dir.text, MOUNT_TREE_READ_ONLY);
     (void)umount2(dir.text, MNT_DETACH); /* else it is removed with the bundle */
-    return *out < 0 ? fault_system(f, *out, "%s", dir.text) : 0;
+    return *out < 0 ? errmsg_system(f, *out, "%s", dir.text) : 0;
 }
 
 /* The root file system is mounted. */
-static int copy_trees(struct container *c, struct view *v, struct fault *f)
+static int copy_trees(struct container *c, struct view *v, struct errmsg *f)
 {
     struct path rootfs = path_of("%s/rootfs", c->run_dir.text);
 
     v->merged_fd = mount_tree_copy(rootfs.text, MOUNT_TREE_READ_ONLY);
     if (v->merged_fd < 0)
-        return fault_system(f, v->merged_fd, "%s", rootfs.text);
-    v->root_fd = c->next.phase == PHASE_RUNNING ? open_running(c, &v->root_fault)
-                                                : open_stopped(c, rootfs.text, &v->root_fault);
+        return errmsg_system(f, v->merged_fd, "%s", rootfs.text);
+    v->root_fd = c->next.phase == PHASE_RUNNING ? open_running(c, &v->root_error)
+                                                : open_stopped(c, rootfs.text, &v->root_error);
     if (v->root_fd == -ESRCH)
-        return fault_set(f, -ESRCH, "container %s is exiting; try again", c->record.spec.id);
+        return errmsg_set(f, -ESRCH, "container %s is exiting; try again", c->record.spec.id);
     return c->layer_count == 0 ? 0 : open_image(c, &v->image_fd, f);
 }
 
-static int open_trees(struct container *c, struct view *v, struct fault *f)
+static int open_trees(struct container *c, struct view *v, struct errmsg *f)
 {
     int rc;
 
@@ -172,7 +172,7 @@ static int open_trees(struct container *c, struct view *v, struct fault *f)
     if (c->next.phase == PHASE_RUNNING)
         return copy_trees(c, v, f);
     rc = dir_make(c->run_dir.text, 0700);
-    rc = rc < 0 ? fault_system(f, rc, "%s", c->run_dir.text) : rootfs_mount(c, f);
+    rc = rc < 0 ? errmsg_system(f, rc, "%s", c->run_dir.text) : rootfs_mount(c, f);
     if (rc == 0)
         rc = copy_trees(c, v, f);
     launch_clean_up(c);
@@ -189,7 +189,7 @@ static void close_trees(const struct view *v)
     }
 }
 
-int view_open(struct container *c, struct fault *f)
+int view_open(struct container *c, struct errmsg *f)
 {
     struct view *v = c->view;
     int rc;

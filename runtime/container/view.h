@@ -15,8 +15,8 @@ struct view {
     size_t users;
     int image_fd;  /* the image alone; -1: it has no layers */
     int merged_fd; /* with the writable layer */
-    int root_fd;   /* with the mounts too; or an error, which root_fault explains */
-    struct fault root_fault;
+    int root_fd;   /* with the mounts too; or an error, which root_error explains */
+    struct errmsg root_error;
 };
 
 /* On the loop: creates and frees c->view. */
@@ -25,7 +25,7 @@ void view_unref(struct container *c);
 
 /* On a thread, as an operation of the container.
  *   -ESRCH: it has just exited; try again when that has been collected */
-NODISCARD int view_open(struct container *c, struct fault *f);
+NODISCARD int view_open(struct container *c, struct errmsg *f);
 /* On a thread, because unmounting flushes the disk. */
 void view_close(struct view *v);
 

@@ -17,7 +17,7 @@ struct search {
     struct omap *found;
     size_t bytes;
     const char *dir; /* whose deleted entries are looked for */
-    struct fault *f;
+    struct errmsg *f;
 };
 
 static bool exists(int root_fd, const char *path)
@@ -36,7 +36,7 @@ static int note(struct search *s, const char *path, enum file_change change)
 
     s->bytes += key.len;
     if (s->bytes > CHANGES_BYTES_MAX)
-        return fault_set(
+        return errmsg_set(
             s->f, ERR_TOO_LARGE,
             "the list of changed files is larger than %d MiB; export the container instead",
             (int)(CHANGES_BYTES_MAX / MIB));
@@ -84,7 +84,7 @@ static int compare(void *arg, const struct walk_entry *e)
     return rc == 0 && S_ISDIR(e->st.st_mode) ? find_deleted(s, e->path) : rc;
 }
 
-int changes_from_image(const struct changes_trees *trees, struct omap *out, struct fault *f)
+int changes_from_image(const struct changes_trees *trees, struct omap *out, struct errmsg *f)
 {
     struct search s = { .trees = trees, .found = out, .f = f };
 

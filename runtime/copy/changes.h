@@ -14,6 +14,6 @@ struct changes_trees {
 
 /* Adds to `out`: path with its NUL -> pointer to a constant enum file_change.  ERR_TOO_LARGE */
 NODISCARD int changes_from_image(const struct changes_trees *trees, struct omap *out,
-                                 struct fault *f);
+                                 struct errmsg *f);
 
 #endif /* RUNTIME_COPY_CHANGES_H */

@@ -12,7 +12,7 @@
 #include "runtime/copy/channel.h"
 
 /* Sends the file or tree `fd`, named `top`; NULL: only what is in it. Sockets are left out. */
-NODISCARD int tar_send(int fd, const char *top, struct channel *to, struct fault *f);
+NODISCARD int tar_send(int fd, const char *top, struct channel *to, struct errmsg *f);
 
 struct tar_target {
     int root_fd;     /* all names are resolved as if this were "/" */
@@ -26,7 +26,7 @@ struct tar_target {
 };
 
 /*   ERR_MALFORMED, ERR_INVALID (keep_kinds), -EROFS, -ENOSPC .. */
-NODISCARD int tar_receive(const struct tar_target *target, struct channel *from, struct fault *f);
+NODISCARD int tar_receive(const struct tar_target *target, struct channel *from, struct errmsg *f);
 
 /* The others belong to the host or steer its file systems. */
 static inline bool tar_keeps_xattr(const char *name)

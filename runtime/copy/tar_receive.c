@@ -24,7 +24,7 @@
 struct receiver {
     const struct tar_target *target;
     struct channel *from;
-    struct fault *f;
+    struct errmsg *f;
     struct archive *tar;
     struct archive_entry *entry;
     struct buf dir_times; /* of { struct timespec, path with NUL } */
@@ -51,14 +51,14 @@ static la_ssize_t on_input(struct archive *tar, void *arg, const void **out)
     return n;
 }
 
-static int input_fault(struct receiver *r)
+static int input_error(struct receiver *r)
 {
     const char *text = archive_error_string(r->tar);
 
     if (r->from->err < 0)
-        return fault_system(r->f, r->from->err, "archive");
-    return fault_set(r->f, ERR_MALFORMED, "invalid tar archive: %s",
-                     text == NULL ? "truncated" : text);
+        return errmsg_system(r->f, r->from->err, "archive");
+    return errmsg_set(r->f, ERR_MALFORMED, "invalid tar archive: %s",
+                      text == NULL ? "truncated" : text);
 }
 
 static bool rename_top(const char *top, char path[NORMAL_PATH_MAX])
@@ -76,8 +76,8 @@ static int find_place(struct receiver *r, const char *name, struct place *out)
     if (!path_normalize(name, PATH_RESOLVE_PARENTS, path) ||
         (r->target->top != NULL && !rename_top(r->target->top, path)) ||
         strlen(r->target->dir) + strlen(path) >= NORMAL_PATH_MAX)
-        return fault_set(r->f, ERR_MALFORMED,
-                         "entry %.200s: must stay inside the directory and not be too long", name);
+        return errmsg_set(r->f, ERR_MALFORMED,
+                          "entry %.200s: must stay inside the directory and not be too long", name);
     slash = strrchr(path, '/');
     base = slash == NULL ? path : slash + 1;
     out->dir = path_of("%s/%.*s", r->target->dir, (int)(base - path), path);
@@ -183,7 +183,7 @@ static int write_contents(struct receiver *r, int fd)
     /* Go's reader does not need the last padding, so some clients do not send it. */
     r->has_ended = got != ARCHIVE_EOF && r->is_at_end && end == archive_entry_size(r->entry);
     if (got != ARCHIVE_EOF && !r->has_ended)
-        return input_fault(r);
+        return input_error(r);
     return ftruncate(fd, archive_entry_size(r->entry)) < 0 ? -errno : 0; /* a hole at its end */
 }
 
@@ -239,9 +239,9 @@ static int refuse_mount_point(void *arg, const struct walk_entry *e)
         return -errno;
     if ((st.stx_attributes & STATX_ATTR_MOUNT_ROOT) == 0)
         return 0;
-    return fault_set(r->f, ERR_INVALID,
-                     "cannot replace %.200s%.200s: it is a mount point; change its source",
-                     archive_entry_pathname(r->entry), e->path);
+    return errmsg_set(r->f, ERR_INVALID,
+                      "cannot replace %.200s%.200s: it is a mount point; change its source",
+                      archive_entry_pathname(r->entry), e->path);
 }
 
 /* Removes a file where a directory is to be, and a directory where a file is to be. */
@@ -254,8 +254,8 @@ static int make_room(struct receiver *r, int dir, const char *base)
     if (fstatat(dir, base, &st, AT_SYMLINK_NOFOLLOW) < 0 || (is_dir && S_ISDIR(st.st_mode)))
         return 0;
     if (S_ISDIR(st.st_mode) != is_dir && r->target->keep_kinds)
-        return fault_set(r->f, ERR_INVALID, "cannot overwrite %sdirectory \"%s\" with %sdirectory",
-                         is_dir ? "non-" : "", base, is_dir ? "" : "non-");
+        return errmsg_set(r->f, ERR_INVALID, "cannot overwrite %sdirectory \"%s\" with %sdirectory",
+                          is_dir ? "non-" : "", base, is_dir ? "" : "non-");
     fd = openat(dir, base, O_PATH | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0)
         return -errno;
@@ -329,29 +329,30 @@ static int put_entries(struct receiver *r)
     (void)archive_read_support_format_tar(r->tar);
     (void)archive_read_support_format_empty(r->tar);
     if (archive_read_open(r->tar, r, NULL, on_input, NULL) != ARCHIVE_OK)
-        return input_fault(r);
+        return input_error(r);
     while (!r->has_ended && (got = archive_read_next_header(r->tar, &r->entry)) != ARCHIVE_EOF) {
         const char *name =
             got == ARCHIVE_OK || got == ARCHIVE_WARN ? archive_entry_pathname(r->entry) : NULL;
         int rc;
 
         if (name == NULL)
-            return input_fault(r);
+            return input_error(r);
         rc = put_entry(r, name);
         if (rc < 0)
-            return r->f->text[0] != '\0' ? rc : fault_system(r->f, rc, "cannot write %.300s", name);
+            return r->f->text[0] != '\0' ? rc
+                                         : errmsg_system(r->f, rc, "cannot write %.300s", name);
     }
     set_dir_times(r);
     return 0;
 }
 
-int tar_receive(const struct tar_target *target, struct channel *from, struct fault *f)
+int tar_receive(const struct tar_target *target, struct channel *from, struct errmsg *f)
 {
     struct receiver *r = calloc(1, sizeof(*r));
     int rc;
 
     if (r == NULL)
-        return fault_system(f, -ENOMEM, "archive");
+        return errmsg_system(f, -ENOMEM, "archive");
     f->text[0] = '\0';
     r->target = target;
     r->from = from;
@@ -359,7 +360,7 @@ int tar_receive(const struct tar_target *target, struct channel *from, struct fa
     r->tar = archive_read_new();
     buf_init(&r->dir_times, COPY_NOTES_BYTES_MAX);
     (void)snprintf(r->temporary, sizeof(r->temporary), ".shoal-copy-%08x", randombytes_random());
-    rc = r->tar == NULL ? fault_system(f, -ENOMEM, "archive") : put_entries(r);
+    rc = r->tar == NULL ? errmsg_system(f, -ENOMEM, "archive") : put_entries(r);
     archive_read_free(r->tar);
     buf_deinit(&r->dir_times);
     free(r);

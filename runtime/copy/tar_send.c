@@ -126,16 +126,16 @@ static bool open_sender(struct sender *s)
            archive_write_open(s->tar, s->to, NULL, on_output, NULL) == ARCHIVE_OK;
 }
 
-int tar_send(int fd, const char *top, struct channel *to, struct fault *f)
+int tar_send(int fd, const char *top, struct channel *to, struct errmsg *f)
 {
     struct sender *s = calloc(1, sizeof(*s));
     int rc;
 
     if (s == NULL)
-        return fault_system(f, -ENOMEM, "archive");
+        return errmsg_system(f, -ENOMEM, "archive");
     s->to = to;
     s->top = top;
-    rc = open_sender(s) ? walk_tree(fd, send_entry, s, f) : fault_system(f, -ENOMEM, "archive");
+    rc = open_sender(s) ? walk_tree(fd, send_entry, s, f) : errmsg_system(f, -ENOMEM, "archive");
     if (rc < 0)
         to->err = rc; /* the end of the archive is not sent */
     if (s->tar != NULL)
@@ -144,5 +144,5 @@ int tar_send(int fd, const char *top, struct channel *to, struct fault *f)
     archive_entry_free(s->entry);
     archive_entry_linkresolver_free(s->links);
     free(s);
-    return rc == 0 && to->err < 0 ? fault_system(f, to->err, "archive") : rc;
+    return rc == 0 && to->err < 0 ? errmsg_system(f, to->err, "archive") : rc;
 }

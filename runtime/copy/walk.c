@@ -15,7 +15,7 @@
 struct walk {
     walk_visit visit;
     void *arg;
-    struct fault *f;
+    struct errmsg *f;
     size_t depth;
     char path[PATH_MAX]; /* after an error: where it happened */
 };
@@ -53,9 +53,9 @@ static int walk_child(void *arg, int dir_fd, const char *name)
     int fd, rc;
 
     if (w->depth > COPY_DEPTH_MAX || (size_t)snprintf(w->path + len, room, "/%s", name) >= room)
-        return fault_set(w->f, ERR_TOO_LARGE,
-                         "%.200s: a path must have at most %d parts and %d bytes", w->path,
-                         COPY_DEPTH_MAX, PATH_MAX - 1);
+        return errmsg_set(w->f, ERR_TOO_LARGE,
+                          "%.200s: a path must have at most %d parts and %d bytes", w->path,
+                          COPY_DEPTH_MAX, PATH_MAX - 1);
     fd = openat(dir_fd, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
     rc = fd < 0 ? -errno : walk_file(w, fd);
     if (fd >= 0)
@@ -66,12 +66,12 @@ static int walk_child(void *arg, int dir_fd, const char *name)
     return 0;
 }
 
-int walk_tree(int top_fd, walk_visit visit, void *arg, struct fault *f)
+int walk_tree(int top_fd, walk_visit visit, void *arg, struct errmsg *f)
 {
     struct walk w = { .visit = visit, .arg = arg, .f = f };
     int rc;
 
     f->text[0] = '\0';
     rc = walk_file(&w, top_fd);
-    return rc < 0 && f->text[0] == '\0' ? fault_system(f, rc, ".%.300s", w.path) : rc;
+    return rc < 0 && f->text[0] == '\0' ? errmsg_system(f, rc, ".%.300s", w.path) : rc;
 }

@@ -20,7 +20,7 @@ typedef int (*walk_visit)(void *arg, const struct walk_entry *entry);
 
 /* Directories come before their contents. A negative result of `visit` stops the walk and is returned;
  * `f` then names the file.  ERR_TOO_LARGE: COPY_DEPTH_MAX, PATH_MAX */
-NODISCARD int walk_tree(int top_fd, walk_visit visit, void *arg, struct fault *f);
+NODISCARD int walk_tree(int top_fd, walk_visit visit, void *arg, struct errmsg *f);
 
 /* Of proc, sysfs or cgroups: the daemon would read more in them than the container may. */
 bool walk_is_kernel_file(int fd);

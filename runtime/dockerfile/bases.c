@@ -129,9 +129,9 @@ static int define_platform(struct scan *s)
     return rc;
 }
 
-static int explain(int err, const char *line, struct fault *f)
+static int explain(int err, const char *line, struct errmsg *f)
 {
-    return fault_set(
+    return errmsg_set(
         f, err, "%.*s: %s", (int)MIN(strcspn(line, "\r\n"), 200u), line,
         err == ERR_INVALID     ? "quotes and ${..} must be closed; modifiers must be :- or :+"
         : err == ERR_TOO_LARGE ? "exceeds 1024 stages, images or arguments, or 32 KiB per word"
@@ -175,7 +175,7 @@ static int list_images(struct bases *b)
 }
 
 int bases_find(const char *text, const struct str_map *args, const char *target, struct bases *out,
-               struct fault *f)
+               struct errmsg *f)
 {
     struct scan s = { .file = dockerfile_begin(text), .args = args, .out = out };
     struct slice keyword = slice_of_str(text);
@@ -205,8 +205,8 @@ int bases_find(const char *text, const struct str_map *args, const char *target,
     if (rc < 0)
         return explain(rc, (const char *)keyword.ptr, f);
     if (is_empty) /* clients look for Docker's words */
-        return fault_set(f, ERR_INVALID, "%s; begin it with FROM",
-                         text[0] == '\0' ? "cannot be empty" : "file with no instructions");
+        return errmsg_set(f, ERR_INVALID, "%s; begin it with FROM",
+                          text[0] == '\0' ? "cannot be empty" : "file with no instructions");
     return 0;
 }
 

@@ -32,7 +32,7 @@ struct bases {
 /* Reads the stages up to `target` (NULL: all). `args` are the build's. *out borrows `text`; call
  * bases_deinit() in any case.  ERR_INVALID, ERR_TOO_LARGE, -ENOMEM */
 NODISCARD int bases_find(const char *text, const struct str_map *args, const char *target,
-                         struct bases *out, struct fault *f);
+                         struct bases *out, struct errmsg *f);
 void bases_deinit(struct bases *b);
 
 /* Appends the text with ids->items[i] in place of image i, and without variables in the names of stages.

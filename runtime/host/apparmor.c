@@ -44,7 +44,7 @@ bool apparmor_is_enabled(void)
     return is_enabled;
 }
 
-int apparmor_load_default(const char *dir, struct fault *f)
+int apparmor_load_default(const char *dir, struct errmsg *f)
 {
     struct path file = path_of("%s/apparmor", dir);
     const char *const argv[] = { "apparmor_parser", "--replace", "--skip-cache", file.text, NULL };
@@ -52,30 +52,30 @@ int apparmor_load_default(const char *dir, struct fault *f)
     int status, rc = file_write(file.text, slice_of_str(profile), 0600);
 
     if (rc < 0)
-        return fault_system(f, rc, "%s", file.text);
+        return errmsg_system(f, rc, "%s", file.text);
     buf_init(&output, COMMAND_OUTPUT_MAX);
     rc = process_run(argv, NULL, -1, COMMAND_TIMEOUT_MS, &output, &status);
     if (rc == -ENOENT)
-        fault_set(f, rc, "apparmor_parser: not found in PATH; install apparmor");
+        errmsg_set(f, rc, "apparmor_parser: not found in PATH; install apparmor");
     else if (rc < 0)
-        fault_system(f, rc, "apparmor_parser");
+        errmsg_system(f, rc, "apparmor_parser");
     else if (status != 0)
-        rc = fault_set(f, ERR_INVALID, "apparmor_parser failed: %.*s", (int)MIN(output.len, 400),
-                       output.len > 0 ? (const char *)output.ptr : "");
+        rc = errmsg_set(f, ERR_INVALID, "apparmor_parser failed: %.*s", (int)MIN(output.len, 400),
+                        output.len > 0 ? (const char *)output.ptr : "");
     buf_deinit(&output);
     return rc;
 }
 
 /* The kernel's list has a line "NAME (MODE)" for each. */
-int apparmor_check_loaded(const char *name, struct fault *f)
+int apparmor_check_loaded(const char *name, struct errmsg *f)
 {
     struct path line = path_of("\n%.255s (", name);
     struct buf list;
     bool is_loaded;
 
     if (!apparmor_is_enabled())
-        return fault_set(f, ERR_INVALID,
-                         "AppArmor profile %.255s: AppArmor is not enabled on this host", name);
+        return errmsg_set(f, ERR_INVALID,
+                          "AppArmor profile %.255s: AppArmor is not enabled on this host", name);
     buf_init(&list, PROFILE_LIST_BYTES_MAX);
     is_loaded = buf_append_byte(&list, '\n') == 0 &&
                 file_read(AT_FDCWD, "/sys/kernel/security/apparmor/profiles", &list) == 0 &&
@@ -83,6 +83,6 @@ int apparmor_check_loaded(const char *name, struct fault *f)
     buf_deinit(&list);
     if (is_loaded)
         return 0;
-    return fault_set(f, ERR_INVALID,
-                     "AppArmor profile %.255s: not loaded; load it with apparmor_parser", name);
+    return errmsg_set(f, ERR_INVALID,
+                      "AppArmor profile %.255s: not loaded; load it with apparmor_parser", name);
 }

@@ -15,9 +15,9 @@
 bool apparmor_is_enabled(void);
 
 /* Loads or replaces APPARMOR_DEFAULT; its text is written to `dir`. */
-NODISCARD int apparmor_load_default(const char *dir, struct fault *f);
+NODISCARD int apparmor_load_default(const char *dir, struct errmsg *f);
 
 /*   ERR_INVALID: the kernel does not have that profile */
-NODISCARD int apparmor_check_loaded(const char *name, struct fault *f);
+NODISCARD int apparmor_check_loaded(const char *name, struct errmsg *f);
 
 #endif /* RUNTIME_HOST_APPARMOR_H */

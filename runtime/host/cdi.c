@@ -13,7 +13,7 @@ struct search {
     const char *name;
     struct device_edits *out;
     unsigned found;
-    struct fault unreadable; /* of the last such file, which may be another vendor's */
+    struct errmsg unreadable; /* of the last such file, which may be another vendor's */
 };
 
 static int search_devices(struct search *s, const struct cdi_file *file)
@@ -35,7 +35,7 @@ static int search_file(void *arg, int dir_fd, const char *name)
     const char *suffix = strrchr(name, '.');
     struct search *s = arg;
     struct cdi_file file = { 0 };
-    struct fault f = { "" };
+    struct errmsg f = { "" };
     struct buf text;
     int rc;
 
@@ -47,14 +47,14 @@ static int search_file(void *arg, int dir_fd, const char *name)
         rc = cdi_file_parse(buf_slice(&text), &file, &f);
     buf_deinit(&text);
     if (rc < 0)
-        return fault_set(&s->unreadable, 0, "cannot read %s: %s", name,
-                         f.text[0] != '\0' ? f.text : err_text(rc));
+        return errmsg_set(&s->unreadable, 0, "cannot read %s: %s", name,
+                          f.text[0] != '\0' ? f.text : err_text(rc));
     rc = search_devices(s, &file);
     fields_deinit(&cdi_file_type, &file);
     return rc;
 }
 
-static int find_one(const char *name, struct device_edits *out, struct fault *f)
+static int find_one(const char *name, struct device_edits *out, struct errmsg *f)
 {
     static const char *const dirs[] = { "/var/run/cdi", "/etc/cdi" }; /* by precedence */
     struct search s = { .name = name, .out = out };
@@ -63,22 +63,22 @@ static int find_one(const char *name, struct device_edits *out, struct fault *f)
         int rc = dir_each(dirs[i], search_file, &s);
 
         if (rc < 0 && rc != -ENOENT)
-            return fault_system(f, rc, "%s", dirs[i]);
+            return errmsg_system(f, rc, "%s", dirs[i]);
         if (s.found > 1)
-            return fault_set(f, ERR_INVALID,
-                             "CDI device %s: several files in %s describe it; keep one", name,
-                             dirs[i]);
+            return errmsg_set(f, ERR_INVALID,
+                              "CDI device %s: several files in %s describe it; keep one", name,
+                              dirs[i]);
         if (s.found == 1)
             return 0;
     }
-    return fault_set(
+    return errmsg_set(
         f, ERR_INVALID, "unresolvable CDI device %s: not described in /etc/cdi or /var/run/cdi; %s",
         name,
         s.unreadable.text[0] != '\0' ? s.unreadable.text
                                      : "use the vendor's tool, such as `nvidia-ctk cdi generate`");
 }
 
-int cdi_find(const struct str_list *names, struct device_edits *out, struct fault *f)
+int cdi_find(const struct str_list *names, struct device_edits *out, struct errmsg *f)
 {
     int rc = 0;
 

@@ -8,6 +8,6 @@
 #include "runtime/spec/device_edits.h"
 
 /* Adds what the devices ("nvidia.com/gpu=0") need to `out`.  ERR_INVALID: no file describes one */
-NODISCARD int cdi_find(const struct str_list *names, struct device_edits *out, struct fault *f);
+NODISCARD int cdi_find(const struct str_list *names, struct device_edits *out, struct errmsg *f);
 
 #endif /* RUNTIME_HOST_CDI_H */

@@ -74,37 +74,37 @@ static bool add_event(struct tree *t, const yaml_event_t *event)
     return event->type != YAML_ALIAS_EVENT;
 }
 
-static int read_tree(yaml_parser_t *parser, struct tree *t, struct fault *f)
+static int read_tree(yaml_parser_t *parser, struct tree *t, struct errmsg *f)
 {
     for (bool is_end = false; !is_end;) {
         yaml_event_t event;
         bool is_added;
 
         if (!yaml_parser_parse(parser, &event))
-            return fault_set(f, ERR_MALFORMED, "line %zu: %s", parser->problem_mark.line + 1,
-                             parser->problem != NULL ? parser->problem : "out of memory");
+            return errmsg_set(f, ERR_MALFORMED, "line %zu: %s", parser->problem_mark.line + 1,
+                              parser->problem != NULL ? parser->problem : "out of memory");
         is_end = event.type == YAML_STREAM_END_EVENT;
         is_added = add_event(t, &event);
         yaml_event_delete(&event);
         if (!is_added)
-            return fault_set(f, ERR_MALFORMED,
-                             "line %zu: aliases, complex keys and deep nesting are not supported",
-                             parser->mark.line + 1);
+            return errmsg_set(f, ERR_MALFORMED,
+                              "line %zu: aliases, complex keys and deep nesting are not supported",
+                              parser->mark.line + 1);
     }
     return json_array_size(t->open[0]) == 1 ? 0
-                                            : fault_set(f, ERR_MALFORMED, "must be one document");
+                                            : errmsg_set(f, ERR_MALFORMED, "must be one document");
 }
 
-int cdi_file_parse(struct slice text, struct cdi_file *out, struct fault *f)
+int cdi_file_parse(struct slice text, struct cdi_file *out, struct errmsg *f)
 {
     struct tree t = { 0 };
     yaml_parser_t parser;
     int rc;
 
     if (text.len == 0)
-        return fault_set(f, ERR_MALFORMED, "must not be empty");
+        return errmsg_set(f, ERR_MALFORMED, "must not be empty");
     if (!yaml_parser_initialize(&parser))
-        return fault_system(f, -ENOMEM, "YAML");
+        return errmsg_system(f, -ENOMEM, "YAML");
     yaml_parser_set_input_string(&parser, text.ptr, text.len);
     t.open[0] = json_array();
     rc = read_tree(&parser, &t, f);

@@ -21,6 +21,6 @@ FIELDS_STRUCT(cdi_file, CDI_FILE_FIELDS);
 
 /* YAML or JSON. Unknown members are errors, because a device may need them. *out is owned.
  *   ERR_MALFORMED, ERR_INVALID, -ENOMEM */
-NODISCARD int cdi_file_parse(struct slice text, struct cdi_file *out, struct fault *f);
+NODISCARD int cdi_file_parse(struct slice text, struct cdi_file *out, struct errmsg *f);
 
 #endif /* RUNTIME_HOST_CDI_FILE_H */

@@ -47,7 +47,7 @@ static struct path first_line(const char *file, const char *otherwise)
     return line;
 }
 
-static int check_cpuset(const char *list, const char *what, const char *file, struct fault *f)
+static int check_cpuset(const char *list, const char *what, const char *file, struct errmsg *f)
 {
     struct path online;
 
@@ -56,12 +56,12 @@ static int check_cpuset(const char *list, const char *what, const char *file, st
     online = first_line(file, "0");
     if (resources_cpuset_within(list, online.text))
         return 0;
-    return fault_set(f, ERR_INVALID,
-                     "Requested %s are not available - requested %.200s, available: %.200s", what,
-                     list, online.text);
+    return errmsg_set(f, ERR_INVALID,
+                      "Requested %s are not available - requested %.200s, available: %.200s", what,
+                      list, online.text);
 }
 
-int cgroup_check_cpusets(const struct container_limits *limits, struct fault *f)
+int cgroup_check_cpusets(const struct container_limits *limits, struct errmsg *f)
 {
     int rc = check_cpuset(limits->cpuset_cpus, "CPUs", "/sys/devices/system/cpu/online", f);
 
@@ -70,13 +70,13 @@ int cgroup_check_cpusets(const struct container_limits *limits, struct fault *f)
                                  "/sys/devices/system/node/online", f);
 }
 
-int cgroup_detect(struct cgroup_host *out, struct fault *f)
+int cgroup_detect(struct cgroup_host *out, struct errmsg *f)
 {
     struct statfs fs;
     struct stat st;
 
     if (statfs(ROOT, &fs) < 0)
-        return fault_system(f, -errno, ROOT);
+        return errmsg_system(f, -errno, ROOT);
     if (fs.f_type == CGROUP2_SUPER_MAGIC) {
         out->layout = CGROUP_V2;
         out->can_limit_memory = out->can_limit_swap =
@@ -84,7 +84,7 @@ int cgroup_detect(struct cgroup_host *out, struct fault *f)
         return 0;
     }
     if (stat(ROOT "/pids", &st) < 0)
-        return fault_set(
+        return errmsg_set(
             f, ERR_UNSUPPORTED,
             ROOT ": neither cgroup v2 nor v1 with the pids controller is mounted; mount one");
     out->can_limit_memory = first_line(ROOT "/memory/memory.limit_in_bytes", "").text[0] != '\0';

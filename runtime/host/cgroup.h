@@ -18,11 +18,11 @@ struct cgroup_host {
     bool can_limit_memory, can_limit_swap;
 };
 
-NODISCARD int cgroup_detect(struct cgroup_host *out, struct fault *f);
+NODISCARD int cgroup_detect(struct cgroup_host *out, struct errmsg *f);
 const char *cgroup_layout_name(enum cgroup_layout layout);
 
 /*   ERR_INVALID: this host lacks one of the processors or memory nodes */
-NODISCARD int cgroup_check_cpusets(const struct container_limits *limits, struct fault *f);
+NODISCARD int cgroup_check_cpusets(const struct container_limits *limits, struct errmsg *f);
 
 /* The functions below take the path as the OCI runtime got it, "/shoal/ID". */
 

@@ -43,7 +43,7 @@ static bool has_tree(const struct conmon_cgroup *c, int fd)
 }
 
 int conmon_cgroup_open(struct conmon_cgroup *c, enum cgroup_layout layout, const char *parent,
-                       struct fault *f)
+                       struct errmsg *f)
 {
     const char *const *names = conmon_cgroup_trees(layout);
 
@@ -55,7 +55,7 @@ int conmon_cgroup_open(struct conmon_cgroup *c, enum cgroup_layout layout, const
         if (fd < 0 && errno == ENOENT)
             continue;
         if (fd < 0) {
-            int rc = fault_system(f, -errno, "%s", p.text);
+            int rc = errmsg_system(f, -errno, "%s", p.text);
 
             conmon_cgroup_close(c);
             return rc;
@@ -110,7 +110,7 @@ static struct path path_in_tree(const struct conmon_cgroup *c)
     return path_of(".%s/" NAME, c->parent); /* as the roots are descriptors */
 }
 
-int conmon_cgroup_add(const struct conmon_cgroup *c, pid_t pid, struct fault *f)
+int conmon_cgroup_add(const struct conmon_cgroup *c, pid_t pid, struct errmsg *f)
 {
     struct path path = path_in_tree(c);
 
@@ -123,7 +123,7 @@ int conmon_cgroup_add(const struct conmon_cgroup *c, pid_t pid, struct fault *f)
                 rc = write_pid(c->trees[i], path.text, pid);
         }
         if (rc < 0)
-            return fault_system(f, rc, "cannot move conmon to control group %s/" NAME, c->parent);
+            return errmsg_system(f, rc, "cannot move conmon to control group %s/" NAME, c->parent);
     }
     return 0;
 }

@@ -27,12 +27,12 @@ const char *const *conmon_cgroup_trees(enum cgroup_layout layout);
 
 /* To be called where the hierarchies are mounted, which need not be where the rest is called. */
 NODISCARD int conmon_cgroup_open(struct conmon_cgroup *c, enum cgroup_layout layout,
-                                 const char *parent, struct fault *f);
+                                 const char *parent, struct errmsg *f);
 void conmon_cgroup_close(struct conmon_cgroup *c);
 
 /* Moves the process into it, creating it if needed. Later children of the process start there.
  *   -ESRCH: there is no such process */
-NODISCARD int conmon_cgroup_add(const struct conmon_cgroup *c, pid_t pid, struct fault *f);
+NODISCARD int conmon_cgroup_add(const struct conmon_cgroup *c, pid_t pid, struct errmsg *f);
 
 /* Removes it unless it has members, and then the parent unless that has any. */
 void conmon_cgroup_remove(const struct conmon_cgroup *c);

@@ -25,11 +25,12 @@ static bool is_device(const struct stat *st)
     return S_ISCHR(st->st_mode) || S_ISBLK(st->st_mode);
 }
 
-static int missing(struct fault *f, const char *path, int err)
+static int missing(struct errmsg *f, const char *path, int err)
 {
-    return fault_set(f, ERR_INVALID,
-                     "error gathering device information while adding custom device \"%.300s\": %s",
-                     path, err < 0 ? err_text(err) : "not a device node");
+    return errmsg_set(
+        f, ERR_INVALID,
+        "error gathering device information while adding custom device \"%.300s\": %s", path,
+        err < 0 ? err_text(err) : "not a device node");
 }
 
 /* What the node does not say is as on the host. */
@@ -79,7 +80,7 @@ static int add_entry(void *arg, int dir_fd, const char *name)
     return fstatat(dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) < 0 ? 0 : add_mapped(&m, &st);
 }
 
-static int add_path(struct mapping m, struct fault *f)
+static int add_path(struct mapping m, struct errmsg *f)
 {
     size_t before = m.out->nodes.count;
     struct stat st;
@@ -91,14 +92,14 @@ static int add_path(struct mapping m, struct fault *f)
     m.target = str_or(m.target, m.source);
     rc = add_mapped(&m, &st);
     if (rc == -ELOOP)
-        return fault_set(f, ERR_INVALID,
-                         "device \"%.300s\" has more than %d levels of folders; name a deeper one",
-                         m.source, DEPTH_MAX);
+        return errmsg_set(f, ERR_INVALID,
+                          "device \"%.300s\" has more than %d levels of folders; name a deeper one",
+                          m.source, DEPTH_MAX);
     return rc < 0 || m.out->nodes.count == before ? missing(f, m.source, rc) : 0;
 }
 
 /* A node with a type and numbers needs none on the host. Without an owner it is the user's, as CDI has it. */
-static int complete_from_host(struct device_node *n, const struct user *user, struct fault *f)
+static int complete_from_host(struct device_node *n, const struct user *user, struct errmsg *f)
 {
     const char *path = str_or(n->host_path, n->path);
     struct stat st = { .st_mode = 0666 };
@@ -113,7 +114,7 @@ static int complete_from_host(struct device_node *n, const struct user *user, st
 }
 
 int devices_find(const struct container_access *access, const struct user *user,
-                 struct device_edits *out, struct fault *f)
+                 struct device_edits *out, struct errmsg *f)
 {
     int rc = cdi_find(&access->cdi_devices, out, f);
 

@@ -7,6 +7,6 @@
 
 /* Adds them to `out`, the caller's to free in any case.  ERR_INVALID: one is missing */
 NODISCARD int devices_find(const struct container_access *access, const struct user *user,
-                           struct device_edits *out, struct fault *f);
+                           struct device_edits *out, struct errmsg *f);
 
 #endif /* RUNTIME_HOST_DEVICES_H */

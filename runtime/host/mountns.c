@@ -111,7 +111,8 @@ static int pin(const struct maker *m, const char *file)
     return mount(source.text, file, NULL, MS_BIND, NULL) < 0 ? -errno : 0;
 }
 
-static int make_and_pin(const struct mountns *ns, const char *file, size_t attempt, struct fault *f)
+static int make_and_pin(const struct mountns *ns, const char *file, size_t attempt,
+                        struct errmsg *f)
 {
     struct path view = path_of("%s/cgroup", ns->dir.text);
     struct maker m = { .view = view.text, .attempt = attempt };
@@ -120,18 +121,18 @@ static int make_and_pin(const struct mountns *ns, const char *file, size_t attem
 
     rc = dir_make(view.text, 0700);
     if (rc < 0)
-        return fault_system(f, rc, "%s", view.text);
+        return errmsg_system(f, rc, "%s", view.text);
     CHECK(sem_init(&m.made, 0, 0) == 0);
     CHECK(sem_init(&m.pinned, 0, 0) == 0);
     rc = uv_thread_create(&thread, maker_main, &m);
     if (rc < 0)
-        return fault_system(f, rc, "mount namespace");
+        return errmsg_system(f, rc, "mount namespace");
     while (sem_wait(&m.made) < 0)
         CHECK(errno == EINTR);
-    rc = m.err < 0 ? fault_system(f, m.err, "mount namespace without /sys/fs/cgroup/unified")
+    rc = m.err < 0 ? errmsg_system(f, m.err, "mount namespace without /sys/fs/cgroup/unified")
                    : pin(&m, file);
     if (rc < 0 && m.err == 0)
-        fault_system(f, rc, "%s: cannot pin the mount namespace", file);
+        errmsg_system(f, rc, "%s: cannot pin the mount namespace", file);
     CHECK(sem_post(&m.pinned) == 0);
     CHECK(uv_thread_join(&thread) == 0);
     sem_destroy(&m.made);
@@ -154,7 +155,7 @@ static int open_pinned(struct mountns *ns, const char *file)
     return 0;
 }
 
-int mountns_open(struct mountns *ns, const char *run_dir, struct fault *f)
+int mountns_open(struct mountns *ns, const char *run_dir, struct errmsg *f)
 {
     struct path file = path_of("%s/ns/mnt", run_dir);
     int rc;
@@ -163,12 +164,12 @@ int mountns_open(struct mountns *ns, const char *run_dir, struct fault *f)
     ns->dir = path_of("%s/ns", run_dir);
     rc = dir_make(ns->dir.text, 0700);
     if (rc < 0)
-        return fault_system(f, rc, "%s", ns->dir.text);
+        return errmsg_system(f, rc, "%s", ns->dir.text);
     rc = open_pinned(ns, file.text);
     if (rc == -ENOENT) {
         rc = isolate_dir(ns->dir.text);
         if (rc < 0)
-            return fault_system(f, rc, "%s", ns->dir.text);
+            return errmsg_system(f, rc, "%s", ns->dir.text);
         /* The kernel refuses to pin a namespace that is older than ours, and since 6.18 it
          * numbers them per processor, from ranges of thousands: a new one may seem older, unless
          * it was made on the processor where ours was, or luckily on another one. */
@@ -181,7 +182,7 @@ int mountns_open(struct mountns *ns, const char *run_dir, struct fault *f)
             return rc;
         rc = open_pinned(ns, file.text);
     }
-    return rc < 0 ? fault_system(f, rc, "%s", file.text) : 0;
+    return rc < 0 ? errmsg_system(f, rc, "%s", file.text) : 0;
 }
 
 int mountns_enter(const struct mountns *ns)

@@ -19,7 +19,7 @@ struct mountns {
 };
 
 /* Finds the pinned one or makes it. */
-NODISCARD int mountns_open(struct mountns *ns, const char *run_dir, struct fault *f);
+NODISCARD int mountns_open(struct mountns *ns, const char *run_dir, struct errmsg *f);
 
 /* Moves the calling thread into it, for good. */
 NODISCARD int mountns_enter(const struct mountns *ns);

@@ -110,7 +110,7 @@ static bool can_bound_logs(const char *conmon)
 }
 
 int oci_init(struct oci *oci, const char *runtime, const char *conmon, const char *run_dir,
-             struct fault *f)
+             struct errmsg *f)
 {
     char *path = oci->runtime.path;
     bool found;
@@ -120,16 +120,16 @@ int oci_init(struct oci *oci, const char *runtime, const char *conmon, const cha
     if (!found && runtime == NULL)
         found = oci_find_program("runc", path, sizeof(oci->runtime.path));
     if (!found)
-        return fault_set(f, ERR_NOT_FOUND,
-                         "OCI runtime %s: not found in PATH; install crun or runc",
-                         runtime == NULL ? "crun" : runtime);
+        return errmsg_set(f, ERR_NOT_FOUND,
+                          "OCI runtime %s: not found in PATH; install crun or runc",
+                          runtime == NULL ? "crun" : runtime);
     if (!oci_find_program(conmon == NULL ? "conmon" : conmon, oci->conmon, sizeof(oci->conmon)))
-        return fault_set(f, ERR_NOT_FOUND, "%s: not found in PATH; install conmon",
-                         conmon == NULL ? "conmon" : conmon);
+        return errmsg_set(f, ERR_NOT_FOUND, "%s: not found in PATH; install conmon",
+                          conmon == NULL ? "conmon" : conmon);
     oci->root = path_of("%s/oci", run_dir);
     rc = dir_make(oci->root.text, 0700);
     if (rc < 0)
-        return fault_system(f, rc, "%s", oci->root.text);
+        return errmsg_system(f, rc, "%s", oci->root.text);
     read_version_and_copy(oci);
     oci->can_bound_logs = can_bound_logs(oci->conmon);
     return 0;
@@ -155,7 +155,7 @@ static const char *last_words(char *text)
 }
 
 static int run_oci(const struct oci *oci, const char *const *args, size_t count, struct buf *output,
-                   int *out_status, struct fault *f)
+                   int *out_status, struct errmsg *f)
 {
     const char *argv[16] = { program_to_run(&oci->runtime), "--root", oci->root.text };
     int rc;
@@ -165,11 +165,11 @@ static int run_oci(const struct oci *oci, const char *const *args, size_t count,
     rc = process_run(argv, NULL, -1, COMMAND_TIMEOUT_MS, output, out_status);
     if (rc == 0)
         rc = buf_append_byte(output, '\0');
-    return rc < 0 ? fault_system(f, rc, "%s %s", oci->runtime.path, args[0]) : 0;
+    return rc < 0 ? errmsg_system(f, rc, "%s %s", oci->runtime.path, args[0]) : 0;
 }
 
 static int run_checked(const struct oci *oci, const char *const *args, size_t count,
-                       const char *command, struct fault *f)
+                       const char *command, struct errmsg *f)
 {
     struct buf output;
     int status, rc;
@@ -177,17 +177,17 @@ static int run_checked(const struct oci *oci, const char *const *args, size_t co
     buf_init(&output, COMMAND_OUTPUT_MAX + 1);
     rc = run_oci(oci, args, count, &output, &status, f);
     if (rc == 0 && (!WIFEXITED(status) || WEXITSTATUS(status) != 0))
-        rc = fault_set(f, ERR_INVALID, "%s: %s", command, last_words((char *)output.ptr));
+        rc = errmsg_set(f, ERR_INVALID, "%s: %s", command, last_words((char *)output.ptr));
     buf_deinit(&output);
     return rc;
 }
 
-int oci_command(const struct oci *oci, const char *command, const char *id, struct fault *f)
+int oci_command(const struct oci *oci, const char *command, const char *id, struct errmsg *f)
 {
     return run_checked(oci, (const char *const[]){ command, id }, 2, command, f);
 }
 
-int oci_update(const struct oci *oci, const char *id, const char *file, struct fault *f)
+int oci_update(const struct oci *oci, const char *id, const char *file, struct errmsg *f)
 {
     return run_checked(oci, (const char *const[]){ "update", "--resources", file, id }, 4,
                        "cannot change the limits", f);
@@ -212,14 +212,14 @@ static int release_waiting(const struct oci *oci, const char *id)
     return rc;
 }
 
-int oci_start(const struct oci *oci, const char *id, struct fault *f)
+int oci_start(const struct oci *oci, const char *id, struct errmsg *f)
 {
     if (oci->is_crun && release_waiting(oci, id) == 0)
         return 0;
     return oci_command(oci, "start", id, f); /* also reports what is wrong */
 }
 
-int oci_delete(const struct oci *oci, const char *id, struct fault *f)
+int oci_delete(const struct oci *oci, const char *id, struct errmsg *f)
 {
     struct path state = path_of("%s/%s", oci->root.text, id);
 
@@ -238,7 +238,7 @@ enum oci_status oci_status(const struct oci *oci, const char *id)
                   { "paused", OCI_PAUSED },
                   { "stopped", OCI_STOPPED } };
     enum oci_status found = OCI_UNKNOWN;
-    struct fault ignored;
+    struct errmsg ignored;
     struct buf output;
     const char *text;
     json_t *state;
@@ -313,19 +313,19 @@ static void conmon_argv(const struct oci *oci, const struct oci_create *a, const
 }
 
 /* Moves it out of our own control group before it has children, then lets it continue. */
-static int place_conmon(const struct oci_create *a, pid_t pid, int start_fd, struct fault *f)
+static int place_conmon(const struct oci_create *a, pid_t pid, int start_fd, struct errmsg *f)
 {
     int rc = conmon_cgroup_add(a->monitors, pid, f);
 
     if (rc == 0 && write(start_fd, "", 1) < 0)
-        rc = fault_system(f, -errno, "cannot start conmon");
+        rc = errmsg_system(f, -errno, "cannot start conmon");
     if (rc < 0)
         (void)kill(pid, SIGKILL); /* our own child, not yet reaped */
     return rc;
 }
 
 static int spawn_conmon(const struct oci *oci, const struct oci_create *a, int sync_fd,
-                        struct fault *f)
+                        struct errmsg *f)
 {
     static const char *const variables[] = { "_OCI_SYNCPIPE=3", "_OCI_STARTPIPE=5", NULL };
     struct conmon_texts texts;
@@ -336,7 +336,7 @@ static int spawn_conmon(const struct oci *oci, const struct oci_create *a, int s
     static_assert(SYNC_FD == 3 && START_FD == 5, "match the variables");
     conmon_argv(oci, a, argv, &texts);
     if (pipe2(start, O_CLOEXEC) < 0)
-        return fault_system(f, -errno, "pipe");
+        return errmsg_system(f, -errno, "pipe");
     /* Its directory is the bundle, where it creates the file "oom" when memory runs out. */
     rc = process_spawn(argv, a->bundle, variables,
                        (const struct process_fds[]){
@@ -349,9 +349,9 @@ static int spawn_conmon(const struct oci *oci, const struct oci_create *a, int s
     }
     close(start[1]);
     if (rc < 0)
-        return fault_system(f, rc, "%s", oci->conmon);
+        return errmsg_system(f, rc, "%s", oci->conmon);
     if (placed == 0 && (!WIFEXITED(status) || WEXITSTATUS(status) != 0))
-        return fault_set(f, ERR_INVALID, "conmon exited with status 0x%x", (unsigned)status);
+        return errmsg_set(f, ERR_INVALID, "conmon exited with status 0x%x", (unsigned)status);
     return placed;
 }
 
@@ -381,7 +381,7 @@ static int read_sync(int fd, struct buf *line)
     }
 }
 
-static int parse_sync(const struct buf *line, pid_t *out, struct fault *f)
+static int parse_sync(const struct buf *line, pid_t *out, struct errmsg *f)
 {
     json_t *answer = json_loadb((const char *)line->ptr, line->len, 0, NULL);
     const char *message = json_string_value(json_object_get(answer, "message"));
@@ -393,7 +393,7 @@ static int parse_sync(const struct buf *line, pid_t *out, struct fault *f)
         *out = (pid_t)data;
     } else {
         (void)snprintf(copy, sizeof(copy), "%s", str_or_empty(message));
-        rc = fault_set(f, ERR_INVALID, "%s", answer == NULL ? "conmon exited" : last_words(copy));
+        rc = errmsg_set(f, ERR_INVALID, "%s", answer == NULL ? "conmon exited" : last_words(copy));
     }
     json_decref(answer);
     return rc;
@@ -411,25 +411,25 @@ static int read_pid_file(const char *bundle, pid_t *out)
 }
 
 int oci_create(const struct oci *oci, const struct oci_create *args, struct oci_created *out,
-               struct fault *f)
+               struct errmsg *f)
 {
     struct oci_created created = { 0 };
     struct buf line;
     int fds[2], rc;
 
     if (pipe2(fds, O_CLOEXEC) < 0)
-        return fault_system(f, -errno, "pipe");
+        return errmsg_system(f, -errno, "pipe");
     buf_init(&line, COMMAND_OUTPUT_MAX);
     rc = spawn_conmon(oci, args, fds[1], f);
     close(fds[1]);
     if (rc == 0) {
         rc = read_sync(fds[0], &line);
-        rc = rc < 0 ? fault_system(f, rc, "conmon") : parse_sync(&line, &created.pid, f);
+        rc = rc < 0 ? errmsg_system(f, rc, "conmon") : parse_sync(&line, &created.pid, f);
     }
     if (rc == 0) {
         rc = read_pid_file(args->bundle, &created.conmon_pid);
         if (rc < 0)
-            fault_system(f, rc, "conmon's pid file");
+            errmsg_system(f, rc, "conmon's pid file");
     }
     close(fds[0]);
     buf_deinit(&line);

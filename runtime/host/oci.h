@@ -26,7 +26,7 @@ struct oci {
 
 /* Finds the programs; NULL names mean crun, else runc, and conmon. */
 NODISCARD int oci_init(struct oci *oci, const char *runtime, const char *conmon,
-                       const char *run_dir, struct fault *f);
+                       const char *run_dir, struct errmsg *f);
 void oci_deinit(struct oci *oci); /* also after a failed oci_init() */
 
 /* A program in PATH, or an absolute path. False: not found. */
@@ -49,19 +49,19 @@ struct oci_created {
     pid_t conmon_pid; /* its monitor; outlives us */
 };
 
-/*   ERR_INVALID: the OCI runtime failed; the fault is its last line of output */
+/*   ERR_INVALID: the OCI runtime failed; the message is its last line of output */
 NODISCARD int oci_create(const struct oci *oci, const struct oci_create *args,
-                         struct oci_created *out, struct fault *f);
+                         struct oci_created *out, struct errmsg *f);
 
 /* Of a container that waits to be started. SIGPIPE must be ignored: it may just have died. */
-NODISCARD int oci_start(const struct oci *oci, const char *id, struct fault *f);
+NODISCARD int oci_start(const struct oci *oci, const char *id, struct errmsg *f);
 /* `command` is pause, resume. */
 NODISCARD int oci_command(const struct oci *oci, const char *command, const char *id,
-                          struct fault *f);
+                          struct errmsg *f);
 /* `file` has a "resources" object. */
-NODISCARD int oci_update(const struct oci *oci, const char *id, const char *file, struct fault *f);
+NODISCARD int oci_update(const struct oci *oci, const char *id, const char *file, struct errmsg *f);
 /* Kills and deletes; success when the id is unknown. */
-NODISCARD int oci_delete(const struct oci *oci, const char *id, struct fault *f);
+NODISCARD int oci_delete(const struct oci *oci, const char *id, struct errmsg *f);
 
 enum oci_status { OCI_UNKNOWN, OCI_CREATED, OCI_RUNNING, OCI_PAUSED, OCI_STOPPED };
 enum oci_status oci_status(const struct oci *oci, const char *id);

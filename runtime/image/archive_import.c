@@ -27,12 +27,12 @@ static int put_config(struct image_store *store, const struct image_config *conf
 }
 
 static int make_config(const char *run_config, const struct digest *diff_id, wall_ns now,
-                       struct image_config *out, struct fault *f)
+                       struct image_config *out, struct errmsg *f)
 {
     const struct image_platform *host = manifest_host_platform();
     json_auto_t *given = json_loads(str_or_empty(run_config), 0, NULL);
     const char *architecture = json_string_value(json_object_get(given, "architecture"));
-    struct fault error;
+    struct errmsg error;
     char created[TIME_TEXT_MAX];
     int rc = 0;
 
@@ -41,7 +41,7 @@ static int make_config(const char *run_config, const struct digest *diff_id, wal
         rc = fields_from_json_text(&image_run_type, slice_of_str(run_config), FIELDS_JSON_PLAIN,
                                    &out->config, &error);
         if (rc < 0)
-            return fault_set(f, ERR_INVALID, "config: %s", error.text);
+            return errmsg_set(f, ERR_INVALID, "config: %s", error.text);
     }
     rc |= str_set(&out->architecture, str_or(architecture, host->architecture));
     rc |= str_set(&out->os, host->os);
@@ -49,7 +49,7 @@ static int make_config(const char *run_config, const struct digest *diff_id, wal
     rc |= str_set(&out->created, created);
     rc |= str_set(&out->rootfs.type, "layers");
     rc |= str_list_append(&out->rootfs.diff_ids, diff_id->text);
-    return rc < 0 ? fault_system(f, -ENOMEM, "import") : 0;
+    return rc < 0 ? errmsg_system(f, -ENOMEM, "import") : 0;
 }
 
 static int store_layer(struct archive_members *all, int fd, struct archive_member *out)
@@ -74,12 +74,12 @@ static int unpack_layer(struct archive_members *all, const struct archive_member
 
     rc = blob_open(&all->store->blobs, &layer->digest, &fd, &size);
     if (rc < 0)
-        return fault_system(all->f, rc, "import");
+        return errmsg_system(all->f, rc, "import");
     rc = layer_unpack(&all->store->layers, &(struct unpack_source){ .fd = fd },
                       all->progress->cancel, &unpacked, all->f);
     close(fd);
     if (rc < 0)
-        return fault_prefix(all->f, rc, "import");
+        return errmsg_prefix(all->f, rc, "import");
     *diff_id = layer_unpack_diff_id(&unpacked);
     rc = layer_finish(&all->store->layers, &unpacked, NULL, 0, all->f);
     if (rc == 0)
@@ -115,7 +115,7 @@ static int import_image(struct archive_members *all, int fd, const char *name,
         rc = archive_describe_member(m.config, MEDIA_OCI_CONFIG, &config_member);
     if (rc == 0)
         rc = archive_describe_member(d, archive_layer_media_type(all, &layer.digest), &layer);
-    rc = rc < 0 ? fault_system(all->f, rc, "import") : archive_put_manifest(all, &m, &digest);
+    rc = rc < 0 ? errmsg_system(all->f, rc, "import") : archive_put_manifest(all, &m, &digest);
     if (rc == 0)
         rc = image_set_name(all->store, name,
                             &(struct image_meaning){ .manifest = digest,
@@ -132,7 +132,7 @@ out:
 
 int archive_import(struct image_store *store, int fd, const char *name, const char *config,
                    wall_ns now, const struct image_progress *progress, struct image *out,
-                   struct fault *f)
+                   struct errmsg *f)
 {
     struct archive_members members;
     struct blob_use use;

@@ -124,7 +124,7 @@ static int borrow_layers(struct loader *l, struct manifest *m)
             rc = archive_describe_member(d, archive_layer_media_type(&l->members, &blob.digest),
                                          &blob);
         if (rc < 0)
-            return fault_system(l->members.f, rc, "blob %s", blob.digest.text);
+            return errmsg_system(l->members.f, rc, "blob %s", blob.digest.text);
         count++;
     }
     return count;
@@ -161,7 +161,7 @@ static int describe_saved_layers(struct loader *l, const struct saved_image *sav
 
 static int fail_as_damaged(struct loader *l, const char *member)
 {
-    return fault_set(
+    return errmsg_set(
         l->members.f, ERR_CORRUPT,
         "archive: %.200s is damaged: it does not match its digest; save or copy the archive again",
         member);
@@ -177,14 +177,14 @@ static int verify_layer(struct loader *l, const char *name, const char *blob, co
     if (member == NULL || strcmp(member->digest.text, blob) != 0 || strcmp(blob, diff_id) == 0)
         return 0; /* borrowed, or plain and right */
     if (l->members.progress->cancel != NULL && atomic_load(l->members.progress->cancel))
-        return fault_set(l->members.f, ERR_CLOSED, "the runtime is closing");
+        return errmsg_set(l->members.f, ERR_CLOSED, "the runtime is closing");
     rc = blob_open(&l->members.store->blobs, &member->digest, &fd, &size);
     if (rc == 0) {
         rc = layer_read_diff_id(fd, &actual);
         close(fd);
     }
     if (rc < 0 && rc != ERR_MALFORMED)
-        return fault_system(l->members.f, rc, "archive member %.200s", name);
+        return errmsg_system(l->members.f, rc, "archive member %.200s", name);
     return strcmp(actual.text, diff_id) == 0 ? 0 : fail_as_damaged(l, name);
 }
 
@@ -224,7 +224,7 @@ static int load_saved(struct loader *l, const struct saved_image *saved)
     if (rc == 0)
         rc = describe_saved_layers(l, saved, &m);
     if (rc < 0 && l->members.f->text[0] == '\0')
-        fault_system(l->members.f, rc, "archive");
+        errmsg_system(l->members.f, rc, "archive");
     if (rc == 0)
         rc = archive_put_manifest(&l->members, &m, &digest);
     if (rc == 0)
@@ -239,7 +239,7 @@ static int load_saved(struct loader *l, const struct saved_image *saved)
 
 static int read_saved(struct loader *l, const struct archive_member *m)
 {
-    struct fault error;
+    struct errmsg error;
     struct buf text;
     json_t *array, *wrapped;
     int rc;
@@ -249,11 +249,11 @@ static int read_saved(struct loader *l, const struct archive_member *m)
     if (rc == 0) {
         array = json_loadb((const char *)text.ptr, text.len, JSON_REJECT_DUPLICATES, NULL);
         wrapped = json_pack("{s:o}", "images", array); /* takes it */
-        rc = wrapped == NULL ? fault_set(l->members.f, ERR_MALFORMED, "manifest.json: not JSON")
+        rc = wrapped == NULL ? errmsg_set(l->members.f, ERR_MALFORMED, "manifest.json: not JSON")
                              : fields_from_json(&saved_images_type, wrapped, FIELDS_JSON_PLAIN,
                                                 &l->saved, &error);
         if (rc < 0 && wrapped != NULL)
-            rc = fault_set(l->members.f, ERR_MALFORMED, "manifest.json: %s", error.text);
+            rc = errmsg_set(l->members.f, ERR_MALFORMED, "manifest.json: %s", error.text);
         json_decref(wrapped);
     }
     buf_deinit(&text);
@@ -304,7 +304,7 @@ static int complete_manifest(struct loader *l, struct digest *manifest, bool *ha
         rc = str_set(&m.media_type, MEDIA_OCI_MANIFEST);
         if (rc == 0)
             rc = str_set(&m.config->media_type, MEDIA_OCI_CONFIG);
-        rc = rc < 0 ? fault_system(l->members.f, rc, "manifest")
+        rc = rc < 0 ? errmsg_system(l->members.f, rc, "manifest")
                     : archive_put_manifest(&l->members, &m, manifest);
     }
     fields_deinit(&manifest_type, &m);
@@ -351,7 +351,7 @@ static int load_index(struct loader *l, const struct archive_member *member)
         rc = manifest_parse(buf_slice(&text), &index, l->members.f);
     buf_deinit(&text);
     if (rc < 0)
-        return fault_prefix(l->members.f, rc, "index.json");
+        return errmsg_prefix(l->members.f, rc, "index.json");
     for (size_t i = 0; i < index.manifests.count; i++) {
         const struct descriptor *d = &index.manifests.items[i];
 
@@ -364,8 +364,8 @@ static int load_index(struct loader *l, const struct archive_member *member)
     }
     fields_deinit(&manifest_type, &index);
     if (last == 0 && l->image_count == 0)
-        return fault_set(l->members.f, ERR_UNSUPPORTED, "archive: has no image for %s/%s",
-                         manifest_host_platform()->os, manifest_host_platform()->architecture);
+        return errmsg_set(l->members.f, ERR_UNSUPPORTED, "archive: has no image for %s/%s",
+                          manifest_host_platform()->os, manifest_host_platform()->architecture);
     return last;
 }
 
@@ -376,9 +376,9 @@ static int load_members(struct loader *l)
     int rc = 0;
 
     if (index == NULL && saved == NULL)
-        return fault_set(l->members.f, ERR_MALFORMED,
-                         "archive: has neither index.json nor manifest.json; to load a root file "
-                         "system, use import");
+        return errmsg_set(l->members.f, ERR_MALFORMED,
+                          "archive: has neither index.json nor manifest.json; to load a root file "
+                          "system, use import");
     if (saved != NULL)
         rc = read_saved(l, saved);
     if (rc < 0)
@@ -392,7 +392,7 @@ static int load_members(struct loader *l)
 
 int archive_load(struct image_store *store, const char *dir, int fd,
                  const struct image_progress *progress, archive_on_image on_image, void *arg,
-                 struct fault *f)
+                 struct errmsg *f)
 {
     struct loader l = { .on_image = on_image, .arg = arg };
     struct image_progress with_intake = *progress;

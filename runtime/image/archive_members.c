@@ -29,7 +29,7 @@
 #define GUESS_ROOM_FACTOR 10 /* free space to its size: a wrong guess must not fill the disk */
 
 void archive_members_init(struct archive_members *all, struct image_store *store,
-                          const struct image_progress *progress, struct fault *f)
+                          const struct image_progress *progress, struct errmsg *f)
 {
     struct hash_seed seed;
 
@@ -93,7 +93,7 @@ static bool is_known(struct image_store *store, struct digest digest)
 {
     char *diff_id = digest.text;
     struct layer_blobs shared;
-    struct fault ignored;
+    struct errmsg ignored;
     uint64_t size;
 
     return blob_find(&store->blobs, &digest, &size) == 0 ||
@@ -146,7 +146,7 @@ static int take_file(struct archive_members *all, const char *name, uint64_t siz
         }
         rc = blob_write(&w, slice_of(chunk, (size_t)n));
         if (rc == 0 && all->progress->cancel != NULL && atomic_load(all->progress->cancel))
-            rc = fault_set(all->f, ERR_CLOSED, "the runtime is closing");
+            rc = errmsg_set(all->f, ERR_CLOSED, "the runtime is closing");
     }
     free(chunk);
     m.size = w.hash.len;
@@ -166,7 +166,7 @@ static int take_file(struct archive_members *all, const char *name, uint64_t siz
     if (rc == 0)
         rc = put_member(all, name, &m);
     if (rc < 0 && all->f->text[0] == '\0')
-        fault_system(all->f, rc, "archive member %.200s", name);
+        errmsg_system(all->f, rc, "archive member %.200s", name);
     return rc;
 }
 
@@ -203,7 +203,7 @@ static int take_entry(struct archive_members *all, struct archive *a, struct arc
     rc = m.link == NULL ? -ENOMEM : put_member(all, path, &m);
     if (rc < 0) {
         free(m.link);
-        return fault_system(all->f, rc, "archive member %.200s", path);
+        return errmsg_system(all->f, rc, "archive member %.200s", path);
     }
     return 0;
 }
@@ -215,7 +215,7 @@ int archive_take_tar(struct archive_members *all, int fd)
     int got = ARCHIVE_FATAL, rc = 0;
 
     if (a == NULL)
-        return fault_system(all->f, -ENOMEM, "archive");
+        return errmsg_system(all->f, -ENOMEM, "archive");
     (void)archive_read_support_filter_gzip(a);
     (void)archive_read_support_filter_zstd(a);
     (void)archive_read_support_filter_xz(a);
@@ -230,8 +230,8 @@ int archive_take_tar(struct archive_members *all, int fd)
             rc = take_entry(all, a, entry);
     }
     if (rc == ERR_MALFORMED || got == ARCHIVE_FATAL)
-        rc = fault_set(all->f, ERR_MALFORMED, "archive: %s; is it complete?",
-                       archive_error_string(a) == NULL ? "not a tar" : archive_error_string(a));
+        rc = errmsg_set(all->f, ERR_MALFORMED, "archive: %s; is it complete?",
+                        archive_error_string(a) == NULL ? "not a tar" : archive_error_string(a));
     archive_read_free(a);
     return rc;
 }
@@ -265,7 +265,7 @@ static int take_dir_entry(void *arg, int dir_fd, const char *name)
 
     fd = openat(dir_fd, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0)
-        return errno == ELOOP ? 0 : fault_system(w->all->f, -errno, "%s", member.text);
+        return errno == ELOOP ? 0 : errmsg_system(w->all->f, -errno, "%s", member.text);
     rc = fstat(fd, &st) == 0 && S_ISREG(st.st_mode)
              ? take_file(w->all, member.text, (uint64_t)st.st_size, read_fd, &fd)
              : 0;
@@ -283,7 +283,7 @@ int archive_take_layout(struct archive_members *all, const char *dir)
     if (rc == 0)
         rc = dir_each(blobs.text, take_dir_entry, &below);
     if (rc < 0 && all->f->text[0] == '\0')
-        fault_system(all->f, rc, "%s", blobs.text);
+        errmsg_system(all->f, rc, "%s", blobs.text);
     return rc;
 }
 
@@ -292,9 +292,9 @@ int archive_require_member(struct archive_members *all, const char *name,
 {
     *out = archive_find_member(all, name);
     if (*out == NULL)
-        return fault_set(all->f, ERR_MALFORMED,
-                         "archive: manifest.json names %.200s, which is missing; is it complete?",
-                         name);
+        return errmsg_set(all->f, ERR_MALFORMED,
+                          "archive: manifest.json names %.200s, which is missing; is it complete?",
+                          name);
     return 0;
 }
 
@@ -336,5 +336,5 @@ int archive_put_manifest(struct archive_members *all, const struct manifest *m, 
     if (rc == 0)
         rc = blob_put(&all->store->blobs, buf_slice(&text), out);
     buf_deinit(&text);
-    return rc < 0 ? fault_system(all->f, rc, "manifest") : 0;
+    return rc < 0 ? errmsg_system(all->f, rc, "manifest") : 0;
 }

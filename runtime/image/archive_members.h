@@ -15,13 +15,13 @@ struct archive_member {
 struct archive_members {
     struct image_store *store; /* these three are the caller's */
     const struct image_progress *progress;
-    struct fault *f;       /* of all that fails */
+    struct errmsg *f;      /* of all that fails */
     struct map by_name;    /* normalised name -> struct archive_member */
     struct digest damaged; /* a file of that name in blobs/ has other contents; or "" */
 };
 
 void archive_members_init(struct archive_members *all, struct image_store *store,
-                          const struct image_progress *progress, struct fault *f);
+                          const struct image_progress *progress, struct errmsg *f);
 void archive_members_deinit(struct archive_members *all);
 
 /* Takes every file of a tar, plain or packed, of a directory in OCI layout, or one file.

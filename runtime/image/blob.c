@@ -46,7 +46,7 @@ struct path blob_scratch_path(struct blob_store *store)
     return p;
 }
 
-int blob_store_init(struct blob_store *store, const char *state_dir, struct fault *f)
+int blob_store_init(struct blob_store *store, const char *state_dir, struct errmsg *f)
 {
     struct path sub;
     int rc;
@@ -58,13 +58,13 @@ int blob_store_init(struct blob_store *store, const char *state_dir, struct faul
     tree_remove_leftover(sub.text);
     rc = dir_make(sub.text, 0700);
     if (rc < 0)
-        return fault_system(f, rc, "%s", sub.text);
+        return errmsg_system(f, rc, "%s", sub.text);
     sub = path_of("%s/sha256", store->dir.text);
     rc = dir_make(sub.text, 0700);
     if (rc < 0)
-        return fault_system(f, rc, "%s", sub.text);
+        return errmsg_system(f, rc, "%s", sub.text);
     rc = uv_mutex_init(&store->mutex);
-    return rc < 0 ? fault_system(f, rc, "blob store") : 0;
+    return rc < 0 ? errmsg_system(f, rc, "blob store") : 0;
 }
 
 void blob_store_deinit(struct blob_store *store)
@@ -147,7 +147,7 @@ int blob_open(struct blob_store *store, const struct digest *digest, int *out_fd
 }
 
 int blob_read(struct blob_store *store, const struct digest *digest, struct buf *out,
-              struct fault *f)
+              struct errmsg *f)
 {
     struct digest actual;
     size_t before = out->len;
@@ -156,16 +156,16 @@ int blob_read(struct blob_store *store, const struct digest *digest, struct buf 
     int rc = blob_open(store, digest, &fd, &size);
 
     if (rc < 0)
-        return fault_system(f, rc, "blob %s", digest->text);
+        return errmsg_system(f, rc, "blob %s", digest->text);
     rc = size > out->limit - out->len ? ERR_TOO_LARGE : file_read_fd(fd, out);
     close(fd);
     if (rc < 0)
-        return fault_system(f, rc, "blob %s", digest->text);
+        return errmsg_system(f, rc, "blob %s", digest->text);
     actual = digest_of(slice_of(out->ptr + before, out->len - before));
     if (!digest_equal(&actual, digest))
-        return fault_set(f, ERR_CORRUPT,
-                         "blob %s is corrupt on disk; remove the image and pull it again",
-                         digest->text);
+        return errmsg_set(f, ERR_CORRUPT,
+                          "blob %s is corrupt on disk; remove the image and pull it again",
+                          digest->text);
     return 0;
 }
 

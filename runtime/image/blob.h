@@ -37,7 +37,7 @@ struct blob_use {
 };
 
 /* Makes the directories and removes unfinished files of a crash. */
-NODISCARD int blob_store_init(struct blob_store *store, const char *state_dir, struct fault *f);
+NODISCARD int blob_store_init(struct blob_store *store, const char *state_dir, struct errmsg *f);
 void blob_store_deinit(struct blob_store *store);
 
 void blob_use_begin(struct blob_store *store, struct blob_use *use);
@@ -53,7 +53,7 @@ NODISCARD int blob_open(struct blob_store *store, const struct digest *digest, i
  * what is read whole is what decides (manifests, configs).
  *   ERR_NOT_FOUND, ERR_TOO_LARGE, ERR_CORRUPT */
 NODISCARD int blob_read(struct blob_store *store, const struct digest *digest, struct buf *out,
-                        struct fault *f);
+                        struct errmsg *f);
 struct path blob_path(const struct blob_store *store, const struct digest *digest);
 /* An unused name for a temporary file or tree. What is left there is removed at the next start. */
 struct path blob_scratch_path(struct blob_store *store);

@@ -17,7 +17,7 @@ void layer_blobs_of(const struct manifest *m, struct layer_blobs *out)
 }
 
 int layer_blobs_read(struct image_store *store, const struct digest *manifest,
-                     struct layer_blobs *out, struct fault *f)
+                     struct layer_blobs *out, struct errmsg *f)
 {
     struct manifest m;
     int rc = image_read_manifest(store, manifest, &m, f);
@@ -35,7 +35,7 @@ static void take_shared(struct image_store *store, const char *manifest_text,
 {
     struct layer_blobs blobs;
     struct digest manifest;
-    struct fault ignored;
+    struct errmsg ignored;
     struct image image;
     uint64_t size;
 
@@ -52,13 +52,13 @@ static void take_shared(struct image_store *store, const char *manifest_text,
 }
 
 int layer_blobs_find(struct image_store *store, const struct str_list *diff_ids,
-                     struct layer_blobs *out, struct fault *f)
+                     struct layer_blobs *out, struct errmsg *f)
 {
     struct image_references refs;
     int rc = image_references_copy(store, &refs);
 
     if (rc < 0)
-        return fault_system(f, rc, "images");
+        return errmsg_system(f, rc, "images");
     *out = (struct layer_blobs){ .count = diff_ids->count };
     for (size_t i = 0; i < refs.names.count; i++)
         take_shared(store, refs.names.items[i].value.manifest, diff_ids, out);
@@ -91,7 +91,7 @@ static int complete_history(json_t *config, const struct image *image)
 }
 
 int compose_read_config(struct image_store *store, const struct image *image, json_t **out,
-                        struct fault *f)
+                        struct errmsg *f)
 {
     json_t *config = NULL;
     struct buf text;
@@ -103,7 +103,7 @@ int compose_read_config(struct image_store *store, const struct image *image, js
         config = json_loadb((const char *)text.ptr, text.len, 0, NULL); /* it was parsed before */
     buf_deinit(&text);
     if (rc == 0 && complete_history(config, image) < 0)
-        rc = fault_system(f, -ENOMEM, "image %s", image->config_digest.text);
+        rc = errmsg_system(f, -ENOMEM, "image %s", image->config_digest.text);
     if (rc == 0)
         *out = config;
     else
@@ -113,7 +113,7 @@ int compose_read_config(struct image_store *store, const struct image *image, js
 
 /* --- The new image */
 
-static int full_name(const char *name, char out[REFERENCE_TEXT_MAX], struct fault *f)
+static int full_name(const char *name, char out[REFERENCE_TEXT_MAX], struct errmsg *f)
 {
     struct reference ref;
     int rc = reference_parse(name, &ref, f);
@@ -123,10 +123,10 @@ static int full_name(const char *name, char out[REFERENCE_TEXT_MAX], struct faul
     reference_format(&ref, out);
     return ref.digest.text[0] == '\0'
                ? 0
-               : fault_set(f, ERR_INVALID, "tag %.300s: must not have a digest", name);
+               : errmsg_set(f, ERR_INVALID, "tag %.300s: must not have a digest", name);
 }
 
-int compose_check_names(const struct str_list *names, struct fault *f)
+int compose_check_names(const struct str_list *names, struct errmsg *f)
 {
     char full[REFERENCE_TEXT_MAX];
     int rc = 0;
@@ -137,7 +137,7 @@ int compose_check_names(const struct str_list *names, struct fault *f)
 }
 
 int compose_set_names(struct image_store *store, const struct str_list *names,
-                      const struct image_meaning *meaning, struct fault *f)
+                      const struct image_meaning *meaning, struct errmsg *f)
 {
     char full[REFERENCE_TEXT_MAX];
     int rc = names->count == 0 ? image_set_name(store, NULL, meaning, f) : 0;
@@ -158,7 +158,7 @@ static int describe(struct archive_members *all, const struct digest *blob, cons
 
     if (rc == 0)
         rc = archive_describe_member(out, media_type, &member);
-    return rc < 0 ? fault_system(all->f, rc, "blob %s", blob->text) : 0;
+    return rc < 0 ? errmsg_system(all->f, rc, "blob %s", blob->text) : 0;
 }
 
 static int put_manifest(struct archive_members *all, const struct composition *c,
@@ -169,7 +169,7 @@ static int put_manifest(struct archive_members *all, const struct composition *c
 
     if (rc == 0)
         rc = blob_put(&all->store->blobs, c->config, &out->config);
-    rc = rc < 0 ? fault_system(all->f, rc, "image config")
+    rc = rc < 0 ? errmsg_system(all->f, rc, "image config")
                 : describe(all, &out->config, MEDIA_OCI_CONFIG, m.config);
     for (size_t i = 0; rc == 0 && i < c->layers->count; i++) {
         const struct digest *blob = &c->layers->items[i];
@@ -183,7 +183,7 @@ static int put_manifest(struct archive_members *all, const struct composition *c
 }
 
 int compose_image(struct image_store *store, const struct composition *c, struct digest *out_id,
-                  struct fault *f)
+                  struct errmsg *f)
 {
     const struct image_progress progress = { .cancel = c->cancel };
     struct image_meaning meaning = { .named_at = clock_wall_exact() };

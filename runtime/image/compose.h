@@ -14,20 +14,20 @@ struct layer_blobs {
 
 void layer_blobs_of(const struct manifest *m, struct layer_blobs *out);
 NODISCARD int layer_blobs_read(struct image_store *store, const struct digest *manifest,
-                               struct layer_blobs *out, struct fault *f);
+                               struct layer_blobs *out, struct errmsg *f);
 /* For each diff id the blob that another image has for it, or "". Other nodes may have that blob
  * already; the same layer compressed again would be new to them. */
 NODISCARD int layer_blobs_find(struct image_store *store, const struct str_list *diff_ids,
-                               struct layer_blobs *out, struct fault *f);
+                               struct layer_blobs *out, struct errmsg *f);
 
 /* The whole config, owned, as the base of another image. Builders need a history entry for each layer,
  * and imported images have none: these are added. */
 NODISCARD int compose_read_config(struct image_store *store, const struct image *image,
-                                  json_t **out, struct fault *f);
+                                  json_t **out, struct errmsg *f);
 
-NODISCARD int compose_check_names(const struct str_list *names, struct fault *f); /* ERR_INVALID */
+NODISCARD int compose_check_names(const struct str_list *names, struct errmsg *f); /* ERR_INVALID */
 NODISCARD int compose_set_names(struct image_store *store, const struct str_list *names,
-                                const struct image_meaning *meaning, struct fault *f);
+                                const struct image_meaning *meaning, struct errmsg *f);
 
 struct composition {
     struct slice config;
@@ -37,6 +37,6 @@ struct composition {
 };
 /* Stores config and manifest, unpacks and verifies the layers, and names the image. */
 NODISCARD int compose_image(struct image_store *store, const struct composition *c,
-                            struct digest *out_id, struct fault *f);
+                            struct digest *out_id, struct errmsg *f);
 
 #endif /* RUNTIME_IMAGE_COMPOSE_H */

@@ -29,9 +29,9 @@ static struct digest digest_from(const char *text)
 
 /* --- Opening and storing */
 
-static int load_references(struct image_store *store, struct fault *f)
+static int load_references(struct image_store *store, struct errmsg *f)
 {
-    struct fault error;
+    struct errmsg error;
     struct buf text;
     int rc;
 
@@ -51,10 +51,10 @@ static int load_references(struct image_store *store, struct fault *f)
                   store->references_path.text, error.text, aside.text);
         rc = file_rename(store->references_path.text, aside.text);
     }
-    return rc < 0 ? fault_system(f, rc, "%s", store->references_path.text) : 0;
+    return rc < 0 ? errmsg_system(f, rc, "%s", store->references_path.text) : 0;
 }
 
-int image_store_init(struct image_store *store, const char *state_dir, struct fault *f)
+int image_store_init(struct image_store *store, const char *state_dir, struct errmsg *f)
 {
     int rc;
 
@@ -89,9 +89,9 @@ void image_store_deinit(struct image_store *store)
 }
 
 /* Under the mutex. On failure the map in memory is ahead of the file until the next change. */
-static int store_references(struct image_store *store, struct fault *f)
+static int store_references(struct image_store *store, struct errmsg *f)
 {
-    struct fault error;
+    struct errmsg error;
     struct buf bytes;
     int rc;
 
@@ -100,7 +100,7 @@ static int store_references(struct image_store *store, struct fault *f)
     if (rc == 0)
         rc = file_replace(store->references_path.text, buf_slice(&bytes), 0600, FILE_SYNCED);
     buf_deinit(&bytes);
-    return rc < 0 ? fault_system(f, rc, "%s", store->references_path.text) : 0;
+    return rc < 0 ? errmsg_system(f, rc, "%s", store->references_path.text) : 0;
 }
 
 int image_references_copy(struct image_store *store, struct image_references *out)
@@ -164,7 +164,7 @@ static int keep_nameless(struct image_store *store, const char *name)
 }
 
 int image_set_name(struct image_store *store, const char *name, const struct image_meaning *meaning,
-                   struct fault *f)
+                   struct errmsg *f)
 {
     struct digest manifest = meaning->manifest, config = meaning->config, index = meaning->index;
     const struct image_reference fresh = { .manifest = manifest.text,
@@ -188,14 +188,14 @@ int image_set_name(struct image_store *store, const char *name, const struct ima
             rc = put_name(store, name, &fresh);
         if (rc == 0 && name != placeholder)
             fields_map_remove(&image_reference_type, &store->references.names, placeholder);
-        rc = rc < 0 ? fault_system(f, rc, "image %s", name) : store_references(store, f);
+        rc = rc < 0 ? errmsg_system(f, rc, "image %s", name) : store_references(store, f);
     }
     uv_mutex_unlock(&store->mutex);
     return rc;
 }
 
 int image_remove_name(struct image_store *store, const char *name, enum image_unname what,
-                      struct fault *f)
+                      struct errmsg *f)
 {
     int rc = 0;
 
@@ -218,7 +218,7 @@ void image_deinit(struct image *image)
 }
 
 int image_read_manifest(struct image_store *store, const struct digest *digest,
-                        struct manifest *out, struct fault *f)
+                        struct manifest *out, struct errmsg *f)
 {
     struct buf text;
     int rc;
@@ -233,7 +233,7 @@ int image_read_manifest(struct image_store *store, const struct digest *digest,
 }
 
 int image_choose_manifest(struct image_store *store, const struct digest *digest,
-                          struct digest *out_manifest, bool *out_is_index, struct fault *f)
+                          struct digest *out_manifest, bool *out_is_index, struct errmsg *f)
 {
     struct digest at = *digest;
     struct manifest m;
@@ -244,7 +244,7 @@ int image_choose_manifest(struct image_store *store, const struct digest *digest
         rc = manifest_descend(&m, depth++, &at, f);
         fields_deinit(&manifest_type, &m);
         if (rc < 0)
-            return fault_prefix(f, rc, "image %s", digest->text);
+            return errmsg_prefix(f, rc, "image %s", digest->text);
     }
     fields_deinit(&manifest_type, &m);
     *out_manifest = at;
@@ -265,7 +265,7 @@ static void fill_chains(struct image *image)
 }
 
 static int open_config(struct image_store *store, const struct manifest *m, struct image *image,
-                       struct fault *f)
+                       struct errmsg *f)
 {
     struct buf text;
     int rc;
@@ -279,8 +279,8 @@ static int open_config(struct image_store *store, const struct manifest *m, stru
     if (rc < 0)
         return rc;
     if (image->config.rootfs.diff_ids.count != m->layers.count) {
-        rc = fault_set(f, ERR_MALFORMED, "image %s: the manifest has %zu layers, the config %zu",
-                       image->manifest.text, m->layers.count, image->config.rootfs.diff_ids.count);
+        rc = errmsg_set(f, ERR_MALFORMED, "image %s: the manifest has %zu layers, the config %zu",
+                        image->manifest.text, m->layers.count, image->config.rootfs.diff_ids.count);
         image_deinit(image);
         return rc;
     }
@@ -289,7 +289,7 @@ static int open_config(struct image_store *store, const struct manifest *m, stru
 }
 
 int image_open(struct image_store *store, const struct digest *manifest, struct image *out,
-               struct fault *f)
+               struct errmsg *f)
 {
     struct manifest m;
     int rc;
@@ -299,14 +299,14 @@ int image_open(struct image_store *store, const struct digest *manifest, struct 
     if (rc < 0)
         return rc;
     if (manifest_is_index(&m))
-        rc = fault_set(f, ERR_MALFORMED, "image %s: is an index, not an image", manifest->text);
+        rc = errmsg_set(f, ERR_MALFORMED, "image %s: is an index, not an image", manifest->text);
     else
         rc = open_config(store, &m, out, f);
     fields_deinit(&manifest_type, &m);
     return rc;
 }
 
-int image_check_platform(struct image_store *store, const struct digest *manifest, struct fault *f)
+int image_check_platform(struct image_store *store, const struct digest *manifest, struct errmsg *f)
 {
     struct image image;
     struct image_platform p;
@@ -318,25 +318,25 @@ int image_check_platform(struct image_store *store, const struct digest *manifes
                                  .architecture = image.config.architecture,
                                  .variant = image.config.variant };
     if (!image_platform_matches(&p))
-        rc = fault_set(f, ERR_UNSUPPORTED, "image %s is for %s/%s, this host is %s/%s",
-                       manifest->text, str_or(p.os, "linux"), str_or_empty(p.architecture),
-                       manifest_host_platform()->os, manifest_host_platform()->architecture);
+        rc = errmsg_set(f, ERR_UNSUPPORTED, "image %s is for %s/%s, this host is %s/%s",
+                        manifest->text, str_or(p.os, "linux"), str_or_empty(p.architecture),
+                        manifest_host_platform()->os, manifest_host_platform()->architecture);
     image_deinit(&image);
     return rc;
 }
 
-int image_find_layers(struct image_store *store, struct image *image, struct fault *f)
+int image_find_layers(struct image_store *store, struct image *image, struct errmsg *f)
 {
     for (size_t i = 0; i < image->layer_count; i++) {
         int rc = layer_find(&store->layers, &image->chains[i], &image->layers[i]);
 
         if (rc == ERR_NOT_FOUND)
-            return fault_set(f, ERR_CORRUPT,
-                             "image %s: layer %s is not unpacked; remove the image and pull or "
-                             "load it again",
-                             image->config_digest.text, image->chains[i].text);
+            return errmsg_set(f, ERR_CORRUPT,
+                              "image %s: layer %s is not unpacked; remove the image and pull or "
+                              "load it again",
+                              image->config_digest.text, image->chains[i].text);
         if (rc < 0)
-            return fault_system(f, rc, "layer %s", image->chains[i].text);
+            return errmsg_system(f, rc, "layer %s", image->chains[i].text);
     }
     return 0;
 }
@@ -359,7 +359,7 @@ static const char *id_prefix(const char *name)
 }
 
 static int find_by_id(const struct image_store *store, const char *name, struct image *out,
-                      struct fault *f)
+                      struct errmsg *f)
 {
     const char *prefix = id_prefix(name), *found = NULL;
 
@@ -369,8 +369,8 @@ static int find_by_id(const struct image_store *store, const char *name, struct 
         if (strncmp(r->config + 7, prefix, strlen(prefix)) != 0)
             continue;
         if (found != NULL && strcmp(found, r->config) != 0)
-            return fault_set(f, ERR_CONFLICT,
-                             "image %s: this prefix matches several ids; use a longer one", name);
+            return errmsg_set(f, ERR_CONFLICT,
+                              "image %s: this prefix matches several ids; use a longer one", name);
         found = r->config;
         take_meaning(r, out);
     }
@@ -382,7 +382,7 @@ static int find_by_name(const struct image_store *store, const char *name, struc
     char full[REFERENCE_TEXT_MAX];
     const struct image_reference *r;
     struct reference ref;
-    struct fault ignored;
+    struct errmsg ignored;
 
     if (reference_parse(name, &ref, &ignored) < 0)
         return ERR_NOT_FOUND;
@@ -403,7 +403,7 @@ static int find_by_name(const struct image_store *store, const char *name, struc
     return 0;
 }
 
-int image_resolve(struct image_store *store, const char *name, struct image *out, struct fault *f)
+int image_resolve(struct image_store *store, const char *name, struct image *out, struct errmsg *f)
 {
     struct image found = { .manifest = { "" } };
     int rc;
@@ -414,7 +414,7 @@ int image_resolve(struct image_store *store, const char *name, struct image *out
         rc = find_by_id(store, name, &found, f);
     uv_mutex_unlock(&store->mutex);
     if (rc == ERR_NOT_FOUND)
-        return fault_set(f, rc, "No such image: %.300s", name);
+        return errmsg_set(f, rc, "No such image: %.300s", name);
     if (rc == 0)
         rc = image_open(store, &found.manifest, out, f);
     if (rc == 0) {
@@ -470,7 +470,7 @@ static bool is_kept(void *arg, const struct digest *d)
 static int keep_image(struct image_store *store, const struct digest *manifest, struct kept *blobs,
                       struct kept *layers)
 {
-    struct fault ignored;
+    struct errmsg ignored;
     struct image image = { 0 };
     struct manifest m;
     int rc = keep(blobs, manifest);
@@ -497,7 +497,7 @@ static int keep_image(struct image_store *store, const struct digest *manifest, 
 static int keep_index(struct image_store *store, struct digest index, struct kept *blobs,
                       struct kept *layers)
 {
-    struct fault ignored;
+    struct errmsg ignored;
     struct manifest m;
     bool has_next = true;
     int rc = keep(blobs, &index);
@@ -538,7 +538,7 @@ static int keep_all(struct image_store *store, const struct digest *also, size_t
 }
 
 int image_collect(struct image_store *store, const struct digest *also_kept, size_t also_count,
-                  struct blob_prune *out, struct fault *f)
+                  struct blob_prune *out, struct errmsg *f)
 {
     struct kept blobs = { 0 }, layers = { 0 };
     int rc = keep_all(store, also_kept, also_count, &blobs, &layers);
@@ -554,5 +554,5 @@ int image_collect(struct image_store *store, const struct digest *also_kept, siz
         rc = blob_prune(&store->blobs, is_kept, &blobs, &(struct blob_prune){ 0 });
     free(blobs.items);
     free(layers.items);
-    return rc < 0 ? fault_system(f, rc, "image store") : 0;
+    return rc < 0 ? errmsg_system(f, rc, "image store") : 0;
 }

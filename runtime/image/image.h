@@ -35,7 +35,7 @@ struct image_store {
     struct image_references references;
 };
 
-NODISCARD int image_store_init(struct image_store *store, const char *state_dir, struct fault *f);
+NODISCARD int image_store_init(struct image_store *store, const char *state_dir, struct errmsg *f);
 void image_store_deinit(struct image_store *store);
 
 /* An image taken apart: all that a container needs of it. */
@@ -54,17 +54,17 @@ void image_deinit(struct image *image);
 /* `name`: reference, id or unique prefix of one (4 hex digits at least).
  *   ERR_NOT_FOUND, ERR_CONFLICT (an ambiguous prefix), ERR_CORRUPT */
 NODISCARD int image_resolve(struct image_store *store, const char *name, struct image *out,
-                            struct fault *f);
+                            struct errmsg *f);
 /* As runtime_image_name_has_moved(); reads no file. */
 bool image_name_has_moved(struct image_store *store, const char *name, const char *id);
 NODISCARD int image_open(struct image_store *store, const struct digest *manifest,
-                         struct image *out, struct fault *f);
+                         struct image *out, struct errmsg *f);
 /* Whether this host can run it, by its config. Not for an image that an index has for this platform:
  * some tools write another one into the config.  ERR_UNSUPPORTED */
 NODISCARD int image_check_platform(struct image_store *store, const struct digest *manifest,
-                                   struct fault *f);
+                                   struct errmsg *f);
 /*   ERR_CORRUPT: a layer is not unpacked (half of the state directory was lost) */
-NODISCARD int image_find_layers(struct image_store *store, struct image *image, struct fault *f);
+NODISCARD int image_find_layers(struct image_store *store, struct image *image, struct errmsg *f);
 
 /* Unpacks those layers of a complete image that are not yet, several at a time, and verifies
  * them against the config. */
@@ -76,7 +76,7 @@ struct image_progress {
 };
 NODISCARD int image_unpack(struct image_store *store, const struct digest *manifest,
                            const struct image_progress *progress, struct image *out,
-                           struct fault *f);
+                           struct errmsg *f);
 
 /* What a name stands for. */
 struct image_meaning {
@@ -89,26 +89,26 @@ struct image_meaning {
 /* Points `name` (full, or NULL for a nameless image) at an image. An image that loses its last
  * name by that stays, nameless. */
 NODISCARD int image_set_name(struct image_store *store, const char *name,
-                             const struct image_meaning *meaning, struct fault *f);
+                             const struct image_meaning *meaning, struct errmsg *f);
 enum image_unname { UNNAME_KEEP_IMAGE, UNNAME_DROP_IMAGE };
 NODISCARD int image_remove_name(struct image_store *store, const char *name, enum image_unname what,
-                                struct fault *f);
+                                struct errmsg *f);
 
 /* A copy of all references, the caller's to fields_deinit(&image_references_type). */
 NODISCARD int image_references_copy(struct image_store *store, struct image_references *out);
 
 /* A manifest or index of the store. *out is the caller's to fields_deinit(), and empty on failure. */
 NODISCARD int image_read_manifest(struct image_store *store, const struct digest *digest,
-                                  struct manifest *out, struct fault *f);
+                                  struct manifest *out, struct errmsg *f);
 
 /* The manifest for this host of `digest`, which is a manifest or an index in the store. */
 NODISCARD int image_choose_manifest(struct image_store *store, const struct digest *digest,
                                     struct digest *out_manifest, bool *out_is_index,
-                                    struct fault *f);
+                                    struct errmsg *f);
 
 /* Removes blobs and layers that neither a name nor a digest of `also_kept` (manifests) refers to.
  * `out` counts the layers. */
 NODISCARD int image_collect(struct image_store *store, const struct digest *also_kept,
-                            size_t also_count, struct blob_prune *out, struct fault *f);
+                            size_t also_count, struct blob_prune *out, struct errmsg *f);
 
 #endif /* RUNTIME_IMAGE_IMAGE_H */

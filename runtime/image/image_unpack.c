@@ -21,7 +21,7 @@ struct unpacking {
     uv_mutex_t mutex; /* guards what follows */
     size_t next;      /* next layer to be taken */
     int err;
-    struct fault fault; /* of the first failure */
+    struct errmsg errmsg; /* of the first failure */
     struct layer_unpack unpacked[LAYER_COUNT_MAX];
     bool present[LAYER_COUNT_MAX];
 };
@@ -44,18 +44,18 @@ static void report(const struct unpacking *u, const struct digest *digest, uint6
         u->progress->on_progress(u->progress->arg, &p);
 }
 
-static int check_diff_id(const struct unpacking *u, size_t i, struct fault *f)
+static int check_diff_id(const struct unpacking *u, size_t i, struct errmsg *f)
 {
     struct digest actual = layer_unpack_diff_id(&u->unpacked[i]), wanted = { "" };
 
     IGNORE(digest_parse(slice_of_str(u->image->config.rootfs.diff_ids.items[i]), &wanted));
     if (digest_equal(&actual, &wanted))
         return 0;
-    return fault_set(f, ERR_CORRUPT, "unpacks to digest %s, but the image's config has %s",
-                     actual.text, wanted.text);
+    return errmsg_set(f, ERR_CORRUPT, "unpacks to digest %s, but the image's config has %s",
+                      actual.text, wanted.text);
 }
 
-static int unpack_one(struct unpacking *u, size_t i, struct fault *f)
+static int unpack_one(struct unpacking *u, size_t i, struct errmsg *f)
 {
     struct digest blob = layer_digest(u, i);
     struct unpack_source source = { .fd = -1 };
@@ -63,7 +63,7 @@ static int unpack_one(struct unpacking *u, size_t i, struct fault *f)
     int rc = blob_open(&u->store->blobs, &blob, &source.fd, &size);
 
     if (rc < 0)
-        return fault_system(f, rc, "layer %s", blob.text);
+        return errmsg_system(f, rc, "layer %s", blob.text);
     report(u, &blob, 0);
     rc = intake_take(u->progress->intake, &blob, &u->stop, &u->unpacked[i], f);
     if (rc == ERR_NOT_FOUND)
@@ -72,17 +72,17 @@ static int unpack_one(struct unpacking *u, size_t i, struct fault *f)
     if (rc == 0)
         rc = check_diff_id(u, i, f);
     if (rc < 0)
-        return fault_prefix(f, rc, "layer %s", blob.text);
+        return errmsg_prefix(f, rc, "layer %s", blob.text);
     report(u, &blob, size);
     return 0;
 }
 
-static void fail(struct unpacking *u, int err, const struct fault *f)
+static void fail(struct unpacking *u, int err, const struct errmsg *f)
 {
     uv_mutex_lock(&u->mutex);
     if (u->err == 0) {
         u->err = err;
-        u->fault = *f;
+        u->errmsg = *f;
     }
     uv_mutex_unlock(&u->mutex);
     atomic_store(&u->stop, true);
@@ -93,9 +93,9 @@ static bool take_layer(struct unpacking *u, size_t *out)
     bool taken = false;
 
     if (u->progress->cancel != NULL && atomic_load(u->progress->cancel)) {
-        struct fault f;
+        struct errmsg f;
 
-        fail(u, fault_set(&f, ERR_CLOSED, "the runtime is closing"), &f);
+        fail(u, errmsg_set(&f, ERR_CLOSED, "the runtime is closing"), &f);
     }
     uv_mutex_lock(&u->mutex);
     while (u->next < u->image->layer_count && u->present[u->next])
@@ -114,7 +114,7 @@ static void thread_main(void *arg)
     size_t i;
 
     while (take_layer(u, &i)) {
-        struct fault f = { "" };
+        struct errmsg f = { "" };
         int rc = unpack_one(u, i, &f);
 
         if (rc < 0)
@@ -136,7 +136,7 @@ static void run_threads(struct unpacking *u)
 }
 
 /* What the layers inherit, from the lowest up: each presumes those below. */
-static int finish(struct unpacking *u, struct fault *f)
+static int finish(struct unpacking *u, struct errmsg *f)
 {
     uint64_t parents[LAYER_COUNT_MAX]; /* of the layer, highest first, from `at` on */
     size_t at = LAYER_COUNT_MAX;
@@ -153,7 +153,7 @@ static int finish(struct unpacking *u, struct fault *f)
     return layer_store_sync(&u->store->layers, f);
 }
 
-static int publish(struct unpacking *u, struct fault *f)
+static int publish(struct unpacking *u, struct errmsg *f)
 {
     struct image *image = u->image;
     int rc = finish(u, f);
@@ -166,7 +166,7 @@ static int publish(struct unpacking *u, struct fault *f)
     return rc;
 }
 
-static int unpack_missing(struct unpacking *u, struct fault *f)
+static int unpack_missing(struct unpacking *u, struct errmsg *f)
 {
     size_t missing = 0;
     int rc;
@@ -174,7 +174,7 @@ static int unpack_missing(struct unpacking *u, struct fault *f)
     for (size_t i = 0; i < u->image->layer_count; i++) {
         rc = layer_find(&u->store->layers, &u->image->chains[i], &u->image->layers[i]);
         if (rc < 0 && rc != ERR_NOT_FOUND)
-            return fault_system(f, rc, "layer %s", u->image->chains[i].text);
+            return errmsg_system(f, rc, "layer %s", u->image->chains[i].text);
         u->present[i] = rc == 0;
         missing += rc != 0;
     }
@@ -182,18 +182,18 @@ static int unpack_missing(struct unpacking *u, struct fault *f)
         return 0;
     rc = uv_mutex_init(&u->mutex);
     if (rc < 0)
-        return fault_system(f, rc, "unpack");
+        return errmsg_system(f, rc, "unpack");
     run_threads(u);
     uv_mutex_destroy(&u->mutex);
     if (u->err < 0) {
-        *f = u->fault;
+        *f = u->errmsg;
         return u->err;
     }
     return publish(u, f);
 }
 
 int image_unpack(struct image_store *store, const struct digest *manifest,
-                 const struct image_progress *progress, struct image *out, struct fault *f)
+                 const struct image_progress *progress, struct image *out, struct errmsg *f)
 {
     struct unpacking *u = calloc(1, sizeof(*u));
     struct manifest m = { 0 };
@@ -201,7 +201,7 @@ int image_unpack(struct image_store *store, const struct digest *manifest,
     int rc;
 
     if (u == NULL)
-        return fault_system(f, -ENOMEM, "image %s", manifest->text);
+        return errmsg_system(f, -ENOMEM, "image %s", manifest->text);
     *out = (struct image){ 0 };
     buf_init(&text, MANIFEST_BYTES_MAX);
     rc = image_open(store, manifest, out, f);

@@ -30,7 +30,7 @@ struct arrival {
     bool is_done, is_taken;
 
     int err; /* these three are the thread's until is_done */
-    struct fault fault;
+    struct errmsg errmsg;
     struct layer_unpack layer;
 };
 
@@ -105,9 +105,9 @@ static ssize_t read_arrival(struct unpack_source *source, void *bytes, size_t le
 static void unpack_arrival(struct arrival *a)
 {
     a->err =
-        layer_unpack(&a->intake->store->layers, &a->source, &a->is_dropped, &a->layer, &a->fault);
+        layer_unpack(&a->intake->store->layers, &a->source, &a->is_dropped, &a->layer, &a->errmsg);
     if (a->err < 0 && is_cancelled(a->intake))
-        a->err = fault_set(&a->fault, ERR_CLOSED, "the runtime is closing");
+        a->err = errmsg_set(&a->errmsg, ERR_CLOSED, "the runtime is closing");
     close(a->source.fd);
 }
 
@@ -180,7 +180,7 @@ void intake_follow(struct intake *in, struct blob_writer *w)
  * and it may not have arrived yet. */
 static bool is_unpacked(struct image_store *store, const struct digest *manifest, size_t i)
 {
-    struct fault ignored;
+    struct errmsg ignored;
     struct image image;
     struct layer layer;
     bool is_found;
@@ -196,7 +196,7 @@ void intake_follow_layer(struct intake *in, struct blob_writer *w, const struct 
                          const struct digest *image)
 {
     struct digest manifest;
-    struct fault ignored;
+    struct errmsg ignored;
     struct manifest m;
     bool is_index;
 
@@ -225,7 +225,7 @@ static struct arrival *find_arrival(const struct intake *in, const struct digest
 }
 
 int intake_take(struct intake *in, const struct digest *blob, const atomic_bool *stop,
-                struct layer_unpack *out, struct fault *f)
+                struct layer_unpack *out, struct errmsg *f)
 {
     struct arrival *a;
     int rc = ERR_NOT_FOUND;
@@ -240,10 +240,10 @@ int intake_take(struct intake *in, const struct digest *blob, const atomic_bool 
         a->is_taken = true;
         *out = a->layer;
         a->layer = (struct layer_unpack){ 0 };
-        *f = a->fault;
+        *f = a->errmsg;
         rc = a->err;
     } else if (a != NULL) {
-        rc = fault_set(f, ERR_CLOSED, "unpacking was stopped");
+        rc = errmsg_set(f, ERR_CLOSED, "unpacking was stopped");
     }
     uv_mutex_unlock(&in->mutex);
     return rc;

@@ -31,6 +31,6 @@ void intake_follow_layer(struct intake *in, struct blob_writer *w, const struct 
  *   ERR_NOT_FOUND  there is none; `f` is not set
  *   ERR_CLOSED     `stop` was set */
 NODISCARD int intake_take(struct intake *in, const struct digest *blob, const atomic_bool *stop,
-                          struct layer_unpack *out, struct fault *f);
+                          struct layer_unpack *out, struct errmsg *f);
 
 #endif /* RUNTIME_IMAGE_INTAKE_H */

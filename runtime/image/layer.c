@@ -101,7 +101,7 @@ static int clean(struct layer_store *store)
 }
 
 int layer_store_init(struct layer_store *store, struct blob_store *blobs, const char *state_dir,
-                     struct fault *f)
+                     struct errmsg *f)
 {
     struct path chain = path_of("%s/layers/chain", state_dir);
     int rc;
@@ -114,7 +114,7 @@ int layer_store_init(struct layer_store *store, struct blob_store *blobs, const 
         rc = clean(store);
     if (rc == 0)
         rc = uv_mutex_init(&store->mutex);
-    return rc < 0 ? fault_system(f, rc, "%s", store->dir.text) : 0;
+    return rc < 0 ? errmsg_system(f, rc, "%s", store->dir.text) : 0;
 }
 
 void layer_store_deinit(struct layer_store *store)
@@ -169,14 +169,14 @@ void layer_unpack_abort(struct layer_store *store, struct layer_unpack *l)
 }
 
 int layer_unpack(struct layer_store *store, struct unpack_source *blob, const atomic_bool *cancel,
-                 struct layer_unpack *out, struct fault *f)
+                 struct layer_unpack *out, struct errmsg *f)
 {
     struct layer_unpack l = { .unpack = calloc(1, sizeof(*l.unpack)) };
     struct path root;
     int rc;
 
     if (l.unpack == NULL)
-        return fault_system(f, -ENOMEM, "layer");
+        return errmsg_system(f, -ENOMEM, "layer");
     uv_mutex_lock(&store->mutex);
     l.number = store->next_number++;
     uv_mutex_unlock(&store->mutex);
@@ -185,7 +185,7 @@ int layer_unpack(struct layer_store *store, struct unpack_source *blob, const at
     l.unpack->cancel = cancel;
     l.unpack->root_fd = rc < 0 ? -1 : open(root.text, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (l.unpack->root_fd < 0)
-        rc = fault_system(f, rc < 0 ? rc : -errno, "%s", root.text);
+        rc = errmsg_system(f, rc < 0 ? rc : -errno, "%s", root.text);
     if (rc == 0)
         rc = unpack_tar_from(l.unpack, blob, f);
     l.unpack->cancel = NULL; /* it was borrowed for this call */
@@ -205,7 +205,7 @@ struct digest layer_unpack_diff_id(const struct layer_unpack *l)
 /* --- Publishing */
 
 static int inherit(struct layer_store *store, struct layer_unpack *l, const uint64_t *parents,
-                   size_t parent_count, struct fault *f)
+                   size_t parent_count, struct errmsg *f)
 {
     int fds[LAYER_COUNT_MAX];
     size_t count = 0;
@@ -217,7 +217,7 @@ static int inherit(struct layer_store *store, struct layer_unpack *l, const uint
 
         fds[count] = open(root.text, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
         if (fds[count] < 0)
-            rc = fault_system(f, -errno, "%s", root.text);
+            rc = errmsg_system(f, -errno, "%s", root.text);
     }
     if (rc == 0)
         rc = unpack_inherit(l->unpack, fds, count, f);
@@ -229,7 +229,7 @@ static int inherit(struct layer_store *store, struct layer_unpack *l, const uint
 }
 
 int layer_finish(struct layer_store *store, struct layer_unpack *l, const uint64_t *parents,
-                 size_t parent_count, struct fault *f)
+                 size_t parent_count, struct errmsg *f)
 {
     struct path size = path_of("%s/%" PRIu64 "/size", store->dir.text, l->number);
     char text[32];
@@ -239,24 +239,24 @@ int layer_finish(struct layer_store *store, struct layer_unpack *l, const uint64
         return rc;
     (void)snprintf(text, sizeof(text), "%" PRIu64 "\n", l->unpack->bytes);
     rc = file_write(size.text, slice_of_str(text), 0600);
-    return rc < 0 ? fault_system(f, rc, "%s", size.text) : 0;
+    return rc < 0 ? errmsg_system(f, rc, "%s", size.text) : 0;
 }
 
 /* Before a name is given: overlayfs would serve files of zeros after a power cut. */
-int layer_store_sync(struct layer_store *store, struct fault *f)
+int layer_store_sync(struct layer_store *store, struct errmsg *f)
 {
     int fd = open(store->dir.text, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     int rc;
 
     if (fd < 0)
-        return fault_system(f, -errno, "%s", store->dir.text);
-    rc = syncfs(fd) < 0 ? fault_system(f, -errno, "%s", store->dir.text) : 0;
+        return errmsg_system(f, -errno, "%s", store->dir.text);
+    rc = syncfs(fd) < 0 ? errmsg_system(f, -errno, "%s", store->dir.text) : 0;
     close(fd);
     return rc;
 }
 
 int layer_publish(struct layer_store *store, struct layer_unpack *l, const struct digest *chain,
-                  struct layer *out, struct fault *f)
+                  struct layer *out, struct errmsg *f)
 {
     struct path link = chain_path(store, chain);
     struct path parent = path_of("%s/chain", store->dir.text);
@@ -270,13 +270,13 @@ int layer_publish(struct layer_store *store, struct layer_unpack *l, const struc
     if (rc == -EEXIST) {
         layer_unpack_abort(store, l);
         rc = layer_find(store, chain, out);
-        return rc < 0 ? fault_system(f, rc, "layer %s", chain->text) : 0;
+        return rc < 0 ? errmsg_system(f, rc, "layer %s", chain->text) : 0;
     }
     if (rc == 0)
         rc = dir_sync(parent.text);
     if (rc < 0) {
         layer_unpack_abort(store, l);
-        return fault_system(f, rc, "layer %s", chain->text);
+        return errmsg_system(f, rc, "layer %s", chain->text);
     }
     *out = (struct layer){ .number = l->number, .bytes = l->unpack->bytes };
     close(l->unpack->root_fd);

@@ -24,7 +24,7 @@ struct layer_store {
 };
 
 NODISCARD int layer_store_init(struct layer_store *store, struct blob_store *blobs,
-                               const char *state_dir, struct fault *f);
+                               const char *state_dir, struct errmsg *f);
 void layer_store_deinit(struct layer_store *store);
 
 struct layer {
@@ -46,22 +46,22 @@ struct layer_unpack {
  * ends it: layer_finish() for each layer, lowest first; layer_store_sync() once for all;
  * layer_publish() for each, lowest first. */
 NODISCARD int layer_unpack(struct layer_store *store, struct unpack_source *blob,
-                           const atomic_bool *cancel, struct layer_unpack *out, struct fault *f);
+                           const atomic_bool *cancel, struct layer_unpack *out, struct errmsg *f);
 struct digest layer_unpack_diff_id(const struct layer_unpack *l);
 
 /* Gives it what only its parents know. Their numbers (highest first) are those of layers that are
  * finished, published or not. */
 NODISCARD int layer_finish(struct layer_store *store, struct layer_unpack *l,
-                           const uint64_t *parents, size_t parent_count, struct fault *f);
+                           const uint64_t *parents, size_t parent_count, struct errmsg *f);
 
 /* Flushes all finished layers to disk. Waits for all writes to that file system, also those of other
  * programs, so it is called once and not per layer. */
-NODISCARD int layer_store_sync(struct layer_store *store, struct fault *f);
+NODISCARD int layer_store_sync(struct layer_store *store, struct errmsg *f);
 
 /* Gives it its chain id, its parents having theirs; ends the unpacking. When another thread was
  * faster, its result is used. */
 NODISCARD int layer_publish(struct layer_store *store, struct layer_unpack *l,
-                            const struct digest *chain, struct layer *out, struct fault *f);
+                            const struct digest *chain, struct layer *out, struct errmsg *f);
 void layer_unpack_abort(struct layer_store *store,
                         struct layer_unpack *l); /* accepts a zeroed one */
 

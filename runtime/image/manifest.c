@@ -29,18 +29,18 @@ static void drop_sha512_entries(struct manifest *m)
     }
 }
 
-static int check_descriptor(const struct descriptor *d, const char *what, struct fault *f)
+static int check_descriptor(const struct descriptor *d, const char *what, struct errmsg *f)
 {
     struct digest digest;
 
     if (is_sha512(d))
-        return fault_set(
+        return errmsg_set(
             f, ERR_UNSUPPORTED,
             "manifest: %s: sha512 digests are not supported; push the image with sha256", what);
     if (digest_parse(slice_of_str(d->digest), &digest) < 0)
-        return fault_set(f, ERR_MALFORMED,
-                         "manifest: %s: digest \"%.80s\": must be sha256: and 64 hex digits", what,
-                         d->digest);
+        return errmsg_set(f, ERR_MALFORMED,
+                          "manifest: %s: digest \"%.80s\": must be sha256: and 64 hex digits", what,
+                          d->digest);
     return 0;
 }
 
@@ -51,39 +51,40 @@ static bool is_layer_type(const char *type)
            strncmp(type, "application/vnd.docker.image.rootfs.diff.tar", 44) == 0;
 }
 
-static int refuse_schema(struct fault *f)
+static int refuse_schema(struct errmsg *f)
 {
-    return fault_set(f, ERR_UNSUPPORTED,
-                     "manifest: schemaVersion must be 2; push the image again with a current tool");
+    return errmsg_set(
+        f, ERR_UNSUPPORTED,
+        "manifest: schemaVersion must be 2; push the image again with a current tool");
 }
 
-static int check_manifest(const struct manifest *m, struct fault *f)
+static int check_manifest(const struct manifest *m, struct errmsg *f)
 {
     int rc;
 
     if (m->schema_version == 1) /* Docker loads those that have none */
         return refuse_schema(f);
     if ((m->config != NULL) == (m->manifests.count > 0))
-        return fault_set(f, ERR_MALFORMED,
-                         "manifest: must have either a config (an image) or manifests (an index)");
+        return errmsg_set(f, ERR_MALFORMED,
+                          "manifest: must have either a config (an image) or manifests (an index)");
     if (m->config != NULL) {
         rc = check_descriptor(m->config, "config", f);
         if (rc < 0)
             return rc;
         if (m->config->size > IMAGE_CONFIG_BYTES_MAX)
-            return fault_set(f, ERR_TOO_LARGE, "manifest: config of %llu bytes: at most %llu",
-                             (unsigned long long)m->config->size,
-                             (unsigned long long)IMAGE_CONFIG_BYTES_MAX);
+            return errmsg_set(f, ERR_TOO_LARGE, "manifest: config of %llu bytes: at most %llu",
+                              (unsigned long long)m->config->size,
+                              (unsigned long long)IMAGE_CONFIG_BYTES_MAX);
     }
     for (size_t i = 0; i < m->layers.count; i++) {
         rc = check_descriptor(&m->layers.items[i], "layer", f);
         if (rc < 0)
             return rc;
         if (!is_layer_type(m->layers.items[i].media_type))
-            return fault_set(f, ERR_UNSUPPORTED,
-                             "manifest: layer of media type %s: not a file system layer that can "
-                             "be unpacked here",
-                             m->layers.items[i].media_type);
+            return errmsg_set(f, ERR_UNSUPPORTED,
+                              "manifest: layer of media type %s: not a file system layer that can "
+                              "be unpacked here",
+                              m->layers.items[i].media_type);
     }
     for (size_t i = 0; i < m->manifests.count; i++) {
         rc = check_descriptor(&m->manifests.items[i], "manifests", f);
@@ -93,22 +94,22 @@ static int check_manifest(const struct manifest *m, struct fault *f)
     return 0;
 }
 
-int manifest_parse(struct slice text, struct manifest *out, struct fault *f)
+int manifest_parse(struct slice text, struct manifest *out, struct errmsg *f)
 {
-    struct fault error;
+    struct errmsg error;
     int rc;
 
     rc = text.len > MANIFEST_BYTES_MAX
              ? ERR_TOO_LARGE
              : fields_from_json_text(&manifest_type, text, FIELDS_JSON_PLAIN, out, &error);
     if (rc == ERR_TOO_LARGE)
-        return fault_set(f, rc, "manifest: larger or deeper than any real one");
+        return errmsg_set(f, rc, "manifest: larger or deeper than any real one");
     if (rc == -ENOMEM)
-        return fault_system(f, rc, "manifest");
+        return errmsg_system(f, rc, "manifest");
     if (rc < 0 && strstr(error.text, "schemaVersion") != NULL)
         return refuse_schema(f);
     if (rc < 0)
-        return fault_set(f, ERR_MALFORMED, "manifest: %s", error.text);
+        return errmsg_set(f, ERR_MALFORMED, "manifest: %s", error.text);
     drop_sha512_entries(out);
     rc = check_manifest(out, f);
     if (rc < 0)
@@ -215,23 +216,24 @@ const struct descriptor *manifest_choose(const struct manifest *index,
 }
 
 int manifest_descend(const struct manifest *index, unsigned depth, struct digest *out,
-                     struct fault *f)
+                     struct errmsg *f)
 {
     const struct image_platform *host = manifest_host_platform();
     const struct descriptor *chosen = manifest_choose(index, host);
 
     if (depth >= INDEX_DEPTH_MAX)
-        return fault_set(f, ERR_UNSUPPORTED, "has more than %d levels of indexes", INDEX_DEPTH_MAX);
+        return errmsg_set(f, ERR_UNSUPPORTED, "has more than %d levels of indexes",
+                          INDEX_DEPTH_MAX);
     if (chosen == NULL)
-        return fault_set(f, ERR_UNSUPPORTED, "has no manifest for %s/%s", host->os,
-                         host->architecture);
+        return errmsg_set(f, ERR_UNSUPPORTED, "has no manifest for %s/%s", host->os,
+                          host->architecture);
     *out = descriptor_digest(chosen);
     return 0;
 }
 
-int image_config_parse(struct slice text, struct image_config *out, struct fault *f)
+int image_config_parse(struct slice text, struct image_config *out, struct errmsg *f)
 {
-    struct fault error;
+    struct errmsg error;
     struct digest digest;
     int rc;
 
@@ -239,13 +241,14 @@ int image_config_parse(struct slice text, struct image_config *out, struct fault
              ? ERR_TOO_LARGE
              : fields_from_json_text(&image_config_type, text, FIELDS_JSON_PLAIN, out, &error);
     if (rc == ERR_TOO_LARGE)
-        return fault_set(f, rc, "image config: larger or deeper than any real one");
+        return errmsg_set(f, rc, "image config: larger or deeper than any real one");
     if (rc < 0)
-        return fault_set(f, rc == -ENOMEM ? rc : ERR_MALFORMED, "image config: %s",
-                         rc == -ENOMEM ? err_text(rc) : error.text);
+        return errmsg_set(f, rc == -ENOMEM ? rc : ERR_MALFORMED, "image config: %s",
+                          rc == -ENOMEM ? err_text(rc) : error.text);
     for (size_t i = 0; i < out->rootfs.diff_ids.count; i++) {
         if (digest_parse(slice_of_str(out->rootfs.diff_ids.items[i]), &digest) < 0) {
-            rc = fault_set(f, ERR_MALFORMED, "image config: rootfs.diff_ids[%zu]: not a digest", i);
+            rc =
+                errmsg_set(f, ERR_MALFORMED, "image config: rootfs.diff_ids[%zu]: not a digest", i);
             fields_deinit(&image_config_type, out);
             return rc;
         }

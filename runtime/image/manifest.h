@@ -46,7 +46,7 @@ FIELDS_STRUCT(descriptor, DESCRIPTOR_FIELDS);
 FIELDS_STRUCT(manifest, MANIFEST_FIELDS);
 
 /*   ERR_MALFORMED, ERR_UNSUPPORTED (Docker schema 1, artifacts, foreign layers), -ENOMEM */
-NODISCARD int manifest_parse(struct slice text, struct manifest *out, struct fault *f);
+NODISCARD int manifest_parse(struct slice text, struct manifest *out, struct errmsg *f);
 static inline bool manifest_is_index(const struct manifest *m)
 {
     return m->config == NULL;
@@ -62,13 +62,13 @@ const struct descriptor *manifest_choose(const struct manifest *index,
                                          const struct image_platform *host);
 /* The same for this host, of an index below `depth` others.  ERR_UNSUPPORTED */
 NODISCARD int manifest_descend(const struct manifest *index, unsigned depth, struct digest *out,
-                               struct fault *f);
+                               struct errmsg *f);
 /* The platform this program was built for. */
 const struct image_platform *manifest_host_platform(void);
 bool image_platform_matches(const struct image_platform *p); /* with that host */
 
 /* How the bytes of a layer are packed is found by looking at them, not by its media type. */
 
-NODISCARD int image_config_parse(struct slice text, struct image_config *out, struct fault *f);
+NODISCARD int image_config_parse(struct slice text, struct image_config *out, struct errmsg *f);
 
 #endif /* RUNTIME_IMAGE_MANIFEST_H */

@@ -16,7 +16,7 @@
 #define ATTEMPTS 5
 
 int registry_get_manifest(struct registry *r, const char *what, struct buf *out,
-                          struct digest *out_digest, struct fault *f)
+                          struct digest *out_digest, struct errmsg *f)
 {
     static const char *const accept[] = {
         "Accept: " MEDIA_OCI_INDEX,
@@ -38,14 +38,14 @@ int registry_get_manifest(struct registry *r, const char *what, struct buf *out,
     if (digest_parse(slice_of_str(what), &wanted) < 0)
         wanted = said;
     if (wanted.text[0] != '\0' && !digest_equal(&wanted, &actual))
-        return fault_set(f, ERR_CORRUPT, "registry %s: sent a manifest of digest %s for %s",
-                         registry_host(r), actual.text, wanted.text);
+        return errmsg_set(f, ERR_CORRUPT, "registry %s: sent a manifest of digest %s for %s",
+                          registry_host(r), actual.text, wanted.text);
     *out_digest = actual;
     return 0;
 }
 
 int registry_get_blob(struct registry *r, struct blob_store *store,
-                      const struct registry_blob *blob, struct fault *f)
+                      const struct registry_blob *blob, struct errmsg *f)
 {
     struct blob_writer w = { 0 };
     char path[sizeof(r->reference.repository) + 100];
@@ -53,21 +53,21 @@ int registry_get_blob(struct registry *r, struct blob_store *store,
     int rc = blob_write_begin(store, &w);
 
     if (rc < 0)
-        return fault_system(f, rc, "blob %s", blob->digest.text);
+        return errmsg_system(f, rc, "blob %s", blob->digest.text);
     (void)snprintf(path, sizeof(path), "%s/blobs/%s", r->reference.repository, blob->digest.text);
     rc = registry_perform(r, &q, NULL, f);
     if (rc < 0) {
         blob_write_abort(store, &w);
-        return fault_prefix(f, rc, "blob %s", blob->digest.text);
+        return errmsg_prefix(f, rc, "blob %s", blob->digest.text);
     }
     rc = blob_write_commit(store, &w, &blob->digest, NULL);
     if (rc == ERR_CORRUPT)
-        return fault_set(f, rc, "registry %s: blob %s: digest mismatch", registry_host(r),
-                         blob->digest.text);
-    return rc < 0 ? fault_system(f, rc, "blob %s", blob->digest.text) : 0;
+        return errmsg_set(f, rc, "registry %s: blob %s: digest mismatch", registry_host(r),
+                          blob->digest.text);
+    return rc < 0 ? errmsg_system(f, rc, "blob %s", blob->digest.text) : 0;
 }
 
-int registry_check_login(struct registry *r, struct fault *f)
+int registry_check_login(struct registry *r, struct errmsg *f)
 {
     struct buf text;
     const struct registry_request q = { .path = "", .text = &text };
@@ -182,7 +182,7 @@ static const char *host_of_certificates(const struct registry *r, char out[300])
     return out;
 }
 
-int registry_init(struct registry *r, const struct registry_source *source, struct fault *f)
+int registry_init(struct registry *r, const struct registry_source *source, struct errmsg *f)
 {
     const char *name = source->reference->registry, *certificates;
     char host[300];
@@ -208,12 +208,12 @@ int registry_init(struct registry *r, const struct registry_source *source, stru
     rc = uv_mutex_init(&r->mutex);
     if (rc < 0) {
         registry_certificates_deinit(&r->certificates);
-        return fault_system(f, rc, "registry");
+        return errmsg_system(f, rc, "registry");
     }
     rc = source->auth == NULL ? 0 : set_credentials(r, source->auth);
     if (rc < 0) {
         registry_deinit(r);
-        return fault_system(f, rc, "credentials for registry %s", name);
+        return errmsg_system(f, rc, "credentials for registry %s", name);
     }
     return 0;
 }

@@ -56,19 +56,19 @@ struct registry_source {
 };
 /* Copies but for `config` and `cancel`. */
 NODISCARD int registry_init(struct registry *r, const struct registry_source *source,
-                            struct fault *f);
+                            struct errmsg *f);
 void registry_deinit(struct registry *r); /* wipes credentials */
 
 const char *registry_host(const struct registry *r); /* as the reference calls it */
 
 /* Whether the credentials are right.  ERR_UNAUTHENTICATED, ERR_UNAVAILABLE */
-NODISCARD int registry_check_login(struct registry *r, struct fault *f);
+NODISCARD int registry_check_login(struct registry *r, struct errmsg *f);
 
 /* Appends the manifest or index of `what`, a tag or digest; *out_digest is that of its bytes,
  * and is `what` if that is a digest.
  *   ERR_NOT_FOUND, ERR_UNAUTHENTICATED, ERR_FORBIDDEN, ERR_UNAVAILABLE, ERR_CORRUPT */
 NODISCARD int registry_get_manifest(struct registry *r, const char *what, struct buf *out,
-                                    struct digest *out_digest, struct fault *f);
+                                    struct digest *out_digest, struct errmsg *f);
 
 /* Downloads a blob into the store. `size` bounds it; on_bytes hears how many are there.
  * on_begin is called before the first byte is written, also when the download starts anew. */
@@ -80,7 +80,7 @@ struct registry_blob {
     void *arg;
 };
 NODISCARD int registry_get_blob(struct registry *r, struct blob_store *store,
-                                const struct registry_blob *blob, struct fault *f);
+                                const struct registry_blob *blob, struct errmsg *f);
 
 /* Takes a WWW-Authenticate header apart: exposed for its tests. */
 void registry_parse_challenge(struct slice header, struct auth_challenge *out);

@@ -170,7 +170,7 @@ static int write_token_request(struct transfer *t, const struct auth_challenge *
 }
 
 static int send_token_request(struct transfer *t, const char *url, const char *form,
-                              struct fault *f)
+                              struct errmsg *f)
 {
     const struct registry *r = t->r;
     long status = 0;
@@ -190,10 +190,10 @@ static int send_token_request(struct transfer *t, const char *url, const char *f
     if (code == CURLE_OK)
         return 0;
     rc = transfer_judge(t, code, status, f);
-    return fault_prefix(f, rc == 0 ? ERR_UNAVAILABLE : rc, "token server");
+    return errmsg_prefix(f, rc == 0 ? ERR_UNAVAILABLE : rc, "token server");
 }
 
-static int ask_token(struct registry *r, const struct auth_challenge *challenge, struct fault *f)
+static int ask_token(struct registry *r, const struct auth_challenge *challenge, struct errmsg *f)
 {
     struct transfer t = { .r = r };
     struct buf answer, url, form;
@@ -201,24 +201,24 @@ static int ask_token(struct registry *r, const struct auth_challenge *challenge,
 
     if (strncmp(challenge->realm, "https://", 8) != 0 &&
         !(strncmp(challenge->realm, "http://", 7) == 0 && registry_is_http(r)))
-        return fault_set(f, ERR_FORBIDDEN,
-                         "registry %s: wants credentials sent to %.200s, which is not https",
-                         registry_host(r), challenge->realm);
+        return errmsg_set(f, ERR_FORBIDDEN,
+                          "registry %s: wants credentials sent to %.200s, which is not https",
+                          registry_host(r), challenge->realm);
     t.curl = curl_easy_init();
     if (t.curl == NULL)
-        return fault_system(f, -ENOMEM, "registry %s", registry_host(r));
+        return errmsg_system(f, -ENOMEM, "registry %s", registry_host(r));
     buf_init(&answer, TOKEN_ANSWER_MAX);
     buf_init(&url, 8192);
     buf_init(&form, 65536);
     t.text = &answer;
     rc = write_token_request(&t, challenge, &url, &form);
     if (rc < 0)
-        fault_system(f, rc, "registry %s", registry_host(r));
+        errmsg_system(f, rc, "registry %s", registry_host(r));
     if (rc == 0)
         rc = send_token_request(&t, (const char *)url.ptr, (const char *)form.ptr, f);
     if (rc == 0 && take_token(r, &answer) < 0)
-        rc = fault_set(f, ERR_MALFORMED, "registry %s: its token server sent no token",
-                       registry_host(r));
+        rc = errmsg_set(f, ERR_MALFORMED, "registry %s: its token server sent no token",
+                        registry_host(r));
     curl_easy_cleanup(t.curl);
     buf_deinit(&answer);
     buf_deinit(&url);
@@ -241,7 +241,7 @@ static void add_push_scope(const struct registry *r, struct auth_challenge *c)
 }
 
 int registry_authorize(struct registry *r, const struct auth_challenge *challenge, uint64_t used,
-                       struct fault *f)
+                       struct errmsg *f)
 {
     struct auth_challenge bearer;
     bool renewed;
@@ -261,9 +261,9 @@ int registry_authorize(struct registry *r, const struct auth_challenge *challeng
         return ask_token(r, &bearer, f);
     if (challenge->is_basic && r->username != NULL && used == 0) {
         rc = use_basic(r);
-        return rc < 0 ? fault_system(f, rc, "registry %s: credentials", registry_host(r)) : 0;
+        return rc < 0 ? errmsg_system(f, rc, "registry %s: credentials", registry_host(r)) : 0;
     }
-    return fault_set(f, ERR_UNAUTHENTICATED, "registry %s: %s", registry_host(r),
-                     r->username == NULL ? "wants a login; " REGISTRY_LOGIN_ADVICE
-                                         : "refuses the credentials; " REGISTRY_LOGIN_ADVICE);
+    return errmsg_set(f, ERR_UNAUTHENTICATED, "registry %s: %s", registry_host(r),
+                      r->username == NULL ? "wants a login; " REGISTRY_LOGIN_ADVICE
+                                          : "refuses the credentials; " REGISTRY_LOGIN_ADVICE);
 }

@@ -15,6 +15,6 @@ NODISCARD int registry_set_authorization(struct registry *r, const char *scheme,
  *   ERR_FORBIDDEN        a token server that is not https
  *   ERR_MALFORMED, ERR_UNAVAILABLE  the token server's fault */
 NODISCARD int registry_authorize(struct registry *r, const struct auth_challenge *challenge,
-                                 uint64_t used, struct fault *f);
+                                 uint64_t used, struct errmsg *f);
 
 #endif /* RUNTIME_IMAGE_REGISTRY_AUTH_H */

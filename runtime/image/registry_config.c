@@ -22,15 +22,15 @@ FIELDS_DEFINE(registry_proxies, REGISTRY_PROXIES_FIELDS);
 FIELDS_DEFINE(registry_serve, REGISTRY_SERVE_FIELDS);
 FIELDS_DEFINE(registry_config, REGISTRY_CONFIG_FIELDS);
 
-static int check_mirrors(const char *path, const struct registry_config *c, struct fault *f)
+static int check_mirrors(const char *path, const struct registry_config *c, struct errmsg *f)
 {
     for (size_t i = 0; i < c->mirrors.count; i++)
         if (strncmp(c->mirrors.items[i], "https://", 8) != 0 &&
             strncmp(c->mirrors.items[i], "http://", 7) != 0)
-            return fault_set(f, ERR_INVALID,
-                             "%s: registry-mirrors[%zu] \"%.200s\": must begin with https:// or "
-                             "http://",
-                             path, i, c->mirrors.items[i]);
+            return errmsg_set(f, ERR_INVALID,
+                              "%s: registry-mirrors[%zu] \"%.200s\": must begin with https:// or "
+                              "http://",
+                              path, i, c->mirrors.items[i]);
     return 0;
 }
 
@@ -41,9 +41,9 @@ static bool is_blank(struct slice text)
     return text.len == 0;
 }
 
-int registry_config_read(const char *path, struct registry_config *out, struct fault *f)
+int registry_config_read(const char *path, struct registry_config *out, struct errmsg *f)
 {
-    struct fault error;
+    struct errmsg error;
     struct buf text;
     int rc;
 
@@ -57,13 +57,13 @@ int registry_config_read(const char *path, struct registry_config *out, struct f
         return 0;
     }
     if (rc < 0) {
-        fault_system(f, rc, "%s", path);
+        errmsg_system(f, rc, "%s", path);
     } else {
         rc = fields_from_json_text(&registry_config_type, buf_slice(&text), FIELDS_JSON_STRICT, out,
                                    &error);
         if (rc < 0)
-            rc = fault_set(f, rc == -ENOMEM ? rc : ERR_INVALID, "%s: %s", path,
-                           rc == -ENOMEM ? err_text(rc) : error.text);
+            rc = errmsg_set(f, rc == -ENOMEM ? rc : ERR_INVALID, "%s: %s", path,
+                            rc == -ENOMEM ? err_text(rc) : error.text);
         else
             rc = check_mirrors(path, out, f);
         if (rc == ERR_INVALID)
@@ -119,17 +119,17 @@ static bool has_ending(const char *name, const char *ending)
     return len > end_len && strcmp(name + len - end_len, ending) == 0;
 }
 
-static int take_client(struct registry_certificates *c, const char *path, struct fault *f)
+static int take_client(struct registry_certificates *c, const char *path, struct errmsg *f)
 {
     (void)snprintf(c->client, sizeof(c->client), "%s", path);
     (void)snprintf(c->key, sizeof(c->key), "%.*s.key", (int)(strlen(path) - strlen(".cert")), path);
     return access(c->key, R_OK) < 0
-               ? fault_set(f, ERR_INVALID, "certificate %s: needs its key in %s", path, c->key)
+               ? errmsg_set(f, ERR_INVALID, "certificate %s: needs its key in %s", path, c->key)
                : 0;
 }
 
 static int take_file(struct registry_certificates *c, const char *directory, const char *name,
-                     struct fault *f)
+                     struct errmsg *f)
 {
     char path[sizeof(c->client)];
     int rc = 0;
@@ -146,13 +146,13 @@ static int take_file(struct registry_certificates *c, const char *directory, con
         if (rc == 0)
             rc = buf_append_byte(&c->roots, '\n');
         buf_deinit(&text);
-        return rc < 0 ? fault_system(f, rc, "certificate %s", path) : 0;
+        return rc < 0 ? errmsg_system(f, rc, "certificate %s", path) : 0;
     }
     return has_ending(name, ".cert") && c->client[0] == '\0' ? take_client(c, path, f) : 0;
 }
 
 int registry_certificates_read(const struct registry_config *config, const char *host,
-                               struct registry_certificates *out, struct fault *f)
+                               struct registry_certificates *out, struct errmsg *f)
 {
     const char *top = str_or(config->certificates, CERTIFICATES_DIRECTORY);
     const struct dirent *entry;
@@ -165,7 +165,7 @@ int registry_certificates_read(const struct registry_config *config, const char 
     (void)snprintf(directory, sizeof(directory), "%s/%s", top, host);
     dir = opendir(directory);
     if (dir == NULL)
-        return errno == ENOENT || errno == ENOTDIR ? 0 : fault_system(f, -errno, "%s", directory);
+        return errno == ENOENT || errno == ENOTDIR ? 0 : errmsg_system(f, -errno, "%s", directory);
     while (rc == 0 && (entry = readdir(dir)) != NULL)
         rc = take_file(out, directory, entry->d_name, f);
     (void)closedir(dir); /* was only read */

@@ -37,7 +37,7 @@ FIELDS_STRUCT(registry_config, REGISTRY_CONFIG_FIELDS);
 
 /* A file that does not exist is an empty one; `path` may be NULL. *out is the caller's to
  * fields_deinit(&registry_config_type).  ERR_INVALID (names the mistake), errno */
-NODISCARD int registry_config_read(const char *path, struct registry_config *out, struct fault *f);
+NODISCARD int registry_config_read(const char *path, struct registry_config *out, struct errmsg *f);
 
 /* Whether `host` ("registry.lan:5000") may be used without a certificate that can be verified, or in
  * plain HTTP: it is listed, in a listed range of addresses, or loopback. */
@@ -51,6 +51,6 @@ struct registry_certificates {
 void registry_certificates_deinit(struct registry_certificates *c);
 /*   ERR_INVALID (a certificate without a key), errno of reading */
 NODISCARD int registry_certificates_read(const struct registry_config *config, const char *host,
-                                         struct registry_certificates *out, struct fault *f);
+                                         struct registry_certificates *out, struct errmsg *f);
 
 #endif /* RUNTIME_IMAGE_REGISTRY_CONFIG_H */

@@ -11,7 +11,7 @@
 
 #define UPLOADS_MAX 3 /* of one blob */
 
-static int find_blob(struct registry *r, const struct digest *digest, struct fault *f)
+static int find_blob(struct registry *r, const struct digest *digest, struct errmsg *f)
 {
     char path[sizeof(r->reference.repository) + 100];
     struct buf text;
@@ -27,7 +27,7 @@ static int find_blob(struct registry *r, const struct digest *digest, struct fau
     return rc;
 }
 
-static int upload(struct registry *r, const struct registry_blob *blob, int fd, struct fault *f)
+static int upload(struct registry *r, const struct registry_blob *blob, int fd, struct errmsg *f)
 {
     char path[sizeof(r->reference.repository) + 100], location[REGISTRY_URL_MAX] = "";
     char target[REGISTRY_URL_MAX + 100];
@@ -51,8 +51,8 @@ static int upload(struct registry *r, const struct registry_blob *blob, int fd, 
     (void)snprintf(path, sizeof(path), "%s/blobs/uploads/", r->reference.repository);
     rc = registry_perform(r, &begin, NULL, f);
     if (rc == 0 && location[0] == '\0')
-        rc = fault_set(f, ERR_MALFORMED, "registry %s: does not say where to upload to",
-                       registry_host(r));
+        rc = errmsg_set(f, ERR_MALFORMED, "registry %s: does not say where to upload to",
+                        registry_host(r));
     if (rc == 0) {
         (void)snprintf(target, sizeof(target), "%s%cdigest=%s", location,
                        strchr(location, '?') == NULL ? '?' : '&', blob->digest.text);
@@ -63,7 +63,7 @@ static int upload(struct registry *r, const struct registry_blob *blob, int fd, 
 }
 
 int registry_push_blob(struct registry *r, struct blob_store *store,
-                       const struct registry_blob *blob, bool *out_was_there, struct fault *f)
+                       const struct registry_blob *blob, bool *out_was_there, struct errmsg *f)
 {
     uint64_t size;
     int fd, rc = find_blob(r, &blob->digest, f);
@@ -73,18 +73,18 @@ int registry_push_blob(struct registry *r, struct blob_store *store,
         return rc;
     rc = blob_open(store, &blob->digest, &fd, &size);
     if (rc < 0)
-        return fault_system(f, rc, "blob %s", blob->digest.text);
+        return errmsg_system(f, rc, "blob %s", blob->digest.text);
     for (int i = 0; i < UPLOADS_MAX; i++) {
         rc = upload(r, blob, fd, f);
         if (rc != ERR_UNAVAILABLE && rc != ERR_NOT_FOUND)
             break;
     }
     (void)close(fd); /* was only read */
-    return rc < 0 ? fault_prefix(f, rc, "blob %s", blob->digest.text) : 0;
+    return rc < 0 ? errmsg_prefix(f, rc, "blob %s", blob->digest.text) : 0;
 }
 
 int registry_push_manifest(struct registry *r, const char *tag, const char *media_type,
-                           struct slice bytes, struct fault *f)
+                           struct slice bytes, struct errmsg *f)
 {
     char path[sizeof(r->reference.repository) + 200], type[300];
     const char *const headers[] = { type, "Expect:", NULL };

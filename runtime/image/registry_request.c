@@ -144,18 +144,18 @@ static CURLcode try_once(struct transfer *t, const struct registry_request *q,
 }
 
 int registry_perform(struct registry *r, const struct registry_request *q,
-                     struct digest *out_content_digest, struct fault *f)
+                     struct digest *out_content_digest, struct errmsg *f)
 {
     struct transfer t = { .r = r, .text = q->text, .writer = q->writer, .blob = q->blob };
     int attempt = 0, logins = 0, rc = 0;
 
     if (strcmp(registry_host(r), CLUSTER_REGISTRY) == 0)
-        return fault_set(f, ERR_NOT_FOUND,
-                         "no registry has images of " CLUSTER_REGISTRY
-                         "; `shoal stack deploy` builds them");
+        return errmsg_set(f, ERR_NOT_FOUND,
+                          "no registry has images of " CLUSTER_REGISTRY
+                          "; `shoal stack deploy` builds them");
     t.curl = curl_easy_init();
     if (t.curl == NULL)
-        return fault_system(f, -ENOMEM, "registry %s", registry_host(r));
+        return errmsg_system(f, -ENOMEM, "registry %s", registry_host(r));
     for (;;) {
         uint64_t authorization;
         CURLcode code = try_once(&t, q, &authorization);
@@ -181,7 +181,7 @@ int registry_perform(struct registry *r, const struct registry_request *q,
         if (rc < 0)
             break;
         if (++attempt == r->attempts) {
-            rc = fault_prefix(f, ERR_UNAVAILABLE, "given up after %d tries", attempt);
+            rc = errmsg_prefix(f, ERR_UNAVAILABLE, "given up after %d tries", attempt);
             break;
         }
         transfer_back_off(r, attempt - 1, t.retry_after_s);

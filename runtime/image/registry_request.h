@@ -27,6 +27,6 @@ struct registry_request {
 
 /* Tries until it succeeds, fails for good, or has failed r->attempts times. */
 NODISCARD int registry_perform(struct registry *r, const struct registry_request *q,
-                               struct digest *out_content_digest, struct fault *f);
+                               struct digest *out_content_digest, struct errmsg *f);
 
 #endif /* RUNTIME_IMAGE_REGISTRY_REQUEST_H */

@@ -9,7 +9,7 @@
 #define MIRROR_ATTEMPTS 1 /* there is another source */
 
 static int open_source(struct registry_set *set, const struct registry_source *source, int attempts,
-                       bool is_inquiry, struct fault *f)
+                       bool is_inquiry, struct errmsg *f)
 {
     struct registry *r = &set->items[set->count];
     int rc = registry_init(r, source, f);
@@ -25,7 +25,7 @@ static int open_source(struct registry_set *set, const struct registry_source *s
 
 int registry_set_open(struct registry_set *set, const struct reference *reference,
                       const struct registry_auth *auth, const struct registry_set_options *options,
-                      struct fault *f)
+                      struct errmsg *f)
 {
     struct registry_source source = { .reference = reference,
                                       .config = &set->config,
@@ -40,7 +40,7 @@ int registry_set_open(struct registry_set *set, const struct reference *referenc
     mirrors = strcmp(reference->registry, "docker.io") == 0 ? set->config.mirrors.count : 0;
     set->items = calloc(mirrors + 1, sizeof(*set->items));
     if (set->items == NULL)
-        rc = fault_system(f, -ENOMEM, "registry %s", reference->registry);
+        rc = errmsg_system(f, -ENOMEM, "registry %s", reference->registry);
     for (size_t i = 0; rc == 0 && i < mirrors; i++) {
         source.mirror = set->config.mirrors.items[i];
         rc = open_source(set, &source, MIRROR_ATTEMPTS, options->is_inquiry, f);
@@ -70,7 +70,7 @@ static bool is_final(const struct registry_set *set, size_t i, int rc)
 }
 
 int registry_set_get_manifest(struct registry_set *set, const char *what, struct buf *out,
-                              struct digest *out_digest, struct fault *f)
+                              struct digest *out_digest, struct errmsg *f)
 {
     for (size_t i = 0;; i++) {
         int rc = registry_get_manifest(&set->items[i], what, out, out_digest, f);
@@ -82,7 +82,7 @@ int registry_set_get_manifest(struct registry_set *set, const char *what, struct
 }
 
 int registry_set_get_blob(struct registry_set *set, struct blob_store *store,
-                          const struct registry_blob *blob, struct fault *f)
+                          const struct registry_blob *blob, struct errmsg *f)
 {
     for (size_t i = 0;; i++) {
         int rc = registry_get_blob(&set->items[i], store, blob, f);

@@ -24,7 +24,7 @@ struct registry_set_options {
 /* After an error nothing is open. */
 NODISCARD int registry_set_open(struct registry_set *set, const struct reference *reference,
                                 const struct registry_auth *auth,
-                                const struct registry_set_options *options, struct fault *f);
+                                const struct registry_set_options *options, struct errmsg *f);
 void registry_set_close(struct registry_set *set); /* accepts a zeroed one */
 
 /* Whether the registry itself has answered its last request, if only with an error. */
@@ -32,8 +32,8 @@ bool registry_set_has_answered(const struct registry_set *set);
 
 /* As registry_get_manifest() and registry_get_blob(). */
 NODISCARD int registry_set_get_manifest(struct registry_set *set, const char *what, struct buf *out,
-                                        struct digest *out_digest, struct fault *f);
+                                        struct digest *out_digest, struct errmsg *f);
 NODISCARD int registry_set_get_blob(struct registry_set *set, struct blob_store *store,
-                                    const struct registry_blob *blob, struct fault *f);
+                                    const struct registry_blob *blob, struct errmsg *f);
 
 #endif /* RUNTIME_IMAGE_REGISTRY_SET_H */

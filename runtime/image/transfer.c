@@ -240,66 +240,67 @@ static const char *words_of(const struct transfer *t, char out[640])
     return out;
 }
 
-int transfer_judge(const struct transfer *t, CURLcode code, long status, struct fault *f)
+int transfer_judge(const struct transfer *t, CURLcode code, long status, struct errmsg *f)
 {
     const struct registry *r = t->r;
     char words[640];
 
     if (t->r->cancel != NULL && atomic_load(t->r->cancel))
-        return fault_set(f, ERR_CLOSED, "the runtime is closing");
+        return errmsg_set(f, ERR_CLOSED, "the runtime is closing");
     if (t->write_err == ERR_TOO_LARGE)
-        return fault_set(f, ERR_CORRUPT, "registry %s: sent more bytes than it announced",
-                         registry_host(r));
+        return errmsg_set(f, ERR_CORRUPT, "registry %s: sent more bytes than it announced",
+                          registry_host(r));
     if (t->write_err < 0)
-        return fault_system(f, t->write_err, "image store");
+        return errmsg_system(f, t->write_err, "image store");
     if (code == CURLE_TOO_MANY_REDIRECTS)
-        return fault_set(f, ERR_UNAVAILABLE, "registry %s: too many redirects", registry_host(r));
+        return errmsg_set(f, ERR_UNAVAILABLE, "registry %s: too many redirects", registry_host(r));
     if (code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_SSL_CACERT_BADFILE)
-        return fault_set(f, ERR_FORBIDDEN,
-                         "registry %s: its certificate is not trusted; put its CA's certificate "
-                         "into /etc/docker/certs.d/%s/ca.crt on every node",
-                         registry_host(r), registry_host(r));
+        return errmsg_set(f, ERR_FORBIDDEN,
+                          "registry %s: its certificate is not trusted; put its CA's certificate "
+                          "into /etc/docker/certs.d/%s/ca.crt on every node",
+                          registry_host(r), registry_host(r));
     if (t->is_stalled) {
-        fault_set(f, ERR_UNAVAILABLE, "registry %s: sends nothing", registry_host(r));
+        errmsg_set(f, ERR_UNAVAILABLE, "registry %s: sends nothing", registry_host(r));
         return 0;
     }
     if (code == CURLE_UNSUPPORTED_PROTOCOL)
-        return fault_set(f, ERR_FORBIDDEN, "registry %s: redirects from https to plain http",
-                         registry_host(r));
+        return errmsg_set(f, ERR_FORBIDDEN, "registry %s: redirects from https to plain http",
+                          registry_host(r));
     if (code == CURLE_COULDNT_RESOLVE_HOST && t->writer == NULL) /* of the first request: a typo */
-        return fault_set(f, ERR_UNAVAILABLE,
-                         "registry %s: its name cannot be resolved; check the name, and the name "
-                         "servers of this host",
-                         registry_host(r));
+        return errmsg_set(f, ERR_UNAVAILABLE,
+                          "registry %s: its name cannot be resolved; check the name, and the name "
+                          "servers of this host",
+                          registry_host(r));
     if (code != CURLE_HTTP_RETURNED_ERROR) {
-        fault_set(f, ERR_UNAVAILABLE, "registry %s: %s", registry_host(r),
-                  curl_easy_strerror(code));
+        errmsg_set(f, ERR_UNAVAILABLE, "registry %s: %s", registry_host(r),
+                   curl_easy_strerror(code));
         return 0;
     }
     switch (status) {
     case 401:
-        return fault_set(f, ERR_UNAUTHENTICATED, "registry %s: %s", registry_host(r),
-                         r->username == NULL && r->identity_token == NULL
-                             ? "wants a login, or has no such repository; " REGISTRY_LOGIN_ADVICE
-                             : "refuses the credentials; " REGISTRY_LOGIN_ADVICE);
+        return errmsg_set(f, ERR_UNAUTHENTICATED, "registry %s: %s", registry_host(r),
+                          r->username == NULL && r->identity_token == NULL
+                              ? "wants a login, or has no such repository; " REGISTRY_LOGIN_ADVICE
+                              : "refuses the credentials; " REGISTRY_LOGIN_ADVICE);
     case 403:
-        return fault_set(f, ERR_FORBIDDEN, "registry %s: not permitted%s", registry_host(r),
-                         words_of(t, words));
+        return errmsg_set(f, ERR_FORBIDDEN, "registry %s: not permitted%s", registry_host(r),
+                          words_of(t, words));
     case 404:
-        return fault_set(f, ERR_NOT_FOUND, "registry %s: has no such image; check name and tag",
-                         registry_host(r));
+        return errmsg_set(f, ERR_NOT_FOUND, "registry %s: has no such image; check name and tag",
+                          registry_host(r));
     case 429:
-        fault_set(f, ERR_UNAVAILABLE, "registry %s: too many requests%s; log in or try again later",
-                  registry_host(r), words_of(t, words));
+        errmsg_set(f, ERR_UNAVAILABLE,
+                   "registry %s: too many requests%s; log in or try again later", registry_host(r),
+                   words_of(t, words));
         return t->retry_after_s > 0 && t->retry_after_s <= RETRY_AFTER_S_MAX ? 0 : ERR_UNAVAILABLE;
     case 408:
     case 425:
-        fault_set(f, ERR_UNAVAILABLE, "registry %s: asks to try again (HTTP %ld)", registry_host(r),
-                  status);
+        errmsg_set(f, ERR_UNAVAILABLE, "registry %s: asks to try again (HTTP %ld)",
+                   registry_host(r), status);
         return 0;
     default:
-        fault_set(f, ERR_UNAVAILABLE, "registry %s: answered HTTP %ld%s", registry_host(r), status,
-                  words_of(t, words));
+        errmsg_set(f, ERR_UNAVAILABLE, "registry %s: answered HTTP %ld%s", registry_host(r), status,
+                   words_of(t, words));
         return status >= 500 ? 0 : ERR_UNAVAILABLE;
     }
 }

@@ -50,7 +50,8 @@ CURLcode transfer_perform(struct transfer *t);
 NODISCARD bool registry_is_http(struct registry *r);
 
 /* What a failed try means. 0: another one may help; `f` is set all the same. */
-NODISCARD int transfer_judge(const struct transfer *t, CURLcode code, long status, struct fault *f);
+NODISCARD int transfer_judge(const struct transfer *t, CURLcode code, long status,
+                             struct errmsg *f);
 
 /* Sleeps before try `attempt` + 1, as long as the server asked for if it did (0: it did not). */
 void transfer_back_off(const struct registry *r, int attempt, long retry_after_s);

@@ -29,23 +29,23 @@ static int open_tar(struct unpacker *p)
     return archive_read_open(p->tar, p->r, NULL, layer_reader_read, NULL);
 }
 
-int unpack_archive_fault(struct unpacker *p, struct archive *a, const char *what)
+int unpack_archive_error(struct unpacker *p, struct archive *a, const char *what)
 {
     int err = archive_errno(a);
     const char *text = archive_error_string(a);
 
     if (err == ENOMEM)
-        return fault_system(p->f, -ENOMEM, "%s", what);
-    return fault_set(p->f, ERR_MALFORMED, "%s: %s", what, text == NULL ? "not a tar" : text);
+        return errmsg_system(p->f, -ENOMEM, "%s", what);
+    return errmsg_set(p->f, ERR_MALFORMED, "%s: %s", what, text == NULL ? "not a tar" : text);
 }
 
 int unpack_count_entry(struct unpacker *p)
 {
     if (++p->u->entries > UNPACKED_ENTRIES_MAX)
-        return fault_set(p->f, ERR_TOO_LARGE, "the layer has more than %d entries",
-                         UNPACKED_ENTRIES_MAX);
+        return errmsg_set(p->f, ERR_TOO_LARGE, "the layer has more than %d entries",
+                          UNPACKED_ENTRIES_MAX);
     if (p->u->cancel != NULL && atomic_load(p->u->cancel))
-        return fault_set(p->f, ERR_CLOSED, "the runtime is closing");
+        return errmsg_set(p->f, ERR_CLOSED, "the runtime is closing");
     return 0;
 }
 
@@ -60,9 +60,9 @@ static int unpack_entry(struct unpacker *p, struct archive_entry *entry)
     if (rc < 0)
         return rc;
     if (name == NULL)
-        return fault_set(p->f, ERR_MALFORMED, "an entry has a name that is not text");
+        return errmsg_set(p->f, ERR_MALFORMED, "an entry has a name that is not text");
     if (!path_normalize(name, PATH_REFUSE_PARENTS, path))
-        return fault_set(p->f, ERR_MALFORMED, "entry %.200s: path escapes the layer", name);
+        return errmsg_set(p->f, ERR_MALFORMED, "entry %.200s: path escapes the layer", name);
     if (path[0] == '\0')
         return archive_entry_filetype(entry) == AE_IFDIR
                    ? unpack_set_metadata(p, entry, p->u->root_fd)
@@ -71,8 +71,8 @@ static int unpack_entry(struct unpacker *p, struct archive_entry *entry)
     if (rc >= 0)
         return 0;
     if (p->f->text[0] == '\0')
-        return fault_system(p->f, rc, "entry %.200s", path);
-    return fault_prefix(p->f, rc, "entry %.200s", path);
+        return errmsg_system(p->f, rc, "entry %.200s", path);
+    return errmsg_prefix(p->f, rc, "entry %.200s", path);
 }
 
 static int read_entries(struct unpacker *p)
@@ -87,7 +87,7 @@ static int read_entries(struct unpacker *p)
         if (got == ARCHIVE_RETRY)
             continue;
         if (got != ARCHIVE_OK && got != ARCHIVE_WARN)
-            return unpack_archive_fault(p, p->tar, "tar");
+            return unpack_archive_error(p, p->tar, "tar");
         rc = unpack_entry(p, entry);
     }
     return rc;
@@ -101,7 +101,7 @@ static int drain(struct unpacker *p)
 
     while ((n = layer_reader_read(p->tar, p->r, &rest)) > 0)
         ;
-    return n < 0 ? unpack_archive_fault(p, p->tar, "tar") : 0;
+    return n < 0 ? unpack_archive_error(p, p->tar, "tar") : 0;
 }
 
 static int run(struct unpacker *p)
@@ -110,9 +110,9 @@ static int run(struct unpacker *p)
 
     rc = layer_reader_open(p->r);
     if (rc != ARCHIVE_OK && rc != ARCHIVE_EOF)
-        return unpack_archive_fault(p, p->r->outer, "compressed data");
+        return unpack_archive_error(p, p->r->outer, "compressed data");
     if (open_tar(p) != ARCHIVE_OK)
-        return unpack_archive_fault(p, p->tar, "tar");
+        return unpack_archive_error(p, p->tar, "tar");
     rc = read_entries(p);
     if (rc == 0)
         rc = drain(p);
@@ -121,12 +121,12 @@ static int run(struct unpacker *p)
     return rc;
 }
 
-int unpack_tar(struct unpack *u, int fd, struct fault *f)
+int unpack_tar(struct unpack *u, int fd, struct errmsg *f)
 {
     return unpack_tar_from(u, &(struct unpack_source){ .fd = fd }, f);
 }
 
-int unpack_tar_from(struct unpack *u, struct unpack_source *source, struct fault *f)
+int unpack_tar_from(struct unpack *u, struct unpack_source *source, struct errmsg *f)
 {
     struct unpacker p = { .u = u, .f = f, .parent_fd = -1 };
     locale_t before = utf8_locale_use();

@@ -38,14 +38,14 @@ struct unpack {
  *   ERR_MALFORMED  not a tar, or an entry that no honest image has: the message names it
  *   ERR_TOO_LARGE  a bound of limits.h
  *   -ENOSPC .. */
-NODISCARD int unpack_tar(struct unpack *u, int fd, struct fault *f);
-NODISCARD int unpack_tar_from(struct unpack *u, struct unpack_source *source, struct fault *f);
+NODISCARD int unpack_tar(struct unpack *u, int fd, struct errmsg *f);
+NODISCARD int unpack_tar_from(struct unpack *u, struct unpack_source *source, struct errmsg *f);
 
 /* Gives each implicit directory the owner, mode and xattrs that it has in the highest of the
  * lower layers' roots (highest first) that has it. Without this a layer that says only
  * "tmp/x" would turn /tmp's mode 1777 into 755. */
 NODISCARD int unpack_inherit(struct unpack *u, const int *lower_root_fds, size_t count,
-                             struct fault *f);
+                             struct errmsg *f);
 
 void unpack_deinit(struct unpack *u);
 

@@ -115,8 +115,8 @@ static int write_blocks(struct unpacker *p, int fd, la_int64_t size, la_int64_t 
         const uint8_t *from = block;
 
         if (len > UNPACKED_BYTES_MAX - p->u->bytes || offset < 0)
-            return fault_set(p->f, ERR_TOO_LARGE, "the layer unpacks to more than %llu GiB",
-                             (unsigned long long)(UNPACKED_BYTES_MAX / GIB));
+            return errmsg_set(p->f, ERR_TOO_LARGE, "the layer unpacks to more than %llu GiB",
+                              (unsigned long long)(UNPACKED_BYTES_MAX / GIB));
         p->u->bytes += len;
         end = (uint64_t)offset + len;
         if (p->u->cancel != NULL && atomic_load(p->u->cancel))
@@ -138,7 +138,7 @@ static int write_blocks(struct unpacker *p, int fd, la_int64_t size, la_int64_t 
     }
     /* Docker's client leaves out the last padding, which Go's reader accepts. */
     p->has_ended = got != ARCHIVE_EOF && p->r->is_at_end && end == (uint64_t)size;
-    return got == ARCHIVE_EOF || p->has_ended ? 0 : unpack_archive_fault(p, p->tar, "contents");
+    return got == ARCHIVE_EOF || p->has_ended ? 0 : unpack_archive_error(p, p->tar, "contents");
 }
 
 static int make_file(struct unpacker *p, struct archive_entry *entry, int dir, const char *base)
@@ -171,8 +171,8 @@ static int make_hard_link(struct unpacker *p, const char *target, int dir, const
     int from, rc;
 
     if (!path_normalize(target, PATH_REFUSE_PARENTS, path) || path[0] == '\0')
-        return fault_set(p->f, ERR_MALFORMED, "hard link to %.200s: path escapes the layer",
-                         target);
+        return errmsg_set(p->f, ERR_MALFORMED, "hard link to %.200s: path escapes the layer",
+                          target);
     slash = strrchr(path, '/');
     if (slash == NULL) {
         from = file_open_in_root(p->u->root_fd, "/", O_PATH | O_DIRECTORY, 0);
@@ -183,12 +183,12 @@ static int make_hard_link(struct unpacker *p, const char *target, int dir, const
     }
     if (from == -ENOENT || (from >= 0 && fstatat(from, slash == NULL ? path : slash + 1, &st,
                                                  AT_SYMLINK_NOFOLLOW) < 0)) {
-        rc = fault_set(p->f, ERR_MALFORMED, "hard link to %.200s: no such file in this layer",
-                       target);
+        rc = errmsg_set(p->f, ERR_MALFORMED, "hard link to %.200s: no such file in this layer",
+                        target);
     } else if (from < 0) {
         rc = from;
     } else if (is_whiteout(&st) || S_ISDIR(st.st_mode)) {
-        rc = fault_set(p->f, ERR_MALFORMED, "hard link to %.200s: not a file", target);
+        rc = errmsg_set(p->f, ERR_MALFORMED, "hard link to %.200s: not a file", target);
     } else {
         rc = linkat(from, slash == NULL ? path : slash + 1, dir, base, 0) < 0 ? -errno : 0;
     }
@@ -207,14 +207,14 @@ static int make_special(struct unpacker *p, struct archive_entry *entry, int dir
     switch (type) {
     case AE_IFLNK:
         if (target == NULL || target[0] == '\0')
-            return fault_set(p->f, ERR_MALFORMED, "symbolic link without a target");
+            return errmsg_set(p->f, ERR_MALFORMED, "symbolic link without a target");
         if (symlinkat(target, dir, base) < 0)
             return -errno;
         break;
     case AE_IFCHR:
         if (device == 0)
-            return fault_set(p->f, ERR_MALFORMED,
-                             "device 0:0 is not allowed in a layer; whiteouts begin with .wh.");
+            return errmsg_set(p->f, ERR_MALFORMED,
+                              "device 0:0 is not allowed in a layer; whiteouts begin with .wh.");
         FALLTHROUGH;
     case AE_IFBLK:
     case AE_IFIFO:
@@ -222,7 +222,7 @@ static int make_special(struct unpacker *p, struct archive_entry *entry, int dir
             return -errno;
         break;
     default:
-        return fault_set(p->f, ERR_MALFORMED, "type %o is not allowed in a layer", (unsigned)type);
+        return errmsg_set(p->f, ERR_MALFORMED, "type %o is not allowed in a layer", (unsigned)type);
     }
     return unpack_set_metadata_at(entry, dir, base);
 }

@@ -17,7 +17,7 @@ struct unpacker {
     struct unpack *u;
     struct layer_reader *r;
     struct archive *tar;
-    struct fault *f;
+    struct errmsg *f;
     struct buf dir_times; /* of { struct timespec, path with NUL } */
     int parent_fd;        /* of the last entry, or -1 */
     char parent[PATH_MAX];
@@ -25,7 +25,7 @@ struct unpacker {
 };
 
 /* unpack.c: "`what`: libarchive's message". */
-int unpack_archive_fault(struct unpacker *p, struct archive *a, const char *what);
+int unpack_archive_error(struct unpacker *p, struct archive *a, const char *what);
 
 /* unpack.c: before each entry and each directory that no entry described.  ERR_TOO_LARGE */
 NODISCARD int unpack_count_entry(struct unpacker *p);

@@ -26,10 +26,10 @@ static int set_xattrs(struct unpacker *p, struct archive_entry *entry, int fd)
     (void)archive_entry_xattr_reset(entry); /* counts them */
     while (archive_entry_xattr_next(entry, &name, &value, &len) == ARCHIVE_OK) {
         if (strncmp(name, "trusted.overlay.", 16) == 0 || strncmp(name, "user.overlay.", 13) == 0)
-            return fault_set(p->f, ERR_MALFORMED,
-                             "xattr %s: overlayfs attributes are not allowed in a layer", name);
+            return errmsg_set(p->f, ERR_MALFORMED,
+                              "xattr %s: overlayfs attributes are not allowed in a layer", name);
         if (is_wanted_xattr(name) && fsetxattr(fd, name, value, len, 0) < 0)
-            return fault_system(p->f, -errno, "xattr %s", name);
+            return errmsg_system(p->f, -errno, "xattr %s", name);
     }
     return 0;
 }
@@ -129,7 +129,7 @@ static int inherit(int to, int from)
     return 0;
 }
 
-int unpack_inherit(struct unpack *u, const int *lower_root_fds, size_t count, struct fault *f)
+int unpack_inherit(struct unpack *u, const int *lower_root_fds, size_t count, struct errmsg *f)
 {
     for (const struct omap_node *n = omap_first(&u->implicit); n != NULL; n = omap_next(n)) {
         const char *path = (const char *)omap_key(n).ptr; /* with its NUL */
@@ -147,7 +147,7 @@ int unpack_inherit(struct unpack *u, const int *lower_root_fds, size_t count, st
         }
         close(to);
         if (rc < 0)
-            return fault_system(f, rc, "directory %s", path);
+            return errmsg_system(f, rc, "directory %s", path);
     }
     return 0;
 }

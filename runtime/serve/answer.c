@@ -86,10 +86,10 @@ static unsigned status_of(int err)
     }
 }
 
-void answer_fault(struct call *c, int err, const char *code)
+void answer_errmsg(struct call *c, int err, const char *code)
 {
-    for (char *at = c->fault.text; *at != '\0'; at++)
+    for (char *at = c->errmsg.text; *at != '\0'; at++)
         if ((unsigned char)*at < ' ' || (unsigned char)*at > '~') /* it may quote any bytes */
             *at = '?';
-    answer_error(c, status_of(err), code, c->fault.text);
+    answer_error(c, status_of(err), code, c->errmsg.text);
 }

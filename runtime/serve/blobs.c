@@ -28,7 +28,7 @@ void serve_blob(struct call *c)
         return;
     rc = blob_open(&c->store->blobs, &digest, &fd, &size);
     if (rc < 0) {
-        answer_fault(c, fault_system(&c->fault, rc, "blob %s", digest.text), "BLOB_UNKNOWN");
+        answer_errmsg(c, errmsg_system(&c->errmsg, rc, "blob %s", digest.text), "BLOB_UNKNOWN");
         return;
     }
     range = (struct byte_range){ .len = size };
@@ -76,8 +76,8 @@ static void answer_progress(struct call *c, unsigned status)
 
 static void answer_not_stored(struct call *c, int err)
 {
-    answer_fault(c, fault_system(&c->fault, err, "cannot store the blob on this node"),
-                 "BLOB_UPLOAD_INVALID");
+    answer_errmsg(c, errmsg_system(&c->errmsg, err, "cannot store the blob on this node"),
+                  "BLOB_UPLOAD_INVALID");
 }
 
 void serve_upload_begin(struct call *c)
@@ -103,8 +103,8 @@ void serve_upload_resume(struct call *c)
     int rc = pushes_take(c->pushes, c->resource.item, &c->upload);
 
     if (rc < 0) {
-        fault_set(&c->fault, rc, "upload %s: %s; push again", c->resource.item, err_text(rc));
-        answer_fault(c, rc, "BLOB_UPLOAD_UNKNOWN");
+        errmsg_set(&c->errmsg, rc, "upload %s: %s; push again", c->resource.item, err_text(rc));
+        answer_errmsg(c, rc, "BLOB_UPLOAD_UNKNOWN");
     } else if (range != NULL && leading_uint(range) != c->upload->writer.hash.len) {
         answer_progress(c, MHD_HTTP_RANGE_NOT_SATISFIABLE);
     }
@@ -150,9 +150,9 @@ void serve_upload_commit(struct call *c)
     pushes_lease(c->pushes, c->resource.name, uv_hrtime());
     rc = blob_write_commit(&c->store->blobs, &c->upload->writer, &digest, NULL);
     if (rc == ERR_CORRUPT)
-        answer_fault(c,
-                     fault_set(&c->fault, rc, "blob %s: digest mismatch; push again", digest.text),
-                     "DIGEST_INVALID");
+        answer_errmsg(
+            c, errmsg_set(&c->errmsg, rc, "blob %s: digest mismatch; push again", digest.text),
+            "DIGEST_INVALID");
     else if (rc < 0)
         answer_not_stored(c, rc);
     else

@@ -20,7 +20,7 @@ struct call {
     void (*finish)(struct call *c); /* after the body, unless it is answered by then */
     struct blob_upload *upload;     /* taken; gets the body. NULL: `body` does */
     struct buf body;
-    struct fault fault;
+    struct errmsg errmsg;
     unsigned status; /* 0: not answered yet */
     struct MHD_Response *response;
 };
@@ -46,7 +46,7 @@ void answer_header(struct call *c, const char *name, const char *format, ...) PR
 void answer_created(struct call *c, const char *collection, const struct digest *digest);
 /* `code`: one of distribution-spec's error codes. */
 void answer_error(struct call *c, unsigned status, const char *code, const char *message);
-void answer_fault(struct call *c, int err, const char *code); /* with the call's fault */
+void answer_errmsg(struct call *c, int err, const char *code); /* with the call's error message */
 
 /* --- blobs.c */
 void serve_blob(struct call *c);

@@ -20,12 +20,12 @@ static int check_blob(struct call *c, const struct descriptor *d)
     uint64_t size;
 
     if (blob_find(&c->store->blobs, &digest, &size) < 0)
-        return fault_set(&c->fault, ERR_NOT_FOUND, "blob %s: not on this node; push again",
-                         d->digest);
+        return errmsg_set(&c->errmsg, ERR_NOT_FOUND, "blob %s: not on this node; push again",
+                          d->digest);
     if (size != d->size)
-        return fault_set(&c->fault, ERR_INVALID,
-                         "blob %s: has %llu bytes, the manifest has another size", d->digest,
-                         (unsigned long long)size);
+        return errmsg_set(&c->errmsg, ERR_INVALID,
+                          "blob %s: has %llu bytes, the manifest has another size", d->digest,
+                          (unsigned long long)size);
     return 0;
 }
 
@@ -33,7 +33,7 @@ static int check_blob(struct call *c, const struct descriptor *d)
 static int check_complete(struct call *c, const struct digest *digest)
 {
     struct manifest m;
-    int rc = image_read_manifest(c->store, digest, &m, &c->fault);
+    int rc = image_read_manifest(c->store, digest, &m, &c->errmsg);
 
     if (rc == 0 && m.config != NULL)
         rc = check_blob(c, m.config);
@@ -72,7 +72,7 @@ static int resolve_tag(struct call *c, struct digest *out)
     int rc;
 
     (void)snprintf(name, sizeof(name), "%s:%s", c->resource.name, c->resource.item);
-    rc = image_resolve(c->store, name, &image, &c->fault);
+    rc = image_resolve(c->store, name, &image, &c->errmsg);
     if (rc < 0)
         return rc;
     *out = image.index.text[0] != '\0' && check_complete(c, &image.index) == 0 ? image.index
@@ -89,12 +89,12 @@ void serve_manifest(struct call *c)
 
     buf_clear(&c->body);
     if (rc == 0)
-        rc = blob_read(&c->store->blobs, &digest, &c->body, &c->fault);
+        rc = blob_read(&c->store->blobs, &digest, &c->body, &c->errmsg);
     type = rc == 0 ? media_type_of(buf_slice(&c->body)) : NULL;
     if (rc == ERR_TOO_LARGE || (rc == 0 && type == NULL))
-        rc = fault_set(&c->fault, ERR_NOT_FOUND, "%s: not a manifest", c->resource.item);
+        rc = errmsg_set(&c->errmsg, ERR_NOT_FOUND, "%s: not a manifest", c->resource.item);
     if (rc < 0) {
-        answer_fault(c, rc, "MANIFEST_UNKNOWN");
+        answer_errmsg(c, rc, "MANIFEST_UNKNOWN");
         return;
     }
     answer_bytes(c, MHD_HTTP_OK, type, &c->body);
@@ -114,9 +114,9 @@ static int list_names(struct call *c, struct str_list *out)
     (void)snprintf(name + host_len, REFERENCE_TEXT_MAX, "%s:%s", c->resource.name,
                    c->resource.item);
     if (str_list_append(out, name + host_len) < 0 ||
-        (reference_parse(name, &ref, &c->fault) == 0 && str_list_append(out, name) < 0))
-        return fault_system(&c->fault, -ENOMEM, "push");
-    return compose_check_names(out, &c->fault);
+        (reference_parse(name, &ref, &c->errmsg) == 0 && str_list_append(out, name) < 0))
+        return errmsg_system(&c->errmsg, -ENOMEM, "push");
+    return compose_check_names(out, &c->errmsg);
 }
 
 static int unpack(struct call *c, const struct digest *digest, struct image_meaning *out)
@@ -127,12 +127,12 @@ static int unpack(struct call *c, const struct digest *digest, struct image_mean
     int rc = check_complete(c, digest);
 
     if (rc == 0)
-        rc = image_choose_manifest(c->store, digest, &out->manifest, &is_index, &c->fault);
+        rc = image_choose_manifest(c->store, digest, &out->manifest, &is_index, &c->errmsg);
     if (rc == 0)
         rc = is_index ? check_complete(c, &out->manifest)
-                      : image_check_platform(c->store, digest, &c->fault);
+                      : image_check_platform(c->store, digest, &c->errmsg);
     if (rc == 0)
-        rc = image_unpack(c->store, &out->manifest, &progress, &image, &c->fault);
+        rc = image_unpack(c->store, &out->manifest, &progress, &image, &c->errmsg);
     if (rc < 0)
         return rc;
     out->config = image.config_digest;
@@ -151,7 +151,7 @@ static int make_image(struct call *c, const struct digest *digest)
     if (rc == 0)
         rc = unpack(c, digest, &meaning);
     if (rc == 0)
-        rc = compose_set_names(c->store, &names, &meaning, &c->fault);
+        rc = compose_set_names(c->store, &names, &meaning, &c->errmsg);
     if (rc == 0)
         log_info("registry", "received %s:%s@%s", c->resource.name, c->resource.item, digest->text);
     str_list_clear(&names);
@@ -166,14 +166,14 @@ static int store_manifest(struct call *c, struct digest *out)
     int rc;
 
     if (media_type_of(buf_slice(&c->body)) == NULL)
-        return fault_set(&c->fault, ERR_INVALID, "manifest: must be JSON with schemaVersion 2");
+        return errmsg_set(&c->errmsg, ERR_INVALID, "manifest: must be JSON with schemaVersion 2");
     *out = digest_of(buf_slice(&c->body));
     if (by_digest && !digest_equal(&expected, out))
-        return fault_set(&c->fault, ERR_CORRUPT, "manifest %s: digest mismatch", expected.text);
+        return errmsg_set(&c->errmsg, ERR_CORRUPT, "manifest %s: digest mismatch", expected.text);
     pushes_lease(c->pushes, c->resource.name, uv_hrtime());
     rc = blob_put(&c->store->blobs, buf_slice(&c->body), out);
     if (rc < 0)
-        return fault_system(&c->fault, rc, "cannot store the manifest on this node");
+        return errmsg_system(&c->errmsg, rc, "cannot store the manifest on this node");
     return by_digest ? 0 : make_image(c, out);
 }
 
@@ -187,9 +187,9 @@ void serve_manifest_put(struct call *c)
     rc = store_manifest(c, &digest);
     blob_use_end(&c->store->blobs, &use);
     if (rc == ERR_NOT_FOUND)
-        answer_fault(c, ERR_INVALID, "MANIFEST_BLOB_UNKNOWN");
+        answer_errmsg(c, ERR_INVALID, "MANIFEST_BLOB_UNKNOWN");
     else if (rc < 0)
-        answer_fault(c, rc, "MANIFEST_INVALID");
+        answer_errmsg(c, rc, "MANIFEST_INVALID");
     else
         answer_created(c, "manifests", &digest);
 }

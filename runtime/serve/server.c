@@ -36,7 +36,7 @@ struct server {
     struct logins logins;
 };
 
-static int read_text(const char *path, struct buf *out, struct fault *f)
+static int read_text(const char *path, struct buf *out, struct errmsg *f)
 {
     int rc;
 
@@ -44,7 +44,7 @@ static int read_text(const char *path, struct buf *out, struct fault *f)
     rc = file_read(AT_FDCWD, path, out);
     if (rc == 0)
         rc = buf_append_byte(out, 0);
-    return rc < 0 ? fault_system(f, rc, "%s", path) : 0;
+    return rc < 0 ? errmsg_system(f, rc, "%s", path) : 0;
 }
 
 /* --- Requests */
@@ -116,12 +116,12 @@ static bool has_password(struct server *s, struct call *c)
 {
     char *password = NULL, *user = MHD_basic_auth_get_username_password(c->conn, &password);
     struct buf users;
-    int rc = read_text(s->config.htpasswd, &users, &c->fault);
+    int rc = read_text(s->config.htpasswd, &users, &c->errmsg);
     bool ok = rc == 0 && user != NULL && password != NULL &&
               accepts(s, c, (const char *)users.ptr, user, password);
 
     if (rc < 0)
-        log_warn_limited("htpasswd", "registry", "%s; all logins fail", c->fault.text);
+        log_warn_limited("htpasswd", "registry", "%s; all logins fail", c->errmsg.text);
     buf_deinit(&users);
     MHD_free(user);
     MHD_free(password);
@@ -308,51 +308,51 @@ static bool parse_address(const char *text, struct sockaddr_storage *out)
 }
 
 /* Returns the socket. */
-static int listen_at(const struct registry_serve *config, struct fault *f)
+static int listen_at(const struct registry_serve *config, struct errmsg *f)
 {
     struct sockaddr_storage address = { 0 };
     int fd, rc;
 
     if (!parse_address(config->listen, &address))
-        return fault_set(f, ERR_INVALID, "serve.listen \"%s\": must be an IP address and a port",
-                         config->listen);
+        return errmsg_set(f, ERR_INVALID, "serve.listen \"%s\": must be an IP address and a port",
+                          config->listen);
     if (!reference_is_local(config->listen) && str_is_empty(config->htpasswd) && !config->anonymous)
-        return fault_set(f, ERR_INVALID,
-                         "serve.listen %s: other hosts could replace images; set \"htpasswd\", or "
-                         "\"anonymous\": true",
-                         config->listen);
+        return errmsg_set(f, ERR_INVALID,
+                          "serve.listen %s: other hosts could replace images; set \"htpasswd\", or "
+                          "\"anonymous\": true",
+                          config->listen);
     fd = socket(address.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){ 1 }, sizeof(int)) == 0 &&
         bind(fd, (struct sockaddr *)&address, sizeof(address)) == 0 && listen(fd, SOMAXCONN) == 0)
         return fd;
-    rc = fault_system(f, err_errno(), "cannot listen on %s", config->listen);
+    rc = errmsg_system(f, err_errno(), "cannot listen on %s", config->listen);
     if (fd >= 0)
         close(fd);
     return rc;
 }
 
-static int configure(struct server *s, const struct registry_serve *config, struct fault *f)
+static int configure(struct server *s, const struct registry_serve *config, struct errmsg *f)
 {
     int rc;
 
     s->mutex = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
     randombytes_buf(s->mark_key, sizeof(s->mark_key));
     if (str_is_empty(config->certificate) != str_is_empty(config->key))
-        return fault_set(f, ERR_INVALID,
-                         "serve: must have both \"certificate\" and \"key\", or neither");
+        return errmsg_set(f, ERR_INVALID,
+                          "serve: must have both \"certificate\" and \"key\", or neither");
     if (!str_is_empty(config->htpasswd) && config->anonymous)
-        return fault_set(f, ERR_INVALID,
-                         "serve: must not have both \"htpasswd\" and \"anonymous\"");
+        return errmsg_set(f, ERR_INVALID,
+                          "serve: must not have both \"htpasswd\" and \"anonymous\"");
     if (fields_copy(&registry_serve_type, config, &s->config) < 0 ||
         (str_is_empty(config->listen) && str_set(&s->config.listen, DEFAULT_LISTEN) < 0))
-        return fault_system(f, -ENOMEM, "serve");
+        return errmsg_system(f, -ENOMEM, "serve");
     if (str_is_empty(config->key))
         return 0;
     rc = read_text(config->certificate, &s->certificate, f);
     return rc < 0 ? rc : read_text(config->key, &s->key, f);
 }
 
-static int start_daemon(struct server *s, struct fault *f)
+static int start_daemon(struct server *s, struct errmsg *f)
 {
     bool has_tls = !str_is_empty(s->config.key);
     int fd = listen_at(&s->config, f);
@@ -374,22 +374,22 @@ static int start_daemon(struct server *s, struct fault *f)
                                  MHD_OPTION_ARRAY, options, MHD_OPTION_NOTIFY_COMPLETED,
                                  on_completed, NULL, MHD_OPTION_END);
     if (s->daemon == NULL && has_tls)
-        return fault_set(f, ERR_INVALID, "%s and %s: must be a certificate and its key, in PEM",
-                         s->config.certificate, s->config.key);
+        return errmsg_set(f, ERR_INVALID, "%s and %s: must be a certificate and its key, in PEM",
+                          s->config.certificate, s->config.key);
     if (s->daemon == NULL)
-        return fault_system(f, -ENOMEM, "serve");
+        return errmsg_system(f, -ENOMEM, "serve");
     log_info("registry", "listening on http%s://%s", has_tls ? "s" : "", s->config.listen);
     return 0;
 }
 
 int server_start(const struct registry_serve *config, struct image_store *store,
-                 const atomic_bool *cancel, struct server **out, struct fault *f)
+                 const atomic_bool *cancel, struct server **out, struct errmsg *f)
 {
     struct server *s = calloc(1, sizeof(*s));
     int rc;
 
     if (s == NULL)
-        return fault_system(f, -ENOMEM, "serve");
+        return errmsg_system(f, -ENOMEM, "serve");
     s->store = store;
     s->cancel = cancel;
     pushes_init(&s->pushes, &store->blobs);

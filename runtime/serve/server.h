@@ -13,7 +13,7 @@ struct server;
 
 /* Copies `config`; borrows `store` and `cancel` until server_stop().  ERR_INVALID, errno */
 NODISCARD int server_start(const struct registry_serve *config, struct image_store *store,
-                           const atomic_bool *cancel, struct server **out, struct fault *f);
+                           const atomic_bool *cancel, struct server **out, struct errmsg *f);
 void server_expire(struct server *s); /* drops abandoned pushes; blocks. Call it now and then */
 void server_stop(struct server *s);   /* waits for its threads: set `cancel` first. Accepts NULL */
 

@@ -13,7 +13,7 @@ static int list_tags(struct call *c, json_t *tags)
     struct image_references refs = { 0 };
     struct reference ref;
     size_t len;
-    int rc = reference_parse(c->resource.name, &ref, &c->fault);
+    int rc = reference_parse(c->resource.name, &ref, &c->errmsg);
 
     if (rc == 0)
         rc = image_references_copy(c->store, &refs);
@@ -47,8 +47,8 @@ void serve_tags(struct call *c)
     while (json_array_size(tags) > count)
         (void)json_array_remove(tags, json_array_size(tags) - 1); /* it exists */
     if (rc < 0)
-        answer_fault(c, fault_system(&c->fault, rc, "repository %s", c->resource.name),
-                     "NAME_UNKNOWN");
+        answer_errmsg(c, errmsg_system(&c->errmsg, rc, "repository %s", c->resource.name),
+                      "NAME_UNKNOWN");
     else
         answer_json(c, MHD_HTTP_OK, json_pack("{s:s,s:O}", "name", c->resource.name, "tags", tags));
     if (rc == 0 && has_more)

@@ -36,7 +36,7 @@ bool access_parse_rule(const char *text, struct device_rule *out)
            parse_number(major, &out->major) && parse_number(minor, &out->minor);
 }
 
-static int check_devices(const struct container_access *a, struct fault *f)
+static int check_devices(const struct container_access *a, struct errmsg *f)
 {
     struct device_rule rule;
 
@@ -44,18 +44,18 @@ static int check_devices(const struct container_access *a, struct fault *f)
         const struct container_device *d = &a->devices.items[i];
 
         if (d->source[0] != '/' || (!str_is_empty(d->target) && d->target[0] != '/'))
-            return fault_set(f, ERR_INVALID, "Devices: \"%.150s\": both paths must be absolute",
-                             d->source);
+            return errmsg_set(f, ERR_INVALID, "Devices: \"%.150s\": both paths must be absolute",
+                              d->source);
         if (!str_is_empty(d->permissions) &&
             strspn(d->permissions, "rwm") != strlen(d->permissions))
-            return fault_set(f, ERR_INVALID, "Devices: permissions \"%s\": must be letters of rwm",
-                             d->permissions);
+            return errmsg_set(f, ERR_INVALID, "Devices: permissions \"%s\": must be letters of rwm",
+                              d->permissions);
     }
     for (size_t i = 0; i < a->device_rules.count; i++) {
         if (!access_parse_rule(a->device_rules.items[i], &rule))
-            return fault_set(f, ERR_INVALID,
-                             "DeviceCgroupRules: \"%s\": must be a rule such as \"c 188:* rwm\"",
-                             a->device_rules.items[i]);
+            return errmsg_set(f, ERR_INVALID,
+                              "DeviceCgroupRules: \"%s\": must be a rule such as \"c 188:* rwm\"",
+                              a->device_rules.items[i]);
     }
     return 0;
 }
@@ -65,18 +65,18 @@ static bool is_default_or_host(const char *mode)
     return str_is_empty(mode) || strcmp(mode, "host") == 0;
 }
 
-static int bad_mode(struct fault *f, const char *field, const char *mode, const char *valid)
+static int bad_mode(struct errmsg *f, const char *field, const char *mode, const char *valid)
 {
-    return fault_set(f, ERR_INVALID, "invalid %s: %.100s: must be %s", field, mode, valid);
+    return errmsg_set(f, ERR_INVALID, "invalid %s: %.100s: must be %s", field, mode, valid);
 }
 
 /* Clients compare the whole message. */
-static int bad_namespace(struct fault *f, const char *kind, const char *mode)
+static int bad_namespace(struct errmsg *f, const char *kind, const char *mode)
 {
-    return fault_set(f, ERR_INVALID, "invalid %s mode: %.100s", kind, mode);
+    return errmsg_set(f, ERR_INVALID, "invalid %s mode: %.100s", kind, mode);
 }
 
-int access_check(const struct container_spec *spec, struct fault *f)
+int access_check(const struct container_spec *spec, struct errmsg *f)
 {
     const struct container_access *a = &spec->access;
     char parent[NORMAL_PATH_MAX];
@@ -96,6 +96,6 @@ int access_check(const struct container_spec *spec, struct fault *f)
         return bad_namespace(f, "UTS", a->uts_mode);
     if (!str_is_empty(a->uts_mode) &&
         (!str_is_empty(spec->hostname) || !str_is_empty(spec->domainname)))
-        return fault_set(f, ERR_INVALID, "conflicting options: hostname and the UTS mode");
+        return errmsg_set(f, ERR_INVALID, "conflicting options: hostname and the UTS mode");
     return check_devices(a, f);
 }

@@ -27,6 +27,6 @@ struct device_rule {
 bool access_parse_rule(const char *text, struct device_rule *out);
 
 /*   ERR_INVALID: `f` names the field and the value */
-NODISCARD int access_check(const struct container_spec *spec, struct fault *f);
+NODISCARD int access_check(const struct container_spec *spec, struct errmsg *f);
 
 #endif /* RUNTIME_SPEC_ACCESS_H */

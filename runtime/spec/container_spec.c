@@ -28,7 +28,7 @@ FIELDS_DEFINE(container_access, CONTAINER_ACCESS_FIELDS);
 FIELDS_DEFINE(container_paths, CONTAINER_PATHS_FIELDS);
 FIELDS_DEFINE(container_spec, CONTAINER_SPEC_FIELDS);
 
-static int PRINTF_LIKE(2, 3) invalid(struct fault *err, const char *format, ...)
+static int PRINTF_LIKE(2, 3) invalid(struct errmsg *err, const char *format, ...)
 {
     va_list args;
 
@@ -155,7 +155,7 @@ static bool has_line_break(const char *text)
     return strpbrk(text, "\r\n") != NULL;
 }
 
-static int check_mount(const struct container_mount *m, size_t i, struct fault *err)
+static int check_mount(const struct container_mount *m, size_t i, struct errmsg *err)
 {
     const char *source = str_or_empty(m->source);
 
@@ -208,7 +208,7 @@ static int check_mount(const struct container_mount *m, size_t i, struct fault *
     return invalid(err, "Mounts[%zu].Type: must be bind, volume, tmpfs or image", i);
 }
 
-static int check_mounts(const struct container_spec *s, struct fault *err)
+static int check_mounts(const struct container_spec *s, struct errmsg *err)
 {
     for (size_t i = 0; i < s->mounts.count; i++) {
         int rc = check_mount(&s->mounts.items[i], i, err);
@@ -225,7 +225,8 @@ static int check_mounts(const struct container_spec *s, struct fault *err)
     return 0;
 }
 
-static int check_files(const struct container_file_list *files, const char *what, struct fault *err)
+static int check_files(const struct container_file_list *files, const char *what,
+                       struct errmsg *err)
 {
     for (size_t i = 0; i < files->count; i++) {
         if (!is_clean_absolute(files->items[i].target))
@@ -235,7 +236,7 @@ static int check_files(const struct container_file_list *files, const char *what
     return 0;
 }
 
-static int check_names(const struct container_spec *s, struct fault *err)
+static int check_names(const struct container_spec *s, struct errmsg *err)
 {
     if (!is_id(s->id))
         return invalid(err, "ID: \"%.80s\": must be digits and lower-case letters", s->id);
@@ -255,7 +256,7 @@ static int check_names(const struct container_spec *s, struct fault *err)
 }
 
 /* What becomes a line of a file must be one line. */
-static int check_lines(const struct str_list *list, const char *what, struct fault *err)
+static int check_lines(const struct str_list *list, const char *what, struct errmsg *err)
 {
     for (size_t i = 0; i < list->count; i++) {
         if (str_is_empty(list->items[i]) || has_line_break(list->items[i]))
@@ -264,7 +265,7 @@ static int check_lines(const struct str_list *list, const char *what, struct fau
     return 0;
 }
 
-static int check_process(const struct container_spec *s, struct fault *err)
+static int check_process(const struct container_spec *s, struct errmsg *err)
 {
     int signal;
 
@@ -289,7 +290,7 @@ static int check_process(const struct container_spec *s, struct fault *err)
     return 0;
 }
 
-static int check_paths(const struct container_paths *p, const char *what, struct fault *err)
+static int check_paths(const struct container_paths *p, const char *what, struct errmsg *err)
 {
     for (size_t i = 0; p != NULL && i < p->paths.count; i++) {
         if (p->paths.items[i][0] != '/')
@@ -299,7 +300,7 @@ static int check_paths(const struct container_paths *p, const char *what, struct
     return 0;
 }
 
-static int check_rights(const struct container_spec *s, struct fault *err)
+static int check_rights(const struct container_spec *s, struct errmsg *err)
 {
     static const char *const ulimits[] = { "as",     "core",   "cpu",        "data",
                                            "fsize",  "locks",  "memlock",    "msgqueue",
@@ -333,7 +334,7 @@ static int check_rights(const struct container_spec *s, struct fault *err)
     return resources_check(&s->limits, err);
 }
 
-int container_spec_validate(const struct container_spec *s, struct fault *err)
+int container_spec_validate(const struct container_spec *s, struct errmsg *err)
 {
     int rc = fields_validate(&container_spec_type, s, err);
 

@@ -217,7 +217,7 @@ NODISCARD int container_spec_normalize(struct container_spec *spec);
 /* Rules that the table cannot state: characters of id and name, absolute paths, no two mounts on
  * one target (of a normalized spec), known signal, ulimits, capabilities, "IP name" hosts. Runs fields_validate() too.
  *   ERR_INVALID: `err` names the field and the value */
-NODISCARD int container_spec_validate(const struct container_spec *spec, struct fault *err);
+NODISCARD int container_spec_validate(const struct container_spec *spec, struct errmsg *err);
 
 bool container_hostname_is_valid(const char *name);
 

@@ -26,16 +26,16 @@ int refusal_exit_code(const char *words)
     return REFUSAL_NOT_EXECUTABLE;
 }
 
-int refusal_explain(struct fault *f, const char *program)
+int refusal_explain(struct errmsg *f, const char *program)
 {
     int code = refusal_exit_code(f->text);
 
     if (code == REFUSAL_NOT_EXECUTABLE)
-        return fault_set(f, code, "permission denied: cannot execute \"%.300s\"", program);
+        return errmsg_set(f, code, "permission denied: cannot execute \"%.300s\"", program);
     if (code == REFUSAL_NOT_FOUND)
-        return fault_set(f, code, "%s: \"%.300s\"",
-                         strchr(program, '/') == NULL ? "executable file not found in $PATH"
-                                                      : "no such file or directory",
-                         program);
+        return errmsg_set(f, code, "%s: \"%.300s\"",
+                          strchr(program, '/') == NULL ? "executable file not found in $PATH"
+                                                       : "no such file or directory",
+                          program);
     return code;
 }

@@ -26,6 +26,6 @@ int refusal_exit_code(const char *words);
  *     executable file not found in $PATH: "web"
  *     no such file or directory: "/web"
  *     permission denied: cannot execute "/etc/passwd" */
-int refusal_explain(struct fault *f, const char *program);
+int refusal_explain(struct errmsg *f, const char *program);
 
 #endif /* RUNTIME_SPEC_REFUSAL_H */

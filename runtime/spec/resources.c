@@ -56,30 +56,30 @@ bool resources_cpuset_within(const char *list, const char *available)
     return false;
 }
 
-static int check_cpuset(const char *name, const char *list, struct fault *f)
+static int check_cpuset(const char *name, const char *list, struct errmsg *f)
 {
     if (str_is_empty(list) || resources_cpuset_within(list, CPUSET_ANY))
         return 0;
-    return fault_set(f, ERR_INVALID,
-                     "Invalid value %.100s for cpuset %s: must be a list such as 0-3,8", list,
-                     name);
+    return errmsg_set(f, ERR_INVALID,
+                      "Invalid value %.100s for cpuset %s: must be a list such as 0-3,8", list,
+                      name);
 }
 
-int resources_check(const struct container_limits *l, struct fault *f)
+int resources_check(const struct container_limits *l, struct errmsg *f)
 {
     int rc;
 
     if (l->memory_bytes > 0 && l->memory_bytes < MEMORY_BYTES_MIN)
-        return fault_set(f, ERR_INVALID, "Limits.MemoryBytes: %lld: must be at least 4 MiB",
-                         (long long)l->memory_bytes);
+        return errmsg_set(f, ERR_INVALID, "Limits.MemoryBytes: %lld: must be at least 4 MiB",
+                          (long long)l->memory_bytes);
     if (l->memory_swap_bytes > 0 && l->memory_bytes == 0)
-        return fault_set(f, ERR_INVALID, "MemorySwap: %lld: needs a memory limit; set both",
-                         (long long)l->memory_swap_bytes);
+        return errmsg_set(f, ERR_INVALID, "MemorySwap: %lld: needs a memory limit; set both",
+                          (long long)l->memory_swap_bytes);
     if (l->memory_swap_bytes > 0 && l->memory_swap_bytes < l->memory_bytes)
-        return fault_set(f, ERR_INVALID,
-                         "Minimum memoryswap limit should be larger than memory limit: MemorySwap "
-                         "counts memory and swap, so it must be at least as large as %lld",
-                         (long long)l->memory_bytes);
+        return errmsg_set(f, ERR_INVALID,
+                          "Minimum memoryswap limit should be larger than memory limit: MemorySwap "
+                          "counts memory and swap, so it must be at least as large as %lld",
+                          (long long)l->memory_bytes);
     rc = check_cpuset("cpus", l->cpuset_cpus, f);
     return rc < 0 ? rc : check_cpuset("mems", l->cpuset_mems, f);
 }

@@ -6,7 +6,7 @@
 #include "runtime/spec/container_spec.h"
 
 /*   ERR_INVALID: `f` names the limit */
-NODISCARD int resources_check(const struct container_limits *limits, struct fault *f);
+NODISCARD int resources_check(const struct container_limits *limits, struct errmsg *f);
 
 /* What is 0 or empty in `change` stays as it is; -1 removes the limit of processes or the quota. A rate
  * and a quota replace each other. The result borrows the texts of both. */

@@ -89,7 +89,7 @@ static int keep_rule(json_t *kept, json_t *json, const char *name)
     return json_array_append(kept, json) < 0 ? -ENOMEM : 0;
 }
 
-static int resolve_rule(json_t *kept, json_t *json, cap_set caps, unsigned kernel, struct fault *f)
+static int resolve_rule(json_t *kept, json_t *json, cap_set caps, unsigned kernel, struct errmsg *f)
 {
     struct seccomp_rule rule;
     struct tally included;
@@ -99,16 +99,16 @@ static int resolve_rule(json_t *kept, json_t *json, cap_set caps, unsigned kerne
         return rc;
     included = evaluate(&rule.includes, caps, kernel);
     if (has_bad_kernel(&rule.includes) || has_bad_kernel(&rule.excludes))
-        rc = fault_set(f, ERR_INVALID, "minKernel must be a version such as 4.8");
+        rc = errmsg_set(f, ERR_INVALID, "minKernel must be a version such as 4.8");
     else if (!str_is_empty(rule.name) && json_array_size(json_object_get(json, "names")) > 0)
-        rc = fault_set(f, ERR_INVALID, "a rule must have either name or names");
+        rc = errmsg_set(f, ERR_INVALID, "a rule must have either name or names");
     else if (included.held == included.parts && evaluate(&rule.excludes, caps, kernel).held == 0)
         rc = keep_rule(kept, json, rule.name);
     fields_deinit(&seccomp_rule_type, &rule);
     return rc;
 }
 
-static int resolve_rules(json_t *profile, cap_set caps, unsigned kernel, struct fault *f)
+static int resolve_rules(json_t *profile, cap_set caps, unsigned kernel, struct errmsg *f)
 {
     const json_t *rules = json_object_get(profile, "syscalls");
     json_t *kept;
@@ -117,7 +117,7 @@ static int resolve_rules(json_t *profile, cap_set caps, unsigned kernel, struct 
     if (rules == NULL || json_is_null(rules))
         return 0;
     if (!json_is_array(rules))
-        return fault_set(f, ERR_INVALID, "syscalls must be a list");
+        return errmsg_set(f, ERR_INVALID, "syscalls must be a list");
     kept = json_array();
     for (size_t i = 0; rc == 0 && i < json_array_size(rules); i++)
         rc = resolve_rule(kept, json_array_get(rules, i), caps, kernel, f);
@@ -145,16 +145,16 @@ static int resolve_architectures(json_t *profile)
 }
 
 int seccomp_profile_resolve(const char *text, cap_set caps, unsigned kernel_version, json_t **out,
-                            struct fault *f)
+                            struct errmsg *f)
 {
     json_error_t error;
     json_t *profile = json_loads(text, JSON_REJECT_DUPLICATES, &error);
     int rc;
 
     if (profile == NULL)
-        rc = fault_set(f, ERR_INVALID, "line %d: %s", error.line, error.text);
+        rc = errmsg_set(f, ERR_INVALID, "line %d: %s", error.line, error.text);
     else if (!json_is_string(json_object_get(profile, "defaultAction")))
-        rc = fault_set(f, ERR_INVALID, "must have a defaultAction");
+        rc = errmsg_set(f, ERR_INVALID, "must have a defaultAction");
     else
         rc = resolve_rules(profile, caps, kernel_version, f);
     if (rc == 0)
@@ -164,6 +164,6 @@ int seccomp_profile_resolve(const char *text, cap_set caps, unsigned kernel_vers
         return 0;
     }
     json_decref(profile);
-    return rc == -ENOMEM ? fault_system(f, rc, "seccomp profile")
-                         : fault_prefix(f, rc, "seccomp profile");
+    return rc == -ENOMEM ? errmsg_system(f, rc, "seccomp profile")
+                         : errmsg_prefix(f, rc, "seccomp profile");
 }

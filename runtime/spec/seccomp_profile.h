@@ -16,6 +16,6 @@ unsigned seccomp_kernel_version(const char *release);
 
 /* Returns owned in *out.  ERR_INVALID, -ENOMEM */
 NODISCARD int seccomp_profile_resolve(const char *text, cap_set caps, unsigned kernel_version,
-                                      struct json_t **out, struct fault *f);
+                                      struct json_t **out, struct errmsg *f);
 
 #endif /* RUNTIME_SPEC_SECCOMP_PROFILE_H */

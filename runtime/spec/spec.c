@@ -13,15 +13,15 @@
 /* crun uses it instead of linux.seccomp, which it then ignores; others ignore the annotation. */
 #define SECCOMP_ANNOTATION "run.oci.seccomp_bpf_data"
 
-int spec_caps(const struct spec_input *in, cap_set *out, struct fault *f)
+int spec_caps(const struct spec_input *in, cap_set *out, struct errmsg *f)
 {
     const struct container_spec *spec = in->spec;
     const char *unknown = "";
 
     if (cap_set_of(&spec->cap_add, &spec->cap_drop, out, &unknown) < 0)
-        return fault_set(f, ERR_INVALID,
-                         "capability \"%.64s\": must be a name from capabilities(7), or ALL",
-                         unknown);
+        return errmsg_set(f, ERR_INVALID,
+                          "capability \"%.64s\": must be a name from capabilities(7), or ALL",
+                          unknown);
     if (spec->access.privileged)
         *out = in->host.caps;
     return 0;
@@ -44,9 +44,9 @@ static int finish(struct spec_builder *b, json_t *root, struct buf *out)
     int rc = 0;
 
     if (b->failed || root == NULL)
-        rc = fault_system(b->f, -ENOMEM, "OCI config");
+        rc = errmsg_system(b->f, -ENOMEM, "OCI config");
     else if (json_dump_callback(root, dump_buf, out, JSON_COMPACT) < 0)
-        rc = fault_set(b->f, ERR_TOO_LARGE, "OCI config: larger than %zu bytes", out->limit);
+        rc = errmsg_set(b->f, ERR_TOO_LARGE, "OCI config: larger than %zu bytes", out->limit);
     json_decref(root);
     return rc;
 }
@@ -76,7 +76,7 @@ static void set_console_size(struct spec_builder *b, json_t *process, uint64_t r
                            (int)MIN(columns, UINT16_MAX)));
 }
 
-int spec_config_json(const struct spec_input *in, struct buf *out, struct fault *f)
+int spec_config_json(const struct spec_input *in, struct buf *out, struct errmsg *f)
 {
     struct spec_builder b = { .in = in, .f = f };
     const struct container_spec *spec = in->spec;
@@ -90,11 +90,11 @@ int spec_config_json(const struct spec_input *in, struct buf *out, struct fault 
     args = spec_args(&b);
     if (json_array_size(args) <= (in->init_path != NULL ? 2 : 0)) {
         json_decref(args);
-        return b.failed ? fault_system(f, -ENOMEM, "container %s", spec->id)
-                        : fault_set(f, ERR_INVALID,
-                                    "no command specified: image %s has neither entrypoint nor "
-                                    "cmd",
-                                    spec->image);
+        return b.failed ? errmsg_system(f, -ENOMEM, "container %s", spec->id)
+                        : errmsg_set(f, ERR_INVALID,
+                                     "no command specified: image %s has neither entrypoint nor "
+                                     "cmd",
+                                     spec->image);
     }
     rc = spec_linux(&b, caps, &linux_object);
     if (rc < 0) {
@@ -120,7 +120,7 @@ int spec_config_json(const struct spec_input *in, struct buf *out, struct fault 
 }
 
 int spec_update_json(const struct spec_input *in, const struct container_limits *from,
-                     const struct container_limits *to, struct buf *out, struct fault *f)
+                     const struct container_limits *to, struct buf *out, struct errmsg *f)
 {
     struct spec_builder b = { .in = in, .f = f };
 
@@ -128,7 +128,7 @@ int spec_update_json(const struct spec_input *in, const struct container_limits 
 }
 
 int spec_exec_json(const struct spec_input *in, const struct spec_exec *exec, struct buf *out,
-                   struct fault *f)
+                   struct errmsg *f)
 {
     struct spec_builder b = { .in = in, .f = f };
     const char *dir = exec->dir != NULL ? exec->dir : spec_working_dir(in->spec, in->image);

@@ -59,16 +59,17 @@ struct spec_input {
 };
 
 /* The capabilities that the container gets.  ERR_INVALID: one has an unknown name */
-NODISCARD int spec_caps(const struct spec_input *in, cap_set *out, struct fault *f);
+NODISCARD int spec_caps(const struct spec_input *in, cap_set *out, struct errmsg *f);
 
 /* Appends the text of config.json.
  *   ERR_INVALID  no command, unknown capability, bad seccomp profile ..: see the message
  *   -ENOMEM */
-NODISCARD int spec_config_json(const struct spec_input *in, struct buf *out, struct fault *f);
+NODISCARD int spec_config_json(const struct spec_input *in, struct buf *out, struct errmsg *f);
 
 /* Appends the "resources" object that changes the limits of the running container. */
 NODISCARD int spec_update_json(const struct spec_input *in, const struct container_limits *from,
-                               const struct container_limits *to, struct buf *out, struct fault *f);
+                               const struct container_limits *to, struct buf *out,
+                               struct errmsg *f);
 
 /* Appends the "process" object for another command in the same container. */
 struct spec_exec {
@@ -80,7 +81,7 @@ struct spec_exec {
     uint16_t rows, columns;
 };
 NODISCARD int spec_exec_json(const struct spec_input *in, const struct spec_exec *exec,
-                             struct buf *out, struct fault *f);
+                             struct buf *out, struct errmsg *f);
 
 /* Contents of /etc/hosts, /etc/hostname and /etc/resolv.conf; `host_resolv` is the host's, used
  * when the spec names no servers, without loopback addresses unless the network is the host's.

@@ -21,7 +21,7 @@
 
 struct spec_builder {
     const struct spec_input *in;
-    struct fault *f;
+    struct errmsg *f;
     bool failed; /* out of memory */
 };
 

@@ -135,7 +135,7 @@ static bool add_groups_of(struct user *u, struct slice name, struct slice group)
 }
 
 int user_resolve(const char *text, const struct str_list *extra, struct slice passwd,
-                 struct slice group, struct user *out, struct fault *f)
+                 struct slice group, struct user *out, struct errmsg *f)
 {
     struct slice whole = slice_of_str(text), user = whole, group_name = { 0 }, name;
     const uint8_t *colon = whole.len == 0 ? NULL : memchr(whole.ptr, ':', whole.len);
@@ -149,16 +149,16 @@ int user_resolve(const char *text, const struct str_list *extra, struct slice pa
     if (user.len == 0)
         user = slice_of_str("0");
     if (!find_user(user, passwd, &u, &name))
-        return fault_set(
+        return errmsg_set(
             f, ERR_INVALID, "unable to find user %.*s: %s", (int)user.len, (const char *)user.ptr,
             strspn(text, "-0123456789") == user.len ? "uids and gids must be in range 0-4294967294"
                                                     : "no matching entries in passwd file");
     if (group_name.len > 0) {
         if (!find_group(group_name, group, &u.gid))
-            return fault_set(f, ERR_INVALID,
-                             "unable to find group %.*s: no matching entries in "
-                             "group file",
-                             (int)group_name.len, (const char *)group_name.ptr);
+            return errmsg_set(f, ERR_INVALID,
+                              "unable to find group %.*s: no matching entries in "
+                              "group file",
+                              (int)group_name.len, (const char *)group_name.ptr);
     } else if (name.len > 0) {
         has_room = add_groups_of(&u, name, group);
     }
@@ -166,16 +166,16 @@ int user_resolve(const char *text, const struct str_list *extra, struct slice pa
         uint32_t gid;
 
         if (!find_group(slice_of_str(extra->items[i]), group, &gid))
-            return fault_set(f, ERR_INVALID,
-                             "unable to find group %.100s: no matching entries in "
-                             "group file",
-                             extra->items[i]);
+            return errmsg_set(f, ERR_INVALID,
+                              "unable to find group %.100s: no matching entries in "
+                              "group file",
+                              extra->items[i]);
         has_room = has_room && add_group(&u, gid);
     }
     if (!has_room)
-        return fault_set(f, ERR_INVALID,
-                         "user %.100s is in more than %d groups; name one, as in USER:GROUP", text,
-                         USER_GROUP_COUNT_MAX);
+        return errmsg_set(f, ERR_INVALID,
+                          "user %.100s is in more than %d groups; name one, as in USER:GROUP", text,
+                          USER_GROUP_COUNT_MAX);
     *out = u;
     return 0;
 }

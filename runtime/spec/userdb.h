@@ -21,6 +21,6 @@ struct user {
  * group, as with Docker. The files' bytes may be empty and are not trusted.
  *   ERR_INVALID  no such user or group in the image */
 NODISCARD int user_resolve(const char *text, const struct str_list *extra, struct slice passwd,
-                           struct slice group, struct user *out, struct fault *f);
+                           struct slice group, struct user *out, struct errmsg *f);
 
 #endif /* RUNTIME_SPEC_USERDB_H */

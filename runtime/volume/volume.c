@@ -45,7 +45,7 @@ struct volume {
     uint32_t calls; /* of volume_use() that are under way */
     uint32_t mount_failures;
     int mount_err; /* of the latest, as the next */
-    struct fault mount_fault;
+    struct errmsg mount_error;
 };
 
 static void free_volume(struct volume *v)
@@ -98,7 +98,7 @@ static void forget(struct volume_store *store, struct volume *v)
 static int read_meta(const char *dir, struct volume_meta *out)
 {
     struct path p = path_of("%s/meta", dir);
-    struct fault error;
+    struct errmsg error;
     struct buf bytes;
     int rc;
 
@@ -161,7 +161,7 @@ static int load_volume(void *arg, int dir_fd, const char *name)
     return 0;
 }
 
-int volume_store_init(struct volume_store *store, const char *state_dir, struct fault *f)
+int volume_store_init(struct volume_store *store, const char *state_dir, struct errmsg *f)
 {
     int rc;
 
@@ -174,7 +174,7 @@ int volume_store_init(struct volume_store *store, const char *state_dir, struct 
         rc = uv_mutex_init(&store->mutex);
     if (rc == 0)
         rc = uv_cond_init(&store->changed);
-    return rc < 0 ? fault_system(f, rc, "%s", store->dir.text) : 0;
+    return rc < 0 ? errmsg_system(f, rc, "%s", store->dir.text) : 0;
 }
 
 void volume_store_deinit(struct volume_store *store)
@@ -193,7 +193,7 @@ static int write_volume(const struct volume_store *store, const struct volume_wi
 {
     struct path dir = path_of("%s/%s", store->dir.text, v->name);
     struct str_map *labels = &v->meta.labels, *options = &v->meta.options;
-    struct fault error;
+    struct errmsg error;
     struct buf bytes;
     int rc = dir_make(v->mountpoint.text, 0755);
 
@@ -217,16 +217,16 @@ static int write_volume(const struct volume_store *store, const struct volume_wi
 }
 
 static int make_volume(struct volume_store *store, const struct volume_wish *wish, const char *name,
-                       struct fault *f)
+                       struct errmsg *f)
 {
     struct volume *v;
     int rc;
 
     if (store->volumes.count >= VOLUME_COUNT_MAX)
-        return fault_set(f, ERR_FULL, "volume %s: this node has %d volumes already; remove some",
-                         name, VOLUME_COUNT_MAX);
+        return errmsg_set(f, ERR_FULL, "volume %s: this node has %d volumes already; remove some",
+                          name, VOLUME_COUNT_MAX);
     if (wish->options != NULL && volume_mount_check(wish->options, f) < 0)
-        return fault_prefix(f, ERR_INVALID, "volume %s", name);
+        return errmsg_prefix(f, ERR_INVALID, "volume %s", name);
     rc = add_volume(store, name, &v);
     if (rc == 0) {
         begin_io(store, v, VOLUME_RESERVED);
@@ -235,7 +235,7 @@ static int make_volume(struct volume_store *store, const struct volume_wish *wis
         if (rc < 0)
             forget(store, v);
     }
-    return rc < 0 ? fault_system(f, rc, "volume %s", name) : 0;
+    return rc < 0 ? errmsg_system(f, rc, "volume %s", name) : 0;
 }
 
 static bool same_options(const struct str_map *a, const struct str_map *b)
@@ -265,7 +265,7 @@ static bool revive(const struct volume_store *store, const char *name, bool must
 }
 
 int volume_ensure(struct volume_store *store, const struct volume_wish *wish,
-                  char out_name[CONTAINER_NAME_LEN_MAX + 1], struct fault *f)
+                  char out_name[CONTAINER_NAME_LEN_MAX + 1], struct errmsg *f)
 {
     unsigned char random[32];
     struct volume *v;
@@ -276,7 +276,7 @@ int volume_ensure(struct volume_store *store, const struct volume_wish *wish,
         randombytes_buf(random, sizeof(random));
         (void)sodium_bin2hex(out_name, CONTAINER_NAME_LEN_MAX + 1, random, sizeof(random));
     } else if (!name_is_valid(wish->name)) {
-        return fault_set(
+        return errmsg_set(
             f, ERR_INVALID,
             "volume \"%.100s\": a name must be letters, digits and _.-, and begin with "
             "a letter or digit",
@@ -288,21 +288,22 @@ int volume_ensure(struct volume_store *store, const struct volume_wish *wish,
     uv_mutex_lock(&store->mutex);
     v = find_settled(store, out_name);
     if ((v == NULL || is_vacant) && wish->must_exist)
-        rc = fault_set(f, ERR_NOT_FOUND,
+        rc =
+            errmsg_set(f, ERR_NOT_FOUND,
                        "volume %s: its data is missing on this node; put it back, or start without "
                        "it: `shoal volume unbind %s`",
                        out_name, out_name);
     else if (v == NULL)
         rc = make_volume(store, wish, out_name, f);
     else if (v->damaged)
-        rc = fault_set(
+        rc = errmsg_set(
             f, ERR_CORRUPT,
             "volume %s: its description is damaged; copy its files from %s, then remove it",
             out_name, v->mountpoint.text);
     else if (!same_options(&v->meta.options, wish->options))
-        rc = fault_set(f, ERR_CONFLICT,
-                       "volume %s: exists with other options; remove it or use another name",
-                       out_name);
+        rc = errmsg_set(f, ERR_CONFLICT,
+                        "volume %s: exists with other options; remove it or use another name",
+                        out_name);
     uv_mutex_unlock(&store->mutex);
     if (rc == 0 && v == NULL && wish->created != NULL)
         IGNORE(str_list_append(wish->created, out_name)); /* only an event is lost */
@@ -311,7 +312,7 @@ int volume_ensure(struct volume_store *store, const struct volume_wish *wish,
 
 /* --- References and uses */
 
-int volume_ref(struct volume_store *store, const char *name, struct fault *f)
+int volume_ref(struct volume_store *store, const char *name, struct errmsg *f)
 {
     struct volume *v;
 
@@ -320,7 +321,7 @@ int volume_ref(struct volume_store *store, const char *name, struct fault *f)
     if (v != NULL)
         v->refs++;
     uv_mutex_unlock(&store->mutex);
-    return v == NULL ? fault_set(f, ERR_NOT_FOUND, "get %s: no such volume", name) : 0;
+    return v == NULL ? errmsg_set(f, ERR_NOT_FOUND, "get %s: no such volume", name) : 0;
 }
 
 void volume_unref(struct volume_store *store, const char *name)
@@ -381,7 +382,7 @@ static void stop_using(struct volume_store *store, struct volume *v)
     end_io(store, v);
 }
 
-static int mount_volume(struct volume_store *store, struct volume *v, struct fault *f)
+static int mount_volume(struct volume_store *store, struct volume *v, struct errmsg *f)
 {
     int rc;
 
@@ -391,13 +392,13 @@ static int mount_volume(struct volume_store *store, struct volume *v, struct fau
     if (rc == 0)
         return 0;
     v->mount_failures++;
-    v->mount_err = fault_prefix(f, rc, "volume %s", v->name);
-    v->mount_fault = *f;
+    v->mount_err = errmsg_prefix(f, rc, "volume %s", v->name);
+    v->mount_error = *f;
     return rc;
 }
 
 /* Those who waited for a mount share its failure: else the n-th would wait for n timeouts. */
-static int wait_for_turn(struct volume_store *store, struct volume *v, struct fault *f)
+static int wait_for_turn(struct volume_store *store, struct volume *v, struct errmsg *f)
 {
     uint32_t failures = v->mount_failures;
 
@@ -405,12 +406,12 @@ static int wait_for_turn(struct volume_store *store, struct volume *v, struct fa
         uv_cond_wait(&store->changed, &store->mutex);
     if (v->mount_failures == failures)
         return 0;
-    *f = v->mount_fault;
+    *f = v->mount_error;
     return v->mount_err;
 }
 
 static int use(struct volume_store *store, struct volume *v, int image_fd, const char *subpath,
-               struct fault *f)
+               struct errmsg *f)
 {
     int rc = wait_for_turn(store, v, f);
 
@@ -425,14 +426,14 @@ static int use(struct volume_store *store, struct volume *v, int image_fd, const
     rc = fill(v, image_fd, subpath);
     end_io(store, v);
     if (rc < 0) {
-        fault_system(f, rc, "volume %s: cannot copy the image's files into it", v->name);
+        errmsg_system(f, rc, "volume %s: cannot copy the image's files into it", v->name);
         stop_using(store, v);
     }
     return rc;
 }
 
 int volume_use(struct volume_store *store, const char *name, int image_fd, const char *subpath,
-               struct path *out, struct fault *f)
+               struct path *out, struct errmsg *f)
 {
     struct volume *v;
     int rc;
@@ -440,7 +441,7 @@ int volume_use(struct volume_store *store, const char *name, int image_fd, const
     uv_mutex_lock(&store->mutex);
     v = find(store, name);
     if (v == NULL) {
-        rc = fault_set(f, ERR_NOT_FOUND, "get %s: no such volume", name);
+        rc = errmsg_set(f, ERR_NOT_FOUND, "get %s: no such volume", name);
     } else {
         v->calls++;
         rc = use(store, v, image_fd, subpath, f);
@@ -477,7 +478,7 @@ void volume_adopt_use(struct volume_store *store, const char *name)
 
 /* --- Removing and listing */
 
-static int delete_volume(struct volume_store *store, struct volume *v, struct fault *f)
+static int delete_volume(struct volume_store *store, struct volume *v, struct errmsg *f)
 {
     struct path dir = path_of("%s/%s", store->dir.text, v->name);
     bool is_gone;
@@ -489,13 +490,13 @@ static int delete_volume(struct volume_store *store, struct volume *v, struct fa
     rc = is_gone ? tree_remove(dir.text) : -errno;
     end_io(store, v);
     if (rc < 0)
-        fault_system(f, rc, "volume %s", v->name);
+        errmsg_system(f, rc, "volume %s", v->name);
     if (is_gone)
         forget(store, v);
     return rc;
 }
 
-int volume_remove(struct volume_store *store, const char *name, struct fault *f)
+int volume_remove(struct volume_store *store, const char *name, struct errmsg *f)
 {
     struct volume *v;
     int rc;
@@ -503,14 +504,14 @@ int volume_remove(struct volume_store *store, const char *name, struct fault *f)
     uv_mutex_lock(&store->mutex);
     v = find(store, name);
     if (v == NULL)
-        rc = fault_set(f, ERR_NOT_FOUND, "get %.255s: no such volume", name);
+        rc = errmsg_set(f, ERR_NOT_FOUND, "get %.255s: no such volume", name);
     else if (v->refs > 0)
-        rc = fault_set(f, ERR_IN_USE,
-                       "volume %s: volume is in use by %u container(s); remove them first", name,
-                       v->refs);
+        rc = errmsg_set(f, ERR_IN_USE,
+                        "volume %s: volume is in use by %u container(s); remove them first", name,
+                        v->refs);
     else if (v->calls > 0 || v->state != VOLUME_IDLE)
-        rc = fault_set(f, ERR_IN_USE, "volume %s: it is being mounted or unmounted; try again",
-                       name);
+        rc = errmsg_set(f, ERR_IN_USE, "volume %s: it is being mounted or unmounted; try again",
+                        name);
     else
         rc = delete_volume(store, v, f);
     uv_mutex_unlock(&store->mutex);
@@ -546,7 +547,7 @@ void volume_each(struct volume_store *store, void (*each)(void *arg, const struc
 }
 
 int volume_find(struct volume_store *store, const char *name,
-                void (*found)(void *arg, const struct volume_info *v), void *arg, struct fault *f)
+                void (*found)(void *arg, const struct volume_info *v), void *arg, struct errmsg *f)
 {
     struct volume_info info;
     struct volume *v;
@@ -558,5 +559,5 @@ int volume_find(struct volume_store *store, const char *name,
         found(arg, &info);
     }
     uv_mutex_unlock(&store->mutex);
-    return v == NULL ? fault_set(f, ERR_NOT_FOUND, "get %.255s: no such volume", name) : 0;
+    return v == NULL ? errmsg_set(f, ERR_NOT_FOUND, "get %.255s: no such volume", name) : 0;
 }

@@ -35,7 +35,8 @@ struct volume_store {
     struct omap volumes; /* name -> struct volume; guarded by the mutex */
 };
 
-NODISCARD int volume_store_init(struct volume_store *store, const char *state_dir, struct fault *f);
+NODISCARD int volume_store_init(struct volume_store *store, const char *state_dir,
+                                struct errmsg *f);
 void volume_store_deinit(struct volume_store *store);
 
 struct volume_wish {
@@ -48,27 +49,27 @@ struct volume_wish {
 /* Creates it unless it is there.  ERR_CONFLICT: it is there with other options;
  * ERR_NOT_FOUND: it must exist */
 NODISCARD int volume_ensure(struct volume_store *store, const struct volume_wish *wish,
-                            char out_name[CONTAINER_NAME_LEN_MAX + 1], struct fault *f);
+                            char out_name[CONTAINER_NAME_LEN_MAX + 1], struct errmsg *f);
 
 /* One container more or less refers to it.  ERR_NOT_FOUND */
-NODISCARD int volume_ref(struct volume_store *store, const char *name, struct fault *f);
+NODISCARD int volume_ref(struct volume_store *store, const char *name, struct errmsg *f);
 void volume_unref(struct volume_store *store, const char *name);
 
 /* Mounted when it has options, and filled from the directory `image_fd` when it is empty and
  * image_fd is not -1; so is its directory `subpath` (may be NULL).  *out is the volume's directory. Unuse once per use. */
 NODISCARD int volume_use(struct volume_store *store, const char *name, int image_fd,
-                         const char *subpath, struct path *out, struct fault *f);
+                         const char *subpath, struct path *out, struct errmsg *f);
 void volume_unuse(struct volume_store *store, const char *name);
 /* A running container that was found uses it already. */
 void volume_adopt_use(struct volume_store *store, const char *name);
 
 /*   ERR_NOT_FOUND, ERR_IN_USE */
-NODISCARD int volume_remove(struct volume_store *store, const char *name, struct fault *f);
+NODISCARD int volume_remove(struct volume_store *store, const char *name, struct errmsg *f);
 /* Calls `each` under the mutex. */
 void volume_each(struct volume_store *store, void (*each)(void *arg, const struct volume_info *v),
                  void *arg);
 NODISCARD int volume_find(struct volume_store *store, const char *name,
                           void (*found)(void *arg, const struct volume_info *v), void *arg,
-                          struct fault *f);
+                          struct errmsg *f);
 
 #endif /* RUNTIME_VOLUME_VOLUME_H */

@@ -12,14 +12,14 @@
 
 #define OPTIONS_LEN_MAX 4095 /* the kernel takes no more */
 
-int volume_mount_check(const struct str_map *options, struct fault *f)
+int volume_mount_check(const struct str_map *options, struct errmsg *f)
 {
     for (size_t i = 0; i < options->count; i++) {
         const char *key = options->items[i].key;
 
         if (strcmp(key, "type") != 0 && strcmp(key, "device") != 0 && strcmp(key, "o") != 0)
-            return fault_set(f, ERR_INVALID, "invalid option \"%.100s\": must be type, device or o",
-                             key);
+            return errmsg_set(f, ERR_INVALID,
+                              "invalid option \"%.100s\": must be type, device or o", key);
     }
     return 0;
 }
@@ -52,7 +52,7 @@ static const char *find_word(const char *words, const char *prefix)
 }
 
 /* `text` begins with a name or address, which ends at one of `ends` or is in brackets. */
-static int resolve(const char *text, const char *ends, char out[NI_MAXHOST], struct fault *f)
+static int resolve(const char *text, const char *ends, char out[NI_MAXHOST], struct errmsg *f)
 {
     const char *start = text + (text[0] == '[');
     struct path name =
@@ -61,7 +61,7 @@ static int resolve(const char *text, const char *ends, char out[NI_MAXHOST], str
     int rc;
 
     if (name.text[0] == '\0')
-        return fault_set(f, ERR_INVALID, "the server must be in device, or in o as addr=SERVER");
+        return errmsg_set(f, ERR_INVALID, "the server must be in device, or in o as addr=SERVER");
     rc = getaddrinfo(name.text, NULL, &(struct addrinfo){ .ai_socktype = SOCK_STREAM }, &all);
     if (rc == 0) {
         for (best = all; best->ai_family != AF_INET && best->ai_next != NULL;) /* as Docker */
@@ -70,12 +70,12 @@ static int resolve(const char *text, const char *ends, char out[NI_MAXHOST], str
         freeaddrinfo(all);
     }
     return rc == 0 ? 0
-                   : fault_set(f, ERR_INVALID, "cannot resolve the server %.255s: %s", name.text,
-                               gai_strerror(rc));
+                   : errmsg_set(f, ERR_INVALID, "cannot resolve the server %.255s: %s", name.text,
+                                gai_strerror(rc));
 }
 
 /* The kernel needs addr= with a numeric address. `device` is "SERVER:/export" or "//SERVER/share". */
-static int add_address(const char *words, const char *device, struct path *out, struct fault *f)
+static int add_address(const char *words, const char *device, struct path *out, struct errmsg *f)
 {
     const char *given = find_word(words, "addr=");
     char address[NI_MAXHOST];
@@ -96,16 +96,16 @@ static int add_address(const char *words, const char *device, struct path *out, 
 /* --- Mounting */
 
 /* After EACCES, mount(8) tries again read-only and reports only that. */
-static int explain(const char *output, struct fault *f)
+static int explain(const char *output, struct errmsg *f)
 {
     if (strstr(output, ": cannot mount ") != NULL && strstr(output, " read-only.") != NULL)
-        return fault_set(f, ERR_INVALID,
-                         "cannot mount it: permission denied; check the user name and password, "
-                         "and that the server admits this host");
-    return fault_set(f, ERR_INVALID, "%.400s", output);
+        return errmsg_set(f, ERR_INVALID,
+                          "cannot mount it: permission denied; check the user name and password, "
+                          "and that the server admits this host");
+    return errmsg_set(f, ERR_INVALID, "%.400s", output);
 }
 
-static int run_mount(const char *const *argv, const char *variable, int input_fd, struct fault *f)
+static int run_mount(const char *const *argv, const char *variable, int input_fd, struct errmsg *f)
 {
     struct buf output;
     int status, rc;
@@ -116,7 +116,7 @@ static int run_mount(const char *const *argv, const char *variable, int input_fd
     if (rc == 0)
         rc = buf_append_byte(&output, '\0');
     if (rc < 0)
-        fault_system(f, rc, "mount");
+        errmsg_system(f, rc, "mount");
     else if (status != 0)
         rc = explain((const char *)output.ptr, f);
     buf_deinit(&output);
@@ -156,7 +156,7 @@ static int append_field(struct buf *line, const char *text)
 }
 
 /* Without a helper: mount(8) reads everything as a line of fstab(5) from its input. */
-static int mount_from_table(const char *const fields[4], struct fault *f)
+static int mount_from_table(const char *const fields[4], struct errmsg *f)
 {
     const char *const argv[] = { "mount",    "-i",      "--fstab", "/proc/self/fd/0",
                                  "--target", fields[1], NULL };
@@ -164,7 +164,7 @@ static int mount_from_table(const char *const fields[4], struct fault *f)
     struct buf line;
 
     if (fd < 0)
-        return fault_system(f, err_errno(), "mount");
+        return errmsg_system(f, err_errno(), "mount");
     buf_init(&line, 64 * KIB);
     for (size_t i = 0; rc == 0 && i < 4; i++)
         rc = append_field(&line, fields[i]);
@@ -172,14 +172,14 @@ static int mount_from_table(const char *const fields[4], struct fault *f)
         rc = buf_append_str(&line, "0 0\n");
     if (rc == 0)
         rc = file_write_all(fd, buf_slice(&line));
-    rc = rc < 0 ? fault_system(f, rc, "mount") : run_mount(argv, NULL, fd, f);
+    rc = rc < 0 ? errmsg_system(f, rc, "mount") : run_mount(argv, NULL, fd, f);
     buf_deinit(&line);
     close(fd);
     return rc;
 }
 
 /* mount.cifs gets its options on a command line, but also reads the password from a variable. */
-static int mount_with_password(const char *const fields[4], bool has_helper, struct fault *f)
+static int mount_with_password(const char *const fields[4], bool has_helper, struct errmsg *f)
 {
     const char *words = fields[3], *start, *password = find_password(words, &start);
     const char *end = password + strcspn(password, ",");
@@ -193,7 +193,7 @@ static int mount_with_password(const char *const fields[4], bool has_helper, str
     return run_mount(argv, path_of("PASSWD=%.*s", (int)(end - password), password).text, -1, f);
 }
 
-int volume_mount(const struct str_map *options, const char *target, struct fault *f)
+int volume_mount(const struct str_map *options, const char *target, struct errmsg *f)
 {
     const char *type = option_or(options, "type", "none");
     const char *device = option_or(options, "device", "none");
@@ -203,7 +203,7 @@ int volume_mount(const struct str_map *options, const char *target, struct fault
     size_t n = 1;
 
     if (strlen(words) > OPTIONS_LEN_MAX)
-        return fault_set(f, ERR_INVALID, "option o must be at most %d bytes", OPTIONS_LEN_MAX);
+        return errmsg_set(f, ERR_INVALID, "option o must be at most %d bytes", OPTIONS_LEN_MAX);
     if (needs_address(type, device)) {
         int rc = add_address(words, device, &resolved, f);
 

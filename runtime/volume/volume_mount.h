@@ -10,9 +10,9 @@
 #include "base/fields/fields.h"
 
 /*   ERR_INVALID: there is another option */
-NODISCARD int volume_mount_check(const struct str_map *options, struct fault *f);
+NODISCARD int volume_mount_check(const struct str_map *options, struct errmsg *f);
 
-/*   ERR_INVALID: the fault has the output of mount(8) */
-NODISCARD int volume_mount(const struct str_map *options, const char *target, struct fault *f);
+/*   ERR_INVALID: the message has the output of mount(8) */
+NODISCARD int volume_mount(const struct str_map *options, const char *target, struct errmsg *f);
 
 #endif /* RUNTIME_VOLUME_VOLUME_MOUNT_H */

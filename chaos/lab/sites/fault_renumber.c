@@ -36,12 +36,12 @@ static int begin(struct guard *g)
     int rc;
 
     if (site != NULL && site->nat == NAT_ONE_TO_ONE)
-        return fault_set(&g->why, ERR_UNSUPPORTED,
-                         "behind nat=one-to-one a node keeps its address");
+        return errmsg_set(&g->why, ERR_UNSUPPORTED,
+                          "behind nat=one-to-one a node keeps its address");
     rc = renumber(g, true);
     if (rc == -ESRCH)
-        return fault_set(&g->why, rc, "the node has no power");
-    return rc < 0 ? fault_system(&g->why, rc, "cannot change the node's address") : 0;
+        return errmsg_set(&g->why, rc, "the node has no power");
+    return rc < 0 ? errmsg_system(&g->why, rc, "cannot change the node's address") : 0;
 }
 
 /* A node that has lost power meanwhile starts with its first address. */

@@ -6,16 +6,16 @@
 #include "overlaynet/kernel/netns.h"
 #include "overlaynet/kernel/nft.h"
 
-int rules_load(struct buf *text, struct fault *why)
+int rules_load(struct buf *text, struct errmsg *why)
 {
     int rc;
 
     buf_put_byte(text, 0);
     rc = buf_error(text);
     if (rc < 0)
-        rc = fault_system(why, rc, "cannot write rules");
+        rc = errmsg_system(why, rc, "cannot write rules");
     else if ((rc = nft_load((const char *)text->ptr, why)) < 0)
-        rc = fault_prefix(why, rc, "nft");
+        rc = errmsg_prefix(why, rc, "nft");
     buf_deinit(text);
     return rc;
 }
@@ -44,7 +44,7 @@ static void put_blocks(struct buf *out, struct link_name port, const struct lan 
     }
 }
 
-int rules_of_bridges(const struct keeper_config *c, struct fault *why)
+int rules_of_bridges(const struct keeper_config *c, struct errmsg *why)
 {
     const struct topology *t = &c->topology;
     struct buf text;
@@ -97,7 +97,7 @@ static void put_masquerade(struct buf *out, const char *ip, const struct keeper_
              ip_format(&clients, text));
 }
 
-static int set_mapping_time(mono_ns time, struct fault *why)
+static int set_mapping_time(mono_ns time, struct errmsg *why)
 {
     static const char *const names[] = { "udp_timeout", "udp_timeout_stream",
                                          "tcp_timeout_established" };
@@ -110,11 +110,11 @@ static int set_mapping_time(mono_ns time, struct fault *why)
     /* Or the next packet from inside would bring a forgotten connection back. */
     if (rc == 0)
         rc = netns_sysctl("netfilter/nf_conntrack_tcp_loose", "0");
-    return rc < 0 ? fault_system(why, rc, "cannot set how long mappings last") : 0;
+    return rc < 0 ? errmsg_system(why, rc, "cannot set how long mappings last") : 0;
 }
 
 int rules_of_gateway(const struct keeper_config *c, const struct lan *site, unsigned moves,
-                     struct fault *why)
+                     struct errmsg *why)
 {
     const char *ip = site->subnet.addr.len == IP6_LEN ? "ip6" : "ip";
     struct buf text;

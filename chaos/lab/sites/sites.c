@@ -63,7 +63,7 @@ socklen_t client_socket_address(const struct lab *lab, size_t node, unsigned por
     return sizeof(in);
 }
 
-int sites_judge_start(struct lab *lab, int rc, const struct fault *why)
+int sites_judge_start(struct lab *lab, int rc, const struct errmsg *why)
 {
     struct record *r = lab->record;
     struct buf obstacles;

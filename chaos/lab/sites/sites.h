@@ -22,6 +22,6 @@ socklen_t client_socket_address(const struct lab *lab, size_t node, unsigned por
 
 /* A cluster that does not come up on a topology is a result: records that as a finding and returns 0.
  * Returns `rc` for every other end of a run. */
-NODISCARD int sites_judge_start(struct lab *lab, int rc, const struct fault *why);
+NODISCARD int sites_judge_start(struct lab *lab, int rc, const struct errmsg *why);
 
 #endif /* CHAOS_LAB_SITES_SITES_H */

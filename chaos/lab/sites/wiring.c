@@ -49,7 +49,7 @@ static int add_bridge(struct netlink *nl, struct link_name name)
     return netlink_add_bridge(nl, &(struct netlink_link){ .name = name.text, .up = true });
 }
 
-int wiring_make(const struct keeper_config *c, struct netlink *nl, struct fault *why)
+int wiring_make(const struct keeper_config *c, struct netlink *nl, struct errmsg *why)
 {
     const struct topology *t = &c->topology;
     int rc = add_bridge(nl, site_bridge(t, NULL));
@@ -58,7 +58,7 @@ int wiring_make(const struct keeper_config *c, struct netlink *nl, struct fault 
         rc = add_bridge(nl, site_bridge(t, &t->sites[i]));
     for (size_t i = 0; i < t->network_count && rc == 0; i++)
         rc = add_bridge(nl, network_bridge(t, &t->networks[i]));
-    return rc < 0 ? fault_system(why, rc, "cannot make the lab's network")
+    return rc < 0 ? errmsg_system(why, rc, "cannot make the lab's network")
                   : rules_of_bridges(c, why);
 }
 
@@ -143,7 +143,7 @@ static int configure_gateway(const struct keeper_config *c, struct netlink *nl,
 }
 
 static int configure(const struct keeper_config *c, size_t machine, unsigned moves,
-                     struct fault *why)
+                     struct errmsg *why)
 {
     const struct lan *site = site_of_gateway(c, machine);
     struct netlink *nl = NULL;
@@ -193,7 +193,7 @@ static int plug_all(const struct keeper_config *c, struct netlink *nl, size_t ma
 }
 
 int wiring_connect(const struct keeper_config *c, struct netlink *nl, size_t machine,
-                   pid_t process_one, unsigned moves, struct fault *why)
+                   pid_t process_one, unsigned moves, struct errmsg *why)
 {
     int netns = netns_open_existing(path_of("/proc/%d/ns/net", (int)process_one).text), home;
     int rc = netns < 0 ? netns : plug_all(c, nl, machine, netns);
@@ -206,5 +206,5 @@ int wiring_connect(const struct keeper_config *c, struct netlink *nl, size_t mac
     }
     if (netns >= 0)
         (void)close(netns); /* a handle only */
-    return rc < 0 && why->text[0] == '\0' ? fault_system(why, rc, "cannot connect a machine") : rc;
+    return rc < 0 && why->text[0] == '\0' ? errmsg_system(why, rc, "cannot connect a machine") : rc;
 }

@@ -23,16 +23,16 @@ struct link_name link_name(char kind, size_t machine);
 struct link_name first_bridge(const struct keeper_config *c, size_t machine); /* of its 'p' */
 
 /* Both run in the keeper's namespace, whose socket `nl` is. */
-NODISCARD int wiring_make(const struct keeper_config *c, struct netlink *nl, struct fault *why);
+NODISCARD int wiring_make(const struct keeper_config *c, struct netlink *nl, struct errmsg *why);
 /* Gives a machine that has just started its interfaces, routes and rules. */
 NODISCARD int wiring_connect(const struct keeper_config *c, struct netlink *nl, size_t machine,
-                             pid_t process_one, unsigned moves, struct fault *why);
+                             pid_t process_one, unsigned moves, struct errmsg *why);
 
 /* --- rules.c: nftables, in the caller's namespace */
-NODISCARD int rules_of_bridges(const struct keeper_config *c, struct fault *why);
+NODISCARD int rules_of_bridges(const struct keeper_config *c, struct errmsg *why);
 NODISCARD int rules_of_gateway(const struct keeper_config *c, const struct lan *site,
-                               unsigned moves, struct fault *why);
-NODISCARD int rules_load(struct buf *text, struct fault *why); /* frees `text` */
+                               unsigned moves, struct errmsg *why);
+NODISCARD int rules_load(struct buf *text, struct errmsg *why); /* frees `text` */
 
 enum { RULES_MAX = 64 * 1024 };
 

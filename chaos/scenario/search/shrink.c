@@ -56,7 +56,7 @@ static void put_fault(struct buf *out, const struct step *s)
 {
     const char *text = s->fault->text, *separator = "";
     struct selector skipped;
-    struct fault why;
+    struct errmsg why;
     struct words w;
 
     if (s->fault->kind == FAULT_COMMAND || words_split(&w, text, strlen(text)) < 0) {

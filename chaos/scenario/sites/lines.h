@@ -6,11 +6,11 @@
 #include "chaos/scenario/words.h"
 
 /* All: ERR_INVALID, ERR_TOO_LARGE */
-NODISCARD int internet_line_parse(struct scenario *s, struct words *w, struct fault *why);
-NODISCARD int site_line_parse(struct scenario *s, struct words *w, struct fault *why);
-NODISCARD int network_line_parse(struct scenario *s, struct words *w, struct fault *why);
+NODISCARD int internet_line_parse(struct scenario *s, struct words *w, struct errmsg *why);
+NODISCARD int site_line_parse(struct scenario *s, struct words *w, struct errmsg *why);
+NODISCARD int network_line_parse(struct scenario *s, struct words *w, struct errmsg *why);
 
 /* What one line cannot know; also the sites that faults name. */
-NODISCARD int topology_check(const struct scenario *s, struct fault *why);
+NODISCARD int topology_check(const struct scenario *s, struct errmsg *why);
 
 #endif /* CHAOS_SCENARIO_SITES_LINES_H */

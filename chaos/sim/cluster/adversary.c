@@ -179,7 +179,7 @@ static void end_container(struct world *w)
 
 /* --- Administration: nodes */
 
-static void on_node_updated(void *owner, int err, const struct fault *why)
+static void on_node_updated(void *owner, int err, const struct errmsg *why)
 {
     struct world *w = owner;
 
@@ -191,7 +191,7 @@ static void update_node(struct world *w, const struct node *n, const struct node
                         struct daemon *at)
 {
     struct transaction t = { 0 };
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     struct admit a;
     struct sim_loop *before = loop_enter(&at->loop);
 

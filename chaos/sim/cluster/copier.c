@@ -323,9 +323,9 @@ void copier_close(struct copier *c, void (*on_closed)(void *ctx), void *ctx)
     on_closed(ctx);
 }
 
-void copier_describe_left(UNUSED const char *state_dir, struct fault *out)
+void copier_describe_left(UNUSED const char *state_dir, struct errmsg *out)
 {
-    *out = (struct fault){ "" };
+    *out = (struct errmsg){ "" };
 }
 
 int copier_serve(UNUSED const struct peer_call *call)

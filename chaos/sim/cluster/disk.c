@@ -205,7 +205,7 @@ static struct slice row_key(unsigned kind, const struct id *id, char out[ROW_KEY
 
 /* The path does not matter: the loop that runs says whose disk it is. */
 int store_disk_open(const char *path, const uint8_t key[STORE_DISK_KEY_LEN],
-                    struct store_disk **out, struct fault *why)
+                    struct store_disk **out, struct errmsg *why)
 {
     struct store_disk *d = calloc(1, sizeof(*d));
     struct sim_loop *q = loop_enter(NULL);
@@ -227,7 +227,7 @@ void store_disk_close(struct store_disk *d)
     free(d);
 }
 
-int store_disk_load(struct store_disk *d, struct store *s, struct fault *why)
+int store_disk_load(struct store_disk *d, struct store *s, struct errmsg *why)
 {
     (void)why;
     for (const struct omap_node *n = omap_first(&d->computer->stored); n != NULL;

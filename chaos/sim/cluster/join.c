@@ -325,7 +325,7 @@ static struct daemon *willing_leader(struct world *w)
     return d == NULL || d->stopping ? NULL : d;
 }
 
-static void on_rotated(void *owner, int err, const struct fault *why)
+static void on_rotated(void *owner, int err, const struct errmsg *why)
 {
     struct joiner *j = owner;
 
@@ -341,7 +341,7 @@ static void rotate(struct joiner *j, struct daemon *at)
     struct sim_loop *before = loop_enter(&at->loop);
     uint8_t secret[TOKEN_SECRET_LEN];
     struct transaction t = { 0 };
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     struct admit a;
 
     prng_bytes(&j->prng, secret, sizeof(secret));
@@ -353,7 +353,7 @@ static void rotate(struct joiner *j, struct daemon *at)
     loop_poke(&at->loop);
 }
 
-static void on_tidied(void *owner, int err, const struct fault *why)
+static void on_tidied(void *owner, int err, const struct errmsg *why)
 {
     struct world *w = owner;
 
@@ -366,7 +366,7 @@ void joins_tidy(struct world *w)
     struct daemon *at = willing_leader(w);
     const struct node *n = at == NULL ? NULL : abandoned_node(w, manager_store(manager_of(at)));
     struct transaction t = { 0 };
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     struct sim_loop *before;
     const struct node *own;
     struct admit a;

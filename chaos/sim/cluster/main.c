@@ -36,7 +36,7 @@ static bool read_scenario(const char *path)
     static char text[SCENARIO_TEXT_MAX + 1];
     FILE *f = fopen(path, "re");
     size_t len = f == NULL ? 0 : fread(text, 1, sizeof(text), f);
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     const char *unsupported;
 
     if (f == NULL)

@@ -335,7 +335,7 @@ static enum tally deploy(struct mixer *u, struct admit *a)
 
 static void think(struct mixer *u);
 
-static void on_proposed(void *owner, int err, UNUSED const struct fault *why)
+static void on_proposed(void *owner, int err, UNUSED const struct errmsg *why)
 {
     struct mixer *u = owner;
 
@@ -343,13 +343,13 @@ static void on_proposed(void *owner, int err, UNUSED const struct fault *why)
     think(u);
 }
 
-static void on_read(void *owner, int err, UNUSED const struct fault *why)
+static void on_read(void *owner, int err, UNUSED const struct errmsg *why)
 {
     static enum tally (*const ask[ROLES])(struct mixer *, struct admit *) = { change_service,
                                                                               change_job, deploy };
     struct mixer *u = owner;
     struct transaction t = { 0 };
-    struct fault refusal = { "" };
+    struct errmsg refusal = { "" };
     struct admit a;
 
     if (err < 0 || u->world->over || u->at->loop.dead || u->at->stopping ||

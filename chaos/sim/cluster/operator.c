@@ -125,7 +125,7 @@ static bool keeps_target(const struct user *u)
     return u->on_failure == FAILURE_ROLLBACK && wish_equal(&u->asked, &u->before);
 }
 
-static void on_proposed(void *owner, int err, const struct fault *why)
+static void on_proposed(void *owner, int err, const struct errmsg *why)
 {
     struct user *u = owner;
     bool unknown = u->at->loop.dead || err == ERR_UNKNOWN_OUTCOME;
@@ -270,7 +270,7 @@ static bool is_content(const struct user *u, const struct store *s)
              service->update_status->state != UPDATE_ROLLBACK_PAUSED));
 }
 
-static void on_unbound(void *owner, int err, UNUSED const struct fault *why)
+static void on_unbound(void *owner, int err, UNUSED const struct errmsg *why)
 {
     struct user *u = owner;
 
@@ -300,7 +300,7 @@ static bool unbinds(struct user *u, const struct store *s)
 {
     const struct volume *v = u->volume == NO_VOLUME ? NULL : volume_to_unbind(u, s);
     struct transaction t = { 0 };
-    struct fault refusal = { "" };
+    struct errmsg refusal = { "" };
     struct admit a;
 
     if (v == NULL)
@@ -314,7 +314,7 @@ static bool unbinds(struct user *u, const struct store *s)
     return true;
 }
 
-static void on_move_asked(void *owner, int err, UNUSED const struct fault *why)
+static void on_move_asked(void *owner, int err, UNUSED const struct errmsg *why)
 {
     struct user *u = owner;
 
@@ -329,7 +329,7 @@ static bool moves(struct user *u, const struct store *s)
     char name[] = "v0";
     const struct computer *to;
     struct transaction t = { 0 };
-    struct fault refusal = { "" };
+    struct errmsg refusal = { "" };
     struct admit a;
     struct id move;
 
@@ -350,11 +350,11 @@ static bool moves(struct user *u, const struct store *s)
     return true;
 }
 
-static void on_read(void *owner, int err, const struct fault *why)
+static void on_read(void *owner, int err, const struct errmsg *why)
 {
     struct user *u = owner;
     struct transaction t = { 0 };
-    struct fault refusal = { "" };
+    struct errmsg refusal = { "" };
     const struct store *s;
     struct admit a;
     int rc;

@@ -55,7 +55,7 @@ void sandboxes_clear(struct computer *c)
 
 /* --- Life: the daemon owns the overlay, so that operations may outlast the member */
 
-int overlay_open(const struct overlay_config *cfg, struct overlay **out, UNUSED struct fault *why)
+int overlay_open(const struct overlay_config *cfg, struct overlay **out, UNUSED struct errmsg *why)
 {
     *out = daemon_of_loop(cfg->loop)->overlay;
     return 0;
@@ -72,7 +72,7 @@ void overlay_stop_events(UNUSED struct overlay *o)
 }
 
 int overlay_join(UNUSED struct overlay *o, UNUSED const struct overlay_identity *identity,
-                 UNUSED struct fault *why)
+                 UNUSED struct errmsg *why)
 {
     return 0;
 }

@@ -56,7 +56,7 @@ void routes_clear(struct computer *c)
 }
 
 int overlay_services_open(const struct overlay_services_config *cfg, struct overlay_services **out,
-                          UNUSED struct fault *why)
+                          UNUSED struct errmsg *why)
 {
     *out = daemon_of_loop(cfg->loop)->services;
     return 0;

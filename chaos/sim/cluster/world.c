@@ -279,7 +279,7 @@ static void on_born(void *owner, int err, const char *why)
     w->birth_step++;
 }
 
-static void on_prepared(void *owner, int err, const struct fault *why)
+static void on_prepared(void *owner, int err, const struct errmsg *why)
 {
     on_born(owner, err, why->text);
 }
@@ -301,7 +301,7 @@ static void prepare(void *ctx, UNUSED uint64_t arg)
     struct daemon *d = ctx;
     char name[] = "net", driver[] = "overlay";
     struct transaction t = { 0 };
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     struct cluster cluster;
     struct admit a;
     struct id id;

@@ -32,7 +32,7 @@ static void on_encoded(uv_work_t *work, int status)
 
     (void)status; /* never cancelled */
     if (!request_is_over(r) && e->err < 0)
-        reply_error(r, fault_system(&r->err, e->err, "cannot encode the backup"), r->err.text);
+        reply_error(r, errmsg_system(&r->err, e->err, "cannot encode the backup"), r->err.text);
     else if (!request_is_over(r))
         reply_buffer(r, "application/octet-stream", &e->file);
     buf_deinit(&e->file);
@@ -118,11 +118,11 @@ struct decoding {
     bool is_forced;
     struct backup backup;
     int err;
-    struct fault why;
+    struct errmsg why;
 };
 
 /* A restored manager takes the workers over. It must not take them from a cluster that still works. */
-static int check_managers_are_gone(const struct store *s, struct fault *why)
+static int check_managers_are_gone(const struct store *s, struct errmsg *why)
 {
     const char *addresses[LINK_PROBES_MAX] = { NULL };
     struct store_iter it;
@@ -133,16 +133,16 @@ static int check_managers_are_gone(const struct store *s, struct fault *why)
         if (n->spec.role != ROLE_MANAGER || n->description.link_addrs.count == 0)
             continue;
         if (count == LINK_PROBES_MAX)
-            return fault_set(why, ERR_CONFLICT,
-                             "the backup has more than %d managers, too many to ask; make sure "
-                             "that none is running, and use --force",
-                             LINK_PROBES_MAX);
+            return errmsg_set(why, ERR_CONFLICT,
+                              "the backup has more than %d managers, too many to ask; make sure "
+                              "that none is running, and use --force",
+                              LINK_PROBES_MAX);
         addresses[count++] = n->description.link_addrs.items[0];
     }
     alive = link_probe(addresses, count);
     if (alive < 0)
         return 0;
-    return fault_set(
+    return errmsg_set(
         why, ERR_CONFLICT,
         "the manager at %s still accepts connections, and restoring would split the "
         "cluster. Run `shoal recover` there instead, or stop its daemon first. If that "

@@ -8,7 +8,7 @@
 
 static int warn(struct request *r, const char *secret, struct slice data)
 {
-    struct fault why;
+    struct errmsg why;
 
     if (!https_certificate_has_expired(data, clock_wall(), &why))
         return 0;
@@ -27,7 +27,7 @@ int certificates_warn_of_spec(struct request *r, const struct service_spec *spec
     for (size_t i = 0; rc == 0 && i < spec->task.container->secrets.count; i++) {
         const char *id = spec->task.container->secrets.items[i].secret_id;
         const struct object *o;
-        struct fault ignored;
+        struct errmsg ignored;
 
         if (admit_resolve(request_store(r), OBJECT_SECRET, id, &o, &ignored) == 0)
             rc = warn(r, object_secret(o)->spec.name, bytes_slice(&object_secret(o)->spec.data));

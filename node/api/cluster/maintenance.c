@@ -13,7 +13,7 @@ struct storing {
     struct maintenance_file file;
     struct slice bytes; /* the request's body */
     int err;
-    struct fault why;
+    struct errmsg why;
 };
 
 static void store_on_worker(uv_work_t *work)
@@ -62,9 +62,9 @@ static int check_files_are_here(struct request *r, const struct maintenance_file
 
     for (size_t i = 0; i < files->count; i++)
         if (package_cache_find(r->api->cfg.state_dir, files->items[i].name, &path) < 0)
-            return fault_set(&r->err, ERR_INVALID,
-                             "Files: this manager does not have %s; send it first",
-                             files->items[i].name);
+            return errmsg_set(&r->err, ERR_INVALID,
+                              "Files: this manager does not have %s; send it first",
+                              files->items[i].name);
     return 0;
 }
 

@@ -261,10 +261,10 @@ static void create_for_cluster(struct request *r, const struct network_spec *spe
 
     request_admit(r, &a);
     if (!str_is_empty(spec->scope) && strcmp(spec->scope, "swarm") != 0)
-        rc = fault_set(&r->err, ERR_UNSUPPORTED,
-                       "Scope: overlay networks always span the cluster; omit it");
+        rc = errmsg_set(&r->err, ERR_UNSUPPORTED,
+                        "Scope: overlay networks always span the cluster; omit it");
     else if (local_network(r->api->cfg.local, spec->name) != NULL)
-        rc = fault_set(&r->err, ERR_EXISTS, "network with name %s already exists", spec->name);
+        rc = errmsg_set(&r->err, ERR_EXISTS, "network with name %s already exists", spec->name);
     else
         rc = admit_network_create(&a, spec, &id);
     if (rc == 0)

@@ -60,7 +60,7 @@ static const struct fields *spec_type(unsigned kind)
 }
 
 /* What a node could not expand is refused here. */
-static int check_template(unsigned kind, const union data_spec *spec, struct fault *err)
+static int check_template(unsigned kind, const union data_spec *spec, struct errmsg *err)
 {
     bool is_secret = kind == OBJECT_SECRET;
     const struct driver *templating = is_secret ? spec->secret.templating : spec->config.templating;
@@ -70,9 +70,9 @@ static int check_template(unsigned kind, const union data_spec *spec, struct fau
         return 0;
     if (!str_is_empty(templating->name) && strcmp(templating->name, "golang") == 0)
         return template_check(data, TEMPLATE_OF_DATA, err);
-    return fault_set(err, ERR_INVALID,
-                     "template driver '%.32s' is not supported: it must be golang",
-                     templating->name);
+    return errmsg_set(err, ERR_INVALID,
+                      "template driver '%.32s' is not supported: it must be golang",
+                      templating->name);
 }
 
 static void create(struct request *r, unsigned kind)

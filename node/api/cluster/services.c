@@ -109,17 +109,17 @@ static int refuse_local_networks(struct request *r, const struct service_spec *s
         const char *key = str_or_empty(targets->items[i].target);
         const struct network *n;
         const struct object *found;
-        struct fault ignored;
+        struct errmsg ignored;
 
         if (key[0] == '\0' || strcmp(key, "host") == 0)
             continue;
         n = local_network(r->api->cfg.local, key);
         if (n != NULL &&
             admit_resolve(request_store(r), OBJECT_NETWORK, key, &found, &ignored) == ERR_NOT_FOUND)
-            return fault_set(&r->err, ERR_FORBIDDEN,
-                             "network %.64s cannot be used with services: it exists only on this "
-                             "host; use a network with the driver overlay",
-                             n->spec.name);
+            return errmsg_set(&r->err, ERR_FORBIDDEN,
+                              "network %.64s cannot be used with services: it exists only on this "
+                              "host; use a network with the driver overlay",
+                              n->spec.name);
     }
     return 0;
 }

@@ -136,8 +136,8 @@ static int complete_spec(struct request *r, json_t *json, struct stack_service *
     if (rc == 0 && login != NULL)
         rc = images_read_login(login, s->spec);
     if (rc == ERR_TOO_LARGE)
-        (void)fault_set(&r->err, rc, "RegistryAuth: the credentials are too long");
-    return rc < 0 && rc != -ENOMEM ? fault_prefix(&r->err, rc, "%s", s->name) : rc;
+        (void)errmsg_set(&r->err, rc, "RegistryAuth: the credentials are too long");
+    return rc < 0 && rc != -ENOMEM ? errmsg_prefix(&r->err, rc, "%s", s->name) : rc;
 }
 
 /* Drops those of an attempt that lost a race; those about ports came before the first. False: answered. */

@@ -341,7 +341,7 @@ static int set_unlock_key(struct request *r, const struct cluster *c, struct sec
     bool rotates = request_flag(r, "rotateManagerUnlockKey");
 
     if (rotates && !is_locked)
-        return fault_set(&r->err, ERR_INVALID, "cannot rotate because autolock is not turned on");
+        return errmsg_set(&r->err, ERR_INVALID, "cannot rotate because autolock is not turned on");
     if (rotates || (is_locked && !c->spec.encryption.auto_lock))
         change->unlock_key = slice_of(fresh->key, sizeof(fresh->key));
     return 0;

@@ -28,17 +28,18 @@ static int add_name(struct str_list *names, const char *prefix, const char *id)
 }
 
 static int add_request(struct str_list *names, const struct create_devices *request,
-                       struct fault *err)
+                       struct errmsg *err)
 {
     const char *prefix = cdi_prefix(request->driver);
     int rc = 0;
 
     if (prefix == NULL)
-        return fault_set(err, ERR_INVALID,
-                         "could not select device driver \"%s\": must be cdi, nvidia or amd",
-                         request->driver);
+        return errmsg_set(err, ERR_INVALID,
+                          "could not select device driver \"%s\": must be cdi, nvidia or amd",
+                          request->driver);
     if (request->ids.count > 0 && request->count != 0)
-        return fault_set(err, ERR_INVALID, "cannot set both Count and DeviceIDs on device request");
+        return errmsg_set(err, ERR_INVALID,
+                          "cannot set both Count and DeviceIDs on device request");
     if (request->ids.count == 0 && request->count <= 0) /* Compose omits the count for all */
         return add_name(names, prefix, "all");
     for (size_t i = 0; rc == 0 && i < request->ids.count; i++)
@@ -53,7 +54,7 @@ static int add_request(struct str_list *names, const struct create_devices *requ
 }
 
 /* A name can change, so the id is kept. */
-static int resolve_joined(struct runtime *rt, char **mode, struct fault *err)
+static int resolve_joined(struct runtime *rt, char **mode, struct errmsg *err)
 {
     const char *name = access_joined(*mode);
     const struct container_info *info;
@@ -63,13 +64,13 @@ static int resolve_joined(struct runtime *rt, char **mode, struct fault *err)
         return 0;
     info = runtime_container_inspect(rt, name);
     if (info == NULL) /* not 404, at which clients pull the image */
-        return fault_set(err, ERR_INVALID, "No such container: %s", name);
+        return errmsg_set(err, ERR_INVALID, "No such container: %s", name);
     (void)snprintf(text, sizeof(text), ACCESS_JOIN_PREFIX "%s", info->spec->id);
     return str_set(mode, text);
 }
 
 int container_create_access(struct runtime *rt, const struct create_host *host,
-                            struct container_access *out, struct fault *err)
+                            struct container_access *out, struct errmsg *err)
 {
     int rc = CARRY(create_host, host, container_access, out, NULL);
 
@@ -79,5 +80,5 @@ int container_create_access(struct runtime *rt, const struct create_host *host,
         rc = resolve_joined(rt, &out->ipc_mode, err);
     for (size_t i = 0; rc == 0 && i < host->device_requests.count; i++)
         rc = add_request(&out->cdi_devices, &host->device_requests.items[i], err);
-    return rc == -ENOMEM ? fault_set(err, rc, "out of memory") : rc;
+    return rc == -ENOMEM ? errmsg_set(err, rc, "out of memory") : rc;
 }

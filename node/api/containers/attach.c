@@ -31,7 +31,7 @@ struct attached {
     struct runtime_stream *live;
     bool follows_log, is_held;
     int failure;
-    struct fault fault;
+    struct errmsg errmsg;
 };
 
 static void on_idle(struct upgraded *s)
@@ -126,9 +126,9 @@ static const struct process_ops both_ops = {
 static void end_part(struct attached *a, int err, const char *message)
 {
     if (err < 0 && a->failure == 0)
-        a->failure = fault_set(&a->fault, err, "%s", message);
+        a->failure = errmsg_set(&a->errmsg, err, "%s", message);
     if (a->logs == NULL && a->live == NULL)
-        upgraded_on_end(&a->upgraded, a->failure, a->fault.text, 0);
+        upgraded_on_end(&a->upgraded, a->failure, a->errmsg.text, 0);
 }
 
 static void on_live_end(void *owner, int err, const char *message, UNUSED int exit_code)

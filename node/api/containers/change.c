@@ -120,7 +120,7 @@ static int take_restart(struct request *r, const struct update_restart *given)
     if (str_is_empty(given->name))
         return 0;
     if (enum_parse(&local_policy_names, given->name, &policy) < 0)
-        return fault_set(
+        return errmsg_set(
             &r->err, ERR_INVALID,
             "invalid restart policy \"%s\": must be no, always, unless-stopped or on-failure",
             given->name);

@@ -41,7 +41,7 @@ static void on_committed(void *owner, int err, const char *message, const char *
     const struct container_info *info =
         runtime_container_inspect(r->api->cfg.runtime, c->container);
 
-    c->err = fault_set(&r->err, err, "%s", message);
+    c->err = errmsg_set(&r->err, err, "%s", message);
     (void)snprintf(c->id, sizeof(c->id), "%s", image_id);
     if (err == 0 && info != NULL)
         events_container(r->api, "commit", info, "imageID", image_id);

@@ -37,7 +37,7 @@ FIELDS_DEFINE(container_create, CONTAINER_CREATE_FIELDS);
     }
 
 /* Times below 1 ms pass, whatever the phrases say: earlier versions took them. */
-static int check_numbers(json_t *body, struct fault *err)
+static int check_numbers(json_t *body, struct errmsg *err)
 {
     static const struct {
         const char *path;
@@ -60,47 +60,47 @@ static int check_numbers(json_t *body, struct fault *err)
         json_int_t n = json_integer_value(sent_field(body, rows[i].path));
 
         if (n != 0 && (n < rows[i].min || n > rows[i].max))
-            return fault_set(err, ERR_INVALID, "%s: Invalid value %lld, %s", rows[i].path,
-                             (long long)n, rows[i].rule);
+            return errmsg_set(err, ERR_INVALID, "%s: Invalid value %lld, %s", rows[i].path,
+                              (long long)n, rows[i].rule);
     }
     return 0;
 }
 
-static int check_policy(const char *name, struct fault *err)
+static int check_policy(const char *name, struct errmsg *err)
 {
     int policy;
 
     if (str_is_empty(name) || enum_parse(&local_policy_names, name, &policy) == 0)
         return 0;
-    return fault_set(err, ERR_INVALID,
-                     "invalid restart policy: unknown policy '%.64s'; "
-                     "use no, always, unless-stopped or on-failure",
-                     name);
+    return errmsg_set(err, ERR_INVALID,
+                      "invalid restart policy: unknown policy '%.64s'; "
+                      "use no, always, unless-stopped or on-failure",
+                      name);
 }
 
-static int check_ports(json_t *bindings, struct fault *err)
+static int check_ports(json_t *bindings, struct errmsg *err)
 {
     EACH_FIELD (m, bindings) {
         if (strspn(m.key, "0123456789") != strcspn(m.key, "/"))
-            return fault_set(
+            return errmsg_set(
                 err, ERR_INVALID,
                 "invalid JSON: invalid port '%.32s': invalid syntax; must be like 80/tcp", m.key);
     }
     return 0;
 }
 
-int container_check_phrases(json_t *body, struct fault *err)
+int container_check_phrases(json_t *body, struct errmsg *err)
 {
     json_int_t shares = json_integer_value(sent_field(body, "HostConfig.CpuShares"));
     int rc = check_numbers(body, err);
 
     if (shares < 0)
-        return fault_set(err, ERR_INVALID,
-                         "invalid CPU shares (%lld): value must be a positive integer",
-                         (long long)shares);
+        return errmsg_set(err, ERR_INVALID,
+                          "invalid CPU shares (%lld): value must be a positive integer",
+                          (long long)shares);
     if (json_is_object(body) && json_object_size(body) == 0)
-        return fault_set(err, ERR_INVALID,
-                         "config cannot be empty in order to create a container; name an Image");
+        return errmsg_set(err, ERR_INVALID,
+                          "config cannot be empty in order to create a container; name an Image");
     if (rc == 0)
         rc =
             check_policy(json_string_value(sent_field(body, "HostConfig.RestartPolicy.Name")), err);
@@ -109,13 +109,13 @@ int container_check_phrases(json_t *body, struct fault *err)
 
 /* --- Logs */
 
-static int take_log(const struct create_log *log, struct container_spec *spec, struct fault *err)
+static int take_log(const struct create_log *log, struct container_spec *spec, struct errmsg *err)
 {
     struct log_options o;
     int rc = log_options_read(log->type, &log->config, &o, err);
 
     if (rc < 0)
-        return fault_prefix(err, rc, "failed to initialize logging driver");
+        return errmsg_prefix(err, rc, "failed to initialize logging driver");
     spec->log_none = o.none;
     spec->log_file_bytes_max = o.file_bytes_max;
     spec->log_file_count_max = o.file_count_max;
@@ -133,7 +133,7 @@ static const char *value_of(const char *option, const char *name)
                                                                              : "";
 }
 
-static int take_security_option(const char *option, struct container_spec *spec, struct fault *err)
+static int take_security_option(const char *option, struct container_spec *spec, struct errmsg *err)
 {
     const char *seccomp = value_of(option, "seccomp"), *apparmor = value_of(option, "apparmor");
     const char *no_new = value_of(option, "no-new-privileges");
@@ -153,7 +153,7 @@ static int take_security_option(const char *option, struct container_spec *spec,
     else if (strcmp(no_new, "false") == 0)
         spec->no_new_privileges = false;
     else if (strcmp(value_of(option, "label"), "disable") != 0) /* there are no SELinux labels */
-        return fault_set(
+        return errmsg_set(
             err, ERR_UNSUPPORTED,
             "HostConfig.SecurityOpt: '%.64s': must be no-new-privileges, seccomp or apparmor",
             option);
@@ -161,7 +161,7 @@ static int take_security_option(const char *option, struct container_spec *spec,
 }
 
 static int take_security(const struct create_host *h, struct container_spec *spec,
-                         struct fault *err)
+                         struct errmsg *err)
 {
     int rc = 0;
 
@@ -170,7 +170,8 @@ static int take_security(const struct create_host *h, struct container_spec *spe
     return rc;
 }
 
-static int take_network(const struct create_host *h, struct container_spec *spec, struct fault *err)
+static int take_network(const struct create_host *h, struct container_spec *spec,
+                        struct errmsg *err)
 {
     const char *mode = h->network_mode;
 
@@ -178,14 +179,15 @@ static int take_network(const struct create_host *h, struct container_spec *spec
         return str_set(&spec->netns_path, "host");
     if (mode[0] == '\0' || strcmp(mode, "default") == 0 || strcmp(mode, "none") == 0)
         return 0;
-    return fault_set(err, ERR_UNSUPPORTED,
-                     "HostConfig.NetworkMode: '%.64s': standalone containers support only none and "
-                     "host; use a service to join a network",
-                     mode);
+    return errmsg_set(
+        err, ERR_UNSUPPORTED,
+        "HostConfig.NetworkMode: '%.64s': standalone containers support only none and "
+        "host; use a service to join a network",
+        mode);
 }
 
 /* "name:address" to a line of /etc/hosts. */
-static int take_hosts(const struct create_host *h, struct container_spec *spec, struct fault *err)
+static int take_hosts(const struct create_host *h, struct container_spec *spec, struct errmsg *err)
 {
     for (size_t i = 0; i < h->extra_hosts.count; i++) {
         const char *item = h->extra_hosts.items[i], *colon = strpbrk(item, ":=");
@@ -193,10 +195,10 @@ static int take_hosts(const struct create_host *h, struct container_spec *spec, 
         int rc;
 
         if (colon == NULL)
-            return fault_set(err, ERR_INVALID,
-                             "HostConfig.ExtraHosts: '%.64s': must be NAME:ADDRESS", item);
+            return errmsg_set(err, ERR_INVALID,
+                              "HostConfig.ExtraHosts: '%.64s': must be NAME:ADDRESS", item);
         if (colon - item > 255 || strlen(colon + 1) > 255)
-            return fault_set(
+            return errmsg_set(
                 err, ERR_INVALID,
                 "HostConfig.ExtraHosts: '%.64s': name and address must be at most 255 bytes each",
                 item);
@@ -220,12 +222,12 @@ static int take_limits(const struct create_host *h, struct container_limits *out
 }
 
 /* Entrypoint [""] means none at all: then Cmd is the whole command, without the image's. */
-static int reset_entrypoint(struct container_spec *out, struct fault *err)
+static int reset_entrypoint(struct container_spec *out, struct errmsg *err)
 {
     if (out->command.count != 1 || out->command.items[0][0] != '\0')
         return 0;
     if (out->args.count == 0)
-        return fault_set(err, ERR_INVALID, "no command specified");
+        return errmsg_set(err, ERR_INVALID, "no command specified");
     str_list_clear(&out->command);
     out->command = out->args;
     out->args = (struct str_list){ 0 };
@@ -246,7 +248,7 @@ static int take_process(const struct container_create *msg, struct container_spe
 }
 
 int container_create_spec(const struct container_create *msg, const char *id, const char *name,
-                          struct container_spec *out, struct fault *err)
+                          struct container_spec *out, struct errmsg *err)
 {
     int rc;
 
@@ -276,7 +278,7 @@ int container_create_spec(const struct container_create *msg, const char *id, co
         rc = take_limits(&msg->host, &out->limits);
     if (rc < 0)
         fields_deinit(&container_spec_type, out);
-    return rc == -ENOMEM ? fault_set(err, rc, "out of memory") : rc;
+    return rc == -ENOMEM ? errmsg_set(err, rc, "out of memory") : rc;
 }
 
 static int take_paths(json_t *given, const struct str_list *paths, struct container_paths **out)

@@ -135,7 +135,7 @@ FIELDS_STRUCT(container_create, CONTAINER_CREATE_FIELDS);
  *   ERR_INVALID, ERR_UNSUPPORTED: `err` names the field; -ENOMEM */
 NODISCARD int container_create_spec(const struct container_create *msg, const char *id,
                                     const char *name, struct container_spec *out,
-                                    struct fault *err);
+                                    struct errmsg *err);
 
 /* What only the text of the request has (sent.h): fields for inspections, and empty lists of paths.
  *   -ENOMEM */
@@ -143,14 +143,14 @@ NODISCARD int container_create_sent(struct json_t *body, const struct create_hos
                                     struct container_spec *spec);
 
 /* Mistakes that Docker's clients know by a phrase; before the tables read the body.  ERR_INVALID */
-NODISCARD int container_check_phrases(struct json_t *body, struct fault *err);
+NODISCARD int container_check_phrases(struct json_t *body, struct errmsg *err);
 
 /* Its devices and namespaces (access.c).  ERR_INVALID, -ENOMEM */
 NODISCARD int container_create_access(struct runtime *rt, const struct create_host *host,
-                                      struct container_access *out, struct fault *err);
+                                      struct container_access *out, struct errmsg *err);
 
 /* Its mounts, except VolumesFrom (mounts.c). */
 NODISCARD int container_create_mounts(const struct container_create *msg,
-                                      struct container_spec *spec, struct fault *err);
+                                      struct container_spec *spec, struct errmsg *err);
 
 #endif /* NODE_API_CONTAINERS_CREATE_H */

@@ -53,7 +53,7 @@ static void keep_contents(const struct container_info *owner, struct container_s
 
 /* "container", "container:ro" */
 static int take_volumes_from(struct runtime *rt, const struct str_list *names,
-                             struct container_spec *spec, struct fault *err)
+                             struct container_spec *spec, struct errmsg *err)
 {
     for (size_t i = 0; i < names->count; i++) {
         const char *text = names->items[i];
@@ -66,13 +66,14 @@ static int take_volumes_from(struct runtime *rt, const struct str_list *names,
         (void)snprintf(name, sizeof(name), "%.*s", (int)MIN(len, sizeof(name) - 1), text);
         info = runtime_container_inspect(rt, name);
         if (info == NULL) /* not 404, at which clients pull the image */
-            return fault_set(err, ERR_INVALID, "No such container: %s", name);
+            return errmsg_set(err, ERR_INVALID, "No such container: %s", name);
         if (strcmp(mode, "ro") != 0 && strcmp(mode, "rw") != 0)
-            return fault_set(err, ERR_INVALID,
-                             "HostConfig.VolumesFrom: invalid mode: %.64s: must be ro or rw", mode);
+            return errmsg_set(err, ERR_INVALID,
+                              "HostConfig.VolumesFrom: invalid mode: %.64s: must be ro or rw",
+                              mode);
         rc = container_mounts_from(info->spec, info->volumes, strcmp(mode, "ro") == 0, spec);
         if (rc < 0)
-            return fault_set(err, rc, "out of memory");
+            return errmsg_set(err, rc, "out of memory");
         keep_contents(info, spec);
     }
     return 0;
@@ -80,7 +81,7 @@ static int take_volumes_from(struct runtime *rt, const struct str_list *names,
 
 /* There the OCI runtime has its own mount namespace, from which only bind mounts lead to the host. */
 static int check_propagation(struct runtime *rt, const struct container_spec *spec,
-                             struct fault *err)
+                             struct errmsg *err)
 {
     if (strcmp(runtime_host(rt)->cgroup_layout, "hybrid") != 0)
         return 0;
@@ -89,7 +90,7 @@ static int check_propagation(struct runtime *rt, const struct container_spec *sp
 
         if (m->kind == CONTAINER_MOUNT_VOLUME &&
             (m->propagation == CONTAINER_SHARED || m->propagation == CONTAINER_RSHARED))
-            return fault_set(
+            return errmsg_set(
                 err, ERR_INVALID,
                 "invalid mount config for type \"volume\": %.200s cannot be shared on a "
                 "host with hybrid cgroups; use a bind mount",
@@ -117,7 +118,7 @@ static void warn_of_unused(struct request *r, const struct container_spec *spec,
 }
 
 /* There is one OCI runtime; /info has its name. */
-static int check_runtime(struct runtime *rt, const char *name, struct fault *err)
+static int check_runtime(struct runtime *rt, const char *name, struct errmsg *err)
 {
     const struct runtime_host *host = runtime_host(rt);
     const char *ours = host == NULL || host->oci_runtime == NULL ? "" : host->oci_runtime;
@@ -125,8 +126,9 @@ static int check_runtime(struct runtime *rt, const char *name, struct fault *err
 
     if (str_is_empty(name) || (strlen(name) == len && strncmp(name, ours, len) == 0))
         return 0;
-    return fault_set(err, ERR_INVALID, "unknown or invalid runtime name: %.64s; this host has %.*s",
-                     name, (int)len, ours);
+    return errmsg_set(err, ERR_INVALID,
+                      "unknown or invalid runtime name: %.64s; this host has %.*s", name, (int)len,
+                      ours);
 }
 
 static int check_host(struct request *r, struct runtime *rt, const struct create_host *host,
@@ -233,7 +235,7 @@ static void on_image(void *owner, int err, const char *message, const struct ima
     if (request_is_over(r))
         rc = ERR_CLOSED;
     else if (err == ERR_NOT_FOUND && reference_parse(msg.image, &name, &r->err) < 0)
-        rc = fault_set(&r->err, ERR_INVALID, "invalid reference format");
+        rc = errmsg_set(&r->err, ERR_INVALID, "invalid reference format");
     else
         rc = create(r, &msg, err < 0 ? NULL : image->config);
     fields_deinit(&container_create_type, &msg);

@@ -87,14 +87,14 @@ static void begin(struct request *r, const struct target *target, struct files_c
         return;
     }
     if (id_is_none(&t->node_id)) {
-        rc = fault_set(&r->err, ERR_CONFLICT, "task %s has no node yet", t->id.text);
+        rc = errmsg_set(&r->err, ERR_CONFLICT, "task %s has no node yet", t->id.text);
     } else {
         rc = b->task_files == NULL ? ERR_UNSUPPORTED
                                    : b->task_files(b->ctx, &t->node_id, &target->container, call);
         if (rc == 0)
             return;
-        (void)fault_system(&r->err, rc, "cannot access task %s on node %s", t->id.text,
-                           t->node_id.text);
+        (void)errmsg_system(&r->err, rc, "cannot access task %s on node %s", t->id.text,
+                            t->node_id.text);
     }
     if (call->socket >= 0)
         (void)close(call->socket); /* unused */

@@ -49,7 +49,7 @@ static void add_pair(char out[LOG_DETAILS_MAX], const char *name, struct slice v
 static void add_tag(char out[LOG_DETAILS_MAX], const struct log_subject *of)
 {
     const char *tag = str_map_get(of->options, "tag");
-    struct fault ignored;
+    struct errmsg ignored;
     struct buf text;
 
     buf_init(&text, LOG_DETAILS_MAX);

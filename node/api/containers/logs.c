@@ -302,7 +302,7 @@ static void open_task(struct request *r, const struct task *t)
 {
     struct sidecar_list sidecars;
 
-    IGNORE(sidecars_read(&t->spec, &sidecars, &(struct fault){ "" })); /* then the main one only */
+    IGNORE(sidecars_read(&t->spec, &sidecars, &(struct errmsg){ "" })); /* then the main one only */
     for (unsigned number = 0; number <= sidecars.count; number++)
         open_container(r, t, &sidecars, number);
     sidecars_clear(&sidecars);

@@ -50,14 +50,14 @@ static bool take_bind_option(struct container_mount *m, const char *word)
 }
 
 /* As with -v of Docker's client, a missing source directory is created. */
-static int add_bind(struct container_spec *spec, const char *text, struct fault *err)
+static int add_bind(struct container_spec *spec, const char *text, struct errmsg *err)
 {
     char copy[2 * CONTAINER_PATH_LEN_MAX + 64], *target, *options, *save = NULL;
     struct container_mount *m;
     int rc;
 
     if (snprintf(copy, sizeof(copy), "%s", text) >= (int)sizeof(copy))
-        return fault_set(err, ERR_INVALID, "HostConfig.Binds: %.64s..: too long", text);
+        return errmsg_set(err, ERR_INVALID, "HostConfig.Binds: %.64s..: too long", text);
     target = strchr(copy, ':');
     if (target != NULL)
         *target++ = '\0';
@@ -74,7 +74,7 @@ static int add_bind(struct container_spec *spec, const char *text, struct fault 
     for (char *word = options == NULL ? NULL : strtok_r(options, ",", &save); word != NULL;
          word = strtok_r(NULL, ",", &save)) {
         if (!take_bind_option(m, word))
-            return fault_set(
+            return errmsg_set(
                 err, ERR_INVALID,
                 "HostConfig.Binds: option '%.64s': must be ro, rw, nocopy or a kind of "
                 "mount propagation",
@@ -86,12 +86,12 @@ static int add_bind(struct container_spec *spec, const char *text, struct fault 
 /* --- Mounts */
 
 static int take_volume_options(struct container_mount *m, const struct create_volume *v,
-                               struct fault *err)
+                               struct errmsg *err)
 {
     const char *driver = str_or_empty(v->driver.name);
 
     if (driver[0] != '\0' && strcmp(driver, "local") != 0)
-        return fault_set(
+        return errmsg_set(
             err, ERR_NOT_FOUND,
             "HostConfig.Mounts: plugin \"%.64s\" not found: volume drivers other than local "
             "are not supported",
@@ -106,7 +106,7 @@ static int take_volume_options(struct container_mount *m, const struct create_vo
 }
 
 static int add_mount(struct container_spec *spec, const struct create_mount *from,
-                     struct fault *err)
+                     struct errmsg *err)
 {
     struct container_mount *m = LIST_ADD(&spec->mounts);
     int rc = set_mount(m, from->source, from->target), kind;
@@ -114,9 +114,9 @@ static int add_mount(struct container_spec *spec, const struct create_mount *fro
     if (rc < 0)
         return rc;
     if (enum_parse(&container_mount_kind_names, from->type, &kind) < 0)
-        return fault_set(err, ERR_INVALID,
-                         "HostConfig.Mounts: type '%.32s': must be bind, volume, tmpfs or image",
-                         from->type);
+        return errmsg_set(err, ERR_INVALID,
+                          "HostConfig.Mounts: type '%.32s': must be bind, volume, tmpfs or image",
+                          from->type);
     m->kind = (enum container_mount_kind)kind;
     m->read_only = from->read_only;
     m->origin = ORIGIN_LONG;
@@ -128,13 +128,13 @@ static int add_mount(struct container_spec *spec, const struct create_mount *fro
         return str_set(&m->subpath, from->image.subpath);
     }
     if (!str_is_empty(from->image.subpath))
-        return fault_set(err, ERR_INVALID,
-                         "HostConfig.Mounts: with ImageOptions the type must be image");
+        return errmsg_set(err, ERR_INVALID,
+                          "HostConfig.Mounts: with ImageOptions the type must be image");
     return take_volume_options(m, &from->volume, err);
 }
 
 static int add_tmpfs(struct container_spec *spec, const struct str_map_item *from,
-                     struct fault *err)
+                     struct errmsg *err)
 {
     struct container_mount *m = LIST_ADD(&spec->mounts);
     char copy[1024], *save = NULL;
@@ -144,9 +144,9 @@ static int add_tmpfs(struct container_spec *spec, const struct str_map_item *fro
         return rc;
     m->kind = CONTAINER_MOUNT_TMPFS;
     if ((size_t)snprintf(copy, sizeof(copy), "%s", from->value) >= sizeof(copy))
-        return fault_set(err, ERR_INVALID,
-                         "HostConfig.Tmpfs: the options of %.200s must be at most %zu bytes",
-                         from->key, sizeof(copy) - 1);
+        return errmsg_set(err, ERR_INVALID,
+                          "HostConfig.Tmpfs: the options of %.200s must be at most %zu bytes",
+                          from->key, sizeof(copy) - 1);
     for (char *word = strtok_r(copy, ",", &save); rc == 0 && word != NULL;
          word = strtok_r(NULL, ",", &save))
         rc = str_list_append(&m->options, word);
@@ -154,7 +154,7 @@ static int add_tmpfs(struct container_spec *spec, const struct str_map_item *fro
 }
 
 int container_create_mounts(const struct container_create *msg, struct container_spec *spec,
-                            struct fault *err)
+                            struct errmsg *err)
 {
     const struct create_host *h = &msg->host;
     int rc = 0;

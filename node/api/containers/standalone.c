@@ -31,7 +31,7 @@ static int wrap_bindings(json_t *body)
 }
 
 static int take_bindings(const struct port_bindings_map *map, struct local_record *out,
-                         struct fault *err)
+                         struct errmsg *err)
 {
     int rc = 0;
 
@@ -98,15 +98,15 @@ static int take_endpoints(struct local_endpoint_map *given, struct local_record 
 }
 
 /* Clients may send them in both places. */
-static int take_links(const struct str_list *links, struct local_record *out, struct fault *err)
+static int take_links(const struct str_list *links, struct local_record *out, struct errmsg *err)
 {
     int rc = 0;
 
     if (links->count == 0)
         return 0;
     if (out->endpoints.count == 0)
-        return fault_set(err, ERR_INVALID, "conflicting options: links and network mode %s",
-                         out->mode);
+        return errmsg_set(err, ERR_INVALID, "conflicting options: links and network mode %s",
+                          out->mode);
     if (out->endpoints.items[0].links.count > 0)
         return 0;
     for (size_t i = 0; rc == 0 && i < links->count; i++)
@@ -115,13 +115,13 @@ static int take_links(const struct str_list *links, struct local_record *out, st
 }
 
 /* Older clients send it for the container, and mean its first endpoint. */
-static int take_mac(const char *mac, struct local_record *out, struct fault *err)
+static int take_mac(const char *mac, struct local_record *out, struct errmsg *err)
 {
     if (str_is_empty(mac))
         return 0;
     if (out->endpoints.count == 0)
-        return fault_set(err, ERR_INVALID,
-                         "conflicting options: mac-address and the network mode %s", out->mode);
+        return errmsg_set(err, ERR_INVALID,
+                          "conflicting options: mac-address and the network mode %s", out->mode);
     return str_is_empty(out->endpoints.items[0].mac) ? str_set(&out->endpoints.items[0].mac, mac)
                                                      : 0;
 }
@@ -147,7 +147,7 @@ static int take_gateway_names(struct str_list *hosts, struct local_record *out)
 }
 
 int standalone_record(json_t *body, struct create_host *host, const char *image_config,
-                      struct local_record *out, struct fault *err)
+                      struct local_record *out, struct errmsg *err)
 {
     struct standalone_create msg = { 0 };
     json_t *copy = json_deep_copy(body);

@@ -46,6 +46,6 @@ FIELDS_STRUCT(network_connect, NETWORK_CONNECT_FIELDS);
 /* The record of a creation's `body`. Moves the network mode and host-gateway entries out
  * of `host`. `image_config` is the image's JSON text, or NULL.  ERR_INVALID, -ENOMEM */
 NODISCARD int standalone_record(json_t *body, struct create_host *host, const char *image_config,
-                                struct local_record *out, struct fault *err);
+                                struct local_record *out, struct errmsg *err);
 
 #endif /* NODE_API_CONTAINERS_STANDALONE_H */

@@ -54,7 +54,7 @@ static struct interface interface_of(const struct local_record *r, const struct 
                                      const struct network *n)
 {
     struct interface i = { 0 };
-    struct fault why;
+    struct errmsg why;
 
     if (e != NULL)
         (void)interface_parse_mac(str_or_empty(e->mac), i.at.mac); /* most have none */

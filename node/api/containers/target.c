@@ -76,13 +76,13 @@ static enum naming naming_of(const struct task *t, const char *name)
     return name[len] == '.' ? naming_by_id(t, name + len + 1) : NAMED_NOT;
 }
 
-const struct task *target_find_task(const struct store *s, const char *name, struct fault *why)
+const struct task *target_find_task(const struct store *s, const char *name, struct errmsg *why)
 {
     const struct task *placed = NULL, *prefixed = NULL;
     size_t prefixed_count = 0;
     struct store_iter it;
 
-    fault_set(why, ERR_NOT_FOUND, "No such container: %s", name);
+    errmsg_set(why, ERR_NOT_FOUND, "No such container: %s", name);
     if (name[0] == '\0')
         return NULL;
     STORE_EACH (&it, s, OBJECT_TASK, struct task, t) {
@@ -104,8 +104,8 @@ const struct task *target_find_task(const struct store *s, const char *name, str
     if (placed != NULL)
         return placed;
     if (prefixed_count > 1)
-        fault_set(why, ERR_NOT_FOUND, "ID prefix %s matches %zu tasks; use a longer one", name,
-                  prefixed_count);
+        errmsg_set(why, ERR_NOT_FOUND, "ID prefix %s matches %zu tasks; use a longer one", name,
+                   prefixed_count);
     return prefixed_count == 1 ? prefixed : NULL;
 }
 
@@ -117,7 +117,7 @@ static bool find_sidecar(const struct store *s, const char *name, struct target 
     const char *dot = strrchr(name, '.');
     char task_name[TASK_NAME_MAX];
     struct sidecar_list sidecars;
-    struct fault ignored;
+    struct errmsg ignored;
     const struct task *t;
     unsigned number;
 
@@ -150,7 +150,7 @@ static bool find_linked(struct request *r, struct target *out)
 bool target_find(struct request *r, struct target *out)
 {
     struct runtime *rt = r->api->cfg.runtime;
-    struct fault why = { "" };
+    struct errmsg why = { "" };
 
     *out = (struct target){ 0 };
     if (rt != NULL)
@@ -161,7 +161,7 @@ bool target_find(struct request *r, struct target *out)
         return true;
     if (request_refresh(r))
         return false;
-    fault_set(&why, ERR_NOT_FOUND, "No such container: %s", r->args[0]);
+    errmsg_set(&why, ERR_NOT_FOUND, "No such container: %s", r->args[0]);
     if (request_store(r) != NULL && !find_sidecar(request_store(r), r->args[0], out))
         out->task = target_find_task(request_store(r), r->args[0], &why);
     if (out->task != NULL && out->sidecar == NULL)
@@ -222,7 +222,7 @@ json_t *target_task_json(const struct target *at)
 
     if (at->sidecar == NULL)
         return container_json(t, t->spec.container, t->id.text);
-    if (sidecars_read(&t->spec, &sidecars, &(struct fault){ "" }) < 0)
+    if (sidecars_read(&t->spec, &sidecars, &(struct errmsg){ "" }) < 0)
         return NULL;
     s = sidecars_get(&sidecars, sidecars_find(&sidecars, slice_of_str(at->sidecar)));
     (void)snprintf(id, sizeof(id), "%s.%s", t->id.text, s->name);

@@ -21,7 +21,7 @@ struct target {
 bool target_find(struct request *r, struct target *out);
 
 /* NULL: no such task; `why` has the message. Pure. */
-const struct task *target_find_task(const struct store *s, const char *name, struct fault *why);
+const struct task *target_find_task(const struct store *s, const char *name, struct errmsg *why);
 
 /* A task of another node as GET /containers/ID/json shows a container: as far as is known here. */
 json_t *target_task_json(const struct target *at);

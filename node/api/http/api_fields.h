@@ -48,10 +48,10 @@ const struct api_field *api_fields_row(const struct api_field *table, const char
 /* Checks a body (borrowed; may be any JSON). Appends a text to the array `warnings` for each
  * API_FIELD_WARNED that is set.  ERR_UNSUPPORTED: `err` names the field and the way out; -ENOMEM */
 NODISCARD int api_fields_check(const struct api_field *table, struct json_t *body,
-                               struct json_t *warnings, struct fault *err);
+                               struct json_t *warnings, struct errmsg *err);
 
 /* The same for one parameter or header. */
 NODISCARD int api_fields_check_text(const struct api_field *table, const char *name,
-                                    const char *value, struct json_t *warnings, struct fault *err);
+                                    const char *value, struct json_t *warnings, struct errmsg *err);
 
 #endif /* NODE_API_HTTP_API_FIELDS_H */

@@ -18,7 +18,7 @@
 struct check {
     const struct api_field *table;
     json_t *warnings;
-    struct fault *err;
+    struct errmsg *err;
 };
 
 /* --- Rows */
@@ -227,7 +227,7 @@ static int walk(const struct check *c, const struct place *at, json_t *value)
 }
 
 int api_fields_check(const struct api_field *table, json_t *body, json_t *warnings,
-                     struct fault *err)
+                     struct errmsg *err)
 {
     const struct check c = { table, warnings, err };
 
@@ -235,7 +235,7 @@ int api_fields_check(const struct api_field *table, json_t *body, json_t *warnin
 }
 
 int api_fields_check_text(const struct api_field *table, const char *name, const char *value,
-                          json_t *warnings, struct fault *err)
+                          json_t *warnings, struct errmsg *err)
 {
     static const char *const falses[] = { "0", "no", "false", "none" };
     const struct check c = { table, warnings, err };

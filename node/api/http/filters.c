@@ -54,7 +54,7 @@ static json_t *values_of(json_t *given, int *rc)
 }
 
 int filters_parse(const char *text, const char *const *known, struct filters *out,
-                  struct fault *err)
+                  struct errmsg *err)
 {
     json_t *given = NULL, *value;
     const char *key;
@@ -109,7 +109,7 @@ void filters_deinit(struct filters *f)
 const char *const filters_truth_values[] = { "true", "false", "1", "0", NULL };
 
 int filters_check(const struct filters *f, const char *key, const char *const *values,
-                  struct fault *err)
+                  struct errmsg *err)
 {
     for (size_t i = 0; i < filters_count(f, key); i++) {
         if (is_known(values, filters_value(f, key, i)))

@@ -19,12 +19,12 @@ struct filters {
 /* `known` lists the keys that are served, NULL-terminated. NULL text is no filter.
  *   ERR_INVALID (with a sentence), -ENOMEM; *out is empty then */
 NODISCARD int filters_parse(const char *text, const char *const *known, struct filters *out,
-                            struct fault *err);
+                            struct errmsg *err);
 void filters_deinit(struct filters *f);
 
 /* Whether every value of `key` is one of `values`, NULL-terminated.  ERR_INVALID, with a sentence */
 NODISCARD int filters_check(const struct filters *f, const char *key, const char *const *values,
-                            struct fault *err);
+                            struct errmsg *err);
 extern const char *const filters_truth_values[];
 
 bool filters_has(const struct filters *f, const char *key);

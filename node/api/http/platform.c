@@ -57,7 +57,7 @@ static const char *fault_of_first(const char *part)
     return "unknown operating system or architecture";
 }
 
-int platform_check(const char *text, struct fault *err)
+int platform_check(const char *text, struct errmsg *err)
 {
     char copy[64], *save = NULL;
     struct utsname u;
@@ -68,18 +68,18 @@ int platform_check(const char *text, struct fault *err)
     ours = platform_architecture(u.machine);
     (void)snprintf(copy, sizeof(copy), "%s", text);
     if (text[0] == '{' && read_json(text, copy, sizeof(copy)) < 0)
-        return fault_set(err, ERR_INVALID, "platform: must be JSON or OS/ARCHITECTURE");
+        return errmsg_set(err, ERR_INVALID, "platform: must be JSON or OS/ARCHITECTURE");
     for (char *part = strtok_r(copy, "/", &save); part != NULL; part = strtok_r(NULL, "/", &save)) {
         bool is_variant = part[0] == 'v' && part[1] >= '0' && part[1] <= '9';
-        const char *fault = part == copy && strcmp(part, ours) != 0 ? fault_of_first(part) : NULL;
+        const char *errmsg = part == copy && strcmp(part, ours) != 0 ? fault_of_first(part) : NULL;
 
-        if (fault != NULL)
-            return fault_set(err, ERR_INVALID,
-                             "platform \"%.64s\": %s; this host supports only linux/%s", text,
-                             fault, ours);
+        if (errmsg != NULL)
+            return errmsg_set(err, ERR_INVALID,
+                              "platform \"%.64s\": %s; this host supports only linux/%s", text,
+                              errmsg, ours);
         if (!is_variant && strcmp(part, "linux") != 0 && strcmp(part, ours) != 0)
-            return fault_set(err, ERR_UNSUPPORTED,
-                             "platform %.64s: this host supports only linux/%s", text, ours);
+            return errmsg_set(err, ERR_UNSUPPORTED,
+                              "platform %.64s: this host supports only linux/%s", text, ours);
     }
     return 0;
 }

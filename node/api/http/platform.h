@@ -10,6 +10,6 @@ const char *platform_architecture(const char *machine);
 
 /* "linux/amd64", "amd64", or the same as JSON; NULL and "" are this host's.  ERR_INVALID,
  * ERR_UNSUPPORTED: another platform */
-NODISCARD int platform_check(const char *text, struct fault *err);
+NODISCARD int platform_check(const char *text, struct errmsg *err);
 
 #endif /* NODE_API_HTTP_PLATFORM_H */

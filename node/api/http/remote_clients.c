@@ -185,7 +185,7 @@ bool route_is_public(const struct route *route)
 }
 
 static int listen_at(struct api *api, const char *address, const char *tls_dir,
-                     struct tcp_listener **out, struct fault *why)
+                     struct tcp_listener **out, struct errmsg *why)
 {
     const struct listener_config cfg = { .loop = api->cfg.loop,
                                          .address = address,
@@ -197,14 +197,14 @@ static int listen_at(struct api *api, const char *address, const char *tls_dir,
     return address == NULL ? 0 : listener_open(&cfg, out, why);
 }
 
-int remote_clients_listen(struct api *api, struct fault *why)
+int remote_clients_listen(struct api *api, struct errmsg *why)
 {
     int rc = listen_at(api, api->cfg.tls_listen, api->cfg.tls_dir, &api->remote.tls, why);
 
     if (rc < 0)
-        return fault_prefix(why, rc, "--tls-listen");
+        return errmsg_prefix(why, rc, "--tls-listen");
     rc = listen_at(api, api->cfg.metrics_listen, NULL, &api->remote.metrics, why);
-    return rc < 0 ? fault_prefix(why, rc, "--metrics-listen") : 0;
+    return rc < 0 ? errmsg_prefix(why, rc, "--metrics-listen") : 0;
 }
 
 void remote_clients_close(struct api *api)

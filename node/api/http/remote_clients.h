@@ -53,7 +53,7 @@ struct remote_clients {
     struct list all;                    /* oldest first */
 };
 
-NODISCARD int remote_clients_listen(struct api *api, struct fault *why);
+NODISCARD int remote_clients_listen(struct api *api, struct errmsg *why);
 void remote_clients_close(struct api *api); /* after libmicrohttpd has stopped */
 
 /* Borrowed while the connection is open. NULL: there was no memory for it, so it is not served. */

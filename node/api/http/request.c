@@ -254,7 +254,7 @@ bool request_refuse_without_manager(struct request *r)
     return text != NULL;
 }
 
-static void on_read(void *owner, int err, const struct fault *why)
+static void on_read(void *owner, int err, const struct errmsg *why)
 {
     struct request *r = owner;
 
@@ -468,8 +468,8 @@ static int check_label_filter(struct request *r, const struct filters *f, const 
 
         (void)snprintf(label, sizeof(label), "%.*s", (int)strcspn(wanted, "="), wanted);
         if (label_is_sensitive(label))
-            return fault_set(&r->err, ERR_FORBIDDEN,
-                             "a filter by the label %s needs the role admin", label);
+            return errmsg_set(&r->err, ERR_FORBIDDEN,
+                              "a filter by the label %s needs the role admin", label);
     }
     return 0;
 }
@@ -588,7 +588,7 @@ void request_admit(struct request *r, struct admit *a)
 
 /* A change that lost a race against another is decided again: the handler answers then,
  * also when the version that the client gave is now out of date. */
-static void on_proposed(void *owner, int err, const struct fault *why)
+static void on_proposed(void *owner, int err, const struct errmsg *why)
 {
     struct request *r = owner;
 

@@ -238,7 +238,7 @@ static void set_owner(const char *path)
                  err_text(err_errno()));
 }
 
-static int listen_at(const char *path, struct fault *why)
+static int listen_at(const char *path, struct errmsg *why)
 {
     struct sockaddr_un addr = { .sun_family = AF_UNIX };
     struct stat st;
@@ -246,14 +246,15 @@ static int listen_at(const char *path, struct fault *why)
     int fd, rc;
 
     if (strlen(path) >= sizeof(addr.sun_path))
-        return fault_set(why, ERR_TOO_LARGE, "socket %s: the path is longer than %zu bytes", path,
-                         sizeof(addr.sun_path) - 1);
+        return errmsg_set(why, ERR_TOO_LARGE, "socket %s: the path is longer than %zu bytes", path,
+                          sizeof(addr.sun_path) - 1);
     memcpy(addr.sun_path, path, strlen(path) + 1);
     if (socket_probe(path) > 0)
-        return fault_set(why, ERR_EXISTS,
-                         "socket %s: another program is listening; stop it, or choose another path "
-                         "with --socket",
-                         path);
+        return errmsg_set(
+            why, ERR_EXISTS,
+            "socket %s: another program is listening; stop it, or choose another path "
+            "with --socket",
+            path);
     if (lstat(path, &st) == 0 && S_ISSOCK(st.st_mode))
         (void)unlink(path); /* a failure shows at bind */
     fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -267,7 +268,7 @@ static int listen_at(const char *path, struct fault *why)
     if (rc == 0 && listen(fd, LISTEN_BACKLOG) < 0)
         rc = err_errno();
     if (rc < 0) {
-        fault_system(why, rc, "socket %s", path);
+        errmsg_system(why, rc, "socket %s", path);
         (void)close(fd); /* nothing was written */
         return rc;
     }
@@ -398,13 +399,13 @@ void api_start(struct api *api)
 }
 
 int server_open(const struct api_config *cfg, const struct router *router, struct api **out,
-                struct fault *why)
+                struct errmsg *why)
 {
     struct api *api = calloc(1, sizeof(*api));
     uint64_t seed;
     int rc;
 
-    fault_system(why, -ENOMEM, "the API cannot start");
+    errmsg_system(why, -ENOMEM, "the API cannot start");
     if (api == NULL)
         return -ENOMEM;
     api->cfg = *cfg;
@@ -429,7 +430,7 @@ int server_open(const struct api_config *cfg, const struct router *router, struc
         return rc;
     }
     rc = start_handles(api);
-    rc = rc < 0 ? fault_system(why, rc, "the API cannot start") : remote_clients_listen(api, why);
+    rc = rc < 0 ? errmsg_system(why, rc, "the API cannot start") : remote_clients_listen(api, why);
     if (rc < 0) {
         api_close(api, NULL, NULL);
         return rc;

@@ -127,7 +127,7 @@ struct request {
     /* of the handler */
     unsigned attempts;
     struct transaction txn;
-    struct fault err;
+    struct errmsg err;
     unsigned commit_status;
     json_t *commit_body;
     void *state; /* freed with free(3) */
@@ -225,7 +225,7 @@ void stream_end(struct request *r, int outcome); /* after the queued bytes; the 
 /* --- server.c */
 /* As api_open(); borrows `router`. */
 NODISCARD int server_open(const struct api_config *cfg, const struct router *router,
-                          struct api **out, struct fault *why);
+                          struct api **out, struct errmsg *why);
 void api_kick(struct api *api);
 void request_suspend(struct request *r);
 void request_resume(struct request *r);

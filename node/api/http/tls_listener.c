@@ -249,7 +249,7 @@ static void on_pause_over(uv_timer_t *timer)
     watch(&l->poll, POLLIN, on_acceptable);
 }
 
-static int open_socket(struct tcp_listener *l, struct fault *why)
+static int open_socket(struct tcp_listener *l, struct errmsg *why)
 {
     int rc;
 
@@ -260,16 +260,16 @@ static int open_socket(struct tcp_listener *l, struct fault *why)
     if (rc == 0)
         return 0;
     (void)close(l->fd); /* nothing was written */
-    return fault_system(why, rc, "cannot listen on %s", l->cfg.address);
+    return errmsg_system(why, rc, "cannot listen on %s", l->cfg.address);
 }
 
-int listener_open(const struct listener_config *cfg, struct tcp_listener **out, struct fault *why)
+int listener_open(const struct listener_config *cfg, struct tcp_listener **out, struct errmsg *why)
 {
     struct tcp_listener *l = calloc(1, sizeof(*l));
     int rc;
 
     if (l == NULL)
-        return fault_system(why, -ENOMEM, "cannot listen on %s", cfg->address);
+        return errmsg_system(why, -ENOMEM, "cannot listen on %s", cfg->address);
     l->cfg = *cfg;
     rc = cfg->tls_dir == NULL ? 0 : tls_context(cfg->tls_dir, &l->tls, why);
     if (l->tls != NULL && cfg->allows_guests)

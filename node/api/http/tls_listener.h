@@ -32,7 +32,7 @@ struct listener_config {
 
 /*   ERR_INVALID, -ENOMEM, errors of bind(2) */
 NODISCARD int listener_open(const struct listener_config *cfg, struct tcp_listener **out,
-                            struct fault *why);
+                            struct errmsg *why);
 
 /* Closes its TLS connections too. No callback follows; the loop frees it. Accepts NULL. */
 void listener_close(struct tcp_listener *l);

@@ -61,7 +61,7 @@ json_t *auth_parse_config(const char *header, const char *name, struct registry_
 {
     json_t *json = decode(header), *entry;
     struct reference ref;
-    struct fault ignored;
+    struct errmsg ignored;
     const char *server;
 
     *out = auth_of(NULL);

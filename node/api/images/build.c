@@ -182,7 +182,7 @@ static void on_built(void *owner, int err, const char *message, const char *imag
     struct build *b = r->state;
 
     b->is_running = false;
-    b->err = fault_set(&r->err, err, "%s", message);
+    b->err = errmsg_set(&r->err, err, "%s", message);
     (void)snprintf(b->id, sizeof(b->id), "%s", image_id);
     if (!b->has_output)
         end(r, err, message);
@@ -209,8 +209,8 @@ static void on_connected(void *owner, int err, const char *message)
     if (b->handle == NULL) {
         end(r, ERR_CLOSED, NULL);
     } else if (err < 0) {
-        fault_set(&r->err, err, "%s; to build without a network of its own, use --network host",
-                  message);
+        errmsg_set(&r->err, err, "%s; to build without a network of its own, use --network host",
+                   message);
         end(r, err, r->err.text);
     } else {
         runtime_build_set_network(b->handle, local_guest_netns(b->network),
@@ -253,8 +253,8 @@ static void on_pulled(void *owner, int err, const char *message)
     if (b->handle == NULL) {
         end(r, ERR_CLOSED, NULL);
     } else if (err < 0) {
-        fault_set(&r->err, err, "base image %.200s: %s%s", b->images->items[b->pulled_count],
-                  message, advice_for(r, err));
+        errmsg_set(&r->err, err, "base image %.200s: %s%s", b->images->items[b->pulled_count],
+                   message, advice_for(r, err));
         end(r, err, r->err.text);
     } else {
         b->pulled_count++;

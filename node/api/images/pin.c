@@ -205,7 +205,7 @@ static struct slice short_name(const char *image)
 static void note_present(struct pin *p, const struct service *now, const char *image)
 {
     struct sidecar_list sidecars;
-    struct fault why;
+    struct errmsg why;
 
     p->present[0] = '\0';
     if (now == NULL || now->spec.task.container == NULL)
@@ -255,7 +255,7 @@ static bool advance(struct request *r, struct pin *p, const struct service *now,
                     struct service_spec *spec)
 {
     const struct platform_list found = { p->platforms, p->platform_count };
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     struct sidecar_list sidecars;
     int rc = sidecars_read(&spec->task, &sidecars, &why);
     bool keeps_tasks = now != NULL && !update_specs_differ(&now->spec.task, &spec->task);

@@ -59,7 +59,7 @@ static void find_name(void *owner, const struct container_info *info)
     struct name_search *s = owner;
     char full[REFERENCE_TEXT_MAX];
     struct reference ref;
-    struct fault ignored;
+    struct errmsg ignored;
 
     if (reference_parse(info->spec->image, &ref, &ignored) < 0)
         return;

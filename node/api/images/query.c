@@ -64,7 +64,7 @@ bool query_number(struct request *r, const char *parameter, uint64_t *out)
     return false;
 }
 
-static int check_filters(const struct filters *f, wall_ns *until, struct fault *err)
+static int check_filters(const struct filters *f, wall_ns *until, struct errmsg *err)
 {
     *until = INT64_MAX;
     for (size_t i = 0; i < filters_count(f, "until"); i++) {
@@ -72,15 +72,16 @@ static int check_filters(const struct filters *f, wall_ns *until, struct fault *
         wall_ns at;
 
         if (!moment_parse(text, &at))
-            return fault_set(err, ERR_INVALID,
-                             "invalid filter until=%.64s: must be a time, or an age such as 24h",
-                             text);
+            return errmsg_set(err, ERR_INVALID,
+                              "invalid filter until=%.64s: must be a time, or an age such as 24h",
+                              text);
         *until = MIN(*until, at);
     }
     if (!filters_flag(f, "dangling") && !filters_exact(f, "dangling", "false") &&
         !filters_exact(f, "dangling", "0"))
-        return fault_set(err, ERR_INVALID, "invalid filter 'dangling=%.64s': must be true or false",
-                         str_or_empty(filters_value(f, "dangling", 0)));
+        return errmsg_set(err, ERR_INVALID,
+                          "invalid filter 'dangling=%.64s': must be true or false",
+                          str_or_empty(filters_value(f, "dangling", 0)));
     return 0;
 }
 

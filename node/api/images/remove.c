@@ -47,7 +47,7 @@ static const char *name_of(const struct image_info *image, const char *text)
 {
     char full[REFERENCE_TEXT_MAX];
     struct reference ref;
-    struct fault ignored;
+    struct errmsg ignored;
 
     if (reference_parse(text, &ref, &ignored) < 0)
         return NULL;
@@ -66,35 +66,35 @@ static bool has_other_name(const struct image_info *image, const char *name)
 }
 
 static int check_by_id(const struct untagging *s, bool is_forced, bool takes_all_names,
-                       struct fault *f)
+                       struct errmsg *f)
 {
     const char *id = s->image->id + strlen("sha256:");
 
     if (s->running_user != NULL)
-        return fault_set(
+        return errmsg_set(
             f, ERR_IN_USE,
             "conflict: unable to delete %.12s (cannot be forced) - image is being used "
             "by running container %.12s; stop it first",
             id, s->running_user);
     if (!is_forced && !takes_all_names && has_other_name(s->image, s->image->names[0]))
-        return fault_set(f, ERR_IN_USE,
-                         "conflict: unable to delete %.12s (must be forced) - image is referenced "
-                         "in multiple repositories; remove it by name, or use --force",
-                         id);
+        return errmsg_set(f, ERR_IN_USE,
+                          "conflict: unable to delete %.12s (must be forced) - image is referenced "
+                          "in multiple repositories; remove it by name, or use --force",
+                          id);
     if (!is_forced && s->user != NULL)
-        return fault_set(f, ERR_IN_USE,
-                         "conflict: unable to delete %.12s (must be forced) - image is being used "
-                         "by stopped container %.12s; remove the container first",
-                         id, s->user);
+        return errmsg_set(f, ERR_IN_USE,
+                          "conflict: unable to delete %.12s (must be forced) - image is being used "
+                          "by stopped container %.12s; remove the container first",
+                          id, s->user);
     return 0;
 }
 
 static int check_by_name(const struct untagging *s, const char *name, bool is_forced,
-                         struct fault *f)
+                         struct errmsg *f)
 {
     if (is_forced || s->user == NULL || has_other_name(s->image, name))
         return 0;
-    return fault_set(
+    return errmsg_set(
         f, ERR_IN_USE,
         "conflict: unable to remove repository reference \"%.300s\" (must force) - "
         "container %.12s is using its referenced image %.12s; remove the container first",

@@ -73,7 +73,7 @@ static void on_imported(void *owner, int err, const char *message, const struct 
 /* An image for another architecture can be stored and pushed, though not run. */
 static json_t *config_for(const char *platform)
 {
-    struct fault ignored;
+    struct errmsg ignored;
 
     return platform_check(platform, &ignored) < 0
                ? json_pack("{s:s}", "architecture",
@@ -117,10 +117,10 @@ static void on_pulled(void *owner, int err, const char *message)
 /* buildx shows no other answer of this daemon when it cannot get its builder. */
 static void on_buildkit_pulled(void *owner, int err, const char *message)
 {
-    struct fault why;
+    struct errmsg why;
 
-    (void)fault_set(&why, err, "%.400s; to build without BuildKit, set DOCKER_BUILDKIT=0",
-                    str_or_empty(message));
+    (void)errmsg_set(&why, err, "%.400s; to build without BuildKit, set DOCKER_BUILDKIT=0",
+                     str_or_empty(message));
     on_pulled(owner, err, why.text);
 }
 

@@ -316,7 +316,7 @@ const char *route_unserved(const char *method, char *path)
     return NULL;
 }
 
-int api_open(const struct api_config *cfg, struct api **out, struct fault *why)
+int api_open(const struct api_config *cfg, struct api **out, struct errmsg *why)
 {
     static const struct router router = {
         .version = route_version,

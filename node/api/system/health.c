@@ -205,7 +205,7 @@ static int start_survey(struct request *r, struct survey *survey)
     return rc < 0 ? rc : 1;
 }
 
-static void on_read(void *owner, int err, const struct fault *why)
+static void on_read(void *owner, int err, const struct errmsg *why)
 {
     struct request *r = owner;
     struct inquiry *q = r->state;

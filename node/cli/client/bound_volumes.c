@@ -31,7 +31,7 @@ static int read_copy(const json_t *json, struct volume_copy *out)
 }
 
 /* The API leaves out the id that the table of a copy requires, so copies are read apart. */
-int bound_volume_read(const json_t *json, struct volume *out, struct fault *why)
+int bound_volume_read(const json_t *json, struct volume *out, struct errmsg *why)
 {
     json_auto_t *rest = json_deep_copy(json);
     int rc;

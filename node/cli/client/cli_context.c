@@ -42,7 +42,7 @@ bool cli_context_exists(void)
 
 int cli_context_load(struct cli_context *out)
 {
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     struct buf text;
     int rc;
 

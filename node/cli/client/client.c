@@ -68,7 +68,7 @@ void client_close(struct client *c)
 int client_point_at(struct client *c, const char *socket)
 {
     struct api_url url;
-    struct fault why;
+    struct errmsg why;
 
     if (api_url_parse(socket, &url, &why) < 0) {
         (void)fprintf(stderr, "shoal: %s\n", why.text);

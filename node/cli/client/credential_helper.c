@@ -57,7 +57,7 @@ static int read_answer(const char *text, json_t **out)
     return *out == NULL ? -ENOMEM : 0;
 }
 
-int credential_helper_get(const char *name, const char *server, json_t **out, struct fault *why)
+int credential_helper_get(const char *name, const char *server, json_t **out, struct errmsg *why)
 {
     char program[256];
     const char *text;
@@ -72,12 +72,12 @@ int credential_helper_get(const char *name, const char *server, json_t **out, st
     if (rc == 0 && status == 0)
         rc = read_answer(text, out);
     if (rc < 0)
-        rc = fault_set(why, ERR_UNAVAILABLE,
-                       "%s, which has the login for %s: %s; check PATH and Docker's config.json",
-                       program, server, err_text(rc));
+        rc = errmsg_set(why, ERR_UNAVAILABLE,
+                        "%s, which has the login for %s: %s; check PATH and Docker's config.json",
+                        program, server, err_text(rc));
     else if (status != 0 && strstr(text, "credentials not found") == NULL)
-        rc = fault_set(why, ERR_UNAVAILABLE, "%s gives no login for %s: %.*s", program, server,
-                       (int)MIN(strcspn(text, "\n"), 200u), text);
+        rc = errmsg_set(why, ERR_UNAVAILABLE, "%s gives no login for %s: %.*s", program, server,
+                        (int)MIN(strcspn(text, "\n"), 200u), text);
     buf_deinit(&answer);
     return rc;
 }

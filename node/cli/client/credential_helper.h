@@ -10,6 +10,6 @@
 /* Runs docker-credential-`name`. *out is owned and has the fields of X-Registry-Auth; NULL if the helper
  * has no login for `server`.  ERR_UNAVAILABLE */
 NODISCARD int credential_helper_get(const char *name, const char *server, json_t **out,
-                                    struct fault *why);
+                                    struct errmsg *why);
 
 #endif /* NODE_CLI_CLIENT_CREDENTIAL_HELPER_H */

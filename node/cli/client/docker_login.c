@@ -25,7 +25,7 @@ static void find_config(char path[PATH_MAX_LEN])
         (void)snprintf(path, PATH_MAX_LEN, "%s/.docker/config.json", str_or_empty(home));
 }
 
-json_t *docker_login_read(struct fault *why)
+json_t *docker_login_read(struct errmsg *why)
 {
     char path[PATH_MAX_LEN];
     json_t *config;
@@ -33,7 +33,7 @@ json_t *docker_login_read(struct fault *why)
     find_config(path);
     config = json_load_file(path, 0, NULL); /* its message could quote a password */
     if (config == NULL)
-        (void)fault_set(why, 0, "cannot read %s as JSON; run `docker login` as this user", path);
+        (void)errmsg_set(why, 0, "cannot read %s as JSON; run `docker login` as this user", path);
     return config;
 }
 
@@ -62,7 +62,7 @@ static json_t *login_of(const json_t *entry)
 }
 
 /* *out is owned; NULL: there is none. A registry's own helper counts first, then the file. */
-static int find_login(const json_t *config, const char *registry, json_t **out, struct fault *why)
+static int find_login(const json_t *config, const char *registry, json_t **out, struct errmsg *why)
 {
     const json_t *helpers = at(config, "credHelpers"), *auths = at(config, "auths");
     const char *helped = server_of(helpers, registry), *saved = server_of(auths, registry);
@@ -76,8 +76,8 @@ static int find_login(const json_t *config, const char *registry, json_t **out, 
         return credential_helper_get(
             helper, strcmp(registry, "docker.io") == 0 ? HUB_SERVER : registry, out, why);
     if (*text_at(entry, "auth") != '\0' && (*out = login_of(entry)) == NULL)
-        return fault_set(why, ERR_INVALID, "the saved login for %s is damaged; run `docker login`",
-                         registry);
+        return errmsg_set(why, ERR_INVALID, "the saved login for %s is damaged; run `docker login`",
+                          registry);
     return 0;
 }
 
@@ -90,7 +90,7 @@ static json_t *encode(const json_t *json)
     return value;
 }
 
-int docker_login_header(const json_t *config, const char *image, json_t **out, struct fault *why)
+int docker_login_header(const json_t *config, const char *image, json_t **out, struct errmsg *why)
 {
     json_auto_t *login = NULL;
     struct reference ref;
@@ -100,7 +100,7 @@ int docker_login_header(const json_t *config, const char *image, json_t **out, s
     if (rc == 0)
         rc = find_login(config, ref.registry, &login, why);
     if (login != NULL && (*out = encode(login)) == NULL)
-        return fault_system(why, -ENOMEM, "the login for %s", ref.registry);
+        return errmsg_system(why, -ENOMEM, "the login for %s", ref.registry);
     return rc;
 }
 
@@ -114,7 +114,7 @@ static json_t *line_of(const char *name, const json_t *value)
 bool docker_login_for_service(const struct args *a, const char *image, json_t **out)
 {
     json_auto_t *config = NULL, *value = NULL;
-    struct fault why;
+    struct errmsg why;
 
     *out = NULL;
     if (!args_flag(a, "with-registry-auth"))
@@ -128,7 +128,7 @@ bool docker_login_for_service(const struct args *a, const char *image, json_t **
     return true;
 }
 
-static void warn(const struct fault *why)
+static void warn(const struct errmsg *why)
 {
     (void)fprintf(stderr, "shoal: warning: %s\n", why->text);
 }
@@ -136,7 +136,7 @@ static void warn(const struct fault *why)
 static json_t *read_if_present(void)
 {
     char path[PATH_MAX_LEN];
-    struct fault why;
+    struct errmsg why;
     json_t *config = docker_login_read(&why);
 
     find_config(path);
@@ -149,7 +149,7 @@ json_t *docker_login_for_pull(const char *image)
 {
     json_auto_t *config = read_if_present(), *value = NULL;
     struct reference ref;
-    struct fault why;
+    struct errmsg why;
 
     if (reference_parse(image, &ref, &why) == 0 && /* else the daemon complains */
         docker_login_header(config, image, &value, &why) < 0)
@@ -162,7 +162,7 @@ static void add_logins(const json_t *config, const char *list, json_t *logins)
     EACH_FIELD (m, at(config, list)) {
         struct slice host = reference_login_registry(m.key);
         char registry[256];
-        struct fault why;
+        struct errmsg why;
         json_t *login;
 
         (void)snprintf(registry, sizeof(registry), "%.*s", (int)host.len, (const char *)host.ptr);

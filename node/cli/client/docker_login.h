@@ -9,12 +9,12 @@
 #include "node/options/command.h"
 
 /* That file, from $DOCKER_CONFIG or ~/.docker. Returns owned, or NULL. */
-json_t *docker_login_read(struct fault *why);
+json_t *docker_login_read(struct errmsg *why);
 
 /* *out is the owned value of X-Registry-Auth for the image's registry, or NULL if there is no login
  * for it.  ERR_UNAVAILABLE (the helper has failed), ERR_INVALID */
 NODISCARD int docker_login_header(const json_t *config, const char *image, json_t **out,
-                                  struct fault *why);
+                                  struct errmsg *why);
 
 /* The next three return an owned header line as a JSON string, for client_set_header(); NULL: none. */
 

@@ -54,7 +54,7 @@ static bool read_tasks(struct wait *w, const char *node, struct drain_remains *l
 }
 
 static bool read_volumes(struct wait *w, struct invocation *in, const char *node,
-                         struct volume_list *out, struct fault *why)
+                         struct volume_list *out, struct errmsg *why)
 {
     json_auto_t *rows = NULL;
     int status = wait_try(w, "/cluster/volumes", 404, &rows); /* 404: a daemon from before claims */
@@ -73,7 +73,7 @@ static bool read_volumes(struct wait *w, struct invocation *in, const char *node
 }
 
 bool drain_progress_read(struct wait *w, struct invocation *in, wall_ns *idle, struct operation *op,
-                         struct fault *why)
+                         struct errmsg *why)
 {
     json_auto_t *json = wait_get(w, "/nodes/%s", in_url(in, op->target).text);
     const struct node n = { .spec.availability = text_is(json, "Spec.Availability", "drain")

@@ -8,6 +8,6 @@
 /* Completes the record of a drain. `idle` is zero at the first call, and adds up the time for which no
  * volume of the node was seen moving. False: a request has failed and said why, or `why` says it. */
 bool drain_progress_read(struct wait *w, struct invocation *in, wall_ns *idle, struct operation *op,
-                         struct fault *why);
+                         struct errmsg *why);
 
 #endif /* NODE_CLI_CLIENT_DRAIN_PROGRESS_H */

@@ -22,7 +22,7 @@ static bool is_maintenance(const char *id)
     return strncmp(id, "upgrade:", 8) == 0 || strncmp(id, "reboot:", 7) == 0;
 }
 
-bool operation_from_volume(struct operation *op, json_t *json, struct fault *why)
+bool operation_from_volume(struct operation *op, json_t *json, struct errmsg *why)
 {
     struct volume v = { 0 };
     int rc = bound_volume_read(json, &v, why);
@@ -37,7 +37,7 @@ bool operation_from_volume(struct operation *op, json_t *json, struct fault *why
     return rc == 0;
 }
 
-static bool derive(struct wait *w, struct followed *f, struct operation *op, struct fault *why)
+static bool derive(struct wait *w, struct followed *f, struct operation *op, struct errmsg *why)
 {
     json_auto_t *json = NULL;
     struct maintenance m = { 0 };
@@ -60,7 +60,7 @@ static bool derive(struct wait *w, struct followed *f, struct operation *op, str
 static json_t *ask_older_manager(struct wait *w, struct followed *f)
 {
     struct operation op = { 0 };
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     json_t *record = NULL;
 
     if (operation_parse(&op, f->id, &why) == 0 && derive(w, f, &op, &why))

@@ -22,7 +22,7 @@ int operation_wait(struct invocation *in, enum operation_shown shown, bool detac
                    const char *format, ...) PRINTF_LIKE(4, 5);
 
 /* Completes the record of a move, a standby copy or a backup from the answer to GET /cluster/volumes/NAME. */
-bool operation_from_volume(struct operation *op, json_t *json, struct fault *why);
+bool operation_from_volume(struct operation *op, json_t *json, struct errmsg *why);
 
 /* Writes "2 of 3 tasks" for a record, or "" if it has no numbers, and returns `out`. */
 const char *operation_progress(const json_t *record, char *out, size_t len);

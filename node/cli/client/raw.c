@@ -25,7 +25,7 @@ const char *raw_token(void)
 
 int raw_connect(const char *socket)
 {
-    struct fault why;
+    struct errmsg why;
     int fd = dial(socket, &why);
 
     if (fd >= 0)

@@ -26,7 +26,7 @@ static curl_socket_t on_open_socket(void *ctx, curlsocktype purpose, struct curl
         r->placeholder = fd;
         return fd;
     }
-    (void)fault_system(&r->error, fd < 0 ? fd : err_errno(), "cannot create a socket");
+    (void)errmsg_system(&r->error, fd < 0 ? fd : err_errno(), "cannot create a socket");
     if (fd >= 0)
         (void)close(fd); /* nothing was written */
     return CURL_SOCKET_BAD;
@@ -48,7 +48,7 @@ static int on_request(void *ctx, char *peer, char *local, int peer_port, int loc
     if (fd < 0)
         return CURL_PREREQFUNC_ABORT;
     if (fcntl(fd, F_SETFL, O_NONBLOCK) < 0 || dup3(fd, r->placeholder, O_CLOEXEC) < 0)
-        rc = fault_system(&r->error, err_errno(), "cannot connect to %s", r->url);
+        rc = errmsg_system(&r->error, err_errno(), "cannot connect to %s", r->url);
     (void)close(fd); /* nothing was written */
     r->placeholder = -1;
     return rc < 0 ? CURL_PREREQFUNC_ABORT : CURL_PREREQFUNC_OK;

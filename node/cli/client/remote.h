@@ -8,8 +8,8 @@
 
 struct client_remote {
     const char *url;
-    int placeholder;    /* libcurl's newest socket, until it is replaced; else -1 */
-    struct fault error; /* why the transfer could not connect, or "" */
+    int placeholder;     /* libcurl's newest socket, until it is replaced; else -1 */
+    struct errmsg error; /* why the transfer could not connect, or "" */
 };
 
 /* Call before each transfer. Borrows `r` and `url` until it is over. */

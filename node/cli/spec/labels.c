@@ -91,7 +91,7 @@ int spec_labels_apply(const struct args *a, enum label_place place, json_t *obje
 void spec_labels_warn(const struct str_list *pairs, enum label_place place)
 {
     for (size_t i = 0; i < pairs->count; i++) {
-        struct fault warning;
+        struct errmsg warning;
         char key[128];
 
         (void)snprintf(key, sizeof(key), "%.*s", (int)strcspn(pairs->items[i], "="),

@@ -15,7 +15,7 @@ static int change_rules(const char *option, enum option_form form, const char *t
     char key[ALLOW_RULE_TEXT_MAX];
     const char *at = text;
     struct allow_rule r;
-    struct fault why;
+    struct errmsg why;
     int rc;
 
     while ((rc = allow_next(&at, &r, &why)) > 0) {
@@ -46,7 +46,7 @@ static int change_hosts(const char *option, enum option_form form, const char *t
 {
     const char *at = text;
     struct https_host host;
-    struct fault why;
+    struct errmsg why;
     int rc;
 
     while ((rc = https_hosts_next(&at, &host, &why)) > 0) {

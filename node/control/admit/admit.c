@@ -106,7 +106,7 @@ static const struct object *find_hostname(const struct store *s, const char *nam
 }
 
 int admit_resolve(const struct store *s, unsigned kind, const char *reference,
-                  const struct object **out, struct fault *err)
+                  const struct object **out, struct errmsg *err)
 {
     const struct object *o = NULL;
     bool ambiguous = false;

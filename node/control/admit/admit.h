@@ -21,14 +21,14 @@ struct admit {
     struct prng *ids;
     wall_ns wall;
     struct transaction *out;
-    struct fault *err;
+    struct errmsg *err;
     const char *author; /* for the history of services; NULL: the cluster itself */
 };
 
 /* By id, by name, or by an id's unambiguous prefix, as Docker accepts them.
  *   ERR_NOT_FOUND, ERR_CONFLICT (ambiguous): `err` says so in Docker's words */
 NODISCARD int admit_resolve(const struct store *s, unsigned kind, const char *reference,
-                            const struct object **out, struct fault *err);
+                            const struct object **out, struct errmsg *err);
 
 /* --- Cluster. `init` makes the first objects: cluster, this node, the ingress network. */
 NODISCARD int admit_cluster_init(struct admit *a, const struct cluster *cluster,

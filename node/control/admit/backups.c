@@ -39,16 +39,16 @@ static bool has_foreign_members(enum backup_step step, const struct backup_reque
 }
 
 static int ask(struct plan *p, enum backup_step step, const char *name, const struct node *on,
-               const struct backup_request *r, struct fault *why)
+               const struct backup_request *r, struct errmsg *why)
 {
     const struct volume *v = volume_named(p, name);
 
     if (has_foreign_members(step, r))
-        return fault_set(why, ERR_INVALID, "the options of the request do not go together");
+        return errmsg_set(why, ERR_INVALID, "the options of the request do not go together");
     if (v == NULL && (step == BACKUP_SAVING || r->settings == NULL))
-        return fault_set(why, ERR_NOT_FOUND, "it has no claim; %s",
-                         step != BACKUP_SAVING ? "give --repository and --password-secret"
-                                               : "`shoal volume ls --cluster` lists all volumes");
+        return errmsg_set(why, ERR_NOT_FOUND, "it has no claim; %s",
+                          step != BACKUP_SAVING ? "give --repository and --password-secret"
+                                                : "`shoal volume ls --cluster` lists all volumes");
     if (step == BACKUP_FETCHING)
         return backup_request_restore(p, name, on, r, why);
     return step == BACKUP_SAVING ? backup_request_save(p, v, r, why)
@@ -73,7 +73,7 @@ int admit_volume_backup(struct admit *a, enum backup_step step, const char *name
     *out_job = (struct id){ "" };
     if (rc == 0 && v->backup.job != NULL && v->backup.job->step == step)
         *out_job = v->backup.job->id;
-    rc = rc < 0 ? fault_prefix(a->err, rc, "volume %.100s", name) : plan_finish(&p, a->out);
+    rc = rc < 0 ? errmsg_prefix(a->err, rc, "volume %.100s", name) : plan_finish(&p, a->out);
     plan_deinit(&p);
     /* A transaction has at least one change. */
     return rc == 0 && a->out->changes.count == 0 ? transaction_update(a->out, OBJECT_VOLUME, stored)

@@ -7,15 +7,15 @@
 #define INTERVAL_MAX_NS (INT64_C(30) * 24 * 3600 * (int64_t)NS_PER_S)
 
 static int ask(struct plan *p, enum copy_request what, const struct volume *v, const struct node *n,
-               int64_t interval, struct id *out_move, struct fault *why)
+               int64_t interval, struct id *out_move, struct errmsg *why)
 {
     if (what == REQUEST_FAILOVER)
         return failover_request(p, v, out_move, why);
     if (what == REQUEST_MOVE)
-        return n == NULL ? fault_set(why, ERR_INVALID, "Node is required")
+        return n == NULL ? errmsg_set(why, ERR_INVALID, "Node is required")
                          : move_request(p, v, n, out_move, why);
     if (n != NULL && (interval < INTERVAL_MIN_NS || interval > INTERVAL_MAX_NS))
-        return fault_set(why, ERR_INVALID, "the interval must be between 1s and 720h");
+        return errmsg_set(why, ERR_INVALID, "the interval must be between 1s and 720h");
     return standby_request(p, v, n, interval, why);
 }
 
@@ -36,7 +36,7 @@ int admit_volume_copy(struct admit *a, enum copy_request what, const char *name,
         return rc;
     plan_init(&p, a->store, (struct control_time){ .wall = a->wall }, a->ids);
     rc = ask(&p, what, v, object_node(n), interval, out_move, a->err);
-    rc = rc < 0 ? fault_prefix(a->err, rc, "volume %.100s", name) : plan_finish(&p, a->out);
+    rc = rc < 0 ? errmsg_prefix(a->err, rc, "volume %.100s", name) : plan_finish(&p, a->out);
     plan_deinit(&p);
     /* A transaction has at least one change. */
     return rc == 0 && a->out->changes.count == 0

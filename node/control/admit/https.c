@@ -24,7 +24,7 @@ static const char *hosts_of(const struct service_spec *spec)
 
 /* --- Routes: host name -> "SERVICE:PORT" */
 
-static int add_routes(const struct service_spec *spec, struct str_map *routes, struct fault *why)
+static int add_routes(const struct service_spec *spec, struct str_map *routes, struct errmsg *why)
 {
     const char *at = hosts_of(spec);
     struct https_host host;
@@ -35,11 +35,11 @@ static int add_routes(const struct service_spec *spec, struct str_map *routes, s
         char address[OBJECT_NAME_LEN_MAX + sizeof(":65535")];
 
         if (taken != NULL)
-            return fault_set(why, ERR_INVALID, "%s already leads to %s; remove it there first",
-                             host.name, taken);
+            return errmsg_set(why, ERR_INVALID, "%s already leads to %s; remove it there first",
+                              host.name, taken);
         if (routes->count == HTTPS_HOSTS_MAX)
-            return fault_set(why, ERR_INVALID, "a cluster can publish at most %d host names",
-                             HTTPS_HOSTS_MAX);
+            return errmsg_set(why, ERR_INVALID, "a cluster can publish at most %d host names",
+                              HTTPS_HOSTS_MAX);
         (void)snprintf(address, sizeof(address), "%s:%u", spec->name, host.port);
         if (str_map_set(routes, host.name, address) < 0)
             return -ENOMEM;
@@ -53,7 +53,7 @@ static int collect_routes(const struct store *store, const struct id *except,
                           struct str_map *routes)
 {
     struct store_iter it;
-    struct fault ignored;
+    struct errmsg ignored;
 
     STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s) {
         if (!id_equal(&s->id, except) && add_routes(&s->spec, routes, &ignored) == -ENOMEM)
@@ -116,7 +116,7 @@ static int publish(struct admit *a, struct service *s)
         rc = attach(a, &s->spec);
     str_map_clear(&routes);
     return rc == ERR_INVALID
-               ? fault_prefix(a->err, rc, "label " HTTPS_HOSTS_LABEL " (--publish-host)")
+               ? errmsg_prefix(a->err, rc, "label " HTTPS_HOSTS_LABEL " (--publish-host)")
                : rc;
 }
 
@@ -124,7 +124,7 @@ static int publish(struct admit *a, struct service *s)
 
 int admit_https_certificate(struct admit *a, const char *secret, struct slice data)
 {
-    struct fault why;
+    struct errmsg why;
     int rc = https_certificate_check(data, &why);
 
     return rc == ERR_INVALID ? refuse(a, rc, "secret %s %s", secret, why.text) : rc;

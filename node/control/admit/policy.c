@@ -50,7 +50,7 @@ static const char *unsupported(const struct service *s, const struct node *n)
         if (labels_ask_for(s, c) && !node_has(&n->description, c))
             return capability_name(c);
     if (periodic_is_wanted(&s->spec) &&
-        periodic_read(&s->spec, &when, &(struct fault){ "" }) == 0 && when.cron.is_extended &&
+        periodic_read(&s->spec, &when, &(struct errmsg){ "" }) == 0 && when.cron.is_extended &&
         !node_has(&n->description, CAPABILITY_SCHEDULE_FORMS))
         return "schedule";
     return service_capability_missing(&s->spec, &n->description);

@@ -90,7 +90,7 @@ static const struct object *find_data(void *owner, unsigned kind, const char *id
 /* --- Containers */
 
 /* The runtime's messages begin with its own name of a member. */
-static void name_member(struct fault *err)
+static void name_member(struct errmsg *err)
 {
     static const struct {
         const char *runtime, *service;
@@ -103,7 +103,7 @@ static void name_member(struct fault *err)
         { "Labels", "VolumeOptions.Labels" },
         { "Options", "VolumeOptions.DriverConfig.Options" },
     };
-    const struct fault was = *err;
+    const struct errmsg was = *err;
     const char *name = was.text;
 
     if (strncmp(name, "Mounts[", strlen("Mounts[")) == 0 && strstr(name, "].") != NULL)
@@ -112,15 +112,15 @@ static void name_member(struct fault *err)
         size_t len = strlen(names[i].runtime);
 
         if (strncmp(name, names[i].runtime, len) == 0) {
-            fault_set(err, ERR_INVALID, "ContainerSpec.%.*s%s%s", (int)(name - was.text), was.text,
-                      names[i].service, name + len);
+            errmsg_set(err, ERR_INVALID, "ContainerSpec.%.*s%s%s", (int)(name - was.text), was.text,
+                       names[i].service, name + len);
             return;
         }
     }
-    fault_set(err, ERR_INVALID, "ContainerSpec.%s", was.text);
+    errmsg_set(err, ERR_INVALID, "ContainerSpec.%s", was.text);
 }
 
-static int check_translation(const struct translate_input *in, struct fault *err)
+static int check_translation(const struct translate_input *in, struct errmsg *err)
 {
     struct container_spec spec = { 0 };
     int rc = translate_task(in, &spec, err);
@@ -134,13 +134,13 @@ static int check_translation(const struct translate_input *in, struct fault *err
     }
     fields_deinit(&container_spec_type, &spec);
     if (rc == ERR_TOO_LARGE && err->text[0] == '\0')
-        fault_set(err, rc, "ContainerSpec: a template is longer than %d bytes once expanded",
-                  TASK_ARGUMENT_LEN_MAX);
+        errmsg_set(err, rc, "ContainerSpec: a template is longer than %d bytes once expanded",
+                   TASK_ARGUMENT_LEN_MAX);
     return rc == 0 || rc == -ENOMEM ? rc : ERR_INVALID;
 }
 
 /* Changes `task`. */
-static int check_task(const struct store *store, struct task *task, struct fault *err)
+static int check_task(const struct store *store, struct task *task, struct errmsg *err)
 {
     const struct node_description node = { 0 };
     struct data_source source = { .store = store };
@@ -157,13 +157,13 @@ static int check_task(const struct store *store, struct task *task, struct fault
     for (; in.container <= in.sidecars.count && rc == 0; in.container++) {
         rc = check_translation(&in, err);
         if (rc < 0 && in.container != MAIN_CONTAINER)
-            fault_prefix(err, rc, "sidecar %s", sidecars_get(&in.sidecars, in.container)->name);
+            errmsg_prefix(err, rc, "sidecar %s", sidecars_get(&in.sidecars, in.container)->name);
     }
     sidecars_clear(&in.sidecars);
     return rc;
 }
 
-static int check_containers(const struct store *store, const struct service *s, struct fault *err)
+static int check_containers(const struct store *store, const struct service *s, struct errmsg *err)
 {
     struct task_container container;
     struct task task = { .id = s->id, /* borrows; without generic resources, which a node gives */
@@ -189,7 +189,7 @@ static int check_containers(const struct store *store, const struct service *s, 
 
 /* On the host's network they are only lines of a file. */
 static int check_name_servers(UNUSED const struct store *store, const struct service *s,
-                              struct fault *err)
+                              struct errmsg *err)
 {
     const struct dns_config *dns = s->spec.task.container->dns;
     struct ip_addr addr;
@@ -198,14 +198,15 @@ static int check_name_servers(UNUSED const struct store *store, const struct ser
         return 0;
     for (size_t i = 0; i < dns->nameservers.count; i++)
         if (ip_parse(slice_of_str(dns->nameservers.items[i]), &addr) < 0)
-            return fault_set(
+            return errmsg_set(
                 err, ERR_INVALID,
                 "ContainerSpec.DNSConfig.Nameservers[%zu]: \"%.100s\": must be an IP address", i,
                 dns->nameservers.items[i]);
     return 0;
 }
 
-static int check_names(UNUSED const struct store *store, const struct service *s, struct fault *err)
+static int check_names(UNUSED const struct store *store, const struct service *s,
+                       struct errmsg *err)
 {
     const struct network_target_list *targets = &s->spec.task.networks;
     bool has_name = service_uses_ingress(&s->spec);
@@ -218,27 +219,27 @@ static int check_names(UNUSED const struct store *store, const struct service *s
         has_name = true;
         for (size_t k = 0; k < aliases->count; k++)
             if (!services_is_name(aliases->items[k]))
-                return fault_set(
+                return errmsg_set(
                     err, ERR_INVALID,
                     "TaskTemplate.Networks[%zu].Aliases[%zu]: \"%.100s\": must be " DNS_NAME_RULE,
                     i, k, aliases->items[k]);
     }
     if (has_name && !services_is_name(s->spec.name))
-        return fault_set(err, ERR_INVALID,
-                         "Name: \"%s\": on a network or with ports it must be " DNS_NAME_RULE,
-                         s->spec.name);
+        return errmsg_set(err, ERR_INVALID,
+                          "Name: \"%s\": on a network or with ports it must be " DNS_NAME_RULE,
+                          s->spec.name);
     return 0;
 }
 
 int check_runs(struct admit *a, const struct service *s)
 {
     static int (*const checks[])(const struct store *, const struct service *,
-                                 struct fault *) = { check_containers, check_name_servers,
-                                                     check_names };
+                                 struct errmsg *) = { check_containers, check_name_servers,
+                                                      check_names };
     const struct service *stored = store_service(a->store, &s->id);
 
     for (size_t i = 0; i < ARRAY_LEN(checks); i++) {
-        struct fault why = { "" }, earlier = { "" };
+        struct errmsg why = { "" }, earlier = { "" };
         int rc = checks[i](a->store, s, &why);
 
         /* One that was admitted by an earlier release can be scaled, and repaired step by step. */

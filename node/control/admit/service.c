@@ -74,7 +74,7 @@ static int check_mount_labels(struct admit *a, const struct mount *m)
                  : labels_check(&m->volume_options->labels, LABEL_ON_MOUNT, a->err);
 
     return rc < 0
-               ? fault_prefix(a->err, rc, "ContainerSpec.Mounts: %.100s", str_or_empty(m->target))
+               ? errmsg_prefix(a->err, rc, "ContainerSpec.Mounts: %.100s", str_or_empty(m->target))
                : 0;
 }
 
@@ -222,7 +222,7 @@ static int check_mode(struct admit *a, const struct service_spec *spec)
 static int check_log(struct admit *a, const struct driver *d)
 {
     struct log_options o;
-    struct fault why = { "" };
+    struct errmsg why = { "" };
 
     if (d == NULL || log_options_read(d->name, &d->options, &o, &why) == 0)
         return 0;

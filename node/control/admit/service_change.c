@@ -114,7 +114,7 @@ static bool is_unproven(const struct change_of *c)
 /* Last, because the checks of a spec compare it with the previous one. */
 static int spare_target(const struct admit *a, struct change_of *c)
 {
-    struct admit quiet = { .store = a->store, .err = &(struct fault){ "" } };
+    struct admit quiet = { .store = a->store, .err = &(struct errmsg){ "" } };
 
     if (!is_unproven(c) || service_is_job(&c->old->spec) ||
         check_data_references(&quiet, c->old->previous_spec->task.container) < 0)

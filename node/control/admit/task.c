@@ -30,7 +30,7 @@ static int check_sidecar(struct admit *a, const struct sidecar *s)
         rc = check_container_access(a, c);
     if (rc == 0)
         rc = check_limits(a, s->limits.nano_cpus, s->limits.memory_bytes, "limits");
-    return rc < 0 ? fault_prefix(a->err, rc, "sidecar %s", s->name) : 0;
+    return rc < 0 ? errmsg_prefix(a->err, rc, "sidecar %s", s->name) : 0;
 }
 
 static int check_file(struct admit *a, const struct sidecar_list *sidecars,

@@ -119,7 +119,7 @@ static void reserve(struct ipam *ipam, const struct id *network, const struct id
 {
     struct ipam_position position = ipam_position(ipam, id_slice(network));
     struct ip_addr addr;
-    struct fault why;
+    struct errmsg why;
     int rc;
 
     if (str_is_empty(text) || parse_cidr_addr(text, &addr) < 0)
@@ -201,7 +201,7 @@ static int new_ipam(struct allocator *a, const struct cluster *cluster, struct i
 static int restore_network(struct ipam *ipam, const struct network *n)
 {
     struct ipam_network stored;
-    struct fault why;
+    struct errmsg why;
     int rc;
 
     if (n->vni == 0)
@@ -351,7 +351,7 @@ static void allocate_network(struct allocator *a, struct plan *p, const struct i
 {
     struct network *n = plan_edit_network(p, id);
     struct ipam_network want = { 0 }, got;
-    struct fault why;
+    struct errmsg why;
     int rc;
 
     if (n == NULL)
@@ -396,7 +396,7 @@ static struct attachment_ref *find_gateway(const struct node *n, const struct id
 /* An address of each family that the network has; *out6 may be none. */
 static int allocate_pair(struct allocator *a, const struct ipam_network *known,
                          const struct id *network, const struct id *owner, struct ip_addr *out4,
-                         struct ip_addr *out6, struct fault *why)
+                         struct ip_addr *out6, struct errmsg *why)
 {
     int rc = ipam_allocate(a->ipam, id_slice(network), id_slice(owner), IP4_LEN, out4, why);
 
@@ -427,7 +427,7 @@ static void allocate_gateway(struct allocator *a, struct plan *p, const struct n
     const struct ipam_network *known = ipam_network_get(a->ipam, id_slice(network));
     struct attachment_ref *gateway = find_gateway(node, network);
     struct ip_addr addr, addr6;
-    struct fault why;
+    struct errmsg why;
     struct node *n;
 
     if (known == NULL ||
@@ -540,11 +540,11 @@ size_t allocate_wishes(struct plan *p, const struct service *s, struct network_w
 }
 
 static bool allocate_vip(struct allocator *a, struct plan *p, struct service *s,
-                         const struct id *network, struct fault *why)
+                         const struct id *network, struct errmsg *why)
 {
     const struct ipam_network *known = ipam_network_get(a->ipam, id_slice(network));
     struct virtual_ip *vip;
-    struct fault reason = { "the network has no subnet" };
+    struct errmsg reason = { "the network has no subnet" };
     struct ip_addr addr;
     int rc = known == NULL ? ERR_EXHAUSTED
                            : ipam_allocate(a->ipam, id_slice(network), id_slice(&s->id), IP4_LEN,
@@ -620,7 +620,7 @@ static bool is_allocated(const struct service *s, const struct network_wish *wis
 }
 
 bool allocate_service(struct allocator *a, struct plan *p, const struct id *service_id,
-                      struct fault *why)
+                      struct errmsg *why)
 {
     const struct service *seen = plan_get_service(p, service_id);
     struct network_wish *wishes = NULL;
@@ -654,7 +654,7 @@ bool allocate_service(struct allocator *a, struct plan *p, const struct id *serv
 /* --- Tasks */
 
 static int attach(struct allocator *a, struct plan *p, struct task *t,
-                  const struct network_wish *wish, struct fault *why)
+                  const struct network_wish *wish, struct errmsg *why)
 {
     const struct ipam_network *known = ipam_network_get(a->ipam, id_slice(&wish->network_id));
     struct attachment *at;
@@ -698,7 +698,7 @@ void allocate_task(struct allocator *a, struct plan *p, const struct id *task_id
     const struct task *seen = plan_get_task(p, task_id);
     const struct service *s = seen == NULL ? NULL : plan_get_service(p, &seen->service_id);
     struct network_wish *wishes = NULL;
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     struct task *t;
     size_t count;
     int rc = 0;

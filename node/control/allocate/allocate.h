@@ -28,7 +28,7 @@ void allocate_networks(struct allocator *a, struct plan *p);
 
 /* Published ports and virtual IPs. False: there is none free; `why` says so. */
 bool allocate_service(struct allocator *a, struct plan *p, const struct id *service_id,
-                      struct fault *why);
+                      struct errmsg *why);
 
 /* Gives a NEW task its addresses and makes it PENDING, or sets status.err. */
 void allocate_task(struct allocator *a, struct plan *p, const struct id *task_id);

@@ -18,7 +18,7 @@ const struct node *claims_holder(const struct store *s, const struct id *network
 }
 
 int claims_network(const struct store *s, const char *key, const struct network **out,
-                   struct fault *why)
+                   struct errmsg *why)
 {
     const struct network *n = object_network(store_find_name(s, OBJECT_NETWORK, key));
     struct id id;
@@ -27,11 +27,11 @@ int claims_network(const struct store *s, const char *key, const struct network 
         n = store_network(s, &id);
     *out = n;
     if (n == NULL || n->pending_delete)
-        return fault_set(why, ERR_NOT_FOUND, "network %s not found", key);
+        return errmsg_set(why, ERR_NOT_FOUND, "network %s not found", key);
     /* Without a driver, Docker would have made it a network for containers. */
     if ((!n->spec.attachable && !str_is_empty(n->spec.driver)) || n->spec.ingress)
-        return fault_set(why, ERR_FORBIDDEN,
-                         "network %s not manually attachable; create it with --attachable", key);
+        return errmsg_set(why, ERR_FORBIDDEN,
+                          "network %s not manually attachable; create it with --attachable", key);
     return 0;
 }
 
@@ -39,7 +39,7 @@ int claims_network(const struct store *s, const char *key, const struct network 
 
 /* The address in *text, or else any. */
 static int lease(struct ipam *ipam, const struct claim *c, uint8_t family, char **text,
-                 struct fault *why)
+                 struct errmsg *why)
 {
     struct slice network = id_slice(&c->network_id), owner = id_slice(&c->id);
     char buffer[IP_TEXT_MAX];
@@ -51,14 +51,14 @@ static int lease(struct ipam *ipam, const struct claim *c, uint8_t family, char 
     else if (ip_parse(slice_of_str(*text), &addr) == 0 && addr.len == family)
         rc = ipam_reserve(ipam, network, owner, &addr, why);
     else
-        return fault_set(why, ERR_INVALID, "address %s: must be an IPv%d address", *text,
-                         family == IP4_LEN ? 4 : 6);
+        return errmsg_set(why, ERR_INVALID, "address %s: must be an IPv%d address", *text,
+                          family == IP4_LEN ? 4 : 6);
     if (rc == ERR_CONFLICT)
-        return fault_prefix(why, rc, "Address already in use");
+        return errmsg_prefix(why, rc, "Address already in use");
     return rc < 0 ? rc : str_set(text, ip_format(&addr, buffer));
 }
 
-static int grant(struct ipam *ipam, const struct store *s, struct claim *c, struct fault *why)
+static int grant(struct ipam *ipam, const struct store *s, struct claim *c, struct errmsg *why)
 {
     const struct ipam_network *subnets;
     const struct network *n;
@@ -68,11 +68,11 @@ static int grant(struct ipam *ipam, const struct store *s, struct claim *c, stru
         return rc;
     subnets = ipam_network_get(ipam, id_slice(&n->id));
     if (subnets == NULL)
-        return fault_set(why, ERR_EXHAUSTED, "network %s has no subnet: its pool is full",
-                         c->network);
+        return errmsg_set(why, ERR_EXHAUSTED, "network %s has no subnet: its pool is full",
+                          c->network);
     /* Also keeps a node from claiming, and then freeing, the address of a task. */
     if (ipam_lookup(ipam, id_slice(&n->id), id_slice(&c->id), IP4_LEN).len != 0)
-        return fault_set(why, ERR_EXISTS, "endpoint already exists in network %s", n->spec.name);
+        return errmsg_set(why, ERR_EXISTS, "endpoint already exists in network %s", n->spec.name);
     c->network_id = n->id;
     rc = lease(ipam, c, IP4_LEN, &c->addr, why);
     if (rc == 0 && (!str_is_empty(c->addr6) || !ip_is_none(&subnets->subnet6.addr)))
@@ -86,7 +86,7 @@ static int answer(struct ipam *ipam, const struct store *s, const struct claim *
                   struct claim_list *answers)
 {
     struct claim *c = LIST_ADD(answers);
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     struct claim copy = *claim; /* borrows; the names stay in the description alone */
     int rc;
 

@@ -16,6 +16,6 @@ const struct node *claims_holder(const struct store *s, const struct id *network
 
 /* The network of that name or id, if containers may be attached to it.  ERR_NOT_FOUND, ERR_FORBIDDEN */
 NODISCARD int claims_network(const struct store *s, const char *key, const struct network **out,
-                             struct fault *why);
+                             struct errmsg *why);
 
 #endif /* NODE_CONTROL_ALLOCATE_CLAIMS_H */

@@ -53,7 +53,7 @@ static uint32_t choose_port(struct plan *p, const struct service *s, const struc
     return lowest_free_port(p, s, wanted->protocol, given);
 }
 
-bool allocate_ports(struct plan *p, struct service *s, struct fault *why)
+bool allocate_ports(struct plan *p, struct service *s, struct errmsg *why)
 {
     struct port_list given = s->endpoint.ports;
     bool ok = true;

@@ -12,6 +12,6 @@
 
 /* Gives the service the ports of its spec; ports that it had are kept. False: none is free, as `why`
  * says. Out of memory: p->err */
-bool allocate_ports(struct plan *p, struct service *s, struct fault *why);
+bool allocate_ports(struct plan *p, struct service *s, struct errmsg *why);
 
 #endif /* NODE_CONTROL_ALLOCATE_PORT_H */

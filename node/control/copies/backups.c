@@ -39,17 +39,17 @@ static wall_ns next_time(const struct backup_settings *s, wall_ns now)
     struct cron cron;
 
     if (s == NULL || str_is_empty(s->schedule) ||
-        cron_parse(s->schedule, &cron, &(struct fault){ "" }) < 0)
+        cron_parse(s->schedule, &cron, &(struct errmsg){ "" }) < 0)
         return 0;
     return cron_next(&cron, &(struct time_zone){ 0 }, now);
 }
 
-static int find_secret(const struct plan *p, const char *name, struct id *out, struct fault *why)
+static int find_secret(const struct plan *p, const char *name, struct id *out, struct errmsg *why)
 {
     const struct object *secret = store_find_name(p->store, OBJECT_SECRET, name);
 
     if (secret == NULL)
-        return fault_set(why, ERR_NOT_FOUND, "secret %s not found; create it", name);
+        return errmsg_set(why, ERR_NOT_FOUND, "secret %s not found; create it", name);
     *out = secret->id;
     return 0;
 }
@@ -81,7 +81,7 @@ static void add_length(void *ctx, const struct id *node, const struct copy_comma
 }
 
 static int check_room(const struct plan *p, const struct id *node,
-                      const struct backup_command *command, struct fault *why)
+                      const struct backup_command *command, struct errmsg *why)
 {
     struct commands_length all = { node, length_of_backup(command) };
     struct store_iter it;
@@ -94,7 +94,7 @@ static int check_room(const struct plan *p, const struct id *node,
     }
     if (all.len <= COMMANDS_LEN_MAX)
         return 0;
-    return fault_set(
+    return errmsg_set(
         why, ERR_CONFLICT,
         "%.64s has too many backups and restores in progress; wait until some have ended",
         node_name(plan_get_node(p, node)));
@@ -102,7 +102,7 @@ static int check_room(const struct plan *p, const struct id *node,
 
 int backup_begin(struct plan *p, const struct id *volume, const struct backup_settings *settings,
                  enum backup_step step, const struct id *node, const char *snapshot,
-                 struct fault *why)
+                 struct errmsg *why)
 {
     struct group g =
         step == BACKUP_SAVING ? group_by_tasks(p, plan_get_volume(p, volume)) : (struct group){ 0 };
@@ -123,23 +123,23 @@ int backup_begin(struct plan *p, const struct id *volume, const struct backup_se
     job.max_pause = group_max_pause(p, &g);
     if (v == NULL || (v->backup.job = calloc(1, sizeof(job))) == NULL ||
         fields_copy(&backup_job_type, &job, v->backup.job) < 0)
-        return p->err = fault_set(why, -ENOMEM, "out of memory");
+        return p->err = errmsg_set(why, -ENOMEM, "out of memory");
     if (step == BACKUP_SAVING)
         v->backup.next_at = next_time(settings, p->now.wall);
     return 0;
 }
 
-int backup_check_source(const struct plan *p, const struct volume *v, struct fault *why)
+int backup_check_source(const struct plan *p, const struct volume *v, struct errmsg *why)
 {
     if (v->state != VOLUME_BOUND)
-        return fault_set(why, ERR_CONFLICT, "the volume is %s",
-                         enum_text(&volume_state_names, (int)v->state));
+        return errmsg_set(why, ERR_CONFLICT, "the volume is %s",
+                          enum_text(&volume_state_names, (int)v->state));
     return check_copies(plan_get_node(p, &v->node_id), why) < 0
-               ? fault_prefix(why, ERR_CONFLICT, "its holder")
+               ? errmsg_prefix(why, ERR_CONFLICT, "its holder")
                : 0;
 }
 
-int backup_check_not_installing(const struct store *s, const struct volume *v, struct fault *why)
+int backup_check_not_installing(const struct store *s, const struct volume *v, struct errmsg *why)
 {
     const struct backup_job *job = v->backup.job;
     const struct node *n =
@@ -147,7 +147,7 @@ int backup_check_not_installing(const struct store *s, const struct volume *v, s
 
     if (n == NULL)
         return 0;
-    return fault_set(
+    return errmsg_set(
         why, ERR_CONFLICT,
         "a restore of volume %.100s is being installed on %.64s; wait for that node, or "
         "give it up with `shoal node rm %.64s`",
@@ -232,7 +232,7 @@ static void reported(struct plan *p, struct volume *v, const struct copy_report 
 
 /* --- Reconcile passes */
 
-static int decide(struct plan *p, const struct volume *v, struct fault *why)
+static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
 {
     const struct backup_job *job = v->backup.job;
     const struct node *n = plan_get_node(p, &job->node_id);
@@ -245,7 +245,7 @@ static int decide(struct plan *p, const struct volume *v, struct fault *why)
     if (job->step == BACKUP_LISTING)
         return STAY;
     if (v->epoch != job->epoch || (job->step != BACKUP_SAVING && v->move != NULL))
-        return fault_set(why, ERR_CONFLICT, "the volume was moved or unbound meanwhile");
+        return errmsg_set(why, ERR_CONFLICT, "the volume was moved or unbound meanwhile");
     if (job->step == BACKUP_STOPPING &&
         (check_copies(plan_get_node(p, &v->node_id), why) < 0 || !volume_has_tasks(p, v)))
         return BACKUP_INSTALLING;
@@ -262,17 +262,17 @@ const struct machine backup_machine = { decide, NULL, enter, end, reported };
 static void begin_due(struct plan *p, const struct volume *seen)
 {
     struct volume *v = plan_edit_volume(p, &seen->id);
-    struct fault why;
+    struct errmsg why;
     int rc = ERR_CONFLICT;
 
     if (v == NULL)
         return;
     /* Backups of the new, empty volume would push those of the data out of the retention. */
     if (v->unbound_at != v->backup.unbound_at || v->backup.was_missing)
-        fault_set(&why, 0,
-                  "its data was %s; restore it, or back up the new data with `shoal volume "
-                  "backup %s`",
-                  v->backup.was_missing ? "missing" : "abandoned", v->name);
+        errmsg_set(&why, 0,
+                   "its data was %s; restore it, or back up the new data with `shoal volume "
+                   "backup %s`",
+                   v->backup.was_missing ? "missing" : "abandoned", v->name);
     else if (backup_check_source(p, v, &why) == 0)
         rc = backup_begin(p, &v->id, v->backup.settings, BACKUP_SAVING, &v->node_id, "", &why);
     if (rc < 0)

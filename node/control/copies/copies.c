@@ -42,7 +42,7 @@ void copy_enter(struct plan *p, struct volume_copy *c, enum copy_phase phase)
 /* Takes the group one step, and returns what was decided. */
 static int step(struct plan *p, const struct machine *m, const struct group *g)
 {
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     int next = INT_MAX;
     struct volume *v;
 
@@ -128,7 +128,7 @@ void copies_reported(struct plan *p, const struct id *node, const struct copy_re
     struct match m = { .node = node, .command = &r->command };
     bool is_job = r->command.backup != NULL;
     const struct machine *machine;
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     struct volume *v;
 
     if (seen != NULL)
@@ -146,8 +146,8 @@ void copies_reported(struct plan *p, const struct id *node, const struct copy_re
         }
     }
     if (!str_is_empty(r->error))
-        fault_set(&why, 0, is_job ? "node %.64s: %.560s" : "node %s: %.500s",
-                  n == NULL ? node->text : node_name(n), r->error);
+        errmsg_set(&why, 0, is_job ? "node %.64s: %.560s" : "node %s: %.500s",
+                   n == NULL ? node->text : node_name(n), r->error);
     machine = machine_awaiting(seen, r);
     if (machine != NULL && (v = plan_edit_volume(p, &seen->id)) != NULL)
         machine->reported(p, v, r, why.text);

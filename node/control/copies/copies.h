@@ -12,12 +12,12 @@
 
 /* A request to move to the holder itself cancels a move. *out_id is the id of the move, or none. */
 NODISCARD int move_request(struct plan *p, const struct volume *v, const struct node *to,
-                           struct id *out_id, struct fault *why);
+                           struct id *out_id, struct errmsg *why);
 NODISCARD int failover_request(struct plan *p, const struct volume *v, struct id *out_id,
-                               struct fault *why);
+                               struct errmsg *why);
 /* With `on` NULL, the volume gives up its standby copy, which is deleted. */
 NODISCARD int standby_request(struct plan *p, const struct volume *v, const struct node *on,
-                              int64_t interval, struct fault *why);
+                              int64_t interval, struct errmsg *why);
 
 /* --- Reconcile passes */
 

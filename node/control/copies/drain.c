@@ -43,13 +43,13 @@ static size_t load_of(const struct plan *p, const struct node *n)
 
 /* Chooses the node with the fewest tasks, and the target of the last attempt only if no other suits. */
 static const struct node *choose_target(struct plan *p, const struct group *g,
-                                        const struct volume *v, struct fault *why)
+                                        const struct volume *v, struct errmsg *why)
 {
     const struct node *best = NULL;
     size_t least = SIZE_MAX;
     struct store_iter it;
 
-    fault_set(why, 0, "the cluster has no other node");
+    errmsg_set(why, 0, "the cluster has no other node");
     STORE_EACH (&it, p->store, OBJECT_NODE, struct node, stored) {
         const struct node *n = plan_get_node(p, &stored->id);
         size_t load;
@@ -65,11 +65,11 @@ static const struct node *choose_target(struct plan *p, const struct group *g,
     return best;
 }
 
-static void note_no_target(struct plan *p, const struct volume *seen, struct fault *why)
+static void note_no_target(struct plan *p, const struct volume *seen, struct errmsg *why)
 {
     struct volume *v;
 
-    fault_prefix(why, 0, "no node can take it");
+    errmsg_prefix(why, 0, "no node can take it");
     if (!seen->last_move.is_past && strcmp(str_or_empty(seen->last_move.error), why->text) == 0)
         return;
     v = plan_edit_volume(p, &seen->id);
@@ -108,7 +108,7 @@ void drain_volume(struct plan *p, const struct volume *v)
     const struct node *holder = plan_get_node(p, &v->node_id), *target;
     uint32_t stops = MIN(v->last_move.failed_stops, (uint32_t)DRAIN_FAILED_STOPS_MAX);
     wall_ns retry_at = v->last_move.ended_at + (COPY_RETRY_NS << (stops == 0 ? 0 : stops - 1));
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     struct group g;
 
     if (holder == NULL || holder->spec.availability != AVAILABILITY_DRAIN) {

@@ -103,16 +103,16 @@ int64_t group_max_pause(const struct plan *p, const struct group *g)
     return least == INT64_MAX ? label_number(&(struct str_map){ 0 }, LABEL_MAX_PAUSE) : least;
 }
 
-int check_copies(const struct node *n, struct fault *why)
+int check_copies(const struct node *n, struct errmsg *why)
 {
     if (n == NULL)
-        return fault_set(why, ERR_CONFLICT, "the node was removed");
+        return errmsg_set(why, ERR_CONFLICT, "the node was removed");
     if (!node_has(&n->description, CAPABILITY_VOLUMES))
-        return fault_set(why, ERR_CONFLICT,
-                         "the version of Shoal on %s cannot copy volumes; upgrade that node first",
-                         node_name(n));
+        return errmsg_set(why, ERR_CONFLICT,
+                          "the version of Shoal on %s cannot copy volumes; upgrade that node first",
+                          node_name(n));
     if (n->status.state != NODE_READY || n->description.stopped || n->description.is_departing)
-        return fault_set(why, ERR_CONFLICT, "node %s is down or stopping", node_name(n));
+        return errmsg_set(why, ERR_CONFLICT, "node %s is down or stopping", node_name(n));
     return 0;
 }
 
@@ -127,7 +127,7 @@ static void reserve(struct resources *sum, const struct task_spec *spec)
 }
 
 static int check_services(const struct plan *p, const struct group *g, const struct node *n,
-                          struct fault *why)
+                          struct errmsg *why)
 {
     struct resources needed = { 0 };
     struct store_iter it;
@@ -152,8 +152,8 @@ static int check_services(const struct plan *p, const struct group *g, const str
                               needed.memory_bytes > n->description.resources.memory_bytes))
             unmet = "its reservations";
         if (unmet != NULL)
-            return fault_set(why, ERR_CONFLICT, "service %s cannot run on %s, because of %s",
-                             s->name, node_name(n), unmet);
+            return errmsg_set(why, ERR_CONFLICT, "service %s cannot run on %s, because of %s",
+                              s->name, node_name(n), unmet);
     }
     return 0;
 }
@@ -176,25 +176,25 @@ static const struct task *user_of_copy(struct plan *p, const struct volume *v, c
     return NULL;
 }
 
-int check_target(struct plan *p, const struct group *g, const struct node *n, struct fault *why)
+int check_target(struct plan *p, const struct group *g, const struct node *n, struct errmsg *why)
 {
     if (check_copies(n, why) < 0)
         return ERR_CONFLICT;
     if (!node_takes_tasks(n))
-        return fault_set(why, ERR_CONFLICT,
-                         "node %s takes no tasks; set its availability to active", node_name(n));
+        return errmsg_set(why, ERR_CONFLICT,
+                          "node %s takes no tasks; set its availability to active", node_name(n));
     for (size_t i = 0; i < g->count; i++) {
         const struct volume *v = plan_get_volume(p, &g->volumes[i]);
         const struct task *user = user_of_copy(p, v, n);
 
         if (user != NULL)
-            return fault_set(why, ERR_CONFLICT,
-                             "service %s has its own volume %s on %s; choose another node",
-                             user->service_name, v->name, node_name(n));
+            return errmsg_set(why, ERR_CONFLICT,
+                              "service %s has its own volume %s on %s; choose another node",
+                              user->service_name, v->name, node_name(n));
         if (volume_has_leftover_on(v, &n->id))
-            return fault_set(why, ERR_CONFLICT,
-                             "node %s has not yet put its old copy of volume %s aside; try again",
-                             node_name(n), v->name);
+            return errmsg_set(why, ERR_CONFLICT,
+                              "node %s has not yet put its old copy of volume %s aside; try again",
+                              node_name(n), v->name);
     }
     return check_services(p, g, n, why);
 }

@@ -22,9 +22,9 @@ struct group {
 struct machine {
     /* Returns the phase to enter, STAY, or an error that `why` explains. A group takes the least of its
      * volumes' answers: one failure fails all, and none goes on before the others. */
-    int (*decide)(struct plan *p, const struct volume *v, struct fault *why);
+    int (*decide)(struct plan *p, const struct volume *v, struct errmsg *why);
     /* May still refuse the phase that all volumes of a group are ready for. NULL: it never does. */
-    int (*confirm)(struct plan *p, const struct group *g, int phase, struct fault *why);
+    int (*confirm)(struct plan *p, const struct group *g, int phase, struct errmsg *why);
     void (*enter)(struct plan *p, struct volume *v, int phase);
     void (*fail)(struct plan *p, struct volume *v, const char *error);
     /* Takes the report that the phase waits for. `error` names the node, and is "" after a success. */
@@ -46,10 +46,10 @@ struct group group_by_move(struct plan *p, const struct id *move_id);
 struct volume *group_edit(struct plan *p, const struct group *g, size_t index);
 int64_t group_max_pause(const struct plan *p, const struct group *g);
 /* Fails unless the node is up and can take part in a copy. Accepts NULL, for a removed node. */
-NODISCARD int check_copies(const struct node *n, struct fault *why);
+NODISCARD int check_copies(const struct node *n, struct errmsg *why);
 /* Also fails unless the node can take the group and its tasks. */
 NODISCARD int check_target(struct plan *p, const struct group *g, const struct node *n,
-                           struct fault *why);
+                           struct errmsg *why);
 
 /* move.c */
 #define MOVE_HANDED_OVER (PHASE_INSTALLING + 1) /* a last phase that is never stored */
@@ -67,8 +67,8 @@ void standby_follow_holder(struct plan *p, struct volume *v, const struct id *fo
 /* Copies its arguments. */
 NODISCARD int backup_begin(struct plan *p, const struct id *volume,
                            const struct backup_settings *settings, enum backup_step step,
-                           const struct id *node, const char *snapshot, struct fault *why);
-NODISCARD int backup_check_source(const struct plan *p, const struct volume *v, struct fault *why);
+                           const struct id *node, const char *snapshot, struct errmsg *why);
+NODISCARD int backup_check_source(const struct plan *p, const struct volume *v, struct errmsg *why);
 /* Begins a backup that is due, or ends a claim that was made only for a job. True: the claim is removed. */
 bool backup_follow_schedule(struct plan *p, const struct volume *v);
 

@@ -50,7 +50,7 @@ struct id move_begin(struct plan *p, const struct group *g, const struct volume_
 
 /* --- Requests */
 
-static int check_no_install(const struct plan *p, const struct group *g, struct fault *why)
+static int check_no_install(const struct plan *p, const struct group *g, struct errmsg *why)
 {
     for (size_t i = 0; i < g->count; i++)
         if (backup_check_not_installing(p->store, plan_get_volume(p, &g->volumes[i]), why) < 0)
@@ -59,7 +59,7 @@ static int check_no_install(const struct plan *p, const struct group *g, struct 
 }
 
 int move_request(struct plan *p, const struct volume *v, const struct node *to, struct id *out_id,
-                 struct fault *why)
+                 struct errmsg *why)
 {
     const struct id id = v->id;
     struct group g = v->move == NULL ? (struct group){ 0 } : group_by_move(p, &v->move->id);
@@ -76,7 +76,7 @@ int move_request(struct plan *p, const struct volume *v, const struct node *to, 
         return 0;
     }
     if (v->move != NULL && v->move->copy.phase == PHASE_INSTALLING)
-        return fault_set(why, ERR_CONFLICT, "it is being handed over; try again");
+        return errmsg_set(why, ERR_CONFLICT, "it is being handed over; try again");
     for (size_t i = 0; (moving = group_edit(p, &g, i)) != NULL; i++)
         move_machine.fail(p, moving, "it was cancelled");
     v = plan_get_volume(p, &id);
@@ -89,33 +89,34 @@ int move_request(struct plan *p, const struct volume *v, const struct node *to, 
         const struct volume *each = plan_get_volume(p, &g.volumes[i]);
 
         if (each->state != VOLUME_BOUND || each->move != NULL)
-            return fault_set(why, ERR_CONFLICT, "volume %s is %s", each->name,
-                             each->move != NULL ? "being moved"
-                                                : enum_text(&volume_state_names, (int)each->state));
+            return errmsg_set(why, ERR_CONFLICT, "volume %s is %s", each->name,
+                              each->move != NULL
+                                  ? "being moved"
+                                  : enum_text(&volume_state_names, (int)each->state));
     }
     if (check_copies(plan_get_node(p, &v->node_id), why) < 0)
-        return fault_prefix(why, ERR_CONFLICT, "its holder");
+        return errmsg_prefix(why, ERR_CONFLICT, "its holder");
     if (check_target(p, &g, to, why) < 0)
         return ERR_CONFLICT;
     *out_id = move_begin(p, &g, &(struct volume_move){ .copy.node_id = to->id });
     return 0;
 }
 
-static int check_standby_on(const struct volume *v, const struct id *node, struct fault *why)
+static int check_standby_on(const struct volume *v, const struct id *node, struct errmsg *why)
 {
     if (v->move != NULL)
-        return fault_set(why, ERR_CONFLICT, "volume %s is being moved", v->name);
+        return errmsg_set(why, ERR_CONFLICT, "volume %s is being moved", v->name);
     if (v->standby == NULL || v->standby->taken_at == 0)
-        return fault_set(why, ERR_CONFLICT, "volume %s has no complete standby copy", v->name);
+        return errmsg_set(why, ERR_CONFLICT, "volume %s has no complete standby copy", v->name);
     if (node != NULL && !id_equal(&v->standby->copy.node_id, node))
-        return fault_set(why, ERR_CONFLICT,
-                         "its task also mounts volume %s, whose standby copy is on another node; "
-                         "unbind that volume first",
-                         v->name);
+        return errmsg_set(why, ERR_CONFLICT,
+                          "its task also mounts volume %s, whose standby copy is on another node; "
+                          "unbind that volume first",
+                          v->name);
     return 0;
 }
 
-int failover_request(struct plan *p, const struct volume *v, struct id *out_id, struct fault *why)
+int failover_request(struct plan *p, const struct volume *v, struct id *out_id, struct errmsg *why)
 {
     const struct id id = v->id;
     const struct node *holder = plan_get_node(p, &v->node_id);
@@ -132,12 +133,13 @@ int failover_request(struct plan *p, const struct volume *v, struct id *out_id, 
         return ERR_CONFLICT;
     like.copy.node_id = v->standby->copy.node_id;
     if (id_equal(&like.copy.node_id, &v->node_id))
-        return fault_set(why, ERR_CONFLICT, "the node of its standby copy holds it; move it first");
+        return errmsg_set(why, ERR_CONFLICT,
+                          "the node of its standby copy holds it; move it first");
     if (holder != NULL && !node_is_down(holder) && v->state != VOLUME_MISSING &&
         v->standby->copy.epoch == v->epoch)
-        return fault_set(why, ERR_CONFLICT,
-                         "its holder %s is not down; `shoal volume move` loses no data",
-                         node_name(holder));
+        return errmsg_set(why, ERR_CONFLICT,
+                          "its holder %s is not down; `shoal volume move` loses no data",
+                          node_name(holder));
     for (size_t i = 1; i < g.count; i++)
         if (check_standby_on(plan_get_volume(p, &g.volumes[i]), &like.copy.node_id, why) < 0)
             return ERR_CONFLICT;
@@ -152,7 +154,7 @@ int failover_request(struct plan *p, const struct volume *v, struct id *out_id, 
 bool volume_has_source(const struct plan *p, const struct volume *v)
 {
     return v->state != VOLUME_MISSING &&
-           check_copies(plan_get_node(p, &v->node_id), &(struct fault){ "" }) == 0;
+           check_copies(plan_get_node(p, &v->node_id), &(struct errmsg){ "" }) == 0;
 }
 
 static void hand_over(struct plan *p, struct volume *v)
@@ -174,7 +176,7 @@ static void end(struct plan *p, struct volume *v, const char *error)
 {
     const struct volume_move *m = v->move;
     struct move_outcome *last = &v->last_move;
-    struct fault why;
+    struct errmsg why;
 
     last->id = m->id;
     last->node_id = m->copy.node_id;
@@ -184,7 +186,7 @@ static void end(struct plan *p, struct volume *v, const char *error)
     last->failed_stops =
         error == NULL || !m->is_drain ? 0 : last->failed_stops + (m->paused_at != 0);
     if (last->failed_stops >= DRAIN_FAILED_STOPS_MAX) {
-        fault_set(
+        errmsg_set(
             &why, 0,
             "the drain has given up after %d attempts that stopped its tasks; mend the cause, "
             "then use `shoal volume move`: %.500s",
@@ -243,28 +245,28 @@ static bool is_pause_too_long(const struct plan *p, const struct volume *v)
            volume_has_tasks(p, v);
 }
 
-static int decide(struct plan *p, const struct volume *v, struct fault *why)
+static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
 {
     const struct node *source = plan_get_node(p, &v->node_id);
     const struct volume_move *m = v->move;
     bool needs_source = m->copy.phase != PHASE_INSTALLING; /* else the target has every write */
 
     if (check_copies(plan_get_node(p, &m->copy.node_id), why) < 0)
-        return fault_prefix(why, ERR_CONFLICT, "the target");
+        return errmsg_prefix(why, ERR_CONFLICT, "the target");
     if (v->epoch != m->copy.epoch || (needs_source && v->state != VOLUME_BOUND) ||
         (!m->is_failover && v->state == VOLUME_UNBOUND))
-        return fault_set(why, ERR_CONFLICT, "volume %s was unbound or is missing", v->name);
+        return errmsg_set(why, ERR_CONFLICT, "volume %s was unbound or is missing", v->name);
     if (needs_source && check_copies(source, why) < 0)
-        return fault_prefix(why, ERR_CONFLICT, "the source");
+        return errmsg_prefix(why, ERR_CONFLICT, "the source");
     if (!str_is_empty(m->copy.error))
-        return fault_set(why, ERR_CONFLICT, "%s", m->copy.error);
+        return errmsg_set(why, ERR_CONFLICT, "%s", m->copy.error);
     if (m->is_drain && !volume_is_paused(v) && source->spec.availability != AVAILABILITY_DRAIN)
-        return fault_set(why, ERR_CONFLICT, "the drain of %s was ended", node_name(source));
+        return errmsg_set(why, ERR_CONFLICT, "the drain of %s was ended", node_name(source));
     if (m->copy.phase == PHASE_WAITING)
         return is_overdue(p, m) || m->copy.max_pause == 0 ? PHASE_COPYING : STAY;
     if (is_overdue(p, m))
-        return fault_set(why, ERR_TIMEOUT, "the phase \"%s\" took too long",
-                         enum_text(&copy_phase_names, (int)m->copy.phase));
+        return errmsg_set(why, ERR_TIMEOUT, "the phase \"%s\" took too long",
+                          enum_text(&copy_phase_names, (int)m->copy.phase));
     if (m->copy.phase == PHASE_STOPPING ? volume_has_tasks(p, v) : !m->copy.is_done)
         return STAY;
     if (m->copy.phase == PHASE_COPYING && !is_pause_too_long(p, v))
@@ -286,7 +288,7 @@ static void enter(struct plan *p, struct volume *v, int phase)
 }
 
 /* A move stops only the tasks that have the claim. Any other task would go on writing at the source. */
-static int check_other_users(const struct plan *p, const struct volume *v, struct fault *why)
+static int check_other_users(const struct plan *p, const struct volume *v, struct errmsg *why)
 {
     struct store_iter it;
 
@@ -299,7 +301,7 @@ static int check_other_users(const struct plan *p, const struct volume *v, struc
         for (size_t i = 0; i < c->mounts.count; i++)
             if (mount_is_named_volume(&c->mounts.items[i]) &&
                 strcmp(c->mounts.items[i].source, v->name) == 0)
-                return fault_set(
+                return errmsg_set(
                     why, ERR_CONFLICT,
                     "service %s uses volume %s without a claim; stop its task on %s first",
                     t->service_name, v->name, v->node_name);
@@ -308,7 +310,7 @@ static int check_other_users(const struct plan *p, const struct volume *v, struc
 }
 
 /* Services and the target may have changed during the copy, so they are checked again before tasks stop. */
-static int confirm(struct plan *p, const struct group *g, int phase, struct fault *why)
+static int confirm(struct plan *p, const struct group *g, int phase, struct errmsg *why)
 {
     const struct volume *v = plan_get_volume(p, &g->volumes[g->count - 1]);
     struct group now;
@@ -320,8 +322,8 @@ static int confirm(struct plan *p, const struct group *g, int phase, struct faul
         const struct volume *other = plan_get_volume(p, &now.volumes[i]);
 
         if (other->move == NULL || !id_equal(&other->move->id, &v->move->id))
-            return fault_set(why, ERR_CONFLICT, "a service has begun to mount volume %s too",
-                             other->name);
+            return errmsg_set(why, ERR_CONFLICT, "a service has begun to mount volume %s too",
+                              other->name);
         if (check_other_users(p, other, why) < 0)
             return ERR_CONFLICT;
     }

@@ -49,14 +49,14 @@ static void change_node(struct plan *p, struct volume *v, const struct id *node)
 }
 
 int standby_request(struct plan *p, const struct volume *seen, const struct node *on,
-                    int64_t interval, struct fault *why)
+                    int64_t interval, struct errmsg *why)
 {
     struct volume *v;
 
     if (seen->move != NULL && seen->move->is_failover)
-        return fault_set(why, ERR_CONFLICT, "its failover is in progress");
+        return errmsg_set(why, ERR_CONFLICT, "its failover is in progress");
     if (on != NULL && id_equal(&on->id, &seen->node_id))
-        return fault_set(why, ERR_INVALID, "%s holds it; choose another node", node_name(on));
+        return errmsg_set(why, ERR_INVALID, "%s holds it; choose another node", node_name(on));
     if (on != NULL &&
         (check_copies(on, why) < 0 || check_copies(plan_get_node(p, &seen->node_id), why) < 0))
         return ERR_CONFLICT;
@@ -69,7 +69,7 @@ int standby_request(struct plan *p, const struct volume *seen, const struct node
         return 0;
     }
     if (v->standby == NULL && (v->standby = calloc(1, sizeof(*v->standby))) == NULL)
-        return fault_set(why, ERR_UNAVAILABLE, "out of memory");
+        return errmsg_set(why, ERR_UNAVAILABLE, "out of memory");
     if (!id_equal(&v->standby->copy.node_id, &on->id))
         change_node(p, v, &on->id);
     v->standby->interval = interval;
@@ -102,18 +102,18 @@ void standby_follow_holder(struct plan *p, struct volume *v, const struct id *fo
     }
 }
 
-static int check_standby(const struct plan *p, const struct volume *v, struct fault *why)
+static int check_standby(const struct plan *p, const struct volume *v, struct errmsg *why)
 {
     const struct volume_copy *c = &v->standby->copy;
 
     if (plan_get_node(p, &c->node_id) == NULL) /* then there is no copy to speak of */
         return check_copies(NULL, why);
     if (v->state == VOLUME_UNBOUND || v->state == VOLUME_MISSING)
-        return fault_set(why, ERR_CONFLICT,
-                         "the data of which it is a copy was abandoned or is missing; use `shoal "
-                         "volume failover`, or overwrite the copy with `shoal volume standby`");
+        return errmsg_set(why, ERR_CONFLICT,
+                          "the data of which it is a copy was abandoned or is missing; use `shoal "
+                          "volume failover`, or overwrite the copy with `shoal volume standby`");
     if (c->epoch != v->epoch)
-        return fault_set(
+        return errmsg_set(
             why, ERR_CONFLICT,
             "it keeps the data from before the volume was restored or replaced; `shoal "
             "volume standby` overwrites it with the present data");
@@ -122,7 +122,7 @@ static int check_standby(const struct plan *p, const struct volume *v, struct fa
     return check_copies(plan_get_node(p, &v->node_id), why);
 }
 
-static int decide(struct plan *p, const struct volume *v, struct fault *why)
+static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
 {
     const struct volume_copy *c = &v->standby->copy;
     const char *error = str_or_empty(c->error);
@@ -131,7 +131,7 @@ static int decide(struct plan *p, const struct volume *v, struct fault *why)
         return c->phase == PHASE_IDLE && strcmp(error, why->text) == 0 ? STAY : ERR_CONFLICT;
     /* The refresh gives way, and keeps the error of the last attempt. */
     if (v->move != NULL || v->state != VOLUME_BOUND || volume_has_leftover_on(v, &c->node_id))
-        return c->phase == PHASE_IDLE ? STAY : fault_set(why, ERR_CONFLICT, "%s", error);
+        return c->phase == PHASE_IDLE ? STAY : errmsg_set(why, ERR_CONFLICT, "%s", error);
     if (c->phase != PHASE_IDLE)
         return c->phase == PHASE_PREPARING && c->is_done ? PHASE_COPYING : STAY;
     /* The interval also follows an error that a node has reported: each attempt may freeze the tasks. */

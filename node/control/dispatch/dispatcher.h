@@ -26,7 +26,7 @@ struct dispatcher_message {
 struct dispatcher_output {
     struct dispatcher_message *items;
     size_t count;
-    struct fault refusal; /* a row that is left out because it cannot be encoded; "": none */
+    struct errmsg refusal; /* a row that is left out because it cannot be encoded; "": none */
 };
 
 /* Bytes of frames that have not left for the node yet. */

@@ -15,13 +15,13 @@
 static const uint8_t opening[] = { 0x82, 1, DISPATCH_ASSIGN, 3, 0x80, 3, 0xdc, 0, 0 };
 enum { FIELD_COUNT_AT = 4, ROW_COUNT_AT = 7 };
 
-int frames_encode_row(const struct assigned *row, struct buf *out, struct fault *refusal)
+int frames_encode_row(const struct assigned *row, struct buf *out, struct errmsg *refusal)
 {
-    struct fault why;
+    struct errmsg why;
     int rc = fields_encode(&assigned_type, row, out, &why);
 
     if (rc < 0 && rc != -ENOMEM)
-        fault_set(refusal, rc, "%s: %s", row->key, why.text);
+        errmsg_set(refusal, rc, "%s: %s", row->key, why.text);
     return rc;
 }
 

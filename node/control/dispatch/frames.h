@@ -22,7 +22,8 @@ struct frames {
 };
 
 /* As fields_encode(). `refusal` is written only if the row itself is at fault. */
-NODISCARD int frames_encode_row(const struct assigned *row, struct buf *out, struct fault *refusal);
+NODISCARD int frames_encode_row(const struct assigned *row, struct buf *out,
+                                struct errmsg *refusal);
 
 /* False: it is left out; see `err` and the output's `refusal`. */
 bool frames_add(struct frames *f, const struct assigned *row);

@@ -158,7 +158,7 @@ static void find_hostname(const struct derivation *d, const struct task *t,
     context.node = &n->description;
     buf_init(&text, HOSTNAME_TEXT_MAX - 1);
     if (template_expand(&context, slice_of_str(t->spec.container->hostname), &text,
-                        &(struct fault){ "" }) == 0 &&
+                        &(struct errmsg){ "" }) == 0 &&
         text.len > 0)
         (void)snprintf(out, HOSTNAME_TEXT_MAX, "%.*s", (int)text.len, (const char *)text.ptr);
     buf_deinit(&text);

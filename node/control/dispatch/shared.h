@@ -35,7 +35,7 @@ struct shared_rows {
     uint64_t current_at;   /* the entry at which none was left last; 0: never */
     bool has_late_readers; /* set by the owner: twice as many removals are remembered */
     uint64_t scan;
-    struct fault refusal; /* of the last row that could not be encoded */
+    struct errmsg refusal; /* of the last row that could not be encoded */
 };
 
 struct shared_position {

@@ -11,7 +11,7 @@ void explain_rules(struct explainer *e)
     const struct str_map *labels = &e->s->spec.labels;
     const char *at = allow_mode_of(labels) == ALLOW_OFF ? NULL : str_map_get(labels, ALLOW_LABEL);
     size_t count_max = e->out->reasons.count + NOTES_MAX;
-    struct fault ignored;
+    struct errmsg ignored;
     struct allow_rule rule;
 
     while (e->out->reasons.count < count_max && allow_next(&at, &rule, &ignored) > 0) {

@@ -35,7 +35,7 @@ void health_check_full_socket(const struct service *s, struct cluster_health *ou
     const char *source = mounted_socket(s->spec.task.container);
     struct sidecar_list sidecars;
 
-    if (sidecars_read(&s->spec.task, &sidecars, &(struct fault){ "" }) == -ENOMEM)
+    if (sidecars_read(&s->spec.task, &sidecars, &(struct errmsg){ "" }) == -ENOMEM)
         out->err = -ENOMEM;
     for (size_t i = 0; i < sidecars.count && source == NULL; i++)
         source = mounted_socket(&sidecars.items[i].container);

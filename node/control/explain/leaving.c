@@ -82,20 +82,20 @@ static void explain_tied(struct explainer *e, const struct task *t, const struct
     bool is_due = to == NULL && state->cause == REPLACE_DRAIN && v->state == VOLUME_BOUND &&
                   !move_has_just_failed(&v->last_move) &&
                   node_has(&plan_get_node(&e->p, &t->node_id)->description, CAPABILITY_VOLUMES);
-    struct fault why = { "no other node has its volume" };
+    struct errmsg why = { "no other node has its volume" };
 
     if (waits)
-        fault_set(&why, 0,
-                  "the move of volume %.100s would pause it for %.1fs, more than the %.0fs of "
-                  "label " LABEL_MAX_PAUSE "; `shoal volume move %.100s %.64s` accepts that",
-                  v->name, (double)v->move->progress.pause / NS_PER_S,
-                  (double)v->move->copy.max_pause / NS_PER_S, v->name, explain_node_name(to));
+        errmsg_set(&why, 0,
+                   "the move of volume %.100s would pause it for %.1fs, more than the %.0fs of "
+                   "label " LABEL_MAX_PAUSE "; `shoal volume move %.100s %.64s` accepts that",
+                   v->name, (double)v->move->progress.pause / NS_PER_S,
+                   (double)v->move->copy.max_pause / NS_PER_S, v->name, explain_node_name(to));
     else if (to != NULL)
-        fault_set(&why, 0, "volume %s is being copied to %s", v->name, explain_node_name(to));
+        errmsg_set(&why, 0, "volume %s is being copied to %s", v->name, explain_node_name(to));
     else if (is_due)
-        fault_set(&why, 0, "volume %s is about to be moved", v->name);
+        errmsg_set(&why, 0, "volume %s is about to be moved", v->name);
     else if (state->cause == REPLACE_DRAIN && !str_is_empty(v->last_move.error))
-        fault_set(&why, 0, "volume %.100s was not moved: %.500s", v->name, v->last_move.error);
+        errmsg_set(&why, 0, "volume %.100s was not moved: %.500s", v->name, v->last_move.error);
     say(e, is_due || (to != NULL && !waits) ? WHY_MOVING : WHY_MOVE_BLOCKED, t, state, why.text);
 }
 

@@ -66,7 +66,7 @@ static void explain_schedule(struct explainer *e, const struct schedule_status *
     const int64_t second = (int64_t)NS_PER_S;
     struct periodic when;
     struct why_reason *r;
-    struct fault why;
+    struct errmsg why;
 
     if (periodic_read(&e->s->spec, &when, &why) < 0) {
         explain_reason(e, WHY_OTHER, INVALID_LABELS, why.text);
@@ -90,7 +90,7 @@ static void explain_autoscale(struct explainer *e, const struct autoscale_status
 {
     struct autoscale_rule rule;
     struct why_reason *r;
-    struct fault why;
+    struct errmsg why;
 
     if (autoscale_read(&e->s->spec, &rule, &why) < 0) {
         explain_reason(e, WHY_OTHER, INVALID_LABELS, why.text);

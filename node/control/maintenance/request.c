@@ -25,16 +25,16 @@ const struct maintenance *maintenance_in_progress(const struct store *s)
     return m != NULL && m->state <= MAINTENANCE_RUNNING ? m : NULL;
 }
 
-int maintenance_check_idle(const struct store *s, struct fault *why)
+int maintenance_check_idle(const struct store *s, struct errmsg *why)
 {
     const struct maintenance *m = maintenance_in_progress(s);
 
     if (m == NULL)
         return 0;
-    return fault_set(why, ERR_IN_USE,
-                     "%s is in progress; `shoal %s` follows it, and with --stop ends it",
-                     m->action == MAINTENANCE_UPGRADE ? "an upgrade" : "a reboot of nodes",
-                     m->action == MAINTENANCE_UPGRADE ? "upgrade" : "node reboot");
+    return errmsg_set(why, ERR_IN_USE,
+                      "%s is in progress; `shoal %s` follows it, and with --stop ends it",
+                      m->action == MAINTENANCE_UPGRADE ? "an upgrade" : "a reboot of nodes",
+                      m->action == MAINTENANCE_UPGRADE ? "upgrade" : "node reboot");
 }
 
 /* --- What is asked for */

@@ -26,6 +26,6 @@ NODISCARD int admit_maintenance_stop(struct admit *a);
 /* The run in progress or the last one; NULL: there was none. */
 const struct maintenance *maintenance_last(const struct store *s);
 const struct maintenance *maintenance_in_progress(const struct store *s);
-NODISCARD int maintenance_check_idle(const struct store *s, struct fault *why); /* ERR_IN_USE */
+NODISCARD int maintenance_check_idle(const struct store *s, struct errmsg *why); /* ERR_IN_USE */
 
 #endif /* NODE_CONTROL_MAINTENANCE_REQUEST_H */

@@ -347,21 +347,21 @@ void operations_deinit(struct operation_list *list)
 
 /* NULL: `why` says that there is none. Stacks and volumes are known to users by their names alone. */
 static const struct object *find_target(const struct store *s, unsigned kind, const char *name,
-                                        struct fault *why)
+                                        struct errmsg *why)
 {
     const struct object *o = NULL;
     struct store_iter it;
 
     if (kind == OBJECT_SERVICE || kind == OBJECT_NODE)
         return admit_resolve(s, kind, name, &o, why) < 0 ? NULL : o;
-    fault_set(why, 0, "%s %s not found", object_kind_text(kind), name);
+    errmsg_set(why, 0, "%s %s not found", object_kind_text(kind), name);
     if (kind == OBJECT_CLUSTER && strcmp(name, OPERATION_CLUSTER) == 0)
         return store_first(s, kind, &it);
     return store_find_name(s, kind, name);
 }
 
 int operations_get(const struct store *s, wall_ns now, enum access_role role, const char *id,
-                   struct operation *out, struct fault *why)
+                   struct operation *out, struct errmsg *why)
 {
     const struct object *o;
     const struct kind *k;
@@ -372,8 +372,8 @@ int operations_get(const struct store *s, wall_ns now, enum access_role role, co
         return rc;
     k = &kinds[out->kind];
     if (!role_includes(role, k->role))
-        return fault_set(why, ERR_FORBIDDEN, "operation %s: that kind needs the role %s", out->id,
-                         enum_text(&access_role_names, (int)k->role));
+        return errmsg_set(why, ERR_FORBIDDEN, "operation %s: that kind needs the role %s", out->id,
+                          enum_text(&access_role_names, (int)k->role));
     o = find_target(s, k->target, out->target, why);
     if (o == NULL)
         return operation_say(out, OUTCOME_UNKNOWN, "%s", why->text);

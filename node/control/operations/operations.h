@@ -21,6 +21,6 @@ void operations_deinit(struct operation_list *list);
  *   ERR_FORBIDDEN  `role` may not see that kind
  *   -ENOMEM */
 NODISCARD int operations_get(const struct store *s, wall_ns now, enum access_role role,
-                             const char *id, struct operation *out, struct fault *why);
+                             const char *id, struct operation *out, struct errmsg *why);
 
 #endif /* NODE_CONTROL_OPERATIONS_OPERATIONS_H */

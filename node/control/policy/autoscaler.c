@@ -206,7 +206,7 @@ mono_ns autoscaler_pass(struct autoscaler *a, struct plan *p)
     while (p->err == 0 && timers_due(&a->due, p->now.mono, &id)) {
         const struct service *s = plan_get_service(p, &id);
         struct autoscale_rule rule;
-        struct fault why; /* `service why` shows it */
+        struct errmsg why; /* `service why` shows it */
 
         if (s == NULL || s->autoscale == NULL || autoscale_read(&s->spec, &rule, &why) < 0) {
             timers_cancel(&a->due, &id);

@@ -34,7 +34,7 @@ static const char *local_data_of_task(const struct task_spec *spec)
     const char *data = local_data(spec->container);
     struct sidecar_list sidecars;
 
-    if (sidecars_read(spec, &sidecars, &(struct fault){ "" }) < 0)
+    if (sidecars_read(spec, &sidecars, &(struct errmsg){ "" }) < 0)
         return "its sidecars cannot be read";
     for (size_t i = 0; i < sidecars.count && data == NULL; i++)
         data = local_data(&sidecars.items[i].container);
@@ -332,7 +332,8 @@ mono_ns rebalancer_pass(struct rebalancer *r, struct plan *p, struct allocator *
     mono_ns queue_at;
 
     if (!label_is_true(labels, LABEL_REBALANCE) ||
-        labels_check_values(labels, LABEL_ON_CLUSTER, LABEL_REBALANCE, &(struct fault){ "" }) < 0) {
+        labels_check_values(labels, LABEL_ON_CLUSTER, LABEL_REBALANCE, &(struct errmsg){ "" }) <
+            0) {
         rebalancer_clear(r);
         return MONO_NEVER;
     }

@@ -37,7 +37,7 @@ static bool is_known_key(const char *key)
     return strncmp(key, "node.labels.", 12) == 0 || strncmp(key, "engine.labels.", 14) == 0;
 }
 
-int constraint_parse(const char *text, struct constraint *out, struct fault *err)
+int constraint_parse(const char *text, struct constraint *out, struct errmsg *err)
 {
     const char *equal = strstr(text, "=="), *unequal = strstr(text, "!=");
     const char *at = equal != NULL && (unequal == NULL || equal < unequal) ? equal : unequal;
@@ -53,8 +53,8 @@ int constraint_parse(const char *text, struct constraint *out, struct fault *err
             return 0;
     }
     if (err != NULL)
-        fault_set(err, ERR_INVALID,
-                  "invalid placement constraint '%.100s': expected node.<key> ==|!= value", text);
+        errmsg_set(err, ERR_INVALID,
+                   "invalid placement constraint '%.100s': expected node.<key> ==|!= value", text);
     return ERR_INVALID;
 }
 

@@ -18,7 +18,7 @@ struct constraint {
 };
 
 /*   ERR_INVALID: `err` quotes the expression */
-NODISCARD int constraint_parse(const char *text, struct constraint *out, struct fault *err);
+NODISCARD int constraint_parse(const char *text, struct constraint *out, struct errmsg *err);
 bool constraint_holds(const struct constraint *c, const struct node *n);
 
 /* The first that does not hold, borrowed from the list; NULL: all do. One that does not parse does

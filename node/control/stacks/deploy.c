@@ -64,9 +64,9 @@ static int end_undone(struct run *r)
 }
 
 /* Returns the warning of the first changed service that is done with one, or "". */
-static struct fault warning_of(const struct run *r)
+static struct errmsg warning_of(const struct run *r)
 {
-    struct fault warning = { "" };
+    struct errmsg warning = { "" };
 
     for (size_t i = 0; i < r->st.deploy.steps.count && warning.text[0] == '\0'; i++) {
         const struct stack_step *step = &r->st.deploy.steps.items[i];
@@ -74,7 +74,7 @@ static struct fault warning_of(const struct run *r)
         const struct revision *sent = s == NULL ? NULL : revision_find(s, step->revision);
 
         if (sent != NULL && sent->outcome == OUTCOME_DONE && !str_is_empty(sent->reason))
-            (void)fault_set(&warning, ERR_UNAVAILABLE, "service %s: %s", step->name, sent->reason);
+            (void)errmsg_set(&warning, ERR_UNAVAILABLE, "service %s: %s", step->name, sent->reason);
     }
     return warning;
 }
@@ -83,7 +83,7 @@ static struct fault warning_of(const struct run *r)
 static int end_done(struct run *r)
 {
     struct stack_revision *last = history_last(&r->st);
-    const struct fault warning = warning_of(r);
+    const struct errmsg warning = warning_of(r);
     struct stack_content live = { 0 };
     int rc = clean_obsolete(r->a, &r->st, r->wanted);
 
@@ -156,12 +156,12 @@ static int fail(struct run *r, struct stack_step *s, const char *text)
 
 static int fail_refused(struct run *r, struct stack_step *s, int err)
 {
-    struct fault why;
+    struct errmsg why;
 
     if (err == -ENOMEM)
         return err;
     fields_deinit(&transaction_type, r->a->out);
-    (void)fault_set(&why, err, "%s: %s", s->name, str_or(r->a->err->text, err_text(err)));
+    (void)errmsg_set(&why, err, "%s: %s", s->name, str_or(r->a->err->text, err_text(err)));
     return fail(r, s, why.text);
 }
 
@@ -180,10 +180,10 @@ static const struct stack_step *find_vanished(const struct run *r)
 
 static int end_because(struct run *r, const char *name, const char *what)
 {
-    struct fault why;
+    struct errmsg why;
     int rc;
 
-    (void)fault_set(&why, ERR_INVALID, "%s %s", name, what);
+    (void)errmsg_set(&why, ERR_INVALID, "%s %s", name, what);
     rc = note_failure(r, why.text);
     return rc < 0 ? rc : end_failed(r, r->st.deploy.failure);
 }
@@ -322,14 +322,14 @@ static int note_hold(struct run *r)
 {
     const struct stack_step_list *steps = &r->st.deploy.steps;
     struct stack_revision *last = history_last(&r->st);
-    struct fault why = { "" };
+    struct errmsg why = { "" };
 
     for (size_t i = 0; i < steps->count; i++)
         if (steps->items[i].state == STEP_AWAITING_PROMOTION && why.text[0] == '\0')
-            (void)fault_set(&why, ERR_INVALID,
-                            "the canaries of %s wait: `shoal service promote %s` continues the "
-                            "deploy, `shoal stack rollback %s` reverts it",
-                            steps->items[i].name, steps->items[i].name, r->st.name);
+            (void)errmsg_set(&why, ERR_INVALID,
+                             "the canaries of %s wait: `shoal service promote %s` continues the "
+                             "deploy, `shoal stack rollback %s` reverts it",
+                             steps->items[i].name, steps->items[i].name, r->st.name);
     if (steps_count(steps, STEP_WAITING) + steps_count(steps, STEP_READY) > 0)
         why.text[0] = '\0';
     last->state = why.text[0] != '\0' ? OUTCOME_AWAITING_PROMOTION : OUTCOME_IN_PROGRESS;
@@ -372,7 +372,7 @@ static int watch(struct run *r)
         struct stack_step *s = &r->st.deploy.steps.items[i];
         struct change_outcome v;
         struct step_news news;
-        struct fault why;
+        struct errmsg why;
         int rc;
 
         if (!step_is_watched(s))

@@ -24,7 +24,7 @@ static bool has_port(const struct endpoint_spec *e, const struct port *p)
 
 static bool next_host(const char **at, struct https_host *out)
 {
-    struct fault ignored; /* admission reports a bad label */
+    struct errmsg ignored; /* admission reports a bad label */
 
     return https_hosts_next(at, out, &ignored) > 0;
 }

@@ -78,7 +78,7 @@ static int advance_one(struct stacks *all, struct admit *a, bool is_after, struc
 int stacks_pass(struct stacks *all, const struct store *s, struct control_time now,
                 struct prng *ids, struct transaction *out)
 {
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     struct admit a = { .store = s, .ids = ids, .wall = now.wall, .out = out, .err = &why };
     int rc;
 

@@ -56,7 +56,7 @@ static void put_rule(const struct allow_rule *r, struct buf *out)
 static void put_own_rules(const struct str_map *labels, struct buf *out)
 {
     const char *at = str_map_get(labels, ALLOW_LABEL);
-    struct fault ignored;
+    struct errmsg ignored;
     struct allow_rule r;
     int rc;
 
@@ -72,7 +72,7 @@ static void put_implied_rules(const struct plan *p, const struct service *s, str
     const char *at = str_map_get(&s->spec.labels, HTTPS_HOSTS_LABEL);
     struct allow_rule r = { .source = HTTPS_PROXY, .is_full_name = true };
     struct https_host host;
-    struct fault ignored;
+    struct errmsg ignored;
 
     for (size_t i = 0; i < HTTPS_HOSTS_MAX && https_hosts_next(&at, &host, &ignored) > 0; i++) {
         if (host.port == r.port)

@@ -15,29 +15,29 @@ bool periodic_is_wanted(const struct service_spec *spec)
     return service_is_job(spec) && str_map_get(&spec->labels, LABEL_SCHEDULE) != NULL;
 }
 
-int periodic_read(const struct service_spec *spec, struct periodic *out, struct fault *why)
+int periodic_read(const struct service_spec *spec, struct periodic *out, struct errmsg *why)
 {
-    struct fault cause;
+    struct errmsg cause;
 
     *out = (struct periodic){ 0 };
     if (cron_parse(str_map_get(&spec->labels, LABEL_SCHEDULE), &out->cron, &cause) < 0)
-        return fault_set(why, ERR_INVALID, "label " LABEL_SCHEDULE ": %s", cause.text);
+        return errmsg_set(why, ERR_INVALID, "label " LABEL_SCHEDULE ": %s", cause.text);
     if (cron_zone(str_map_get(&spec->labels, LABEL_SCHEDULE)).len > 0) {
         if (str_map_get(&spec->labels, LABEL_TIME_ZONE) != NULL)
-            return fault_set(why, ERR_INVALID,
-                             "label " LABEL_TIME_ZONE
-                             ": the schedule names a zone too; remove one");
+            return errmsg_set(why, ERR_INVALID,
+                              "label " LABEL_TIME_ZONE
+                              ": the schedule names a zone too; remove one");
         if (time_zone_parse(bytes_slice(&spec->time_zone), &out->zone) < 0)
-            return fault_set(why, ERR_INVALID,
-                             "label " LABEL_SCHEDULE
-                             ": CRON_TZ must be a time zone such as Europe/Berlin, from the "
-                             "manager's package tzdata");
+            return errmsg_set(why, ERR_INVALID,
+                              "label " LABEL_SCHEDULE
+                              ": CRON_TZ must be a time zone such as Europe/Berlin, from the "
+                              "manager's package tzdata");
     }
     if (str_map_get(&spec->labels, LABEL_TIME_ZONE) != NULL &&
         time_zone_parse(bytes_slice(&spec->time_zone), &out->zone) < 0)
-        return fault_set(why, ERR_INVALID,
-                         "label " LABEL_TIME_ZONE ": must be a time zone such as Europe/Berlin, "
-                         "from the manager's package tzdata");
+        return errmsg_set(why, ERR_INVALID,
+                          "label " LABEL_TIME_ZONE ": must be a time zone such as Europe/Berlin, "
+                          "from the manager's package tzdata");
     return 0;
 }
 
@@ -92,7 +92,7 @@ static int start_run(struct service *s, wall_ns now)
 static int plan_next(struct service *s, wall_ns now)
 {
     struct periodic when;
-    struct fault why; /* `service why` shows it */
+    struct errmsg why; /* `service why` shows it */
 
     if (s->schedule == NULL)
         s->schedule = calloc(1, sizeof(*s->schedule));

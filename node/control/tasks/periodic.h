@@ -25,7 +25,7 @@ bool periodic_is_wanted(const struct service_spec *spec);
 
 /* Of a spec that wants it; *out borrows from it.  ERR_INVALID */
 NODISCARD int periodic_read(const struct service_spec *spec, struct periodic *out,
-                            struct fault *why);
+                            struct errmsg *why);
 
 /* A user has set the spec of a job: brings its status in line.  -ENOMEM */
 NODISCARD int periodic_admit(struct service *s, wall_ns now);

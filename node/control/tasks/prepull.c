@@ -167,7 +167,7 @@ bool prepull_holds(struct plan *p, const struct service *s, const struct prepull
 static int list_images(const struct task_spec *spec, struct str_list *out)
 {
     struct sidecar_list sidecars;
-    int rc = sidecars_read(spec, &sidecars, &(struct fault){ "" });
+    int rc = sidecars_read(spec, &sidecars, &(struct errmsg){ "" });
 
     if (rc != -ENOMEM) /* the new task reports any other error */
         rc = str_list_append(out, spec->container->image);

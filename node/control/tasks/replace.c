@@ -91,7 +91,7 @@ bool replace_keeps_data(struct plan *p, const struct task_spec *spec)
     bool found = keeps_data(spec->container);
     struct sidecar_list sidecars;
 
-    if (sidecars_read(spec, &sidecars, &(struct fault){ "" }) == -ENOMEM)
+    if (sidecars_read(spec, &sidecars, &(struct errmsg){ "" }) == -ENOMEM)
         p->err = -ENOMEM;
     for (size_t i = 0; i < sidecars.count && !found; i++)
         found = keeps_data(&sidecars.items[i].container);

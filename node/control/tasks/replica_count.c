@@ -11,7 +11,7 @@ bool autoscale_is_wanted(const struct service_spec *spec)
     return labels_first_of(&spec->labels, LABEL_AUTOSCALE) != NULL;
 }
 
-int autoscale_read(const struct service_spec *spec, struct autoscale_rule *out, struct fault *why)
+int autoscale_read(const struct service_spec *spec, struct autoscale_rule *out, struct errmsg *why)
 {
     const struct str_map *labels = &spec->labels;
 
@@ -27,18 +27,18 @@ int autoscale_read(const struct service_spec *spec, struct autoscale_rule *out, 
         return ERR_INVALID;
     if (service_is_global(spec) || service_is_job(spec) || spec->mode.replicated == NULL ||
         spec->mode.replicated->replicas == NULL)
-        return fault_set(why, ERR_INVALID, "autoscaling needs the mode replicated");
+        return errmsg_set(why, ERR_INVALID, "autoscaling needs the mode replicated");
     if (out->max < out->min)
-        return fault_set(why, ERR_INVALID,
-                         "autoscaling needs a maximum that is not below the minimum: "
-                         "--autoscale-max, or the label " LABEL_AUTOSCALE_MAX);
+        return errmsg_set(why, ERR_INVALID,
+                          "autoscaling needs a maximum that is not below the minimum: "
+                          "--autoscale-max, or the label " LABEL_AUTOSCALE_MAX);
     if (out->target[LOAD_CPU] <= 0 && out->target[LOAD_REQUESTS] <= 0)
-        return fault_set(why, ERR_INVALID,
-                         "autoscaling needs a target: --autoscale-cpu or --autoscale-requests, "
-                         "or the label " LABEL_AUTOSCALE_CPU " or " LABEL_AUTOSCALE_REQUESTS);
+        return errmsg_set(why, ERR_INVALID,
+                          "autoscaling needs a target: --autoscale-cpu or --autoscale-requests, "
+                          "or the label " LABEL_AUTOSCALE_CPU " or " LABEL_AUTOSCALE_REQUESTS);
     if (out->target[LOAD_REQUESTS] > 0 && service_uses_host_network(spec))
-        return fault_set(why, ERR_INVALID,
-                         "cannot count a task's requests on the host's network; scale by CPU");
+        return errmsg_set(why, ERR_INVALID,
+                          "cannot count a task's requests on the host's network; scale by CPU");
     return 0;
 }
 
@@ -50,7 +50,7 @@ static uint64_t bounded(const struct autoscale_rule *rule, uint64_t replicas)
 void autoscale_keep_replicas(const struct service_spec *from, struct service_spec *to)
 {
     struct autoscale_rule rule;
-    struct fault why;
+    struct errmsg why;
 
     if (autoscale_read(to, &rule, &why) == 0)
         *to->mode.replicated->replicas = bounded(&rule, service_replicas(from));

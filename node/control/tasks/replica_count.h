@@ -37,7 +37,7 @@ struct autoscale_decision {
 
 bool autoscale_is_wanted(const struct service_spec *spec);
 NODISCARD int autoscale_read(const struct service_spec *spec, struct autoscale_rule *out,
-                             struct fault *why); /* ERR_INVALID */
+                             struct errmsg *why); /* ERR_INVALID */
 
 /* Once every LOAD_INTERVAL_NS. */
 struct autoscale_decision autoscale_decide(const struct autoscale_rule *rule,

@@ -77,7 +77,7 @@ static int keep_spec(const struct service_spec *spec, struct revision *r)
 
     buf_init(&bytes, REVISION_SPECS_LEN_MAX);
     kept.image_login = (struct bytes){ 0 }; /* a password that was replaced must not stay */
-    rc = fields_encode(&service_spec_type, &kept, &bytes, &(struct fault){ "" });
+    rc = fields_encode(&service_spec_type, &kept, &bytes, &(struct errmsg){ "" });
     if (rc == 0)
         rc = bytes_set(&r->spec, buf_slice(&bytes));
     buf_deinit(&bytes);
@@ -142,6 +142,6 @@ int revision_spec(const struct service *s, uint64_t number, struct service_spec 
     }
     if (r == NULL || r->spec.len == 0)
         return ERR_NOT_FOUND;
-    rc = fields_decode(&service_spec_type, bytes_slice(&r->spec), out, &(struct fault){ "" });
+    rc = fields_decode(&service_spec_type, bytes_slice(&r->spec), out, &(struct errmsg){ "" });
     return rc == 0 || rc == -ENOMEM ? rc : ERR_NOT_FOUND;
 }

@@ -395,7 +395,7 @@ void service_reconcile(struct plan *p, struct allocator *a, struct schedule **sc
                        const struct id *service_id)
 {
     const struct service *s = plan_get_service(p, service_id);
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     struct slots slots = { 0 };
     bool allocated;
 

@@ -35,20 +35,20 @@ bool task_wait_for_move(struct plan *p, const struct task *t)
 {
     const struct volume *v = volume_holding_task(p, t);
     struct task *edited = v == NULL ? NULL : plan_edit_task(p, &t->id);
-    struct fault why;
+    struct errmsg why;
 
     if (edited == NULL)
         return v != NULL;
     if (!volume_is_paused(v))
-        fault_set(
+        errmsg_set(
             &why, 0,
             "waiting for volume %s, whose old copy a node puts aside once no container uses it",
             v->name);
     else if (v->move == NULL && v->backup.job == NULL && volume_awaits_discard(p, v))
-        fault_set(&why, 0, "waiting for volume %s, whose standby copy is being deleted", v->name);
+        errmsg_set(&why, 0, "waiting for volume %s, whose standby copy is being deleted", v->name);
     else
-        fault_set(&why, 0, "waiting for volume %s, which is being %s", v->name,
-                  v->move == NULL ? "restored" : "moved");
+        errmsg_set(&why, 0, "waiting for volume %s, which is being %s", v->name,
+                   v->move == NULL ? "restored" : "moved");
     if (str_set(&edited->status.err, why.text) < 0)
         p->err = -ENOMEM;
     return true;

@@ -27,7 +27,7 @@ static struct name expand(struct plan *p, const char *source, const struct task 
     buf_init(&out, sizeof(name.text));
     rc = template_expand(
         &(struct template_context){ .task = &other, .node_id = &other.id, .node = &node },
-        slice_of_str(source), &out, &(struct fault){ "" });
+        slice_of_str(source), &out, &(struct errmsg){ "" });
     if (rc == -ENOMEM)
         p->err = rc;
     if (rc == 0 && out.len > 0 && out.len < sizeof(name.text))
@@ -122,7 +122,7 @@ static struct wanted_volumes collect(struct plan *p, const struct service *s, co
 
     if (s == NULL || service_is_global(&s->spec) || t->spec.container == NULL)
         return all;
-    if (sidecars_read(&t->spec, &sidecars, &(struct fault){ "" }) == -ENOMEM)
+    if (sidecars_read(&t->spec, &sidecars, &(struct errmsg){ "" }) == -ENOMEM)
         p->err = -ENOMEM;
     for (size_t i = 0; i <= sidecars.count; i++)
         room += container_of(t, &sidecars, i)->mounts.count;

@@ -42,27 +42,27 @@ static int remove_if_other(void *version, int dir_fd, const char *name)
 }
 
 int package_cache_put(const char *state_dir, const struct maintenance_file *file,
-                      struct slice bytes, struct fault *why)
+                      struct slice bytes, struct errmsg *why)
 {
     struct path dir = dir_of(state_dir);
     struct release_file parsed;
     int rc;
 
     if (!parse_name(file->name, &parsed))
-        return fault_set(why, ERR_INVALID, "%.128s is not the name of a release file", file->name);
+        return errmsg_set(why, ERR_INVALID, "%.128s is not the name of a release file", file->name);
     if (bytes.len > RELEASE_FILE_MAX)
-        return fault_set(why, ERR_INVALID, "%s is larger than %d MiB", file->name,
-                         (int)(RELEASE_FILE_MAX / MIB));
+        return errmsg_set(why, ERR_INVALID, "%s is larger than %d MiB", file->name,
+                          (int)(RELEASE_FILE_MAX / MIB));
     if (!has_digest(bytes, file))
-        return fault_set(why, ERR_INVALID,
-                         "%s has arrived with another digest than %.71s; run the command again",
-                         file->name, file->digest);
+        return errmsg_set(why, ERR_INVALID,
+                          "%s has arrived with another digest than %.71s; run the command again",
+                          file->name, file->digest);
     rc = state_dir_make(dir.text);
     if (rc == 0)
         rc = dir_each(dir.text, remove_if_other, parsed.version);
     if (rc == 0)
         rc = state_file_write(dir.text, file->name, bytes);
-    return rc < 0 ? fault_system(why, rc, "cannot store %s in %.256s", file->name, dir.text) : 0;
+    return rc < 0 ? errmsg_system(why, rc, "cannot store %s in %.256s", file->name, dir.text) : 0;
 }
 
 int package_cache_find(const char *state_dir, const char *name, struct path *out)

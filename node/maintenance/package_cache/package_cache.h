@@ -11,7 +11,7 @@
 /* Stores the bytes if they have the digest, and removes the files of other versions.
  *   ERR_INVALID (the name, the digest, the size), errno */
 NODISCARD int package_cache_put(const char *state_dir, const struct maintenance_file *file,
-                                struct slice bytes, struct fault *why);
+                                struct slice bytes, struct errmsg *why);
 
 /* Reads it whole.  ERR_NOT_FOUND, ERR_CORRUPT (another digest), errno */
 NODISCARD int package_cache_verify(const char *state_dir, const struct maintenance_file *file);

@@ -14,9 +14,9 @@
 
 /* --- Addresses */
 
-static int refuse_address(const char *text, const char *must, struct fault *err)
+static int refuse_address(const char *text, const char *must, struct errmsg *err)
 {
-    return fault_set(err, ERR_INVALID, "log address '%.80s': must be %s", text, must);
+    return errmsg_set(err, ERR_INVALID, "log address '%.80s': must be %s", text, must);
 }
 
 /* ":24224" */
@@ -27,7 +27,7 @@ static bool is_only_port(const char *address)
 
 /* "[::1]:514", "host:514", "host" */
 static int read_host(const char *text, const char *address, struct log_collector *out,
-                     struct fault *err)
+                     struct errmsg *err)
 {
     bool has_default_host = out->driver == LOG_FLUENTD && is_only_port(address);
     struct endpoint_text e;
@@ -48,7 +48,7 @@ static int read_host(const char *text, const char *address, struct log_collector
     return 0;
 }
 
-static int read_address(const char *text, struct log_collector *out, struct fault *err)
+static int read_address(const char *text, struct log_collector *out, struct errmsg *err)
 {
     static const struct {
         const char *prefix;
@@ -87,7 +87,7 @@ static int read_address(const char *text, struct log_collector *out, struct faul
 
 /* --- Options */
 
-static int read_facility(const char *text, struct log_collector *out, struct fault *err)
+static int read_facility(const char *text, struct log_collector *out, struct errmsg *err)
 {
     static const char *const names[] = { "kern",     "user",   "mail",   "daemon", "auth",
                                          "syslog",   "lpr",    "news",   "uucp",   "cron",
@@ -102,12 +102,12 @@ static int read_facility(const char *text, struct log_collector *out, struct fau
             return 0;
         }
     }
-    return fault_set(err, ERR_INVALID,
-                     "log option syslog-facility '%.32s': must be a name such as daemon or local0",
-                     text);
+    return errmsg_set(err, ERR_INVALID,
+                      "log option syslog-facility '%.32s': must be a name such as daemon or local0",
+                      text);
 }
 
-static int read_format(const char *text, struct log_collector *out, struct fault *err)
+static int read_format(const char *text, struct log_collector *out, struct errmsg *err)
 {
     static const char *const names[] = { [SYSLOG_LOCAL] = "",
                                          [SYSLOG_RFC3164] = "rfc3164",
@@ -120,45 +120,45 @@ static int read_format(const char *text, struct log_collector *out, struct fault
             return 0;
         }
     }
-    return fault_set(err, ERR_INVALID,
-                     "log option syslog-format '%.32s': must be rfc3164, rfc5424 or rfc5424micro",
-                     text);
+    return errmsg_set(err, ERR_INVALID,
+                      "log option syslog-format '%.32s': must be rfc3164, rfc5424 or rfc5424micro",
+                      text);
 }
 
-static int read_compression(const char *text, struct log_collector *out, struct fault *err)
+static int read_compression(const char *text, struct log_collector *out, struct errmsg *err)
 {
     out->is_gzip = strcmp(text, "gzip") == 0;
     if (out->is_gzip || strcmp(text, "none") == 0)
         return 0;
-    return fault_set(err, ERR_INVALID,
-                     "log option gelf-compression-type '%.32s': must be gzip or none", text);
+    return errmsg_set(err, ERR_INVALID,
+                      "log option gelf-compression-type '%.32s': must be gzip or none", text);
 }
 
-static int read_level(const char *text, struct log_collector *out, struct fault *err)
+static int read_level(const char *text, struct log_collector *out, struct errmsg *err)
 {
     int64_t level;
 
     if (!parse_int(text, -1, 9, &level))
-        return fault_set(err, ERR_INVALID,
-                         "log option gelf-compression-level '%.32s': must be -1 to 9", text);
+        return errmsg_set(err, ERR_INVALID,
+                          "log option gelf-compression-level '%.32s': must be -1 to 9", text);
     out->gzip_level = (int)level;
     return 0;
 }
 
-static int read_buffer(const char *text, struct log_collector *out, struct fault *err)
+static int read_buffer(const char *text, struct log_collector *out, struct errmsg *err)
 {
     if (parse_size(text, &out->buffer_max) && out->buffer_max != 0)
         return 0;
-    return fault_set(err, ERR_INVALID,
-                     "log option max-buffer-size '%.32s': must be a size such as 4m", text);
+    return errmsg_set(err, ERR_INVALID,
+                      "log option max-buffer-size '%.32s': must be a size such as 4m", text);
 }
 
 /* Lines, as in Docker, which knows no units here. */
-static int read_buffer_limit(const char *text, struct log_collector *out, struct fault *err)
+static int read_buffer_limit(const char *text, struct log_collector *out, struct errmsg *err)
 {
     if (parse_uint(text, 1, UINT64_MAX, &out->lines_max) || read_buffer(text, out, err) == 0)
         return 0;
-    return fault_set(
+    return errmsg_set(
         err, ERR_INVALID,
         "log option fluentd-buffer-limit '%.32s': must be a number of lines, or a size "
         "such as 4m",
@@ -166,16 +166,16 @@ static int read_buffer_limit(const char *text, struct log_collector *out, struct
 }
 
 /* A container never waits for its collector, so both modes do the same. */
-static int read_mode(const char *text, struct log_collector *out, struct fault *err)
+static int read_mode(const char *text, struct log_collector *out, struct errmsg *err)
 {
     (void)out;
     if (strcmp(text, "blocking") == 0 || strcmp(text, "non-blocking") == 0)
         return 0;
-    return fault_set(err, ERR_INVALID, "log option mode '%.32s': must be blocking or non-blocking",
-                     text);
+    return errmsg_set(err, ERR_INVALID, "log option mode '%.32s': must be blocking or non-blocking",
+                      text);
 }
 
-static int read_tag(const char *text, struct log_collector *out, struct fault *err)
+static int read_tag(const char *text, struct log_collector *out, struct errmsg *err)
 {
     static const struct log_tag_values none = { "", "", "", "" };
     struct buf ignored;
@@ -189,46 +189,46 @@ static int read_tag(const char *text, struct log_collector *out, struct fault *e
     return rc;
 }
 
-static int read_labels(const char *text, struct log_collector *out, struct fault *err)
+static int read_labels(const char *text, struct log_collector *out, struct errmsg *err)
 {
     (void)err;
     out->labels = text;
     return 0;
 }
 
-static int read_env(const char *text, struct log_collector *out, struct fault *err)
+static int read_env(const char *text, struct log_collector *out, struct errmsg *err)
 {
     (void)err;
     out->env = text;
     return 0;
 }
 
-static int read_labels_pattern(const char *text, struct log_collector *out, struct fault *err)
+static int read_labels_pattern(const char *text, struct log_collector *out, struct errmsg *err)
 {
     (void)err;
     out->labels_pattern = text;
     return 0;
 }
 
-static int read_env_pattern(const char *text, struct log_collector *out, struct fault *err)
+static int read_env_pattern(const char *text, struct log_collector *out, struct errmsg *err)
 {
     (void)err;
     out->env_pattern = text;
     return 0;
 }
 
-static int read_fractions(const char *text, struct log_collector *out, struct fault *err)
+static int read_fractions(const char *text, struct log_collector *out, struct errmsg *err)
 {
     out->has_fractions = strcmp(text, "true") == 0;
     if (out->has_fractions || strcmp(text, "false") == 0)
         return 0;
-    return fault_set(err, ERR_INVALID,
-                     "log option fluentd-sub-second-precision '%.32s': must be true or false",
-                     text);
+    return errmsg_set(err, ERR_INVALID,
+                      "log option fluentd-sub-second-precision '%.32s': must be true or false",
+                      text);
 }
 
 /* Connecting and writing never block a container here, and are retried until they succeed. */
-static int read_retries(const char *text, struct log_collector *out, struct fault *err)
+static int read_retries(const char *text, struct log_collector *out, struct errmsg *err)
 {
     (void)text;
     (void)out;
@@ -241,7 +241,7 @@ static int read_retries(const char *text, struct log_collector *out, struct faul
 static const struct {
     const char *name;
     unsigned drivers;
-    int (*read)(const char *text, struct log_collector *out, struct fault *err);
+    int (*read)(const char *text, struct log_collector *out, struct errmsg *err);
 } known[] = {
     { "syslog-address", 1 << LOG_SYSLOG, read_address },
     { "syslog-facility", 1 << LOG_SYSLOG, read_facility },
@@ -270,17 +270,17 @@ static const struct {
 };
 
 static int read_option(const char *driver, const char *name, const char *value,
-                       struct log_collector *out, struct fault *err)
+                       struct log_collector *out, struct errmsg *err)
 {
     for (size_t i = 0; i < ARRAY_LEN(known); i++)
         if ((known[i].drivers >> out->driver & 1) != 0 && strcmp(known[i].name, name) == 0)
             return known[i].read(value, out, err);
-    return fault_set(err, ERR_INVALID, "log option '%.48s': is not supported for the log driver %s",
-                     name, driver);
+    return errmsg_set(err, ERR_INVALID,
+                      "log option '%.48s': is not supported for the log driver %s", name, driver);
 }
 
 int log_collector_read(const char *driver, const struct str_map *options, struct log_collector *out,
-                       struct fault *err)
+                       struct errmsg *err)
 {
     static const struct {
         const char *name;
@@ -305,7 +305,7 @@ int log_collector_read(const char *driver, const struct str_map *options, struct
     while (i < ARRAY_LEN(drivers) && strcmp(drivers[i].name, driver) != 0)
         i++;
     if (i == ARRAY_LEN(drivers))
-        return fault_set(
+        return errmsg_set(
             err, ERR_UNSUPPORTED,
             "log driver '%.32s' is not supported: must be json-file, local, none, syslog, "
             "journald, gelf or fluentd",
@@ -319,8 +319,8 @@ int log_collector_read(const char *driver, const struct str_map *options, struct
     if (out->buffer_max == 0)
         out->buffer_max = out->lines_max > 0 ? BUFFER_OF_LINES : BUFFER_DEFAULT;
     if (rc == 0 && out->host[0] == '\0')
-        return fault_set(err, ERR_INVALID,
-                         "log option gelf-address: is required, such as udp://HOST:12201");
+        return errmsg_set(err, ERR_INVALID,
+                          "log option gelf-address: is required, such as udp://HOST:12201");
     return rc;
 }
 

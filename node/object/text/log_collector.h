@@ -37,7 +37,7 @@ struct log_collector {
 /* Options have the names and meanings of Docker's.
  *   ERR_UNSUPPORTED  there is no such driver; ERR_INVALID  an option: `err` has the sentence */
 NODISCARD int log_collector_read(const char *driver, const struct str_map *options,
-                                 struct log_collector *out, struct fault *err);
+                                 struct log_collector *out, struct errmsg *err);
 
 /* Whether 0.2.0 refuses one of these options. */
 bool log_collector_has_new_option(const char *driver, const struct str_map *options);

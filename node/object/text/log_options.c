@@ -42,7 +42,7 @@ static bool parse_file_size(const char *text, uint64_t *out)
 }
 
 static int read_option(const char *name, const char *value, struct log_options *out,
-                       struct fault *err)
+                       struct errmsg *err)
 {
     if (strcmp(name, "max-size") == 0) {
         if (parse_file_size(value, &out->file_bytes_max) && out->file_bytes_max != 0)
@@ -72,7 +72,7 @@ static int read_option(const char *name, const char *value, struct log_options *
 /* Of drivers that send logs to a collector: the copy that this host keeps for `service logs`. The options
  * without "cache-" are the collector's. */
 static int read_copy_options(const struct str_map *options, struct str_map *others,
-                             struct log_options *out, struct fault *err)
+                             struct log_options *out, struct errmsg *err)
 {
     int rc = 0;
 
@@ -89,7 +89,7 @@ static int read_copy_options(const struct str_map *options, struct str_map *othe
 }
 
 static int read_collector(const char *driver, const struct str_map *options,
-                          struct log_options *out, struct fault *err)
+                          struct log_options *out, struct errmsg *err)
 {
     struct str_map others = { 0 };
     struct log_collector collector;
@@ -103,7 +103,7 @@ static int read_collector(const char *driver, const struct str_map *options,
 }
 
 int log_options_read(const char *driver, const struct str_map *options, struct log_options *out,
-                     struct fault *err)
+                     struct errmsg *err)
 {
     int rc = 0;
 

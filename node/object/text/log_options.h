@@ -17,7 +17,7 @@ struct log_options {
  * written are let pass. Drivers of log_collector.h have options cache-max-size and cache-max-file.
  *   ERR_UNSUPPORTED  another driver; ERR_INVALID  an option: `err` has the sentence */
 NODISCARD int log_options_read(const char *driver, const struct str_map *options,
-                               struct log_options *out, struct fault *err);
+                               struct log_options *out, struct errmsg *err);
 
 /* What a container keeps: the driver of a collector, and the options other than file limits.  -ENOMEM */
 NODISCARD int log_options_keep(const struct log_options *o, const char *driver,

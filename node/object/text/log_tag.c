@@ -40,7 +40,7 @@ static bool find_value(struct slice name, const struct log_tag_values *v, struct
 }
 
 int log_tag_expand(const char *tag, const struct log_tag_values *values, struct buf *out,
-                   struct fault *err)
+                   struct errmsg *err)
 {
     const char *open;
     int rc = 0;
@@ -53,11 +53,11 @@ int log_tag_expand(const char *tag, const struct log_tag_values *values, struct 
         while (len > 0 && name[len - 1] == ' ')
             len--;
         if (close == NULL || !find_value(slice_of(name, len), values, &value))
-            return fault_set(err, ERR_INVALID,
-                             "log option tag: {{%.*s}} is unknown: must be {{.ID}}, {{.FullID}}, "
-                             "{{.Name}}, {{.ImageID}}, {{.ImageFullID}}, {{.ImageName}} or "
-                             "{{.DaemonName}}",
-                             (int)MIN(len, (size_t)64), name);
+            return errmsg_set(err, ERR_INVALID,
+                              "log option tag: {{%.*s}} is unknown: must be {{.ID}}, {{.FullID}}, "
+                              "{{.Name}}, {{.ImageID}}, {{.ImageFullID}}, {{.ImageName}} or "
+                              "{{.DaemonName}}",
+                              (int)MIN(len, (size_t)64), name);
         rc = buf_append(out, tag, (size_t)(open - tag));
         if (rc == 0)
             rc = buf_append_slice(out, value);
@@ -65,5 +65,5 @@ int log_tag_expand(const char *tag, const struct log_tag_values *values, struct 
     }
     if (rc == 0)
         rc = buf_append_str(out, tag);
-    return rc == 0 ? 0 : fault_set(err, rc, "log option tag: too long");
+    return rc == 0 ? 0 : errmsg_set(err, rc, "log option tag: too long");
 }

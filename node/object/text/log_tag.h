@@ -18,6 +18,6 @@ struct log_tag_values {
 /* Appends `tag` with its placeholders replaced.
  *   ERR_INVALID (`err` names the placeholder and those that there are), ERR_TOO_LARGE, -ENOMEM */
 NODISCARD int log_tag_expand(const char *tag, const struct log_tag_values *values, struct buf *out,
-                             struct fault *err);
+                             struct errmsg *err);
 
 #endif /* NODE_OBJECT_TEXT_LOG_TAG_H */

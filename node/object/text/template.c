@@ -193,7 +193,7 @@ static int run_all(struct run *t)
 }
 
 int template_expand(const struct template_context *c, struct slice text, struct buf *out,
-                    struct fault *err)
+                    struct errmsg *err)
 {
     struct run t = {
         .action = { .context = c, .has_data = c->append_data != NULL, .is_live = true, .err = err },
@@ -204,7 +204,7 @@ int template_expand(const struct template_context *c, struct slice text, struct 
     return run_all(&t);
 }
 
-int template_check(struct slice text, enum template_use use, struct fault *err)
+int template_check(struct slice text, enum template_use use, struct errmsg *err)
 {
     struct run t = { .action = { .has_data = use == TEMPLATE_OF_DATA, .err = err },
                      .rest = text,

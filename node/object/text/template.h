@@ -25,7 +25,7 @@ struct template_context {
     /* Appends the value of an environment variable, or the bytes of a config or a secret of the task:
      * `function` is "env", "config" or "secret". NULL: not available here. `err` names what is missing. */
     int (*append_data)(void *owner, const char *function, const char *name, struct buf *out,
-                       struct fault *err);
+                       struct errmsg *err);
     void *owner;
 };
 
@@ -33,7 +33,7 @@ struct template_context {
  *   ERR_INVALID (`err` names the placeholder), ERR_TOO_LARGE (the buffer's limit), -ENOMEM,
  *   what append_data returns */
 NODISCARD int template_expand(const struct template_context *c, struct slice text, struct buf *out,
-                              struct fault *err);
+                              struct errmsg *err);
 
 enum template_use {
     TEMPLATE_OF_SPEC,
@@ -42,7 +42,7 @@ enum template_use {
 
 /* Whether `text` can be expanded, as far as that is known without a task.
  *   ERR_INVALID (`err` says why), -ENOMEM */
-NODISCARD int template_check(struct slice text, enum template_use use, struct fault *err);
+NODISCARD int template_check(struct slice text, enum template_use use, struct errmsg *err);
 
 /* "<service>.<slot>.<task id>", of a global service "<service>.<node id>.<task id>".  -ENOMEM */
 NODISCARD int task_full_name(const struct task *task, const struct id *node_id, struct buf *out);

@@ -11,7 +11,7 @@ struct template_action {
     struct slice rest;                      /* what has not been read */
     bool has_data;                          /* env, config and secret are known */
     bool is_live;                           /* false: checked, and no value is looked up */
-    struct fault *err;
+    struct errmsg *err;
 };
 
 /* ERR_INVALID; `why` follows the action's text. */

@@ -131,16 +131,16 @@ static const char *built_for(void *session, const char *image)
     return NULL;
 }
 
-static int name_image(struct session *s, struct job *j, struct fault *why)
+static int name_image(struct session *s, struct job *j, struct errmsg *why)
 {
     struct fingerprint fingerprint;
     int rc;
 
     if (at(j->build, "Problem") != NULL)
-        return fault_set(why, ERR_INVALID, "%s", text_at(j->build, "Problem"));
+        return errmsg_set(why, ERR_INVALID, "%s", text_at(j->build, "Problem"));
     j->settings = json_dumps(at(j->build, "Query"), JSON_COMPACT | JSON_SORT_KEYS);
     if (j->settings == NULL)
-        return fault_system(why, -ENOMEM, "build");
+        return errmsg_system(why, -ENOMEM, "build");
     j->context = (struct context){ .dir = text_at(j->build, "Context"), .settings = j->settings };
     rc = context_open(&j->context, json_string_value(at(j->build, "Dockerfile")),
                       json_string_value(at(j->build, "Inline")), why);
@@ -157,7 +157,7 @@ static int name_image(struct session *s, struct job *j, struct fault *why)
 static void choose(struct session *s, struct job *j)
 {
     enum source source;
-    struct fault why;
+    struct errmsg why;
 
     if (j->is_chosen)
         return;

@@ -30,7 +30,7 @@
 
 /* --- The Dockerfile and the rules */
 
-static int read_dockerfile(struct context *c, const char *file, struct fault *f)
+static int read_dockerfile(struct context *c, const char *file, struct errmsg *f)
 {
     const char *slash = strrchr(file, '/');
     int rc = file_read(AT_FDCWD, file, &c->dockerfile);
@@ -38,10 +38,10 @@ static int read_dockerfile(struct context *c, const char *file, struct fault *f)
     if (rc == -ENOENT && slash != NULL && strcmp(slash, "/Dockerfile") == 0)
         rc = file_read(AT_FDCWD, path_of("%.*s/dockerfile", (int)(slash - file), file).text,
                        &c->dockerfile);
-    return rc < 0 ? fault_system(f, rc, "cannot read %.400s", file) : 0;
+    return rc < 0 ? errmsg_system(f, rc, "cannot read %.400s", file) : 0;
 }
 
-static int read_rules(struct context *c, const char *file, struct fault *f)
+static int read_rules(struct context *c, const char *file, struct errmsg *f)
 {
     struct path path = path_of("%s" RULES_FILE, str_or_empty(file));
     struct buf text;
@@ -56,29 +56,29 @@ static int read_rules(struct context *c, const char *file, struct fault *f)
     if (rc == 0)
         rc = ignore_parse(buf_slice(&text), &c->ignored);
     buf_deinit(&text);
-    return rc < 0 && rc != -ENOENT ? fault_system(f, rc, "cannot read %.400s", path.text) : 0;
+    return rc < 0 && rc != -ENOENT ? errmsg_system(f, rc, "cannot read %.400s", path.text) : 0;
 }
 
-int context_open(struct context *c, const char *file, const char *text, struct fault *f)
+int context_open(struct context *c, const char *file, const char *text, struct errmsg *f)
 {
     int rc;
 
     buf_init(&c->dockerfile, DOCKERFILE_BYTES_MAX);
     if (strlen(c->dir) >= PATH_MAX || strlen(str_or_empty(file)) >= PATH_MAX)
-        return fault_system(f, -ENAMETOOLONG, "%.400s", c->dir);
+        return errmsg_system(f, -ENAMETOOLONG, "%.400s", c->dir);
     rc = text == NULL ? read_dockerfile(c, file, f) : 0;
     if (rc < 0)
         return rc;
     buf_put(&c->dockerfile, str_or_empty(text), strlen(str_or_empty(text)) + 1);
     if (buf_error(&c->dockerfile) < 0)
-        return fault_system(f, buf_error(&c->dockerfile), "the Dockerfile");
+        return errmsg_system(f, buf_error(&c->dockerfile), "the Dockerfile");
     return read_rules(c, file, f);
 }
 
 static int find_bases(const char *text, const json_t *query, struct bases *out)
 {
     struct str_map args = { 0 };
-    struct fault ignored;
+    struct errmsg ignored;
     int rc = 0;
 
     EACH_FIELD (m, json_object_get(query, "buildargs"))
@@ -92,14 +92,14 @@ static int find_bases(const char *text, const json_t *query, struct bases *out)
 
 int context_rename_bases(struct context *c, const json_t *query,
                          const char *(*new_name)(void *arg, const char *image), void *arg,
-                         struct fault *f)
+                         struct errmsg *f)
 {
     const char *rest = (const char *)c->dockerfile.ptr;
     struct bases *b = calloc(1, sizeof(*b));
     struct buf text;
 
     if (b == NULL)
-        return fault_system(f, -ENOMEM, "the Dockerfile");
+        return errmsg_system(f, -ENOMEM, "the Dockerfile");
     buf_init(&text, c->dockerfile.limit);
     text.error = find_bases(rest, query, b);
     for (size_t i = 0; i < b->use_count; i++) {
@@ -116,7 +116,7 @@ int context_rename_bases(struct context *c, const json_t *query,
     free(b);
     buf_deinit(&c->dockerfile);
     c->dockerfile = text;
-    return buf_error(&text) < 0 ? fault_system(f, buf_error(&text), "the Dockerfile") : 0;
+    return buf_error(&text) < 0 ? errmsg_system(f, buf_error(&text), "the Dockerfile") : 0;
 }
 
 void context_deinit(struct context *c)
@@ -131,7 +131,7 @@ struct walk {
     crypto_generichash_state hash;
     const struct context *c;
     struct archive *tar; /* NULL: only the fingerprint is wanted */
-    struct fault *f;
+    struct errmsg *f;
     bool is_in_git;
     char path[IGNORE_PATH_MAX];
     char piece[64 * KIB]; /* of a file; the target of a link */
@@ -139,15 +139,15 @@ struct walk {
 
 static int unreadable(struct walk *w, int err)
 {
-    return fault_set(
+    return errmsg_set(
         w->f, err, "cannot read %.200s/%.200s: %s%s", w->c->dir, w->path, err_text(err),
         w->path[0] == '\0' ? "" : "; if the build does not need it, add it to " RULES_FILE);
 }
 
 static int unwritable(struct walk *w)
 {
-    return fault_set(w->f, -EIO, "cannot write the context to a temporary file: %s",
-                     strerror(archive_errno(w->tar)));
+    return errmsg_set(w->f, -EIO, "cannot write the context to a temporary file: %s",
+                      strerror(archive_errno(w->tar)));
 }
 
 static void note(struct walk *w, const void *bytes, size_t len)
@@ -312,7 +312,7 @@ static int open_tar(struct walk *w, int fd)
                : unwritable(w);
 }
 
-int context_read(const struct context *c, int tar_fd, struct fingerprint *out, struct fault *f)
+int context_read(const struct context *c, int tar_fd, struct fingerprint *out, struct errmsg *f)
 {
     struct walk w = { .c = c, .f = f };
     uint8_t hash[crypto_generichash_BYTES];

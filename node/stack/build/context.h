@@ -28,17 +28,17 @@ struct fingerprint {
 
 /* Reads the Dockerfile, unless its `text` is given, and the rules of FILE.dockerignore or else
  * .dockerignore. `dir` is set by the caller. context_deinit() in any case. */
-NODISCARD int context_open(struct context *c, const char *file, const char *text, struct fault *f);
+NODISCARD int context_open(struct context *c, const char *file, const char *text, struct errmsg *f);
 void context_deinit(struct context *c);
 
 /* Replaces the images that the Dockerfile uses by what `new_name` returns for them, unless that is NULL.
  * `query` has the "buildargs" and the "target". Mistakes are left for the builder to report. */
 NODISCARD int context_rename_bases(struct context *c, const json_t *query,
                                    const char *(*new_name)(void *arg, const char *image), void *arg,
-                                   struct fault *f);
+                                   struct errmsg *f);
 
 /* Also writes the archive, unless `tar_fd` is -1. */
 NODISCARD int context_read(const struct context *c, int tar_fd, struct fingerprint *out,
-                           struct fault *f);
+                           struct errmsg *f);
 
 #endif /* NODE_STACK_BUILD_CONTEXT_H */

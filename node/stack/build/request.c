@@ -46,7 +46,7 @@ static bool write_path(struct client *client, const json_t *query, const char *i
 static bool pack(const struct context *c, const char *image, int fd)
 {
     struct fingerprint packed;
-    struct fault why;
+    struct errmsg why;
 
     if (context_read(c, fd, &packed, &why) < 0)
         return stack_report("%s", why.text);

@@ -222,7 +222,7 @@ int compose_parse(struct compose *c, const struct compose_value *file, struct co
     if (*out == NULL)
         return ERR_TOO_LARGE;
     if (!yaml_parser_initialize(&p.yaml))
-        return fault_system(&c->why, -ENOMEM, "%s", file->origin.file);
+        return errmsg_system(&c->why, -ENOMEM, "%s", file->origin.file);
     yaml_parser_set_input_string(&p.yaml, (const unsigned char *)p.text, strlen(p.text));
     while (rc == 0 && (rc = advance(&p)) == 0 && p.event.type != YAML_STREAM_END_EVENT)
         if (p.event.type == YAML_DOCUMENT_START_EVENT)

@@ -506,8 +506,8 @@ static int find_files(struct loader *here, const char *usual, struct compose_val
     if (rc < 0 || files->count > 0)
         return rc;
     if (usual == NULL)
-        return fault_set(&here->c->why, ERR_INVALID,
-                         "no compose.yaml in this directory; name a file with -c");
+        return errmsg_set(&here->c->why, ERR_INVALID,
+                          "no compose.yaml in this directory; name a file with -c");
     return compose_add_text(here->c, files, files, slice_of_str(""), usual);
 }
 

@@ -21,12 +21,12 @@ void compose_deinit(struct compose *c)
 
 /* --- Messages */
 
-static void locate(struct fault *f, const struct compose_value *v)
+static void locate(struct errmsg *f, const struct compose_value *v)
 {
     if (v->key[0] != '\0')
-        (void)fault_prefix(f, 0, "%.100s", v->key);
+        (void)errmsg_prefix(f, 0, "%.100s", v->key);
     if (v->origin.line > 0)
-        (void)fault_prefix(f, 0, "%s:%zu", v->origin.file, v->origin.line);
+        (void)errmsg_prefix(f, 0, "%s:%zu", v->origin.file, v->origin.line);
 }
 
 int compose_refuse(struct compose *c, const struct compose_value *v, const char *format, ...)
@@ -42,7 +42,7 @@ int compose_refuse(struct compose *c, const struct compose_value *v, const char 
 
 void compose_warn(struct compose *c, const struct compose_value *v, const char *format, ...)
 {
-    struct fault warning;
+    struct errmsg warning;
     va_list args;
 
     va_start(args, format);
@@ -102,10 +102,10 @@ static void *allocate(struct compose *c, size_t len)
     c->expanded_len += len;
     memory = c->expanded_len > COMPOSE_MEMORY_MAX ? NULL : arena_alloc(&c->arena, 1, len);
     if (memory == NULL)
-        (void)fault_set(&c->why, 0,
-                        "the compose files need more than %d MiB of memory; look for aliases that "
-                        "repeat long texts or other aliases",
-                        (int)(COMPOSE_MEMORY_MAX / MIB));
+        (void)errmsg_set(&c->why, 0,
+                         "the compose files need more than %d MiB of memory; look for aliases that "
+                         "repeat long texts or other aliases",
+                         (int)(COMPOSE_MEMORY_MAX / MIB));
     return memory;
 }
 

@@ -31,7 +31,7 @@ struct compose {
     struct arena arena;
     size_t expanded_len; /* what the arena would hold if copies did not share their texts */
     size_t file_count;
-    struct fault why; /* of every error in this folder: "FILE:LINE: KEY: cause" */
+    struct errmsg why; /* of every error in this folder: "FILE:LINE: KEY: cause" */
 };
 
 struct compose_origin {

@@ -169,7 +169,7 @@ const char *reader_path(struct stack_reader *r, const struct compose_value *v, c
 void reader_normalize(struct stack_reader *r, const struct compose_value *v,
                       const struct fields *type, json_t *spec)
 {
-    struct fault why = { "out of memory" };
+    struct errmsg why = { "out of memory" };
     json_t *normal = NULL;
     void *object;
 

@@ -171,7 +171,7 @@ json_t *stack_api_fetch(struct stack_api *api, const char *name)
 
 bool stack_api_read_logins(struct stack_api *api, const json_t *stack)
 {
-    struct fault why;
+    struct errmsg why;
     json_auto_t *config = docker_login_read(&why);
     bool is_good = config != NULL;
 

@@ -127,7 +127,7 @@ static bool act_on(const struct rollout *r, struct stack_step *s, const struct s
     struct step_times *t = &r->times[s - r->deploy.steps.items];
     struct step_news news = { STEP_WAITING, v->obstacles, v->message };
     mono_ns now = uv_hrtime();
-    struct fault why;
+    struct errmsg why;
 
     if (s->state == STEP_WAITING)
         t->ready_at = now;

@@ -85,7 +85,7 @@ json_t *stack_record_read(const json_t *current)
     json_t *config = newest(current), *record = NULL;
     const char *stack = text_at(current, "Name");
     struct config_spec spec;
-    struct fault why;
+    struct errmsg why;
 
     if (config == NULL) {
         (void)stack_report(

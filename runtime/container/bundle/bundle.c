@@ -41,26 +41,26 @@ static int open_root(const struct container *c)
 }
 
 /* A missing file is empty. Devices and pipes are never opened: some act on that alone. */
-static int read_in_root(int root_fd, const char *path, struct buf *out, struct fault *f)
+static int read_in_root(int root_fd, const char *path, struct buf *out, struct errmsg *f)
 {
     int fd = file_open_in_root(root_fd, path, O_PATH, 0), rc = 0;
     struct stat st;
 
     if (fd == -EMFILE || fd == -ENFILE || fd == -ENOMEM)
-        return fault_system(f, fd, "%s", path);
+        return errmsg_system(f, fd, "%s", path);
     if (fd < 0)
         return 0;
     if (fstat(fd, &st) == 0 && S_ISREG(st.st_mode))
         rc = file_read(AT_FDCWD, path_of("/proc/self/fd/%d", fd).text, out);
     close(fd);
     if (rc == ERR_TOO_LARGE)
-        return fault_set(f, ERR_INVALID, "the container's %s is larger than %d MiB", path,
-                         (int)(USERDB_BYTES_MAX / MIB));
-    return rc < 0 ? fault_system(f, rc, "%s", path) : 0;
+        return errmsg_set(f, ERR_INVALID, "the container's %s is larger than %d MiB", path,
+                          (int)(USERDB_BYTES_MAX / MIB));
+    return rc < 0 ? errmsg_system(f, rc, "%s", path) : 0;
 }
 
 int launch_user_in(int root, const char *user_text, const struct str_list *groups, struct user *out,
-                   struct fault *f)
+                   struct errmsg *f)
 {
     struct buf passwd, group;
     int rc;
@@ -78,33 +78,33 @@ int launch_user_in(int root, const char *user_text, const struct str_list *group
 }
 
 int launch_user(const struct container *c, const char *user_text, const struct str_list *groups,
-                struct user *out, struct fault *f)
+                struct user *out, struct errmsg *f)
 {
     int root = open_root(c);
     int rc;
 
     if (root < 0)
-        return fault_system(f, root, "root file system");
+        return errmsg_system(f, root, "root file system");
     rc = launch_user_in(root, user_text, groups, out, f);
     close(root);
     return rc;
 }
 
 /* Docker creates a working directory that is missing. */
-int bundle_make_working_dir(const struct container *c, struct fault *f)
+int bundle_make_working_dir(const struct container *c, struct errmsg *f)
 {
     int root = open_root(c);
     int rc;
 
     if (root < 0)
-        return fault_system(f, root, "root file system");
+        return errmsg_system(f, root, "root file system");
     rc = dir_make_in_root(root, spec_working_dir(&c->record.spec, &c->image), 0755);
     close(root);
     if (rc == -ENOTDIR)
-        return fault_set(f, ERR_INVALID, "working directory %.300s: not a directory",
-                         spec_working_dir(&c->record.spec, &c->image));
-    return rc < 0 ? fault_system(f, rc, "cannot create working directory %s",
-                                 spec_working_dir(&c->record.spec, &c->image))
+        return errmsg_set(f, ERR_INVALID, "working directory %.300s: not a directory",
+                          spec_working_dir(&c->record.spec, &c->image));
+    return rc < 0 ? errmsg_system(f, rc, "cannot create working directory %s",
+                                  spec_working_dir(&c->record.spec, &c->image))
                   : 0;
 }
 
@@ -119,7 +119,7 @@ struct path bundle_subpath(const struct container *c, size_t mount)
  * bundle. Its path would not do: the OCI runtime would follow links on the host, and other containers
  * with the volume can change it at any time. launch_clean_up() unmounts it. */
 static int mount_subpath(const struct container *c, const struct container_mount *m,
-                         struct path *in_out, struct fault *f)
+                         struct path *in_out, struct errmsg *f)
 {
     struct path target = bundle_subpath(c, (size_t)(m - c->record.spec.mounts.items));
     int volume_fd = open(in_out->text, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -140,14 +140,14 @@ static int mount_subpath(const struct container *c, const struct container_mount
     if (volume_fd >= 0)
         close(volume_fd);
     if (rc < 0)
-        return fault_system(f, rc, "cannot access subpath %.300s of the %s", m->subpath,
-                            enum_text(&container_mount_kind_names, (int)m->kind));
+        return errmsg_system(f, rc, "cannot access subpath %.300s of the %s", m->subpath,
+                             enum_text(&container_mount_kind_names, (int)m->kind));
     *in_out = target;
     return 0;
 }
 
 static int use_volume(struct container *c, const char *name, const struct container_mount *m,
-                      const char *target, struct path *out, struct fault *f)
+                      const char *target, struct path *out, struct errmsg *f)
 {
     int root = m != NULL && m->no_copy ? -1 : open_root(c);
     int image_fd = root < 0 ? -1 : file_open_in_root(root, target, O_RDONLY | O_DIRECTORY, 0);
@@ -168,7 +168,7 @@ static int use_volume(struct container *c, const char *name, const struct contai
 }
 
 static int find_bind(const struct container_mount *m, struct path *out, bool *out_is_file,
-                     struct fault *f)
+                     struct errmsg *f)
 {
     struct stat st;
     int rc;
@@ -180,18 +180,18 @@ static int find_bind(const struct container_mount *m, struct path *out, bool *ou
     }
     if (errno == ENOENT && m->create_mountpoint) {
         rc = dir_make(m->source, 0755);
-        return rc < 0 ? fault_system(f, rc, "bind source %s", m->source) : 0;
+        return rc < 0 ? errmsg_system(f, rc, "bind source %s", m->source) : 0;
     }
     if (errno != ENOENT)
-        return fault_system(f, -errno, "bind source path %s", m->source);
-    return fault_set(
+        return errmsg_system(f, -errno, "bind source path %s", m->source);
+    return errmsg_set(
         f, ERR_INVALID,
         "bind source path does not exist: %s; create it on this host, or mount a volume",
         m->source);
 }
 
 static int find_source(struct container *c, size_t i, struct spec_source *s, struct path *path,
-                       struct fault *f)
+                       struct errmsg *f)
 {
     const struct container_mount *m = &c->record.spec.mounts.items[i];
     const char *name = str_or_empty(m->source);
@@ -204,9 +204,9 @@ static int find_source(struct container *c, size_t i, struct spec_source *s, str
         break;
     case CONTAINER_MOUNT_BIND:
         if (m->read_only_forced && !c->rt->oci.can_read_only_deep)
-            return fault_set(f, ERR_UNSUPPORTED,
-                             "mount %.300s: recursively read-only mounts need crun 1.4 or runc 1.1",
-                             m->target);
+            return errmsg_set(
+                f, ERR_UNSUPPORTED,
+                "mount %.300s: recursively read-only mounts need crun 1.4 or runc 1.1", m->target);
         rc = find_bind(m, path, &s->is_file, f);
         break;
     case CONTAINER_MOUNT_IMAGE:
@@ -245,7 +245,7 @@ void bundle_unuse_volumes(const struct container *c, size_t mount_count, size_t 
     }
 }
 
-int bundle_find_sources(struct container *c, struct sources *out, struct fault *f)
+int bundle_find_sources(struct container *c, struct sources *out, struct errmsg *f)
 {
     const struct container_spec *spec = &c->record.spec;
     size_t max = spec->mounts.count + c->record.volumes.count, image_count = 0;
@@ -255,7 +255,7 @@ int bundle_find_sources(struct container *c, struct sources *out, struct fault *
     out->items = calloc(max + 1, sizeof(*out->items));
     out->paths = calloc(max + 1, sizeof(*out->paths));
     if (out->items == NULL || out->paths == NULL)
-        return fault_system(f, -ENOMEM, "container %s", id_of(c));
+        return errmsg_system(f, -ENOMEM, "container %s", id_of(c));
     for (size_t i = 0; rc == 0 && i < spec->mounts.count; i++) {
         rc = find_source(c, i, &out->items[i], &out->paths[i], f);
         out->count += rc == 0;
@@ -292,7 +292,7 @@ static struct path etc_path(const struct container *c, const char *name)
 }
 
 static int write_text(const struct container *c, const char *name, struct buf *text, int rc,
-                      struct fault *f)
+                      struct errmsg *f)
 {
     struct path p = etc_path(c, name);
 
@@ -300,10 +300,10 @@ static int write_text(const struct container *c, const char *name, struct buf *t
     if (rc == 0)
         rc = file_write(p.text, buf_slice(text), 0644);
     buf_clear(text);
-    return rc < 0 ? fault_system(f, rc, "%s", p.text) : 0;
+    return rc < 0 ? errmsg_system(f, rc, "%s", p.text) : 0;
 }
 
-static int write_hosts(const struct container *c, struct fault *f)
+static int write_hosts(const struct container *c, struct errmsg *f)
 {
     const struct container_spec *spec = &c->record.spec;
     struct buf text, host;
@@ -323,7 +323,7 @@ static int write_hosts(const struct container *c, struct fault *f)
     return rc;
 }
 
-static int write_etc(const struct container *c, struct fault *f)
+static int write_etc(const struct container *c, struct errmsg *f)
 {
     const struct container_spec *spec = &c->record.spec;
     struct buf text, resolv;
@@ -335,9 +335,9 @@ static int write_etc(const struct container *c, struct fault *f)
     if (rc == 0)
         rc = write_text(c, "hostname", &text, spec_hostname_text(spec, &text), f);
     if (rc == 0 && file_read(AT_FDCWD, "/etc/resolv.conf", &resolv) == ERR_TOO_LARGE) /* or none */
-        rc = fault_set(f, ERR_INVALID,
-                       "the host's /etc/resolv.conf is larger than %d KiB; shorten it",
-                       (int)(RESOLV_BYTES_MAX / KIB));
+        rc = errmsg_set(f, ERR_INVALID,
+                        "the host's /etc/resolv.conf is larger than %d KiB; shorten it",
+                        (int)(RESOLV_BYTES_MAX / KIB));
     if (rc == 0)
         rc = write_text(c, "resolv.conf", &text, spec_resolv_text(spec, buf_slice(&resolv), &text),
                         f);
@@ -346,7 +346,7 @@ static int write_etc(const struct container *c, struct fault *f)
     return rc;
 }
 
-static int write_configs(const struct container *c, struct fault *f)
+static int write_configs(const struct container *c, struct errmsg *f)
 {
     const struct container_file_list *configs = &c->record.spec.configs;
 
@@ -359,19 +359,19 @@ static int write_configs(const struct container *c, struct fault *f)
                         chmod(p.text, file->mode == 0 ? 0444 : file->mode) < 0))
             rc = -errno;
         if (rc < 0)
-            return fault_system(f, rc, "%s", p.text);
+            return errmsg_system(f, rc, "%s", p.text);
     }
     return 0;
 }
 
-static int check_secrets(const struct container *c, struct fault *f)
+static int check_secrets(const struct container *c, struct errmsg *f)
 {
     struct path dir = launch_secrets_dir(c);
 
     if (c->record.spec.secrets.count > 0 && access(dir.text, F_OK) < 0)
-        return fault_set(f, ERR_INVALID,
-                         "its secrets were kept in memory and lost on reboot; recreate the "
-                         "container");
+        return errmsg_set(f, ERR_INVALID,
+                          "its secrets were kept in memory and lost on reboot; recreate the "
+                          "container");
     return 0;
 }
 
@@ -403,7 +403,7 @@ void launch_spec_input(const struct container *c, struct spec_input *in)
 
 /* Without the program the OCI runtime compiles the profile itself, which only takes longer. */
 static int find_seccomp_program(const struct container *c, const struct spec_input *in,
-                                struct buf *out, struct fault *f)
+                                struct buf *out, struct errmsg *f)
 {
     const struct container_spec *spec = &c->record.spec;
     cap_set caps;
@@ -456,7 +456,7 @@ static int find_file_paths(const struct container *c, struct file_paths *out)
 }
 
 /* `in` is complete except for the seccomp program. */
-static int write_input(struct container *c, struct spec_input *in, struct fault *f)
+static int write_input(struct container *c, struct spec_input *in, struct errmsg *f)
 {
     struct path config = path_of("%s/config.json", c->run_dir.text);
     struct buf text, program;
@@ -471,14 +471,14 @@ static int write_input(struct container *c, struct spec_input *in, struct fault 
     if (rc == 0) {
         rc = file_write(config.text, buf_slice(&text), 0600);
         if (rc < 0)
-            fault_system(f, rc, "%s", config.text);
+            errmsg_system(f, rc, "%s", config.text);
     }
     buf_deinit(&text);
     buf_deinit(&program);
     return rc;
 }
 
-static int write_config_json(struct container *c, const struct sources *sources, struct fault *f)
+static int write_config_json(struct container *c, const struct sources *sources, struct errmsg *f)
 {
     const struct container_spec *spec = &c->record.spec;
     struct path rootfs = path_of("%s/rootfs", c->run_dir.text);
@@ -493,7 +493,7 @@ static int write_config_json(struct container *c, const struct sources *sources,
     struct spec_input in;
 
     if (rc < 0 || user == NULL)
-        rc = fault_system(f, -ENOMEM, "container %s", id_of(c));
+        rc = errmsg_system(f, -ENOMEM, "container %s", id_of(c));
     else
         rc = launch_user(c, spec_user_text(spec, &c->image), &spec->groups, user, f);
     if (rc == 0) {
@@ -519,7 +519,7 @@ static int write_config_json(struct container *c, const struct sources *sources,
     return rc;
 }
 
-int bundle_prepare(struct container *c, struct fault *f)
+int bundle_prepare(struct container *c, struct errmsg *f)
 {
     struct sources sources = { 0 };
     int rc = rootfs_mount(c, f);

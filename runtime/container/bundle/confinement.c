@@ -13,7 +13,7 @@ static bool is_named(const char *profile, const char *name)
 
 void confinement_open(struct runtime *rt)
 {
-    struct fault f;
+    struct errmsg f;
 
     if (!apparmor_is_enabled())
         return;
@@ -22,7 +22,7 @@ void confinement_open(struct runtime *rt)
         log_warn("runtime", "containers run without an AppArmor profile: %s", f.text);
 }
 
-int confinement_choose(struct container *c, struct fault *f)
+int confinement_choose(struct container *c, struct errmsg *f)
 {
     const char *profile = c->record.spec.apparmor;
 
@@ -32,12 +32,12 @@ int confinement_choose(struct container *c, struct fault *f)
     if (str_is_empty(profile) || is_named(profile, "docker-default"))
         profile = APPARMOR_DEFAULT;
     if (str_set(&c->record.apparmor_profile, profile) < 0)
-        return fault_system(f, -ENOMEM, "AppArmor profile");
+        return errmsg_system(f, -ENOMEM, "AppArmor profile");
     return confinement_check(c, f);
 }
 
 /* crun ignores a profile on a host without AppArmor. */
-int confinement_check(const struct container *c, struct fault *f)
+int confinement_check(const struct container *c, struct errmsg *f)
 {
     const char *profile = confinement_profile(c);
     int rc = profile == NULL ? 0 : apparmor_check_loaded(profile, f);

@@ -8,9 +8,9 @@
 #include "runtime/container/runtime_impl.h"
 
 /* These block. */
-void confinement_open(struct runtime *rt);                                   /* logs a failure */
-NODISCARD int confinement_choose(struct container *c, struct fault *f);      /* at creation */
-NODISCARD int confinement_check(const struct container *c, struct fault *f); /* before a start */
+void confinement_open(struct runtime *rt);                                    /* logs a failure */
+NODISCARD int confinement_choose(struct container *c, struct errmsg *f);      /* at creation */
+NODISCARD int confinement_check(const struct container *c, struct errmsg *f); /* before a start */
 
 const char *confinement_profile(const struct container *c); /* NULL = none */
 

@@ -3,23 +3,23 @@
 #include "base/err.h"
 #include "runtime/container/bundle/rootfs.h"
 
-static int resolve(struct container *c, const struct container_mount *m, struct fault *f)
+static int resolve(struct container *c, const struct container_mount *m, struct errmsg *f)
 {
     struct image image;
     int rc = image_resolve(&c->rt->images, m->source, &image, f);
 
     if (rc == ERR_NOT_FOUND) /* at that code clients would pull the container's own image */
-        return fault_set(f, ERR_INVALID,
-                         "mount %.200s: image %.200s is not on this node; pull it first", m->target,
-                         m->source);
+        return errmsg_set(f, ERR_INVALID,
+                          "mount %.200s: image %.200s is not on this node; pull it first",
+                          m->target, m->source);
     if (rc < 0)
         return rc;
     rc = str_map_set(&c->record.images, m->target, image.manifest.text);
     image_deinit(&image);
-    return rc < 0 ? fault_system(f, rc, "mount %.200s", m->target) : 0;
+    return rc < 0 ? errmsg_system(f, rc, "mount %.200s", m->target) : 0;
 }
 
-int image_mounts_resolve(struct container *c, struct fault *f)
+int image_mounts_resolve(struct container *c, struct errmsg *f)
 {
     const struct container_mount_list *mounts = &c->record.spec.mounts;
     int rc = 0;
@@ -31,7 +31,7 @@ int image_mounts_resolve(struct container *c, struct fault *f)
     return rc;
 }
 
-int image_mount(const struct container *c, size_t index, struct path *out, struct fault *f)
+int image_mount(const struct container *c, size_t index, struct path *out, struct errmsg *f)
 {
     const char *target = c->record.spec.mounts.items[index].target;
     const char *text = str_map_get(&c->record.images, target);
@@ -40,8 +40,8 @@ int image_mount(const struct container *c, size_t index, struct path *out, struc
     int rc;
 
     if (text == NULL || digest_parse(slice_of_str(text), &manifest) < 0)
-        return fault_set(f, ERR_CORRUPT,
-                         "mount %.200s: its image is unknown; recreate the container", target);
+        return errmsg_set(f, ERR_CORRUPT,
+                          "mount %.200s: its image is unknown; recreate the container", target);
     rc = image_open(&c->rt->images, &manifest, &image, f);
     if (rc < 0)
         return rc;

@@ -7,11 +7,11 @@
 #include "runtime/container/runtime_impl.h"
 
 /* Fills record.images. On a thread.  ERR_INVALID: an image is not in the store */
-NODISCARD int image_mounts_resolve(struct container *c, struct fault *f);
+NODISCARD int image_mounts_resolve(struct container *c, struct errmsg *f);
 
 /* Mounts the image of spec.mounts[index] in the bundle, at *out, until launch_clean_up(). On a thread. */
 NODISCARD int image_mount(const struct container *c, size_t index, struct path *out,
-                          struct fault *f);
+                          struct errmsg *f);
 
 /* record.images for the loop's thread: empty while the container is being created. */
 const struct str_map *image_mounts_of(const struct container *c);

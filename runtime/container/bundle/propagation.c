@@ -28,7 +28,7 @@ static int attach(int tree, const char *path, bool is_file)
     return rc;
 }
 
-int propagation_prepare(const struct container *c, struct sources *sources, struct fault *f)
+int propagation_prepare(const struct container *c, struct sources *sources, struct errmsg *f)
 {
     for (size_t i = 0; i < c->record.spec.mounts.count; i++) {
         const struct container_mount *m = &c->record.spec.mounts.items[i];
@@ -45,7 +45,7 @@ int propagation_prepare(const struct container *c, struct sources *sources, stru
         if (tree >= 0)
             close(tree);
         if (rc < 0)
-            return fault_system(f, rc, "bind source path %.300s", m->source);
+            return errmsg_system(f, rc, "bind source path %.300s", m->source);
     }
     return 0;
 }

@@ -11,7 +11,7 @@
 
 /* Replaces the paths of such sources. Call propagation_release() also after an error. */
 NODISCARD int propagation_prepare(const struct container *c, struct sources *sources,
-                                  struct fault *f);
+                                  struct errmsg *f);
 
 /* Removes the copies, if there are any, and nothing of the host. */
 void propagation_release(const struct container *c);

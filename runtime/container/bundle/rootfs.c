@@ -28,7 +28,7 @@ static int make_file(const char *path)
     return 0;
 }
 
-int rootfs_make_lowest(const struct runtime *rt, struct fault *f)
+int rootfs_make_lowest(const struct runtime *rt, struct errmsg *f)
 {
     static const char *const dirs[] = { "dev", "etc", "proc", "sys" };
     static const char *const files[] = { ".dockerenv", "etc/hostname", "etc/hosts",
@@ -40,7 +40,7 @@ int rootfs_make_lowest(const struct runtime *rt, struct fault *f)
         rc = dir_make(path_of("%s/%s", root.text, dirs[i]).text, 0755);
     for (size_t i = 0; rc == 0 && i < ARRAY_LEN(files); i++)
         rc = make_file(path_of("%s/%s", root.text, files[i]).text);
-    return rc < 0 ? fault_system(f, rc, "%s", root.text) : 0;
+    return rc < 0 ? errmsg_system(f, rc, "%s", root.text) : 0;
 }
 
 /* A ":" in a path would separate two lower directories, so layers are named by numbers and the state
@@ -68,31 +68,31 @@ static size_t write_options(const struct container *c, const struct stack *s, in
 }
 
 static int mount_at(const struct container *c, const struct stack *s, const char *target,
-                    int state_fd, int layers_fd, struct fault *f)
+                    int state_fd, int layers_fd, struct errmsg *f)
 {
     char options[4096]; /* the kernel takes no more */
 
     if (write_options(c, s, state_fd, layers_fd, options, sizeof(options)) >= sizeof(options))
-        return fault_set(f, ERR_TOO_LARGE,
-                         "the image has more layers than one overlay mount can have");
+        return errmsg_set(f, ERR_TOO_LARGE,
+                          "the image has more layers than one overlay mount can have");
     if (mount("overlay", target, "overlay", 0, options) < 0)
-        return fault_system(f, -errno, "cannot mount the image's %zu layers", s->layer_count);
+        return errmsg_system(f, -errno, "cannot mount the image's %zu layers", s->layer_count);
     return 0;
 }
 
 static int mount_overlay(const struct container *c, const struct stack *s, const char *target,
-                         struct fault *f)
+                         struct errmsg *f)
 {
     const char *state = c->rt->state_dir.text;
     int rc = dir_make(target, 0755);
     int state_fd, layers_fd;
 
     if (rc < 0)
-        return fault_system(f, rc, "%s", target);
+        return errmsg_system(f, rc, "%s", target);
     state_fd = open(state, O_PATH | O_DIRECTORY | O_CLOEXEC);
     layers_fd = state_fd < 0 ? -1 : openat(state_fd, "layers", O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (layers_fd < 0)
-        rc = fault_system(f, -errno, "%s/layers", state);
+        rc = errmsg_system(f, -errno, "%s/layers", state);
     else
         rc = mount_at(c, s, target, state_fd, layers_fd, f);
     if (layers_fd >= 0)
@@ -102,14 +102,14 @@ static int mount_overlay(const struct container *c, const struct stack *s, const
     return rc;
 }
 
-int rootfs_mount(const struct container *c, struct fault *f)
+int rootfs_mount(const struct container *c, struct errmsg *f)
 {
     const struct stack s = { WRITABLE, c->layers, c->layer_count };
 
     return mount_overlay(c, &s, path_of("%s/rootfs", c->run_dir.text).text, f);
 }
 
-int rootfs_mount_image(const struct container *c, const char *target, struct fault *f)
+int rootfs_mount_image(const struct container *c, const char *target, struct errmsg *f)
 {
     const struct stack s = { IMAGE_ONLY, c->layers, c->layer_count };
 
@@ -117,7 +117,7 @@ int rootfs_mount_image(const struct container *c, const char *target, struct fau
 }
 
 int rootfs_mount_other(const struct container *c, const struct image *image, const char *target,
-                       struct fault *f)
+                       struct errmsg *f)
 {
     const struct stack s = { OTHER_IMAGE, image->layers, image->layer_count };
 

@@ -11,16 +11,16 @@
 #include "runtime/container/runtime_impl.h"
 
 /* Makes the lowest layer, or what a crash or an older version left out of it. */
-NODISCARD int rootfs_make_lowest(const struct runtime *rt, struct fault *f);
+NODISCARD int rootfs_make_lowest(const struct runtime *rt, struct errmsg *f);
 
 /* At rootfs/ in the bundle. On a thread. */
-NODISCARD int rootfs_mount(const struct container *c, struct fault *f);
+NODISCARD int rootfs_mount(const struct container *c, struct errmsg *f);
 
 /* The image alone, read-only, at `target`. It must have a layer. */
-NODISCARD int rootfs_mount_image(const struct container *c, const char *target, struct fault *f);
+NODISCARD int rootfs_mount_image(const struct container *c, const char *target, struct errmsg *f);
 
 /* The same with another image, and without the shared lowest layer. */
 NODISCARD int rootfs_mount_other(const struct container *c, const struct image *image,
-                                 const char *target, struct fault *f);
+                                 const char *target, struct errmsg *f);
 
 #endif /* RUNTIME_CONTAINER_BUNDLE_ROOTFS_H */

@@ -29,7 +29,7 @@ static bool is_alive(const struct runtime *rt, const struct container_state_reco
 
 /* `out_shm` may be NULL. */
 static int find_other(const struct runtime *rt, const char *id, const char *kind,
-                      struct path *out_ns, struct path *out_shm, struct fault *f)
+                      struct path *out_ns, struct path *out_shm, struct errmsg *f)
 {
     struct container_record record = { 0 };
     struct container_state_record state = { 0 };
@@ -37,9 +37,9 @@ static int find_other(const struct runtime *rt, const char *id, const char *kind
         record_load(path_of("%s/containers/%s", rt->state_dir.text, id).text, &record, &state, f);
 
     if (rc == -ENOENT || (rc == 0 && !is_alive(rt, &state)))
-        rc = fault_set(f, -ESRCH,
-                       "failed to join %s namespace: container %s is not running; start it first",
-                       strcmp(kind, "pid") == 0 ? "PID" : "IPC", id);
+        rc = errmsg_set(f, -ESRCH,
+                        "failed to join %s namespace: container %s is not running; start it first",
+                        strcmp(kind, "pid") == 0 ? "PID" : "IPC", id);
     if (rc == 0)
         *out_ns = path_of("/proc/%d/ns/%s", (int)state.pid, kind);
     if (rc == 0 && out_shm != NULL)
@@ -49,7 +49,7 @@ static int find_other(const struct runtime *rt, const char *id, const char *kind
     return rc;
 }
 
-static int mount_shm(const char *dir, uint64_t bytes, struct fault *f)
+static int mount_shm(const char *dir, uint64_t bytes, struct errmsg *f)
 {
     struct path options = path_of("mode=1777,size=%llu",
                                   (unsigned long long)(bytes > 0 ? bytes : CONTAINER_SHM_BYTES));
@@ -57,10 +57,10 @@ static int mount_shm(const char *dir, uint64_t bytes, struct fault *f)
 
     if (rc == 0 && mount("shm", dir, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, options.text) < 0)
         rc = -errno;
-    return rc < 0 ? fault_system(f, rc, "%s", dir) : 0;
+    return rc < 0 ? errmsg_system(f, rc, "%s", dir) : 0;
 }
 
-static int prepare_ipc(const struct container *c, struct sharing *s, struct fault *f)
+static int prepare_ipc(const struct container *c, struct sharing *s, struct errmsg *f)
 {
     const struct container_spec *spec = &c->record.spec;
     const char *other = access_joined(spec->access.ipc_mode);
@@ -73,8 +73,8 @@ static int prepare_ipc(const struct container *c, struct sharing *s, struct faul
         return 0;
     rc = find_other(c->rt, other, "ipc", &s->ipcns, &s->shm, f);
     if (rc == 0 && s->shm.text[0] == '\0')
-        return fault_set(f, ERR_INVALID,
-                         "container %s: non-shareable IPC; create it with --ipc shareable", other);
+        return errmsg_set(f, ERR_INVALID,
+                          "container %s: non-shareable IPC; create it with --ipc shareable", other);
     return rc;
 }
 
@@ -84,7 +84,7 @@ static const char *text_or_null(const struct path *p)
 }
 
 int sharing_prepare(const struct container *c, struct sharing *s, struct spec_input *in,
-                    struct fault *f)
+                    struct errmsg *f)
 {
     const char *other = access_joined(c->record.spec.access.pid_mode);
     int rc = devices_find(&c->record.spec.access, in->user, &s->edits, f);

@@ -13,6 +13,6 @@ struct sharing {
 /* Fills the zeroed `s`, and lets `in` borrow from it. launch_clean_up() unmounts the shared memory.
  *   ERR_CONFLICT: the other container is not running; ERR_INVALID */
 NODISCARD int sharing_prepare(const struct container *c, struct sharing *s, struct spec_input *in,
-                              struct fault *f);
+                              struct errmsg *f);
 
 #endif /* RUNTIME_CONTAINER_BUNDLE_SHARING_H */

@@ -38,11 +38,11 @@ struct runtime_stream *runtime_attach_start(struct runtime *rt, const char *id,
 
     s->open_stdin = true;
     if (atomic_load(&rt->closing))
-        rc = fault_set(&s->fault, ERR_CLOSED, "the runtime is closing");
+        rc = errmsg_set(&s->errmsg, ERR_CLOSED, "the runtime is closing");
     else if (c == NULL)
-        rc = fault_set(&s->fault, ERR_NOT_FOUND, "No such container: %s", id);
+        rc = errmsg_set(&s->errmsg, ERR_NOT_FOUND, "No such container: %s", id);
     else if (container_is_running(c) && !c->collecting)
-        rc = fault_set(&s->fault, ERR_CONFLICT, "container %s is already running", id);
+        rc = errmsg_set(&s->errmsg, ERR_CONFLICT, "container %s is already running", id);
     if (rc < 0)
         stream_refuse(s, rc);
     else
@@ -82,9 +82,9 @@ void attach_after_start(struct container *c, int err)
 
     while ((s = take(&c->attaching)) != NULL) {
         if (err < 0) /* the same text as the start's own */
-            s->err =
-                fault_set(&s->fault, err, "%s",
-                          c->info.error[0] == '\0' ? "the container did not start" : c->info.error);
+            s->err = errmsg_set(&s->errmsg, err, "%s",
+                                c->info.error[0] == '\0' ? "the container did not start"
+                                                         : c->info.error);
         stream_opened(s);
     }
     while (err == 0 && (s = take(&c->attaches)) != NULL)
@@ -96,6 +96,6 @@ void attach_forget(struct container *c)
     struct runtime_stream *s;
 
     while ((s = take(&c->attaches)) != NULL)
-        stream_refuse(s, fault_set(&s->fault, ERR_NOT_FOUND,
-                                   "container %s was removed before it started", s->id));
+        stream_refuse(s, errmsg_set(&s->errmsg, ERR_NOT_FOUND,
+                                    "container %s was removed before it started", s->id));
 }

@@ -46,7 +46,8 @@ static void report_end(struct runtime_stream *s)
     }
     if (s->holds_pool)
         work_release(s->rt->pools);
-    s->callbacks.on_end(s->callbacks.owner, s->err, s->err == 0 ? "" : s->fault.text, s->exit_code);
+    s->callbacks.on_end(s->callbacks.owner, s->err, s->err == 0 ? "" : s->errmsg.text,
+                        s->exit_code);
     free_stream(s);
 }
 

@@ -46,9 +46,9 @@ static int write_process(struct runtime_stream *s, const char *path)
 
     buf_init(&text, PROCESS_JSON_MAX);
     if (rc < 0)
-        fault_system(&s->fault, rc, "exec");
+        errmsg_system(&s->errmsg, rc, "exec");
     if (rc == 0)
-        rc = launch_user(c, user_text, &c->record.spec.groups, user, &s->fault);
+        rc = launch_user(c, user_text, &c->record.spec.groups, user, &s->errmsg);
     if (rc == 0) {
         launch_spec_input(c, &in);
         exec = (struct spec_exec){ .argv = argv,
@@ -59,14 +59,14 @@ static int write_process(struct runtime_stream *s, const char *path)
                                    .rows = s->rows,
                                    .columns = s->columns };
         /* Variables and groups of its devices; if their files are gone, the command runs without. */
-        IGNORE(cdi_find(&c->record.spec.access.cdi_devices, &in.edits, &(struct fault){ "" }));
-        rc = spec_exec_json(&in, &exec, &text, &s->fault);
+        IGNORE(cdi_find(&c->record.spec.access.cdi_devices, &in.edits, &(struct errmsg){ "" }));
+        rc = spec_exec_json(&in, &exec, &text, &s->errmsg);
         fields_deinit(&device_edits_type, &in.edits);
     }
     if (rc == 0) {
         rc = file_write(path, buf_slice(&text), 0600);
         if (rc < 0)
-            fault_system(&s->fault, rc, "%s", path);
+            errmsg_system(&s->errmsg, rc, "%s", path);
     }
     buf_deinit(&text);
     free((void *)(uintptr_t)argv);
@@ -192,9 +192,9 @@ static int spawn(struct runtime_stream *s, const char *console)
             close(theirs);
     }
     if (rc < 0)
-        return fault_system(&s->fault, rc, "%s exec", s->rt->oci.runtime.path);
+        return errmsg_system(&s->errmsg, rc, "%s exec", s->rt->oci.runtime.path);
     s->pidfd = process_open_child(s->pid);
-    return s->pidfd < 0 ? fault_system(&s->fault, s->pidfd, "exec") : 0;
+    return s->pidfd < 0 ? errmsg_system(&s->errmsg, s->pidfd, "exec") : 0;
 }
 
 static int open_exec(struct runtime_stream *s)
@@ -213,7 +213,7 @@ static int open_exec(struct runtime_stream *s)
     if (s->tty) {
         listener = listen_console(console.text);
         if (listener < 0)
-            rc = fault_system(&s->fault, listener, "%s", console.text);
+            rc = errmsg_system(&s->errmsg, listener, "%s", console.text);
     }
     if (rc == 0)
         rc = spawn(s, s->tty ? console.text : NULL);
@@ -241,11 +241,11 @@ int stream_open_attach(struct runtime_stream *s)
     int rc = 0;
 
     if (dir < 0)
-        return fault_system(&s->fault, -errno, "attach to container %s", s->id);
+        return errmsg_system(&s->errmsg, -errno, "attach to container %s", s->id);
     s->fds[1] = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
     (void)snprintf(address.sun_path, sizeof(address.sun_path), "/proc/self/fd/%d/attach", dir);
     if (s->fds[1] < 0 || connect(s->fds[1], (struct sockaddr *)&address, sizeof(address)) < 0)
-        rc = fault_system(&s->fault, -errno, "attach to container %s", s->id);
+        rc = errmsg_system(&s->errmsg, -errno, "attach to container %s", s->id);
     close(dir);
     return rc;
 }

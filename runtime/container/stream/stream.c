@@ -39,7 +39,7 @@ static void keep_words(struct runtime_stream *s, struct slice bytes)
 }
 
 /* Clients know runc's phrase for a missing program, not crun's. */
-static struct slice reword(const struct runtime_stream *s, struct slice bytes, struct fault *room)
+static struct slice reword(const struct runtime_stream *s, struct slice bytes, struct errmsg *room)
 {
     const char *program = str_or_empty(s->argv.items[0]);
 
@@ -54,7 +54,7 @@ static struct slice reword(const struct runtime_stream *s, struct slice bytes, s
 static void deliver(struct runtime_stream *s, int index, struct slice bytes)
 {
     enum stream_source source = index == 2 ? STREAM_STDERR : STREAM_STDOUT;
-    struct fault room;
+    struct errmsg room;
 
     if (s->kind == KIND_ATTACH) {
         source = bytes.ptr[0] == 3 ? STREAM_STDERR : STREAM_STDOUT;
@@ -124,8 +124,8 @@ static void on_timer(uv_timer_t *timer)
         return;
     }
     if (!s->exited && s->timeout_ms > 0) {
-        s->err = fault_set(&s->fault, ERR_TIMEOUT, "exec in container %s timed out after %llu ms",
-                           s->id, (unsigned long long)s->timeout_ms);
+        s->err = errmsg_set(&s->errmsg, ERR_TIMEOUT, "exec in container %s timed out after %llu ms",
+                            s->id, (unsigned long long)s->timeout_ms);
         runtime_stream_close(s);
         return;
     }
@@ -257,7 +257,7 @@ static int go_on(struct runtime_stream *s)
         (s->callbacks.on_started != NULL || (s->timeout_ms > 0 && s->timeout_ms < SHORT_LIMIT_MS));
     if (rc == 0 && (s->awaits_command || s->timeout_ms > 0))
         rc = start_timer(s, s->awaits_command ? LOOK_MS : s->timeout_ms);
-    return rc < 0 ? fault_system(&s->fault, rc, "exec in container %s", s->id) : 0;
+    return rc < 0 ? errmsg_system(&s->errmsg, rc, "exec in container %s", s->id) : 0;
 }
 
 void stream_opened(struct runtime_stream *s)
@@ -343,12 +343,12 @@ static int copy_exec(struct runtime_stream *s, const struct exec_spec *spec)
 static int check_running(struct runtime_stream *s, struct container *c)
 {
     if (atomic_load(&s->rt->closing))
-        return fault_set(&s->fault, ERR_CLOSED, "the runtime is closing");
+        return errmsg_set(&s->errmsg, ERR_CLOSED, "the runtime is closing");
     if (c == NULL)
-        return fault_set(&s->fault, ERR_NOT_FOUND, "No such container: %s", s->id);
+        return errmsg_set(&s->errmsg, ERR_NOT_FOUND, "No such container: %s", s->id);
     if (c->info.state != CONTAINER_RUNNING || c->collecting)
-        return fault_set(&s->fault, ERR_CONFLICT, "container %s is %s", s->id,
-                         c->info.state == CONTAINER_PAUSED ? "paused" : "not running");
+        return errmsg_set(&s->errmsg, ERR_CONFLICT, "container %s is %s", s->id,
+                          c->info.state == CONTAINER_PAUSED ? "paused" : "not running");
     return 0;
 }
 
@@ -377,7 +377,7 @@ struct runtime_stream *stream_exec(struct container *c, const struct exec_spec *
 
     s->timeout_ms = timeout_ms;
     if (rc < 0)
-        fault_system(&s->fault, rc, "exec");
+        errmsg_system(&s->errmsg, rc, "exec");
     stream_begin(s, c, rc);
     return s;
 }
@@ -390,12 +390,12 @@ struct runtime_stream *runtime_exec(struct runtime *rt, const char *id,
     int rc = copy_exec(s, spec);
 
     if (rc < 0)
-        fault_system(&s->fault, rc, "exec");
+        errmsg_system(&s->errmsg, rc, "exec");
     else if (s->argv.count == 0)
-        rc = fault_set(&s->fault, ERR_INVALID, "exec in container %s: no command", id);
+        rc = errmsg_set(&s->errmsg, ERR_INVALID, "exec in container %s: no command", id);
     else if (rt->exec_count > EXEC_COUNT_MAX)
-        rc = fault_set(
-            &s->fault, ERR_FULL,
+        rc = errmsg_set(
+            &s->errmsg, ERR_FULL,
             "exec in container %s: this node runs %d commands already; wait until one has finished",
             id, EXEC_COUNT_MAX);
     stream_begin(s, runtime_find_id(rt, id), rc);

@@ -49,7 +49,7 @@ struct runtime_stream {
     bool holds_pool; /* while open: when the command exits, a thread gets work */
     int exit_code, err;
     char words[REFUSAL_WORDS_MAX]; /* beginning of its stderr: may come from the OCI runtime */
-    struct fault fault;
+    struct errmsg errmsg;
     uint8_t buffer[STREAM_READ_BYTES];
 };
 
@@ -70,7 +70,7 @@ void stream_close_handle(struct runtime_stream *s, uv_handle_t *handle, bool *op
 
 /* open.c, on a thread */
 void stream_open_run(struct work *w);
-int stream_open_attach(struct runtime_stream *s); /* on an error s->fault is set */
+int stream_open_attach(struct runtime_stream *s); /* on an error s->errmsg is set */
 void stream_kill_child(struct runtime_stream *s); /* and reaps it */
 void stream_set_size(int terminal_fd, uint16_t rows, uint16_t columns);
 

@@ -434,7 +434,7 @@ static void on_sigterm(uv_signal_t *handle, int number)
 static void start_driver(struct member *m, const char *dir)
 {
     struct raft_conf conf;
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     struct raft_driver_config cfg = {
         .loop = &m->loop,
         .dir = dir,

@@ -399,7 +399,7 @@ static void on_event(void *ctx, const struct overlay_event *e)
 int main(int argc, char **argv)
 {
     struct overlay_config cfg = { .on_event = on_event, .no_egress = true };
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     int rc;
 
     if (argc < 5) {

@@ -70,7 +70,7 @@ static void start_one(int number)
                                .lock_fd = STDIN_FILENO,
                                .monitors = &stays };
     struct oci_created created;
-    struct fault f = { "" };
+    struct errmsg f = { "" };
 
     mount_root(id.text, root.text);
     write_config(id.text, bundle.text, root.text);
@@ -110,7 +110,7 @@ static void read_model(const char *path)
 int main(int argc, char **argv)
 {
     pthread_t threads[THREADS];
-    struct fault f = { "" };
+    struct errmsg f = { "" };
 
     need(argc == 7 ? 0 : -1, "arguments: CONFIG LOWER_DIRS DISK_DIR RUN_DIR CGROUP COUNT");
     read_model(argv[1]);

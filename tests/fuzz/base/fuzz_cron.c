@@ -9,7 +9,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
     const wall_ns now = INT64_C(1800000000) * 1000000000;
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     char text[256] = "";
     struct cron c;
     wall_ns next;

@@ -20,7 +20,7 @@ union any {
 
 static void check_stable(const struct fields *type, const union any *obj)
 {
-    struct fault err;
+    struct errmsg err;
     struct buf text, bytes;
     union any again;
 
@@ -42,7 +42,7 @@ static void check_stable(const struct fields *type, const union any *obj)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
     const struct fields *type;
-    struct fault err = { "" };
+    struct errmsg err = { "" };
     union any obj;
     int rc;
 

@@ -12,7 +12,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     const char *at = text;
     struct endpoint_text e;
     struct reference r;
-    struct fault why;
+    struct errmsg why;
     uint64_t n, last;
 
     if (len == 0 || len >= sizeof(text))

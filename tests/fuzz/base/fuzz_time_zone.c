@@ -8,7 +8,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
     const wall_ns now = INT64_C(1800000000) * 1000000000;
     struct time_zone z;
-    struct fault why;
+    struct errmsg why;
     struct cron c;
     wall_ns next;
 

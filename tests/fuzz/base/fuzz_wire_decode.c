@@ -24,7 +24,7 @@ union any {
 
 static void check_stable(const struct fields *type, const union any *obj)
 {
-    struct fault err;
+    struct errmsg err;
     struct buf first, second;
     union any again;
 
@@ -49,7 +49,7 @@ static void check_stable(const struct fields *type, const union any *obj)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
     const struct fields *type;
-    struct fault err = { "" };
+    struct errmsg err = { "" };
     union any obj;
     int rc;
 

@@ -9,7 +9,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
     struct scenario *s = malloc(sizeof(*s));
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     struct fault_plan plan;
 
     CHECK(s != NULL);

@@ -14,7 +14,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     struct str_map_item items[] = { { (char[]){ "a" }, (char[]){ "1" } },
                                     { (char[]){ "b" }, (char[]){ "" } } };
     const struct str_map labels = { items, ARRAY_LEN(items) };
-    struct fault err = { "" };
+    struct errmsg err = { "" };
     struct filters f;
     char *text = malloc(len + 1);
 

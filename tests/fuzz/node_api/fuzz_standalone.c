@@ -6,7 +6,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 
-static int is_free(void *ctx, const struct overlay_publish *port, struct fault *why)
+static int is_free(void *ctx, const struct overlay_publish *port, struct errmsg *why)
 {
     (void)ctx;
     (void)why;
@@ -21,7 +21,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     struct ports_host host = { .check = is_free };
     struct container_create msg = { 0 };
     struct local_record record = { 0 };
-    struct fault why = { "" };
+    struct errmsg why = { "" };
 
     if (body != NULL &&
         fields_from_json(&container_create_type, body, FIELDS_JSON_PLAIN, &msg, &why) == 0 &&

@@ -24,7 +24,7 @@ static void as_key(struct slice input)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
     const uint8_t unused_key[BACKUP_KEY_LEN] = { 0 };
-    struct fault why;
+    struct errmsg why;
     struct backup b;
 
     as_key(slice_of(data, len));

@@ -12,7 +12,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     json_auto_t *known = json_pack("{s:b}", "known", 1);
     FILE *from = tmpfile(), *to = fopen("/dev/null", "we");
     struct thinned_archive thin;
-    struct fault why = { "" };
+    struct errmsg why = { "" };
 
     CHECK(from != NULL && to != NULL);
     CHECK(file_write_all(fileno(from), slice_of(data, len)) == 0);

@@ -26,7 +26,7 @@ static json_t *new_spec(void)
 static json_t *apply(char **argv, int argc, bool update, json_t *spec)
 {
     static const struct spec_names names = { find, NULL };
-    struct fault err = { "" };
+    struct errmsg err = { "" };
     struct args args;
     int rc = args_parse(&args, update ? service_update_options : service_create_options, argc, argv,
                         false, &err);
@@ -42,7 +42,7 @@ static json_t *apply(char **argv, int argc, bool update, json_t *spec)
 
 static void check_names(json_t *json)
 {
-    struct fault err = { "" };
+    struct errmsg err = { "" };
     struct service_spec spec;
 
     if (fields_from_json(&service_spec_type, json, FIELDS_JSON_STRICT, &spec, &err) == 0)

@@ -18,7 +18,7 @@ static bool is_admitted(const struct service_spec *spec, struct id *id)
     struct transaction changes = { 0 };
     struct store *store;
     struct prng ids;
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     int rc;
 
     CHECK(store_new(&store) == 0);
@@ -50,7 +50,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     char name[] = "web";
     struct service_spec spec;
     struct task task = { .slot = 1, .service_name = name };
-    struct fault why = { "" };
+    struct errmsg why = { "" };
 
     if (fields_from_json_text(&service_spec_type, slice_of(data, len), FIELDS_JSON_PLAIN, &spec,
                               &why) < 0)

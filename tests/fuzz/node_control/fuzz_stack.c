@@ -33,7 +33,7 @@ static void run(struct store *store, struct prng *ids, size_t services)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
     struct transaction t = { 0 };
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     struct stack_request request;
     struct store *store;
     struct prng ids;

@@ -9,7 +9,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     int rc = https_certificate_check(slice_of(data, len), &why);
 
     CHECK(rc == 0 || (rc == ERR_INVALID && why.text[0] != '\0'));

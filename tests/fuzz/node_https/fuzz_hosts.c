@@ -13,7 +13,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     char *label = strndup((const char *)data, len);
     const char *at = label;
     struct https_host host;
-    struct fault why;
+    struct errmsg why;
 
     while (https_hosts_next(&at, &host, &why) > 0) {
         CHECK(host.name[0] != '\0');

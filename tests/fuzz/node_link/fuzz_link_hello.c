@@ -27,7 +27,7 @@ static void check_hello(struct slice payload)
 
 static void check_table(const struct fields *type, void *obj, struct slice bytes)
 {
-    struct fault err;
+    struct errmsg err;
 
     if (fields_decode(type, bytes, obj, &err) == 0)
         fields_deinit(type, obj);

@@ -13,7 +13,7 @@ static void check_rule(struct allow_rule *r, const struct str_map *labels)
 {
     char text[ALLOW_RULE_TEXT_MAX];
     struct allow_rule again;
-    struct fault why;
+    struct errmsg why;
     const char *at;
 
     if (!allow_resolve(r, labels))
@@ -29,7 +29,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
     char *text = calloc(1, len + 1), *stack;
     struct str_map labels = { 0 };
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     struct allow_rule r;
     const char *at = text;
     bool is_admitted;

@@ -10,7 +10,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
     char text[256] = "";
-    struct fault warning;
+    struct errmsg warning;
 
     if (len > 0)
         memcpy(text, data, MIN(len, sizeof(text) - 1));

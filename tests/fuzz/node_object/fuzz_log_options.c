@@ -15,7 +15,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     struct str_map options = { 0 };
     struct log_collector to;
     struct log_options o;
-    struct fault err = { "" };
+    struct errmsg err = { "" };
 
     CHECK(text != NULL);
     memcpy(text, data, len);

@@ -11,7 +11,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
     char *text = strndup((const char *)data, len);
     struct operation op = { 0 };
-    struct fault why;
+    struct errmsg why;
 
     CHECK(text != NULL);
     if (operation_parse(&op, text, &why) == 0) {

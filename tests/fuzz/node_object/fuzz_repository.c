@@ -14,7 +14,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     struct slice server;
 
     CHECK(text != NULL);
-    if (repository_parse(text, &kind, &server, &(struct fault){ "" }) == 0) {
+    if (repository_parse(text, &kind, &server, &(struct errmsg){ "" }) == 0) {
         CHECK((kind == REPOSITORY_SFTP) == (server.len > 0));
         for (size_t i = 0; i < server.len; i++)
             CHECK(server.ptr[i] > ' ' && strchr("\"'\\,/", server.ptr[i]) == NULL);

@@ -13,7 +13,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 static void check_sidecars(struct task_spec *spec)
 {
     struct sidecar_list first, second;
-    struct fault err = { "" };
+    struct errmsg err = { "" };
     unsigned seen = 0;
 
     if (sidecars_read(spec, &first, &err) < 0)
@@ -37,7 +37,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     struct resources offered = { 0 };
     struct str_list lines = { 0 };
     struct health_config check;
-    struct fault err = { "" };
+    struct errmsg err = { "" };
 
     CHECK(text != NULL);
     memcpy(text, data, len);

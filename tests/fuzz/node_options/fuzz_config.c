@@ -44,7 +44,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
         CHECK(c.settings[i].line != refused);
         CHECK(i == 0 || c.settings[i].line > c.settings[i - 1].line);
     }
-    CHECK(args_parse(&a, defs, 0, NULL, /*stop_at_first=*/false, &(struct fault){ "" }) == 0);
+    CHECK(args_parse(&a, defs, 0, NULL, /*stop_at_first=*/false, &(struct errmsg){ "" }) == 0);
     CHECK(config_apply(&c, &a) == 0);
     CHECK(args_list(&a, "listen")->count <= 1);
     args_deinit(&a);

@@ -18,7 +18,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
     char *text = strndup((const char *)data, len);
     struct api_url url;
-    struct fault why;
+    struct errmsg why;
 
     CHECK(text != NULL);
     if (api_url_parse(text, &url, &why) == 0 && url.scheme != API_UNIX) {

@@ -6,7 +6,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     struct facts f;
 
     (void)facts_have_started(slice_of(data, len));

@@ -25,7 +25,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     struct channel from = { .is_cancelled = is_cancelled, .arg = &steps };
     struct tar_target target = { .dir = "/" };
     struct path root;
-    struct fault f;
+    struct errmsg f;
 
     if (geteuid() != 0)
         return 0; /* only root can remove what has any owner and mode */

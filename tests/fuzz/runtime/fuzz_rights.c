@@ -16,7 +16,7 @@ static void check_cdi(struct slice text)
 {
     struct device_edits edits = { 0 };
     struct cdi_file file;
-    struct fault f;
+    struct errmsg f;
 
     if (cdi_file_parse(text, &file, &f) < 0)
         return;
@@ -33,7 +33,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     char *text = strndup(len == 0 ? "" : (const char *)data, len);
     struct device_rule rule;
     json_t *profile = NULL;
-    struct fault f;
+    struct errmsg f;
 
     CHECK(text != NULL);
     check_cdi(slice_of(data, len));

@@ -15,7 +15,7 @@ static void check_reference(const char *text)
 {
     char full[REFERENCE_TEXT_MAX], again[REFERENCE_TEXT_MAX];
     struct reference r;
-    struct fault f;
+    struct errmsg f;
 
     if (reference_parse(text, &r, &f) < 0)
         return;
@@ -33,7 +33,7 @@ static void check_user(struct slice files)
     struct slice group = slice_of(files.ptr + passwd_len, files.len - passwd_len);
     const struct str_list none = { 0 };
     static struct user u;
-    struct fault f;
+    struct errmsg f;
 
     if (user_resolve("web", &none, slice_of(files.ptr, passwd_len), group, &u, &f) == 0)
         CHECK(u.group_count <= USER_GROUP_COUNT_MAX && u.home[0] != '\0');

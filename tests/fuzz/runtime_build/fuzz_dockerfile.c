@@ -22,7 +22,7 @@ static void replace_images(const struct bases *bases, const char *text)
 static void rewrite(const char *text)
 {
     struct rewrite r = { .stages.args = &(struct str_map){ 0 } };
-    struct fault f;
+    struct errmsg f;
 
     IGNORE(rewrite_dockerfile(&r, text, &f));
     for (size_t i = 0; i < r.files.count; i++) {
@@ -39,7 +39,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     const uint8_t *at = (const uint8_t *)text;
     json_t *config = json_object();
     struct bases bases;
-    struct fault f;
+    struct errmsg f;
 
     CHECK(text != NULL);
     if (bases_find(text, &(struct str_map){ 0 }, "last", &bases, &f) == 0) {

@@ -14,7 +14,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 static void check_manifest(struct slice text)
 {
     struct digest digest;
-    struct fault f = { "" };
+    struct errmsg f = { "" };
     struct manifest m;
 
     if (manifest_parse(text, &m, &f) < 0) {
@@ -34,7 +34,7 @@ static void check_config(struct slice text)
     const struct container_spec spec = { .id = id, .image = image };
     const struct user user = { .home = "/" };
     struct image_config config;
-    struct fault f = { "" };
+    struct errmsg f = { "" };
     struct buf out;
     struct spec_health health;
     const struct spec_input in = { .spec = &spec,

@@ -34,7 +34,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
     struct unpack u = { .root_fd = -1 };
     struct path root, victim;
-    struct fault f = { "" };
+    struct errmsg f = { "" };
     struct stat before, after;
     int fd, count = 0;
 

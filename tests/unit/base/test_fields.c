@@ -17,7 +17,7 @@ static struct every random_every(uint64_t seed)
 {
     struct prng prng;
     struct every e;
-    struct fault err = { "" };
+    struct errmsg err = { "" };
 
     prng_init(&prng, seed);
     assert_int_equal(fields_random(&every_type, &prng, &e), 0);
@@ -34,7 +34,7 @@ TEST(test_bytes_round_trip)
     buf_init(&second, 1 << 20);
     for (uint64_t seed = 0; seed < ROUNDS; seed++) {
         struct every e = random_every(seed), back;
-        struct fault err = { "" };
+        struct errmsg err = { "" };
 
         buf_clear(&first);
         buf_clear(&second);
@@ -59,7 +59,7 @@ TEST(test_json_round_trip)
     buf_init(&text, 1 << 20);
     for (uint64_t seed = 0; seed < ROUNDS; seed++) {
         struct every e = random_every(seed), back;
-        struct fault err = { "" };
+        struct errmsg err = { "" };
 
         /* Fields without a JSON name are left out. */
         bytes_clear(&e.hidden);
@@ -294,7 +294,7 @@ TEST(test_rules)
     struct named n = { .name = NULL };
     struct choice none = { 0 }, both = { .point = &p, .named = &n };
     struct every e = { 0 };
-    struct fault err;
+    struct errmsg err;
 
     assert_int_equal(fields_validate(&every_type, &e, &err), 0);
     e.opt_u64 = &zero; /* may be absent, but not a pointer to 0 */
@@ -362,7 +362,7 @@ TEST(test_a_secret_can_be_required)
 {
     static const uint8_t empty_map[] = { 0x80 };
     struct key_file file;
-    struct fault err;
+    struct errmsg err;
 
     assert_int_equal(fields_decode(&key_file_type, slice_of(empty_map, 1), &file, &err),
                      ERR_MALFORMED);
@@ -385,7 +385,7 @@ TEST(test_enum_texts)
 TEST(test_errors_are_printable)
 {
     struct every e = { 0 };
-    struct fault err;
+    struct errmsg err;
     char key[400] = "\x1b[2J\n";
 
     for (size_t i = strlen(key); i + 2 < sizeof(key); i += 2)

@@ -95,7 +95,7 @@ TEST(test_values_without_json)
 static struct every read_every(const char *text)
 {
     struct every e;
-    struct fault err = { "" };
+    struct errmsg err = { "" };
 
     if (fields_from_json_text(&every_type, slice_of_str(text), 0, &e, &err) != 0)
         fail_msg("%s: %s", text, err.text);
@@ -123,7 +123,7 @@ TEST(test_lenient_reading)
 TEST(test_exact_names_are_preferred)
 {
     struct every e;
-    struct fault err;
+    struct errmsg err;
 
     e = read_every("{\"U64\": 1, \"text\": \"a\"}");
     assert_string_equal(e.text, "a");
@@ -198,7 +198,7 @@ TEST(test_errors_name_the_field_and_the_cause)
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         char text[200];
         struct every e;
-        struct fault err = { "" };
+        struct errmsg err = { "" };
 
         print_message("  %s\n", cases[i].text);
         (void)snprintf(text, sizeof(text), "{%s,\"U64\":0}", cases[i].json);
@@ -212,7 +212,7 @@ TEST(test_errors_name_the_field_and_the_cause)
 static void expect_refused(const char *text, unsigned flags, int code, const char *reason)
 {
     struct every e;
-    struct fault err = { "" };
+    struct errmsg err = { "" };
 
     assert_int_equal(fields_from_json_text(&every_type, slice_of_str(text), flags, &e, &err), code);
     if (strncmp(err.text, reason, strlen(reason)) != 0)

@@ -15,7 +15,7 @@
 static void expect_bytes(const struct fields *type, const void *obj, struct slice golden)
 {
     struct buf out;
-    struct fault err = { "" };
+    struct errmsg err = { "" };
 
     buf_init(&out, 4096);
     if (fields_encode(type, obj, &out, &err) != 0)
@@ -111,7 +111,7 @@ static void expect_refused(const struct fields *type, struct slice bytes, int co
         struct tree tree;
         struct choice choice;
     } obj;
-    struct fault err = { "" };
+    struct errmsg err = { "" };
 
     memset(&obj, 0xee, sizeof(obj));
     assert_int_equal(fields_decode(type, bytes, &obj, &err), code);
@@ -228,7 +228,7 @@ TEST(test_depth_is_bounded)
 {
     uint8_t bytes[2 * FIELDS_DEPTH_MAX + 8];
     struct tree top, outer = { 0 };
-    struct fault err;
+    struct errmsg err;
     struct buf out;
 
     buf_init(&out, 4096);
@@ -259,7 +259,7 @@ TEST(test_memory_is_bounded_by_the_length)
     enum { COUNT = 65536 };
     uint8_t *bytes = calloc(1, COUNT + 8);
     struct crowd c;
-    struct fault err;
+    struct errmsg err;
     struct buf out;
 
     assert_non_null(bytes);
@@ -284,7 +284,7 @@ TEST(test_memory_is_bounded_by_the_length)
 TEST(test_a_failed_encode_appends_nothing)
 {
     struct every e = { .text = (char[]){ "\xff" } };
-    struct fault err;
+    struct errmsg err;
     struct buf out;
 
     buf_init(&out, 16);

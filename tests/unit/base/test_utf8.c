@@ -57,15 +57,15 @@ TEST(test_whole_texts)
 
 TEST(test_a_fault_that_is_cut_within_a_character_is_valid)
 {
-    struct fault f;
+    struct errmsg f;
     int room = (int)sizeof(f.text) - 2;
 
-    fault_set(&f, 0, "%*s\xc3\xa9", room, "");
+    errmsg_set(&f, 0, "%*s\xc3\xa9", room, "");
     assert_string_equal(f.text + room, "?");
-    fault_system(&f, ERR_INVALID, "%.1s", "\xc3\xa9");
+    errmsg_system(&f, ERR_INVALID, "%.1s", "\xc3\xa9");
     assert_true(utf8_is_valid(slice_of_str(f.text)));
-    fault_set(&f, 0, "\xc3\xa9\xc3\xa9");
-    fault_prefix(&f, 0, "%*s", room - 4, "");
+    errmsg_set(&f, 0, "\xc3\xa9\xc3\xa9");
+    errmsg_prefix(&f, 0, "%*s", room - 4, "");
     assert_string_equal(f.text + room - 4, ": \xc3\xa9?");
 }
 

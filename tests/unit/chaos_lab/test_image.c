@@ -33,7 +33,7 @@ static unsigned long sum_of(const uint8_t *block)
 TEST(test_every_entry_can_be_read)
 {
     size_t files = 0, links = 0, at = 0;
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     struct buf tar;
     int rc;
 

@@ -18,7 +18,7 @@ TEST(test_every_service_is_translated_and_nothing_else)
         { "volume rm db", "volume rm db" },
     };
     struct lab *lab = calloc(1, sizeof(*lab));
-    struct fault why;
+    struct errmsg why;
 
     assert_non_null(lab);
     assert_int_equal(arguments_parse(&lab->stack_services, "db web", &why), 0);

@@ -14,7 +14,7 @@ enum { VALUES, REGISTER };
 static struct scenario scenario;
 static struct record r;
 static struct ledger ledger;
-static struct fault why;
+static struct errmsg why;
 
 static mono_ns at(unsigned second)
 {

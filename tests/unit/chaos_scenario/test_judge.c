@@ -20,7 +20,7 @@ static int set_up(UNUSED void **state)
         "load register\n"
         "at 1s kill leader for 2s\n"
         "expect lost=10% outage=1s write-outage=3s replicas=2s elections=1\n";
-    struct fault why;
+    struct errmsg why;
 
     scenario = calloc(1, sizeof(*scenario));
     if (scenario == NULL || scenario_parse(slice_of_str(text), scenario, &why) < 0)

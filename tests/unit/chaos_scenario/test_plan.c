@@ -24,7 +24,7 @@ static uint64_t choose(const char *text, uint64_t without, uint64_t seed)
     char copy[100], *words[10];
     size_t count = 0, at = 0;
     struct selector s;
-    struct fault why;
+    struct errmsg why;
     struct prng p;
 
     (void)snprintf(copy, sizeof(copy), "%s", text);
@@ -95,7 +95,7 @@ TEST(test_a_seed_gives_a_plan)
                                "1 pause node for 1s\n";
     struct scenario *s = calloc(1, sizeof(*s));
     struct fault_plan a, b, c;
-    struct fault why;
+    struct errmsg why;
     size_t kills = 0;
 
     assert_int_equal(scenario_parse(slice_of_str(text), s, &why), 0);

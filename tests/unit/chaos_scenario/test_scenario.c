@@ -22,7 +22,7 @@ static int tear_down(UNUSED void **state)
 
 static const struct scenario *parse(const char *text)
 {
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     int rc = scenario_parse(slice_of_str(text), parsed, &why);
 
     if (rc < 0)
@@ -145,7 +145,7 @@ TEST(test_mistakes_are_explained_with_their_line)
     };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-        struct fault why = { "" };
+        struct errmsg why = { "" };
 
         assert_true(scenario_parse(slice_of_str(cases[i].text), parsed, &why) < 0);
         print_message("  %s\n", why.text);

@@ -11,7 +11,7 @@ static unsigned runs;
 
 static void parse(struct slice text, struct scenario *out)
 {
-    struct fault why = { "" };
+    struct errmsg why = { "" };
 
     if (scenario_parse(text, out, &why) < 0)
         fail_msg("%s in:\n%.*s", why.text, (int)text.len, (const char *)text.ptr);

@@ -13,7 +13,7 @@ static const struct topology *parse_example(void)
         "site cloud subnet=10.0.0.0/16 nodes=h1,h2 nat=one-to-one\n"
         "site home subnet=10.0.0.0/24 nodes=h3 nat=random mapping=30s delay=20ms path-mtu=1280\n"
         "network vpn subnet=fd00::/64 nodes=h1,h4 mtu=1280 advertise=private\n";
-    struct fault why = { "" };
+    struct errmsg why = { "" };
 
     assert_int_equal(scenario_parse(slice_of_str(text), &parsed, &why), 0);
     return &parsed.topology;
@@ -113,7 +113,7 @@ TEST(test_mistakes_are_explained)
     };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-        struct fault why = { "" };
+        struct errmsg why = { "" };
 
         if (scenario_parse(slice_of_str(cases[i].text), &parsed, &why) == 0 ||
             strstr(why.text, cases[i].says) == NULL)

@@ -277,7 +277,7 @@ int host_leave(struct host_node *n, enum member_leave_how how)
     return wait_done(n);
 }
 
-static void on_proposed(void *owner, int err, const struct fault *why)
+static void on_proposed(void *owner, int err, const struct errmsg *why)
 {
     on_done(owner, err, why->text);
 }
@@ -287,7 +287,7 @@ static int start_set_role(struct host_node *by, const struct id *subject, enum n
     struct manager *m = host_manager(by);
     const struct node *n = store_node(manager_store(m), subject);
     struct transaction t = { 0 };
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     struct node_spec spec;
     struct admit admit;
     int rc;
@@ -323,7 +323,7 @@ void host_propose(struct host_node *by, struct transaction *t)
 int host_remove(struct host_node *by, const struct id *subject)
 {
     struct transaction t = { 0 };
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     struct admit admit;
     int rc;
 

@@ -93,7 +93,7 @@ static json_t *body_of(const char *line)
 {
     json_t *words = spec_words(line), *word, *body;
     char *argv[WORDS_MAX];
-    struct fault err;
+    struct errmsg err;
     struct args args;
     size_t i;
 
@@ -115,7 +115,7 @@ static void take_standalone(json_t *body)
 {
     json_t *host = json_object_get(body, "HostConfig");
     struct local_record record;
-    struct fault err;
+    struct errmsg err;
 
     assert_int_equal(standalone_record(body, &(struct create_host){ 0 }, NULL, &record, &err), 0);
     fields_deinit(&local_record_type, &record);
@@ -132,7 +132,7 @@ TEST(test_each_option_has_its_place_and_the_api_knows_it)
         json_t *body = body_of(rows[i].line);
         char *text = body == NULL ? NULL : json_dumps(body, JSON_COMPACT | JSON_SORT_KEYS);
         struct container_create msg;
-        struct fault err;
+        struct errmsg err;
 
         if ((text == NULL) != (rows[i].expected == NULL) ||
             (text != NULL && strstr(text, rows[i].expected) == NULL))

@@ -60,7 +60,7 @@ static void set_auto_lock(struct host_node *n, bool is_on)
     const uint8_t key[UNLOCK_KEY_LEN] = { 7 };
     struct manager *m = host_manager(n);
     struct transaction t = { 0 };
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     struct admit admit;
 
     manager_admit(m, &admit, &t, &why);

@@ -13,7 +13,7 @@ struct fixture {
     struct task task;
     struct node_description node;
     struct id node_id;
-    struct fault err;
+    struct errmsg err;
     char *text; /* of the last container */
 };
 
@@ -89,7 +89,7 @@ static int translate(struct fixture *fx, struct container_spec *out)
 /* ContainerSpec and the rest of the TaskTemplate as JSON; "8" and "9" are ids. */
 static void set_spec(struct fixture *fx, const char *container, const char *rest)
 {
-    struct fault err;
+    struct errmsg err;
     char text[4096];
 
     (void)snprintf(text, sizeof(text), "{\"ContainerSpec\":{\"Image\":\"web:1\"%s%s}%s}",
@@ -103,7 +103,7 @@ static void set_spec(struct fixture *fx, const char *container, const char *rest
 static const char *translated(struct fixture *fx)
 {
     struct container_spec spec = { 0 };
-    struct fault err;
+    struct errmsg err;
     struct buf text;
 
     if (translate(fx, &spec) < 0)

@@ -26,7 +26,7 @@ static void on_idle_closed(uv_handle_t *h)
 
 static void complete(struct pending_call *p)
 {
-    struct fault why = { "" };
+    struct errmsg why = { "" };
 
     if (p->proposed != NULL)
         p->proposed(p->owner, p->err, &why);
@@ -128,7 +128,7 @@ static void fake_find_grant(void *ctx, const struct credential *credential, api_
         done(owner, g == NULL ? ERR_NOT_FOUND : 0, g);
 }
 
-static void fake_admit(void *ctx, struct admit *a, struct transaction *out, struct fault *err)
+static void fake_admit(void *ctx, struct admit *a, struct transaction *out, struct errmsg *err)
 {
     struct world *w = ctx;
 
@@ -140,7 +140,7 @@ static void fake_admit(void *ctx, struct admit *a, struct transaction *out, stru
 int world_apply(struct world *w, struct transaction *t)
 {
     struct store_changes changes = { 0 };
-    struct fault culprit;
+    struct errmsg culprit;
     int rc;
 
     t->at = 1000000000;
@@ -172,7 +172,7 @@ static void fake_propose(void *ctx, struct transaction *t, api_proposed done, vo
 void world_make_cluster(struct world *w, const struct cluster_spec *spec)
 {
     struct transaction t = { 0 };
-    struct fault err = { "" };
+    struct errmsg err = { "" };
     struct cluster c = { 0 };
     struct node n = { 0 };
     struct ca_root *root;
@@ -312,7 +312,7 @@ void world_open_api(struct world *w)
                      .logs_ops = &upgraded_log_ops,
                      .resolve_image = fake_resolve_image },
     };
-    struct fault why = { "" };
+    struct errmsg why = { "" };
 
     assert_int_equal(api_open(&cfg, &w->api, &why), 0);
     api_start(w->api);

@@ -107,11 +107,11 @@ static json_t *body_with(const char *member, char kind)
 
 static void check_field_table(const char *route, const char *member, char kind)
 {
-    struct fault last = { "its field table is not in this test" };
+    struct errmsg last = { "its field table is not in this test" };
 
     for (size_t i = 0; i < ARRAY_LEN(bodies); i++) {
         json_t *body;
-        struct fault err = { "" };
+        struct errmsg err = { "" };
         void *out;
 
         if (strcmp(bodies[i].route, route) != 0)
@@ -131,7 +131,7 @@ static void check_field_table(const char *route, const char *member, char kind)
 }
 
 static int check(const struct api_fields *m, const char *member, char kind, json_t *warnings,
-                 struct fault *err)
+                 struct errmsg *err)
 {
     json_t *body;
     int rc;
@@ -151,7 +151,7 @@ static void check_member(const char *route, const struct api_fields *m, const ch
     static const struct api_field by_field_table = { .class = API_FIELD_SERVED };
     const struct api_field *row;
     json_t *warnings = json_array();
-    struct fault err = { "" };
+    struct errmsg err = { "" };
     char path[256];
     int rc;
 
@@ -269,7 +269,7 @@ TEST(test_values_that_mean_the_default_are_not_refused)
          "\"c\"]}}}}}"),
     };
     const struct api_fields *m = api_fields_find("POST", "containers/create");
-    struct fault err;
+    struct errmsg err;
 
     for (size_t i = 0; i < ARRAY_LEN(defaults) + ARRAY_LEN(refused); i++) {
         bool good = i < ARRAY_LEN(defaults);

@@ -141,7 +141,7 @@ static json_t *request_with(const char *part)
     return request;
 }
 
-static int spec_of(json_t *request, struct container_spec *spec, struct fault *err)
+static int spec_of(json_t *request, struct container_spec *spec, struct errmsg *err)
 {
     struct container_create msg = { 0 };
     json_t *warnings = json_array();
@@ -168,7 +168,7 @@ static int spec_of(json_t *request, struct container_spec *spec, struct fault *e
 
 static void must_create(json_t *request, struct container_spec *spec)
 {
-    struct fault err = { "" };
+    struct errmsg err = { "" };
 
     if (spec_of(request, spec, &err) < 0)
         fail_msg("%s: %s", json_dumps(request, JSON_COMPACT), err.text);
@@ -202,7 +202,7 @@ static void effects_of(const char *part, struct buf *out)
     json_t *request = request_with(part);
     struct spec_source sources[4];
     struct container_spec spec;
-    struct fault err;
+    struct errmsg err;
     struct user user;
     struct spec_input in = { .spec = &spec,
                              .image = &image,
@@ -304,7 +304,7 @@ TEST(test_refusals_have_the_phrases_that_clients_know)
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         json_t *request = request_with(cases[i][0]);
         struct container_spec spec;
-        struct fault err = { "" };
+        struct errmsg err = { "" };
 
         if (spec_of(request, &spec, &err) != ERR_INVALID || strstr(err.text, cases[i][1]) == NULL)
             fail_msg("%s: %s", cases[i][0], err.text);
@@ -324,7 +324,7 @@ TEST(test_what_only_docker_refuses_stays_accepted)
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         json_t *request = request_with(cases[i]);
         struct container_spec spec;
-        struct fault err = { "" };
+        struct errmsg err = { "" };
 
         if (spec_of(request, &spec, &err) < 0)
             fail_msg("%s: %s", cases[i], err.text);

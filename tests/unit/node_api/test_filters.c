@@ -22,7 +22,7 @@ TEST(test_what_is_refused_and_why)
     };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-        struct fault err = { "" };
+        struct errmsg err = { "" };
         struct filters f;
 
         print_message("  %s\n", cases[i].why);
@@ -38,7 +38,7 @@ TEST(test_both_forms_mean_the_same)
                                          "{\"name\":{\"we\":true,\"x\":true,\"no\":false}}" };
 
     for (size_t i = 0; i < ARRAY_LEN(texts); i++) {
-        struct fault err;
+        struct errmsg err;
         struct filters f;
 
         assert_int_equal(filters_parse(texts[i], known, &f, &err), 0);
@@ -69,7 +69,7 @@ TEST(test_labels_must_all_hold)
     };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-        struct fault err;
+        struct errmsg err;
         struct filters f;
 
         print_message("  %s\n", cases[i].text);
@@ -101,7 +101,7 @@ TEST(test_names_are_regular_expressions)
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         json_t *given = json_pack("{s:[s]}", "name", cases[i].pattern);
         char *text = json_dumps(given, 0);
-        struct fault err;
+        struct errmsg err;
         struct filters f;
 
         print_message("  %s\n", cases[i].pattern);

@@ -88,7 +88,7 @@ TEST(test_a_cluster_has_one_ingress_network)
 TEST(test_a_network_without_a_driver_takes_containers_and_services)
 {
     const struct network *n;
-    struct fault why;
+    struct errmsg why;
     struct world w;
 
     world_open_member(&w);

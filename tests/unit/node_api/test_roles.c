@@ -130,7 +130,7 @@ static struct id grant_token(struct world *w, enum access_role role)
                        .credential.kind = CREDENTIAL_TOKEN,
                        .expires_at = INT64_MAX };
     struct transaction t = { 0 };
-    struct fault err;
+    struct errmsg err;
     struct admit a = { .store = w->store, .out = &t, .err = &err };
     struct id id;
 
@@ -185,7 +185,7 @@ TEST(test_an_older_node_cannot_join_as_a_manager_while_there_are_grants)
     struct node old = { .id = id_from_random((const uint8_t[ID_RANDOM_LEN]){ 9 }),
                         .spec.role = ROLE_MANAGER };
     struct transaction t = { 0 };
-    struct fault err = { "" };
+    struct errmsg err = { "" };
     struct world w;
 
     open_cluster(&w);

@@ -57,7 +57,7 @@ TEST(test_a_task_has_several_names)
         { "a place and a point", "web.1.", NULL },
         { "nothing", "", NULL },
     };
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     struct world w;
 
     world_open_member(&w);

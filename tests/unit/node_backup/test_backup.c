@@ -21,7 +21,7 @@ static const struct id self = { "aaaaaaaaaaaaaaaaaaaaaaaaa" },
 static struct store *store;
 static struct backup_draft draft;
 static struct buf file;
-static struct fault why;
+static struct errmsg why;
 
 static int set_up(UNUSED void **state)
 {

@@ -25,7 +25,7 @@ json_t *support_spec(const char *before, const char *line, bool update)
 {
     json_t *spec = json_loads(before, 0, NULL), *words = spec_words(line), *word;
     char *argv[WORDS_MAX];
-    struct fault err;
+    struct errmsg err;
     struct args args;
     size_t i;
     int rc;

@@ -62,7 +62,7 @@ TEST(test_a_volume_with_copies_is_read_from_the_answer_of_the_api)
         "\"Move\":{\"ID\":" ID ",\"Copy\":{\"NodeID\":" ID ",\"Phase\":\"waiting\"}},"
         "\"Standby\":{\"Copy\":{\"NodeID\":" ID ",\"Phase\":\"idle\",\"Error\":\"no space\"}}}",
         0, NULL);
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     struct volume v;
 
     assert_int_equal(bound_volume_read(json, &v, &why), 0);

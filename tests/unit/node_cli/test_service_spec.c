@@ -165,7 +165,7 @@ TEST(test_the_api_knows_every_name)
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         json_t *json = support_spec(before, rows[i].line, false);
         struct service_spec spec;
-        struct fault err;
+        struct errmsg err;
 
         if (fields_from_json(&service_spec_type, json, FIELDS_JSON_STRICT, &spec, &err) < 0)
             fail_msg("%s: %s", rows[i].line, err.text);
@@ -371,7 +371,7 @@ TEST(test_a_policy_that_is_not_utf8_is_refused)
 {
     char *argv[] = { (char[]){ "--schedule=@every\xa0" } };
     json_t *spec = json_object();
-    struct fault why;
+    struct errmsg why;
     struct args args;
 
     assert_int_equal(

@@ -213,7 +213,7 @@ TEST(test_each_list_has_both_forms)
 TEST(test_a_whole_list_is_refused_with_the_way_out)
 {
     char env[] = "--env=A=1", *argv[] = { env };
-    struct fault err;
+    struct errmsg err;
     struct args args;
 
     assert_true(args_parse(&args, service_update_options, 1, argv, false, &err) < 0);

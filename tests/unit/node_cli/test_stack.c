@@ -363,7 +363,7 @@ TEST(test_a_login_is_sent_only_for_its_own_registry)
               "'a.test:5000':{'auth':'YTpi'},'helper.test':{},'bad.test':{'auth':'YWJj'}}}");
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
-        struct fault why;
+        struct errmsg why;
         json_t *header;
 
         assert_int_equal(docker_login_header(config, rows[i].image, &header, &why), rows[i].rc);

@@ -77,7 +77,7 @@ static bool has_changed(const char *settings)
     struct context c = { .dir = ".", .settings = settings };
     struct fingerprint before = last, packed;
     FILE *tar = tmpfile();
-    struct fault why;
+    struct errmsg why;
 
     assert_int_equal(context_open(&c, "Dockerfile", NULL, &why), 0);
     assert_int_equal(context_read(&c, -1, &last, &why), 0);

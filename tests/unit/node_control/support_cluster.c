@@ -6,7 +6,7 @@
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_cluster.h"
 
-struct fault world_error;
+struct errmsg world_error;
 static struct transaction pending;
 static struct admit admit;
 
@@ -22,7 +22,7 @@ struct admit *world_admit(struct world *w)
 static void apply(struct world *w, struct transaction *t)
 {
     struct store_changes changes;
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     int rc;
 
     t->at = w->now.wall;

@@ -33,7 +33,7 @@ void world_upgrade(struct world *w); /* its manager announces all capabilities *
 /* Admits one request and applies it; the result is admit's. */
 struct admit *world_admit(struct world *w);
 int world_apply(struct world *w, int rc);
-extern struct fault world_error;
+extern struct errmsg world_error;
 
 /* Applies one plan. */
 void world_plan(struct world *w, struct control_output *out);

@@ -9,7 +9,7 @@
 struct assign decoded(const struct dispatcher_message *m)
 {
     struct dispatch frame;
-    struct fault why;
+    struct errmsg why;
     struct assign a;
 
     if (fields_decode(&dispatch_type, buf_slice(&m->frame), &frame, &why) < 0)

@@ -8,7 +8,7 @@
 #include "node/translate/translate.h"
 #include "runtime/spec/spec.h"
 
-static inline int oci_config_of_spec(const struct container_spec *spec, struct fault *err)
+static inline int oci_config_of_spec(const struct container_spec *spec, struct errmsg *err)
 {
     static char program[] = "sh", *command[] = { program };
     static const struct user root = { .home = "/" };
@@ -59,7 +59,7 @@ static inline int oci_config_of_spec(const struct container_spec *spec, struct f
 }
 
 /* Of all its containers. `in` has the context and the source of secrets and configs. */
-static inline int oci_config_of_task(struct translate_input in, struct fault *err)
+static inline int oci_config_of_task(struct translate_input in, struct errmsg *err)
 {
     int rc = sidecars_read(&in.context.task->spec, &in.sidecars, err);
 

@@ -177,7 +177,7 @@ static void vary(const struct fields *type, void *object, enum sweep_form form, 
 
 static bool transfer(const struct fields *type, const void *from, enum sweep_form form, void *to)
 {
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     struct buf text;
     bool is_read;
 

@@ -249,7 +249,7 @@ static void test_a_volume_without_a_claim_holds_its_tasks_while_it_is_fetched(UN
     world_deinit(&w);
 }
 
-static void assert_names_node_rm(int rc, const struct fault *why)
+static void assert_names_node_rm(int rc, const struct errmsg *why)
 {
     assert_int_equal(rc, ERR_CONFLICT);
     assert_non_null(strstr(why->text, "`shoal node rm h2`"));
@@ -257,7 +257,7 @@ static void assert_names_node_rm(int rc, const struct fault *why)
 
 static void test_the_holder_stays_while_a_restore_is_installed(UNUSED void **state)
 {
-    struct fault why;
+    struct errmsg why;
     struct world w;
     struct plan p;
     struct id id;

@@ -39,7 +39,7 @@ TEST(test_node_ip_matches_an_address_or_a_subnet_of_either_family)
 TEST(test_the_refusal_of_a_long_constraint_is_valid_text)
 {
     struct constraint c;
-    struct fault why;
+    struct errmsg why;
     char text[128];
 
     (void)snprintf(text, sizeof(text), "%99s\xc3\xa9", "");

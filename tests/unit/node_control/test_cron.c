@@ -85,7 +85,7 @@ TEST(test_next_times_in_berlin)
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         wall_ns after, next;
-        struct fault why;
+        struct errmsg why;
         struct cron c;
 
         print_message("  %s\n", cases[i][0]);
@@ -101,7 +101,7 @@ TEST(test_a_daily_job_runs_when_the_clock_first_reaches_its_time)
     for (uint64_t seed = 0; seed < 22; seed++) {
         struct time_zone z = load(zones[seed % ARRAY_LEN(zones)]);
         int64_t at, local;
-        struct fault why;
+        struct errmsg why;
         struct prng p;
         struct cron c;
         char text[32];
@@ -131,7 +131,7 @@ TEST(test_mistakes_are_refused)
         "60 * * * *", "*/0 * * * *",    "5-1 * * * *",   "1, * * * *",
         "* * 0 * *",  "* * * * monday", "@reboot",       "@every 0s"
     };
-    struct fault why;
+    struct errmsg why;
     struct cron c;
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++)
@@ -144,7 +144,7 @@ TEST(test_forms_that_older_managers_cannot_read_are_marked)
     static const char *const extended[] = { "0 3 ? * *",  "0 3 * * 5-1",     "0 0 3 * * *",
                                             "@daily ",    "0 3 * * *\n",     "@every 1d",
                                             "@every  1h", "TZ=UTC 0 3 * * *" };
-    struct fault why;
+    struct errmsg why;
     struct cron c;
 
     for (size_t i = 0; i < ARRAY_LEN(old); i++)

@@ -19,7 +19,7 @@ static void give_first_key(struct world *w)
 {
     struct transaction t = { .at = w->now.wall };
     struct store_changes changes;
-    struct fault why;
+    struct errmsg why;
     struct gossip_secret *secret;
     struct cluster copy;
 

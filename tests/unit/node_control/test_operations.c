@@ -31,7 +31,7 @@ static int tear_down(UNUSED void **state)
 static int get(enum access_role role, const char *id)
 {
     fields_deinit(&operation_type, &op);
-    return operations_get(w.store, w.now.wall, role, id, &op, &(struct fault){ "" });
+    return operations_get(w.store, w.now.wall, role, id, &op, &(struct errmsg){ "" });
 }
 
 static void expect(const char *id, const char *state, const char *part)

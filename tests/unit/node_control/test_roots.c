@@ -52,7 +52,7 @@ static void world_with_root(struct world *w, size_t nodes)
 {
     struct transaction t = { 0 };
     struct store_changes changes;
-    struct fault why;
+    struct errmsg why;
     struct ca_root *root;
     struct cluster copy;
 

@@ -46,7 +46,7 @@ static void translate_rows(struct assigned_list *rows)
     for (size_t i = 0; i < rows->count; i++) {
         const struct task *t = rows->items[i].task;
         struct translate_input in = { .find = find_row, .owner = rows };
-        struct fault why = { "" };
+        struct errmsg why = { "" };
 
         if (t == NULL || t->status.state != TASK_ASSIGNED || !task_is_live(t))
             continue;

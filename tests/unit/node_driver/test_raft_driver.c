@@ -170,7 +170,7 @@ static void remove_tree(const char *path)
     (void)rmdir(path);
 }
 
-static int open_member(struct world *w, raft_node_id id, bool bootstrap, struct fault *why)
+static int open_member(struct world *w, raft_node_id id, bool bootstrap, struct errmsg *why)
 {
     struct member *m = &w->members[id - 1];
     struct raft_conf conf;
@@ -200,7 +200,7 @@ static int open_member(struct world *w, raft_node_id id, bool bootstrap, struct 
 
 static void start_member(struct world *w, raft_node_id id, bool bootstrap)
 {
-    struct fault why;
+    struct errmsg why;
     int rc = open_member(w, id, bootstrap, &why);
 
     if (rc < 0)
@@ -540,7 +540,7 @@ TEST(test_a_failed_write_is_the_end)
 TEST(test_a_second_driver_on_one_directory_is_refused)
 {
     struct world w;
-    struct fault why;
+    struct errmsg why;
 
     world_init(&w);
     start_member(&w, 1, true);
@@ -553,7 +553,7 @@ TEST(test_a_second_driver_on_one_directory_is_refused)
 TEST(test_another_nodes_log_is_refused)
 {
     struct world w;
-    struct fault why;
+    struct errmsg why;
 
     world_init(&w);
     start_member(&w, 1, true);
@@ -604,7 +604,7 @@ TEST(test_a_copy_under_another_key_has_snapshot_and_log)
     struct member *m = &w.members[1];
     struct raft_driver_config from = { .loop = &w.loop, .dir = m->dir, .id = 2 };
     uint8_t key[RAFT_DRIVER_KEY_LEN];
-    struct fault why;
+    struct errmsg why;
     char copy[64];
 
     world_init(&w);

@@ -74,7 +74,7 @@ static void rig_open(struct rig *r, enum place place)
         .on_failed = on_failed,
     };
     struct raft_conf conf;
-    struct fault why = { "" };
+    struct errmsg why = { "" };
 
     memset(r, 0, sizeof(*r));
     (void)snprintf(r->dir, sizeof(r->dir), "/tmp/raft-pump.XXXXXX");

@@ -65,15 +65,15 @@ TEST(test_malformed_ports_are_refused)
         { "80", "", "80-" },   { "80", "", "-1" },
     };
     struct local_record r = { 0 };
-    struct fault why;
+    struct errmsg why;
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++)
         assert_int_equal(ports_bind(&r, cases[i][0], cases[i][1], cases[i][2], &why), ERR_INVALID);
 }
 
-static int all_but_one(void *ctx, const struct overlay_publish *port, struct fault *why)
+static int all_but_one(void *ctx, const struct overlay_publish *port, struct errmsg *why)
 {
-    return port->host_port == *(uint16_t *)ctx ? fault_set(why, -EADDRINUSE, "taken") : 0;
+    return port->host_port == *(uint16_t *)ctx ? errmsg_set(why, -EADDRINUSE, "taken") : 0;
 }
 
 TEST(test_a_port_stays_the_same_while_it_is_free)
@@ -81,7 +81,7 @@ TEST(test_a_port_stays_the_same_while_it_is_free)
     uint16_t taken = 8000;
     struct ports_host host = { .check = all_but_one, .ctx = &taken };
     struct local_record r = { 0 };
-    struct fault why;
+    struct errmsg why;
 
     assert_int_equal(ports_bind(&r, "80", "", "8000-8001", &why), 0);
     assert_int_equal(ports_choose(&r, &host, &why), 0);
@@ -101,7 +101,7 @@ TEST(test_a_chosen_port_is_not_one_that_the_container_names)
     uint16_t taken = 0;
     struct ports_host host = { .check = all_but_one, .ctx = &taken };
     struct local_record r = { 0 };
-    struct fault why;
+    struct errmsg why;
 
     assert_int_equal(ports_bind(&r, "80", "", "", &why), 0);
     assert_int_equal(ports_bind(&r, "81", "", "32768", &why), 0);
@@ -115,7 +115,7 @@ static void assert_subnet(struct ipam *ipam, const char *name, const char *route
 {
     struct network n = { 0 };
     struct ip_prefix prefix;
-    struct fault why;
+    struct errmsg why;
 
     assert_int_equal(ip_prefix_parse(slice_of_str(route), &prefix), 0);
     assert_int_equal(str_set(&n.spec.name, name), 0);

@@ -87,7 +87,7 @@ static void open_manager(struct seat *s, bool bootstrap)
                                   .send_encoded = send_encoded,
                                   .on_removed = on_removed,
                                   .on_failed = on_failed };
-    struct fault why = { "" };
+    struct errmsg why = { "" };
 
     if (manager_open(&cfg, &s->manager, &why) < 0)
         fail_msg("%s", why.text);
@@ -142,7 +142,7 @@ static void open_links(struct seat *s)
 
 /* --- Proposals */
 
-static void on_done(void *owner, int err, const struct fault *why)
+static void on_done(void *owner, int err, const struct errmsg *why)
 {
     struct seat *s = owner;
 
@@ -253,7 +253,7 @@ static void found_cluster(struct seats *s)
     struct seat *first = &s->seats[0];
     struct cluster cluster = { .id = s->cluster };
     struct transaction t = { 0 };
-    struct fault why = { "" };
+    struct errmsg why = { "" };
     struct admit admit;
     struct node n;
 

@@ -24,7 +24,7 @@ struct seat {
     /* The outcome of the latest proposal. */
     bool is_done;
     int err;
-    struct fault why;
+    struct errmsg why;
 };
 
 struct seats {

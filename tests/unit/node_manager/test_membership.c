@@ -36,7 +36,7 @@ static enum membership_step next_step(enum node_role role, uint64_t raft_id,
     assert_int_equal(transaction_create(&t, OBJECT_CLUSTER, cluster_object(&cluster)), 0);
     add_node(&t, 1, ROLE_MANAGER, LEADER);
     add_node(&t, 2, role, raft_id);
-    assert_int_equal(store_apply(s, 1, &t, &changes, &(struct fault){ "" }), 0);
+    assert_int_equal(store_apply(s, 1, &t, &changes, &(struct errmsg){ "" }), 0);
     step = membership_next(s, &conf, LEADER, op);
     fields_deinit(&transaction_type, &t);
     store_free(s);

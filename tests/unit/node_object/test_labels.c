@@ -25,7 +25,7 @@ TEST(test_each_row_is_found_and_accepts_its_default)
         assert_ptr_equal(label_find(d->key, d->places), d);
         assert_int_equal(label_find(d->key, LABEL_ANYWHERE)->type, d->type);
         assert_true(d->fallback[0] == '\0' || label_accepts(d, d->fallback));
-        assert_false(label_warning(d->key, d->places, &(struct fault){ "" }));
+        assert_false(label_warning(d->key, d->places, &(struct errmsg){ "" }));
     }
 }
 
@@ -83,7 +83,7 @@ TEST(test_only_what_released_versions_refuse_is_refused)
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         struct str_map labels = { 0 };
-        struct fault why = { "" };
+        struct errmsg why = { "" };
 
         assert_int_equal(str_map_set(&labels, rows[i].key, rows[i].value), 0);
         assert_int_equal(labels_check(&labels, rows[i].place, &why),
@@ -112,7 +112,7 @@ TEST(test_a_warning_names_the_nearest_key_or_the_right_place)
         { LABEL_ON_NODE, "shoal.rebalance.delay", "`shoal update --help`" },
     };
     char long_key[300] = "shoal.x";
-    struct fault w;
+    struct errmsg w;
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         assert_true(label_warning(rows[i].key, rows[i].place, &w));

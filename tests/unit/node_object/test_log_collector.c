@@ -9,7 +9,7 @@
 #include "tests/support/unit.h"
 
 static int read_one(const char *driver, const char *name, const char *value,
-                    struct log_collector *out, struct fault *err)
+                    struct log_collector *out, struct errmsg *err)
 {
     struct str_map options = { 0 };
     int rc;
@@ -54,7 +54,7 @@ TEST(test_addresses)
     };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
-        struct fault err = { "" };
+        struct errmsg err = { "" };
         struct log_collector to;
         int rc = read_one(rows[i].driver, rows[i].option, rows[i].value, &to, &err);
 
@@ -101,7 +101,7 @@ TEST(test_options)
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         struct str_map options = { 0 };
         struct log_options got;
-        struct fault err = { "" };
+        struct errmsg err = { "" };
         int rc;
 
         print_message("  %s %s=%s\n", rows[i].driver, rows[i].option, rows[i].value);
@@ -129,7 +129,7 @@ TEST(test_tags)
                  { "}}{", "}}{" } };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
-        struct fault err;
+        struct errmsg err;
         struct buf out;
 
         buf_init(&out, 1000);
@@ -142,7 +142,7 @@ TEST(test_tags)
 
 TEST(test_a_buffer_limit_without_a_unit_counts_lines)
 {
-    struct fault err = { "" };
+    struct errmsg err = { "" };
     struct log_collector to;
 
     assert_int_equal(read_one("fluentd", "fluentd-buffer-limit", "8192", &to, &err), 0);

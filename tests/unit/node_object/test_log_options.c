@@ -41,7 +41,7 @@ TEST(test_what_is_read)
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
         struct str_map options = { 0 };
         struct log_options got;
-        struct fault err = { "" };
+        struct errmsg err = { "" };
 
         print_message("  %s %s=%s\n", rows[i].driver != NULL ? rows[i].driver : "-",
                       rows[i].option != NULL ? rows[i].option : "",

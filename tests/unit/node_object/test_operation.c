@@ -21,7 +21,7 @@ FIELDS_DEFINE(shown_copy, SHOWN_COPY_FIELDS);
 /* `members` has ' for ". */
 static void read_object(const struct fields *type, const char *base, const char *members, void *out)
 {
-    struct fault why;
+    struct errmsg why;
     char text[2048];
 
     (void)snprintf(text, sizeof(text), "{'ID':'" A "',%s%s%s}", base, *members ? "," : "", members);
@@ -50,7 +50,7 @@ static struct operation named(const char *id)
 {
     struct operation op = { 0 };
 
-    assert_int_equal(operation_parse(&op, id, &(struct fault){ "" }), 0);
+    assert_int_equal(operation_parse(&op, id, &(struct errmsg){ "" }), 0);
     return op;
 }
 
@@ -65,7 +65,7 @@ static void expect(struct operation *op, const char *wanted)
     for (size_t i = 0; i < op->details.count; i++)
         len += snprintf(line + len, sizeof(line) - (size_t)len, "|%s", op->details.items[i]);
     assert_string_equal(line, wanted);
-    assert_int_equal(fields_validate(&operation_type, op, &(struct fault){ "" }), 0);
+    assert_int_equal(fields_validate(&operation_type, op, &(struct errmsg){ "" }), 0);
     fields_deinit(&operation_type, op);
 }
 
@@ -88,7 +88,7 @@ TEST(test_only_a_whole_id_of_a_known_kind_is_accepted)
     assert_string_equal(op.instance, "3");
     expect(&op, UNKNOWN("update:web:3"));
     for (size_t i = 0; i < ARRAY_LEN(bad); i++)
-        assert_int_equal(operation_parse(&op, bad[i], &(struct fault){ "" }), ERR_INVALID);
+        assert_int_equal(operation_parse(&op, bad[i], &(struct errmsg){ "" }), ERR_INVALID);
 }
 
 TEST(test_the_record_keeps_its_json)
@@ -123,7 +123,7 @@ TEST(test_a_message_that_is_cut_stays_valid)
 
     assert_int_equal(operation_say(&op, OUTCOME_FAILED, "%*s\xc3\xa4", OPERATION_TEXT_MAX - 1, ""),
                      0);
-    assert_int_equal(fields_validate(&operation_type, &op, &(struct fault){ "" }), 0);
+    assert_int_equal(fields_validate(&operation_type, &op, &(struct errmsg){ "" }), 0);
     fields_deinit(&operation_type, &op);
 }
 

@@ -8,15 +8,15 @@
 #define OUT_MAX 64
 
 static int append_data(void *owner, const char *function, const char *name, struct buf *out,
-                       struct fault *err)
+                       struct errmsg *err)
 {
     (void)owner;
     if (strcmp(name, "none") == 0)
-        return fault_set(err, ERR_INVALID, "no %s", function);
+        return errmsg_set(err, ERR_INVALID, "no %s", function);
     return strcmp(name, "EMPTY") == 0 ? 0 : buf_printf(out, "<%s %s>", function, name);
 }
 
-static int expand(const char *text, char out[OUT_MAX + 1], struct fault *err)
+static int expand(const char *text, char out[OUT_MAX + 1], struct errmsg *err)
 {
     struct node_description node = { .hostname = (char[]){ "h1" } };
     struct task task = { .slot = 3, .service_name = (char[]){ "web" } };
@@ -57,7 +57,7 @@ TEST(test_what_templates_become)
     };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
-        struct fault err = { "" };
+        struct errmsg err = { "" };
         char out[OUT_MAX + 1];
         int rc = expand(rows[i].text, out, &err);
 
@@ -87,7 +87,7 @@ TEST(test_what_is_refused_when_an_object_is_created)
     };
 
     for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
-        struct fault err = { "" };
+        struct errmsg err = { "" };
         int rc = template_check(slice_of_str(rows[i].text), TEMPLATE_OF_DATA, &err);
 
         if (rc != (rows[i].why == NULL ? 0 : ERR_INVALID) ||
@@ -98,7 +98,7 @@ TEST(test_what_is_refused_when_an_object_is_created)
 
 TEST(test_data_is_for_configs_and_secrets_only)
 {
-    struct fault err = { "" };
+    struct errmsg err = { "" };
 
     assert_int_equal(template_check(slice_of_str("{{env \"A\"}}"), TEMPLATE_OF_SPEC, &err),
                      ERR_INVALID);
@@ -107,7 +107,7 @@ TEST(test_data_is_for_configs_and_secrets_only)
 
 TEST(test_depth_and_size_are_limited)
 {
-    struct fault err = { "" };
+    struct errmsg err = { "" };
     char text[4096] = "", out[OUT_MAX + 1];
 
     for (size_t i = 0; i < 100; i++)

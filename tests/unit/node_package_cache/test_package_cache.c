@@ -28,7 +28,7 @@ static int tear_down(UNUSED void **state)
 static int put(const char *name, const char *text)
 {
     return package_cache_put(dir.text, &(struct maintenance_file){ unconst(name), digest.text },
-                             slice_of_str(text), &(struct fault){ "" });
+                             slice_of_str(text), &(struct errmsg){ "" });
 }
 
 static int verify(const char *name)

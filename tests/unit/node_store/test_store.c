@@ -50,7 +50,7 @@ static void add_task(struct transaction *t, enum change_op op, unsigned number, 
 static int apply(struct store *s, struct transaction *t)
 {
     struct store_changes changes;
-    struct fault why;
+    struct errmsg why;
 
     return store_apply(s, store_applied(s) + 1, t, &changes, &why);
 }

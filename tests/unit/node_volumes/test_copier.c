@@ -102,7 +102,7 @@ static void test_no_copy_is_removed_while_commands_may_be_missing(UNUSED void **
 
 static void test_a_missing_rsync_is_named(UNUSED void **state)
 {
-    struct fault f = { "" };
+    struct errmsg f = { "" };
 
     assert_int_equal(setenv("PATH", "/nonexistent", 1), 0);
     assert_int_equal(rsync_check(&f), -ENOENT);

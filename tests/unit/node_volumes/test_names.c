@@ -75,7 +75,7 @@ TEST(test_a_complete_copy_that_was_never_installed_becomes_a_volume)
     struct path staged = path_of("%s/runtime/volumes/.copies/%s", dir, copy.text);
     char name[] = "db";
     struct copy_command command = { .copy_id = copy, .volume = name, .action = COPY_DIVERGE };
-    struct fault f = { "" };
+    struct errmsg f = { "" };
 
     if (opened < 0)
         SKIP("the runtime needs root, crun and conmon");
@@ -101,7 +101,7 @@ static void complete(const struct id *id)
     write_rows(path_of("%s/data", dir_of(id).text).text, "7\n");
     assert_int_equal(staging_sync(dir_of(id).text,
                                   &(struct volume_sync){ .copy_id = *id, .taken_at = 5 },
-                                  &(struct fault){ "" }),
+                                  &(struct errmsg){ "" }),
                      0);
 }
 
@@ -167,7 +167,7 @@ TEST(test_a_copy_that_cannot_become_a_volume_stays)
     complete(&id);
     write_rows(taken.text, "1\n");
     obey(&(struct copy_command_list){ 0 }, "/nonexistent"); /* closing waits for what has begun */
-    assert_int_equal(staging_describe(dir_of(&id).text, &meta, &(struct fault){ "" }), 1);
+    assert_int_equal(staging_describe(dir_of(&id).text, &meta, &(struct errmsg){ "" }), 1);
     fields_deinit(&volume_sync_type, &meta);
     assert_int_equal(rows_of("unnamed.copied-s0000000"), 1);
 }

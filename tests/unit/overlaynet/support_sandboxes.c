@@ -74,7 +74,7 @@ static void open_host(void)
                                        .mtu = 1400,
                                        .encrypted = true,
                                        .ingress = true };
-    struct fault why = { "" };
+    struct errmsg why = { "" };
 
     memset(cfg.static_secret, 7, sizeof(cfg.static_secret));
     assert_int_equal(crypto_scalarmult_base(cfg.static_public, cfg.static_secret), 0);

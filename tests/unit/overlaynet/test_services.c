@@ -302,7 +302,7 @@ TEST(test_differences_leave_the_plan_s_elements_in_the_maps)
         vip_plan_deinit(&before);
         before = plan;
     }
-    assert_int_equal(nft_load("delete table inet plan", &(struct fault){ "" }), 0);
+    assert_int_equal(nft_load("delete table inet plan", &(struct errmsg){ "" }), 0);
     vip_plan_deinit(&plan);
     services_table_deinit(&table);
 }

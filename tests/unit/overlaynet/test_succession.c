@@ -13,7 +13,7 @@
 TEST(test_a_process_that_is_slow_to_exit_is_waited_for)
 {
     char dir[] = "/tmp/shoal-succession.XXXXXX", path[64];
-    struct fault why;
+    struct errmsg why;
     pid_t before;
     int lock, rc;
 
@@ -36,7 +36,7 @@ TEST(test_a_process_that_is_slow_to_exit_is_waited_for)
 static int end_without_writing(const char *dir)
 {
     struct rlimit before;
-    struct fault why;
+    struct errmsg why;
     int rc;
 
     (void)signal(SIGXFSZ, SIG_IGN);
@@ -50,7 +50,7 @@ static int end_without_writing(const char *dir)
 TEST(test_the_traffic_process_is_ended_also_if_no_epoch_can_be_written)
 {
     char dir[] = "/tmp/shoal-succession.XXXXXX";
-    struct fault why;
+    struct errmsg why;
     uint32_t boot;
     pid_t traffic;
     int lock, rc;

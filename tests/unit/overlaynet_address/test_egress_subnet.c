@@ -65,7 +65,7 @@ TEST(test_only_routes_as_specific_as_the_subnet_are_conflicts)
                                           .last = prefix(cases[i].last),
                                           .has_sandboxes = cases[i].has_sandboxes,
                                           .routes = routes };
-        struct fault why = { "" };
+        struct errmsg why = { "" };
         int rc;
 
         print_message("  %s\n", cases[i].why);

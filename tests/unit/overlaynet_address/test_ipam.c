@@ -122,7 +122,7 @@ TEST(test_subnets_come_from_the_pool_and_avoid_networks)
     struct ipam_config cfg = { .pool4 = prefix("10.0.0.0/21") };
     struct ipam *t = new_table(&cfg);
     struct ipam_network want = { 0 }, got;
-    struct fault why;
+    struct errmsg why;
     char text[IP_PREFIX_TEXT_MAX];
 
     (void)create(t, "half", "10.0.1.128/25");
@@ -174,7 +174,7 @@ TEST(test_wishes_are_checked_and_the_answer_names_the_clash)
     assert_int_equal(create(t, "back", "10.1.8.0/22").vni, IPAM_VNI_MIN);
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         struct ipam_network want = { .vni = cases[i].vni }, got;
-        struct fault why = { "" };
+        struct errmsg why = { "" };
         int rc = ip_prefix_parse(slice_of_str(cases[i].subnet), &want.subnet4);
 
         if (cases[i].gateway != NULL)
@@ -194,7 +194,7 @@ TEST(test_a_slash_24_serves_253_and_says_when_it_is_full)
     struct ipam *t = new_table(&cfg);
     struct slice net = slice_of_str("back");
     struct ip_addr a, again;
-    struct fault why;
+    struct errmsg why;
     char owner[16];
 
     (void)create(t, "back", "10.0.3.0/24");
@@ -324,7 +324,7 @@ TEST(test_only_the_range_is_given_out_and_the_rest_can_be_asked_for)
     struct ipam_network want = { .subnet4 = prefix("10.7.0.0/16") }, got;
     struct ip_addr fixed = addr("10.7.9.9"), a;
     struct slice net = slice_of_str("net");
-    struct fault why;
+    struct errmsg why;
 
     assert_int_equal(ipam_range_parse("10.7.5.0/31", &want.subnet4, &want.range4, &why), 0);
     assert_int_equal(ipam_network_create(t, net, &want, false, &got, &why), 0);

@@ -14,7 +14,7 @@ TEST(test_a_signal_to_the_caller_does_not_stop_the_program)
     const char *script = "for i in 1 2 3 4 5; do kill -USR1 $PPID; sleep 0.02; done";
     struct sigaction action = { .sa_handler = on_signal };
     char *argv[] = { (char[]){ "sh" }, NULL };
-    struct fault why;
+    struct errmsg why;
     struct buf output;
 
     buf_init(&output, 256);

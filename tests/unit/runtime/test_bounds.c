@@ -94,7 +94,7 @@ TEST(test_a_special_file_in_place_of_etc_group_is_not_opened)
 {
     static const struct str_list none;
     static struct user user;
-    struct fault f;
+    struct errmsg f;
     pthread_t writer;
     bool was_opened;
     int root, reader;
@@ -119,7 +119,7 @@ TEST(test_a_user_is_not_given_only_some_of_its_groups)
 {
     static const struct str_list none;
     static struct user user;
-    struct fault f;
+    struct errmsg f;
     int root, fd;
 
     NEED_CONTAINERS();

@@ -17,7 +17,7 @@ static void expect_bases(const char *text, const char *expected)
     struct str_map args = { 0 };
     struct str_list ids = { 0 };
     struct bases bases;
-    struct fault f;
+    struct errmsg f;
     struct buf out;
 
     assert_int_equal(str_map_set(&args, "GIVEN", "2"), 0);
@@ -79,7 +79,7 @@ TEST(test_only_declared_arguments_are_replaced)
 TEST(test_a_mistake_is_reported_with_its_line)
 {
     struct bases bases;
-    struct fault f;
+    struct errmsg f;
 
     assert_int_equal(
         bases_find("FROM a\nFROM ${B\nRUN x", &(struct str_map){ 0 }, NULL, &bases, &f),
@@ -96,7 +96,7 @@ TEST(test_a_file_without_instructions_is_refused)
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         struct bases bases;
-        struct fault f;
+        struct errmsg f;
 
         assert_int_equal(bases_find(cases[i][0], &(struct str_map){ 0 }, NULL, &bases, &f),
                          ERR_INVALID);
@@ -108,7 +108,7 @@ TEST(test_a_file_without_instructions_is_refused)
 #define EVAL(script) "eval \"$(printf %b '" script "')\"\n"
 
 /* The image "base" has a working directory and a variable. The caller calls rewrite_deinit(). */
-static int rewrite(const char *text, struct rewrite *r, struct fault *f)
+static int rewrite(const char *text, struct rewrite *r, struct errmsg *f)
 {
     static char directory[] = "/srv", variable[] = "OF_BASE=b", *env[] = { variable };
     static const struct image_run config = { .working_dir = directory,
@@ -142,7 +142,7 @@ TEST(test_newer_syntax_is_said_in_old_words)
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         struct rewrite r;
-        struct fault f;
+        struct errmsg f;
 
         assert_int_equal(rewrite(cases[i][0], &r, &f), 0);
         assert_int_equal(buf_append_byte(&r.text, 0), 0);
@@ -174,7 +174,7 @@ TEST(test_a_step_that_mounts_what_its_text_does_not_identify_is_not_cached)
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         struct rewrite r;
-        struct fault f;
+        struct errmsg f;
 
         assert_int_equal(rewrite(cases[i][0], &r, &f), 0);
         assert_int_equal(buf_append_byte(&r.text, 0), 0);
@@ -193,7 +193,7 @@ TEST(test_a_trigger_with_such_a_mount_forbids_the_cache)
                                                         .count = 1 } };
         const struct stage_base base = { .id = "base", .config = &config };
         struct rewrite r = { .stages = { .bases = &base, .base_count = 1 } };
-        struct fault f;
+        struct errmsg f;
         char text[200];
 
         assert_int_equal(rewrite_dockerfile(&r, "FROM base", &f), 0);
@@ -224,7 +224,7 @@ TEST(test_a_copied_here_document_has_the_variables_of_its_stage)
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         struct rewrite r;
-        struct fault f;
+        struct errmsg f;
 
         assert_int_equal(rewrite(cases[i][0], &r, &f), cases[i][1] == NULL ? ERR_INVALID : 0);
         if (cases[i][1] != NULL)
@@ -260,7 +260,7 @@ TEST(test_changes_mean_what_they_do_in_a_dockerfile)
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         json_t *config = json_object();
-        struct fault f;
+        struct errmsg f;
         int rc = image_config_change(config, cases[i].change, &f);
         char *text = json_dumps(config, JSON_COMPACT);
 

@@ -17,7 +17,7 @@
 static char dir[64];
 static struct image_store store;
 static struct intake *intake;
-static struct fault fault;
+static struct errmsg errmsg;
 static atomic_bool never, closing;
 
 struct tar {
@@ -51,7 +51,7 @@ static void open_store(void)
 {
     (void)snprintf(dir, sizeof(dir), "/tmp/shoal-intake-XXXXXX");
     assert_non_null(mkdtemp(dir));
-    assert_int_equal(image_store_init(&store, dir, &fault), 0);
+    assert_int_equal(image_store_init(&store, dir, &errmsg), 0);
     atomic_store(&closing, false);
     intake = intake_new(&store, &closing);
 }
@@ -98,7 +98,7 @@ static void wait_for_first_layers_file(void)
 static int take(struct digest blob, const struct digest *diff_id)
 {
     struct layer_unpack layer = { 0 };
-    int rc = intake_take(intake, &blob, &never, &layer, &fault);
+    int rc = intake_take(intake, &blob, &never, &layer, &errmsg);
 
     if (rc == 0 && diff_id != NULL) {
         struct digest actual = layer_unpack_diff_id(&layer);
@@ -169,7 +169,7 @@ TEST(test_a_blob_that_starts_anew_has_nothing_of_its_first_bytes)
     intake_follow(intake, &w);
     assert_int_equal(blob_write(&w, make_tar(&t, "other", ARCHIVE_FILTER_NONE)), 0);
     assert_int_equal(blob_write_commit(&store.blobs, &w, NULL, &digest), 0);
-    assert_int_equal(intake_take(intake, &digest, &never, &layer, &fault), 0);
+    assert_int_equal(intake_take(intake, &digest, &never, &layer, &errmsg), 0);
     assert_int_equal(faccessat(layer.unpack->root_fd, "other", F_OK, 0), 0);
     assert_int_equal(faccessat(layer.unpack->root_fd, "file", F_OK, 0), -1);
     layer_unpack_abort(&store.layers, &layer);
@@ -183,7 +183,7 @@ TEST(test_a_refused_layer_is_reported_to_who_takes_it)
     open_store();
     assert_int_equal(take(receive(make_tar(&t, "../file", ARCHIVE_FILTER_NONE)), NULL),
                      ERR_MALFORMED);
-    assert_non_null(strstr(fault.text, "escapes the layer"));
+    assert_non_null(strstr(errmsg.text, "escapes the layer"));
     close_store_without_layers();
 }
 
@@ -201,7 +201,7 @@ TEST(test_layers_wait_for_a_thread_and_those_that_nobody_takes_are_removed)
         begin(&stalled[i], slice_of(tar.ptr, tar.len / 2));
     (void)receive(tar);
     digest = receive(make_tar(&t, "other", ARCHIVE_FILTER_NONE));
-    assert_int_equal(intake_take(intake, &digest, &stop, &layer, &fault), ERR_CLOSED);
+    assert_int_equal(intake_take(intake, &digest, &stop, &layer, &errmsg), ERR_CLOSED);
     for (size_t i = 0; i < UNPACK_THREADS; i++)
         blob_write_abort(&store.blobs, &stalled[i]);
     assert_int_equal(take(digest, &digest), 0);

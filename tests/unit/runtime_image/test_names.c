@@ -39,7 +39,7 @@ TEST(test_references_are_completed_as_docker_does)
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         char full[REFERENCE_TEXT_MAX];
         struct reference r;
-        struct fault f;
+        struct errmsg f;
         int rc = reference_parse(cases[i].text, &r, &f);
 
         print_message("  \"%s\"\n", cases[i].text);
@@ -110,7 +110,7 @@ TEST(test_manifests_are_checked_whole)
 
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct manifest m;
-        struct fault f = { "" };
+        struct errmsg f = { "" };
         int rc = manifest_parse(slice_of_str(cases[i].text), &m, &f);
 
         print_message("  %s: %s\n", cases[i].why, f.text);
@@ -134,7 +134,7 @@ TEST(test_index_gives_the_manifest_of_the_platform)
     const struct image_platform exact = { arm, os, v8 }, near = { arm, os, v9 },
                                 none = { s390, os, NULL };
     struct manifest m;
-    struct fault f;
+    struct errmsg f;
 
     assert_int_equal(manifest_parse(slice_of_str(text), &m, &f), 0);
     assert_int_equal(manifest_choose(&m, &exact)->size, 2);
@@ -155,7 +155,7 @@ TEST(test_32_bit_images_run_on_64_bit_hosts)
         "\"architecture\":\"386\"}}]}";
     char os[] = "linux", arm[] = "arm64", v8[] = "v8", amd[] = "amd64", risc[] = "riscv64";
     struct manifest m;
-    struct fault f;
+    struct errmsg f;
 
     assert_int_equal(manifest_parse(slice_of_str(text), &m, &f), 0);
     assert_int_equal(manifest_choose(&m, &(struct image_platform){ arm, os, v8 })->size, 2);

@@ -20,7 +20,7 @@ static void write_file(const char *name, const char *text)
     assert_int_equal(fclose(f), 0);
 }
 
-static int read_config(const char *text, struct registry_config *out, struct fault *f)
+static int read_config(const char *text, struct registry_config *out, struct errmsg *f)
 {
     write_file(path, text);
     return registry_config_read(path, out, f);
@@ -29,7 +29,7 @@ static int read_config(const char *text, struct registry_config *out, struct fau
 TEST(test_a_missing_file_is_an_empty_one)
 {
     struct registry_config config;
-    struct fault f;
+    struct errmsg f;
 
     assert_int_equal(registry_config_read("/nonexistent/registries.json", &config, &f), 0);
     assert_int_equal(config.mirrors.count, 0);
@@ -51,7 +51,7 @@ TEST(test_mistakes_are_named_with_the_file)
 
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct registry_config config;
-        struct fault f;
+        struct errmsg f;
 
         assert_int_equal(read_config(cases[i].text, &config, &f), ERR_INVALID);
         print_message("  %s\n", f.text);
@@ -73,7 +73,7 @@ TEST(test_insecure_are_loopback_and_what_is_listed)
         { "localhost.evil.example", false },
     };
     struct registry_config config;
-    struct fault f;
+    struct errmsg f;
 
     assert_int_equal(
         read_config("{\"insecure-registries\":[\"registry.lan:5000\",\"10.20.0.0/16\"]}", &config,
@@ -91,7 +91,7 @@ TEST(test_certificates_are_those_of_the_host)
     struct registry_config config = { .certificates = dir };
     struct registry_certificates c;
     char name[128];
-    struct fault f;
+    struct errmsg f;
 
     (void)snprintf(name, sizeof(name), "mkdir -p %s/a:5000 %s/b", dir, dir);
     assert_int_equal(system(name), 0);

@@ -30,7 +30,7 @@ struct entry {
 struct fixture {
     char dir[64], tar[96], root[96], outside[96];
     struct unpack unpack;
-    struct fault fault;
+    struct errmsg errmsg;
 };
 
 static int remove_path(const char *path, const struct stat *st, int flag, struct FTW *where)
@@ -101,7 +101,7 @@ static int unpack_entries(struct fixture *b, const struct entry *entries, size_t
     write_tar(b->tar, entries, count);
     fd = open(b->tar, O_RDONLY);
     b->unpack.root_fd = open(b->root, O_RDONLY | O_DIRECTORY);
-    rc = unpack_tar(&b->unpack, fd, &b->fault);
+    rc = unpack_tar(&b->unpack, fd, &b->errmsg);
     close(fd);
     return rc;
 }
@@ -142,7 +142,7 @@ TEST(test_metadata_is_kept)
 
     need_root();
     if (unpack_entries(&b, entries, 6) < 0)
-        fail_msg("%s", b.fault.text);
+        fail_msg("%s", b.errmsg.text);
     assert_int_equal(stat_in(&b, ".").st_mode & 07777, 0751);
     assert_int_equal(stat_in(&b, "bin").st_mode & 07777, 02755);
     assert_int_equal(stat_in(&b, "bin").st_mtime, 1600000000);
@@ -174,7 +174,7 @@ TEST(test_whiteouts_become_overlayfs)
 
     need_root();
     if (unpack_entries(&b, entries, 8) < 0)
-        fail_msg("%s", b.fault.text);
+        fail_msg("%s", b.errmsg.text);
     assert_true(S_ISCHR(stat_in(&b, "dir/gone").st_mode));
     assert_int_equal(stat_in(&b, "dir/gone").st_rdev, makedev(0, 0));
     (void)snprintf(path, sizeof(path), "%s/fresh", b.root);
@@ -252,7 +252,7 @@ TEST(test_nothing_leaves_the_directory)
 
         print_message("  %s\n", cases[i].why);
         if (rc != cases[i].err)
-            fail_msg("got %d: %s", rc, b.fault.text);
+            fail_msg("got %d: %s", rc, b.errmsg.text);
         box_deinit(&b);
     }
 }
@@ -267,7 +267,7 @@ TEST(test_implicit_directories_take_the_lower_ones_attributes)
     assert_int_equal(unpack_entries(&lower, below, 1), 0);
     assert_int_equal(unpack_entries(&upper, above, 1), 0);
     assert_int_equal(stat_in(&upper, "tmp").st_mode & 07777, 0755);
-    assert_int_equal(unpack_inherit(&upper.unpack, &lower.unpack.root_fd, 1, &upper.fault), 0);
+    assert_int_equal(unpack_inherit(&upper.unpack, &lower.unpack.root_fd, 1, &upper.errmsg), 0);
     assert_int_equal(stat_in(&upper, "tmp").st_mode & 07777, 01777);
     box_deinit(&lower);
     box_deinit(&upper);
@@ -309,10 +309,10 @@ TEST(test_a_bomb_is_refused)
     assert_int_equal(system(command), 0);
     unpack_deinit(&b.unpack);
     fd = open(b.tar, O_RDONLY);
-    rc = unpack_tar(&b.unpack, fd, &b.fault);
+    rc = unpack_tar(&b.unpack, fd, &b.errmsg);
     close(fd);
     assert_int_equal(rc, ERR_MALFORMED);
-    assert_non_null(strstr(b.fault.text, "no real layer"));
+    assert_non_null(strstr(b.errmsg.text, "no real layer"));
     box_deinit(&b);
 }
 
@@ -333,7 +333,7 @@ TEST(test_zeros_are_no_bomb_and_need_no_room)
     assert_int_equal(system(command), 0);
     unpack_deinit(&b.unpack);
     fd = open(b.tar, O_RDONLY);
-    assert_int_equal(unpack_tar(&b.unpack, fd, &b.fault), 0);
+    assert_int_equal(unpack_tar(&b.unpack, fd, &b.errmsg), 0);
     close(fd);
     st = stat_in(&b, "zeros");
     assert_int_equal(st.st_size, GIB);

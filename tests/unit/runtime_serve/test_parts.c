@@ -91,7 +91,7 @@ TEST(test_abandoned_pushes_expire)
     char dir[] = "/tmp/shoal-pushes.XXXXXX";
     struct blob_upload *u, *other;
     struct blob_store blobs;
-    struct fault f;
+    struct errmsg f;
     struct id id;
 
     assert_non_null(mkdtemp(dir));

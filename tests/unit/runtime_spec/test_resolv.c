@@ -33,7 +33,7 @@ TEST(test_what_a_container_reads)
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         struct container_spec spec = { 0 };
-        struct fault err;
+        struct errmsg err;
         struct buf json, out;
 
         print_message("  %s\n", cases[i].why);

@@ -59,7 +59,7 @@ TEST(test_a_seccomp_rule_applies_when_its_conditions_hold)
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         json_t *profile = NULL;
-        struct fault f;
+        struct errmsg f;
         char text[256];
         int rc;
 
@@ -129,7 +129,7 @@ TEST(test_the_config_has_what_the_host_calls_for)
                                    .hostname_path = "/n",
                                    .apparmor_profile = "strict",
                                    .host = { .thermal_cpu_count = 2, .open_files_max = 1 << 20 } };
-    struct fault f;
+    struct errmsg f;
     struct buf text;
 
     buf_init(&text, MIB);

@@ -31,11 +31,11 @@ TEST(test_refusals_have_dockers_exit_codes)
     };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-        struct fault f;
+        struct errmsg f;
 
         print_message("  \"%s\"\n", cases[i].words);
         assert_int_equal(refusal_exit_code(cases[i].words), cases[i].exit_code);
-        IGNORE(fault_set(&f, 0, "%s", cases[i].words));
+        IGNORE(errmsg_set(&f, 0, "%s", cases[i].words));
         assert_int_equal(refusal_explain(&f, "web"), cases[i].exit_code);
         if (cases[i].exit_code == REFUSAL_OTHER)
             assert_string_equal(f.text, cases[i].words);
@@ -73,7 +73,7 @@ TEST(test_users_are_looked_up_in_the_image)
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         const struct str_list none = { 0 };
         struct user u;
-        struct fault f;
+        struct errmsg f;
 
         print_message("  \"%s\"\n", cases[i].text);
         assert_int_equal(user_resolve(cases[i].text, &none, passwd, group, &u, &f), cases[i].err);
@@ -157,7 +157,7 @@ TEST(test_specs_are_checked_beyond_the_table)
 
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct container_spec spec;
-        struct fault err = { "" };
+        struct errmsg err = { "" };
 
         assert_int_equal(fields_from_json_text(&container_spec_type, slice_of_str(cases[i].json),
                                                FIELDS_JSON_STRICT, &spec, &err),

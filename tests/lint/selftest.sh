@@ -140,6 +140,10 @@ fresh && printf 'const char *state = "the update goes on";\n' >>base/sum.c
 catches words base/sum.c "a riddle in a message"
 fresh && mkdir docs && printf 'This node is no manager.\n' >docs/nodes.md
 catches words docs/nodes.md "a riddle in the documents"
+fresh && printf 'int control_plane;\n' >>base/sum.c
+passes words
+fresh && printf 'int lane_count;\n' >>base/sum.c
+catches words base/sum.c "a private word in a name"
 fresh && printf 'cd $1 && rm -r $*\n' >>dev
 catches shell dev "careless shell"
 fresh && seq 1001 | sed 's|.*|int x;|' >base/long.c

@@ -15,4 +15,11 @@ sources '*.c' '*.h' | grep -v '^tests/' | xargs -d '\n' grep -Hn '"' |
 sources '*.md' '*.8' | grep -E '^(README.md|CONTRIBUTING.md|docs/)' | grep -vx docs/reference/glossary.md |
     xargs -rd '\n' grep -HniP "$riddles" >>"$work/bad" || true
 verdict "$work/bad" "a phrase that users should not have to interpret: docs/reference/glossary.md has the plain terms"
-echo "no promises, no riddles"
+
+# These have no other meaning here, so they are also refused in names and comments.
+private='(?<![a-z])(agendas?|conductors?|errands?|shelf|upkeep|(?<!shoal overlay )lanes?|remembered cluster'
+private+='|fetch(es|ed|ing)? ahead|fault_(set|system|prefix))(?![a-z])'
+sources '*.c' '*.h' '*.md' '*.8' | grep -vx docs/reference/glossary.md |
+    xargs -d '\n' grep -HniP "$private" >"$work/bad" || true
+verdict "$work/bad" "a private word: docs/reference/glossary.md has the standard term"
+echo "no promises, no riddles, no private words"

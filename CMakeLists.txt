@@ -377,7 +377,7 @@ shoal_library(node_space DIR node/space USES base base_sys runtime LIBS PkgConfi
 shoal_library(node_host DIR node/host USES base base_sys overlaynet_address overlaynet_rules overlaynet_kernel node_object node_space
   LIBS PkgConfig::UV)
 shoal_library(node_peer DIR node/peer
-  USES base base_sys runtime node_object node_report node_control_maintenance node_link node_agent LIBS PkgConfig::UV
+  USES base base_sys runtime node_object node_report node_link node_agent LIBS PkgConfig::UV
   PURE_FILES image_fallback.c image_relay.c image_search.c)
 shoal_library(node_volumes DIR node/volumes
   USES base base_sys runtime_host runtime_volume runtime node_object node_space node_peer LIBS PkgConfig::UV)

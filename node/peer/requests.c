@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/control/maintenance/command.h"
+#include "node/object/maintenance_command.h"
 #include "node/peer/compat.h"
 #include "node/peer/files_wire.h"
 #include "node/peer/grants.h"

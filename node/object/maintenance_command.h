@@ -1,10 +1,10 @@
-/* node/control/maintenance/command.h - Defines what the leader asks of a node during an upgrade or a
+/* node/object/maintenance_command.h - Defines what the leader asks of a node during an upgrade or a
  * reboot, and how the node answers.
  *
  * The leader repeats a command until the answer lets the run continue, and so does the next leader: a node
  * carries out each at most once. */
-#ifndef NODE_CONTROL_MAINTENANCE_COMMAND_H
-#define NODE_CONTROL_MAINTENANCE_COMMAND_H
+#ifndef NODE_OBJECT_MAINTENANCE_COMMAND_H
+#define NODE_OBJECT_MAINTENANCE_COMMAND_H
 
 #include "node/object/maintenance.h"
 
@@ -54,4 +54,4 @@ FIELDS_STRUCT(piece_request, PIECE_REQUEST_FIELDS);
     X(S, 1, BYTES, LEN(FILE_PIECE_MAX), bytes, NULL, OPTIONAL) /* none: the file has ended */
 FIELDS_STRUCT(piece_answer, PIECE_ANSWER_FIELDS);
 
-#endif /* NODE_CONTROL_MAINTENANCE_COMMAND_H */
+#endif /* NODE_OBJECT_MAINTENANCE_COMMAND_H */

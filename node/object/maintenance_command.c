@@ -1,4 +1,4 @@
-#include "node/control/maintenance/command.h"
+#include "node/object/maintenance_command.h"
 
 FIELDS_ENUM_DEFINE(command_verb, COMMAND_VERB_LIST);
 FIELDS_ENUM_DEFINE(command_outcome, COMMAND_OUTCOME_LIST);

@@ -250,7 +250,7 @@ shoal_library(node_https DIR node/https PURE USES base node_object LIBS PkgConfi
 shoal_embed(node/https/scripts.c SCRIPTS_DIR ${CMAKE_SOURCE_DIR}/node/https
   ${CMAKE_SOURCE_DIR}/node/https/start.sh ${CMAKE_SOURCE_DIR}/node/https/check.sh)
 shoal_library(node_report DIR node/report PURE USES base node_object node_https)
-shoal_library(node_https_watch DIR node/https/watch USES base runtime node_https
+shoal_library(node_https_watch DIR node/worker/https_watch USES base runtime node_https
   LIBS PkgConfig::UV PkgConfig::SSL)
 
 shoal_library(node_control_plan DIR node/control/plan PURE USES base node_object node_store)
@@ -304,11 +304,11 @@ shoal_library(node_link DIR node/link USES base base_sys node_identity node_driv
 shoal_library(node_manager DIR node/manager
   USES base base_sys raft node_object node_store node_control_plan node_control_admit
        node_control_dispatch node_control node_identity node_driver node_link LIBS PkgConfig::UV)
-shoal_library(node_agent DIR node/agent
+shoal_library(node_agent DIR node/worker/agent
   USES base base_sys node_object runtime_spec runtime_image runtime overlaynet_names overlaynet node_translate
   LIBS PkgConfig::UV
   PURE_FILES agent.c exclusive_resources.c ports.c runner.c runner_prepull.c runner_status.c data.c)
-shoal_library(node_local DIR node/local
+shoal_library(node_local DIR node/worker/local
   USES base base_sys node_object runtime_spec runtime overlaynet_address overlaynet_names overlaynet
   LIBS PkgConfig::UV PURE_FILES interface.c policy.c ports.c record.c subnets.c)
 
@@ -370,18 +370,18 @@ shoal_library(node_tools DIR node/tools
   USES base base_sys runtime_copy runtime chaos_scenario chaos_lab node_options node_cli_output node_cli_client
        node_cli_spec node_cli)
 
-shoal_library(node_logs DIR node/logs USES base base_sys node_object runtime
+shoal_library(node_logs DIR node/worker/logs USES base base_sys node_object runtime
   LIBS PkgConfig::UV PkgConfig::ARCHIVE PURE_FILES journald.c queue.c syslog.c)
-shoal_library(node_space DIR node/space USES base base_sys runtime LIBS PkgConfig::UV
+shoal_library(node_space DIR node/worker/space USES base base_sys runtime LIBS PkgConfig::UV
   PURE_FILES space_rules.c)
-shoal_library(node_host DIR node/host USES base base_sys overlaynet_address overlaynet_rules overlaynet_kernel node_object node_space
+shoal_library(node_host DIR node/worker/host USES base base_sys overlaynet_address overlaynet_rules overlaynet_kernel node_object node_space
   LIBS PkgConfig::UV)
-shoal_library(node_peer DIR node/peer
+shoal_library(node_peer DIR node/worker/peer
   USES base base_sys runtime node_object node_report node_link node_agent LIBS PkgConfig::UV
   PURE_FILES image_fallback.c image_relay.c image_search.c)
-shoal_library(node_volumes DIR node/volumes
+shoal_library(node_volumes DIR node/worker/volumes
   USES base base_sys runtime_host runtime_volume runtime node_object node_space node_peer LIBS PkgConfig::UV)
-shoal_library(node_task_api DIR node/task_api
+shoal_library(node_task_api DIR node/worker/task_api
   USES base base_sys runtime node_object node_store node_host node_peer LIBS PkgConfig::UV)
 shoal_library(node_member DIR node/member
   USES base base_sys node_volumes gossip overlaynet overlaynet_address runtime runtime_volume node_object node_store

@@ -5,16 +5,16 @@
 #include <stdio.h>
 
 #include "base/err.h"
-#include "node/agent/agent_driver.h"
 #include "node/control/allocate/claims.h"
-#include "node/local/local.h"
 #include "node/manager/manager.h"
 #include "node/member/member_grants.h"
 #include "node/member/member_report.h"
-#include "node/peer/task_exec.h"
-#include "node/peer/task_files.h"
-#include "node/peer/task_logs.h"
-#include "node/task_api/task_api.h"
+#include "node/worker/agent/agent_driver.h"
+#include "node/worker/local/local.h"
+#include "node/worker/peer/task_exec.h"
+#include "node/worker/peer/task_files.h"
+#include "node/worker/peer/task_logs.h"
+#include "node/worker/task_api/task_api.h"
 
 static void status(void *ctx, struct api_status *out)
 {

@@ -9,11 +9,11 @@
 /* Fills the vtable; `m` is borrowed until the API is closed. */
 void backend_init(struct api_backend *out, struct member *m);
 
-/* The same for the functions that node/local calls. */
+/* The same for the functions that node/worker/local calls. */
 struct local_config;
 void backend_init_local(struct local_config *out, struct member *m);
 
-/* The same for node/task_api; *out comes zeroed. */
+/* The same for node/worker/task_api; *out comes zeroed. */
 struct task_api_cluster;
 void backend_describe_cluster(const struct member *m, struct task_api_cluster *out);
 

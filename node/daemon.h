@@ -3,7 +3,7 @@
 #ifndef NODE_DAEMON_H
 #define NODE_DAEMON_H
 
-#include "node/host/daemon_options.h"
+#include "node/worker/host/daemon_options.h"
 #include "runtime/runtime.h"
 
 /* `commit`: that the program was built from; "" if unknown. Borrowed. */

@@ -3,7 +3,7 @@
 #define NODE_DAEMON_OPTIONS_H
 
 #include "base/attr.h"
-#include "node/host/daemon_options.h"
+#include "node/worker/host/daemon_options.h"
 
 struct command;
 

@@ -15,7 +15,7 @@
 #include "base/err.h"
 #include "base/sys/file.h"
 #include "base/sys/socket.h"
-#include "node/host/api_socket.h"
+#include "node/worker/host/api_socket.h"
 #include "runtime/host/cgroup.h"
 #include "runtime/host/conmon_cgroup.h"
 #include "runtime/host/tree.h"

@@ -6,7 +6,7 @@
 
 #include "base/attr.h"
 #include "base/errmsg.h"
-#include "node/host/daemon_options.h"
+#include "node/worker/host/daemon_options.h"
 
 /* Whether a container may still run. */
 bool leftovers_have_containers(const struct daemon_options *options);

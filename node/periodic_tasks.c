@@ -7,16 +7,16 @@
 
 #include "base/check.h"
 #include "base/log.h"
-#include "node/agent/agent_driver.h"
 #include "node/backup_timer.h"
 #include "node/control/admit/https.h"
-#include "node/host/memory.h"
-#include "node/https/watch/watch.h"
 #include "node/maintenance/upgrade_agent.h"
 #include "node/manager/manager.h"
-#include "node/peer/service_images.h"
-#include "node/space/image_gc.h"
 #include "node/usage_meter.h"
+#include "node/worker/agent/agent_driver.h"
+#include "node/worker/host/memory.h"
+#include "node/worker/https_watch/watch.h"
+#include "node/worker/peer/service_images.h"
+#include "node/worker/space/image_gc.h"
 #include "runtime/serve.h"
 
 #define TICK_MS    2000

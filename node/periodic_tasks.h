@@ -4,8 +4,8 @@
 #ifndef NODE_PERIODIC_TASKS_H
 #define NODE_PERIODIC_TASKS_H
 
-#include "node/host/daemon_options.h"
 #include "node/member/member.h"
+#include "node/worker/host/daemon_options.h"
 
 struct periodic_tasks;
 

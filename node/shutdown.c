@@ -13,8 +13,8 @@
 #include "base/log.h"
 #include "base/sys/file.h"
 #include "node/daemon.h"
-#include "node/host/state_lock.h"
 #include "node/leftovers.h"
+#include "node/worker/host/state_lock.h"
 #include "overlaynet/removal.h"
 
 struct shutdown {

@@ -10,7 +10,7 @@
 #ifndef NODE_SHUTDOWN_H
 #define NODE_SHUTDOWN_H
 
-#include "node/host/daemon_options.h"
+#include "node/worker/host/daemon_options.h"
 
 int shutdown_main(const struct daemon_options *options);
 

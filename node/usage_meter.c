@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "base/sys/clock.h"
-#include "node/agent/agent_driver.h"
+#include "node/worker/agent/agent_driver.h"
 
 struct usage_round {
     struct usage_meter *meter; /* NULL: it is gone */

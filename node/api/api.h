@@ -24,7 +24,7 @@
 #include "node/object/network.h"
 #include "node/object/node.h"
 #include "node/object/task.h"
-#include "node/peer/process.h"
+#include "node/worker/peer/process.h"
 #include "runtime/runtime.h"
 
 #define API_VERSION     "1.47" /* offered, and ... */
@@ -103,7 +103,7 @@ struct api_backend {
     /* Takes the contents of `t` and leaves it empty. On success it is applied here too. */
     void (*propose)(void *ctx, struct transaction *t, api_proposed done, void *owner);
 
-    /* --- health: node/peer/reports.h has the rules of both. NULL: there are no reports. */
+    /* --- health: node/worker/peer/reports.h has the rules of both. NULL: there are no reports. */
     int (*report)(void *ctx, struct node_report *out);
     int (*survey)(void *ctx, struct survey *survey, void (*done)(void *owner), void *owner);
 
@@ -138,9 +138,9 @@ struct api_backend {
     /* An image by reference, from peers or a registry, as tasks get theirs. */
     void (*fetch_image)(void *ctx, const char *reference, const struct registry_auth *auth,
                         runtime_progress on_progress, api_done done, void *owner);
-    /* Copies a built image to the other managers: images_share() of node/peer/images.h. */
+    /* Copies a built image to the other managers: images_share() of node/worker/peer/images.h. */
     void (*share_image)(void *ctx, const char *reference, api_done done, void *owner);
-    /* Which images a prune must spare: node/peer/service_images.h. NULL: none. */
+    /* Which images a prune must spare: node/worker/peer/service_images.h. NULL: none. */
     void (*service_images)(void *ctx,
                            void (*done)(void *owner, int err, const struct service_images *set),
                            void *owner);

@@ -9,7 +9,7 @@
 #include "node/control/maintenance/coordinator.h"
 #include "node/maintenance/machine.h"
 #include "node/maintenance/upgrade_agent.h"
-#include "node/peer/requests.h"
+#include "node/worker/peer/requests.h"
 
 /* The file that this node fetches, piece by piece. */
 struct download {

@@ -5,8 +5,8 @@
 #ifndef NODE_MAINTENANCE_UPGRADE_AGENT_H
 #define NODE_MAINTENANCE_UPGRADE_AGENT_H
 
-#include "node/host/daemon_options.h"
 #include "node/member/member.h"
+#include "node/worker/host/daemon_options.h"
 
 struct upgrade_agent;
 

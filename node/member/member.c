@@ -12,7 +12,7 @@
 #include "base/log.h"
 #include "base/sys/state_file.h"
 #include "node/member/member_impl.h"
-#include "node/peer/images.h"
+#include "node/worker/peer/images.h"
 
 void member_serve(struct member *m)
 {

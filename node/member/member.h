@@ -62,7 +62,7 @@ struct member_config {
     uv_loop_t *loop;
     const struct daemon_options *options; /* borrowed */
     struct runtime *runtime;
-    /* Borrowed, of node/task_api/task_api.h. NULL: tasks get no sockets of the API. */
+    /* Borrowed, of node/worker/task_api/task_api.h. NULL: tasks get no sockets of the API. */
     struct task_api *task_api;
     const char *task_api_dir;
     int (*serve_task_api)(struct task_api *t, const struct peer_call *call);
@@ -160,7 +160,7 @@ const struct node_description *member_description(const struct member *m);
 /* From another node or a registry, as for tasks. */
 void member_fetch_image(struct member *m, const char *reference, const struct registry_auth *auth,
                         runtime_progress on_progress, member_done done, void *owner);
-/* What it means in the cluster: images_resolve() of node/peer/images.h. */
+/* What it means in the cluster: images_resolve() of node/worker/peer/images.h. */
 typedef void (*member_image_resolved)(void *owner, int err, const char *message,
                                       const struct distribution_info *info);
 void member_resolve_image(struct member *m, const char *reference, const char *present,
@@ -172,10 +172,10 @@ typedef void (*member_keeper_found)(void *owner, int err, enum image_origin orig
 void member_find_image_keeper(struct member *m, const char *reference, bool wants_source,
                               member_keeper_found done, void *owner);
 
-/* As images_share() of node/peer/images.h, on a manager. */
+/* As images_share() of node/worker/peer/images.h, on a manager. */
 void member_share_image(void *member, const char *reference, member_done done, void *owner);
 
-/* See node/peer/service_images.h. The first is for managers: ERR_UNAVAILABLE. Outside a cluster the second
+/* See node/worker/peer/service_images.h. The first is for managers: ERR_UNAVAILABLE. Outside a cluster the second
  * finds none. */
 struct service_images;
 NODISCARD int member_list_service_images(void *member, struct service_images *out);

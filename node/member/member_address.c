@@ -10,8 +10,8 @@
 
 #include "base/err.h"
 #include "base/log.h"
-#include "node/host/host_address.h"
 #include "node/member/member_impl.h"
+#include "node/worker/host/host_address.h"
 
 #define DATA_PORT_DEFAULT 7947
 

@@ -3,7 +3,7 @@
 #ifndef NODE_MEMBER_MEMBER_GRANTS_H
 #define NODE_MEMBER_MEMBER_GRANTS_H
 
-#include "node/peer/grants.h"
+#include "node/worker/peer/grants.h"
 
 /* As `find_grant` of node/api/api.h. The second does not ask another node: ERR_UNAVAILABLE on a worker. */
 void member_find_grant(void *member, const struct credential *credential, grant_found done,

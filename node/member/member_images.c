@@ -4,7 +4,7 @@
 #include "node/member/member_impl.h"
 #include "node/object/sidecar.h"
 #include "node/object/stack.h"
-#include "node/peer/service_images.h"
+#include "node/worker/peer/service_images.h"
 
 static int add_spec(struct service_images *set, const struct service_spec *spec)
 {

@@ -3,10 +3,7 @@
 #ifndef NODE_MEMBER_MEMBER_IMPL_H
 #define NODE_MEMBER_MEMBER_IMPL_H
 
-#include "node/agent/agent_driver.h"
 #include "node/driver/gossip_driver.h"
-#include "node/host/daemon_options.h"
-#include "node/host/host_address.h"
 #include "node/identity/identity.h"
 #include "node/identity/renewal.h"
 #include "node/identity/unlock_key.h"
@@ -16,9 +13,12 @@
 #include "node/member/member.h"
 #include "node/member/member_list.h"
 #include "node/object/membership.h"
-#include "node/peer/finder.h"
-#include "node/peer/images.h"
-#include "node/peer/requests.h"
+#include "node/worker/agent/agent_driver.h"
+#include "node/worker/host/daemon_options.h"
+#include "node/worker/host/host_address.h"
+#include "node/worker/peer/finder.h"
+#include "node/worker/peer/images.h"
+#include "node/worker/peer/requests.h"
 
 #define DATA_KEY_LEN        32
 #define MEMBER_WHY_MAX      512

@@ -16,15 +16,15 @@
 #include "base/log.h"
 #include "base/sys/state_file.h"
 #include "base/text/endpoint.h"
-#include "node/host/description.h"
-#include "node/host/host_networks.h"
-#include "node/host/memory.h"
-#include "node/host/priority.h"
 #include "node/member/member_grants.h"
 #include "node/member/member_impl.h"
 #include "node/member/member_report.h"
-#include "node/peer/images.h"
-#include "node/volumes/copier.h"
+#include "node/worker/host/description.h"
+#include "node/worker/host/host_networks.h"
+#include "node/worker/host/memory.h"
+#include "node/worker/host/priority.h"
+#include "node/worker/peer/images.h"
+#include "node/worker/volumes/copier.h"
 
 #define SETTLE_MS (30 * 1000) /* then the start counts as complete */
 

@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/host/host_networks.h"
 #include "node/member/member_impl.h"
 #include "node/object/work.h"
+#include "node/worker/host/host_networks.h"
 
 #define LAG_CHECK_NS  (10 * NS_PER_S)
 #define HOST_CHECK_NS (30 * NS_PER_S)

@@ -12,8 +12,8 @@
 #include "base/log.h"
 #include "base/sys/file.h"
 #include "base/sys/state_file.h"
-#include "node/agent/assignment_rekey.h"
 #include "node/driver/raft_rekey.h"
+#include "node/worker/agent/assignment_rekey.h"
 
 #define MARK_FILE "rekey-due" /* in member/ */
 #define HASH_FILE "key-hash"  /* in rekey/: of the key of the copies, once they are complete */

@@ -15,7 +15,7 @@
 #include "base/text/parse.h"
 #include "node/link/address.h"
 #include "node/member/member_impl.h"
-#include "node/peer/reports.h"
+#include "node/worker/peer/reports.h"
 
 #define INODES_FREE_MIN   256
 #define GOSSIP_SILENCE_NS (10 * NS_PER_S)

@@ -1,7 +1,7 @@
 /* node/object/port_conflict.h - A port conflict is a published port on which a program of a node listens.
  * Pure.
  *
- * Each node decides this for itself: node/agent/ports.h. These are its answers, and their words. */
+ * Each node decides this for itself: node/worker/agent/ports.h. These are its answers, and their words. */
 #ifndef NODE_OBJECT_PORT_CONFLICT_H
 #define NODE_OBJECT_PORT_CONFLICT_H
 

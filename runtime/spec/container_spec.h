@@ -205,7 +205,7 @@ FIELDS_STRUCT(container_paths, CONTAINER_PATHS_FIELDS);
     X(S, 60, BOOL, ANY, log_none, "LogNone", OPTIONAL) /* keep no logs */                          \
     X(S, 61, U64, ANY, log_file_bytes_max, "LogMaxSize", OPTIONAL)                                 \
     X(S, 62, U32, RANGE(0, 1000), log_file_count_max, "LogMaxFile", OPTIONAL)                      \
-    /* where they are sent besides, which is not the runtime's task: node/logs */                  \
+    /* where they are sent besides, which is not the runtime's task: node/worker/logs */           \
     X(S, 63, STR, LEN(64), log_driver, "LogDriver", OPTIONAL)                                      \
     X(S, 64, MAP_STR, COUNT(64), log_options, "LogOptions", OPTIONAL)
 FIELDS_STRUCT(container_spec, CONTAINER_SPEC_FIELDS);

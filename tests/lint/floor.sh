@@ -11,7 +11,7 @@ runtime/host/cdi_file.c     strtoll   numbers in YAML may be octal or hexadecima
 node/driver/raft_disk.c     renameat  the log decides itself what is synced, and when
 runtime/copy/tar_receive.c  renameat  in an open directory of a container, where paths are not safe
 runtime/host/tree_remove.c  renameat  between open directories, deeper than any path
-node/host/api_socket.c      fork      only a process with one thread can enter a mount namespace
+node/worker/host/api_socket.c      fork      only a process with one thread can enter a mount namespace
 node/member/traffic_leave.c fork      the child keeps the keys and carries the traffic
 node/remote/dial.c          fork      the child relays TLS, or must end with its parent
 chaos/lab/command.c         fork      the child enters the namespaces of a machine

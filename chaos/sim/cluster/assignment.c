@@ -10,10 +10,10 @@
 
 #include "base/check.h"
 #include "chaos/sim/cluster/sim.h"
-#include "node/agent/agent_driver_impl.h"
-#include "node/agent/assignment_rekey.h"
 #include "node/control/dispatch/dispatcher.h"
 #include "node/object/assignment.h"
+#include "node/worker/agent/agent_driver_impl.h"
+#include "node/worker/agent/assignment_rekey.h"
 
 /* --- The journal */
 

@@ -1,9 +1,9 @@
-/* chaos/sim/cluster/copier.c - Carries out the commands of moves as node/volumes does, without files.
+/* chaos/sim/cluster/copier.c - Carries out the commands of moves as node/worker/volumes does, without files.
  *
  * A command has a beginning and, a random time later, an end. Faults come in between, and the adversary
  * also aims at that time. A pass carries what the volume had at its beginning. Commands are lost with the
  * daemon; struct sim_copy stays. No user asks for standby copies or backups. */
-#include "node/volumes/copier.h"
+#include "node/worker/volumes/copier.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -58,7 +58,7 @@ static struct sim_copy *copy_on(struct computer *c, const struct id *id)
     return copy;
 }
 
-/* --- The work: send.c, receive.c and names.c of node/volumes */
+/* --- The work: send.c, receive.c and names.c of node/worker/volumes */
 
 static int send_pass(const struct copier *c, const struct job *j)
 {

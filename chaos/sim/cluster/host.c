@@ -1,5 +1,5 @@
 /* chaos/sim/cluster/host.c - What a member would learn from the simulator's own machine or do to it,
- * and the services of node/peer, which need a real runtime. */
+ * and the services of node/worker/peer, which need a real runtime. */
 #include <stdlib.h>
 #include <string.h>
 #include <sys/utsname.h>
@@ -8,12 +8,12 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "chaos/sim/cluster/sim.h"
-#include "node/host/host_networks.h"
-#include "node/host/memory.h"
-#include "node/host/priority.h"
 #include "node/member/member_report.h"
-#include "node/peer/grants.h"
-#include "node/peer/requests.h"
+#include "node/worker/host/host_networks.h"
+#include "node/worker/host/memory.h"
+#include "node/worker/host/priority.h"
+#include "node/worker/peer/grants.h"
+#include "node/worker/peer/requests.h"
 
 enum { PROCESSORS = 4 };
 

@@ -6,8 +6,8 @@
 #include "base/err.h"
 #include "node/api/cluster/warnings.h"
 #include "node/api/containers/standalone.h"
-#include "node/local/local.h"
-#include "node/local/subnets.h"
+#include "node/worker/local/local.h"
+#include "node/worker/local/subnets.h"
 
 /* --- Networks */
 

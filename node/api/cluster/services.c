@@ -12,8 +12,8 @@
 #include "node/api/json/list.h"
 #include "node/control/explain/explain.h"
 #include "node/control/explain/health.h"
-#include "node/local/local.h"
 #include "node/object/work.h"
+#include "node/worker/local/local.h"
 
 /* What `service ls` prints. */
 static json_t *status_json(const struct store *store, const struct service *s)

@@ -6,7 +6,7 @@
 
 #include "base/err.h"
 #include "node/api/http/server.h"
-#include "node/local/local.h"
+#include "node/worker/local/local.h"
 #include "runtime/change.h"
 
 FIELDS_DEFINE(update_restart, UPDATE_RESTART_FIELDS);

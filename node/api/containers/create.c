@@ -14,8 +14,8 @@
 #include "base/slice.h"
 #include "node/api/containers/sent.h"
 #include "node/api/http/server.h"
-#include "node/local/record.h"
 #include "node/object/text/log_options.h"
+#include "node/worker/local/record.h"
 #include "runtime/spec/carry.h"
 
 FIELDS_DEFINE(create_bind, CREATE_BIND_FIELDS);

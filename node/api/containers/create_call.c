@@ -13,8 +13,8 @@
 #include "node/api/containers/standalone.h"
 #include "node/api/http/server.h"
 #include "node/control/plan/names.h"
-#include "node/local/local.h"
-#include "node/local/ports.h"
+#include "node/worker/local/local.h"
+#include "node/worker/local/ports.h"
 #include "runtime/spec/shared_mounts.h"
 
 struct creation {

@@ -13,7 +13,7 @@
 #include "node/api/http/download.h"
 #include "node/api/images/pull.h"
 #include "node/api/json/list.h"
-#include "node/peer/files_call.h"
+#include "node/worker/peer/files_call.h"
 
 /* Go's fs.FileMode. */
 static uint32_t go_mode(mode_t mode)

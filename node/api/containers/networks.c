@@ -11,7 +11,7 @@
 #include "base/text/parse.h"
 #include "node/api/http/server.h"
 #include "node/api/json/list.h"
-#include "node/local/local.h"
+#include "node/worker/local/local.h"
 
 static const struct task *find_task(const struct api_backend *b, const struct container_info *info)
 {

@@ -6,7 +6,7 @@
 #include "node/api/containers/sizes.h"
 #include "node/api/http/server.h"
 #include "node/api/json/list.h"
-#include "node/local/local.h"
+#include "node/worker/local/local.h"
 
 struct pruning {
     const struct local *local;

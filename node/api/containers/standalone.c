@@ -8,7 +8,7 @@
 #include "base/err.h"
 #include "base/slice.h"
 #include "node/api/containers/sent.h"
-#include "node/local/ports.h"
+#include "node/worker/local/ports.h"
 
 FIELDS_DEFINE(port_binding, PORT_BINDING_FIELDS);
 FIELDS_DEFINE(port_bindings, PORT_BINDINGS_FIELDS);

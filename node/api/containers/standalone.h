@@ -1,12 +1,12 @@
 /* node/api/containers/standalone.h - Reads the fields of requests that set the networks, ports and
- * restart policy of a standalone container, for node/local to serve. Pure. */
+ * restart policy of a standalone container, for node/worker/local to serve. Pure. */
 #ifndef NODE_API_CONTAINERS_STANDALONE_H
 #define NODE_API_CONTAINERS_STANDALONE_H
 
 #include <jansson.h>
 
 #include "node/api/containers/create.h"
-#include "node/local/record.h"
+#include "node/worker/local/record.h"
 
 #define PORT_BINDING_FIELDS(X, S)                   \
     X(S, 1, STR, LEN(64), addr, "HostIp", OPTIONAL) \

@@ -9,8 +9,8 @@
 #include "base/slice.h"
 #include "node/api/json/list.h"
 #include "node/api/json/map.h"
-#include "node/local/interface.h"
-#include "node/local/subnets.h"
+#include "node/worker/local/interface.h"
+#include "node/worker/local/subnets.h"
 
 #define PORT_KEY_MAX 16
 

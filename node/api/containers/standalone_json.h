@@ -7,7 +7,7 @@
 
 #include <jansson.h>
 
-#include "node/local/local.h"
+#include "node/worker/local/local.h"
 
 /* For all entries of one list: the names that links give to containers, by id. A new value. */
 json_t *standalone_link_names(const struct local *l);

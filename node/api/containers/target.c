@@ -9,8 +9,8 @@
 #include "base/fields/json_builder.h"
 #include "base/slice.h"
 #include "base/time/time_text.h"
-#include "node/local/local.h"
 #include "node/object/sidecar.h"
+#include "node/worker/local/local.h"
 
 #define TASK_NAME_MAX 256
 

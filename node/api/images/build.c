@@ -16,7 +16,7 @@
 #include "base/utf8.h"
 #include "node/api/images/pull.h"
 #include "node/api/images/query.h"
-#include "node/local/local_guest.h"
+#include "node/worker/local/local_guest.h"
 #include "runtime/build.h"
 #include "runtime/build/build_args.h"
 

@@ -9,11 +9,11 @@
 #include "base/attr.h"
 #include "base/err.h"
 #include "base/text/reference.h"
-#include "node/agent/login.h"
 #include "node/api/images/auth.h"
 #include "node/api/images/platforms.h"
 #include "node/control/tasks/update.h"
 #include "node/object/sidecar.h"
+#include "node/worker/agent/login.h"
 
 #define DIGEST_TEXT_MAX 160
 #define PLATFORMS_MAX   256

@@ -9,7 +9,7 @@
 #include "node/api/images/query.h"
 #include "node/api/json/image.h"
 #include "node/api/json/list.h"
-#include "node/peer/service_images.h"
+#include "node/worker/peer/service_images.h"
 
 struct pruning {
     struct filters filters;

@@ -7,7 +7,7 @@ cd "$(dirname "$0")"
 . ../lib_cluster.sh
 . ../lib_exec.sh
 
-SERVED_MAX=$(sed -n 's/^#define TASK_EXEC_SERVED_MAX \([0-9]*\).*/\1/p' ../../../node/peer/task_exec.h)
+SERVED_MAX=$(sed -n 's/^#define TASK_EXEC_SERVED_MAX \([0-9]*\).*/\1/p' ../../../node/worker/peer/task_exec.h)
 exec_up 2 1
 
 say "-- the client goes away"

@@ -1,8 +1,8 @@
 /* The networks and ports of a creation: whatever is accepted gets host ports from the requested range. */
 #include "base/check.h"
 #include "node/api/containers/standalone.h"
-#include "node/local/interface.h"
-#include "node/local/ports.h"
+#include "node/worker/local/interface.h"
+#include "node/worker/local/ports.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "node/peer/exec_wire.h"
-#include "node/peer/files_wire.h"
+#include "node/worker/peer/exec_wire.h"
+#include "node/worker/peer/files_wire.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

@@ -2,7 +2,7 @@
 #include <stdint.h>
 
 #include "base/check.h"
-#include "node/peer/requests.h"
+#include "node/worker/peer/requests.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

@@ -1,6 +1,6 @@
 /* The file of image uses: every image that was decoded can be found. */
 #include "base/check.h"
-#include "node/space/image_uses.h"
+#include "node/worker/space/image_uses.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

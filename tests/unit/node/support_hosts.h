@@ -6,9 +6,9 @@
 #include <stdbool.h>
 
 #include "node/api/api.h"
-#include "node/host/daemon_options.h"
 #include "node/manager/manager.h"
 #include "node/member/member.h"
+#include "node/worker/host/daemon_options.h"
 #include "tests/support/loop.h"
 
 #define HOSTS_MAX 5

@@ -5,7 +5,7 @@
 #include "base/err.h"
 #include "node/manager/manager_impl.h"
 #include "node/member/member_impl.h"
-#include "node/peer/task_logs.h"
+#include "node/worker/peer/task_logs.h"
 #include "support_hosts.h"
 #include "tests/support/unit.h"
 

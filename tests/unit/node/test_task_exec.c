@@ -4,8 +4,8 @@
 #include <stdio.h>
 
 #include "base/err.h"
-#include "node/peer/exec_wire.h"
-#include "node/peer/task_exec.h"
+#include "node/worker/peer/exec_wire.h"
+#include "node/worker/peer/task_exec.h"
 #include "support_hosts.h"
 #include "tests/support/oom.h"
 #include "tests/support/unit.h"

@@ -2,7 +2,7 @@
 #ifndef TESTS_UNIT_NODE_AGENT_SUPPORT_AGENT_H
 #define TESTS_UNIT_NODE_AGENT_SUPPORT_AGENT_H
 
-#include "node/agent/agent.h"
+#include "node/worker/agent/agent.h"
 #include "tests/support/unit.h"
 
 #define OPERATIONS_SEEN_MAX 128

@@ -6,7 +6,7 @@
 #ifndef TESTS_UNIT_NODE_AGENT_SUPPORT_HOST_H
 #define TESTS_UNIT_NODE_AGENT_SUPPORT_HOST_H
 
-#include "node/agent/agent_driver.h"
+#include "node/worker/agent/agent_driver.h"
 #include "tests/unit/node_agent/support_agent.h"
 
 struct driver_world {

@@ -9,7 +9,7 @@
 
 #include "base/err.h"
 #include "base/sys/state_file.h"
-#include "node/agent/agent_driver_impl.h"
+#include "node/worker/agent/agent_driver_impl.h"
 #include "tests/unit/node_agent/support_agent_driver.h"
 
 static enum task_state reported(const struct driver_world *w, const char **err)

@@ -2,8 +2,8 @@
 #include <stdio.h>
 
 #include "base/err.h"
-#include "node/agent/login.h"
 #include "node/object/sidecar.h"
+#include "node/worker/agent/login.h"
 #include "tests/unit/node_agent/support_agent.h"
 
 enum { APP, SHIPPER, PROXY }; /* numbers; they start in the order PROXY, APP, SHIPPER */

@@ -2,7 +2,7 @@
 #include <netinet/in.h>
 #include <stdlib.h>
 
-#include "node/agent/ports.h"
+#include "node/worker/agent/ports.h"
 #include "tests/unit/node_agent/support_agent.h"
 
 static const struct cluster_ports own = { .link = 2377, .gossip = 2377, .data = 7947 };

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "node/agent/data.h"
+#include "node/worker/agent/data.h"
 #include "tests/support/oom.h"
 #include "tests/unit/node_agent/support_agent.h"
 

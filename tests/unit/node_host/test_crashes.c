@@ -7,8 +7,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "node/host/crashes.h"
 #include "node/object/work.h"
+#include "node/worker/host/crashes.h"
 #include "tests/support/unit.h"
 
 enum { SKIPPED = 3, BROKEN = 4 };

@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
-#include "node/host/host_address.h"
+#include "node/worker/host/host_address.h"
 #include "tests/support/unit.h"
 
 TEST(test_an_address_is_taken_as_it_is_without_its_port)

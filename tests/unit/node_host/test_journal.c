@@ -5,7 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "node/host/journal.h"
+#include "node/worker/host/journal.h"
 #include "tests/support/unit.h"
 
 TEST(test_the_stream_that_the_variable_names)

@@ -4,7 +4,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "node/host/log_output.h"
+#include "node/worker/host/log_output.h"
 #include "tests/support/unit.h"
 
 #define LINES 4000

@@ -2,7 +2,7 @@
 #include <time.h>
 
 #include "base/log.h"
-#include "node/host/loop_check.h"
+#include "node/worker/host/loop_check.h"
 #include "tests/support/unit.h"
 
 static unsigned reports;

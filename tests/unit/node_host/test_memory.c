@@ -4,7 +4,7 @@
 
 #include <sodium.h>
 
-#include "node/host/memory.h"
+#include "node/worker/host/memory.h"
 #include "tests/support/unit.h"
 
 /* Resident pages of files, from /proc/self/statm: "size resident shared ..". */

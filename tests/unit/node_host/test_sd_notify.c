@@ -7,8 +7,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "node/host/sd_notify.h"
-#include "node/host/watchdog.h"
+#include "node/worker/host/sd_notify.h"
+#include "node/worker/host/watchdog.h"
 #include "tests/support/unit.h"
 
 /* A service manager's socket. A name that begins with '@' is abstract. */

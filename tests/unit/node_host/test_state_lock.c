@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "node/host/state_lock.h"
+#include "node/worker/host/state_lock.h"
 #include "tests/support/unit.h"
 
 static char dir[64];

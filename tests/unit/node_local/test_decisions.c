@@ -1,8 +1,8 @@
 /* What a host decides for its standalone containers: restarts, ports, subnets, addresses; and its file. */
 #include "base/err.h"
-#include "node/local/policy.h"
-#include "node/local/ports.h"
-#include "node/local/subnets.h"
+#include "node/worker/local/policy.h"
+#include "node/worker/local/ports.h"
+#include "node/worker/local/subnets.h"
 #include "tests/support/unit.h"
 
 TEST(test_restart_policies_are_dockers)

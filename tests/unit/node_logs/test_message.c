@@ -1,9 +1,9 @@
 /* Messages byte for byte, and the queue that holds them. */
 #include <jansson.h>
 
-#include "node/logs/message.h"
-#include "node/logs/origin.h"
-#include "node/logs/queue.h"
+#include "node/worker/logs/message.h"
+#include "node/worker/logs/origin.h"
+#include "node/worker/logs/queue.h"
 #include "tests/support/unit.h"
 
 #define TIME (UINT64_C(1795394407) * NS_PER_S + 250000000) /* 2026-11-23T00:40:07.25Z */

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/peer/exec_wire.h"
+#include "node/worker/peer/exec_wire.h"
 #include "tests/support/unit.h"
 
 #define BYTES_MAX (256 * KIB)

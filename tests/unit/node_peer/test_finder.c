@@ -1,7 +1,7 @@
 /* Which manager an agent talks to. */
 #include <stdio.h>
 
-#include "node/peer/finder.h"
+#include "node/worker/peer/finder.h"
 #include "tests/support/unit.h"
 
 static struct id manager(unsigned n)

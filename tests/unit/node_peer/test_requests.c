@@ -1,7 +1,7 @@
 /* Headers of requests: the regular form, and those of released nodes. */
 #include "base/err.h"
-#include "node/peer/compat.h"
-#include "node/peer/requests.h"
+#include "node/worker/peer/compat.h"
+#include "node/worker/peer/requests.h"
 #include "tests/support/unit.h"
 
 #define BYTES(text) slice_of(text, sizeof(text) - 1)

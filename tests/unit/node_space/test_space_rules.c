@@ -1,5 +1,5 @@
 /* When a disk is full, and which image is removed. */
-#include "node/space/space_rules.h"
+#include "node/worker/space/space_rules.h"
 #include "tests/support/unit.h"
 
 TEST(test_the_level_follows_free_bytes_and_inodes)

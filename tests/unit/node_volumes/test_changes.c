@@ -9,7 +9,7 @@
 
 #include "base/sys/clock.h"
 #include "base/sys/file.h"
-#include "node/volumes/changes.h"
+#include "node/worker/volumes/changes.h"
 #include "runtime/host/tree.h"
 #include "tests/support/unit.h"
 

@@ -6,8 +6,8 @@
 
 #include "base/err.h"
 #include "base/sys/file.h"
-#include "node/volumes/copier.h"
-#include "node/volumes/rsync.h"
+#include "node/worker/volumes/copier.h"
+#include "node/worker/volumes/rsync.h"
 #include "runtime/host/tree.h"
 #include "tests/support/unit.h"
 

@@ -3,8 +3,8 @@
 #include <unistd.h>
 
 #include "base/sys/file.h"
-#include "node/volumes/copier.h"
-#include "node/volumes/staging.h"
+#include "node/worker/volumes/copier.h"
+#include "node/worker/volumes/staging.h"
 #include "runtime/host/tree.h"
 #include "runtime/runtime.h"
 #include "tests/support/loop.h"

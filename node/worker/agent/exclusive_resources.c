@@ -1,0 +1,93 @@
+/* node/worker/agent/exclusive_resources.c - Finds a task's exclusive resources, and whether another task's overlap
+ * them. */
+#include "node/worker/agent/exclusive_resources.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "node/object/sidecar.h"
+#include "node/object/text/template.h"
+
+/* A name that cannot be expanded is left out: its task is rejected. */
+static int add_volume(const struct template_context *context, const char *source,
+                      struct str_list *out)
+{
+    struct buf name;
+    int rc;
+
+    buf_init(&name, OBJECT_TEXT_LEN_MAX);
+    rc = template_expand(context, slice_of_str(source), &name, &(struct errmsg){ "" });
+    if (rc == 0)
+        rc = buf_append_byte(&name, 0);
+    if (rc == 0)
+        rc = str_list_append(out, (const char *)buf_slice(&name).ptr);
+    buf_deinit(&name);
+    return rc == -ENOMEM ? rc : 0;
+}
+
+static int add_volumes(const struct template_context *context, const struct task_container *c,
+                       struct str_list *out)
+{
+    int rc = 0;
+
+    for (size_t i = 0; c != NULL && i < c->mounts.count && rc == 0; i++) {
+        const struct mount *m = &c->mounts.items[i];
+
+        if (mount_is_named_volume(m) && !m->read_only)
+            rc = add_volume(context, m->source, out);
+    }
+    return rc;
+}
+
+int exclusive_resources_read(const struct task *t, const struct id *node_id,
+                             struct exclusive_resources *out)
+{
+    static char same[] = ""; /* for all tasks of this node, so it tells no names apart */
+    const struct node_description node = { .hostname = same,
+                                           .platform = { .architecture = same, .os = same } };
+    const struct template_context context = { .task = t, .node_id = node_id, .node = &node };
+    struct exclusive_resources f = { .is_known = true,
+                                     .service_id = t->service_id,
+                                     .slot = t->slot };
+    struct sidecar_list sidecars;
+    int rc = sidecars_read(&t->spec, &sidecars, &(struct errmsg){ "" });
+
+    if (rc != -ENOMEM)
+        rc = add_volumes(&context, t->spec.container, &f.volumes);
+    for (size_t i = 0; i < sidecars.count && rc == 0; i++)
+        rc = add_volumes(&context, &sidecars.items[i].container, &f.volumes);
+    sidecars_clear(&sidecars);
+    if (rc < 0)
+        exclusive_resources_deinit(&f);
+    else
+        *out = f;
+    return rc;
+}
+
+void exclusive_resources_deinit(struct exclusive_resources *f)
+{
+    str_list_clear(&f->volumes);
+}
+
+static bool share_a_volume(const struct exclusive_resources *a, const struct exclusive_resources *b)
+{
+    for (size_t i = 0; i < a->volumes.count; i++)
+        for (size_t k = 0; k < b->volumes.count; k++)
+            if (strcmp(a->volumes.items[i], b->volumes.items[k]) == 0)
+                return true;
+    return false;
+}
+
+bool exclusive_resources_must_wait(const struct task *t, const struct exclusive_resources *own,
+                                   const struct exclusive_resources *other, enum rival_state state)
+{
+    bool has_same_slot = own->slot == other->slot && id_equal(&own->service_id, &other->service_id);
+
+    if (t->sharing == TASK_SHARING_BESIDE)
+        return false;
+    if (!other->is_known) /* its row was gone before this daemon started */
+        return true;
+    if (state == RIVAL_STOPS)
+        return has_same_slot || share_a_volume(own, other);
+    return has_same_slot && t->sharing == TASK_SHARING_ALONE;
+}

@@ -1,0 +1,373 @@
+/* node/worker/agent/runner.c - Implements the task runner, which takes one task through the steps listed in
+ * runner.h. Everything here is a function of the runner's fields, so any step may be the first one
+ * after a restart. */
+#include "node/worker/agent/runner.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "base/err.h"
+#include "node/worker/agent/runner_status.h"
+
+#define RETRY_FIRST_NS       (200 * NS_PER_MS)
+#define RETRY_MAX_NS         (30 * NS_PER_S)
+#define PREPARE_ATTEMPTS_MAX 10 /* then a temporary error counts as permanent */
+
+static enum task_state desired(const struct runner *tr)
+{
+    return tr->task == NULL ? TASK_REMOVE : tr->task->desired_state;
+}
+
+static bool has_started(const struct runner *tr)
+{
+    return tr->containers[sidecars_start_order(&tr->sidecars, 0)].started;
+}
+
+static bool is_unwanted(const struct runner *tr)
+{
+    return desired(tr) >= TASK_SHUTDOWN || tr->cut_off != NULL;
+}
+
+/* --- One writer */
+
+bool runner_may_start(const struct runner *tr)
+{
+    return tr->token == 0 && desired(tr) >= TASK_RUNNING && !is_unwanted(tr) &&
+           !runner_is_ending(tr) && tr->containers[MAIN_CONTAINER].exists && !has_started(tr);
+}
+
+bool runner_waits_for(const struct runner *tr, const struct runner *other)
+{
+    bool stops = is_unwanted(other) || !task_is_live(other->task) || runner_is_ending(other);
+
+    return other != tr &&
+           exclusive_resources_must_wait(tr->task, &tr->resources, &other->resources,
+                                         stops ? RIVAL_STOPS : RIVAL_STAYS) &&
+           runner_is_active(other);
+}
+
+/* --- What next */
+
+static int choose(struct runner *tr, enum agent_operation_kind kind, unsigned number)
+{
+    tr->current = number;
+    return (int)kind;
+}
+
+/* The main container is created first, because the sidecars get its anonymous volumes. */
+static int next_preparation(struct runner *tr, wall_ns wall)
+{
+    status_advance(tr, TASK_PREPARING, "preparing", wall);
+    for (unsigned i = 0; i <= tr->sidecars.count; i++)
+        if (!tr->containers[i].has_image)
+            return choose(tr, AGENT_IMAGE_ENSURE, i);
+    if (!tr->has_sandbox)
+        return choose(tr, AGENT_SANDBOX_CREATE, MAIN_CONTAINER);
+    for (unsigned i = 0; i <= tr->sidecars.count; i++)
+        if (!tr->containers[i].exists)
+            return choose(tr, AGENT_CONTAINER_CREATE, i);
+    status_advance(tr, TASK_READY, "prepared", wall);
+    return RUNNER_NOTHING;
+}
+
+static int next_towards_running(struct runner *tr, wall_ns wall)
+{
+    if (!has_started(tr)) {
+        int op = next_preparation(tr, wall);
+
+        if (op != RUNNER_NOTHING || desired(tr) < TASK_RUNNING)
+            return op;
+        if (!id_is_none(&tr->rival)) {
+            status_waiting(tr);
+            return RUNNER_NOTHING;
+        }
+        status_advance(tr, TASK_STARTING, "starting", wall);
+    }
+    if (!tr->has_sandbox) /* adopted: the overlay must know it again */
+        return choose(tr, AGENT_SANDBOX_CREATE, MAIN_CONTAINER);
+    for (unsigned position = 0; position <= tr->sidecars.count; position++) {
+        unsigned number = sidecars_start_order(&tr->sidecars, position);
+
+        if (!tr->containers[number].started)
+            return choose(tr, AGENT_CONTAINER_START, number);
+        if (tr->containers[number].awaits_health)
+            break;
+    }
+    return RUNNER_NOTHING;
+}
+
+/* Looks at all numbers: of a task whose row is gone, only the containers are known. */
+static int next_release(struct runner *tr)
+{
+    for (unsigned position = TASK_CONTAINERS_MAX; position-- > 0;) {
+        unsigned number = sidecars_start_order(&tr->sidecars, position);
+
+        if (runner_container_runs(&tr->containers[number]))
+            return choose(tr, AGENT_CONTAINER_STOP, number);
+    }
+    for (unsigned i = TASK_CONTAINERS_MAX; i-- > 0;) /* one that ran has logs */
+        if (tr->containers[i].exists && (tr->task == NULL || !tr->containers[i].started))
+            return choose(tr, AGENT_CONTAINER_REMOVE, i);
+    if (tr->has_sandbox)
+        return choose(tr, AGENT_SANDBOX_DESTROY, MAIN_CONTAINER);
+    return RUNNER_NOTHING;
+}
+
+/* Compares a task with what was observed at start. One that ran before and does not any more has
+ * failed; it is not started again. False: no memory. */
+static bool settle(struct runner *tr, wall_ns wall)
+{
+    struct errmsg why = { "" };
+    int rc = sidecars_read(&tr->task->spec, &tr->sidecars, &why);
+
+    if (rc == -ENOMEM)
+        return false;
+    tr->settled = true;
+    for (unsigned i = 0; i < TASK_CONTAINERS_MAX; i++) /* the last daemon may have stopped it */
+        if (tr->containers[i].exited && desired(tr) >= TASK_SHUTDOWN)
+            tr->stopping = true;
+    if (rc < 0)
+        status_fail(tr, MAIN_CONTAINER, TASK_CAUSE_UNKNOWN, why.text);
+    if (has_started(tr))
+        status_advance(tr, TASK_STARTING, "adopted", wall);
+    status_update(tr, wall); /* an exit explains more than a missing container */
+    for (unsigned i = 0; i <= tr->sidecars.count && tr->status.state >= TASK_STARTING; i++)
+        if (!tr->containers[i].exists)
+            status_fail(tr, i, TASK_CAUSE_UNKNOWN, "its container is no longer on this host");
+    return true;
+}
+
+int runner_next(struct runner *tr, mono_ns now, wall_ns wall)
+{
+    bool unwanted = is_unwanted(tr);
+
+    if (!tr->settled && tr->task != NULL && !settle(tr, wall))
+        tr->retry_at = mono_after(now, RETRY_FIRST_NS);
+    if (tr->token != 0) {
+        bool pulls = tr->operation == AGENT_IMAGE_ENSURE;
+
+        return unwanted && pulls && !tr->stopping ? AGENT_IMAGE_PULL_CANCEL : RUNNER_NOTHING;
+    }
+    if (now < tr->retry_at)
+        return RUNNER_NOTHING;
+    if (unwanted && !runner_is_active(tr))
+        status_shut_down(tr);
+    status_update(tr, wall);
+    if (unwanted || runner_is_ending(tr))
+        return next_release(tr);
+    return next_towards_running(tr, wall);
+}
+
+bool runner_is_gone(const struct runner *tr)
+{
+    for (unsigned i = 0; i < TASK_CONTAINERS_MAX; i++)
+        if (tr->containers[i].exists)
+            return false;
+    return tr->task == NULL && tr->token == 0 && !tr->has_sandbox;
+}
+
+/* --- What happened */
+
+static bool is_temporary(int err)
+{
+    return err == ERR_UNAVAILABLE || err == ERR_TIMEOUT || err == ERR_FULL || err == -EAGAIN ||
+           err == -ENOMEM || err == -ETIMEDOUT || err == -ECONNREFUSED || err == -ENETUNREACH;
+}
+
+bool runner_tries_again(int err, unsigned attempts)
+{
+    return is_temporary(err) && attempts < PREPARE_ATTEMPTS_MAX;
+}
+
+mono_ns runner_back_off(unsigned attempts)
+{
+    mono_ns delay = RETRY_FIRST_NS << MIN(attempts, 10u);
+
+    return MIN(delay, RETRY_MAX_NS);
+}
+
+static void set_exit(struct runner_container *c, int64_t exit_code, bool oom_killed, wall_ns when)
+{
+    c->started = c->exited = true; /* the exit can arrive before the result of the start */
+    c->exit_code = exit_code;
+    c->oom_killed = oom_killed;
+    c->exited_at = when;
+}
+
+/* The status describes the main container. */
+static void take_container(struct runner *tr, unsigned number, const struct container_status *c)
+{
+    struct container_status *copy;
+
+    if (c == NULL || number != MAIN_CONTAINER)
+        return;
+    copy = calloc(1, sizeof(*copy));
+    if (copy == NULL || fields_copy(&container_status_type, c, copy) < 0) {
+        free(copy);
+        return; /* only for show */
+    }
+    if (tr->status.container != NULL)
+        fields_deinit(&container_status_type, tr->status.container);
+    free(tr->status.container);
+    tr->status.container = copy;
+}
+
+static void operation_failed(struct runner *tr, const struct agent_result *r, mono_ns now)
+{
+    bool towards_running =
+        tr->operation == AGENT_IMAGE_ENSURE || tr->operation == AGENT_SANDBOX_CREATE ||
+        tr->operation == AGENT_CONTAINER_CREATE || tr->operation == AGENT_CONTAINER_START;
+
+    if (tr->stopping && towards_running)
+        return; /* a cancelled pull: what it was for is not wanted any more */
+    tr->attempts++;
+    if (towards_running) {
+        const char *why = r->message == NULL ? err_text(r->err) : r->message;
+        enum task_cause cause =
+            tr->operation == AGENT_IMAGE_ENSURE ? TASK_CAUSE_IMAGE : TASK_CAUSE_UNKNOWN;
+
+        if (!runner_tries_again(r->err, tr->attempts)) {
+            tr->attempts = 0;
+            status_fail(tr, tr->current, cause, why);
+            return;
+        }
+        status_retrying(tr, cause, why);
+    }
+    tr->retry_at = mono_after(now, runner_back_off(tr->attempts));
+}
+
+static void operation_succeeded(struct runner *tr, const struct agent_result *r, wall_ns wall)
+{
+    struct runner_container *c = &tr->containers[tr->current];
+
+    switch (tr->operation) {
+    case AGENT_IMAGE_ENSURE:
+        c->has_image = true;
+        break;
+    case AGENT_SANDBOX_CREATE:
+        tr->has_sandbox = true;
+        break;
+    case AGENT_CONTAINER_CREATE:
+        c->exists = true;
+        take_container(tr, tr->current, r->container);
+        break;
+    case AGENT_CONTAINER_START:
+        take_container(tr, tr->current, r->container);
+        c->started = true;
+        c->awaits_health = r->awaits_health;
+        if (r->awaits_readiness)
+            tr->readiness = RUNNER_UNCHECKED;
+        break;
+    case AGENT_CONTAINER_STOP:
+        if (!c->exited)
+            set_exit(c, 0, /*oom_killed=*/false, wall);
+        break;
+    case AGENT_CONTAINER_REMOVE:
+        c->exists = false;
+        break;
+    case AGENT_SANDBOX_DESTROY:
+        tr->has_sandbox = false;
+        break;
+    case AGENT_NETWORK_SET:
+    case AGENT_NETWORK_REMOVE:
+    case AGENT_IMAGE_PULL_CANCEL:
+    case AGENT_IMAGE_PREPULL:
+        UNREACHABLE("no operation of a task runner");
+    }
+}
+
+/* Operations that have succeeded when there was nothing to do. */
+static bool is_release(enum agent_operation_kind kind)
+{
+    return kind == AGENT_CONTAINER_STOP || kind == AGENT_CONTAINER_REMOVE ||
+           kind == AGENT_SANDBOX_DESTROY;
+}
+
+void runner_begin(struct runner *tr, enum agent_operation_kind kind, uint64_t token)
+{
+    if (kind == AGENT_CONTAINER_STOP || kind == AGENT_IMAGE_PULL_CANCEL)
+        tr->stopping = true;
+    if (kind == AGENT_IMAGE_PULL_CANCEL)
+        return; /* the pull itself stays the operation in progress */
+    CHECK(tr->token == 0);
+    tr->token = token;
+    tr->operation = kind;
+}
+
+void runner_result(struct runner *tr, const struct agent_result *r, mono_ns now, wall_ns wall)
+{
+    CHECK(r->token == tr->token);
+    tr->token = 0;
+    if (r->err < 0 && !(r->err == ERR_NOT_FOUND && is_release(tr->operation))) {
+        operation_failed(tr, r, now);
+    } else {
+        tr->attempts = 0;
+        tr->retry_at = 0;
+        operation_succeeded(tr, r, wall);
+    }
+    status_update(tr, wall);
+}
+
+void runner_event(struct runner *tr, const struct agent_event *e, wall_ns wall)
+{
+    struct runner_container *c = &tr->containers[e->container];
+
+    switch (e->kind) {
+    case AGENT_EXITED:
+        set_exit(c, e->exit_code, e->oom_killed, wall);
+        break;
+    case AGENT_HEALTHY:
+        c->awaits_health = false;
+        break;
+    case AGENT_UNHEALTHY:
+        c->unhealthy = runner_container_runs(c) && !tr->stopping;
+        break;
+    case AGENT_READY:
+    case AGENT_NOT_READY:
+        tr->readiness = e->kind == AGENT_READY ? RUNNER_READY : RUNNER_NOT_READY;
+        status_note_output(tr, e->output);
+        status_changed(tr); /* after a restart, the managers' status may not be the saved one */
+        break;
+    }
+    status_update(tr, wall);
+}
+
+void runner_progress(struct runner *tr, const char *message)
+{
+    if (tr->token == 0 || tr->operation != AGENT_IMAGE_ENSURE ||
+        tr->status.state != TASK_PREPARING || str_set(&tr->status.message, message) < 0)
+        return;
+    status_changed(tr);
+}
+
+/* --- At start */
+
+void runner_observe(struct runner *tr, const struct agent_observed *o, wall_ns wall)
+{
+    struct runner_container *c = &tr->containers[o->number];
+
+    *c = (struct runner_container){ .has_image = true,
+                                    .exists = true,
+                                    .started = o->started || o->running,
+                                    .awaits_health = o->awaits_health };
+    if (o->awaits_readiness)
+        tr->readiness = RUNNER_UNCHECKED;
+    take_container(tr, o->number, o->container);
+    if (o->started && !o->running)
+        set_exit(c, o->exit_code, o->oom_killed, o->finished != 0 ? o->finished : wall);
+}
+
+void runner_cut_off(struct runner *tr, const char *why)
+{
+    if (!runner_is_ending(tr) && tr->cut_off == NULL)
+        tr->cut_off = why;
+}
+
+void runner_deinit(struct runner *tr)
+{
+    fields_deinit(&task_status_type, &tr->status);
+    sidecars_clear(&tr->sidecars);
+    exclusive_resources_deinit(&tr->resources);
+    str_clear(&tr->outcome.err);
+}

@@ -1,0 +1,19 @@
+/* node/worker/local/local_guest.h - Gives a build, which is not a container, a sandbox on this host's
+ * default network.
+ *
+ * It is not saved: the next daemon removes a sandbox that no container keeps. */
+#ifndef NODE_WORKER_LOCAL_LOCAL_GUEST_H
+#define NODE_WORKER_LOCAL_LOCAL_GUEST_H
+
+#include "node/worker/local/local.h"
+
+struct local_guest;
+
+/* Sets *out, which is NULL without memory, and then calls `done`, perhaps before it returns. */
+void local_guest_open(struct local *l, struct local_guest **out, runtime_done done, void *owner);
+const char *local_guest_netns(const struct local_guest *g);
+const char *local_guest_name_server(void);
+/* After `done`, also if that had an error. Accepts NULL. */
+void local_guest_close(struct local_guest *g);
+
+#endif /* NODE_WORKER_LOCAL_LOCAL_GUEST_H */

@@ -1,0 +1,140 @@
+/* node/worker/peer/images_keep.c - Copies a built image to the other managers, so that it outlives the
+ * node that has built it. Each fetches it and gives it its tag, which also keeps it from being
+ * removed as an unused copy. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/text/cluster_registry.h"
+#include "base/text/reference.h"
+#include "base/unconst.h"
+#include "node/worker/peer/images_impl.h"
+
+static bool is_built_image(const char *text)
+{
+    struct reference ref;
+    struct errmsg ignored;
+
+    return strlen(text) < REFERENCE_TEXT_MAX && reference_parse(text, &ref, &ignored) == 0 &&
+           strcmp(ref.registry, CLUSTER_REGISTRY) == 0 && ref.tag[0] != '\0' &&
+           ref.digest.text[0] != '\0';
+}
+
+/* --- Serving */
+
+struct keeping {
+    struct runtime *runtime;
+    struct peer_reply *reply;
+    char reference[REFERENCE_TEXT_MAX];
+};
+
+static void on_kept(void *owner, int err, const char *message)
+{
+    struct keeping *k = owner;
+    char why[512];
+
+    (void)snprintf(why, sizeof(why), "%s", err < 0 ? str_or(message, err_text(err)) : "");
+    peer_reply(k->reply, 0, &(struct peer_text){ why });
+    free(k);
+}
+
+static void on_fetched(void *owner, int err, const char *message)
+{
+    struct keeping *k = owner;
+    char tag[REFERENCE_TEXT_MAX];
+
+    (void)snprintf(tag, sizeof(tag), "%.*s", (int)strcspn(k->reference, "@"), k->reference);
+    if (err < 0)
+        on_kept(k, err, message);
+    else
+        runtime_image_tag(k->runtime, k->reference, tag, on_kept, k);
+}
+
+int images_serve_keep(const struct peer_call *call)
+{
+    const char *reference = str_or_empty(((const struct peer_text *)call->request)->text);
+    struct keeping *k;
+
+    if (!is_built_image(reference))
+        return ERR_INVALID;
+    k = malloc(sizeof(*k));
+    if (k == NULL)
+        return -ENOMEM;
+    *k = (struct keeping){ .runtime = call->server->runtime, .reply = call->reply };
+    (void)snprintf(k->reference, sizeof(k->reference), "%s", reference);
+    images_fetch(call->server->images, reference, NULL, NULL, on_fetched, k);
+    return 0;
+}
+
+/* --- Asking. A fetch that stalls ends by itself, and so does a link to a node that is gone. */
+
+struct sharing {
+    agent_image_done done; /* NULL: it was called */
+    void *owner;
+    size_t open; /* questions, and one while they are being asked */
+    int err;
+    struct errmsg why;
+};
+
+static void note_failure(struct sharing *s, const struct id *node, const char *why)
+{
+    s->err = errmsg_set(&s->why, ERR_UNAVAILABLE, "no other manager has taken a copy; node %s: %s",
+                        node->text, why);
+}
+
+static void close_question(struct sharing *s)
+{
+    if (--s->open > 0)
+        return;
+    if (s->done != NULL)
+        s->done(s->owner, s->err, s->why.text);
+    free(s);
+}
+
+static void on_answer(void *owner, const struct id *node, int err, void *answer)
+{
+    struct sharing *s = owner;
+    const char *why = err == ERR_UNSUPPORTED ? "its version is too old"
+                      : err < 0              ? err_text(err)
+                                             : ((const struct peer_text *)answer)->text;
+
+    if (!str_is_empty(why)) {
+        note_failure(s, node, why);
+    } else if (s->done != NULL) {
+        s->done(s->owner, 0, "");
+        s->done = NULL;
+    }
+    close_question(s);
+}
+
+void images_share(struct images *im, const char *reference, agent_image_done done, void *owner)
+{
+    struct sharing *s;
+
+    if (!is_built_image(reference)) {
+        done(owner, ERR_INVALID, "the image must be named " CLUSTER_REGISTRY "/NAME:TAG@DIGEST");
+        return;
+    }
+    s = malloc(sizeof(*s));
+    if (s == NULL) {
+        done(owner, -ENOMEM, "out of memory");
+        return;
+    }
+    *s = (struct sharing){ .done = done, .owner = owner, .open = 1 };
+    for (size_t i = 0; i < im->peer_count; i++) {
+        const struct id *node = &im->peers[i];
+        int rc;
+
+        if (!im->cfg.is_manager(im->cfg.ctx, node))
+            continue;
+        rc = peer_ask(im->cfg.links, node, PEER_KEEP, &(struct peer_text){ unconst(reference) },
+                      on_answer, s, NULL);
+        if (rc < 0)
+            note_failure(s, node, err_text(rc));
+        else
+            s->open++;
+    }
+    close_question(s);
+}

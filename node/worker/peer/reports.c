@@ -1,0 +1,139 @@
+/* node/worker/peer/reports.c - Requests and serves the health reports of nodes and their tasks' usage. */
+#include "node/worker/peer/reports.h"
+
+#include <stdlib.h>
+#include <uv.h>
+
+#include "base/check.h"
+#include "base/err.h"
+#include "base/sys/clock.h"
+
+/* --- Serving */
+
+int reports_serve(const struct peer_call *call)
+{
+    struct node_report report = { 0 };
+
+    peer_reply(call->reply, call->server->report(call->server->ctx, &report), &report);
+    fields_deinit(&node_report_type, &report);
+    return 0;
+}
+
+int reports_serve_ports(const struct peer_call *call)
+{
+    const struct peer_server *server = call->server;
+    struct node_report report = { 0 };
+
+    peer_reply(call->reply, server->ports(server->ctx, call->request, &report), &report);
+    fields_deinit(&node_report_type, &report);
+    return 0;
+}
+
+int reports_serve_usage(const struct peer_call *call)
+{
+    const struct peer_server *server = call->server;
+    struct node_usage usage = { 0 };
+
+    peer_reply(call->reply, usage_select(server->usage(server->ctx), call->request, &usage),
+               &usage);
+    fields_deinit(&node_usage_type, &usage);
+    return 0;
+}
+
+/* --- Asking */
+
+struct question {
+    struct collection *collection;
+    struct node_probe *probe;
+    struct peer_stream *stream; /* NULL: not open */
+};
+
+struct collection {
+    uv_timer_t deadline;
+    void (*done)(void *owner);
+    void *owner;
+    size_t count, open;
+    struct question questions[];
+};
+
+static void on_collected(uv_handle_t *handle)
+{
+    struct collection *c = handle->data;
+
+    c->done(c->owner);
+    free(c);
+}
+
+static void finish_if_complete(struct collection *c)
+{
+    if (c->open == 0)
+        uv_close((uv_handle_t *)&c->deadline, on_collected);
+}
+
+static void on_answer(void *owner, UNUSED const struct id *node, int err, void *answer)
+{
+    struct question *q = owner;
+    struct node_report *report = answer;
+    struct node_usage *usage = answer;
+
+    if (err == ERR_UNSUPPORTED)
+        q->probe->result = PROBE_UNSUPPORTED;
+    if (err == 0 && q->probe->wants_usage != NULL) {
+        q->probe->usage = *usage;
+        *usage = (struct node_usage){ 0 };
+    } else if (err == 0) {
+        q->probe->report = *report;
+        *report = (struct node_report){ 0 };
+    }
+    if (err == 0) {
+        q->probe->result = PROBE_ANSWERED;
+        q->probe->answered_at = clock_wall();
+    }
+    q->stream = NULL;
+    q->collection->open--;
+    finish_if_complete(q->collection);
+}
+
+static void on_deadline(uv_timer_t *timer)
+{
+    struct collection *c = timer->data;
+
+    for (size_t i = 0; i < c->count; i++)
+        if (c->questions[i].stream != NULL)
+            peer_stream_abort(c->questions[i].stream, ERR_TIMEOUT);
+}
+
+static void ask(struct collection *c, struct links *links, struct node_probe *probe)
+{
+    struct question *q = &c->questions[c->count++];
+    enum peer_request kind = probe->wants_usage != NULL ? PEER_USAGE : PEER_REPORT;
+    const void *request = probe->wants_usage;
+
+    if (probe->wants_ports != NULL) {
+        kind = PEER_PORTS;
+        request = probe->wants_ports;
+    }
+    *q = (struct question){ .collection = c, .probe = probe };
+    probe->asked_at = clock_wall();
+    if (peer_ask(links, &probe->node, kind, request, on_answer, q, &q->stream) == 0)
+        c->open++;
+}
+
+int reports_collect(uv_loop_t *loop, struct links *links, struct survey *survey,
+                    void (*done)(void *owner), void *owner)
+{
+    struct collection *c = calloc(1, sizeof(*c) + survey->probes.count * sizeof(struct question));
+
+    if (c == NULL)
+        return -ENOMEM;
+    c->done = done;
+    c->owner = owner;
+    CHECK(uv_timer_init(loop, &c->deadline) == 0);
+    CHECK(uv_timer_start(&c->deadline, on_deadline, REPORTS_WAIT_MS, 0) == 0);
+    c->deadline.data = c;
+    for (size_t i = 0; i < survey->probes.count; i++)
+        if (survey->probes.items[i].result == PROBE_NO_ANSWER)
+            ask(c, links, &survey->probes.items[i]);
+    finish_if_complete(c);
+    return 0;
+}

@@ -1,0 +1,138 @@
+/* node/worker/peer/service_images.c - Requests and serves the set of images that the services need. */
+#include "node/worker/peer/service_images.h"
+
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "base/err.h"
+#include "base/hash.h"
+#include "base/text/reference.h"
+#include "node/worker/peer/requests.h"
+
+#define HASH_LEN 8
+#define WAIT_MS  10000
+
+FIELDS_DEFINE(service_images, SERVICE_IMAGES_FIELDS);
+
+/* --- The set */
+
+static void hash_of(const char *text, uint8_t out[HASH_LEN])
+{
+    uint64_t hash = hash_bytes(&(struct hash_seed){ 0 }, slice_of_str(text));
+
+    for (size_t i = 0; i < HASH_LEN; i++)
+        out[i] = (uint8_t)(hash >> (8 * i));
+}
+
+static bool has(const struct service_images *set, const char *text)
+{
+    uint8_t hash[HASH_LEN];
+
+    hash_of(text, hash);
+    for (size_t at = 0; at + HASH_LEN <= set->hashes.len; at += HASH_LEN)
+        if (memcmp(set->hashes.ptr + at, hash, HASH_LEN) == 0)
+            return true;
+    return false;
+}
+
+static int add(struct service_images *set, const char *text)
+{
+    uint8_t *hashes;
+
+    if (has(set, text))
+        return 0;
+    if (set->hashes.len / HASH_LEN == SERVICE_IMAGES_MAX)
+        return ERR_TOO_LARGE;
+    hashes = realloc(set->hashes.ptr, set->hashes.len + HASH_LEN);
+    if (hashes == NULL)
+        return -ENOMEM;
+    hash_of(text, hashes + set->hashes.len);
+    set->hashes.ptr = hashes;
+    set->hashes.len += HASH_LEN;
+    return 0;
+}
+
+int service_images_add(struct service_images *set, const char *image)
+{
+    char full[REFERENCE_TEXT_MAX];
+    struct reference ref;
+    struct errmsg ignored;
+
+    if (strncmp(image, "sha256:", 7) == 0 || reference_parse(image, &ref, &ignored) < 0)
+        return add(set, image); /* an id */
+    reference_format(&ref, full);
+    return add(set, str_or(ref.digest.text, full));
+}
+
+bool service_images_have(const struct service_images *set, const struct image_info *image)
+{
+    for (const char *const *name = image->names; *name != NULL; name++)
+        if (has(set, *name))
+            return true;
+    for (const char *const *name = image->repo_digests; *name != NULL; name++)
+        if (has(set, strchr(*name, '@') + 1))
+            return true;
+    return has(set, image->id) || has(set, image->manifest_digest) || has(set, image->index_digest);
+}
+
+/* --- Asking and serving */
+
+struct question {
+    uv_timer_t deadline;
+    struct peer_stream *stream;
+    service_images_found done;
+    void *owner;
+};
+
+static void on_closed(uv_handle_t *handle)
+{
+    free(handle->data);
+}
+
+static void on_answer(void *owner, UNUSED const struct id *node, int err, void *answer)
+{
+    struct question *q = owner;
+
+    uv_close((uv_handle_t *)&q->deadline, on_closed);
+    q->done(q->owner, err, answer);
+}
+
+static void on_deadline(uv_timer_t *timer)
+{
+    const struct question *q = timer->data;
+
+    peer_stream_abort(q->stream, ERR_TIMEOUT);
+}
+
+void service_images_ask(uv_loop_t *loop, struct links *links, const struct id *manager,
+                        service_images_found done, void *owner)
+{
+    struct question *q = calloc(1, sizeof(*q));
+    int rc = q == NULL
+                 ? -ENOMEM
+                 : peer_ask(links, manager, PEER_SERVICE_IMAGES, NULL, on_answer, q, &q->stream);
+
+    if (rc != 0) {
+        free(q);
+        done(owner, rc, NULL);
+        return;
+    }
+    q->done = done;
+    q->owner = owner;
+    q->deadline.data = q;
+    CHECK(uv_timer_init(loop, &q->deadline) == 0);
+    CHECK(uv_timer_start(&q->deadline, on_deadline, WAIT_MS, 0) == 0);
+}
+
+int service_images_serve(const struct peer_call *call)
+{
+    const struct peer_server *server = call->server;
+    struct service_images set = { 0 };
+    int rc = server->service_images == NULL ? ERR_UNAVAILABLE
+                                            : server->service_images(server->ctx, &set);
+
+    if (rc == 0)
+        peer_reply(call->reply, 0, &set);
+    fields_deinit(&service_images_type, &set);
+    return rc;
+}

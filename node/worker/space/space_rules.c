@@ -1,0 +1,49 @@
+/* node/worker/space/space_rules.c - Decides when a disk is full, and which unused image goes next. */
+#include "node/worker/space/space_rules.h"
+
+#include "base/attr.h"
+
+#define INODES_LIMIT_MAX UINT64_C(10000)
+
+uint64_t disk_limit_bytes(const struct disk_limit *limit, const struct disk_usage *usage)
+{
+    return MIN(limit->bytes, usage->bytes / 100 * limit->percent);
+}
+
+static enum disk_level level_of(uint64_t left, uint64_t limit, enum disk_level before)
+{
+    if (left < limit || (before == DISK_FULL && left - limit < limit / 4))
+        return DISK_FULL;
+    return left - limit < limit ? DISK_LOW : DISK_OK;
+}
+
+enum disk_level disk_level_of(const struct disk_limit *limit, const struct disk_usage *usage,
+                              enum disk_level before)
+{
+    uint64_t bytes = disk_limit_bytes(limit, usage);
+    enum disk_level by_bytes = level_of(usage->free_bytes, bytes, before);
+    enum disk_level by_inodes =
+        level_of(usage->free_inodes, MIN(usage->inodes / 20, INODES_LIMIT_MAX), before);
+
+    return bytes == 0 ? DISK_OK : MAX(by_bytes, by_inodes);
+}
+
+size_t image_to_remove(const struct unused_image *images, size_t count,
+                       const struct image_limits *limits, enum disk_level disk, wall_ns now)
+{
+    uint64_t bytes = 0;
+    size_t oldest = 0;
+    mono_ns age;
+
+    for (size_t i = 0; i < count; i++) {
+        bytes += images[i].bytes;
+        if (images[i].used_at < images[oldest].used_at)
+            oldest = i;
+    }
+    if (count == 0 || images[oldest].used_at > now)
+        return count;
+    age = (mono_ns)now - (mono_ns)images[oldest].used_at;
+    if (age < limits->min_age)
+        return count;
+    return age >= limits->max_age || bytes > limits->max_bytes || disk != DISK_OK ? oldest : count;
+}

@@ -1,0 +1,50 @@
+/* node/worker/space/space_rules.h - Decides when a disk counts as full, and which unused image is removed
+ * next. Pure. */
+#ifndef NODE_WORKER_SPACE_SPACE_RULES_H
+#define NODE_WORKER_SPACE_SPACE_RULES_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/units.h"
+
+struct disk_limit { /* of free space; the smaller of the two counts */
+    uint64_t bytes;
+    unsigned percent;
+};
+
+struct disk_usage {
+    uint64_t bytes, free_bytes;
+    uint64_t inodes, free_inodes; /* both 0: the file system has no fixed number */
+};
+
+enum disk_level {
+    DISK_OK,
+    DISK_LOW,  /* less than twice the limit is free: unused images are removed */
+    DISK_FULL, /* less than the limit, until there is a quarter more: also, no new tasks */
+};
+
+uint64_t disk_limit_bytes(const struct disk_limit *limit, const struct disk_usage *usage);
+
+/* The limit of inodes is 5%, at most 10 000. A limit of 0 bytes turns both off. */
+enum disk_level disk_level_of(const struct disk_limit *limit, const struct disk_usage *usage,
+                              enum disk_level before);
+
+struct image_limits {
+    mono_ns min_age;    /* since its last use: a younger image always stays */
+    mono_ns max_age;    /* an older one is always removed */
+    uint64_t max_bytes; /* of all unused images together */
+};
+
+struct unused_image {
+    char id[72]; /* "sha256:.." */
+    uint64_t bytes;
+    wall_ns used_at;
+};
+
+/* The index of the least recently used image if it should be removed, else `count`. */
+size_t image_to_remove(const struct unused_image *images, size_t count,
+                       const struct image_limits *limits, enum disk_level disk, wall_ns now);
+
+#endif /* NODE_WORKER_SPACE_SPACE_RULES_H */

@@ -1,0 +1,279 @@
+/* The commands that use a repository. A snapshot has two entries of the copy's directory: data/, and the
+ * volume's labels. What is fetched becomes a complete copy (staging.h), which is installed like any other. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/sys/clock.h"
+#include "node/object/secret.h"
+#include "node/worker/volumes/btrfs.h"
+#include "node/worker/volumes/copier_impl.h"
+#include "node/worker/volumes/restic.h"
+#include "node/worker/volumes/staging.h"
+#include "runtime/host/tree.h"
+#include "runtime/runtime.h"
+
+#define SECRET_POLL_US 100000
+#define SECRET_WAIT_S  300
+#define LABELS_LEN_MAX MIB
+
+#define RESTIC(r, ...) restic_run(r, (const char *const[]){ __VA_ARGS__, NULL }, NULL)
+
+/* --- On the loop */
+
+struct secret_call {
+    const struct id *id;
+    struct secret *out;
+};
+
+static void copy_secret(struct background_job *bg, void *arg)
+{
+    const struct copier_config *cfg = &copy_of(bg)->copier->cfg;
+    const struct secret_call *call = arg;
+    const struct secret *s = cfg->secret(cfg->ctx, call->id);
+
+    background_job_return(bg, s == NULL ? ERR_NOT_FOUND : fields_copy(&secret_type, s, call->out));
+}
+
+struct labels_call {
+    struct copy *c;
+    struct buf bytes;
+};
+
+static void on_inspected(void *owner, int err, const char *message, const struct volume_info *v)
+{
+    struct labels_call *call = owner;
+
+    if (err == 0)
+        err = fields_encode(&volume_sync_type,
+                            &(struct volume_sync){ .copy_id = call->c->id, .labels = *v->labels },
+                            &call->bytes, NULL);
+    background_job_on_done(&call->c->job, err, str_or(message, err_text(err)));
+}
+
+static void encode_labels(struct background_job *bg, void *call)
+{
+    const struct copy *c = copy_of(bg);
+
+    runtime_volume_inspect(c->copier->cfg.runtime, c->report.command.volume, on_inspected, call);
+}
+
+static void swap_listing(struct background_job *bg, void *arg)
+{
+    struct backup_snapshot_list *list = arg, old = copy_of(bg)->report.snapshots;
+
+    copy_of(bg)->report.snapshots = *list;
+    *list = old;
+    background_job_return(bg, 0);
+}
+
+/* --- On the thread */
+
+/* A daemon that has just started has its commands from disk, but secrets only from a manager. */
+static int await_secret(struct background_job *bg, const struct id *id, struct secret *out)
+{
+    mono_ns deadline = uv_hrtime() + SECRET_WAIT_S * (mono_ns)NS_PER_S;
+    int rc = 0;
+
+    while (!id_is_none(id) &&
+           (rc = background_job_call(bg, copy_secret, &(struct secret_call){ id, out })) ==
+               ERR_NOT_FOUND &&
+           !bg->is_cancelled) {
+        if (uv_hrtime() >= deadline)
+            return errmsg_set(&bg->errmsg, rc,
+                              "no manager has sent secret %s within %d s; try again", id->text,
+                              SECRET_WAIT_S);
+        (void)usleep(SECRET_POLL_US);
+    }
+    return rc;
+}
+
+/* Clusters may share a repository. */
+static struct path cluster_tag(const struct copy *c)
+{
+    return path_of("cluster-%s", c->report.command.backup->cluster_id.text);
+}
+
+static int list(struct copy *c, const struct restic *r)
+{
+    struct volume_backup all = { 0 };
+    int rc = restic_list(r, NULL, "", &all.snapshots);
+
+    if (rc == 0)
+        rc = background_job_call(&c->job, swap_listing, &all.snapshots);
+    fields_deinit(&volume_backup_type, &all);
+    return rc;
+}
+
+static int write_labels(struct copy *c)
+{
+    struct labels_call call = { .c = c };
+    int rc;
+
+    buf_init(&call.bytes, LABELS_LEN_MAX);
+    rc = background_job_call(&c->job, encode_labels, &call);
+    if (rc == 0)
+        rc = file_write(path_of("%s/labels", c->dir.text).text, buf_slice(&call.bytes), 0600);
+    buf_deinit(&call.bytes);
+    return rc;
+}
+
+static int apply_retention(const struct copy *c, const struct restic *r,
+                           const struct backup_settings *s)
+{
+    if (s->keep_last + s->keep_daily + s->keep_weekly + s->keep_monthly == 0)
+        return 0;
+    return RESTIC(r, "forget", "--prune", "--host", "shoal", "--group-by", "host", "--tag",
+                  cluster_tag(c).text, path_of("--keep-last=%" PRIu32, s->keep_last).text,
+                  path_of("--keep-daily=%" PRIu32, s->keep_daily).text,
+                  path_of("--keep-weekly=%" PRIu32, s->keep_weekly).text,
+                  path_of("--keep-monthly=%" PRIu32, s->keep_monthly).text);
+}
+
+static int make_consistent(struct copy *c)
+{
+    c->taken_at = clock_wall_exact();
+    return btrfs_snapshot(copy_data_dir(c, c->report.command.volume).text, c->dir.text)
+               ? 0
+               : run_send(&c->job);
+}
+
+static int upload(struct copy *c, const struct restic *r)
+{
+    const struct path tag = path_of("job-%s", c->id.text);
+    int rc = RESTIC(r, "backup", "--host", "shoal", "--tag", cluster_tag(c).text, "--tag", tag.text,
+                    "data", "labels");
+    struct errmsg cause = c->job.errmsg;
+
+    /* What was written of it would keep the repository full. */
+    if (rc == -ENOSPC)
+        IGNORE(RESTIC(r, "prune", "--max-repack-size", "0"));
+    /* It would be restored as the newest, and count for the retention. */
+    if (rc == -ENODATA && RESTIC(r, "forget", "--tag", tag.text, "latest") < 0)
+        errmsg_prefix(&cause, rc,
+                      "remove the incomplete snapshot with the tag %s by `restic forget`",
+                      tag.text);
+    c->job.errmsg = cause;
+    return rc;
+}
+
+/* The repository is tried first, so that nothing is frozen in vain. Only stale locks are removed. */
+static int save(struct copy *c, const struct restic *r)
+{
+    const struct backup_settings *s = &c->report.command.backup->settings;
+    int rc = RESTIC(r, "unlock");
+
+    if (rc == ERR_NOT_FOUND && c->report.command.backup->must_exist)
+        return errmsg_prefix(
+            &c->job.errmsg, rc,
+            "its earlier backups are not found; mount or reach their disk, or begin "
+            "again after `shoal volume backup --off`");
+    if (rc == ERR_NOT_FOUND)
+        rc = RESTIC(r, "init");
+    if (rc == 0) {
+        c->job.errmsg.text[0] = '\0';
+        rc = write_labels(c);
+    }
+    if (rc == 0 && !str_is_empty(s->hook))
+        rc = run_hook(&c->job);
+    if (rc == 0)
+        rc = make_consistent(c);
+    if (rc == 0)
+        rc = upload(c, r);
+    if (rc < 0) {
+        c->taken_at = 0;
+        return rc;
+    }
+    rc = apply_retention(c, r, s);
+    return rc < 0 ? errmsg_prefix(&c->job.errmsg, rc, "it is saved, but old ones were not removed")
+                  : list(c, r);
+}
+
+bool copy_is_fetched(const char *dir)
+{
+    return access(path_of("%s/labels", dir).text, F_OK) == 0;
+}
+
+static int complete_fetched(struct copy *c)
+{
+    struct volume_sync meta = { 0 };
+    struct buf bytes;
+    int rc;
+
+    buf_init(&bytes, LABELS_LEN_MAX);
+    rc = file_read(AT_FDCWD, path_of("%s/labels", c->dir.text).text, &bytes);
+    if (rc == 0)
+        rc = fields_decode(&volume_sync_type, buf_slice(&bytes), &meta, NULL);
+    buf_deinit(&bytes);
+    if (rc < 0)
+        return errmsg_system(&c->job.errmsg, rc, "the labels in the backup");
+    meta.taken_at = c->taken_at;
+    rc = staging_sync(c->dir.text, &meta, &c->job.errmsg);
+    fields_deinit(&volume_sync_type, &meta);
+    return rc;
+}
+
+static int fetch(struct copy *c, const struct restic *r)
+{
+    const char *id = c->report.command.backup->snapshot;
+    struct volume_backup found = { 0 };
+    int rc = str_is_empty(id) ? restic_list(r, cluster_tag(c).text, id, &found.snapshots) : 0;
+
+    if (rc == 0 && found.snapshots.count == 0)
+        rc = restic_list(r, NULL, id, &found.snapshots);
+    if (rc == 0 && found.snapshots.count == 0) {
+        rc = errmsg_set(&c->job.errmsg, ERR_NOT_FOUND, "repository %.400s has no backup %s",
+                        r->repository.text, id);
+    } else if (rc == 0) {
+        const struct backup_snapshot *s = &found.snapshots.items[found.snapshots.count - 1];
+
+        c->taken_at = MAX(s->time, 1);
+        /* Without a lock, so that a repository that is full or read-only will do. */
+        rc = RESTIC(r, "restore", "--no-lock", "--verify", "--target", c->dir.text, s->id);
+    }
+    fields_deinit(&volume_backup_type, &found);
+    if (rc == -ENOSPC)
+        return errmsg_set(&c->job.errmsg, rc, "no space left on its disk; make room there");
+    return rc < 0 ? rc : complete_fetched(c);
+}
+
+static int use_repository(struct copy *c, const struct secret *password,
+                          const struct secret *credentials)
+{
+    const struct copy_command *command = &c->report.command;
+    struct restic r;
+    int rc = restic_open(&r, &c->job, &command->backup->settings, command->volume, c->dir.text,
+                         bytes_slice(&password->spec.data), bytes_slice(&credentials->spec.data));
+
+    if (rc == 0)
+        rc = command->action == COPY_SAVE    ? save(c, &r)
+             : command->action == COPY_FETCH ? fetch(c, &r)
+                                             : list(c, &r);
+    restic_close(&r);
+    return rc;
+}
+
+int run_backup(struct background_job *bg)
+{
+    struct copy *c = copy_of(bg);
+    const struct backup_command *command = c->report.command.backup;
+    struct secret password = { 0 }, credentials = { 0 };
+    int rc = command == NULL ? ERR_MALFORMED : await_secret(bg, &command->password_id, &password);
+
+    c->taken_at = 0;
+    baseline_clear(&c->baseline);
+    btrfs_snapshot_remove(c->dir.text);
+    if (rc == 0)
+        rc = await_secret(bg, &command->credentials_id, &credentials);
+    if (rc == 0)
+        rc = tree_remove(c->dir.text); /* of an attempt that was cut short */
+    if (rc == 0)
+        rc = dir_make(c->dir.text, 0700);
+    if (rc == 0)
+        rc = use_repository(c, &password, &credentials);
+    fields_deinit(&secret_type, &password);
+    fields_deinit(&secret_type, &credentials);
+    return rc;
+}

@@ -1,0 +1,43 @@
+/* node/worker/volumes/changes.h - Finds the files of a volume that may differ from its copy, whatever their
+ * size and mtime. Blocks.
+ *
+ * A round notes the time, syncs the file system, and copies. The next one takes every file whose ctime is
+ * later. The sync matters for mmap: a store changes ctime only if its page was clean. A directory that has
+ * got another name is taken with all its files, because theirs has not changed. */
+#ifndef NODE_WORKER_VOLUMES_CHANGES_H
+#define NODE_WORKER_VOLUMES_CHANGES_H
+
+#include <stdatomic.h>
+#include <stdio.h>
+
+#include "base/fields/fields.h"
+
+/* What a copy is known to have. Zeros: nothing. */
+struct baseline {
+    wall_ns time;
+    int64_t clock_offset; /* between the two clocks: it changes when the time is set */
+    struct u64_list
+        dirs; /* hashes of path and inode, sorted: the only memory that a volume costs */
+};
+
+struct changes {
+    struct baseline next;
+    bool is_everything; /* there is no list */
+    bool has_holes;     /* one of the files has a hole */
+    uint64_t count, bytes;
+};
+
+enum changes_use {
+    CHANGES_WITH_BASELINE, /* the round may become the baseline */
+    CHANGES_ONLY,          /* without the sync, for a round that is in a hurry */
+};
+
+/* Writes the paths, each ended by NUL, to `list`. Call changes_end() also after an error. */
+NODISCARD int changes_find(const char *dir, const struct baseline *since, enum changes_use use,
+                           const atomic_bool *is_cancelled, FILE *list, struct changes *out);
+
+/* `is_baseline`: they were found CHANGES_WITH_BASELINE, and are all copied and on disk. */
+void changes_end(struct changes *c, struct baseline *b, bool is_baseline);
+void baseline_clear(struct baseline *b);
+
+#endif /* NODE_WORKER_VOLUMES_CHANGES_H */

@@ -1,0 +1,397 @@
+/* Carries out the managers' commands for the copies of volumes on this node, and reports the results. Each
+ * copy is in one of these states:
+ *
+ *     pending -> working -> ended     the result is reported again and again, until the command changes
+ *        ^---------'                  cancelled by a new command, or failed at a command that must succeed
+ *     without a command -> sweeping -> forgotten
+ *
+ * Invariants:
+ *   - At most one background job works on a copy. A new command cancels it, and begins when it has returned.
+ *   - Only the result of the present command is reported.
+ *   - A command that puts data away never reports a failure: it is repeated until it succeeds.
+ *   - Sweeping turns a complete copy into a volume, unless it came from a backup. Nothing is swept while
+ *     the list of commands may have been cut. */
+#include "node/worker/volumes/copier.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/err.h"
+#include "base/log.h"
+#include "base/sys/clock.h"
+#include "base/text/parse.h"
+#include "node/worker/volumes/btrfs.h"
+#include "node/worker/volumes/copier_impl.h"
+#include "node/worker/volumes/staging.h"
+#include "runtime/host/tree.h"
+#include "runtime/runtime.h"
+#include "runtime/volume/retired.h"
+
+#define VOLUMES_DIR    "runtime/volumes"
+#define COPIES_DIR     VOLUMES_DIR "/.copies"
+#define TICK_MS        1000
+#define RETRY_NS       (30 * NS_PER_S)
+#define EXPIRE_TICK_NS (600 * NS_PER_S)
+
+struct path copy_data_dir(const struct copy *c, const char *volume)
+{
+    return path_of("%s/%s/_data", c->copier->volumes_dir.text, volume);
+}
+
+static struct copy *copy_at(const struct copier *c, struct list *link)
+{
+    return link == &c->copies ? NULL : CONTAINER_OF(link, struct copy, link);
+}
+
+#define EACH_COPY(c, copy) \
+    for (struct copy *copy = copy_at(c, (c)->copies.next); copy; copy = copy_at(c, copy->link.next))
+
+struct copy *copier_find(struct copier *c, const struct id *id)
+{
+    EACH_COPY(c, copy)
+    {
+        if (id_equal(&copy->id, id))
+            return copy;
+    }
+    return NULL;
+}
+
+static struct copy *find_or_add(struct copier *c, const struct id *id)
+{
+    struct copy *copy = copier_find(c, id);
+
+    if (copy != NULL)
+        return copy;
+    copy = calloc(1, sizeof(*copy));
+    if (copy == NULL)
+        return NULL;
+    copy->copier = c;
+    copy->id = *id;
+    copy->dir = path_of("%s/%s", c->copies_dir.text, id->text);
+    list_push_back(&c->copies, &copy->link);
+    return copy;
+}
+
+static void copy_free(struct copy *c)
+{
+    list_remove(&c->link);
+    fields_deinit(&copy_command_type, &c->wanted);
+    fields_deinit(&copy_report_type, &c->report);
+    baseline_clear(&c->baseline);
+    free(c);
+}
+
+/* --- Reports */
+
+static bool is_current(const struct copy *c)
+{
+    return c->is_wanted && fields_equal(&copy_command_type, &c->wanted, &c->report.command);
+}
+
+static void report(struct copier *c)
+{
+    struct report all = { 0 };
+
+    EACH_COPY(c, copy)
+    {
+        struct copy_report *r =
+            is_current(copy) && copy->wanted.action != COPY_KEEP ? LIST_ADD(&all.copies) : NULL;
+
+        if (r != NULL)
+            *r = copy->report; /* borrows */
+    }
+    if (all.copies.count > 0 && c->on_closed == NULL)
+        c->cfg.send(c->cfg.ctx, &(struct dispatch){ .kind = DISPATCH_REPORT, .report = &all });
+    free(all.copies.items);
+}
+
+/* --- Background jobs */
+
+int copy_start(struct copy *c, int (*run)(struct background_job *bg),
+               void (*done)(struct background_job *bg, int err))
+{
+    int rc;
+
+    c->job.run = run;
+    c->job.done = done;
+    rc = background_job_start(&c->job, c->copier->cfg.loop);
+    c->is_busy = rc == 0;
+    return rc;
+}
+
+/* True if a failure is tried again instead of reported, because the managers wait for a success. */
+static bool is_repeated(enum copy_action action, int err)
+{
+    return action == COPY_UNINSTALL || action == COPY_RETIRE || action == COPY_DIVERGE ||
+           (action == COPY_INSTALL && err == -EINPROGRESS);
+}
+
+static void on_command_done(struct background_job *bg, int err)
+{
+    struct copy *c = copy_of(bg);
+    const char *why = bg->errmsg.text[0] != '\0' ? bg->errmsg.text : err_text(err);
+    /* A former holder's tasks are about to stop, so this is tried at each tick, and logged once. */
+    bool awaits_stop = err == ERR_IN_USE && is_repeated(c->report.command.action, err);
+
+    if (err < 0 && !bg->is_cancelled && !(awaits_stop && c->retry_at != 0))
+        log_warn("volumes", "volume %s: %s", c->report.command.volume, why);
+    if (bg->is_cancelled || (err < 0 && (is_repeated(c->report.command.action, err) ||
+                                         copy_error_set(&c->report.error, why) < 0))) {
+        fields_deinit(&copy_report_type, &c->report);
+        c->retry_at = bg->is_cancelled ? 0 : uv_hrtime() + (awaits_stop ? NS_PER_S / 2 : RETRY_NS);
+    } else {
+        c->report.has_ended = true;
+        c->report.taken_at = c->taken_at;
+        report(c->copier);
+    }
+    copy_ended(c);
+}
+
+static void begin_command(struct copy *c)
+{
+    static int (*const runs[])(struct background_job *) = {
+        [COPY_RECEIVE] = run_prepare, [COPY_SEND_LIVE] = run_send,
+        [COPY_SEND_LAST] = run_send,  [COPY_SEND_FROZEN] = run_send,
+        [COPY_INSTALL] = run_install, [COPY_UNINSTALL] = run_uninstall,
+        [COPY_RETIRE] = run_retire,   [COPY_DIVERGE] = run_retire,
+        [COPY_SAVE] = run_backup,     [COPY_LIST] = run_backup,
+        [COPY_FETCH] = run_backup,
+    };
+    int rc;
+
+    fields_deinit(&copy_report_type, &c->report);
+    c->is_swept = false;
+    rc = fields_copy(&copy_command_type, &c->wanted, &c->report.command);
+    if (rc == 0 && c->wanted.action != COPY_KEEP)
+        rc = copy_start(c, runs[c->wanted.action], on_command_done);
+    if (rc < 0)
+        c->report.command.copy_id = (struct id){ "" }; /* the next tick tries again */
+}
+
+static int run_sweep(struct background_job *bg)
+{
+    int rc = keep_without_command(bg);
+
+    if (rc < 0)
+        return rc;
+    btrfs_snapshot_remove(copy_of(bg)->dir.text);
+    tree_remove_leftover(copy_of(bg)->dir.text);
+    return 0;
+}
+
+static void on_swept(struct background_job *bg, int err)
+{
+    struct copy *c = copy_of(bg);
+
+    if (err < 0)
+        log_warn("volumes", "the copy in %s stays, as it cannot become a volume: %s", c->dir.text,
+                 str_or(bg->errmsg.text, err_text(err)));
+    c->is_swept = err == 0;
+    c->sweep_at = err == 0 ? 0 : uv_hrtime() + RETRY_NS;
+    c->report.command.copy_id = (struct id){ "" };
+    baseline_clear(&c->baseline);
+    copy_ended(c);
+}
+
+static void cancel(struct copy *c)
+{
+    c->job.is_cancelled = true;
+    if (c->question != NULL)
+        peer_stream_abort(c->question, -ECANCELED);
+}
+
+/* Starts or cancels the work that the copy's state asks for. May free the copy. */
+static void advance(struct copy *c)
+{
+    bool is_closing = c->copier->on_closed != NULL;
+
+    if (c->is_busy) {
+        if (is_closing || !is_current(c))
+            cancel(c);
+    } else if (is_closing || (!c->is_wanted && c->is_swept)) {
+        copy_free(c);
+    } else if (!c->is_wanted) {
+        if (!c->copier->may_lack_commands && uv_hrtime() >= c->sweep_at)
+            IGNORE(copy_start(c, run_sweep, on_swept)); /* the next tick tries again */
+    } else if (!is_current(c) && uv_hrtime() >= c->retry_at) {
+        begin_command(c);
+    }
+}
+
+static void advance_all(struct copier *c)
+{
+    for (struct copy *copy = copy_at(c, c->copies.next), *next; copy != NULL; copy = next) {
+        next = copy_at(c, copy->link.next);
+        advance(copy);
+    }
+}
+
+static void finish_close(struct copier *c)
+{
+    void (*on_closed)(void *ctx) = c->on_closed;
+    void *ctx = c->closed_ctx;
+
+    if (on_closed == NULL || c->calls > 0 || !list_is_empty(&c->copies))
+        return;
+    free(c);
+    on_closed(ctx);
+}
+
+void copy_ended(struct copy *c)
+{
+    struct copier *copier = c->copier;
+
+    c->is_busy = false;
+    advance(c);
+    finish_close(copier);
+}
+
+/* --- Volumes that a move has left */
+
+static void on_call_done(void *owner, UNUSED int err, UNUSED const char *message)
+{
+    struct copier *c = owner;
+
+    c->calls--;
+    finish_close(c);
+}
+
+static bool has_command_for(const struct copier *c, const char *volume)
+{
+    EACH_COPY(c, copy)
+    {
+        if (copy->is_wanted && copy->wanted.action != COPY_KEEP &&
+            strcmp(str_or_empty(copy->wanted.volume), volume) == 0)
+            return true;
+    }
+    return false;
+}
+
+static void remove_if_expired(void *owner, const struct volume_info *v)
+{
+    const char *text = v->labels == NULL ? NULL : str_map_get(v->labels, LABEL_EXPIRES);
+    uint64_t expires = text == NULL ? 0 : leading_uint(text);
+    bool is_due = expires != 0 && expires <= (uint64_t)clock_wall_exact() / NS_PER_S;
+    struct copier *c = owner;
+
+    if (c->on_closed != NULL || v->container_count > 0 || has_command_for(c, v->name) ||
+        !(is_due ? retired_is_set(v->mountpoint) : retired_is_vacant(v->mountpoint)))
+        return;
+    log_info("volumes", "removing volume %s: a move has left it, and nothing has used it since",
+             v->name);
+    c->calls++;
+    runtime_volume_remove(c->cfg.runtime, v->name, on_call_done, c);
+}
+
+static void on_tick(uv_timer_t *timer)
+{
+    struct copier *c = timer->data;
+
+    advance_all(c);
+    report(c);
+    if (uv_hrtime() >= c->expire_at) {
+        c->expire_at = uv_hrtime() + EXPIRE_TICK_NS;
+        c->calls++;
+        runtime_volume_list(c->cfg.runtime, remove_if_expired, on_call_done, c);
+    }
+    if (list_is_empty(&c->copies))
+        CHECK(uv_timer_start(timer, on_tick, EXPIRE_TICK_NS / NS_PER_MS + 1, TICK_MS) == 0);
+}
+
+/* --- Copies that outlast a cluster */
+
+struct left_copies {
+    struct path dir, names;
+};
+
+static int note_left(void *arg, UNUSED int dir_fd, const char *id)
+{
+    struct left_copies *left = arg;
+    const struct path dir = path_of("%s/%s", left->dir.text, id), name = staging_name(dir.text);
+
+    if (!copy_is_fetched(dir.text) && staging_describe(dir.text, NULL, &(struct errmsg){ "" }) == 1)
+        left->names = path_of("%.400s %s", left->names.text, str_or(name.text, "unnamed"));
+    return 0;
+}
+
+void copier_describe_left(const char *state_dir, struct errmsg *out)
+{
+    struct left_copies left = { .dir = path_of("%s/" COPIES_DIR, state_dir) };
+
+    *out = (struct errmsg){ "" };
+    IGNORE(dir_each(left.dir.text, note_left, &left)); /* usually absent */
+    if (left.names.text[0] != '\0')
+        errmsg_set(out, 0,
+                   "this node keeps copies of volumes:%.400s%s; each becomes a volume "
+                   "NAME.copied-ID after `shoal init` or `shoal join`",
+                   left.names.text, strlen(left.names.text) > 400 ? "..." : "");
+}
+
+/* --- Life */
+
+static int note_found(void *arg, UNUSED int dir_fd, const char *name)
+{
+    struct id id;
+
+    return id_parse(slice_of_str(name), &id) < 0 || find_or_add(arg, &id) != NULL ? 0 : -ENOMEM;
+}
+
+void copier_command(struct copier *c, const struct copy_command_list *commands)
+{
+    if (!c->has_swept)
+        IGNORE(dir_each(c->copies_dir.text, note_found, c)); /* usually absent */
+    c->has_swept = true;
+    c->may_lack_commands = commands->count >= COPY_COMMANDS_MAX;
+    EACH_COPY(c, copy)
+    {
+        copy->is_wanted = false;
+    }
+    for (size_t i = 0; i < commands->count; i++) {
+        struct copy *copy = find_or_add(c, &commands->items[i].copy_id);
+        struct copy_command command;
+
+        if (copy == NULL)
+            continue; /* the managers give up after a while */
+        copy->is_wanted = true;
+        if (fields_copy(&copy_command_type, &commands->items[i], &command) < 0)
+            continue;
+        fields_deinit(&copy_command_type, &copy->wanted);
+        copy->wanted = command;
+    }
+    advance_all(c);
+    if (!uv_is_active((uv_handle_t *)&c->timer) || uv_timer_get_due_in(&c->timer) > TICK_MS)
+        CHECK(uv_timer_start(&c->timer, on_tick, TICK_MS, TICK_MS) == 0);
+}
+
+int copier_open(const struct copier_config *cfg, struct copier **out)
+{
+    struct copier *c = calloc(1, sizeof(*c));
+
+    if (c == NULL)
+        return -ENOMEM;
+    c->cfg = *cfg;
+    c->volumes_dir = path_of("%s/" VOLUMES_DIR, cfg->state_dir);
+    /* On the volumes' file system, so that a copy becomes a volume by a new name. */
+    c->copies_dir = path_of("%s/" COPIES_DIR, cfg->state_dir);
+    list_init(&c->copies);
+    CHECK(uv_timer_init(cfg->loop, &c->timer) == 0);
+    c->timer.data = c;
+    *out = c;
+    return 0;
+}
+
+static void on_timer_closed(uv_handle_t *timer)
+{
+    on_call_done(timer->data, 0, "");
+}
+
+void copier_close(struct copier *c, void (*on_closed)(void *ctx), void *ctx)
+{
+    c->on_closed = on_closed;
+    c->closed_ctx = ctx;
+    c->calls++;
+    advance_all(c);
+    uv_close((uv_handle_t *)&c->timer, on_timer_closed);
+}

@@ -1,0 +1,37 @@
+/* node/worker/volumes/copier.h - Carries out this node's commands for copies of volumes
+ * (node/object/volume_copy.h), and clears away the copies for which it has none: a complete
+ * one becomes a volume, and the others are deleted. */
+#ifndef NODE_WORKER_VOLUMES_COPIER_H
+#define NODE_WORKER_VOLUMES_COPIER_H
+
+#include "base/errmsg.h"
+#include "node/object/dispatch.h"
+#include "node/worker/peer/requests.h"
+#include "node/worker/space/space_rules.h"
+
+/* All is borrowed until the copier is closed. */
+struct copier_config {
+    uv_loop_t *loop;
+    struct links *links;
+    struct runtime *runtime;
+    const char *state_dir, *run_dir; /* the daemon's */
+    struct disk_limit min_free; /* with less, the node would refuse the task of a moved volume */
+    void *ctx;
+    const struct secret *(*secret)(void *ctx, const struct id *id); /* NULL: not assigned */
+    void (*send)(void *ctx, const struct dispatch *frame);          /* to the leader; may be lost */
+};
+
+NODISCARD int copier_open(const struct copier_config *cfg, struct copier **out); /* -ENOMEM */
+/* Cancels what runs, and waits for it. */
+void copier_close(struct copier *c, void (*on_closed)(void *ctx), void *ctx);
+
+/* All commands of this node; copies. The runtime is ready. */
+void copier_command(struct copier *c, const struct copy_command_list *commands);
+
+/* For a node that has left its cluster: a warning that names its complete copies, or "". Blocks briefly. */
+void copier_describe_left(const char *state_dir, struct errmsg *out);
+
+/* PEER_VOLUME_FILES and PEER_VOLUME_SYNC.  ERR_FORBIDDEN: no command to receive this from that node */
+int copier_serve(const struct peer_call *call);
+
+#endif /* NODE_WORKER_VOLUMES_COPIER_H */

@@ -1,0 +1,77 @@
+/* node/worker/volumes/copier_impl.h - Declares what the files that copy volumes on a node share: the state of
+ * each copy, and the work for each command. */
+#ifndef NODE_WORKER_VOLUMES_COPIER_IMPL_H
+#define NODE_WORKER_VOLUMES_COPIER_IMPL_H
+
+#include "base/collections/list.h"
+#include "base/sys/file.h"
+#include "node/object/labels.h"
+#include "node/worker/volumes/background_job.h"
+#include "node/worker/volumes/changes.h"
+#include "node/worker/volumes/copier.h"
+#include "node/worker/volumes/relay.h"
+
+struct copier {
+    struct copier_config cfg;
+    struct path volumes_dir, copies_dir;
+    struct list copies;
+    uv_timer_t timer;
+    mono_ns expire_at;
+    size_t calls;                 /* of the runtime, and the closing of the timer */
+    void (*on_closed)(void *ctx); /* set while it closes */
+    void *closed_ctx;
+    bool has_swept;
+    bool may_lack_commands; /* their list was full, and so perhaps cut */
+};
+
+/* One background job at a time works on a copy: its command, a request of the sender, or its removal. */
+struct copy {
+    struct list link;
+    struct copier *copier;
+    struct id id;
+    struct path dir;
+    struct copy_command wanted; /* the last command */
+    struct copy_report report;  /* of the one that was begun last */
+    bool is_wanted, is_busy, is_swept;
+    mono_ns retry_at, sweep_at;
+    struct background_job job;
+
+    struct relay *relay;
+    int socket;
+
+    /* The sender */
+    struct baseline baseline;
+    struct peer_stream *question;
+    wall_ns taken_at;
+
+    /* The receiver */
+    uint64_t room;
+    struct volume_sync sync;
+    struct peer_reply *reply;
+};
+
+static inline struct copy *copy_of(struct background_job *bg)
+{
+    return CONTAINER_OF(bg, struct copy, job);
+}
+
+/* copier.c */
+struct path copy_data_dir(const struct copy *c, const char *volume);
+struct copy *copier_find(struct copier *c, const struct id *id);
+NODISCARD int copy_start(struct copy *c, int (*run)(struct background_job *bg),
+                         void (*done)(struct background_job *bg, int err));
+void copy_ended(struct copy *c); /* the last call of `done` */
+
+/* What runs for a command: send.c, receive.c, names.c */
+int run_send(struct background_job *bg);
+int run_prepare(struct background_job *bg);
+int run_install(struct background_job *bg);
+int run_uninstall(struct background_job *bg);
+int run_retire(struct background_job *bg);
+int run_backup(struct background_job *bg); /* backup.c */
+int run_hook(struct background_job *bg);   /* hook.c */
+
+int keep_without_command(struct background_job *bg); /* names.c: a complete copy becomes a volume */
+bool copy_is_fetched(const char *dir);               /* backup.c: from a repository */
+
+#endif /* NODE_WORKER_VOLUMES_COPIER_IMPL_H */

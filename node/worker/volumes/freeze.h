@@ -1,0 +1,31 @@
+/* node/worker/volumes/freeze.h - Freezes the containers of a volume, so that its copy is one that a crash
+ * could have left.
+ *
+ * Copy the volume while its containers run; then copy what has changed inside freeze_during(). They are
+ * thawed when that returns, at a deadline, or by the next daemon. */
+#ifndef NODE_WORKER_VOLUMES_FREEZE_H
+#define NODE_WORKER_VOLUMES_FREEZE_H
+
+#include "node/worker/volumes/background_job.h"
+#include "runtime/runtime.h"
+
+struct freeze_request {
+    struct runtime *runtime;
+    const char *run_dir;
+    const char *volume;
+    mono_ns limit;          /* 0: nothing is frozen, because nothing may use the volume */
+    int (*pass)(void *arg); /* on the thread; explains an error in the job's `errmsg` */
+    void *arg;
+};
+
+/* On the background job's thread. 0 only if no container has run with the volume during the pass. One volume of
+ * a node is frozen at a time, because two may belong to one container.
+ *   ERR_TIMEOUT, ERR_IN_USE, the error of `pass` */
+NODISCARD int freeze_during(struct background_job *bg, const struct freeze_request *request);
+
+bool container_mounts_volume(const struct container_info *c, const char *volume);
+
+/* Once the runtime is ready: thaws what the last daemon has left frozen. */
+void freeze_recover(struct runtime *runtime, const char *run_dir);
+
+#endif /* NODE_WORKER_VOLUMES_FREEZE_H */

@@ -1,0 +1,239 @@
+/* Decides which data has a volume's name on this node, by installing copies and putting old data aside.
+ * Data that loses the name becomes a volume of its own, so it can be listed, mounted and removed like any
+ * other. Each command can be repeated after a crash. */
+#include <errno.h>
+#include <inttypes.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/log.h"
+#include "base/sys/clock.h"
+#include "node/worker/volumes/copier_impl.h"
+#include "node/worker/volumes/freeze.h"
+#include "node/worker/volumes/staging.h"
+#include "runtime/volume/retired.h"
+
+#define RETIRED_KEPT_S (UINT64_C(24) * 3600)
+
+struct creation {
+    const char *name;
+    const struct str_map *labels;
+};
+
+static void on_created(void *job, int err, const char *message, const struct volume_info *v)
+{
+    struct background_job *bg = job;
+
+    if (err == 0 && v->options->count > 0)
+        background_job_return(bg, errmsg_set(&bg->errmsg, ERR_CONFLICT,
+                                             "it has a volume %s with mount options; remove that",
+                                             v->name));
+    else
+        background_job_on_done(bg, err, message);
+}
+
+static void create_volume(struct background_job *bg, void *arg)
+{
+    const struct creation *wish = arg;
+
+    runtime_volume_create(copy_of(bg)->copier->cfg.runtime, wish->name, wish->labels, NULL,
+                          on_created, bg);
+}
+
+static void remove_volume(struct background_job *bg, UNUSED void *arg)
+{
+    const struct copy *c = copy_of(bg);
+
+    runtime_volume_remove(c->copier->cfg.runtime, c->report.command.volume, background_job_on_done,
+                          bg);
+}
+
+static int refuse_entry(UNUSED void *arg, UNUSED int dir_fd, UNUSED const char *name)
+{
+    return -ENOTEMPTY;
+}
+
+static bool is_empty(const char *dir)
+{
+    int rc = dir_each(dir, refuse_entry, NULL);
+
+    return rc == 0 || rc == -ENOENT;
+}
+
+/* Removes the volume if it has no data. While a stopped container refers to it, it stays with a mark. */
+static int remove_if_empty(struct background_job *bg, const char *data_dir)
+{
+    int rc;
+
+    if (!is_empty(data_dir))
+        return 0;
+    rc = retired_set(data_dir);
+    (void)background_job_call(bg, remove_volume, NULL);
+    return rc < 0 && rc != -ENOENT ? errmsg_system(&bg->errmsg, rc, "cannot mark %s", data_dir) : 0;
+}
+
+static int while_unused(struct background_job *bg, int (*pass)(void *job))
+{
+    const struct copy *c = copy_of(bg);
+
+    return freeze_during(bg, &(struct freeze_request){ .runtime = c->copier->cfg.runtime,
+                                                       .volume = c->report.command.volume,
+                                                       .pass = pass,
+                                                       .arg = bg });
+}
+
+static struct path aside_name(const struct copy *c, enum copy_action how)
+{
+    return path_of("%.200s.%s-%.8s", c->report.command.volume,
+                   how == COPY_RETIRE ? "moved" : "diverged", c->id.text);
+}
+
+static int set_aside(struct background_job *bg, const char *data_dir, enum copy_action how)
+{
+    const struct copy *c = copy_of(bg);
+    const struct path aside = aside_name(c, how);
+    const char *name = aside.text;
+    char key[] = LABEL_EXPIRES, expires[24];
+    struct str_map_item label = { key, expires };
+    struct str_map labels = { &label, how == COPY_RETIRE ? 1 : 0 };
+    int rc;
+
+    if (is_empty(data_dir))
+        return 0;
+    (void)snprintf(expires, sizeof(expires), "%" PRIu64,
+                   (uint64_t)clock_wall_exact() / NS_PER_S + RETIRED_KEPT_S);
+    rc = background_job_call(bg, create_volume, &(struct creation){ name, &labels });
+    if (rc < 0)
+        return rc;
+    rc = data_dir_move(data_dir, copy_data_dir(c, name).text);
+    if (rc < 0)
+        return errmsg_system(&bg->errmsg, rc, "cannot move %s to volume %s", data_dir, name);
+    if (how == COPY_RETIRE)
+        IGNORE(retired_set(copy_data_dir(c, name).text)); /* without the mark it is kept */
+    log_info("volumes", "volume %s: this node's data is kept as %s", c->report.command.volume,
+             name);
+    return 0;
+}
+
+static int retire(void *job)
+{
+    struct background_job *bg = job;
+    const struct copy_command *command = &copy_of(bg)->report.command;
+    struct path data_dir = copy_data_dir(copy_of(bg), command->volume);
+    int rc = set_aside(bg, data_dir.text, command->action);
+
+    if (rc == 0)
+        rc = remove_if_empty(bg, data_dir.text);
+    return rc == -ENOTEMPTY ? 0 : rc; /* done before, and the name has new data since */
+}
+
+/* Makes a volume of a complete copy that was never installed, as it may be all that is left of the data.
+ * Returns 1 if there was such a copy. */
+static int keep_staged(struct background_job *bg, const char *volume)
+{
+    const struct copy *c = copy_of(bg);
+    const struct path name = path_of("%.200s.copied-%.8s", volume, c->id.text);
+    const struct path data_dir = copy_data_dir(c, name.text);
+    int rc = staging_describe(c->dir.text, NULL, &(struct errmsg){ "" });
+
+    if (rc == 0 || rc == ERR_NOT_FOUND)
+        return !is_empty(data_dir.text); /* done before */
+    /* The files are kept also if their labels are damaged. */
+    rc = background_job_call(bg, create_volume,
+                             &(struct creation){ name.text, &(struct str_map){ 0 } });
+    if (rc == 0)
+        rc = staging_install(c->dir.text, data_dir.text, &bg->errmsg);
+    if (rc < 0)
+        return rc;
+    log_warn(
+        "volumes",
+        "volume %s: this node's copy of it is kept as the volume %s, as it may be the last one; "
+        "`shoal volume rm %s` deletes it",
+        volume, name.text, name.text);
+    return 1;
+}
+
+/* A copy without a command is kept, because the managers may be new or have gone back to a backup. Versions
+ * before 0.6 did not note the name of its volume. */
+int keep_without_command(struct background_job *bg)
+{
+    const struct copy *c = copy_of(bg);
+    const struct path noted = staging_name(c->dir.text);
+    int rc;
+
+    if (copy_is_fetched(c->dir.text))
+        return 0; /* the repository has it */
+    rc = keep_staged(bg, str_or(noted.text, str_or(c->report.command.volume, "unnamed")));
+    return MIN(rc, 0);
+}
+
+int run_retire(struct background_job *bg)
+{
+    const struct copy *c = copy_of(bg);
+    int rc =
+        c->report.command.action == COPY_DIVERGE ? keep_staged(bg, c->report.command.volume) : 0;
+
+    /* If the copy never left staging, a local volume of this name is unrelated. Leave it alone. */
+    return rc == 0 ? while_unused(bg, retire) : MIN(rc, 0);
+}
+
+static int install(void *job)
+{
+    struct background_job *bg = job;
+    const struct copy *c = copy_of(bg);
+    struct path data_dir = copy_data_dir(c, c->report.command.volume);
+    int rc = set_aside(bg, data_dir.text, COPY_DIVERGE);
+
+    return rc < 0 ? rc : staging_install(c->dir.text, data_dir.text, &bg->errmsg);
+}
+
+static int try_install(struct background_job *bg, bool *has_volume)
+{
+    const struct copy *c = copy_of(bg);
+    struct volume_sync meta = { 0 };
+    int rc = staging_describe(c->dir.text, &meta, &bg->errmsg);
+
+    if (rc <= 0)
+        return rc;
+    rc = background_job_call(bg, create_volume,
+                             &(struct creation){ c->report.command.volume, &meta.labels });
+    fields_deinit(&volume_sync_type, &meta);
+    if (rc < 0)
+        return rc;
+    *has_volume = true;
+    return while_unused(bg, install);
+}
+
+/* A restore that has made the volume, or put its data aside, may not give up: tasks would start on an empty
+ * directory. */
+int run_install(struct background_job *bg)
+{
+    const struct copy *c = copy_of(bg);
+    bool has_volume = false;
+    int rc = try_install(bg, &has_volume);
+
+    if (rc == ERR_IN_USE && !is_empty(copy_data_dir(c, c->report.command.volume).text))
+        has_volume = false; /* its data is untouched */
+    if (rc < 0 && c->report.command.backup != NULL &&
+        (has_volume || !is_empty(copy_data_dir(c, aside_name(c, COPY_DIVERGE).text).text)))
+        return errmsg_prefix(&bg->errmsg, -EINPROGRESS, "its restore will be tried again");
+    return rc;
+}
+
+static int uninstall(void *job)
+{
+    struct background_job *bg = job;
+    const struct copy *c = copy_of(bg);
+    struct path data_dir = copy_data_dir(c, c->report.command.volume);
+    int rc = staging_uninstall(c->dir.text, data_dir.text, &bg->errmsg);
+
+    return rc == 1 ? remove_if_empty(bg, data_dir.text) : rc;
+}
+
+int run_uninstall(struct background_job *bg)
+{
+    int rc = staging_describe(copy_of(bg)->dir.text, NULL, &(struct errmsg){ "" });
+
+    /* If the copy was never installed, a local volume of this name is unrelated, and may be in use. */
+    return rc == 0 ? while_unused(bg, uninstall) : 0;
+}

@@ -1,0 +1,98 @@
+/* The target's side: the requests of the holder. */
+#include <errno.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/log.h"
+#include "node/worker/volumes/copier_impl.h"
+#include "node/worker/volumes/rsync.h"
+#include "node/worker/volumes/staging.h"
+
+int run_prepare(struct background_job *bg)
+{
+    const struct copy *c = copy_of(bg);
+    int rc;
+
+    if (c->report.command.discards)
+        return staging_discard(c->dir.text, &bg->errmsg);
+    rc = rsync_check(&bg->errmsg);
+    if (rc == 0)
+        rc = staging_prepare(c->dir.text, 0, NULL, &bg->errmsg);
+    return rc < 0 ? rc : staging_set_name(c->dir.text, c->report.command.volume, &bg->errmsg);
+}
+
+static int run_files(struct background_job *bg)
+{
+    const struct copy *c = copy_of(bg);
+    int rc = staging_prepare(c->dir.text, c->room, &c->copier->cfg.min_free, &bg->errmsg);
+
+    return rc < 0 ? rc : rsync_receive(bg, c->dir.text, c->socket);
+}
+
+/* The stream ends only now, so that the next request finds the copy free. */
+static void on_files_done(struct background_job *bg, int err)
+{
+    struct copy *c = copy_of(bg);
+
+    if (err < 0 && !bg->is_cancelled)
+        log_warn("volumes", "copy of volume %s: %s", c->report.command.volume, bg->errmsg.text);
+    close(c->socket);
+    (void)relay_close(c->relay, err == -EIO ? 0 : MIN(err, 0)); /* rsync has told the sender */
+    copy_ended(c);
+}
+
+static int serve_files(struct copy *c, const struct peer_call *call)
+{
+    int rc = relay_accept(c->copier->cfg.loop, call->stream, &c->relay, &c->socket);
+
+    if (rc < 0)
+        return rc;
+    c->room = ((const struct volume_files *)call->request)->room;
+    rc = copy_start(c, run_files, on_files_done);
+    if (rc < 0) {
+        close(c->socket);
+        (void)relay_close(c->relay, rc);
+    }
+    return 0;
+}
+
+static int run_sync(struct background_job *bg)
+{
+    return staging_sync(copy_of(bg)->dir.text, &copy_of(bg)->sync, &bg->errmsg);
+}
+
+static void on_sync_done(struct background_job *bg, UNUSED int err)
+{
+    struct copy *c = copy_of(bg);
+
+    fields_deinit(&volume_sync_type, &c->sync);
+    peer_reply(c->reply, 0, &(struct peer_text){ bg->errmsg.text });
+    copy_ended(c);
+}
+
+static int serve_sync(struct copy *c, const struct peer_call *call)
+{
+    int rc = fields_copy(&volume_sync_type, call->request, &c->sync);
+
+    c->reply = call->reply;
+    if (rc == 0)
+        rc = copy_start(c, run_sync, on_sync_done);
+    if (rc < 0)
+        fields_deinit(&volume_sync_type, &c->sync);
+    return rc;
+}
+
+int copier_serve(const struct peer_call *call)
+{
+    const struct volume_files *files = call->reply == NULL ? call->request : NULL;
+    const struct volume_sync *sync = call->request;
+    struct copy *c =
+        copier_find(call->server->copier, files != NULL ? &files->copy_id : &sync->copy_id);
+
+    if (c == NULL || !c->is_wanted || c->wanted.action != COPY_RECEIVE ||
+        !id_equal(&c->wanted.peer, call->from))
+        return ERR_FORBIDDEN;
+    if (c->is_busy)
+        return ERR_IN_USE;
+    return files != NULL ? serve_files(c, call) : serve_sync(c, call);
+}

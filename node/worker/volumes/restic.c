@@ -1,0 +1,231 @@
+#include "node/worker/volumes/restic.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <jansson.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/err.h"
+#include "base/sys/process.h"
+
+#define ARGS_MAX        40
+#define CANCEL_CHECK_MS 100
+#define EXIT_WAIT_MS    10000
+#define EXIT_INCOMPLETE 3
+#define EXIT_NOT_FOUND  127
+#define LISTING_LEN_MAX (16 * MIB)
+#define ERRORS_LEN      400
+
+/* ssh refuses a key that others may read, or whose last line is not ended. */
+static int memory_file(const char *prefix, struct slice bytes)
+{
+    int fd = memfd_create("restic", MFD_CLOEXEC), rc;
+
+    if (fd < 0)
+        return err_errno();
+    rc = fchmod(fd, 0600) < 0 ? err_errno() : file_write_all(fd, slice_of_str(prefix));
+    if (rc == 0)
+        rc = file_write_all(fd, bytes);
+    if (rc == 0 && bytes.len > 0)
+        rc = file_write_all(fd, slice_of_str("\n"));
+    if (rc < 0)
+        close(fd);
+    return rc < 0 ? rc : fd;
+}
+
+static struct path path_of_fd(int fd)
+{
+    return path_of("/proc/%d/fd/%d", (int)getpid(), fd);
+}
+
+int restic_open(struct restic *r, struct background_job *bg, const struct backup_settings *s,
+                const char *volume, const char *dir, struct slice password,
+                struct slice credentials)
+{
+    int rc;
+
+    *r = (struct restic){ .job = bg,
+                          .dir = dir,
+                          .repository = path_of("%s/%s", s->repository, volume),
+                          .password_fd = memory_file("", password),
+                          .credentials_fd = memory_file("", credentials),
+                          .host_key_fd = memory_file("* ", slice_of_str(s->host_key)) };
+    rc = MIN(r->password_fd, MIN(r->credentials_fd, r->host_key_fd));
+    if (rc < 0)
+        return errmsg_system(&bg->errmsg, rc, "cannot pass the secrets to restic");
+    rc = repository_parse(s->repository, &r->kind, &r->server, &bg->errmsg);
+    /* restic would make it, also where a disk should have been mounted. */
+    if (rc == 0 && r->kind == REPOSITORY_DIRECTORY && access(s->repository, F_OK) < 0)
+        return errmsg_set(&bg->errmsg, -ENOENT, "directory %.400s: %s; create or mount it",
+                          s->repository, err_text(err_errno()));
+    return rc;
+}
+
+void restic_close(struct restic *r)
+{
+    const int fds[] = { r->password_fd, r->credentials_fd, r->host_key_fd };
+
+    for (size_t i = 0; i < ARRAY_LEN(fds); i++)
+        if (fds[i] >= 0)
+            close(fds[i]);
+}
+
+static struct path ssh_option(const struct restic *r)
+{
+    return path_of("sftp.command=ssh -F /dev/null -o BatchMode=yes -o IdentitiesOnly=yes "
+                   "-o StrictHostKeyChecking=yes -o GlobalKnownHostsFile=/dev/null "
+                   "-o UpdateHostKeys=no -o ConnectTimeout=30 -o ServerAliveInterval=30 "
+                   "-o UserKnownHostsFile=%s -i %s -s ssh://%.*s sftp",
+                   path_of_fd(r->host_key_fd).text, path_of_fd(r->credentials_fd).text,
+                   (int)r->server.len, (const char *)r->server.ptr);
+}
+
+/* At SIGINT restic removes its lock; setpriv has it sent when the daemon dies. */
+static int spawn(const struct restic *r, const char *const *args, int output_fd, int errors_fd,
+                 pid_t *out)
+{
+    struct path password = path_of_fd(r->password_fd), ssh = ssh_option(r);
+    struct path temporary = path_of("TMPDIR=%s", r->dir);
+    struct path s3 = path_of("AWS_SHARED_CREDENTIALS_FILE=%s", path_of_fd(r->credentials_fd).text);
+    const char *variables[] = { temporary.text, r->kind == REPOSITORY_S3 ? s3.text : NULL, NULL };
+    const char *argv[ARGS_MAX] = { "setpriv",         "--pdeathsig", "INT",    "restic",
+                                   "--no-cache",      "--quiet",     "--repo", r->repository.text,
+                                   "--password-file", password.text };
+    struct process_fds fds[] = { { 2, errors_fd }, { 1, output_fd } };
+    size_t n = 10;
+
+    if (r->kind == REPOSITORY_SFTP) {
+        argv[n++] = "--option";
+        argv[n++] = ssh.text;
+    }
+    for (; *args != NULL; args++) {
+        CHECK(n + 1 < ARGS_MAX);
+        argv[n++] = *args;
+    }
+    return process_spawn(argv, r->dir, variables, fds, output_fd < 0 ? 1 : 2, out);
+}
+
+static int await(const struct background_job *bg, pid_t pid, int *status)
+{
+    int pidfd = process_open_child(pid);
+
+    while (pidfd >= 0 && !bg->is_cancelled && process_wait_fd(pidfd, CANCEL_CHECK_MS) == -ETIMEDOUT)
+        continue;
+    if (pidfd >= 0)
+        close(pidfd);
+    (void)kill(pid, SIGINT); /* not yet reaped */
+    return process_wait(pid, EXIT_WAIT_MS, status);
+}
+
+/* The cause comes first; a trace of calls may follow. */
+static int explain(const struct restic *r, int status, int errors_fd)
+{
+    struct errmsg *f = &r->job->errmsg;
+    char text[4096] = "";
+    ssize_t len = pread(errors_fd, text, sizeof(text) - 1, 0);
+
+    for (ssize_t i = 0; i < len; i++)
+        text[i] = text[i] >= ' ' && text[i] <= '~' ? text[i] : ' ';
+    if (WIFEXITED(status) && WEXITSTATUS(status) == EXIT_NOT_FOUND)
+        return errmsg_set(f, -ENOENT, "restic is not installed; install the package restic");
+    if (WIFEXITED(status) && WEXITSTATUS(status) == EXIT_INCOMPLETE)
+        return errmsg_set(f, -ENODATA, "restic could not read all files: %.*s", ERRORS_LEN, text);
+    if (strstr(text, "wrong password") != NULL)
+        return errmsg_set(f, ERR_FORBIDDEN,
+                          "wrong password for repository %.400s; name the secret that it was made "
+                          "with",
+                          r->repository.text);
+    if (strstr(text, "Host key verification failed") != NULL)
+        return errmsg_set(f, ERR_UNAUTHENTICATED,
+                          "the server of repository %.400s has another key than --host-key",
+                          r->repository.text);
+    if (strstr(text, "no space left") != NULL)
+        return errmsg_set(f, -ENOSPC, "no space left; make room for repository %.150s: %.*s",
+                          r->repository.text, ERRORS_LEN, text);
+    return errmsg_set(f, strstr(text, "Is there a repository") != NULL ? ERR_NOT_FOUND : -EIO,
+                      "repository %.150s: %.*s", r->repository.text, ERRORS_LEN,
+                      str_or(text, "restic was killed"));
+}
+
+int restic_run(const struct restic *r, const char *const *args, struct buf *output)
+{
+    int errors_fd = memory_file("", slice_of("", 0)), status = 0;
+    int output_fd = output == NULL ? -1 : memory_file("", slice_of("", 0));
+    int rc = MIN(errors_fd, output == NULL ? 0 : output_fd);
+    pid_t pid = 0;
+
+    if (rc >= 0)
+        rc = r->job->is_cancelled ? -ECANCELED : spawn(r, args, output_fd, errors_fd, &pid);
+    if (rc == 0)
+        rc = await(r->job, pid, &status);
+    if (rc == 0 && status == 0 && output != NULL)
+        rc = lseek(output_fd, 0, SEEK_SET) < 0 ? err_errno() : file_read_fd(output_fd, output);
+    if (rc < 0)
+        errmsg_system(&r->job->errmsg, rc, "cannot run restic through setpriv");
+    else if (status != 0)
+        rc = explain(r, status, errors_fd);
+    if (errors_fd >= 0)
+        close(errors_fd);
+    if (output_fd >= 0)
+        close(output_fd);
+    return rc;
+}
+
+static int compare_times(const void *a, const void *b)
+{
+    wall_ns x = ((const struct backup_snapshot *)a)->time;
+    wall_ns y = ((const struct backup_snapshot *)b)->time;
+
+    return (x > y) - (x < y);
+}
+
+static int read_listing(json_t *all, const char *id, struct backup_snapshot_list *out)
+{
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        struct backup_snapshot *s = LIST_ADD(out);
+        int rc = s == NULL ? -ENOMEM
+                           : fields_from_json(&backup_snapshot_type, json_array_get(all, i),
+                                              FIELDS_JSON_PLAIN, s, NULL);
+
+        if (rc < 0)
+            return rc;
+        if (strncmp(s->id, id, strlen(id)) != 0)
+            fields_deinit(&backup_snapshot_type, &out->items[--out->count]);
+        if (out->count > 1)
+            qsort(out->items, out->count, sizeof(*s), compare_times);
+        if (out->count > BACKUP_SNAPSHOTS_MAX) {
+            fields_deinit(&backup_snapshot_type, &out->items[0]);
+            memmove(out->items, out->items + 1, --out->count * sizeof(*s));
+        }
+    }
+    return 0;
+}
+
+int restic_list(const struct restic *r, const char *tag, const char *id,
+                struct backup_snapshot_list *out)
+{
+    const char *const args[] = { "snapshots", "--no-lock", "--host",
+                                 "shoal",     "--json",    tag == NULL ? NULL : "--tag",
+                                 tag,         NULL };
+    struct buf text;
+    int rc;
+
+    buf_init(&text, LISTING_LEN_MAX);
+    rc = restic_run(r, args, &text);
+    if (rc == 0) {
+        json_auto_t *all = json_loadb((const char *)text.ptr, text.len, JSON_DECODE_ANY, NULL);
+
+        rc = all == NULL ? ERR_MALFORMED : read_listing(all, id, out);
+        if (rc < 0)
+            errmsg_system(&r->job->errmsg, rc, "cannot read restic's list of snapshots");
+    }
+    buf_deinit(&text);
+    return rc;
+}

@@ -1,0 +1,37 @@
+/* node/worker/volumes/restic.h - Runs restic on the repository of one volume: docs/decisions/restic.md. Blocks.
+ *
+ * Secrets are files in memory, which restic and ssh open through /proc. */
+#ifndef NODE_WORKER_VOLUMES_RESTIC_H
+#define NODE_WORKER_VOLUMES_RESTIC_H
+
+#include "base/sys/file.h"
+#include "node/object/volume_backup.h"
+#include "node/worker/volumes/background_job.h"
+
+struct restic {
+    struct background_job *job;
+    const char *dir; /* in which it runs, and keeps its temporary files */
+    struct path repository;
+    enum repository_kind kind;
+    struct slice server;
+    int password_fd, credentials_fd, host_key_fd;
+};
+
+/* Borrows `s` and `dir`. restic_close() also after an error. Errors are explained in the background job's
+ * error message. */
+NODISCARD int restic_open(struct restic *r, struct background_job *bg,
+                          const struct backup_settings *s, const char *volume, const char *dir,
+                          struct slice password, struct slice credentials);
+void restic_close(struct restic *r);
+
+/* `args` ends with NULL. `output` gets its standard output, unless NULL.
+ *   ERR_NOT_FOUND: there is no repository, as far as restic can tell
+ *   -ENODATA: it has made a snapshot that lacks files; -ENOSPC, -EIO, .. */
+NODISCARD int restic_run(const struct restic *r, const char *const *args, struct buf *output);
+
+/* The newest BACKUP_SNAPSHOTS_MAX, or those that `id` names, oldest first. `tag` NULL: of all clusters.
+ * *out is owned, also after an error. */
+NODISCARD int restic_list(const struct restic *r, const char *tag, const char *id,
+                          struct backup_snapshot_list *out);
+
+#endif /* NODE_WORKER_VOLUMES_RESTIC_H */

@@ -1,0 +1,45 @@
+/* node/worker/volumes/staging.h - Manages the directory in which a node keeps a copy of another node's
+ * volume. Blocks.
+ *
+ *     data/        what the sender writes to
+ *     copy-TIME/   the last complete copy; data/ begins as hard links to its files, which rsync replaces
+ *     installed    the name of the copy that has become the volume
+ *     volume       the name of the volume
+ *
+ * Each call can be repeated after a crash. */
+#ifndef NODE_WORKER_VOLUMES_STAGING_H
+#define NODE_WORKER_VOLUMES_STAGING_H
+
+#include "base/errmsg.h"
+#include "base/sys/file.h"
+#include "node/worker/peer/requests.h"
+#include "node/worker/space/space_rules.h"
+
+/* Makes data/.  -ENOSPC: `room` more bytes would leave less than `min_free`, which may be NULL */
+NODISCARD int staging_prepare(const char *dir, uint64_t room, const struct disk_limit *min_free,
+                              struct errmsg *f);
+
+/* The name outlasts the commands, so that a copy without any can be kept under it. "": it is not known. */
+NODISCARD int staging_set_name(const char *dir, const char *volume, struct errmsg *f);
+struct path staging_name(const char *dir);
+
+/* Afterwards there is no complete copy. Quick: the files stay, for the removal of `dir`. */
+NODISCARD int staging_discard(const char *dir, struct errmsg *f);
+
+/* Brings data/ to the disk. With a time, it becomes the complete copy. */
+NODISCARD int staging_sync(const char *dir, const struct volume_sync *request, struct errmsg *f);
+
+/* 1: there is a complete copy, and *out is the request that completed it, owned; `out` may be NULL.
+ * 0: the copy is installed.
+ *   ERR_NOT_FOUND: there is certainly none */
+NODISCARD int staging_describe(const char *dir, struct volume_sync *out, struct errmsg *f);
+
+/* The copy takes the place of `data_dir`.  -ENOTEMPTY: nothing is overwritten */
+NODISCARD int staging_install(const char *dir, const char *data_dir, struct errmsg *f);
+/* The reverse. 1: it was installed. */
+NODISCARD int staging_uninstall(const char *dir, const char *data_dir, struct errmsg *f);
+
+/* Puts a volume's data in the place of another's empty directory, and leaves an empty one.  -ENOTEMPTY */
+NODISCARD int data_dir_move(const char *from, const char *to);
+
+#endif /* NODE_WORKER_VOLUMES_STAGING_H */

@@ -238,18 +238,18 @@ set_source_files_properties(chaos/lab/fault_preload.c PROPERTIES OBJECT_DEPENDS 
 shoal_embed(chaos/lab/fault_preload.c PRELOAD_FILE $<TARGET_FILE:chaos_preload>
   ${CMAKE_SOURCE_DIR}/chaos/lab/preload/preload.c ${CMAKE_SOURCE_DIR}/chaos/lab/preload/preload.h)
 
-shoal_library(node_object DIR node/object ROOMS text PURE USES base)
-shoal_library(node_remote DIR node/remote USES base base_sys
+shoal_library(node_object DIR node/shared/object ROOMS text PURE USES base)
+shoal_library(node_remote DIR node/shared/remote USES base base_sys
   LIBS PkgConfig::SSL PkgConfig::CRYPTO PURE_FILES api_url.c credential.c)
 shoal_library(node_ui DIR node/ui USES base node_remote LIBS PkgConfig::MHD)
 file(GLOB page_files CONFIGURE_DEPENDS node/ui/page/*)
 shoal_embed(node/ui/files.c PAGE_DIR ${CMAKE_SOURCE_DIR}/node/ui/page ${page_files})
-shoal_library(node_store DIR node/store USES base node_object LIBS PkgConfig::LMDB PURE_FILES store.c)
-shoal_library(node_translate DIR node/translate PURE USES base node_object runtime_spec)
-shoal_library(node_https DIR node/https PURE USES base node_object LIBS PkgConfig::CRYPTO)
-shoal_embed(node/https/scripts.c SCRIPTS_DIR ${CMAKE_SOURCE_DIR}/node/https
-  ${CMAKE_SOURCE_DIR}/node/https/start.sh ${CMAKE_SOURCE_DIR}/node/https/check.sh)
-shoal_library(node_report DIR node/report PURE USES base node_object node_https)
+shoal_library(node_store DIR node/shared/store USES base node_object LIBS PkgConfig::LMDB PURE_FILES store.c)
+shoal_library(node_translate DIR node/shared/translate PURE USES base node_object runtime_spec)
+shoal_library(node_https DIR node/shared/https PURE USES base node_object LIBS PkgConfig::CRYPTO)
+shoal_embed(node/shared/https/scripts.c SCRIPTS_DIR ${CMAKE_SOURCE_DIR}/node/shared/https
+  ${CMAKE_SOURCE_DIR}/node/shared/https/start.sh ${CMAKE_SOURCE_DIR}/node/shared/https/check.sh)
+shoal_library(node_report DIR node/shared/report PURE USES base node_object node_https)
 shoal_library(node_https_watch DIR node/worker/https_watch USES base runtime node_https
   LIBS PkgConfig::UV PkgConfig::SSL)
 
@@ -294,8 +294,8 @@ shoal_library(node_control DIR node/control PURE
        node_control_dispatch node_control_reconcile node_control_volumes node_control_copies node_control_stacks
        node_control_maintenance node_control_operations)
 
-shoal_library(node_identity DIR node/identity PURE USES base node_object)
-shoal_library(node_backup DIR node/backup USES base base_sys node_object node_store node_identity
+shoal_library(node_identity DIR node/shared/identity PURE USES base node_object)
+shoal_library(node_backup DIR node/shared/backup USES base base_sys node_object node_store node_identity
   LIBS PkgConfig::ZSTD PURE_FILES restore.c)
 shoal_library(node_driver DIR node/driver USES base raft gossip LIBS PkgConfig::UV PURE_FILES gossip_detour.c)
 shoal_library(node_link DIR node/link USES base base_sys node_identity node_driver
@@ -339,10 +339,10 @@ shoal_library(node_api DIR node/api
   USES runtime node_object node_api_json node_api_http node_api_images node_api_containers node_api_cluster
        node_api_system node_api_routes node_peer)
 
-shoal_library(node_release DIR node/release PURE USES base)
-shoal_embed(node/release/installer.c INSTALLER_FILE ${CMAKE_SOURCE_DIR}/packaging/shoal-install)
+shoal_library(node_release DIR node/shared/release PURE USES base)
+shoal_embed(node/shared/release/installer.c INSTALLER_FILE ${CMAKE_SOURCE_DIR}/packaging/shoal-install)
 
-shoal_library(node_options DIR node/options USES base)
+shoal_library(node_options DIR node/shared/options USES base)
 shoal_library(node_cli_output DIR node/cli/output USES base)
 shoal_library(node_cli_client DIR node/cli/client
   USES base base_sys node_object node_remote node_options node_cli_output LIBS PkgConfig::CURL)

@@ -9,7 +9,7 @@
 
 #include "base/check.h"
 #include "base/log.h"
-#include "node/backup/backup_dir.h"
+#include "node/shared/backup/backup_dir.h"
 
 #define ROLE_CHECK_NS (10 * NS_PER_S) /* while this node is not a manager */
 #define RETRY_NS      (60 * NS_PER_S)

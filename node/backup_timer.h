@@ -8,7 +8,7 @@
 
 #include <uv.h>
 
-#include "node/backup/backup.h"
+#include "node/shared/backup/backup.h"
 
 struct backup_timer;
 

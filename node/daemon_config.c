@@ -7,7 +7,7 @@
 
 #include "base/err.h"
 #include "base/sys/file.h"
-#include "node/options/config.h"
+#include "node/shared/options/config.h"
 
 static const char *loaded_path;
 static struct config loaded; /* without what the command line replaced */

@@ -5,7 +5,7 @@
 
 #include <stdio.h>
 
-#include "node/options/args.h"
+#include "node/shared/options/args.h"
 
 #define DAEMON_CONFIG "/etc/shoal/daemon.conf"
 

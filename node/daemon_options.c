@@ -9,10 +9,10 @@
 #include "base/text/endpoint.h"
 #include "base/text/parse.h"
 #include "node/daemon_config.h"
-#include "node/object/generic.h"
-#include "node/object/host_access.h"
-#include "node/options/help.h"
 #include "node/periodic_options.h"
+#include "node/shared/object/generic.h"
+#include "node/shared/object/host_access.h"
+#include "node/shared/options/help.h"
 #include "node/worker/host/journal.h"
 #include "overlaynet/address/ip.h"
 

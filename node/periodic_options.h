@@ -3,7 +3,7 @@
 #ifndef NODE_PERIODIC_OPTIONS_H
 #define NODE_PERIODIC_OPTIONS_H
 
-#include "node/options/args.h"
+#include "node/shared/options/args.h"
 #include "node/worker/host/daemon_options.h"
 
 extern const struct option_def periodic_options[];

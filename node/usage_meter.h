@@ -2,7 +2,7 @@
 #ifndef NODE_USAGE_METER_H
 #define NODE_USAGE_METER_H
 
-#include "node/report/usage.h"
+#include "node/shared/report/usage.h"
 
 struct agent_driver;
 struct runtime;

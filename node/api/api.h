@@ -1,7 +1,7 @@
 /* node/api/api.h - Serves the Docker Engine API over HTTP on a unix socket.
  *
  * Serves the stock docker client and our own commands. A request is parsed by the field tables of
- * node/object, turned into a transaction by node/control/admit/admit.h, and proposed. Every manager can
+ * node/shared/object, turned into a transaction by node/control/admit/admit.h, and proposed. Every manager can
  * do that, so nothing is forwarded here. The cluster is known only through struct api_backend,
  * which the program fills; containers, images and volumes come from the runtime.
  *
@@ -19,11 +19,11 @@
 
 #include <uv.h>
 
-#include "node/object/grant.h"
-#include "node/object/membership.h"
-#include "node/object/network.h"
-#include "node/object/node.h"
-#include "node/object/task.h"
+#include "node/shared/object/grant.h"
+#include "node/shared/object/membership.h"
+#include "node/shared/object/network.h"
+#include "node/shared/object/node.h"
+#include "node/shared/object/task.h"
 #include "node/worker/peer/process.h"
 #include "runtime/runtime.h"
 
@@ -154,7 +154,7 @@ struct api_config {
     uv_loop_t *loop;
     const char *socket;         /* path; a stale one is replaced, a live one is an error */
     const char *tls_listen;     /* "0.0.0.0:2376": for clients with a certificate. NULL: none */
-    const char *tls_dir;        /* its certificates: node/remote/tls.h */
+    const char *tls_dir;        /* its certificates: node/shared/remote/tls.h */
     bool tls_allows_tokens;     /* there, a token may take the place of a certificate */
     const char *metrics_listen; /* /metrics and /health without authentication. NULL: none */
     const char *state_dir;      /* shown as DockerRootDir */

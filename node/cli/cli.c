@@ -11,8 +11,8 @@
 #include "base/err.h"
 #include "node/cli/client/cli_context.h"
 #include "node/cli/commands.h"
-#include "node/options/complete.h"
-#include "node/options/help.h"
+#include "node/shared/options/complete.h"
+#include "node/shared/options/help.h"
 
 #define SOCKET_DEFAULT "/run/shoal/shoal.sock"
 

@@ -2,7 +2,7 @@
 #ifndef NODE_CLI_CLI_H
 #define NODE_CLI_CLI_H
 
-#include "node/options/command.h"
+#include "node/shared/options/command.h"
 
 /* argv[1] is the command. Returns the exit status: 0, 1 (error), 2 (usage). */
 int cli_main(int argc, char **argv, const struct cli_program *program);

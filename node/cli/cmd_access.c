@@ -11,8 +11,8 @@
 #include "base/sys/file.h"
 #include "base/time/time_text.h"
 #include "node/cli/commands.h"
-#include "node/object/grant.h"
-#include "node/remote/issue.h"
+#include "node/shared/object/grant.h"
+#include "node/shared/remote/issue.h"
 
 #define TOKEN_LIFE       "30d"
 #define CERTIFICATE_LIFE "365d"

@@ -8,10 +8,10 @@
 
 #include "base/err.h"
 #include "base/time/time_text.h"
-#include "node/backup/backup_file.h"
 #include "node/cli/commands.h"
 #include "node/cli/output/printable.h"
 #include "node/cli/prompt.h"
+#include "node/shared/backup/backup_file.h"
 
 static const struct option_def backup_options[] = {
     { .name = "stale",

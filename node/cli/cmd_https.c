@@ -7,8 +7,8 @@
 #include "node/cli/commands.h"
 #include "node/cli/spec/labels.h"
 #include "node/cli/spec/list.h"
-#include "node/https/hosts.h"
-#include "node/https/proxy.h"
+#include "node/shared/https/hosts.h"
+#include "node/shared/https/proxy.h"
 #include "node/stack/plan/apply.h"
 
 #define START_TIMEOUT_NS (300 * NS_PER_S)

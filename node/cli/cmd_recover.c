@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "base/time/time_text.h"
-#include "node/backup/state_summary.h"
 #include "node/cli/commands.h"
 #include "node/cli/output/printable.h"
 #include "node/cli/prompt.h"
+#include "node/shared/backup/state_summary.h"
 
 static const struct option_def recover_options[] = {
     { .name = "yes", .letter = 'y', .kind = OPTION_FLAG, .help = "do not ask for confirmation" },

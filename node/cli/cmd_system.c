@@ -9,7 +9,7 @@
 #include "node/cli/doctor.h"
 #include "node/cli/output/printable.h"
 #include "node/cli/ui.h"
-#include "node/options/help.h"
+#include "node/shared/options/help.h"
 
 const struct option_def ps_options[] = {
     { .name = "all", .letter = 'a', .kind = OPTION_FLAG, .help = "include stopped containers" },

@@ -11,7 +11,7 @@
 #include "node/cli/client/operation_wait.h"
 #include "node/cli/commands.h"
 #include "node/cli/output/printable.h"
-#include "node/release/release.h"
+#include "node/shared/release/release.h"
 
 #define SUMS_LEN_MAX (64 * KIB)
 

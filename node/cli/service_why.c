@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "node/cli/output/printable.h"
-#include "node/object/revision.h"
+#include "node/shared/object/revision.h"
 
 static void add_reason(struct listing *t, const char *slot, const json_t *reason)
 {

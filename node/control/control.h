@@ -21,8 +21,8 @@
 #ifndef NODE_CONTROL_CONTROL_H
 #define NODE_CONTROL_CONTROL_H
 
-#include "node/object/dispatch.h"
-#include "node/store/store.h"
+#include "node/shared/object/dispatch.h"
+#include "node/shared/store/store.h"
 
 #define CONTROL_KEY_SEED_LEN 32
 

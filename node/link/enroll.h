@@ -23,9 +23,9 @@
 
 #include "base/attr.h"
 #include "base/slice.h"
-#include "node/identity/identity.h"
-#include "node/identity/token.h"
 #include "node/link/link.h"
+#include "node/shared/identity/identity.h"
+#include "node/shared/identity/token.h"
 
 #define ENROLL_DESCRIPTION_LEN_MAX 8192
 #define ENROLL_GOSSIP_KEYS_LEN_MAX 1024

@@ -14,9 +14,9 @@
 #include "base/attr.h"
 #include "base/buf.h"
 #include "base/slice.h"
-#include "node/identity/identity.h"
-#include "node/identity/token.h"
 #include "node/link/msg.h"
+#include "node/shared/identity/identity.h"
+#include "node/shared/identity/token.h"
 
 NODISCARD int offer_encode(struct buf *out);
 

@@ -1,5 +1,5 @@
 /* node/link/identity_file.c - Loads and saves this node's keys, its certificate and the root keys
- * that it trusts, as node/identity/identity.h declares. */
+ * that it trusts, as node/shared/identity/identity.h declares. */
 #include <assert.h>
 #include <errno.h>
 #include <string.h>
@@ -9,8 +9,8 @@
 #include "base/err.h"
 #include "base/fields/fields.h"
 #include "base/sys/state_file.h"
-#include "node/identity/identity.h"
 #include "node/link/msg.h"
+#include "node/shared/identity/identity.h"
 
 #define KEYS_NAME       "keys"
 #define MEMBERSHIP_NAME "membership"

@@ -46,8 +46,8 @@
 #include "base/id.h"
 #include "base/slice.h"
 #include "base/units.h"
-#include "node/identity/cert.h"
-#include "node/identity/identity.h"
+#include "node/shared/identity/cert.h"
+#include "node/shared/identity/identity.h"
 
 #define LINK_PORT             2377
 #define LINK_ADDRESS_LEN      64 /* "10.0.0.1:2377", "[fd00::1]:2377", and a NUL */

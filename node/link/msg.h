@@ -4,8 +4,8 @@
 #define NODE_LINK_MSG_H
 
 #include "base/fields/fields.h"
-#include "node/identity/cert.h"
 #include "node/link/enroll.h"
+#include "node/shared/identity/cert.h"
 
 #define LINK_VERSION 1 /* of the protocol: the newest and so far the only one */
 

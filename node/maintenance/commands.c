@@ -10,7 +10,7 @@
 #include "base/version.h"
 #include "node/maintenance/impl.h"
 #include "node/manager/manager.h"
-#include "node/release/release.h"
+#include "node/shared/release/release.h"
 
 #define PROVEN_NS \
     (5 * NS_PER_S) /* a daemon that fails at its first assignment has done so by then */

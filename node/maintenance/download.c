@@ -10,7 +10,7 @@
 #include "base/err.h"
 #include "node/maintenance/impl.h"
 #include "node/maintenance/package_cache/package_cache.h"
-#include "node/release/release.h"
+#include "node/shared/release/release.h"
 
 /* --- Fetching */
 

@@ -19,8 +19,8 @@
 #include "base/version.h"
 #include "node/control/maintenance/request.h"
 #include "node/maintenance/package_cache/package_cache.h"
-#include "node/release/installer.h"
-#include "node/release/release.h"
+#include "node/shared/release/installer.h"
+#include "node/shared/release/release.h"
 #include "runtime/host/tree.h"
 
 #define ARGUMENTS_MAX     256

@@ -7,7 +7,7 @@
 #ifndef NODE_MAINTENANCE_MACHINE_H
 #define NODE_MAINTENANCE_MACHINE_H
 
-#include "node/object/maintenance_command.h"
+#include "node/shared/object/maintenance_command.h"
 
 #define MACHINE_READY_S  60 /* then an installation is undone */
 #define MACHINE_TEXT_CAP 1024

@@ -22,7 +22,7 @@
 #include "node/control/dispatch/dispatcher.h"
 #include "node/driver/raft_driver.h"
 #include "node/link/link.h"
-#include "node/store/store.h"
+#include "node/shared/store/store.h"
 
 #define MANAGER_KEY_LEN 32
 

@@ -8,7 +8,7 @@
 #include "node/control/dispatch/pace.h"
 #include "node/manager/forward.h"
 #include "node/manager/manager.h"
-#include "node/store/store_disk.h"
+#include "node/shared/store/store_disk.h"
 
 /* Why an entry was not applied: its proposer is answered only after the whole batch. */
 struct refusal {

@@ -8,7 +8,7 @@
 #ifndef NODE_MANAGER_MEMBERSHIP_H
 #define NODE_MANAGER_MEMBERSHIP_H
 
-#include "node/store/store.h"
+#include "node/shared/store/store.h"
 #include "raft/raft.h"
 
 enum membership_step { MEMBERSHIP_DONE, MEMBERSHIP_CHANGE, MEMBERSHIP_TRANSFER };

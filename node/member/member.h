@@ -91,7 +91,7 @@ bool member_announce_stop(struct member *m, void (*done)(void *ctx), void *ctx);
 NODISCARD int member_networks(struct member *m, struct overlay **out_overlay,
                               struct overlay_services **out_services, struct errmsg *why);
 
-/* Replaces this node's claims (node/object/claim.h); takes the contents of `claims`.  -ENOMEM */
+/* Replaces this node's claims (node/shared/object/claim.h); takes the contents of `claims`.  -ENOMEM */
 NODISCARD int member_claim(struct member *m, struct claim_list *claims);
 const struct claim_list *member_answers(const struct member *m); /* NULL: in no cluster */
 

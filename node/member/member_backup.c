@@ -13,10 +13,10 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/sys/clock.h"
-#include "node/backup/backup.h"
-#include "node/backup/restore.h"
-#include "node/identity/ca.h"
 #include "node/member/member_impl.h"
+#include "node/shared/backup/backup.h"
+#include "node/shared/backup/restore.h"
+#include "node/shared/identity/ca.h"
 
 #define CALL_WORKERS_NS (INT64_C(7) * 24 * 3600 * 1000000000) /* after a restore */
 

@@ -9,8 +9,8 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/sys/clock.h"
-#include "node/identity/ca.h"
 #include "node/member/member_impl.h"
+#include "node/shared/identity/ca.h"
 
 #define ASKED_MAX 16 /* managers, in one renewal */
 

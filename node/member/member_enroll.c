@@ -9,9 +9,9 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/sys/clock.h"
-#include "node/identity/ca.h"
-#include "node/identity/single_use.h"
 #include "node/member/member_impl.h"
+#include "node/shared/identity/ca.h"
+#include "node/shared/identity/single_use.h"
 
 #define DOUBTED_MAX 64 /* strangers who hang up leave their requests behind */
 #define WRONG_TOKEN                                                                             \

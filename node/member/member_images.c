@@ -2,8 +2,8 @@
  * of this manager, or from the manager that serves this worker. */
 #include "base/err.h"
 #include "node/member/member_impl.h"
-#include "node/object/sidecar.h"
-#include "node/object/stack.h"
+#include "node/shared/object/sidecar.h"
+#include "node/shared/object/stack.h"
 #include "node/worker/peer/service_images.h"
 
 static int add_spec(struct service_images *set, const struct service_spec *spec)

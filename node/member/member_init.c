@@ -14,9 +14,9 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/sys/clock.h"
-#include "node/identity/ca.h"
-#include "node/identity/token.h"
 #include "node/member/member_impl.h"
+#include "node/shared/identity/ca.h"
+#include "node/shared/identity/token.h"
 
 #define SUBNET_SIZE_DEFAULT 24
 

@@ -6,8 +6,8 @@
 
 #include "base/err.h"
 #include "base/log.h"
-#include "node/identity/token.h"
 #include "node/member/member_impl.h"
+#include "node/shared/identity/token.h"
 
 #define JOIN_PATIENCE_NS (60 * NS_PER_S)
 

@@ -17,8 +17,8 @@
 #include "base/attr.h"
 #include "base/collections/omap.h"
 #include "base/id.h"
-#include "node/identity/cert.h"
-#include "node/object/dispatch.h"
+#include "node/shared/identity/cert.h"
+#include "node/shared/object/dispatch.h"
 
 #define MEMBER_LIST_REMOVED_MAX 64
 

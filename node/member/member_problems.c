@@ -4,7 +4,7 @@
 
 #include "base/err.h"
 #include "node/member/member_impl.h"
-#include "node/object/work.h"
+#include "node/shared/object/work.h"
 #include "node/worker/host/host_networks.h"
 
 #define LAG_CHECK_NS  (10 * NS_PER_S)

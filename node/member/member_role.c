@@ -4,8 +4,8 @@
 
 #include "base/err.h"
 #include "base/log.h"
-#include "node/identity/ca.h"
 #include "node/member/member_impl.h"
+#include "node/shared/identity/ca.h"
 
 /* --- Admission */
 

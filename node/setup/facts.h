@@ -6,7 +6,7 @@
 #include <jansson.h>
 #include <stdint.h>
 
-#include "node/release/release.h"
+#include "node/shared/release/release.h"
 
 enum { FACT_CAP = 128 };
 

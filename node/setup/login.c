@@ -11,7 +11,7 @@
 #include "base/sys/process.h"
 #include "base/sys/socket.h"
 #include "base/sys/temporary.h"
-#include "node/remote/dial.h"
+#include "node/shared/remote/dial.h"
 
 #define OUTPUT_LEN_MAX MIB
 #define ERRORS_SHOWN   480

@@ -9,7 +9,7 @@
 #include "base/buf.h"
 #include "base/errmsg.h"
 #include "base/units.h"
-#include "node/remote/api_url.h"
+#include "node/shared/remote/api_url.h"
 
 struct login {
     /* From the caller */

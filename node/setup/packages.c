@@ -15,7 +15,7 @@
 #include "base/unconst.h"
 #include "base/units.h"
 #include "base/version.h"
-#include "node/release/installer.h"
+#include "node/shared/release/installer.h"
 
 #define PACK_WAIT_MS 600000
 

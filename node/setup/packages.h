@@ -4,7 +4,7 @@
 #define NODE_SETUP_PACKAGES_H
 
 #include "base/errmsg.h"
-#include "node/release/release.h"
+#include "node/shared/release/release.h"
 
 #define PACKAGES_MAX 16
 

@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "node/release/installer.h"
+#include "node/shared/release/installer.h"
 
 __asm__(".pushsection .rodata\n"
         "machine_text: .incbin \"" MACHINE_FILE "\"\n"

@@ -3,7 +3,7 @@
 #ifndef NODE_TOOLS_TOOLS_H
 #define NODE_TOOLS_TOOLS_H
 
-#include "node/options/command.h"
+#include "node/shared/options/command.h"
 
 extern const struct command chaos_commands[], copy_commands[];
 

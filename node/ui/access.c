@@ -8,7 +8,7 @@
 
 #include "base/id.h"
 #include "base/text/parse.h"
-#include "node/remote/api_url.h"
+#include "node/shared/remote/api_url.h"
 
 static bool is_own_host(const char *header)
 {

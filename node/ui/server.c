@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "base/unconst.h"
-#include "node/remote/tcp.h"
+#include "node/shared/remote/tcp.h"
 #include "node/ui/access.h"
 
 #define CONNECTIONS_MAX 64U

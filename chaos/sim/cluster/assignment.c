@@ -11,7 +11,7 @@
 #include "base/check.h"
 #include "chaos/sim/cluster/sim.h"
 #include "node/control/dispatch/dispatcher.h"
-#include "node/object/assignment.h"
+#include "node/shared/object/assignment.h"
 #include "node/worker/agent/agent_driver_impl.h"
 #include "node/worker/agent/assignment_rekey.h"
 

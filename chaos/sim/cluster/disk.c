@@ -11,7 +11,7 @@
 #include "base/check.h"
 #include "chaos/sim/cluster/sim.h"
 #include "node/driver/raft_disk.h"
-#include "node/store/store_disk.h"
+#include "node/shared/store/store_disk.h"
 #include "raft/wal.h"
 
 bool disk_fails(const struct computer *c)

@@ -10,9 +10,9 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "chaos/sim/cluster/sim.h"
-#include "node/identity/token.h"
 #include "node/member/member.h"
-#include "node/object/membership.h"
+#include "node/shared/identity/token.h"
+#include "node/shared/object/membership.h"
 
 #define PATIENCE_NS (60 * NS_PER_S) /* of the command */
 #define LEAVE_NS    (15 * NS_PER_S) /* about: its tasks are drained and stopped */

@@ -3,8 +3,8 @@
 
 #include "base/sys/clock.h"
 #include "node/api/cluster/warnings.h"
-#include "node/https/certificate.h"
-#include "node/https/proxy.h"
+#include "node/shared/https/certificate.h"
+#include "node/shared/https/proxy.h"
 
 static int warn(struct request *r, const char *secret, struct slice data)
 {

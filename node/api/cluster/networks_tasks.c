@@ -4,7 +4,7 @@
 #include "base/fields/json_builder.h"
 #include "node/api/json/list.h"
 #include "node/control/allocate/allocate.h"
-#include "node/object/text/template.h"
+#include "node/shared/object/text/template.h"
 
 static const struct attachment *attachment_of(const struct task *t, const struct network *n)
 {

@@ -3,7 +3,7 @@
 #include <errno.h>
 
 #include "node/api/http/server.h"
-#include "node/backup/state_summary.h"
+#include "node/shared/backup/state_summary.h"
 
 static int add_managers(const struct store *s, struct str_list *names)
 {

@@ -10,7 +10,7 @@
 #include "node/api/http/object_stream.h"
 #include "node/api/http/server.h"
 #include "node/api/json/list.h"
-#include "node/object/text/template.h"
+#include "node/shared/object/text/template.h"
 
 static const struct str_map *labels_of(unsigned kind, const struct object *o)
 {

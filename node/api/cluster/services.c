@@ -12,7 +12,7 @@
 #include "node/api/json/list.h"
 #include "node/control/explain/explain.h"
 #include "node/control/explain/health.h"
-#include "node/object/work.h"
+#include "node/shared/object/work.h"
 #include "node/worker/local/local.h"
 
 /* What `service ls` prints. */

@@ -15,7 +15,7 @@
 #include "node/api/images/pin.h"
 #include "node/api/images/platforms.h"
 #include "node/control/plan/nodes.h"
-#include "node/object/capability.h"
+#include "node/shared/object/capability.h"
 
 static int put_status(const struct store *store, const struct stack *st, struct json_builder *b)
 {

@@ -13,10 +13,10 @@
 #include "node/api/http/messages.h"
 #include "node/api/http/server.h"
 #include "node/api/http/shown.h"
-#include "node/identity/ca.h"
-#include "node/identity/single_use.h"
-#include "node/identity/token.h"
-#include "node/identity/unlock_key.h"
+#include "node/shared/identity/ca.h"
+#include "node/shared/identity/single_use.h"
+#include "node/shared/identity/token.h"
+#include "node/shared/identity/unlock_key.h"
 #include "overlaynet/address/ip.h"
 
 #define SUBNET_SIZE_DEFAULT  24

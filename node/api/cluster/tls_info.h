@@ -9,7 +9,7 @@
 
 #include <jansson.h>
 
-#include "node/identity/cert.h"
+#include "node/shared/identity/cert.h"
 
 /* {} for a key of zeros, which is not known. The result is owned; NULL: no memory. */
 json_t *tls_info_json(const uint8_t root[CLUSTER_KEY_LEN]);

@@ -4,7 +4,7 @@
 
 #include <jansson.h>
 
-#include "node/store/store.h"
+#include "node/shared/store/store.h"
 
 /* At most `max` rows, claims first: docs/guides/volumes.md. Returns owned; NULL: out of memory. */
 json_t *cluster_volumes_json(const struct store *s, size_t max);

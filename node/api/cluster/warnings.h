@@ -5,7 +5,7 @@
 #define NODE_API_CLUSTER_WARNINGS_H
 
 #include "node/api/http/server.h"
-#include "node/object/labels.h"
+#include "node/shared/object/labels.h"
 
 /* Takes `text`, which may be NULL.  -ENOMEM, as for the others */
 NODISCARD int warnings_add(struct request *r, json_t *text);

@@ -2,7 +2,7 @@
 #ifndef NODE_API_CLUSTER_ZONE_FILE_H
 #define NODE_API_CLUSTER_ZONE_FILE_H
 
-#include "node/object/service.h"
+#include "node/shared/object/service.h"
 
 /* Copies the file of the zone that the labels name into the spec, so that all managers compute the
  * same times. Without such a file the spec gets none, and admission refuses it.  -ENOMEM */

@@ -14,7 +14,7 @@
 #include "base/slice.h"
 #include "node/api/containers/sent.h"
 #include "node/api/http/server.h"
-#include "node/object/text/log_options.h"
+#include "node/shared/object/text/log_options.h"
 #include "node/worker/local/record.h"
 #include "runtime/spec/carry.h"
 

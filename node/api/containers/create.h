@@ -10,7 +10,7 @@
 #define NODE_API_CONTAINERS_CREATE_H
 
 #include "node/api/http/events.h"
-#include "node/object/task_spec.h"
+#include "node/shared/object/task_spec.h"
 #include "runtime/runtime.h"
 
 #define CREATE_BIND_FIELDS(X, S)                                                  \

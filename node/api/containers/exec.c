@@ -19,7 +19,7 @@
 #include "node/api/http/messages.h"
 #include "node/api/http/upgraded.h"
 #include "node/api/json/list.h"
-#include "node/object/capability.h"
+#include "node/shared/object/capability.h"
 #include "runtime/change.h"
 
 #define EXEC_ID_LEN 64

@@ -4,8 +4,8 @@
 #define NODE_API_CONTAINERS_LOG_DETAILS_H
 
 #include "base/fields/fields.h"
-#include "node/object/role.h"
-#include "node/object/text/log_tag.h"
+#include "node/shared/object/role.h"
+#include "node/shared/object/text/log_tag.h"
 
 #define LOG_DETAILS_MAX 4096
 

@@ -19,7 +19,7 @@
 #include "node/api/containers/log_details.h"
 #include "node/api/http/server.h"
 #include "node/api/http/upgraded.h"
-#include "node/object/sidecar.h"
+#include "node/shared/object/sidecar.h"
 #include "runtime/log_lines.h"
 
 #define READS_AT_ONCE 128 /* logs that are read to their end; followed ones never wait */

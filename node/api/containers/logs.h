@@ -3,7 +3,7 @@
 #ifndef NODE_API_CONTAINERS_LOGS_H
 #define NODE_API_CONTAINERS_LOGS_H
 
-#include "node/object/task.h"
+#include "node/shared/object/task.h"
 
 struct api;
 

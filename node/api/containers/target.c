@@ -9,7 +9,7 @@
 #include "base/fields/json_builder.h"
 #include "base/slice.h"
 #include "base/time/time_text.h"
-#include "node/object/sidecar.h"
+#include "node/shared/object/sidecar.h"
 #include "node/worker/local/local.h"
 
 #define TASK_NAME_MAX 256

@@ -7,7 +7,7 @@
 
 #include "base/collections/list.h"
 #include "node/api/api.h"
-#include "node/object/labels.h"
+#include "node/shared/object/labels.h"
 
 struct network;
 struct store_change;

@@ -11,7 +11,7 @@
 #include "base/log.h"
 #include "base/sys/clock.h"
 #include "node/api/http/server.h"
-#include "node/remote/credential.h"
+#include "node/shared/remote/credential.h"
 
 #define BEARER "Bearer "
 

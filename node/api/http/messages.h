@@ -3,9 +3,9 @@
 #ifndef NODE_API_HTTP_MESSAGES_H
 #define NODE_API_HTTP_MESSAGES_H
 
-#include "node/object/cluster.h"
-#include "node/object/network.h"
-#include "node/object/node.h"
+#include "node/shared/object/cluster.h"
+#include "node/shared/object/network.h"
+#include "node/shared/object/node.h"
 
 #define SWARM_INIT_FIELDS(X, S)                                                      \
     X(S, 1, STR, LEN(256), listen_addr, "ListenAddr", OPTIONAL)                      \

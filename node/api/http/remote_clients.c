@@ -12,7 +12,7 @@
 #include "base/err.h"
 #include "node/api/http/server.h"
 #include "node/api/http/tls_listener.h"
-#include "node/remote/tls.h"
+#include "node/shared/remote/tls.h"
 
 _Static_assert(LISTENER_SESSIONS_MAX + LISTENER_GUESTS_MAX + 2 * ANONYMOUS_CLIENTS_MAX <
                    STREAMS_LIMIT_MIN,

@@ -11,7 +11,7 @@
 
 #include "base/collections/list.h"
 #include "base/errmsg.h"
-#include "node/object/grant.h"
+#include "node/shared/object/grant.h"
 
 #define ANONYMOUS_CLIENTS_MAX 32 /* of each kind; another one replaces the oldest */
 

@@ -17,7 +17,7 @@
 #include "node/api/http/platform.h"
 #include "node/api/http/server.h"
 #include "node/api/http/upgraded.h"
-#include "node/backup/backup.h"
+#include "node/shared/backup/backup.h"
 
 static void refuse(struct request *r, unsigned status, const char *message)
 {

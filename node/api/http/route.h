@@ -5,7 +5,7 @@
 
 #include <stdbool.h>
 
-#include "node/object/role.h"
+#include "node/shared/object/role.h"
 
 struct api;
 struct api_fields;

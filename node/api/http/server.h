@@ -29,7 +29,7 @@
 #include "node/api/http/remote_clients.h"
 #include "node/api/http/route.h"
 #include "node/control/admit/admit.h"
-#include "node/store/store.h"
+#include "node/shared/store/store.h"
 
 #define REQUEST_RETRIES_MAX 5           /* of a change that lost a race */
 #define STREAM_BUFFER_MAX   (1 * MIB)   /* an event stream that lags this far behind is cut */

@@ -5,7 +5,7 @@
 #ifndef NODE_API_HTTP_SHOWN_H
 #define NODE_API_HTTP_SHOWN_H
 
-#include "node/object/cluster.h"
+#include "node/shared/object/cluster.h"
 #include "runtime/spec/image_config.h"
 
 #define SHOWN_ACTOR_FIELDS(X, S) X(S, 1, MAP_STR, COUNT(0), labels, "Attributes", OPTIONAL)

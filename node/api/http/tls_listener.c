@@ -11,9 +11,9 @@
 #include "base/collections/list.h"
 #include "base/err.h"
 #include "base/log.h"
-#include "node/remote/relay.h"
-#include "node/remote/tcp.h"
-#include "node/remote/tls.h"
+#include "node/shared/remote/relay.h"
+#include "node/shared/remote/tcp.h"
+#include "node/shared/remote/tls.h"
 
 #define ACCEPT_PAUSE_MS 100 /* while the process has no descriptors or memory left */
 

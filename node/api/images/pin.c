@@ -12,7 +12,7 @@
 #include "node/api/images/auth.h"
 #include "node/api/images/platforms.h"
 #include "node/control/tasks/update.h"
-#include "node/object/sidecar.h"
+#include "node/shared/object/sidecar.h"
 #include "node/worker/agent/login.h"
 
 #define DIGEST_TEXT_MAX 160

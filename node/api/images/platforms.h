@@ -9,7 +9,7 @@
 
 #include <jansson.h>
 
-#include "node/object/service.h"
+#include "node/shared/object/service.h"
 
 /* Gives `task`, whose image is already pinned, the platforms of that image, unless the client has chosen
  * some. Copies `found`; if that is empty, what `now` (NULL: a new service) knows of the image.  -ENOMEM */

@@ -7,7 +7,7 @@
 #include "base/fields/json_each.h"
 #include "node/cli/client/client.h"
 #include "node/cli/output/listing.h"
-#include "node/options/command.h"
+#include "node/shared/options/command.h"
 
 #define PATH_MAX_LEN 4096
 

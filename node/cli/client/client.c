@@ -14,8 +14,8 @@
 #include "node/cli/client/raw.h"
 #include "node/cli/client/remote.h"
 #include "node/cli/output/printable.h"
-#include "node/remote/api_url.h"
-#include "node/remote/credential.h"
+#include "node/shared/remote/api_url.h"
+#include "node/shared/remote/credential.h"
 
 #define ANSWER_LEN_MAX   (256 * MIB)
 #define HOST             "http://shoal"

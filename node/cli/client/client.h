@@ -12,7 +12,7 @@
 struct buf;
 struct client;
 
-/* `socket` is a URL of node/remote/api_url.h.  ERR_UNSUPPORTED: it is not.  -ENOMEM */
+/* `socket` is a URL of node/shared/remote/api_url.h.  ERR_UNSUPPORTED: it is not.  -ENOMEM */
 NODISCARD int client_open(const char *socket, struct client **out);
 void client_close(struct client *c);
 const char *client_socket(struct client *c); /* where it calls; borrowed */

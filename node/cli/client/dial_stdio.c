@@ -11,8 +11,8 @@
 #include "base/err.h"
 #include "base/units.h"
 #include "node/cli/client/raw.h"
-#include "node/object/grant.h"
-#include "node/remote/credential.h"
+#include "node/shared/object/grant.h"
+#include "node/shared/remote/credential.h"
 
 #define HTTP_NO_CONTENT 204
 #define HTTP_NOT_FOUND  404

@@ -6,7 +6,7 @@
 #include <jansson.h>
 
 #include "base/errmsg.h"
-#include "node/options/command.h"
+#include "node/shared/options/command.h"
 
 /* That file, from $DOCKER_CONFIG or ~/.docker. Returns owned, or NULL. */
 json_t *docker_login_read(struct errmsg *why);

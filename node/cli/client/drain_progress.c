@@ -1,11 +1,11 @@
-/* This file collects what is still on a drained node; node/object/operation.c judges it. */
+/* This file collects what is still on a drained node; node/shared/object/operation.c judges it. */
 #include "node/cli/client/drain_progress.h"
 
 #include <stdlib.h>
 
 #include "base/sys/file.h"
 #include "node/cli/client/bound_volumes.h"
-#include "node/object/task.h"
+#include "node/shared/object/task.h"
 
 static bool may_run(const json_t *task)
 {

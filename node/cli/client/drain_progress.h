@@ -3,7 +3,7 @@
 #define NODE_CLI_CLIENT_DRAIN_PROGRESS_H
 
 #include "node/cli/client/wait.h"
-#include "node/object/operation.h"
+#include "node/shared/object/operation.h"
 
 /* Completes the record of a drain. `idle` is zero at the first call, and adds up the time for which no
  * volume of the node was seen moving. False: a request has failed and said why, or `why` says it. */

@@ -1,12 +1,12 @@
 /* node/cli/client/operation_wait.h - Waits for an operation of any kind, and shows its record.
  *
- * The record (node/object/operation.h) comes from GET /operations/ID. If a manager is too old for that
+ * The record (node/shared/object/operation.h) comes from GET /operations/ID. If a manager is too old for that
  * route, the client computes the record from the routes that exist, as a newer manager would. */
 #ifndef NODE_CLI_CLIENT_OPERATION_WAIT_H
 #define NODE_CLI_CLIENT_OPERATION_WAIT_H
 
 #include "node/cli/client/wait.h"
-#include "node/object/operation.h"
+#include "node/shared/object/operation.h"
 
 /* What the wait prints. Each level includes those before it. */
 enum operation_shown {

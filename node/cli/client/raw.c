@@ -10,8 +10,8 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/text/parse.h"
-#include "node/remote/credential.h"
-#include "node/remote/dial.h"
+#include "node/shared/remote/credential.h"
+#include "node/shared/remote/dial.h"
 
 #define REQUEST_LEN_MAX 65536
 #define HEAD_LEN_MAX    16384

@@ -9,7 +9,7 @@
 
 #include "base/err.h"
 #include "base/sys/socket.h"
-#include "node/remote/dial.h"
+#include "node/shared/remote/dial.h"
 
 #if CURL_AT_LEAST_VERSION(7, 80, 0)
 

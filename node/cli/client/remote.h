@@ -1,4 +1,4 @@
-/* node/cli/client/remote.h - Makes libcurl use the connections of node/remote/dial.h. */
+/* node/cli/client/remote.h - Makes libcurl use the connections of node/shared/remote/dial.h. */
 #ifndef NODE_CLI_CLIENT_REMOTE_H
 #define NODE_CLI_CLIENT_REMOTE_H
 

@@ -8,7 +8,7 @@
 
 #include "base/units.h"
 #include "node/cli/client/calls.h"
-#include "node/object/revision.h"
+#include "node/shared/object/revision.h"
 
 #define WAIT_POLL_NS          (200 * NS_PER_MS)
 #define WAIT_PATIENCE_NS      (60 * NS_PER_S)
@@ -29,7 +29,7 @@ struct wait {
 
 extern const struct option_def detach_options[];
 
-/* Looks until there is an exit status. The format spells the operation's ID (node/object/operation.h). */
+/* Looks until there is an exit status. The format spells the operation's ID (node/shared/object/operation.h). */
 int wait_for(struct wait *w, const char *format, ...) PRINTF_LIKE(2, 3);
 /* As wait_for(), for work that ends with this command and so has no ID. */
 int wait_without_id(struct wait *w);

@@ -8,7 +8,7 @@
 #include "base/err.h"
 #include "node/cli/spec/text_file.h"
 #include "node/cli/spec/words.h"
-#include "node/object/host_access.h"
+#include "node/shared/object/host_access.h"
 
 #define CONTAINER "TaskTemplate.ContainerSpec"
 #define PORTS     "EndpointSpec.Ports"

@@ -2,7 +2,7 @@
  * addresses of ports.
  *
  * Options and compose keys fill fields that the API does not have: Privileged and Devices of a container,
- * HostIP of a port. Folding turns those into the labels of node/object/host_access.h. */
+ * HostIP of a port. Folding turns those into the labels of node/shared/object/host_access.h. */
 #ifndef NODE_CLI_SPEC_ACCESS_H
 #define NODE_CLI_SPEC_ACCESS_H
 

@@ -5,7 +5,7 @@
 
 #include <jansson.h>
 
-#include "node/options/args.h"
+#include "node/shared/options/args.h"
 
 extern const struct option_def container_run_options[];
 

@@ -4,7 +4,7 @@
 
 #include <jansson.h>
 
-#include "node/options/args.h"
+#include "node/shared/options/args.h"
 
 extern const struct option_def container_limit_options[]; /* those that can be changed later */
 extern const struct option_def container_access_options[];

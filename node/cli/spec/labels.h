@@ -1,9 +1,9 @@
-/* node/cli/spec/labels.h - These options are short forms of the labels in node/object/labels.h. */
+/* node/cli/spec/labels.h - These options are short forms of the labels in node/shared/object/labels.h. */
 #ifndef NODE_CLI_SPEC_LABELS_H
 #define NODE_CLI_SPEC_LABELS_H
 
 #include "node/cli/spec/value.h"
-#include "node/object/labels.h"
+#include "node/shared/object/labels.h"
 
 /* For tables of options to include. The first also has those for labels of the container. */
 extern const struct option_def service_label_options[], cluster_label_options[],

@@ -6,8 +6,8 @@
 
 #include "base/fields/json_each.h"
 #include "base/slice.h"
-#include "node/https/hosts.h"
-#include "node/object/allow.h"
+#include "node/shared/https/hosts.h"
+#include "node/shared/object/allow.h"
 
 /* The keys of `rules` are their texts. A rule that is to go must be there: a slip would leave it. */
 static int change_rules(const char *option, enum option_form form, const char *text, json_t *rules)

@@ -1,5 +1,5 @@
 /* node/cli/spec/list_labels.h - The options `--publish-host` and `--allow` edit labels that hold
- * lists: a service's host names, and its rules of node/object/allow.h. */
+ * lists: a service's host names, and its rules of node/shared/object/allow.h. */
 #ifndef NODE_CLI_SPEC_LIST_LABELS_H
 #define NODE_CLI_SPEC_LIST_LABELS_H
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "node/cli/spec/parts.h"
-#include "node/object/sidecar.h"
+#include "node/shared/object/sidecar.h"
 
 #define LABELS "TaskTemplate.ContainerSpec.Labels"
 #define HEALTH "ContainerSpec.Healthcheck."

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "node/cli/spec/list.h"
-#include "node/object/task_spec.h"
+#include "node/shared/object/task_spec.h"
 
 static int append_text(const char *option, const char *text, json_t *out)
 {

@@ -7,7 +7,7 @@
 
 #include <jansson.h>
 
-#include "node/options/args.h"
+#include "node/shared/options/args.h"
 
 /* For options and parts of options whose place is not in the table of options. */
 struct spec_row {

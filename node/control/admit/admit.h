@@ -14,7 +14,7 @@
 #define NODE_CONTROL_ADMIT_ADMIT_H
 
 #include "base/prng.h"
-#include "node/store/store.h"
+#include "node/shared/store/store.h"
 
 struct admit {
     const struct store *store;

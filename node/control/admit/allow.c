@@ -6,9 +6,9 @@
 #include "node/control/plan/nodes.h"
 #include "node/control/tasks/allow.h"
 #include "node/control/tasks/service.h"
-#include "node/https/proxy.h"
-#include "node/object/allow.h"
-#include "node/object/capability.h"
+#include "node/shared/https/proxy.h"
+#include "node/shared/object/allow.h"
+#include "node/shared/object/capability.h"
 
 /* Of the tasks of `service`, unless that is NULL, and those on `network`, likewise. */
 static int check_nodes_enforce(struct admit *a, const struct id *service, const struct id *network)

@@ -7,8 +7,8 @@
 #include "base/err.h"
 #include "node/control/admit/impl.h"
 #include "node/control/keys/gossip_key.h"
-#include "node/identity/backup_key.h"
-#include "node/object/labels.h"
+#include "node/shared/identity/backup_key.h"
+#include "node/shared/object/labels.h"
 #include "overlaynet/address/ip.h"
 
 #define HEARTBEAT_PERIOD_MAX_NS (INT64_C(8) * 3600 * 1000000000)

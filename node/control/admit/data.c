@@ -14,7 +14,7 @@
 #include "node/control/admit/impl.h"
 #include "node/control/policy/data_versions.h"
 #include "node/control/tasks/canary.h"
-#include "node/https/proxy.h"
+#include "node/shared/https/proxy.h"
 
 #define ROTATION_LEN_MAX (3 * MIB) /* of all objects: a log entry holds 4 MiB */
 
@@ -67,7 +67,7 @@ static const struct data_object *find_data(const struct admit *a, unsigned kind,
 
 /* --- Create */
 
-#define DATA_NAME_LEN_MAX 64 /* as in node/object/secret.h, and in Docker */
+#define DATA_NAME_LEN_MAX 64 /* as in node/shared/object/secret.h, and in Docker */
 
 static int check_len(struct admit *a, const struct data_kind *k, size_t len)
 {

@@ -6,7 +6,7 @@
 
 #include "base/err.h"
 #include "node/control/admit/impl.h"
-#include "node/object/host_access.h"
+#include "node/shared/object/host_access.h"
 #include "overlaynet/names/services_table.h"
 #include "runtime/spec/seccomp_profile.h"
 

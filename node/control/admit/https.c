@@ -6,9 +6,9 @@
 
 #include "base/err.h"
 #include "node/control/admit/impl.h"
-#include "node/https/certificate.h"
-#include "node/https/hosts.h"
-#include "node/https/proxy.h"
+#include "node/shared/https/certificate.h"
+#include "node/shared/https/hosts.h"
+#include "node/shared/https/proxy.h"
 
 static const struct service *find_proxy(const struct store *store)
 {

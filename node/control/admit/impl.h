@@ -4,7 +4,7 @@
 #define NODE_CONTROL_ADMIT_IMPL_H
 
 #include "node/control/admit/admit.h"
-#include "node/object/capability.h"
+#include "node/shared/object/capability.h"
 
 /* Fills err and returns `code`. */
 int refuse(struct admit *a, int code, const char *format, ...) PRINTF_LIKE(3, 4);
@@ -62,7 +62,7 @@ NODISCARD int admit_service_follow(struct admit *a, const struct service *s,
                                    const struct service_spec *spec);
 NODISCARD int admit_service_refresh(struct admit *a, const struct service *s);
 
-/* policy.c: checks the policies of node/object/policy.h and sets what follows from them. `s` has
+/* policy.c: checks the policies of node/shared/object/policy.h and sets what follows from them. `s` has
  * its new spec, which is `asked` with defaults. */
 NODISCARD int admit_policies(struct admit *a, const struct service_spec *asked, struct service *s);
 

@@ -8,8 +8,8 @@
 #include "node/control/policy/rebalance.h"
 #include "node/control/tasks/periodic.h"
 #include "node/control/tasks/replica_count.h"
-#include "node/https/proxy.h"
-#include "node/object/capability.h"
+#include "node/shared/https/proxy.h"
+#include "node/shared/object/capability.h"
 
 int check_managers_have(struct admit *a, enum capability c, const char *feature)
 {

@@ -8,8 +8,8 @@
 #include "base/err.h"
 #include "node/control/admit/impl.h"
 #include "node/control/allocate/allocate.h"
-#include "node/translate/placeholders.h"
-#include "node/translate/translate.h"
+#include "node/shared/translate/placeholders.h"
+#include "node/shared/translate/translate.h"
 #include "overlaynet/address/ip.h"
 #include "overlaynet/names/services_table.h"
 

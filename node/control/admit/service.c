@@ -11,7 +11,7 @@
 #include "node/control/schedule/constraint.h"
 #include "node/control/tasks/periodic.h"
 #include "node/control/tasks/revisions.h"
-#include "node/object/text/log_options.h"
+#include "node/shared/object/text/log_options.h"
 
 #define MEMORY_MIN (INT64_C(4) * 1024 * 1024)
 #define CPU_MIN    1000000

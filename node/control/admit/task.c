@@ -3,11 +3,11 @@
 
 #include "base/err.h"
 #include "node/control/admit/impl.h"
-#include "node/object/api_access.h"
-#include "node/object/capability.h"
-#include "node/object/generic.h"
-#include "node/object/readiness.h"
-#include "node/object/sidecar.h"
+#include "node/shared/object/api_access.h"
+#include "node/shared/object/capability.h"
+#include "node/shared/object/generic.h"
+#include "node/shared/object/readiness.h"
+#include "node/shared/object/sidecar.h"
 #include "runtime/spec/names.h"
 
 /* --- Sidecars */

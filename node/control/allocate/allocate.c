@@ -11,8 +11,8 @@
 #include "node/control/allocate/claims.h"
 #include "node/control/allocate/host_networks.h"
 #include "node/control/allocate/port.h"
-#include "node/object/host_access.h"
-#include "node/store/survey.h"
+#include "node/shared/object/host_access.h"
+#include "node/shared/store/survey.h"
 #include "overlaynet/address/ipam.h"
 
 #define REBUILT_TASKS_MAX 8192 /* in one pass */

@@ -1,9 +1,9 @@
 /* node/control/allocate/claims.h - Answers the claims in which nodes ask for addresses for their
- * standalone containers (node/object/claim.h). Pure. */
+ * standalone containers (node/shared/object/claim.h). Pure. */
 #ifndef NODE_CONTROL_ALLOCATE_CLAIMS_H
 #define NODE_CONTROL_ALLOCATE_CLAIMS_H
 
-#include "node/store/store.h"
+#include "node/shared/store/store.h"
 
 struct ipam;
 struct plan;

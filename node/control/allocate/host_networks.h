@@ -3,7 +3,7 @@
 #ifndef NODE_CONTROL_ALLOCATE_HOST_NETWORKS_H
 #define NODE_CONTROL_ALLOCATE_HOST_NETWORKS_H
 
-#include "node/store/store.h"
+#include "node/shared/store/store.h"
 #include "overlaynet/address/ip.h"
 
 #define HOST_OVERLAP_REMEDY                                                                        \

@@ -1,7 +1,7 @@
 /* node/control/allocate/port.c - Allocates the published ports of a service. */
 #include "node/control/allocate/port.h"
 
-#include "node/object/host_access.h"
+#include "node/shared/object/host_access.h"
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

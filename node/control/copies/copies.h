@@ -2,7 +2,7 @@
  * (docs/guides/volume-moves.md), standby copies and failovers. Pure.
  *
  * A request stores the work in the volume. The nodes' commands follow from what is stored
- * (node/object/volume_copy.h), so a new leader continues where the last one stopped. */
+ * (node/shared/object/volume_copy.h), so a new leader continues where the last one stopped. */
 #ifndef NODE_CONTROL_COPIES_COPIES_H
 #define NODE_CONTROL_COPIES_COPIES_H
 

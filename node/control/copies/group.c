@@ -7,7 +7,7 @@
 #include "node/control/schedule/schedule.h"
 #include "node/control/volumes/claim.h"
 #include "node/control/volumes/wanted.h"
-#include "node/object/host_access.h"
+#include "node/shared/object/host_access.h"
 
 static struct group group_new(struct plan *p)
 {

@@ -13,8 +13,8 @@
 
 #include "base/collections/omap_records.h"
 #include "node/control/dispatch/rows.h"
-#include "node/object/allow.h"
-#include "node/object/capability.h"
+#include "node/shared/object/allow.h"
+#include "node/shared/object/capability.h"
 
 /* An own row that the node has. */
 struct sent_row {

@@ -8,10 +8,10 @@
 
 #include "base/collections/omap_records.h"
 #include "base/slice.h"
-#include "node/object/capability.h"
-#include "node/object/port_conflict.h"
-#include "node/object/text/template.h"
-#include "node/object/work.h"
+#include "node/shared/object/capability.h"
+#include "node/shared/object/port_conflict.h"
+#include "node/shared/object/text/template.h"
+#include "node/shared/object/work.h"
 
 #define HOSTNAME_TEXT_MAX 254
 

@@ -8,8 +8,8 @@
 #define NODE_CONTROL_DISPATCH_ROWS_H
 
 #include "base/collections/omap.h"
-#include "node/object/dispatch.h"
-#include "node/store/store.h"
+#include "node/shared/object/dispatch.h"
+#include "node/shared/store/store.h"
 
 #define DISPATCHER_KEY_MAX 96 /* of a row's key, with its end */
 

@@ -13,7 +13,7 @@
 #include "base/collections/list.h"
 #include "base/collections/omap.h"
 #include "node/control/dispatch/frames.h"
-#include "node/store/store.h"
+#include "node/shared/store/store.h"
 
 #define SHARED_GONE_MIN 4096 /* removals that are remembered at least */
 

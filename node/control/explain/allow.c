@@ -2,7 +2,7 @@
  * source may be deployed later. */
 #include "node/control/tasks/allow.h"
 #include "node/control/explain/impl.h"
-#include "node/object/allow.h"
+#include "node/shared/object/allow.h"
 
 #define NOTES_MAX 8
 

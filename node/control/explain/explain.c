@@ -19,7 +19,7 @@
 #include "node/control/tasks/periodic.h"
 #include "node/control/tasks/prepull.h"
 #include "node/control/volumes/claim.h"
-#include "node/object/work.h"
+#include "node/shared/object/work.h"
 
 #define SENTENCE_LEN_MAX 1536
 #define ERR_LEN_MAX      512 /* of an error inside a sentence */

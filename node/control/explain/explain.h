@@ -9,10 +9,10 @@
 #ifndef NODE_CONTROL_EXPLAIN_EXPLAIN_H
 #define NODE_CONTROL_EXPLAIN_EXPLAIN_H
 
-#include "node/object/common.h"
-#include "node/object/revision.h"
-#include "node/object/task.h"
-#include "node/store/store.h"
+#include "node/shared/object/common.h"
+#include "node/shared/object/revision.h"
+#include "node/shared/object/task.h"
+#include "node/shared/store/store.h"
 
 #define WHY_SLOTS_MAX   256 /* explained; further slots are only counted */
 #define WHY_FILTERS_MAX 64  /* of one slot */

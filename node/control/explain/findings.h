@@ -11,7 +11,7 @@
 #define NODE_CONTROL_EXPLAIN_FINDINGS_H
 
 #include "node/control/allocate/host_networks.h"
-#include "node/object/common.h"
+#include "node/shared/object/common.h"
 
 /* Ways out that several rows share. */
 #define TO_REACH_NODE "start its daemon, or check the network to it; if it is lost for good, run "

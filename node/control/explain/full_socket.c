@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "node/control/explain/impl.h"
-#include "node/object/sidecar.h"
+#include "node/shared/object/sidecar.h"
 
 static bool has_socket(const char *source)
 {

@@ -6,9 +6,9 @@
 #define NODE_CONTROL_EXPLAIN_HEALTH_H
 
 #include "node/control/explain/findings.h"
-#include "node/object/operation.h"
-#include "node/object/service.h"
-#include "node/store/store.h"
+#include "node/shared/object/operation.h"
+#include "node/shared/object/service.h"
+#include "node/shared/store/store.h"
 
 #define HEALTH_FINDINGS_MAX 128 /* of one report; the least severe others are only counted */
 

@@ -1,5 +1,5 @@
 /* Reports the labels below "shoal." that have no effect, because they are unknown or misplaced. */
-#include "node/object/labels.h"
+#include "node/shared/object/labels.h"
 
 #include <errno.h>
 

@@ -4,7 +4,7 @@
 #define NODE_CONTROL_EXPLAIN_NODE_REPORT_H
 
 #include "node/control/explain/health.h"
-#include "node/report/report.h"
+#include "node/shared/report/report.h"
 
 /* Adds an unanswered probe for each node that is ready, except `self`.  -ENOMEM */
 NODISCARD int survey_plan(const struct store *s, const struct id *self, struct survey *out);

@@ -9,8 +9,8 @@
 
 #include "node/control/explain/health.h"
 #include "node/control/maintenance/request.h"
-#include "node/object/work.h"
-#include "node/release/release.h"
+#include "node/shared/object/work.h"
+#include "node/shared/release/release.h"
 
 /* The store cannot tell whether a person has finished a stopped run by hand, so its finding expires. */
 #define STOPPED_COUNTS_NS ((int64_t)NS_PER_S * 7 * 24 * 3600)

@@ -8,9 +8,9 @@
 #include "base/slice.h"
 #include "node/control/explain/impl.h"
 #include "node/control/schedule/constraint.h"
-#include "node/object/capability.h"
-#include "node/object/generic.h"
-#include "node/object/host_access.h"
+#include "node/shared/object/capability.h"
+#include "node/shared/object/generic.h"
+#include "node/shared/object/host_access.h"
 
 #define AMOUNT_TEXT_MAX 32
 

@@ -6,7 +6,7 @@
 
 #include "node/control/explain/node_report.h"
 #include "node/control/schedule/constraint.h"
-#include "node/object/host_access.h"
+#include "node/shared/object/host_access.h"
 
 #define WARNINGS_MAX    16
 #define NODES_NAMED_MAX 4 /* in one warning */

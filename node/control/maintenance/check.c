@@ -3,7 +3,7 @@
 
 #include "base/err.h"
 #include "node/control/maintenance/impl.h"
-#include "node/release/release.h"
+#include "node/shared/release/release.h"
 
 #define ANSWER_WAIT_NS   (30 * NS_PER_S)
 #define MANAGERS_WAIT_NS (5 * NS_PER_S) /* a new leader has not heard from all at once */

@@ -12,7 +12,7 @@
 #define NODE_CONTROL_MAINTENANCE_COORDINATOR_H
 
 #include "node/control/admit/admit.h"
-#include "node/object/maintenance_command.h"
+#include "node/shared/object/maintenance_command.h"
 
 #define MAINTENANCE_WORKERS_MAX 8 /* that are upgraded at a time */
 

@@ -7,7 +7,7 @@
 #include "base/text/digest.h"
 #include "node/control/admit/impl.h"
 #include "node/control/maintenance/impl.h"
-#include "node/release/release.h"
+#include "node/shared/release/release.h"
 
 FIELDS_DEFINE(maintenance_request, MAINTENANCE_REQUEST_FIELDS);
 

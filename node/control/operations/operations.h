@@ -1,13 +1,13 @@
 /* node/control/operations/operations.h - Computes the records of long operations from the store. Pure.
  *
- * The record and its IDs are described in node/object/operation.h. A new kind is a constant there, and one
+ * The record and its IDs are described in node/shared/object/operation.h. A new kind is a constant there, and one
  * function with its row in the table of operations.c. */
 #ifndef NODE_CONTROL_OPERATIONS_OPERATIONS_H
 #define NODE_CONTROL_OPERATIONS_OPERATIONS_H
 
-#include "node/object/operation.h"
-#include "node/object/role.h"
-#include "node/store/store.h"
+#include "node/shared/object/operation.h"
+#include "node/shared/object/role.h"
+#include "node/shared/store/store.h"
 
 /* Lists, kind by kind, the present or last operation of each target, as far as `role` may see it. The
  * error of a backup is only outlined, because a list also goes to the web page and to doctor. The

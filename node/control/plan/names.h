@@ -4,7 +4,7 @@
 #define NODE_CONTROL_PLAN_NAMES_H
 
 #include "base/prng.h"
-#include "node/object/common.h"
+#include "node/shared/object/common.h"
 
 #define NAMES_TRIES 64 /* to find a free name before a number is appended */
 

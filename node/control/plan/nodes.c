@@ -8,7 +8,7 @@
  * Only a report makes a node READY, and a change of leader alone makes no node DOWN before its grace time. */
 #include "node/control/plan/nodes.h"
 #include "base/collections/omap_records.h"
-#include "node/object/allow.h"
+#include "node/shared/object/allow.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -4,7 +4,7 @@
 #define NODE_CONTROL_PLAN_NODES_H
 
 #include "node/control/plan/plan.h"
-#include "node/object/capability.h"
+#include "node/shared/object/capability.h"
 
 struct liveness;
 

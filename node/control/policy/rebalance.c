@@ -8,7 +8,7 @@
 #include "node/control/plan/nodes.h"
 #include "node/control/policy/best_move.h"
 #include "node/control/tasks/replace.h"
-#include "node/object/sidecar.h"
+#include "node/shared/object/sidecar.h"
 
 #define REST_NS           (500 * NS_PER_MS) /* between two passes that examine services */
 #define RETRY_NS          (2 * NS_PER_S)    /* of a service that will soon be steady */

@@ -27,9 +27,9 @@
 #include "node/control/tasks/service.h"
 #include "node/control/volumes/follow.h"
 #include "node/control/volumes/pause.h"
-#include "node/object/allow.h"
-#include "node/object/work.h"
-#include "node/store/survey.h"
+#include "node/shared/object/allow.h"
+#include "node/shared/object/work.h"
+#include "node/shared/store/survey.h"
 
 #define REPORTS_MAX       65536 /* waiting for a pass */
 #define PASS_REPORTED_MAX 512   /* objects that reports change in one pass */

@@ -3,7 +3,7 @@
 #ifndef NODE_CONTROL_RECONCILE_REPORT_BOUNDS_H
 #define NODE_CONTROL_RECONCILE_REPORT_BOUNDS_H
 
-#include "node/object/dispatch.h"
+#include "node/shared/object/dispatch.h"
 
 /* Brings times into a range in which waits can be added to them, and drops addresses that are too long
  * to be one. A single report must not make every later plan fail. */

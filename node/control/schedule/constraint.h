@@ -7,7 +7,7 @@
 #ifndef NODE_CONTROL_SCHEDULE_CONSTRAINT_H
 #define NODE_CONTROL_SCHEDULE_CONSTRAINT_H
 
-#include "node/object/node.h"
+#include "node/shared/object/node.h"
 
 #define CONSTRAINT_LEN_MAX 512
 

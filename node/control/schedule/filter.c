@@ -5,7 +5,7 @@
 
 #include "node/control/schedule/constraint.h"
 #include "node/control/schedule/impl.h"
-#include "node/object/host_access.h"
+#include "node/shared/object/host_access.h"
 
 /* Processors of 64 bits run programs of 32 bits. */
 static bool runs_32_bit(const struct node *n, const char *architecture)

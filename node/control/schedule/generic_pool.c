@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "node/object/generic.h"
+#include "node/shared/object/generic.h"
 
 void generic_pool_init(struct generic_pool *pool, struct plan *p, const struct node *n)
 {

@@ -4,8 +4,8 @@
 
 #include "node/control/plan/leave.h"
 #include "node/control/schedule/impl.h"
-#include "node/object/capability.h"
-#include "node/object/sidecar.h"
+#include "node/shared/object/capability.h"
+#include "node/shared/object/sidecar.h"
 
 /* Of two tasks of a slot, whether `a` is the likelier to have written its data last. */
 static bool is_later(struct plan *p, const struct task *a, const struct task *b)

@@ -5,7 +5,7 @@
 
 #include "node/control/schedule/schedule.h"
 #include "node/control/volumes/wanted.h"
-#include "node/store/survey.h"
+#include "node/shared/store/survey.h"
 
 /* A task that got a node in this pass, or claimed room there. The store's index of the node lacks it. */
 struct arrival {

@@ -5,8 +5,8 @@
 
 #include "base/buf.h"
 #include "node/control/stacks/impl.h"
-#include "node/https/hosts.h"
-#include "node/object/host_access.h"
+#include "node/shared/https/hosts.h"
+#include "node/shared/object/host_access.h"
 
 #define LABEL_LEN_MAX (4 * MIB)
 

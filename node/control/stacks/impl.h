@@ -4,7 +4,7 @@
 #define NODE_CONTROL_STACKS_IMPL_H
 
 #include "node/control/stacks/stacks.h"
-#include "node/object/stack_steps.h"
+#include "node/shared/object/stack_steps.h"
 
 /* --- content.c */
 

@@ -8,10 +8,10 @@
 #include "node/control/allocate/allocate.h"
 #include "node/control/plan/leave.h"
 #include "node/control/plan/nodes.h"
-#include "node/https/hosts.h"
-#include "node/https/proxy.h"
-#include "node/object/allow.h"
-#include "node/object/capability.h"
+#include "node/shared/https/hosts.h"
+#include "node/shared/https/proxy.h"
+#include "node/shared/object/allow.h"
+#include "node/shared/object/capability.h"
 
 /* So many names of that length fit the reason of an outcome. */
 #define NAMED_NODES_MAX 4

@@ -1,6 +1,6 @@
 /* node/control/tasks/allow.h - Gives each task the rules that say who may connect to it. Pure.
  *
- * A task's labels (node/object/allow.h) follow its service while it runs. They have the service's rules
+ * A task's labels (node/shared/object/allow.h) follow its service while it runs. They have the service's rules
  * with full names, those that its host names and its canary check imply, and the isolation of the HTTPS
  * proxy's network. Why so: docs/decisions/network-rules.md. */
 #ifndef NODE_CONTROL_TASKS_ALLOW_H

@@ -11,7 +11,7 @@
 #include "node/control/plan/nodes.h"
 #include "node/control/tasks/canary.h"
 #include "node/control/tasks/revisions.h"
-#include "node/object/sidecar.h"
+#include "node/shared/object/sidecar.h"
 
 #define POLL_NS   ((int64_t)NS_PER_S) /* its tasks give a pass only to the job */
 #define LINGER_NS (3600 * (int64_t)NS_PER_S)

@@ -14,7 +14,7 @@
 #include "node/control/tasks/prepull.h"
 #include "node/control/tasks/replace.h"
 #include "node/control/tasks/revisions.h"
-#include "node/object/work.h"
+#include "node/shared/object/work.h"
 
 #define CRASHES_MAX 3 /* of one slot in a row: 15 s with the default restart delay */
 

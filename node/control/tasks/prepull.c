@@ -7,7 +7,7 @@
 #include "base/utf8.h"
 #include "node/control/plan/nodes.h"
 #include "node/control/tasks/canary.h"
-#include "node/object/sidecar.h"
+#include "node/shared/object/sidecar.h"
 
 /* --- Answers */
 

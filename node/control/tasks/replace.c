@@ -18,7 +18,7 @@
 #include "node/control/schedule/constraint.h"
 #include "node/control/schedule/reason.h"
 #include "node/control/tasks/handover.h"
-#include "node/object/sidecar.h"
+#include "node/shared/object/sidecar.h"
 
 #define SHUTDOWN_WAIT_NS (INT64_C(5) * 1000000000)
 

@@ -6,7 +6,7 @@
 #ifndef NODE_CONTROL_TASKS_REPLICA_COUNT_H
 #define NODE_CONTROL_TASKS_REPLICA_COUNT_H
 
-#include "node/object/service.h"
+#include "node/shared/object/service.h"
 
 enum load_kind { LOAD_CPU, LOAD_REQUESTS, LOAD_KINDS }; /* CPUs; new connections per second */
 

@@ -8,9 +8,9 @@
 #ifndef NODE_CONTROL_TASKS_UPDATE_H
 #define NODE_CONTROL_TASKS_UPDATE_H
 
-#include "node/object/node.h"
-#include "node/object/service.h"
-#include "node/object/task.h"
+#include "node/shared/object/node.h"
+#include "node/shared/object/service.h"
+#include "node/shared/object/task.h"
 
 /* Whether tasks of `a` would have to be replaced for `b`, wherever they are placed. */
 bool update_specs_differ(const struct task_spec *a, const struct task_spec *b);

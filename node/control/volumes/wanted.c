@@ -3,8 +3,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "node/object/sidecar.h"
-#include "node/object/text/template.h"
+#include "node/shared/object/sidecar.h"
+#include "node/shared/object/text/template.h"
 
 struct name {
     char text[VOLUME_NAME_LEN_MAX + 1];

@@ -9,7 +9,7 @@
 
 #include "base/err.h"
 #include "base/sys/state_file.h"
-#include "node/release/release.h"
+#include "node/shared/release/release.h"
 #include "runtime/host/digest.h"
 
 #define NAME_LEN_MAX 128

@@ -6,7 +6,7 @@
 #define NODE_MAINTENANCE_PACKAGE_CACHE_PACKAGE_CACHE_H
 
 #include "base/sys/file.h"
-#include "node/object/maintenance.h"
+#include "node/shared/object/maintenance.h"
 
 /* Stores the bytes if they have the digest, and removes the files of other versions.
  *   ERR_INVALID (the name, the digest, the size), errno */

@@ -6,7 +6,7 @@
 #include "node/cli/spec/access.h"
 #include "node/cli/spec/caps.h"
 #include "node/cli/spec/shared_options.h"
-#include "node/object/common.h"
+#include "node/shared/object/common.h"
 #include "node/stack/file/reader.h"
 
 static const struct spec_row container_rows[] = {

@@ -7,8 +7,8 @@
 
 #include "base/err.h"
 #include "base/fields/json_builder.h"
-#include "node/object/secret.h"
-#include "node/object/service.h"
+#include "node/shared/object/secret.h"
+#include "node/shared/object/service.h"
 #include "node/stack/file/reader.h"
 
 #define NAME_RULE \

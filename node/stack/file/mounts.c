@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/object/task_spec.h"
+#include "node/shared/object/task_spec.h"
 #include "node/stack/file/reader.h"
 
 static const struct spec_row mount_rows[] = {

@@ -3,7 +3,7 @@
 
 #include "base/text/parse.h"
 #include "node/cli/spec/access.h"
-#include "node/object/service.h"
+#include "node/shared/object/service.h"
 #include "node/stack/file/reader.h"
 
 #define RESTART "TaskTemplate.RestartPolicy"

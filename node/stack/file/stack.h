@@ -19,8 +19,8 @@
 #include "base/fields/json_each.h"
 #include "node/cli/client/calls.h"
 #include "node/cli/spec/value.h"
-#include "node/object/sidecar.h"
-#include "node/object/stack.h"
+#include "node/shared/object/sidecar.h"
+#include "node/shared/object/stack.h"
 
 #define STACK_IMAGE_LABEL "com.docker.stack.image"
 #define STACK_CONTAINER   "TaskTemplate.ContainerSpec"

@@ -9,7 +9,7 @@
 
 #include "node/cli/client/service_progress.h"
 #include "node/cli/client/wait.h"
-#include "node/object/stack_steps.h"
+#include "node/shared/object/stack_steps.h"
 #include "node/stack/plan/progress.h"
 #include "node/stack/plan/record.h"
 

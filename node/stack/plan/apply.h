@@ -1,5 +1,5 @@
 /* node/stack/plan/apply.h - Runs a deploy in the client, while a manager is too old for it. The order is
- * that of the managers (node/object/stack_steps.h); a record (record.h) stands in for the history.
+ * that of the managers (node/shared/object/stack_steps.h); a record (record.h) stands in for the history.
  * False: the reason has been printed. */
 #ifndef NODE_STACK_PLAN_APPLY_H
 #define NODE_STACK_PLAN_APPLY_H

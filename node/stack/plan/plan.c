@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "node/cli/output/printable.h"
-#include "node/https/hosts.h"
-#include "node/https/proxy.h"
+#include "node/shared/https/hosts.h"
+#include "node/shared/https/proxy.h"
 #include "node/stack/plan/diff.h"
 
 #define PLATFORMS "TaskTemplate.Placement.Platforms"

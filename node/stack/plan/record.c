@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/text/parse.h"
-#include "node/object/secret.h"
+#include "node/shared/object/secret.h"
 
 #define RECORD_FORMAT 1
 

@@ -23,7 +23,7 @@
 #ifndef NODE_WORKER_AGENT_AGENT_H
 #define NODE_WORKER_AGENT_AGENT_H
 
-#include "node/object/dispatch.h"
+#include "node/shared/object/dispatch.h"
 
 #define AGENT_OPERATIONS_MAX 16 /* containers being prepared or started at once */
 
@@ -50,7 +50,7 @@ struct agent_operation {
     enum agent_operation_kind kind;
     struct id task_id;          /* of container, sandbox and image operations ... */
     const struct task *task;    /* ... and its row; NULL when the managers have forgotten it */
-    unsigned container;         /* its number in the task: node/object/sidecar.h */
+    unsigned container;         /* its number in the task: node/shared/object/sidecar.h */
     const struct assigned *row; /* of network operations */
 };
 

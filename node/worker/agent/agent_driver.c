@@ -14,8 +14,8 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
-#include "node/object/capability.h"
-#include "node/object/work.h"
+#include "node/shared/object/capability.h"
+#include "node/shared/object/work.h"
 #include "node/worker/agent/agent_driver_impl.h"
 
 static void wake(struct agent_driver *d)

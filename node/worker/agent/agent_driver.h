@@ -18,7 +18,7 @@
 
 #include <uv.h>
 
-#include "node/object/port_conflict.h"
+#include "node/shared/object/port_conflict.h"
 #include "node/worker/agent/agent.h"
 #include "overlaynet/services.h"
 #include "runtime/runtime.h"
@@ -35,7 +35,7 @@ struct agent_driver_config {
     struct id node_id;
     uint8_t file_key[AGENT_FILE_KEY_LEN];       /* encrypts the assignment on disk */
     const struct node_description *description; /* borrowed; for templates and HELLO */
-    const char *api_socket_dir;                 /* borrowed; as in node/translate/translate.h */
+    const char *api_socket_dir; /* borrowed; as in node/shared/translate/translate.h */
     struct runtime *runtime;
     struct overlay *overlay;
     struct overlay_services *services;

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/object/allow.h"
+#include "node/shared/object/allow.h"
 #include "node/worker/agent/agent_driver_impl.h"
 
 /* With the arrays that it points to. */

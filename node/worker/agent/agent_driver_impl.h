@@ -8,7 +8,7 @@
 #define NODE_WORKER_AGENT_AGENT_DRIVER_IMPL_H
 
 #include "base/collections/list.h"
-#include "node/object/sidecar.h"
+#include "node/shared/object/sidecar.h"
 #include "node/worker/agent/agent_driver.h"
 #include "node/worker/agent/ports.h"
 

@@ -9,8 +9,8 @@
 #include "base/log.h"
 #include "base/text/endpoint.h"
 #include "base/text/parse.h"
-#include "node/object/work.h"
-#include "node/translate/translate.h"
+#include "node/shared/object/work.h"
+#include "node/shared/translate/translate.h"
 #include "node/worker/agent/agent_driver_impl.h"
 #include "overlaynet/names/services_table.h"
 

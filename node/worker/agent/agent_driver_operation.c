@@ -8,7 +8,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/sys/clock.h"
-#include "node/object/host_access.h"
+#include "node/shared/object/host_access.h"
 #include "node/worker/agent/agent_driver_impl.h"
 #include "node/worker/agent/data.h"
 #include "node/worker/agent/login.h"

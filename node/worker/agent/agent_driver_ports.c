@@ -8,7 +8,7 @@
 #include "base/log.h"
 #include "base/text/endpoint.h"
 #include "base/text/parse.h"
-#include "node/object/host_access.h"
+#include "node/shared/object/host_access.h"
 #include "node/worker/agent/agent_driver_impl.h"
 
 /* --- The ports of a row */

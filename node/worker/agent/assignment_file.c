@@ -12,7 +12,7 @@
 #include "base/err.h"
 #include "base/sys/file.h"
 #include "base/sys/state_file.h"
-#include "node/object/assignment.h"
+#include "node/shared/object/assignment.h"
 #include "node/worker/agent/agent_driver_impl.h"
 #include "node/worker/agent/assignment_rekey.h"
 

@@ -5,8 +5,8 @@
 #include <errno.h>
 #include <string.h>
 
-#include "node/object/sidecar.h"
-#include "node/object/text/template.h"
+#include "node/shared/object/sidecar.h"
+#include "node/shared/object/text/template.h"
 
 /* A name that cannot be expanded is left out: its task is rejected. */
 static int add_volume(const struct template_context *context, const char *source,

@@ -6,7 +6,7 @@
 #ifndef NODE_WORKER_AGENT_EXCLUSIVE_RESOURCES_H
 #define NODE_WORKER_AGENT_EXCLUSIVE_RESOURCES_H
 
-#include "node/object/task.h"
+#include "node/shared/object/task.h"
 
 /* It outlives the task's row: a container may still be stopping then. Zeros: not known. */
 struct exclusive_resources {

@@ -3,7 +3,7 @@
 #ifndef NODE_WORKER_AGENT_LOGIN_H
 #define NODE_WORKER_AGENT_LOGIN_H
 
-#include "node/object/image_login.h"
+#include "node/shared/object/image_login.h"
 #include "runtime/runtime.h"
 
 /* Borrows from `login`. */

@@ -13,7 +13,7 @@
 #define NODE_WORKER_AGENT_PORTS_H
 
 #include "base/collections/omap.h"
-#include "node/object/port_conflict.h"
+#include "node/shared/object/port_conflict.h"
 #include "overlaynet/listeners.h"
 
 #define PORT_CHECK_NS   (10 * NS_PER_S)

@@ -17,7 +17,7 @@
 #ifndef NODE_WORKER_AGENT_RUNNER_H
 #define NODE_WORKER_AGENT_RUNNER_H
 
-#include "node/object/sidecar.h"
+#include "node/shared/object/sidecar.h"
 #include "node/worker/agent/agent.h"
 #include "node/worker/agent/exclusive_resources.h"
 

@@ -10,7 +10,7 @@
 
 #include "base/err.h"
 #include "base/version.h"
-#include "node/object/work.h"
+#include "node/shared/object/work.h"
 #include "node/worker/host/daemon_options.h"
 
 /* SIGABRT is that of a CHECK, and of systemd's watchdog. */

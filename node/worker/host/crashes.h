@@ -1,5 +1,5 @@
 /* node/worker/host/crashes.h - Records in the file `crashes` what the daemon was working on when it
- * crashed: the history that node/object/work.h defines.
+ * crashed: the history that node/shared/object/work.h defines.
  *
  * The handler of a fatal signal writes the file, so work costs no I/O, and SIGKILL or a loss of
  * power leaves no trace. */

@@ -12,9 +12,9 @@
 
 #include "base/err.h"
 #include "base/version.h"
-#include "node/object/capability.h"
-#include "node/object/generic.h"
-#include "node/object/host_access.h"
+#include "node/shared/object/capability.h"
+#include "node/shared/object/generic.h"
+#include "node/shared/object/host_access.h"
 #include "node/worker/host/daemon_options.h"
 #include "node/worker/host/host_address.h"
 

@@ -2,7 +2,7 @@
 #ifndef NODE_WORKER_HOST_DESCRIPTION_H
 #define NODE_WORKER_HOST_DESCRIPTION_H
 
-#include "node/object/node.h"
+#include "node/shared/object/node.h"
 
 struct machine_addresses {
     const char *hostname;        /* NULL: the machine's */

@@ -5,7 +5,7 @@
 
 #include <openssl/ssl.h>
 
-#include "node/https/served.h"
+#include "node/shared/https/served.h"
 
 /* With 127.0.0.1:443 of the thread's network namespace, for at most 3 s. Completes *name, whose host is
  * set; it gets no end if the proxy refuses. An error: nothing is known. */

@@ -10,7 +10,7 @@
 #include <uv.h>
 
 #include "base/check.h"
-#include "node/https/proxy.h"
+#include "node/shared/https/proxy.h"
 #include "node/worker/https_watch/handshake.h"
 
 #define PERIOD_NS         (60 * NS_PER_S)

@@ -5,7 +5,7 @@
 #ifndef NODE_WORKER_HTTPS_WATCH_WATCH_H
 #define NODE_WORKER_HTTPS_WATCH_WATCH_H
 
-#include "node/https/served.h"
+#include "node/shared/https/served.h"
 #include "runtime/runtime.h"
 
 /* Zeros are a valid state. */

@@ -17,7 +17,7 @@
 #ifndef NODE_WORKER_LOCAL_LOCAL_H
 #define NODE_WORKER_LOCAL_LOCAL_H
 
-#include "node/object/claim.h"
+#include "node/shared/object/claim.h"
 #include "node/worker/local/record.h"
 #include "overlaynet/services.h"
 #include "runtime/runtime.h"

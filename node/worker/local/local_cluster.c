@@ -1,9 +1,9 @@
 /* node/worker/local/local_cluster.c - Connects standalone containers to attachable networks of the
- * cluster. Their addresses come from the managers, as answers to claims (node/object/claim.h); the
+ * cluster. Their addresses come from the managers, as answers to claims (node/shared/object/claim.h); the
  * network and its names come with the agent's assignment. */
 #include "base/err.h"
 #include "base/sys/clock.h"
-#include "node/object/node.h"
+#include "node/shared/object/node.h"
 #include "node/worker/local/local_impl.h"
 
 bool cluster_has_endpoints(const struct local_record *r)

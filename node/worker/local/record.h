@@ -5,7 +5,7 @@
 #ifndef NODE_WORKER_LOCAL_RECORD_H
 #define NODE_WORKER_LOCAL_RECORD_H
 
-#include "node/object/network.h"
+#include "node/shared/object/network.h"
 
 #define LOCAL_DEFAULT_NETWORK "bridge"
 #define LOCAL_NETWORKS_MAX    1024

@@ -6,7 +6,7 @@
 #include "base/attr.h"
 #include "base/buf.h"
 #include "base/units.h"
-#include "node/object/text/log_collector.h"
+#include "node/shared/object/text/log_collector.h"
 
 #define LOG_MESSAGE_MAX ((size_t)1 << 20) /* bytes of one; the runtime's lines are far shorter */
 

@@ -8,7 +8,7 @@
 
 #include "base/sys/pattern.h"
 #include "base/unconst.h"
-#include "node/object/text/log_tag.h"
+#include "node/shared/object/text/log_tag.h"
 
 #define TAG_LEN_MAX     4096
 #define COMMAND_LEN_MAX 65536

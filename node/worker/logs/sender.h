@@ -6,7 +6,7 @@
 #include <uv.h>
 
 #include "base/attr.h"
-#include "node/object/text/log_collector.h"
+#include "node/shared/object/text/log_collector.h"
 #include "node/worker/logs/queue.h"
 
 struct log_sender;

@@ -4,7 +4,7 @@
 #ifndef NODE_WORKER_PEER_GRANTS_H
 #define NODE_WORKER_PEER_GRANTS_H
 
-#include "node/object/grant.h"
+#include "node/shared/object/grant.h"
 
 /* `grant` is borrowed for the call, and NULL after an error.  ERR_NOT_FOUND: there is none */
 typedef void (*grant_found)(void *owner, int err, const struct grant *grant);

@@ -3,7 +3,7 @@
 #ifndef NODE_WORKER_PEER_REPORTS_H
 #define NODE_WORKER_PEER_REPORTS_H
 
-#include "node/report/report.h"
+#include "node/shared/report/report.h"
 #include "node/worker/peer/requests.h"
 
 #define REPORTS_WAIT_MS 3000

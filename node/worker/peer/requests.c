@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/object/maintenance_command.h"
+#include "node/shared/object/maintenance_command.h"
 #include "node/worker/peer/compat.h"
 #include "node/worker/peer/files_wire.h"
 #include "node/worker/peer/grants.h"

@@ -7,7 +7,7 @@
 #ifndef NODE_WORKER_PEER_TASK_LOGS_H
 #define NODE_WORKER_PEER_TASK_LOGS_H
 
-#include "node/object/task.h"
+#include "node/shared/object/task.h"
 #include "node/worker/peer/process.h"
 #include "node/worker/peer/requests.h"
 

@@ -7,7 +7,7 @@
 
 #include "base/err.h"
 #include "base/sys/clock.h"
-#include "node/object/secret.h"
+#include "node/shared/object/secret.h"
 #include "node/worker/volumes/btrfs.h"
 #include "node/worker/volumes/copier_impl.h"
 #include "node/worker/volumes/restic.h"

@@ -1,11 +1,11 @@
 /* node/worker/volumes/copier.h - Carries out this node's commands for copies of volumes
- * (node/object/volume_copy.h), and clears away the copies for which it has none: a complete
+ * (node/shared/object/volume_copy.h), and clears away the copies for which it has none: a complete
  * one becomes a volume, and the others are deleted. */
 #ifndef NODE_WORKER_VOLUMES_COPIER_H
 #define NODE_WORKER_VOLUMES_COPIER_H
 
 #include "base/errmsg.h"
-#include "node/object/dispatch.h"
+#include "node/shared/object/dispatch.h"
 #include "node/worker/peer/requests.h"
 #include "node/worker/space/space_rules.h"
 

@@ -5,7 +5,7 @@
 
 #include "base/collections/list.h"
 #include "base/sys/file.h"
-#include "node/object/labels.h"
+#include "node/shared/object/labels.h"
 #include "node/worker/volumes/background_job.h"
 #include "node/worker/volumes/changes.h"
 #include "node/worker/volumes/copier.h"

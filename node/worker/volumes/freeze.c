@@ -10,7 +10,7 @@
 #include "base/log.h"
 #include "base/sys/clock.h"
 #include "base/sys/file.h"
-#include "node/object/labels.h"
+#include "node/shared/object/labels.h"
 
 static pthread_mutex_t one_at_a_time = PTHREAD_MUTEX_INITIALIZER;
 

@@ -5,7 +5,7 @@
 #define NODE_WORKER_VOLUMES_RESTIC_H
 
 #include "base/sys/file.h"
-#include "node/object/volume_backup.h"
+#include "node/shared/object/volume_backup.h"
 #include "node/worker/volumes/background_job.h"
 
 struct restic {

@@ -13,7 +13,7 @@
 #include "base/sys/process.h"
 #include "base/sys/state_file.h"
 #include "base/text/parse.h"
-#include "node/object/volume.h"
+#include "node/shared/object/volume.h"
 #include "runtime/host/tree.h"
 
 #define COPY_PREFIX     "copy-"

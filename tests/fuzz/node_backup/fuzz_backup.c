@@ -2,8 +2,8 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "node/backup/backup.h"
-#include "node/backup/restore.h"
+#include "node/shared/backup/backup.h"
+#include "node/shared/backup/restore.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

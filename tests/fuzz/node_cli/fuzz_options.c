@@ -5,7 +5,7 @@
 
 #include "base/check.h"
 #include "node/cli/spec/service.h"
-#include "node/object/service.h"
+#include "node/shared/object/service.h"
 
 #define LINES_MAX 16
 

@@ -3,7 +3,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
-#include "node/https/certificate.h"
+#include "node/shared/https/certificate.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

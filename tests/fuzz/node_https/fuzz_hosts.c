@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "node/https/hosts.h"
+#include "node/shared/https/hosts.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

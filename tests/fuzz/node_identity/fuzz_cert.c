@@ -3,7 +3,7 @@
 #include <stdint.h>
 
 #include "base/check.h"
-#include "node/identity/cert.h"
+#include "node/shared/identity/cert.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "node/object/allow.h"
-#include "node/object/stack.h"
+#include "node/shared/object/allow.h"
+#include "node/shared/object/stack.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "node/object/host_access.h"
+#include "node/shared/object/host_access.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

@@ -3,7 +3,7 @@
 
 #include "base/check.h"
 #include "base/utf8.h"
-#include "node/object/labels.h"
+#include "node/shared/object/labels.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

@@ -4,8 +4,8 @@
 
 #include "base/check.h"
 #include "base/err.h"
-#include "node/object/text/log_collector.h"
-#include "node/object/text/log_options.h"
+#include "node/shared/object/text/log_collector.h"
+#include "node/shared/object/text/log_options.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "node/object/operation.h"
+#include "node/shared/object/operation.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

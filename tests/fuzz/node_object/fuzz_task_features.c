@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "node/object/generic.h"
-#include "node/object/readiness.h"
-#include "node/object/sidecar.h"
+#include "node/shared/object/generic.h"
+#include "node/shared/object/readiness.h"
+#include "node/shared/object/sidecar.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

@@ -4,7 +4,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/utf8.h"
-#include "node/options/config.h"
+#include "node/shared/options/config.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

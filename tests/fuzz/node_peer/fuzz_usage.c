@@ -1,7 +1,7 @@
 /* Whatever a node tells of its tasks' usage can be passed on as JSON. */
 #include "base/buf.h"
 #include "base/check.h"
-#include "node/report/usage.h"
+#include "node/shared/report/usage.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

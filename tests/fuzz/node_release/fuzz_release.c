@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "node/release/release.h"
+#include "node/shared/release/release.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "node/remote/api_url.h"
+#include "node/shared/remote/api_url.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "node/remote/credential.h"
+#include "node/shared/remote/credential.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

@@ -16,7 +16,7 @@
 
 #include "base/err.h"
 #include "base/log.h"
-#include "node/identity/token.h"
+#include "node/shared/identity/token.h"
 #include "tests/support/unit.h"
 
 /* --- A network of our own */

@@ -7,7 +7,7 @@
 #include "base/err.h"
 #include "base/sys/file.h"
 #include "node/daemon_options.h"
-#include "node/options/help.h"
+#include "node/shared/options/help.h"
 #include "tests/support/unit.h"
 
 #define ARGS(...) ((const char *[]){ "daemon", __VA_ARGS__, NULL })

@@ -10,8 +10,8 @@
 
 #include "base/err.h"
 #include "base/sys/file.h"
-#include "node/identity/unlock_key.h"
 #include "node/member/member_rekey.h"
+#include "node/shared/identity/unlock_key.h"
 #include "support_hosts.h"
 #include "tests/support/unit.h"
 

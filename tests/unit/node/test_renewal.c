@@ -4,8 +4,8 @@
 #include "base/err.h"
 #include "base/sys/clock.h"
 #include "node/api/api.h"
-#include "node/identity/cert.h"
 #include "node/member/member_impl.h"
+#include "node/shared/identity/cert.h"
 #include "support_hosts.h"
 #include "tests/support/unit.h"
 

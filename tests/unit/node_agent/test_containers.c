@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
-#include "node/object/sidecar.h"
+#include "node/shared/object/sidecar.h"
 #include "node/worker/agent/login.h"
 #include "tests/unit/node_agent/support_agent.h"
 

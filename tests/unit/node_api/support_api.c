@@ -6,7 +6,7 @@
 
 #include "base/err.h"
 #include "node/api/http/upgraded.h"
-#include "node/object/capability.h"
+#include "node/shared/object/capability.h"
 
 /* A call that comes back at the next turn of the loop. */
 struct pending_call {

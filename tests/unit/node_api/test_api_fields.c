@@ -12,8 +12,8 @@
 #include "node/api/http/messages.h"
 #include "node/api/routes/api_fields.h"
 #include "node/api/routes/routes.h"
-#include "node/object/secret.h"
-#include "node/object/service.h"
+#include "node/shared/object/secret.h"
+#include "node/shared/object/service.h"
 #include "runtime/spec/image_config.h"
 #include "tests/unit/node_api/support_api.h"
 

@@ -8,7 +8,7 @@
 #include "base/sys/socket.h"
 #include "base/text/parse.h"
 #include "node/api/routes/routes.h"
-#include "node/remote/credential.h"
+#include "node/shared/remote/credential.h"
 #include "tests/unit/node_api/support_api.h"
 
 #define TOKEN   "shoal_1"

@@ -6,9 +6,9 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "node/backup/backup_dir.h"
-#include "node/backup/backup_file.h"
-#include "node/backup/restore.h"
+#include "node/shared/backup/backup_dir.h"
+#include "node/shared/backup/backup_file.h"
+#include "node/shared/backup/restore.h"
 #include "tests/support/unit.h"
 
 #define HOUR (INT64_C(3600) * 1000000000)

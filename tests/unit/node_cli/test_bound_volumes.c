@@ -1,6 +1,6 @@
 /* Which volumes keep the wait for a drain going, and which end it. */
 #include "node/cli/client/bound_volumes.h"
-#include "node/object/operation.h"
+#include "node/shared/object/operation.h"
 #include "tests/support/unit.h"
 
 TEST(test_only_the_claims_of_the_node_count)

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/options/help.h"
+#include "node/shared/options/help.h"
 #include "tests/support/unit.h"
 
 static const struct option_def create_options[] = {

@@ -4,8 +4,8 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "node/object/labels.h"
-#include "node/object/service.h"
+#include "node/shared/object/labels.h"
+#include "node/shared/object/service.h"
 #include "support_spec.h"
 #include "tests/support/unit.h"
 

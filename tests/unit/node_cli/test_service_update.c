@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/object/service.h"
+#include "node/shared/object/service.h"
 #include "support_spec.h"
 #include "tests/support/unit.h"
 

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/object/capability.h"
+#include "node/shared/object/capability.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_cluster.h"
 

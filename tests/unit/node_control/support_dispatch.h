@@ -3,7 +3,7 @@
 #define TESTS_UNIT_NODE_CONTROL_SUPPORT_DISPATCH_H
 
 #include "node/control/dispatch/dispatcher.h"
-#include "node/object/assignment.h"
+#include "node/shared/object/assignment.h"
 
 /* Returns owned: fields_deinit(&assign_type, ..). */
 struct assign decoded(const struct dispatcher_message *m);

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "node/translate/translate.h"
+#include "node/shared/translate/translate.h"
 #include "runtime/spec/spec.h"
 
 static inline int oci_config_of_spec(const struct container_spec *spec, struct errmsg *err)

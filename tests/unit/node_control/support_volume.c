@@ -1,7 +1,7 @@
 #include "tests/unit/node_control/support_volume.h"
 
 #include "base/unconst.h"
-#include "node/object/capability.h"
+#include "node/shared/object/capability.h"
 #include "tests/support/unit.h"
 
 static void describe(struct world *w, const struct id *node, struct node_description *d)

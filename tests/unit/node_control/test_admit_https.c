@@ -5,8 +5,8 @@
 #include "base/err.h"
 #include "base/unconst.h"
 #include "node/control/admit/https.h"
-#include "node/https/hosts.h"
-#include "node/https/proxy.h"
+#include "node/shared/https/hosts.h"
+#include "node/shared/https/proxy.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_policy.h"
 

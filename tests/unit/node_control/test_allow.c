@@ -2,9 +2,9 @@
 #include <stdio.h>
 
 #include "base/err.h"
-#include "node/https/proxy.h"
-#include "node/object/allow.h"
-#include "node/object/capability.h"
+#include "node/shared/https/proxy.h"
+#include "node/shared/object/allow.h"
+#include "node/shared/object/capability.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_change.h"
 #include "tests/unit/node_control/support_policy.h"

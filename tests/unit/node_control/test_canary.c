@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/object/sidecar.h"
+#include "node/shared/object/sidecar.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_change.h"
 #include "tests/unit/node_control/support_policy.h"

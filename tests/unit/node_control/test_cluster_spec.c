@@ -1,6 +1,6 @@
 /* Settings of the cluster: what is kept, and what is refused. */
 #include "base/err.h"
-#include "node/object/capability.h"
+#include "node/shared/object/capability.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_cluster.h"
 

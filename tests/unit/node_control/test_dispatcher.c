@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/object/capability.h"
+#include "node/shared/object/capability.h"
 #include "tests/support/oom.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_cluster.h"

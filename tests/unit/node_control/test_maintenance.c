@@ -6,8 +6,8 @@
 #include "base/unconst.h"
 #include "node/control/maintenance/coordinator.h"
 #include "node/control/maintenance/request.h"
-#include "node/object/capability.h"
-#include "node/release/release.h"
+#include "node/shared/object/capability.h"
+#include "node/shared/release/release.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_cluster.h"
 

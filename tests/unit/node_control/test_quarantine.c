@@ -1,5 +1,5 @@
 /* What managers do with a service that is quarantined, and with what nodes report of theirs. */
-#include "node/object/work.h"
+#include "node/shared/object/work.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_change.h"
 #include "tests/unit/node_control/support_dispatch.h"

@@ -7,8 +7,8 @@
 #include "node/control/explain/health.h"
 #include "node/control/stacks/stacks.h"
 #include "node/control/tasks/outcome.h"
-#include "node/https/hosts.h"
-#include "node/https/proxy.h"
+#include "node/shared/https/hosts.h"
+#include "node/shared/https/proxy.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_volume.h"
 

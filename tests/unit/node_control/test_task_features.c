@@ -3,9 +3,9 @@
 
 #include "base/err.h"
 #include "base/unconst.h"
-#include "node/object/api_access.h"
-#include "node/object/capability.h"
-#include "node/object/generic.h"
+#include "node/shared/object/api_access.h"
+#include "node/shared/object/capability.h"
+#include "node/shared/object/generic.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_explain.h"
 

@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "base/buf.h"
-#include "node/report/usage.h"
+#include "node/shared/report/usage.h"
 #include "tests/support/unit.h"
 
 #define SECOND ((wall_ns)NS_PER_S)

@@ -7,7 +7,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "node/object/work.h"
+#include "node/shared/object/work.h"
 #include "node/worker/host/crashes.h"
 #include "tests/support/unit.h"
 

@@ -5,8 +5,8 @@
 #include <sodium.h>
 
 #include "base/attr.h"
-#include "node/identity/ca.h"
-#include "node/identity/renewal.h"
+#include "node/shared/identity/ca.h"
+#include "node/shared/identity/renewal.h"
 #include "tests/support/unit.h"
 
 #define DAY  (INT64_C(24) * 3600 * (wall_ns)NS_PER_S)

@@ -1,6 +1,6 @@
 /* Secrets of tokens for one node. */
 #include "base/err.h"
-#include "node/identity/single_use.h"
+#include "node/shared/identity/single_use.h"
 #include "tests/support/unit.h"
 
 #define SECOND ((wall_ns)NS_PER_S)

@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
-#include "node/identity/unlock_key.h"
+#include "node/shared/identity/unlock_key.h"
 #include "tests/support/unit.h"
 
 static const char text[] = "SWMKEY-1-AQIDBAUGBwgJCgsMDQ4PEBESExQVFhcYGRobHB0eHyA";

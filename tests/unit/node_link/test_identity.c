@@ -11,9 +11,9 @@
 #include "base/attr.h"
 #include "base/err.h"
 #include "base/sys/state_file.h"
-#include "node/identity/ca.h"
-#include "node/identity/identity.h"
-#include "node/identity/token.h"
+#include "node/shared/identity/ca.h"
+#include "node/shared/identity/identity.h"
+#include "node/shared/identity/token.h"
 #include "tests/support/unit.h"
 
 #define NOW (INT64_C(1790000000) * (wall_ns)NS_PER_S)

@@ -5,8 +5,8 @@
 
 #include <stdbool.h>
 
-#include "node/identity/ca.h"
 #include "node/manager/manager.h"
+#include "node/shared/identity/ca.h"
 #include "tests/support/loop.h"
 
 #define SEATS_MAX 3

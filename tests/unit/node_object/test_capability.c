@@ -1,6 +1,6 @@
 /* Capabilities are sent and read in the forms of 0.1.0. */
-#include "node/object/capability.h"
-#include "node/object/dispatch.h"
+#include "node/shared/object/capability.h"
+#include "node/shared/object/dispatch.h"
 #include "tests/support/unit.h"
 
 TEST(test_the_early_build_has_nothing_and_this_version_everything)

@@ -5,9 +5,9 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/utf8.h"
-#include "node/object/capability.h"
-#include "node/object/labels.h"
-#include "node/object/service.h"
+#include "node/shared/object/capability.h"
+#include "node/shared/object/labels.h"
+#include "node/shared/object/service.h"
 #include "tests/support/unit.h"
 
 #define PAGE SOURCE_DIR "/docs/reference/labels.md"

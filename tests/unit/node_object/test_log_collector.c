@@ -1,11 +1,11 @@
 /* Options of the log drivers that send to a collector. */
 #include "base/err.h"
 #include "base/units.h"
-#include "node/object/capability.h"
-#include "node/object/task_spec.h"
-#include "node/object/text/log_collector.h"
-#include "node/object/text/log_options.h"
-#include "node/object/text/log_tag.h"
+#include "node/shared/object/capability.h"
+#include "node/shared/object/task_spec.h"
+#include "node/shared/object/text/log_collector.h"
+#include "node/shared/object/text/log_options.h"
+#include "node/shared/object/text/log_tag.h"
 #include "tests/support/unit.h"
 
 static int read_one(const char *driver, const char *name, const char *value,

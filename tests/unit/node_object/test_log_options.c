@@ -1,6 +1,6 @@
 /* What people write behind --log-driver and --log-opt. */
 #include "base/err.h"
-#include "node/object/text/log_options.h"
+#include "node/shared/object/text/log_options.h"
 #include "tests/support/unit.h"
 
 TEST(test_what_is_read)

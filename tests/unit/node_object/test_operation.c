@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
-#include "node/object/operation.h"
+#include "node/shared/object/operation.h"
 #include "tests/support/unit.h"
 
 #define A      "aaaaaaaaaaaaaaaaaaaaaaaaa"

@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
-#include "node/object/text/template.h"
+#include "node/shared/object/text/template.h"
 #include "tests/support/unit.h"
 
 #define OUT_MAX 64

@@ -3,7 +3,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "node/options/config.h"
+#include "node/shared/options/config.h"
 #include "tests/support/unit.h"
 
 static const struct option_def defs[] = {

@@ -1,8 +1,8 @@
 /* Names of release files, and the choice among them. */
-#include "node/release/release.h"
+#include "node/shared/release/release.h"
 
 #include "base/err.h"
-#include "node/release/installer.h"
+#include "node/shared/release/installer.h"
 #include "tests/support/unit.h"
 
 #define SUM "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"

@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
-#include "node/store/survey.h"
+#include "node/shared/store/survey.h"
 #include "tests/support/oom.h"
 #include "tests/support/unit.h"
 

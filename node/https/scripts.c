@@ -1,8 +1,0 @@
-#include "node/https/scripts.h"
-
-#define EMBED(name, file)                                        \
-    __asm__(".pushsection .rodata\n.globl " name "\n" name ":\n" \
-            ".incbin \"" SCRIPTS_DIR "/" file "\"\n.byte 0\n.popsection\n")
-
-EMBED("https_start_script", "start.sh");
-EMBED("https_check_script", "check.sh");

@@ -1,7 +1,0 @@
-/* node/https/scripts.h - The program embeds start.sh and check.sh, which run in the HTTPS proxy's containers. */
-#ifndef NODE_HTTPS_SCRIPTS_H
-#define NODE_HTTPS_SCRIPTS_H
-
-extern const char https_start_script[], https_check_script[];
-
-#endif /* NODE_HTTPS_SCRIPTS_H */

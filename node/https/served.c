@@ -1,4 +1,0 @@
-#include "node/https/served.h"
-
-FIELDS_DEFINE(served_name, SERVED_NAME_FIELDS);
-FIELDS_DEFINE(served, SERVED_FIELDS);

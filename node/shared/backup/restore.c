@@ -1,0 +1,63 @@
+/* node/shared/backup/restore.c - Adapts a backup's objects to a cluster that continues with one
+ * manager. */
+#include "node/shared/backup/restore.h"
+
+static int make_only_manager(struct transaction *t, const struct node *n, uint64_t raft_id)
+{
+    struct manager_status manager = { .raft_id = raft_id, .reachability = REACHABILITY_REACHABLE };
+    struct node changed = *n; /* borrows */
+
+    if (n->description.link_addrs.count > 0)
+        manager.addr = n->description.link_addrs.items[0];
+    changed.spec.role = ROLE_MANAGER;
+    changed.manager = &manager;
+    return transaction_update(t, OBJECT_NODE, node_object(&changed));
+}
+
+static int make_worker(struct transaction *t, const struct node *n)
+{
+    struct node changed = *n; /* borrows */
+
+    changed.spec.role = ROLE_WORKER;
+    changed.manager = NULL;
+    return transaction_update(t, OBJECT_NODE, node_object(&changed));
+}
+
+/* An upgrade or reboot that was in progress at the backup ends when it sees this. */
+static int raise_epoch(struct transaction *t, const struct cluster *c)
+{
+    struct cluster changed = *c; /* borrows */
+
+    changed.epoch++;
+    return transaction_update(t, OBJECT_CLUSTER, cluster_object(&changed));
+}
+
+/* No log grows by an entry per microsecond, so this also exceeds the indices after an earlier restore.
+ * It stays below 2^53, where numbers in JSON are exact, until the year 2255. */
+static uint64_t next_index(const struct store *s, wall_ns now)
+{
+    return MAX(store_applied(s) + 1, (uint64_t)MAX(now, 0) / NS_PER_US);
+}
+
+int restore_prepare(struct store *s, const struct id *self, uint64_t raft_id, wall_ns now)
+{
+    struct transaction t = { .at = now };
+    struct store_changes changes;
+    struct store_iter it;
+    int rc = 0;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
+        if (id_equal(&n->id, self))
+            rc = make_only_manager(&t, n, raft_id);
+        else if (n->spec.role == ROLE_MANAGER)
+            rc = make_worker(&t, n);
+        if (rc < 0)
+            break;
+    }
+    if (rc == 0 && store_count(s, OBJECT_MAINTENANCE) > 0 && store_the_cluster(s) != NULL)
+        rc = raise_epoch(&t, store_the_cluster(s));
+    if (rc == 0)
+        rc = store_apply(s, next_index(s, now), &t, &changes, NULL);
+    fields_deinit(&transaction_type, &t);
+    return rc;
+}

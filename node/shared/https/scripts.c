@@ -1,0 +1,8 @@
+#include "node/shared/https/scripts.h"
+
+#define EMBED(name, file)                                        \
+    __asm__(".pushsection .rodata\n.globl " name "\n" name ":\n" \
+            ".incbin \"" SCRIPTS_DIR "/" file "\"\n.byte 0\n.popsection\n")
+
+EMBED("https_start_script", "start.sh");
+EMBED("https_check_script", "check.sh");

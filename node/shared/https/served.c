@@ -1,0 +1,4 @@
+#include "node/shared/https/served.h"
+
+FIELDS_DEFINE(served_name, SERVED_NAME_FIELDS);
+FIELDS_DEFINE(served, SERVED_FIELDS);

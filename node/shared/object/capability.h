@@ -1,0 +1,68 @@
+/* node/shared/object/capability.h - A capability is a feature that a node of an older version may lack. Pure.
+ *
+ * A node lists its capabilities among the plugins of its engine: an older manager drops fields that
+ * it does not know, but stores that list. A new feature adds a name here and a row in capability.c. */
+#ifndef NODE_SHARED_OBJECT_CAPABILITY_H
+#define NODE_SHARED_OBJECT_CAPABILITY_H
+
+#include "node/shared/object/node.h"
+
+struct hello;
+struct service_spec;
+struct task;
+struct task_spec;
+
+enum capability {
+    /* Since 0.1.0; its early build has none of these. */
+    CAPABILITY_POLICIES,     /* policy.h and the HTTPS proxy; it reports a task's volumes */
+    CAPABILITY_CONFIRMATION, /* it reports the version that its routing is at */
+    CAPABILITY_GENERIC_RESOURCES,
+    CAPABILITY_READINESS,
+    CAPABILITY_SIDECARS,
+
+    /* Since 0.2.0 */
+    CAPABILITY_HEARTBEAT, /* as a leader, it follows the cluster's HeartbeatPeriod */
+    CAPABILITY_VOLUMES,   /* volume.h: it stores claims, and lists its volumes */
+
+    /* Since 0.3.0 */
+    CAPABILITY_PATHS,          /* it answers pings on any route, and relays */
+    CAPABILITY_CANARIES,       /* as a leader, it holds an update */
+    CAPABILITY_PARENT_TARGETS, /* ".." in the target of a secret or config */
+    CAPABILITY_RAFT_SETTINGS,  /* it accepts a cluster spec that has them */
+    CAPABILITY_IP_RANGE,       /* as a leader, it gives out only the IPRange of a subnet */
+    CAPABILITY_LOG_OPTIONS,    /* see log_collector_has_new_option() */
+    CAPABILITY_STACKS,         /* stack.h: it stores stacks, and deploys them as the leader */
+    CAPABILITY_SCHEDULE_FORMS, /* see `is_extended` in cron.h */
+    CAPABILITY_HOST_ACCESS,    /* host_access.h, and seccomp modes */
+    CAPABILITY_EXEC_START,     /* it tells when a command in a task has started */
+
+    /* Since 0.4.0 */
+    CAPABILITY_MAINTENANCE,   /* maintenance.h: it stores and leads a run, and takes its commands */
+    CAPABILITY_GRANTS,        /* grant.h: it stores grants, and answers for them */
+    CAPABILITY_NETWORK_RULES, /* allow.h */
+    CAPABILITY_API_ACCESS,    /* api_access.h: it makes the sockets, and serves them */
+    CAPABILITY_PREPULL,       /* it answers a task's fetch_command */
+
+    CAPABILITY_COUNT
+};
+
+const char *capability_name(enum capability c);
+
+/* Both add all capabilities of this version; a hello also needs those of its description.  -ENOMEM */
+NODISCARD int capabilities_announce(struct node_description *out);
+void capabilities_announce_in_hello(struct hello *out);
+
+/* A node that has not described itself yet is assumed to have CAPABILITY_POLICIES, and no other. */
+bool node_has(const struct node_description *d, enum capability c);
+bool hello_has(const struct hello *h, enum capability c);
+
+bool task_needs(const struct task_spec *spec, enum capability c);
+
+/* The name of a capability that the task needs and the node lacks; NULL: none. */
+const char *capability_missing(const struct task_spec *spec, const struct node_description *d);
+/* The same, with what their own labels need. */
+const char *task_capability_missing(const struct task *t, const struct node_description *d);
+const char *service_capability_missing(const struct service_spec *spec,
+                                       const struct node_description *d);
+
+#endif /* NODE_SHARED_OBJECT_CAPABILITY_H */

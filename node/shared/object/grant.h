@@ -1,0 +1,39 @@
+/* node/shared/object/grant.h - A grant gives a role to whoever shows a certificate, an SSH key or a token:
+ * docs/formats/grants.md. A grant never changes; revoking removes it. */
+#ifndef NODE_SHARED_OBJECT_GRANT_H
+#define NODE_SHARED_OBJECT_GRANT_H
+
+#include "node/shared/object/common.h"
+#include "node/shared/object/role.h"
+
+#define GRANTS_MAX           1024
+#define GRANT_AUTHOR_LEN_MAX 100
+
+#define CREDENTIAL_KIND_LIST(E)                 \
+    E(CREDENTIAL_CERTIFICATE, 1, "certificate") \
+    E(CREDENTIAL_SSH_KEY, 2, "ssh-key")         \
+    E(CREDENTIAL_TOKEN, 3, "token")
+FIELDS_ENUM(credential_kind, CREDENTIAL_KIND_LIST);
+
+/* What a client has shown. The digest is the SHA-256 of a certificate's DER, of an SSH key's blob, or
+ * of a token's text. */
+#define CREDENTIAL_FIELDS(X, S)                            \
+    X(S, 1, ENUM, credential_kind, kind, "Kind", REQUIRED) \
+    X(S, 2, FIXED, SIZE(32), digest, "Digest", SENSITIVE(OPTIONAL))
+FIELDS_STRUCT(credential, CREDENTIAL_FIELDS);
+
+#define GRANT_FIELDS(X, S)                                               \
+    OBJECT_HEAD_FIELDS(X, S)                                             \
+    X(S, 5, STR, LEN(1, OBJECT_NAME_LEN_MAX), name, "Name", REQUIRED)    \
+    X(S, 6, ENUM, access_role, role, "Role", REQUIRED)                   \
+    X(S, 7, STRUCT, credential, credential, "Credential", REQUIRED)      \
+    X(S, 8, TIME, ANY, expires_at, "ExpiresAt", OPTIONAL) /* 0: never */ \
+    X(S, 9, STR, LEN(GRANT_AUTHOR_LEN_MAX), author, "Author", OPTIONAL)
+FIELDS_STRUCT(grant, GRANT_FIELDS);
+
+static inline bool grant_is_expired(const struct grant *g, wall_ns now)
+{
+    return g->expires_at != 0 && now >= g->expires_at;
+}
+
+#endif /* NODE_SHARED_OBJECT_GRANT_H */

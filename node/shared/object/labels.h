@@ -1,0 +1,274 @@
+/* node/shared/object/labels.h - Every label below "shoal." is a row of the table in this file. Pure.
+ *
+ * Settings that Docker lacks are labels, because Docker's clients keep labels but drop fields that they
+ * do not know, and because stack files can set them. The checks of values, the warnings, the options with
+ * their --help, and docs/reference/labels.md all follow from the table.
+ *
+ * To add a label, give it a name and a row here, read it where it has its effect, and rewrite the page:
+ * REWRITE=1 ./dev test -R unit/node_object/labels. */
+#ifndef NODE_SHARED_OBJECT_LABELS_H
+#define NODE_SHARED_OBJECT_LABELS_H
+
+#include "base/fields/fields.h"
+
+struct service_spec;
+
+#define ALLOW_LABEL                 "shoal.allow"
+#define ALLOW_MODE_LABEL            "shoal.allow.mode"
+#define ALLOW_ONLY_LABEL            "shoal.allow.only"
+#define API_ACCESS_LABEL            "shoal.api-access"
+#define CONTAINER_LABEL_AUTO_REMOVE "shoal.auto-remove"
+#define LABEL_AUTOSCALE             "shoal.autoscale" /* only a prefix */
+#define LABEL_AUTOSCALE_CPU         "shoal.autoscale.cpu"
+#define LABEL_AUTOSCALE_DELAY       "shoal.autoscale.down-delay"
+#define LABEL_AUTOSCALE_MAX         "shoal.autoscale.max"
+#define LABEL_AUTOSCALE_MIN         "shoal.autoscale.min"
+#define LABEL_AUTOSCALE_REQUESTS    "shoal.autoscale.requests"
+#define LABEL_AUTOSCALE_WARM_UP     "shoal.autoscale.warm-up"
+#define LABEL_CANARY                "shoal.canary"
+#define LABEL_CANARY_CHECK          "shoal.canary.check"
+#define DEVICES_LABEL               "shoal.devices"
+#define HTTPS_ACME_LABEL            "shoal.https.acme"
+#define HTTPS_EMAIL_LABEL           "shoal.https.email"
+#define HTTPS_HOSTS_LABEL           "shoal.https.hosts"
+#define ALLOW_ISOLATE_LABEL         "shoal.https.isolate"
+#define PRIVILEGED_LABEL            "shoal.privileged"
+#define PUBLISH_LABEL_PREFIX        "shoal.publish."
+#define READINESS_LABEL_PREFIX      "shoal.readiness."
+#define READINESS_CMD_LABEL         "shoal.readiness.cmd"
+#define READINESS_INTERVAL_LABEL    "shoal.readiness.interval"
+#define READINESS_RETRIES_LABEL     "shoal.readiness.retries"
+#define READINESS_TIMEOUT_LABEL     "shoal.readiness.timeout"
+#define LABEL_REBALANCE             "shoal.rebalance"
+#define LABEL_REBALANCE_DELAY       "shoal.rebalance.delay"
+#define LABEL_SCHEDULE              "shoal.schedule"
+#define LABEL_TIME_ZONE             "shoal.schedule.timezone"
+#define SIDECAR_NAME_LABEL          "shoal.sidecar"
+#define SIDECARS_LABEL              "shoal.sidecars"
+#define STACK_RECORD_LABEL          "shoal.stack.record"
+#define STACK_VERSION_LABEL         "shoal.stack.version-of"
+#define TAKE_PORTS_LABEL            "shoal.take-ports"
+#define LABEL_VOLUME_CACHE          "shoal.volume.cache"
+#define LABEL_EXPIRES               "shoal.volume.expires"
+#define LABEL_MAX_PAUSE             "shoal.volume.max-pause"
+
+#define HTTPS_PROXY "shoal-https" /* the name of the proxy's service, network and volume */
+
+/* The objects that carry labels. A set of them is a mask. */
+enum label_place {
+    LABEL_ON_SERVICE = 1 << 0,
+    LABEL_ON_CONTAINER = 1 << 1, /* the spec of a service's main container */
+    LABEL_ON_SIDECAR = 1 << 2,
+    LABEL_ON_MOUNT = 1 << 3, /* the volume labels of a service's mount */
+    LABEL_ON_PROXY = 1 << 4, /* the service HTTPS_PROXY */
+    LABEL_ON_CLUSTER = 1 << 5,
+    LABEL_ON_NODE = 1 << 6,
+    LABEL_ON_NETWORK = 1 << 7,
+    LABEL_ON_VOLUME = 1 << 8,
+    LABEL_ON_SECRET = 1 << 9, /* or a config */
+    LABEL_ON_TASK = 1 << 10,
+    LABEL_ON_LOCAL = 1 << 11, /* a container as its node lists it */
+};
+
+/* X(key, places, default, option, the option's placeholder, sentence, type, further fields of label_def)
+ *
+ * "" means none; an option without a placeholder is a flag. The sentence is also the option's help. A key
+ * that has another meaning on another object has a second row, with the same type. */
+/* clang-format off */
+#define LABEL_TABLE(X) \
+    X(LABEL_REBALANCE, LABEL_ON_CLUSTER, "true", "rebalance", "", \
+      "move tasks to nodes that join or return", LABEL_IS_FLAG) \
+    X(LABEL_REBALANCE_DELAY, LABEL_ON_CLUSTER, "2m", "rebalance-delay", "TIME", \
+      "time that a node must be ready before tasks move to it", LABEL_IS_DELAY) \
+    \
+    X(LABEL_REBALANCE, LABEL_ON_SERVICE, "", "rebalance", "", \
+      "move tasks to nodes that join or return (--rebalance=false: never)", LABEL_IS_FLAG) \
+    X(LABEL_SCHEDULE, LABEL_ON_SERVICE, "", "schedule", "CRON", \
+      "run as a job at these times, such as \"0 3 * * *\" or \"@every 10m\"", \
+      LABEL_IS_TEXT("five fields as in crontab(5), @hourly, @daily, @weekly, @monthly, @yearly or @every TIME"), \
+      LABEL_NEEDS(POLICIES)) \
+    X(LABEL_TIME_ZONE, LABEL_ON_SERVICE, "UTC", "schedule-timezone", "ZONE", \
+      "time zone of the schedule, such as Europe/Berlin", LABEL_IS_TEXT("a zone of tzdata")) \
+    X(LABEL_AUTOSCALE_MIN, LABEL_ON_SERVICE, "1", "autoscale-min", "N", \
+      "minimum number of replicas when autoscaling", LABEL_IS_REPLICAS) \
+    X(LABEL_AUTOSCALE_MAX, LABEL_ON_SERVICE, "", "autoscale-max", "N", \
+      "maximum number of replicas when autoscaling", LABEL_IS_REPLICAS, LABEL_NEEDS(POLICIES)) \
+    X(LABEL_AUTOSCALE_CPU, LABEL_ON_SERVICE, "", "autoscale-cpu", "CPUS", \
+      "scale so that each task uses this many CPUs, such as 0.5", \
+      LABEL_IS_NUMBER(LABEL_AMOUNT, 0.001, 1000000)) \
+    X(LABEL_AUTOSCALE_REQUESTS, LABEL_ON_SERVICE, "", "autoscale-requests", "N", \
+      "scale so that each task gets this many new TCP connections per second", \
+      LABEL_IS_NUMBER(LABEL_AMOUNT, 0.001, 1000000)) \
+    X(LABEL_AUTOSCALE_DELAY, LABEL_ON_SERVICE, "5m", "autoscale-down-delay", "TIME", \
+      "time that the load must stay low before replicas are removed", LABEL_IS_DELAY) \
+    X(LABEL_AUTOSCALE_WARM_UP, LABEL_ON_SERVICE, "30s", "autoscale-warm-up", "TIME", \
+      "time after a task's start in which its CPU use does not count", LABEL_IS_DELAY) \
+    X(LABEL_CANARY, LABEL_ON_SERVICE, "", "canary", "N", \
+      "updates first start N tasks beside the old ones, and wait for `service promote` (--canary 0: none)", \
+      LABEL_IS_REPLICAS, LABEL_NEEDS(CANARIES), .off = "0", .family = LABEL_CANARY) \
+    X(LABEL_CANARY_CHECK, LABEL_ON_SERVICE, "", "canary-check", "COMMAND", \
+      "shell command whose exit status promotes the canaries or rolls them back (empty = none)", \
+      LABEL_IS_TEXT("a shell command"), .is_sensitive = true) \
+    X(ALLOW_LABEL, LABEL_ON_SERVICE | LABEL_ON_TASK, "", "", "", \
+      "let these services connect, and refuse all others", \
+      LABEL_IS_TEXT("SERVICE[:PORT[/udp]], with commas"), .own_option = "allow") \
+    X(ALLOW_MODE_LABEL, LABEL_ON_SERVICE | LABEL_ON_TASK, "", "allow-mode", "MODE", \
+      "for connections that no rule allows: enforce (refuse), audit (only count) or off", \
+      LABEL_IS_CHOICE("enforce, audit or off", "enforce", "audit", "off"), .names_option = true) \
+    X(HTTPS_HOSTS_LABEL, LABEL_ON_SERVICE, "", "", "", \
+      "serve https://HOST on every node from the tasks' HTTP port, by default 80", \
+      LABEL_IS_TEXT("HOST[:PORT], with commas"), .own_option = "publish-host") \
+    X(LABEL_MAX_PAUSE, LABEL_ON_SERVICE, "30s", "", "", \
+      "longest time for which the tasks may be stopped or frozen to move or copy their volumes", \
+      LABEL_IS_DELAY) \
+    \
+    X(READINESS_CMD_LABEL, LABEL_ON_CONTAINER, "", "ready-cmd", "COMMAND", \
+      "readiness check: while it fails, the task runs but receives no connections (empty = none)", \
+      LABEL_IS_TEXT("a shell command, or a JSON array of strings"), LABEL_NEEDS(READINESS), \
+      .family = READINESS_LABEL_PREFIX, .is_sensitive = true) \
+    X(READINESS_INTERVAL_LABEL, LABEL_ON_CONTAINER, "2s", "ready-interval", "TIME", \
+      "time between readiness checks", LABEL_IS_PERIOD) \
+    X(READINESS_TIMEOUT_LABEL, LABEL_ON_CONTAINER, "2s", "ready-timeout", "TIME", \
+      "time after which a readiness check has failed", LABEL_IS_PERIOD) \
+    X(READINESS_RETRIES_LABEL, LABEL_ON_CONTAINER, "2", "ready-retries", "N", \
+      "consecutive failures until the task is not ready", LABEL_IS_NUMBER(LABEL_INTEGER, 1, 1000)) \
+    X(SIDECARS_LABEL, LABEL_ON_CONTAINER, "", "", "", \
+      "run further containers in each task", LABEL_IS_TEXT("a JSON array"), LABEL_NEEDS(SIDECARS), \
+      .own_option = "sidecar", .is_sensitive = true) \
+    X(PRIVILEGED_LABEL, LABEL_ON_CONTAINER | LABEL_ON_SIDECAR, "false", "", "", \
+      "grant all capabilities and devices; a node needs --allow-privileged", LABEL_IS_FLAG, \
+      LABEL_NEEDS(HOST_ACCESS), .own_option = "privileged") \
+    X(DEVICES_LABEL, LABEL_ON_CONTAINER | LABEL_ON_SIDECAR, "", "", "", \
+      "add devices of the node; a node needs --allow-device", \
+      LABEL_IS_TEXT("PATH[:TARGET][:rwm] or a CDI name, with commas"), LABEL_NEEDS(HOST_ACCESS), \
+      .own_option = "device") \
+    X(PUBLISH_LABEL_PREFIX "PORT.PROTOCOL", LABEL_ON_CONTAINER, "", "", "", \
+      "open that published port, such as 8080.tcp, only there", \
+      LABEL_IS_TEXT("an IP address or an interface"), LABEL_NEEDS(HOST_ACCESS), \
+      .own_option = "publish", .prefix = PUBLISH_LABEL_PREFIX) \
+    /* It is a label of the container so that a change replaces the tasks, which hold ports in host mode. */ \
+    X(TAKE_PORTS_LABEL, LABEL_ON_CONTAINER, "false", "", "", \
+      "take the published ports even where a program of a node listens on them", LABEL_IS_FLAG) \
+    X(API_ACCESS_LABEL, LABEL_ON_CONTAINER, "", "api-access", "ROLE", \
+      "discover: each task gets a socket at /var/run/docker.sock that lists the cluster (--api-access none: no socket)", \
+      LABEL_IS_CHOICE("discover", "discover"), LABEL_NEEDS(API_ACCESS), .off = "none") \
+    \
+    X(LABEL_VOLUME_CACHE, LABEL_ON_MOUNT, "false", "", "", \
+      "the volume is a cache: its task may move to another node without the data", LABEL_IS_FLAG) \
+    \
+    X(HTTPS_EMAIL_LABEL, LABEL_ON_PROXY, "", "email", "ADDRESS", \
+      "contact address for the certificate authority", LABEL_IS_TEXT("an e-mail address")) \
+    X(HTTPS_ACME_LABEL, LABEL_ON_PROXY, "Let's Encrypt", "acme", "URL", \
+      "directory of the ACME server, whose terms you accept, or off", \
+      LABEL_IS_TEXT("an https:// URL, or off")) \
+    X(ALLOW_ISOLATE_LABEL, LABEL_ON_PROXY, "", "isolate", "", \
+      "let only the proxy connect on its network; --isolate=false ends that", LABEL_IS_FLAG) \
+    \
+    X(ALLOW_ONLY_LABEL, LABEL_ON_TASK, "", "", "", \
+      "on that network only this service may connect", LABEL_IS_TEXT("NETWORK-ID:SERVICE"), \
+      .is_written_by_shoal = true) \
+    X(SIDECAR_NAME_LABEL, LABEL_ON_LOCAL, "", "", "", \
+      "the container is this sidecar of its task", LABEL_IS_TEXT("a name"), \
+      .is_written_by_shoal = true) \
+    X(CONTAINER_LABEL_AUTO_REMOVE, LABEL_ON_LOCAL, "", "", "", \
+      "the container was run with --rm; the API hides this label", LABEL_IS_TEXT("true"), \
+      .is_written_by_shoal = true) \
+    X(STACK_VERSION_LABEL, LABEL_ON_SECRET, "", "", "", \
+      "a deploy made this object as a later version of that one", LABEL_IS_TEXT("a name"), \
+      .is_written_by_shoal = true) \
+    X(STACK_RECORD_LABEL, LABEL_ON_SECRET, "", "", "", \
+      "the config is a client's record of a stack, for a rollback", LABEL_IS_TEXT("a counter"), \
+      .is_written_by_shoal = true) \
+    X(LABEL_EXPIRES, LABEL_ON_VOLUME, "", "", "", \
+      "time at which the node removes this retired volume", LABEL_IS_TEXT("seconds since 1970"), \
+      .is_written_by_shoal = true)
+/* clang-format on */
+
+enum label_type {
+    LABEL_TEXT, /* the code that reads the label also checks it */
+    LABEL_CHOICE,
+    LABEL_COUNT,   /* only digits */
+    LABEL_INTEGER, /* blanks and a sign may come first */
+    LABEL_AMOUNT,  /* it may have a fraction */
+    LABEL_TIME,    /* "1m30s"; its limits and its value are in nanoseconds */
+};
+
+#define LABEL_IS_TEXT(text)        .type = LABEL_TEXT, .values = (text)
+#define LABEL_IS_CHOICE(text, ...) .type = LABEL_CHOICE, .values = (text), .words = { __VA_ARGS__ }
+#define LABEL_IS_NUMBER(t, lo, hi) \
+    .type = (t), .values = "a number from " #lo " to " #hi, .min = (lo), .max = (hi)
+#define LABEL_IS_TIME(text, lo, hi) .type = LABEL_TIME, .values = (text), .min = (lo), .max = (hi)
+
+#define LABEL_IS_FLAG     LABEL_IS_CHOICE("true or false", "true", "false")
+#define LABEL_IS_REPLICAS LABEL_IS_NUMBER(LABEL_COUNT, 1, 65536)
+#define LABEL_IS_DELAY    LABEL_IS_TIME("a time from 1s to 24h", 1e9, 24 * 3600e9)
+#define LABEL_IS_PERIOD   LABEL_IS_TIME("a time of at least 10ms, such as 5s", 1e7, 1e19)
+
+/* While the label is set, all managers must have this capability (capability.h); for a label of the
+ * container, so must the task's node. Whether network rules need theirs depends on values: allow.h. */
+#define LABEL_NEEDS(name) .needs = UINT64_C(1) << CAPABILITY_##name
+
+struct label_def {
+    const char *key;
+    const char *prefix; /* if set, `key` is a pattern for all keys that begin so */
+    const char *fallback, *sentence;
+    unsigned places;
+
+    enum label_type type;
+    const char *values;   /* continues "must be" */
+    const char *words[4]; /* of a choice, up to a NULL */
+    double min, max;
+    uint64_t needs;
+
+    const char *option, *placeholder;
+    const char *off;        /* the option's value that removes the label; for most it is "" */
+    const char *family;     /* that value also removes the other options' labels that begin so */
+    const char *own_option; /* one with code of its own in cli/spec, such as for a list */
+
+    bool names_option; /* in the message about a wrong value */
+    bool is_sensitive; /* the value may hold a password, so only an admin sees it */
+    bool is_written_by_shoal;
+};
+
+extern const struct label_def label_defs[]; /* ends with a NULL key */
+
+/* The first row of a key on any of these places; NULL: there is none. */
+const struct label_def *label_find(const char *key, unsigned places);
+#define LABEL_ANYWHERE (~0u)
+
+/* --- Values */
+
+bool label_accepts(const struct label_def *def, const char *text);
+
+/* The label's value; the default of its first row if it is absent or wrong; without a default, 0 or false. */
+int64_t label_number(const struct str_map *labels, const char *key);
+double label_amount(const struct str_map *labels, const char *key);
+bool label_is_true(const struct str_map *labels, const char *key);
+
+/* The first key that is `family` or lies below it. Borrowed; NULL: there is none. */
+const char *labels_first_of(const struct str_map *labels, const char *family);
+/* The capabilities that the labels need: bit N is enum capability N. */
+uint64_t labels_need(const struct str_map *labels, unsigned places);
+
+/* --- Checks. ERR_INVALID: `why` names the label */
+
+/* Checks the values of the keys that begin with `prefix`. */
+NODISCARD int labels_check_values(const struct str_map *labels, unsigned places, const char *prefix,
+                                  struct errmsg *why);
+/* Checks all values, and refuses the few unknown or misplaced keys that are not merely warned of. */
+NODISCARD int labels_check(const struct str_map *labels, unsigned places, struct errmsg *why);
+
+/* --- Warnings about labels below "shoal." that have no effect where they are
+ *
+ * Each is a sentence in valid UTF-8 that names the label, and the nearest valid key or the right place. */
+
+/* False: the key deserves none. */
+bool label_warning(const char *key, unsigned places, struct errmsg *out);
+
+/* Both append to `out`, until it has LABEL_WARNINGS_MAX texts. The second also reads the labels of the
+ * service's containers and mounts.  -ENOMEM */
+#define LABEL_WARNINGS_MAX 32
+NODISCARD int labels_warn(const struct str_map *labels, unsigned places, struct str_list *out);
+NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str_list *out);
+
+#endif /* NODE_SHARED_OBJECT_LABELS_H */

@@ -1,0 +1,399 @@
+/* node/shared/object/operation.c - Names the record of an operation, and derives the kinds that need no store. */
+#include "node/shared/object/operation.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "base/err.h"
+#include "base/text/parse.h"
+#include "base/time/time_text.h"
+#include "base/utf8.h"
+
+FIELDS_ENUM_DEFINE(operation_kind, OPERATION_KIND_LIST);
+FIELDS_DEFINE(operation, OPERATION_FIELDS);
+
+static const char *kind_text(const struct operation *op)
+{
+    return enum_text(&operation_kind_names, (int)op->kind);
+}
+
+int operation_rename(struct operation *op, const char *target, const char *instance)
+{
+    char id[OPERATION_ID_LEN_MAX + 1];
+
+    (void)snprintf(id, sizeof(id), "%s:%s%s%s", kind_text(op), target,
+                   str_is_empty(instance) ? "" : ":", str_or_empty(instance));
+    if (str_set(&op->id, id) < 0 || str_set(&op->target, target) < 0)
+        return -ENOMEM;
+    return str_set(&op->instance, instance);
+}
+
+int operation_set_revision(struct operation *op, uint64_t revision)
+{
+    char text[24];
+
+    (void)snprintf(text, sizeof(text), "%" PRIu64, revision);
+    return operation_rename(op, op->target, text);
+}
+
+int operation_init(struct operation *op, enum operation_kind kind, const char *target,
+                   const char *instance)
+{
+    op->kind = kind;
+    if (operation_rename(op, target, instance) < 0)
+        return -ENOMEM;
+    return operation_say(op, OUTCOME_UNKNOWN, "the cluster has no record of operation %s", op->id);
+}
+
+int operation_parse(struct operation *op, const char *id, struct errmsg *why)
+{
+    char word[17] = "", target[257] = "", instance[33] = "";
+    int kind, end = 0;
+
+    /* Each %n notes how far the ID is well formed. */
+    (void)sscanf(id, "%16[^:]:%256[^:]%n:%32[0-9a-z]%n", word, target, &end, instance, &end);
+    if (end == 0 || id[end] != '\0' || !utf8_is_valid(slice_of_str(id)) ||
+        enum_parse(&operation_kind_names, word, &kind) < 0)
+        return errmsg_set(why, ERR_INVALID,
+                          "the ID of an operation is KIND:TARGET or KIND:TARGET:INSTANCE, such as "
+                          "update:web:3; `shoal operation ls` lists them");
+    return operation_init(op, (enum operation_kind)kind, target, instance);
+}
+
+int operation_count(struct operation *op, const char *phase, uint64_t done, uint64_t total,
+                    const char *unit)
+{
+    op->done = done;
+    op->total = total;
+    return str_set(&op->phase, phase) < 0 ? -ENOMEM : str_set(&op->unit, unit);
+}
+
+int operation_say(struct operation *op, enum outcome_state state, const char *format, ...)
+{
+    char text[OPERATION_TEXT_MAX + 1];
+    va_list args;
+
+    va_start(args, format);
+    (void)vsnprintf(text, sizeof(text), format, args);
+    va_end(args);
+    utf8_repair(text); /* the limit may have cut a character */
+    op->state = state;
+    return str_set(&op->message, text);
+}
+
+/* For the kinds whose phase and numbers say all about their progress. */
+static int proceed(struct operation *op, const char *phase)
+{
+    op->state = OUTCOME_IN_PROGRESS;
+    str_clear(&op->message);
+    return str_set(&op->phase, phase);
+}
+
+static int add_detail(struct operation *op, const char *format, ...) PRINTF_LIKE(2, 3);
+
+static int add_detail(struct operation *op, const char *format, ...)
+{
+    char text[OPERATION_TEXT_MAX + 1];
+    va_list args;
+
+    va_start(args, format);
+    (void)vsnprintf(text, sizeof(text), format, args);
+    va_end(args);
+    utf8_repair(text);
+    return op->details.count < OPERATION_DETAILS_MAX ? str_list_append(&op->details, text) : 0;
+}
+
+/* True if the record asks for this instance, or for none. */
+static bool asks_for(const struct operation *op, const struct id *instance)
+{
+    return str_is_empty(op->instance) || strcmp(op->instance, instance->text) == 0;
+}
+
+/* --- Deploys */
+
+static int count_steps(struct operation *op, const struct stack_deploy *d)
+{
+    int64_t timeout = d->settings.timeout;
+    uint64_t done = 0;
+
+    for (size_t i = 0; i < d->steps.count; i++) {
+        const struct stack_step *s = &d->steps.items[i];
+
+        done += s->state == STEP_DONE || s->state == STEP_SKIPPED;
+        if (op->state == OUTCOME_IN_PROGRESS && s->state == STEP_WAITING && timeout > 0 &&
+            s->progressed_at > 0 && timeout < INT64_MAX - s->progressed_at &&
+            (op->deadline == 0 || s->progressed_at + timeout < op->deadline))
+            op->deadline = s->progressed_at + timeout;
+    }
+    return operation_count(op,
+                           op->state == OUTCOME_IN_PROGRESS && d->is_undoing ? "rolling back" : "",
+                           done, d->steps.count, "services");
+}
+
+int operation_of_deploy(struct operation *op, const struct stack *st)
+{
+    for (size_t i = st->revisions.count; i-- > 0;) {
+        const struct stack_revision *r = &st->revisions.items[i];
+        uint64_t asked;
+
+        if (!str_is_empty(op->instance) && !parse_uint(op->instance, r->number, r->number, &asked))
+            continue;
+        op->started_at = r->made_at;
+        op->ended_at = r->ended_at;
+        if (operation_set_revision(op, r->number) < 0 ||
+            operation_say(op, r->state, "%s", str_or_empty(r->reason)) < 0)
+            return -ENOMEM;
+        return i + 1 == st->revisions.count ? count_steps(op, &st->deploy) : 0;
+    }
+    return 0;
+}
+
+/* --- Volumes */
+
+static int describe_move(struct operation *op, const struct volume_move *m)
+{
+    const char *phase = enum_text(&copy_phase_names, (int)m->copy.phase);
+    const struct copy_progress *p = &m->progress;
+
+    if (operation_rename(op, op->target, m->id.text) < 0 ||
+        operation_count(op, phase, MIN(p->sent, p->total), p->total, "bytes") < 0)
+        return -ENOMEM;
+    if (m->copy.phase == PHASE_COPYING && p->total > 0)
+        return operation_say(op, OUTCOME_IN_PROGRESS, "copying, round %" PRIu64 ": %.1f of %.1f MB",
+                             p->round, (double)op->done / 1e6, (double)op->total / 1e6);
+    if (m->copy.phase == PHASE_STOPPING || m->copy.phase == PHASE_FINAL_SYNC)
+        return operation_say(op, OUTCOME_IN_PROGRESS,
+                             "%s; expected pause: %.1fs, and the restart of its tasks", phase,
+                             (double)p->pause / NS_PER_S);
+    return operation_say(op, OUTCOME_IN_PROGRESS, "%s", phase);
+}
+
+int operation_of_move(struct operation *op, const struct volume *v)
+{
+    const struct move_outcome *last = &v->last_move;
+    bool is_known = asks_for(op, &last->id), is_failover = op->kind == OPERATION_FAILOVER;
+
+    if (v->move != NULL && asks_for(op, &v->move->id))
+        return str_is_empty(op->instance) && v->move->is_failover != is_failover
+                   ? 0
+                   : describe_move(op, v->move);
+    if (str_is_empty(op->instance) && (is_failover || id_is_none(&last->id)))
+        return 0;
+    if (is_known && operation_rename(op, op->target, last->id.text) < 0)
+        return -ENOMEM;
+    op->ended_at = is_known ? last->ended_at : 0;
+    if (is_known && str_is_empty(last->error))
+        return operation_say(op, OUTCOME_DONE,
+                             "volume %s is on %s; handed over after a pause of %.1fs", v->name,
+                             str_or_empty(v->node_name), (double)last->pause / NS_PER_S);
+    return operation_say(op, is_known ? OUTCOME_FAILED : OUTCOME_UNKNOWN,
+                         "the move of volume %s failed: %s; it is %son %s", v->name,
+                         is_known ? last->error : "another move has followed it",
+                         v->state == VOLUME_MISSING ? "missing " : "", str_or_empty(v->node_name));
+}
+
+int operation_of_standby(struct operation *op, const struct volume *v)
+{
+    const struct volume_copy *c = v->standby == NULL ? NULL : &v->standby->copy;
+
+    if (c == NULL || (c->phase == PHASE_IDLE && !str_is_empty(c->error)))
+        return operation_say(op, c == NULL ? OUTCOME_UNKNOWN : OUTCOME_FAILED,
+                             "the standby copy of volume %s failed: %s", v->name,
+                             c == NULL ? "it was ended" : c->error);
+    /* An idle copy without `since` is due at once. */
+    if (c->phase == PHASE_IDLE && c->since != 0 && v->standby->taken_at != 0) {
+        op->ended_at = v->standby->taken_at;
+        return operation_say(op, OUTCOME_DONE, "volume %s has a standby copy", v->name);
+    }
+    return proceed(op,
+                   c->phase == PHASE_IDLE ? "due" : enum_text(&copy_phase_names, (int)c->phase));
+}
+
+static int describe_backup(struct operation *op, const struct volume *v)
+{
+    char time[TIME_TEXT_MAX];
+
+    time_format(v->backup.next_at, time);
+    if (v->backup.next_at != 0 && add_detail(op, "the next backup is at %s", time) < 0)
+        return -ENOMEM;
+    op->ended_at = v->backup.good_at;
+    time_format(v->backup.good_at, time);
+    return operation_say(op, OUTCOME_DONE, "volume %s is backed up as of %s", v->name, time);
+}
+
+static int describe_restore(struct operation *op, const struct volume *v)
+{
+    char time[TIME_TEXT_MAX];
+
+    time_format(v->backup.restored_from, time);
+    if (add_detail(op, "any data that it had is kept as volume %s.diverged-*", v->name) < 0)
+        return -ENOMEM;
+    return operation_say(op, OUTCOME_DONE, "volume %s is restored on %s, as of %s", v->name,
+                         str_or_empty(v->node_name), time);
+}
+
+/* `error` is of the last backup, which may have failed without becoming a job. */
+static int describe_last_backup(struct operation *op, const struct volume *v)
+{
+    const struct volume_backup *b = &v->backup;
+
+    if (!str_is_empty(b->error))
+        return operation_say(op, OUTCOME_FAILED, "the backup of volume %s failed: %s", v->name,
+                             b->error);
+    if (!str_is_empty(b->last_job_error))
+        return operation_say(op, OUTCOME_FAILED,
+                             "a restore of volume %s, or a listing of its backups, failed: %s",
+                             v->name, b->last_job_error);
+    return b->good_at == 0 ? 0 : describe_backup(op, v);
+}
+
+int operation_of_backup(struct operation *op, const struct volume *v)
+{
+    const struct volume_backup *b = &v->backup;
+    bool is_restore = op->kind == OPERATION_RESTORE, is_known = asks_for(op, &b->last_job);
+
+    if (b->job != NULL && asks_for(op, &b->job->id) &&
+        (!str_is_empty(op->instance) || (b->job->step >= BACKUP_FETCHING) == is_restore))
+        return operation_rename(op, op->target, b->job->id.text) < 0
+                   ? -ENOMEM
+                   : proceed(op, enum_text(&backup_step_names, (int)b->job->step));
+    if (str_is_empty(op->instance))
+        return is_restore ? 0 : describe_last_backup(op, v);
+    if (!is_known || !str_is_empty(b->last_job_error))
+        return operation_say(op, is_known ? OUTCOME_FAILED : OUTCOME_UNKNOWN,
+                             "the %s of volume %s failed: %s", kind_text(op), v->name,
+                             is_known ? b->last_job_error
+                                      : "it was cancelled, or another has followed it");
+    if (is_restore)
+        return describe_restore(op, v);
+    return b->good_at != 0
+               ? describe_backup(op, v)
+               : operation_say(op, OUTCOME_DONE, "the backups of volume %s are listed", v->name);
+}
+
+/* --- Upgrades and reboots */
+
+static int conclude_maintenance(struct operation *op, const struct maintenance *m)
+{
+    const char *why = str_or_empty(m->message);
+
+    op->ended_at = m->updated_at;
+    if (m->state == MAINTENANCE_DONE && op->kind == OPERATION_UPGRADE)
+        return operation_say(op, OUTCOME_DONE, "all nodes run %s", str_or_empty(m->target));
+    if (m->state == MAINTENANCE_DONE)
+        return operation_say(op, OUTCOME_DONE, "the nodes have rebooted and are ready");
+    if (m->state == MAINTENANCE_REFUSED)
+        return operation_say(op, OUTCOME_FAILED, "no node was changed: %s", why);
+    if (m->state == MAINTENANCE_INCOMPLETE)
+        return operation_say(op, OUTCOME_FAILED,
+                             "the %s is incomplete: %s; run it again when they are able",
+                             kind_text(op), why);
+    return operation_say(op, OUTCOME_FAILED, "the %s has stopped: %s", kind_text(op), why);
+}
+
+int operation_of_maintenance(struct operation *op, const struct maintenance *m)
+{
+    uint64_t done = 0;
+
+    if (!asks_for(op, &m->run))
+        return operation_say(op, OUTCOME_UNKNOWN,
+                             "another run has begun since, so this one's outcome is unknown");
+    if ((m->action == MAINTENANCE_UPGRADE) != (op->kind == OPERATION_UPGRADE))
+        return 0;
+    for (size_t i = 0; i < m->steps.count; i++) {
+        const struct node_step *n = &m->steps.items[i];
+        /* The run's own message has the cause of a failure. */
+        const char *more = n->phase == NODE_STEP_FAILED ? "" : str_or_empty(n->message);
+
+        done += n->phase == NODE_STEP_DONE || n->phase == NODE_STEP_UNNEEDED;
+        if (n->phase != NODE_STEP_WAITING &&
+            add_detail(op, "%s: %s%s%s", str_or_empty(n->name),
+                       enum_text(&node_step_phase_names, (int)n->phase),
+                       more[0] == '\0' ? "" : ": ", more) < 0)
+            return -ENOMEM;
+    }
+    if (operation_rename(op, op->target, m->run.text) < 0 ||
+        operation_count(op, enum_text(&maintenance_state_names, (int)m->state), done,
+                        m->steps.count, "nodes") < 0)
+        return -ENOMEM;
+    return m->state <= MAINTENANCE_RUNNING ? proceed(op, op->phase) : conclude_maintenance(op, m);
+}
+
+/* --- Drains */
+
+/* The leader begins a move a little after the drain, and an error may be that of an earlier move. */
+#define ERROR_COUNTS_AFTER_NS (3 * (int64_t)NS_PER_S)
+#define IDLE_COUNTS_AFTER_NS  (15 * (int64_t)NS_PER_S)
+
+/* Tells why a volume stays on its drained node, none of whose volumes has moved for `idle`. NULL: it may
+ * still leave. */
+static const char *obstacle_of(const struct volume *v, int64_t idle)
+{
+    if (v->move != NULL && v->move->copy.phase == PHASE_WAITING)
+        return "its move would pause the tasks for too long; `shoal volume move` accepts that";
+    if (idle < ERROR_COUNTS_AFTER_NS)
+        return NULL;
+    if (v->state == VOLUME_MISSING)
+        return "its data is missing; restore or abandon it";
+    if (move_has_just_failed(&v->last_move))
+        return v->last_move.error;
+    return idle < IDLE_COUNTS_AFTER_NS
+               ? NULL
+               : "the drain does not move it, as with a cache; move or abandon it";
+}
+
+/* The first obstacle becomes the message, and the others are details. */
+static int add_obstacle(struct operation *op, const char *text)
+{
+    if (op->state == OUTCOME_FAILED)
+        return add_detail(op, "%s", text);
+    return operation_say(op, OUTCOME_FAILED, "%s", text);
+}
+
+static int judge_volumes(struct operation *op, const struct node *n,
+                         const struct drain_remains *left, wall_ns now)
+{
+    char text[OPERATION_TEXT_MAX + 64];
+    bool is_up = n->status.state == NODE_READY;
+    wall_ns active_at = n->updated_at;
+    int rc = proceed(op, "moving volumes");
+
+    for (size_t i = 0; i < left->volume_count; i++)
+        active_at = MAX(active_at,
+                        left->volumes[i].move != NULL ? now : left->volumes[i].last_move.ended_at);
+    for (size_t i = 0; rc == 0 && i < left->volume_count; i++) {
+        const char *why = is_up ? obstacle_of(&left->volumes[i], now - active_at) : "which is down";
+
+        if (why == NULL)
+            continue;
+        (void)snprintf(text, sizeof(text), "volume %s is still on %s%s %s", left->volumes[i].name,
+                       op->target, is_up ? ":" : ",", why);
+        rc = add_obstacle(op, text);
+    }
+    for (size_t i = 0; rc == 0 && op->state != OUTCOME_FAILED && i < left->volume_count; i++)
+        rc = add_detail(op, "waiting for volume %s to leave %s", left->volumes[i].name, op->target);
+    return rc;
+}
+
+int operation_of_drain(struct operation *op, const struct node *n, const struct drain_remains *left,
+                       wall_ns now)
+{
+    int rc;
+
+    if (n->spec.availability != AVAILABILITY_DRAIN)
+        return operation_say(op, OUTCOME_UNKNOWN, "node %s is no longer drained", op->target);
+    if (left->tasks == 0 && left->volume_count == 0)
+        return operation_say(op, OUTCOME_DONE, "%s runs no task and holds no claimed volume",
+                             op->target);
+    if (left->tasks == 0) /* a move stops the tasks before it ends, and a volume may have none */
+        return judge_volumes(op, n, left, now);
+    if (n->status.state != NODE_READY)
+        return operation_say(op, OUTCOME_FAILED,
+                             "node %s is down, so its tasks may still run there", op->target);
+    rc = operation_say(op, OUTCOME_IN_PROGRESS, "waiting for %" PRIu64 " task%s to leave %s",
+                       left->tasks, left->tasks == 1 ? "" : "s", op->target);
+    for (size_t i = 0; rc == 0 && i < left->blocked.count; i++)
+        rc = add_obstacle(op, left->blocked.items[i]);
+    return rc < 0 ? rc : str_set(&op->phase, "moving tasks");
+}

@@ -1,0 +1,68 @@
+/* This file makes a task's readiness check from the labels of its container. */
+#include "node/shared/object/readiness.h"
+
+#include <jansson.h>
+#include <string.h>
+
+#include "base/err.h"
+
+/* A program that starts quickly does not wait a whole interval for its first check. */
+#define START_PERIOD_NS   ((int64_t)(2 * NS_PER_S))
+#define START_INTERVAL_NS ((int64_t)(250 * NS_PER_MS))
+
+static int read_words(const char *text, struct str_list *test, struct errmsg *err)
+{
+    json_t *words = json_loads(text, 0, NULL);
+    size_t count = json_array_size(words);
+    int rc = count == 0 || count >= OBJECT_LIST_MAX ? ERR_INVALID : str_list_append(test, "CMD");
+
+    for (size_t i = 0; i < count && rc == 0; i++) {
+        const char *word = json_string_value(json_array_get(words, i));
+
+        rc = word == NULL ? ERR_INVALID : str_list_append(test, word);
+    }
+    json_decref(words);
+    if (rc == ERR_INVALID)
+        return errmsg_set(err, rc,
+                          "must be a shell command or a JSON array of fewer than %d strings",
+                          OBJECT_LIST_MAX);
+    return rc;
+}
+
+/* For a shell, "[ -e file ]" is a command; it always has a blank after the bracket. */
+static int read_command(const char *text, struct str_list *test, struct errmsg *err)
+{
+    int rc;
+
+    if (text[0] == '\0' || strlen(text) > TASK_ARGUMENT_LEN_MAX)
+        return errmsg_set(err, ERR_INVALID, "must be a command of 1 to %d bytes",
+                          TASK_ARGUMENT_LEN_MAX);
+    if (strncmp(text, "[\"", 2) == 0)
+        return read_words(text, test, err);
+    rc = str_list_append(test, "CMD-SHELL");
+    return rc < 0 ? rc : str_list_append(test, text);
+}
+
+int readiness_read(const struct str_map *labels, struct health_config *out, struct errmsg *err)
+{
+    const char *command = str_map_get(labels, READINESS_CMD_LABEL);
+    int rc = labels_check_values(labels, LABEL_ON_CONTAINER, READINESS_LABEL_PREFIX, err);
+
+    *out = (struct health_config){ .interval = label_number(labels, READINESS_INTERVAL_LABEL),
+                                   .timeout = label_number(labels, READINESS_TIMEOUT_LABEL),
+                                   .retries = label_number(labels, READINESS_RETRIES_LABEL),
+                                   .start_period = START_PERIOD_NS,
+                                   .start_interval = START_INTERVAL_NS };
+    if (rc < 0)
+        return rc;
+    if (command == NULL) {
+        const char *key = labels_first_of(labels, READINESS_LABEL_PREFIX);
+
+        return key == NULL
+                   ? 0
+                   : errmsg_set(err, ERR_INVALID,
+                                "label %.100s: needs " READINESS_CMD_LABEL " (--ready-cmd)", key);
+    }
+    rc = read_command(command, &out->test, err);
+    return rc == ERR_INVALID ? errmsg_prefix(err, rc, "label " READINESS_CMD_LABEL) : rc;
+}

@@ -1,0 +1,125 @@
+/* node/shared/object/stack.h - A stack object holds the stack's history and its last deploy: docs/formats/stack.md.
+ *
+ * Each step of a deploy rewrites the stack, so specs are in objects of their own, which never change. */
+#ifndef NODE_SHARED_OBJECT_STACK_H
+#define NODE_SHARED_OBJECT_STACK_H
+
+#include "node/shared/object/labels.h"
+#include "node/shared/object/revision.h"
+#include "node/shared/object/service.h"
+
+#define STACK_LABEL "com.docker.stack.namespace"
+#define STACK_NO_ID "-" /* of a secret or config that goes by its name */
+
+#define STACK_SERVICES_MAX    2048
+#define STACK_PARTS_MAX       4096
+#define STACK_REVISIONS_MAX   10
+#define STACK_REASON_LEN_MAX  1024
+#define STACK_CONTENT_LEN_MAX (1280 * 1024) /* encoded; a log entry may hold two, and a stack */
+#define STACK_LEN_MAX         (1024 * 1024)
+
+/* --- What a stack consists of. Its specs refer to other objects by name. */
+
+/* The numbers are those of kind.h. */
+#define STACK_PART_KIND_LIST(E)     \
+    E(STACK_NETWORK, 5, "networks") \
+    E(STACK_SECRET, 6, "secrets")   \
+    E(STACK_CONFIG, 7, "configs")
+FIELDS_ENUM(stack_part_kind, STACK_PART_KIND_LIST);
+
+#define STACK_PART_FIELDS(X, S)                            \
+    X(S, 1, ENUM, stack_part_kind, kind, "Kind", REQUIRED) \
+    X(S, 2, STR, LEN(1, 255), name, "Name", REQUIRED)
+FIELDS_STRUCT(stack_part, STACK_PART_FIELDS);
+
+#define STACK_SERVICE_FIELDS(X, S)                                                     \
+    X(S, 1, STR, LEN(1, OBJECT_NAME_LEN_MAX), name, "Name", REQUIRED)                  \
+    X(S, 2, OPT, service_spec, spec, "Spec", OPTIONAL) /* absent: it stays as it is */ \
+    X(S, 3, LIST_STR, COUNT(STACK_SERVICES_MAX), after, "After", OPTIONAL)
+FIELDS_STRUCT(stack_service, STACK_SERVICE_FIELDS);
+
+#define STACK_CONTENT_FIELDS(X, S)                                                     \
+    OBJECT_HEAD_FIELDS(X, S)                                                           \
+    X(S, 5, LIST, OF(stack_service, STACK_SERVICES_MAX), services, "Services", ALWAYS) \
+    X(S, 6, LIST, OF(stack_part, STACK_PARTS_MAX), parts, "Parts", ALWAYS)
+FIELDS_STRUCT(stack_content, STACK_CONTENT_FIELDS);
+
+/* --- A deploy */
+
+#define STACK_SETTINGS_FIELDS(X, S)                                                            \
+    X(S, 1, BOOL, ANY, prunes, "Prune", OPTIONAL)                                              \
+    X(S, 2, BOOL, ANY, detaches, "Detach", OPTIONAL) /* once all is sent, nothing is undone */ \
+    X(S, 3, BOOL, ANY, keeps_failure, "NoRollback", OPTIONAL)                                  \
+    X(S, 4, DURATION, RANGE(0, INT64_MAX), timeout, "Timeout", OPTIONAL) /* without progress */
+FIELDS_STRUCT(stack_settings, STACK_SETTINGS_FIELDS);
+
+#define STEP_STATE_LIST(E)                                                      \
+    E(STEP_DONE, 0, "done")                                                     \
+    E(STEP_BLOCKED, 1, "blocked") /* its spec has not been sent */              \
+    E(STEP_WAITING, 2, "waiting")                                               \
+    E(STEP_READY, 3, "ready")             /* monitored, while others proceed */ \
+    E(STEP_AWAITING_PROMOTION, 4, "held") /* by its canaries */                 \
+    E(STEP_FAILED, 5, "failed")                                                 \
+    E(STEP_SKIPPED, 6, "skipped") /* it is not waited for */
+FIELDS_ENUM(step_state, STEP_STATE_LIST);
+
+/* One service in a deploy. */
+#define STACK_STEP_FIELDS(X, S)                                                                    \
+    X(S, 1, STR, LEN(1, OBJECT_NAME_LEN_MAX), name, "Name", REQUIRED)                              \
+    X(S, 2, ENUM, step_state, state, "State", ALWAYS)                                              \
+    X(S, 3, BOOL, ANY, is_changed, "Changed", OPTIONAL)                                            \
+    X(S, 4, BOOL, ANY, is_new, "New", OPTIONAL)                                                    \
+    X(S, 5, BOOL, ANY, is_job, "Job", OPTIONAL)                                                    \
+    X(S, 6, BOOL, ANY, is_needed, NULL, OPTIONAL) /* another step waits for it */                  \
+    X(S, 7, LIST_U64, COUNT(STACK_SERVICES_MAX), after, NULL, OPTIONAL) /* indices of steps */     \
+    X(S, 8, U64, ANY, most, NULL, OPTIONAL)                             /* obstacles: the peak, */ \
+    X(S, 9, U64, ANY, fewest, NULL, OPTIONAL)                           /* and the low after it */ \
+    X(S, 10, TIME, ANY, progressed_at, NULL, OPTIONAL)                                             \
+    X(S, 11, U64, ANY, revision, NULL, OPTIONAL)    /* of the service, as it was sent */           \
+    X(S, 12, BOOL, ANY, is_checked, NULL, OPTIONAL) /* awaited even without a change */
+FIELDS_STRUCT(stack_step, STACK_STEP_FIELDS);
+
+#define STACK_DEPLOY_FIELDS(X, S)                                             \
+    X(S, 1, STRUCT, stack_settings, settings, "Settings", ALWAYS)             \
+    X(S, 2, LIST, OF(stack_step, STACK_SERVICES_MAX), steps, "Steps", ALWAYS) \
+    X(S, 3, LIST_STR, COUNT(STACK_SERVICES_MAX), removals, "Removals",        \
+      OPTIONAL) /* before the steps */                                        \
+    X(S, 4, BOOL, ANY, is_undoing, "RollingBack", OPTIONAL)                   \
+    X(S, 5, STR, LEN(STACK_REASON_LEN_MAX), failure, "Failure", OPTIONAL)
+FIELDS_STRUCT(stack_deploy, STACK_DEPLOY_FIELDS);
+
+/* --- History */
+
+#define STACK_CAUSE_LIST(E)          \
+    E(STACK_DEPLOY, 0, "deploy")     \
+    E(STACK_ROLLBACK, 1, "rollback") \
+    E(STACK_EXTERNAL_CHANGE, 2,      \
+      "found") /* as other commands, or an older version, left the stack */
+FIELDS_ENUM(stack_cause, STACK_CAUSE_LIST);
+
+#define STACK_REVISION_FIELDS(X, S)                                                          \
+    X(S, 1, U64, ANY, number, "Revision", ALWAYS)                                            \
+    X(S, 2, TIME, ANY, made_at, "CreatedAt", ALWAYS)                                         \
+    X(S, 3, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                        \
+    X(S, 4, STR, LEN(REVISION_AUTHOR_LEN_MAX), author, "Author", OPTIONAL)                   \
+    X(S, 5, ENUM, stack_cause, cause, "Cause", ALWAYS)                                       \
+    X(S, 6, U64, ANY, source, "RollbackTo", OPTIONAL)                                        \
+    X(S, 7, ENUM, outcome_state, state, "State", ALWAYS)                                     \
+    X(S, 8, STR, LEN(STACK_REASON_LEN_MAX), reason, "Reason", OPTIONAL)                      \
+    X(S, 9, ID, ANY, content, NULL, OPTIONAL) /* what is wanted; once done, what resulted */ \
+    X(S, 10, STR, LEN(64), token, NULL, OPTIONAL)
+FIELDS_STRUCT(stack_revision, STACK_REVISION_FIELDS);
+
+#define STACK_FIELDS(X, S)                                                                         \
+    OBJECT_HEAD_FIELDS(X, S)                                                                       \
+    X(S, 5, STR, LEN(1, OBJECT_NAME_LEN_MAX), name, "Name", REQUIRED)                              \
+    X(S, 6, LIST, OF(stack_revision, OBJECT_LIST_MAX), revisions, "Revisions", REQUIRED)           \
+    X(S, 7, STRUCT, stack_deploy, deploy, "Deploy", ALWAYS) /* of the last revision */             \
+    X(S, 8, U64, ANY, good, NULL, OPTIONAL)          /* the last revision that is done; 0: none */ \
+    X(S, 9, U64, ANY, previous, NULL, OPTIONAL)      /* the one that the stack had before that */  \
+    X(S, 10, U64, ANY, sequence, "Sequence", ALWAYS) /* counts what deploys have changed */        \
+    X(S, 11, U64, ANY, left, NULL, OPTIONAL)         /* hash of the specs that a failure left */   \
+    X(S, 12, LIST, OF(stack_part, STACK_PARTS_MAX), created, NULL, OPTIONAL) /* since `good` */
+FIELDS_STRUCT(stack, STACK_FIELDS);
+
+#endif /* NODE_SHARED_OBJECT_STACK_H */

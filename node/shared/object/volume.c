@@ -1,0 +1,31 @@
+#include "node/shared/object/volume.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+FIELDS_ENUM_DEFINE(volume_state, VOLUME_STATE_LIST);
+FIELDS_DEFINE(volume, VOLUME_FIELDS);
+FIELDS_DEFINE(node_volume, NODE_VOLUME_FIELDS);
+FIELDS_DEFINE(node_volumes, NODE_VOLUMES_FIELDS);
+FIELDS_DEFINE(task_volume, TASK_VOLUME_FIELDS);
+
+static int compare_name(const void *name, const void *volume)
+{
+    return strcmp(name, ((const struct node_volume *)volume)->name);
+}
+
+const struct node_volume *node_volume_find(const struct node_volumes *volumes, const char *name)
+{
+    const struct node_volume_list *l = &volumes->list;
+
+    return l->count == 0 ? NULL
+                         : bsearch(name, l->items, l->count, sizeof(*l->items), compare_name);
+}
+
+const struct task_volume *task_volume_find(const struct task_volume_list *list, const char *name)
+{
+    for (size_t i = 0; i < list->count; i++)
+        if (strcmp(list->items[i].name, name) == 0)
+            return &list->items[i];
+    return NULL;
+}

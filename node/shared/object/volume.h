@@ -1,0 +1,69 @@
+/* node/shared/object/volume.h - These types record which node has the data of a named volume: docs/guides/volumes.md.
+ *
+ * A struct volume is the managers' claim: one node, the holder, has the data of that name. A node lists
+ * its own volumes in its description (node_volume). A task has the claims that it was placed by
+ * (task_volume). Tags from 20 are for moves, backups and standby copies. */
+#ifndef NODE_SHARED_OBJECT_VOLUME_H
+#define NODE_SHARED_OBJECT_VOLUME_H
+
+#include "node/shared/object/labels.h"
+#include "node/shared/object/volume_copy.h"
+
+#define VOLUME_NAME_LEN_MAX 253
+#define NODE_VOLUMES_MAX    1024 /* that a node lists */
+#define VOLUME_SERVICES_MAX 32   /* that a claim remembers */
+
+#define VOLUME_STATE_LIST(E)                                                           \
+    E(VOLUME_NEW, 0, "new")           /* its first task is placed, and may have run */ \
+    E(VOLUME_BOUND, 1, "held")        /* the holder has data */                        \
+    E(VOLUME_MISSING, 2, "missing")   /* the holder had it, and nobody removed it */   \
+    E(VOLUME_UNBOUND, 3, "abandoned") /* no holder: the next task that is placed decides */
+FIELDS_ENUM(volume_state, VOLUME_STATE_LIST);
+
+#define VOLUME_FIELDS(X, S)                                                                       \
+    OBJECT_HEAD_FIELDS(X, S)                                                                      \
+    X(S, 5, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, "Name", REQUIRED)                             \
+    X(S, 6, ID, ANY, node_id, "NodeID", OPTIONAL)       /* the holder; it may be removed */       \
+    X(S, 7, STR, LEN(256), node_name, "Node", OPTIONAL) /* of the present or last holder */       \
+    X(S, 8, U64, ANY, epoch, "Epoch", ALWAYS)           /* from 1; grows with each new holder */  \
+    X(S, 9, ENUM, volume_state, state, "State", ALWAYS)                                           \
+    X(S, 10, U64, ANY, size, "Size", OPTIONAL)   /* as the holder has listed it last */           \
+    X(S, 11, TIME, ANY, made_at, NULL, OPTIONAL) /* the same; 0: it has not listed it yet */      \
+    X(S, 12, TIME, ANY, unbound_at, "AbandonedAt", OPTIONAL) /* last; by a user, or as a cache */ \
+    /* by name: those that have used it since then */                                             \
+    X(S, 13, LIST_STR, COUNT(VOLUME_SERVICES_MAX), services, NULL, OPTIONAL)                      \
+    X(S, 20, OPT, volume_move, move, "Move", OPTIONAL)                                            \
+    X(S, 21, STRUCT, move_outcome, last_move, "LastMove", OPTIONAL)                               \
+    X(S, 22, OPT, volume_standby, standby, "Standby", OPTIONAL)                                   \
+    X(S, 23, LIST, OF(volume_leftover, COPY_COMMANDS_MAX), leftovers, NULL, OPTIONAL)             \
+    X(S, 40, STRUCT, volume_backup, backup, "Backup", OPTIONAL)
+FIELDS_STRUCT(volume, VOLUME_FIELDS);
+
+/* A named volume on a node's disk. */
+#define NODE_VOLUME_FIELDS(X, S)                                                             \
+    X(S, 1, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, NULL, REQUIRED)                          \
+    X(S, 2, TIME, ANY, made_at, NULL, OPTIONAL)     /* tells it from others of that name */  \
+    X(S, 3, U64, ANY, size, NULL, OPTIONAL)         /* bytes; may be minutes old */          \
+    X(S, 4, BOOL, ANY, has_options, NULL, OPTIONAL) /* of mount(8): the data is elsewhere */ \
+    X(S, 5, BOOL, ANY, is_removed, NULL, OPTIONAL)  /* on request, since the daemon's start */
+FIELDS_STRUCT(node_volume, NODE_VOLUME_FIELDS);
+
+#define NODE_VOLUMES_FIELDS(X, S)                                                        \
+    X(S, 1, LIST, OF(node_volume, NODE_VOLUMES_MAX), list, NULL, OPTIONAL) /* by name */ \
+    X(S, 2, BOOL, ANY, is_complete, NULL, OPTIONAL) /* what the list lacks is not there */
+FIELDS_STRUCT(node_volumes, NODE_VOLUMES_FIELDS);
+
+/* A claim as it was when the task got its node, or was found running there. */
+#define TASK_VOLUME_FIELDS(X, S)                                                     \
+    X(S, 1, ID, ANY, id, NULL, REQUIRED)                                             \
+    X(S, 2, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, NULL, REQUIRED)                  \
+    X(S, 3, U64, ANY, epoch, NULL, REQUIRED)                                         \
+    X(S, 4, BOOL, ANY, must_exist, NULL, OPTIONAL) /* the node does not create it */ \
+    X(S, 5, BOOL, ANY, is_cache, NULL, OPTIONAL)   /* the slot may go elsewhere without it */
+FIELDS_STRUCT(task_volume, TASK_VOLUME_FIELDS);
+
+/* Both borrow; NULL: none. The first also finds one that is_removed. */
+const struct node_volume *node_volume_find(const struct node_volumes *volumes, const char *name);
+const struct task_volume *task_volume_find(const struct task_volume_list *list, const char *name);
+
+#endif /* NODE_SHARED_OBJECT_VOLUME_H */

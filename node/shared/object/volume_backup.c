@@ -1,0 +1,91 @@
+#include "node/shared/object/volume_backup.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/err.h"
+
+#define HOST_BYTES "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
+
+FIELDS_ENUM_DEFINE(backup_step, BACKUP_STEP_LIST);
+FIELDS_DEFINE(backup_settings, BACKUP_SETTINGS_FIELDS);
+FIELDS_DEFINE(backup_snapshot, BACKUP_SNAPSHOT_FIELDS);
+FIELDS_DEFINE(backup_command, BACKUP_COMMAND_FIELDS);
+FIELDS_DEFINE(backup_job, BACKUP_JOB_FIELDS);
+FIELDS_DEFINE(volume_backup, VOLUME_BACKUP_FIELDS);
+FIELDS_DEFINE(backup_request, BACKUP_REQUEST_FIELDS);
+
+static const char *after(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
+}
+
+/* The first that fits. The marks are words of node/worker/volumes, also of its earlier versions. */
+static const struct {
+    const char *mark, *outline;
+} causes[] = {
+    { "old ones were not removed", "it is saved, but old ones were not removed" },
+    { "the hook ", "the hook has failed" },
+    { "earlier backups are not found", "its earlier backups are not found" },
+    { "create or mount it", "the directory of its repository is missing" },
+    { "wrong password", "wrong password for its repository" },
+    { "another key than --host-key", "the server of its repository has another key" },
+    { "no space left", "no space left" },
+    { "restic is not installed", "restic is not installed" },
+    { "rsync is not installed", "rsync is not installed" },
+    { "could not read all files", "restic could not read all files" },
+};
+
+/* Only a node's text begins with "node NAME: ". The managers' own quote no hidden setting. */
+char *backup_error_outline(const char *error, char out[BACKUP_ERROR_MAX + 1])
+{
+    const char *text = str_or_empty(error), *outline = "an error that only an admin sees";
+    const char *of_node = after(text, "node ") == NULL ? NULL : strstr(text, ": ");
+
+    if (of_node == NULL) {
+        (void)snprintf(out, BACKUP_ERROR_MAX + 1, "%s", text);
+        return out;
+    }
+    for (size_t i = 0; i < ARRAY_LEN(causes); i++) {
+        if (strstr(of_node, causes[i].mark) != NULL) {
+            outline = causes[i].outline;
+            break;
+        }
+    }
+    (void)snprintf(out, BACKUP_ERROR_MAX + 1, "%.*s: %s", (int)(of_node - text), text, outline);
+    return out;
+}
+
+/* HOST[:PORT]/PATH. The length before the slash; 0: it has another form, such as with a password. */
+static size_t server_len(const char *text)
+{
+    size_t len = strspn(text, HOST_BYTES ":[]");
+
+    return text[len] == '/' && text[len + 1] != '\0' ? len : 0;
+}
+
+/* The message never repeats the text, which may have a password. */
+int repository_parse(const char *text, enum repository_kind *out_kind, struct slice *out_server,
+                     struct errmsg *why)
+{
+    const char *sftp = after(text, "sftp://"), *s3 = after(text, "s3:https://");
+    size_t user = sftp == NULL ? 0 : strspn(sftp, HOST_BYTES);
+
+    if (s3 == NULL)
+        s3 = after(text, "s3:http://");
+    *out_server = slice_of("", 0);
+    if (text[0] == '/') {
+        *out_kind = REPOSITORY_DIRECTORY;
+    } else if (user > 0 && sftp[user] == '@' && server_len(sftp + user + 1) > 0) {
+        *out_kind = REPOSITORY_SFTP;
+        *out_server = slice_of(sftp, user + 1 + server_len(sftp + user + 1));
+    } else if (s3 != NULL && server_len(s3) > 0) {
+        *out_kind = REPOSITORY_S3;
+    } else {
+        return errmsg_set(
+            why, ERR_INVALID,
+            "the repository must be /DIRECTORY, sftp://USER@HOST[:PORT]//DIRECTORY or "
+            "s3:https://HOST/BUCKET, without a password");
+    }
+    return 0;
+}

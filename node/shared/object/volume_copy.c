@@ -1,0 +1,130 @@
+#include "node/shared/object/volume_copy.h"
+
+#include "node/shared/object/volume.h"
+
+FIELDS_ENUM_DEFINE(copy_phase, COPY_PHASE_LIST);
+FIELDS_ENUM_DEFINE(copy_action, COPY_ACTION_LIST);
+FIELDS_DEFINE(volume_copy, VOLUME_COPY_FIELDS);
+FIELDS_DEFINE(copy_progress, COPY_PROGRESS_FIELDS);
+FIELDS_DEFINE(volume_move, VOLUME_MOVE_FIELDS);
+FIELDS_DEFINE(move_outcome, MOVE_OUTCOME_FIELDS);
+FIELDS_DEFINE(former_standby, FORMER_STANDBY_FIELDS);
+FIELDS_DEFINE(volume_standby, VOLUME_STANDBY_FIELDS);
+FIELDS_DEFINE(volume_leftover, VOLUME_LEFTOVER_FIELDS);
+FIELDS_DEFINE(copy_command, COPY_COMMAND_FIELDS);
+FIELDS_DEFINE(copy_report, COPY_REPORT_FIELDS);
+
+struct visit {
+    const struct volume *v;
+    void (*each)(void *ctx, const struct id *node, const struct copy_command *command);
+    void *ctx;
+};
+
+static void visit_copy(const struct visit *at, const struct volume_copy *c, enum copy_action send)
+{
+    struct copy_command command = { .copy_id = c->id, .volume = at->v->name };
+
+    command.peer = at->v->node_id;
+    command.action = c->phase == PHASE_IDLE         ? COPY_KEEP
+                     : c->phase == PHASE_INSTALLING ? COPY_INSTALL
+                                                    : COPY_RECEIVE;
+    /* A new command would cancel what the target receives. It prepares once for a move, and once for each
+     * refresh, whose two steps follow each other. */
+    command.step = send == COPY_SEND_FROZEN ? c->step - (c->phase == PHASE_COPYING) : 0;
+    at->each(at->ctx, &c->node_id, &command);
+    if (id_is_none(&at->v->node_id) || id_equal(&at->v->node_id, &c->node_id))
+        return;
+    command.peer = c->node_id;
+    command.action = c->phase == PHASE_COPYING      ? send
+                     : c->phase == PHASE_FINAL_SYNC ? COPY_SEND_LAST
+                                                    : COPY_KEEP;
+    command.step = c->step;
+    command.max_pause = command.action == COPY_SEND_FROZEN ? c->max_pause : 0;
+    at->each(at->ctx, &at->v->node_id, &command);
+}
+
+static void visit_job(const struct visit *at, struct backup_job *job)
+{
+    static const enum copy_action actions[] = {
+        [BACKUP_SAVING] = COPY_SAVE,        [BACKUP_LISTING] = COPY_LIST,
+        [BACKUP_FETCHING] = COPY_FETCH,     [BACKUP_STOPPING] = COPY_KEEP,
+        [BACKUP_INSTALLING] = COPY_INSTALL,
+    };
+
+    at->each(at->ctx, &job->node_id,
+             &(struct copy_command){ .copy_id = job->id,
+                                     .volume = at->v->name,
+                                     .action = actions[job->step],
+                                     .max_pause = job->max_pause,
+                                     .backup = &job->command });
+}
+
+void volume_each_command(const struct volume *v,
+                         void (*each)(void *ctx, const struct id *node,
+                                      const struct copy_command *command),
+                         void *ctx)
+{
+    const struct visit at = { v, each, ctx };
+    /* A failover, and what it leaves, has the id of the standby copy. */
+    bool has_standby = v->standby != NULL && (v->move == NULL || !v->move->is_failover);
+    bool has_former = v->standby != NULL && !id_is_none(&v->standby->former.id);
+
+    for (size_t i = 0; i < v->leftovers.count; i++) {
+        const struct volume_leftover *l = &v->leftovers.items[i];
+
+        each(ctx, &l->node_id,
+             &(struct copy_command){ .copy_id = l->copy_id,
+                                     .volume = v->name,
+                                     .action = l->action,
+                                     .discards = l->discards });
+        has_standby = has_standby && !id_equal(&l->copy_id, &v->standby->copy.id);
+        has_former = has_former && !id_equal(&l->copy_id, &v->standby->former.id);
+    }
+    if (has_former)
+        each(ctx, &v->standby->former.node_id,
+             &(struct copy_command){
+                 .copy_id = v->standby->former.id, .volume = v->name, .action = COPY_KEEP });
+    if (v->backup.job != NULL)
+        visit_job(&at, v->backup.job);
+    if (v->move != NULL)
+        visit_copy(&at, &v->move->copy, COPY_SEND_LIVE);
+    if (has_standby)
+        visit_copy(&at, &v->standby->copy, COPY_SEND_FROZEN);
+}
+
+bool volume_has_leftover_on(const struct volume *v, const struct id *node)
+{
+    for (size_t i = 0; i < v->leftovers.count; i++)
+        if (id_equal(&v->leftovers.items[i].node_id, node) && !v->leftovers.items[i].discards)
+            return true;
+    return false;
+}
+
+bool volume_has_standby_copy(const struct volume *v, const struct id *copy_id)
+{
+    return v->standby != NULL &&
+           (id_equal(&v->standby->copy.id, copy_id) || id_equal(&v->standby->former.id, copy_id));
+}
+
+bool volume_is_paused(const struct volume *v)
+{
+    const struct backup_job *job = v->backup.job;
+
+    /* Without a holder, a task would start empty while the backup is fetched. */
+    if (job != NULL && job->step >= (id_is_none(&v->node_id) ? BACKUP_FETCHING : BACKUP_STOPPING))
+        return true;
+    if (v->backup.drop_at != 0 && id_is_none(&v->node_id))
+        return true; /* it would not look for a node with a copy */
+    return v->move != NULL && v->move->copy.phase >= PHASE_STOPPING;
+}
+
+int copy_error_set(char **error, const char *text)
+{
+    char plain[COPY_ERROR_MAX + 1];
+    size_t len = 0;
+
+    for (; len < COPY_ERROR_MAX && text[len] != '\0'; len++)
+        plain[len] = (char)(text[len] >= ' ' && text[len] <= '~' ? text[len] : '?');
+    plain[len] = '\0';
+    return str_set(error, plain);
+}

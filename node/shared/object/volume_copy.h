@@ -1,0 +1,152 @@
+/* node/shared/object/volume_copy.h - These types record the copies of a volume on other nodes:
+ * docs/formats/volume-copies.md.
+ *
+ * The managers keep moves, standby copies and leftovers in the volume. A node's commands follow from them, and
+ * come with its cluster record. It repeats the result of a command until the command changes. */
+#ifndef NODE_SHARED_OBJECT_VOLUME_COPY_H
+#define NODE_SHARED_OBJECT_VOLUME_COPY_H
+
+#include "node/shared/object/labels.h"
+#include "node/shared/object/volume_backup.h"
+
+#define COPY_COMMANDS_MAX 4096 /* of one node */
+#define COPY_ERROR_MAX    1024
+
+#define COPY_PHASE_LIST(E)                                                        \
+    E(PHASE_IDLE, 0, "idle")           /* a standby copy between two refreshes */ \
+    E(PHASE_PREPARING, 1, "preparing") /* the target makes room */                \
+    E(PHASE_COPYING, 2, "copying")     /* while the tasks run */                  \
+    E(PHASE_WAITING, 3, "waiting")     /* the pause would be too long */          \
+    E(PHASE_STOPPING, 4, "stopping")   /* from here on no task gets a node */     \
+    E(PHASE_FINAL_SYNC, 5, "last pass")                                           \
+    E(PHASE_INSTALLING, 6, "installing") /* the copy gets the volume's name */
+FIELDS_ENUM(copy_phase, COPY_PHASE_LIST);
+
+#define COPY_ACTION_LIST(E)                                                            \
+    E(COPY_KEEP, 0, "keep")               /* nothing is done, and nothing forgotten */ \
+    E(COPY_RECEIVE, 1, "receive")         /* admit the peer */                         \
+    E(COPY_SEND_LIVE, 2, "send live")     /* rounds until they get no shorter */       \
+    E(COPY_SEND_LAST, 3, "send last")     /* nothing uses the volume */                \
+    E(COPY_SEND_FROZEN, 4, "send frozen") /* rounds, the last one with frozen tasks */ \
+    E(COPY_INSTALL, 5, "install")                                                      \
+    E(COPY_UNINSTALL, 6, "uninstall")                                                  \
+    E(COPY_RETIRE, 7, "retire")   /* the data gets another name, for a day */          \
+    E(COPY_DIVERGE, 8, "diverge") /* the same, for good */                             \
+    E(COPY_SAVE, 16, "save")      /* these three use a repository */                   \
+    E(COPY_LIST, 17, "list")                                                           \
+    E(COPY_FETCH, 18, "fetch")
+FIELDS_ENUM(copy_action, COPY_ACTION_LIST);
+
+/* The part that moves and standby copies share. */
+#define VOLUME_COPY_FIELDS(X, S)                                                              \
+    X(S, 1, ID, ANY, id, NULL, REQUIRED)                                                      \
+    X(S, 2, ID, ANY, node_id, "NodeID", REQUIRED)                                             \
+    X(S, 3, ENUM, copy_phase, phase, "Phase", ALWAYS)                                         \
+    X(S, 4, TIME, ANY, since, "Since", OPTIONAL)                                              \
+    X(S, 5, U64, ANY, step, NULL, OPTIONAL)     /* tells a new command from the last */       \
+    X(S, 6, BOOL, ANY, is_done, NULL, OPTIONAL) /* the work of this phase */                  \
+    X(S, 7, STR, LEN(COPY_ERROR_MAX), error, "Error", OPTIONAL)                               \
+    X(S, 8, U64, ANY, epoch, NULL, OPTIONAL)                                /* of the data */ \
+    X(S, 9, DURATION, RANGE(0, INT64_MAX), max_pause, "MaxPause", OPTIONAL) /* 0: no limit */
+FIELDS_STRUCT(volume_copy, VOLUME_COPY_FIELDS);
+
+#define COPY_PROGRESS_FIELDS(X, S)                                       \
+    X(S, 1, U64, ANY, round, "Round", ALWAYS)                            \
+    X(S, 2, U64, ANY, sent, "Sent", ALWAYS)   /* bytes of this round */  \
+    X(S, 3, U64, ANY, total, "Total", ALWAYS) /* of its changed files */ \
+    X(S, 4, DURATION, RANGE(0, INT64_MAX), pause, "ExpectedPause", OPTIONAL)
+FIELDS_STRUCT(copy_progress, COPY_PROGRESS_FIELDS);
+
+#define VOLUME_MOVE_FIELDS(X, S)                                                 \
+    X(S, 1, ID, ANY, id, "ID", REQUIRED) /* of all volumes that move together */ \
+    X(S, 2, STRUCT, volume_copy, copy, "Copy", ALWAYS)                           \
+    X(S, 3, STRUCT, copy_progress, progress, "Progress", ALWAYS)                 \
+    X(S, 4, BOOL, ANY, is_drain, "Drain", OPTIONAL)                              \
+    X(S, 5, BOOL, ANY, is_failover, "Failover", OPTIONAL)                        \
+    X(S, 6, TIME, ANY, paused_at, NULL, OPTIONAL)
+FIELDS_STRUCT(volume_move, VOLUME_MOVE_FIELDS);
+
+#define MOVE_OUTCOME_FIELDS(X, S)                                                                \
+    X(S, 1, ID, ANY, id, "ID", OPTIONAL)                                                         \
+    X(S, 2, ID, ANY, node_id, "NodeID", OPTIONAL)                                                \
+    X(S, 3, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                            \
+    X(S, 4, STR, LEN(COPY_ERROR_MAX), error, "Error", OPTIONAL)                                  \
+    X(S, 5, DURATION, RANGE(0, INT64_MAX), pause, "Pause", OPTIONAL) /* until the handover */    \
+    X(S, 6, BOOL, ANY, is_past, NULL, OPTIONAL) /* the error is older than the holder's drain */ \
+    X(S, 7, U32, ANY, failed_stops, NULL,                                                        \
+      OPTIONAL) /* how often this drain stopped the tasks in vain */
+FIELDS_STRUCT(move_outcome, MOVE_OUTCOME_FIELDS);
+
+static inline bool move_has_just_failed(const struct move_outcome *last)
+{
+    return !str_is_empty(last->error) && !last->is_past;
+}
+
+/* The complete copy on the last standby node, until the present one has its first. */
+#define FORMER_STANDBY_FIELDS(X, S)                                        \
+    X(S, 1, ID, ANY, id, NULL, OPTIONAL) /* none: there is no such copy */ \
+    X(S, 2, ID, ANY, node_id, "NodeID", OPTIONAL)                          \
+    X(S, 3, TIME, ANY, taken_at, "TakenAt", OPTIONAL)
+FIELDS_STRUCT(former_standby, FORMER_STANDBY_FIELDS);
+
+#define VOLUME_STANDBY_FIELDS(X, S)                                                   \
+    X(S, 1, STRUCT, volume_copy, copy, "Copy", ALWAYS)                                \
+    X(S, 2, DURATION, RANGE(0, INT64_MAX), interval, "Interval", ALWAYS)              \
+    X(S, 3, TIME, ANY, taken_at, "TakenAt", OPTIONAL) /* of the last complete copy */ \
+    X(S, 4, STRUCT, former_standby, former, "Former", OPTIONAL)
+FIELDS_STRUCT(volume_standby, VOLUME_STANDBY_FIELDS);
+
+/* Data under the volume's name on a node that is not its holder, until that node has put it away; or a copy
+ * that is to be deleted, until its node has agreed. */
+#define VOLUME_LEFTOVER_FIELDS(X, S)                   \
+    X(S, 1, ID, ANY, copy_id, NULL, REQUIRED)          \
+    X(S, 2, ID, ANY, node_id, NULL, REQUIRED)          \
+    X(S, 3, ENUM, copy_action, action, NULL, OPTIONAL) \
+    X(S, 4, BOOL, ANY, discards, NULL, OPTIONAL)
+FIELDS_STRUCT(volume_leftover, VOLUME_LEFTOVER_FIELDS);
+
+/* A node has at most one command for each copy. It deletes a complete copy only after one that `discards`.
+ * Versions before 0.6 skip that tag, so it comes with an action that harms nothing and is reported: to
+ * receive from no peer. */
+#define COPY_COMMAND_FIELDS(X, S)                                                           \
+    X(S, 1, ID, ANY, copy_id, NULL, REQUIRED)                                               \
+    X(S, 2, STR, LEN(1, 253), volume, NULL, REQUIRED)                                       \
+    X(S, 3, ENUM, copy_action, action, NULL, OPTIONAL)                                      \
+    X(S, 4, U64, ANY, step, NULL, OPTIONAL)                                                 \
+    X(S, 5, ID, ANY, peer, NULL, OPTIONAL)                                                  \
+    X(S, 6, DURATION, RANGE(0, INT64_MAX), max_pause, NULL, OPTIONAL) /* of frozen tasks */ \
+    X(S, 7, BOOL, ANY, discards, NULL, OPTIONAL)                                            \
+    X(S, 40, OPT, backup_command, backup, NULL, OPTIONAL)
+FIELDS_STRUCT(copy_command, COPY_COMMAND_FIELDS);
+
+#define COPY_REPORT_FIELDS(X, S)                                               \
+    X(S, 1, STRUCT, copy_command, command, NULL, REQUIRED)                     \
+    X(S, 2, BOOL, ANY, has_ended, NULL, OPTIONAL)                              \
+    X(S, 3, STR, LEN(COPY_ERROR_MAX), error, NULL, OPTIONAL) /* "": success */ \
+    X(S, 4, STRUCT, copy_progress, progress, NULL, OPTIONAL)                   \
+    X(S, 5, TIME, ANY, taken_at, NULL, OPTIONAL)                               \
+    X(S, 40, LIST, OF(backup_snapshot, BACKUP_SNAPSHOTS_MAX), snapshots, NULL, OPTIONAL)
+FIELDS_STRUCT(copy_report, COPY_REPORT_FIELDS);
+
+struct volume;
+
+/* Sets an error text. Such texts are cut at any byte, and have names of files, so all but ASCII becomes '?':
+ * one that cannot be encoded would make every later plan or report fail.  -ENOMEM */
+NODISCARD int copy_error_set(char **error, const char *text);
+
+/* Calls `each` for the commands of all nodes; they borrow from `v`. */
+void volume_each_command(const struct volume *v,
+                         void (*each)(void *ctx, const struct id *node,
+                                      const struct copy_command *command),
+                         void *ctx);
+
+/* One that concerns the data under the volume's name. */
+bool volume_has_leftover_on(const struct volume *v, const struct id *node);
+
+/* Also the former one. */
+bool volume_has_standby_copy(const struct volume *v, const struct id *copy_id);
+
+/* Its tasks stop, and no other gets a node. */
+bool volume_is_paused(const struct volume *v);
+
+#endif /* NODE_SHARED_OBJECT_VOLUME_COPY_H */

@@ -1,0 +1,213 @@
+/* node/shared/remote/dial.c - Connects a client to a node's API, directly or through a child process. */
+#include "node/shared/remote/dial.h"
+
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/err.h"
+#include "base/slice.h"
+#include "base/sys/process.h"
+#include "base/sys/socket.h"
+#include "base/unconst.h"
+#include "node/shared/remote/relay.h"
+#include "node/shared/remote/tcp.h"
+#include "node/shared/remote/tls.h"
+
+static int dial_unix(const struct api_url *url, struct errmsg *why)
+{
+    int fd = socket_connect(url->socket);
+
+    if (fd >= 0)
+        return fd;
+    return errmsg_set(why, fd,
+                      "is `shoal daemon` running, and do you have permission to use the socket?");
+}
+
+/* Reaps the children of earlier connections, and no others. NULL: there is no room to note another. */
+static pid_t *place_for_child(void)
+{
+    static pid_t children[64];
+    pid_t *place = NULL;
+
+    for (size_t i = 0; i < ARRAY_LEN(children); i++)
+        if (children[i] <= 0 || waitpid(children[i], NULL, WNOHANG) != 0) {
+            children[i] = 0;
+            place = &children[i];
+        }
+    return place;
+}
+
+/* Calls `run` in a child whose standard input and output are the other end of the returned socket. */
+static int start_child(void (*run)(void *arg), void *arg, struct errmsg *why)
+{
+    int pair[2], rc = socket_pair(pair);
+    pid_t pid, *place = place_for_child();
+
+    if (rc < 0)
+        return errmsg_system(why, rc, "cannot create a socket");
+    pid = fork();
+    if (pid == 0) {
+        /* Ctrl-C is for the command, which may pass it on and wait for the container's output. */
+        (void)signal(SIGINT, SIG_IGN);
+        (void)signal(SIGQUIT, SIG_IGN);
+        (void)signal(SIGTERM, SIG_DFL);
+        if (process_end_with_parent() == 0 && dup2(pair[1], STDIN_FILENO) >= 0 &&
+            dup2(pair[1], STDOUT_FILENO) >= 0)
+            run(arg);
+        _exit(0);
+    }
+    if (place != NULL)
+        *place = pid;
+    rc = pid < 0 ? errmsg_system(why, err_errno(), "cannot start a process") : pair[0];
+    (void)close(pair[1]); /* nothing was written to either */
+    if (rc < 0)
+        (void)close(pair[0]);
+    return rc;
+}
+
+/* --- SSH */
+
+void dial_ssh_arguments(const struct api_url *url, const char *const *options, const char *command,
+                        const char *argv[SSH_ARGUMENTS_MAX])
+{
+    size_t count = 0;
+
+    argv[count++] = "ssh";
+    argv[count++] = "-T";
+    argv[count++] = "-o";
+    argv[count++] = "ConnectTimeout=30";
+    for (size_t i = 0; options != NULL && options[i] != NULL; i++) {
+        CHECK(i < SSH_OPTIONS_MAX);
+        argv[count++] = options[i];
+    }
+    if (url->user[0] != '\0') {
+        argv[count++] = "-l";
+        argv[count++] = url->user;
+    }
+    if (url->at.port[0] != '\0') {
+        argv[count++] = "-p";
+        argv[count++] = url->at.port;
+    }
+    argv[count++] = "--";
+    argv[count++] = url->at.host;
+    argv[count++] = command;
+    argv[count] = NULL;
+}
+
+/* The PATH of sudo lacks /usr/local/bin on some systems. */
+static void run_ssh(void *arg)
+{
+    const struct api_url *url = arg;
+    const char *argv[SSH_ARGUMENTS_MAX];
+    char command[sizeof(url->socket) + 128];
+
+    (void)snprintf(command, sizeof(command), "%sshoal%s%s system dial-stdio%s",
+                   url->uses_sudo ? "sudo -n sh -c 'PATH=$PATH:/usr/local/bin; exec " : "",
+                   url->socket[0] == '\0' ? "" : " --socket ", url->socket,
+                   url->uses_sudo ? "'" : "");
+    dial_ssh_arguments(url, NULL, command, argv);
+    (void)execvp(argv[0], unconst(argv)); /* returns only on failure */
+    (void)fprintf(stderr, "shoal: cannot run ssh: %s\n", err_text(err_errno()));
+}
+
+/* --- TLS */
+
+static void run_relay(void *ssl)
+{
+    struct relay r = { .ssl = ssl, .plain = STDIN_FILENO };
+    int fd = SSL_get_fd(ssl), rc;
+
+    /* Copies of the parent's other sockets would keep them open. */
+    for (int other = STDERR_FILENO + 1; other < fd; other++)
+        (void)close(other);
+    process_close_from(fd + 1);
+    (void)fcntl(fd, F_SETFL, O_NONBLOCK); /* cannot fail for a socket */
+    relay_init(&r);
+    while ((rc = relay_step(&r)) == 0) {
+        struct pollfd p[] = {
+            { .fd = r.tls_events == 0 ? -1 : fd, .events = (short)r.tls_events },
+            { .fd = r.plain_events == 0 ? -1 : r.plain, .events = (short)r.plain_events },
+        };
+
+        (void)poll(p, ARRAY_LEN(p), -1); /* a step too many does no harm */
+    }
+    relay_deinit(&r);
+    if (rc != ERR_CLOSED && !r.has_sent_all)
+        (void)fprintf(stderr, "shoal: TLS: %s\n", tls_failure(ssl));
+}
+
+static int load_certificates(SSL_CTX **out, struct errmsg *why)
+{
+    const char *dir = getenv("SHOAL_CERT_PATH"), *home = getenv("HOME");
+    char in_home[PATH_MAX];
+    struct errmsg cause;
+    int rc;
+
+    if (dir == NULL || dir[0] == '\0')
+        dir = getenv("DOCKER_CERT_PATH");
+    (void)snprintf(in_home, sizeof(in_home), "%s/.docker", str_or_empty(home));
+    dir = str_or(dir, in_home);
+    rc = str_is_empty(getenv(ACCESS_TOKEN_VARIABLE)) ? tls_context(dir, out, &cause)
+                                                     : tls_guest_context(dir, out, &cause);
+    if (rc < 0)
+        return errmsg_set(
+            why, rc, "%s; set SHOAL_CERT_PATH to a directory with ca.pem, cert.pem and key.pem",
+            cause.text);
+    return 0;
+}
+
+static int start_tls(SSL_CTX *ctx, int fd, const char *host, struct errmsg *why)
+{
+    void (*on_pipe)(int) = signal(SIGPIPE, SIG_IGN); /* OpenSSL uses write(2); also for the child */
+    SSL *ssl = SSL_new(ctx);
+    int rc;
+
+    tcp_set_interactive(fd);
+    if (ssl == NULL || SSL_set_fd(ssl, fd) != 1 || SSL_set1_host(ssl, host) != 1 ||
+        SSL_connect(ssl) != 1)
+        rc = errmsg_set(why, ERR_UNAUTHENTICATED, "TLS: %s", tls_failure(ssl));
+    else
+        rc = start_child(run_relay, ssl, why);
+    SSL_free(ssl);
+    (void)signal(SIGPIPE, on_pipe);
+    return rc;
+}
+
+static int dial_tls(const struct api_url *url, struct errmsg *why)
+{
+    SSL_CTX *ctx = NULL;
+    int fd, rc = load_certificates(&ctx, why);
+
+    if (rc < 0)
+        return rc;
+    rc = fd = tcp_connect(&url->at, why);
+    if (fd >= 0) {
+        rc = start_tls(ctx, fd, url->at.host, why);
+        (void)close(fd); /* the child has its copy */
+    }
+    SSL_CTX_free(ctx);
+    return rc;
+}
+
+int dial(const char *url, struct errmsg *why)
+{
+    struct api_url parts;
+    int rc = api_url_parse(url, &parts, why);
+
+    if (rc < 0)
+        return rc;
+    if (parts.scheme == API_SSH)
+        rc = start_child(run_ssh, &parts, why);
+    else
+        rc = parts.scheme == API_TLS ? dial_tls(&parts, why) : dial_unix(&parts, why);
+    return rc < 0 ? errmsg_prefix(why, rc, "cannot connect to %s", url) : rc;
+}

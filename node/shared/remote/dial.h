@@ -1,0 +1,25 @@
+/* node/shared/remote/dial.h - Connects a client to a node's API, on this machine or another. It blocks, so
+ * it is for the command line only.
+ *
+ * The caller always gets a unix socket. For a remote node a child process is at its other end: ssh,
+ * or a copy of this process that speaks TLS. The child prints its errors, and exits when the socket
+ * is closed or the program exits. The program has one thread. */
+#ifndef NODE_SHARED_REMOTE_DIAL_H
+#define NODE_SHARED_REMOTE_DIAL_H
+
+#include "base/attr.h"
+#include "base/errmsg.h"
+#include "node/shared/remote/api_url.h"
+
+/* Returns the socket. `url`: see api_url.h. Certificates are in $SHOAL_CERT_PATH, else
+ * $DOCKER_CERT_PATH, else ~/.docker.  ERR_INVALID, ERR_UNAUTHENTICATED, errors of connect(2) */
+NODISCARD int dial(const char *url, struct errmsg *why);
+
+enum { SSH_OPTIONS_MAX = 4, SSH_ARGUMENTS_MAX = SSH_OPTIONS_MAX + 12 };
+
+/* The call of the system's ssh that runs `command` on the machine of an ssh:// URL. `options` is NULL,
+ * or ends with NULL. `argv` borrows from all arguments. */
+void dial_ssh_arguments(const struct api_url *url, const char *const *options, const char *command,
+                        const char *argv[SSH_ARGUMENTS_MAX]);
+
+#endif /* NODE_SHARED_REMOTE_DIAL_H */

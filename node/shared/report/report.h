@@ -1,0 +1,99 @@
+/* node/shared/report/report.h - Describes what only a node knows of its health, and a manager's requests for it.
+ *
+ * Reports are made on request and never stored, so they cost an idle cluster nothing. They come
+ * from other nodes: any value is possible. */
+#ifndef NODE_SHARED_REPORT_REPORT_H
+#define NODE_SHARED_REPORT_REPORT_H
+
+#include "node/shared/https/served.h"
+#include "node/shared/object/port_conflict.h"
+#include "node/shared/report/usage.h"
+
+#define REPORT_PEERS_MAX 16
+#define REPORT_PATHS_MAX 64 /* those that are not direct come first */
+#define SURVEY_NODES_MAX 16384
+
+#define NODE_ROUTE_LIST(E)       \
+    E(ROUTE_NONE, 0, "none")     \
+    E(ROUTE_DIRECT, 1, "direct") \
+    E(ROUTE_RELAY, 2, "relay")   \
+    E(ROUTE_TCP, 3, "tcp")
+FIELDS_ENUM(node_route, NODE_ROUTE_LIST);
+
+/* How containers' traffic reaches another node. */
+#define NODE_PATH_FIELDS(X, S)                                                        \
+    X(S, 1, ID, ANY, node, "NodeID", OPTIONAL)                                        \
+    X(S, 2, STR, LEN(256), name, "Hostname", ALWAYS)                                  \
+    X(S, 3, ENUM, node_route, route, "Route", ALWAYS)                                 \
+    X(S, 4, STR, LEN(256), via, "Via", OPTIONAL) /* its address, or a relay's name */ \
+    X(S, 5, U64, ANY, rtt_us, "RoundTripMicroseconds", OPTIONAL)                      \
+    X(S, 6, U32, ANY, mtu, "MTU", OPTIONAL)                                           \
+    X(S, 7, STR, LEN(256), reason, "Reason", OPTIONAL) /* why it is not direct */
+FIELDS_STRUCT(node_path, NODE_PATH_FIELDS);
+
+/* Connections to a service's tasks on the node that no rule allows. */
+#define REPORT_REFUSED_MAX 32
+#define REFUSED_SOURCE_FIELDS(X, S)                                                     \
+    X(S, 1, STR, LEN(64), service, "Service", ALWAYS)                                   \
+    X(S, 2, STR, LEN(64), source, "Source", ALWAYS) /* a service, or else an address */ \
+    X(S, 3, STR, LEN(8), protocol, "Protocol", ALWAYS)                                  \
+    X(S, 4, U32, ANY, port, "Port", ALWAYS)                                             \
+    X(S, 5, U64, ANY, count, "Count", ALWAYS)                                           \
+    X(S, 6, BOOL, ANY, is_audit, "Audit", OPTIONAL) /* they were accepted */
+FIELDS_STRUCT(refused_source, REFUSED_SOURCE_FIELDS);
+
+#define NODE_REPORT_FIELDS(X, S)                                                                 \
+    X(S, 1, TIME, ANY, time, "Time", OPTIONAL)                                                   \
+    X(S, 2, U64, ANY, load, "LoadPercent", OPTIONAL) /* of one minute, per CPU */                \
+    X(S, 3, U64, ANY, memory, "MemoryBytes", OPTIONAL)                                           \
+    X(S, 4, U64, ANY, memory_free, "MemoryFreeBytes", OPTIONAL)                                  \
+    X(S, 5, U64, ANY, disk, "DiskBytes", OPTIONAL) /* of the state directory; 0: unknown */      \
+    X(S, 6, U64, ANY, disk_free, "DiskFreeBytes", OPTIONAL)                                      \
+    X(S, 7, BOOL, ANY, lacks_inodes, "LacksInodes", OPTIONAL)                                    \
+    X(S, 8, TIME, ANY, cert_start, "CertificateStart", OPTIONAL)                                 \
+    X(S, 9, TIME, ANY, cert_end, "CertificateEnd", OPTIONAL)                                     \
+    X(S, 10, U64, ANY, applied, "AppliedIndex", OPTIONAL) /* of a manager's log */               \
+    X(S, 11, BOOL, ANY, lacks_manager, "LacksManager", OPTIONAL)                                 \
+    X(S, 12, STR, LEN(64), duplicate, "DuplicateAt", OPTIONAL)       /* has the same identity */ \
+    X(S, 13, STR, LEN(64), foreign_addr, "ForeignAddress", OPTIONAL) /* on no interface */       \
+    X(S, 14, STR, LEN(64), silent_addr, "SilentAddress", OPTIONAL)   /* gets no gossip */        \
+    X(S, 15, LIST_STR, COUNT(REPORT_PEERS_MAX), peers_down, "PeersDown", OPTIONAL) /* ids */     \
+    X(S, 16, U32, ANY, data_port, "DataPort", OPTIONAL)                                          \
+    X(S, 17, STR, LEN(1024), firewall_error, "FirewallError", OPTIONAL)                          \
+    X(S, 30, LIST, OF(node_path, REPORT_PATHS_MAX), paths, "Paths", OPTIONAL)                    \
+    X(S, 31, U64, ANY, paths_left_out, "PathsLeftOut", OPTIONAL)                                 \
+    X(S, 32, U64, ANY, relayed_bytes, "RelayedBytes", OPTIONAL)        /* between other nodes */ \
+    X(S, 33, U64, ANY, relay_refused, "RelayRefusedPackets", OPTIONAL) /* by its limit */        \
+    X(S, 34, U64, ANY, peers_cut, "NodesWithoutPath", OPTIONAL)                                  \
+    X(S, 35, STR, LEN(256), relayed_manager, "RelayedManager", OPTIONAL) /* via a third */       \
+    X(S, 36, BOOL, ANY, is_refused, "RefusedByManagers", OPTIONAL)                               \
+    X(S, 40, STRUCT, served, https, "HTTPS", OPTIONAL) /* by its task of the proxy */            \
+    X(S, 50, LIST, OF(refused_source, REPORT_REFUSED_MAX), refused, "RefusedByRules", OPTIONAL)  \
+    X(S, 60, LIST, OF(port_conflict, PORT_CONFLICTS_MAX), ports, "PortConflicts", OPTIONAL)
+FIELDS_STRUCT(node_report, NODE_REPORT_FIELDS);
+
+#define PROBE_RESULT_LIST(E)           \
+    E(PROBE_NO_ANSWER, 0, "no_answer") \
+    E(PROBE_ANSWERED, 1, "answered")   \
+    E(PROBE_UNSUPPORTED, 2, "unsupported") /* a node of the first release */
+FIELDS_ENUM(probe_result, PROBE_RESULT_LIST);
+
+/* One request for a report, or with `wants_usage` for that instead. Times and index are those of the node that asked. */
+#define NODE_PROBE_FIELDS(X, S)                              \
+    X(S, 1, ID, ANY, node, "NodeID", OPTIONAL)               \
+    X(S, 2, STR, ANY, name, "Hostname", ALWAYS)              \
+    X(S, 3, ENUM, probe_result, result, "Result", ALWAYS)    \
+    X(S, 4, STRUCT, node_report, report, "Report", ALWAYS)   \
+    X(S, 5, TIME, ANY, asked_at, NULL, OPTIONAL)             \
+    X(S, 6, TIME, ANY, answered_at, NULL, OPTIONAL)          \
+    X(S, 7, U64, ANY, applied, NULL, OPTIONAL)               \
+    X(S, 8, OPT, usage_request, wants_usage, NULL, OPTIONAL) \
+    X(S, 9, STRUCT, node_usage, usage, NULL, OPTIONAL)       \
+    X(S, 10, OPT, port_question, wants_ports, NULL, OPTIONAL) /* the report has only `ports` */
+FIELDS_STRUCT(node_probe, NODE_PROBE_FIELDS);
+
+#define SURVEY_FIELDS(X, S) \
+    X(S, 1, LIST, OF(node_probe, SURVEY_NODES_MAX), probes, "NodeReports", ALWAYS)
+FIELDS_STRUCT(survey, SURVEY_FIELDS);
+
+#endif /* NODE_SHARED_REPORT_REPORT_H */

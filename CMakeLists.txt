@@ -241,9 +241,9 @@ shoal_embed(chaos/lab/fault_preload.c PRELOAD_FILE $<TARGET_FILE:chaos_preload>
 shoal_library(node_object DIR node/shared/object ROOMS text PURE USES base)
 shoal_library(node_remote DIR node/shared/remote USES base base_sys
   LIBS PkgConfig::SSL PkgConfig::CRYPTO PURE_FILES api_url.c credential.c)
-shoal_library(node_ui DIR node/ui USES base node_remote LIBS PkgConfig::MHD)
-file(GLOB page_files CONFIGURE_DEPENDS node/ui/page/*)
-shoal_embed(node/ui/files.c PAGE_DIR ${CMAKE_SOURCE_DIR}/node/ui/page ${page_files})
+shoal_library(node_ui DIR node/client/ui USES base node_remote LIBS PkgConfig::MHD)
+file(GLOB page_files CONFIGURE_DEPENDS node/client/ui/page/*)
+shoal_embed(node/client/ui/files.c PAGE_DIR ${CMAKE_SOURCE_DIR}/node/client/ui/page ${page_files})
 shoal_library(node_store DIR node/shared/store USES base node_object LIBS PkgConfig::LMDB PURE_FILES store.c)
 shoal_library(node_translate DIR node/shared/translate PURE USES base node_object runtime_spec)
 shoal_library(node_https DIR node/shared/https PURE USES base node_object LIBS PkgConfig::CRYPTO)
@@ -343,25 +343,25 @@ shoal_library(node_release DIR node/shared/release PURE USES base)
 shoal_embed(node/shared/release/installer.c INSTALLER_FILE ${CMAKE_SOURCE_DIR}/packaging/shoal-install)
 
 shoal_library(node_options DIR node/shared/options USES base)
-shoal_library(node_cli_output DIR node/cli/output USES base)
-shoal_library(node_cli_client DIR node/cli/client
+shoal_library(node_cli_output DIR node/client/cli/output USES base)
+shoal_library(node_cli_client DIR node/client/cli/client
   USES base base_sys node_object node_remote node_options node_cli_output LIBS PkgConfig::CURL)
-shoal_library(node_cli_spec DIR node/cli/spec
+shoal_library(node_cli_spec DIR node/client/cli/spec
   USES base base_sys node_object node_https node_options node_cli_output)
-shoal_library(node_stack_compose DIR node/stack/compose PURE USES base LIBS PkgConfig::YAML)
-shoal_library(node_stack_file DIR node/stack/file
+shoal_library(node_stack_compose DIR node/client/stack/compose PURE USES base LIBS PkgConfig::YAML)
+shoal_library(node_stack_file DIR node/client/stack/file
   USES base node_object node_cli_output node_cli_client node_cli_spec node_stack_compose)
-shoal_library(node_stack_plan DIR node/stack/plan
+shoal_library(node_stack_plan DIR node/client/stack/plan
   USES base base_sys node_object node_https node_cli_output node_cli_client
        node_stack_file)
-shoal_library(node_stack_build DIR node/stack/build
+shoal_library(node_stack_build DIR node/client/stack/build
   USES base base_sys runtime_dockerfile node_cli_client node_stack_file node_stack_plan
   LIBS PkgConfig::ARCHIVE PURE_FILES ignore.c)
-shoal_library(node_setup DIR node/setup
+shoal_library(node_setup DIR node/client/setup
   USES base base_sys node_release node_remote node_cli_output node_cli_client
   PURE_FILES checks.c facts.c script.c setup.c)
-shoal_embed(node/setup/script.c MACHINE_FILE ${CMAKE_SOURCE_DIR}/node/setup/machine.sh)
-shoal_library(node_cli DIR node/cli
+shoal_embed(node/client/setup/script.c MACHINE_FILE ${CMAKE_SOURCE_DIR}/node/client/setup/machine.sh)
+shoal_library(node_cli DIR node/client/cli
   USES base base_sys node_ui node_https node_backup
        node_object node_options node_cli_output node_cli_client node_cli_spec node_stack_file node_stack_plan
        node_stack_build node_setup node_remote

@@ -16,9 +16,9 @@
 #include "chaos/lab/lab.h"
 #include "chaos/scenario/plan.h"
 #include "chaos/scenario/report.h"
-#include "node/cli/client/calls.h"
-#include "node/cli/output/printable.h"
-#include "node/cli/spec/text_file.h"
+#include "node/client/cli/client/calls.h"
+#include "node/client/cli/output/printable.h"
+#include "node/client/cli/spec/text_file.h"
 #include "node/tools/chaos_search.h"
 #include "node/tools/tools.h"
 

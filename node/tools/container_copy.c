@@ -11,8 +11,8 @@
 
 #include "base/slice.h"
 #include "base/sys/file.h"
-#include "node/cli/client/calls.h"
-#include "node/cli/container_tar.h"
+#include "node/client/cli/client/calls.h"
+#include "node/client/cli/container_tar.h"
 #include "node/tools/tools.h"
 #include "node/tools/tree_transfer.h"
 

@@ -7,8 +7,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "node/cli/client/calls.h"
-#include "node/cli/output/printable.h"
+#include "node/client/cli/client/calls.h"
+#include "node/client/cli/output/printable.h"
 
 struct job {
     const struct tar_target *target; /* NULL: packs `fd` as `top` */

@@ -3,7 +3,7 @@
 #ifndef NODE_TOOLS_TREE_TRANSFER_H
 #define NODE_TOOLS_TREE_TRANSFER_H
 
-#include "node/cli/client/client.h"
+#include "node/client/cli/client/client.h"
 #include "runtime/copy/tar.h"
 
 #define CONTAINER_TAR_TYPE "Content-Type: application/x-tar"

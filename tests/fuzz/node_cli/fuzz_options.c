@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
-#include "node/cli/spec/service.h"
+#include "node/client/cli/spec/service.h"
 #include "node/shared/object/service.h"
 
 #define LINES_MAX 16

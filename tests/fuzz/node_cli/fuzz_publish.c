@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "node/cli/spec/container_network.h"
+#include "node/client/cli/spec/container_network.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

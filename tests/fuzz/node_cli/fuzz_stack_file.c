@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "node/cli/spec/text_file.h"
-#include "node/stack/file/file.h"
-#include "node/stack/plan/diff.h"
+#include "node/client/cli/spec/text_file.h"
+#include "node/client/stack/file/file.h"
+#include "node/client/stack/plan/diff.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

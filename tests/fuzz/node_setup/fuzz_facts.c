@@ -1,6 +1,6 @@
 /* Whatever a machine prints is read, and judged, without harm. */
 #include "base/check.h"
-#include "node/setup/checks.h"
+#include "node/client/setup/checks.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "node/ui/access.h"
+#include "node/client/ui/access.h"
 
 #define TOKEN "0123456789abcdef0123456789abcdef"
 

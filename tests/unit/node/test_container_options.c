@@ -5,8 +5,8 @@
 
 #include "node/api/containers/create.h"
 #include "node/api/containers/standalone.h"
-#include "node/cli/spec/container.h"
-#include "node/cli/spec/words.h"
+#include "node/client/cli/spec/container.h"
+#include "node/client/cli/spec/words.h"
 #include "tests/support/unit.h"
 
 #define WORDS_MAX 32

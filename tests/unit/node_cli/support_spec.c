@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "node/cli/spec/words.h"
+#include "node/client/cli/spec/words.h"
 #include "tests/support/unit.h"
 
 #define WORDS_MAX 32

@@ -4,7 +4,7 @@
 
 #include <jansson.h>
 
-#include "node/cli/spec/service.h"
+#include "node/client/cli/spec/service.h"
 
 /* A cluster that has whatever it is asked for, under the id "NAME-id", but for "nosuch". */
 extern const struct spec_names support_names;

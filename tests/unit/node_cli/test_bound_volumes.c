@@ -1,5 +1,5 @@
 /* Which volumes keep the wait for a drain going, and which end it. */
-#include "node/cli/client/bound_volumes.h"
+#include "node/client/cli/client/bound_volumes.h"
 #include "node/shared/object/operation.h"
 #include "tests/support/unit.h"
 

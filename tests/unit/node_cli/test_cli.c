@@ -1,7 +1,7 @@
 /* The client as a program of its own: this test links every command with the client's libraries alone. */
 #include "base/attr.h"
 #include "base/unconst.h"
-#include "node/cli/cli.h"
+#include "node/client/cli/cli.h"
 #include "tests/support/unit.h"
 
 static int run_extra(struct invocation *in)

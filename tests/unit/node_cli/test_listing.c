@@ -3,7 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "node/cli/output/listing.h"
+#include "node/client/cli/output/listing.h"
 #include "tests/support/unit.h"
 
 static const char *const titles[] = { "NAME", "ERROR", NULL };

@@ -1,7 +1,7 @@
 /* Texts that hold several. */
 #include <stdlib.h>
 
-#include "node/cli/spec/words.h"
+#include "node/client/cli/spec/words.h"
 #include "tests/support/unit.h"
 
 struct row {

@@ -4,10 +4,10 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "node/cli/client/docker_login.h"
-#include "node/stack/file/file.h"
-#include "node/stack/plan/apply.h"
-#include "node/stack/plan/diff.h"
+#include "node/client/cli/client/docker_login.h"
+#include "node/client/stack/file/file.h"
+#include "node/client/stack/plan/apply.h"
+#include "node/client/stack/plan/diff.h"
 #include "tests/support/unit.h"
 
 #define WEB(keys) "services:\n  web:\n    image: web\n    " keys "\n"

@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "base/sys/file.h"
-#include "node/stack/build/context.h"
-#include "node/stack/build/ignore.h"
+#include "node/client/stack/build/context.h"
+#include "node/client/stack/build/ignore.h"
 #include "tests/support/unit.h"
 
 TEST(test_the_last_rule_that_applies_decides)

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "node/cli/output/printable.h"
-#include "node/cli/spec/text_file.h"
+#include "node/client/cli/output/printable.h"
+#include "node/client/cli/spec/text_file.h"
 #include "tests/support/unit.h"
 
 #define BYTES(literal) slice_of((literal), sizeof(literal) - 1)

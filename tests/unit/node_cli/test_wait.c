@@ -1,6 +1,6 @@
 /* These tests check what the one wait of the commands outlasts, and how it ends. */
 #include "base/err.h"
-#include "node/cli/client/wait.h"
+#include "node/client/cli/client/wait.h"
 #include "tests/support/unit.h"
 
 TEST(test_only_the_absence_of_a_working_manager_is_outlasted)

@@ -1,8 +1,8 @@
 /* The order of steps, and what is refused. A fact that a test names replaces the one of a bare machine. */
 #include <stdio.h>
 
-#include "node/setup/checks.h"
-#include "node/setup/setup.h"
+#include "node/client/setup/checks.h"
+#include "node/client/setup/setup.h"
 #include "tests/support/unit.h"
 
 #define BARE                                                                                       \

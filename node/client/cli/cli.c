@@ -1,0 +1,240 @@
+/* Finds the command by its longest name, parses its options, runs it. */
+#include "node/client/cli/cli.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "node/client/cli/client/cli_context.h"
+#include "node/client/cli/commands.h"
+#include "node/shared/options/complete.h"
+#include "node/shared/options/help.h"
+
+#define SOCKET_DEFAULT "/run/shoal/shoal.sock"
+
+static struct command_groups groups; /* all commands, set by cli_main() */
+
+/* The number of words of argv that are the command's name; 0: another command. */
+static size_t matches(const struct command *c, int argc, char **argv)
+{
+    const char *space = strchr(c->name, ' ');
+    size_t len = space == NULL ? strlen(c->name) : (size_t)(space - c->name);
+
+    if (argc >= 2 && strcmp(c->name, "volume unbind") == 0 && strcmp(argv[0], "volume") == 0 &&
+        strcmp(argv[1], "abandon") == 0) /* Scripts use this second name, which help omits. */
+        return 2;
+    if (argc < 1 || strlen(argv[0]) != len || strncmp(argv[0], c->name, len) != 0)
+        return 0;
+    if (space == NULL)
+        return 1;
+    return argc >= 2 && strcmp(argv[1], space + 1) == 0 ? 2 : 0;
+}
+
+static const struct command *find(int argc, char **argv, size_t *words)
+{
+    for (size_t g = 0; g < groups.count; g++)
+        for (const struct command *c = groups.items[g]; c->name != NULL; c++) {
+            *words = matches(c, argc, argv);
+            if (*words > 0)
+                return c;
+        }
+    return NULL;
+}
+
+static int unknown(int argc, char **argv)
+{
+    (void)fprintf(stderr, "shoal: unknown command '%s%s%s': `shoal help` lists them\n", argv[0],
+                  argc > 1 ? " " : "", argc > 1 ? argv[1] : "");
+    return EXIT_USAGE;
+}
+
+static int check_count(const struct invocation *in)
+{
+    const struct command *c = in->command;
+
+    if (in->args.count >= c->min_args && in->args.count <= c->max_args)
+        return 0;
+    (void)fprintf(stderr, "shoal: %s: expected %s\n", c->name,
+                  c->usage == NULL ? "no arguments" : c->usage);
+    return ERR_INVALID;
+}
+
+/* These concern the machine that they run on, so the saved context is never their default. */
+static bool is_about_this_machine(const struct command *c)
+{
+    static const char *const words[] = { "init",    "join",    "leave", "unlock",
+                                         "recover", "restore", "chaos" };
+    size_t len = strcspn(c->name, " ");
+
+    for (size_t i = 0; i < ARRAY_LEN(words); i++)
+        if (strlen(words[i]) == len && strncmp(c->name, words[i], len) == 0)
+            return true;
+    return strcmp(c->name, "system dial-stdio") == 0;
+}
+
+/* `socket` is NULL if the user has named none. */
+static int open_client(struct invocation *in, const char *socket)
+{
+    int rc = client_open(socket == NULL ? SOCKET_DEFAULT : socket, &in->client);
+
+    if (rc < 0 || socket != NULL || is_about_this_machine(in->command))
+        return rc;
+    if (cli_context_exists())
+        client_set_chooser(in->client, cli_context_choose);
+    else
+        client_set_advice(in->client,
+                          "for a cluster on other machines, create one with `shoal init "
+                          "ssh://USER@HOST`, or name its manager with --host");
+    return 0;
+}
+
+static int run(const struct command *c, int argc, char **argv, const char *socket,
+               const struct cli_program *program)
+{
+    struct invocation in = { .command = c, .program = program };
+    struct errmsg err = { "out of memory" };
+    int result = EXIT_USAGE;
+
+    if (args_parse(&in.args, c->options, argc, argv, c->stop_at_first, &err) < 0) {
+        (void)fprintf(stderr, "shoal: %s: %s\n", c->name, err.text);
+    } else if (in.args.help) {
+        help_command(c, stdout);
+        result = EXIT_OK;
+    } else if (check_count(&in) == 0) {
+        result = open_client(&in, socket) < 0 ? EXIT_ERROR : c->run(&in);
+    }
+    client_close(in.client);
+    args_deinit(&in.args);
+    return result;
+}
+
+static const char *socket_of_environment(void)
+{
+    const char *own = getenv("SHOAL_HOST"), *docker = getenv("DOCKER_HOST");
+
+    if (own != NULL && own[0] != '\0')
+        return own;
+    return docker != NULL && docker[0] != '\0' ? docker : NULL;
+}
+
+/* `help`, `help --roff`, `help --complete WORD..`, `help service`, `help service create` */
+static int help(int argc, char **argv)
+{
+    const struct command *c;
+    size_t words;
+
+    if (argc == 0) {
+        help_overview(&groups, stdout);
+        return EXIT_OK;
+    }
+    if (strcmp(argv[0], "--roff") == 0) {
+        help_manual(&groups, stdout);
+        return EXIT_OK;
+    }
+    if (strcmp(argv[0], "--complete") == 0) {
+        complete_words(&groups, (size_t)argc - 1, argv + 1, stdout);
+        return EXIT_OK;
+    }
+    c = find(argc, argv, &words);
+    if (c != NULL)
+        help_command(c, stdout);
+    else if (argc > 1 || !help_group(&groups, argv[0], stdout))
+        return unknown(argc, argv);
+    return EXIT_OK;
+}
+
+/* `service` and `service --help` list the commands of the group. */
+static int without_command(int argc, char **argv)
+{
+    bool asked = argc == 2 && (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0);
+
+    if ((argc == 1 || asked) && help_group(&groups, argv[0], asked ? stdout : stderr))
+        return asked ? EXIT_OK : EXIT_USAGE;
+    return unknown(argc, argv);
+}
+
+static int dispatch(int argc, char **argv, const struct cli_program *program)
+{
+    const char *socket = socket_of_environment();
+    const struct command *c;
+    size_t words;
+
+    argc--;
+    argv++;
+    if (argc >= 2 && (strcmp(argv[0], "--socket") == 0 || strcmp(argv[0], "--host") == 0 ||
+                      strcmp(argv[0], "-H") == 0)) {
+        socket = argv[1];
+        argc -= 2;
+        argv += 2;
+    } else if (argc >= 1 && strncmp(argv[0], "--host=", 7) == 0) {
+        socket = argv[0] + 7;
+        argc--;
+        argv++;
+    }
+    if (argc == 0) {
+        help_overview(&groups, stderr);
+        return EXIT_USAGE;
+    }
+    if (strcmp(argv[0], "--version") == 0) {
+        help_version(program->commit, stdout);
+        return EXIT_OK;
+    }
+    if (strcmp(argv[0], "help") == 0 || strcmp(argv[0], "--help") == 0 ||
+        strcmp(argv[0], "-h") == 0)
+        return help(argc - 1, argv + 1);
+    c = find(argc, argv, &words);
+    if (c == NULL)
+        return without_command(argc, argv);
+    return run(c, argc - (int)words, argv + words, socket, program);
+}
+
+/* A socket would take the number of a closed stream, and get what is printed. */
+static void fill_closed_streams(void)
+{
+    int fd;
+
+    do
+        fd = open("/dev/null", O_RDWR); /* children inherit it */
+    while (fd >= 0 && fd <= STDERR_FILENO);
+    if (fd >= 0)
+        close(fd);
+}
+
+/* A reader that has left, such as head(1), has got all that it wanted. */
+static bool has_lost_output(void)
+{
+    struct pollfd gone = { .fd = STDOUT_FILENO };
+
+    (void)fflush(stdout); /* ferror() has this failure and all earlier ones */
+    return ferror(stdout) && poll(&gone, 1, 0) != 1;
+}
+
+int cli_main(int argc, char **argv, const struct cli_program *program)
+{
+    const struct command *const tables[] = {
+        cluster_commands,        machine_commands,       node_commands,
+        reboot_commands,         service_commands,       stack_commands,
+        https_commands,          network_commands,       secret_commands,
+        image_commands,          run_commands,           exec_commands,
+        container_commands,      program->copy_commands, volume_commands,
+        volume_copy_commands,    volume_backup_commands, system_commands,
+        program->chaos_commands, backup_commands,        recover_commands,
+        upgrade_commands,        access_commands,        operation_commands,
+    };
+    int status;
+
+    groups = (struct command_groups){ tables, ARRAY_LEN(tables) };
+    fill_closed_streams();
+    status = dispatch(argc, argv, program);
+    groups = (struct command_groups){ 0 };
+    if (status != EXIT_OK || !has_lost_output())
+        return status;
+    (void)fprintf(stderr, "shoal: the output is incomplete: standard output could not be written; "
+                          "check that its disk has room, or that its pipe is a blocking one. "
+                          "Changes that the command made remain\n");
+    return EXIT_ERROR;
+}

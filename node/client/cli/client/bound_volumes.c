@@ -1,0 +1,125 @@
+/* This file finds the claimed volumes of a node, and warns when they stay behind. */
+#include "node/client/cli/client/bound_volumes.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "node/client/cli/output/printable.h"
+
+enum { ANONYMOUS_NAME_LEN = 64 };
+
+json_t *bound_volumes(const json_t *rows, const char *node_id)
+{
+    json_t *names = json_array();
+
+    EACH_ITEM (row, rows)
+        if (text_is(row.value, "NodeID", node_id) &&
+            (text_is(row.value, "State", "held") || text_is(row.value, "State", "new") ||
+             text_is(row.value, "State", "missing")))
+            (void)json_array_append_new(names, json_string(text_at(row.value, "Name")));
+    return names;
+}
+
+static int read_copy(const json_t *json, struct volume_copy *out)
+{
+    int phase = PHASE_COPYING; /* A phase that this client lacks is some kind of work. */
+
+    IGNORE(enum_parse(&copy_phase_names, text_at(json, "Phase"), &phase));
+    out->phase = (enum copy_phase)phase;
+    out->since = at(json, "Since") != NULL; /* Only its presence is looked at. */
+    return str_set(&out->error, text_at(json, "Error"));
+}
+
+/* The API leaves out the id that the table of a copy requires, so copies are read apart. */
+int bound_volume_read(const json_t *json, struct volume *out, struct errmsg *why)
+{
+    json_auto_t *rest = json_deep_copy(json);
+    int rc;
+
+    (void)json_object_del(json_object_get(rest, "Move"), "Copy");
+    (void)json_object_del(json_object_get(rest, "Standby"), "Copy");
+    rc = fields_from_json(&volume_type, rest, 0, out, why);
+    if (rc == 0 && out->move != NULL)
+        rc = read_copy(at(json, "Move.Copy"), &out->move->copy);
+    return rc < 0 || out->standby == NULL
+               ? rc
+               : read_copy(at(json, "Standby.Copy"), &out->standby->copy);
+}
+
+/* --- Warnings */
+
+/* A refusal is not printed: it must not get in the way of the command. False: no daemon answers. */
+static bool ask(struct invocation *in, const char *path, json_t **out)
+{
+    char why[256];
+
+    return client_try(in->client, "GET", path, NULL, out, why, sizeof(why)) >= 0;
+}
+
+static bool may_be_claimed(const json_t *volume)
+{
+    const char *name = text_at(volume, "Name");
+
+    return strspn(name, "0123456789abcdef") != ANONYMOUS_NAME_LEN &&
+           strstr(name, ".moved-") == NULL && strstr(name, ".diverged-") == NULL &&
+           text_at(volume, "Options.device")[0] == '\0';
+}
+
+static json_t *named_volumes(const json_t *volumes)
+{
+    json_t *names = json_array();
+
+    EACH_ITEM (v, volumes)
+        if (may_be_claimed(v.value))
+            (void)json_array_append_new(names, json_string(text_at(v.value, "Name")));
+    return names;
+}
+
+static void warn(const char *node, const json_t *names, bool are_claimed)
+{
+    if (json_array_size(names) == 0)
+        return;
+    (void)fprintf(stderr, "shoal: warning: %s %s:", node,
+                  are_claimed ? "held claimed volumes" : "has volumes that may be claimed");
+    for (size_t i = 0; i < json_array_size(names); i++)
+        printable_printf(stderr, " %s", json_string_value(json_array_get(names, i)));
+    (void)fprintf(stderr,
+                  "\n%sThe data stays on that host, and tasks wait for it. Join the host again and "
+                  "use `shoal volume move`, or use `shoal volume failover` or `shoal volume "
+                  "restore`.\n",
+                  are_claimed ? "" : "`shoal volume ls --cluster` on a manager shows which are. ");
+}
+
+/* Only managers know the claims. */
+int leave_with_warning(struct invocation *in, const char *query)
+{
+    json_auto_t *info = NULL, *rows = NULL, *own = NULL, *names = NULL, *answer = NULL;
+
+    if (!ask(in, "/info", &info) || !ask(in, "/volumes", &own))
+        return EXIT_ERROR;
+    if (json_array_size(at(own, "Volumes")) > 0 && !ask(in, "/cluster/volumes", &rows))
+        return EXIT_ERROR;
+    if (exit_of(call(in, "POST", NULL, &answer, "/swarm/leave%s", query)) != EXIT_OK)
+        return EXIT_ERROR;
+    print_warnings(answer);
+    names = rows != NULL ? bound_volumes(rows, text_at(info, "Swarm.NodeID"))
+                         : named_volumes(at(own, "Volumes"));
+    warn("this node", names, rows != NULL);
+    return EXIT_OK;
+}
+
+int remove_node_with_warning(struct invocation *in, const char *node, const char *query)
+{
+    json_auto_t *found = NULL, *rows = NULL, *names = NULL;
+    char path[PATH_MAX_LEN + 32];
+
+    (void)snprintf(path, sizeof(path), "/nodes/%s", in_url(in, node).text);
+    if (!ask(in, path, &found) || (found != NULL && !ask(in, "/cluster/volumes", &rows)))
+        return EXIT_ERROR;
+    if (exit_of(call(in, "DELETE", NULL, NULL, "%s%s", path, query)) != EXIT_OK)
+        return EXIT_ERROR;
+    (void)puts(node);
+    names = bound_volumes(rows, text_at(found, "ID"));
+    warn(node, names, /*are_claimed=*/true);
+    return EXIT_OK;
+}

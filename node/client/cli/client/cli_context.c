@@ -1,0 +1,235 @@
+#include "node/client/cli/client/cli_context.h"
+
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/sys/clock.h"
+#include "base/sys/file.h"
+#include "base/units.h"
+#include "node/client/cli/client/calls.h"
+
+#define FILE_NAME     "cluster.json"
+#define ANSWER_WAIT_S 10 /* while there are other managers to try */
+
+FIELDS_DEFINE(cli_context, CLI_CONTEXT_FIELDS);
+
+/* "": the user has no home. */
+static struct path directory(void)
+{
+    const char *config = getenv("XDG_CONFIG_HOME"), *home = getenv("HOME");
+
+    if (!str_is_empty(config))
+        return path_of("%.*s/shoal", PATH_MAX, config);
+    return str_is_empty(home) ? (struct path){ "" } : path_of("%.*s/.config/shoal", PATH_MAX, home);
+}
+
+static struct path file(void)
+{
+    struct path dir = directory();
+
+    return dir.text[0] == '\0' ? dir : path_of("%s/" FILE_NAME, dir.text);
+}
+
+bool cli_context_exists(void)
+{
+    return access(file().text, F_OK) == 0;
+}
+
+int cli_context_load(struct cli_context *out)
+{
+    struct errmsg why = { "" };
+    struct buf text;
+    int rc;
+
+    *out = (struct cli_context){ 0 };
+    if (!cli_context_exists())
+        return 0;
+    buf_init(&text, MIB);
+    rc = file_read(AT_FDCWD, file().text, &text);
+    if (rc == 0)
+        rc = fields_from_json_text(&cli_context_type, buf_slice(&text), 0, out, &why);
+    buf_deinit(&text);
+    if (rc < 0)
+        (void)fprintf(stderr, "shoal: %s: %s; `shoal cluster forget` removes the file\n",
+                      file().text, str_or(why.text, err_text(rc)));
+    return rc;
+}
+
+static int write_file(const struct cli_context *r)
+{
+    struct buf text;
+    int rc;
+
+    if (r->managers.count == 0)
+        return unlink(file().text) < 0 && errno != ENOENT ? err_errno() : 0;
+    buf_init(&text, MIB);
+    rc = directory().text[0] == '\0' ? -ENOENT : dir_make(directory().text, 0700);
+    if (rc == 0)
+        rc = fields_to_json_text(&cli_context_type, r, FIELDS_JSON_PLAIN, &text);
+    if (rc == 0)
+        rc = file_replace(file().text, buf_slice(&text), 0600, FILE_SYNCED);
+    buf_deinit(&text);
+    return rc;
+}
+
+int cli_context_save(const struct cli_context *r)
+{
+    int rc = write_file(r);
+
+    if (rc < 0)
+        (void)fprintf(stderr,
+                      "shoal: cannot write %s: %s; set XDG_CONFIG_HOME to a directory of yours\n",
+                      str_or(file().text, FILE_NAME), err_text(rc));
+    return rc;
+}
+
+static size_t index_of(const struct cli_context *r, const char *url)
+{
+    size_t i = 0;
+
+    while (i < r->managers.count && strcmp(r->managers.items[i], url) != 0)
+        i++;
+    return i;
+}
+
+int cli_context_add(struct cli_context *r, const char *url)
+{
+    if (index_of(r, url) < r->managers.count || r->managers.count == CLI_CONTEXT_MANAGERS_MAX)
+        return 0;
+    return str_list_append(&r->managers, url);
+}
+
+static void move_to_end(struct str_list *list, size_t i)
+{
+    char *moved = list->items[i];
+
+    memmove(&list->items[i], &list->items[i + 1], (list->count - i - 1) * sizeof(moved));
+    list->items[list->count - 1] = moved;
+}
+
+bool cli_context_drop(struct cli_context *r, const char *url)
+{
+    size_t i = index_of(r, url);
+
+    if (i == r->managers.count)
+        return false;
+    move_to_end(&r->managers, i);
+    str_clear(&r->managers.items[--r->managers.count]);
+    return true;
+}
+
+/* --- Choosing */
+
+enum fitness { UNFIT, SLOW, WITHOUT_LEADER, FIT };
+
+/* NULL: it is a manager of that cluster. */
+static const char *flaw_of(const json_t *info, const char *cluster)
+{
+    const char *its_cluster = text_at(info, "Swarm.Cluster.ID");
+
+    if (strcmp(text_at(info, "Swarm.LocalNodeState"), "locked") == 0)
+        return "is locked";
+    if (its_cluster[0] == '\0')
+        return "is not a manager";
+    return strcmp(its_cluster, cluster) == 0 ? NULL : "belongs to another cluster";
+}
+
+/* A manager reads the cluster's state only after it has asked the leader. */
+static bool has_leader(struct client *c, const json_t *info)
+{
+    struct path path = path_of("/nodes/%.64s", text_at(info, "Swarm.NodeID"));
+    struct buf answer;
+    int status;
+
+    buf_init(&answer, MIB);
+    status = client_get(c, path.text, ANSWER_WAIT_S, &answer);
+    buf_deinit(&answer);
+    return exit_of(status) == EXIT_OK;
+}
+
+/* A quiet client polls: it will try again, so it does not wait forever for its last manager. */
+static enum fitness try_manager(struct client *c, const struct cli_context *r, size_t i,
+                                bool has_others, bool is_quiet)
+{
+    const mono_ns began = clock_mono();
+    long last_wait_s = is_quiet ? CLIENT_POLL_S : 0;
+    enum fitness fitness = UNFIT;
+    struct buf answer;
+
+    buf_init(&answer, MIB);
+    if (client_point_at(c, r->managers.items[i]) == 0 &&
+        client_get(c, "/info", has_others ? ANSWER_WAIT_S : last_wait_s, &answer) > 0) {
+        json_auto_t *info = json_loadb((const char *)answer.ptr, answer.len, 0, NULL);
+        const char *flaw = flaw_of(info, r->cluster);
+
+        if (flaw == NULL)
+            fitness = !has_others || has_leader(c, info) ? FIT : WITHOUT_LEADER;
+        else if (!is_quiet)
+            (void)fprintf(stderr, "shoal: %s %s\n", r->managers.items[i], flaw);
+    } else if (has_others && clock_mono() - began > (ANSWER_WAIT_S - 1) * NS_PER_S) {
+        fitness = SLOW;
+    }
+    buf_deinit(&answer);
+    return fitness;
+}
+
+/* A login may be slow everywhere: on busy machines, or because it asks the user. */
+static bool await_slow(struct client *c, const struct cli_context *r, const bool *is_slow,
+                       bool is_quiet)
+{
+    for (size_t i = 0; i < r->managers.count; i++) {
+        if (!is_slow[i])
+            continue;
+        if (!is_quiet)
+            (void)fprintf(stderr, "shoal: waiting longer for %s\n", r->managers.items[i]);
+        if (try_manager(c, r, i, /*has_others=*/false, is_quiet) == FIT)
+            return true;
+    }
+    return false;
+}
+
+static bool choose_among(struct client *c, struct cli_context *r, bool is_quiet)
+{
+    bool is_slow[CLI_CONTEXT_MANAGERS_MAX] = { false };
+    const char *without_leader = NULL;
+
+    for (size_t i = 0; i < r->managers.count; i++) {
+        enum fitness fitness = try_manager(c, r, i, r->managers.count > 1, is_quiet);
+
+        is_slow[i] = fitness == SLOW;
+        if (fitness == WITHOUT_LEADER && without_leader == NULL)
+            without_leader = r->managers.items[i];
+        if (fitness != FIT)
+            continue;
+        if (i > 0) {
+            (void)fprintf(stderr, "shoal: using the manager %s\n", r->managers.items[i]);
+            while (i-- > 0)
+                move_to_end(&r->managers, 0);
+            IGNORE(write_file(r)); /* the order only saves time */
+        }
+        return true;
+    }
+    if (without_leader != NULL)
+        return client_point_at(c, without_leader) == 0;
+    if (await_slow(c, r, is_slow, is_quiet))
+        return true;
+    if (!is_quiet)
+        (void)fputs("shoal: no manager of the saved context can be used: name one with --host, or "
+                    "run `shoal cluster forget` if the cluster is gone\n",
+                    stderr);
+    return false;
+}
+
+bool cli_context_choose(struct client *c, bool is_quiet)
+{
+    struct cli_context r;
+    bool is_chosen = cli_context_load(&r) == 0 && choose_among(c, &r, is_quiet);
+
+    fields_deinit(&cli_context_type, &r);
+    return is_chosen;
+}

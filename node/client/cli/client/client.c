@@ -1,0 +1,495 @@
+/* This file sends requests to the API with libcurl, and turns failures into messages for users. */
+#include "node/client/cli/client/client.h"
+
+#include <curl/curl.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/buf.h"
+#include "base/err.h"
+#include "base/units.h"
+#include "node/client/cli/client/raw.h"
+#include "node/client/cli/client/remote.h"
+#include "node/client/cli/output/printable.h"
+#include "node/shared/remote/api_url.h"
+#include "node/shared/remote/credential.h"
+
+#define ANSWER_LEN_MAX   (256 * MIB)
+#define HOST             "http://shoal"
+#define HTTP_PORT        80
+#define PORTS            60000
+#define HTTP_UNAVAILABLE 503
+
+struct client {
+    const char *cut_text; /* NULL: no cut of a stream is expected */
+    CURL *curl;
+    enum api_scheme scheme;
+    char socket[API_URL_MAX];
+    struct client_remote remote;
+    const char *header, *advice;
+    unsigned moves; /* by client_point_at() */
+    client_chooser choose;
+    CURLcode code;   /* of the last transfer */
+    bool is_quiet;   /* during client_poll() */
+    bool lacks_node; /* only with `choose` */
+};
+
+int client_open(const char *socket, struct client **out)
+{
+    struct client *c = calloc(1, sizeof(*c));
+    int rc = c == NULL ? -ENOMEM : client_point_at(c, socket);
+
+    if (rc == 0 && raw_token() != NULL && !access_token_is_whole(raw_token())) {
+        (void)fputs("shoal: " ACCESS_TOKEN_VARIABLE " is not a token from `shoal access grant`\n",
+                    stderr);
+        rc = ERR_UNSUPPORTED;
+    }
+    if (rc == 0 &&
+        (curl_global_init(CURL_GLOBAL_DEFAULT) != 0 || (c->curl = curl_easy_init()) == NULL))
+        rc = -ENOMEM;
+    if (rc < 0)
+        free(c);
+    else
+        *out = c;
+    return rc;
+}
+
+void client_close(struct client *c)
+{
+    if (c == NULL)
+        return;
+    curl_easy_cleanup(c->curl);
+    free(c);
+}
+
+int client_point_at(struct client *c, const char *socket)
+{
+    struct api_url url;
+    struct errmsg why;
+
+    if (api_url_parse(socket, &url, &why) < 0) {
+        (void)fprintf(stderr, "shoal: %s\n", why.text);
+        return ERR_UNSUPPORTED;
+    }
+    (void)snprintf(c->socket, sizeof(c->socket), "%s",
+                   url.scheme == API_UNIX ? url.socket : socket);
+    c->scheme = url.scheme;
+    c->moves++;
+    return 0;
+}
+
+void client_set_chooser(struct client *c, client_chooser choose)
+{
+    c->choose = choose;
+    c->lacks_node = choose != NULL;
+}
+
+void client_set_advice(struct client *c, const char *text)
+{
+    c->advice = text;
+}
+
+static void choose_node(struct client *c)
+{
+    client_chooser choose = c->choose;
+    const char *header = c->header;
+
+    if (!c->lacks_node)
+        return;
+    client_set_chooser(c, NULL);
+    c->header = NULL;
+    c->lacks_node = !choose(c, c->is_quiet);
+    c->choose = choose;
+    c->header = header;
+    if (c->lacks_node)
+        c->socket[0] = '\0';
+}
+
+const char *client_socket(struct client *c)
+{
+    choose_node(c);
+    return c->socket;
+}
+
+char *client_escape(struct client *c, const char *text)
+{
+    char *escaped = curl_easy_escape(c->curl, text, 0), *copy = NULL;
+
+    if (escaped != NULL)
+        copy = strdup(escaped);
+    curl_free(escaped);
+    return copy;
+}
+
+/* --- One transfer */
+
+static size_t on_answer(char *bytes, size_t size, size_t count, void *ctx)
+{
+    struct buf *answer = ctx;
+
+    return buf_append(answer, bytes, size * count) < 0 ? 0 : size * count;
+}
+
+static void prepare(struct client *c, const char *method, const char *path)
+{
+    char url[8192];
+
+    choose_node(c);
+    /* libcurl keeps connections by host and port, and one to an earlier node must not be used. */
+    (void)snprintf(url, sizeof(url), HOST ":%u%s", HTTP_PORT + (c->moves - 1) % PORTS, path);
+    curl_easy_reset(c->curl); /* options of curl_easy_setopt below cannot fail but for memory */
+    if (c->scheme == API_UNIX)
+        (void)curl_easy_setopt(c->curl, CURLOPT_UNIX_SOCKET_PATH, c->socket);
+    else
+        client_remote_prepare(&c->remote, c->curl, c->socket);
+    (void)curl_easy_setopt(c->curl, CURLOPT_URL, url);
+    (void)curl_easy_setopt(c->curl, CURLOPT_CUSTOMREQUEST, method);
+    (void)curl_easy_setopt(c->curl, CURLOPT_NOSIGNAL, 1L);
+    if (raw_token() != NULL) {
+        (void)curl_easy_setopt(c->curl, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
+        (void)curl_easy_setopt(c->curl, CURLOPT_XOAUTH2_BEARER, raw_token());
+    }
+}
+
+static CURLcode transfer(struct client *c)
+{
+    c->code = c->lacks_node ? CURLE_COULDNT_CONNECT : curl_easy_perform(c->curl);
+    return c->code;
+}
+
+static int report(struct client *c, CURLcode code)
+{
+    if (c->lacks_node)
+        return ERR_UNAVAILABLE;
+    c->lacks_node = c->choose != NULL;
+    if (c->is_quiet)
+        return ERR_UNAVAILABLE;
+    if (c->remote.error.text[0] != '\0')
+        printable_printf(stderr, "shoal: %s\n", c->remote.error.text);
+    else if (code == CURLE_COULDNT_CONNECT)
+        (void)fprintf(
+            stderr,
+            "shoal: cannot connect to %s: is `shoal daemon` running, and do you have permission to "
+            "use the socket?\n",
+            c->socket);
+    else if (c->scheme == API_SSH) /* ssh has printed the cause */
+        (void)fprintf(
+            stderr,
+            "shoal: no answer from %s: check that ssh can log in and run `shoal version` there\n",
+            c->socket);
+    else /* also when the daemon is killed during the request */
+        (void)fprintf(stderr, "shoal: lost connection to %s: %s; see the daemon's log\n", c->socket,
+                      curl_easy_strerror(code));
+    if (code == CURLE_COULDNT_CONNECT && c->advice != NULL)
+        (void)fprintf(stderr, "shoal: %s\n", c->advice);
+    return ERR_UNAVAILABLE;
+}
+
+static int perform(struct client *c, long *status)
+{
+    CURLcode code = transfer(c);
+
+    if (code != CURLE_OK)
+        return report(c, code);
+    (void)curl_easy_getinfo(c->curl, CURLINFO_RESPONSE_CODE, status);
+    return 0;
+}
+
+static void take_why(const struct buf *answer, long status, char *why, size_t why_len)
+{
+    json_auto_t *json = json_loadb((const char *)answer->ptr, answer->len, 0, NULL);
+    const char *message = json_string_value(json_object_get(json, "message"));
+
+    if (message != NULL)
+        (void)snprintf(why, why_len, "%s", message);
+    else
+        (void)snprintf(why, why_len, "the node replied with HTTP status %ld", status);
+}
+
+void client_set_header(struct client *c, const char *line)
+{
+    c->header = line;
+}
+
+static int exchange(struct client *c, const char *body, struct buf *answer, long *status)
+{
+    struct curl_slist *headers = c->header == NULL ? NULL : curl_slist_append(NULL, c->header);
+    int rc;
+
+    if (body != NULL) {
+        headers = curl_slist_append(headers, "Content-Type: application/json");
+        (void)curl_easy_setopt(c->curl, CURLOPT_POSTFIELDS, body);
+    }
+    (void)curl_easy_setopt(c->curl, CURLOPT_HTTPHEADER, headers);
+    (void)curl_easy_setopt(c->curl, CURLOPT_WRITEFUNCTION, on_answer);
+    (void)curl_easy_setopt(c->curl, CURLOPT_WRITEDATA, answer);
+    rc = perform(c, status);
+    curl_slist_free_all(headers);
+    return rc;
+}
+
+int client_get(struct client *c, const char *path, long timeout_s, struct buf *out)
+{
+    long status = 0;
+    int rc;
+
+    prepare(c, "GET", path);
+    (void)curl_easy_setopt(c->curl, CURLOPT_TIMEOUT, timeout_s);
+    rc = exchange(c, NULL, out, &status);
+    return rc < 0 ? rc : (int)status;
+}
+
+struct wanted_header {
+    const char *name;
+    struct buf *value;
+};
+
+/* curl_easy_header() would need libcurl 7.83. */
+static size_t on_header(char *line, size_t size, size_t count, void *ctx)
+{
+    const struct wanted_header *h = ctx;
+    size_t len = size * count, colon = strlen(h->name);
+
+    if (len <= colon || line[colon] != ':' || strncasecmp(line, h->name, colon) != 0)
+        return len;
+    return buf_append(h->value, line + colon + 1, len - colon - 1) < 0 ? 0 : len;
+}
+
+int client_head(struct client *c, const char *path, const char *name, struct buf *out)
+{
+    struct wanted_header header = { name, out };
+    long status = 0;
+    int rc;
+
+    prepare(c, "HEAD", path);
+    (void)curl_easy_setopt(c->curl, CURLOPT_NOBODY, 1L);
+    (void)curl_easy_setopt(c->curl, CURLOPT_HEADERFUNCTION, on_header);
+    (void)curl_easy_setopt(c->curl, CURLOPT_HEADERDATA, &header);
+    rc = perform(c, &status);
+    return rc < 0 ? rc : (int)status;
+}
+
+int client_try(struct client *c, const char *method, const char *path, const json_t *body,
+               json_t **out, char *why, size_t why_len)
+{
+    char *text = body == NULL ? NULL : json_dumps(body, JSON_COMPACT);
+    struct buf answer;
+    long status = 0;
+    int rc;
+
+    buf_init(&answer, ANSWER_LEN_MAX);
+    prepare(c, method, path);
+    if (c->is_quiet)
+        (void)curl_easy_setopt(c->curl, CURLOPT_TIMEOUT, (long)CLIENT_POLL_S);
+    if (body == NULL && strcmp(method, "POST") == 0)
+        text = strdup("");
+    why[0] = '\0';
+    rc = exchange(c, text, &answer, &status);
+    if (rc == 0 && status >= 400)
+        take_why(&answer, status, why, why_len);
+    if (rc == 0 && status < 400 && out != NULL)
+        *out = answer.len == 0
+                   ? NULL
+                   : json_loadb((const char *)answer.ptr, answer.len, JSON_DECODE_ANY, NULL);
+    buf_deinit(&answer);
+    free(text);
+    return rc < 0 ? rc : (int)status;
+}
+
+int client_call(struct client *c, const char *method, const char *path, const json_t *body,
+                json_t **out)
+{
+    char why[2048];
+    int status = client_try(c, method, path, body, out, why, sizeof(why));
+
+    if (status >= 400) {
+        (void)fputs("shoal: ", stderr);
+        printable_put(why, stderr);
+        (void)fputc('\n', stderr);
+    }
+    return status;
+}
+
+/* --- Uploads */
+
+static size_t on_read(char *bytes, size_t size, size_t count, void *ctx)
+{
+    ssize_t n = read(*(int *)ctx, bytes, size * count);
+
+    return n < 0 ? CURL_READFUNC_ABORT : (size_t)n;
+}
+
+/* Such lines are for progress bars; a download has thousands. */
+static bool is_partial(const json_t *line)
+{
+    const json_t *detail = json_object_get(line, "progressDetail");
+    json_int_t current = json_integer_value(json_object_get(detail, "current"));
+
+    return current > 0 && current != json_integer_value(json_object_get(detail, "total"));
+}
+
+/* One JSON object a line; returns false for an error among them. */
+static bool print_progress(struct slice lines)
+{
+    const char *at = (const char *)lines.ptr, *end = at + lines.len;
+    bool good = true;
+
+    while (at < end) {
+        const char *line_end = memchr(at, '\n', (size_t)(end - at));
+        size_t len = line_end == NULL ? (size_t)(end - at) : (size_t)(line_end - at);
+        json_auto_t *line = json_loadb(at, len, JSON_ALLOW_NUL, NULL);
+        const char *stream = json_string_value(json_object_get(line, "stream"));
+        const char *status = json_string_value(json_object_get(line, "status"));
+        const char *error = json_string_value(json_object_get(line, "error"));
+
+        if (stream != NULL)
+            (void)fwrite(stream, 1, json_string_length(json_object_get(line, "stream")), stdout);
+        if (status != NULL && !is_partial(line))
+            printable_printf(stdout, "%s\n", status);
+        (void)fflush(stdout);
+        if (error != NULL) {
+            printable_printf(stderr, "shoal: %s\n", error);
+            good = false;
+        }
+        at += len + 1;
+    }
+    return good;
+}
+
+struct progress {
+    CURL *curl;
+    struct buf *answer; /* what has not been printed */
+    bool has_failed;
+};
+
+static size_t on_progress(char *bytes, size_t size, size_t count, void *ctx)
+{
+    struct progress *p = ctx;
+    size_t taken = on_answer(bytes, size, count, p->answer), len = p->answer->len;
+    long status = 0;
+
+    (void)curl_easy_getinfo(p->curl, CURLINFO_RESPONSE_CODE, &status);
+    while (len > 0 && p->answer->ptr[len - 1] != '\n')
+        len--;
+    if (status < 400 && len > 0) {
+        p->has_failed |= !print_progress(slice_of(p->answer->ptr, len));
+        buf_consume(p->answer, len);
+    }
+    return taken;
+}
+
+static int upload(struct client *c, const char *method, const char *path, int fd, const char *type)
+{
+    struct curl_slist *headers = curl_slist_append(NULL, type);
+    struct buf answer;
+    struct progress progress = { .curl = c->curl, .answer = &answer };
+    long status = 0;
+    char why[1024];
+    int rc;
+
+    headers = curl_slist_append(headers, "Transfer-Encoding: chunked");
+    headers = curl_slist_append(headers, "Expect:");
+    if (c->header != NULL)
+        headers = curl_slist_append(headers, c->header);
+    buf_init(&answer, ANSWER_LEN_MAX);
+    prepare(c, method, path);
+    (void)curl_easy_setopt(c->curl, CURLOPT_POST, 1L);
+    (void)curl_easy_setopt(c->curl, CURLOPT_READFUNCTION, on_read);
+    (void)curl_easy_setopt(c->curl, CURLOPT_READDATA, &fd);
+    (void)curl_easy_setopt(c->curl, CURLOPT_HTTPHEADER, headers);
+    (void)curl_easy_setopt(c->curl, CURLOPT_WRITEFUNCTION, on_progress);
+    (void)curl_easy_setopt(c->curl, CURLOPT_WRITEDATA, &progress);
+    rc = perform(c, &status);
+    if (rc == 0 && status >= 400) {
+        take_why(&answer, status, why, sizeof(why));
+        printable_printf(stderr, "shoal: %s\n", why);
+    } else if (rc == 0 && (!print_progress(buf_slice(&answer)) || progress.has_failed)) {
+        rc = ERR_INVALID;
+    }
+    buf_deinit(&answer);
+    curl_slist_free_all(headers);
+    return rc < 0 ? rc : (int)status;
+}
+
+int client_upload(struct client *c, const char *path, int fd, const char *type)
+{
+    return upload(c, "POST", path, fd, type);
+}
+
+int client_put(struct client *c, const char *path, int fd, const char *type)
+{
+    return upload(c, "PUT", path, fd, type);
+}
+
+/* --- Streams */
+
+struct streaming {
+    CURL *curl;
+    bool (*on_data)(void *ctx, const uint8_t *bytes, size_t len);
+    void *ctx;
+    struct buf error;
+};
+
+static size_t on_piece(char *bytes, size_t size, size_t count, void *ctx)
+{
+    struct streaming *s = ctx;
+    size_t len = size * count;
+    long status = 0;
+
+    (void)curl_easy_getinfo(s->curl, CURLINFO_RESPONSE_CODE, &status);
+    if (status >= 400)
+        return buf_append(&s->error, bytes, len) < 0 ? 0 : len;
+    return s->on_data(s->ctx, (const uint8_t *)bytes, len) ? len : 0;
+}
+
+void client_expect_cut(struct client *c, const char *text)
+{
+    c->cut_text = text;
+}
+
+int client_stream(struct client *c, const char *path,
+                  bool (*on_data)(void *ctx, const uint8_t *bytes, size_t len), void *ctx)
+{
+    struct streaming s = { .curl = c->curl, .on_data = on_data, .ctx = ctx };
+    long status = 0;
+    CURLcode code;
+    char why[1024];
+
+    buf_init(&s.error, MIB);
+    prepare(c, "GET", path);
+    (void)curl_easy_setopt(c->curl, CURLOPT_WRITEFUNCTION, on_piece);
+    (void)curl_easy_setopt(c->curl, CURLOPT_WRITEDATA, &s);
+    code = transfer(c);
+    (void)curl_easy_getinfo(c->curl, CURLINFO_RESPONSE_CODE, &status);
+    if (status >= 400) {
+        take_why(&s.error, status, why, sizeof(why));
+        printable_printf(stderr, "shoal: %s\n", why);
+    }
+    buf_deinit(&s.error);
+    if (code == CURLE_PARTIAL_FILE && c->cut_text != NULL) {
+        (void)fprintf(stderr, "shoal: %s\n", c->cut_text);
+        return ERR_UNAVAILABLE;
+    }
+    if (code != CURLE_OK && code != CURLE_WRITE_ERROR)
+        return report(c, code);
+    return (int)status;
+}
+
+int client_poll(struct client *c, const char *path, json_t **out, char *why, size_t why_len)
+{
+    int status;
+
+    c->is_quiet = true;
+    status = client_try(c, "GET", path, NULL, out, why, why_len);
+    c->is_quiet = false;
+    if (status < 0)
+        (void)snprintf(why, why_len, "no answer from %s: %s",
+                       str_or(c->socket, "the saved context"),
+                       str_or(c->remote.error.text, curl_easy_strerror(c->code)));
+    else if (status == HTTP_UNAVAILABLE) /* it is cut off, locked, or no longer a manager */
+        c->lacks_node = c->choose != NULL;
+    return status;
+}

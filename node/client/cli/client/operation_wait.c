@@ -1,0 +1,153 @@
+/* This file has the look (wait.h) that needs only the record of an operation. */
+#include "node/client/cli/client/operation_wait.h"
+
+#include <stdarg.h>
+#include <string.h>
+
+#include "base/sys/file.h"
+#include "node/client/cli/client/bound_volumes.h"
+#include "node/client/cli/client/drain_progress.h"
+#include "node/client/cli/output/printable.h"
+
+struct followed {
+    struct invocation *in;
+    enum operation_shown shown;
+    char id[OPERATION_ID_LEN_MAX + 1];
+    json_t *details; /* an object whose keys are the lines that were printed */
+    wall_ns idle;    /* for drain_progress_read() */
+};
+
+static bool is_maintenance(const char *id)
+{
+    return strncmp(id, "upgrade:", 8) == 0 || strncmp(id, "reboot:", 7) == 0;
+}
+
+bool operation_from_volume(struct operation *op, json_t *json, struct errmsg *why)
+{
+    struct volume v = { 0 };
+    int rc = bound_volume_read(json, &v, why);
+
+    if (rc == 0 && op->kind == OPERATION_STANDBY)
+        rc = operation_of_standby(op, &v);
+    else if (rc == 0 && (op->kind == OPERATION_MOVE || op->kind == OPERATION_FAILOVER))
+        rc = operation_of_move(op, &v);
+    else if (rc == 0)
+        rc = operation_of_backup(op, &v);
+    fields_deinit(&volume_type, &v);
+    return rc == 0;
+}
+
+static bool derive(struct wait *w, struct followed *f, struct operation *op, struct errmsg *why)
+{
+    json_auto_t *json = NULL;
+    struct maintenance m = { 0 };
+    bool is_derived;
+
+    if (op->kind == OPERATION_DRAIN)
+        return drain_progress_read(w, f->in, &f->idle, op, why);
+    if (!is_maintenance(f->id)) {
+        json = wait_get(w, "/cluster/volumes/%s", in_url(f->in, op->target).text);
+        return json != NULL && operation_from_volume(op, json, why);
+    }
+    json = wait_get(w, "/maintenance");
+    is_derived = json != NULL && fields_from_json(&maintenance_type, json, 0, &m, why) == 0 &&
+                 operation_of_maintenance(op, &m) == 0;
+    fields_deinit(&maintenance_type, &m);
+    return is_derived;
+}
+
+/* Returns the record, owned, or NULL after an error. */
+static json_t *ask_older_manager(struct wait *w, struct followed *f)
+{
+    struct operation op = { 0 };
+    struct errmsg why = { "" };
+    json_t *record = NULL;
+
+    if (operation_parse(&op, f->id, &why) == 0 && derive(w, f, &op, &why))
+        IGNORE(fields_to_json(&operation_type, &op, FIELDS_JSON_PLAIN, &record));
+    else if (why.text[0] != '\0')
+        printable_printf(stderr, "shoal: cannot follow %s: %s\n", f->id, why.text);
+    fields_deinit(&operation_type, &op);
+    return record;
+}
+
+const char *operation_progress(const json_t *record, char *out, size_t len)
+{
+    out[0] = '\0';
+    if (number_at(record, "Total") > 0)
+        (void)snprintf(out, len, "%lld of %lld %s", (long long)number_at(record, "Done"),
+                       (long long)number_at(record, "Total"), text_at(record, "Unit"));
+    return out;
+}
+
+static void show_details(const struct followed *f, const json_t *record, FILE *out)
+{
+    EACH_ITEM (detail, at(record, "Details")) {
+        const char *line = text_at(detail.value, "");
+
+        if (json_object_get(f->details, line) == NULL)
+            printable_printf(out, "%s%s\n", out == stderr ? "shoal: " : "", line);
+        (void)json_object_set(f->details, line, json_true()); /* or it is shown twice */
+    }
+    (void)fflush(stdout); /* An error may follow. */
+}
+
+static void show(struct wait *w, const struct followed *f, const json_t *record, int status)
+{
+    char numbers[64], line[OPERATION_TEXT_MAX + 512] = "";
+    const char *parts[] = { f->id, text_at(record, "State"), text_at(record, "Phase"),
+                            operation_progress(record, numbers, sizeof(numbers)),
+                            text_at(record, "Message") };
+
+    if (f->shown < (status == EXIT_ERROR ? SHOWS_FAILURE
+                    : status == EXIT_OK  ? SHOWS_RESULT
+                                         : SHOWS_PROGRESS))
+        return;
+    for (size_t i = f->shown == SHOWS_RECORD ? 0 : ARRAY_LEN(parts) - 1; i < ARRAY_LEN(parts); i++)
+        if (parts[i][0] != '\0')
+            (void)snprintf(line + strlen(line), sizeof(line) - strlen(line), "%s%s",
+                           line[0] == '\0' ? "" : ": ", parts[i]);
+    if (is_maintenance(f->id)) /* Its details are steps, which come before the end. */
+        show_details(f, record, stdout);
+    if (status == EXIT_ERROR)
+        printable_printf(stderr, "shoal: %s\n", line);
+    else if (line[0] != '\0')
+        wait_say(w, "%s", line);
+    show_details(f, record, status == EXIT_ERROR ? stderr : stdout);
+}
+
+static int look(struct wait *w)
+{
+    struct followed *f = w->ctx;
+    json_auto_t *record = NULL;
+    int state, status;
+
+    if (wait_try(w, path_of("/operations/%.1024s", in_url(f->in, f->id).text).text,
+                 f->shown == SHOWS_RECORD ? 0 : 404, &record) == 404 &&
+        f->shown != SHOWS_RECORD)
+        record = ask_older_manager(w, f);
+    if (record == NULL)
+        return EXIT_ERROR;
+    /* An ID without its instance must not come to mean a later operation. */
+    (void)snprintf(f->id, sizeof(f->id), "%s", text_at(record, "ID"));
+    if (enum_parse(&outcome_state_names, text_at(record, "State"), &state) < 0)
+        state = OUTCOME_UNKNOWN;
+    status = wait_exit_status((enum outcome_state)state);
+    show(w, f, record, status);
+    return status;
+}
+
+int operation_wait(struct invocation *in, enum operation_shown shown, bool detaches,
+                   const char *format, ...)
+{
+    json_auto_t *details = json_object();
+    struct followed f = { .in = in, .shown = shown, .details = details };
+    va_list args;
+
+    va_start(args, format);
+    (void)vsnprintf(f.id, sizeof(f.id), format, args);
+    va_end(args);
+    return wait_for(
+        &(struct wait){ in->client, look, &f, detaches, .may_reboot = is_maintenance(f.id) }, "%s",
+        f.id);
+}

@@ -1,0 +1,497 @@
+/* These commands create, join and leave a cluster, and manage its tokens, keys and settings. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/fields/json_builder.h"
+#include "base/slice.h"
+#include "base/text/parse.h"
+#include "base/time/time_text.h"
+#include "node/client/cli/client/bound_volumes.h"
+#include "node/client/cli/client/operation_wait.h"
+#include "node/client/cli/commands.h"
+#include "node/client/cli/output/printable.h"
+#include "node/client/cli/prompt.h"
+#include "node/client/cli/spec/labels.h"
+
+static const struct option_def init_options[] = {
+    { .name = "advertise-addr",
+      .placeholder = "ADDR",
+      .help = "address other nodes use to reach this one (required if the host has several)" },
+    { .name = "autolock",
+      .kind = OPTION_FLAG,
+      .help = "managers need an unlock key after each start" },
+    { .name = "availability",
+      .placeholder = "STATE",
+      .help = "availability of this node: active, pause or drain (default active)" },
+    { .name = "default-addr-pool",
+      .kind = OPTION_LIST,
+      .placeholder = "CIDR",
+      .help = "address pool from which network subnets are allocated" },
+    { .name = "default-addr-pool-mask-length",
+      .kind = OPTION_COUNT,
+      .placeholder = "BITS",
+      .help = "prefix length of allocated subnets (default 24)" },
+    { .include = package_options },
+    OPTIONS_END,
+};
+
+static const struct option_def join_options[] = {
+    { .name = "token",
+      .placeholder = "TOKEN",
+      .help = "join token, printed by `shoal token` on a manager" },
+    { .name = "token-stdin",
+      .kind = OPTION_FLAG,
+      .help = "read the join token from standard input, so that no process list shows it" },
+    { .name = "advertise-addr",
+      .placeholder = "ADDR",
+      .help = "address other nodes use to reach this one (required if the host has several)" },
+    { .name = "availability",
+      .placeholder = "STATE",
+      .help = "availability of this node: active, pause or drain (default active)" },
+    OPTIONS_END,
+};
+
+static const struct option_def leave_options[] = {
+    { .name = "force",
+      .letter = 'f',
+      .kind = OPTION_FLAG,
+      .help = "leave even if this node is a manager" },
+    OPTIONS_END,
+};
+
+static const struct option_def token_options[] = {
+    { .name = "quiet", .letter = 'q', .kind = OPTION_FLAG, .help = "print only the token" },
+    { .name = "rotate",
+      .kind = OPTION_FLAG,
+      .help = "replace the token; the old one stops working immediately" },
+    OPTIONS_END,
+};
+
+static const struct option_def ca_options[] = {
+    { .name = "rotate",
+      .kind = OPTION_FLAG,
+      .help = "create a new root CA key and renew the certificates of all nodes" },
+    { .include = detach_options },
+    OPTIONS_END,
+};
+
+static const struct option_def unlock_key_options[] = {
+    { .name = "quiet", .letter = 'q', .kind = OPTION_FLAG, .help = "print only the key" },
+    { .name = "rotate",
+      .kind = OPTION_FLAG,
+      .help = "replace the key; managers that are down still need the old one" },
+    OPTIONS_END,
+};
+
+static const struct option_def update_options[] = {
+    { .name = "autolock",
+      .kind = OPTION_FLAG,
+      .help = "managers need an unlock key after each start; --autolock=false turns it off" },
+    { .name = "cert-expiry",
+      .kind = OPTION_DURATION,
+      .placeholder = "TIME",
+      .help = "validity of node certificates (default 2160h)" },
+    { .name = "down-after",
+      .kind = OPTION_DURATION,
+      .placeholder = "TIME",
+      .help = "time that an unreachable node keeps its tasks (default 1s)" },
+    { .name = "gossip-key-period",
+      .kind = OPTION_DURATION,
+      .placeholder = "TIME",
+      .help = "interval at which the gossip encryption key is replaced (default 12h)" },
+    { .include = cluster_label_options },
+    { .name = "task-history-limit",
+      .kind = OPTION_COUNT,
+      .placeholder = "N",
+      .help = "number of old tasks kept for each slot (default 5)" },
+    OPTIONS_END,
+};
+
+static void print_join_command(struct invocation *in, const char *role, const char *token)
+{
+    json_auto_t *info = get_json(in, "/info");
+    const json_t *managers = at(info, "Swarm.RemoteManagers");
+    const char *node = text_at(info, "Swarm.NodeID"), *addr = "";
+
+    for (size_t i = 0; i < json_array_size(managers); i++)
+        if (strcmp(text_at(json_array_get(managers, i), "NodeID"), node) == 0 || *addr == '\0')
+            addr = text_at(json_array_get(managers, i), "Addr");
+    printable_printf(
+        stdout,
+        "To add a %s to this cluster, run on the new node:\n\n    shoal join --token %s %s\n\n",
+        role, token, addr);
+}
+
+static int print_unlock_key(struct invocation *in, bool quiet)
+{
+    json_auto_t *answer = get_json(in, "/swarm/unlockkey");
+    const char *key = text_at(answer, "UnlockKey");
+    int status = EXIT_ERROR;
+
+    if (answer != NULL && *key == '\0')
+        (void)fputs("shoal: autolock is off: there is no unlock key\n", stderr);
+    else if (answer != NULL)
+        status = EXIT_OK;
+    if (status == EXIT_OK && quiet)
+        printable_printf(stdout, "%s\n", key);
+    else if (status == EXIT_OK)
+        printable_printf(
+            stdout,
+            "After a restart, a manager needs `shoal unlock` with this key:\n\n    %s\n\n"
+            "Keep it in a safe place outside the cluster: without it a manager cannot be "
+            "restarted.\n",
+            key);
+    return status;
+}
+
+/* Adds what `init` and `join` have in common, and ends the body. */
+static json_t *entry_body(struct json_builder *b, const struct args *a)
+{
+    json_put_text(b, "ListenAddr", "");
+    json_put_text(b, "AdvertiseAddr", args_text(a, "advertise-addr", ""));
+    json_put_text(b, "Availability", args_text(a, "availability", ""));
+    return json_built(b);
+}
+
+static int run_init(struct invocation *in)
+{
+    const struct args *a = &in->args;
+    struct json_builder b = { 0 };
+    json_auto_t *body = NULL, *id = NULL, *swarm = NULL;
+
+    json_put_bool(&b, "AutoLockManagers", args_flag(a, "autolock"));
+    json_put(&b, "DefaultAddrPool", texts_of(args_list(a, "default-addr-pool")));
+    json_put_int(&b, "SubnetSize",
+                 (int)leading_int(args_text(a, "default-addr-pool-mask-length", "24")));
+    json_put(&b, "Spec", json_object());
+    body = entry_body(&b, a);
+    if (a->count == 1) {
+        int status = init_over_ssh(in, body);
+
+        return status == EXIT_OK && args_flag(a, "autolock") ? print_unlock_key(in, /*quiet=*/false)
+                                                             : status;
+    }
+    if (args_given(a, "package")) {
+        (void)fputs("shoal: init: --package needs a machine: `shoal init ssh://USER@HOST`\n",
+                    stderr);
+        return EXIT_USAGE;
+    }
+    if (exit_of(call(in, "POST", body, &id, "/swarm/init")) != EXIT_OK)
+        return EXIT_ERROR;
+    printable_printf(stdout, "Cluster initialised: this node (%s) is its first manager.\n\n",
+                     str_or_empty(json_string_value(id)));
+    swarm = get_json(in, "/swarm");
+    if (swarm != NULL) {
+        print_join_command(in, "worker", text_at(swarm, "JoinTokens.Worker"));
+        (void)printf("`shoal token manager` prints the command for a manager.\n");
+    }
+    return args_flag(&in->args, "autolock") ? print_unlock_key(in, /*quiet=*/false) : EXIT_OK;
+}
+
+static int run_join(struct invocation *in)
+{
+    struct json_builder b = { 0 };
+    json_auto_t *body = NULL, *info = NULL, *answer = NULL;
+    bool from_input = args_flag(&in->args, "token-stdin");
+    char token[256] = "";
+
+    if (from_input && args_given(&in->args, "token")) {
+        (void)fputs("shoal: join: use either --token or --token-stdin\n", stderr);
+        return EXIT_USAGE;
+    }
+    if (from_input && !prompt_secret("Join token", token, sizeof(token))) {
+        (void)fputs("shoal: join: no token on standard input\n", stderr);
+        return EXIT_USAGE;
+    }
+    token[strcspn(token, "\r\n")] = '\0';
+    if (!from_input && !args_given(&in->args, "token")) {
+        (void)fputs(
+            "shoal: join: --token is required; `shoal token worker` on a manager prints it\n",
+            stderr);
+        return EXIT_USAGE;
+    }
+    json_put_text(&b, "JoinToken", args_text(&in->args, "token", token));
+    json_put(&b, "RemoteAddrs", positional_json(&in->args, 0));
+    body = entry_body(&b, &in->args);
+    if (exit_of(call(in, "POST", body, &answer, "/swarm/join")) != EXIT_OK)
+        return EXIT_ERROR;
+    print_warnings(answer);
+    info = get_json(in, "/info");
+    printable_printf(stdout, "This node joined the cluster as node %s.\n",
+                     text_at(info, "Swarm.NodeID"));
+    return EXIT_OK;
+}
+
+static int run_leave(struct invocation *in)
+{
+    int status = leave_with_warning(in, args_flag(&in->args, "force") ? "?force=1" : "");
+
+    if (status == EXIT_OK)
+        (void)puts("This node left the cluster.");
+    return status;
+}
+
+/* Sends back the Spec of `swarm`, which is NULL after an error that has been printed. */
+static int post_spec(struct invocation *in, const json_t *swarm, const char *query)
+{
+    if (swarm == NULL)
+        return EXIT_ERROR;
+    return exit_of(call(in, "POST", at(swarm, "Spec"), NULL, "/swarm/update?version=%lld%s",
+                        (long long)number_at(swarm, "Version.Index"), query));
+}
+
+static int rotate(struct invocation *in, const char *query)
+{
+    json_auto_t *swarm = get_json(in, "/swarm");
+
+    return post_spec(in, swarm, query);
+}
+
+static int run_token(struct invocation *in)
+{
+    const char *role = in->args.positional[0];
+    json_auto_t *swarm = NULL;
+    const char *token;
+
+    if (strcmp(role, "worker") != 0 && strcmp(role, "manager") != 0) {
+        (void)fprintf(stderr, "shoal: token %s: must be `worker` or `manager`\n", role);
+        return EXIT_USAGE;
+    }
+    if (args_flag(&in->args, "rotate") &&
+        rotate(in, strcmp(role, "manager") == 0 ? "&rotateManagerToken=true"
+                                                : "&rotateWorkerToken=true") != EXIT_OK)
+        return EXIT_ERROR;
+    swarm = get_json(in, "/swarm");
+    if (swarm == NULL)
+        return EXIT_ERROR;
+    token =
+        text_at(swarm, strcmp(role, "manager") == 0 ? "JoinTokens.Manager" : "JoinTokens.Worker");
+    if (*token == '\0') {
+        (void)fputs("shoal: token: only the role admin sees join tokens; ask an admin\n", stderr);
+        return EXIT_ERROR;
+    }
+    if (args_flag(&in->args, "quiet"))
+        printable_printf(stdout, "%s\n", token);
+    else
+        print_join_command(in, role, token);
+    return EXIT_OK;
+}
+
+/* --- The root CA key */
+
+/* The number of nodes with a certificate of the new root; `waiting` names the others. */
+static size_t count_renewed(const json_t *swarm, const json_t *nodes, char *waiting, size_t len)
+{
+    const char *root = text_at(swarm, "TLSInfo.TrustRoot");
+    size_t renewed = 0, used = 0;
+
+    waiting[0] = '\0';
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *n = json_array_get(nodes, i);
+
+        if (strcmp(text_at(n, "Description.TLSInfo.TrustRoot"), root) == 0)
+            renewed++;
+        else if (used < len)
+            used +=
+                (size_t)snprintf(waiting + used, len - used, "%s%s (%s)", used == 0 ? "" : ", ",
+                                 text_at(n, "Description.Hostname"), text_at(n, "Status.State"));
+    }
+    return renewed;
+}
+
+static int look_at_rotation(struct wait *w)
+{
+    json_auto_t *swarm = wait_get(w, "/swarm");
+    json_auto_t *nodes = swarm == NULL ? NULL : wait_get(w, "/nodes");
+    char waiting[512];
+    size_t renewed = count_renewed(swarm, nodes, waiting, sizeof(waiting));
+
+    if (nodes == NULL)
+        return EXIT_ERROR;
+    wait_say(w, "%zu of %zu nodes have a certificate signed by the new root%s%.500s", renewed,
+             json_array_size(nodes), waiting[0] == '\0' ? "" : "; waiting for ", waiting);
+    return json_is_true(at(swarm, "RootRotationInProgress")) ? WAIT_AGAIN : EXIT_OK;
+}
+
+static int start_rotation(struct invocation *in)
+{
+    json_auto_t *swarm = get_json(in, "/swarm");
+    json_t *ca = json_object_get(json_object_get(swarm, "Spec"), "CAConfig");
+
+    (void)json_object_set_new(ca, "ForceRotate", json_integer(number_at(ca, "ForceRotate") + 1));
+    return post_spec(in, swarm, "");
+}
+
+static int show_root(struct invocation *in)
+{
+    json_auto_t *swarm = get_json(in, "/swarm");
+
+    if (swarm == NULL)
+        return EXIT_ERROR;
+    printable_printf(stdout, "%s", text_at(swarm, "TLSInfo.TrustRoot"));
+    if (!json_is_true(at(swarm, "RootRotationInProgress")))
+        return EXIT_OK;
+    (void)puts("\nThe root is being rotated:");
+    return look_at_rotation(&(struct wait){ .client = in->client }) == EXIT_ERROR ? EXIT_ERROR
+                                                                                  : EXIT_OK;
+}
+
+static int run_ca(struct invocation *in)
+{
+    struct wait w = { .client = in->client,
+                      .look = look_at_rotation,
+                      .detaches = args_flag(&in->args, "detach") };
+    int status;
+
+    if (!args_flag(&in->args, "rotate"))
+        return show_root(in);
+    status = start_rotation(in);
+    if (status == EXIT_OK)
+        status = wait_for(&w, "ca-rotation:" OPERATION_CLUSTER);
+    if (status == EXIT_OK && !w.detaches)
+        (void)puts("The old root is no longer trusted, and the join tokens have changed.");
+    return status;
+}
+
+/* --- Settings */
+
+#define HEARTBEATS_UNTIL_DOWN 3 /* part of Docker's API */
+
+static int usage(const char *option, const char *text)
+{
+    (void)fprintf(stderr, "shoal: --%s %s: must be a length of time, such as 12h\n", option, text);
+    return EXIT_USAGE;
+}
+
+static int set_down_after(json_t *spec, const char *text)
+{
+    int64_t ns;
+
+    if (duration_parse(slice_of_str(text), &ns) < 0 || ns < (int64_t)NS_PER_S) {
+        (void)fprintf(stderr, "shoal: --down-after %s: must be 1s or more\n", text);
+        return EXIT_USAGE;
+    }
+    (void)json_object_set_new(json_object_get(spec, "Dispatcher"), "HeartbeatPeriod",
+                              json_integer(ns / HEARTBEATS_UNTIL_DOWN));
+    return EXIT_OK;
+}
+
+static int change_settings(struct invocation *in, json_t *spec)
+{
+    const char *expiry = args_text(&in->args, "cert-expiry", NULL);
+    const char *history = args_text(&in->args, "task-history-limit", NULL);
+    const char *down_after = args_text(&in->args, "down-after", NULL);
+    int64_t ns;
+
+    if (args_given(&in->args, "autolock"))
+        (void)json_object_set_new(json_object_get(spec, "EncryptionConfig"), "AutoLockManagers",
+                                  json_boolean(args_flag(&in->args, "autolock")));
+    if (expiry != NULL) {
+        if (duration_parse(slice_of_str(expiry), &ns) < 0)
+            return usage("cert-expiry", expiry);
+        (void)json_object_set_new(json_object_get(spec, "CAConfig"), "NodeCertExpiry",
+                                  json_integer(ns));
+    }
+    if (spec_labels_apply(&in->args, LABEL_ON_CLUSTER, spec) < 0)
+        return EXIT_USAGE;
+    if (history != NULL)
+        (void)json_object_set_new(json_object_get(spec, "Orchestration"),
+                                  "TaskHistoryRetentionLimit", json_integer(leading_int(history)));
+    return down_after == NULL ? EXIT_OK : set_down_after(spec, down_after);
+}
+
+/* The gossip key period is not part of Docker's settings and has its own request. */
+static int post_settings(struct invocation *in, const char *query)
+{
+    json_auto_t *swarm = get_json(in, "/swarm");
+    int status = swarm == NULL ? EXIT_ERROR : change_settings(in, json_object_get(swarm, "Spec"));
+
+    return status == EXIT_OK ? post_spec(in, swarm, query) : status;
+}
+
+static int run_update(struct invocation *in)
+{
+    const char *period = args_text(&in->args, "gossip-key-period", NULL);
+    char query[128];
+    int64_t ns;
+    int status;
+
+    if (period != NULL && duration_parse(slice_of_str(period), &ns) < 0)
+        return usage("gossip-key-period", period);
+    status = post_settings(in, "");
+    if (status == EXIT_OK && period != NULL) {
+        (void)snprintf(query, sizeof(query), "&gossipKeyPeriod=%.64s", period);
+        status = post_settings(in, query);
+    }
+    return status == EXIT_OK && args_flag(&in->args, "autolock")
+               ? print_unlock_key(in, /*quiet=*/false)
+               : status;
+}
+
+/* --- Autolock */
+
+static int run_unlock_key(struct invocation *in)
+{
+    if (args_flag(&in->args, "rotate") && rotate(in, "&rotateManagerUnlockKey=true") != EXIT_OK)
+        return EXIT_ERROR;
+    return print_unlock_key(in, args_flag(&in->args, "quiet"));
+}
+
+static int run_unlock(struct invocation *in)
+{
+    char key[256];
+    json_auto_t *body = NULL;
+
+    if (!prompt_secret("Unlock key", key, sizeof(key))) {
+        (void)fputs("shoal: unlock: no key on standard input\n", stderr);
+        return EXIT_USAGE;
+    }
+    key[strcspn(key, "\r\n")] = '\0';
+    body = json_pack("{s:s}", "UnlockKey", key);
+    return exit_of(call(in, "POST", body, NULL, "/swarm/unlock"));
+}
+
+const struct command cluster_commands[] = {
+    { .name = "init",
+      .usage = "[ssh://[USER@]HOST[:PORT]]",
+      .help = "create a cluster with this node, or a machine set up over SSH, as its first manager",
+      .options = init_options,
+      .max_args = 1,
+      .run = run_init },
+    { .name = "join",
+      .usage = "ADDR:PORT..",
+      .help = "join this node to a cluster",
+      .options = join_options,
+      .min_args = 1,
+      .max_args = ARGS_ANY,
+      .run = run_join },
+    { .name = "leave",
+      .help = "stop this node's tasks and leave the cluster",
+      .options = leave_options,
+      .run = run_leave },
+    { .name = "token",
+      .usage = "worker|manager",
+      .help = "show the command that joins another node",
+      .options = token_options,
+      .min_args = 1,
+      .max_args = 1,
+      .run = run_token },
+    { .name = "ca",
+      .help = "show or rotate the cluster's root CA key",
+      .options = ca_options,
+      .run = run_ca },
+    { .name = "unlock",
+      .help = "unlock this manager after a start; reads the unlock key from standard input",
+      .run = run_unlock },
+    { .name = "unlock-key",
+      .help = "show or replace the key that unlocks managers",
+      .options = unlock_key_options,
+      .run = run_unlock_key },
+    { .name = "update",
+      .help = "change settings of the cluster",
+      .options = update_options,
+      .run = run_update },
+    COMMANDS_END,
+};

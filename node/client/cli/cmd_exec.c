@@ -1,0 +1,123 @@
+/* A command in a running container or task: `exec`, also as `container exec`. */
+#include <stdio.h>
+
+#include "base/attr.h"
+#include "base/fields/json_builder.h"
+#include "base/slice.h"
+#include "node/client/cli/client/upgrade.h"
+#include "node/client/cli/commands.h"
+
+static const struct option_def exec_options[] = {
+    { .name = "interactive",
+      .letter = 'i',
+      .kind = OPTION_FLAG,
+      .help = "connect standard input to the command" },
+    { .name = "tty",
+      .letter = 't',
+      .kind = OPTION_FLAG,
+      .help = "allocate a terminal for the command" },
+    { .name = "detach",
+      .letter = 'd',
+      .kind = OPTION_FLAG,
+      .help = "run the command in the background" },
+    { .name = "env",
+      .letter = 'e',
+      .kind = OPTION_LIST,
+      .placeholder = "KEY=VALUE",
+      .help = "set an environment variable" },
+    { .name = "user", .letter = 'u', .placeholder = "USER", .help = "user that runs the command" },
+    { .name = "workdir",
+      .letter = 'w',
+      .placeholder = "DIR",
+      .help = "working directory of the command" },
+    OPTIONS_END,
+};
+
+struct terminal {
+    struct invocation *in;
+    const char *id;
+};
+
+static void on_resize(void *ctx, int rows, int columns)
+{
+    const struct terminal *s = ctx;
+    char path[256], why[256];
+
+    (void)snprintf(path, sizeof(path), "/exec/%s/resize?h=%d&w=%d", s->id, rows, columns);
+    IGNORE(client_try(s->in->client, "POST", path, NULL, NULL, why, sizeof(why))); /* it may have
+                                                                                    just ended */
+}
+
+static json_t *exec_body(const struct args *a)
+{
+    struct json_builder b = { 0 };
+
+    json_put_bool(&b, "AttachStdin", args_flag(a, "interactive"));
+    json_put_bool(&b, "AttachStdout", true);
+    json_put_bool(&b, "AttachStderr", true);
+    json_put_bool(&b, "Tty", args_flag(a, "tty"));
+    json_put(&b, "Env", texts_of(args_list(a, "env")));
+    json_put_text(&b, "User", args_text(a, "user", ""));
+    json_put_text(&b, "WorkingDir", args_text(a, "workdir", ""));
+    json_put(&b, "Cmd", positional_json(a, 1));
+    return json_built(&b);
+}
+
+/* Returns the command's exit code. */
+static int run_attached(struct invocation *in, const char *id)
+{
+    struct terminal s = { .in = in, .id = id };
+    json_auto_t *body = json_pack("{s:b,s:b}", "Detach", args_flag(&in->args, "detach"), "Tty",
+                                  args_flag(&in->args, "tty"));
+    struct upgrade u = { .socket = client_socket(in->client),
+                         .body = body,
+                         .input = args_flag(&in->args, "interactive"),
+                         .tty = args_flag(&in->args, "tty"),
+                         .on_resize = on_resize,
+                         .ctx = &s };
+    char path[256];
+    json_auto_t *end = NULL;
+    int result;
+
+    (void)snprintf(path, sizeof(path), "/exec/%s/start", id);
+    u.path = path;
+    if (args_flag(&in->args, "detach"))
+        result = exit_of(call(in, "POST", body, NULL, "%s", path));
+    else
+        result = upgrade_run(&u) < 0 ? EXIT_ERROR : EXIT_OK;
+    if (result != EXIT_OK || args_flag(&in->args, "detach"))
+        return result;
+    end = get_json(in, "/exec/%s/json", id);
+    return end == NULL ? EXIT_ERROR : (int)number_at(end, "ExitCode");
+}
+
+static int run_exec(struct invocation *in)
+{
+    json_auto_t *body = exec_body(&in->args), *created = NULL;
+    int status = call(in, "POST", body, &created, "/containers/%s/exec",
+                      in_url(in, in->args.positional[0]).text);
+
+    if (status == 400 && text_at(body, "User")[0] != '\0' && !args_flag(&in->args, "detach"))
+        return 126; /* as when the node of a task does not find the user */
+    return exit_of(status) == EXIT_OK ? run_attached(in, text_at(created, "Id")) : exit_of(status);
+}
+
+const struct command exec_commands[] = {
+    { .name = "exec",
+      .usage = "TASK|SERVICE.SLOT|CONTAINER COMMAND [ARG..]",
+      .help = "run a command in a running task of any node, or in a container of this one",
+      .options = exec_options,
+      .min_args = 2,
+      .max_args = ARGS_ANY,
+      .stop_at_first = true,
+      .run = run_exec },
+    { .name = "container exec",
+      .usage = "CONTAINER|TASK COMMAND [ARG..]",
+      .help = "run a command in a running container, or in a task of any node",
+      .options = exec_options,
+      .min_args = 2,
+      .max_args = ARGS_ANY,
+      .stop_at_first = true,
+      .run = run_exec },
+    COMMANDS_END,
+};

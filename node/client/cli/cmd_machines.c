@@ -1,0 +1,205 @@
+/* init ssh://.., node add, cluster show, cluster forget. */
+#include <arpa/inet.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/err.h"
+#include "base/text/endpoint.h"
+#include "base/text/parse.h"
+#include "node/client/cli/commands.h"
+#include "node/client/cli/output/printable.h"
+#include "node/client/setup/run.h"
+
+const struct option_def package_options[] = {
+    { .name = "package",
+      .placeholder = "PATH",
+      .help = "release file to install over SSH, or a directory of them (default: this version)" },
+    OPTIONS_END,
+};
+
+static const struct option_def add_options[] = {
+    { .name = "manager", .kind = OPTION_FLAG, .help = "add managers instead of workers" },
+    { .name = "advertise-addr",
+      .placeholder = "ADDR",
+      .help = "interface at which other nodes reach each machine, or the address of a single one" },
+    { .include = package_options },
+    OPTIONS_END,
+};
+
+static struct setup_request request_of(const struct args *a, enum setup_goal goal)
+{
+    return (struct setup_request){ .goal = goal,
+                                   .urls = a->positional,
+                                   .count = a->count,
+                                   .package = args_text(a, "package", NULL),
+                                   .advertise = args_text(a, "advertise-addr", "") };
+}
+
+/* The variable that takes priority over the saved context; NULL: none. */
+static const char *overriding_variable(void)
+{
+    if (!str_is_empty(getenv("SHOAL_HOST")))
+        return "SHOAL_HOST";
+    return str_is_empty(getenv("DOCKER_HOST")) ? NULL : "DOCKER_HOST";
+}
+
+static void warn_of_variable(void)
+{
+    if (overriding_variable() != NULL)
+        (void)fprintf(stderr, "shoal: %s is set, and takes priority over the saved context\n",
+                      overriding_variable());
+}
+
+int init_over_ssh(struct invocation *in, json_t *request)
+{
+    struct setup_request setup = request_of(&in->args, SETUP_FIRST_MANAGER);
+    struct cli_context known;
+    int status = EXIT_ERROR;
+
+    setup.init = request;
+    if (cli_context_load(&known) == 0)
+        status = setup_run(&setup, in->client, &known);
+    if (status == EXIT_OK && cli_context_save(&known) < 0)
+        status = EXIT_ERROR;
+    if (status == EXIT_OK) {
+        printable_printf(stdout,
+                         "\nCommands now go to cluster %s. To add machines:\n\n"
+                         "    shoal node add [--manager] ssh://USER@HOST..\n\n",
+                         known.cluster);
+        warn_of_variable();
+    }
+    fields_deinit(&cli_context_type, &known);
+    return status;
+}
+
+/* --- node add */
+
+/* Where the node that answers is joined. NULL: it cannot admit machines, which has been printed. */
+static const char *entrance_of(const json_t *info)
+{
+    const json_t *managers = at(info, "Swarm.RemoteManagers");
+    const char *version = text_at(info, "ServerVersion");
+
+    if (version[0] == '0' && version[1] == '.' && leading_uint(version + 2) < 4) {
+        printable_printf(
+            stderr,
+            "shoal: node add: the manager has Shoal %.32s, which cannot make tokens for "
+            "one use; upgrade it, or use `shoal join`\n",
+            version);
+        return NULL;
+    }
+    for (size_t i = 0; i < json_array_size(managers); i++) {
+        const json_t *m = json_array_get(managers, i);
+
+        if (strcmp(text_at(m, "NodeID"), text_at(info, "Swarm.NodeID")) == 0)
+            return text_at(m, "Addr");
+    }
+    (void)fputs("shoal: node add: this node is not a manager; name one with --host, or create a "
+                "cluster with `shoal init`\n",
+                stderr);
+    return NULL;
+}
+
+/* With or without a port. A host name cannot be told from the name of an interface. */
+static bool is_address(const char *text)
+{
+    char host[INET6_ADDRSTRLEN];
+    struct endpoint_text e;
+    struct in6_addr addr;
+
+    return endpoint_split(text, &e) && endpoint_host(&e, host, sizeof(host)) &&
+           (inet_pton(AF_INET, host, &addr) == 1 || inet_pton(AF_INET6, host, &addr) == 1);
+}
+
+/* A client that names its node does not begin to remember by this. */
+static int run_add(struct invocation *in)
+{
+    struct setup_request setup =
+        request_of(&in->args, args_flag(&in->args, "manager") ? SETUP_MANAGERS : SETUP_WORKERS);
+    json_auto_t *info = NULL;
+    struct cli_context known = { 0 };
+    int status = EXIT_ERROR;
+
+    if (setup.count > 1 && is_address(setup.advertise)) {
+        (void)fprintf(stderr,
+                      "shoal: node add: --advertise-addr %s: several machines cannot have one "
+                      "address; name an interface, such as eth1, or add them one by one\n",
+                      setup.advertise);
+        return EXIT_USAGE;
+    }
+    info = get_json(in, "/info");
+    setup.manager = info == NULL ? NULL : entrance_of(info);
+    if (setup.manager != NULL && cli_context_load(&known) == 0) {
+        size_t before = known.managers.count;
+
+        status = setup_run(&setup, in->client, &known);
+        if (before > 0 && known.managers.count > before &&
+            strcmp(known.cluster, text_at(info, "Swarm.Cluster.ID")) == 0 &&
+            cli_context_save(&known) < 0)
+            status = EXIT_ERROR;
+    }
+    fields_deinit(&cli_context_type, &known);
+    return status;
+}
+
+/* --- What the client remembers */
+
+static int run_show(struct invocation *in)
+{
+    static const char *const titles[] = { "MANAGER", "CLUSTER", NULL };
+    struct cli_context known;
+    struct listing t;
+    int rc = cli_context_load(&known);
+
+    listing_init(&t, titles);
+    for (size_t i = 0; rc == 0 && i < known.managers.count; i++) {
+        listing_add(&t, known.managers.items[i]);
+        listing_add(&t, known.cluster);
+    }
+    if (rc == 0)
+        listing_print(&t, format_of(in));
+    if (rc == 0 && known.managers.count > 0)
+        warn_of_variable();
+    listing_deinit(&t);
+    fields_deinit(&cli_context_type, &known);
+    return rc < 0 ? EXIT_ERROR : EXIT_OK;
+}
+
+static int run_forget(struct invocation *in)
+{
+    struct cli_context known = { 0 };
+    int rc = in->args.count == 0 ? 0 : cli_context_load(&known);
+
+    for (size_t i = 0; i < in->args.count && rc == 0; i++)
+        if (!cli_context_drop(&known, in->args.positional[i])) {
+            (void)fprintf(stderr, "shoal: %s: not a manager that `shoal cluster show` lists\n",
+                          in->args.positional[i]);
+            rc = ERR_NOT_FOUND;
+        }
+    if (rc == 0)
+        rc = cli_context_save(&known);
+    if (rc == 0 && known.managers.count == 0)
+        (void)puts("This client remembers no cluster. No machine was changed.");
+    fields_deinit(&cli_context_type, &known);
+    return rc < 0 ? EXIT_ERROR : EXIT_OK;
+}
+
+const struct command machine_commands[] = {
+    { .name = "cluster show",
+      .help = "list the managers that this client remembers, in the order it tries them",
+      .options = list_options,
+      .run = run_show },
+    { .name = "cluster forget",
+      .usage = "[MANAGER..]",
+      .help = "make this client forget its cluster, or some of the managers",
+      .max_args = ARGS_ANY,
+      .run = run_forget },
+    { .name = "node add",
+      .usage = "ssh://[USER@]HOST[:PORT]..",
+      .help = "install Shoal on machines over SSH, and join them to the cluster",
+      .options = add_options,
+      .min_args = 1,
+      .max_args = ARGS_ANY,
+      .run = run_add },
+    COMMANDS_END,
+};

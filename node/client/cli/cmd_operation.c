@@ -1,0 +1,66 @@
+/* `shoal operation ls` and `wait` show the managers' records of long operations, whatever their kind. */
+#include "node/client/cli/client/operation_wait.h"
+#include "node/client/cli/commands.h"
+#include "node/client/cli/output/printable.h"
+
+/* A 404 for the list, unlike one for a record, can only mean that the route is missing. */
+static json_t *get_operations(struct invocation *in)
+{
+    json_t *all = NULL;
+    char why[1024];
+    int status = client_try(in->client, "GET", "/operations", NULL, &all, why, sizeof(why));
+
+    if (status >= 400)
+        printable_printf(
+            stderr, "shoal: %s\n",
+            status != 404
+                ? why
+                : "this manager is too old to show operations; upgrade the "
+                  "managers, or use `shoal service history`, `stack history` or `volume status`");
+    return all;
+}
+
+static int run_list(struct invocation *in)
+{
+    static const char *const titles[] = { "ID",      "STATE",   "PHASE", "PROGRESS",
+                                          "STARTED", "MESSAGE", NULL };
+    json_auto_t *all = get_operations(in);
+    struct listing t;
+    char text[96];
+
+    if (all == NULL)
+        return EXIT_ERROR;
+    listing_init(&t, titles);
+    EACH_ITEM (op, all) {
+        listing_add(&t, text_at(op.value, "ID"));
+        listing_add(&t, text_at(op.value, "State"));
+        listing_add(&t, text_at(op.value, "Phase"));
+        listing_add(&t, operation_progress(op.value, text, sizeof(text)));
+        listing_add(&t, ago(text_at(op.value, "StartedAt"), text, sizeof(text)));
+        listing_add(&t, text_at(op.value, "Message"));
+    }
+    return print_listing(in, &t);
+}
+
+/* The list comes first, so that a daemon that is absent or too old is not waited for. */
+static int run_wait(struct invocation *in)
+{
+    json_auto_t *all = get_operations(in);
+
+    return all == NULL ? EXIT_ERROR
+                       : operation_wait(in, SHOWS_RECORD, false, "%s", in->args.positional[0]);
+}
+
+const struct command operation_commands[] = {
+    { .name = "operation ls",
+      .help = "list updates, deploys, moves, backups, drains and other long operations",
+      .options = list_options,
+      .run = run_list },
+    { .name = "operation wait",
+      .usage = "ID",
+      .help = "follow a long operation to its end, and fail if it fails",
+      .min_args = 1,
+      .max_args = 1,
+      .run = run_wait },
+    COMMANDS_END,
+};

@@ -1,0 +1,585 @@
+/* The commands of stacks: files become a wanted stack, which is planned, shown and handed to the managers. */
+#include <fcntl.h>
+#include <limits.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/sys/file.h"
+#include "base/text/parse.h"
+#include "base/time/time_text.h"
+#include "node/client/cli/commands.h"
+#include "node/client/cli/service_listing.h"
+#include "node/client/cli/spec/text_file.h"
+#include "node/client/stack/build/build.h"
+#include "node/client/stack/file/file.h"
+#include "node/client/stack/plan/apply.h"
+#include "node/client/stack/plan/deploy.h"
+#include "node/client/stack/plan/record.h"
+
+#define EXIT_DIFFERENT 3
+#define ATTEMPTS_MAX   20 /* to begin a deploy while others change the stack */
+
+static const struct option_def login_options[] = {
+    { .name = "with-registry-auth",
+      .kind = OPTION_FLAG,
+      .help = "send the credentials of `docker login` for the images' registries" },
+    OPTIONS_END,
+};
+static const struct option_def file_options[] = {
+    { .name = "compose-file",
+      .letter = 'c',
+      .kind = OPTION_LIST,
+      .placeholder = "FILE",
+      .help = "compose file, or - for standard input; later files override earlier ones (default "
+              "compose.yaml)" },
+    { .name = "env-file",
+      .kind = OPTION_LIST,
+      .placeholder = "FILE",
+      .help = "variables for the compose files (default: .env next to the first one)" },
+    { .name = "profile",
+      .kind = OPTION_LIST,
+      .placeholder = "NAME",
+      .help = "include the services of a profile" },
+    { .name = "build",
+      .kind = OPTION_FLAG,
+      .help =
+          "build every service that has `build`, also if it is unchanged or its `image` exists" },
+    { .name = "no-build",
+      .kind = OPTION_FLAG,
+      .help = "build nothing; a service that has `build` and `image` runs that image" },
+    { .name = "prune",
+      .kind = OPTION_FLAG,
+      .help = "remove the stack's services that are not in the files" },
+    { .include = login_options },
+    OPTIONS_END,
+};
+static const struct option_def pace_options[] = {
+    { .name = "detach",
+      .letter = 'd',
+      .kind = OPTION_FLAG,
+      .help = "wait only for the services that others depend on" },
+    { .name = "timeout",
+      .kind = OPTION_DURATION,
+      .placeholder = "TIME",
+      .help =
+          "time after which a service without progress has failed (default 10m; 0s = no limit)" },
+    OPTIONS_END,
+};
+static const struct option_def deploy_options[] = {
+    { .include = file_options },
+    { .include = pace_options },
+    { .name = "no-rollback",
+      .kind = OPTION_FLAG,
+      .help = "leave the stack as it is after a failure, for example to read its logs" },
+    { .name = "replace",
+      .kind = OPTION_FLAG,
+      .help = "do not wait for a deploy that is in progress; take its place" },
+    OPTIONS_END,
+};
+static const struct option_def diff_options[] = {
+    { .include = file_options },
+    { .name = "exit-code", .kind = OPTION_FLAG, .help = "exit with status 3 if there are changes" },
+    OPTIONS_END,
+};
+static const struct option_def rollback_options[] = {
+    { .include = pace_options },
+    { .include = login_options },
+    { .name = "dry-run", .kind = OPTION_FLAG, .help = "only show the changes" },
+    { .name = "to",
+      .kind = OPTION_TEXT,
+      .placeholder = "N",
+      .help = "a revision of `stack history` (default: the one before the last deploy)" },
+    OPTIONS_END,
+};
+
+/* --- Files */
+
+static int read_text(void *ctx, const char *path, struct buf *out)
+{
+    enum text_encoding encoding = TEXT_UTF8;
+    int rc = text_file_read(strcmp(path, "-") == 0 ? "/dev/stdin" : path, out, &encoding);
+
+    (void)ctx;
+    if (rc == 0 && encoding == TEXT_WINDOWS_1252)
+        (void)stack_report("warning: %s is not UTF-8; it is read as Windows-1252", path);
+    return rc;
+}
+
+static int read_bytes(void *ctx, const char *path, struct buf *out)
+{
+    (void)ctx;
+    return file_read(AT_FDCWD, path, out);
+}
+
+static void warn(void *ctx, const char *text)
+{
+    (void)ctx;
+    (void)stack_report("warning: %s", text);
+}
+
+/* Compose would read it. It usually has settings for development, and has never been deployed. */
+static void warn_of_override(const char *usual)
+{
+    static const char *const endings[] = { "yaml", "yml" };
+
+    for (size_t i = 0; i < ARRAY_LEN(endings); i++) {
+        struct path file = path_of("%.*s.override.%s", (int)strcspn(usual, "."), usual, endings[i]);
+
+        if (access(file.text, F_OK) == 0)
+            (void)stack_report("warning: %s is read only if it is named: -c %s -c %s", file.text,
+                               usual, file.text);
+    }
+}
+
+static json_t *read_files(const struct args *a)
+{
+    static const char *const usual[] = { "compose.yaml", "compose.yml", "docker-compose.yaml",
+                                         "docker-compose.yml" };
+    char dir[PATH_MAX];
+    const struct compose_host host = { .dir = getcwd(dir, sizeof(dir)),
+                                       .read_text = read_text,
+                                       .read_bytes = read_bytes,
+                                       .warn = warn };
+    struct compose_request request = { .name = a->count > 0 ? a->positional[0] : NULL,
+                                       .files = *args_list(a, "compose-file"),
+                                       .env_files = *args_list(a, "env-file"),
+                                       .profiles = *args_list(a, "profile"),
+                                       .environment = environ };
+
+    for (size_t i = 0; i < ARRAY_LEN(usual) && request.usual_file == NULL; i++)
+        if (access(usual[i], F_OK) == 0)
+            request.usual_file = usual[i];
+    if (request.files.count == 0 && request.usual_file != NULL && getenv("COMPOSE_FILE") == NULL)
+        warn_of_override(request.usual_file);
+    if (host.dir == NULL)
+        (void)stack_report("cannot find the working directory; change to one that exists");
+    else
+        return stack_file_read(&host, &request);
+    return NULL;
+}
+
+/* --- Changes */
+
+static bool read_settings(const struct args *a, struct stack_settings *out)
+{
+    const char *text = args_text(a, "timeout", "10m");
+
+    if (duration_parse(slice_of_str(text), &out->timeout) < 0 || out->timeout < 0)
+        return stack_report("--timeout %s: must be a length of time, such as 90s or 10m", text);
+    out->detaches = args_flag(a, "detach");
+    return true;
+}
+
+/* A deploy that has failed may have sent all its specs. */
+static bool is_unfinished(const json_t *status)
+{
+    return json_is_true(at(status, "Partial")) && !stack_status_is_running(status);
+}
+
+static bool read_logins(struct stack_api *api, const json_t *wanted, const struct args *a)
+{
+    return !args_flag(a, "with-registry-auth") || api->logins != NULL ||
+           stack_api_read_logins(api, wanted);
+}
+
+static bool read_policy(const struct args *a, enum stack_build_policy *out)
+{
+    if (args_flag(a, "build") && args_flag(a, "no-build"))
+        return stack_report("--build cannot be combined with --no-build");
+    *out = args_flag(a, "build")      ? STACK_BUILD_ALWAYS
+           : args_flag(a, "no-build") ? STACK_BUILD_NEVER
+                                      : STACK_BUILD_MISSING;
+    return true;
+}
+
+/* The stack of the files, with the images that are built for it. Returns owned, or NULL. */
+static json_t *read_wanted(struct stack_api *api, const struct args *a, struct stack_builds *builds)
+{
+    json_auto_t *wanted = read_files(a);
+
+    return wanted != NULL && read_logins(api, wanted, a) && stack_build(api, wanted, builds)
+               ? json_incref(wanted)
+               : NULL;
+}
+
+static bool show_plan(struct stack_api *api, struct stack_plan *plan, const json_t *status,
+                      const struct args *a)
+{
+    if (plan->wanted == NULL || status == NULL || !read_logins(api, plan->wanted, a) ||
+        !stack_plan_make(api, plan))
+        return false;
+    stack_plan_print(plan);
+    if (stack_plan_is_empty(plan))
+        (void)puts(is_unfinished(status) ? "no spec differs, but the last deploy has failed"
+                                         : "no changes");
+    return true;
+}
+
+enum attempt { ATTEMPT_FAILED, ATTEMPT_DONE, ATTEMPT_OVERTAKEN };
+
+static enum attempt attempt_of(bool is_good)
+{
+    return is_good ? ATTEMPT_DONE : ATTEMPT_FAILED;
+}
+
+static enum attempt hand_over(struct stack_api *api, const struct stack_plan *plan,
+                              const json_t *status, struct stack_submission *s)
+{
+    json_int_t revision = stack_submit(api, plan, status, s);
+
+    if (revision <= 0)
+        return revision == 0 ? ATTEMPT_OVERTAKEN : ATTEMPT_FAILED;
+    return attempt_of(
+        stack_follow(api, text_at(plan->wanted, "Name"), revision, s->settings.detaches));
+}
+
+/* Frees what the attempts have shared. */
+static int exit_after(enum attempt last, struct stack_api *api, struct stack_submission *s)
+{
+    if (last == ATTEMPT_OVERTAKEN)
+        (void)stack_report("%s", api->why);
+    json_decref(api->logins);
+    json_decref(s->created);
+    return last == ATTEMPT_DONE ? EXIT_OK : EXIT_ERROR;
+}
+
+static enum attempt try_deploy(struct stack_api *api, struct stack_plan *plan,
+                               struct stack_submission *s, const struct args *a)
+{
+    const char *name = text_at(plan->wanted, "Name");
+    bool replaces = args_flag(a, "replace");
+    json_auto_t *status = replaces ? stack_status(api, name) : stack_status_when_idle(api, name);
+
+    if (!show_plan(api, plan, status, a))
+        return ATTEMPT_FAILED;
+    if (!stack_status_is_managed(status))
+        return attempt_of(stack_plan_is_empty(plan) || stack_apply_deploy(api, plan, &s->settings));
+    if (!stack_plan_is_empty(plan) || is_unfinished(status) || json_is_true(at(status, "Busy")))
+        return hand_over(api, plan, status, s);
+    return attempt_of(!stack_status_is_running(status) || /* else it is to the same specs */
+                      stack_follow(api, name, number_at(stack_status_last(status), "Revision"),
+                                   s->settings.detaches));
+}
+
+static int run_deploy(struct invocation *in)
+{
+    struct stack_api api = { .client = in->client };
+    struct stack_submission s = { .settings = { .prunes = args_flag(&in->args, "prune"),
+                                                .keeps_failure =
+                                                    args_flag(&in->args, "no-rollback") } };
+    enum attempt last = ATTEMPT_OVERTAKEN;
+    struct stack_builds builds = { 0 };
+    json_auto_t *wanted = NULL;
+
+    if (!read_settings(&in->args, &s.settings) || !read_policy(&in->args, &builds.policy))
+        return EXIT_USAGE;
+    wanted = read_wanted(&api, &in->args, &builds);
+    if (wanted == NULL)
+        last = ATTEMPT_FAILED;
+    for (int i = 0; i < ATTEMPTS_MAX && last == ATTEMPT_OVERTAKEN; i++) {
+        struct stack_plan plan = { .wanted = json_deep_copy(wanted), .prunes = s.settings.prunes };
+
+        last = try_deploy(&api, &plan, &s, &in->args);
+        stack_plan_deinit(&plan);
+    }
+    return exit_after(last, &api, &s);
+}
+
+static int run_diff(struct invocation *in)
+{
+    struct stack_api api = { .client = in->client };
+    struct stack_plan plan = { .prunes = args_flag(&in->args, "prune") };
+    struct stack_builds builds = { .is_dry = true };
+    json_auto_t *status = NULL;
+    int result;
+
+    if (!read_policy(&in->args, &builds.policy))
+        return EXIT_USAGE;
+    plan.wanted = read_wanted(&api, &in->args, &builds);
+    status = plan.wanted == NULL ? NULL : stack_status(&api, text_at(plan.wanted, "Name"));
+    result = show_plan(&api, &plan, status, &in->args) ? EXIT_OK : EXIT_ERROR;
+    if (result == EXIT_OK && args_flag(&in->args, "exit-code") &&
+        (builds.count > 0 || !stack_plan_is_empty(&plan)))
+        result = EXIT_DIFFERENT;
+    stack_plan_deinit(&plan);
+    json_decref(api.logins);
+    return result;
+}
+
+static json_t *fetch_existing(struct stack_api *api, const char *name)
+{
+    json_t *stack = stack_api_fetch(api, name);
+
+    EACH_FIELD (objects, stack) {
+        if (json_object_size(objects.value) > 0)
+            return stack;
+    }
+    if (stack != NULL)
+        (void)stack_report("stack %s not found; `shoal stack ls` lists the stacks", name);
+    json_decref(stack);
+    return NULL;
+}
+
+/* A deploy that is done removes the record, so one that exists is newer than the history. */
+static json_t *read_target(struct stack_api *api, const char *name, const json_t *status,
+                           json_int_t *revision)
+{
+    json_auto_t *current = status == NULL ? NULL : fetch_existing(api, name);
+
+    if (current == NULL)
+        return NULL;
+    if (*revision != 0 && !stack_status_is_managed(status)) {
+        (void)stack_report("--to: a manager is too old to keep revisions; upgrade all managers");
+        return NULL;
+    }
+    if (*revision == 0 && (json_is_true(at(status, "Partial")) || !stack_record_exists(current)))
+        *revision = number_at(status, "RollbackTo");
+    return *revision == 0 ? stack_record_read(current) : stack_revision_read(api, name, *revision);
+}
+
+static enum attempt try_rollback(struct stack_api *api, struct stack_plan *plan,
+                                 struct stack_submission *s, const struct args *a)
+{
+    json_auto_t *status = stack_status(api, a->positional[0]);
+
+    plan->wanted = read_target(api, a->positional[0], status, &s->rollback_to);
+    if (!show_plan(api, plan, status, a))
+        return ATTEMPT_FAILED;
+    if (args_flag(a, "dry-run") ||
+        (stack_plan_is_empty(plan) && !json_is_true(at(status, "Partial"))))
+        return ATTEMPT_DONE;
+    return stack_status_is_managed(status)
+               ? hand_over(api, plan, status, s)
+               : attempt_of(stack_apply_rollback(api, plan, &s->settings));
+}
+
+static bool read_revision(const struct args *a, uint64_t *out)
+{
+    const char *text = args_text(a, "to", NULL), *end = text;
+
+    return text == NULL || (take_uint(&end, 1, INT64_MAX, out) && *end == '\0') ||
+           stack_report("--to %s: must be a revision that `shoal stack history` lists", text);
+}
+
+static int run_rollback(struct invocation *in)
+{
+    struct stack_api api = { .client = in->client };
+    struct stack_submission s = { .settings.prunes = true, .is_rollback = true };
+    enum attempt last = ATTEMPT_OVERTAKEN;
+    uint64_t asked = 0;
+
+    if (!read_settings(&in->args, &s.settings) || !read_revision(&in->args, &asked))
+        return EXIT_USAGE;
+    for (int i = 0; i < ATTEMPTS_MAX && last == ATTEMPT_OVERTAKEN; i++) {
+        struct stack_plan plan = { .prunes = true };
+
+        s.rollback_to = (json_int_t)asked;
+        last = try_rollback(&api, &plan, &s, &in->args);
+        stack_plan_deinit(&plan);
+    }
+    return exit_after(last, &api, &s);
+}
+
+/* First, or a deploy would go on creating services. */
+static bool forget(struct stack_api *api, const char *name)
+{
+    json_auto_t *status = stack_status(api, name);
+    int code;
+
+    if (stack_status_last(status) == NULL)
+        return status != NULL;
+    code = stack_api_try(api, "DELETE", "stacks", name, "", NULL, NULL);
+    return code == HTTP_NOT_FOUND || stack_api_check(api, code, name);
+}
+
+static int run_remove(struct invocation *in)
+{
+    struct stack_api api = { .client = in->client };
+    int result = EXIT_OK;
+
+    for (size_t i = 0; i < in->args.count; i++) {
+        json_auto_t *stack = forget(&api, in->args.positional[i])
+                                 ? fetch_existing(&api, in->args.positional[i])
+                                 : NULL;
+        bool is_gone = stack != NULL;
+
+        EACH_FIELD (objects, stack) { /* services come first */
+            EACH_FIELD (m, objects.value)
+                is_gone &= stack_api_remove(&api, objects.key, m.key);
+        }
+        if (is_gone)
+            (void)puts(in->args.positional[i]);
+        else
+            result = EXIT_ERROR;
+    }
+    return result;
+}
+
+/* --- Lists */
+
+static void add_stack(struct listing *t, const char *name, const json_t *services)
+{
+    long long count = 0, running = 0, desired = 0;
+
+    EACH_ITEM (s, services) {
+        if (strcmp(stack_label(at(s.value, "Spec"), STACK_LABEL), name) != 0)
+            continue;
+        count++;
+        if (stack_is_job(at(s.value, "Spec")))
+            continue;
+        running += number_at(s.value, "ServiceStatus.RunningTasks");
+        desired += number_at(s.value, "ServiceStatus.DesiredTasks");
+    }
+    listing_add(t, name);
+    listing_addf(t, "%lld", count);
+    listing_addf(t, "%lld/%lld", running, desired);
+}
+
+static int run_list(struct invocation *in)
+{
+    static const char *const titles[] = { "NAME", "SERVICES", "TASKS", NULL };
+    struct stack_api api = { .client = in->client };
+    json_auto_t *services =
+        stack_api_filter(&api, "services", json_pack("{s:[s]}", "label", STACK_LABEL));
+    struct str_map names = { 0 }; /* sorted */
+    bool is_good = services != NULL;
+    struct listing t;
+
+    EACH_ITEM (s, services) {
+        if (str_map_set(&names, stack_label(at(s.value, "Spec"), STACK_LABEL), "") < 0)
+            is_good = stack_report("out of memory");
+    }
+    listing_init(&t, titles);
+    for (size_t i = 0; i < names.count; i++)
+        add_stack(&t, names.items[i].key, services);
+    if (is_good)
+        listing_print(&t, format_of(in));
+    listing_deinit(&t);
+    str_map_clear(&names);
+    return is_good ? EXIT_OK : EXIT_ERROR;
+}
+
+static void add_revision(struct listing *t, const json_t *r)
+{
+    char when[64];
+
+    listing_addf(t, "%lld", (long long)number_at(r, "Revision"));
+    listing_add(t, ago(text_at(r, "CreatedAt"), when, sizeof(when)));
+    listing_add(t, text_at(r, "Author"));
+    if (at(r, "RollbackTo") != NULL)
+        listing_addf(t, "rollback to %lld", (long long)number_at(r, "RollbackTo"));
+    else
+        listing_add(t, text_at(r, "Cause"));
+    listing_add(t, text_at(r, "State"));
+    listing_add(t, text_at(r, "Reason"));
+}
+
+static int run_history(struct invocation *in)
+{
+    static const char *const titles[] = { "REVISION", "CREATED", "AUTHOR", "CAUSE",
+                                          "OUTCOME",  "REASON",  NULL };
+    struct stack_api api = { .client = in->client };
+    const char *name = in->args.positional[0];
+    json_auto_t *status = stack_status(&api, name), *current = NULL;
+    struct listing t;
+
+    if (status == NULL)
+        return EXIT_ERROR;
+    if (!stack_status_is_managed(status)) {
+        (void)stack_report("a manager is too old to keep revisions; upgrade all managers");
+        return EXIT_ERROR;
+    }
+    if (stack_status_last(status) == NULL) {
+        current = fetch_existing(&api, name);
+        if (current == NULL)
+            return EXIT_ERROR;
+    }
+    listing_init(&t, titles);
+    EACH_ITEM (r, at(status, "Revisions"))
+        add_revision(&t, r.value);
+    return print_listing(in, &t);
+}
+
+static json_t *fetch_services(struct invocation *in)
+{
+    struct stack_api api = { .client = in->client };
+    json_t *services = stack_api_list(&api, "services", in->args.positional[0]);
+
+    if (services == NULL || json_array_size(services) > 0)
+        return services;
+    (void)stack_report("stack %s not found; `shoal stack ls` lists the stacks",
+                       in->args.positional[0]);
+    json_decref(services);
+    return NULL;
+}
+
+static int run_services(struct invocation *in)
+{
+    return service_listing_print(in, fetch_services(in));
+}
+
+static int run_tasks(struct invocation *in)
+{
+    json_auto_t *services = fetch_services(in);
+    struct str_list ids = { 0 };
+    bool is_good = services != NULL;
+
+    EACH_ITEM (s, services) {
+        if (str_list_append(&ids, text_at(s.value, "ID")) < 0)
+            is_good = stack_report("out of memory");
+    }
+    is_good = is_good && service_listing_print_tasks(in, ids.items, ids.count) == EXIT_OK;
+    str_list_clear(&ids);
+    return is_good ? EXIT_OK : EXIT_ERROR;
+}
+
+const struct command stack_commands[] = {
+    { .name = "stack deploy",
+      .usage = "[STACK]",
+      .help = "build, and create or update a stack from compose files",
+      .options = deploy_options,
+      .max_args = 1,
+      .run = run_deploy },
+    { .name = "stack diff",
+      .usage = "[STACK]",
+      .help = "show what a deploy would change",
+      .options = diff_options,
+      .max_args = 1,
+      .run = run_diff },
+    { .name = "stack ls", .help = "list the stacks", .options = list_options, .run = run_list },
+    { .name = "stack services",
+      .usage = "STACK",
+      .help = "list the services of a stack",
+      .options = list_options,
+      .min_args = 1,
+      .max_args = 1,
+      .run = run_services },
+    { .name = "stack ps",
+      .usage = "STACK",
+      .help = "list the tasks of a stack",
+      .options = list_options,
+      .min_args = 1,
+      .max_args = 1,
+      .run = run_tasks },
+    { .name = "stack history",
+      .usage = "STACK",
+      .help = "list the last revisions of a stack, and how they ended",
+      .options = list_options,
+      .min_args = 1,
+      .max_args = 1,
+      .run = run_history },
+    { .name = "stack rollback",
+      .usage = "STACK",
+      .help = "revert a stack to its state before the last deploy",
+      .options = rollback_options,
+      .min_args = 1,
+      .max_args = 1,
+      .run = run_rollback },
+    { .name = "stack rm",
+      .usage = "STACK..",
+      .help = "remove stacks, but not their volumes",
+      .min_args = 1,
+      .max_args = ARGS_ANY,
+      .run = run_remove },
+    COMMANDS_END,
+};

@@ -1,0 +1,277 @@
+/* These commands begin an upgrade or a reboot of nodes, and show it. The managers do the work. */
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <sodium.h>
+
+#include "base/err.h"
+#include "base/sys/file.h"
+#include "node/client/cli/client/operation_wait.h"
+#include "node/client/cli/commands.h"
+#include "node/client/cli/output/printable.h"
+#include "node/shared/release/release.h"
+
+#define SUMS_LEN_MAX (64 * KIB)
+
+static const struct option_def upgrade_options[] = {
+    { .name = "stop",
+      .kind = OPTION_FLAG,
+      .help = "end the run in progress after the nodes that it is working on" },
+    { .include = detach_options },
+    OPTIONS_END,
+};
+static const struct option_def reboot_options[] = {
+    { .name = "all", .kind = OPTION_FLAG, .help = "reboot every node" },
+    { .name = "force",
+      .letter = 'f',
+      .kind = OPTION_FLAG,
+      .help = "also reboot with tasks that cannot leave, and with fewer than three managers" },
+    { .include = upgrade_options },
+    OPTIONS_END,
+};
+
+/* --- Progress */
+
+static int follow(struct invocation *in, const char *action, const char *run)
+{
+    return operation_wait(in, SHOWS_PROGRESS, args_flag(&in->args, "detach"),
+                          "%s:" OPERATION_CLUSTER ":%s", action, run);
+}
+
+static int begin(struct invocation *in, const json_t *request)
+{
+    json_auto_t *answer = NULL;
+
+    if (exit_of(call(in, "POST", request, &answer, "/maintenance")) != EXIT_OK)
+        return EXIT_ERROR;
+    (void)puts("asking the nodes; the managers continue if this command is interrupted");
+    return follow(in, text_at(request, "Action"), text_at(answer, "Run"));
+}
+
+/* Since that run, nodes may have joined, or got another version by hand. */
+static bool is_still_true(struct invocation *in, const json_t *run)
+{
+    const char *target = text_at(run, "TargetVersion");
+    json_auto_t *nodes = NULL;
+    bool is_true;
+
+    if (strcmp(text_at(run, "State"), "done") != 0 ||
+        strcmp(text_at(run, "Action"), "upgrade") != 0)
+        return true;
+    nodes = get_json(in, "/nodes");
+    is_true = nodes != NULL;
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *d = at(json_array_get(nodes, i), "Description");
+        const char *version = text_at(d, "Engine.EngineVersion");
+
+        if (version[0] == '\0' || strcmp(version, target) == 0)
+            continue;
+        printable_printf(stdout, "%s: runs %s\n", text_at(d, "Hostname"), version);
+        is_true = false;
+    }
+    (void)fflush(stdout); /* before the error */
+    if (nodes != NULL && !is_true)
+        printable_printf(
+            stderr,
+            "shoal: the last upgrade brought all nodes to %s, but some now run another "
+            "version; `shoal upgrade FILE..` upgrades the older ones\n",
+            target);
+    return is_true;
+}
+
+/* Also with --stop, whose success is that the run has ended. */
+static int follow_last(struct invocation *in, const char *action)
+{
+    json_auto_t *run = get_json(in, "/maintenance"), *end = NULL;
+
+    if (run == NULL)
+        return EXIT_ERROR;
+    if (strcmp(text_at(run, "Action"), action) != 0) {
+        (void)fprintf(stderr, "shoal: the last run is not one of `shoal %s`\n", in->command->name);
+        return EXIT_ERROR;
+    }
+    if (!args_flag(&in->args, "stop"))
+        return is_still_true(in, run) ? follow(in, action, text_at(run, "Run")) : EXIT_ERROR;
+    if (exit_of(call(in, "POST", NULL, NULL, "/maintenance/stop")) != EXIT_OK)
+        return EXIT_ERROR;
+    (void)follow(in, action, text_at(run, "Run")); /* it says why the run has ended */
+    if (args_flag(&in->args, "detach"))
+        return EXIT_OK;
+    end = get_json(in, "/maintenance");
+    return strcmp(text_at(end, "State"), "stopped") == 0 ||
+                   strcmp(text_at(end, "State"), "refused") == 0
+               ? EXIT_OK
+               : EXIT_ERROR;
+}
+
+/* A daemon before 0.4.0 does not know the path, and would say only that. */
+static bool can_begin(struct invocation *in)
+{
+    json_auto_t *version = get_json(in, "/version");
+
+    if (version != NULL && version_compare(text_at(version, "Version"), "0.4.0") < 0)
+        printable_printf(
+            stderr,
+            "shoal: this manager runs %s, and nodes before 0.4.0 cannot take part. Upgrade "
+            "each once by hand, the leader last: `apt install ./FILE.deb` there\n",
+            text_at(version, "Version"));
+    else if (version != NULL)
+        return true;
+    return false;
+}
+
+/* --- shoal upgrade */
+
+static const char *name_of(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+
+    return slash == NULL ? path : slash + 1;
+}
+
+static bool read_file(const char *path, struct buf *out)
+{
+    int rc = file_read(AT_FDCWD, path, out);
+
+    if (rc < 0)
+        (void)fprintf(stderr, "shoal: cannot read %s: %s\n", path, err_text(rc));
+    return rc == 0;
+}
+
+/* `sums` may be empty. NULL: the error has been printed. */
+static json_t *describe_file(const char *path, struct slice sums)
+{
+    char expected[RELEASE_SUM_CAP], found[RELEASE_SUM_CAP];
+    uint8_t sum[crypto_hash_sha256_BYTES];
+    struct buf bytes;
+    bool is_read;
+
+    if (!release_file_parse(path, &(struct release_file){ 0 })) {
+        (void)fprintf(stderr,
+                      "shoal: %s is not a release file, such as shoal_VERSION~debian12_amd64.deb "
+                      "or shoal-VERSION-linux-x86_64.tar.gz\n",
+                      path);
+        return NULL;
+    }
+    buf_init(&bytes, RELEASE_FILE_MAX);
+    is_read = read_file(path, &bytes);
+    (void)crypto_hash_sha256(sum, bytes.ptr, bytes.len); /* always 0 */
+    (void)sodium_bin2hex(found, sizeof(found), sum, sizeof(sum));
+    buf_deinit(&bytes);
+    if (!is_read)
+        return NULL;
+    if (sums.len > 0 && (!release_sum(sums, path, expected) || strcmp(expected, found) != 0)) {
+        (void)fprintf(stderr, "shoal: %s does not match " RELEASE_SUMS_NAME "; fetch it again\n",
+                      path);
+        return NULL;
+    }
+    return json_pack("{s:s,s:s+}", "Name", name_of(path), "Digest", "sha256:", found);
+}
+
+static bool send_file(struct invocation *in, const char *path, const json_t *file)
+{
+    char url[PATH_MAX_LEN];
+    int status, fd = open(path, O_RDONLY | O_CLOEXEC);
+
+    if (fd < 0) {
+        (void)fprintf(stderr, "shoal: cannot read %s: %s\n", path, err_text(err_errno()));
+        return false;
+    }
+    (void)printf("sending %s\n", name_of(path));
+    (void)fflush(stdout); /* people watch it */
+    (void)snprintf(url, sizeof(url), "/maintenance/files/%.400s?digest=%s",
+                   in_url(in, name_of(path)).text, text_at(file, "Digest"));
+    status = client_upload(in->client, url, fd, "Content-Type: application/octet-stream");
+    (void)close(fd); /* was only read */
+    return exit_of(status) == EXIT_OK;
+}
+
+static bool is_sums(const char *path)
+{
+    return strcmp(name_of(path), RELEASE_SUMS_NAME) == 0;
+}
+
+/* All are checked before the first is sent. */
+static bool describe_files(const struct args *a, json_t *files)
+{
+    struct buf sums;
+    bool is_fine = true;
+
+    buf_init(&sums, SUMS_LEN_MAX);
+    for (size_t i = 0; i < a->count && is_fine; i++)
+        is_fine = !is_sums(a->positional[i]) || read_file(a->positional[i], &sums);
+    for (size_t i = 0; i < a->count && is_fine; i++)
+        is_fine =
+            is_sums(a->positional[i]) ||
+            json_array_append_new(files, describe_file(a->positional[i], buf_slice(&sums))) == 0;
+    buf_deinit(&sums);
+    return is_fine;
+}
+
+static int refuse_stop_with_more(const struct invocation *in)
+{
+    (void)fprintf(stderr, "shoal: %s: --stop takes no other arguments\n", in->command->name);
+    return EXIT_USAGE;
+}
+
+static int run_upgrade(struct invocation *in)
+{
+    json_auto_t *files = json_array(), *request = NULL;
+
+    if (in->args.count == 0)
+        return follow_last(in, "upgrade");
+    if (args_flag(&in->args, "stop"))
+        return refuse_stop_with_more(in);
+    if (!describe_files(&in->args, files) || !can_begin(in))
+        return EXIT_ERROR;
+    for (size_t i = 0, sent = 0; i < in->args.count; i++)
+        if (!is_sums(in->args.positional[i]) &&
+            !send_file(in, in->args.positional[i], json_array_get(files, sent++)))
+            return EXIT_ERROR;
+    request = json_pack("{s:s,s:O}", "Action", "upgrade", "Files", files);
+    return begin(in, request);
+}
+
+/* --- shoal node reboot */
+
+static int run_reboot(struct invocation *in)
+{
+    bool is_for_all = args_flag(&in->args, "all"), is_forced = args_flag(&in->args, "force");
+    json_auto_t *request = NULL;
+
+    if (in->args.count == 0 && !is_for_all && !is_forced)
+        return follow_last(in, "reboot");
+    if (args_flag(&in->args, "stop"))
+        return refuse_stop_with_more(in);
+    if (is_for_all == (in->args.count > 0)) {
+        (void)fputs("shoal: node reboot: name the nodes, or use --all\n", stderr);
+        return EXIT_USAGE;
+    }
+    if (!can_begin(in))
+        return EXIT_ERROR;
+    request = json_pack("{s:s,s:o,s:b,s:b}", "Action", "reboot", "Nodes",
+                        positional_json(&in->args, 0), "All", is_for_all, "Force", is_forced);
+    return begin(in, request);
+}
+
+const struct command upgrade_commands[] = {
+    { .name = "upgrade",
+      .usage = "[FILE..]",
+      .help = "install a newer version on all nodes; without files, follow the last upgrade",
+      .options = upgrade_options,
+      .max_args = ARGS_ANY,
+      .run = run_upgrade },
+    COMMANDS_END,
+};
+
+const struct command reboot_commands[] = {
+    { .name = "node reboot",
+      .usage = "[NODE..]",
+      .help = "drain and reboot nodes, one by one; without nodes, follow the last reboot",
+      .options = reboot_options,
+      .max_args = ARGS_ANY,
+      .run = run_reboot },
+    COMMANDS_END,
+};

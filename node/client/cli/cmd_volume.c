@@ -1,0 +1,168 @@
+/* These commands create, list and remove the volumes of this node, and those of the cluster. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/client/cli/commands.h"
+#include "node/client/cli/output/printable.h"
+#include "node/client/cli/spec/labels.h"
+
+static const struct option_def create_options[] = {
+    { .name = "label",
+      .letter = 'l',
+      .kind = OPTION_LIST,
+      .placeholder = "KEY=VALUE",
+      .help = "label of the volume" },
+    { .name = "opt",
+      .letter = 'o',
+      .kind = OPTION_LIST,
+      .placeholder = "KEY=VALUE",
+      .help = "mount option: type, device or o, as mount(8) takes them" },
+    OPTIONS_END,
+};
+
+static const struct option_def prune_options[] = {
+    { .name = "all", .letter = 'a', .kind = OPTION_FLAG, .help = "also remove named volumes" },
+    OPTIONS_END,
+};
+
+static const struct option_def ls_options[] = {
+    { .name = "cluster", .kind = OPTION_FLAG, .help = "list the named volumes of all nodes" },
+    { .include = list_options },
+    OPTIONS_END,
+};
+
+static int run_create(struct invocation *in)
+{
+    json_auto_t *body =
+        json_pack("{s:s,s:o,s:o}", "Name", in->args.count > 0 ? in->args.positional[0] : "",
+                  "Labels", pairs_of(args_list(&in->args, "label")), "DriverOpts",
+                  pairs_of(args_list(&in->args, "opt")));
+    json_auto_t *created = NULL;
+    int result = exit_of(call(in, "POST", body, &created, "/volumes/create"));
+
+    spec_labels_warn(args_list(&in->args, "label"), LABEL_ON_VOLUME);
+    if (result == EXIT_OK)
+        printable_printf(stdout, "%s\n", text_at(created, "Name"));
+    return result;
+}
+
+static int compare_volumes(const void *a, const void *b)
+{
+    const json_t *x = *(const json_t *const *)a, *y = *(const json_t *const *)b;
+    int order = strcmp(text_at(x, "Name"), text_at(y, "Name"));
+
+    return order != 0 ? order : strcmp(text_at(x, "Node"), text_at(y, "Node"));
+}
+
+static int list_cluster(struct invocation *in)
+{
+    static const char *const titles[] = { "NAME", "NODE", "STATE", "SIZE", NULL };
+    json_auto_t *volumes = get_json(in, "/cluster/volumes");
+    size_t count = json_array_size(volumes);
+    const json_t **sorted = volumes == NULL ? NULL : calloc(count + 1, sizeof(*sorted));
+    struct listing t;
+
+    if (sorted == NULL)
+        return EXIT_ERROR;
+    for (size_t i = 0; i < count; i++)
+        sorted[i] = json_array_get(volumes, i);
+    qsort(sorted, count, sizeof(*sorted), compare_volumes);
+    listing_init(&t, titles);
+    for (size_t i = 0; i < count; i++) {
+        listing_add(&t, text_at(sorted[i], "Name"));
+        listing_add(&t, text_at(sorted[i], "Node"));
+        listing_add(&t, text_at(sorted[i], "State"));
+        /* A node also lists 0 until it has measured. Programs get a number in any case. */
+        if (number_at(sorted[i], "Size") == 0 && format_of(in) != LISTING_JSON)
+            listing_add(&t, "unknown");
+        else
+            listing_addf(&t, "%.1f MB", (double)number_at(sorted[i], "Size") / 1e6);
+    }
+    listing_print(&t, format_of(in));
+    listing_deinit(&t);
+    free(sorted);
+    return EXIT_OK;
+}
+
+static int list_local(struct invocation *in)
+{
+    static const char *const titles[] = { "NAME", "DRIVER", "MOUNTPOINT", NULL };
+    json_auto_t *answer = get_json(in, "/volumes");
+    const json_t *volumes = at(answer, "Volumes");
+    struct listing t;
+
+    if (answer == NULL)
+        return EXIT_ERROR;
+    listing_init(&t, titles);
+    for (size_t i = 0; i < json_array_size(volumes); i++) {
+        const json_t *v = json_array_get(volumes, i);
+
+        listing_add(&t, text_at(v, "Name"));
+        listing_add(&t, text_at(v, "Driver"));
+        listing_add(&t, text_at(v, "Mountpoint"));
+    }
+    return print_listing(in, &t);
+}
+
+static int run_list(struct invocation *in)
+{
+    return args_flag(&in->args, "cluster") ? list_cluster(in) : list_local(in);
+}
+
+static int run_unbind(struct invocation *in)
+{
+    return call_each(in, "POST", "/volumes", "/abandon");
+}
+
+static int run_inspect(struct invocation *in)
+{
+    return inspect_each(in, "/volumes");
+}
+
+static int run_remove(struct invocation *in)
+{
+    return remove_each(in, "/volumes", "");
+}
+
+static int run_prune(struct invocation *in)
+{
+    return prune(in, "/volumes/prune", "VolumesDeleted", args_flag(&in->args, "all") ? "all" : NULL,
+                 "true");
+}
+
+const struct command volume_commands[] = {
+    { .name = "volume create",
+      .usage = "[NAME]",
+      .help = "create a volume",
+      .options = create_options,
+      .max_args = 1,
+      .run = run_create },
+    { .name = "volume ls",
+      .help = "list the volumes of this node, or of the cluster",
+      .options = ls_options,
+      .run = run_list },
+    { .name = "volume inspect",
+      .usage = "VOLUME..",
+      .help = "show details of one or more volumes",
+      .min_args = 1,
+      .max_args = ARGS_ANY,
+      .run = run_inspect },
+    { .name = "volume rm",
+      .usage = "VOLUME..",
+      .help = "remove volumes that no container uses",
+      .min_args = 1,
+      .max_args = ARGS_ANY,
+      .run = run_remove },
+    { .name = "volume unbind",
+      .usage = "VOLUME..",
+      .help = "let tasks start on any node, without the data of these volumes",
+      .min_args = 1,
+      .max_args = ARGS_ANY,
+      .run = run_unbind },
+    { .name = "volume prune",
+      .help = "remove anonymous volumes that no container uses",
+      .options = prune_options,
+      .run = run_prune },
+    COMMANDS_END,
+};

@@ -1,0 +1,217 @@
+/* These commands copy a volume to another node, for a move or as a standby, and fail over to it. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/time/time_text.h"
+#include "node/client/cli/client/operation_wait.h"
+#include "node/client/cli/commands.h"
+#include "node/client/cli/output/printable.h"
+
+static const struct option_def standby_options[] = {
+    { .name = "every",
+      .placeholder = "DURATION",
+      .help = "time from one refresh to the next (default 5m)" },
+    { .name = "off", .kind = OPTION_FLAG, .help = "stop refreshing, and delete the copy" },
+    { .include = detach_options },
+    OPTIONS_END,
+};
+
+static const struct option_def failover_options[] = {
+    { .name = "yes",
+      .letter = 'y',
+      .kind = OPTION_FLAG,
+      .help = "accept the loss of what was written after the copy" },
+    { .include = detach_options },
+    OPTIONS_END,
+};
+
+static json_t *get_volume(struct invocation *in)
+{
+    return get_json(in, "/cluster/volumes/%s", in_url(in, in->args.positional[0]).text);
+}
+
+/* Takes `body`. */
+static int post(struct invocation *in, const char *action, json_t *body, json_t **out)
+{
+    int status = call(in, "POST", body, out, "/volumes/%s/%s",
+                      in_url(in, in->args.positional[0]).text, action);
+
+    json_decref(body);
+    return exit_of(status);
+}
+
+static double seconds_at(const json_t *v, const char *path)
+{
+    return (double)number_at(v, path) / 1e9;
+}
+
+static int wait_for_move(struct invocation *in, const char *kind, const json_t *begun)
+{
+    return operation_wait(in, SHOWS_PROGRESS, args_flag(&in->args, "detach"), "%s:%s:%s", kind,
+                          in->args.positional[0], text_at(begun, "ID"));
+}
+
+static int run_move(struct invocation *in)
+{
+    json_auto_t *begun = NULL;
+    int result = post(in, "move", json_pack("{s:s}", "Node", in->args.positional[1]), &begun);
+
+    if (text_at(begun, "ID")[0] != '\0')
+        return wait_for_move(in, "move", begun);
+    if (result != EXIT_OK || args_flag(&in->args, "detach"))
+        return result;
+    printable_printf(stdout, "volume %s stays on %s\n", in->args.positional[0],
+                     in->args.positional[1]);
+    return EXIT_OK;
+}
+
+/* --- Standby copies */
+
+static int run_standby(struct invocation *in)
+{
+    const char *every = args_text(&in->args, "every", "5m");
+    bool is_off = args_flag(&in->args, "off"), detaches = args_flag(&in->args, "detach");
+    int64_t interval;
+    int result;
+
+    if (is_off != (in->args.count == 1) || (is_off && args_given(&in->args, "every"))) {
+        (void)fputs("shoal: name a node, or use only --off\n", stderr);
+        return EXIT_USAGE;
+    }
+    if (duration_parse(slice_of_str(every), &interval) < 0) {
+        (void)fputs("shoal: --every must be a duration, such as 5m\n", stderr);
+        return EXIT_USAGE;
+    }
+    result = post(in, "standby",
+                  json_pack("{s:s,s:I}", "Node", is_off ? "" : in->args.positional[1], "Interval",
+                            (json_int_t)interval),
+                  NULL);
+    if (result != EXIT_OK || is_off)
+        return result;
+    result = operation_wait(in, SHOWS_FAILURE, detaches, "standby:%s", in->args.positional[0]);
+    if (result == EXIT_OK && !detaches)
+        printable_printf(stdout, "volume %s has a standby copy on %s\n", in->args.positional[0],
+                         in->args.positional[1]);
+    return result;
+}
+
+/* Of the copy that a failover would use; "": there is none. */
+static const char *copy_time(const json_t *v)
+{
+    return str_or(text_at(v, "Standby.TakenAt"), text_at(v, "Standby.Former.TakenAt"));
+}
+
+static void print_age(const json_t *v)
+{
+    const char *taken = copy_time(v);
+    char age[64];
+
+    if (taken[0] != '\0')
+        printable_printf(stdout, "the standby copy of volume %s was taken %s (%s)\n",
+                         text_at(v, "Name"), ago(taken, age, sizeof(age)), taken);
+}
+
+static int run_failover(struct invocation *in)
+{
+    json_auto_t *v = get_volume(in), *begun = NULL;
+
+    if (v == NULL)
+        return EXIT_ERROR;
+    print_age(v);
+    if (!args_flag(&in->args, "yes") && copy_time(v)[0] != '\0') {
+        (void)fflush(stdout);
+        (void)fputs("shoal: what was written since then will be missing; repeat with --yes\n",
+                    stderr);
+        return EXIT_ERROR;
+    }
+    return post(in, "failover", NULL, &begun) != EXIT_OK ? EXIT_ERROR
+                                                         : wait_for_move(in, "failover", begun);
+}
+
+/* --- Status */
+
+static void print_node(struct invocation *in, const char *what, const char *id)
+{
+    json_auto_t *nodes = get_json(in, "/nodes");
+    const char *name = id;
+
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        if (strcmp(text_at(json_array_get(nodes, i), "ID"), id) == 0)
+            name = text_at(json_array_get(nodes, i), "Description.Hostname");
+    printable_printf(stdout, "%s %s", what, name);
+}
+
+static int run_status(struct invocation *in)
+{
+    json_auto_t *v = get_volume(in);
+    char text[160];
+
+    if (v == NULL)
+        return EXIT_ERROR;
+    printable_printf(stdout, "volume %s is %s on %s\n", text_at(v, "Name"), text_at(v, "State"),
+                     text_at(v, "Node"));
+    if (at(v, "Move") != NULL) {
+        struct operation op = { 0 };
+
+        if (operation_init(&op, OPERATION_MOVE, text_at(v, "Name"), text_at(v, "Move.ID")) < 0 ||
+            !operation_from_volume(&op, v, &(struct errmsg){ "" }))
+            str_clear(&op.message); /* The phase alone is shown then. */
+        print_node(in, "it moves to", text_at(v, "Move.Copy.NodeID"));
+        printable_printf(stdout, ": %s\n", str_or(op.message, text_at(v, "Move.Copy.Phase")));
+        fields_deinit(&operation_type, &op);
+    } else if (text_at(v, "LastMove.Error")[0] != '\0') {
+        printable_printf(stdout, "its last move failed: %s\n", text_at(v, "LastMove.Error"));
+    }
+    if (strcmp(text_at(v, "Move.Copy.Phase"), "waiting") == 0)
+        (void)printf("the expected pause of %.1fs is above the limit of %.0fs; `shoal volume move` "
+                     "accepts it\n",
+                     seconds_at(v, "Move.Progress.ExpectedPause"),
+                     seconds_at(v, "Move.Copy.MaxPause"));
+    if (text_at(v, "Backup.Error")[0] != '\0')
+        printable_printf(stdout, "its last backup failed: %s\n", text_at(v, "Backup.Error"));
+    if (at(v, "Standby") == NULL)
+        return EXIT_OK;
+    duration_format(number_at(v, "Standby.Interval"), text);
+    print_node(in, "its standby node is", text_at(v, "Standby.Copy.NodeID"));
+    (void)printf(", refreshed every %s\n", text);
+    if (at(v, "Standby.Former") != NULL) {
+        print_node(in, "until its first copy there is complete, it keeps the one on",
+                   text_at(v, "Standby.Former.NodeID"));
+        (void)printf("\n");
+    }
+    print_age(v);
+    if (text_at(v, "Standby.Copy.Error")[0] != '\0')
+        printable_printf(stdout, "its last refresh failed: %s\n", text_at(v, "Standby.Copy.Error"));
+    return EXIT_OK;
+}
+
+const struct command volume_copy_commands[] = {
+    { .name = "volume move",
+      .usage = "VOLUME NODE",
+      .help = "move a volume and its tasks to another node",
+      .options = detach_options,
+      .min_args = 2,
+      .max_args = 2,
+      .run = run_move },
+    { .name = "volume standby",
+      .usage = "VOLUME [NODE]",
+      .help = "keep a copy of a volume on another node",
+      .options = standby_options,
+      .min_args = 1,
+      .max_args = 2,
+      .run = run_standby },
+    { .name = "volume failover",
+      .usage = "VOLUME",
+      .help = "continue from the standby copy after the loss of a node",
+      .options = failover_options,
+      .min_args = 1,
+      .max_args = 1,
+      .run = run_failover },
+    { .name = "volume status",
+      .usage = "VOLUME",
+      .help = "show the holder, the move and the standby copy of a volume",
+      .min_args = 1,
+      .max_args = 1,
+      .run = run_status },
+    COMMANDS_END,
+};

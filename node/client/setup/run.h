@@ -1,0 +1,25 @@
+/* node/client/setup/run.h - Makes machines nodes of a cluster: it carries out the steps that setup.h
+ * decides, and prints the progress. It blocks. */
+#ifndef NODE_CLIENT_SETUP_RUN_H
+#define NODE_CLIENT_SETUP_RUN_H
+
+#include "node/client/cli/client/cli_context.h"
+#include "node/client/cli/client/client.h"
+#include "node/client/setup/setup.h"
+
+struct setup_request {
+    enum setup_goal goal;
+    char *const *urls;
+    size_t count;
+    const char *package;   /* a file or directory; NULL: this program's version */
+    const char *advertise; /* "": chosen for each machine */
+    const char *manager;   /* the address of the client's node, which the machines join */
+    json_t *init;          /* SETUP_FIRST_MANAGER: the body of POST /swarm/init; it is changed */
+};
+
+/* `client` calls a manager; for the first manager it is pointed at that. Machines that are ready as
+ * managers are added to `known`, and the first manager's cluster is set. Returns the exit status. */
+int setup_run(const struct setup_request *request, struct client *client,
+              struct cli_context *known);
+
+#endif /* NODE_CLIENT_SETUP_RUN_H */

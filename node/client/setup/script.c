@@ -1,0 +1,49 @@
+/* node/client/setup/script.c - Embeds machine.sh, and builds from it the script for one step of a
+ * machine's setup. */
+#include "node/client/setup/script.h"
+
+#include <stdio.h>
+
+#include "node/shared/release/installer.h"
+
+__asm__(".pushsection .rodata\n"
+        "machine_text: .incbin \"" MACHINE_FILE "\"\n"
+        ".byte 0\n"
+        ".popsection\n");
+extern const char machine_text[] __attribute__((visibility("hidden")));
+
+static void put_variable(struct buf *out, const char *name, const char *value)
+{
+    buf_putf(out, "%s='", name);
+    for (const char *c = str_or_empty(value); *c != '\0'; c++) {
+        if (*c == '\'')
+            buf_put_str(out, "'\\''");
+        else
+            buf_put_byte(out, (uint8_t)*c);
+    }
+    buf_put_str(out, "'\n");
+}
+
+void script_write(const char *step, const struct script_variables *v, struct buf *out)
+{
+    put_variable(out, "INSTALLER", release_installer());
+    put_variable(out, "MANAGER", v->manager);
+    put_variable(out, "FILE", v->file);
+    put_variable(out, "SUM", v->sum);
+    put_variable(out, "ADVERTISE", v->advertise);
+    buf_put_str(out, machine_text);
+    buf_putf(out, "step_%s\n", step);
+}
+
+/* All login shells agree on single quotes. dd reads single bytes so that it takes none of the data. */
+struct script_command script_command(size_t len)
+{
+    struct script_command c;
+
+    (void)snprintf(c.text, sizeof(c.text),
+                   "sh -c 'u=$(id -u); [ $u = 0 ] || set -- sudo -n; "
+                   "exec \"$@\" sh -c \"$0\" sh $u $SSH_CONNECTION' "
+                   "'eval \"$(dd bs=1 count=%zu 2>/dev/null)\"'",
+                   len);
+    return c;
+}

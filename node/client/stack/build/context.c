@@ -1,0 +1,336 @@
+/* node/client/stack/build/context.c - Fingerprints and packs the files that an image is built from.
+ *
+ * Files are visited in the order of their names' bytes, and links are not followed. The archive has
+ * only what the rules have let through, so its own .dockerignore hides no more than the
+ * Dockerfile. */
+#include "node/client/stack/build/context.h"
+
+#include <archive.h>
+#include <archive_entry.h>
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <sodium.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/fields/json_each.h"
+#include "base/sys/file.h"
+#include "base/units.h"
+#include "node/client/stack/build/ignore.h"
+#include "runtime/dockerfile/bases.h"
+#include "runtime/dockerfile/dockerfile.h"
+
+#define RULES_FILE ".dockerignore"
+#define OWN_RULES  RULES_FILE "\n" CONTEXT_DOCKERFILE "\n"
+
+/* --- The Dockerfile and the rules */
+
+static int read_dockerfile(struct context *c, const char *file, struct errmsg *f)
+{
+    const char *slash = strrchr(file, '/');
+    int rc = file_read(AT_FDCWD, file, &c->dockerfile);
+
+    if (rc == -ENOENT && slash != NULL && strcmp(slash, "/Dockerfile") == 0)
+        rc = file_read(AT_FDCWD, path_of("%.*s/dockerfile", (int)(slash - file), file).text,
+                       &c->dockerfile);
+    return rc < 0 ? errmsg_system(f, rc, "cannot read %.400s", file) : 0;
+}
+
+static int read_rules(struct context *c, const char *file, struct errmsg *f)
+{
+    struct path path = path_of("%s" RULES_FILE, str_or_empty(file));
+    struct buf text;
+    int rc;
+
+    buf_init(&text, DOCKERFILE_BYTES_MAX);
+    rc = file == NULL ? -ENOENT : file_read(AT_FDCWD, path.text, &text);
+    if (rc == -ENOENT) {
+        path = path_of("%s/" RULES_FILE, c->dir);
+        rc = file_read(AT_FDCWD, path.text, &text);
+    }
+    if (rc == 0)
+        rc = ignore_parse(buf_slice(&text), &c->ignored);
+    buf_deinit(&text);
+    return rc < 0 && rc != -ENOENT ? errmsg_system(f, rc, "cannot read %.400s", path.text) : 0;
+}
+
+int context_open(struct context *c, const char *file, const char *text, struct errmsg *f)
+{
+    int rc;
+
+    buf_init(&c->dockerfile, DOCKERFILE_BYTES_MAX);
+    if (strlen(c->dir) >= PATH_MAX || strlen(str_or_empty(file)) >= PATH_MAX)
+        return errmsg_system(f, -ENAMETOOLONG, "%.400s", c->dir);
+    rc = text == NULL ? read_dockerfile(c, file, f) : 0;
+    if (rc < 0)
+        return rc;
+    buf_put(&c->dockerfile, str_or_empty(text), strlen(str_or_empty(text)) + 1);
+    if (buf_error(&c->dockerfile) < 0)
+        return errmsg_system(f, buf_error(&c->dockerfile), "the Dockerfile");
+    return read_rules(c, file, f);
+}
+
+static int find_bases(const char *text, const json_t *query, struct bases *out)
+{
+    struct str_map args = { 0 };
+    struct errmsg ignored;
+    int rc = 0;
+
+    EACH_FIELD (m, json_object_get(query, "buildargs"))
+        rc = rc < 0 ? rc : str_map_set(&args, m.key, json_string_value(m.value));
+    if (rc == 0)
+        rc = bases_find(text, &args, json_string_value(json_object_get(query, "target")), out,
+                        &ignored);
+    str_map_clear(&args);
+    return rc == -ENOMEM ? rc : 0;
+}
+
+int context_rename_bases(struct context *c, const json_t *query,
+                         const char *(*new_name)(void *arg, const char *image), void *arg,
+                         struct errmsg *f)
+{
+    const char *rest = (const char *)c->dockerfile.ptr;
+    struct bases *b = calloc(1, sizeof(*b));
+    struct buf text;
+
+    if (b == NULL)
+        return errmsg_system(f, -ENOMEM, "the Dockerfile");
+    buf_init(&text, c->dockerfile.limit);
+    text.error = find_bases(rest, query, b);
+    for (size_t i = 0; i < b->use_count; i++) {
+        const char *word = (const char *)b->uses[i].word.ptr;
+        const char *name = b->uses[i].is_stage ? NULL : new_name(arg, b->uses[i].name);
+
+        if (name == NULL)
+            continue;
+        buf_putf(&text, "%.*s%s", (int)(word - rest), rest, name);
+        rest = word + b->uses[i].word.len;
+    }
+    buf_put(&text, rest, strlen(rest) + 1);
+    bases_deinit(b);
+    free(b);
+    buf_deinit(&c->dockerfile);
+    c->dockerfile = text;
+    return buf_error(&text) < 0 ? errmsg_system(f, buf_error(&text), "the Dockerfile") : 0;
+}
+
+void context_deinit(struct context *c)
+{
+    buf_deinit(&c->dockerfile);
+    str_list_clear(&c->ignored);
+}
+
+/* --- One file */
+
+struct walk {
+    crypto_generichash_state hash;
+    const struct context *c;
+    struct archive *tar; /* NULL: only the fingerprint is wanted */
+    struct errmsg *f;
+    bool is_in_git;
+    char path[IGNORE_PATH_MAX];
+    char piece[64 * KIB]; /* of a file; the target of a link */
+};
+
+static int unreadable(struct walk *w, int err)
+{
+    return errmsg_set(
+        w->f, err, "cannot read %.200s/%.200s: %s%s", w->c->dir, w->path, err_text(err),
+        w->path[0] == '\0' ? "" : "; if the build does not need it, add it to " RULES_FILE);
+}
+
+static int unwritable(struct walk *w)
+{
+    return errmsg_set(w->f, -EIO, "cannot write the context to a temporary file: %s",
+                      strerror(archive_errno(w->tar)));
+}
+
+static void note(struct walk *w, const void *bytes, size_t len)
+{
+    if (!w->is_in_git)
+        (void)crypto_generichash_update(&w->hash, bytes, len); /* cannot fail */
+}
+
+static int put_bytes(struct walk *w, const char *bytes, size_t len)
+{
+    note(w, bytes, len);
+    return w->tar == NULL || archive_write_data(w->tar, bytes, len) >= 0 ? 0 : unwritable(w);
+}
+
+/* A directory inherits its set-group-id bit from where the checkout is. */
+static unsigned lasting_mode(mode_t mode)
+{
+    return S_ISLNK(mode) ? S_IFLNK : mode & ~(mode_t)(S_IWGRP | (S_ISDIR(mode) ? S_ISGID : 0));
+}
+
+static int put_header(struct walk *w, const char *name, const struct stat *st, const char *target)
+{
+    off_t size = S_ISREG(st->st_mode) ? st->st_size : 0;
+    struct archive_entry *entry;
+    char numbers[48];
+    int rc;
+
+    (void)snprintf(numbers, sizeof(numbers), "%o %lld", lasting_mode(st->st_mode), (long long)size);
+    note(w, name, strlen(name) + 1);
+    note(w, numbers, strlen(numbers) + 1);
+    note(w, target, strlen(target) + 1);
+    if (w->tar == NULL)
+        return 0;
+    entry = archive_entry_new();
+    if (entry == NULL)
+        return unreadable(w, -ENOMEM);
+    archive_entry_copy_pathname(entry, name);
+    archive_entry_set_mode(entry, st->st_mode);
+    archive_entry_set_size(entry, size);
+    archive_entry_set_mtime(entry, st->st_mtime, 0);
+    if (S_ISLNK(st->st_mode))
+        archive_entry_copy_symlink(entry, target);
+    rc = archive_write_header(w->tar, entry) < ARCHIVE_WARN ? unwritable(w) : 0;
+    archive_entry_free(entry);
+    return rc;
+}
+
+static int put_text(struct walk *w, const char *name, const char *text)
+{
+    const struct stat st = { .st_mode = S_IFREG | 0644, .st_size = (off_t)strlen(text) };
+    int rc = put_header(w, name, &st, "");
+
+    return rc < 0 ? rc : put_bytes(w, text, strlen(text));
+}
+
+static int put_file(struct walk *w, int dir_fd, const char *name, const struct stat *st)
+{
+    int fd = openat(dir_fd, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    int rc = fd < 0 ? unreadable(w, err_errno()) : put_header(w, w->path, st, "");
+
+    for (off_t left = st->st_size; rc == 0 && left > 0;) {
+        ssize_t n = read(fd, w->piece, (size_t)MIN(left, (off_t)sizeof(w->piece)));
+
+        rc = n <= 0 ? unreadable(w, n < 0 ? err_errno() : -ENODATA)
+                    : put_bytes(w, w->piece, (size_t)n);
+        left -= n;
+    }
+    if (fd >= 0)
+        (void)close(fd); /* read only */
+    return rc;
+}
+
+static int put_link(struct walk *w, int dir_fd, const char *name, const struct stat *st)
+{
+    ssize_t n = readlinkat(dir_fd, name, w->piece, sizeof(w->piece) - 1);
+
+    if (n < 0)
+        return unreadable(w, err_errno());
+    w->piece[n] = '\0';
+    return put_header(w, w->path, st, w->piece);
+}
+
+/* --- The tree */
+
+static int put_directory(struct walk *w, int parent_fd, const char *name);
+
+/* Sockets, pipes and devices are left out. */
+static int put_entry(struct walk *w, int dir_fd, const char *name)
+{
+    bool is_ignored = ignore_excludes(&w->c->ignored, w->path);
+    struct stat st;
+    int rc;
+
+    if (strcmp(w->path, RULES_FILE) == 0 || strcmp(w->path, CONTEXT_DOCKERFILE) == 0 ||
+        (w->is_in_git && w->tar == NULL) ||
+        (is_ignored && (!ignore_may_except_below(&w->c->ignored, w->path) ||
+                        faccessat(dir_fd, name, R_OK | X_OK, 0) < 0)))
+        return 0;
+    if (fstatat(dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
+        return unreadable(w, err_errno());
+    if (S_ISDIR(st.st_mode)) {
+        rc = is_ignored ? 0 : put_header(w, w->path, &st, "");
+        return rc < 0 ? rc : put_directory(w, dir_fd, name);
+    }
+    if (S_ISREG(st.st_mode) && !is_ignored)
+        return put_file(w, dir_fd, name, &st);
+    return S_ISLNK(st.st_mode) && !is_ignored ? put_link(w, dir_fd, name, &st) : 0;
+}
+
+static int visit(struct walk *w, int dir_fd, const char *name)
+{
+    size_t len = strlen(w->path), room = sizeof(w->path) - len;
+    bool was_in_git = w->is_in_git;
+    int rc;
+
+    w->is_in_git |= strcmp(name, ".git") == 0;
+    rc = (size_t)snprintf(w->path + len, room, "%s%s", len == 0 ? "" : "/", name) < room
+             ? put_entry(w, dir_fd, name)
+             : unreadable(w, -ENAMETOOLONG);
+    w->path[len] = '\0';
+    w->is_in_git = was_in_git;
+    return rc;
+}
+
+static int is_child(const struct dirent *entry)
+{
+    return strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0;
+}
+
+static int compare_names(const struct dirent **a, const struct dirent **b)
+{
+    return strcmp((*a)->d_name, (*b)->d_name);
+}
+
+static int put_directory(struct walk *w, int parent_fd, const char *name)
+{
+    struct dirent **entries = NULL;
+    int fd = openat(parent_fd, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int count = fd < 0 ? -1 : scandirat(fd, ".", &entries, is_child, compare_names);
+    int rc = count < 0 ? unreadable(w, err_errno()) : 0;
+
+    for (int i = 0; i < count; i++) {
+        if (rc == 0)
+            rc = visit(w, fd, entries[i]->d_name);
+        free(entries[i]);
+    }
+    free(entries);
+    if (fd >= 0)
+        (void)close(fd); /* read only */
+    return rc;
+}
+
+/* GNU's format takes names as bytes, whatever the locale is. */
+static int open_tar(struct walk *w, int fd)
+{
+    w->tar = archive_write_new();
+    if (w->tar == NULL)
+        return unreadable(w, -ENOMEM);
+    return archive_write_set_format_gnutar(w->tar) == ARCHIVE_OK &&
+                   archive_write_open_fd(w->tar, fd) == ARCHIVE_OK
+               ? 0
+               : unwritable(w);
+}
+
+int context_read(const struct context *c, int tar_fd, struct fingerprint *out, struct errmsg *f)
+{
+    struct walk w = { .c = c, .f = f };
+    uint8_t hash[crypto_generichash_BYTES];
+    int rc = tar_fd < 0 ? 0 : open_tar(&w, tar_fd);
+
+    (void)crypto_generichash_init(&w.hash, NULL, 0, sizeof(hash)); /* the lengths are valid */
+    note(&w, c->settings, strlen(c->settings) + 1);
+    if (rc == 0)
+        rc = put_text(&w, CONTEXT_DOCKERFILE, (const char *)c->dockerfile.ptr);
+    if (rc == 0)
+        rc = put_text(&w, RULES_FILE, OWN_RULES);
+    if (rc == 0)
+        rc = put_directory(&w, AT_FDCWD, c->dir);
+    if (rc == 0 && w.tar != NULL && archive_write_close(w.tar) != ARCHIVE_OK)
+        rc = unwritable(&w);
+    (void)archive_write_free(w.tar);
+    (void)crypto_generichash_final(&w.hash, hash, sizeof(hash));
+    if (rc == 0)
+        (void)sodium_bin2hex(out->text, sizeof(out->text), hash, sizeof(out->text) / 2);
+    return rc;
+}

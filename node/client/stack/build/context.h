@@ -1,0 +1,44 @@
+/* node/client/stack/build/context.h - Computes the fingerprint of a build's context, the files that an
+ * image is built from, and packs them into an archive.
+ *
+ * The fingerprint covers the Dockerfile, the settings, and the names, contents and modes of the files
+ * that are not ignored. It leaves out what differs between two checkouts of one commit: times, owners,
+ * the group's right to write, and all of .git. */
+#ifndef NODE_CLIENT_STACK_BUILD_CONTEXT_H
+#define NODE_CLIENT_STACK_BUILD_CONTEXT_H
+
+#include <jansson.h>
+
+#include "base/buf.h"
+#include "base/errmsg.h"
+#include "base/fields/fields.h"
+
+#define CONTEXT_DOCKERFILE ".shoal.Dockerfile" /* in the archive; COPY does not see it */
+
+struct context {
+    const char *dir;       /* borrowed */
+    const char *settings;  /* borrowed: all else that decides what the image is */
+    struct buf dockerfile; /* ends with a NUL */
+    struct str_list ignored;
+};
+
+struct fingerprint {
+    char text[17];
+};
+
+/* Reads the Dockerfile, unless its `text` is given, and the rules of FILE.dockerignore or else
+ * .dockerignore. `dir` is set by the caller. context_deinit() in any case. */
+NODISCARD int context_open(struct context *c, const char *file, const char *text, struct errmsg *f);
+void context_deinit(struct context *c);
+
+/* Replaces the images that the Dockerfile uses by what `new_name` returns for them, unless that is NULL.
+ * `query` has the "buildargs" and the "target". Mistakes are left for the builder to report. */
+NODISCARD int context_rename_bases(struct context *c, const json_t *query,
+                                   const char *(*new_name)(void *arg, const char *image), void *arg,
+                                   struct errmsg *f);
+
+/* Also writes the archive, unless `tar_fd` is -1. */
+NODISCARD int context_read(const struct context *c, int tar_fd, struct fingerprint *out,
+                           struct errmsg *f);
+
+#endif /* NODE_CLIENT_STACK_BUILD_CONTEXT_H */

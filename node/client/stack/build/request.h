@@ -1,0 +1,13 @@
+/* node/client/stack/build/request.h - Builds one image of a stack on the node that the client talks to. */
+#ifndef NODE_CLIENT_STACK_BUILD_REQUEST_H
+#define NODE_CLIENT_STACK_BUILD_REQUEST_H
+
+#include "node/client/stack/build/context.h"
+#include "node/client/stack/plan/api.h"
+
+/* `query` has parameters of POST /build; the image is also named `image`, which ends with the
+ * fingerprint that the context must still have. Prints the builder's output, and errors. */
+bool build_request(struct stack_api *api, const struct context *c, const json_t *query,
+                   const char *image);
+
+#endif /* NODE_CLIENT_STACK_BUILD_REQUEST_H */

@@ -1,0 +1,146 @@
+/* node/client/stack/compose/env_file.c - Parses Compose's files of KEY=VALUE lines. Values are decoded in
+ * place, in a copy of the file: no escape is shorter than what it stands for. */
+#include "node/client/stack/compose/env_file.h"
+
+#include <string.h>
+
+#include "base/err.h"
+
+#define BLANKS    " \t"
+#define LONG_FORM "for Compose's syntax use `env_file: [{path: FILE}]`"
+
+struct reader {
+    struct compose *c;
+    const struct compose_scope *scope;
+    enum compose_env_format format;
+    char *at;
+    size_t line;                /* of `at` */
+    struct compose_value value; /* the current one */
+};
+
+/* Turns CR LF and CR into LF. */
+static void unify_line_ends(char *text)
+{
+    char *out = text;
+
+    for (; *text != '\0'; text++)
+        if (text[0] != '\r' || text[1] != '\n')
+            *out++ = *text == '\r' ? '\n' : *text;
+    *out = '\0';
+}
+
+static char *take_rest_of_line(struct reader *r)
+{
+    char *text = r->at;
+
+    r->at += strcspn(r->at, "\n");
+    if (*r->at == '\n')
+        *r->at++ = '\0';
+    r->line++;
+    return text;
+}
+
+static int read_quoted(struct reader *r)
+{
+    static const char escapes[] = "nrt\\\"$", meanings[] = "\n\r\t\\\"$";
+    char quote = *r->at++, *out = r->at;
+
+    r->value.text = out;
+    for (; *r->at != quote; r->at++) {
+        bool is_escape = r->at[0] == '\\' && r->at[1] != '\0';
+        const char *escape = is_escape && quote == '"' ? strchr(escapes, r->at[1]) : NULL;
+
+        if (*r->at == '\0')
+            return compose_refuse(r->c, &r->value, "the quote %c is not closed", quote);
+        r->line += *r->at == '\n';
+        if (escape != NULL || (is_escape && r->at[1] == quote))
+            r->at++;
+        if (escape != NULL && *escape == '$')
+            *out++ = '$'; /* doubled, for the interpolation below */
+        *out++ = escape != NULL ? meanings[escape - escapes] : *r->at;
+    }
+    r->at += 1 + strspn(r->at + 1, BLANKS);
+    *out = '\0';
+    if (strchr("#", *take_rest_of_line(r)) == NULL)
+        return compose_refuse(r->c, &r->value, "only a comment may follow the closing quote");
+    return quote == '"' ? compose_interpolate(r->c, r->scope, &r->value) : 0;
+}
+
+static int read_dotenv(struct reader *r)
+{
+    char *text = r->at + strspn(r->at, BLANKS), *end;
+
+    if (*text == '"' || *text == '\'') {
+        r->at = text;
+        return read_quoted(r);
+    }
+    end = strstr(take_rest_of_line(r), " #");
+    end = end == NULL ? text + strlen(text) : MAX(end, text);
+    while (end > text && strchr(BLANKS, end[-1]) != NULL)
+        end--;
+    *end = '\0';
+    r->value.text = text;
+    return compose_interpolate(r->c, r->scope, &r->value);
+}
+
+static void read_raw(struct reader *r)
+{
+    const char *text = r->value.text = take_rest_of_line(r);
+
+    if (r->format == COMPOSE_ENV_STACK &&
+        (*text == '"' || *text == '\'' || strstr(text, "${") != NULL || strstr(text, " #") != NULL))
+        compose_warn(r->c, &r->value,
+                     "quotes, variables and comments stay in the value, as with `docker stack "
+                     "deploy`; " LONG_FORM);
+}
+
+static int read_line(struct reader *r)
+{
+    bool is_dotenv = r->format == COMPOSE_ENV_DOTENV;
+    struct slice key;
+    int rc = 0;
+
+    r->value.origin.line = r->line;
+    r->at += strspn(r->at, BLANKS);
+    if (is_dotenv && strncmp(r->at, "export ", 7) == 0)
+        r->at += 7 + strspn(r->at + 7, BLANKS);
+    key = slice_of(r->at, strcspn(r->at, is_dotenv ? BLANKS "\n=:" : BLANKS "\n="));
+    if (strchr("#\n", *r->at) != NULL) {
+        (void)take_rest_of_line(r);
+        return 0;
+    }
+    r->at += key.len + (is_dotenv ? strspn(r->at + key.len, BLANKS) : 0);
+    if (key.len == 0 || strchr("=:\n", *r->at) == NULL)
+        return compose_refuse(r->c, &r->value, "must be KEY=VALUE, without blanks in KEY%s",
+                              r->format == COMPOSE_ENV_STACK ? "; " LONG_FORM : "");
+    if (*r->at == '\n' || *r->at == '\0')
+        return compose_lookup(r->scope, key) == NULL
+                   ? 0
+                   : compose_add_text(r->c, r->scope->variables, &r->value, key,
+                                      compose_lookup(r->scope, key));
+    r->at++;
+    if (is_dotenv)
+        rc = read_dotenv(r);
+    else
+        read_raw(r);
+    return rc < 0 ? rc : compose_add_text(r->c, r->scope->variables, &r->value, key, r->value.text);
+}
+
+int compose_env_parse(struct compose *c, const struct compose_value *file,
+                      enum compose_env_format format, const struct compose_scope *scope)
+{
+    struct reader r = { .c = c,
+                        .scope = scope,
+                        .format = format,
+                        .line = 1,
+                        .at = compose_copy_text(c, file->text, strlen(file->text)),
+                        .value = { .origin = file->origin, .key = "" } };
+    int rc = 0;
+
+    if (r.at == NULL)
+        return ERR_TOO_LARGE;
+    unify_line_ends(r.at);
+    while (*r.at != '\0' && rc == 0)
+        rc = read_line(&r);
+    return rc;
+}

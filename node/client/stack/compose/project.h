@@ -1,0 +1,34 @@
+/* node/client/stack/compose/project.h - Loads the compose files of a project into one tree of values.
+ *
+ * Each file is parsed, interpolated and normalized (merge.h), and its `extends` and `include` are
+ * resolved. Then the files are merged, services outside the active profiles are removed, and
+ * `env_file` and `label_file` become `environment` and `labels`. A secret's or config's `environment`
+ * becomes its `content`. The keys that were resolved are no longer in the tree.
+ *
+ * Source: the Compose Specification. */
+#ifndef NODE_CLIENT_STACK_COMPOSE_PROJECT_H
+#define NODE_CLIENT_STACK_COMPOSE_PROJECT_H
+
+#include "base/fields/fields.h"
+#include "node/client/stack/compose/tree.h"
+
+struct compose_request {
+    const char *name;          /* NULL: COMPOSE_PROJECT_NAME, the key `name`, or the directory */
+    struct str_list files;     /* none: those of COMPOSE_FILE, or else `usual_file` */
+    const char *usual_file;    /* in the working directory; may be NULL */
+    struct str_list env_files; /* none: .env next to the first file, if it exists */
+    struct str_list profiles;  /* none: those of COMPOSE_PROFILES */
+    char *const *environment;  /* KEY=VALUE; ends with NULL */
+};
+
+struct compose_project {
+    const char *name; /* "": it has none */
+    const char *home; /* for paths that start with '~'; may be NULL */
+    struct compose_value *root;
+};
+
+/* *out borrows from `c`.  Errors: see c->why */
+NODISCARD int compose_load(struct compose *c, const struct compose_request *request,
+                           struct compose_project *out);
+
+#endif /* NODE_CLIENT_STACK_COMPOSE_PROJECT_H */

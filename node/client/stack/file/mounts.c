@@ -1,0 +1,144 @@
+/* `volumes`, `tmpfs` and `shm_size` of a compose service. Of two mounts at one target the later wins,
+ * which is how an override file replaces one. */
+#include <string.h>
+
+#include "base/err.h"
+#include "node/client/stack/file/reader.h"
+#include "node/shared/object/task_spec.h"
+
+static const struct spec_row mount_rows[] = {
+    { "type", OPTION_TEXT, "Type" },
+    { "source", OPTION_TEXT, "Source" },
+    { "target", OPTION_TEXT, "Target" },
+    { "read_only", OPTION_FLAG, "ReadOnly" },
+    { "bind.propagation", OPTION_TEXT, "BindOptions.Propagation" },
+    { "bind.create_host_path", OPTION_FLAG, "BindOptions.CreateMountpoint" },
+    { "volume.nocopy", OPTION_FLAG, "VolumeOptions.NoCopy" },
+    { "volume.subpath", OPTION_TEXT, "VolumeOptions.Subpath" },
+    { "volume.labels", OPTION_PAIR, "VolumeOptions.Labels" },
+    { "tmpfs.size", OPTION_BYTES, "TmpfsOptions.SizeBytes" },
+    { "tmpfs.mode", OPTION_MODE, "TmpfsOptions.Mode" },
+    { NULL, OPTION_TEXT, NULL },
+};
+static const struct spec_row size_row = { "size", OPTION_BYTES, "TmpfsOptions.SizeBytes" };
+static const struct spec_row mode_row = { "mode", OPTION_MODE, "TmpfsOptions.Mode" };
+
+/* An empty variable, hints for macOS, and the default size of a tmpfs. */
+static bool is_harmless(const char *option)
+{
+    static const char *const options[] = { "", "cached", "delegated", "consistent", "size=50%" };
+
+    for (size_t i = 0; i < ARRAY_LEN(options); i++)
+        if (strcmp(option, options[i]) == 0)
+            return true;
+    return false;
+}
+
+static void read_option(struct stack_reader *r, const struct compose_value *v, const char *option,
+                        json_t *mount)
+{
+    bool is_tmpfs = text_is(mount, "Type", "tmpfs");
+    int propagation;
+
+    if (is_harmless(option))
+        return;
+    if (strcmp(option, "ro") == 0 || strcmp(option, "rw") == 0)
+        spec_put(mount, "ReadOnly", json_boolean(option[1] == 'o'));
+    else if (strcmp(option, "nocopy") == 0)
+        spec_put(mount, "VolumeOptions.NoCopy", json_true());
+    else if (enum_parse(&mount_propagation_names, option, &propagation) == 0)
+        spec_put(mount, "BindOptions.Propagation", json_string(option));
+    else if (is_tmpfs && strncmp(option, "size=", 5) == 0 && strchr(option, '%') == NULL)
+        reader_set(r, v, &size_row, option + 5, mount);
+    else if (is_tmpfs && strncmp(option, "mode=", 5) == 0)
+        reader_set(r, v, &mode_row, option + 5, mount);
+    else
+        compose_warn(r->c, v, "option '%.40s' is ignored: it is not supported for services",
+                     option);
+}
+
+/* "[SOURCE:]TARGET[:OPTION,..]"; a tmpfs has no source. */
+static void read_short(struct stack_reader *r, const struct compose_value *v, json_t *mount)
+{
+    char *rest = compose_copy_text(r->c, v->text, strlen(v->text));
+
+    if (rest == NULL) {
+        (void)reader_check(r, ERR_TOO_LARGE);
+        return;
+    }
+    if (!text_is(mount, "Type", "tmpfs") && strchr(rest, ':') != NULL) {
+        if (rest[0] == ':')
+            READER_REFUSE(r, v, "'%.100s' must have a source before the colon", v->text);
+        if (strchr("./~", rest[0]) != NULL)
+            spec_put(mount, "Type", json_string("bind"));
+        spec_put(mount, "Source", json_string(strsep(&rest, ":")));
+    }
+    spec_put(mount, "Target", json_string(strsep(&rest, ":")));
+    while (rest != NULL)
+        read_option(r, v, strsep(&rest, ","), mount);
+}
+
+static void resolve_source(struct stack_reader *r, const struct compose_value *v, json_t *mount)
+{
+    const char *source = text_at(mount, "Source");
+
+    if (*source != '\0' && text_is(mount, "Type", "bind")) {
+        spec_put(mount, "Source", json_string(reader_path(r, v, source)));
+    } else if (*source != '\0' && text_is(mount, "Type", "volume")) {
+        json_t *volume = reader_defined(r, v, "volumes", source);
+        json_t *labels = json_incref(spec_at(mount, "VolumeOptions.Labels"));
+
+        (void)json_object_update(spec_object(mount, "VolumeOptions"), volume);
+        if (labels != NULL) { /* those of the volume's definition are shared with other mounts */
+            (void)json_object_update(labels, spec_at(volume, "Labels"));
+            spec_put(mount, "VolumeOptions.Labels", labels);
+        }
+        spec_put(mount, "VolumeOptions.Name", NULL);
+        spec_put(mount, "Source", json_string(text_at(volume, "Name")));
+    }
+}
+
+/* "/d/" is "/d". */
+static struct slice target_of(const json_t *mount)
+{
+    struct slice target = slice_of_str(text_at(mount, "Target"));
+
+    while (target.len > 1 && target.ptr[target.len - 1] == '/')
+        target.len--;
+    return target;
+}
+
+static void read_mount(struct stack_reader *r, struct compose_value *v, const char *type,
+                       json_t *list)
+{
+    json_t *mount = json_pack("{s:s}", "Type", type);
+
+    if (v->kind == COMPOSE_TEXT)
+        read_short(r, v, mount);
+    else
+        reader_rows(r, v, mount_rows, mount);
+    resolve_source(r, v, mount);
+    if (spec_mount_problem(mount) != NULL)
+        READER_REFUSE(r, v, "%s", spec_mount_problem(mount));
+    for (size_t i = json_array_size(list); i-- > 0;)
+        if (slice_equal(target_of(json_array_get(list, i)), target_of(mount)))
+            (void)json_array_remove(list, i);
+    (void)json_array_append_new(list, mount);
+}
+
+void stack_file_mounts(struct stack_reader *r, struct compose_value *service, json_t *spec)
+{
+    const struct compose_value *shm = reader_take(r, service, "shm_size", COMPOSE_TEXT);
+    json_t *list = spec_array(spec, STACK_CONTAINER ".Mounts");
+
+    if (shm != NULL) {
+        json_t *mount = json_pack("{s:s, s:s}", "Type", "tmpfs", "Target", "/dev/shm");
+
+        reader_set(r, shm, &size_row, shm->text, mount);
+        (void)json_array_append_new(list, mount);
+    }
+    COMPOSE_EACH (v, reader_take(r, service, "tmpfs", COMPOSE_LIST))
+        read_mount(r, v, "tmpfs", list);
+    COMPOSE_EACH (v, reader_take(r, service, "volumes", COMPOSE_LIST))
+        read_mount(r, v, "volume", list);
+}

@@ -1,0 +1,76 @@
+#include "node/client/stack/file/stack.h"
+
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/fields/json_builder.h"
+#include "node/client/cli/output/printable.h"
+
+const struct stack_data_kind stack_data_kinds[STACK_DATA_KINDS] = {
+    { "secrets", "secret", STACK_CONTAINER ".Secrets", "SecretID", "SecretName" },
+    { "configs", "config", STACK_CONTAINER ".Configs", "ConfigID", "ConfigName" },
+};
+
+json_t *stack_new(const char *name)
+{
+    static const char *const parts[] = { "services", "networks", "secrets", "configs", "After" };
+    struct json_builder b = { 0 };
+
+    json_put_text(&b, "Name", name);
+    for (size_t i = 0; i < ARRAY_LEN(parts); i++)
+        json_put(&b, parts[i], json_object());
+    return json_built(&b);
+}
+
+json_t *stack_get(const json_t *stack, const char *collection, const char *name)
+{
+    return json_object_get(json_object_get(stack, collection), name);
+}
+
+const char *stack_label(const json_t *spec, const char *key)
+{
+    return text_at(stack_get(spec, "Labels", key), "");
+}
+
+bool stack_is_job(const json_t *spec)
+{
+    return at(spec, "Mode.ReplicatedJob") != NULL || at(spec, "Mode.GlobalJob") != NULL;
+}
+
+void stack_drop_autoscaled(json_t *spec)
+{
+    if (stack_get(spec, "Labels", LABEL_AUTOSCALE_MAX) != NULL)
+        (void)json_object_del(spec_at(spec, "Mode.Replicated"), "Replicas");
+}
+
+json_t *stack_get_sidecars(const json_t *spec)
+{
+    return json_loads(stack_label(at(spec, STACK_CONTAINER), SIDECARS_LABEL), 0, NULL);
+}
+
+void stack_put_sidecars(json_t *spec, json_t *sidecars)
+{
+    char *text = json_dumps(sidecars, JSON_COMPACT);
+
+    if (text != NULL)
+        (void)json_object_set_new(spec_object(spec, STACK_CONTAINER ".Labels"), SIDECARS_LABEL,
+                                  json_string(text));
+    free(text);
+    json_decref(sidecars);
+}
+
+bool stack_report(const char *format, ...)
+{
+    char line[2048];
+    va_list args;
+
+    va_start(args, format);
+    (void)vsnprintf(line, sizeof(line), format, args);
+    va_end(args);
+    (void)fflush(stdout);
+    (void)fputs("shoal: ", stderr);
+    printable_put(line, stderr);
+    (void)fputc('\n', stderr);
+    return false;
+}

@@ -1,0 +1,55 @@
+/* node/client/stack/file/stack.h - The client holds a stack as JSON: what its files ask for, what the cluster has,
+ * what a rollback
+ * returns to.
+ *
+ *     { "Name": STACK,
+ *       "services": { NAME: SPEC }, "networks": .., "secrets": .., "configs": ..,
+ *       "After": { SERVICE: { SERVICE: true } },       each service's dependencies
+ *       "Builds": { SERVICE: BUILD } }                 only from files, and only if there are any
+ *
+ * A BUILD has "Context" and "Dockerfile" (absolute paths) or "Inline" (its text), "Query" (parameters of
+ * POST /build) and "Repository" (of the result); if the service has an `image`, also "Image" and perhaps
+ * a "Problem". A sidecar is named as if it were a service.
+ *
+ * Specs are those of the API, but refer to other objects by name. An object belongs to a stack by
+ * the label that `docker stack deploy` uses. */
+#ifndef NODE_CLIENT_STACK_FILE_STACK_H
+#define NODE_CLIENT_STACK_FILE_STACK_H
+
+#include "base/fields/json_each.h"
+#include "node/client/cli/client/calls.h"
+#include "node/client/cli/spec/value.h"
+#include "node/shared/object/sidecar.h"
+#include "node/shared/object/stack.h"
+
+#define STACK_IMAGE_LABEL "com.docker.stack.image"
+#define STACK_CONTAINER   "TaskTemplate.ContainerSpec"
+
+/* What secrets and configs differ in. */
+struct stack_data_kind {
+    const char *collection, *noun;
+    const char *references; /* their path in a service's spec */
+    const char *id, *name;  /* fields of a reference */
+};
+#define STACK_DATA_KINDS 2
+extern const struct stack_data_kind stack_data_kinds[STACK_DATA_KINDS];
+
+json_t *stack_new(const char *name); /* returns owned */
+
+/* Borrowed; NULL or "" if there is none. */
+json_t *stack_get(const json_t *stack, const char *collection, const char *name);
+const char *stack_label(const json_t *spec, const char *key);
+
+bool stack_is_job(const json_t *spec);
+
+/* Removes the number of replicas from the spec of an autoscaled service: the managers choose it. */
+void stack_drop_autoscaled(json_t *spec);
+
+/* The array in a service's label. Get returns owned, or NULL; put takes it. */
+json_t *stack_get_sidecars(const json_t *spec);
+void stack_put_sidecars(json_t *spec, json_t *sidecars);
+
+/* Prints "shoal: " and a line to standard error; control characters are escaped. Returns false. */
+bool stack_report(const char *format, ...) PRINTF_LIKE(1, 2);
+
+#endif /* NODE_CLIENT_STACK_FILE_STACK_H */

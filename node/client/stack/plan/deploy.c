@@ -1,0 +1,353 @@
+/* This file submits the plan of a stack to the managers, and prints the progress of their deploy. */
+#include "node/client/stack/plan/deploy.h"
+
+#include <string.h>
+#include <unistd.h>
+#include <uv.h>
+
+#include "base/fields/json_builder.h"
+#include "node/client/cli/client/wait.h"
+#include "node/client/stack/plan/progress.h"
+
+static const char *const part_kinds[] = { "networks", "secrets", "configs" };
+
+/* --- Reading */
+
+json_t *stack_status(struct stack_api *api, const char *name)
+{
+    json_t *status = NULL;
+    int code;
+
+    if (*name == '\0' || strchr(name, '/') != NULL) /* no path names it, so it has no history */
+        return json_object();
+    code = stack_api_try(api, "GET", "stacks", name, "", NULL, &status);
+    if (code != HTTP_NOT_FOUND && stack_api_check(api, code, name))
+        return status;
+    json_decref(status);
+    return code == HTTP_NOT_FOUND ? json_object() : NULL;
+}
+
+bool stack_status_is_managed(const json_t *status)
+{
+    return json_is_true(at(status, "Managed"));
+}
+
+const json_t *stack_status_last(const json_t *status)
+{
+    const json_t *all = at(status, "Revisions");
+
+    return json_array_get(all, json_array_size(all) - 1);
+}
+
+bool stack_status_is_running(const json_t *status)
+{
+    const json_t *last = stack_status_last(status);
+
+    return text_is(last, "State", "in_progress") || text_is(last, "State", "held");
+}
+
+struct idle {
+    struct stack_api *api;
+    const char *name;
+    json_t *status;
+};
+
+static int look_for_idle(struct wait *w)
+{
+    struct idle *i = w->ctx;
+
+    json_decref(i->status);
+    i->status = stack_status(i->api, i->name);
+    if (!json_is_true(at(i->status, "Busy")))
+        return EXIT_OK;
+    wait_say(
+        w,
+        "waiting for revision %lld of the stack, which is being deployed; --replace does not wait",
+        (long long)number_at(stack_status_last(i->status), "Revision"));
+    return WAIT_AGAIN;
+}
+
+json_t *stack_status_when_idle(struct stack_api *api, const char *name)
+{
+    struct idle i = { api, name, NULL };
+
+    (void)wait_without_id(&(struct wait){ .look = look_for_idle, .ctx = &i });
+    return i.status;
+}
+
+json_t *stack_revision_read(struct stack_api *api, const char *name, json_int_t revision)
+{
+    json_auto_t *content = NULL;
+    char suffix[48];
+    json_t *stack;
+
+    (void)snprintf(suffix, sizeof(suffix), "/revisions/%lld", (long long)revision);
+    content = stack_api_get(api, "stacks", name, suffix);
+    if (content == NULL)
+        return NULL;
+    stack = stack_new(name);
+    EACH_ITEM (s, at(content, "Services")) {
+        const char *service = text_at(s.value, "Name");
+        json_t *after = json_object();
+
+        EACH_ITEM (dependency, at(s.value, "After"))
+            (void)json_object_set_new(after, text_at(dependency.value, ""), json_true());
+        (void)json_object_set_new(spec_at(stack, "After"), service, after);
+        (void)json_object_set(spec_at(stack, "services"), service, spec_at(s.value, "Spec"));
+    }
+    EACH_ITEM (part, at(content, "Parts"))
+        (void)json_object_set_new(spec_at(stack, text_at(part.value, "Kind")),
+                                  text_at(part.value, "Name"), json_object());
+    return stack;
+}
+
+/* --- Submitting */
+
+static json_t *part_json(const char *kind, const char *name)
+{
+    return json_pack("{s:s, s:s}", "Kind", kind, "Name", name);
+}
+
+/* With the digests of its images. */
+static json_t *resolve(struct stack_api *api, const json_t *wanted)
+{
+    json_auto_t *spec = json_deep_copy(wanted), *answer = NULL;
+    int status;
+
+    stack_drop_autoscaled(spec);
+    for (size_t i = 0; i < STACK_DATA_KINDS; i++)
+        EACH_ITEM (ref, at(spec, stack_data_kinds[i].references))
+            spec_put(ref.value, stack_data_kinds[i].id, json_string(STACK_NO_ID));
+    status = stack_api_post(api, "stacks", NULL, "/resolve", spec, &answer);
+    if (!stack_api_check(api, status, text_at(spec, "Name")))
+        return NULL;
+    return json_incref(spec_at(answer, "Spec"));
+}
+
+static json_t *service_json(struct stack_api *api, const struct stack_plan *plan, const char *name,
+                            const json_t *spec)
+{
+    const char *login = stack_api_login(api, text_at(spec, STACK_CONTAINER ".Image"));
+    json_t *resolved = NULL, *after;
+    struct json_builder b = { 0 };
+
+    if (json_object_get(plan->changed, name) != NULL) {
+        resolved = resolve(api, spec);
+        if (resolved == NULL)
+            return NULL;
+        json_put(&b, "Spec", resolved);
+        if (login != NULL)
+            json_put_text(&b, "RegistryAuth", login + strlen(STACK_LOGIN_HEADER));
+    }
+    after = json_array();
+    EACH_FIELD (dependency, stack_get(plan->wanted, "After", name))
+        (void)json_array_append_new(after, json_string(dependency.key));
+    json_put_text(&b, "Name", name);
+    json_put(&b, "After", after);
+    return json_built(&b);
+}
+
+static json_t *request_json(struct stack_api *api, const struct stack_plan *plan,
+                            const json_t *status, const struct stack_submission *s)
+{
+    json_auto_t *request = json_object();
+    json_t *settings = NULL;
+
+    EACH_FIELD (m, at(plan->wanted, "services")) {
+        if (json_array_append_new(spec_array(request, "Services"),
+                                  service_json(api, plan, m.key, m.value)) < 0)
+            return NULL;
+    }
+    for (size_t i = 0; i < ARRAY_LEN(part_kinds); i++)
+        EACH_FIELD (m, at(plan->wanted, part_kinds[i]))
+            (void)json_array_append_new(spec_array(request, "Parts"),
+                                        part_json(part_kinds[i], m.key));
+    if (fields_to_json(&stack_settings_type, &s->settings, FIELDS_JSON_PLAIN, &settings) < 0) {
+        (void)stack_report("out of memory");
+        return NULL;
+    }
+    spec_put(request, "Settings", settings);
+    spec_put(request, "Created", json_incref(s->created));
+    spec_put(request, "Sequence", json_integer(number_at(status, "Sequence")));
+    spec_put(request, "Token", json_string(s->token));
+    if (s->is_rollback)
+        spec_put(request, "RollbackTo", json_integer(s->rollback_to));
+    return json_incref(request);
+}
+
+static bool create_parts(struct stack_api *api, const struct stack_plan *plan, json_t *created)
+{
+    EACH_FIELD (objects, plan->created) {
+        EACH_FIELD (m, objects.value) {
+            if (!stack_api_create(api, objects.key, m.value))
+                return false;
+            (void)json_array_append_new(created, part_json(objects.key, m.key));
+        }
+    }
+    return true;
+}
+
+static json_int_t give_up(struct stack_api *api, const struct stack_submission *s)
+{
+    EACH_ITEM (part, s->created)
+        (void)stack_api_remove(api, text_at(part.value, "Kind"), text_at(part.value, "Name"));
+    return -1;
+}
+
+json_int_t stack_submit(struct stack_api *api, const struct stack_plan *plan, const json_t *status,
+                        struct stack_submission *s)
+{
+    const char *name = text_at(plan->wanted, "Name");
+    json_auto_t *request = NULL, *answer = NULL;
+    int code;
+
+    if (s->created == NULL) {
+        (void)snprintf(s->token, sizeof(s->token), "%x-%llx", (unsigned)getpid(),
+                       (unsigned long long)uv_hrtime());
+        s->created = json_array();
+    }
+    request = request_json(api, plan, status, s);
+    if (request == NULL || !create_parts(api, plan, s->created))
+        return give_up(api, s);
+    code = stack_api_try(api, "POST", "stacks", name, "/deploy", request, &answer);
+    EACH_ITEM (warning, at(answer, "Warnings"))
+        (void)stack_report("warning: %s", text_at(warning.value, ""));
+    if (code == HTTP_CONFLICT || code == HTTP_OUT_OF_SEQUENCE)
+        return 0;
+    if (stack_api_check(api, code, name))
+        return number_at(answer, "Revision");
+    return code < 0 || code == HTTP_UNAVAILABLE ? -1 : give_up(api, s); /* it may have begun */
+}
+
+/* --- Following */
+
+struct display {
+    struct stack_api *api;
+    const char *name;
+    json_int_t revision;
+    bool detaches;
+    json_t *seen; /* service -> how much has been said of it */
+    bool is_undoing;
+    mono_ns started_at, explain_at;
+};
+
+enum { SAID_NOTHING, SAID_START, SAID_END };
+
+static void explain(struct display *d, const char *service)
+{
+    json_auto_t *why = NULL;
+    const json_t *first;
+
+    (void)stack_api_try(d->api, "GET", "services", service, "/why", NULL, &why); /* only a hint */
+    first = json_array_get(at(why, "Places"), 0);
+    if (first == NULL)
+        first = json_array_get(at(why, "Reasons"), 0);
+    if (first != NULL)
+        stack_say(service, text_at(first, "Message"));
+}
+
+static void show_step(struct display *d, const json_t *step, bool explains)
+{
+    const char *name = text_at(step, "Name");
+    json_int_t said = json_integer_value(json_object_get(d->seen, name));
+
+    if (text_is(step, "State", "blocked") || said == SAID_END)
+        return;
+    if (said == SAID_NOTHING && json_is_true(at(step, "Changed")))
+        stack_say_started(name, json_is_true(at(step, "New")));
+    said = text_is(step, "State", "done") ? SAID_END : SAID_START;
+    if (said == SAID_END)
+        stack_say_ready(name, json_is_true(at(step, "Job")));
+    else if (explains && text_is(step, "State", "waiting"))
+        explain(d, name);
+    (void)json_object_set_new(d->seen, name, json_integer(said));
+}
+
+/* Returns whether all specs are sent. */
+static bool show(struct display *d, const json_t *deploy)
+{
+    mono_ns now = uv_hrtime();
+    bool explains = now > d->explain_at, is_sent = at(deploy, "Removals") == NULL;
+
+    if (json_is_true(at(deploy, "RollingBack")) && !d->is_undoing) {
+        d->is_undoing = true;
+        (void)json_object_clear(d->seen);
+        (void)fflush(stdout);
+        (void)stack_report("%s", text_at(deploy, "Failure"));
+        (void)puts("rolling back");
+    }
+    if (explains)
+        d->explain_at = now + (now - d->started_at);
+    EACH_ITEM (step, at(deploy, "Steps")) { /* first, because others may have waited for them */
+        if (text_is(step.value, "State", "done"))
+            show_step(d, step.value, explains);
+    }
+    EACH_ITEM (step, at(deploy, "Steps")) {
+        show_step(d, step.value, explains);
+        is_sent = is_sent && !text_is(step.value, "State", "blocked");
+    }
+    return is_sent && !d->is_undoing;
+}
+
+static bool report(const struct display *d, const char *name, const json_t *status,
+                   const json_t *revision)
+{
+    const char *reason = text_at(revision, "Reason");
+
+    if (text_is(revision, "State", "done")) {
+        if (reason[0] != '\0')
+            (void)stack_report("warning: stack %s: %s", name, reason);
+        return true;
+    }
+    if (text_is(revision, "State", "held")) {
+        stack_say(name, "the deploy is held, and the old tasks still run");
+        stack_say(name, reason);
+        return true;
+    }
+    if (revision == NULL)
+        return stack_report("stack %s was removed during the deploy", name);
+    if (text_is(revision, "State", "replaced"))
+        return stack_report("the deploy of stack %s was replaced: %s", name, reason);
+    if (!d->is_undoing || !text_is(revision, "State", "rolled_back"))
+        (void)stack_report("%s", reason);
+    return text_is(revision, "State", "rolled_back")
+               ? stack_report_rolled_back(name)
+               : stack_report_partial(name, number_at(status, "RollbackTo") == 0 &&
+                                                text_is(revision, "Cause", "deploy"));
+}
+
+static const json_t *find_revision(const json_t *status, json_int_t number)
+{
+    EACH_ITEM (r, at(status, "Revisions")) {
+        if (number_at(r.value, "Revision") == number)
+            return r.value;
+    }
+    return NULL;
+}
+
+static int look(struct wait *w)
+{
+    struct display *d = w->ctx;
+    json_auto_t *status = stack_status(d->api, d->name);
+    const json_t *revision = find_revision(status, d->revision);
+    bool is_sent;
+
+    w->is_lost = status == NULL;
+    if (w->is_lost)
+        return EXIT_ERROR;
+    is_sent = revision == stack_status_last(status) && show(d, at(status, "Deploy"));
+    if (!text_is(revision, "State", "in_progress"))
+        return report(d, d->name, status, revision) ? EXIT_OK : EXIT_ERROR;
+    w->detaches = is_sent && d->detaches;
+    return w->detaches ? EXIT_OK : WAIT_AGAIN;
+}
+
+bool stack_follow(struct stack_api *api, const char *name, json_int_t number, bool detaches)
+{
+    json_auto_t *seen = json_object();
+    struct display d = { api, name, number, detaches, seen, .started_at = uv_hrtime() };
+
+    d.explain_at = d.started_at + STACK_EXPLAIN_NS;
+    return wait_for(&(struct wait){ .look = look, .ctx = &d }, "deploy:%s:%lld", name,
+                    (long long)number) == EXIT_OK;
+}

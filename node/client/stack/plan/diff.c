@@ -1,0 +1,158 @@
+/* Each spec becomes a set of lines, one for each setting; the difference of the sets is the result. */
+#include "node/client/stack/plan/diff.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/slice.h"
+#include "base/text/reference.h"
+
+/* What clients send to mean the same as nothing. */
+static const char *const defaults[] = {
+    "Init: false",
+    "Isolation: \"default\"",
+    "StopGracePeriod: 10000000000",
+    "Runtime: \"container\"",
+    "RestartPolicy.Condition: \"any\"",
+    "RestartPolicy.Delay: 5000000000",
+    "RestartPolicy.MaxAttempts: 0",
+    "RestartPolicy.Window: 0",
+    "EndpointSpec.Mode: \"vip\"",
+    "RollbackConfig.Order: \"stop-first\"",
+};
+static const char *const update_defaults[] = {
+    "Parallelism: 1",       "FailureAction: \"pause\"", "Monitor: 5000000000",
+    "MaxFailureRatio: 0.0", "MaxFailureRatio: 0",
+};
+static const char *const ordered_lists[] = { "Command", "Args",        "Test",        "Nameservers",
+                                             "Search",  "Preferences", "SidecarOrder" };
+static const char *const left_out_of_paths[] = { "TaskTemplate", "ContainerSpec" };
+
+#define IS_AMONG(text, list) is_among(text, list, ARRAY_LEN(list))
+
+static bool is_among(const char *text, const char *const *list, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (strcmp(text, list[i]) == 0)
+            return true;
+    return false;
+}
+
+static const char *skip(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : text;
+}
+
+static void add_line(const char *path, const json_t *value, json_t *lines)
+{
+    char *text = json_dumps(value, JSON_ENCODE_ANY | JSON_SORT_KEYS | JSON_REAL_PRECISION(6));
+    json_auto_t *owned = json_sprintf("%s: %s", path, str_or_empty(text));
+    const char *line = text_at(owned, "");
+
+    if (!IS_AMONG(line, defaults) &&
+        !IS_AMONG(skip(skip(line, "UpdateConfig."), "RollbackConfig."), update_defaults))
+        (void)json_object_set_new(lines, line, json_string(path));
+    free(text);
+}
+
+static void flatten(const char *parent, const json_t *object, json_t *lines)
+{
+    EACH_FIELD (m, object) {
+        json_auto_t *owned = json_sprintf("%s%s%s", parent, *parent == '\0' ? "" : ".", m.key);
+        const char *path = text_at(owned, "");
+
+        if (json_is_object(m.value)) {
+            flatten(IS_AMONG(m.key, left_out_of_paths) ? parent : path, m.value, lines);
+        } else if (json_is_array(m.value) && !IS_AMONG(m.key, ordered_lists)) {
+            EACH_ITEM (item, m.value)
+                add_line(path, item.value, lines);
+        } else {
+            add_line(path, m.value, lines);
+        }
+    }
+}
+
+static void drop_empty(json_t *value)
+{
+    EACH_ITEM (item, value)
+        drop_empty(item.value);
+    EACH_FIELD (m, value) {
+        drop_empty(m.value);
+        if ((json_is_object(m.value) || json_is_array(m.value)) &&
+            json_object_size(m.value) + json_array_size(m.value) == 0)
+            (void)json_object_del(value, m.key);
+    }
+}
+
+/* Returns an owned object: line -> its path. */
+static json_t *lines_of(const json_t *original)
+{
+    json_t *spec = json_deep_copy(original), *lines = json_object();
+    json_t *sidecars = stack_get_sidecars(spec), *labels = spec_at(spec, STACK_CONTAINER ".Labels");
+
+    EACH_ITEM (sidecar, sidecars) {
+        (void)json_array_append(spec_array(spec, "SidecarOrder"), spec_at(sidecar.value, "Name"));
+        (void)json_object_set(spec_object(spec, "Sidecars"), text_at(sidecar.value, "Name"),
+                              sidecar.value);
+        (void)json_object_del(labels, SIDECARS_LABEL);
+    }
+    for (size_t i = 0; i < STACK_DATA_KINDS; i++)
+        EACH_ITEM (ref, at(spec, stack_data_kinds[i].references))
+            spec_put(ref.value, stack_data_kinds[i].id, NULL);
+    spec_put(spec, "ContainerLabels", json_incref(labels));
+    spec_put(spec, STACK_CONTAINER ".Labels", NULL);
+    /* These two follow from the image. */
+    spec_put(spec, "TaskTemplate.Placement.Platforms", NULL);
+    (void)json_object_del(spec_at(spec, "Labels"), STACK_IMAGE_LABEL);
+    /* Without any update settings, tasks move start-first. */
+    if (json_is_object(at(spec, "UpdateConfig")) && *text_at(spec, "UpdateConfig.Order") == '\0')
+        spec_put(spec, "UpdateConfig.Order", json_string("stop-first"));
+    stack_drop_autoscaled(spec);
+    drop_empty(spec);
+    flatten("", spec, lines);
+    json_decref(sidecars);
+    json_decref(spec);
+    return lines;
+}
+
+static void add_missing(char sign, const json_t *lines, const json_t *others, json_t *by_path)
+{
+    EACH_FIELD (line, lines) {
+        const char *path = text_at(line.value, "");
+
+        if (json_object_get(others, line.key) != NULL)
+            continue;
+        if (json_object_get(by_path, path) == NULL)
+            (void)json_object_set_new(by_path, path, json_array());
+        (void)json_array_append_new(json_object_get(by_path, path),
+                                    json_sprintf("%c %s", sign, line.key));
+    }
+}
+
+json_t *stack_diff_service(const json_t *before, const json_t *after)
+{
+    json_auto_t *old = lines_of(before), *new = lines_of(after);
+    json_auto_t *by_path = json_object();
+    json_t *lines = json_array();
+
+    add_missing('-', old, new, by_path);
+    add_missing('+', new, old, by_path);
+    EACH_FIELD (group, by_path)
+        (void)json_array_extend(lines, group.value);
+    return lines;
+}
+
+static struct slice short_reference(const char *reference)
+{
+    const char *familiar = reference_familiar(reference);
+    const char *name = familiar == reference ? skip(reference, "library/") : familiar;
+    size_t len = strcspn(name, "@"), tag = strlen(":latest");
+
+    return slice_of(name,
+                    len > tag && strncmp(name + len - tag, ":latest", tag) == 0 ? len - tag : len);
+}
+
+bool stack_is_same_tag(const char *a, const char *b)
+{
+    return slice_equal(short_reference(a), short_reference(b));
+}

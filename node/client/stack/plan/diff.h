@@ -1,0 +1,14 @@
+/* node/client/stack/plan/diff.h - Lists what differs between two specs of a service. Pure. */
+#ifndef NODE_CLIENT_STACK_PLAN_DIFF_H
+#define NODE_CLIENT_STACK_PLAN_DIFF_H
+
+#include "node/client/stack/file/stack.h"
+
+/* An owned array of lines, "- PATH: VALUE" and "+ PATH: VALUE"; empty if the specs mean the same.
+ * Defaults, IDs and the order of lists that are sets do not count. */
+json_t *stack_diff_service(const json_t *before, const json_t *after);
+
+/* Whether two references have the same repository and tag: "web" and "docker.io/library/web:latest@..". */
+bool stack_is_same_tag(const char *a, const char *b);
+
+#endif /* NODE_CLIENT_STACK_PLAN_DIFF_H */

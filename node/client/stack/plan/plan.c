@@ -1,0 +1,350 @@
+#include "node/client/stack/plan/plan.h"
+
+#include <string.h>
+
+#include "node/client/cli/output/printable.h"
+#include "node/client/stack/plan/diff.h"
+#include "node/shared/https/hosts.h"
+#include "node/shared/https/proxy.h"
+
+#define PLATFORMS "TaskTemplate.Placement.Platforms"
+#define FORCE     "TaskTemplate.ForceUpdate"
+
+/* "secrets" as "secret", for the format %.*s */
+#define SINGULAR(collection) (int)strlen(collection) - 1, collection
+
+static bool check_free(struct stack_api *api, const char *collection, const char *name)
+{
+    json_auto_t *other = NULL;
+
+    if (!stack_api_find(api, collection, name, &other))
+        return false;
+    if (other == NULL)
+        return true;
+    return stack_report("%.*s %s exists, but not as a part of this stack; remove it, or %s",
+                        SINGULAR(collection), name,
+                        strcmp(collection, "services") == 0 ? "use another name"
+                                                            : "declare it with `external: true`");
+}
+
+/* --- Secrets and configs */
+
+const char *stack_plan_base_name(const json_t *spec)
+{
+    const char *base = stack_label(spec, STACK_VERSION_LABEL);
+
+    return *base != '\0' ? base : text_at(spec, "Name");
+}
+
+/* The API never returns a secret's data, but it accepts an update only if the data is the same. That
+ * spares us a hash in a label, from which a weak password could be guessed. */
+static bool compare_secret(struct stack_api *api, const char *name, json_t *data, bool *is_same)
+{
+    json_auto_t *secret = stack_api_get(api, "secrets", name, "");
+    int status;
+
+    if (secret == NULL)
+        return false;
+    spec_put(secret, "Spec.Data", json_incref(data));
+    status = stack_api_update(api, "secrets", secret, at(secret, "Spec"));
+    *is_same = exit_of(status) == EXIT_OK;
+    return status == 400 || stack_api_check(api, status, name);
+}
+
+/* The name of the version that has the data of `spec`, or else of a new one. Returns owned. */
+static json_t *choose_version(struct stack_api *api, const struct stack_plan *plan,
+                              const char *collection, json_t *spec)
+{
+    const char *base = text_at(spec, "Name");
+
+    EACH_FIELD (held, at(plan->current, collection)) {
+        bool is_same = json_equal(at(held.value, "Data"), at(spec, "Data"));
+
+        if (strcmp(stack_plan_base_name(held.value), base) != 0 ||
+            !text_is(held.value, "Templating.Name", text_at(spec, "Templating.Name")))
+            continue;
+        if (at(held.value, "Data") == NULL &&
+            !compare_secret(api, held.key, spec_at(spec, "Data"), &is_same))
+            return NULL;
+        if (is_same)
+            return json_string(held.key);
+    }
+    return stack_get(plan->current, collection, base) == NULL
+               ? json_string(base)
+               : stack_api_free_name(api, collection, base);
+}
+
+static void rename_data(json_t *stack, const struct stack_data_kind *kind, const char *base,
+                        const char *name)
+{
+    json_t *spec = stack_get(stack, kind->collection, base);
+
+    EACH_FIELD (service, at(stack, "services")) {
+        EACH_ITEM (ref, at(service.value, kind->references)) {
+            if (text_is(ref.value, kind->name, base))
+                spec_put(ref.value, kind->name, json_string(name));
+        }
+    }
+    spec_put(spec, "Name", json_string(name));
+    (void)json_object_set_new(spec_at(spec, "Labels"), STACK_VERSION_LABEL, json_string(base));
+    (void)json_object_set(spec_at(stack, kind->collection), name, spec);
+    (void)json_object_del(spec_at(stack, kind->collection), base);
+}
+
+static bool choose_versions(struct stack_api *api, struct stack_plan *plan,
+                            const struct stack_data_kind *kind)
+{
+    json_auto_t *declared = json_copy(spec_at(plan->wanted, kind->collection));
+    bool is_good = true;
+
+    EACH_FIELD (m, declared) {
+        json_auto_t *name = NULL;
+
+        if (!is_good || at(m.value, "Data") == NULL)
+            continue;
+        name = choose_version(api, plan, kind->collection, m.value);
+        if (name == NULL)
+            is_good = false;
+        else if (stack_get(plan->wanted, kind->collection, text_at(name, "")) == NULL)
+            rename_data(plan->wanted, kind, m.key, text_at(name, ""));
+        else if (!text_is(name, "", m.key))
+            is_good = stack_report("%s %s: its next version needs the name %s; rename that %s",
+                                   kind->noun, m.key, text_at(name, ""), kind->noun);
+    }
+    return is_good;
+}
+
+/* --- Objects that services refer to */
+
+static bool is_subset(const json_t *part, const json_t *whole)
+{
+    EACH_FIELD (m, part) {
+        if (!is_subset(m.value, json_object_get(whole, m.key)))
+            return false;
+    }
+    EACH_ITEM (item, part) {
+        if (!is_subset(item.value, json_array_get(whole, item.index)))
+            return false;
+    }
+    return json_is_object(part) || json_is_array(part) || json_equal(part, whole);
+}
+
+static bool plan_objects(struct stack_api *api, struct stack_plan *plan, const char *collection)
+{
+    EACH_FIELD (m, at(plan->wanted, collection)) {
+        const json_t *held = stack_get(plan->current, collection, m.key);
+
+        if (held == NULL && json_object_size(m.value) > 0) { /* a record has only names */
+            if (!check_free(api, collection, m.key))
+                return false;
+            (void)json_object_set(spec_object(plan->created, collection), m.key, m.value);
+            continue;
+        }
+        EACH_FIELD (setting, m.value) {
+            if (strcmp(setting.key, "Data") != 0 &&
+                !is_subset(setting.value, at(held, setting.key)))
+                (void)stack_report("warning: %.*s %s exists and keeps its setting %s; to change "
+                                   "it, use another `name`",
+                                   SINGULAR(collection), m.key, setting.key);
+        }
+    }
+    return true;
+}
+
+static void add_references(json_t *names, const json_t *list, const char *field,
+                           const char *service)
+{
+    EACH_ITEM (ref, list)
+        (void)json_object_set_new(names, text_at(ref.value, field), json_string(service));
+}
+
+json_t *stack_plan_references(const json_t *stack)
+{
+    json_t *all = json_object();
+
+    EACH_FIELD (s, at(stack, "services")) {
+        add_references(spec_object(all, "networks"), at(s.value, "TaskTemplate.Networks"), "Target",
+                       s.key);
+        for (size_t i = 0; i < STACK_DATA_KINDS; i++) {
+            const struct stack_data_kind *kind = &stack_data_kinds[i];
+
+            add_references(spec_object(all, kind->collection), at(s.value, kind->references),
+                           kind->name, s.key);
+        }
+    }
+    return all;
+}
+
+static bool check_references(struct stack_api *api, const struct stack_plan *plan)
+{
+    json_auto_t *all = stack_plan_references(plan->wanted);
+    bool is_good = true;
+
+    EACH_FIELD (names, all) {
+        EACH_FIELD (m, names.value) {
+            json_auto_t *object = NULL;
+
+            if (stack_get(plan->created, names.key, m.key) != NULL ||
+                stack_get(plan->current, names.key, m.key) != NULL)
+                continue;
+            if (!stack_api_find(api, names.key, m.key, &object))
+                is_good = false;
+            else if (object == NULL)
+                is_good =
+                    stack_report("%s needs the %.*s %s, which does not exist; create it first",
+                                 text_at(m.value, ""), SINGULAR(names.key), m.key);
+        }
+    }
+    return is_good;
+}
+
+/* --- Services */
+
+/* Whether the tag `image` still means `digest`. If that is unknown, running tasks are left alone. */
+static bool is_latest(struct stack_api *api, const char *image, const char *digest)
+{
+    json_auto_t *latest = stack_api_digest(api, image);
+    bool is_same = latest == NULL || text_is(latest, "", digest);
+
+    if (latest == NULL)
+        (void)stack_report("warning: cannot check whether %s has changed: %s", image, api->why);
+    return is_same;
+}
+
+/* Gives `task` (or a sidecar) the pinned image of `held`, if it is the one that is wanted. */
+static bool keep_image(struct stack_api *api, const json_t *held, json_t *task)
+{
+    const char *pinned = text_at(held, "ContainerSpec.Image"), *digest = strchr(pinned, '@');
+    const char *image = text_at(task, "ContainerSpec.Image"), *demanded = strchr(image, '@');
+
+    if (!stack_is_same_tag(pinned, image))
+        return false;
+    if (demanded != NULL && (digest == NULL || strcmp(digest, demanded) != 0))
+        return false;
+    if (demanded == NULL && digest != NULL && !is_latest(api, image, digest + 1))
+        return false;
+    spec_put(task, "ContainerSpec.Image", json_string(pinned));
+    return true;
+}
+
+static void keep_proxy_network(const json_t *held, json_t *spec)
+{
+    json_t *networks = spec_array(spec, "TaskTemplate.Networks");
+
+    EACH_ITEM (target, networks) {
+        if (text_is(target.value, "Target", HTTPS_PROXY))
+            return;
+    }
+    EACH_ITEM (target, at(held, "TaskTemplate.Networks")) {
+        if (text_is(target.value, "Target", HTTPS_PROXY))
+            (void)json_array_append_new(networks, json_pack("{s:s}", "Target", HTTPS_PROXY));
+    }
+}
+
+/* Keeps what the cluster has added to a spec, so that it does not count as a change. */
+static void carry_over(struct stack_api *api, json_t *held, json_t *spec)
+{
+    json_t *sidecars = stack_get_sidecars(spec), *held_sidecars = stack_get_sidecars(held);
+
+    spec_put(spec, FORCE, json_integer(number_at(held, FORCE)));
+    if (stack_get(spec, "Labels", HTTPS_HOSTS_LABEL) != NULL)
+        keep_proxy_network(held, spec);
+    if (keep_image(api, at(held, "TaskTemplate"), spec_at(spec, "TaskTemplate")))
+        spec_put(spec, PLATFORMS, json_incref(spec_at(held, PLATFORMS)));
+    EACH_ITEM (sidecar, sidecars) {
+        EACH_ITEM (other, held_sidecars) {
+            if (text_is(sidecar.value, "Name", text_at(other.value, "Name")))
+                (void)keep_image(api, other.value, sidecar.value);
+        }
+    }
+    stack_put_sidecars(spec, sidecars);
+    json_decref(held_sidecars);
+}
+
+static bool plan_service(struct stack_api *api, struct stack_plan *plan, const char *name,
+                         json_t *spec)
+{
+    json_t *held = stack_get(plan->current, "services", name), *lines;
+
+    if (held == NULL) {
+        (void)json_object_set_new(plan->changed, name, json_array());
+        return check_free(api, "services", name);
+    }
+    EACH_FIELD (mode, at(spec, "Mode")) {
+        if (stack_get(held, "Mode", mode.key) == NULL)
+            return stack_report("the mode of %s cannot change; run `shoal service rm %s` first",
+                                name, name);
+    }
+    carry_over(api, held, spec);
+    lines = stack_diff_service(held, spec);
+    if (json_array_size(lines) > 0)
+        (void)json_object_set(plan->changed, name, lines);
+    json_decref(lines);
+    return true;
+}
+
+bool stack_plan_make(struct stack_api *api, struct stack_plan *plan)
+{
+    bool is_good;
+
+    plan->created = json_object();
+    plan->changed = json_object();
+    plan->removed = json_object();
+    plan->current = stack_api_fetch(api, text_at(plan->wanted, "Name"));
+    is_good = plan->current != NULL && plan_objects(api, plan, "networks");
+    for (size_t i = 0; i < STACK_DATA_KINDS && is_good; i++)
+        is_good = choose_versions(api, plan, &stack_data_kinds[i]) &&
+                  plan_objects(api, plan, stack_data_kinds[i].collection);
+    EACH_FIELD (s, at(plan->wanted, "services"))
+        is_good = is_good && plan_service(api, plan, s.key, s.value);
+    EACH_FIELD (s, at(plan->current, "services")) {
+        if (stack_get(plan->wanted, "services", s.key) != NULL)
+            continue;
+        if (plan->prunes)
+            (void)json_object_set(plan->removed, s.key, s.value);
+        else
+            (void)stack_report(
+                "warning: service %s is not in the files and keeps running; --prune removes it",
+                s.key);
+    }
+    return is_good && check_references(api, plan);
+}
+
+void stack_plan_deinit(struct stack_plan *plan)
+{
+    json_decref(plan->wanted);
+    json_decref(plan->current);
+    json_decref(plan->created);
+    json_decref(plan->changed);
+    json_decref(plan->removed);
+}
+
+bool stack_plan_is_empty(const struct stack_plan *plan)
+{
+    return json_object_size(plan->created) + json_object_size(plan->changed) +
+               json_object_size(plan->removed) ==
+           0;
+}
+
+static void print_change(char sign, const char *collection, const char *name, const json_t *lines)
+{
+    (void)printf("%c %.*s ", sign, SINGULAR(collection));
+    printable_put(name, stdout);
+    EACH_ITEM (line, lines) {
+        (void)fputs("\n    ", stdout);
+        printable_put(text_at(line.value, ""), stdout);
+    }
+    (void)putchar('\n');
+}
+
+void stack_plan_print(const struct stack_plan *plan)
+{
+    EACH_FIELD (objects, plan->created) {
+        EACH_FIELD (m, objects.value)
+            print_change('+', objects.key, m.key, NULL);
+    }
+    EACH_FIELD (m, plan->removed)
+        print_change('-', "services", m.key, NULL);
+    EACH_FIELD (m, plan->changed)
+        print_change(json_array_size(m.value) > 0 ? '~' : '+', "services", m.key, m.value);
+}

@@ -1,0 +1,38 @@
+#include "node/client/ui/files.h"
+
+#include <string.h>
+
+#include "base/attr.h"
+
+#define SCRIPT "text/javascript"
+
+/* Symbol, file, name in the URL, type. */
+#define FILES(X)                                         \
+    X(ui_index, "index.html", "", "text/html")           \
+    X(ui_style, "style.css", "style.css", "text/css")    \
+    X(ui_elements, "elements.js", "elements.js", SCRIPT) \
+    X(ui_model, "model.js", "model.js", SCRIPT)          \
+    X(ui_parts, "parts.js", "parts.js", SCRIPT)          \
+    X(ui_usage, "usage.js", "usage.js", SCRIPT)          \
+    X(ui_logs, "logs.js", "logs.js", SCRIPT)             \
+    X(ui_lists, "lists.js", "lists.js", SCRIPT)          \
+    X(ui_pages, "pages.js", "pages.js", SCRIPT)          \
+    X(ui_main, "main.js", "main.js", SCRIPT)
+
+#define EMBED(symbol, file, name, type)                                              \
+    __asm__(".pushsection .rodata\n" #symbol ": .incbin \"" PAGE_DIR "/" file "\"\n" \
+            ".byte 0\n"                                                              \
+            ".popsection\n");                                                        \
+    extern const char symbol[]; /* NOLINT(bugprone-macro-parentheses): a name is declared */
+FILES(EMBED)
+
+#define ROW(symbol, file, name, type) { name, type "; charset=utf-8", symbol },
+static const struct ui_file files[] = { FILES(ROW) };
+
+const struct ui_file *ui_file_named(const char *name)
+{
+    for (size_t i = 0; i < ARRAY_LEN(files); i++)
+        if (strcmp(files[i].name, name) == 0)
+            return &files[i];
+    return NULL;
+}

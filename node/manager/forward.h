@@ -10,7 +10,7 @@
 #define NODE_MANAGER_FORWARD_H
 
 #include "base/fields/fields.h"
-#include "node/link/link.h"
+#include "node/transport/link/link.h"
 
 #define WHY_LEN_MAX 320
 

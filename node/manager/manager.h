@@ -20,9 +20,9 @@
 #include "node/control/admit/admit.h"
 #include "node/control/control.h"
 #include "node/control/dispatch/dispatcher.h"
-#include "node/driver/raft_driver.h"
-#include "node/link/link.h"
 #include "node/shared/store/store.h"
+#include "node/transport/driver/raft_driver.h"
+#include "node/transport/link/link.h"
 
 #define MANAGER_KEY_LEN 32
 

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/driver/gossip_detour.h"
 #include "node/member/member_impl.h"
+#include "node/transport/driver/gossip_detour.h"
 
 #define LINKS_TOO_NS (5 * NS_PER_S)
 

@@ -3,9 +3,6 @@
 #ifndef NODE_MEMBER_MEMBER_IMPL_H
 #define NODE_MEMBER_MEMBER_IMPL_H
 
-#include "node/driver/gossip_driver.h"
-#include "node/link/enroll.h"
-#include "node/link/gossip_streams.h"
 #include "node/manager/manager.h"
 #include "node/member/member.h"
 #include "node/member/member_list.h"
@@ -13,6 +10,9 @@
 #include "node/shared/identity/renewal.h"
 #include "node/shared/identity/unlock_key.h"
 #include "node/shared/object/membership.h"
+#include "node/transport/driver/gossip_driver.h"
+#include "node/transport/link/enroll.h"
+#include "node/transport/link/gossip_streams.h"
 #include "node/worker/agent/agent_driver.h"
 #include "node/worker/host/daemon_options.h"
 #include "node/worker/host/host_address.h"

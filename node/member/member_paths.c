@@ -6,8 +6,8 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/text/endpoint.h"
-#include "node/driver/gossip_detour.h"
 #include "node/member/member_impl.h"
+#include "node/transport/driver/gossip_detour.h"
 
 static bool is_gossip(struct slice datagram)
 {

@@ -12,7 +12,7 @@
 #include "base/log.h"
 #include "base/sys/file.h"
 #include "base/sys/state_file.h"
-#include "node/driver/raft_rekey.h"
+#include "node/transport/driver/raft_rekey.h"
 #include "node/worker/agent/assignment_rekey.h"
 
 #define MARK_FILE "rekey-due" /* in member/ */

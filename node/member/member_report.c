@@ -13,8 +13,8 @@
 #include "base/sys/clock.h"
 #include "base/sys/file.h"
 #include "base/text/parse.h"
-#include "node/link/address.h"
 #include "node/member/member_impl.h"
+#include "node/transport/link/address.h"
 #include "node/worker/peer/reports.h"
 
 #define INODES_FREE_MIN   256

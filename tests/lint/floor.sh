@@ -8,7 +8,7 @@ cat >"$work/exceptions" <<'T'
 chaos/sim/program.c         strtoull  seeds and settings may be hexadecimal
 chaos/sim/program.c         strtod    beside them
 runtime/host/cdi_file.c     strtoll   numbers in YAML may be octal or hexadecimal
-node/driver/raft_disk.c     renameat  the log decides itself what is synced, and when
+node/transport/driver/raft_disk.c     renameat  the log decides itself what is synced, and when
 runtime/copy/tar_receive.c  renameat  in an open directory of a container, where paths are not safe
 runtime/host/tree_remove.c  renameat  between open directories, deeper than any path
 node/worker/host/api_socket.c      fork      only a process with one thread can enter a mount namespace

@@ -65,7 +65,7 @@ mutate() { # as try(); two at the same time
 
 mutate raft-reads-before-it-has-applied raft/read.c \
     'read->index <= r->applied_index' 'read->index != 0' disk-slow
-mutate raft-never-flushes-its-log node/driver/raft_disk.c \
+mutate raft-never-flushes-its-log node/transport/driver/raft_disk.c \
     'return fdatasync(fd) < 0 ? -errno : 0;' 'return 0;' nodes-without-power
 mutate control-drains-without-waiting-for-nodes node/control/plan/leave.c \
     '!has_clients(p, t) || is_routed(p, t)' 'true' service-updated

@@ -10,8 +10,8 @@
 
 #include "base/check.h"
 #include "chaos/sim/cluster/sim.h"
-#include "node/driver/raft_disk.h"
 #include "node/shared/store/store_disk.h"
+#include "node/transport/driver/raft_disk.h"
 #include "raft/wal.h"
 
 bool disk_fails(const struct computer *c)

@@ -1,6 +1,6 @@
 /* chaos/sim/cluster/tcp.c - TCP of <uv.h>, for links and enrolments.
  *
- * Loss and cuts delay bytes; giving up is left to the deadlines of node/link/conn.c. The
+ * Loss and cuts delay bytes; giving up is left to the deadlines of node/transport/link/conn.c. The
  * kernel takes all that is written, and sends it even after the process has ended. */
 #include <arpa/inet.h>
 #include <stdlib.h>

@@ -4,8 +4,8 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "node/api/http/server.h"
-#include "node/link/probe.h"
 #include "node/shared/backup/backup.h"
+#include "node/transport/link/probe.h"
 
 /* --- GET /swarm/backup?stale= */
 

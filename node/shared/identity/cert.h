@@ -7,7 +7,7 @@
  *
  * The role in a certificate is the one at the time of signing. A manager that was demoted since
  * still holds the old one, so every node also checks the cluster's list of members:
- * link_events.admit in node/link/link.h. */
+ * link_events.admit in node/transport/link/link.h. */
 #ifndef NODE_SHARED_IDENTITY_CERT_H
 #define NODE_SHARED_IDENTITY_CERT_H
 

@@ -1,4 +1,4 @@
-/* node/shared/identity/identity.c - Makes and holds a node's keys in memory. node/link/identity_file.c
+/* node/shared/identity/identity.c - Makes and holds a node's keys in memory. node/transport/link/identity_file.c
  * keeps them on disk. */
 #include "node/shared/identity/identity.h"
 

@@ -10,7 +10,7 @@
 #define NODE_WORKER_PEER_STREAM_H
 
 #include "base/pump.h"
-#include "node/link/link.h"
+#include "node/transport/link/link.h"
 
 #define PEER_BACKLOG_MAX MIB
 

@@ -14,7 +14,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
-#include "node/driver/gossip_driver.h"
+#include "node/transport/driver/gossip_driver.h"
 #include "tests/unit/node_driver/support_gossip_tcp.h"
 
 struct bench_node {

@@ -21,7 +21,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/units.h"
-#include "node/driver/raft_driver.h"
+#include "node/transport/driver/raft_driver.h"
 
 #define MEMBERS         3
 #define FRAME_BYTES_MAX (16 * MIB)

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "node/driver/gossip_detour.h"
+#include "node/transport/driver/gossip_detour.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

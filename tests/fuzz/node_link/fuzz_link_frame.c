@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "node/link/frame.h"
+#include "node/transport/link/frame.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

@@ -3,7 +3,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
-#include "node/link/hello.h"
+#include "node/transport/link/hello.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
-#include "node/link/mux.h"
+#include "node/transport/link/mux.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

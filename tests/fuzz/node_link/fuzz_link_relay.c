@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "node/link/relay_head.h"
+#include "node/transport/link/relay_head.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

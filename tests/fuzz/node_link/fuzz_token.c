@@ -4,8 +4,8 @@
 #include <sys/socket.h>
 
 #include "base/check.h"
-#include "node/link/address.h"
 #include "node/shared/identity/token.h"
+#include "node/transport/link/address.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

@@ -10,7 +10,7 @@
 
 #include "base/check.h"
 #include "base/collections/list.h"
-#include "node/driver/gossip_addr.h"
+#include "node/transport/driver/gossip_addr.h"
 
 #define CONNS_MAX 128
 #define BACKLOG   32

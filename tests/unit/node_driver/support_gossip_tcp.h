@@ -15,7 +15,7 @@
 #ifndef TESTS_UNIT_NODE_DRIVER_SUPPORT_GOSSIP_TCP_H
 #define TESTS_UNIT_NODE_DRIVER_SUPPORT_GOSSIP_TCP_H
 
-#include "node/driver/gossip_driver.h"
+#include "node/transport/driver/gossip_driver.h"
 
 struct gossip_tcp;
 

@@ -6,7 +6,7 @@
 #include <sodium.h>
 #include <uv.h>
 
-#include "node/driver/gossip_driver.h"
+#include "node/transport/driver/gossip_driver.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_driver/support_gossip_tcp.h"
 

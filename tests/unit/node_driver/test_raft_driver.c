@@ -12,8 +12,8 @@
 
 #include "base/collections/list.h"
 #include "base/err.h"
-#include "node/driver/raft_priv.h"
-#include "node/driver/raft_rekey.h"
+#include "node/transport/driver/raft_priv.h"
+#include "node/transport/driver/raft_rekey.h"
 #include "tests/support/unit.h"
 
 #define MEMBERS 4

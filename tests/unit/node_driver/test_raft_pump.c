@@ -8,7 +8,7 @@
 
 #include "base/err.h"
 #include "base/hash.h"
-#include "node/driver/raft_priv.h"
+#include "node/transport/driver/raft_priv.h"
 #include "tests/support/unit.h"
 
 #define SELF   1

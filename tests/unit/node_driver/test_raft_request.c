@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/driver/raft_priv.h"
+#include "node/transport/driver/raft_priv.h"
 #include "tests/support/unit.h"
 
 #define OPEN 1 /* no error has this value */

@@ -10,9 +10,9 @@
 #include <uv.h>
 
 #include "base/buf.h"
-#include "node/link/enroll.h"
-#include "node/link/link.h"
 #include "node/shared/identity/ca.h"
+#include "node/transport/link/enroll.h"
+#include "node/transport/link/link.h"
 #include "tests/support/loop.h"
 
 struct test_cluster {

@@ -5,9 +5,9 @@
 
 #include "base/attr.h"
 #include "base/err.h"
-#include "node/link/address.h"
-#include "node/link/conn.h"
-#include "node/link/limits.h"
+#include "node/transport/link/address.h"
+#include "node/transport/link/conn.h"
+#include "node/transport/link/limits.h"
 #include "support_cluster.h"
 #include "tests/support/unit.h"
 

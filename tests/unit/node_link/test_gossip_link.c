@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/link/gossip_streams.h"
+#include "node/transport/link/gossip_streams.h"
 #include "support_cluster.h"
 #include "tests/support/unit.h"
 

@@ -5,7 +5,7 @@
 #include "base/attr.h"
 #include "base/buf.h"
 #include "base/err.h"
-#include "node/link/mux.h"
+#include "node/transport/link/mux.h"
 #include "tests/support/unit.h"
 
 #define LOG_LEN_MAX (16 * MIB)

@@ -5,9 +5,9 @@
 
 #include "base/attr.h"
 #include "base/err.h"
-#include "node/link/address.h"
-#include "node/link/attempts.h"
-#include "node/link/frame.h"
+#include "node/transport/link/address.h"
+#include "node/transport/link/attempts.h"
+#include "node/transport/link/frame.h"
 #include "tests/support/unit.h"
 
 TEST(test_a_frame_s_bytes)

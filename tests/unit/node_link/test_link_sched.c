@@ -1,7 +1,7 @@
 /* Who sends next. */
 
 #include "base/units.h"
-#include "node/link/sched.h"
+#include "node/transport/link/sched.h"
 #include "tests/support/unit.h"
 
 #define PIECE        (16 * KIB)

@@ -5,7 +5,7 @@
 
 #include "base/attr.h"
 #include "base/err.h"
-#include "node/link/address.h"
+#include "node/transport/link/address.h"
 #include "support_cluster.h"
 #include "tests/support/unit.h"
 

@@ -1,0 +1,14 @@
+/* node/transport/link/record.h - Encrypts and decrypts a record of a link in place. Bytes and errors are
+ * those of noise_seal() and noise_open() without associated data, but this is faster for bulk. */
+#ifndef NODE_TRANSPORT_LINK_RECORD_H
+#define NODE_TRANSPORT_LINK_RECORD_H
+
+#include "base/noise.h"
+
+/* The tag follows the `len` bytes. */
+NODISCARD int record_seal(struct noise_cipher *c, uint8_t *bytes, size_t len);
+
+/* `len` includes the tag. After an error the bytes are undefined. */
+NODISCARD int record_open(struct noise_cipher *c, uint8_t *bytes, size_t len);
+
+#endif /* NODE_TRANSPORT_LINK_RECORD_H */

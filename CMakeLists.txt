@@ -253,42 +253,42 @@ shoal_library(node_report DIR node/shared/report PURE USES base node_object node
 shoal_library(node_https_watch DIR node/worker/https_watch USES base runtime node_https
   LIBS PkgConfig::UV PkgConfig::SSL)
 
-shoal_library(node_control_plan DIR node/control/plan PURE USES base node_object node_store)
-shoal_library(node_control_allocate DIR node/control/allocate PURE
+shoal_library(node_control_plan DIR node/manager/control/plan PURE USES base node_object node_store)
+shoal_library(node_control_allocate DIR node/manager/control/allocate PURE
   USES base overlaynet_address node_object node_store node_control_plan)
-shoal_library(node_control_volumes DIR node/control/volumes PURE
+shoal_library(node_control_volumes DIR node/manager/control/volumes PURE
   USES base node_object node_store node_control_plan)
-shoal_library(node_control_schedule DIR node/control/schedule PURE
+shoal_library(node_control_schedule DIR node/manager/control/schedule PURE
   USES base overlaynet_address node_object node_store node_control_plan node_control_volumes)
-shoal_library(node_control_tasks DIR node/control/tasks PURE
+shoal_library(node_control_tasks DIR node/manager/control/tasks PURE
   USES base node_object node_store node_https node_control_plan node_control_allocate node_control_volumes
        node_control_schedule)
-shoal_library(node_control_policy DIR node/control/policy PURE
+shoal_library(node_control_policy DIR node/manager/control/policy PURE
   USES base node_object node_control_plan node_control_tasks)
-shoal_library(node_control_copies DIR node/control/copies PURE
+shoal_library(node_control_copies DIR node/manager/control/copies PURE
   USES base node_object node_control_plan node_control_volumes node_control_schedule)
-shoal_library(node_control_keys DIR node/control/keys PURE USES node_control_plan)
-shoal_library(node_control_admit DIR node/control/admit PURE
+shoal_library(node_control_keys DIR node/manager/control/keys PURE USES node_control_plan)
+shoal_library(node_control_admit DIR node/manager/control/admit PURE
   USES base overlaynet_address node_object node_store node_https node_control_plan node_control_allocate
        node_control_schedule node_control_tasks node_control_policy node_control_keys node_control_volumes
        node_identity overlaynet_names runtime_spec node_translate node_control_copies)
-shoal_library(node_control_stacks DIR node/control/stacks PURE
+shoal_library(node_control_stacks DIR node/manager/control/stacks PURE
   USES base node_object node_store node_https node_control_plan node_control_tasks node_control_policy
        node_control_admit)
-shoal_library(node_control_explain DIR node/control/explain PURE
+shoal_library(node_control_explain DIR node/manager/control/explain PURE
   USES base node_object node_https node_report node_release node_store node_control_stacks node_control_plan node_control_schedule node_control_tasks
        node_control_policy node_control_volumes node_control_allocate node_control_maintenance overlaynet_address)
-shoal_library(node_control_maintenance DIR node/control/maintenance PURE
+shoal_library(node_control_maintenance DIR node/manager/control/maintenance PURE
   USES base node_object node_store node_release node_control_plan node_control_admit)
-shoal_library(node_control_operations DIR node/control/operations PURE
+shoal_library(node_control_operations DIR node/manager/control/operations PURE
   USES base node_object node_store node_control_plan node_control_tasks node_control_keys node_control_admit
        node_control_stacks node_control_explain node_control_maintenance)
-shoal_library(node_control_dispatch DIR node/control/dispatch PURE
+shoal_library(node_control_dispatch DIR node/manager/control/dispatch PURE
   USES base node_object node_store node_control_allocate)
-shoal_library(node_control_reconcile DIR node/control/reconcile PURE
+shoal_library(node_control_reconcile DIR node/manager/control/reconcile PURE
   USES base node_object node_store node_control_plan node_control_allocate node_control_tasks node_control_policy
        node_control_keys node_control_volumes node_control_copies node_control_stacks)
-shoal_library(node_control DIR node/control PURE
+shoal_library(node_control DIR node/manager/control PURE
   USES node_object node_store node_control_plan node_control_allocate node_control_schedule
        node_control_tasks node_control_policy node_control_keys node_control_admit node_control_explain
        node_control_dispatch node_control_reconcile node_control_volumes node_control_copies node_control_stacks
@@ -301,7 +301,7 @@ shoal_library(node_driver DIR node/transport/driver USES base raft gossip LIBS P
 shoal_library(node_link DIR node/transport/link USES base base_sys node_identity node_driver
   LIBS PkgConfig::UV PkgConfig::CRYPTO
   PURE_FILES attempts.c frame.c hello.c msg.c mux.c queue.c relay_head.c sched.c stream.c)
-shoal_library(node_manager DIR node/manager
+shoal_library(node_manager DIR node/manager/role
   USES base base_sys raft node_object node_store node_control_plan node_control_admit
        node_control_dispatch node_control node_identity node_driver node_link LIBS PkgConfig::UV)
 shoal_library(node_agent DIR node/worker/agent

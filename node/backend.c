@@ -5,8 +5,8 @@
 #include <stdio.h>
 
 #include "base/err.h"
-#include "node/control/allocate/claims.h"
-#include "node/manager/manager.h"
+#include "node/manager/control/allocate/claims.h"
+#include "node/manager/role/manager.h"
 #include "node/member/member_grants.h"
 #include "node/member/member_report.h"
 #include "node/worker/agent/agent_driver.h"

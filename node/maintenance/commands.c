@@ -9,7 +9,7 @@
 #include "base/utf8.h"
 #include "base/version.h"
 #include "node/maintenance/impl.h"
-#include "node/manager/manager.h"
+#include "node/manager/role/manager.h"
 #include "node/shared/release/release.h"
 
 #define PROVEN_NS \

@@ -6,9 +6,9 @@
 #include <limits.h>
 
 #include "base/collections/list.h"
-#include "node/control/maintenance/coordinator.h"
 #include "node/maintenance/machine.h"
 #include "node/maintenance/upgrade_agent.h"
+#include "node/manager/control/maintenance/coordinator.h"
 #include "node/worker/peer/requests.h"
 
 /* The file that this node fetches, piece by piece. */

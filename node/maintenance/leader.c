@@ -3,9 +3,9 @@
 #include <stdlib.h>
 
 #include "base/log.h"
-#include "node/control/maintenance/request.h"
 #include "node/maintenance/impl.h"
-#include "node/manager/manager.h"
+#include "node/manager/control/maintenance/request.h"
+#include "node/manager/role/manager.h"
 
 #define PASS_MS      250
 #define HAND_OVER_NS (2 * NS_PER_S) /* between attempts */

@@ -1,7 +1,7 @@
 /* node/maintenance/upgrade_agent.h - Does this node's part in upgrades and reboots of the cluster.
  *
  * Every node carries out the commands of managers. The leader also runs the coordinator of
- * node/control/maintenance, and sends them. */
+ * node/manager/control/maintenance, and sends them. */
 #ifndef NODE_MAINTENANCE_UPGRADE_AGENT_H
 #define NODE_MAINTENANCE_UPGRADE_AGENT_H
 

@@ -3,7 +3,7 @@
 #ifndef NODE_MEMBER_MEMBER_IMPL_H
 #define NODE_MEMBER_MEMBER_IMPL_H
 
-#include "node/manager/manager.h"
+#include "node/manager/role/manager.h"
 #include "node/member/member.h"
 #include "node/member/member_list.h"
 #include "node/shared/identity/identity.h"

@@ -3,7 +3,7 @@
 #ifndef NODE_MEMBER_MEMBER_REPORT_H
 #define NODE_MEMBER_MEMBER_REPORT_H
 
-#include "node/control/explain/node_report.h"
+#include "node/manager/control/explain/node_report.h"
 
 /* `member` is a struct member, in any state. */
 NODISCARD int member_report(void *member, struct node_report *out);

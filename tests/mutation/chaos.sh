@@ -67,11 +67,11 @@ mutate raft-reads-before-it-has-applied raft/read.c \
     'read->index <= r->applied_index' 'read->index != 0' disk-slow
 mutate raft-never-flushes-its-log node/transport/driver/raft_disk.c \
     'return fdatasync(fd) < 0 ? -errno : 0;' 'return 0;' nodes-without-power
-mutate control-drains-without-waiting-for-nodes node/control/plan/leave.c \
+mutate control-drains-without-waiting-for-nodes node/manager/control/plan/leave.c \
     '!has_clients(p, t) || is_routed(p, t)' 'true' service-updated
 mutate gossip-forgets-who-returned gossip/view.c \
     'else if (!r.left && before != GOSSIP_ALIVE)' 'else if (!r.left && before == GOSSIP_SUSPECT)' worker-cut-off
-mutate control-keeps-tasks-of-dead-nodes node/control/tasks/slots.c \
+mutate control-keeps-tasks-of-dead-nodes node/manager/control/tasks/slots.c \
     'n == NULL || n->status.state == NODE_DOWN || n->status.state == NODE_DISCONNECTED' 'n == NULL' worker-without-power
 mutate agent-misses-exits-while-away node/worker/agent/runner.c \
     'if (o->started && !o->running) {' 'if (o->started && !o->running && o->exit_code == 0) {' nodes-without-power

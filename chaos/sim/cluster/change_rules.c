@@ -9,10 +9,10 @@
 #include "base/check.h"
 #include "base/sys/clock.h"
 #include "chaos/sim/cluster/sim.h"
-#include "node/control/plan/nodes.h"
-#include "node/control/stacks/stacks.h"
-#include "node/control/tasks/outcome.h"
-#include "node/control/tasks/replace.h"
+#include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/stacks/stacks.h"
+#include "node/manager/control/tasks/outcome.h"
+#include "node/manager/control/tasks/replace.h"
 
 #define TALLY_NAME(constant, text) text,
 const char *const tally_names[TALLIES] = { TALLY_LIST(TALLY_NAME) };

@@ -10,9 +10,9 @@
 #include "base/check.h"
 #include "base/unconst.h"
 #include "chaos/sim/cluster/sim.h"
-#include "node/control/stacks/stacks.h"
-#include "node/control/tasks/canary.h"
-#include "node/control/tasks/outcome.h"
+#include "node/manager/control/stacks/stacks.h"
+#include "node/manager/control/tasks/canary.h"
+#include "node/manager/control/tasks/outcome.h"
 
 #define SERVICE   "app"
 #define JOB       "job"

@@ -2,8 +2,8 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "node/api/http/server.h"
-#include "node/control/maintenance/request.h"
 #include "node/maintenance/package_cache/package_cache.h"
+#include "node/manager/control/maintenance/request.h"
 
 /* --- POST /maintenance/files/NAME?digest= */
 

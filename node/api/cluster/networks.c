@@ -14,7 +14,7 @@
 #include "node/api/http/server.h"
 #include "node/api/json/list.h"
 #include "node/api/json/map.h"
-#include "node/control/allocate/claims.h"
+#include "node/manager/control/allocate/claims.h"
 
 #define SERIAL_OPTION "com.docker.network.ipam.serial"
 #define VNI_OPTION    "com.docker.network.driver.overlay.vxlanid_list"

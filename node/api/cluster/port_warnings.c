@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "node/control/explain/node_report.h"
+#include "node/manager/control/explain/node_report.h"
 
 struct inquiry {
     struct request *request;

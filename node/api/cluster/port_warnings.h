@@ -6,7 +6,7 @@
 #define NODE_API_CLUSTER_PORT_WARNINGS_H
 
 #include "node/api/http/server.h"
-#include "node/control/stacks/stacks.h"
+#include "node/manager/control/stacks/stacks.h"
 
 /* `now` is NULL for a new service. False: `spec` was freed, and the request's
  * handler is called again with the warnings. That counts as an attempt; only the first one asks. */

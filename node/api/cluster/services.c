@@ -10,8 +10,8 @@
 #include "node/api/images/pin.h"
 #include "node/api/images/platforms.h"
 #include "node/api/json/list.h"
-#include "node/control/explain/explain.h"
-#include "node/control/explain/health.h"
+#include "node/manager/control/explain/explain.h"
+#include "node/manager/control/explain/health.h"
 #include "node/shared/object/work.h"
 #include "node/worker/local/local.h"
 

@@ -1,5 +1,5 @@
 /* node/api/cluster/stacks.c - This file answers /stacks, which Docker does not have: docs/formats/stack.md. */
-#include "node/control/stacks/stacks.h"
+#include "node/manager/control/stacks/stacks.h"
 
 #include <errno.h>
 
@@ -14,7 +14,7 @@
 #include "node/api/http/server.h"
 #include "node/api/images/pin.h"
 #include "node/api/images/platforms.h"
-#include "node/control/plan/nodes.h"
+#include "node/manager/control/plan/nodes.h"
 #include "node/shared/object/capability.h"
 
 static int put_status(const struct store *store, const struct stack *st, struct json_builder *b)

@@ -6,7 +6,7 @@
 #include "node/api/http/server.h"
 #include "node/api/images/platforms.h"
 #include "node/api/json/list.h"
-#include "node/control/tasks/update.h"
+#include "node/manager/control/tasks/update.h"
 
 static json_t *attachments_json(const struct store *store, const struct task *t)
 {

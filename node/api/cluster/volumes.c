@@ -3,7 +3,7 @@
 #include "base/fields/json_builder.h"
 #include "node/api/http/server.h"
 #include "node/api/json/list.h"
-#include "node/control/plan/nodes.h"
+#include "node/manager/control/plan/nodes.h"
 
 static json_t *row(const char *name, const struct id *node_id, const char *node, const char *state,
                    uint64_t size)

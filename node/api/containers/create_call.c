@@ -12,7 +12,7 @@
 #include "node/api/containers/create.h"
 #include "node/api/containers/standalone.h"
 #include "node/api/http/server.h"
-#include "node/control/plan/names.h"
+#include "node/manager/control/plan/names.h"
 #include "node/worker/local/local.h"
 #include "node/worker/local/ports.h"
 #include "runtime/spec/shared_mounts.h"

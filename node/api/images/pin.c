@@ -11,7 +11,7 @@
 #include "base/text/reference.h"
 #include "node/api/images/auth.h"
 #include "node/api/images/platforms.h"
-#include "node/control/tasks/update.h"
+#include "node/manager/control/tasks/update.h"
 #include "node/shared/object/sidecar.h"
 #include "node/worker/agent/login.h"
 

@@ -8,7 +8,7 @@
 #include "base/sys/clock.h"
 #include "node/api/http/server.h"
 #include "node/api/system/overview.h"
-#include "node/control/operations/operations.h"
+#include "node/manager/control/operations/operations.h"
 
 static enum reachability reachability_of(void *ctx, const struct id *manager)
 {

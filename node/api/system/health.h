@@ -2,7 +2,7 @@
 #ifndef NODE_API_SYSTEM_HEALTH_H
 #define NODE_API_SYSTEM_HEALTH_H
 
-#include "node/control/explain/node_report.h"
+#include "node/manager/control/explain/node_report.h"
 
 struct request;
 

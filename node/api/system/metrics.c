@@ -14,8 +14,8 @@
 #include "base/version.h"
 #include "node/api/http/server.h"
 #include "node/api/system/health.h"
-#include "node/control/operations/operations.h"
-#include "node/control/tasks/periodic.h"
+#include "node/manager/control/operations/operations.h"
+#include "node/manager/control/tasks/periodic.h"
 
 #define METRICS_LEN_MAX (16 * MIB)
 

@@ -7,7 +7,7 @@
 #include "base/sys/clock.h"
 #include "node/api/http/server.h"
 #include "node/api/json/list.h"
-#include "node/control/operations/operations.h"
+#include "node/manager/control/operations/operations.h"
 
 json_t *operations_json(const struct request *r)
 {

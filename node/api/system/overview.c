@@ -8,10 +8,10 @@
 #include "node/api/json/list.h"
 #include "node/api/system/operations.h"
 #include "node/api/system/overview_stacks.h"
-#include "node/control/explain/explain.h"
-#include "node/control/explain/health.h"
-#include "node/control/stacks/stacks.h"
-#include "node/control/tasks/update.h"
+#include "node/manager/control/explain/explain.h"
+#include "node/manager/control/explain/health.h"
+#include "node/manager/control/stacks/stacks.h"
+#include "node/manager/control/tasks/update.h"
 
 #define OVERVIEW_VOLUMES_MAX 5000
 

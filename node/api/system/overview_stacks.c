@@ -5,7 +5,7 @@
 #include "base/fields/json_builder.h"
 #include "base/sys/clock.h"
 #include "node/api/json/list.h"
-#include "node/control/stacks/stacks.h"
+#include "node/manager/control/stacks/stacks.h"
 
 struct changes {
     json_t *rows;

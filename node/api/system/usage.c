@@ -5,7 +5,7 @@
 #include "node/api/handlers.h"
 #include "node/api/http/server.h"
 #include "node/api/json/list.h"
-#include "node/control/explain/node_report.h"
+#include "node/manager/control/explain/node_report.h"
 
 static json_t *usage_json(const struct survey *survey)
 {

@@ -7,7 +7,7 @@
 #include <time.h>
 
 #include "base/check.h"
-#include "node/control/dispatch/rows.h"
+#include "node/manager/control/dispatch/rows.h"
 #include "tests/unit/node_control/support_cluster.h"
 #include "tests/unit/node_control/support_dispatch.h"
 

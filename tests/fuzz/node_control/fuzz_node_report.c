@@ -1,6 +1,6 @@
 /* Whatever a node reports, the findings can be shown. */
 #include "base/check.h"
-#include "node/control/explain/node_report.h"
+#include "node/manager/control/explain/node_report.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

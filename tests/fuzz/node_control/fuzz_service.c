@@ -1,7 +1,7 @@
 /* From a service's JSON to the OCI config: what is admitted is not refused later. */
 #include <string.h>
 
-#include "node/control/admit/admit.h"
+#include "node/manager/control/admit/admit.h"
 #include "tests/unit/node_control/support_oci_config.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);

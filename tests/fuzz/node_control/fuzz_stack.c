@@ -1,6 +1,6 @@
 /* From the JSON of a deploy to its outcome: without nodes nothing runs, but it must end. */
 #include "base/check.h"
-#include "node/control/stacks/stacks.h"
+#include "node/manager/control/stacks/stacks.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

@@ -3,7 +3,7 @@
  * CRASH=api the manager that shows it. */
 #include "base/check.h"
 #include "node/api/images/platforms.h"
-#include "node/control/policy/policies.h"
+#include "node/manager/control/policy/policies.h"
 #include "runtime/runtime.h"
 
 /* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp,readability-identifier-naming): the linker's names */

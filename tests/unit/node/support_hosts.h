@@ -6,7 +6,7 @@
 #include <stdbool.h>
 
 #include "node/api/api.h"
-#include "node/manager/manager.h"
+#include "node/manager/role/manager.h"
 #include "node/member/member.h"
 #include "node/worker/host/daemon_options.h"
 #include "tests/support/loop.h"

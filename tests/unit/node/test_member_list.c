@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
-#include "node/manager/manager_impl.h"
+#include "node/manager/role/manager_impl.h"
 #include "node/member/member_impl.h"
 #include "node/worker/peer/task_logs.h"
 #include "support_hosts.h"

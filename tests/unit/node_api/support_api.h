@@ -6,7 +6,7 @@
 #define TESTS_UNIT_NODE_API_SUPPORT_API_H
 
 #include "node/api/api.h"
-#include "node/control/admit/admit.h"
+#include "node/manager/control/admit/admit.h"
 #include "tests/support/skip.h"
 #include "tests/support/unit.h"
 

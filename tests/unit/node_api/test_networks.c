@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
-#include "node/control/allocate/claims.h"
+#include "node/manager/control/allocate/claims.h"
 #include "tests/unit/node_api/support_api.h"
 
 #define OVERLAY(name, members) "{\"Name\":\"" name "\",\"Driver\":\"overlay\"" members "}"

@@ -2,7 +2,7 @@
 #include <jansson.h>
 #include <stdio.h>
 
-#include "node/control/schedule/schedule.h"
+#include "node/manager/control/schedule/schedule.h"
 #include "tests/unit/node_api/support_api.h"
 
 static void add_task(struct world *w, const struct service *s, uint8_t number, uint64_t slot)

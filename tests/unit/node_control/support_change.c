@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "node/control/explain/health.h"
-#include "node/control/operations/operations.h"
+#include "node/manager/control/explain/health.h"
+#include "node/manager/control/operations/operations.h"
 #include "tests/support/unit.h"
 
 static bool has_image(const struct task *t, const char *image)

@@ -2,7 +2,7 @@
 #ifndef TESTS_UNIT_NODE_CONTROL_SUPPORT_CHANGE_H
 #define TESTS_UNIT_NODE_CONTROL_SUPPORT_CHANGE_H
 
-#include "node/control/tasks/outcome.h"
+#include "node/manager/control/tasks/outcome.h"
 #include "tests/unit/node_control/support_cluster.h"
 
 /* Time passes in seconds. Tasks do what is desired, but those whose image is "bad" fail a second after

@@ -3,9 +3,9 @@
 #ifndef TESTS_UNIT_NODE_CONTROL_SUPPORT_CLUSTER_H
 #define TESTS_UNIT_NODE_CONTROL_SUPPORT_CLUSTER_H
 
-#include "node/control/admit/admit.h"
-#include "node/control/control.h"
-#include "node/control/dispatch/dispatcher.h"
+#include "node/manager/control/admit/admit.h"
+#include "node/manager/control/control.h"
+#include "node/manager/control/dispatch/dispatcher.h"
 
 #define MS     INT64_C(1000000)
 #define SECOND INT64_C(1000000000)

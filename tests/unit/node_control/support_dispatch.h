@@ -2,7 +2,7 @@
 #ifndef TESTS_UNIT_NODE_CONTROL_SUPPORT_DISPATCH_H
 #define TESTS_UNIT_NODE_CONTROL_SUPPORT_DISPATCH_H
 
-#include "node/control/dispatch/dispatcher.h"
+#include "node/manager/control/dispatch/dispatcher.h"
 #include "node/shared/object/assignment.h"
 
 /* Returns owned: fields_deinit(&assign_type, ..). */

@@ -2,7 +2,7 @@
 #ifndef TESTS_UNIT_NODE_CONTROL_SUPPORT_EXPLAIN_H
 #define TESTS_UNIT_NODE_CONTROL_SUPPORT_EXPLAIN_H
 
-#include "node/control/explain/explain.h"
+#include "node/manager/control/explain/explain.h"
 #include "tests/unit/node_control/support_cluster.h"
 
 /* The result is owned. */

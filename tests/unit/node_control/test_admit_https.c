@@ -4,7 +4,7 @@
 
 #include "base/err.h"
 #include "base/unconst.h"
-#include "node/control/admit/https.h"
+#include "node/manager/control/admit/https.h"
 #include "node/shared/https/hosts.h"
 #include "node/shared/https/proxy.h"
 #include "tests/support/unit.h"

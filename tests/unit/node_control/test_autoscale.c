@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/control/tasks/replica_count.h"
-#include "node/control/tasks/service.h"
+#include "node/manager/control/tasks/replica_count.h"
+#include "node/manager/control/tasks/service.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_policy.h"
 

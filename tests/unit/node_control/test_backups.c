@@ -4,8 +4,8 @@
 
 #include "base/err.h"
 #include "base/unconst.h"
-#include "node/control/copies/copies.h"
-#include "node/control/explain/volumes.h"
+#include "node/manager/control/copies/copies.h"
+#include "node/manager/control/explain/volumes.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_dispatch.h"
 #include "tests/unit/node_control/support_volume.h"

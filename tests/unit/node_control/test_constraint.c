@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/control/schedule/constraint.h"
+#include "node/manager/control/schedule/constraint.h"
 #include "tests/support/unit.h"
 
 static bool holds(const char *text, const char *address)

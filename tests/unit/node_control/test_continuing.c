@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/control/dispatch/shared.h"
+#include "node/manager/control/dispatch/shared.h"
 #include "tests/support/oom.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_cluster.h"

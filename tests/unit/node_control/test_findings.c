@@ -6,11 +6,11 @@
 
 #include "base/buf.h"
 #include "base/utf8.h"
-#include "node/control/explain/health.h"
+#include "node/manager/control/explain/health.h"
 #include "tests/support/unit.h"
 
 #define PAGE SOURCE_DIR "/docs/reference/findings.md"
-#define MARK "<!-- The rest is made from node/control/explain/findings.h. -->\n"
+#define MARK "<!-- The rest is made from node/manager/control/explain/findings.h. -->\n"
 
 #define ROW_OF(constant, code, severity, sentence, remedy) { code, severity, sentence, remedy },
 

@@ -1,7 +1,7 @@
 /* Frames are written piece by piece, and must still be what the field table of `struct dispatch` says. */
 #include <stdio.h>
 
-#include "node/control/dispatch/frames.h"
+#include "node/manager/control/dispatch/frames.h"
 #include "tests/support/unit.h"
 
 static const struct id node = { "0123456789abcdefghijklmno" };

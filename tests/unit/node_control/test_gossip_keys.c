@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/control/keys/gossip_key.h"
+#include "node/manager/control/keys/gossip_key.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_cluster.h"
 

@@ -2,8 +2,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/control/explain/health.h"
-#include "node/control/operations/operations.h"
+#include "node/manager/control/explain/health.h"
+#include "node/manager/control/operations/operations.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_change.h"
 #include "tests/unit/node_control/support_explain.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/control/explain/health.h"
+#include "node/manager/control/explain/health.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_cluster.h"
 

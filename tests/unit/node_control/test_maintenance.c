@@ -4,8 +4,8 @@
 
 #include "base/err.h"
 #include "base/unconst.h"
-#include "node/control/maintenance/coordinator.h"
-#include "node/control/maintenance/request.h"
+#include "node/manager/control/maintenance/coordinator.h"
+#include "node/manager/control/maintenance/request.h"
 #include "node/shared/object/capability.h"
 #include "node/shared/release/release.h"
 #include "tests/support/unit.h"

@@ -1,7 +1,7 @@
 /* Findings from the reports of nodes, on both sides of each limit. */
 #include <string.h>
 
-#include "node/control/explain/node_report.h"
+#include "node/manager/control/explain/node_report.h"
 #include "tests/support/unit.h"
 
 #define AT(s) ((wall_ns)(1800000000 + (s)) * (wall_ns)NS_PER_S)

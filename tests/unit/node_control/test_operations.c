@@ -3,7 +3,7 @@
 
 #include "base/err.h"
 #include "base/unconst.h"
-#include "node/control/operations/operations.h"
+#include "node/manager/control/operations/operations.h"
 #include "tests/support/oom.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_change.h"

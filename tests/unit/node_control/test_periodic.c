@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/control/tasks/periodic.h"
+#include "node/manager/control/tasks/periodic.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_policy.h"
 

@@ -1,5 +1,5 @@
 /* Which nodes are asked about the ports of a spec, and how their answers are put. */
-#include "node/control/explain/node_report.h"
+#include "node/manager/control/explain/node_report.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_cluster.h"
 

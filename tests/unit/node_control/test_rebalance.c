@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/control/policy/best_move.h"
+#include "node/manager/control/policy/best_move.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_policy.h"
 

@@ -1,9 +1,9 @@
 /* One replacement of a task, for each cause: its order, its deadline and its outcome. */
 #include <stdio.h>
 
-#include "node/control/explain/health.h"
-#include "node/control/plan/plan.h"
-#include "node/control/volumes/claim.h"
+#include "node/manager/control/explain/health.h"
+#include "node/manager/control/plan/plan.h"
+#include "node/manager/control/volumes/claim.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_volume.h"
 

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/control/tasks/revisions.h"
+#include "node/manager/control/tasks/revisions.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_change.h"
 

@@ -1,8 +1,8 @@
 /* Passes stay short in large clusters, and nothing is left undone for it. */
 #include <stdio.h>
 
-#include "node/control/dispatch/pace.h"
-#include "node/control/plan/plan.h"
+#include "node/manager/control/dispatch/pace.h"
+#include "node/manager/control/plan/plan.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_cluster.h"
 

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "node/control/schedule/schedule.h"
+#include "node/manager/control/schedule/schedule.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_cluster.h"
 

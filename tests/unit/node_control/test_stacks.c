@@ -4,9 +4,9 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "node/control/explain/health.h"
-#include "node/control/stacks/stacks.h"
-#include "node/control/tasks/outcome.h"
+#include "node/manager/control/explain/health.h"
+#include "node/manager/control/stacks/stacks.h"
+#include "node/manager/control/tasks/outcome.h"
 #include "node/shared/https/hosts.h"
 #include "node/shared/https/proxy.h"
 #include "tests/support/unit.h"

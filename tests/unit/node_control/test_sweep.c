@@ -2,8 +2,8 @@
  * scheduler, the dispatcher and the translation on a node. */
 #include <stdio.h>
 
-#include "node/control/explain/explain.h"
-#include "node/control/explain/health.h"
+#include "node/manager/control/explain/explain.h"
+#include "node/manager/control/explain/health.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_dispatch.h"
 #include "tests/unit/node_control/support_oci_config.h"

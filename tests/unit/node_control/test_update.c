@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "node/control/tasks/update.h"
+#include "node/manager/control/tasks/update.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_cluster.h"
 

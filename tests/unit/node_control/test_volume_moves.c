@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/control/explain/volumes.h"
+#include "node/manager/control/explain/volumes.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_explain.h"
 #include "tests/unit/node_control/support_volume.h"

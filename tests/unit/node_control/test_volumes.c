@@ -3,11 +3,11 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "node/control/explain/health.h"
-#include "node/control/plan/nodes.h"
-#include "node/control/tasks/replace.h"
-#include "node/control/volumes/follow.h"
-#include "node/control/volumes/recovery.h"
+#include "node/manager/control/explain/health.h"
+#include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/tasks/replace.h"
+#include "node/manager/control/volumes/follow.h"
+#include "node/manager/control/volumes/recovery.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_volume.h"
 

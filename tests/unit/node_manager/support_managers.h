@@ -5,7 +5,7 @@
 
 #include <stdbool.h>
 
-#include "node/manager/manager.h"
+#include "node/manager/role/manager.h"
 #include "node/shared/identity/ca.h"
 #include "tests/support/loop.h"
 

@@ -1,6 +1,6 @@
 /* Several managers: requests that travel to the leader, and what their callers hear. */
 #include "base/err.h"
-#include "node/manager/manager_impl.h"
+#include "node/manager/role/manager_impl.h"
 #include "support_managers.h"
 #include "tests/support/oom.h"
 #include "tests/support/unit.h"

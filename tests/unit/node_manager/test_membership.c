@@ -1,5 +1,5 @@
 /* Which change of Raft's members follows from the nodes in the store. */
-#include "node/manager/membership.h"
+#include "node/manager/role/membership.h"
 #include "tests/support/unit.h"
 
 enum { LEADER = 1, FOLLOWER = 3 };

@@ -1,0 +1,247 @@
+/* What all requests share; requests about nodes. */
+#include "node/manager/control/admit/admit.h"
+
+#include <ctype.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/slice.h"
+#include "node/manager/control/admit/impl.h"
+#include "node/manager/control/plan/nodes.h"
+
+int refuse(struct admit *a, int code, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    (void)vsnprintf(a->err->text, sizeof(a->err->text), format, args);
+    va_end(args);
+    return code;
+}
+
+struct id admit_fresh_id(struct admit *a)
+{
+    uint8_t bits[ID_RANDOM_LEN];
+
+    prng_bytes(a->ids, bits, sizeof(bits));
+    return id_from_random(bits);
+}
+
+int check_version(struct admit *a, const struct version *stored, uint64_t version)
+{
+    if (stored->index == version)
+        return 0;
+    return refuse(a, ERR_STALE, "update out of sequence");
+}
+
+int check_spec_version(struct admit *a, const struct version *stored, uint64_t since,
+                       uint64_t version)
+{
+    if (since != 0 && version >= since && version <= stored->index)
+        return 0;
+    return check_version(a, stored, version);
+}
+
+int check_name(struct admit *a, const char *what, const char *name)
+{
+    return check_name_up_to(a, what, name, OBJECT_NAME_LEN_MAX);
+}
+
+int check_name_up_to(struct admit *a, const char *what, const char *name, size_t len_max)
+{
+    size_t len = name == NULL ? 0 : strlen(name);
+    bool good = len > 0 && len <= len_max && isalnum((unsigned char)name[0]) &&
+                isalnum((unsigned char)name[len - 1]);
+
+    for (size_t i = 0; good && i < len; i++)
+        good = isalnum((unsigned char)name[i]) || strchr("-_.", name[i]) != NULL;
+    if (good)
+        return 0;
+    return refuse(a, ERR_INVALID,
+                  "invalid %s name '%.80s': use 1 to %zu letters, digits, '-', '_' and '.'", what,
+                  str_or_empty(name), len_max);
+}
+
+int check_free_name(struct admit *a, unsigned kind, const char *name)
+{
+    if (store_find_name(a->store, kind, name) == NULL)
+        return 0;
+    return refuse(a, ERR_EXISTS, "name conflicts with an existing object: %s %s already exists",
+                  object_kind_text(kind), name);
+}
+
+/* --- Resolving references */
+
+static const struct object *find_prefix(const struct store *s, unsigned kind, const char *prefix,
+                                        bool *ambiguous)
+{
+    const struct object *found = NULL;
+    size_t len = strlen(prefix);
+    struct store_iter it;
+
+    *ambiguous = false;
+    for (const struct object *o = store_first(s, kind, &it); o != NULL; o = store_next(&it)) {
+        if (len == 0 || strncmp(o->id.text, prefix, len) != 0)
+            continue;
+        *ambiguous = *ambiguous || found != NULL;
+        found = o;
+    }
+    return found;
+}
+
+static const struct object *find_hostname(const struct store *s, const char *name, bool *ambiguous)
+{
+    const struct node *found = NULL;
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
+        if (str_is_empty(n->description.hostname) || strcmp(n->description.hostname, name) != 0)
+            continue;
+        *ambiguous = *ambiguous || found != NULL;
+        found = n;
+    }
+    return node_object(found);
+}
+
+int admit_resolve(const struct store *s, unsigned kind, const char *reference,
+                  const struct object **out, struct errmsg *err)
+{
+    const struct object *o = NULL;
+    bool ambiguous = false;
+    struct id id;
+
+    if (id_parse(slice_of_str(reference), &id) == 0)
+        o = store_get(s, kind, &id);
+    if (o == NULL)
+        o = store_find_name(s, kind, reference);
+    if (o == NULL && kind == OBJECT_NODE)
+        o = find_hostname(s, reference, &ambiguous);
+    if (o == NULL && !ambiguous)
+        o = find_prefix(s, kind, reference, &ambiguous);
+    if (o != NULL && kind == OBJECT_NETWORK && object_network(o)->pending_delete)
+        o = NULL; /* for users it is gone */
+    if (ambiguous) {
+        (void)snprintf(err->text, sizeof(err->text), "%s %.64s is ambiguous; use a longer ID",
+                       object_kind_text(kind), reference);
+        return ERR_CONFLICT;
+    }
+    if (o == NULL) {
+        (void)snprintf(err->text, sizeof(err->text), "%s %.64s not found", object_kind_text(kind),
+                       reference);
+        return ERR_NOT_FOUND;
+    }
+    *out = o;
+    return 0;
+}
+
+/* --- Nodes */
+
+#define MANAGERS_MAX 32 /* Raft takes no more members */
+
+static int check_room_for_manager(struct admit *a)
+{
+    if (nodes_count_managers(a->store) < MANAGERS_MAX)
+        return 0;
+    return refuse(a, ERR_INVALID, "a cluster has at most %d managers; demote one first",
+                  MANAGERS_MAX);
+}
+
+static int check_may_demote(struct admit *a, const struct node *n)
+{
+    struct store_iter it;
+
+    if (nodes_count_managers(a->store) == 1)
+        return refuse(a, ERR_INVALID, "attempting to demote the last manager of the swarm");
+    if (n->status.state != NODE_READY)
+        return 0;
+    STORE_EACH (&it, a->store, OBJECT_NODE, struct node, other)
+        if (other->spec.role == ROLE_MANAGER && other->status.state == NODE_READY &&
+            !id_equal(&other->id, &n->id))
+            return 0;
+    return refuse(a, ERR_INVALID,
+                  "cannot demote %s: no other manager is ready; start one, or promote another node",
+                  node_name(n));
+}
+
+int admit_node_join(struct admit *a, const struct node *node)
+{
+    struct node new = *node; /* borrowed */
+
+    if (store_removal(a->store, &node->id) != NULL)
+        return refuse(a, ERR_REMOVED, "node %s was removed from the cluster", node->id.text);
+    if (node->spec.role == ROLE_MANAGER && check_stores_volumes(a, node) < 0)
+        return ERR_CONFLICT;
+    if (node->spec.role == ROLE_MANAGER && check_room_for_manager(a) < 0)
+        return ERR_INVALID;
+    new.spec_since = 1;
+    return transaction_create(a->out, OBJECT_NODE, node_object(&new));
+}
+
+int admit_node_update(struct admit *a, const struct id *id, uint64_t version,
+                      const struct node_spec *spec)
+{
+    const struct node *n = store_node(a->store, id);
+    struct node copy;
+    int rc;
+
+    if (n == NULL)
+        return refuse(a, ERR_NOT_FOUND, "node %s not found", id->text);
+    rc = check_spec_version(a, &n->version, n->spec_since, version);
+    if (rc < 0)
+        return rc;
+    if (n->spec.role == ROLE_MANAGER && spec->role == ROLE_WORKER)
+        rc = check_may_demote(a, n);
+    if (n->spec.role == ROLE_WORKER && spec->role == ROLE_MANAGER)
+        rc = check_room_for_manager(a) < 0 ? ERR_INVALID : check_may_promote(a, n);
+    if (rc == 0)
+        rc = fields_copy(&node_type, n, &copy);
+    if (rc < 0)
+        return rc;
+    fields_deinit(&node_spec_type, &copy.spec);
+    copy.spec_since = n->version.index + 1;
+    rc = fields_copy(&node_spec_type, spec, &copy.spec);
+    if (rc == 0)
+        rc = transaction_update(a->out, OBJECT_NODE, node_object(&copy));
+    fields_deinit(&node_type, &copy);
+    return rc;
+}
+
+/* Its tasks are orphaned. The record of its removal outlasts its certificate. */
+int admit_node_remove(struct admit *a, const struct id *id, enum admit_force force)
+{
+    const struct node *n = store_node(a->store, id);
+    struct removal removal = { .id = *id,
+                               .expires_at = a->wall + INT64_C(90) * 24 * 3600 * 1000000000 };
+    struct store_iter it;
+    int rc;
+
+    if (n == NULL)
+        return refuse(a, ERR_NOT_FOUND, "node %s not found", id->text);
+    if (n->spec.role == ROLE_MANAGER)
+        return refuse(
+            a, ERR_INVALID,
+            "node %s is a cluster manager and is a member of the raft cluster. It must be "
+            "demoted to worker before removal",
+            id->text);
+    if (force == ADMIT_CAREFUL && n->status.state == NODE_READY)
+        return refuse(a, ERR_INVALID, "node %s is not down and can't be removed", id->text);
+    rc = transaction_remove(a->out, OBJECT_NODE, node_object(n));
+    STORE_EACH_OF_NODE (&it, a->store, id, t) {
+        struct task copy;
+
+        if (rc < 0 || task_state_is_terminal(t->status.state))
+            continue;
+        rc = fields_copy(&task_type, t, &copy);
+        if (rc < 0)
+            break;
+        copy.status.state = TASK_ORPHANED;
+        copy.status.timestamp = a->wall;
+        rc = transaction_update(a->out, OBJECT_TASK, task_object(&copy));
+        fields_deinit(&task_type, &copy);
+    }
+    if (rc == 0)
+        rc = transaction_create(a->out, OBJECT_REMOVAL, removal_object(&removal));
+    return rc;
+}

@@ -1,0 +1,81 @@
+/* Requests about the backups of a volume. */
+#include <string.h>
+
+#include "base/err.h"
+#include "node/manager/control/admit/impl.h"
+#include "node/manager/control/copies/backups.h"
+#include "node/manager/control/volumes/claim.h"
+
+/* Settings name their secrets; a job has looked them up, and may have other settings. */
+static bool uses_secret(const struct volume_backup *b, const struct id *id, const char *name)
+{
+    if (b->settings != NULL &&
+        (strcmp(b->settings->password, name) == 0 || strcmp(b->settings->credentials, name) == 0))
+        return true;
+    return b->job != NULL && (id_equal(&b->job->command.password_id, id) ||
+                              id_equal(&b->job->command.credentials_id, id));
+}
+
+int check_backups_spare(struct admit *a, const struct id *secret, const char *name)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, a->store, OBJECT_VOLUME, struct volume, v)
+        if (uses_secret(&v->backup, secret, name))
+            return refuse(a, ERR_INVALID, "secret '%s' is in use by the backups of volume %s", name,
+                          v->name);
+    return 0;
+}
+
+static bool has_foreign_members(enum backup_step step, const struct backup_request *r)
+{
+    bool is_of_restore = r->replaces || !str_is_empty(r->snapshot);
+
+    if (step == BACKUP_FETCHING)
+        return r->is_off;
+    if (step == BACKUP_LISTING)
+        return is_of_restore || r->is_off;
+    return is_of_restore || !str_is_empty(r->node) || (r->is_off && r->settings != NULL);
+}
+
+static int ask(struct plan *p, enum backup_step step, const char *name, const struct node *on,
+               const struct backup_request *r, struct errmsg *why)
+{
+    const struct volume *v = volume_named(p, name);
+
+    if (has_foreign_members(step, r))
+        return errmsg_set(why, ERR_INVALID, "the options of the request do not go together");
+    if (v == NULL && (step == BACKUP_SAVING || r->settings == NULL))
+        return errmsg_set(why, ERR_NOT_FOUND, "it has no claim; %s",
+                          step != BACKUP_SAVING ? "give --repository and --password-secret"
+                                                : "`shoal volume ls --cluster` lists all volumes");
+    if (step == BACKUP_FETCHING)
+        return backup_request_restore(p, name, on, r, why);
+    return step == BACKUP_SAVING ? backup_request_save(p, v, r, why)
+                                 : backup_request_list(p, name, on, r, why);
+}
+
+int admit_volume_backup(struct admit *a, enum backup_step step, const char *name,
+                        const struct backup_request *r, struct id *out_job)
+{
+    const struct object *stored = store_find_name(a->store, OBJECT_VOLUME, name), *n = NULL;
+    int rc = stored != NULL ? 0 : check_name_up_to(a, "volume", name, VOLUME_NAME_LEN_MAX);
+    const struct volume *v;
+    struct plan p;
+
+    if (rc == 0 && !str_is_empty(r->node))
+        rc = admit_resolve(a->store, OBJECT_NODE, r->node, &n, a->err);
+    if (rc < 0)
+        return rc;
+    plan_init(&p, a->store, (struct control_time){ .wall = a->wall }, a->ids);
+    rc = ask(&p, step, name, object_node(n), r, a->err);
+    v = volume_named(&p, name);
+    *out_job = (struct id){ "" };
+    if (rc == 0 && v->backup.job != NULL && v->backup.job->step == step)
+        *out_job = v->backup.job->id;
+    rc = rc < 0 ? errmsg_prefix(a->err, rc, "volume %.100s", name) : plan_finish(&p, a->out);
+    plan_deinit(&p);
+    /* A transaction has at least one change. */
+    return rc == 0 && a->out->changes.count == 0 ? transaction_update(a->out, OBJECT_VOLUME, stored)
+                                                 : rc;
+}

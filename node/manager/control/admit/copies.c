@@ -1,0 +1,46 @@
+/* Requests that copy a volume to another node. */
+#include "node/manager/control/copies/copies.h"
+#include "base/err.h"
+#include "node/manager/control/admit/impl.h"
+
+#define INTERVAL_MIN_NS ((int64_t)NS_PER_S)
+#define INTERVAL_MAX_NS (INT64_C(30) * 24 * 3600 * (int64_t)NS_PER_S)
+
+static int ask(struct plan *p, enum copy_request what, const struct volume *v, const struct node *n,
+               int64_t interval, struct id *out_move, struct errmsg *why)
+{
+    if (what == REQUEST_FAILOVER)
+        return failover_request(p, v, out_move, why);
+    if (what == REQUEST_MOVE)
+        return n == NULL ? errmsg_set(why, ERR_INVALID, "Node is required")
+                         : move_request(p, v, n, out_move, why);
+    if (n != NULL && (interval < INTERVAL_MIN_NS || interval > INTERVAL_MAX_NS))
+        return errmsg_set(why, ERR_INVALID, "the interval must be between 1s and 720h");
+    return standby_request(p, v, n, interval, why);
+}
+
+int admit_volume_copy(struct admit *a, enum copy_request what, const char *name, const char *node,
+                      int64_t interval, struct id *out_move)
+{
+    const struct volume *v = object_volume(store_find_name(a->store, OBJECT_VOLUME, name));
+    const struct object *n = NULL;
+    struct plan p;
+    int rc;
+
+    if (v == NULL)
+        return refuse(a, ERR_NOT_FOUND,
+                      "volume %.100s has no claim; `shoal volume ls --cluster` lists all volumes",
+                      name);
+    rc = str_is_empty(node) ? 0 : admit_resolve(a->store, OBJECT_NODE, node, &n, a->err);
+    if (rc < 0)
+        return rc;
+    plan_init(&p, a->store, (struct control_time){ .wall = a->wall }, a->ids);
+    rc = ask(&p, what, v, object_node(n), interval, out_move, a->err);
+    rc = rc < 0 ? errmsg_prefix(a->err, rc, "volume %.100s", name) : plan_finish(&p, a->out);
+    plan_deinit(&p);
+    /* A transaction has at least one change. */
+    return rc == 0 && a->out->changes.count == 0
+               ? transaction_update(a->out, OBJECT_VOLUME,
+                                    store_find_name(a->store, OBJECT_VOLUME, name))
+               : rc;
+}

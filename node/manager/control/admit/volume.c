@@ -1,0 +1,56 @@
+/* Requests about the claims of volumes. */
+#include "base/err.h"
+#include "node/manager/control/admit/impl.h"
+#include "node/manager/control/copies/backups.h"
+#include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/volumes/claim.h"
+
+int check_stores_volumes(struct admit *a, const struct node *n)
+{
+    const char *what = NULL;
+
+    if (store_count(a->store, OBJECT_GRANT) > 0 && !node_has(&n->description, CAPABILITY_GRANTS))
+        what = "grants";
+    if (store_count(a->store, OBJECT_STACK) > 0 && !node_has(&n->description, CAPABILITY_STACKS))
+        what = "the history of stacks";
+    if (store_count(a->store, OBJECT_MAINTENANCE) > 0 &&
+        !node_has(&n->description, CAPABILITY_MAINTENANCE))
+        what = "the last upgrade or reboot";
+    if (store_count(a->store, OBJECT_VOLUME) > 0 && !node_has(&n->description, CAPABILITY_VOLUMES))
+        what = "which node has a volume";
+    if (what == NULL)
+        return 0;
+    return refuse(a, ERR_CONFLICT,
+                  "the version of Shoal on %s cannot store %s, so it cannot "
+                  "be a manager of this cluster; upgrade the node first",
+                  node_name(n), what);
+}
+
+int admit_volume_unbind(struct admit *a, const char *name)
+{
+    const struct volume *v = object_volume(store_find_name(a->store, OBJECT_VOLUME, name));
+    struct volume changed;
+    struct store_iter it;
+    int rc;
+
+    if (v == NULL)
+        return refuse(a, ERR_NOT_FOUND,
+                      "volume %.100s has no claim; `shoal volume ls --cluster` lists all volumes",
+                      name);
+    if (backup_check_not_installing(a->store, v, a->err) < 0)
+        return ERR_CONFLICT;
+    STORE_EACH_OF_NODE (&it, a->store, &v->node_id, t)
+        if (task_volume_find(&t->volumes, name) != NULL && task_is_settled(a->store, t))
+            return refuse(a, ERR_IN_USE,
+                          "volume %.100s is in use by service %s on %.64s; scale the service to 0, "
+                          "or drain the node",
+                          name, t->service_name, v->node_name);
+    rc = fields_copy(&volume_type, v, &changed);
+    if (rc < 0)
+        return rc;
+    if (v->state != VOLUME_UNBOUND)
+        volume_unbind(&changed, a->wall);
+    rc = transaction_update(a->out, OBJECT_VOLUME, volume_object(&changed));
+    fields_deinit(&volume_type, &changed);
+    return rc;
+}

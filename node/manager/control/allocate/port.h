@@ -1,0 +1,17 @@
+/* node/manager/control/allocate/port.h - Allocates the published ports of services. Pure.
+ *
+ * A port that the user left open is chosen here for ingress mode, by the task's node for host mode.
+ * A port is in use while a service in the store has it. */
+#ifndef NODE_MANAGER_CONTROL_ALLOCATE_PORT_H
+#define NODE_MANAGER_CONTROL_ALLOCATE_PORT_H
+
+#include "node/manager/control/plan/plan.h"
+
+#define PORT_FIRST 30000 /* published ports that the user left open */
+#define PORT_LAST  32767
+
+/* Gives the service the ports of its spec; ports that it had are kept. False: none is free, as `why`
+ * says. Out of memory: p->err */
+bool allocate_ports(struct plan *p, struct service *s, struct errmsg *why);
+
+#endif /* NODE_MANAGER_CONTROL_ALLOCATE_PORT_H */

@@ -1,0 +1,247 @@
+/* Checks users' requests to back up, list and restore a volume, and chooses the node for the job. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/time/cron.h"
+#include "node/manager/control/copies/backups.h"
+#include "node/manager/control/copies/impl.h"
+#include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/volumes/claim.h"
+
+#define SNAPSHOT_ID_LEN_MIN 8
+
+static bool contains(const struct bytes *data, const char *word)
+{
+    size_t len = strlen(word);
+
+    for (size_t i = 0; i + len <= data->len; i++)
+        if (memcmp(data->ptr + i, word, len) == 0)
+            return true;
+    return false;
+}
+
+/* Without these lines in the secret, restic would look for credentials elsewhere on the node. */
+static int check_s3_credentials(const struct plan *p, const char *name, struct errmsg *why)
+{
+    const struct secret *s = object_secret(store_find_name(p->store, OBJECT_SECRET, name));
+
+    if (s == NULL ||
+        (contains(&s->spec.data, "[default]") && contains(&s->spec.data, "aws_access_key_id") &&
+         contains(&s->spec.data, "aws_secret_access_key")))
+        return 0;
+    return errmsg_set(why, ERR_INVALID,
+                      "secret %s must have the lines [default], aws_access_key_id=ID and "
+                      "aws_secret_access_key=KEY",
+                      name);
+}
+
+static int check_settings(const struct plan *p, const struct backup_settings *s, struct errmsg *why)
+{
+    enum repository_kind kind;
+    struct slice server;
+    struct cron cron = { 0 };
+
+    if (s == NULL)
+        return errmsg_set(why, ERR_INVALID,
+                          "it has no repository; give --repository and --password-secret");
+    if (repository_parse(s->repository, &kind, &server, why) < 0)
+        return ERR_INVALID;
+    if ((kind == REPOSITORY_DIRECTORY) != str_is_empty(s->credentials))
+        return errmsg_set(why, ERR_INVALID,
+                          "SFTP and S3 need --credentials-secret, and a directory takes none");
+    if ((kind == REPOSITORY_SFTP) == str_is_empty(s->host_key))
+        return errmsg_set(why, ERR_INVALID, "SFTP needs --host-key, and nothing else takes it");
+    if (!str_is_empty(s->schedule) && cron_parse(s->schedule, &cron, why) < 0)
+        return errmsg_prefix(why, ERR_INVALID, "the schedule");
+    if (cron_zone(str_or_empty(s->schedule)).len > 0)
+        return errmsg_set(why, ERR_INVALID,
+                          "the schedule of a backup is in UTC; remove the time zone");
+    if (cron.is_extended && manager_lacking(p->store, CAPABILITY_SCHEDULE_FORMS) != NULL)
+        return errmsg_set(
+            why, ERR_INVALID,
+            "a manager cannot read this form of a schedule; upgrade all managers first");
+    if (!str_is_empty(s->schedule) && cron_next(&cron, &(struct time_zone){ 0 }, p->now.wall) == 0)
+        return errmsg_set(why, ERR_INVALID, "the schedule names a day that never comes");
+    return kind == REPOSITORY_S3 ? check_s3_credentials(p, s->credentials, why) : 0;
+}
+
+static const struct backup_settings *settings_of(const struct volume *v,
+                                                 const struct backup_request *r)
+{
+    return r->settings != NULL ? r->settings : v->backup.settings;
+}
+
+static int check_idle(const struct volume *v, struct errmsg *why)
+{
+    if (v->backup.job != NULL)
+        return errmsg_set(why, ERR_CONFLICT, "a backup or restore is in progress (%s); try again",
+                          enum_text(&backup_step_names, (int)v->backup.job->step));
+    return v->move == NULL ? 0 : errmsg_set(why, ERR_CONFLICT, "it is being moved; try again");
+}
+
+static int set_settings(struct volume_backup *b, const struct backup_settings *s)
+{
+    if (b->settings == NULL || strcmp(b->settings->repository, s->repository) != 0) {
+        fields_deinit(&volume_backup_type, b); /* what is known is of another repository */
+        b->settings = calloc(1, sizeof(*s));
+    }
+    if (b->settings == NULL)
+        return -ENOMEM;
+    fields_deinit(&backup_settings_type, b->settings);
+    return fields_copy(&backup_settings_type, s, b->settings);
+}
+
+static int turn_off(struct volume *v, struct errmsg *why)
+{
+    wall_ns drop_at = v->backup.drop_at;
+
+    if (v->backup.job != NULL && v->backup.job->step == BACKUP_INSTALLING)
+        return errmsg_set(why, ERR_CONFLICT, "its restore is being installed; try again");
+    fields_deinit(&volume_backup_type, &v->backup);
+    v->backup.drop_at = drop_at;
+    return 0;
+}
+
+int backup_request_save(struct plan *p, const struct volume *seen, const struct backup_request *r,
+                        struct errmsg *why)
+{
+    struct volume *v = plan_edit_volume(p, &seen->id);
+
+    if (v == NULL)
+        return -ENOMEM;
+    if (r->is_off)
+        return turn_off(v, why);
+    if (check_settings(p, settings_of(v, r), why) < 0)
+        return ERR_INVALID;
+    if (check_idle(v, why) < 0 || backup_check_source(p, v, why) < 0)
+        return ERR_CONFLICT;
+    if (r->settings != NULL && set_settings(&v->backup, r->settings) < 0)
+        return -ENOMEM;
+    v->backup.unbound_at = v->unbound_at;
+    v->backup.was_missing = false;
+    return backup_begin(p, &v->id, v->backup.settings, BACKUP_SAVING, &v->node_id, "", why);
+}
+
+/* With `g` NULL, the node need not be able to run the volume's tasks. */
+static int check_node(struct plan *p, const struct volume *v, const struct group *g,
+                      const struct node *n, struct errmsg *why)
+{
+    return g == NULL || id_equal(&n->id, &v->node_id) ? check_copies(n, why)
+                                                      : check_target(p, g, n, why);
+}
+
+/* Prefers the holder, then always the first node that suits, so that the volumes of one task meet again. */
+static const struct node *choose_node(struct plan *p, const struct volume *v, const struct group *g,
+                                      const struct node *on, struct errmsg *why)
+{
+    const struct node *holder = plan_get_node(p, &v->node_id);
+    struct store_iter it;
+
+    if (on != NULL)
+        return check_node(p, v, g, on, why) < 0 ? NULL : on;
+    if (check_copies(holder, why) == 0)
+        return holder;
+    STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n)
+        if (check_node(p, v, g, n, why) == 0)
+            return n;
+    errmsg_prefix(why, 0, "no node can take it");
+    return NULL;
+}
+
+/* Gives the claim of that name for editing. A new one has no holder until a restore is complete. */
+static int claim_for_job(struct plan *p, const char *name, struct volume **out, struct errmsg *why)
+{
+    const struct volume *seen = volume_named(p, name);
+    struct store_iter it;
+
+    *out = seen == NULL ? NULL : plan_edit_volume(p, &seen->id);
+    if (seen != NULL)
+        return *out == NULL ? -ENOMEM : 0;
+    if (!volume_may_be_claimed(p, name))
+        return errmsg_set(why, ERR_CONFLICT,
+                          "it cannot be claimed: a manager is too old, or a node has a volume of "
+                          "that name with mount options");
+    STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n)
+        if (*out == NULL)
+            *out = volume_create(p, name, n);
+    if (*out == NULL)
+        return -ENOMEM;
+    volume_unbind(*out, p->now.wall);
+    (*out)->backup.drop_at = p->now.wall;
+    return 0;
+}
+
+int backup_request_list(struct plan *p, const char *name, const struct node *on,
+                        const struct backup_request *r, struct errmsg *why)
+{
+    struct volume *v;
+    int rc = claim_for_job(p, name, &v, why);
+
+    if (rc < 0)
+        return rc;
+    if (check_settings(p, settings_of(v, r), why) < 0)
+        return ERR_INVALID;
+    if (v->backup.job != NULL) /* the last list has to do, but not for another repository */
+        return r->settings == NULL ? 0 : check_idle(v, why);
+    on = choose_node(p, v, NULL, on, why);
+    return on == NULL
+               ? ERR_CONFLICT
+               : backup_begin(p, &v->id, settings_of(v, r), BACKUP_LISTING, &on->id, "", why);
+}
+
+/* Returns a node whose data a restore would replace, or NULL. */
+static const struct node *node_with_data(const struct plan *p, const struct volume *v)
+{
+    struct store_iter it;
+
+    if (v->backup.drop_at == 0)
+        return v->state == VOLUME_MISSING ? NULL : plan_get_node(p, &v->node_id);
+    STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n)
+        if (node_copy(n, v->name) != NULL)
+            return n;
+    return NULL;
+}
+
+static int check_restore(const struct plan *p, const struct volume *v,
+                         const struct backup_request *r, struct errmsg *why)
+{
+    const char *snapshot = str_or_empty(r->snapshot);
+    size_t len = strspn(snapshot, "0123456789abcdef");
+    const struct node *with_data = node_with_data(p, v);
+
+    if (snapshot[len] != '\0' || (len > 0 && len < SNAPSHOT_ID_LEN_MIN))
+        return errmsg_set(why, ERR_INVALID, "name a backup by its id from `shoal volume backups`");
+    if (check_settings(p, settings_of(v, r), why) < 0)
+        return ERR_INVALID;
+    if (check_idle(v, why) < 0)
+        return ERR_CONFLICT;
+    if (!r->replaces && with_data != NULL)
+        return errmsg_set(why, ERR_CONFLICT,
+                          "%s has its data; --replace stops its tasks, and keeps that data under "
+                          "another name",
+                          node_name(with_data));
+    return 0;
+}
+
+int backup_request_restore(struct plan *p, const char *name, const struct node *on,
+                           const struct backup_request *r, struct errmsg *why)
+{
+    struct volume *v;
+    struct group g;
+    int rc = claim_for_job(p, name, &v, why);
+
+    if (rc < 0)
+        return rc;
+    if (v->backup.job != NULL && v->backup.job->step == BACKUP_SAVING)
+        backup_machine.fail(p, v, "it was cancelled by a restore");
+    rc = check_restore(p, v, r, why);
+    if (rc < 0)
+        return rc;
+    g = v->backup.drop_at != 0 ? (struct group){ 0 } : group_by_tasks(p, v);
+    on = choose_node(p, v, &g, on, why);
+    if (on == NULL)
+        return ERR_CONFLICT;
+    return backup_begin(p, &v->id, settings_of(v, r), BACKUP_FETCHING, &on->id, r->snapshot, why);
+}

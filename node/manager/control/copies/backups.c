@@ -1,0 +1,307 @@
+/* Runs the backup job of a volume, and begins the backups that its schedule asks for.
+ *
+ *     backup    saving -> ended
+ *     listing   listing -> ended
+ *     restore   fetching -> stopping -> installing -> handed over, in a new epoch
+ *
+ * Invariants:
+ *   - A volume has one job at a time.
+ *   - Running tasks stop only after the fetch, and a restore that fails before installing changes no data.
+ *   - Installing ends only by its node's report or that node's removal. The node may have exchanged the
+ *     data already, so nothing else may change the holder meanwhile.
+ *   - The schedule never backs up data that has replaced missing or abandoned data. */
+#include "node/manager/control/copies/backups.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/time/cron.h"
+#include "base/unconst.h"
+#include "node/manager/control/copies/impl.h"
+#include "node/manager/control/volumes/claim.h"
+
+#define RETRY_NS       (300 * (int64_t)NS_PER_S)
+#define RESULT_KEPT_NS (15 * (int64_t)NS_PER_S) /* for the command to read it from the claim */
+
+/* All commands of a node travel in one row of its assignment. A frame has 4 MiB, of which earlier rows may
+ * have taken 1 MiB, and the row also has keys. */
+#define COMMANDS_LEN_MAX (3 * MIB - 32 * KIB)
+
+/* The most that ids, numbers and tags take when they are encoded. */
+#define COPY_COMMAND_FIXED_LEN   80
+#define BACKUP_COMMAND_FIXED_LEN 144
+
+/* Returns when the schedule asks for the next backup, or 0 for never. */
+static wall_ns next_time(const struct backup_settings *s, wall_ns now)
+{
+    struct cron cron;
+
+    if (s == NULL || str_is_empty(s->schedule) ||
+        cron_parse(s->schedule, &cron, &(struct errmsg){ "" }) < 0)
+        return 0;
+    return cron_next(&cron, &(struct time_zone){ 0 }, now);
+}
+
+static int find_secret(const struct plan *p, const char *name, struct id *out, struct errmsg *why)
+{
+    const struct object *secret = store_find_name(p->store, OBJECT_SECRET, name);
+
+    if (secret == NULL)
+        return errmsg_set(why, ERR_NOT_FOUND, "secret %s not found; create it", name);
+    *out = secret->id;
+    return 0;
+}
+
+static size_t length_of_backup(const struct backup_command *command)
+{
+    const struct backup_settings *s = &command->settings;
+    const char *const texts[] = { s->repository, s->password, s->credentials,   s->host_key,
+                                  s->schedule,   s->hook,     command->snapshot };
+    size_t len = BACKUP_COMMAND_FIXED_LEN;
+
+    for (size_t i = 0; i < ARRAY_LEN(texts); i++)
+        len += strlen(str_or_empty(texts[i]));
+    return len;
+}
+
+struct commands_length {
+    const struct id *node;
+    size_t len;
+};
+
+static void add_length(void *ctx, const struct id *node, const struct copy_command *command)
+{
+    struct commands_length *all = ctx;
+
+    if (id_equal(node, all->node))
+        all->len += COPY_COMMAND_FIXED_LEN + strlen(command->volume) +
+                    (command->backup == NULL ? 0 : length_of_backup(command->backup));
+}
+
+static int check_room(const struct plan *p, const struct id *node,
+                      const struct backup_command *command, struct errmsg *why)
+{
+    struct commands_length all = { node, length_of_backup(command) };
+    struct store_iter it;
+
+    STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
+        const struct volume *v = plan_get_volume(p, &stored->id);
+
+        if (v != NULL)
+            volume_each_command(v, add_length, &all);
+    }
+    if (all.len <= COMMANDS_LEN_MAX)
+        return 0;
+    return errmsg_set(
+        why, ERR_CONFLICT,
+        "%.64s has too many backups and restores in progress; wait until some have ended",
+        node_name(plan_get_node(p, node)));
+}
+
+int backup_begin(struct plan *p, const struct id *volume, const struct backup_settings *settings,
+                 enum backup_step step, const struct id *node, const char *snapshot,
+                 struct errmsg *why)
+{
+    struct group g =
+        step == BACKUP_SAVING ? group_by_tasks(p, plan_get_volume(p, volume)) : (struct group){ 0 };
+    struct volume *v = plan_edit_volume(p, volume);
+    struct backup_job job = { .id = fresh_id(p), .node_id = *node, .step = step }; /* borrows */
+
+    if (find_secret(p, settings->password, &job.command.password_id, why) < 0 ||
+        (!str_is_empty(settings->credentials) &&
+         find_secret(p, settings->credentials, &job.command.credentials_id, why) < 0))
+        return ERR_NOT_FOUND;
+    job.command.settings = *settings;
+    job.command.snapshot = unconst(snapshot);
+    if (check_room(p, node, &job.command, why) < 0)
+        return ERR_CONFLICT;
+    job.command.cluster_id = store_the_cluster(p->store)->id;
+    job.command.must_exist = v != NULL && v->backup.good_at != 0;
+    job.epoch = v == NULL ? 0 : v->epoch;
+    job.max_pause = group_max_pause(p, &g);
+    if (v == NULL || (v->backup.job = calloc(1, sizeof(job))) == NULL ||
+        fields_copy(&backup_job_type, &job, v->backup.job) < 0)
+        return p->err = errmsg_set(why, -ENOMEM, "out of memory");
+    if (step == BACKUP_SAVING)
+        v->backup.next_at = next_time(settings, p->now.wall);
+    return 0;
+}
+
+int backup_check_source(const struct plan *p, const struct volume *v, struct errmsg *why)
+{
+    if (v->state != VOLUME_BOUND)
+        return errmsg_set(why, ERR_CONFLICT, "the volume is %s",
+                          enum_text(&volume_state_names, (int)v->state));
+    return check_copies(plan_get_node(p, &v->node_id), why) < 0
+               ? errmsg_prefix(why, ERR_CONFLICT, "its holder")
+               : 0;
+}
+
+int backup_check_not_installing(const struct store *s, const struct volume *v, struct errmsg *why)
+{
+    const struct backup_job *job = v->backup.job;
+    const struct node *n =
+        job != NULL && job->step == BACKUP_INSTALLING ? store_node(s, &job->node_id) : NULL;
+
+    if (n == NULL)
+        return 0;
+    return errmsg_set(
+        why, ERR_CONFLICT,
+        "a restore of volume %.100s is being installed on %.64s; wait for that node, or "
+        "give it up with `shoal node rm %.64s`",
+        v->name, node_name(n), node_name(n));
+}
+
+/* A backup that takes longer than its interval is not followed by the next at once. */
+static void note_attempt(struct plan *p, struct volume_backup *b, const char *error)
+{
+    b->next_at = next_time(b->settings, p->now.wall);
+    if (!str_is_empty(error))
+        b->next_at = MIN(b->next_at, p->now.wall + RETRY_NS);
+    copy_set_error(p, &b->error, error);
+}
+
+/* `error` is "" after a success. */
+static void end(struct plan *p, struct volume *v, const char *error)
+{
+    struct volume_backup *b = &v->backup;
+
+    if (b->job->step == BACKUP_SAVING)
+        note_attempt(p, b, error);
+    if (b->drop_at != 0)
+        b->drop_at = p->now.wall + RESULT_KEPT_NS;
+    b->last_job = b->job->id;
+    copy_set_error(p, &b->last_job_error, error);
+    fields_deinit(&backup_job_type, b->job);
+    free(b->job);
+    b->job = NULL;
+}
+
+/* --- Reports */
+
+static void hand_over(struct plan *p, struct volume *v)
+{
+    const struct backup_job *job = v->backup.job;
+    const struct node *to = plan_get_node(p, &job->node_id);
+
+    if (!id_is_none(&v->node_id) && !id_equal(&v->node_id, &to->id))
+        volume_add_leftover(p, v, fresh_id(p), v->node_id, COPY_DIVERGE);
+    volume_hand_over(p, v, to);
+    v->state = VOLUME_BOUND;
+    v->backup.unbound_at = v->unbound_at;
+    v->backup.was_missing = false;
+    v->backup.restored_from = job->taken_at;
+}
+
+static void take_listing(struct plan *p, struct volume_backup *b, const struct copy_report *r)
+{
+    struct volume_backup old = { .snapshots = b->snapshots }, copy;
+
+    if (fields_copy(&volume_backup_type, &(struct volume_backup){ .snapshots = r->snapshots },
+                    &copy) < 0)
+        p->err = -ENOMEM;
+    b->snapshots = copy.snapshots; /* the copy owns nothing else, and is empty after a failure */
+    fields_deinit(&volume_backup_type, &old);
+}
+
+static void reported(struct plan *p, struct volume *v, const struct copy_report *r,
+                     const char *error)
+{
+    struct backup_job *job = v->backup.job;
+    bool is_saved =
+        job->step == BACKUP_SAVING && r->taken_at > 0; /* also if the retention has failed */
+
+    if (str_is_empty(error) && job->step == BACKUP_FETCHING) {
+        job->step = BACKUP_STOPPING;
+        job->taken_at = r->taken_at;
+        return;
+    }
+    if (str_is_empty(error) && job->step == BACKUP_INSTALLING)
+        hand_over(p, v);
+    else if (str_is_empty(error))
+        take_listing(p, &v->backup, r);
+    end(p, v, error);
+    if (is_saved) {
+        v->backup.good_at = MIN(r->taken_at, p->now.wall);
+        v->backup.next_at =
+            next_time(v->backup.settings, p->now.wall); /* a retry would only add snapshots */
+    }
+}
+
+/* --- Reconcile passes */
+
+static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
+{
+    const struct backup_job *job = v->backup.job;
+    const struct node *n = plan_get_node(p, &job->node_id);
+
+    /* The data may have been exchanged already, and only the job's node knows. */
+    if (job->step == BACKUP_INSTALLING && n != NULL)
+        return STAY;
+    if (check_copies(n, why) < 0)
+        return ERR_CONFLICT;
+    if (job->step == BACKUP_LISTING)
+        return STAY;
+    if (v->epoch != job->epoch || (job->step != BACKUP_SAVING && v->move != NULL))
+        return errmsg_set(why, ERR_CONFLICT, "the volume was moved or unbound meanwhile");
+    if (job->step == BACKUP_STOPPING &&
+        (check_copies(plan_get_node(p, &v->node_id), why) < 0 || !volume_has_tasks(p, v)))
+        return BACKUP_INSTALLING;
+    return job->step == BACKUP_SAVING && backup_check_source(p, v, why) < 0 ? ERR_CONFLICT : STAY;
+}
+
+static void enter(UNUSED struct plan *p, struct volume *v, int step)
+{
+    v->backup.job->step = (enum backup_step)step;
+}
+
+const struct machine backup_machine = { decide, NULL, enter, end, reported };
+
+static void begin_due(struct plan *p, const struct volume *seen)
+{
+    struct volume *v = plan_edit_volume(p, &seen->id);
+    struct errmsg why;
+    int rc = ERR_CONFLICT;
+
+    if (v == NULL)
+        return;
+    /* Backups of the new, empty volume would push those of the data out of the retention. */
+    if (v->unbound_at != v->backup.unbound_at || v->backup.was_missing)
+        errmsg_set(&why, 0,
+                   "its data was %s; restore it, or back up the new data with `shoal volume "
+                   "backup %s`",
+                   v->backup.was_missing ? "missing" : "abandoned", v->name);
+    else if (backup_check_source(p, v, &why) == 0)
+        rc = backup_begin(p, &v->id, v->backup.settings, BACKUP_SAVING, &v->node_id, "", &why);
+    if (rc < 0)
+        note_attempt(p, &v->backup, why.text);
+    plan_wake_at(p, v->backup.next_at);
+}
+
+/* A claim that was made only for a job would keep a node's volume of that name from being adopted.
+ * True: the claim is removed. */
+static bool drop_claim_of_job(struct plan *p, const struct volume *seen)
+{
+    struct volume *v;
+
+    if (seen->state != VOLUME_UNBOUND) {
+        if ((v = plan_edit_volume(p, &seen->id)) != NULL)
+            v->backup.drop_at = 0;
+    } else if (seen->backup.job == NULL && plan_is_due(p, seen->backup.drop_at)) {
+        plan_remove(p, OBJECT_VOLUME, &seen->id);
+        return true;
+    }
+    return false;
+}
+
+bool backup_follow_schedule(struct plan *p, const struct volume *v)
+{
+    if (v->backup.drop_at != 0)
+        return drop_claim_of_job(p, v);
+    if (v->backup.job == NULL && v->backup.next_at != 0 && v->move == NULL &&
+        plan_is_due(p, v->backup.next_at))
+        begin_due(p, v);
+    return false;
+}

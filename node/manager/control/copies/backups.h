@@ -1,0 +1,24 @@
+/* node/manager/control/copies/backups.h - Takes users' requests to back up and restore volumes
+ * (docs/guides/volume-backups.md). backups.c describes the steps that follow. Pure. */
+#ifndef NODE_MANAGER_CONTROL_COPIES_BACKUPS_H
+#define NODE_MANAGER_CONTROL_COPIES_BACKUPS_H
+
+#include "node/manager/control/plan/plan.h"
+
+/* --- Requests. An error is explained in `why`; the plan is then to be dropped. `on` NULL: the holder if
+ * it is up, else any node that suits. The job is in the volume. */
+
+NODISCARD int backup_request_save(struct plan *p, const struct volume *v,
+                                  const struct backup_request *r, struct errmsg *why);
+/* These two make a claim if there is none. That claim ends soon after the job, unless it has a holder. */
+NODISCARD int backup_request_list(struct plan *p, const char *name, const struct node *on,
+                                  const struct backup_request *r, struct errmsg *why);
+NODISCARD int backup_request_restore(struct plan *p, const char *name, const struct node *on,
+                                     const struct backup_request *r, struct errmsg *why);
+
+/* Call it before anything else changes the holder. The node that installs a restore may have exchanged the
+ * data already, and would put it aside when it returns.  ERR_CONFLICT */
+NODISCARD int backup_check_not_installing(const struct store *s, const struct volume *v,
+                                          struct errmsg *why);
+
+#endif /* NODE_MANAGER_CONTROL_COPIES_BACKUPS_H */

@@ -1,0 +1,218 @@
+/* Steps moves (move.c), standby copies (standby.c) and backups (backups.c), each a struct machine
+ * that holds only its decisions. In each pass a machine says whether its volumes stay in their phase,
+ * enter another or fail, and this file edits them. Entering a phase is what issues its commands.
+ *
+ * Invariants:
+ *   - A report counts only if it repeats a command that its node has now, so a late one changes nothing.
+ *   - The volumes of a group change their phase together, and the failure of one fails all.
+ *   - A node is told to delete a copy only if a user gave it up, or a newer whole one was seen. The
+ *     command is withdrawn if that node is away while the holder's data is out of reach. */
+#include <errno.h>
+#include <limits.h>
+
+#include "base/err.h"
+#include "node/manager/control/copies/impl.h"
+#include "node/manager/control/volumes/claim.h"
+
+/* --- Steps */
+
+struct id fresh_id(struct plan *p)
+{
+    uint8_t random[ID_RANDOM_LEN];
+
+    for (size_t i = 0; i < sizeof(random); i++)
+        random[i] = (uint8_t)prng_u64(p->rng);
+    return id_from_random(random);
+}
+
+void copy_set_error(struct plan *p, char **error, const char *text)
+{
+    if (copy_error_set(error, text) < 0)
+        p->err = -ENOMEM;
+}
+
+void copy_enter(struct plan *p, struct volume_copy *c, enum copy_phase phase)
+{
+    c->phase = phase;
+    c->since = p->now.wall;
+    c->is_done = false;
+    c->step++;
+}
+
+/* Takes the group one step, and returns what was decided. */
+static int step(struct plan *p, const struct machine *m, const struct group *g)
+{
+    struct errmsg why = { "" };
+    int next = INT_MAX;
+    struct volume *v;
+
+    for (size_t i = 0; i < g->count && next >= 0; i++) {
+        int wanted = m->decide(p, plan_get_volume(p, &g->volumes[i]), &why);
+
+        next = MIN(next, wanted);
+    }
+    if (next > STAY && m->confirm != NULL && m->confirm(p, g, next, &why) < 0)
+        next = ERR_CONFLICT;
+    for (size_t i = 0; next != STAY && (v = group_edit(p, g, i)) != NULL; i++)
+        if (next < 0)
+            m->fail(p, v, why.text);
+        else
+            m->enter(p, v, next);
+    return next;
+}
+
+/* --- Reports */
+
+struct match {
+    const struct id *node;
+    const struct copy_command *command;
+    bool is_found;
+};
+
+static void match_command(void *ctx, const struct id *node, const struct copy_command *command)
+{
+    struct match *m = ctx;
+    struct copy_command as_read = *command; /* borrows */
+
+    as_read.discards = command->discards && m->command->discards; /* a node before 0.6 skips it */
+    if (id_equal(node, m->node) && fields_equal(&copy_command_type, &as_read, m->command))
+        m->is_found = true;
+}
+
+/* A node has carried out the command for a leftover. The copy of a failed move is then deleted, unless the
+ * source is gone: it may be the only one. */
+static void end_leftover(struct plan *p, const struct volume *seen, size_t index)
+{
+    const struct volume_leftover l = seen->leftovers.items[index];
+    bool is_spare = l.action == COPY_UNINSTALL && !volume_has_standby_copy(seen, &l.copy_id);
+    struct volume *v = plan_edit_volume(p, &seen->id);
+
+    if (v == NULL)
+        return;
+    if (is_spare && !volume_has_source(p, v)) {
+        v->leftovers.items[index].action = COPY_DIVERGE;
+        return;
+    }
+    v->leftovers.items[index] = v->leftovers.items[--v->leftovers.count];
+    if (is_spare)
+        volume_discard_copy(p, v, l.copy_id, l.node_id);
+    if (l.discards && v->backup.drop_at != 0 && !volume_awaits_discard(p, v))
+        v->backup.drop_at = p->now.wall; /* the claim of a removed volume has waited for this */
+}
+
+/* The target's command to receive stands through several phases, but its success ends only the first. */
+static bool is_awaited(const struct volume_copy *c, const struct copy_report *r)
+{
+    return id_equal(&c->id, &r->command.copy_id) && r->command.action != COPY_KEEP &&
+           (!str_is_empty(r->error) ||
+            (!c->is_done && (r->command.action != COPY_RECEIVE || c->phase == PHASE_PREPARING)));
+}
+
+/* Returns the machine whose phase waits for this report, or NULL. */
+static const struct machine *machine_awaiting(const struct volume *v, const struct copy_report *r)
+{
+    if (r->command.backup != NULL)
+        return r->has_ended && r->command.action != COPY_KEEP ? &backup_machine : NULL;
+    if (v->move != NULL && is_awaited(&v->move->copy, r))
+        return &move_machine;
+    if (v->standby != NULL && r->has_ended && r->command.action != COPY_INSTALL &&
+        is_awaited(&v->standby->copy, r))
+        return &standby_machine;
+    return NULL;
+}
+
+void copies_reported(struct plan *p, const struct id *node, const struct copy_report *r)
+{
+    const struct volume *seen = object_volume(plan_find_name(p, OBJECT_VOLUME, r->command.volume));
+    const struct node *n = plan_get_node(p, node);
+    struct match m = { .node = node, .command = &r->command };
+    bool is_job = r->command.backup != NULL;
+    const struct machine *machine;
+    struct errmsg why = { "" };
+    struct volume *v;
+
+    if (seen != NULL)
+        volume_each_command(seen, match_command, &m);
+    if (!m.is_found || (is_job && n == NULL))
+        return;
+    for (size_t i = 0; !is_job && i < seen->leftovers.count; i++) {
+        const struct volume_leftover *l = &seen->leftovers.items[i];
+
+        if (id_equal(&l->copy_id, &r->command.copy_id) && id_equal(&l->node_id, node)) {
+            /* A node before 0.6 may fail to prepare the copy that it is to delete. */
+            if (r->has_ended && (str_is_empty(r->error) || l->action == COPY_RECEIVE))
+                end_leftover(p, seen, i);
+            return;
+        }
+    }
+    if (!str_is_empty(r->error))
+        errmsg_set(&why, 0, is_job ? "node %.64s: %.560s" : "node %s: %.500s",
+                   n == NULL ? node->text : node_name(n), r->error);
+    machine = machine_awaiting(seen, r);
+    if (machine != NULL && (v = plan_edit_volume(p, &seen->id)) != NULL)
+        machine->reported(p, v, r, why.text);
+}
+
+/* --- Reconcile passes */
+
+/* Forgets the leftover of a removed node, one in each pass: the change brings another pass. A node that is
+ * away has not yet deleted its copy, and keeps it if the holder's data is gone: it may be the last one. */
+static void follow_leftovers(struct plan *p, const struct volume *seen)
+{
+    size_t removed = SIZE_MAX;
+    struct volume *v;
+
+    for (size_t i = 0; i < seen->leftovers.count; i++) {
+        const struct node *n = plan_get_node(p, &seen->leftovers.items[i].node_id);
+
+        if (n == NULL)
+            removed = MIN(removed, i);
+        else if (seen->leftovers.items[i].discards && n->status.state != NODE_READY &&
+                 seen->state != VOLUME_UNBOUND && !volume_has_source(p, seen) &&
+                 (v = plan_edit_volume(p, &seen->id)) != NULL)
+            v->leftovers.items[i].discards = false;
+    }
+    if (removed != SIZE_MAX && (v = plan_edit_volume(p, &seen->id)) != NULL)
+        v->leftovers.items[removed] = v->leftovers.items[--v->leftovers.count];
+}
+
+/* The first volume of a move takes the steps for all. True: tasks have to stop, or may get a node. */
+static bool step_move(struct plan *p, const struct volume *v)
+{
+    struct group g = group_by_move(p, &v->move->id);
+    int next = g.count > 0 && id_equal(&g.volumes[0], &v->id) ? step(p, &move_machine, &g) : STAY;
+
+    return next < 0 || next == PHASE_STOPPING || next == MOVE_HANDED_OVER;
+}
+
+/* Each step may edit the volume, so it is looked up again after each. */
+static bool reconcile_volume(struct plan *p, struct id id)
+{
+    const struct group alone = { .volumes = &id, .count = 1 };
+    const struct volume *v = plan_get_volume(p, &id);
+    bool concerns_tasks = false, was_paused;
+
+    if (v->move == NULL)
+        drain_volume(p, v);
+    else
+        concerns_tasks = step_move(p, v);
+    if (plan_get_volume(p, &id)->standby != NULL)
+        (void)step(p, &standby_machine, &alone);
+    follow_leftovers(p, plan_get_volume(p, &id));
+    v = plan_get_volume(p, &id);
+    was_paused = volume_is_paused(v);
+    if (v->backup.job != NULL && step(p, &backup_machine, &alone) < 0 && was_paused)
+        concerns_tasks = true;
+    return backup_follow_schedule(p, plan_get_volume(p, &id)) || concerns_tasks;
+}
+
+bool copies_reconcile(struct plan *p)
+{
+    bool concerns_tasks = false;
+    struct store_iter it;
+
+    STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, v)
+        if (p->err == 0 && plan_get_volume(p, &v->id) != NULL && reconcile_volume(p, v->id))
+            concerns_tasks = true;
+    return concerns_tasks;
+}

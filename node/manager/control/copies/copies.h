@@ -1,0 +1,29 @@
+/* node/manager/control/copies/copies.h - Decides where copies of volumes go: moves
+ * (docs/guides/volume-moves.md), standby copies and failovers. Pure.
+ *
+ * A request stores the work in the volume. The nodes' commands follow from what is stored
+ * (node/shared/object/volume_copy.h), so a new leader continues where the last one stopped. */
+#ifndef NODE_MANAGER_CONTROL_COPIES_COPIES_H
+#define NODE_MANAGER_CONTROL_COPIES_COPIES_H
+
+#include "node/manager/control/plan/plan.h"
+
+/* --- Requests. An error is explained in `why`; the plan is then to be dropped. */
+
+/* A request to move to the holder itself cancels a move. *out_id is the id of the move, or none. */
+NODISCARD int move_request(struct plan *p, const struct volume *v, const struct node *to,
+                           struct id *out_id, struct errmsg *why);
+NODISCARD int failover_request(struct plan *p, const struct volume *v, struct id *out_id,
+                               struct errmsg *why);
+/* With `on` NULL, the volume gives up its standby copy, which is deleted. */
+NODISCARD int standby_request(struct plan *p, const struct volume *v, const struct node *on,
+                              int64_t interval, struct errmsg *why);
+
+/* --- Reconcile passes */
+
+void copies_reported(struct plan *p, const struct id *node, const struct copy_report *r);
+
+/* Call it before the services are reconciled. True: tasks have to stop, or may get a node. */
+bool copies_reconcile(struct plan *p);
+
+#endif /* NODE_MANAGER_CONTROL_COPIES_COPIES_H */

@@ -1,0 +1,200 @@
+/* Finds the volumes that have to move together, and checks whether a node can take them. */
+#include <errno.h>
+
+#include "base/err.h"
+#include "node/manager/control/copies/impl.h"
+#include "node/manager/control/schedule/constraint.h"
+#include "node/manager/control/schedule/schedule.h"
+#include "node/manager/control/volumes/claim.h"
+#include "node/manager/control/volumes/wanted.h"
+#include "node/shared/object/host_access.h"
+
+static struct group group_new(struct plan *p)
+{
+    size_t volumes = store_count(p->store, OBJECT_VOLUME);
+    size_t services = store_count(p->store, OBJECT_SERVICE);
+    struct id *ids = arena_alloc(&p->arena, volumes + services + 1, sizeof(*ids));
+
+    if (ids == NULL)
+        p->err = -ENOMEM;
+    return (struct group){ .volumes = ids, .services = ids == NULL ? NULL : ids + volumes };
+}
+
+static bool has_id(const struct id *ids, size_t count, const struct id *id)
+{
+    for (size_t i = 0; i < count; i++)
+        if (id_equal(&ids[i], id))
+            return true;
+    return false;
+}
+
+/* Adds the slot's other volumes on that holder, if it mounts `v`. A cache is not worth its copy. */
+static void add_slot(struct plan *p, struct group *g, const struct volume *v,
+                     const struct service *s, uint64_t slot)
+{
+    struct wanted_volumes all = volumes_of_slot(p, s, slot);
+
+    if (wanted_find(&all, v->name) == NULL)
+        return;
+    if (!has_id(g->services, g->service_count, &s->id))
+        g->services[g->service_count++] = s->id;
+    for (size_t i = 0; i < all.count; i++) {
+        const struct volume *other = volume_named(p, all.items[i].name);
+
+        if (other != NULL && !all.items[i].is_cache && id_equal(&other->node_id, &v->node_id) &&
+            store_volume(p->store, &other->id) != NULL && !has_id(g->volumes, g->count, &other->id))
+            g->volumes[g->count++] = other->id;
+    }
+}
+
+struct group group_by_tasks(struct plan *p, const struct volume *first)
+{
+    struct group g = group_new(p);
+    struct store_iter it;
+
+    if (g.volumes != NULL)
+        g.volumes[g.count++] = first->id;
+    for (size_t i = 0; i < g.count; i++) {
+        const struct volume *v = plan_get_volume(p, &g.volumes[i]);
+
+        /* The first slot counts even if the service is scaled to 0. */
+        STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s)
+            add_slot(p, &g, v, s, 1);
+        STORE_EACH (&it, p->store, OBJECT_TASK, struct task, t) {
+            const struct service *s = t->slot > 1 && task_volume_find(&t->volumes, v->name) != NULL
+                                          ? store_service(p->store, &t->service_id)
+                                          : NULL;
+
+            if (s != NULL)
+                add_slot(p, &g, v, s, t->slot);
+        }
+    }
+    return g;
+}
+
+struct group group_by_move(struct plan *p, const struct id *move_id)
+{
+    struct group g = group_new(p);
+    struct store_iter it;
+
+    STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
+        const struct volume *v = plan_get_volume(p, &stored->id);
+
+        if (g.volumes != NULL && v != NULL && v->move != NULL && id_equal(&v->move->id, move_id))
+            g.volumes[g.count++] = v->id;
+    }
+    return g;
+}
+
+struct volume *group_edit(struct plan *p, const struct group *g, size_t index)
+{
+    return index < g->count ? plan_edit_volume(p, &g->volumes[index]) : NULL;
+}
+
+int64_t group_max_pause(const struct plan *p, const struct group *g)
+{
+    int64_t least = INT64_MAX;
+
+    for (size_t i = 0; i < g->service_count; i++) {
+        const struct service *s = store_service(p->store, &g->services[i]);
+
+        least = MIN(least, label_number(&s->spec.labels, LABEL_MAX_PAUSE));
+    }
+    return least == INT64_MAX ? label_number(&(struct str_map){ 0 }, LABEL_MAX_PAUSE) : least;
+}
+
+int check_copies(const struct node *n, struct errmsg *why)
+{
+    if (n == NULL)
+        return errmsg_set(why, ERR_CONFLICT, "the node was removed");
+    if (!node_has(&n->description, CAPABILITY_VOLUMES))
+        return errmsg_set(why, ERR_CONFLICT,
+                          "the version of Shoal on %s cannot copy volumes; upgrade that node first",
+                          node_name(n));
+    if (n->status.state != NODE_READY || n->description.stopped || n->description.is_departing)
+        return errmsg_set(why, ERR_CONFLICT, "node %s is down or stopping", node_name(n));
+    return 0;
+}
+
+static void reserve(struct resources *sum, const struct task_spec *spec)
+{
+    const struct resources *r = spec->resources == NULL ? NULL : spec->resources->reservations;
+
+    if (r == NULL)
+        return;
+    sum->nano_cpus += MIN(r->nano_cpus, INT64_MAX - sum->nano_cpus);
+    sum->memory_bytes += MIN(r->memory_bytes, INT64_MAX - sum->memory_bytes);
+}
+
+static int check_services(const struct plan *p, const struct group *g, const struct node *n,
+                          struct errmsg *why)
+{
+    struct resources needed = { 0 };
+    struct store_iter it;
+
+    STORE_EACH_OF_NODE (&it, p->store, &n->id, t)
+        if (!task_state_is_terminal(t->status.state))
+            reserve(&needed, &t->spec);
+    for (size_t i = 0; i < g->service_count; i++) {
+        const struct service_spec *s = &store_service(p->store, &g->services[i])->spec;
+        const struct placement *place = s->task.placement;
+        const char *unmet = place == NULL ? NULL : constraints_refusing(&place->constraints, n);
+        char option[ALLOW_OPTION_MAX];
+
+        reserve(&needed, &s->task);
+        if (unmet == NULL && place != NULL && !node_has_platform(n, place))
+            unmet = "the platform of its image";
+        if (unmet == NULL)
+            unmet = service_capability_missing(s, &n->description);
+        if (unmet == NULL && host_access_is_denied(&s->task, &n->description, option))
+            unmet = "devices or privileges that the node does not allow";
+        if (unmet == NULL && (needed.nano_cpus > n->description.resources.nano_cpus ||
+                              needed.memory_bytes > n->description.resources.memory_bytes))
+            unmet = "its reservations";
+        if (unmet != NULL)
+            return errmsg_set(why, ERR_CONFLICT, "service %s cannot run on %s, because of %s",
+                              s->name, node_name(n), unmet);
+    }
+    return 0;
+}
+
+/* Finds a task that has used the node's own volume of that name, and whose service the claim does not serve. */
+static const struct task *user_of_copy(struct plan *p, const struct volume *v, const struct node *n)
+{
+    struct store_iter it;
+
+    /* An unbound claim serves nobody, and a restore onto a copy needs --replace anyway. */
+    if (v->state == VOLUME_UNBOUND || node_copy(n, v->name) == NULL)
+        return NULL;
+    STORE_EACH_OF_NODE (&it, p->store, &n->id, t) {
+        struct wanted_volumes all = volumes_of_task(p, t);
+
+        if (t->running_since != 0 && wanted_find(&all, v->name) != NULL &&
+            !volume_serves(v, t->service_name))
+            return t;
+    }
+    return NULL;
+}
+
+int check_target(struct plan *p, const struct group *g, const struct node *n, struct errmsg *why)
+{
+    if (check_copies(n, why) < 0)
+        return ERR_CONFLICT;
+    if (!node_takes_tasks(n))
+        return errmsg_set(why, ERR_CONFLICT,
+                          "node %s takes no tasks; set its availability to active", node_name(n));
+    for (size_t i = 0; i < g->count; i++) {
+        const struct volume *v = plan_get_volume(p, &g->volumes[i]);
+        const struct task *user = user_of_copy(p, v, n);
+
+        if (user != NULL)
+            return errmsg_set(why, ERR_CONFLICT,
+                              "service %s has its own volume %s on %s; choose another node",
+                              user->service_name, v->name, node_name(n));
+        if (volume_has_leftover_on(v, &n->id))
+            return errmsg_set(why, ERR_CONFLICT,
+                              "node %s has not yet put its old copy of volume %s aside; try again",
+                              node_name(n), v->name);
+    }
+    return check_services(p, g, n, why);
+}

@@ -1,0 +1,75 @@
+/* node/manager/control/copies/impl.h - Declares what the files of this folder share: groups of volumes,
+ * and the interface between the three machines and the code that steps them. */
+#ifndef NODE_MANAGER_CONTROL_COPIES_IMPL_H
+#define NODE_MANAGER_CONTROL_COPIES_IMPL_H
+
+#include "node/manager/control/copies/copies.h"
+#include "node/manager/control/plan/due.h"
+#include "node/manager/control/plan/nodes.h"
+
+#define COPY_RETRY_NS          (60 * (int64_t)NS_PER_S)
+#define DRAIN_FAILED_STOPS_MAX 5
+
+/* Volumes that move together, and the services that mount them. The plan's arena owns both lists. */
+struct group {
+    struct id *volumes, *services;
+    size_t count, service_count;
+};
+
+#define STAY 0 /* no machine enters the phase of that number by its own decision */
+
+/* The decisions of one kind of work. copies.c asks for them, and passes each volume ready for editing. */
+struct machine {
+    /* Returns the phase to enter, STAY, or an error that `why` explains. A group takes the least of its
+     * volumes' answers: one failure fails all, and none goes on before the others. */
+    int (*decide)(struct plan *p, const struct volume *v, struct errmsg *why);
+    /* May still refuse the phase that all volumes of a group are ready for. NULL: it never does. */
+    int (*confirm)(struct plan *p, const struct group *g, int phase, struct errmsg *why);
+    void (*enter)(struct plan *p, struct volume *v, int phase);
+    void (*fail)(struct plan *p, struct volume *v, const char *error);
+    /* Takes the report that the phase waits for. `error` names the node, and is "" after a success. */
+    void (*reported)(struct plan *p, struct volume *v, const struct copy_report *r,
+                     const char *error);
+};
+
+extern const struct machine move_machine, standby_machine, backup_machine;
+
+/* copies.c */
+struct id fresh_id(struct plan *p);
+void copy_enter(struct plan *p, struct volume_copy *c, enum copy_phase phase);
+void copy_set_error(struct plan *p, char **error, const char *text);
+
+/* group.c */
+struct group group_by_tasks(struct plan *p, const struct volume *v);
+struct group group_by_move(struct plan *p, const struct id *move_id);
+/* Returns a volume of the group for editing; NULL after the last, or if memory is short. */
+struct volume *group_edit(struct plan *p, const struct group *g, size_t index);
+int64_t group_max_pause(const struct plan *p, const struct group *g);
+/* Fails unless the node is up and can take part in a copy. Accepts NULL, for a removed node. */
+NODISCARD int check_copies(const struct node *n, struct errmsg *why);
+/* Also fails unless the node can take the group and its tasks. */
+NODISCARD int check_target(struct plan *p, const struct group *g, const struct node *n,
+                           struct errmsg *why);
+
+/* move.c */
+#define MOVE_HANDED_OVER (PHASE_INSTALLING + 1) /* a last phase that is never stored */
+bool volume_has_tasks(const struct plan *p, const struct volume *v); /* on its holder */
+bool volume_has_source(const struct plan *p,
+                       const struct volume *v); /* its holder is up, with the data */
+struct id move_begin(struct plan *p, const struct group *g, const struct volume_move *like);
+
+/* drain.c, standby.c */
+void drain_volume(struct plan *p, const struct volume *v);
+void standby_return_to_former(struct plan *p, struct volume *v); /* `v` must have a former copy */
+void standby_follow_holder(struct plan *p, struct volume *v, const struct id *former);
+
+/* backups.c */
+/* Copies its arguments. */
+NODISCARD int backup_begin(struct plan *p, const struct id *volume,
+                           const struct backup_settings *settings, enum backup_step step,
+                           const struct id *node, const char *snapshot, struct errmsg *why);
+NODISCARD int backup_check_source(const struct plan *p, const struct volume *v, struct errmsg *why);
+/* Begins a backup that is due, or ends a claim that was made only for a job. True: the claim is removed. */
+bool backup_follow_schedule(struct plan *p, const struct volume *v);
+
+#endif /* NODE_MANAGER_CONTROL_COPIES_IMPL_H */

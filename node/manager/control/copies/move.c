@@ -1,0 +1,348 @@
+/* Moves a task's volumes to another node: prepare, copy live, stop the tasks, copy the rest, install.
+ *
+ *     preparing -> copying -> stopping -> final sync -> installing -> handed over
+ *                   |   ^
+ *                  waiting      while the expected pause is too long
+ *
+ * A failover is a move that begins with installing the standby copy.
+ *
+ * Invariants:
+ *   - The volumes that a task mounts move together.
+ *   - The source owns the data until the handover, which is one log entry and begins a new epoch. So any
+ *     failure ends the move, and the tasks run at the source again.
+ *   - From stopping on, no task that mounts the volumes gets a node.
+ *   - Only installing can do without the source, because by then the target has every write.
+ *   - Copying has no time limit, waiting ends in another attempt, and any other phase fails at its limit. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "node/manager/control/copies/backups.h"
+#include "node/manager/control/copies/impl.h"
+#include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/volumes/claim.h"
+
+/* The time limit of a phase, to which ten times the expected pause is added. */
+#define PAUSED_PHASE_NS (600 * (int64_t)NS_PER_S)
+
+struct id move_begin(struct plan *p, const struct group *g, const struct volume_move *like)
+{
+    struct id id = fresh_id(p);
+    struct volume *v;
+
+    for (size_t i = 0; p->err == 0 && (v = group_edit(p, g, i)) != NULL; i++) {
+        if ((v->move = malloc(sizeof(*v->move))) == NULL) {
+            p->err = -ENOMEM;
+            break;
+        }
+        *v->move = *like;
+        v->move->id = id;
+        v->move->copy.id = like->is_failover ? v->standby->copy.id : fresh_id(p);
+        v->move->copy.epoch = v->epoch;
+        v->move->paused_at = like->is_failover ? p->now.wall : 0;
+        copy_enter(p, &v->move->copy, like->is_failover ? PHASE_INSTALLING : PHASE_PREPARING);
+        if (like->is_failover)
+            copy_enter(p, &v->standby->copy, PHASE_IDLE);
+    }
+    return id;
+}
+
+/* --- Requests */
+
+static int check_no_install(const struct plan *p, const struct group *g, struct errmsg *why)
+{
+    for (size_t i = 0; i < g->count; i++)
+        if (backup_check_not_installing(p->store, plan_get_volume(p, &g->volumes[i]), why) < 0)
+            return ERR_CONFLICT;
+    return 0;
+}
+
+int move_request(struct plan *p, const struct volume *v, const struct node *to, struct id *out_id,
+                 struct errmsg *why)
+{
+    const struct id id = v->id;
+    struct group g = v->move == NULL ? (struct group){ 0 } : group_by_move(p, &v->move->id);
+    struct volume *moving;
+
+    *out_id = (struct id){ "" };
+    if (v->move != NULL && id_equal(&v->move->copy.node_id, &to->id)) {
+        /* Whoever asks for the move that waits accepts its pause. */
+        *out_id = v->move->id;
+        for (size_t i = 0; (moving = group_edit(p, &g, i)) != NULL; i++) {
+            moving->move->copy.max_pause = 0;
+            moving->move->is_drain = false;
+        }
+        return 0;
+    }
+    if (v->move != NULL && v->move->copy.phase == PHASE_INSTALLING)
+        return errmsg_set(why, ERR_CONFLICT, "it is being handed over; try again");
+    for (size_t i = 0; (moving = group_edit(p, &g, i)) != NULL; i++)
+        move_machine.fail(p, moving, "it was cancelled");
+    v = plan_get_volume(p, &id);
+    if (id_equal(&v->node_id, &to->id))
+        return 0;
+    g = group_by_tasks(p, v);
+    if (check_no_install(p, &g, why) < 0)
+        return ERR_CONFLICT;
+    for (size_t i = 0; i < g.count; i++) {
+        const struct volume *each = plan_get_volume(p, &g.volumes[i]);
+
+        if (each->state != VOLUME_BOUND || each->move != NULL)
+            return errmsg_set(why, ERR_CONFLICT, "volume %s is %s", each->name,
+                              each->move != NULL
+                                  ? "being moved"
+                                  : enum_text(&volume_state_names, (int)each->state));
+    }
+    if (check_copies(plan_get_node(p, &v->node_id), why) < 0)
+        return errmsg_prefix(why, ERR_CONFLICT, "its holder");
+    if (check_target(p, &g, to, why) < 0)
+        return ERR_CONFLICT;
+    *out_id = move_begin(p, &g, &(struct volume_move){ .copy.node_id = to->id });
+    return 0;
+}
+
+static int check_standby_on(const struct volume *v, const struct id *node, struct errmsg *why)
+{
+    if (v->move != NULL)
+        return errmsg_set(why, ERR_CONFLICT, "volume %s is being moved", v->name);
+    if (v->standby == NULL || v->standby->taken_at == 0)
+        return errmsg_set(why, ERR_CONFLICT, "volume %s has no complete standby copy", v->name);
+    if (node != NULL && !id_equal(&v->standby->copy.node_id, node))
+        return errmsg_set(why, ERR_CONFLICT,
+                          "its task also mounts volume %s, whose standby copy is on another node; "
+                          "unbind that volume first",
+                          v->name);
+    return 0;
+}
+
+int failover_request(struct plan *p, const struct volume *v, struct id *out_id, struct errmsg *why)
+{
+    const struct id id = v->id;
+    const struct node *holder = plan_get_node(p, &v->node_id);
+    struct volume_move like = { .is_failover = true };
+    struct group g = group_by_tasks(p, v);
+    struct volume *each;
+
+    /* While the standby node changes, the complete copy is the former one. */
+    for (size_t i = 0; (each = group_edit(p, &g, i)) != NULL; i++)
+        if (each->standby != NULL && !id_is_none(&each->standby->former.id))
+            standby_return_to_former(p, each);
+    v = plan_get_volume(p, &id);
+    if (check_no_install(p, &g, why) < 0 || check_standby_on(v, NULL, why) < 0)
+        return ERR_CONFLICT;
+    like.copy.node_id = v->standby->copy.node_id;
+    if (id_equal(&like.copy.node_id, &v->node_id))
+        return errmsg_set(why, ERR_CONFLICT,
+                          "the node of its standby copy holds it; move it first");
+    if (holder != NULL && !node_is_down(holder) && v->state != VOLUME_MISSING &&
+        v->standby->copy.epoch == v->epoch)
+        return errmsg_set(why, ERR_CONFLICT,
+                          "its holder %s is not down; `shoal volume move` loses no data",
+                          node_name(holder));
+    for (size_t i = 1; i < g.count; i++)
+        if (check_standby_on(plan_get_volume(p, &g.volumes[i]), &like.copy.node_id, why) < 0)
+            return ERR_CONFLICT;
+    if (check_target(p, &g, plan_get_node(p, &like.copy.node_id), why) < 0)
+        return ERR_CONFLICT;
+    *out_id = move_begin(p, &g, &like);
+    return 0;
+}
+
+/* --- The end */
+
+bool volume_has_source(const struct plan *p, const struct volume *v)
+{
+    return v->state != VOLUME_MISSING &&
+           check_copies(plan_get_node(p, &v->node_id), &(struct errmsg){ "" }) == 0;
+}
+
+static void hand_over(struct plan *p, struct volume *v)
+{
+    const struct id former = v->node_id;
+    uint64_t size = v->size;
+
+    if (!id_is_none(&former))
+        volume_add_leftover(p, v, v->move->copy.id, former,
+                            v->move->is_failover ? COPY_DIVERGE : COPY_RETIRE);
+    volume_hand_over(p, v, plan_get_node(p, &v->move->copy.node_id));
+    v->state = VOLUME_BOUND;
+    v->size = size;
+    standby_follow_holder(p, v, &former);
+}
+
+/* `error` is NULL after a handover. */
+static void end(struct plan *p, struct volume *v, const char *error)
+{
+    const struct volume_move *m = v->move;
+    struct move_outcome *last = &v->last_move;
+    struct errmsg why;
+
+    last->id = m->id;
+    last->node_id = m->copy.node_id;
+    last->is_past = false;
+    last->ended_at = p->now.wall;
+    last->pause = m->paused_at == 0 ? 0 : MAX(p->now.wall - m->paused_at, 0);
+    last->failed_stops =
+        error == NULL || !m->is_drain ? 0 : last->failed_stops + (m->paused_at != 0);
+    if (last->failed_stops >= DRAIN_FAILED_STOPS_MAX) {
+        errmsg_set(
+            &why, 0,
+            "the drain has given up after %d attempts that stopped its tasks; mend the cause, "
+            "then use `shoal volume move`: %.500s",
+            DRAIN_FAILED_STOPS_MAX, error);
+        error = why.text;
+    }
+    copy_set_error(p, &last->error, str_or_empty(error));
+    fields_deinit(&volume_move_type, v->move);
+    free(v->move);
+    v->move = NULL;
+}
+
+static void fail(struct plan *p, struct volume *v, const char *error)
+{
+    const struct volume_copy *c = &v->move->copy;
+    bool may_be_last = v->state == VOLUME_UNBOUND && !v->move->is_failover;
+
+    if (c->phase == PHASE_INSTALLING)
+        volume_add_leftover(p, v, c->id, c->node_id, may_be_last ? COPY_DIVERGE : COPY_UNINSTALL);
+    else if (c->phase == PHASE_FINAL_SYNC && c->epoch == v->epoch && volume_has_source(p, v))
+        volume_discard_copy(p, v, c->id, c->node_id); /* the target would keep a complete copy */
+    end(p, v, error);
+}
+
+/* --- The phases */
+
+bool volume_has_tasks(const struct plan *p, const struct volume *v)
+{
+    struct store_iter it;
+
+    STORE_EACH_OF_NODE (&it, p->store, &v->node_id, stored) {
+        const struct task *t = plan_get_task(p, &stored->id);
+
+        if (t != NULL && !task_state_is_terminal(t->status.state) &&
+            task_volume_find(&t->volumes, v->name) != NULL)
+            return true;
+    }
+    return false;
+}
+
+/* True once the phase has lasted as long as it may. Copying has no limit. */
+static bool is_overdue(struct plan *p, const struct volume_move *m)
+{
+    int64_t limit = PAUSED_PHASE_NS + 10 * MIN(m->progress.pause, 1000 * PAUSED_PHASE_NS);
+
+    return m->copy.phase != PHASE_COPYING &&
+           plan_is_due(p, m->copy.since + (m->copy.phase == PHASE_WAITING ? COPY_RETRY_NS : limit));
+}
+
+/* Without tasks, nobody notices a pause. */
+static bool is_pause_too_long(const struct plan *p, const struct volume *v)
+{
+    const struct volume_move *m = v->move;
+
+    return m->copy.max_pause != 0 && m->progress.pause > m->copy.max_pause &&
+           volume_has_tasks(p, v);
+}
+
+static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
+{
+    const struct node *source = plan_get_node(p, &v->node_id);
+    const struct volume_move *m = v->move;
+    bool needs_source = m->copy.phase != PHASE_INSTALLING; /* else the target has every write */
+
+    if (check_copies(plan_get_node(p, &m->copy.node_id), why) < 0)
+        return errmsg_prefix(why, ERR_CONFLICT, "the target");
+    if (v->epoch != m->copy.epoch || (needs_source && v->state != VOLUME_BOUND) ||
+        (!m->is_failover && v->state == VOLUME_UNBOUND))
+        return errmsg_set(why, ERR_CONFLICT, "volume %s was unbound or is missing", v->name);
+    if (needs_source && check_copies(source, why) < 0)
+        return errmsg_prefix(why, ERR_CONFLICT, "the source");
+    if (!str_is_empty(m->copy.error))
+        return errmsg_set(why, ERR_CONFLICT, "%s", m->copy.error);
+    if (m->is_drain && !volume_is_paused(v) && source->spec.availability != AVAILABILITY_DRAIN)
+        return errmsg_set(why, ERR_CONFLICT, "the drain of %s was ended", node_name(source));
+    if (m->copy.phase == PHASE_WAITING)
+        return is_overdue(p, m) || m->copy.max_pause == 0 ? PHASE_COPYING : STAY;
+    if (is_overdue(p, m))
+        return errmsg_set(why, ERR_TIMEOUT, "the phase \"%s\" took too long",
+                          enum_text(&copy_phase_names, (int)m->copy.phase));
+    if (m->copy.phase == PHASE_STOPPING ? volume_has_tasks(p, v) : !m->copy.is_done)
+        return STAY;
+    if (m->copy.phase == PHASE_COPYING && !is_pause_too_long(p, v))
+        return PHASE_STOPPING;
+    return (int)m->copy.phase + 1; /* the phases are numbered in their order */
+}
+
+static void enter(struct plan *p, struct volume *v, int phase)
+{
+    if (phase == MOVE_HANDED_OVER) {
+        hand_over(p, v);
+        end(p, v, NULL);
+        return;
+    }
+    copy_enter(p, &v->move->copy, (enum copy_phase)phase);
+    if (phase == PHASE_STOPPING)
+        v->move->paused_at = p->now.wall;
+    (void)is_overdue(p, v->move); /* requests a pass for the end of the new phase */
+}
+
+/* A move stops only the tasks that have the claim. Any other task would go on writing at the source. */
+static int check_other_users(const struct plan *p, const struct volume *v, struct errmsg *why)
+{
+    struct store_iter it;
+
+    STORE_EACH_OF_NODE (&it, p->store, &v->node_id, t) {
+        const struct task_container *c = t->spec.container;
+
+        if (c == NULL || !task_is_live(t) || task_state_is_terminal(t->status.state) ||
+            task_volume_find(&t->volumes, v->name) != NULL)
+            continue;
+        for (size_t i = 0; i < c->mounts.count; i++)
+            if (mount_is_named_volume(&c->mounts.items[i]) &&
+                strcmp(c->mounts.items[i].source, v->name) == 0)
+                return errmsg_set(
+                    why, ERR_CONFLICT,
+                    "service %s uses volume %s without a claim; stop its task on %s first",
+                    t->service_name, v->name, v->node_name);
+    }
+    return 0;
+}
+
+/* Services and the target may have changed during the copy, so they are checked again before tasks stop. */
+static int confirm(struct plan *p, const struct group *g, int phase, struct errmsg *why)
+{
+    const struct volume *v = plan_get_volume(p, &g->volumes[g->count - 1]);
+    struct group now;
+
+    if (phase != PHASE_STOPPING)
+        return 0;
+    now = group_by_tasks(p, v);
+    for (size_t i = 0; i < now.count; i++) {
+        const struct volume *other = plan_get_volume(p, &now.volumes[i]);
+
+        if (other->move == NULL || !id_equal(&other->move->id, &v->move->id))
+            return errmsg_set(why, ERR_CONFLICT, "a service has begun to mount volume %s too",
+                              other->name);
+        if (check_other_users(p, other, why) < 0)
+            return ERR_CONFLICT;
+    }
+    return check_target(p, &now, plan_get_node(p, &v->move->copy.node_id), why);
+}
+
+static void reported(struct plan *p, struct volume *v, const struct copy_report *r,
+                     const char *error)
+{
+    struct volume_move *m = v->move;
+    int64_t pause = r->progress.pause != 0 ? r->progress.pause : m->progress.pause;
+
+    m->copy.is_done = r->has_ended;
+    if (!str_is_empty(error))
+        copy_set_error(p, &m->copy.error, error);
+    if (r->command.action == COPY_SEND_LIVE || r->command.action == COPY_SEND_LAST) {
+        m->progress = r->progress;
+        m->progress.pause = pause;
+    }
+}
+
+const struct machine move_machine = { decide, confirm, enter, fail, reported };

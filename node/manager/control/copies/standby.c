@@ -1,0 +1,175 @@
+/* Keeps a standby copy of a volume on another node, and refreshes it at an interval.
+ *
+ *     idle -> preparing -> copying -> idle      a failure returns to idle, and its error stays in view
+ *
+ * Invariants:
+ *   - A copy of another epoch, or of data that is missing or abandoned, is never refreshed: it may be all
+ *     that is left. Only a user's request overwrites it.
+ *   - When the standby node changes, the former copy stays until the new one is complete.
+ *   - A refresh gives way to a move, and is due again as soon as that has ended. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "node/manager/control/copies/impl.h"
+#include "node/manager/control/volumes/claim.h"
+
+static void start_over(struct plan *p, struct volume *v, const struct id *node)
+{
+    fields_deinit(&volume_copy_type, &v->standby->copy);
+    v->standby->copy = (struct volume_copy){ .id = fresh_id(p), .node_id = *node };
+    v->standby->taken_at = 0;
+    copy_set_error(p, &v->standby->copy.error, "");
+}
+
+void standby_return_to_former(struct plan *p, struct volume *v)
+{
+    struct volume_standby *s = v->standby;
+
+    s->copy.id = s->former.id;
+    s->copy.node_id = s->former.node_id;
+    s->taken_at = s->former.taken_at;
+    s->former = (struct former_standby){ 0 };
+    copy_enter(p, &s->copy, PHASE_IDLE);
+    copy_set_error(p, &s->copy.error, "");
+}
+
+/* A copy that is not known to be complete only loses its command: its node knows whether to keep it. */
+static void change_node(struct plan *p, struct volume *v, const struct id *node)
+{
+    struct volume_standby *s = v->standby;
+
+    if (id_equal(&s->former.node_id, node)) {
+        standby_return_to_former(p, v);
+        return;
+    }
+    if (s->taken_at != 0)
+        s->former = (struct former_standby){ s->copy.id, s->copy.node_id, s->taken_at };
+    start_over(p, v, node);
+}
+
+int standby_request(struct plan *p, const struct volume *seen, const struct node *on,
+                    int64_t interval, struct errmsg *why)
+{
+    struct volume *v;
+
+    if (seen->move != NULL && seen->move->is_failover)
+        return errmsg_set(why, ERR_CONFLICT, "its failover is in progress");
+    if (on != NULL && id_equal(&on->id, &seen->node_id))
+        return errmsg_set(why, ERR_INVALID, "%s holds it; choose another node", node_name(on));
+    if (on != NULL &&
+        (check_copies(on, why) < 0 || check_copies(plan_get_node(p, &seen->node_id), why) < 0))
+        return ERR_CONFLICT;
+    v = plan_edit_volume(p, &seen->id);
+    if (v == NULL)
+        return p->err;
+    if (on == NULL) {
+        volume_discard_standby(p, v);
+        volume_end_standby(v);
+        return 0;
+    }
+    if (v->standby == NULL && (v->standby = calloc(1, sizeof(*v->standby))) == NULL)
+        return errmsg_set(why, ERR_UNAVAILABLE, "out of memory");
+    if (!id_equal(&v->standby->copy.node_id, &on->id))
+        change_node(p, v, &on->id);
+    v->standby->interval = interval;
+    v->standby->copy.epoch = v->epoch;
+    copy_enter(p, &v->standby->copy, PHASE_IDLE);
+    v->standby->copy.since = 0; /* due at once */
+    copy_set_error(p, &v->standby->copy.error, "");
+    return 0;
+}
+
+/* If the new holder had the copy, the two nodes exchange their roles. */
+void standby_follow_holder(struct plan *p, struct volume *v, const struct id *former)
+{
+    bool is_of_this_data;
+
+    if (v->standby == NULL)
+        return;
+    is_of_this_data = v->standby->copy.epoch + 1 == v->epoch;
+    if (!id_equal(&v->standby->copy.node_id, &v->node_id)) {
+        v->standby->copy.epoch += is_of_this_data;
+        return;
+    }
+    if (is_of_this_data && !v->move->is_failover) /* the move has brought a newer one */
+        volume_discard_copy(p, v, v->standby->copy.id, v->node_id);
+    if (plan_get_node(p, former) == NULL) {
+        volume_end_standby(v);
+    } else {
+        start_over(p, v, former);
+        v->standby->copy.epoch = v->epoch;
+    }
+}
+
+static int check_standby(const struct plan *p, const struct volume *v, struct errmsg *why)
+{
+    const struct volume_copy *c = &v->standby->copy;
+
+    if (plan_get_node(p, &c->node_id) == NULL) /* then there is no copy to speak of */
+        return check_copies(NULL, why);
+    if (v->state == VOLUME_UNBOUND || v->state == VOLUME_MISSING)
+        return errmsg_set(why, ERR_CONFLICT,
+                          "the data of which it is a copy was abandoned or is missing; use `shoal "
+                          "volume failover`, or overwrite the copy with `shoal volume standby`");
+    if (c->epoch != v->epoch)
+        return errmsg_set(
+            why, ERR_CONFLICT,
+            "it keeps the data from before the volume was restored or replaced; `shoal "
+            "volume standby` overwrites it with the present data");
+    if (check_copies(plan_get_node(p, &c->node_id), why) < 0)
+        return ERR_CONFLICT;
+    return check_copies(plan_get_node(p, &v->node_id), why);
+}
+
+static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
+{
+    const struct volume_copy *c = &v->standby->copy;
+    const char *error = str_or_empty(c->error);
+
+    if (check_standby(p, v, why) < 0)
+        return c->phase == PHASE_IDLE && strcmp(error, why->text) == 0 ? STAY : ERR_CONFLICT;
+    /* The refresh gives way, and keeps the error of the last attempt. */
+    if (v->move != NULL || v->state != VOLUME_BOUND || volume_has_leftover_on(v, &c->node_id))
+        return c->phase == PHASE_IDLE ? STAY : errmsg_set(why, ERR_CONFLICT, "%s", error);
+    if (c->phase != PHASE_IDLE)
+        return c->phase == PHASE_PREPARING && c->is_done ? PHASE_COPYING : STAY;
+    /* The interval also follows an error that a node has reported: each attempt may freeze the tasks. */
+    return c->since == 0 || plan_is_due(p, c->since + v->standby->interval) ? PHASE_PREPARING
+                                                                            : STAY;
+}
+
+static void enter(struct plan *p, struct volume *v, int phase)
+{
+    struct group g = phase == PHASE_COPYING ? group_by_tasks(p, v) : (struct group){ 0 };
+
+    copy_enter(p, &v->standby->copy, (enum copy_phase)phase);
+    v->standby->copy.max_pause = group_max_pause(p, &g);
+}
+
+static void fail(struct plan *p, struct volume *v, const char *error)
+{
+    enter(p, v, PHASE_IDLE);
+    v->standby->copy.since = 0; /* due as soon as the obstacle is gone */
+    copy_set_error(p, &v->standby->copy.error, error);
+}
+
+static void reported(struct plan *p, struct volume *v, const struct copy_report *r,
+                     const char *error)
+{
+    struct volume_standby *s = v->standby;
+
+    if (str_is_empty(error) && r->command.action == COPY_RECEIVE) {
+        s->copy.is_done = true;
+        return;
+    }
+    if (str_is_empty(error)) {
+        s->taken_at = MAX(MIN(r->taken_at, p->now.wall), 1);
+        volume_discard_copy(p, v, s->former.id, s->former.node_id);
+        s->former = (struct former_standby){ 0 };
+    }
+    copy_set_error(p, &s->copy.error, error);
+    copy_enter(p, &s->copy, PHASE_IDLE);
+}
+
+const struct machine standby_machine = { decide, NULL, enter, fail, reported };

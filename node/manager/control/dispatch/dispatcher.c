@@ -1,0 +1,390 @@
+/* node/manager/control/dispatch/dispatcher.c - Sends each connected node the changes of its assignment.
+ *
+ * A pass brings the rows that nodes share up to date, and then serves the nodes' feeds that are
+ * due, in a circle, until it has derived or written enough. */
+#include "node/manager/control/dispatch/dispatcher.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "base/collections/omap_records.h"
+#include "base/err.h"
+#include "node/manager/control/dispatch/feed.h"
+#include "node/manager/control/dispatch/rows.h"
+
+#define AGENTS_MAX     16384
+#define PASS_ROWS_MAX  4096       /* that a pass derives: some 20 ms */
+#define PASS_BYTES_MAX (8 * MIB)  /* that it writes, and that links then encrypt */
+#define QUEUES_LEN     (48 * MIB) /* divided among the nodes that are behind, ... */
+#define QUEUE_LEN_MIN  (16 * KIB) /* ... but at least this for each */
+
+struct dispatcher {
+    struct omap feeds; /* node id -> struct feed *, owned */
+    struct shared_rows shared;
+    dispatcher_queued queued;
+    void *queues;
+    struct id resume;  /* the first node that the last pass left out */
+    size_t queued_len; /* in all queues after it */
+    size_t behind;     /* nodes that it left with rows to be sent */
+    uint64_t derived;  /* entry that the assignments were derived from last */
+    bool dirty;        /* any own row of any node may differ from what was sent */
+    bool is_due;       /* some rows may */
+    bool awaits_queues;
+};
+
+int dispatcher_new(struct dispatcher **out)
+{
+    struct dispatcher *d = calloc(1, sizeof(*d));
+
+    if (d == NULL)
+        return -ENOMEM;
+    d->dirty = true;
+    omap_init(&d->feeds);
+    shared_init(&d->shared);
+    *out = d;
+    return 0;
+}
+
+void dispatcher_set_queues(struct dispatcher *d, dispatcher_queued queued, void *ctx)
+{
+    d->queued = queued;
+    d->queues = ctx;
+}
+
+void dispatcher_set_leader(struct dispatcher *d, const struct id *node)
+{
+    shared_set_leader(&d->shared, node);
+}
+
+void dispatcher_clear(struct dispatcher *d)
+{
+    for (const struct omap_node *n = omap_first(&d->feeds); n != NULL; n = omap_next(n))
+        feed_deinit(omap_value(n));
+    omap_free_records(&d->feeds);
+    shared_set_all_reachable(&d->shared);
+    d->shared.has_late_readers = false;
+    d->derived = 0;
+    d->dirty = true;
+}
+
+void dispatcher_free(struct dispatcher *d)
+{
+    if (d == NULL)
+        return;
+    dispatcher_clear(d);
+    shared_deinit(&d->shared);
+    free(d);
+}
+
+int dispatcher_hello(struct dispatcher *d, const struct id *node, const struct hello *h)
+{
+    struct feed *f = omap_get(&d->feeds, id_slice(node));
+
+    if (f == NULL) {
+        if (d->feeds.count >= AGENTS_MAX)
+            return ERR_FULL;
+        f = omap_add_record(&d->feeds, id_slice(node), sizeof(*f));
+        if (f == NULL)
+            return -ENOMEM;
+        feed_init(f, node);
+    }
+    feed_hello(f, h);
+    d->is_due = true;
+    return 0;
+}
+
+/* What it was sent is remembered: it may reconnect at the same version. */
+void dispatcher_gone(struct dispatcher *d, const struct id *node)
+{
+    struct feed *f = omap_get(&d->feeds, id_slice(node));
+
+    if (f != NULL)
+        f->connected = false;
+}
+
+bool dispatcher_is_connected(const struct dispatcher *d, const struct id *node)
+{
+    const struct feed *f = omap_get(&d->feeds, id_slice(node));
+
+    return f != NULL && f->connected;
+}
+
+const struct id *dispatcher_next(const struct dispatcher *d, const struct id *after)
+{
+    const struct omap_node *n =
+        after == NULL ? omap_first(&d->feeds) : omap_lower_bound(&d->feeds, id_slice(after));
+
+    for (; n != NULL; n = omap_next(n)) {
+        const struct feed *f = omap_value(n);
+
+        if (f->connected && (after == NULL || !id_equal(&f->node, after)))
+            return &f->node;
+    }
+    return NULL;
+}
+
+bool dispatcher_confirmed(struct dispatcher *d, const struct id *node, uint64_t version)
+{
+    struct feed *f = omap_get(&d->feeds, id_slice(node));
+
+    if (f == NULL || version > f->version || version <= f->confirmed)
+        return false;
+    f->confirmed = version;
+    return version >= f->asked;
+}
+
+static uint64_t feed_routed(const struct feed *f)
+{
+    return !f->confirms || f->confirmed >= f->asked ? f->derived : f->confirmed;
+}
+
+uint64_t dispatcher_routed_by(const struct dispatcher *d, const struct id *node)
+{
+    const struct feed *f = omap_get(&d->feeds, id_slice(node));
+
+    return f == NULL || !f->connected ? 0 : feed_routed(f);
+}
+
+uint64_t dispatcher_routed(const struct dispatcher *d, const struct store *s)
+{
+    const struct omap_node *at = omap_first(&d->feeds); /* both are in the order of ids */
+    uint64_t least = d->derived;
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
+        const struct feed *f = NULL;
+
+        if (n->status.state != NODE_READY)
+            continue;
+        for (; at != NULL && (f == NULL || id_cmp(&f->node, &n->id) < 0); at = omap_next(at))
+            f = omap_value(at);
+        if (f == NULL || !id_equal(&f->node, &n->id) || !f->connected)
+            return 0;
+        least = MIN(least, feed_routed(f));
+    }
+    return least;
+}
+
+/* --- What has changed for a node's own rows */
+
+static void note_task(struct dispatcher *d, const struct task *t)
+{
+    struct feed *f = t == NULL ? NULL : omap_get(&d->feeds, id_slice(&t->node_id));
+
+    if (f != NULL)
+        feed_task_changed(f, &t->id);
+}
+
+static void note_node(struct dispatcher *d, const struct id *node)
+{
+    struct feed *f = omap_get(&d->feeds, id_slice(node));
+
+    if (f != NULL)
+        feed_changed(f);
+}
+
+static void note_command(void *ctx, const struct id *node,
+                         UNUSED const struct copy_command *command)
+{
+    note_node(ctx, node);
+}
+
+static void note_volume(struct dispatcher *d, const struct volume *v)
+{
+    if (v != NULL)
+        volume_each_command(v, note_command, d);
+}
+
+static bool backup_job_ended(const struct volume *before, const struct volume *after)
+{
+    return before != NULL && before->backup.job != NULL &&
+           (after == NULL || after->backup.job == NULL ||
+            !id_equal(&before->backup.job->id, &after->backup.job->id));
+}
+
+/* Tasks and nodes change all the time, and cost only their own rows. */
+static void note_change(struct dispatcher *d, const struct store_change *c)
+{
+    switch (c->kind) {
+    case OBJECT_TASK:
+        note_task(d, object_task(c->before));
+        note_task(d, object_task(c->after));
+        break;
+    case OBJECT_NODE:
+        note_node(d, &(c->after != NULL ? c->after : c->before)->id);
+        break;
+    case OBJECT_SECRET:
+    case OBJECT_CONFIG:
+        if (c->before != NULL) /* only new tasks can refer to a new one */
+            d->dirty = true;
+        break;
+    case OBJECT_SERVICE:
+        if (dispatcher_service_differs(object_service(c->before), object_service(c->after)))
+            d->dirty = true;
+        break;
+    case OBJECT_VOLUME: /* nodes get claims with their tasks, and commands for copies */
+        note_volume(d, object_volume(c->before));
+        note_volume(d, object_volume(c->after));
+        if (backup_job_ended(object_volume(c->before), object_volume(c->after)))
+            d->dirty = true; /* only a whole scan takes its secrets back */
+        break;
+    case OBJECT_REMOVAL:
+    case OBJECT_STACK:
+    case OBJECT_STACK_CONTENT:
+    case OBJECT_MAINTENANCE:
+    case OBJECT_GRANT:
+        break;
+    default:
+        d->dirty = true;
+    }
+}
+
+void dispatcher_changed(struct dispatcher *d, const struct store_changes *changes)
+{
+    d->is_due = d->is_due || changes->count > 0;
+    for (size_t i = 0; i < changes->count; i++) {
+        shared_changed(&d->shared, &changes->items[i]);
+        if (!d->dirty)
+            note_change(d, &changes->items[i]);
+    }
+}
+
+void dispatcher_reset(struct dispatcher *d)
+{
+    shared_reset(&d->shared);
+    d->dirty = true;
+}
+
+void dispatcher_reachable(struct dispatcher *d, const struct id *node, enum control_hearing what)
+{
+    shared_set_reachable(&d->shared, node, what == CONTROL_ALIVE);
+    d->is_due = d->is_due || !shared_is_current(&d->shared);
+}
+
+/* --- Reconcile passes */
+
+bool dispatcher_is_due(const struct dispatcher *d)
+{
+    return d->dirty || d->is_due || !shared_is_current(&d->shared);
+}
+
+bool dispatcher_awaits_queues(const struct dispatcher *d)
+{
+    return d->awaits_queues;
+}
+
+/* 1: they are not current yet.  -ENOMEM */
+static int update_shared(struct dispatcher *d, const struct store *s, size_t *budget)
+{
+    uint64_t before = d->shared.serial;
+    int rc = shared_update(&d->shared, s, budget);
+
+    d->is_due = d->is_due || d->shared.serial != before;
+    return rc < 0 ? rc : !shared_is_current(&d->shared);
+}
+
+int dispatcher_follow(struct dispatcher *d, const struct store *s)
+{
+    size_t budget = PASS_ROWS_MAX;
+
+    return update_shared(d, s, &budget);
+}
+
+static size_t queued_for(const struct dispatcher *d, const struct feed *f)
+{
+    return d->queued == NULL || !f->connected ? 0 : d->queued(d->queues, &f->node);
+}
+
+static int serve_feed(struct dispatcher *d, struct feed *f, struct feed_pass *pass,
+                      size_t queue_len)
+{
+    size_t before = pass->bytes;
+    int rc = 0;
+
+    if (!feed_is_due(f, &d->shared)) {
+        f->derived = store_applied(pass->store);
+        return 0;
+    }
+    if (pass->rows >= PASS_ROWS_MAX || pass->bytes >= PASS_BYTES_MAX) {
+        if (id_is_none(&d->resume))
+            d->resume = f->node;
+        d->behind++;
+        return 0;
+    }
+    f->queued = queued_for(d, f);
+    if (f->queued < queue_len)
+        rc = feed_serve(f, pass, queue_len - f->queued);
+    f->queued += pass->bytes - before;
+    d->awaits_queues = d->awaits_queues || feed_is_due(f, &d->shared);
+    d->behind += feed_is_due(f, &d->shared);
+    return rc;
+}
+
+/* Begins where the last pass ran out of time, so that no node waits for ever. */
+static int serve_feeds(struct dispatcher *d, struct feed_pass *pass)
+{
+    const struct omap_node *n = omap_lower_bound(&d->feeds, id_slice(&d->resume));
+    size_t share = d->queued_len >= QUEUES_LEN ? 0 : QUEUES_LEN / (d->behind + 1);
+    size_t queue_len = MIN(share, DISPATCHER_QUEUE_LEN_MAX);
+    int rc = 0;
+
+    queue_len = MAX(queue_len, QUEUE_LEN_MIN);
+    d->resume = (struct id){ "" };
+    d->behind = d->queued_len = 0;
+    d->awaits_queues = false;
+    for (size_t i = 0; i < d->feeds.count && rc == 0; i++, n = omap_next(n)) {
+        struct feed *f;
+
+        if (n == NULL)
+            n = omap_first(&d->feeds);
+        f = omap_value(n);
+        if (d->dirty)
+            feed_changed(f);
+        if (f->queued > 0)
+            f->queued = queued_for(d, f);
+        if (f->connected)
+            rc = serve_feed(d, f, pass, queue_len);
+        d->queued_len += f->queued;
+    }
+    return rc;
+}
+
+int dispatcher_pass(struct dispatcher *d, const struct store *s, struct dispatcher_output *out)
+{
+    struct feed_pass pass = { .store = s, .shared = &d->shared, .out = out };
+    size_t budget = PASS_ROWS_MAX;
+    int rc;
+
+    *out = (struct dispatcher_output){ 0 };
+    if (!dispatcher_is_due(d) && !d->awaits_queues)
+        return 0;
+    rc = update_shared(d, s, &budget);
+    if (rc != 0)
+        return MIN(rc, 0);
+    out->refusal = d->shared.refusal;
+    d->shared.refusal.text[0] = '\0';
+    pass.rows = (PASS_ROWS_MAX - budget) / 2; /* feeds get their share of every pass */
+    buf_init(&pass.frame, FRAME_LEN_MAX);
+    rc = serve_feeds(d, &pass);
+    buf_deinit(&pass.frame);
+    if (rc < 0) { /* nothing is sent now: next time everything is */
+        for (const struct omap_node *n = omap_first(&d->feeds); n != NULL; n = omap_next(n))
+            feed_forget(omap_value(n));
+        d->dirty = true;
+        dispatcher_output_deinit(out);
+        return rc;
+    }
+    d->shared.has_late_readers = d->behind > 0;
+    d->dirty = false;
+    d->is_due = !id_is_none(&d->resume);
+    d->derived = store_applied(s);
+    return 0;
+}
+
+void dispatcher_output_deinit(struct dispatcher_output *out)
+{
+    for (size_t i = 0; i < out->count; i++)
+        buf_deinit(&out->items[i].frame);
+    free(out->items);
+    *out = (struct dispatcher_output){ 0 };
+}

@@ -1,0 +1,27 @@
+/* node/manager/control/dispatch/pace.h - Decides when the dispatcher, which sends nodes their assignments,
+ * makes its next pass. Pure.
+ *
+ * Many changes concern all nodes: a node joins, a task starts on a shared network. One frame to each
+ * node for each change would cost the square of the cluster's size. So after a pass that has asked
+ * many nodes to confirm, the next one waits four times as long as most of them took. Changes gather
+ * meanwhile: the busier the nodes are, the larger the batches become. Small clusters never wait. */
+#ifndef NODE_MANAGER_CONTROL_DISPATCH_PACE_H
+#define NODE_MANAGER_CONTROL_DISPATCH_PACE_H
+
+#include <stddef.h>
+
+#include "base/units.h"
+
+#define PACE_NODES_MIN   16
+#define PACE_WAIT_MAX_NS (2 * NS_PER_S) /* well below the time for which tasks are drained */
+
+struct dispatcher_pace { /* zeroed: no wait */
+    mono_ns next_pass;   /* at the earliest */
+    mono_ns sent_at;
+    size_t missing; /* confirmations */
+};
+
+void dispatcher_pace_sent(struct dispatcher_pace *p, size_t nodes_asked, mono_ns now);
+void dispatcher_pace_confirmed(struct dispatcher_pace *p, mono_ns now);
+
+#endif /* NODE_MANAGER_CONTROL_DISPATCH_PACE_H */

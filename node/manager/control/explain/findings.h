@@ -1,0 +1,232 @@
+/* node/manager/control/explain/findings.h - The table of everything that `shoal doctor` can report. Pure.
+ *
+ * A row has a constant, the code that programs see, a severity, a sentence for the manual and the
+ * way out. Rows share a code if they are cases of one problem. The code that detects a problem
+ * names the row, and supplies the subject and a message with the particulars.
+ *
+ * In a way out, each {WORD} stands for the next text of the detector's PARTICULARS(). The manual
+ * shows it as WORD, and leaves out {}. Codes and severities are API: scripts and alerts rely on
+ * them. After a change, `REWRITE=1 unit_node_control_findings` writes docs/reference/findings.md. */
+#ifndef NODE_MANAGER_CONTROL_EXPLAIN_FINDINGS_H
+#define NODE_MANAGER_CONTROL_EXPLAIN_FINDINGS_H
+
+#include "node/manager/control/allocate/host_networks.h"
+#include "node/shared/object/common.h"
+
+/* Ways out that several rows share. */
+#define TO_REACH_NODE "start its daemon, or check the network to it; if it is lost for good, run "
+#define TO_RENEW_NODE "check its clock and its connection to the managers; its log has the cause"
+#define TO_RENEW_HTTPS                                                                        \
+    "renew your own certificate with `shoal secret update`; for one by ACME, `shoal service " \
+    "logs shoal-https` has the cause"
+#define TO_LEAVE_SUBNET "if they need to, move its services to a new network"
+#define TO_MEND_CHANGE \
+    "mend the cause and update the service; `shoal service history` lists its changes"
+#define TO_UNBIND     ", or give it up: `shoal volume unbind {VOLUME}`{}"
+#define TO_BACK_UP    "`shoal volume backup {VOLUME}` makes one now"
+#define TO_RESTORE    "`shoal volume restore {}{VOLUME}` brings it back"
+#define TO_AWAIT_DATA "none can be made until its data is back"
+
+/* clang-format off */
+#define FINDING_TABLE(F) \
+    /* Managers */ \
+    F(FINDING_LOCKED, "not_active", SEVERITY_ERROR, "This manager is locked.", \
+      "run `shoal unlock`") \
+    F(FINDING_NOT_ACTIVE, "not_active", SEVERITY_ERROR, \
+      "This node cannot take part in its cluster.", "correct that, and restart the daemon") \
+    F(FINDING_NO_LEADER, "no_leader", SEVERITY_ERROR, "This manager has no leader.", \
+      "bring more than half of the managers back; if they are lost for good, run `shoal recover`") \
+    F(FINDING_EXCLUDED, "no_leader", SEVERITY_ERROR, "The other managers refuse this one.", \
+      "if `shoal node ls` on one of them does not list it, it was removed: run `shoal leave " \
+      "--force` here, and join again") \
+    F(FINDING_MANAGER_UNREACHABLE, "manager_unreachable", SEVERITY_WARNING, \
+      "A manager is unreachable.", TO_REACH_NODE "`shoal node demote` and `shoal node rm`") \
+    F(FINDING_NO_MAJORITY, "no_spare_manager", SEVERITY_ERROR, "Too few managers are reachable.", \
+      "bring the unreachable managers back") \
+    F(FINDING_NO_SPARE_MANAGER, "no_spare_manager", SEVERITY_ERROR, \
+      "No further manager may fail.", "bring the unreachable managers back, or replace them") \
+    F(FINDING_EVEN_MANAGERS, "even_managers", SEVERITY_NOTE, "The number of managers is even.", \
+      "promote one node, or demote one") \
+    F(FINDING_LOG_LAGS, "log_lags", SEVERITY_WARNING, \
+      "A manager's log is over 100 entries behind.", \
+      "if this lasts, check its disk and its connection to the leader") \
+    F(FINDING_MANAGER_RELAYED, "manager_relayed", SEVERITY_WARNING, \
+      "A third manager links two others.", "allow TCP to port 2377 between all managers") \
+    /* Nodes */ \
+    F(FINDING_NODE_DOWN, "node_down", SEVERITY_WARNING, "A node is down.", \
+      TO_REACH_NODE "`shoal node rm`") \
+    F(FINDING_NEVER_READY, "node_down", SEVERITY_WARNING, "A new node is not ready after 20 s.", \
+      "it must reach the leader's advertised address (default port 2377/tcp); `shoal node " \
+      "inspect` shows that address") \
+    F(FINDING_NO_MANAGER, "no_manager", SEVERITY_ERROR, "A node has no connection to a leader.", \
+      "run `shoal doctor` on a manager, and allow TCP to the managers' port (default 2377)") \
+    F(FINDING_NO_REPORT, "no_report", SEVERITY_WARNING, "A node does not answer this manager.", \
+      "check that its daemon runs, and allow TCP to its port (default 2377) from all nodes") \
+    F(FINDING_VERSIONS_DIFFER, "versions_differ", SEVERITY_NOTE, "Nodes run different versions.", \
+      "finish the upgrade; `shoal node ls` shows the version of each node") \
+    F(FINDING_EARLY_BUILD, "versions_differ", SEVERITY_NOTE, "A node is too old to report.", \
+      "finish the upgrade") \
+    F(FINDING_DUPLICATE_IDENTITY, "duplicate_identity", SEVERITY_ERROR, \
+      "Two machines have used the same identity in the last 150 s.", \
+      "on the copy, stop the daemon and move its state directory away, then join it as a new " \
+      "node") \
+    F(FINDING_CLOCK_DIFFERS, "clock_differs", SEVERITY_WARNING, "A clock is more than 2 s off.", \
+      "synchronize the clocks of all hosts: `timedatectl set-ntp true`") \
+    F(FINDING_DISK_FULL, "disk_full", SEVERITY_ERROR, \
+      "A node has less than 256 MiB or 256 inodes free.", \
+      "free space there, for example with `shoal image prune --all`") \
+    F(FINDING_CERTIFICATE_EXPIRES, "certificate_expires", SEVERITY_WARNING, \
+      "A node's certificate is in the last eighth of its lifetime.", TO_RENEW_NODE) \
+    F(FINDING_CERTIFICATE_EXPIRED, "certificate_expires", SEVERITY_ERROR, \
+      "A node's certificate has expired.", TO_RENEW_NODE) \
+    /* Networks and ports */ \
+    F(FINDING_FOREIGN_ADDRESS, "foreign_address", SEVERITY_NOTE, \
+      "A node advertises an address that it lacks, and at which no node has reached it.", \
+      "unless it is behind NAT, set advertise in its /etc/shoal/daemon.conf to its current " \
+      "address, and restart its daemon") \
+    F(FINDING_FIREWALL, "firewall", SEVERITY_ERROR, "A node cannot set its firewall rules.", \
+      "correct the host's firewall; the daemon keeps retrying") \
+    F(FINDING_GOSSIP_BLOCKED, "gossip_blocked", SEVERITY_WARNING, "A node receives no probes.", \
+      "allow that UDP port between all nodes, and check that no other program uses it") \
+    F(FINDING_NO_PATH, "traffic_blocked", SEVERITY_ERROR, "Two running nodes have no path.", \
+      "allow UDP to the data port (default 7947) between them; `shoal node paths` shows what was " \
+      "tried") \
+    F(FINDING_TRAFFIC_BLOCKED, "traffic_blocked", SEVERITY_WARNING, \
+      "A node of an earlier version reports a silent peer.", \
+      "allow that UDP port between all nodes") \
+    F(FINDING_TRAFFIC_OVER_TCP, "traffic_over_tcp", SEVERITY_NOTE, "A path works only over TCP.", \
+      "allow UDP to port 2377 or to the data port; `shoal node paths` lists all pairs") \
+    F(FINDING_INGRESS_CLOSED, "subnet_overlap", SEVERITY_ERROR, \
+      "A node has an address in the ingress network, so its ports are closed.", \
+      HOST_OVERLAP_REMEDY) \
+    F(FINDING_INGRESS_OVERLAP, "subnet_overlap", SEVERITY_WARNING, \
+      "The ingress network overlaps a host's network.", HOST_OVERLAP_REMEDY) \
+    F(FINDING_INGRESS_IN_ROUTE, "subnet_overlap", SEVERITY_NOTE, \
+      "The ingress network lies within a wider route of a host.", HOST_OVERLAP_REMEDY) \
+    F(FINDING_SUBNET_OVERLAP, "subnet_overlap", SEVERITY_WARNING, \
+      "Another network overlaps a host's network.", TO_LEAVE_SUBNET) \
+    F(FINDING_SUBNET_IN_ROUTE, "subnet_overlap", SEVERITY_NOTE, \
+      "Another network lies within a wider route of a host.", TO_LEAVE_SUBNET) \
+    F(FINDING_PORT_CONFLICT, "port_conflict", SEVERITY_WARNING, \
+      "A node leaves a published port to a program.", "{the ways out for that kind of conflict}") \
+    F(FINDING_PORT_SHARED, "port_conflict", SEVERITY_NOTE, \
+      "A node serves a port that a program uses too.", "{the ways out for that kind of conflict}") \
+    /* Without the slash, a stack would put its name before the source's full name. */ \
+    F(FINDING_REFUSED_BY_RULES, "refused_by_rules", SEVERITY_NOTE, \
+      "Network rules refuse a service.", \
+      "if it needs the port: `shoal service update --allow-add /{SOURCE}:{PORT}/{PROTOCOL} " \
+      "{SERVICE}`; the network of a proxy with --isolate stays closed") \
+    F(FINDING_REFUSED_ADDRESS, "refused_by_rules", SEVERITY_NOTE, \
+      "Network rules refuse another client.", \
+      "rules can name only services: if that client needs the port, run it as a service on the " \
+      "same network") \
+    F(FINDING_MANY_REFUSED, "refused_by_rules", SEVERITY_NOTE, \
+      "A node has more refusals than it reports.", \
+      "add the rules that are needed, and look again") \
+    F(FINDING_HTTPS_MISSING, "https_certificate_missing", SEVERITY_WARNING, \
+      "A proxy lacks a certificate.", \
+      "`shoal https ls` lists all names, and `shoal service logs shoal-https` has the cause") \
+    F(FINDING_HTTPS_EXPIRES, "https_certificate_expires", SEVERITY_WARNING, \
+      "A proxy's certificate is in the last eighth of its lifetime.", TO_RENEW_HTTPS) \
+    F(FINDING_HTTPS_EXPIRED, "https_certificate_expires", SEVERITY_ERROR, \
+      "A proxy's certificate has expired.", TO_RENEW_HTTPS) \
+    /* Services and stacks */ \
+    F(FINDING_SERVICE_NOT_CONVERGED, "service_not_converged", SEVERITY_WARNING, \
+      "A service has not converged.", "`shoal service why` lists all reasons") \
+    F(FINDING_NONE_READY, "service_not_ready", SEVERITY_ERROR, \
+      "Tasks run, none is ready, and no change is in progress.", \
+      "`shoal service why` has the output of the readiness check") \
+    F(FINDING_NONE_RUNS, "service_not_ready", SEVERITY_ERROR, \
+      "No task runs or is being started, and no change is in progress.", \
+      "`shoal service why` has the cause") \
+    F(FINDING_QUARANTINED, "service_set_aside", SEVERITY_ERROR, \
+      "A service has crashed a daemon twice.", \
+      "a changed service is tried again; report the crash, with that node's log") \
+    F(FINDING_MOVE_BLOCKED, "move_blocked", SEVERITY_WARNING, "A task cannot leave its node.", \
+      "`shoal service why` has the details; make room on another node, scale the service down, " \
+      "or undo the change of the node") \
+    F(FINDING_CHANGE_FAILED, "service_change", SEVERITY_WARNING, \
+      "The last change has failed or is paused.", TO_MEND_CHANGE) \
+    F(FINDING_CHANGE_UNDONE, "service_change", SEVERITY_NOTE, "The last change was rolled back.", \
+      TO_MEND_CHANGE) \
+    F(FINDING_CHANGE_AWAITS_PROMOTION, "service_change", SEVERITY_NOTE, "Canaries await promotion.", \
+      "run `shoal service promote` or `shoal service rollback`") \
+    F(FINDING_REPLACED_DATA, "replaced_data", SEVERITY_WARNING, \
+      "A service uses a replaced secret or config.", \
+      "run `shoal {KIND} update` again, with the right data") \
+    F(FINDING_JOB_HANGS, "job_run", SEVERITY_WARNING, \
+      "A scheduled run makes later ones be skipped.", \
+      "see `shoal service logs`; if it hangs, `shoal service update --force` starts a new run") \
+    F(FINDING_JOB_FAILED, "job_run", SEVERITY_WARNING, "The last scheduled run has failed.", \
+      "see `shoal service ps` and `shoal service logs`; `shoal service update --force` runs it " \
+      "now") \
+    F(FINDING_FULL_SOCKET, "full_socket", SEVERITY_NOTE, "A service mounts the daemon's socket.", \
+      "if it only looks for services, as a proxy does, replace the mount with `--api-access " \
+      "discover`") \
+    F(FINDING_STACK_DEPLOY, "stack_deploy", SEVERITY_WARNING, \
+      "A deploy has failed midway, awaits promotion, or has not moved for 15 minutes.", \
+      "deploy again, or run `shoal stack rollback`; see `shoal stack history {STACK}`") \
+    F(FINDING_STACK_ROLLED_BACK, "stack_deploy", SEVERITY_NOTE, \
+      "The last deploy was rolled back.", \
+      "the earlier revision runs; mend the cause and deploy again; see `shoal stack history " \
+      "{STACK}`") \
+    F(FINDING_LABEL, "label_without_effect", SEVERITY_WARNING, \
+      "A `shoal.` label of any object is unknown or misplaced. At most 16 are listed.", \
+      "correct the label or remove it; docs/reference/labels.md lists all") \
+    /* Long operations */ \
+    F(FINDING_RUN_STOPPED, "operation_failed", SEVERITY_WARNING, \
+      "An upgrade or reboot has stopped or skipped nodes. This is shown for 7 days, until the " \
+      "next run, or until all nodes have that version.", \
+      "`shoal operation wait {ID}` shows an admin why; mend that, and run it for the other nodes") \
+    F(FINDING_OPERATION_FAILED, "operation_failed", SEVERITY_WARNING, \
+      "Another operation cannot finish, such as a drain that leaves a volume behind.", \
+      "mend the cause; `shoal operation wait {ID}` has the details") \
+    /* Volumes */ \
+    F(FINDING_VOLUME_DOWN, "volume_lost", SEVERITY_WARNING, \
+      "A volume's node is down, and a copy or backup exists.", "{}bring the node back" TO_UNBIND) \
+    F(FINDING_VOLUME_LOST, "volume_lost", SEVERITY_WARNING, \
+      "A volume is missing, or its node was removed.", \
+      "{}put its data back as docs/guides/volumes.md describes" TO_UNBIND) \
+    F(FINDING_VOLUME_COPY, "volume_copy", SEVERITY_NOTE, \
+      "A node keeps a copy that no service uses.", \
+      "save what you need from it, then run `shoal volume rm {VOLUME}` on {NODE}") \
+    F(FINDING_EMPTY_COPY, "volume_copy", SEVERITY_NOTE, \
+      "A lost volume's name is on an empty one.", \
+      "do not continue with it: it is empty, or has not been measured yet") \
+    F(FINDING_ONLY_COPY, "volume_copy", SEVERITY_NOTE, \
+      "A lost volume's name is on one with data.", \
+      "keep it, as it may be the only copy; to continue with it, scale the service to 0, run " \
+      "`shoal volume unbind {VOLUME}`, and start the service with the constraint " \
+      "node.hostname=={NODE}") \
+    F(FINDING_VOLUME_STANDBY, "volume_standby", SEVERITY_WARNING, \
+      "A standby copy is not refreshed.", "`shoal volume status {VOLUME}` says how old it is") \
+    F(FINDING_BACKUP_AGE, "volume_backup", SEVERITY_NOTE, "Gives the age of a backup.", \
+      TO_BACK_UP) \
+    F(FINDING_BACKUP_FAILS, "volume_backup", SEVERITY_WARNING, "Backups fail or are overdue.", \
+      TO_BACK_UP) \
+    F(FINDING_BACKUP_ERROR, "volume_backup", SEVERITY_WARNING, \
+      "Backups fail with a confidential error.", \
+      "`shoal volume status {VOLUME}` shows an admin the whole error; `shoal volume backup " \
+      "{VOLUME}` tries again") \
+    F(FINDING_RESTORABLE, "volume_backup", SEVERITY_NOTE, "A lost volume has a backup.", \
+      TO_RESTORE) \
+    F(FINDING_RESTORABLE_LATE, "volume_backup", SEVERITY_WARNING, \
+      "A lost volume has a backup, and later ones fail.", TO_RESTORE) \
+    F(FINDING_NO_BACKUP, "volume_backup", SEVERITY_NOTE, "A lost volume has no backup.", \
+      TO_AWAIT_DATA) \
+    F(FINDING_NO_BACKUP_LATE, "volume_backup", SEVERITY_WARNING, \
+      "A lost volume has no backup, and the attempts fail.", TO_AWAIT_DATA)
+/* clang-format on */
+
+#define FINDING_CONSTANT(constant, code, severity, sentence, remedy) constant,
+enum finding_kind { FINDING_TABLE(FINDING_CONSTANT) };
+extern const struct enum_names finding_kind_names; /* the text of a row is its code */
+
+/* Only an error makes the cluster unhealthy, and `shoal doctor` exit with 1. */
+#define FINDING_SEVERITY_LIST(E)                           \
+    E(SEVERITY_NOTE, 0, "note") /* nothing is wrong yet */ \
+    E(SEVERITY_WARNING, 1, "warning")                      \
+    E(SEVERITY_ERROR, 2, "error")
+FIELDS_ENUM(finding_severity, FINDING_SEVERITY_LIST);
+
+#endif /* NODE_MANAGER_CONTROL_EXPLAIN_FINDINGS_H */

@@ -1,0 +1,358 @@
+/* Checks the nodes, managers, networks and services in the store for `shoal doctor`.
+ *
+ * A service whose tasks all run can still be in the middle of an update, so its state comes from
+ * explain_service(). That costs a pass over its tasks, as counting them does. */
+#include "node/manager/control/explain/health.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/fields/fields.h"
+#include "base/slice.h"
+#include "node/manager/control/allocate/host_networks.h"
+#include "node/manager/control/explain/explain.h"
+#include "node/manager/control/explain/impl.h"
+#include "node/manager/control/explain/volumes.h"
+#include "node/manager/control/plan/leave.h"
+#include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/policy/data_versions.h"
+#include "node/manager/control/tasks/periodic.h"
+#include "node/manager/control/tasks/service.h"
+
+FIELDS_DEFINE(cluster_health, CLUSTER_HEALTH_FIELDS);
+
+#define FIRST_CONTACT_LATE_NS INT64_C(20000000000)
+
+struct checkup {
+    const struct store *s;
+    const struct health_view *view;
+    wall_ns now;
+    struct cluster_health *out;
+};
+
+static bool is_on_lost_node(const struct store *s, const struct task *t)
+{
+    const struct node *n = store_node(s, &t->node_id);
+
+    return n != NULL && n->status.state == NODE_DOWN;
+}
+
+void health_count_tasks(const struct store *s, const struct service *service,
+                        struct service_counts *out)
+{
+    const struct service_mode *m = &service->spec.mode;
+    const struct restart_policy *restart = service->spec.task.restart;
+    bool may_end = m->global == NULL && restart != NULL && restart->condition != RESTART_ANY;
+    uint64_t ended = 0; /* as they should; they keep their slots */
+    struct store_iter it;
+
+    *out = (struct service_counts){ 0 };
+    STORE_EACH_OF_SERVICE (&it, s, &service->id, t) {
+        bool is_current =
+            t->job_iteration == NULL || t->job_iteration->index == service_iteration(service);
+        bool is_wanted = t->desired_state <= TASK_COMPLETE;
+
+        if (t->status.state == TASK_RUNNING && is_on_lost_node(s, t))
+            continue;
+        out->running += is_wanted && t->status.state == TASK_RUNNING;
+        out->ready += is_wanted && task_is_ready(t);
+        out->due += is_wanted && !task_state_is_terminal(t->status.state);
+        /* of a global service, what runs; of a global job, what has not completed */
+        out->desired +=
+            t->desired_state == TASK_RUNNING && !task_state_is_terminal(t->status.state);
+        out->desired +=
+            m->global_job != NULL && is_wanted && is_current && t->status.state != TASK_COMPLETE;
+        out->completed += is_current && t->status.state == TASK_COMPLETE;
+        ended += may_end && is_wanted && t->status.state == TASK_COMPLETE;
+    }
+    if (m->replicated_job != NULL) {
+        const struct replicated_job *j = m->replicated_job;
+        const uint64_t *limit = j->max_concurrent;
+
+        out->desired = limit != NULL                  ? *limit
+                       : j->total_completions != NULL ? *j->total_completions
+                                                      : 1;
+    } else if (m->global == NULL && m->global_job == NULL) {
+        out->desired =
+            m->replicated != NULL && m->replicated->replicas != NULL ? *m->replicated->replicas : 1;
+    }
+    if (!service_is_job(&service->spec))
+        out->due = out->desired - MIN(ended, out->desired);
+}
+
+/* --- Findings */
+
+static void check_quarantined(struct checkup *c, const struct node *n)
+{
+    for (size_t i = 0; i < n->description.problems.services.count; i++) {
+        const struct service_problem *p = &n->description.problems.services.items[i];
+        const struct service *s = store_service(c->s, &p->service_id);
+
+        if (p->is_quarantined && s != NULL && explain_problem_concerns(p, s))
+            finding_add(c->out, FINDING_QUARANTINED, &s->id, "service %s on %s: %s", s->spec.name,
+                        node_name(n), p->message);
+    }
+}
+
+/* A node that is down explains it. */
+static void check_paths(struct checkup *c, const struct node *n)
+{
+    const struct str_list *ids = &n->description.problems.no_path;
+
+    for (size_t i = 0; i < ids->count; i++) {
+        struct id id;
+        const struct node *other =
+            id_parse(slice_of_str(ids->items[i]), &id) < 0 ? NULL : store_node(c->s, &id);
+
+        if (other == NULL || other->status.state != NODE_READY)
+            continue;
+        finding_add(c->out, FINDING_NO_PATH, &n->id,
+                    "node %s: its containers cannot reach those of %s", node_name(n),
+                    node_name(other));
+        return;
+    }
+}
+
+static void check_node(struct checkup *c, const struct node *n)
+{
+    bool is_manager = n->spec.role == ROLE_MANAGER;
+    bool is_reachable = true;
+
+    c->out->nodes++;
+    c->out->nodes_ready += n->status.state == NODE_READY;
+    if (n->status.state == NODE_READY) {
+        check_quarantined(c, n);
+        check_paths(c, n);
+    }
+    if (is_manager) {
+        is_reachable = c->view->reachability(c->view->ctx, &n->id) != REACHABILITY_UNREACHABLE;
+        c->out->managers++;
+        c->out->managers_reachable += is_reachable;
+    }
+    if (!is_reachable)
+        finding_add(c->out, FINDING_MANAGER_UNREACHABLE, &n->id, "manager %s is unreachable",
+                    node_name(n));
+    else if (n->status.state == NODE_UNKNOWN && c->now - n->created_at > FIRST_CONTACT_LATE_NS)
+        finding_add(c->out, FINDING_NEVER_READY, &n->id,
+                    "node %s joined, but has never become ready", node_name(n));
+    else if (node_is_down(n))
+        finding_add(c->out, FINDING_NODE_DOWN, &n->id, "node %s is down; %s", node_name(n),
+                    node_holds_volumes(c->s, &n->id)
+                        ? "tasks with its volumes wait for it, the others run elsewhere"
+                        : "its tasks run elsewhere");
+}
+
+static void check_managers(struct checkup *c)
+{
+    uint64_t count = c->out->managers, reachable = c->out->managers_reachable;
+    uint64_t majority = count / 2 + 1;
+
+    if (count > 0 && reachable < majority) {
+        finding_add(c->out, FINDING_NO_MAJORITY, NULL,
+                    "%" PRIu64 " of %" PRIu64 " managers are reachable; changes need %" PRIu64,
+                    reachable, count, majority);
+        return;
+    }
+    if (count > 1 && reachable == majority && reachable < count)
+        finding_add(c->out, FINDING_NO_SPARE_MANAGER, NULL,
+                    "%" PRIu64 " of %" PRIu64 " managers are reachable: if one more fails, the "
+                    "cluster accepts no changes",
+                    reachable, count);
+    else if (count > 0 && count % 2 == 0)
+        finding_add(c->out, FINDING_EVEN_MANAGERS, NULL,
+                    "%" PRIu64 " managers tolerate no more failures than %" PRIu64, count,
+                    count - 1);
+}
+
+static void check_versions(struct checkup *c)
+{
+    const struct node *first = NULL;
+    struct store_iter it;
+
+    STORE_EACH (&it, c->s, OBJECT_NODE, struct node, n) {
+        const char *version = n->description.engine.version;
+
+        if (str_is_empty(version))
+            continue;
+        if (first == NULL)
+            first = n;
+        if (strcmp(version, first->description.engine.version) == 0)
+            continue;
+        finding_add(c->out, FINDING_VERSIONS_DIFFER, &n->id,
+                    "%s runs version %s, %s runs version %s", node_name(first),
+                    first->description.engine.version, node_name(n), version);
+        return;
+    }
+}
+
+static bool has_closed_ports(const struct node *n, const struct network *network,
+                             const struct host_overlap *overlap)
+{
+    for (size_t i = 0; i < n->gateways.count; i++)
+        if (id_equal(&n->gateways.items[i].network_id, &network->id))
+            return false;
+    return network->spec.ingress && overlap->kind == HOST_OVERLAP_ADDRESS;
+}
+
+/* One finding for a network, about the node that suffers most. */
+static void check_overlap(struct checkup *c, const struct network *network)
+{
+    struct host_overlap worst = { HOST_OVERLAP_NONE, "", "" };
+    bool is_ingress = network->spec.ingress, are_closed = false;
+    enum finding_kind kind = is_ingress ? FINDING_INGRESS_OVERLAP : FINDING_SUBNET_OVERLAP;
+    const struct node *node = NULL;
+    struct store_iter it;
+
+    STORE_EACH (&it, c->s, OBJECT_NODE, struct node, n) {
+        struct host_overlap found = host_overlap_find(n, network);
+        bool is_closed = has_closed_ports(n, network, &found);
+
+        if (found.kind > worst.kind || is_closed) {
+            worst = found;
+            node = n;
+        }
+        are_closed = are_closed || is_closed;
+    }
+    if (node == NULL)
+        return;
+    if (worst.kind == HOST_OVERLAP_WIDE_ROUTE)
+        kind = is_ingress ? FINDING_INGRESS_IN_ROUTE : FINDING_SUBNET_IN_ROUTE;
+    finding_add(c->out, are_closed ? FINDING_INGRESS_CLOSED : kind, &node->id,
+                "network %s (%s) overlaps the %s %s of node %s: %s", network->spec.name,
+                worst.subnet, worst.kind == HOST_OVERLAP_ADDRESS ? "address" : "route", worst.hosts,
+                node_name(node),
+                are_closed   ? "published ports are closed on that node"
+                : is_ingress ? "hosts and containers may not reach machines in that subnet"
+                             : "its containers cannot reach machines in that subnet");
+}
+
+static void check_moves(struct checkup *c, const struct service_why *why)
+{
+    for (size_t i = 0; i < why->reasons.count; i++)
+        if (why->reasons.items[i].code == WHY_MOVE_BLOCKED)
+            finding_add(c->out, FINDING_MOVE_BLOCKED, &why->reasons.items[i].node_id,
+                        "service %s: %s", why->name, why->reasons.items[i].message);
+}
+
+/* The rollback of a rotation brings back an earlier version, and later updates keep it. */
+static void check_data_versions(struct checkup *c, const struct service *s, unsigned kind)
+{
+    struct data_reference ref;
+    struct id id;
+
+    for (size_t i = 0; data_reference_at(&s->spec.task, kind, i, &ref); i++) {
+        const struct object *o =
+            id_parse(slice_of_str(*ref.id), &id) < 0 ? NULL : store_get(c->s, kind, &id);
+
+        if (o != NULL && !str_is_empty(rotation_of(kind, o)->replaced_by))
+            finding_add_with(
+                c->out, FINDING_REPLACED_DATA, &s->id, PARTICULARS(object_kind_text(kind)),
+                "service %s uses %s, an earlier version of %s %s", s->spec.name,
+                object_name(kind, o), object_kind_text(kind), rotation_of(kind, o)->replaced_by);
+    }
+}
+
+/* Its task is not merely being started. */
+static bool is_blocked(const struct why_reason *slot)
+{
+    static const enum why_code codes[] = {
+        WHY_NO_FREE_PORT,  WHY_NO_FREE_ADDRESS, WHY_NO_SUITABLE_NODE, WHY_WAITS_FOR_VOLUME,
+        WHY_IMAGE_MISSING, WHY_BACKS_OFF,       WHY_GIVEN_UP,
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(codes); i++)
+        if (slot->code == codes[i])
+            return true;
+    return false;
+}
+
+static void check_readiness(struct checkup *c, const struct service *s,
+                            const struct service_why *why)
+{
+    struct service_counts count;
+    bool are_blocked = why->slots.count > 0;
+
+    health_count_tasks(c->s, s, &count);
+    if (count.ready > 0 || service_is_job(&s->spec))
+        return;
+    for (size_t i = 0; i < why->slots.count; i++)
+        are_blocked = are_blocked && is_blocked(&why->slots.items[i]);
+    if (count.running > 0)
+        finding_add(c->out, FINDING_NONE_READY, &s->id,
+                    "service %s is unreachable: its tasks run, but none is ready", s->spec.name);
+    else if (are_blocked)
+        finding_add(c->out, FINDING_NONE_RUNS, &s->id,
+                    "service %s is unreachable: none of its tasks runs", s->spec.name);
+}
+
+static void check_runs(struct checkup *c, const struct service *s)
+{
+    struct periodic_summary runs = periodic_summarize(s->schedule);
+
+    if (runs.skipped > 0)
+        finding_add(c->out, FINDING_JOB_HANGS, &s->id,
+                    "job %s: its run has not ended, so %" PRIu64 " later run%s skipped",
+                    s->spec.name, runs.skipped, runs.skipped == 1 ? " was" : "s were");
+    else if (runs.has_failed)
+        finding_add(c->out, FINDING_JOB_FAILED, &s->id, "job %s: its last run has failed",
+                    s->spec.name);
+}
+
+static void check_service(struct checkup *c, const struct service *s)
+{
+    struct service_why why = { 0 };
+    const char *first = NULL;
+    int rc = explain_service(c->s, c->now, &s->id, &why);
+
+    c->out->services++;
+    if (rc < 0) {
+        c->out->err = rc;
+        return;
+    }
+    c->out->services_converged += why.as_desired;
+    if (!why.as_desired) {
+        first = why.slots.count > 0     ? why.slots.items[0].message
+                : why.reasons.count > 0 ? why.reasons.items[0].message
+                                        : NULL;
+        finding_add(c->out, FINDING_SERVICE_NOT_CONVERGED, &s->id, "service %s: %s%s%s", why.name,
+                    why.message, str_is_empty(first) ? "" : ": ", str_or_empty(first));
+        if (why.outcome != OUTCOME_IN_PROGRESS) /* a start takes time, and has its own deadline */
+            check_readiness(c, s, &why);
+    }
+    if (s->schedule != NULL)
+        check_runs(c, s);
+    health_check_full_socket(s, c->out);
+    check_data_versions(c, s, OBJECT_SECRET);
+    check_data_versions(c, s, OBJECT_CONFIG);
+    check_moves(c, &why);
+    fields_deinit(&service_why_type, &why);
+}
+
+int health_check(const struct store *s, const struct health_view *view, wall_ns now,
+                 struct cluster_health *out)
+{
+    struct cluster_health health = { .is_healthy = true };
+    struct checkup c = { .s = s, .view = view, .now = now, .out = &health };
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        check_node(&c, n);
+    check_managers(&c);
+    check_versions(&c);
+    STORE_EACH (&it, s, OBJECT_NETWORK, struct network, network)
+        if (!network->pending_delete)
+            check_overlap(&c, network);
+    /* A canary check that has failed stays only for its logs; the checked service has the outcome. */
+    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
+        if (!service->pending_delete && id_is_none(&service->checks))
+            check_service(&c, service);
+    health_check_labels(s, &health);
+    if (health_check_volumes(s, now, &health) == 0 && health_check_backups(s, now, &health) == 0 &&
+        health_check_stacks(s, now, &health) == 0) {
+        *out = health;
+        return 0;
+    }
+    fields_deinit(&cluster_health_type, &health);
+    return -ENOMEM;
+}

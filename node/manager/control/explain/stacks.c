@@ -1,0 +1,40 @@
+/* Reports the stacks whose last deploy has failed, was rolled back, or does not move. */
+#include "node/manager/control/stacks/stacks.h"
+
+#include "node/manager/control/explain/health.h"
+
+#define STUCK_NS (900 * (int64_t)NS_PER_S) /* longer than a deploy's default timeout */
+
+static void check_stack(const struct store *s, const struct stack *st, wall_ns now,
+                        struct cluster_health *out)
+{
+    const struct stack_revision *last = stack_last(st);
+    const char *what, *reason = last->reason;
+    bool is_partial;
+    int rc = stack_is_partial(s, st, now, &is_partial);
+
+    if (rc < 0)
+        out->err = rc;
+    if (last->state == OUTCOME_FAILED && is_partial)
+        what = "has failed, and is deployed in part";
+    else if (last->state == OUTCOME_ROLLED_BACK && st->good != 0)
+        what = "was rolled back";
+    else if (last->state == OUTCOME_AWAITING_PROMOTION)
+        what = "awaits promotion";
+    else if (last->state == OUTCOME_IN_PROGRESS && now - st->updated_at > STUCK_NS)
+        what = "has made no progress for more than 15 minutes";
+    else
+        return;
+    finding_add_with(out, is_partial ? FINDING_STACK_DEPLOY : FINDING_STACK_ROLLED_BACK, &st->id,
+                     PARTICULARS(st->name), "stack %s: the last deploy %s%s%s", st->name, what,
+                     str_is_empty(reason) ? "" : ": ", str_or_empty(reason));
+}
+
+int health_check_stacks(const struct store *s, wall_ns now, struct cluster_health *out)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_STACK, struct stack, st)
+        check_stack(s, st, now, out);
+    return out->err;
+}

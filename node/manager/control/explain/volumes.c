@@ -1,0 +1,149 @@
+/* Reports volumes whose data is lost, standby copies that fail, and copies that nodes still keep. */
+#include "node/manager/control/explain/volumes.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/volumes/claim.h"
+#include "node/manager/control/volumes/recovery.h"
+
+bool node_holds_volumes(const struct store *s, const struct id *node)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
+        if (id_equal(&v->node_id, node))
+            return true;
+    return false;
+}
+
+static bool is_named_after(const struct node_volume *kept, const struct volume *v, const char *how)
+{
+    size_t len = strlen(v->name);
+
+    return !kept->is_removed && strncmp(kept->name, v->name, len) == 0 &&
+           strncmp(kept->name + len, how, strlen(how)) == 0;
+}
+
+/* Appends a clause for each volume that is called after `v` in that way, as long as whole ones fit. */
+static void add_kept(const struct store *s, const struct volume *v, const char *how,
+                     const char *what, const char *until, char out[KEPT_TEXT_MAX])
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
+        const struct node_volume_list *all = &n->description.volumes.list;
+
+        for (size_t i = 0; i < all->count && n->status.state == NODE_READY; i++) {
+            size_t len = strlen(out);
+
+            if (is_named_after(&all->items[i], v, how) &&
+                (size_t)snprintf(out + len, KEPT_TEXT_MAX - len, "; %s keeps %s %s%s", node_name(n),
+                                 what, all->items[i].name, until) >= KEPT_TEXT_MAX - len)
+                out[len] = '\0';
+        }
+    }
+}
+
+void volume_kept_text(const struct store *s, const struct volume *v, char out[KEPT_TEXT_MAX])
+{
+    out[0] = '\0';
+    if (!volume_is_lost(s, v))
+        return;
+    add_kept(s, v, ".copied-", "a copy of it as the volume", ", which may be the newest", out);
+    add_kept(s, v, ".moved-", "the data from before a move as", ", for a day after it", out);
+}
+
+static void check_holder(const struct store *s, const struct volume *v, wall_ns now,
+                         struct cluster_health *out)
+{
+    bool is_removed = store_node(s, &v->node_id) == NULL;
+    bool is_down = !is_removed && v->state != VOLUME_MISSING;
+    char ways[RECOVERY_TEXT_MAX], kept[KEPT_TEXT_MAX];
+
+    if (!volume_is_lost(s, v))
+        return;
+    volume_recovery_text(s, v, now, ways);
+    volume_kept_text(s, v, kept);
+    if (is_down && ways[0] == '\0' && kept[0] == '\0')
+        return; /* the node's finding says all */
+    finding_add_with(out, is_down ? FINDING_VOLUME_DOWN : FINDING_VOLUME_LOST, &v->node_id,
+                     PARTICULARS(ways, v->name, kept),
+                     is_removed ? "volume %s was on %s, which was removed from the cluster"
+                     : is_down  ? "volume %s is on %s, which is down"
+                                : "volume %s is missing on %s",
+                     v->name, v->node_name);
+}
+
+static bool is_safe_on_holder(const struct store *s, const struct volume *v)
+{
+    const struct node *holder = store_node(s, &v->node_id);
+
+    return holder != NULL && holder->status.state == NODE_READY &&
+           node_copy(holder, v->name) != NULL;
+}
+
+/* What the holder's machine listed before it joined again is no second copy. */
+static bool is_former_self(const struct node *n, const struct volume *v)
+{
+    return n->status.state != NODE_READY && strcmp(node_name(n), v->node_name) == 0;
+}
+
+static void check_copies(const struct store *s, const struct node *n, struct cluster_health *out)
+{
+    const struct node_volume_list *all = &n->description.volumes.list;
+
+    for (size_t i = 0; i < all->count; i++) {
+        const char *name = all->items[i].name;
+        const struct volume *v = object_volume(store_find_name(s, OBJECT_VOLUME, name));
+
+        if (v == NULL || v->state == VOLUME_UNBOUND || id_equal(&v->node_id, &n->id) ||
+            node_copy(n, name) == NULL || is_former_self(n, v))
+            continue;
+        finding_add_with(out,
+                         is_safe_on_holder(s, v)   ? FINDING_VOLUME_COPY
+                         : all->items[i].size == 0 ? FINDING_EMPTY_COPY
+                                                   : FINDING_ONLY_COPY,
+                         &n->id, PARTICULARS(name, node_name(n)),
+                         "volume %s is on %s, and %s has another volume of that name", name,
+                         v->node_name, node_name(n));
+    }
+}
+
+/* Nothing else tells of them, and each takes the room of a whole volume. */
+static void check_kept_copies(const struct store *s, const struct node *n,
+                              struct cluster_health *out)
+{
+    const struct node_volume_list *all = &n->description.volumes.list;
+
+    for (size_t i = 0; i < all->count && n->status.state == NODE_READY; i++) {
+        const char *name = all->items[i].name;
+
+        if (all->items[i].is_removed || strstr(name, ".copied-") == NULL ||
+            store_find_name(s, OBJECT_VOLUME, name) != NULL)
+            continue;
+        finding_add_with(out, FINDING_VOLUME_COPY, &n->id, PARTICULARS(name, node_name(n)),
+                         "%s keeps a copy that may be the last one as the volume %s", node_name(n),
+                         name);
+    }
+}
+
+int health_check_volumes(const struct store *s, wall_ns now, struct cluster_health *out)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
+        check_holder(s, v, now, out);
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
+        if (v->standby != NULL && !str_is_empty(v->standby->copy.error))
+            finding_add_with(out, FINDING_VOLUME_STANDBY, &v->standby->copy.node_id,
+                             PARTICULARS(v->name),
+                             "the standby copy of volume %s is not refreshed: %.600s", v->name,
+                             v->standby->copy.error);
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        check_copies(s, n, out);
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        check_kept_copies(s, n, out);
+    return out->err;
+}

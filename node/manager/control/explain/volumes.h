@@ -1,0 +1,13 @@
+/* node/manager/control/explain/volumes.h - Tells what nodes hold of volumes, for findings and reasons. Pure. */
+#ifndef NODE_MANAGER_CONTROL_EXPLAIN_VOLUMES_H
+#define NODE_MANAGER_CONTROL_EXPLAIN_VOLUMES_H
+
+#include "node/manager/control/explain/health.h"
+
+/* What standby copies and moves of a lost volume have left on nodes that are up, each after "; "; else "". */
+#define KEPT_TEXT_MAX 1024
+void volume_kept_text(const struct store *s, const struct volume *v, char out[KEPT_TEXT_MAX]);
+
+bool node_holds_volumes(const struct store *s, const struct id *node);
+
+#endif /* NODE_MANAGER_CONTROL_EXPLAIN_VOLUMES_H */

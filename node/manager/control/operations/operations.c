@@ -1,0 +1,387 @@
+/* node/manager/control/operations/operations.c - The table of the kinds of operations, and the walk over the store.
+ *
+ * A kind's function gets a named record and the object that it is about. It leaves the state "unknown" if
+ * that object tells of no such operation. */
+#include "node/manager/control/operations/operations.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/collections/map.h"
+#include "base/err.h"
+#include "base/text/parse.h"
+#include "node/manager/control/explain/explain.h"
+#include "node/manager/control/keys/gossip_key.h"
+#include "node/manager/control/maintenance/request.h"
+#include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/stacks/stacks.h"
+#include "node/manager/control/tasks/outcome.h"
+#include "node/manager/control/tasks/revisions.h"
+#include "node/manager/control/tasks/update.h"
+
+struct walk {
+    const struct store *store;
+    wall_ns now;
+    bool may_quote;    /* a backup's error may be shown whole, though it can quote a password */
+    struct map drains; /* a struct drain for each drained node's id, filled at the first need */
+};
+
+/* --- Services and stacks */
+
+static int derive_update(struct walk *w, const struct object *o, struct operation *op)
+{
+    const struct service *s = object_service(o);
+    const struct update_status *u = s->update_status;
+    uint64_t number = s->spec_version;
+    const struct revision *r;
+    struct change_outcome v;
+
+    /* A job that checks canaries is a part of their service's update. */
+    if (s->pending_delete ||
+        (str_is_empty(op->instance) ? !id_is_none(&s->checks)
+                                    : !parse_uint(op->instance, 1, s->spec_version, &number)))
+        return 0;
+    if (outcome_read(w->store, w->now, s, number, &v) < 0 || operation_set_revision(op, number) < 0)
+        return -ENOMEM;
+    r = revision_find(s, number);
+    op->started_at = r == NULL ? 0 : r->made_at;
+    if (v.state != OUTCOME_IN_PROGRESS)
+        u = NULL;
+    if (u != NULL && u->progressed_at != 0 && update_deadline(s) != 0 &&
+        (u->state == UPDATE_UPDATING || u->state == UPDATE_ROLLBACK_STARTED))
+        op->deadline = update_later(u->progressed_at, update_deadline(s));
+    if (operation_count(op, u == NULL ? "" : enum_text(&update_state_names, (int)u->state), v.done,
+                        v.wanted, "tasks") < 0)
+        return -ENOMEM;
+    return operation_say(op, v.state, "%s", v.reason);
+}
+
+static int derive_deploy(struct walk *w, const struct object *o, struct operation *op)
+{
+    struct stack st;
+    int rc = stack_read(w->store, object_stack(o), w->now, &st);
+
+    if (rc == 0)
+        rc = operation_of_deploy(op, &st);
+    fields_deinit(&stack_type, &st);
+    return rc;
+}
+
+/* --- Volumes */
+
+static int derive_move(UNUSED struct walk *w, const struct object *o, struct operation *op)
+{
+    return operation_of_move(op, object_volume(o));
+}
+
+static int derive_standby(UNUSED struct walk *w, const struct object *o, struct operation *op)
+{
+    return operation_of_standby(op, object_volume(o));
+}
+
+static int derive_backup(struct walk *w, const struct object *o, struct operation *op)
+{
+    char error[BACKUP_ERROR_MAX + 1], job_error[BACKUP_ERROR_MAX + 1];
+    struct volume shown = *object_volume(o); /* borrows */
+
+    if (!w->may_quote) {
+        shown.backup.error = backup_error_outline(shown.backup.error, error);
+        shown.backup.last_job_error = backup_error_outline(shown.backup.last_job_error, job_error);
+    }
+    return operation_of_backup(op, &shown);
+}
+
+/* --- Drains. All are examined together, so that each volume and service is looked at only once. */
+
+struct drain {
+    struct drain_remains left;
+    struct volume_list volumes; /* shallow copies */
+};
+
+static struct drain *drain_of(const struct walk *w, const struct id *node)
+{
+    return map_get(&w->drains, id_slice(node));
+}
+
+static int note_blocked(const struct walk *w, const struct id *service)
+{
+    char line[OPERATION_TEXT_MAX + 1];
+    struct service_why why = { 0 };
+    int rc = explain_service(w->store, w->now, service, &why);
+
+    for (size_t i = 0; rc == 0 && i < why.reasons.count; i++) {
+        const struct why_reason *r = &why.reasons.items[i];
+        struct drain *d = r->code == WHY_MOVE_BLOCKED ? drain_of(w, &r->node_id) : NULL;
+
+        if (d == NULL)
+            continue;
+        (void)snprintf(line, sizeof(line), "service %s: %s; `shoal service why %s` has the details",
+                       why.name, r->message, why.name);
+        rc = str_list_append(&d->left.blocked, line);
+    }
+    fields_deinit(&service_why_type, &why);
+    return rc;
+}
+
+static int examine_service(const struct walk *w, const struct service *s)
+{
+    bool may_be_blocked = false;
+    struct store_iter it;
+
+    STORE_EACH_OF_SERVICE (&it, w->store, &s->id, t)
+        may_be_blocked = may_be_blocked ||
+                         (drain_of(w, &t->node_id) != NULL && t->desired_state < TASK_SHUTDOWN &&
+                          !task_state_is_terminal(t->status.state));
+    return may_be_blocked ? note_blocked(w, &s->id) : 0;
+}
+
+static int add_drain(struct walk *w, const struct node *n)
+{
+    struct drain *d = calloc(1, sizeof(*d));
+    struct store_iter it;
+
+    if (d == NULL || map_set(&w->drains, id_slice(&n->id), d) < 0) {
+        free(d);
+        return -ENOMEM;
+    }
+    STORE_EACH_OF_NODE (&it, w->store, &n->id, t)
+        d->left.tasks += t->status.state >= TASK_ASSIGNED && t->status.state <= TASK_RUNNING;
+    return 0;
+}
+
+static int examine_drains(struct walk *w)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, w->store, OBJECT_NODE, struct node, n)
+        if (n->spec.availability == AVAILABILITY_DRAIN && add_drain(w, n) < 0)
+            return -ENOMEM;
+    STORE_EACH (&it, w->store, OBJECT_SERVICE, struct service, s)
+        if (!s->pending_delete && examine_service(w, s) < 0)
+            return -ENOMEM;
+    STORE_EACH (&it, w->store, OBJECT_VOLUME, struct volume, v) {
+        struct drain *d = v->state == VOLUME_UNBOUND ? NULL : drain_of(w, &v->node_id);
+        struct volume *copy;
+
+        if (d == NULL)
+            continue;
+        if ((copy = LIST_ADD(&d->volumes)) == NULL)
+            return -ENOMEM;
+        *copy = *v;
+        d->left.volumes = d->volumes.items;
+        d->left.volume_count = d->volumes.count;
+    }
+    return 0;
+}
+
+static int derive_drain(struct walk *w, const struct object *o, struct operation *op)
+{
+    const struct node *n = object_node(o);
+    const struct drain *d;
+
+    if (n->spec.availability == AVAILABILITY_DRAIN && w->drains.count == 0 && examine_drains(w) < 0)
+        return -ENOMEM;
+    d = drain_of(w, &n->id);
+    return operation_of_drain(op, n, d == NULL ? &(struct drain_remains){ 0 } : &d->left, w->now);
+}
+
+/* --- The cluster */
+
+static int derive_maintenance(struct walk *w, UNUSED const struct object *o, struct operation *op)
+{
+    const struct maintenance *m = maintenance_last(w->store);
+
+    return m == NULL ? 0 : operation_of_maintenance(op, m);
+}
+
+static int derive_ca_rotation(struct walk *w, const struct object *o, struct operation *op)
+{
+    const struct cluster *c = object_cluster(o);
+    bool is_over = c->roots.count < 2;
+    char waiting[512] = "";
+    size_t renewed = 0, used = 0, all = store_count(w->store, OBJECT_NODE);
+    struct store_iter it;
+
+    if (is_over && c->spec.ca.force_rotate == 0)
+        return 0;
+    STORE_EACH (&it, w->store, OBJECT_NODE, struct node, n) {
+        if (is_over || memcmp(n->description.issuer, c->roots.items[0].public_key,
+                              sizeof(n->description.issuer)) == 0)
+            renewed++;
+        else if (used < sizeof(waiting))
+            used += (size_t)snprintf(waiting + used, sizeof(waiting) - used, "%s%s (%s)",
+                                     used == 0 ? "; waiting for " : ", ", node_name(n),
+                                     enum_text(&node_state_names, (int)n->status.state));
+    }
+    if (operation_count(op, is_over ? "" : "renewing", renewed, all, "nodes") < 0)
+        return -ENOMEM;
+    return operation_say(op, is_over ? OUTCOME_DONE : OUTCOME_IN_PROGRESS,
+                         "%zu of %zu nodes have a certificate signed by the new root%s", renewed,
+                         all, waiting);
+}
+
+static int derive_key_rotation(UNUSED struct walk *w, const struct object *o, struct operation *op)
+{
+    const struct cluster *c = object_cluster(o);
+    enum gossip_key_step step = gossip_keys_step(c);
+
+    op->started_at = c->gossip_key_rotated_at;
+    if (step == GOSSIP_KEYS_REST) /* a cluster begins with the key of epoch 1 */
+        return c->gossip_keys.count == 0 || c->gossip_keys.items[0].epoch == 1
+                   ? 0
+                   : operation_say(op, OUTCOME_DONE, "the cluster's gossip has a new key");
+    if (str_set(&op->phase, step == GOSSIP_KEYS_SETTLING ? "switching" : "distributing") < 0)
+        return -ENOMEM;
+    return operation_say(op, OUTCOME_IN_PROGRESS, "the nodes get a new key for gossip");
+}
+
+/* --- The table */
+
+static const struct kind {
+    unsigned target;       /* the kind of object that it is about */
+    enum access_role role; /* the least that may see what the record is derived from */
+    int (*derive)(struct walk *w, const struct object *o, struct operation *op);
+} kinds[] = {
+    [OPERATION_UPDATE] = { OBJECT_SERVICE, ACCESS_READ, derive_update },
+    [OPERATION_DEPLOY] = { OBJECT_STACK, ACCESS_READ, derive_deploy },
+    [OPERATION_MOVE] = { OBJECT_VOLUME, ACCESS_READ, derive_move },
+    [OPERATION_FAILOVER] = { OBJECT_VOLUME, ACCESS_READ, derive_move },
+    [OPERATION_STANDBY] = { OBJECT_VOLUME, ACCESS_READ, derive_standby },
+    [OPERATION_BACKUP] = { OBJECT_VOLUME, ACCESS_READ, derive_backup },
+    [OPERATION_RESTORE] = { OBJECT_VOLUME, ACCESS_READ, derive_backup },
+    [OPERATION_DRAIN] = { OBJECT_NODE, ACCESS_READ, derive_drain },
+    [OPERATION_UPGRADE] = { OBJECT_CLUSTER, ACCESS_ADMIN, derive_maintenance },
+    [OPERATION_REBOOT] = { OBJECT_CLUSTER, ACCESS_ADMIN, derive_maintenance },
+    [OPERATION_CA_ROTATION] = { OBJECT_CLUSTER, ACCESS_READ, derive_ca_rotation },
+    [OPERATION_KEY_ROTATION] = { OBJECT_CLUSTER, ACCESS_ADMIN, derive_key_rotation },
+};
+
+static const char *target_name(unsigned kind, const struct object *o)
+{
+    if (kind == OBJECT_CLUSTER)
+        return OPERATION_CLUSTER;
+    return kind == OBJECT_NODE ? node_name(object_node(o))
+                               : str_or(object_name(kind, o), o->id.text);
+}
+
+static int derive(struct walk *w, const struct object *o, struct operation *op)
+{
+    const struct kind *k = &kinds[op->kind];
+    char id[OPERATION_ID_LEN_MAX + 1];
+    int rc = k->derive(w, o, op);
+
+    op->target_id = o->id;
+    if (rc < 0 || k->target != OBJECT_NODE)
+        return rc;
+    /* Two nodes may have one name, so only a node's id makes an ID that always works. */
+    (void)snprintf(id, sizeof(id), "%s:%s", enum_text(&operation_kind_names, (int)op->kind),
+                   o->id.text);
+    return str_set(&op->id, id);
+}
+
+static struct walk walk_begin(const struct store *s, wall_ns now)
+{
+    struct walk w = { .store = s, .now = now };
+
+    map_init(&w.drains, &(struct hash_seed){ 0 }, INT32_MAX);
+    return w;
+}
+
+static void walk_end(struct walk *w)
+{
+    struct map_iter it = { 0 };
+
+    while (map_next(&w->drains, &it)) {
+        struct drain *d = it.value;
+
+        str_list_clear(&d->left.blocked);
+        free(d->volumes.items);
+        free(d);
+    }
+    map_deinit(&w->drains);
+}
+
+static int list_kind(struct walk *w, enum operation_kind kind, struct operation_list *out)
+{
+    struct store_iter it;
+    int rc = 0;
+
+    for (const struct object *o = store_first(w->store, kinds[kind].target, &it);
+         o != NULL && rc == 0; o = store_next(&it)) {
+        struct operation op = { 0 }, *kept = NULL;
+
+        rc = operation_init(&op, kind, target_name(kinds[kind].target, o), "");
+        if (rc == 0)
+            rc = derive(w, o, &op);
+        if (rc == 0 && op.state != OUTCOME_UNKNOWN && (kept = LIST_ADD(out)) == NULL)
+            rc = -ENOMEM;
+        if (kept != NULL)
+            *kept = op;
+        else
+            fields_deinit(&operation_type, &op);
+    }
+    return rc;
+}
+
+int operations_list(const struct store *s, wall_ns now, enum access_role role,
+                    struct operation_list *out)
+{
+    struct walk w = walk_begin(s, now);
+    int rc = 0;
+
+    *out = (struct operation_list){ 0 };
+    for (unsigned kind = 0; rc == 0 && kind < ARRAY_LEN(kinds); kind++)
+        if (role_includes(role, kinds[kind].role))
+            rc = list_kind(&w, (enum operation_kind)kind, out);
+    walk_end(&w);
+    return rc;
+}
+
+void operations_deinit(struct operation_list *list)
+{
+    for (size_t i = 0; i < list->count; i++)
+        fields_deinit(&operation_type, &list->items[i]);
+    free(list->items);
+    *list = (struct operation_list){ 0 };
+}
+
+/* NULL: `why` says that there is none. Stacks and volumes are known to users by their names alone. */
+static const struct object *find_target(const struct store *s, unsigned kind, const char *name,
+                                        struct errmsg *why)
+{
+    const struct object *o = NULL;
+    struct store_iter it;
+
+    if (kind == OBJECT_SERVICE || kind == OBJECT_NODE)
+        return admit_resolve(s, kind, name, &o, why) < 0 ? NULL : o;
+    errmsg_set(why, 0, "%s %s not found", object_kind_text(kind), name);
+    if (kind == OBJECT_CLUSTER && strcmp(name, OPERATION_CLUSTER) == 0)
+        return store_first(s, kind, &it);
+    return store_find_name(s, kind, name);
+}
+
+int operations_get(const struct store *s, wall_ns now, enum access_role role, const char *id,
+                   struct operation *out, struct errmsg *why)
+{
+    const struct object *o;
+    const struct kind *k;
+    struct walk w;
+    int rc = operation_parse(out, id, why);
+
+    if (rc < 0)
+        return rc;
+    k = &kinds[out->kind];
+    if (!role_includes(role, k->role))
+        return errmsg_set(why, ERR_FORBIDDEN, "operation %s: that kind needs the role %s", out->id,
+                          enum_text(&access_role_names, (int)k->role));
+    o = find_target(s, k->target, out->target, why);
+    if (o == NULL)
+        return operation_say(out, OUTCOME_UNKNOWN, "%s", why->text);
+    w = walk_begin(s, now);
+    w.may_quote = role_includes(role, ACCESS_ADMIN);
+    rc = operation_rename(out, target_name(k->target, o), out->instance);
+    if (rc == 0)
+        rc = derive(&w, o, out);
+    walk_end(&w);
+    return rc;
+}

@@ -1,0 +1,259 @@
+/* This file sets each node's state from what the leader last heard of it.
+ *
+ *   alive          READY at once
+ *   left           DOWN at once
+ *   unreachable    the state stays, and becomes DOWN after a grace time
+ *   nothing yet    READY stays, and becomes DOWN a grace time after this leader began
+ *
+ * Only a report makes a node READY, and a change of leader alone makes no node DOWN before its grace time. */
+#include "node/manager/control/plan/nodes.h"
+#include "base/collections/omap_records.h"
+#include "node/shared/object/allow.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#define FIRST_CONTACT_NS (600 * NS_PER_S) /* a join gives up after a tenth of it */
+
+struct heard {
+    enum control_hearing what;
+    mono_ns since;
+};
+
+struct liveness {
+    mono_ns unreachable_grace, stopped_grace, unknown_grace, started;
+    struct omap by_node; /* id -> struct heard *, owned */
+};
+
+int liveness_new(const struct control_config *cfg, struct liveness **out)
+{
+    struct liveness *l = calloc(1, sizeof(*l));
+
+    if (l == NULL)
+        return -ENOMEM;
+    l->unreachable_grace = cfg->unreachable_grace_ns;
+    l->stopped_grace = cfg->stopped_grace_ns;
+    l->unknown_grace = cfg->unknown_grace_ns;
+    omap_init(&l->by_node);
+    *out = l;
+    return 0;
+}
+
+void liveness_free(struct liveness *l)
+{
+    if (l == NULL)
+        return;
+    omap_free_records(&l->by_node);
+    free(l);
+}
+
+void liveness_start(struct liveness *l, mono_ns now)
+{
+    omap_free_records(&l->by_node);
+    l->started = now;
+}
+
+void liveness_add(struct liveness *l, const struct id *node, enum control_hearing what, mono_ns now)
+{
+    struct heard *heard = omap_get(&l->by_node, id_slice(node));
+
+    if (heard == NULL) {
+        heard = omap_add_record(&l->by_node, id_slice(node), sizeof(*heard));
+        if (heard == NULL)
+            return; /* it will be reported again */
+    } else if (heard->what == what) {
+        return;
+    }
+    *heard = (struct heard){ .what = what, .since = now };
+}
+
+/* How long users want an unreachable node to keep its tasks; 0: they have not said. */
+static mono_ns chosen_grace(const struct plan *p)
+{
+    return (mono_ns)store_the_cluster(p->store)->spec.dispatcher.heartbeat_period *
+           HEARTBEATS_UNTIL_DOWN;
+}
+
+/* The state that follows from the node's liveness; `*at`: when it may change by itself. */
+static enum node_state state_of(const struct liveness *l, const struct plan *p,
+                                const struct node *n, mono_ns *at)
+{
+    const struct heard *heard = omap_get(&l->by_node, id_slice(&n->id));
+    mono_ns grace = MAX(n->description.stopped ? l->stopped_grace : 0, chosen_grace(p));
+    mono_ns now = p->now.mono;
+
+    *at = MONO_NEVER;
+    if (heard == NULL) {
+        if (n->status.state != NODE_READY)
+            return n->status.state;
+        *at = mono_after(l->started, MAX(grace, l->unknown_grace));
+        return now >= *at ? NODE_DOWN : NODE_READY;
+    }
+    switch (heard->what) {
+    case CONTROL_ALIVE:
+        return NODE_READY;
+    case CONTROL_LEFT:
+        return NODE_DOWN;
+    case CONTROL_UNREACHABLE:
+        *at = mono_after(heard->since, MAX(grace, l->unreachable_grace));
+        return now >= *at ? NODE_DOWN : n->status.state;
+    }
+    return n->status.state;
+}
+
+static const char *message_of(const struct liveness *l, const struct node *n, enum node_state state)
+{
+    const struct heard *heard = omap_get(&l->by_node, id_slice(&n->id));
+
+    if (state == NODE_READY)
+        return "";
+    if (heard != NULL && heard->what == CONTROL_LEFT)
+        return "the node left or was stopped";
+    return "the node does not respond";
+}
+
+static void set_state(struct plan *p, const struct id *id, enum node_state state,
+                      const char *message)
+{
+    struct node *n = plan_edit_node(p, id);
+
+    if (n == NULL)
+        return;
+    n->status.state = state;
+    n->status.since = p->now.wall;
+    if (n->manager != NULL)
+        n->manager->reachability =
+            state == NODE_READY ? REACHABILITY_REACHABLE : REACHABILITY_UNREACHABLE;
+    if (str_set(&n->status.message, message) < 0)
+        p->err = -ENOMEM;
+}
+
+/* As the leader it would place tasks with rules on any node. */
+static bool would_ignore_rules(const struct store *store, const struct node *n)
+{
+    struct store_iter it;
+
+    if (node_has(&n->description, CAPABILITY_NETWORK_RULES))
+        return false;
+    STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s)
+        if (allow_is_used(&s->spec.labels) || allow_isolates(&s->spec.labels))
+            return true;
+    return false;
+}
+
+/* A node whose desired role is manager gets a Raft id; one that is demoted loses it. One that lost its
+ * log gets another: the old member may have voted, and must not vote again. */
+static void assign_raft_id(struct plan *p, const struct node *seen)
+{
+    bool wanted = seen->spec.role == ROLE_MANAGER;
+    bool has = seen->manager != NULL && seen->manager->raft_id != 0 &&
+               (!wanted || seen->manager->raft_id != seen->description.lost_raft_id);
+    struct node *n;
+
+    if (wanted == has)
+        return;
+    if (wanted && store_count(p->store, OBJECT_VOLUME) > 0 &&
+        !node_has(&seen->description, CAPABILITY_VOLUMES))
+        return; /* promoted while the first claim was written: it could not read the log */
+    if (wanted && store_count(p->store, OBJECT_STACK) > 0 &&
+        !node_has(&seen->description, CAPABILITY_STACKS))
+        return;
+    if (wanted && store_count(p->store, OBJECT_MAINTENANCE) > 0 &&
+        !node_has(&seen->description, CAPABILITY_MAINTENANCE))
+        return;
+    if (wanted && store_count(p->store, OBJECT_GRANT) > 0 &&
+        !node_has(&seen->description, CAPABILITY_GRANTS))
+        return;
+    if (wanted && would_ignore_rules(p->store, seen))
+        return;
+    n = plan_edit_node(p, &seen->id);
+    if (n == NULL)
+        return;
+    if (!wanted) {
+        fields_deinit(&manager_status_type, n->manager);
+        free(n->manager);
+        n->manager = NULL;
+        return;
+    }
+    if (n->manager == NULL)
+        n->manager = calloc(1, sizeof(*n->manager));
+    if (n->manager == NULL) {
+        p->err = -ENOMEM;
+        return;
+    }
+    n->manager->raft_id = prng_u64(p->rng) | 1;
+    n->manager->reachability = REACHABILITY_REACHABLE;
+    if (n->description.link_addrs.count > 0 &&
+        str_set(&n->manager->addr, n->description.link_addrs.items[0]) < 0)
+        p->err = -ENOMEM;
+}
+
+/* Whether the node was admitted long ago and has never been heard of. The leader must have listened
+ * all that time, because the clocks of managers differ. */
+static bool has_failed_to_join(const struct liveness *l, struct plan *p, const struct node *n)
+{
+    mono_ns listened = mono_after(l->started, FIRST_CONTACT_NS);
+    wall_ns due = n->created_at + (wall_ns)FIRST_CONTACT_NS;
+
+    if (n->status.state != NODE_UNKNOWN || omap_get(&l->by_node, id_slice(&n->id)) != NULL ||
+        (n->spec.role == ROLE_MANAGER && nodes_count_managers(p->store) == 1))
+        return false;
+    if (p->now.mono < listened)
+        p->deadline = MIN(p->deadline, listened);
+    else if (p->now.wall < due)
+        plan_wake_at(p, due);
+    return p->now.mono >= listened && p->now.wall >= due;
+}
+
+bool nodes_reconcile(struct liveness *l, struct plan *p)
+{
+    struct objects_view nodes = plan_all(p, OBJECT_NODE);
+    bool changed = false, has_removed = false;
+
+    for (size_t i = 0; i < nodes.count; i++) {
+        const struct node *n = object_node(nodes.items[i]);
+        mono_ns at;
+        enum node_state state = state_of(l, p, n, &at);
+        struct id id = n->id;
+
+        if (!has_removed && has_failed_to_join(l, p, n)) { /* one a pass: a manager must remain */
+            plan_remove(p, OBJECT_NODE, &id);
+            (void)plan_create_as(p, OBJECT_REMOVAL, &id); /* p->err says if it failed */
+            has_removed = true;
+            continue;
+        }
+        if (at != MONO_NEVER && at > p->now.mono)
+            p->deadline = MIN(p->deadline, at);
+        assign_raft_id(p, n);
+        if (state != n->status.state) {
+            set_state(p, &id, state, message_of(l, n, state));
+            changed = true;
+        }
+    }
+    return changed;
+}
+
+size_t nodes_count_managers(const struct store *s)
+{
+    struct store_iter it;
+    size_t count = 0;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        count += n->spec.role == ROLE_MANAGER;
+    return count;
+}
+
+const char *node_name(const struct node *n)
+{
+    return str_or(n->description.hostname, n->id.text);
+}
+
+const struct node *manager_lacking(const struct store *s, enum capability c)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        if ((n->spec.role == ROLE_MANAGER || n->manager != NULL) && !node_has(&n->description, c))
+            return n;
+    return NULL;
+}

@@ -1,0 +1,49 @@
+/* node/manager/control/plan/nodes.h - The leader derives each node's state from what links and gossip report of it.
+ * Pure. */
+#ifndef NODE_MANAGER_CONTROL_PLAN_NODES_H
+#define NODE_MANAGER_CONTROL_PLAN_NODES_H
+
+#include "node/manager/control/plan/plan.h"
+#include "node/shared/object/capability.h"
+
+struct liveness;
+
+NODISCARD int liveness_new(const struct control_config *cfg, struct liveness **out); /* -ENOMEM */
+void liveness_free(struct liveness *l);
+
+/* A new leader knows the liveness of no node: READY nodes stay READY for the grace time. */
+void liveness_start(struct liveness *l, mono_ns now);
+void liveness_add(struct liveness *l, const struct id *node, enum control_hearing what,
+                  mono_ns now);
+
+/* Writes the states that have changed. True: there are some, so any service may be affected. */
+bool nodes_reconcile(struct liveness *l, struct plan *p);
+
+/* Nodes whose desired role is manager. */
+size_t nodes_count_managers(const struct store *s);
+
+/* Its host name, or else its id. Borrowed. */
+const char *node_name(const struct node *n);
+
+/* The first one, also if it is demoted but still a member of Raft; NULL: all have it. */
+const struct node *manager_lacking(const struct store *s, enum capability c);
+
+/* A node that has announced that it stops counts as down too. */
+static inline bool node_is_down(const struct node *n)
+{
+    return n->status.state == NODE_DOWN || n->status.state == NODE_DISCONNECTED;
+}
+
+static inline bool node_is_drained(const struct node *n)
+{
+    return n->spec.availability == AVAILABILITY_DRAIN || n->description.is_departing;
+}
+
+/* Whether new tasks may be assigned to the node. */
+static inline bool node_takes_tasks(const struct node *n)
+{
+    return n->status.state == NODE_READY && !n->description.stopped &&
+           !n->description.is_departing && n->spec.availability == AVAILABILITY_ACTIVE;
+}
+
+#endif /* NODE_MANAGER_CONTROL_PLAN_NODES_H */

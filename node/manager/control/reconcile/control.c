@@ -1,0 +1,667 @@
+/* One reconcile pass: reports and liveness go into the plan, then the services in the work queue are
+ * reconciled, then the plan becomes one transaction. Raft's heartbeats wait for a pass, so it is limited;
+ * the next one continues. */
+#include "node/manager/control/control.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <sodium.h>
+
+#include "base/collections/list.h"
+#include "base/collections/omap_records.h"
+#include "base/err.h"
+#include "base/text/endpoint.h"
+#include "node/manager/control/allocate/allocate.h"
+#include "node/manager/control/copies/copies.h"
+#include "node/manager/control/keys/gossip_key.h"
+#include "node/manager/control/keys/root_key.h"
+#include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/plan/plan.h"
+#include "node/manager/control/policy/policies.h"
+#include "node/manager/control/reconcile/report_bounds.h"
+#include "node/manager/control/reconcile/work_queue.h"
+#include "node/manager/control/stacks/stacks.h"
+#include "node/manager/control/tasks/service.h"
+#include "node/manager/control/volumes/follow.h"
+#include "node/manager/control/volumes/pause.h"
+#include "node/shared/object/allow.h"
+#include "node/shared/object/work.h"
+#include "node/shared/store/survey.h"
+
+#define REPORTS_MAX       65536 /* waiting for a pass */
+#define PASS_REPORTED_MAX 512   /* objects that reports change in one pass */
+#define TASKS_PER_STEP    32    /* a look at so many costs as much as a step */
+
+struct queued_report {
+    struct list link;
+    struct id node;
+    struct report report;
+};
+
+/* Report sequences of one node. */
+struct reporter {
+    struct list untold; /* in the list of that name, or in none */
+    struct id node;
+    uint64_t in_plan, in_log;
+};
+
+struct control {
+    struct control_config cfg;
+    struct prng rng;
+    struct allocator *allocator;
+    struct liveness *liveness;
+    struct gossip_keys gossip_keys;
+    struct policies policies;
+    struct stacks stacks;
+    bool stacks_went_last; /* they take turns with the plans */
+    struct work_queue services;
+    bool is_queue_complete; /* it knows all services */
+    struct omap awaiting;   /* ids of services that wait for nodes to confirm their routing */
+    uint64_t routed;
+    struct confirmations confirmations;
+    struct omap reporters; /* node id -> struct reporter *, owned */
+    struct list untold;    /* reporters whose `in_log` has grown since their last acknowledgement */
+    struct list reports;
+    struct list planned_reports; /* part of the current plan */
+    size_t report_count;
+    bool all_dirty, nodes_dirty, networks_dirty, volumes_dirty;
+    bool started, planning;
+    mono_ns deadline; /* of what belongs to no service */
+};
+
+int control_new(const struct control_config *cfg, struct control **out)
+{
+    struct control *c = calloc(1, sizeof(*c));
+    int rc = c == NULL ? -ENOMEM : 0;
+
+    if (c == NULL)
+        return rc;
+    c->cfg = *cfg;
+    gossip_keys_init(&c->gossip_keys, cfg->key_seed);
+    sodium_memzero(c->cfg.key_seed, sizeof(c->cfg.key_seed));
+    prng_init(&c->rng, cfg->seed);
+    work_queue_init(&c->services);
+    omap_init(&c->awaiting);
+    omap_init(&c->reporters);
+    list_init(&c->untold);
+    list_init(&c->reports);
+    list_init(&c->planned_reports);
+    rc = allocator_new(prng_u64(&c->rng), &c->allocator);
+    if (rc == 0)
+        rc = liveness_new(cfg, &c->liveness);
+    if (rc < 0) {
+        control_free(c);
+        return rc;
+    }
+    *out = c;
+    return 0;
+}
+
+static void drop_planned(struct control *c)
+{
+    struct list *link;
+
+    while ((link = list_pop_front(&c->planned_reports)) != NULL) {
+        struct queued_report *q = CONTAINER_OF(link, struct queued_report, link);
+
+        fields_deinit(&report_type, &q->report);
+        free(q);
+        c->report_count--;
+    }
+}
+
+static void drop_reports(struct control *c)
+{
+    list_splice_back(&c->planned_reports, &c->reports);
+    drop_planned(c);
+}
+
+static void drop_reporters(struct control *c)
+{
+    omap_free_records(&c->reporters);
+    list_init(&c->untold);
+}
+
+void control_free(struct control *c)
+{
+    if (c == NULL)
+        return;
+    drop_reports(c);
+    drop_reporters(c);
+    omap_deinit(&c->reporters);
+    work_queue_clear(&c->services);
+    omap_deinit(&c->awaiting);
+    policies_clear(&c->policies);
+    allocator_free(c->allocator);
+    liveness_free(c->liveness);
+    gossip_keys_deinit(&c->gossip_keys);
+    free(c);
+}
+
+void control_start(struct control *c, const struct store *s, struct control_time now)
+{
+    (void)s;
+    c->started = true;
+    c->planning = false;
+    c->routed = 0;
+    policies_clear(&c->policies);
+    stacks_start(&c->stacks, now.mono);
+    c->stacks_went_last = true; /* the last leader may not have acted on their last step */
+    gossip_keys_start(&c->gossip_keys);
+    drop_reports(c);
+    drop_reporters(c);
+    liveness_start(c->liveness, now.mono);
+    allocator_start(c->allocator);
+    liveness_add(c->liveness, &c->cfg.node_id, CONTROL_ALIVE, now.mono);
+    control_reset(c);
+}
+
+void control_stop(struct control *c)
+{
+    c->started = false;
+    policies_clear(&c->policies);
+    work_queue_clear(&c->services);
+    drop_reports(c);
+}
+
+void control_reset(struct control *c)
+{
+    c->all_dirty = c->nodes_dirty = c->networks_dirty = true;
+    c->is_queue_complete = false;
+    c->stacks.due = 0;
+    allocator_reset(c->allocator);
+}
+
+/* --- What has changed */
+
+static void mark_dirty(struct control *c, const struct id *service)
+{
+    if (c->started && !id_is_none(service) && work_queue_add(&c->services, service) < 0)
+        c->is_queue_complete = false;
+}
+
+/* Its resources, ports and addresses are free for tasks that wait. */
+static bool has_ended(const struct task *before, const struct task *after)
+{
+    return after == NULL || (before != NULL && !task_state_is_terminal(before->status.state) &&
+                             task_state_is_terminal(after->status.state));
+}
+
+/* That is among the rules of other services' tasks. */
+static bool isolates(const struct object *service)
+{
+    return service != NULL && allow_isolates(&object_service(service)->spec.labels);
+}
+
+static void mark_change(struct control *c, const struct store_change *change)
+{
+    const struct object *any = change->after != NULL ? change->after : change->before;
+
+    if (c->started)
+        policies_changed(&c->policies, change);
+    stacks_changed(&c->stacks, change);
+    switch (change->kind) {
+    case OBJECT_SERVICE:
+        mark_dirty(c, &any->id);
+        if (change->after == NULL)
+            work_queue_add_blocked(&c->services);
+        if (isolates(change->before) != isolates(change->after))
+            c->all_dirty = true;
+        break;
+    case OBJECT_TASK:
+        mark_dirty(c, &object_task(any)->service_id);
+        if (has_ended(object_task(change->before), object_task(change->after)))
+            work_queue_add_blocked(&c->services);
+        break;
+    case OBJECT_NODE:
+        if (volumes_only_resized(object_node(change->before), object_node(change->after)))
+            c->volumes_dirty = true;
+        else
+            c->nodes_dirty = c->networks_dirty = c->all_dirty = true;
+        break;
+    case OBJECT_CLUSTER:
+        c->nodes_dirty = c->networks_dirty = c->all_dirty = true;
+        break;
+    case OBJECT_NETWORK:
+        c->networks_dirty = c->all_dirty = true;
+        break;
+    case OBJECT_VOLUME:
+        c->volumes_dirty = true;
+        if (volume_holds_tasks(object_volume(change->before)) !=
+            volume_holds_tasks(object_volume(change->after)))
+            c->all_dirty = true;
+        if (c->started &&
+            volume_changed(object_volume(change->before), object_volume(change->after)))
+            c->all_dirty = true;
+        break;
+    default:
+        break;
+    }
+}
+
+void control_changed(struct control *c, const struct store_changes *changes)
+{
+    allocator_changed(c->allocator, changes);
+    for (size_t i = 0; i < changes->count; i++)
+        mark_change(c, &changes->items[i]);
+}
+
+void control_heard(struct control *c, const struct id *node, enum control_hearing what,
+                   struct control_time now)
+{
+    liveness_add(c->liveness, node, what, now.mono);
+    c->nodes_dirty = true;
+}
+
+bool control_routed(struct control *c, uint64_t index)
+{
+    bool is_due = index > c->routed && c->awaiting.count > 0;
+
+    c->routed = index;
+    if (!is_due)
+        return false;
+    for (const struct omap_node *n = omap_first(&c->awaiting); n != NULL; n = omap_next(n)) {
+        struct id service = omap_key_id(n);
+
+        mark_dirty(c, &service);
+    }
+    omap_deinit(&c->awaiting);
+    return true;
+}
+
+void control_set_routed_by(struct control *c,
+                           uint64_t (*routed_by)(void *ctx, const struct id *node), void *ctx)
+{
+    c->confirmations = (struct confirmations){ routed_by, ctx };
+}
+
+/* --- Reports */
+
+static struct reporter *reporter_of(struct control *c, const struct id *node)
+{
+    struct reporter *r = omap_get(&c->reporters, id_slice(node));
+
+    if (r != NULL)
+        return r;
+    r = omap_add_record(&c->reporters, id_slice(node), sizeof(*r));
+    if (r == NULL)
+        return NULL;
+    r->node = *node;
+    list_init(&r->untold);
+    return r;
+}
+
+int control_reported(struct control *c, const struct id *node, const struct report *r,
+                     struct control_time now)
+{
+    struct queued_report *q;
+    int rc;
+
+    if (c->report_count >= REPORTS_MAX)
+        return ERR_FULL;
+    q = calloc(1, sizeof(*q));
+    if (q == NULL)
+        return -ENOMEM;
+    rc = fields_copy(&report_type, r, &q->report);
+    if (rc < 0) {
+        free(q);
+        return rc;
+    }
+    report_bound(&q->report);
+    q->node = *node;
+    list_push_back(&c->reports, &q->link);
+    c->report_count++;
+    control_heard(c, node, CONTROL_ALIVE, now);
+    return 0;
+}
+
+void control_measured(struct control *c, const struct store *s, const struct id *node,
+                      const struct task_load_list *loads, struct control_time now)
+{
+    for (size_t i = 0; c->started && i < loads->count; i++)
+        autoscaler_measured(&c->policies.autoscaler, s, node, &loads->items[i], now.mono);
+}
+
+bool control_next_ack(struct control *c, struct id *node, uint64_t *sequence)
+{
+    struct list *link = list_pop_front(&c->untold);
+    const struct reporter *r;
+
+    if (link == NULL)
+        return false;
+    r = CONTAINER_OF(link, struct reporter, untold);
+    *node = r->node;
+    *sequence = r->in_log;
+    return true;
+}
+
+uint64_t control_acknowledged(const struct control *c, const struct id *node)
+{
+    const struct reporter *r = omap_get(&c->reporters, id_slice(node));
+
+    return r == NULL ? 0 : r->in_log;
+}
+
+/* States only go forward; the same state may have new details. */
+static void merge_status(struct plan *p, const struct id *node, const struct reported *r)
+{
+    const struct task *seen = plan_get_task(p, &r->task_id);
+    struct task_status status;
+    struct task *t;
+
+    if (seen == NULL || !id_equal(&seen->node_id, node) || r->status.state < seen->status.state ||
+        fields_equal(&task_status_type, &seen->status, &r->status))
+        return;
+    t = plan_edit_task(p, &r->task_id);
+    if (t == NULL || fields_copy(&task_status_type, &r->status, &status) < 0) {
+        p->err = -ENOMEM;
+        return;
+    }
+    if (status.state >= TASK_RUNNING && t->running_since == 0 && status.state == TASK_RUNNING)
+        t->running_since = status.timestamp;
+    fields_deinit(&task_status_type, &t->status);
+    t->status = status;
+}
+
+static void merge_description(struct plan *p, const struct id *node,
+                              const struct node_description *description)
+{
+    const struct node *seen = plan_get_node(p, node);
+    struct node_description copy;
+    const char *addr;
+    struct node *n;
+
+    if (seen == NULL || fields_equal(&node_description_type, &seen->description, description))
+        return;
+    n = plan_edit_node(p, node);
+    if (n == NULL || fields_copy(&node_description_type, description, &copy) < 0) {
+        p->err = -ENOMEM;
+        return;
+    }
+    fields_deinit(&node_description_type, &n->description);
+    n->description = copy;
+    addr = copy.link_addrs.count == 0 ? NULL : copy.link_addrs.items[0];
+    if (n->manager != NULL && str_set(&n->manager->addr, addr) < 0)
+        p->err = -ENOMEM;
+}
+
+/* Docker shows a node's address without a port. */
+static void set_address(struct plan *p, const struct id *node)
+{
+    const struct node *seen = plan_get_node(p, node);
+    struct endpoint_text e;
+    const char *link;
+    char addr[64];
+    struct node *n;
+
+    if (seen == NULL || seen->description.link_addrs.count == 0)
+        return;
+    link = seen->description.link_addrs.items[0];
+    if (!endpoint_split(link, &e) || e.port == NULL || (size_t)(e.port - link) > sizeof(addr))
+        return;
+    (void)snprintf(addr, sizeof(addr), "%.*s", (int)(e.port - link) - 1, link);
+    if (!str_is_empty(seen->status.addr) && strcmp(seen->status.addr, addr) == 0)
+        return;
+    n = plan_edit_node(p, node);
+    if (n != NULL && str_set(&n->status.addr, addr) < 0)
+        p->err = -ENOMEM;
+}
+
+static void merge_reports(struct control *c, struct plan *p)
+{
+    struct list *link;
+
+    while (p->changed[OBJECT_TASK].count + p->changed[OBJECT_NODE].count < PASS_REPORTED_MAX &&
+           (link = list_pop_front(&c->reports)) != NULL) {
+        struct queued_report *q = CONTAINER_OF(link, struct queued_report, link);
+        struct reporter *r = reporter_of(c, &q->node);
+
+        list_push_back(&c->planned_reports, link);
+        for (size_t i = 0; i < q->report.tasks.count; i++) {
+            const struct task *t = plan_get_task(p, &q->report.tasks.items[i].task_id);
+
+            merge_status(p, &q->node, &q->report.tasks.items[i]);
+            if (t != NULL)
+                mark_dirty(c, &t->service_id);
+        }
+        for (size_t i = 0; i < q->report.copies.count; i++)
+            copies_reported(p, &q->node, &q->report.copies.items[i]);
+        if (q->report.description != NULL)
+            merge_description(p, &q->node, q->report.description);
+        set_address(p, &q->node);
+        if (r != NULL)
+            r->in_plan = MAX(r->in_plan, q->report.sequence);
+    }
+}
+
+/* --- Services */
+
+static void complete_queue(struct control *c, const struct store *s)
+{
+    struct store_iter it;
+
+    c->is_queue_complete = true;
+    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
+        mark_dirty(c, &service->id);
+    for (const struct id *id = store_next_service_of_tasks(s, &(struct id){ "" }); id != NULL;
+         id = store_next_service_of_tasks(s, id))
+        mark_dirty(c, id);
+}
+
+/* Each pass of a service looks at all its tasks. Where that takes longer than the steps, small passes would
+ * be no shorter, only more. The most that is allowed still fits one log entry. */
+static size_t steps_for(size_t tasks)
+{
+    return MIN(MAX(tasks / TASKS_PER_STEP, PLAN_STEPS_MAX), CHANGES_MAX / 3);
+}
+
+static void reconcile_one(struct control *c, struct plan *p, struct schedule **schedule,
+                          const struct id *service)
+{
+    const struct service *s = plan_get_service(p, service);
+    struct work_queue_wait wait = { .is_blocked = false };
+    mono_ns others = p->deadline;
+    struct tasks_view tasks;
+
+    p->deadline = MONO_NEVER;
+    p->effort++;
+    p->steps = steps_for(plan_tasks_of_service(p, service).count);
+    p->is_unfinished = false;
+    if (s == NULL || work_begin(WORK_CONTROL, service, s->spec_version)) {
+        volumes_follow_tasks(p, service);
+        service_reconcile(p, c->allocator, schedule, service);
+        policies_reconcile(&c->policies, p, service);
+    }
+    work_end();
+    wait.deadline = p->is_unfinished ? p->now.mono : p->deadline;
+    p->deadline = others;
+    tasks = plan_tasks_of_service(p, service);
+    for (size_t i = 0; i < tasks.count; i++)
+        wait.is_blocked = wait.is_blocked || tasks.items[i]->status.state <= TASK_PENDING;
+    if (tasks.count == 0 && plan_get_service(p, service) == NULL)
+        work_queue_forget(&c->services, service);
+    else
+        work_queue_wait(&c->services, service, wait);
+}
+
+static void reconcile_services(struct control *c, struct plan *p)
+{
+    struct schedule *schedule = NULL;
+    struct id service;
+
+    if (!c->is_queue_complete)
+        complete_queue(c, p->store);
+    if (c->all_dirty)
+        work_queue_add_all(&c->services);
+    work_queue_add_expired(&c->services, p->now.mono);
+    while (p->err == 0 && work_queue_take(&c->services, &service)) {
+        reconcile_one(c, p, &schedule, &service);
+        if (!plan_has_time(p))
+            break;
+    }
+    policies_pass(&c->policies, p, c->allocator, &schedule);
+}
+
+/* No task has been attached in this plan yet. */
+static bool has_tasks_on(struct plan *p, const struct id *network)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, p->store, OBJECT_TASK, struct task, stored) {
+        const struct task *t =
+            task_is_attached(stored, network) ? plan_get_task(p, &stored->id) : NULL;
+
+        if (t != NULL && task_is_attached(t, network))
+            return true;
+    }
+    return false;
+}
+
+/* Of those that users have removed. */
+static void remove_unused_networks(struct plan *p)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, p->store, OBJECT_NETWORK, struct network, n)
+        if (n->pending_delete && !has_tasks_on(p, &n->id))
+            plan_remove(p, OBJECT_NETWORK, &n->id);
+}
+
+static void decide(struct control *c, struct plan *p)
+{
+    merge_reports(c, p);
+    if (nodes_reconcile(c->liveness, p))
+        c->all_dirty = true;
+    if (c->nodes_dirty || c->all_dirty) {
+        gossip_keys_reconcile(&c->gossip_keys, p);
+        roots_reconcile(p);
+    }
+    if (copies_reconcile(p))
+        c->all_dirty = true;
+    if (c->volumes_dirty || c->all_dirty)
+        volumes_follow_nodes(p);
+    remove_unused_networks(p);
+    if (c->networks_dirty)
+        allocate_networks(c->allocator, p);
+    reconcile_services(c, p);
+}
+
+static mono_ns next_pass(const struct control *c)
+{
+    if (c->all_dirty || c->nodes_dirty || c->networks_dirty || c->volumes_dirty ||
+        !c->is_queue_complete || !list_is_empty(&c->reports))
+        return 0;
+    return MIN(MIN(c->deadline, c->policies.deadline), work_queue_deadline(&c->services));
+}
+
+/* The plan was cut or refused, or could not be made. None of its reports is acknowledged, and they come
+ * first in the next one: merging one twice changes nothing. */
+static void continue_later(struct control *c)
+{
+    for (const struct omap_node *n = omap_first(&c->reporters); n != NULL; n = omap_next(n)) {
+        struct reporter *r = omap_value(n);
+
+        r->in_plan = r->in_log;
+    }
+    list_splice_back(&c->planned_reports, &c->reports);
+    list_splice_back(&c->reports, &c->planned_reports);
+    control_reset(c);
+}
+
+static int plan_pass(struct control *c, const struct store *s, struct control_time now,
+                     struct control_output *out)
+{
+    struct plan plan;
+    bool cut;
+    int rc;
+
+    if (now.mono < next_pass(c)) {
+        out->deadline_ns = next_pass(c);
+        return 0;
+    }
+    if (now.mono >= c->deadline)
+        c->all_dirty = true;
+    plan_init(&plan, s, now, &c->rng);
+    plan.routed = c->routed;
+    plan.awaiting = &c->awaiting;
+    plan.confirmations = c->confirmations;
+    if (!allocator_begin(c->allocator, &plan)) {
+        rc = plan.err;
+        plan_deinit(&plan);
+        out->deadline_ns = now.mono;
+        return rc;
+    }
+    decide(c, &plan);
+    rc = plan_finish(&plan, &out->plan);
+    cut = plan.cut;
+    if (!c->all_dirty) /* what was not looked at keeps its deadline */
+        plan.deadline = MIN(plan.deadline, c->deadline);
+    c->deadline = plan.deadline;
+    c->all_dirty = c->nodes_dirty = c->networks_dirty = c->volumes_dirty = false;
+    plan_deinit(&plan);
+    if (rc < 0) {
+        fields_deinit(&transaction_type, &out->plan);
+        continue_later(c);
+        return rc;
+    }
+    if (cut)
+        continue_later(c);
+    out->deadline_ns = MAX(next_pass(c), now.mono);
+    if (out->plan.changes.count > 0)
+        c->planning = true;
+    else
+        control_planned(c, 0); /* nothing has to be written */
+    return 0;
+}
+
+/* A step of a deploy is a request like a user's, so it is an entry of its own. */
+static int deploy_pass(struct control *c, const struct store *s, struct control_time now,
+                       struct control_output *out)
+{
+    int rc = now.mono < c->stacks.due ? 0 : stacks_pass(&c->stacks, s, now, &c->rng, &out->plan);
+
+    if (rc < 0)
+        c->stacks.due = 0;
+    c->planning = c->stacks_went_last = out->plan.changes.count > 0;
+    return rc;
+}
+
+int control_pass(struct control *c, const struct store *s, struct control_time now,
+                 struct control_output *out)
+{
+    int rc = 0;
+
+    *out = (struct control_output){ .deadline_ns = MONO_NEVER };
+    if (!c->started || c->planning || store_the_cluster(s) == NULL)
+        return 0;
+    if (c->stacks_went_last)
+        c->stacks_went_last = false;
+    else
+        rc = deploy_pass(c, s, now, out);
+    if (rc == 0 && !c->planning)
+        rc = plan_pass(c, s, now, out);
+    out->deadline_ns = MAX(MIN(MIN(out->deadline_ns, next_pass(c)), c->stacks.due), now.mono);
+    return rc;
+}
+
+void control_planned(struct control *c, int err)
+{
+    c->planning = false;
+    if (err != 0) {
+        continue_later(c);
+        return;
+    }
+    drop_planned(c);
+    for (const struct omap_node *n = omap_first(&c->reporters); n != NULL; n = omap_next(n)) {
+        struct reporter *r = omap_value(n);
+
+        if (r->in_log < r->in_plan) {
+            list_remove(&r->untold);
+            list_push_back(&c->untold, &r->untold);
+        }
+        r->in_log = r->in_plan;
+    }
+}

@@ -1,0 +1,125 @@
+/* node/manager/control/schedule/filter.c - Decides whether a node suits a task, and which filter excludes
+ * it if not. */
+#include <stdio.h>
+#include <string.h>
+
+#include "node/manager/control/schedule/constraint.h"
+#include "node/manager/control/schedule/impl.h"
+#include "node/shared/object/host_access.h"
+
+/* Processors of 64 bits run programs of 32 bits. */
+static bool runs_32_bit(const struct node *n, const char *architecture)
+{
+    struct constraint c = { .key = "node.platform.arch", .equal = true };
+
+    if (strcmp(architecture, "386") != 0 && strcmp(architecture, "arm") != 0)
+        return false;
+    (void)snprintf(c.value, sizeof(c.value), "%s", architecture[0] == 'a' ? "arm64" : "amd64");
+    return constraint_holds(&c, n);
+}
+
+bool node_has_platform(const struct node *n, const struct placement *placement)
+{
+    if (placement == NULL || placement->platforms.count == 0)
+        return true;
+    for (size_t i = 0; i < placement->platforms.count; i++) {
+        const struct platform *wanted = &placement->platforms.items[i];
+        struct constraint c = { .key = "node.platform.arch", .equal = true };
+
+        if (str_is_empty(wanted->architecture))
+            return true;
+        (void)snprintf(c.value, sizeof(c.value), "%s", wanted->architecture);
+        if (constraint_holds(&c, n) || runs_32_bit(n, wanted->architecture))
+            return true;
+    }
+    return false;
+}
+
+static bool has_resources(const struct task *t, const struct candidate *c)
+{
+    const struct resources *r = reservations(t);
+
+    return r == NULL || (r->nano_cpus <= c->cpus_left && r->memory_bytes <= c->memory_left &&
+                         generic_pool_lacks(&c->generic, t) == NULL);
+}
+
+/* The port of `a` that conflicts with one of `b`; NULL: none. */
+static const struct port *clashing_port(const struct task *a, const struct task *b)
+{
+    for (size_t i = 0; i < a->ports.count; i++)
+        for (size_t j = 0; j < b->ports.count; j++)
+            if (a->ports.items[i].publish_mode == PUBLISH_HOST &&
+                b->ports.items[j].publish_mode == PUBLISH_HOST &&
+                a->ports.items[i].published_port != 0 && /* else the node chooses a free one */
+                a->ports.items[i].published_port == b->ports.items[j].published_port &&
+                a->ports.items[i].protocol == b->ports.items[j].protocol)
+                return &a->ports.items[i];
+    return NULL;
+}
+
+static bool wants_host_ports(const struct task *t)
+{
+    for (size_t i = 0; i < t->ports.count; i++)
+        if (t->ports.items[i].publish_mode == PUBLISH_HOST && t->ports.items[i].published_port != 0)
+            return true;
+    return false;
+}
+
+static const struct task *port_holder(struct plan *p, const struct task *t,
+                                      const struct candidate *c, enum moment when,
+                                      const struct port **port)
+{
+    struct node_iter it;
+
+    if (!wants_host_ports(t))
+        return NULL;
+    for (const struct task *other = candidate_first_task(p, c, &it); other != NULL;
+         other = candidate_next_task(p, &it)) {
+        if (!task_holds_resources(other) || id_equal(&other->id, &t->id) ||
+            (when == AFTER_STOPS && !task_is_live(other)))
+            continue;
+        *port = clashing_port(t, other);
+        if (*port != NULL)
+            return other;
+    }
+    return NULL;
+}
+
+const struct task *schedule_port_holder(struct plan *p, const struct task *t, const struct node *n,
+                                        const struct port **port)
+{
+    return port_holder(p, t, &(struct candidate){ .node = n }, NOW, port);
+}
+
+static bool is_only_drained(const struct node *n)
+{
+    return n->spec.availability == AVAILABILITY_DRAIN && n->status.state == NODE_READY &&
+           !n->description.stopped && !n->description.is_departing;
+}
+
+enum filter filter_refusal(struct plan *p, const struct task *t, const struct candidate *c,
+                           enum moment when)
+{
+    const struct placement *placement = t->spec.placement;
+    const struct port *port;
+    char option[ALLOW_OPTION_MAX];
+
+    if (!node_takes_tasks(c->node) && !(c->ignores_drain && is_only_drained(c->node)))
+        return FILTER_READY;
+    if (!has_resources(t, c))
+        return FILTER_RESOURCES;
+    if (c->misfit != FILTER_COUNT)
+        return c->misfit;
+    if (port_holder(p, t, c, when, &port) != NULL)
+        return FILTER_HOST_PORT;
+    if (placement != NULL && placement->max_replicas != 0 &&
+        c->service_tasks >= placement->max_replicas)
+        return FILTER_MAX_REPLICAS;
+    if (c->node->description.problems.disk_full)
+        return FILTER_DISK;
+    if (c->may_lack && task_capability_missing(t, &c->node->description) != NULL)
+        return FILTER_VERSION;
+    if (c->may_lack && host_access_is_denied(&t->spec, &c->node->description, option))
+        return FILTER_ACCESS;
+    return FILTER_COUNT;
+}

@@ -1,0 +1,144 @@
+/* node/manager/control/schedule/impl.h - Declares what the files of the scheduler share while they choose
+ * nodes for tasks. Private to node/manager/control/schedule. */
+#ifndef NODE_MANAGER_CONTROL_SCHEDULE_IMPL_H
+#define NODE_MANAGER_CONTROL_SCHEDULE_IMPL_H
+
+#include "node/manager/control/schedule/schedule.h"
+#include "node/manager/control/volumes/wanted.h"
+#include "node/shared/store/survey.h"
+
+/* A task that got a node in this pass, or claimed room there. The store's index of the node lacks it. */
+struct arrival {
+    struct id task_id;
+    const struct arrival *next;
+};
+
+struct candidate {
+    const struct node *node;
+    struct node_load load; /* only while the schedule is made */
+    int64_t cpus_left, memory_left;
+    struct generic_pool generic;
+    const struct arrival *arrivals;
+    size_t tasks;         /* of all services, without those that are stopping */
+    size_t service_tasks; /* of the service being placed */
+    bool has_failed;      /* a task of that service, recently */
+    size_t spec_failed;   /* weight of those with the current spec */
+    size_t replaced;      /* of service_tasks, those that the task being placed replaces */
+    enum filter
+        misfit;    /* by constraints or platform of the current placement; FILTER_COUNT: it fits */
+    bool may_lack; /* the current spec needs a capability, so version and host access count */
+    /* For each spread preference: the service's tasks, without replaced ones, on all nodes that have this
+     * node's values up to that preference. Those nodes share the counter. */
+    size_t **spread;
+    bool ignores_drain; /* only in a copy that is asked for one task */
+    struct block *block;
+    struct candidate *next; /* in its block */
+};
+
+/* Some nodes with the same values of all spread preferences. Their order changes only when one of them
+ * changes, so placing a task compares the nodes of one block, and the best of each other. */
+struct block {
+    struct candidate *first;
+    size_t count;
+    bool has_best;                     /* `best` is up to date */
+    struct candidate *best;            /* NULL: none suits */
+    bool has_refused;                  /* `refused` is as up to date as `best` */
+    uint8_t refused[FILTER_COUNT + 1]; /* its nodes by the filter that excludes them */
+};
+
+/* A task in service_tasks. */
+struct seat {
+    uint64_t slot;
+    struct candidate *candidate;
+};
+
+/* Where a task that has no node yet would like to stay. */
+struct home {
+    uint64_t slot;
+    const struct task *task, *predecessor; /* borrowed during home_find_all() */
+    struct candidate *candidate;           /* the predecessor's; NULL: the task goes anywhere */
+    struct candidate *shunned;             /* the task goes there only if no other node suits */
+    struct id predecessor_id;
+    bool has_volume, predecessor_stops;
+    bool has_images;      /* the node has pre-pulled them: node/manager/control/tasks/prepull.h */
+    bool move_has_failed; /* of its volume: it runs on a drained holder rather than nowhere */
+    bool is_kept; /* it counts in service_tasks, so that other slots do not take its place */
+};
+
+struct schedule {
+    struct candidate *candidates; /* in id order */
+    size_t candidate_count;
+    struct id service;  /* whose counts are in service_tasks */
+    bool has_failures;  /* some candidate has_failed */
+    struct seat *seats; /* of that service, by slot */
+    size_t seat_count;
+    struct home *homes; /* of that service, by slot */
+    size_t home_count;
+    bool is_prepared;      /* misfit, may_lack, spread and blocks are set, for ... */
+    uint64_t spec_version; /* ... tasks with this version of the service's spec */
+    struct block *blocks;
+    size_t block_count;
+    size_t preferences;
+    const struct candidate *shunned; /* by the task being placed */
+    bool has_served_waiting;
+};
+
+static inline const struct resources *reservations(const struct task *t)
+{
+    return t->spec.resources == NULL ? NULL : t->spec.resources->reservations;
+}
+
+/* schedule.c: NULL: no such node. */
+struct candidate *schedule_candidate(struct schedule *s, const struct id *node);
+void candidate_count_task(struct candidate *c, const struct task *t);
+void candidate_add_arrival(struct plan *p, struct candidate *c, const struct task *t);
+
+/* schedule.c: the stored tasks of a node and its arrivals, as the plan has them now. NULL: no more. */
+struct node_iter {
+    struct store_iter it;
+    const struct task *stored;
+    const struct arrival *arrival;
+};
+
+const struct task *candidate_first_task(struct plan *p, const struct candidate *c,
+                                        struct node_iter *it);
+const struct task *candidate_next_task(struct plan *p, struct node_iter *it);
+
+/* filter.c: the first filter that excludes the node; FILTER_COUNT: none. */
+enum moment { NOW, AFTER_STOPS };
+enum filter filter_refusal(struct plan *p, const struct task *t, const struct candidate *c,
+                           enum moment when);
+
+static inline enum filter refusal(struct plan *p, const struct task *t, const struct candidate *c)
+{
+    return filter_refusal(p, t, c, NOW);
+}
+
+/* room.c: how `t` gets to h->candidate; MOVES: not at all. *out_refusal is what excludes it now. */
+enum homing { MOVES, STAYS, WAITS, STOPS_FIRST };
+enum homing room_at_home(struct plan *p, const struct task *t, const struct home *h,
+                         enum filter *out_refusal);
+
+/* What the claims of a task's volumes say. Each may be NULL. One without an id is a copy that the task
+ * uses without a claim. */
+struct tie {
+    const struct volume *volume;  /* the task can only go to its holder */
+    const struct volume *apart;   /* a second one, with another holder */
+    const struct volume *cache;   /* the task prefers its holder */
+    struct wanted_volumes wanted; /* to be claimed on the node that the task gets */
+};
+
+/* tie.c: first claims the copies that nodes have of volumes without a claim. `h` may be NULL. */
+struct tie tie_of(const struct schedule *s, struct plan *p, const struct task *t,
+                  const struct home *h);
+
+/* home.c: fills s->homes from the tasks of s->service. */
+void home_find_all(struct schedule *s, struct plan *p, const struct tasks_view *tasks);
+
+/* home.c: NULL: the task has a node, or belongs to a job. */
+struct home *home_of(const struct schedule *s, const struct task *t);
+
+/* home.c: accepts NULL. */
+void home_set_kept(const struct schedule *s, struct home *h, bool is_kept);
+
+#endif /* NODE_MANAGER_CONTROL_SCHEDULE_IMPL_H */

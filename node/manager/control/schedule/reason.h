@@ -1,0 +1,28 @@
+/* node/manager/control/schedule/reason.h - Explains in a task's status why the scheduler has given it no
+ * node. Pure. */
+#ifndef NODE_MANAGER_CONTROL_SCHEDULE_REASON_H
+#define NODE_MANAGER_CONTROL_SCHEDULE_REASON_H
+
+#include "node/manager/control/schedule/schedule.h"
+
+/* Writes the task's status. `refused` has the number of nodes for each filter, and is zeroed. */
+void schedule_set_reason(struct plan *p, const struct id *task_id, size_t *refused);
+
+/* Writes the status of a task that gets room on `n` when tasks there have stopped. */
+void schedule_set_waiting(struct plan *p, const struct id *task_id, const struct node *n);
+
+/* Whether it has that status; status.err then names the node. */
+bool schedule_is_waiting(const struct task *t);
+
+/* Why a task cannot go to the holder of `v`, and the ways out. `apart`: another volume of the task, with
+ * another holder, or NULL. `refusal`: the filter that excludes the holder. */
+#define TIE_TEXT_MAX 2048
+void schedule_tie_text(const struct plan *p, const struct task *t, const struct volume *v,
+                       const struct volume *apart, enum filter refusal, char out[TIE_TEXT_MAX]);
+
+/* Writes that as the task's status; whether it has such a status. */
+void schedule_set_tied(struct plan *p, const struct task *t, const struct volume *v,
+                       const struct volume *apart, enum filter refusal);
+bool schedule_is_tied(const struct task *t);
+
+#endif /* NODE_MANAGER_CONTROL_SCHEDULE_REASON_H */

@@ -1,0 +1,114 @@
+/* Networks, secrets and configs that a stack no longer needs. */
+#include <errno.h>
+#include <string.h>
+
+#include "node/manager/control/policy/data_versions.h"
+#include "node/manager/control/stacks/impl.h"
+
+#define REMOVALS_MAX 1024 /* in one transaction */
+
+static bool spec_uses(const struct service_spec *spec, unsigned kind, const char *name)
+{
+    struct data_reference ref;
+
+    if (kind == OBJECT_NETWORK) {
+        for (size_t i = 0; i < spec->task.networks.count; i++)
+            if (strcmp(spec->task.networks.items[i].target, name) == 0)
+                return true;
+        return false;
+    }
+    for (size_t i = 0; data_reference_at(&spec->task, kind, i, &ref); i++)
+        if (strcmp(*ref.name, name) == 0)
+            return true;
+    return false;
+}
+
+static bool content_uses(const struct stack_content *c, unsigned kind, const char *name)
+{
+    for (size_t i = 0; i < c->services.count; i++)
+        if (c->services.items[i].spec != NULL && spec_uses(c->services.items[i].spec, kind, name))
+            return true;
+    return false;
+}
+
+static bool history_uses(const struct store *s, const struct stack *st, unsigned kind,
+                         const char *name)
+{
+    for (size_t i = 0; i < st->revisions.count; i++) {
+        const struct stack_revision *r = &st->revisions.items[i];
+
+        if (r->state == OUTCOME_DONE &&
+            content_uses(stack_content_of(s, st, r->number), kind, name))
+            return true;
+    }
+    return false;
+}
+
+/* Admission refuses to remove what a service uses. */
+static int remove_unused(struct admit *a, const struct stack *st, unsigned kind,
+                         const struct object *o)
+{
+    int rc;
+
+    if (a->out->changes.count >= REMOVALS_MAX ||
+        history_uses(a->store, st, kind, object_name(kind, o)))
+        return 0;
+    rc = kind == OBJECT_NETWORK ? admit_network_remove(a, &o->id)
+                                : admit_data_remove(a, kind, &o->id);
+    return rc == -ENOMEM ? rc : 0;
+}
+
+int clean_created(struct admit *a, const struct stack *st)
+{
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < st->created.count; i++) {
+        const struct stack_part *p = &st->created.items[i];
+        const struct object *o = store_find_name(a->store, p->kind, p->name);
+
+        if (o != NULL && is_of_stack(part_labels(p->kind, o), st->name))
+            rc = remove_unused(a, st, p->kind, o);
+    }
+    return rc;
+}
+
+static const char *first_name(unsigned kind, const struct object *o)
+{
+    return str_or(str_map_get(part_labels(kind, o), STACK_VERSION_LABEL), object_name(kind, o));
+}
+
+static bool has_successor(const struct store *s, const struct stack_content *wanted, unsigned kind,
+                          const struct object *o)
+{
+    for (size_t i = 0; i < wanted->parts.count; i++) {
+        const struct stack_part *p = &wanted->parts.items[i];
+        const struct object *other = p->kind == kind ? store_find_name(s, kind, p->name) : NULL;
+
+        if (other != NULL && strcmp(first_name(kind, other), first_name(kind, o)) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* The history takes the place of a client's record. */
+static bool is_obsolete(const struct store *s, const struct stack *st,
+                        const struct stack_content *wanted, unsigned kind, const struct object *o)
+{
+    if (str_map_get(part_labels(kind, o), STACK_RECORD_LABEL) != NULL)
+        return true;
+    return !parts_have(&wanted->parts, kind, object_name(kind, o)) &&
+           (st->deploy.settings.prunes || has_successor(s, wanted, kind, o));
+}
+
+int clean_obsolete(struct admit *a, const struct stack *st, const struct stack_content *wanted)
+{
+    struct store_iter it;
+    int rc = 0;
+
+    for (unsigned kind = OBJECT_NETWORK; kind <= OBJECT_CONFIG; kind++)
+        STORE_EACH (&it, a->store, kind, struct object, o)
+            if (rc == 0 && is_of_stack(part_labels(kind, o), st->name) &&
+                is_obsolete(a->store, st, wanted, kind, o))
+                rc = remove_unused(a, st, kind, o);
+    return rc;
+}

@@ -1,0 +1,82 @@
+/* node/manager/control/stacks/impl.h - Declares what the files that deploy stacks share. Functions that return
+ * int may fail with -ENOMEM. */
+#ifndef NODE_MANAGER_CONTROL_STACKS_IMPL_H
+#define NODE_MANAGER_CONTROL_STACKS_IMPL_H
+
+#include "node/manager/control/stacks/stacks.h"
+#include "node/shared/object/stack_steps.h"
+
+/* --- content.c */
+
+bool is_of_stack(const struct str_map *labels, const char *stack);
+const struct str_map *part_labels(unsigned kind, const struct object *o);
+bool parts_have(const struct stack_part_list *parts, unsigned kind, const char *name);
+NODISCARD int parts_add(struct stack_part_list *parts, unsigned kind, const char *name);
+void parts_clear(struct stack_part_list *parts);
+const struct service *service_named(const struct store *s, const char *name);
+
+/* Of a revision; an empty one if there is none. Borrowed. */
+const struct stack_content *stack_content_of(const struct store *s, const struct stack *st,
+                                             uint64_t number);
+const struct stack_service *content_find(const struct stack_content *c, const char *service);
+
+/* A copy that refers to other objects by name, without what the managers choose. The caller owns *out,
+ * also after an error. */
+NODISCARD int spec_by_names(const struct store *s, const struct service_spec *spec,
+                            struct service_spec *out);
+/* The way back, for secrets and configs.  ERR_NOT_FOUND */
+NODISCARD int spec_find_data(struct admit *a, struct service_spec *spec);
+
+/* The stack as the store has it, ordered as `order` (may be NULL), without the parts that were `created`
+ * since. The caller owns *out, also after an error. */
+NODISCARD int content_capture(const struct store *s, const struct stack *st,
+                              const struct stack_service_list *order, struct stack_content *out);
+uint64_t content_hash(const struct stack_content *c); /* of its specs alone */
+/* Appends it under a new id.  ERR_TOO_LARGE, and nothing is appended */
+NODISCARD int content_store(struct admit *a, const struct stack_content *c, struct id *out_id);
+
+/* --- history.c */
+
+/* Copies as much of `text` as fits, in whole characters. */
+NODISCARD int set_text(char **member, const char *text, size_t len_max);
+struct stack_revision *history_last(struct stack *st);
+struct stack_revision *history_add(struct stack *st, enum stack_cause cause, wall_ns now);
+NODISCARD int history_end(struct stack *st, enum outcome_state state, const char *reason,
+                          wall_ns now);
+/* Appends `next` in place of `stored` (NULL: none), and removes contents that it no longer has.
+ *   ERR_TOO_LARGE */
+NODISCARD int history_write(struct admit *a, const struct stack *stored, const struct stack *next);
+
+/* --- prepare.c: what a deploy has to do */
+
+enum stack_aim {
+    AIM_CHANGE,  /* services without a spec stay as they are */
+    AIM_FINISH,  /* they may be a part of a failed deploy: they must work too */
+    AIM_RESTORE, /* each has a spec, which it may have already */
+};
+/* Replaces the steps and removals of st->deploy.  ERR_INVALID */
+NODISCARD int deploy_prepare(struct admit *a, struct stack *st,
+                             const struct stack_service_list *wanted, enum stack_aim aim);
+
+/* --- handover.c: ports and host names that change their service */
+
+/* Another service of the deploy that still has something that `spec` needs; NULL: none. */
+const struct service *handover_holder(const struct store *s, const struct stack *st,
+                                      const struct stack_content *wanted,
+                                      const struct service_spec *spec);
+/* Updates the holder, only to take that away. Errors of admit_service_update() */
+NODISCARD int handover_release(struct admit *a, const struct service *holder,
+                               const struct service_spec *spec);
+/* A service has given up one of its ports, and the leader has yet to take it back. */
+bool handover_is_pending(const struct store *s, const struct service_spec *spec);
+
+/* --- clean.c. A part that cannot be removed stays; the next deploy tries again. */
+
+NODISCARD int clean_created(struct admit *a, const struct stack *st);
+NODISCARD int clean_obsolete(struct admit *a, const struct stack *st,
+                             const struct stack_content *wanted);
+
+/* --- deploy.c. Appends its next step, if it has one. Timeouts count from `listens_since` at the earliest. */
+NODISCARD int deploy_advance(struct admit *a, const struct stack *st, wall_ns listens_since);
+
+#endif /* NODE_MANAGER_CONTROL_STACKS_IMPL_H */

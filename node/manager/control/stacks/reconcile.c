@@ -1,0 +1,99 @@
+/* Which stack is next, and when. */
+#include <errno.h>
+
+#include "base/err.h"
+#include "base/log.h"
+#include "node/manager/control/stacks/impl.h"
+
+#define WATCH_NS (200 * NS_PER_MS) /* between two looks at the services of a deploy */
+#define SWEEP_NS (60 * NS_PER_S)
+#define KEEP_NS  (600 * (int64_t)NS_PER_S) /* for the outcome of a deploy that has left nothing */
+
+void stacks_start(struct stacks *all, mono_ns now)
+{
+    *all = (struct stacks){ .led_since = now };
+}
+
+void stacks_changed(struct stacks *all, const struct store_change *change)
+{
+    if (change->kind == OBJECT_STACK)
+        all->due = 0;
+}
+
+/* `docker stack rm` removes the parts one by one, and knows nothing of the history. */
+static bool is_abandoned(const struct store *s, const struct stack *st, wall_ns now)
+{
+    struct store_iter it;
+
+    if (stack_is_deploying(st) || now - st->updated_at < KEEP_NS)
+        return false;
+    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
+        if (is_of_stack(&service->spec.labels, st->name))
+            return false;
+    for (unsigned kind = OBJECT_NETWORK; kind <= OBJECT_CONFIG; kind++)
+        STORE_EACH (&it, s, kind, struct object, o)
+            if (is_of_stack(part_labels(kind, o), st->name))
+                return false;
+    return true;
+}
+
+static int sweep(struct admit *a)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, a->store, OBJECT_STACK, struct stack, st)
+        if (is_abandoned(a->store, st, a->wall))
+            return admit_stack_remove(a, st->name);
+    return 0;
+}
+
+/* Of the stacks after `changed_last`, or of the others. An error of one stack must not stop the rest. */
+static int advance_one(struct stacks *all, struct admit *a, bool is_after, struct control_time now)
+{
+    wall_ns listens_since = now.wall - (wall_ns)(now.mono - all->led_since);
+    struct store_iter it;
+
+    STORE_EACH (&it, a->store, OBJECT_STACK, struct stack, st) {
+        int rc;
+
+        if (!stack_is_deploying(st) || (id_cmp(&st->id, &all->changed_last) > 0) != is_after)
+            continue;
+        all->due = MIN(all->due, mono_after(now.mono, WATCH_NS));
+        rc = deploy_advance(a, st, listens_since);
+        if (rc == -ENOMEM)
+            return rc;
+        if (rc < 0) {
+            log_warn_limited(st->id.text, "stacks", "cannot continue the deploy of %s: %s",
+                             st->name, err_text(rc));
+            fields_deinit(&transaction_type, a->out);
+        }
+        if (a->out->changes.count > 0) {
+            all->changed_last = st->id;
+            break;
+        }
+    }
+    return 0;
+}
+
+int stacks_pass(struct stacks *all, const struct store *s, struct control_time now,
+                struct prng *ids, struct transaction *out)
+{
+    struct errmsg why = { "" };
+    struct admit a = { .store = s, .ids = ids, .wall = now.wall, .out = out, .err = &why };
+    int rc;
+
+    all->due = MONO_NEVER;
+    rc = advance_one(all, &a, /*is_after=*/true, now);
+    if (rc == 0 && out->changes.count == 0)
+        rc = advance_one(all, &a, /*is_after=*/false, now);
+    if (rc == 0 && out->changes.count == 0 && now.mono >= all->sweep_at) {
+        rc = sweep(&a);
+        if (out->changes.count == 0)
+            all->sweep_at = mono_after(now.mono, SWEEP_NS);
+    }
+    if (store_count(s, OBJECT_STACK) > 0)
+        all->due = MIN(all->due, all->sweep_at);
+    if (rc < 0)
+        fields_deinit(&transaction_type, out);
+    return rc;
+}

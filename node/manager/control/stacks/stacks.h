@@ -1,0 +1,71 @@
+/* node/manager/control/stacks/stacks.h - Lets the leader deploy stacks and roll them back:
+ * docs/guides/stacks.md. Pure.
+ *
+ * A request stores what is wanted. Then each transaction of the leader holds one change of a service,
+ * made by admit.h as for a user, together with the stack that notes it: whoever leads next continues
+ * there, and nothing is done twice. control_pass() calls stacks_pass(), so a simulator needs only
+ * admit_stack_deploy(). */
+#ifndef NODE_MANAGER_CONTROL_STACKS_STACKS_H
+#define NODE_MANAGER_CONTROL_STACKS_STACKS_H
+
+#include "node/manager/control/admit/admit.h"
+#include "node/manager/control/control.h"
+
+/* --- Requests. Errors are those of admit.h. */
+
+/* Networks, secrets and configs exist already, so no secret's data passes through here. */
+#define STACK_REQUEST_FIELDS(X, S)                                                                \
+    X(S, 1, LIST, OF(stack_service, STACK_SERVICES_MAX), services, "Services", ALWAYS)            \
+    X(S, 2, LIST, OF(stack_part, STACK_PARTS_MAX), parts, "Parts", OPTIONAL)                      \
+    X(S, 3, LIST, OF(stack_part, STACK_PARTS_MAX), created, "Created", OPTIONAL) /* for this */   \
+    X(S, 4, STRUCT, stack_settings, settings, "Settings", OPTIONAL)                               \
+    X(S, 5, OPT_U64, ANY, rollback_to, "RollbackTo", OPTIONAL) /* 0: to a client's record */      \
+    X(S, 6, U64, ANY, sequence, "Sequence", OPTIONAL) /* the stack's, before the client looked */ \
+    X(S, 7, STR, LEN(64), token, "Token", OPTIONAL)   /* the same when the request is repeated */
+FIELDS_STRUCT(stack_request, STACK_REQUEST_FIELDS);
+
+/* Begins a revision, which replaces one that has not ended.
+ *   ERR_CONFLICT   a deploy has changed the stack since `sequence` */
+NODISCARD int admit_stack_deploy(struct admit *a, const char *name, const struct stack_request *r,
+                                 uint64_t *out_revision);
+
+/* Ends its deploy and forgets its history. Its services and other parts stay. */
+NODISCARD int admit_stack_remove(struct admit *a, const char *name);
+
+/* --- Reading. Results are borrowed; NULL: none. */
+
+const struct stack *stack_named(const struct store *s, const char *name);
+const struct stack_revision *stack_last(const struct stack *st);
+const struct stack_revision *stack_revision(const struct stack *st, uint64_t number);
+bool stack_is_deploying(const struct stack *st);
+/* Another deploy should wait for it. It does not for one that awaits promotion, or is detached and sent. */
+bool stack_is_busy(const struct stack *st);
+/* Of a rollback that names none; 0: there is none. */
+uint64_t stack_rollback_target(const struct stack *st, bool is_partial);
+
+/* Whether its services are in a state that no revision wanted: a deploy has not ended, or has failed
+ * and was neither undone nor mended by other commands.  -ENOMEM */
+NODISCARD int stack_is_partial(const struct store *s, const struct stack *st, wall_ns now,
+                               bool *out);
+
+/* A copy for display, which the caller owns, also after an error. The leader notes the end of a hold a
+ * moment later, but whoever has promoted the canaries must not be told that they wait.  -ENOMEM */
+NODISCARD int stack_read(const struct store *s, const struct stack *st, wall_ns now,
+                         struct stack *out);
+
+/* --- The leader. All of this may be lost. */
+
+struct stacks {
+    mono_ns due, sweep_at;
+    mono_ns led_since;
+    struct id changed_last; /* the stack that changed last; the others come first */
+};
+
+void stacks_start(struct stacks *all, mono_ns now);
+void stacks_changed(struct stacks *all, const struct store_change *change);
+
+/* Appends the next step of one stack to `out`, which is empty, or nothing. Sets `due`.  -ENOMEM */
+NODISCARD int stacks_pass(struct stacks *all, const struct store *s, struct control_time now,
+                          struct prng *ids, struct transaction *out);
+
+#endif /* NODE_MANAGER_CONTROL_STACKS_STACKS_H */

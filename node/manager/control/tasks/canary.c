@@ -1,0 +1,190 @@
+/* Keeps the old tasks and the canaries of an update that awaits promotion as two groups, and judges the
+ * canaries. canary.h has the states. */
+#include "node/manager/control/tasks/canary.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "node/manager/control/tasks/prepull.h"
+#include "node/manager/control/tasks/replace.h"
+
+uint64_t canary_count(const struct service_spec *spec)
+{
+    uint64_t count = (uint64_t)label_number(&spec->labels, LABEL_CANARY);
+
+    return MIN(count, service_replicas(spec));
+}
+
+bool canary_has_check(const struct service_spec *spec)
+{
+    return !str_is_empty(str_map_get(&spec->labels, LABEL_CANARY_CHECK));
+}
+
+int canary_promote(struct service *s, wall_ns now)
+{
+    s->canary->is_over = true;
+    if (s->update_status == NULL)
+        return 0;
+    s->update_status->progressed_at = now; /* the wait for promotion does not count */
+    return str_set(&s->update_status->message, "update in progress");
+}
+
+/* --- The two groups */
+
+enum group { OLD_TASKS, CANARIES, STALE_CANARIES /* of a spec that has changed again */ };
+
+static enum group group_of(struct plan *p, const struct service *s, const struct task *t)
+{
+    if (t->spec_version <= s->canary->base_version)
+        return OLD_TASKS;
+    return update_is_dirty(s, t, plan_get_node(p, &t->node_id)) ? STALE_CANARIES : CANARIES;
+}
+
+/* Copies of the slots that have a live task of that group. */
+static struct slots slots_in(struct plan *p, const struct service *s, enum group group)
+{
+    struct slots all = slots_of(p, s), some = { .items = all.items };
+
+    for (size_t i = 0; i < all.count; i++) {
+        const struct task *t = plan_get_task(p, &all.items[i].live);
+
+        if (t != NULL && group_of(p, s, t) == group)
+            some.items[some.count++] = all.items[i];
+    }
+    return some;
+}
+
+static void remove_stale(struct plan *p, const struct service *s)
+{
+    struct slots stale = slots_in(p, s, STALE_CANARIES);
+
+    if (stale.count > 0)
+        scale_down(p, &stale, stale.count);
+}
+
+/* `as` is the service as the group's tasks see it. */
+static void keep_group(struct plan *p, const struct service *s, const struct service *as,
+                       enum group group, uint64_t wanted)
+{
+    struct slots slots = slots_in(p, s, group);
+
+    replace_advance(p, as, &slots);
+    if (slots.count > wanted)
+        scale_down(p, &slots, slots.count - (size_t)wanted);
+    service_restart_dead(p, as, &slots);
+    if (slots.count < wanted) {
+        struct slots all = slots_of(p, s);
+
+        service_open_slots(p, as, &all, UINT64_MAX, wanted - slots.count);
+    }
+    migrate_tasks(p, as, &slots);
+}
+
+void canary_finish(struct plan *p, const struct service *s)
+{
+    struct slots old, canaries;
+    uint64_t wanted = service_replicas(&s->spec);
+    struct service *edited;
+
+    remove_stale(p, s);
+    old = slots_in(p, s, OLD_TASKS);
+    canaries = slots_in(p, s, CANARIES);
+    if (old.count + canaries.count > wanted)
+        scale_down(p, &old, MIN(old.count, old.count + canaries.count - (size_t)wanted));
+    canary_check_remove(p, s);
+    edited = plan_edit_service(p, &s->id);
+    if (edited == NULL)
+        return;
+    free(edited->canary); /* it owns nothing */
+    edited->canary = NULL;
+}
+
+/* --- How the canaries do */
+
+/* Unlike in the rest of an update, any failure counts, however late. */
+static bool has_failed(struct plan *p, const struct service *s)
+{
+    struct tasks_view tasks = plan_tasks_of_service(p, &s->id);
+
+    for (size_t i = 0; i < tasks.count; i++) {
+        const struct task *t = tasks.items[i];
+        bool is_new = t->spec_version == s->spec_version ||
+                      t->status.timestamp > s->update_status->started_at;
+
+        if ((t->status.state == TASK_FAILED || t->status.state == TASK_REJECTED) && is_new &&
+            group_of(p, s, t) == CANARIES)
+            return true;
+    }
+    return false;
+}
+
+static bool all_proven(struct plan *p, const struct service *s, const struct slots *canaries)
+{
+    wall_ns latest = 0;
+
+    for (size_t i = 0; i < canaries->count; i++) {
+        const struct slot *slot = &canaries->items[i];
+        wall_ns at = replace_proven_at(p, s, plan_get_task(p, &slot->live));
+
+        if (at == 0 || slot->live_is_dead)
+            return false;
+        latest = MAX(latest, at);
+    }
+    return plan_is_due(p, latest) && canaries->count == canary_count(&s->spec);
+}
+
+static void hold(struct plan *p, const struct id *id)
+{
+    struct service *s = plan_edit_service(p, id);
+
+    if (s == NULL)
+        return;
+    s->canary->is_proven = true;
+    if (str_set(&s->update_status->message, canary_has_check(&s->spec)
+                                                ? "the canaries are being checked"
+                                                : "the canaries wait for promotion") < 0)
+        p->err = -ENOMEM;
+}
+
+static void judge(struct plan *p, const struct service *s)
+{
+    struct slots canaries = slots_in(p, s, CANARIES);
+    wall_ns deadline = replace_deadline(s, s->update_status->started_at);
+    enum failure_action action = s->spec.update != NULL && !update_ignores_failures(s)
+                                     ? s->spec.update->failure_action
+                                     : FAILURE_PAUSE;
+
+    if (canary_has_check(&s->spec)) /* nobody is there to decide */
+        action = FAILURE_ROLLBACK;
+    if (has_failed(p, s))
+        update_fail(p, s, action, "due to failure or early termination of a canary");
+    else if (s->canary->is_proven && canary_has_check(&s->spec))
+        canary_check(p, s, &canaries);
+    else if (s->canary->is_proven)
+        return;
+    else if (all_proven(p, s, &canaries))
+        hold(p, &s->id);
+    else if (deadline != 0 && plan_is_due(p, deadline))
+        update_fail(p, s, action, "due to no progress within the deadline: canaries do not run");
+}
+
+void canary_reconcile(struct plan *p, const struct service *s)
+{
+    struct service old = *s; /* borrows */
+    const struct id id = s->id;
+    const struct slots slots = slots_of(p, s);
+
+    (void)prepull_reconcile(p, s, &slots); /* only withdraws the commands of an earlier update */
+    old.spec = *s->previous_spec;
+    old.spec_version = s->canary->base_version;
+    remove_stale(p, s);
+    keep_group(p, s, &old, OLD_TASKS, service_replicas(&s->spec));
+    keep_group(p, s, s, CANARIES, canary_count(&s->spec));
+    if (!s->canary->is_proven)
+        canary_check_remove(p, s); /* that of an earlier revision */
+    if (s->update_status == NULL)
+        update_set_status(p, &id, UPDATE_UPDATING, "the canaries are starting");
+    s = plan_get_service(p, &id);
+    if (p->err == 0 && s->update_status->state == UPDATE_UPDATING)
+        judge(p, s);
+}

@@ -1,0 +1,72 @@
+/* Moves tasks off a node that does not suit them any more. With stop-first only as many move at a time as
+ * an update replaces; a node that is about to leave or shut down cannot wait for that. */
+#include "node/manager/control/tasks/replace.h"
+
+/* True if the slot's new task does not serve yet. A task without a node, one that has failed before and
+ * one that is overdue may stay like this for long, so they hold no other up. */
+static bool is_moving(struct plan *p, const struct service *s, const struct slot *slot)
+{
+    const struct task *t = plan_get_task(p, &slot->live);
+    wall_ns deadline;
+
+    if (t == NULL || slot->live_is_dead || t->restart_count > 0 ||
+        t->status.state < TASK_ASSIGNED || task_serves(p, t))
+        return false;
+    deadline = replace_deadline(s, t->created_at);
+    return deadline == 0 || !plan_is_due(p, deadline);
+}
+
+static size_t room_to_move(struct plan *p, const struct service *s, const struct slots *slots)
+{
+    size_t room = s->spec.update == NULL ? 1 : (size_t)s->spec.update->parallelism;
+
+    if (room == 0 || service_is_job(&s->spec) || replace_starts_first(p, s, REPLACE_DRAIN))
+        return SIZE_MAX;
+    for (size_t i = 0; i < slots->count && room > 0; i++)
+        room -= is_moving(p, s, &slots->items[i]);
+    return room;
+}
+
+static enum replace_cause cause_of(struct plan *p, const struct service *s, const struct slot *slot)
+{
+    const struct task *t = plan_get_task(p, &slot->live);
+
+    if (t == NULL || slot->live_is_dead || slot->is_done)
+        return REPLACE_NO_CAUSE;
+    return replace_cause_to_begin(p, s, t);
+}
+
+static bool has_to_move(struct plan *p, const struct service *s, const struct slots *slots)
+{
+    for (size_t i = 0; i < slots->count; i++)
+        if (cause_of(p, s, &slots->items[i]) != REPLACE_NO_CAUSE)
+            return true;
+    return false;
+}
+
+void migrate_tasks(struct plan *p, const struct service *s, struct slots *slots)
+{
+    size_t room;
+
+    if (!has_to_move(p, s, slots))
+        return;
+    room = room_to_move(p, s, slots);
+    for (size_t i = 0; i < slots->count && p->err == 0; i++) {
+        struct slot *slot = &slots->items[i];
+        enum replace_cause cause = cause_of(p, s, slot);
+
+        if (cause == REPLACE_NO_CAUSE)
+            continue;
+        if (id_is_none(&slot->older) && room == 0 && cause != REPLACE_SHUTDOWN &&
+            cause != REPLACE_VOLUME)
+            continue;
+        if (!plan_step(p))
+            return;
+        if (!id_is_none(&slot->older)) {
+            replace_retry(p, s, slot, (struct restart){ 0 });
+        } else {
+            replace_begin(p, s, slot, cause);
+            room -= room > 0;
+        }
+    }
+}

@@ -1,0 +1,447 @@
+/* Replaces the task of a slot. While the old task runs beside the new one, the replacement is open, and
+ * each pass judges it again. replace.h says for each cause how long that lasts.
+ *
+ *     open -> done, overdue       the old task stops
+ *         `-> undone, failed      the new task stops, and the old one continues
+ *
+ * Invariants:
+ *   - A slot has at most two tasks that are meant to run.
+ *   - Only an update may put both on one node.
+ *   - A task that may keep data stops before its successor starts, unless the service asks for start-first
+ *     or the task's node is lost.
+ *   - What the old task's node demands now comes before the cause that began the replacement. */
+#include "node/manager/control/tasks/replace.h"
+
+#include <errno.h>
+
+#include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/schedule/constraint.h"
+#include "node/manager/control/schedule/reason.h"
+#include "node/manager/control/tasks/handover.h"
+#include "node/shared/object/sidecar.h"
+
+#define SHUTDOWN_WAIT_NS (INT64_C(5) * 1000000000)
+
+/* --- The cause */
+
+enum replace_cause replace_cause_to_leave(struct plan *p, const struct service *s,
+                                          const struct task *t)
+{
+    const struct node *n = plan_get_node(p, &t->node_id);
+    const struct placement *placement = s->spec.task.placement;
+    enum handover data;
+
+    if (n == NULL || service_is_global(&s->spec))
+        return REPLACE_NO_CAUSE;
+    if (n->description.is_departing)
+        return REPLACE_SHUTDOWN;
+    data = handover_of(p, t);
+    if (data == HANDOVER_STOP || data == HANDOVER_DONE)
+        return REPLACE_VOLUME;
+    if (node_is_drained(n))
+        return REPLACE_DRAIN;
+    if (placement != NULL && !constraints_hold(&placement->constraints, n) &&
+        !update_is_dirty(s, t, n))
+        return REPLACE_MISFIT;
+    return REPLACE_NO_CAUSE;
+}
+
+enum replace_cause replace_cause_to_begin(struct plan *p, const struct service *s,
+                                          const struct task *t)
+{
+    enum replace_cause cause = replace_cause_to_leave(p, s, t);
+
+    if (cause == REPLACE_VOLUME && handover_of(p, t) == HANDOVER_DONE)
+        return cause; /* even a job: what it writes from now on is lost */
+    if (cause == REPLACE_NO_CAUSE || jobs_may_finish(p, s, t) ||
+        (cause != REPLACE_SHUTDOWN && handover_of(p, t) == HANDOVER_STAY))
+        return REPLACE_NO_CAUSE;
+    return cause;
+}
+
+/* A manager of 0.1 stores no cause, and drops one that it finds. */
+static enum replace_cause stored_cause(struct plan *p, const struct service *s,
+                                       const struct task *old, const struct task *t)
+{
+    if (id_equal(&t->succession.old_id, &old->id))
+        return (enum replace_cause)t->succession.cause;
+    if (t->rebalanced)
+        return REPLACE_REBALANCE;
+    if (service_is_global(&s->spec) || update_is_dirty(s, old, plan_get_node(p, &old->node_id)))
+        return REPLACE_UPDATE;
+    return REPLACE_DRAIN;
+}
+
+/* --- The order */
+
+static bool keeps_data(const struct task_container *c)
+{
+    for (size_t i = 0; c != NULL && i < c->mounts.count; i++) {
+        const struct mount *m = &c->mounts.items[i];
+
+        if (mount_is_named_volume(m) || (m->type == MOUNT_BIND && !m->read_only))
+            return true;
+    }
+    return false;
+}
+
+/* A named volume or a writable host path may be storage that the nodes share. */
+bool replace_keeps_data(struct plan *p, const struct task_spec *spec)
+{
+    bool found = keeps_data(spec->container);
+    struct sidecar_list sidecars;
+
+    if (sidecars_read(spec, &sidecars, &(struct errmsg){ "" }) == -ENOMEM)
+        p->err = -ENOMEM;
+    for (size_t i = 0; i < sidecars.count && !found; i++)
+        found = keeps_data(&sidecars.items[i].container);
+    sidecars_clear(&sidecars);
+    return found;
+}
+
+/* A service without update settings and without data moves start-first, and so loses no request. */
+bool replace_starts_first(struct plan *p, const struct service *s, enum replace_cause cause)
+{
+    if (service_is_job(&s->spec) || cause == REPLACE_LOST || cause == REPLACE_VOLUME)
+        return false;
+    if (cause == REPLACE_UPDATE)
+        return update_starts_first(s);
+    if (s->spec.update != NULL)
+        return s->spec.update->order == ORDER_START_FIRST;
+    return !replace_keeps_data(p, &s->spec.task);
+}
+
+/* --- The beginning */
+
+/* Only an update may put the old and the new task on one node. */
+static enum task_sharing sharing_for(enum replace_cause cause)
+{
+    return cause == REPLACE_UPDATE ? TASK_SHARING_BESIDE : TASK_SHARING_ALONE;
+}
+
+/* NULL: no memory. */
+static struct task *add_successor(struct plan *p, const struct service *s, struct slot *slot,
+                                  enum task_state desired, struct restart when)
+{
+    struct task *t = service_new_task(p, s, slot, desired, when.at, when.count);
+
+    if (t == NULL)
+        return NULL;
+    slot->live = t->id;
+    slot->live_is_dead = false;
+    slot->count++;
+    return t;
+}
+
+/* Returns the task to replace. If the slot has two, the older has proved itself and the newer stops. */
+static const struct task *take_old(struct plan *p, struct slot *slot)
+{
+    struct id old = slot->live;
+
+    if (!id_is_none(&slot->older)) {
+        task_shut(p, &slot->live, TASK_SHUTDOWN);
+        old = slot->older;
+    }
+    slot->older = (struct id){ "" };
+    return plan_get_task(p, &old);
+}
+
+/* An old task that has not run is not kept: it serves nobody, and would take its replacement's room. */
+static bool keeps_old(struct plan *p, const struct task *old, enum replace_cause cause,
+                      bool starts_first)
+{
+    if (cause == REPLACE_LOST)
+        return old->status.state >= TASK_STARTING && plan_get_node(p, &old->node_id) != NULL;
+    return starts_first && old->status.state == TASK_RUNNING;
+}
+
+void replace_begin(struct plan *p, const struct service *s, struct slot *slot,
+                   enum replace_cause cause)
+{
+    const struct task *old = take_old(p, slot);
+    const struct succession succession = { old->id, cause, p->now.wall };
+    bool starts_first = !task_is_dead(p, old) && replace_starts_first(p, s, cause);
+    struct task *t;
+
+    if (keeps_old(p, old, cause, starts_first))
+        slot->older = old->id;
+    else
+        task_shut(p, &succession.old_id, TASK_SHUTDOWN);
+    t = add_successor(p, s, slot, starts_first ? TASK_RUNNING : TASK_READY, (struct restart){ 0 });
+    if (t == NULL)
+        return;
+    t->succession = succession;
+    if (starts_first)
+        t->sharing = sharing_for(cause);
+}
+
+static struct succession succession_of(struct plan *p, const struct service *s,
+                                       const struct slot *slot)
+{
+    const struct task *old = plan_get_task(p, &slot->older), *t = plan_get_task(p, &slot->live);
+
+    if (old == NULL || t == NULL)
+        return (struct succession){ .cause = REPLACE_NO_CAUSE };
+    return (struct succession){ .old_id = old->id,
+                                .cause = stored_cause(p, s, old, t),
+                                .since = id_equal(&t->succession.old_id, &old->id)
+                                             ? t->succession.since
+                                             : t->created_at };
+}
+
+void replace_retry(struct plan *p, const struct service *s, struct slot *slot, struct restart when)
+{
+    const struct succession succession = succession_of(p, s, slot);
+    struct task *t;
+
+    task_shut(p, &slot->live, TASK_SHUTDOWN);
+    t = add_successor(p, s, slot, TASK_READY, when);
+    if (t == NULL)
+        return;
+    t->succession = succession;
+    t->sharing = sharing_for((enum replace_cause)succession.cause);
+}
+
+/* --- The outcome */
+
+wall_ns replace_deadline(const struct service *s, wall_ns since)
+{
+    return update_deadline(s) == 0
+               ? 0
+               : update_later(update_later(since, update_deadline(s)), update_monitor(s));
+}
+
+/* `running_since` is by the node's clock; the managers' own times bound it. */
+wall_ns replace_proven_at(const struct plan *p, const struct service *s, const struct task *t)
+{
+    const struct task *stored = store_task(p->store, &t->id);
+
+    if (stored == NULL || !task_is_ready(stored) || !task_is_ready(t))
+        return 0;
+    return update_later(MAX(MIN(stored->running_since, stored->updated_at), stored->created_at),
+                        update_monitor(s));
+}
+
+static bool has_passed(const struct plan *p, wall_ns at)
+{
+    return at != 0 && p->now.wall >= at;
+}
+
+static bool is_dirty(struct plan *p, const struct service *s, const struct task *t)
+{
+    return update_is_dirty(s, t, plan_get_node(p, &t->node_id));
+}
+
+static bool is_on_down_node(struct plan *p, const struct task *t)
+{
+    const struct node *n = plan_get_node(p, &t->node_id);
+
+    return n != NULL && node_is_down(n);
+}
+
+/* A node that seems down may still run the old task, so that task is given up only once its replacement is
+ * scheduled. If the node returns first, the old task continues, unless the new one works or may have
+ * written to its data. */
+static enum replace_outcome judge_lost(struct plan *p, const struct task *old, const struct task *t,
+                                       wall_ns proven_at)
+{
+    bool is_placed = t->status.state >= TASK_ASSIGNED;
+
+    if (plan_get_node(p, &old->node_id) == NULL)
+        return REPLACE_DONE;
+    if (is_on_down_node(p, old))
+        return is_placed ? REPLACE_DONE : REPLACE_OPEN;
+    if (is_placed &&
+        (!task_is_ready(old) || has_passed(p, proven_at) || replace_keeps_data(p, &old->spec)))
+        return REPLACE_DONE;
+    return REPLACE_UNDONE;
+}
+
+static enum replace_outcome judge_rebalance(struct plan *p, const struct service *s,
+                                            const struct task *t, wall_ns deadline)
+{
+    const struct node *n = plan_get_node(p, &t->node_id);
+
+    if (task_state_is_terminal(t->status.state) || t->status.state < TASK_ASSIGNED ||
+        has_passed(p, deadline))
+        return REPLACE_FAILED;
+    return n == NULL || !node_takes_tasks(n) || is_dirty(p, s, t) ? REPLACE_UNDONE : REPLACE_OPEN;
+}
+
+/* A node that shuts down cannot wait long, and does not wait for a replacement that has found no node. */
+static enum replace_outcome judge_shutdown(const struct plan *p, const struct task *t,
+                                           wall_ns deadline)
+{
+    const struct task *stored = store_task(p->store, &t->id);
+
+    if (task_is_ready(t))
+        return REPLACE_DONE;
+    return stored != NULL && (t->status.state < TASK_ASSIGNED || has_passed(p, deadline))
+               ? REPLACE_OVERDUE
+               : REPLACE_OPEN;
+}
+
+static enum replace_outcome judge(struct plan *p, const struct service *s, const struct slot *slot,
+                                  const struct replacement *r)
+{
+    const struct task *old = plan_get_task(p, &slot->older), *t = plan_get_task(p, &slot->live);
+
+    if (r->cause == REPLACE_LOST || is_on_down_node(p, old))
+        return judge_lost(p, old, t, r->proven_at);
+    if (task_is_dead(p, old) || r->cause == REPLACE_VOLUME)
+        return REPLACE_DONE;
+    if (r->cause == REPLACE_NO_CAUSE || (is_dirty(p, s, t) && !is_dirty(p, s, old)))
+        return REPLACE_UNDONE; /* the cause is gone, or the service was rolled back */
+    if (r->cause == REPLACE_SHUTDOWN)
+        return judge_shutdown(p, t, r->deadline);
+    if (!task_is_dead(p, t) &&
+        (has_passed(p, r->proven_at) || (task_is_ready(t) && !task_is_ready(old))))
+        return REPLACE_DONE;
+    if (r->cause == REPLACE_REBALANCE)
+        return judge_rebalance(p, s, t, r->deadline);
+    return has_passed(p, r->deadline) ? REPLACE_OVERDUE : REPLACE_OPEN;
+}
+
+static bool is_by_choice(enum replace_cause cause)
+{
+    return cause == REPLACE_UPDATE || cause == REPLACE_REBALANCE;
+}
+
+/* What the old task's node demands now comes before what began the replacement. */
+static struct succession present_succession(struct plan *p, const struct service *s,
+                                            const struct slot *slot)
+{
+    struct succession now = succession_of(p, s, slot);
+    enum replace_cause began = (enum replace_cause)now.cause, demand;
+
+    if (began == REPLACE_NO_CAUSE || began == REPLACE_LOST)
+        return now;
+    demand = replace_cause_to_begin(p, s, plan_get_task(p, &slot->older));
+    if (is_by_choice(began) && demand == REPLACE_NO_CAUSE)
+        return now;
+    if (is_by_choice(began))
+        now.since = p->now.wall;
+    now.cause = demand;
+    return now;
+}
+
+struct replacement replace_state(struct plan *p, const struct service *s, const struct slot *slot)
+{
+    const struct succession now = present_succession(p, s, slot);
+    struct replacement r = { .cause = (enum replace_cause)now.cause };
+
+    if (id_is_none(&now.old_id))
+        return r;
+    if (r.cause == REPLACE_SHUTDOWN)
+        r.deadline = now.since + SHUTDOWN_WAIT_NS;
+    else if (r.cause != REPLACE_UPDATE && r.cause != REPLACE_LOST)
+        r.deadline = replace_deadline(s, now.since);
+    r.proven_at = replace_proven_at(p, s, plan_get_task(p, &slot->live));
+    r.outcome = judge(p, s, slot, &r);
+    return r;
+}
+
+static void stop_old(struct plan *p, struct slot *slot)
+{
+    task_shut(p, &slot->older, TASK_SHUTDOWN);
+    slot->older = (struct id){ "" };
+}
+
+/* A task that has failed stays in the history, where it counts against its node. */
+static void resume_old(struct plan *p, const struct service *s, struct slot *slot,
+                       const struct replacement *r)
+{
+    bool has_failed = r->outcome == REPLACE_FAILED;
+    struct service *edited = has_failed ? plan_edit_service(p, &s->id) : NULL;
+
+    if (edited != NULL)
+        edited->move_failed_at = p->now.wall;
+    task_shut(p, &slot->live,
+              has_failed || r->cause == REPLACE_UPDATE ? TASK_SHUTDOWN : TASK_REMOVE);
+    slot->live = slot->older;
+    slot->older = (struct id){ "" };
+    slot_look_at_live(p, s, slot);
+}
+
+static void keep_open(struct plan *p, const struct service *s, const struct slot *slot,
+                      const struct replacement *r)
+{
+    const struct succession now = present_succession(p, s, slot);
+
+    if (now.cause != REPLACE_NO_CAUSE && now.cause != succession_of(p, s, slot).cause) {
+        struct task *t = plan_edit_task(p, &slot->live);
+
+        if (t != NULL)
+            t->succession = now;
+    }
+    if (r->deadline > p->now.wall)
+        plan_wake_at(p, r->deadline);
+    if (r->proven_at > p->now.wall)
+        plan_wake_at(p, r->proven_at);
+}
+
+void replace_advance(struct plan *p, const struct service *s, struct slots *slots)
+{
+    for (size_t i = 0; i < slots->count && p->err == 0; i++) {
+        struct slot *slot = &slots->items[i];
+        const struct task *old = plan_get_task(p, &slot->older);
+        struct replacement r;
+
+        if (old == NULL || !task_is_live(old)) { /* the scheduler may have needed its room */
+            slot->older = (struct id){ "" };
+            continue;
+        }
+        r = replace_state(p, s, slot);
+        if (r.outcome == REPLACE_OPEN)
+            keep_open(p, s, slot, &r);
+        else if (!plan_step_with(p, plan_get_task(p, &slot->live)))
+            continue;
+        else if (r.outcome == REPLACE_DONE || r.outcome == REPLACE_OVERDUE)
+            stop_old(p, slot);
+        else
+            resume_old(p, s, slot, &r);
+    }
+}
+
+/* --- Nodes without room for both tasks */
+
+static bool is_at_limit(const struct filter_results *v, const struct id *node)
+{
+    for (size_t i = 0; i < v->count; i++)
+        if (id_equal(&v->items[i].node->id, node))
+            return v->items[i].filter == FILTER_MAX_REPLICAS;
+    return false;
+}
+
+static bool lacks_a_place(struct plan *p, const struct service *s, const struct slot *slot)
+{
+    const struct task *t = plan_get_task(p, &slot->live);
+
+    return succession_of(p, s, slot).cause == REPLACE_UPDATE && t->status.state == TASK_PENDING &&
+           t->spec_version == s->spec_version && !schedule_is_waiting(t);
+}
+
+void replace_make_room(struct plan *p, const struct service *s, struct schedule *schedule,
+                       struct slots *slots)
+{
+    const struct placement *placement = s->spec.task.placement;
+    struct filter_results results = { 0 }; /* the same for all new tasks */
+
+    if (schedule == NULL || placement == NULL || placement->max_replicas == 0)
+        return;
+    for (size_t i = 0; i < slots->count && p->err == 0; i++) {
+        struct slot *slot = &slots->items[i];
+        struct task *t;
+
+        if (!lacks_a_place(p, s, slot))
+            continue;
+        if (results.count == 0)
+            results = schedule_filter_results(schedule, p, plan_get_task(p, &slot->live));
+        if (!is_at_limit(&results, &plan_get_task(p, &slot->older)->node_id))
+            continue;
+        stop_old(p, slot);
+        t = plan_edit_task(p, &slot->live);
+        if (t != NULL)
+            t->sharing = TASK_SHARING_ALONE;
+    }
+}

@@ -1,0 +1,124 @@
+/* node/manager/control/tasks/service.h - Decides how many tasks a service has, which of them stop, and which
+ * are replaced. Pure.
+ *
+ * Everything is computed from the store, so a new leader continues where the last one stopped. A
+ * replicated service has slots 1 .. n, a global one a slot on every suitable node. A slot has at most
+ * one task that is meant to run, and at most one more that is being replaced (replace.h).
+ *
+ *   READY -> RUNNING   a replacement is prepared, then waits until its predecessor has stopped and
+ *                      start_after has come
+ *   COMPLETE           instead of RUNNING, for jobs
+ *   SHUTDOWN           to be stopped; history keeps some of these tasks
+ *   REMOVE             to be deleted once it has stopped */
+#ifndef NODE_MANAGER_CONTROL_TASKS_SERVICE_H
+#define NODE_MANAGER_CONTROL_TASKS_SERVICE_H
+
+#include "node/manager/control/allocate/allocate.h"
+#include "node/manager/control/plan/due.h"
+#include "node/manager/control/plan/leave.h"
+#include "node/manager/control/schedule/schedule.h"
+#include "node/manager/control/tasks/update.h"
+
+/* One slot of a service. */
+struct slot {
+    uint64_t number;   /* of a replicated service; 0 for a global one */
+    struct id node_id; /* global; none for replicated */
+    struct id live;    /* the newest task that is meant to run; or none */
+    struct id older;   /* another one, which is being replaced; or none */
+    bool live_is_dead; /* `live` has stopped or its node is gone, and it has not completed */
+    bool is_done;      /* of a job: the live task has completed */
+    size_t count;      /* tasks of this slot that are stored */
+};
+
+/* In the order of slots or node ids. */
+struct slots {
+    struct slot *items;
+    size_t count;
+};
+
+/* service.c: reconciles one service, which may be gone. Returns nothing: the plan has it all. */
+void service_reconcile(struct plan *p, struct allocator *a, struct schedule **s,
+                       const struct id *service_id);
+size_t slots_count_live(const struct slots *slots);
+
+/* slots.c: a service's tasks, ordered by slot and age; the end of the slot that starts at
+ * `begin`. */
+struct tasks_view tasks_by_slot(struct plan *p, const struct id *service_id);
+size_t slot_end(const struct tasks_view *tasks, size_t begin);
+struct slots slots_of(struct plan *p, const struct service *s);
+/* The same for a caller that has the result of tasks_by_slot(). */
+struct slots slots_of_sorted(struct plan *p, const struct service *s, struct tasks_view tasks);
+/* Sets what follows from the slot's live task. */
+void slot_look_at_live(struct plan *p, const struct service *s, struct slot *slot);
+
+/* restart.c: whether and when a slot gets a new task after `dead` has stopped. */
+struct restart {
+    bool allowed;
+    wall_ns at; /* not before */
+    uint64_t count;
+};
+struct restart restart_decide(struct plan *p, const struct service *s, const struct task *dead);
+uint64_t restart_attempts_max(const struct service *s); /* 0: no limit */
+
+/* service.c: what a spec asks for. */
+uint64_t service_replicas(const struct service_spec *spec); /* 1 unless it is replicated */
+bool service_uses_host_network(const struct service_spec *spec);
+bool service_suits_node(const struct service *s, const struct node *n); /* of a global one */
+
+/* service.c: new tasks for the `count` lowest free slots up to `last`. */
+void service_open_slots(struct plan *p, const struct service *s, const struct slots *slots,
+                        uint64_t last, uint64_t count);
+
+/* history.c: removes tasks with the desired state REMOVE that have stopped, and the oldest stopped
+ * tasks of each slot beyond the limit. */
+void history_trim(struct plan *p, const struct id *service_id);
+
+/* migrate.c: replaces tasks whose node does not suit them any more. */
+void migrate_tasks(struct plan *p, const struct service *s, struct slots *slots);
+
+/* scale_down.c: removes the tasks of `surplus` slots. */
+void scale_down(struct plan *p, struct slots *slots, size_t surplus);
+
+/* jobs.c: removes tasks of earlier iterations; then starts tasks of the current one, as many as may run
+ * at a time, until every slot has completed. */
+void jobs_retire(struct plan *p, const struct service *s);
+void jobs_reconcile(struct plan *p, const struct service *s, struct slots *slots);
+
+/* jobs.c: the task may have begun the work of a job that must not be done twice. */
+bool jobs_run_once(const struct service *s, const struct task *t);
+/* jobs.c: it may have begun the work of a job, and is left to end it on a node that it should leave. */
+bool jobs_may_finish(struct plan *p, const struct service *s, const struct task *t);
+
+/* update.c: replaces dirty tasks, at most `parallelism` slots at a time. */
+void update_reconcile(struct plan *p, const struct id *service_id, struct slots *slots);
+
+/* update.c: for canary.c. `cause` continues Docker's sentence. */
+void update_set_status(struct plan *p, const struct id *service_id, enum update_state state,
+                       const char *message);
+void update_fail(struct plan *p, const struct service *s, enum failure_action action,
+                 const char *cause);
+
+/* update.c: an update or rollback is in progress or paused, or begins when the service has its turn. */
+bool update_is_unfinished(const struct plan *p, const struct service *s);
+
+/* update.c: the progress of an update or rollback. */
+struct update_progress {
+    size_t dirty;       /* slots whose task has to be replaced */
+    size_t busy;        /* slots whose new task is monitored */
+    size_t unrouted;    /* new tasks that some node does not route to yet */
+    size_t failed;      /* new tasks that stopped within the monitor time */
+    size_t total;       /* slots on available nodes */
+    wall_ns settles_at; /* when the last new task has run for the monitor time; 0 = now */
+};
+struct update_progress update_measure(struct plan *p, const struct service *s,
+                                      const struct slots *slots);
+
+/* service.c: restarts tasks that have stopped, by the restart policy. */
+void service_restart_dead(struct plan *p, const struct service *s, struct slots *slots);
+
+/* service.c: a new task at a slot. `desired` TASK_RUNNING means COMPLETE for a job. `start_after`
+ * 0: as soon as its predecessor has stopped. NULL: no memory. */
+struct task *service_new_task(struct plan *p, const struct service *s, const struct slot *at,
+                              enum task_state desired, wall_ns start_after, uint64_t restart_count);
+
+#endif /* NODE_MANAGER_CONTROL_TASKS_SERVICE_H */

@@ -1,0 +1,412 @@
+/* Runs the rolling update of a service, computed from the store in each pass.
+ *
+ *     none -> updating -> completed
+ *                |-> paused
+ *                `-> rollback started -> rollback completed, or rollback paused
+ *
+ * A slot is dirty while its task has to be replaced, busy while its new task is monitored, then done. A
+ * dirty slot may wait for its images (prepull.h).
+ *
+ * Invariants:
+ *   - No further slot is replaced while `parallelism` slots are busy.
+ *   - An update completes only when the new tasks have run for the monitor time, and nodes route to them.
+ *   - A rollback that fails is paused, never rolled back. A pause lasts until a user changes the service.
+ *   - A global service's slots whose node takes no tasks do not count: they are updated when it returns. */
+#include "node/manager/control/tasks/update.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/utf8.h"
+#include "node/manager/control/tasks/prepull.h"
+#include "node/manager/control/tasks/replace.h"
+#include "node/manager/control/tasks/replica_count.h"
+#include "node/manager/control/tasks/revisions.h"
+
+#define MONITOR_DEFAULT  (INT64_C(5) * 1000000000)
+#define DEADLINE_DEFAULT (INT64_C(600) * 1000000000)
+
+/* 100 years: a longer wait cannot be added to a time. */
+#define WAIT_MAX (INT64_C(100) * 365 * 24 * 3600 * 1000000000)
+
+static const struct update_config defaults = { .parallelism = 1 };
+
+static bool is_rolling_back(const struct service *s)
+{
+    return s->update_status != NULL && (s->update_status->state == UPDATE_ROLLBACK_STARTED ||
+                                        s->update_status->state == UPDATE_ROLLBACK_PAUSED);
+}
+
+static const struct update_config *config_of(const struct service *s)
+{
+    const struct update_config *c = is_rolling_back(s) ? s->spec.rollback : s->spec.update;
+
+    return c == NULL ? &defaults : c;
+}
+
+static int64_t monitor_of(const struct update_config *c)
+{
+    return c->monitor == NULL || *c->monitor == 0 ? MONITOR_DEFAULT : MIN(*c->monitor, WAIT_MAX);
+}
+
+int64_t update_monitor(const struct service *s)
+{
+    return monitor_of(config_of(s));
+}
+
+int64_t update_deadline(const struct service *s)
+{
+    const int64_t *given = config_of(s)->progress_deadline;
+
+    return given == NULL ? DEADLINE_DEFAULT : *given;
+}
+
+int64_t update_pause(const struct service *s)
+{
+    return MAX(config_of(s)->delay, monitor_of(config_of(s)));
+}
+
+bool update_ignores_failures(const struct service *s)
+{
+    return config_of(s)->failure_action == FAILURE_CONTINUE;
+}
+
+/* A fixed host port forces stop-first, because two tasks on one node cannot both have it. */
+bool update_starts_first(const struct service *s)
+{
+    for (size_t i = 0; i < s->endpoint.ports.count; i++)
+        if (s->endpoint.ports.items[i].publish_mode == PUBLISH_HOST &&
+            s->endpoint.ports.items[i].published_port != 0)
+            return false;
+    return config_of(s)->order == ORDER_START_FIRST;
+}
+
+/* --- Slots */
+
+/* A task of a global service waits for its node; one of a replicated service is replaced elsewhere. */
+static bool is_available(struct plan *p, const struct service *s, const struct slot *slot)
+{
+    const struct node *n = plan_get_node(p, &slot->node_id);
+
+    return !service_is_global(&s->spec) ||
+           (n != NULL && node_takes_tasks(n) && !n->description.problems.disk_full);
+}
+
+static bool is_dirty(struct plan *p, const struct service *s, const struct slot *slot)
+{
+    const struct task *t = plan_get_task(p, &slot->live);
+
+    return t != NULL && is_available(p, s, slot) &&
+           update_is_dirty(s, t, plan_get_node(p, &t->node_id));
+}
+
+/* True for a task that is not ready, but may still become so. */
+static bool is_unready(const struct task *t)
+{
+    return t != NULL && !task_state_is_terminal(t->status.state) && !task_is_ready(t);
+}
+
+/* --- Progress */
+
+/* A new task fails the update when it ends within the monitor time. */
+static bool has_failed(const struct task *t, int64_t monitor)
+{
+    return (t->status.state == TASK_FAILED || t->status.state == TASK_REJECTED) &&
+           (t->running_since == 0 || t->status.timestamp - t->running_since <= monitor);
+}
+
+static size_t count_failed(struct plan *p, const struct service *s, int64_t monitor)
+{
+    struct tasks_view tasks = plan_tasks_of_service(p, &s->id);
+    wall_ns started = s->update_status == NULL ? 0 : s->update_status->started_at;
+    size_t count = 0;
+
+    for (size_t i = 0; i < tasks.count; i++)
+        count += tasks.items[i]->spec_version == s->spec_version &&
+                 tasks.items[i]->created_at >= started && has_failed(tasks.items[i], monitor);
+    return count;
+}
+
+static void measure_slot(struct plan *p, const struct service *s, const struct slot *slot,
+                         const struct update_config *c, struct update_progress *out)
+{
+    const struct task *t = plan_get_task(p, &slot->live);
+
+    if (t == NULL || !is_available(p, s, slot))
+        return;
+    out->total++;
+    if (is_dirty(p, s, slot)) {
+        out->dirty++;
+        return;
+    }
+    if (t->spec_version != s->spec_version) {
+        /* The task need not be replaced, but the previous update may have just started it. */
+        out->busy += is_unready(t) && t->status.state >= TASK_ASSIGNED;
+        return;
+    }
+    if (is_unready(t) || !id_is_none(&slot->older)) {
+        out->busy++;
+        out->settles_at = MAX(out->settles_at, replace_state(p, s, slot).proven_at);
+        return;
+    }
+    if (t->status.state != TASK_RUNNING)
+        return;
+    out->unrouted += !task_serves(p, t);
+    out->busy += !plan_is_due(p, t->running_since + MIN(c->delay, WAIT_MAX));
+    out->settles_at = MAX(out->settles_at, t->running_since + monitor_of(c));
+}
+
+struct update_progress update_measure(struct plan *p, const struct service *s,
+                                      const struct slots *slots)
+{
+    const struct update_config *c = config_of(s);
+    struct update_progress out = { 0 };
+
+    for (size_t i = 0; i < slots->count; i++)
+        measure_slot(p, s, &slots->items[i], c, &out);
+    out.failed = count_failed(p, s, monitor_of(c));
+    return out;
+}
+
+/* --- Status */
+
+bool update_is_unfinished(const struct plan *p, const struct service *s)
+{
+    enum update_state state = s->update_status == NULL ? UPDATE_NONE : s->update_status->state;
+    struct store_iter it;
+
+    if (state != UPDATE_NONE)
+        return state != UPDATE_COMPLETED && state != UPDATE_ROLLBACK_COMPLETED;
+    STORE_EACH_OF_SERVICE (&it, p->store, &s->id, t)
+        if (task_is_live(t) && update_is_dirty(s, t, plan_get_node(p, &t->node_id)))
+            return !service_is_job(&s->spec);
+    return false;
+}
+
+void update_set_status(struct plan *p, const struct id *service_id, enum update_state state,
+                       const char *message)
+{
+    struct service *s = plan_edit_service(p, service_id);
+
+    if (s == NULL)
+        return;
+    if (s->update_status == NULL)
+        s->update_status = calloc(1, sizeof(*s->update_status));
+    if (s->update_status == NULL || str_set(&s->update_status->message, message) < 0) {
+        p->err = -ENOMEM;
+        return;
+    }
+    if (state == UPDATE_UPDATING || state == UPDATE_ROLLBACK_STARTED) {
+        s->update_status->started_at = p->now.wall;
+        s->update_status->completed_at = 0;
+        s->update_status->progressed_at = p->now.wall;
+    } else {
+        s->update_status->completed_at = p->now.wall;
+    }
+    s->update_status->state = state;
+}
+
+/* A rollback that fails is not rolled back. */
+static void roll_back(struct plan *p, const struct id *service_id, const char *why)
+{
+    struct service *s = plan_edit_service(p, service_id);
+    struct change_outcome failed = { .state = OUTCOME_ROLLED_BACK };
+    struct service_spec *previous;
+
+    if (s == NULL)
+        return;
+    if (s->previous_spec == NULL) {
+        update_set_status(p, service_id, UPDATE_PAUSED, why);
+        return;
+    }
+    outcome_blame(p, s, why, &failed);
+    if (revision_begin(s, &failed,
+                       (struct revision_start){ .cause = REVISION_REVERT, .at = p->now.wall }) <
+        0) {
+        p->err = -ENOMEM;
+        return;
+    }
+    if (s->canary != NULL)
+        s->canary->is_over = true;
+    previous = s->previous_spec;
+    s->previous_spec = NULL;
+    autoscale_keep_replicas(&s->spec, previous);
+    fields_deinit(&service_spec_type, &s->spec);
+    s->spec = *previous;
+    free(previous);
+    update_set_status(p, service_id, UPDATE_ROLLBACK_STARTED, why);
+}
+
+void update_fail(struct plan *p, const struct service *s, enum failure_action action,
+                 const char *cause)
+{
+    struct id id = s->id;
+    char why[PREPULL_TEXT_MAX];
+
+    (void)snprintf(why, sizeof(why), "%s %s",
+                   is_rolling_back(s)           ? "rollback paused"
+                   : action == FAILURE_ROLLBACK ? "update rolled back"
+                                                : "update paused",
+                   cause);
+    utf8_repair(why);
+    if (is_rolling_back(s))
+        update_set_status(p, &id, UPDATE_ROLLBACK_PAUSED, why);
+    else if (action == FAILURE_PAUSE)
+        update_set_status(p, &id, UPDATE_PAUSED, why);
+    else if (action == FAILURE_ROLLBACK)
+        roll_back(p, &id, why);
+}
+
+/* --- Replacing tasks */
+
+/* Tasks that are not ready come first: the others are the ones that serve. A slot that waits for its images
+ * keeps its turn. Returns whether any was replaced. */
+static bool update_some(struct plan *p, const struct service *s, struct slots *slots,
+                        const struct prepull *prepull, size_t room)
+{
+    bool has_begun = false;
+
+    for (int pass = 0; pass < 2; pass++)
+        for (size_t i = 0; i < slots->count && room > 0 && p->err == 0 && !p->is_unfinished; i++) {
+            struct slot *slot = &slots->items[i];
+
+            if (is_unready(plan_get_task(p, &slot->live)) != (pass == 0) || !is_dirty(p, s, slot))
+                continue;
+            room--;
+            if (prepull_holds(p, s, prepull, slot) || !plan_step(p))
+                continue;
+            replace_begin(p, s, slot, REPLACE_UPDATE);
+            has_begun = true;
+        }
+    return has_begun;
+}
+
+static void note_progress(struct plan *p, const struct id *id, wall_ns at)
+{
+    struct service *s = plan_edit_service(p, id);
+
+    if (s != NULL && s->update_status != NULL)
+        s->update_status->progressed_at = at;
+}
+
+/* True if the progress deadline has passed. Monitoring a new task counts as progress. */
+static bool is_stuck(struct plan *p, const struct service *s, const struct update_progress *now)
+{
+    int64_t deadline = update_deadline(s);
+    wall_ns at = MAX(update_later(s->update_status->progressed_at, deadline), now->settles_at);
+
+    return deadline != 0 && plan_is_due(p, at);
+}
+
+static void complete(struct plan *p, const struct service *s, const struct update_progress *now)
+{
+    struct id id = s->id;
+
+    if (now->unrouted > 0)
+        return; /* a pass follows when the nodes route to it */
+    if (!plan_is_due(p, now->settles_at))
+        return;
+    if (is_rolling_back(s))
+        update_set_status(p, &id, UPDATE_ROLLBACK_COMPLETED, "rollback completed");
+    else
+        update_set_status(p, &id, UPDATE_COMPLETED, "update completed");
+}
+
+static size_t parallelism_of(const struct update_config *c)
+{
+    return c->parallelism == 0 ? SIZE_MAX : (size_t)c->parallelism;
+}
+
+/* A fetch that advances is progress. That is noted only now, so that not every report changes the service. */
+static void handle_deadline(struct plan *p, const struct service *s, const struct prepull *prepull,
+                            const struct update_progress *now)
+{
+    char what[PREPULL_TEXT_MAX], cause[PREPULL_TEXT_MAX + 64];
+    bool awaits_images = now->busy == 0 && prepull->awaited != NULL;
+
+    if (awaits_images && prepull->changed_at > s->update_status->progressed_at) {
+        note_progress(p, &s->id, prepull->changed_at);
+        return;
+    }
+    if (awaits_images)
+        prepull_describe(p, s, prepull->awaited, what);
+    else
+        (void)snprintf(what, sizeof(what), "%zu of %zu tasks do not run", now->busy, now->total);
+    (void)snprintf(cause, sizeof(cause), "due to no progress within the deadline: %s", what);
+    update_fail(p, s, config_of(s)->failure_action, cause);
+}
+
+static void advance(struct plan *p, const struct id *id, struct slots *slots,
+                    const struct prepull *prepull)
+{
+    const struct service *s = plan_get_service(p, id);
+    const struct update_config *c = config_of(s);
+    size_t without_images = prepull_reject(p, s, slots, prepull), parallelism = parallelism_of(c);
+    struct update_progress now = update_measure(p, s, slots);
+    char cause[160];
+
+    now.failed += without_images;
+    if (now.failed > 0 && (double)now.failed > c->max_failure_ratio * (double)MAX(now.total, 1u) &&
+        c->failure_action != FAILURE_CONTINUE) {
+        (void)snprintf(cause, sizeof(cause),
+                       "due to failure or early termination of task (%zu of %zu)", now.failed,
+                       now.total);
+        update_fail(p, s, c->failure_action, cause);
+        return;
+    }
+    if (now.dirty == 0 && now.busy == 0)
+        complete(p, s, &now);
+    else if ((now.dirty > 0 && now.busy < parallelism &&
+              update_some(p, s, slots, prepull, parallelism - now.busy)) ||
+             (now.busy == 0 && prepull->has_new_commands))
+        note_progress(p, id, p->now.wall);
+    else if (!p->is_unfinished && is_stuck(p, s, &now))
+        handle_deadline(p, s, prepull, &now);
+}
+
+static bool has_dirty(struct plan *p, const struct service *s, const struct slots *slots)
+{
+    for (size_t i = 0; i < slots->count; i++)
+        if (is_dirty(p, s, &slots->items[i]))
+            return true;
+    return false;
+}
+
+/* Replaces the old tasks of nodes that were away during the update. If the new ones fail there, the
+ * restart policy applies; the other nodes are not rolled back. */
+static void catch_up(struct plan *p, const struct service *s, struct slots *slots,
+                     const struct prepull *prepull)
+{
+    const struct update_config *c = config_of(s);
+    struct update_progress now = update_measure(p, s, slots);
+
+    if (now.dirty > 0 && now.busy < parallelism_of(c))
+        (void)update_some(p, s, slots, prepull, parallelism_of(c) - now.busy);
+}
+
+void update_reconcile(struct plan *p, const struct id *service_id, struct slots *slots)
+{
+    const struct service *s = plan_get_service(p, service_id);
+    enum update_state state = s->update_status == NULL ? UPDATE_NONE : s->update_status->state;
+    const struct prepull prepull = prepull_reconcile(p, s, slots);
+
+    switch (state) {
+    case UPDATE_PAUSED:
+    case UPDATE_ROLLBACK_PAUSED:
+        return; /* until the user changes the service */
+    case UPDATE_COMPLETED:
+    case UPDATE_ROLLBACK_COMPLETED:
+        catch_up(p, s, slots, &prepull);
+        return;
+    case UPDATE_NONE:
+        if (!has_dirty(p, s, slots))
+            return;
+        update_set_status(p, service_id, UPDATE_UPDATING, "update in progress");
+        break;
+    case UPDATE_UPDATING:
+    case UPDATE_ROLLBACK_STARTED:
+        break;
+    }
+    advance(p, service_id, slots, &prepull);
+}

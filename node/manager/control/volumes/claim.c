@@ -1,0 +1,307 @@
+/* Gives claims their holders, ties tasks to them, and keeps the list of copies that nodes have to put away. */
+#include "node/manager/control/volumes/claim.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/manager/control/plan/leave.h"
+#include "node/manager/control/plan/nodes.h"
+
+const struct volume *volume_named(const struct plan *p, const char *name)
+{
+    return object_volume(plan_find_name(p, OBJECT_VOLUME, name));
+}
+
+const struct volume *task_tying_volume(const struct plan *p, const struct task *t)
+{
+    for (size_t i = 0; i < t->volumes.count; i++) {
+        const struct volume *v = plan_get_volume(p, &t->volumes.items[i].id);
+
+        if (v != NULL && !t->volumes.items[i].is_cache && id_equal(&v->node_id, &t->node_id))
+            return v;
+    }
+    return NULL;
+}
+
+void volume_hand_over(struct plan *p, struct volume *v, const struct node *n)
+{
+    v->node_id = n->id;
+    v->epoch++;
+    v->state = VOLUME_NEW;
+    v->size = 0;
+    v->made_at = 0;
+    if (str_set(&v->node_name, node_name(n)) < 0)
+        p->err = -ENOMEM;
+}
+
+void volume_unbind(struct volume *v, wall_ns now)
+{
+    v->node_id = (struct id){ "" };
+    v->state = VOLUME_UNBOUND;
+    v->unbound_at = now;
+    str_list_clear(&v->services);
+    volume_keep_leftovers(v);
+}
+
+/* A copy that a failed failover has left keeps its command, because it remains the standby copy. */
+void volume_keep_leftovers(struct volume *v)
+{
+    for (size_t i = 0; i < v->leftovers.count; i++) {
+        struct volume_leftover *l = &v->leftovers.items[i];
+
+        if (l->action == COPY_RECEIVE)
+            l->discards = false;
+        else if (!volume_has_standby_copy(v, &l->copy_id))
+            l->action = COPY_DIVERGE;
+    }
+}
+
+struct volume_leftover *volume_add_leftover(struct plan *p, struct volume *v, struct id copy_id,
+                                            struct id node, enum copy_action action)
+{
+    struct volume_leftover *l = LIST_ADD(&v->leftovers);
+
+    if (l == NULL)
+        p->err = -ENOMEM;
+    else
+        *l = (struct volume_leftover){ .copy_id = copy_id, .node_id = node, .action = action };
+    return l;
+}
+
+void volume_discard_copy(struct plan *p, struct volume *v, struct id copy_id, struct id node)
+{
+    struct volume_leftover *l;
+
+    for (size_t i = 0; i < v->leftovers.count; i++)
+        if (id_equal(&v->leftovers.items[i].copy_id, &copy_id) &&
+            id_equal(&v->leftovers.items[i].node_id, &node))
+            return; /* a failed failover has left this copy, and the end of that command decides */
+    if (!id_is_none(&copy_id) &&
+        (l = volume_add_leftover(p, v, copy_id, node, COPY_RECEIVE)) != NULL)
+        l->discards = true;
+}
+
+void volume_discard_standby(struct plan *p, struct volume *v)
+{
+    if (v->standby == NULL)
+        return;
+    volume_discard_copy(p, v, v->standby->copy.id, v->standby->copy.node_id);
+    volume_discard_copy(p, v, v->standby->former.id, v->standby->former.node_id);
+}
+
+void volume_end_standby(struct volume *v)
+{
+    if (v->standby != NULL)
+        fields_deinit(&volume_standby_type, v->standby);
+    free(v->standby);
+    v->standby = NULL;
+}
+
+bool volume_awaits_discard(const struct plan *p, const struct volume *v)
+{
+    for (size_t i = 0; i < v->leftovers.count; i++) {
+        const struct node *n = plan_get_node(p, &v->leftovers.items[i].node_id);
+
+        if (v->leftovers.items[i].discards && n != NULL && n->status.state == NODE_READY)
+            return true;
+    }
+    return false;
+}
+
+bool volume_may_be_claimed(const struct plan *p, const char *name)
+{
+    struct store_iter it;
+
+    /* Once there is a claim, no older node becomes a member of Raft. */
+    if (store_count(p->store, OBJECT_VOLUME) == 0 &&
+        manager_lacking(p->store, CAPABILITY_VOLUMES) != NULL)
+        return false;
+    STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n) {
+        const struct node_volume *listed = node_volume_find(&n->description.volumes, name);
+
+        if (listed != NULL && listed->has_options)
+            return false;
+    }
+    return true;
+}
+
+struct volume *volume_create(struct plan *p, const char *name, const struct node *holder)
+{
+    struct volume *v = plan_create_volume(p);
+
+    if (v == NULL)
+        return NULL;
+    volume_hand_over(p, v, holder);
+    if (str_set(&v->name, name) < 0) {
+        p->err = -ENOMEM;
+        return NULL;
+    }
+    return v;
+}
+
+static const struct volume *claim_on(struct plan *p, const char *name, const struct node *n)
+{
+    const struct volume *seen = volume_named(p, name);
+    struct volume *v;
+
+    if (seen == NULL)
+        return volume_create(p, name, n);
+    if (id_equal(&seen->node_id, &n->id) && seen->state != VOLUME_MISSING)
+        return seen;
+    v = plan_edit_volume(p, &seen->id);
+    if (v == NULL)
+        return NULL;
+    if (v->state != VOLUME_UNBOUND)
+        volume_unbind(v, p->now.wall);
+    volume_hand_over(p, v, n);
+    return v;
+}
+
+static bool lists_service(const struct volume *v, const char *service_name)
+{
+    for (size_t i = 0; i < v->services.count; i++)
+        if (strcmp(v->services.items[i], service_name) == 0)
+            return true;
+    return false;
+}
+
+bool volume_serves(const struct volume *v, const char *service_name)
+{
+    return v->state != VOLUME_UNBOUND &&
+           (v->services.count == 0 || v->services.count == VOLUME_SERVICES_MAX ||
+            lists_service(v, service_name));
+}
+
+static const struct volume *note_service(struct plan *p, const struct volume *seen,
+                                         const char *service_name)
+{
+    struct volume *v;
+
+    if (seen->services.count == VOLUME_SERVICES_MAX || lists_service(seen, service_name))
+        return seen;
+    v = plan_edit_volume(p, &seen->id);
+    if (v != NULL && str_list_append(&v->services, service_name) < 0)
+        p->err = -ENOMEM;
+    return v;
+}
+
+const struct volume *volume_claim_for(struct plan *p, const struct id *task_id,
+                                      const struct wanted_volume *w)
+{
+    struct task *t = plan_edit_task(p, task_id);
+    const struct node *n = t == NULL ? NULL : plan_get_node(p, &t->node_id);
+    const struct volume *v = n == NULL ? NULL : claim_on(p, w->name, n);
+    const struct task_volume *known;
+    struct task_volume *used;
+
+    if (v != NULL)
+        v = note_service(p, v, t->service_name);
+    if (v == NULL)
+        return NULL;
+    known = task_volume_find(&t->volumes, w->name);
+    used = known != NULL ? &t->volumes.items[known - t->volumes.items] : LIST_ADD(&t->volumes);
+    if (used == NULL || str_set(&used->name, w->name) < 0) {
+        t->volumes.count -= used != NULL && known == NULL; /* it owns nothing yet */
+        p->err = -ENOMEM;
+        return NULL;
+    }
+    used->id = v->id;
+    used->epoch = v->epoch;
+    used->is_cache = volume_is_cache(p, t, w);
+    used->must_exist = !used->is_cache && v->made_at != 0;
+    return v;
+}
+
+bool volume_is_cache(struct plan *p, const struct task *t, const struct wanted_volume *w)
+{
+    struct store_iter it;
+
+    if (!w->is_cache)
+        return false;
+    STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s) {
+        struct wanted_volumes all = { 0 };
+        const struct wanted_volume *other;
+
+        if (!id_equal(&s->id, &t->service_id))
+            all = volumes_of_slot(p, s, t->slot);
+        other = wanted_find(&all, w->name);
+        if (other != NULL && !other->is_cache)
+            return false;
+    }
+    return true;
+}
+
+uint64_t task_copy_size(const struct plan *p, const struct task *t, const char *name)
+{
+    const struct node *n = plan_get_node(p, &t->node_id);
+    const struct node_volume *copy = n == NULL ? NULL : node_copy(n, name);
+
+    return copy == NULL ? 0 : copy->size;
+}
+
+static const struct wanted_volume *unshared(struct wanted_volumes all, const char *name)
+{
+    const struct wanted_volume *w = wanted_find(&all, name);
+
+    return w == NULL || w->is_shared ? NULL : w;
+}
+
+bool task_writes(struct plan *p, const struct task *t, const char *name)
+{
+    const struct wanted_volume *w = unshared(volumes_of_task(p, t), name);
+
+    return w != NULL && !w->is_read_only && t->status.state == TASK_RUNNING;
+}
+
+static bool is_better_user(struct plan *p, const struct task *a, const struct task *b,
+                           const char *name)
+{
+    if (task_writes(p, a, name) != task_writes(p, b, name))
+        return task_writes(p, a, name);
+    return task_copy_size(p, a, name) > task_copy_size(p, b, name);
+}
+
+const struct task *volume_other_user(struct plan *p, const struct task *t, const char *name)
+{
+    const struct task *best = NULL;
+    struct store_iter it;
+
+    STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s) {
+        struct tasks_view tasks = { 0 };
+
+        if (!id_equal(&s->id, &t->service_id) &&
+            unshared(volumes_of_slot(p, s, t->slot), name) != NULL)
+            tasks = plan_tasks_of_service(p, &s->id);
+        for (size_t i = 0; i < tasks.count; i++) {
+            const struct task *other = tasks.items[i];
+
+            if (task_is_live(other) && !id_is_none(&other->node_id) && !task_is_dead(p, other) &&
+                unshared(volumes_of_task(p, other), name) != NULL &&
+                (best == NULL || is_better_user(p, other, best, name)))
+                best = other;
+        }
+    }
+    return best;
+}
+
+bool task_is_settled(const struct store *s, const struct task *t)
+{
+    const struct node *n = store_node(s, &t->node_id);
+    struct store_iter it;
+
+    if (n == NULL || !node_takes_tasks(n) || !task_is_live(t) ||
+        task_state_is_terminal(t->status.state))
+        return false;
+    STORE_EACH_OF_SERVICE (&it, s, &t->service_id, other)
+        if (task_is_live(other) && id_is_none(&other->node_id))
+            return false;
+    return true;
+}
+
+const struct node_volume *node_copy(const struct node *n, const char *name)
+{
+    const struct node_volume *v = node_volume_find(&n->description.volumes, name);
+
+    return v == NULL || v->is_removed || v->has_options ? NULL : v;
+}

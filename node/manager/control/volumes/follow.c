@@ -1,0 +1,337 @@
+#include "node/manager/control/volumes/follow.h"
+
+#include <string.h>
+
+#include "base/log.h"
+#include "node/manager/control/plan/leave.h"
+#include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/volumes/claim.h"
+
+#define UNBOUND_KEPT_NS (INT64_C(24) * 3600 * 1000000000)
+#define DISCARD_WAIT_NS (15 * (int64_t)NS_PER_S)
+
+/* --- Nodes */
+
+static void set_state(struct plan *p, const struct volume *seen, enum volume_state state)
+{
+    struct volume *v = seen->state == state ? NULL : plan_edit_volume(p, &seen->id);
+
+    if (v == NULL)
+        return;
+    v->state = state;
+    if (state == VOLUME_MISSING)
+        v->backup.was_missing = true;
+}
+
+/* A node also creates the volume for a task that it then rejects. */
+static void note_listed(struct plan *p, const struct volume *seen, const struct node_volume *listed)
+{
+    enum volume_state state =
+        seen->state == VOLUME_NEW && listed->size == 0 ? VOLUME_NEW : VOLUME_BOUND;
+    wall_ns made_at = MAX(listed->made_at, 1);
+    /* A new holder lists 0 until it has measured. */
+    uint64_t size = listed->size == 0 && seen->state == VOLUME_BOUND && seen->epoch > 1
+                        ? seen->size
+                        : listed->size;
+    struct volume *v;
+
+    if (seen->state == state && seen->size == size && seen->made_at == made_at)
+        return;
+    v = plan_edit_volume(p, &seen->id);
+    if (v == NULL)
+        return;
+    if (v->state == VOLUME_MISSING || (v->made_at != 0 && v->made_at != made_at)) {
+        volume_keep_leftovers(v);
+        if (v->standby != NULL)
+            v->standby->copy.epoch = 0; /* of other data, so no refresh overwrites it */
+    }
+    v->state = state;
+    v->size = size;
+    v->made_at = made_at;
+}
+
+/* A user has removed the volume, and so its standby copy, unless that is of other data. The command to
+ * delete it is part of the claim, which stays for that moment without a holder, and holds tasks back. */
+static void release(struct plan *p, const struct volume *seen)
+{
+    struct volume *v = plan_edit_volume(p, &seen->id);
+
+    if (v == NULL)
+        return;
+    if (v->standby != NULL && v->state != VOLUME_MISSING && v->standby->copy.epoch == v->epoch)
+        volume_discard_standby(p, v);
+    if (v->move != NULL || !volume_awaits_discard(p, v)) {
+        plan_remove(p, OBJECT_VOLUME, &v->id);
+        return;
+    }
+    volume_end_standby(v);
+    fields_deinit(&volume_backup_type, &v->backup);
+    v->backup.drop_at = p->now.wall + DISCARD_WAIT_NS;
+    v->node_id = (struct id){ "" };
+    v->state = VOLUME_UNBOUND;
+}
+
+/* Until the holder has listed the volume, its list may be older than the claim. */
+static void follow_holder(struct plan *p, const struct volume *v, const struct node *holder)
+{
+    const struct node_volumes *all = &holder->description.volumes;
+    const struct node_volume *listed = node_volume_find(all, v->name);
+
+    if (listed == NULL) {
+        if (all->is_complete && v->made_at != 0)
+            set_state(p, v, VOLUME_MISSING);
+    } else if (listed->is_removed) {
+        if (v->made_at != 0)
+            release(p, v);
+    } else if (listed->has_options) {
+        plan_remove(p, OBJECT_VOLUME, &v->id);
+    } else {
+        note_listed(p, v, listed);
+    }
+}
+
+/* The node that has the very volume of a holder that is gone: the same machine, with a new id. While the
+ * holder may come back, a node of another name is taken for a clone. NULL: none, or several. */
+static const struct node *find_heir(const struct plan *p, const struct volume *v,
+                                    const struct node *holder)
+{
+    const struct node *heir = NULL;
+    struct store_iter it;
+
+    if (v->state == VOLUME_UNBOUND || v->made_at == 0 ||
+        (holder != NULL && holder->status.state != NODE_DOWN))
+        return NULL;
+    STORE_EACH (&it, p->store, OBJECT_NODE, struct node, stored) {
+        const struct node *n = plan_get_node(p, &stored->id);
+        const struct node_volume *copy = n == NULL ? NULL : node_copy(n, v->name);
+
+        if (copy == NULL || copy->made_at != v->made_at || n->status.state != NODE_READY ||
+            (holder != NULL && strcmp(node_name(n), node_name(holder)) != 0))
+            continue;
+        if (heir != NULL)
+            return NULL;
+        heir = n;
+    }
+    return heir;
+}
+
+static void pass_to_heir(struct plan *p, const struct volume *seen, const struct node *heir)
+{
+    struct volume *v = plan_edit_volume(p, &seen->id);
+
+    if (v == NULL)
+        return;
+    volume_hand_over(p, v, heir);
+    v->state = VOLUME_BOUND;
+    note_listed(p, v, node_copy(heir, v->name));
+}
+
+/* While a copy exists, the claim keeps it from being adopted again. */
+static bool is_forgotten(const struct plan *p, const struct volume *v)
+{
+    struct store_iter it;
+
+    if (v->state != VOLUME_UNBOUND || p->now.wall < v->unbound_at + UNBOUND_KEPT_NS)
+        return false;
+    if (v->standby != NULL || v->move != NULL || v->backup.job != NULL || v->leftovers.count > 0)
+        return false; /* their commands are part of the claim */
+    STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n)
+        if (node_copy(n, v->name) != NULL)
+            return false;
+    return true;
+}
+
+void volumes_follow_nodes(struct plan *p)
+{
+    struct store_iter it;
+
+    /* At an upgrade, running tasks choose before any service adopts a copy that is idle. */
+    if (store_count(p->store, OBJECT_VOLUME) == 0)
+        STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s)
+            volumes_follow_tasks(p, &s->id);
+    STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
+        const struct volume *v = plan_get_volume(p, &stored->id);
+        const struct node *holder = v == NULL ? NULL : plan_get_node(p, &v->node_id);
+        const struct node *heir = v == NULL ? NULL : find_heir(p, v, holder);
+
+        if (heir != NULL)
+            pass_to_heir(p, v, heir);
+        else if (holder != NULL)
+            follow_holder(p, v, holder);
+        else if (v != NULL && is_forgotten(p, v))
+            plan_remove(p, OBJECT_VOLUME, &v->id);
+    }
+}
+
+/* --- Tasks */
+
+/* As its node has reported. A task of a node that is silent may have done anything. */
+static bool never_started(const struct task *t)
+{
+    return t->running_since == 0 &&
+           (t->status.state == TASK_REJECTED ||
+            (t->status.state == TASK_SHUTDOWN && t->status.container == NULL));
+}
+
+static bool may_write(const struct task *t, const struct volume *v)
+{
+    return t != NULL && task_volume_find(&t->volumes, v->name) != NULL && !never_started(t);
+}
+
+/* The store's index of the holder lacks the tasks that were placed in this pass. */
+static bool may_have_data(struct plan *p, const struct volume *v)
+{
+    struct store_iter it;
+
+    STORE_EACH_OF_NODE (&it, p->store, &v->node_id, stored)
+        if (may_write(plan_get_task(p, &stored->id), v))
+            return true;
+    for (const struct omap_node *n = omap_first(&p->changed[OBJECT_TASK]); n != NULL;
+         n = omap_next(n)) {
+        struct id id;
+
+        if (id_parse(omap_key(n), &id) < 0 || may_write(plan_get_task(p, &id), v))
+            return true;
+    }
+    return false;
+}
+
+static void follow_task(struct plan *p, const struct task *t, const struct task_volume *used)
+{
+    const struct volume *v = plan_get_volume(p, &used->id);
+
+    if (v == NULL || !id_equal(&v->node_id, &t->node_id))
+        return;
+    if (v->state != VOLUME_NEW || used->epoch != v->epoch ||
+        (t->status.state < TASK_RUNNING && !task_is_dead(p, t)))
+        return;
+    if (!never_started(t))
+        set_state(p, v, VOLUME_BOUND);
+    else if (v->epoch == 1 && !may_have_data(p, v))
+        plan_remove(p, OBJECT_VOLUME, &v->id);
+}
+
+/* Also one whose volume is missing: to claim that again would unbind it. */
+static bool needs_no_claim(const struct task *t, const struct volume *v)
+{
+    const struct task_volume *used = task_volume_find(&t->volumes, v->name);
+
+    return v->state == VOLUME_MISSING ||
+           (used != NULL && id_equal(&used->id, &v->id) && v->state != VOLUME_UNBOUND);
+}
+
+static void hold(struct plan *p, const struct task *t, const char *name)
+{
+    struct wanted_volumes wanted = volumes_of_task(p, t);
+    const struct wanted_volume *w = wanted_find(&wanted, name);
+    const struct volume *v = w == NULL ? NULL : volume_claim_for(p, &t->id, w);
+
+    if (v != NULL && v->state == VOLUME_NEW)
+        set_state(p, v, VOLUME_BOUND);
+}
+
+/* Of the running writers of a name without a claim, that with the largest copy. */
+static const struct task *first_holder(struct plan *p, const struct task *t, const char *name)
+{
+    const struct task *other = volume_other_user(p, t, name);
+
+    return other != NULL && task_writes(p, other, name) &&
+                   task_copy_size(p, other, name) > task_copy_size(p, t, name)
+               ? other
+               : t;
+}
+
+static void adopt(struct plan *p, const struct task *t)
+{
+    struct wanted_volumes wanted = volumes_of_task(p, t);
+
+    for (size_t i = 0; i < wanted.count; i++) {
+        const struct wanted_volume *w = &wanted.items[i];
+        const struct volume *v = volume_named(p, w->name);
+
+        if (w->is_shared || (v != NULL && needs_no_claim(t, v)))
+            continue;
+        if (v == NULL && !w->is_read_only && volume_may_be_claimed(p, w->name))
+            hold(p, first_holder(p, t, w->name), w->name);
+        else if (v != NULL &&
+                 (id_equal(&v->node_id, &t->node_id) ||
+                  (v->state == VOLUME_UNBOUND && !w->is_read_only && task_is_settled(p->store, t))))
+            hold(p, t, w->name);
+    }
+}
+
+static bool claims_volumes(struct plan *p, const struct service *s)
+{
+    struct wanted_volumes wanted = volumes_of_slot(p, s, 1);
+
+    for (size_t i = 0; i < wanted.count; i++)
+        if (!wanted.items[i].is_shared)
+            return true;
+    return false;
+}
+
+void volumes_follow_tasks(struct plan *p, const struct id *service_id)
+{
+    const struct service *s = plan_get_service(p, service_id);
+    bool adopts = s != NULL && claims_volumes(p, s);
+    struct store_iter it;
+
+    if (!adopts && store_count(p->store, OBJECT_VOLUME) == 0)
+        return;
+    STORE_EACH_OF_SERVICE (&it, p->store, service_id, stored) {
+        const struct task *t =
+            adopts || stored->volumes.count > 0 ? plan_get_task(p, &stored->id) : NULL;
+
+        for (size_t i = 0; t != NULL && i < t->volumes.count; i++)
+            follow_task(p, t, &t->volumes.items[i]);
+        if (t != NULL && adopts && t->status.state == TASK_RUNNING && task_is_live(t) &&
+            !task_is_dead(p, t))
+            adopt(p, t);
+    }
+}
+
+/* --- Changes */
+
+static bool differ_in_size_only(const struct node_volume_list *a, const struct node_volume_list *b)
+{
+    bool differ = false;
+
+    for (size_t i = 0; a->count == b->count && i < a->count; i++) {
+        struct node_volume resized = a->items[i]; /* borrows */
+
+        differ = differ || resized.size != b->items[i].size;
+        resized.size = b->items[i].size;
+        if (!fields_equal(&node_volume_type, &resized, &b->items[i]))
+            return false;
+    }
+    return differ;
+}
+
+bool volumes_only_resized(const struct node *before, const struct node *after)
+{
+    struct node rest;
+
+    if (before == NULL || after == NULL ||
+        !differ_in_size_only(&before->description.volumes.list, &after->description.volumes.list))
+        return false;
+    rest = *before; /* borrows */
+    rest.version = after->version;
+    rest.updated_at = after->updated_at;
+    rest.description.volumes.list = after->description.volumes.list;
+    return fields_equal(&node_type, &rest, after);
+}
+
+bool volume_changed(const struct volume *before, const struct volume *after)
+{
+    if (before == NULL || after == NULL)
+        return before != NULL;
+    if (after->unbound_at != before->unbound_at)
+        log_warn("volumes", "volume %s: its data on %s is abandoned; tasks start without it",
+                 after->name, before->node_name);
+    if (after->state == VOLUME_MISSING && before->state != VOLUME_MISSING)
+        log_warn("volumes", "volume %s: its data is missing on %s; its tasks wait", after->name,
+                 after->node_name);
+    return !id_equal(&before->node_id, &after->node_id) ||
+           (after->state == VOLUME_UNBOUND && before->leftovers.count != after->leftovers.count) ||
+           (before->state == VOLUME_MISSING) != (after->state == VOLUME_MISSING);
+}

@@ -1,0 +1,67 @@
+#include "node/manager/control/volumes/recovery.h"
+
+#include <stdio.h>
+
+#include "base/time/time_text.h"
+#include "node/manager/control/plan/nodes.h"
+
+#define WHEN_MAX 64
+
+bool volume_is_lost(const struct store *s, const struct volume *v)
+{
+    const struct node *holder = store_node(s, &v->node_id);
+
+    return v->state != VOLUME_UNBOUND &&
+           (v->state == VOLUME_MISSING || holder == NULL || node_is_down(holder));
+}
+
+const char *volume_restore_option(const struct store *s, const struct volume *v)
+{
+    return v->state != VOLUME_MISSING && store_node(s, &v->node_id) != NULL ? "--replace " : "";
+}
+
+/* The time of the copy that a failover would use; 0: there is none. */
+static wall_ns failover_time(const struct store *s, const struct volume *v)
+{
+    const struct volume_standby *standby = v->standby;
+    const struct node *n;
+
+    if (standby == NULL)
+        return 0;
+    n = store_node(s, standby->taken_at != 0 ? &standby->copy.node_id : &standby->former.node_id);
+    if (n == NULL || n->status.state != NODE_READY || id_equal(&n->id, &v->node_id))
+        return 0;
+    return standby->taken_at != 0 ? standby->taken_at : standby->former.taken_at;
+}
+
+static const char *when(wall_ns taken, wall_ns now, char out[WHEN_MAX])
+{
+    const int64_t second = (int64_t)NS_PER_S;
+    char text[WHEN_MAX];
+
+    if (now == 0)
+        time_format(taken / second * second, text);
+    else
+        duration_format(MAX(now - taken, 0) / second * second, text);
+    (void)snprintf(out, WHEN_MAX, "%.40s%s", text, now == 0 ? "" : " ago");
+    return out;
+}
+
+void volume_recovery_text(const struct store *s, const struct volume *v, wall_ns now,
+                          char out[RECOVERY_TEXT_MAX])
+{
+    char text[WHEN_MAX];
+    size_t len = 0;
+
+    out[0] = '\0';
+    if (!volume_is_lost(s, v))
+        return;
+    if (failover_time(s, v) != 0)
+        len = (size_t)snprintf(out, RECOVERY_TEXT_MAX,
+                               "use the standby copy of %s: `shoal volume failover %.253s`, or ",
+                               when(failover_time(s, v), now, text), v->name);
+    if (v->backup.settings != NULL && v->backup.good_at != 0)
+        (void)snprintf(out + len, RECOVERY_TEXT_MAX - len,
+                       "use the backup of %s: `shoal volume restore %s%.253s`, or ",
+                       when(v->backup.good_at, now, text), volume_restore_option(s, v), v->name);
+}

@@ -1,0 +1,21 @@
+/* node/manager/control/volumes/recovery.h - Tells users how to get back the data of a volume whose holder is
+ * lost. Pure. */
+#ifndef NODE_MANAGER_CONTROL_VOLUMES_RECOVERY_H
+#define NODE_MANAGER_CONTROL_VOLUMES_RECOVERY_H
+
+#include "node/manager/control/volumes/claim.h"
+
+#define RECOVERY_TEXT_MAX 768
+
+/* True if the holder is down or removed, or has lost the volume. */
+bool volume_is_lost(const struct store *s, const struct volume *v);
+
+/* "--replace " where a restore needs it: a holder that is only down still has the data. Else "". */
+const char *volume_restore_option(const struct store *s, const struct volume *v);
+
+/* The failover and the restore that are possible, each followed by ", or "; else "". With `now` 0 it has
+ * times instead of ages, for a text that is stored. */
+void volume_recovery_text(const struct store *s, const struct volume *v, wall_ns now,
+                          char out[RECOVERY_TEXT_MAX]);
+
+#endif /* NODE_MANAGER_CONTROL_VOLUMES_RECOVERY_H */

@@ -1,0 +1,162 @@
+#include "node/manager/control/volumes/wanted.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "node/shared/object/sidecar.h"
+#include "node/shared/object/text/template.h"
+
+struct name {
+    char text[VOLUME_NAME_LEN_MAX + 1];
+};
+
+/* What the name would be for another task on another node: `mark` is all of their ids and names.
+ * "": it has none; the node rejects such a task. */
+static struct name expand(struct plan *p, const char *source, const struct task *t, uint64_t slot,
+                          char mark)
+{
+    char text[] = { mark, '\0' };
+    const struct node_description node = { .hostname = text, .platform = { text, text } };
+    struct task other = *t; /* borrows */
+    struct name name = { "" };
+    struct buf out;
+    int rc;
+
+    other.id = (struct id){ { mark } };
+    other.slot = slot;
+    buf_init(&out, sizeof(name.text));
+    rc = template_expand(
+        &(struct template_context){ .task = &other, .node_id = &other.id, .node = &node },
+        slice_of_str(source), &out, &(struct errmsg){ "" });
+    if (rc == -ENOMEM)
+        p->err = rc;
+    if (rc == 0 && out.len > 0 && out.len < sizeof(name.text))
+        memcpy(name.text, buf_slice(&out).ptr, out.len);
+    buf_deinit(&out);
+    return name;
+}
+
+static bool has_one_slot(const struct service *s)
+{
+    const struct service_mode *m = &s->spec.mode;
+    const uint64_t *count = m->replicated == NULL ? NULL : m->replicated->replicas;
+
+    if (m->replicated_job != NULL)
+        count = m->replicated_job->total_completions != NULL ? m->replicated_job->total_completions
+                                                             : m->replicated_job->max_concurrent;
+    return count == NULL || *count <= 1;
+}
+
+static bool is_local(const struct mount *m)
+{
+    const struct driver *d = m->volume_options == NULL ? NULL : m->volume_options->driver_config;
+
+    return m->type == MOUNT_VOLUME && !str_is_empty(m->source) &&
+           (d == NULL || d->options.count == 0);
+}
+
+static bool is_cache(const struct mount *m)
+{
+    const char *label = m->volume_options == NULL
+                            ? NULL
+                            : str_map_get(&m->volume_options->labels, LABEL_VOLUME_CACHE);
+
+    return label != NULL && strcmp(label, "true") == 0;
+}
+
+static size_t position_of(const struct wanted_volumes *all, const char *name)
+{
+    size_t i = 0;
+
+    while (i < all->count && strcmp(all->items[i].name, name) != 0)
+        i++;
+    return i;
+}
+
+const struct wanted_volume *wanted_find(const struct wanted_volumes *all, const char *name)
+{
+    size_t i = position_of(all, name);
+
+    return i < all->count ? &all->items[i] : NULL;
+}
+
+static void add_mount(struct plan *p, const struct service *s, const struct task *t,
+                      const struct mount *m, struct wanted_volumes *out)
+{
+    struct name name = expand(p, m->source, t, t->slot, 'a');
+    size_t at = position_of(out, name.text), len = strlen(name.text);
+    char *kept;
+
+    if (len == 0 || strcmp(name.text, expand(p, m->source, t, t->slot, 'b').text) != 0)
+        return;
+    if (at < out->count) {
+        out->items[at].is_cache = out->items[at].is_cache && is_cache(m);
+        out->items[at].is_read_only = out->items[at].is_read_only && m->read_only;
+        return;
+    }
+    kept = arena_alloc(&p->arena, len + 1, 1);
+    if (kept == NULL) {
+        p->err = -ENOMEM;
+        return;
+    }
+    out->items[out->count++] = (struct wanted_volume){
+        .name = memcpy(kept, name.text, len + 1),
+        .is_cache = is_cache(m),
+        .is_read_only = m->read_only,
+        .is_shared = !has_one_slot(s) &&
+                     strcmp(name.text, expand(p, m->source, t, t->slot + 1, 'a').text) == 0,
+    };
+}
+
+static const struct task_container *container_of(const struct task *t,
+                                                 const struct sidecar_list *sidecars, size_t i)
+{
+    return i == MAIN_CONTAINER ? t->spec.container : &sidecars->items[i - 1].container;
+}
+
+static struct wanted_volumes collect(struct plan *p, const struct service *s, const struct task *t)
+{
+    struct wanted_volumes all = { 0 };
+    struct sidecar_list sidecars;
+    size_t room = 0;
+
+    if (s == NULL || service_is_global(&s->spec) || t->spec.container == NULL)
+        return all;
+    if (sidecars_read(&t->spec, &sidecars, &(struct errmsg){ "" }) == -ENOMEM)
+        p->err = -ENOMEM;
+    for (size_t i = 0; i <= sidecars.count; i++)
+        room += container_of(t, &sidecars, i)->mounts.count;
+    room = MIN(room, (size_t)OBJECT_LIST_MAX);
+    all.items = room == 0 ? NULL : arena_alloc(&p->arena, room, sizeof(*all.items));
+    if (room > 0 && all.items == NULL)
+        p->err = -ENOMEM;
+    for (size_t i = 0; all.items != NULL && i <= sidecars.count; i++) {
+        const struct mount_list *mounts = &container_of(t, &sidecars, i)->mounts;
+
+        for (size_t k = 0; k < mounts->count && all.count < room; k++)
+            if (is_local(&mounts->items[k]))
+                add_mount(p, s, t, &mounts->items[k], &all);
+    }
+    sidecars_clear(&sidecars);
+    return all;
+}
+
+struct wanted_volumes volumes_of_task(struct plan *p, const struct task *t)
+{
+    const struct task_container *c = t->spec.container;
+
+    if (c == NULL || c->mounts.count + c->labels.count == 0) /* sidecars are in a label */
+        return (struct wanted_volumes){ 0 };
+    return collect(p, plan_get_service(p, &t->service_id), t);
+}
+
+struct wanted_volumes volumes_of_slot(struct plan *p, const struct service *s, uint64_t slot)
+{
+    const struct task next = { .service_id = s->id, /* borrows */
+                               .service_name = s->spec.name,
+                               .labels = s->spec.labels,
+                               .slot = slot,
+                               .spec = s->spec.task };
+
+    return collect(p, s, &next);
+}

@@ -312,30 +312,30 @@ shoal_library(node_local DIR node/worker/local
   USES base base_sys node_object runtime_spec runtime overlaynet_address overlaynet_names overlaynet
   LIBS PkgConfig::UV PURE_FILES interface.c policy.c ports.c record.c subnets.c)
 
-shoal_library(node_package_cache DIR node/maintenance/package_cache USES base base_sys runtime_host node_object node_release)
+shoal_library(node_package_cache DIR node/daemon/maintenance/package_cache USES base base_sys runtime_host node_object node_release)
 
-shoal_library(node_api_json DIR node/api/json USES base runtime LIBS PkgConfig::UV)
-shoal_library(node_api_http DIR node/api/http
+shoal_library(node_api_json DIR node/daemon/api/json USES base runtime LIBS PkgConfig::UV)
+shoal_library(node_api_http DIR node/daemon/api/http
   USES base base_sys node_object node_remote node_store node_control_admit node_backup node_api_json
        runtime_spec
   LIBS PkgConfig::UV PkgConfig::MHD PkgConfig::CRYPTO)
-shoal_library(node_api_images DIR node/api/images
+shoal_library(node_api_images DIR node/daemon/api/images
   USES base base_sys runtime_image runtime_build runtime node_object node_control_tasks node_agent
        node_local node_api_json node_api_http node_peer)
-shoal_library(node_api_containers DIR node/api/containers
+shoal_library(node_api_containers DIR node/daemon/api/containers
   USES base base_sys runtime_spec runtime node_object node_control_plan node_local node_api_json
        node_api_http node_api_images node_peer PURE_FILES buildx.c)
-shoal_library(node_api_cluster DIR node/api/cluster
+shoal_library(node_api_cluster DIR node/daemon/api/cluster
   USES base base_sys overlaynet_address node_object node_control_allocate node_control_tasks node_control_explain
        node_control_plan node_store node_identity node_backup node_link node_local node_api_json
        node_api_http node_api_images node_api_containers node_control_stacks node_https
        node_control_maintenance node_package_cache)
-shoal_library(node_api_system DIR node/api/system
+shoal_library(node_api_system DIR node/daemon/api/system
   USES base base_sys node_control_tasks node_control_explain node_api_json node_api_http
        node_api_containers node_api_cluster node_control_stacks node_control_operations)
-shoal_library(node_api_routes DIR node/api/routes
+shoal_library(node_api_routes DIR node/daemon/api/routes
   USES base node_object node_api_http node_api_images node_api_containers node_api_cluster node_api_system)
-shoal_library(node_api DIR node/api
+shoal_library(node_api DIR node/daemon/api
   USES runtime node_object node_api_json node_api_http node_api_images node_api_containers node_api_cluster
        node_api_system node_api_routes node_peer)
 
@@ -383,20 +383,21 @@ shoal_library(node_volumes DIR node/worker/volumes
   USES base base_sys runtime_host runtime_volume runtime node_object node_space node_peer LIBS PkgConfig::UV)
 shoal_library(node_task_api DIR node/worker/task_api
   USES base base_sys runtime node_object node_store node_host node_peer LIBS PkgConfig::UV)
-shoal_library(node_member DIR node/member
+shoal_library(node_member DIR node/daemon/member
   USES base base_sys node_volumes gossip overlaynet overlaynet_address runtime runtime_volume node_object node_store
        node_control_explain node_identity node_backup node_driver node_link node_manager node_agent
        node_host node_peer
   LIBS PkgConfig::UV PURE_FILES member_list.c)
-shoal_library(node_maintenance DIR node/maintenance
+shoal_library(node_maintenance DIR node/daemon/maintenance
   USES base base_sys runtime_host node_object node_release node_control_maintenance node_package_cache node_host node_peer
        node_manager node_member LIBS PkgConfig::UV)
-shoal_embed(node/maintenance/machine.c GUARD_FILE ${CMAKE_SOURCE_DIR}/node/maintenance/guard.sh)
-shoal_library(node DIR node
+shoal_embed(node/daemon/maintenance/machine.c GUARD_FILE ${CMAKE_SOURCE_DIR}/node/daemon/maintenance/guard.sh)
+shoal_library(node DIR node/daemon
   USES base base_sys overlaynet_address overlaynet runtime runtime_host runtime_build node_object node_control_allocate
-       node_control_admit node_backup node_manager node_agent node_local node_api node_options node_cli node_tools
+       node_control_admit node_backup node_manager node_agent node_local node_api node_options
        node_logs node_https_watch node_space node_host node_peer node_member node_volumes node_maintenance
        node_task_api node_report node_control_explain LIBS PkgConfig::UV)
+shoal_library(node_main DIR node USES runtime_build node node_cli node_tools) # main.c
 
 shoal_library(sim DIR chaos/sim USES base raft)
 shoal_library(sim_raft DIR chaos/sim/raft USES base raft chaos_scenario sim)
@@ -410,7 +411,7 @@ file(WRITE ${CMAKE_BINARY_DIR}/include-table.txt "${SHOAL_INCLUDE_TABLE}")
 if(EXISTS ${CMAKE_SOURCE_DIR}/node/main.c)
   add_executable(shoal node/main.c)
   target_compile_definitions(shoal PRIVATE _GNU_SOURCE)
-  target_link_libraries(shoal PRIVATE shoal_node)
+  target_link_libraries(shoal PRIVATE shoal_node_main)
   # Only main.c knows the commit, so a new commit rebuilds no library and no test.
   add_custom_target(commit BYPRODUCTS generated/commit.h COMMAND ${CMAKE_COMMAND}
     -DSOURCE=${CMAKE_SOURCE_DIR} -DHEADER=generated/commit.h -P ${CMAKE_SOURCE_DIR}/packaging/commit.cmake)

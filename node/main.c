@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "node/client/cli/cli.h"
-#include "node/daemon.h"
+#include "node/daemon/daemon.h"
 #include "node/tools/tools.h"
 #include "runtime/build/confine.h"
 

@@ -206,7 +206,7 @@ endforeach()
 # The program with planted crashes, for e2e/daemon/quarantine. It is not installed.
 if("e2e/daemon/quarantine" MATCHES "^(${wanted})$")
   add_executable(shoal_planted node/main.c tests/unit/node/planted_crash.c)
-  shoal_test_settings(shoal_planted node)
+  shoal_test_settings(shoal_planted node_main)
   add_dependencies(shoal_planted commit)
   target_include_directories(shoal_planted PRIVATE ${CMAKE_BINARY_DIR}/generated)
   target_link_options(shoal_planted PRIVATE

@@ -12,7 +12,7 @@ node/transport/driver/raft_disk.c     renameat  the log decides itself what is s
 runtime/copy/tar_receive.c  renameat  in an open directory of a container, where paths are not safe
 runtime/host/tree_remove.c  renameat  between open directories, deeper than any path
 node/worker/host/api_socket.c      fork      only a process with one thread can enter a mount namespace
-node/member/traffic_leave.c fork      the child keeps the keys and carries the traffic
+node/daemon/member/traffic_leave.c fork      the child keeps the keys and carries the traffic
 node/shared/remote/dial.c          fork      the child relays TLS, or must end with its parent
 chaos/lab/command.c         fork      the child enters the namespaces of a machine
 chaos/lab/container.c       fork      the child enters the namespaces of a container

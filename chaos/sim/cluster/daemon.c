@@ -1,4 +1,4 @@
-/* chaos/sim/cluster/daemon.c - One life of the program: it starts and stops a member, as node/daemon.c
+/* chaos/sim/cluster/daemon.c - One life of the program: it starts and stops a member, as node/daemon/daemon.c
  * does, or is killed. */
 #include <errno.h>
 #include <stdlib.h>

@@ -8,7 +8,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "chaos/sim/cluster/sim.h"
-#include "node/member/member_report.h"
+#include "node/daemon/member/member_report.h"
 #include "node/worker/host/host_networks.h"
 #include "node/worker/host/memory.h"
 #include "node/worker/host/priority.h"

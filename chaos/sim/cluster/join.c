@@ -10,7 +10,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "chaos/sim/cluster/sim.h"
-#include "node/member/member.h"
+#include "node/daemon/member/member.h"
 #include "node/shared/identity/token.h"
 #include "node/shared/object/membership.h"
 

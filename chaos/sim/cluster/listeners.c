@@ -1,7 +1,7 @@
 /* chaos/sim/cluster/listeners.c - No other program listens on a simulated computer, and no user asks. */
 #include "overlaynet/listeners.h"
 #include "base/err.h"
-#include "node/member/member_report.h"
+#include "node/daemon/member/member_report.h"
 
 int overlay_listeners_read(UNUSED const struct overlay *o,
                            UNUSED const struct overlay_port_set *ports,

@@ -2,7 +2,7 @@
  * files that make up that simulation.
  *
  * A computer has a disk, containers and a place in the network; it survives. A daemon is one life
- * of the program on it: the real node/member with all that it opens, over simulated libuv, disk,
+ * of the program on it: the real node/daemon/member with all that it opens, over simulated libuv, disk,
  * runtime and overlay. A killed daemon's memory is given back by closing its member cut off from the
  * world, so that no crash leaks and closing is tested, too. */
 #ifndef SIM_CLUSTER_SIM_H
@@ -17,7 +17,7 @@
 #include "chaos/sim/nat.h"
 #include "chaos/sim/net.h"
 #include "chaos/sim/trace.h"
-#include "node/member/member_impl.h"
+#include "node/daemon/member/member_impl.h"
 #include "overlaynet/overlay.h"
 #include "runtime/runtime.h"
 

@@ -1,6 +1,6 @@
 /* chaos/sim/cluster/world.h - Simulates whole clusters in one thread, from one seed.
  *
- * Three to sixteen computers run the real node/member, with its manager, agent, links and gossip.
+ * Three to sixteen computers run the real node/daemon/member, with its manager, agent, links and gossip.
  * What is simulated is what they stand on: clock and event loop, disks, sockets, the container
  * runtime and the overlay network. Users create, scale, update and remove services, drain nodes, and
  * make computers join, leave and shut down; an adversary cuts, kills, cuts power, pauses and ends

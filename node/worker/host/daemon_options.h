@@ -1,4 +1,4 @@
-/* node/worker/host/daemon_options.h - Declares the settings of `shoal daemon`. node/daemon_options.h reads
+/* node/worker/host/daemon_options.h - Declares the settings of `shoal daemon`. node/daemon/daemon_options.h reads
  * them from the command line and the configuration file. */
 #ifndef NODE_WORKER_HOST_DAEMON_OPTIONS_H
 #define NODE_WORKER_HOST_DAEMON_OPTIONS_H

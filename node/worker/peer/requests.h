@@ -85,7 +85,7 @@ struct port_question;
 struct service_images;
 struct task_api;
 
-/* node/maintenance/upgrade_agent.h; zeroed: there is none. */
+/* node/daemon/maintenance/upgrade_agent.h; zeroed: there is none. */
 struct peer_upgrade_agent {
     void *ctx;
     int (*serve_command)(void *ctx, const struct peer_call *call);

@@ -117,7 +117,7 @@ paths() { # PATTERN
 }
 
 say "-- every route that a role below admin may use"
-ROUTES=$(tr -d '\n' <../../../node/api/routes/routes.c | grep -oE '\{ "GET", +"[^"]+",[^{}]*ACCESS_(DISCOVER|READ) +\}' | cut -d '"' -f 4)
+ROUTES=$(tr -d '\n' <../../../node/daemon/api/routes/routes.c | grep -oE '\{ "GET", +"[^"]+",[^{}]*ACCESS_(DISCOVER|READ) +\}' | cut -d '"' -f 4)
 REVEALING=' '
 set -f # patterns have stars
 for pattern in $ROUTES; do

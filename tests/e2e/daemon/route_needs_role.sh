@@ -4,7 +4,7 @@ set -euo pipefail
 cd "$(dirname "$0")/../../.."
 export LC_ALL=C
 compile() { "$1" -std=c17 -D_GNU_SOURCE -I. -fsyntax-only -x c - 2>&1; } # COMPILER
-table=node/api/routes/routes.c
+table=node/daemon/api/routes/routes.c
 
 for cc in gcc clang; do
     command -v $cc >/dev/null || continue

@@ -9,7 +9,7 @@ JOB=/var/lib/shoal/job job=$WORK/1/state/job
 new_job() { # it blocks while $job/hold-NAME exists, and fails while $job/fail-NAME does
     rm -rf "$job"
     mkdir -p "$job/new"
-    cp ../../../node/maintenance/guard.sh "$job"
+    cp ../../../node/daemon/maintenance/guard.sh "$job"
     : >"$job/new/new"
     cat >"$job/shoal-install" <<'END'
 cd "$(dirname "$0")"

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "node/api/images/auth.h"
+#include "node/daemon/api/images/auth.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

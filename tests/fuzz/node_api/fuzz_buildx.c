@@ -1,6 +1,6 @@
 /* Any input for BuildKit is judged alike, however it is cut into pieces. */
 #include "base/check.h"
-#include "node/api/containers/buildx.h"
+#include "node/daemon/api/containers/buildx.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

@@ -3,8 +3,8 @@
 
 #include "base/check.h"
 #include "base/err.h"
-#include "node/api/http/filters.h"
-#include "node/api/http/server.h"
+#include "node/daemon/api/http/filters.h"
+#include "node/daemon/api/http/server.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

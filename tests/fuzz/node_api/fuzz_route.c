@@ -5,7 +5,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
-#include "node/api/routes/routes.h"
+#include "node/daemon/api/routes/routes.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

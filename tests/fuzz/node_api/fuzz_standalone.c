@@ -1,6 +1,6 @@
 /* The networks and ports of a creation: whatever is accepted gets host ports from the requested range. */
 #include "base/check.h"
-#include "node/api/containers/standalone.h"
+#include "node/daemon/api/containers/standalone.h"
 #include "node/worker/local/interface.h"
 #include "node/worker/local/ports.h"
 

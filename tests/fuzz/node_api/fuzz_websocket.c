@@ -1,6 +1,6 @@
 /* Frames from a client: the result does not depend on the pieces in which they arrive. */
 #include "base/check.h"
-#include "node/api/http/websocket.h"
+#include "node/daemon/api/http/websocket.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

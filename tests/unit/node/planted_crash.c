@@ -2,7 +2,7 @@
  * ends the leader that plans it, one with CRASH=agent the node that creates its container, one with
  * CRASH=api the manager that shows it. */
 #include "base/check.h"
-#include "node/api/images/platforms.h"
+#include "node/daemon/api/images/platforms.h"
 #include "node/manager/control/policy/policies.h"
 #include "runtime/runtime.h"
 

@@ -5,9 +5,9 @@
 
 #include <stdbool.h>
 
-#include "node/api/api.h"
+#include "node/daemon/api/api.h"
+#include "node/daemon/member/member.h"
 #include "node/manager/role/manager.h"
-#include "node/member/member.h"
 #include "node/worker/host/daemon_options.h"
 #include "tests/support/loop.h"
 

@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/api/containers/create.h"
-#include "node/api/containers/standalone.h"
 #include "node/client/cli/spec/container.h"
 #include "node/client/cli/spec/words.h"
+#include "node/daemon/api/containers/create.h"
+#include "node/daemon/api/containers/standalone.h"
 #include "tests/support/unit.h"
 
 #define WORDS_MAX 32

@@ -6,7 +6,7 @@
 
 #include "base/err.h"
 #include "base/sys/file.h"
-#include "node/daemon_options.h"
+#include "node/daemon/daemon_options.h"
 #include "node/shared/options/help.h"
 #include "tests/support/unit.h"
 

@@ -8,7 +8,7 @@
 #include <sodium.h>
 
 #include "base/err.h"
-#include "node/member/member_impl.h"
+#include "node/daemon/member/member_impl.h"
 #include "support_hosts.h"
 #include "tests/support/unit.h"
 

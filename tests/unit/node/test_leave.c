@@ -1,6 +1,6 @@
 /* Managers that leave or are demoted, several at once, and the end of the program on the way. */
 #include "base/err.h"
-#include "node/member/member_impl.h"
+#include "node/daemon/member/member_impl.h"
 #include "support_hosts.h"
 #include "tests/support/unit.h"
 

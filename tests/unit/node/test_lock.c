@@ -10,7 +10,7 @@
 
 #include "base/err.h"
 #include "base/sys/file.h"
-#include "node/member/member_rekey.h"
+#include "node/daemon/member/member_rekey.h"
 #include "node/shared/identity/unlock_key.h"
 #include "support_hosts.h"
 #include "tests/support/unit.h"

@@ -6,8 +6,8 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "node/member/member_impl.h"
-#include "node/member/member_report.h"
+#include "node/daemon/member/member_impl.h"
+#include "node/daemon/member/member_report.h"
 #include "support_hosts.h"
 #include "tests/support/unit.h"
 

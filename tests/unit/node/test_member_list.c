@@ -3,8 +3,8 @@
 #include <stdio.h>
 
 #include "base/err.h"
+#include "node/daemon/member/member_impl.h"
 #include "node/manager/role/manager_impl.h"
-#include "node/member/member_impl.h"
 #include "node/worker/peer/task_logs.h"
 #include "support_hosts.h"
 #include "tests/support/unit.h"

@@ -3,8 +3,8 @@
 
 #include "base/err.h"
 #include "base/sys/clock.h"
-#include "node/api/api.h"
-#include "node/member/member_impl.h"
+#include "node/daemon/api/api.h"
+#include "node/daemon/member/member_impl.h"
 #include "node/shared/identity/cert.h"
 #include "support_hosts.h"
 #include "tests/support/unit.h"

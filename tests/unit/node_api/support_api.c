@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "node/api/http/upgraded.h"
+#include "node/daemon/api/http/upgraded.h"
 #include "node/shared/object/capability.h"
 
 /* A call that comes back at the next turn of the loop. */

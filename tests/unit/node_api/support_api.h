@@ -5,7 +5,7 @@
 #ifndef TESTS_UNIT_NODE_API_SUPPORT_API_H
 #define TESTS_UNIT_NODE_API_SUPPORT_API_H
 
-#include "node/api/api.h"
+#include "node/daemon/api/api.h"
 #include "node/manager/control/admit/admit.h"
 #include "tests/support/skip.h"
 #include "tests/support/unit.h"

@@ -5,20 +5,20 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "node/api/containers/change.h"
-#include "node/api/containers/create.h"
-#include "node/api/containers/standalone.h"
-#include "node/api/http/api_fields.h"
-#include "node/api/http/messages.h"
-#include "node/api/routes/api_fields.h"
-#include "node/api/routes/routes.h"
+#include "node/daemon/api/containers/change.h"
+#include "node/daemon/api/containers/create.h"
+#include "node/daemon/api/containers/standalone.h"
+#include "node/daemon/api/http/api_fields.h"
+#include "node/daemon/api/http/messages.h"
+#include "node/daemon/api/routes/api_fields.h"
+#include "node/daemon/api/routes/routes.h"
 #include "node/shared/object/secret.h"
 #include "node/shared/object/service.h"
 #include "runtime/spec/image_config.h"
 #include "tests/unit/node_api/support_api.h"
 
 #define LIST   SOURCE_DIR "/tests/unit/node_api/docker_requests.txt"
-#define README SOURCE_DIR "/node/api/README.md"
+#define README SOURCE_DIR "/node/daemon/api/README.md"
 
 /* The tables that read the bodies. */
 static const struct {

@@ -1,7 +1,7 @@
 /* Credentials by registry, as builds send them. */
 #include <sodium.h>
 
-#include "node/api/images/auth.h"
+#include "node/daemon/api/images/auth.h"
 #include "tests/support/unit.h"
 
 TEST(test_a_registry_gets_only_its_own_credentials)

@@ -1,5 +1,5 @@
 /* Which of buildx's requests would lose their image. */
-#include "node/api/containers/buildx.h"
+#include "node/daemon/api/containers/buildx.h"
 #include "tests/support/unit.h"
 
 #define SOLVE "\x0a\x01r\x2a\x01s\x42\x01x" /* reference, session, cache */

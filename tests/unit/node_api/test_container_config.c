@@ -2,8 +2,8 @@
 #include <jansson.h>
 #include <stdio.h>
 
-#include "node/api/containers/create.h"
-#include "node/api/containers/json.h"
+#include "node/daemon/api/containers/create.h"
+#include "node/daemon/api/containers/json.h"
 #include "tests/support/unit.h"
 
 static const char image_config[] =

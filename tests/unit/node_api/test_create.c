@@ -6,11 +6,11 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "node/api/containers/create.h"
-#include "node/api/containers/json.h"
-#include "node/api/containers/sent.h"
-#include "node/api/http/api_fields.h"
-#include "node/api/routes/api_fields.h"
+#include "node/daemon/api/containers/create.h"
+#include "node/daemon/api/containers/json.h"
+#include "node/daemon/api/containers/sent.h"
+#include "node/daemon/api/http/api_fields.h"
+#include "node/daemon/api/routes/api_fields.h"
 #include "runtime/spec/spec.h"
 #include "tests/unit/node_api/support_api.h"
 

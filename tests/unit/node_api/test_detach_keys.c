@@ -4,7 +4,7 @@
 
 #include "base/err.h"
 #include "base/units.h"
-#include "node/api/http/detach_keys.h"
+#include "node/daemon/api/http/detach_keys.h"
 #include "tests/support/unit.h"
 
 TEST(test_keys_are_written_as_dockers_are)

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/err.h"
-#include "node/api/http/filters.h"
+#include "node/daemon/api/http/filters.h"
 #include "tests/support/unit.h"
 
 static const char *const known[] = { "id", "label", "label!", "name", NULL };

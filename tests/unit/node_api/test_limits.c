@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "base/sys/clock.h"
-#include "node/api/http/events.h"
+#include "node/daemon/api/http/events.h"
 #include "tests/unit/node_api/support_api.h"
 
 TEST(test_a_save_has_every_name)

@@ -1,5 +1,5 @@
 /* The times in "since" and "until". */
-#include "node/api/http/server.h"
+#include "node/daemon/api/http/server.h"
 #include "tests/support/unit.h"
 
 TEST(test_seconds_are_read_exactly)

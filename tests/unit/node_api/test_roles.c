@@ -7,7 +7,7 @@
 #include "base/err.h"
 #include "base/sys/socket.h"
 #include "base/text/parse.h"
-#include "node/api/routes/routes.h"
+#include "node/daemon/api/routes/routes.h"
 #include "node/shared/remote/credential.h"
 #include "tests/unit/node_api/support_api.h"
 

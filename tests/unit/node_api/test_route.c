@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
-#include "node/api/routes/routes.h"
+#include "node/daemon/api/routes/routes.h"
 #include "tests/support/unit.h"
 
 TEST(test_what_a_pattern_matches)

@@ -1,7 +1,7 @@
 /* Which task of the cluster a name on a path of /containers means. */
 #include <stdio.h>
 
-#include "node/api/containers/target.h"
+#include "node/daemon/api/containers/target.h"
 #include "tests/unit/node_api/support_api.h"
 
 struct row {

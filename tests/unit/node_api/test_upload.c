@@ -3,7 +3,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "node/api/http/server.h"
+#include "node/daemon/api/http/server.h"
 #include "tests/support/unit.h"
 
 /* What the reader gets after the bytes: 0 for the end of file, or an error. */

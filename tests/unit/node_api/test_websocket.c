@@ -1,6 +1,6 @@
 /* Frames of a WebSocket. */
 #include "base/err.h"
-#include "node/api/http/websocket.h"
+#include "node/daemon/api/http/websocket.h"
 #include "tests/support/unit.h"
 
 #define BYTES(text) slice_of(text, sizeof(text) - 1)

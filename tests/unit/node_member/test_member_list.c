@@ -1,6 +1,6 @@
 /* Who may have a link, and as what. */
 #include "base/err.h"
-#include "node/member/member_list.h"
+#include "node/daemon/member/member_list.h"
 #include "tests/support/unit.h"
 
 static const struct id m1 = { "0000000000000000000000001" }, m2 = { "0000000000000000000000002" },

@@ -2,7 +2,7 @@
 
 #include "base/err.h"
 #include "base/unconst.h"
-#include "node/maintenance/package_cache/package_cache.h"
+#include "node/daemon/maintenance/package_cache/package_cache.h"
 #include "runtime/host/digest.h"
 #include "runtime/host/tree.h"
 #include "tests/support/unit.h"

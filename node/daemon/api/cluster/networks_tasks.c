@@ -1,0 +1,128 @@
+/* node/daemon/api/cluster/networks_tasks.c - See networks_tasks.h. */
+#include "node/daemon/api/cluster/networks_tasks.h"
+
+#include "base/fields/json_builder.h"
+#include "node/daemon/api/json/list.h"
+#include "node/manager/control/allocate/allocate.h"
+#include "node/shared/object/text/template.h"
+
+static const struct attachment *attachment_of(const struct task *t, const struct network *n)
+{
+    for (size_t i = 0; i < t->attachments.count; i++)
+        if (id_equal(&t->attachments.items[i].network_id, &n->id))
+            return &t->attachments.items[i];
+    return NULL;
+}
+
+/* --- On this host */
+
+struct search {
+    const struct api_backend *backend;
+    const struct network *network;
+    json_t *found;
+};
+
+/* Sidecars share the endpoint of the main container, which has the task's id. */
+static void add_container(void *owner, const struct container_info *info)
+{
+    const struct search *s = owner;
+    const struct task *t = s->backend->local_task(s->backend->ctx, info->spec->id);
+    const struct attachment *a = t == NULL ? NULL : attachment_of(t, s->network);
+    struct json_builder b = { 0 };
+
+    if (a == NULL || info->pid == 0 || strcmp(info->spec->id, t->id.text) != 0)
+        return;
+    json_put_text(&b, "Name", info->spec->name);
+    json_put_text(&b, "EndpointID", t->id.text);
+    json_put_text(&b, "MacAddress", "");
+    json_put_text(&b, "IPv4Address", str_or_empty(a->addr));
+    json_put_text(&b, "IPv6Address", str_or_empty(a->addr6));
+    (void)json_object_set_new(s->found, info->spec->id, json_built(&b));
+}
+
+void networks_add_tasks(const struct request *r, const struct network *n, json_t *containers)
+{
+    struct search s = { .backend = &r->api->cfg.backend, .network = n, .found = containers };
+
+    if (r->api->cfg.runtime != NULL && s.backend->local_task != NULL)
+        runtime_container_list(r->api->cfg.runtime, add_container, &s);
+}
+
+/* --- In the cluster */
+
+static json_t *address_json(const char *cidr)
+{
+    return json_stringn(str_or_empty(cidr), strcspn(str_or_empty(cidr), "/"));
+}
+
+static json_t *task_json(const struct store *store, const struct task *t,
+                         const struct attachment *a)
+{
+    const struct node *node = store_node(store, &t->node_id);
+    struct json_builder b = { 0 };
+    struct buf name;
+
+    buf_init(&name, CONTAINER_NAME_LEN_MAX);
+    json_put(&b, "Name",
+             task_full_name(t, &t->node_id, &name) < 0
+                 ? NULL
+                 : json_stringn((const char *)name.ptr, name.len));
+    buf_deinit(&name);
+    json_put_text(&b, "EndpointID", t->id.text);
+    json_put(&b, "EndpointIP", address_json(a->addr));
+    json_put_text(&b, "Info.Host IP", node == NULL ? "" : str_or_empty(node->status.addr));
+    return json_built(&b);
+}
+
+static json_t *tasks_json(const struct store *store, const struct service *s,
+                          const struct network *n)
+{
+    json_t *list = json_array();
+    struct store_iter it;
+
+    STORE_EACH_OF_SERVICE (&it, store, &s->id, t) {
+        const struct attachment *a = attachment_of(t, n);
+
+        if (a != NULL && t->status.state == TASK_RUNNING)
+            list_json_add(&list, task_json(store, t, a));
+    }
+    return list;
+}
+
+static json_t *ports_json(const struct service *s, const struct network *n)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; n->spec.ingress && i < s->endpoint.ports.count; i++) {
+        const struct port *p = &s->endpoint.ports.items[i];
+
+        if (p->publish_mode == PUBLISH_INGRESS)
+            list_json_add(
+                &list, json_sprintf("Target: %u, Publish: %u", p->target_port, p->published_port));
+    }
+    return list;
+}
+
+json_t *networks_services_json(const struct store *store, const struct network *n)
+{
+    json_t *services = json_object();
+    struct store_iter it;
+
+    STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s) {
+        const struct virtual_ip *vip = service_find_vip(s, &n->id);
+        json_auto_t *tasks = tasks_json(store, s, n);
+        struct json_builder b = { 0 };
+
+        if (tasks != NULL && json_array_size(tasks) == 0 && vip == NULL)
+            continue;
+        json_put(&b, "VIP", address_json(vip != NULL ? vip->addr : NULL));
+        json_put(&b, "Ports", ports_json(s, n));
+        json_put_int(&b, "LocalLBIndex", 0);
+        json_put(&b, "Tasks", json_incref(tasks));
+        if (json_object_set_new(services, s->spec.name, json_built(&b)) < 0) {
+            json_decref(services);
+            return NULL;
+        }
+    }
+    return services;
+}

@@ -1,0 +1,13 @@
+/* node/daemon/api/cluster/networks_tasks.h - The inspection of a network of the cluster lists the tasks on it. */
+#ifndef NODE_DAEMON_API_CLUSTER_NETWORKS_TASKS_H
+#define NODE_DAEMON_API_CLUSTER_NETWORKS_TASKS_H
+
+#include "node/daemon/api/http/server.h"
+
+/* Adds this host's to the object `containers`. What memory lacks for is missing. */
+void networks_add_tasks(const struct request *r, const struct network *n, json_t *containers);
+
+/* By name, each with its running tasks on all nodes. Returns owned; NULL: no memory. */
+json_t *networks_services_json(const struct store *store, const struct network *n);
+
+#endif /* NODE_DAEMON_API_CLUSTER_NETWORKS_TASKS_H */

@@ -1,0 +1,86 @@
+#include "node/daemon/api/cluster/port_warnings.h"
+
+#include <stdlib.h>
+
+#include "node/manager/control/explain/node_report.h"
+
+struct inquiry {
+    struct request *request;
+    struct survey survey;
+};
+
+static void on_surveyed(void *owner)
+{
+    struct inquiry *q = owner;
+    struct request *r = q->request;
+    struct str_list warnings = { 0 };
+    bool goes_on = !request_is_over(r);
+
+    IGNORE(survey_warn_of_ports(&q->survey, &warnings)); /* then there are fewer */
+    fields_deinit(&survey_type, &q->survey);
+    free(q);
+    if (r->warnings == NULL) /* only routes of Docker have the array from the start */
+        r->warnings = json_array();
+    for (size_t i = 0; goes_on && i < warnings.count; i++)
+        goes_on = request_warn(r, warnings.items[i]);
+    str_list_clear(&warnings);
+    r->attempts++;
+    if (goes_on)
+        request_ready(r);
+    request_release(r);
+}
+
+static bool should_ask(const struct request *r)
+{
+    return r->attempts == 0 && r->api->cfg.backend.survey != NULL;
+}
+
+/* Takes `survey`. False: it was not started. The nodes protect their ports without it, so that is no
+ * reason to refuse the change. */
+static bool start(struct request *r, struct survey *survey, int rc)
+{
+    const struct api_backend *b = &r->api->cfg.backend;
+    struct inquiry *q = rc < 0 || survey->probes.count == 0 ? NULL : malloc(sizeof(*q));
+
+    if (q != NULL) {
+        *q = (struct inquiry){ .request = r, .survey = *survey };
+        if (b->survey(b->ctx, &q->survey, on_surveyed, q) == 0) {
+            request_hold(r);
+            return true;
+        }
+    }
+    fields_deinit(&survey_type, survey);
+    free(q);
+    return false;
+}
+
+bool port_warnings_of_service(struct request *r, const struct service *now,
+                              struct service_spec *spec)
+{
+    struct survey survey = { 0 };
+
+    if (!should_ask(r) ||
+        !start(r, &survey, survey_plan_ports(request_store(r), now, spec, &survey)))
+        return true;
+    fields_deinit(&service_spec_type, spec);
+    return false;
+}
+
+bool port_warnings_of_stack(struct request *r, struct stack_request *request)
+{
+    const struct store *store = request_store(r);
+    struct survey survey = { 0 };
+    int rc = 0;
+
+    for (size_t i = 0; should_ask(r) && rc == 0 && i < request->services.count; i++) {
+        const struct stack_service *s = &request->services.items[i];
+        const struct service *now = object_service(store_find_name(store, OBJECT_SERVICE, s->name));
+
+        if (s->spec != NULL || now != NULL)
+            rc = survey_plan_ports(store, now, s->spec != NULL ? s->spec : &now->spec, &survey);
+    }
+    if (!start(r, &survey, rc))
+        return true;
+    fields_deinit(&stack_request_type, request);
+    return false;
+}

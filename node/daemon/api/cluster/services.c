@@ -1,0 +1,245 @@
+/* node/daemon/api/cluster/services.c - This file answers the requests below /services. */
+#include "base/err.h"
+#include "base/sys/clock.h"
+#include "node/daemon/api/cluster/certificates.h"
+#include "node/daemon/api/cluster/defaults.h"
+#include "node/daemon/api/cluster/port_warnings.h"
+#include "node/daemon/api/cluster/warnings.h"
+#include "node/daemon/api/cluster/zone_file.h"
+#include "node/daemon/api/http/server.h"
+#include "node/daemon/api/images/pin.h"
+#include "node/daemon/api/images/platforms.h"
+#include "node/daemon/api/json/list.h"
+#include "node/manager/control/explain/explain.h"
+#include "node/manager/control/explain/health.h"
+#include "node/shared/object/work.h"
+#include "node/worker/local/local.h"
+
+/* What `service ls` prints. */
+static json_t *status_json(const struct store *store, const struct service *s)
+{
+    struct service_counts count;
+
+    health_count_tasks(store, s, &count);
+    return json_pack("{s:I,s:I,s:I}", "RunningTasks", (json_int_t)count.running, "DesiredTasks",
+                     (json_int_t)count.desired, "CompletedTasks", (json_int_t)count.completed);
+}
+
+static json_t *service_json(const struct service *s)
+{
+    json_t *json = NULL;
+
+    if (fields_to_json(&service_type, s, FIELDS_JSON_PLAIN, &json) < 0)
+        return NULL;
+    image_platforms_hide(json_object_get(json_object_get(json, "Spec"), "TaskTemplate"));
+    image_platforms_hide(json_object_get(json_object_get(json, "PreviousSpec"), "TaskTemplate"));
+    return json;
+}
+
+/* Enough to list it, and to replace its spec by another. */
+static json_t *quarantined_json(const struct service *s)
+{
+    const struct service bare = { .id = s->id,
+                                  .version = s->version,
+                                  .created_at = s->created_at,
+                                  .updated_at = s->updated_at,
+                                  .spec = { .name = s->spec.name,
+                                            .labels = s->spec.labels,
+                                            .mode = s->spec.mode,
+                                            .task.container = &(struct task_container){ 0 } } };
+
+    return service_json(&bare);
+}
+
+static json_t *listed_json(const struct store *store, const struct service *s, bool with_status)
+{
+    json_t *json =
+        work_begin(WORK_API, &s->id, s->spec_version) ? service_json(s) : quarantined_json(s);
+
+    if (with_status && json_object_set_new(json, "ServiceStatus", status_json(store, s)) < 0) {
+        json_decref(json);
+        json = NULL;
+    }
+    work_end();
+    return json;
+}
+
+static const char *mode_text(const struct service_mode *m)
+{
+    return m->global != NULL           ? "global"
+           : m->replicated_job != NULL ? "replicated-job"
+           : m->global_job != NULL     ? "global-job"
+                                       : "replicated";
+}
+
+static bool is_wanted(const struct filters *f, const struct service *s)
+{
+    return !s->pending_delete && filters_prefix(f, "id", s->id.text) &&
+           filters_prefix(f, "name", s->spec.name) &&
+           filters_exact(f, "mode", mode_text(&s->spec.mode)) &&
+           filters_exact(f, "runtime", "container") && filters_labels(f, "label", &s->spec.labels);
+}
+
+void handle_service_list(struct request *r)
+{
+    static const char *const known[] = { "id", "label", "mode", "name", "runtime", NULL };
+    const struct store *store = request_store(r);
+    bool with_status = request_flag(r, "status");
+    struct filters f;
+    struct store_iter it;
+    json_t *list;
+
+    if (!request_filters(r, &f, known))
+        return;
+    list = json_array();
+    STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s)
+        if (is_wanted(&f, s))
+            list_json_add(&list, listed_json(store, s, with_status));
+    filters_deinit(&f);
+    reply_json(r, MHD_HTTP_OK, request_shown(r, &service_type, list));
+}
+
+/* Admission knows only the cluster's networks: it would call one that `network ls` shows unknown. */
+static int refuse_local_networks(struct request *r, const struct service_spec *spec)
+{
+    const struct network_target_list *targets =
+        spec->task.networks.count > 0 ? &spec->task.networks : &spec->networks;
+
+    for (size_t i = 0; i < targets->count; i++) {
+        const char *key = str_or_empty(targets->items[i].target);
+        const struct network *n;
+        const struct object *found;
+        struct errmsg ignored;
+
+        if (key[0] == '\0' || strcmp(key, "host") == 0)
+            continue;
+        n = local_network(r->api->cfg.local, key);
+        if (n != NULL &&
+            admit_resolve(request_store(r), OBJECT_NETWORK, key, &found, &ignored) == ERR_NOT_FOUND)
+            return errmsg_set(&r->err, ERR_FORBIDDEN,
+                              "network %.64s cannot be used with services: it exists only on this "
+                              "host; use a network with the driver overlay",
+                              n->spec.name);
+    }
+    return 0;
+}
+
+void handle_service_create(struct request *r)
+{
+    struct service_spec spec = { 0 };
+    struct admit a = { 0 };
+    struct id id = { 0 };
+    int rc;
+
+    if (!request_parse(r, &service_spec_type, &spec) || !images_keep_login(r, NULL, &spec) ||
+        !images_pin(r, NULL, &spec) || !port_warnings_of_service(r, NULL, &spec))
+        return;
+    request_admit(r, &a);
+    rc = refuse_local_networks(r, &spec);
+    if (rc == 0)
+        rc = zone_file_attach(&spec);
+    if (rc == 0)
+        rc = admit_service_create(&a, &spec, &id);
+    if (rc == 0)
+        rc = certificates_warn_of_spec(r, &spec);
+    if (rc == 0)
+        rc = warnings_of_service(r, &spec, NULL);
+    fields_deinit(&service_spec_type, &spec);
+    request_commit(r, rc, MHD_HTTP_CREATED,
+                   json_pack("{s:s,s:o}", "ID", id.text, "Warnings", request_warnings(r)));
+}
+
+static const struct service *find_service(struct request *r)
+{
+    return object_service(request_object(r, OBJECT_SERVICE));
+}
+
+void handle_service_inspect(struct request *r)
+{
+    const struct service *s = find_service(r);
+    json_t *json;
+
+    if (s == NULL)
+        return;
+    /* Not a part of its spec: clients would send that back as an update. */
+    if (!work_begin(WORK_API, &s->id, s->spec_version)) {
+        reply_status(r, MHD_HTTP_INTERNAL_SERVER_ERROR, "service %s: %s", s->spec.name,
+                     work_quarantine_text(WORK_API));
+        return;
+    }
+    json = service_json(s);
+    if (json != NULL && request_flag(r, "insertDefaults") && defaults_insert(json) < 0) {
+        json_decref(json);
+        json = NULL;
+    }
+    work_end();
+    reply_json(r, MHD_HTTP_OK, request_shown(r, &service_type, json));
+}
+
+void handle_service_update(struct request *r)
+{
+    const char *rollback = request_query(r, "rollback");
+    const struct service *s = find_service(r);
+    struct service_spec spec = { 0 };
+    struct admit a = { 0 };
+    uint64_t version;
+    int rc;
+
+    if (s == NULL || !request_version(r, &version))
+        return;
+    if (rollback != NULL && rollback[0] != '\0' && strcmp(rollback, "none") != 0) {
+        if (strcmp(rollback, "previous") != 0) {
+            reply_status(r, MHD_HTTP_BAD_REQUEST, "unrecognized rollback option %.64s", rollback);
+            return;
+        }
+        request_admit(r, &a);
+        rc = admit_service_rollback(&a, &s->id, version);
+    } else {
+        if (!request_parse(r, &service_spec_type, &spec) || !images_keep_login(r, s, &spec) ||
+            !images_pin(r, s, &spec) || !port_warnings_of_service(r, s, &spec))
+            return;
+        request_admit(r, &a);
+        rc = refuse_local_networks(r, &spec);
+        if (rc == 0)
+            rc = zone_file_attach(&spec);
+        if (rc == 0)
+            rc = admit_service_update(&a, &s->id, version, &spec);
+        if (rc == 0)
+            rc = certificates_warn_of_spec(r, &spec);
+        if (rc == 0)
+            rc = warnings_of_service(r, &spec, NULL);
+        fields_deinit(&service_spec_type, &spec);
+    }
+    request_commit(r, rc, MHD_HTTP_OK,
+                   json_pack("{s:o,s:I}", "Warnings", request_warnings(r), "Revision",
+                             (json_int_t)s->spec_version + 1));
+}
+
+void handle_service_remove(struct request *r)
+{
+    const struct service *s = find_service(r);
+    struct admit a = { 0 };
+
+    if (s == NULL)
+        return;
+    request_admit(r, &a);
+    request_commit(r, admit_service_remove(&a, &s->id), MHD_HTTP_OK, NULL);
+}
+
+/* Not in Docker: why the service has not converged. */
+void handle_service_why(struct request *r)
+{
+    const struct service *s = find_service(r);
+    struct service_why why;
+    int rc;
+
+    if (s == NULL)
+        return;
+    rc = explain_service(request_store(r), clock_wall(), &s->id, &why);
+    if (rc < 0) {
+        reply_error(r, rc, NULL);
+        return;
+    }
+    reply_object(r, &service_why_type, &why);
+    fields_deinit(&service_why_type, &why);
+}

@@ -1,0 +1,191 @@
+/* node/daemon/api/cluster/stacks.c - This file answers /stacks, which Docker does not have: docs/formats/stack.md. */
+#include "node/manager/control/stacks/stacks.h"
+
+#include <errno.h>
+
+#include "base/err.h"
+#include "base/fields/json_builder.h"
+#include "base/fields/json_each.h"
+#include "base/sys/clock.h"
+#include "base/text/parse.h"
+#include "node/daemon/api/cluster/port_warnings.h"
+#include "node/daemon/api/cluster/warnings.h"
+#include "node/daemon/api/cluster/zone_file.h"
+#include "node/daemon/api/http/server.h"
+#include "node/daemon/api/images/pin.h"
+#include "node/daemon/api/images/platforms.h"
+#include "node/manager/control/plan/nodes.h"
+#include "node/shared/object/capability.h"
+
+static int put_status(const struct store *store, const struct stack *st, struct json_builder *b)
+{
+    json_t *json = NULL;
+    bool is_partial = false;
+    int rc = stack_is_partial(store, st, clock_wall(), &is_partial);
+
+    if (rc == 0)
+        rc = fields_to_json(&stack_type, st, FIELDS_JSON_PLAIN, &json);
+    if (rc < 0)
+        return rc;
+    EACH_FIELD (m, json)
+        json_put(b, m.key, json_incref(m.value));
+    json_decref(json);
+    json_put(b, "Partial", json_boolean(is_partial));
+    json_put(b, "Busy", json_boolean(stack_is_busy(st)));
+    json_put(b, "RollbackTo", json_integer((json_int_t)stack_rollback_target(st, is_partial)));
+    return 0;
+}
+
+/* A stack without a history is no error: 404 is how an older daemon answers. */
+void handle_stack_inspect(struct request *r)
+{
+    const struct store *store = request_store(r);
+    const struct stack *st = stack_named(store, r->args[0]);
+    struct json_builder b = { 0 };
+    struct stack shown = { 0 };
+    json_t *json;
+    int rc;
+
+    json_put(&b, "Managed", json_boolean(manager_lacking(store, CAPABILITY_STACKS) == NULL));
+    rc = st == NULL ? 0 : stack_read(store, st, clock_wall(), &shown);
+    if (rc == 0 && st != NULL)
+        rc = put_status(store, &shown, &b);
+    fields_deinit(&stack_type, &shown);
+    json = json_built(&b);
+    if (rc == 0) {
+        reply_json(r, MHD_HTTP_OK, request_shown(r, &stack_type, json));
+        return;
+    }
+    json_decref(json);
+    reply_error(r, rc, NULL);
+}
+
+void handle_stack_revision(struct request *r)
+{
+    const struct store *store = request_store(r);
+    const struct stack *st = stack_named(store, r->args[0]);
+    const struct stack_revision *revision = NULL;
+    const struct stack_content *content = NULL;
+    const char *digits = r->args[1];
+    json_t *json = NULL;
+    uint64_t number;
+
+    if (st != NULL && take_uint(&digits, 1, UINT64_MAX, &number) && *digits == '\0')
+        revision = stack_revision(st, number);
+    if (revision != NULL && revision->state == OUTCOME_DONE)
+        content = store_stack_content(store, &revision->content);
+    if (content == NULL) {
+        reply_status(r, MHD_HTTP_NOT_FOUND,
+                     "revision %.32s is not kept, or was not done; `shoal stack history %.64s` "
+                     "lists the revisions",
+                     r->args[1], r->args[0]);
+        return;
+    }
+    if (fields_to_json(&stack_content_type, content, FIELDS_JSON_PLAIN, &json) == 0) {
+        EACH_ITEM (s, json_object_get(json, "Services"))
+            image_platforms_hide(json_object_get(json_object_get(s.value, "Spec"), "TaskTemplate"));
+    }
+    reply_json(r, MHD_HTTP_OK, request_shown(r, &stack_content_type, json));
+}
+
+/* As POST /services/create: no field is accepted and then ignored. */
+static int check_fields(struct request *r, json_t *spec)
+{
+    if (r->warnings == NULL)
+        r->warnings = json_array();
+    return api_fields_check(r->api->router->api_fields("POST", "services/create")->body, spec,
+                            r->warnings, &r->err);
+}
+
+/* Registries are slow, so a deploy has its images resolved before, one service at a time. */
+void handle_stack_resolve(struct request *r)
+{
+    struct service_spec spec = { 0 };
+    const struct service *now;
+    json_t *json = NULL;
+    int rc;
+
+    if (request_json(r) == NULL)
+        return;
+    rc = r->state == NULL ? check_fields(r, r->json) : 0; /* it is called again for each image */
+    if (rc < 0) {
+        reply_error(r, rc, r->err.text);
+        return;
+    }
+    if (!request_parse(r, &service_spec_type, &spec))
+        return;
+    now = object_service(store_find_name(request_store(r), OBJECT_SERVICE, spec.name));
+    if (!images_keep_login(r, now, &spec) || !images_pin(r, now, &spec))
+        return;
+    if (fields_to_json(&service_spec_type, &spec, FIELDS_JSON_PLAIN, &json) == 0)
+        json = json_pack("{s:o,s:o}", "Spec", json, "Warnings", request_warnings(r));
+    fields_deinit(&service_spec_type, &spec);
+    reply_json(r, MHD_HTTP_OK, json);
+}
+
+/* What POST /services/create does with a spec before admission. */
+static int complete_spec(struct request *r, json_t *json, struct stack_service *s)
+{
+    const char *login = json_string_value(json_object_get(json, "RegistryAuth"));
+    int rc = check_fields(r, json_object_get(json, "Spec"));
+
+    if (rc == 0)
+        rc = zone_file_attach(s->spec);
+    if (rc == 0)
+        rc = warnings_of_service(r, s->spec, s->name);
+    if (rc == 0 && login != NULL)
+        rc = images_read_login(login, s->spec);
+    if (rc == ERR_TOO_LARGE)
+        (void)errmsg_set(&r->err, rc, "RegistryAuth: the credentials are too long");
+    return rc < 0 && rc != -ENOMEM ? errmsg_prefix(&r->err, rc, "%s", s->name) : rc;
+}
+
+/* Drops those of an attempt that lost a race; those about ports came before the first. False: answered. */
+static bool reset_warnings(struct request *r)
+{
+    size_t *kept = r->state;
+
+    if (kept == NULL) {
+        kept = request_state(r, sizeof(*kept));
+        if (kept == NULL)
+            return false;
+        *kept = json_array_size(r->warnings);
+    }
+    while (json_array_size(r->warnings) > *kept)
+        (void)json_array_remove(r->warnings, *kept); /* it is there */
+    return true;
+}
+
+void handle_stack_deploy(struct request *r)
+{
+    struct stack_request request;
+    struct admit a = { 0 };
+    uint64_t revision = 0;
+    int rc = 0;
+
+    if (!request_parse(r, &stack_request_type, &request) || !port_warnings_of_stack(r, &request))
+        return;
+    if (!reset_warnings(r)) {
+        fields_deinit(&stack_request_type, &request);
+        return;
+    }
+    request_admit(r, &a);
+    for (size_t i = 0; rc == 0 && i < request.services.count; i++)
+        if (request.services.items[i].spec != NULL)
+            rc = complete_spec(r, json_array_get(json_object_get(r->json, "Services"), i),
+                               &request.services.items[i]);
+    if (rc == 0)
+        rc = admit_stack_deploy(&a, r->args[0], &request, &revision);
+    fields_deinit(&stack_request_type, &request);
+    request_commit(
+        r, rc, MHD_HTTP_CREATED,
+        json_pack("{s:I,s:o}", "Revision", (json_int_t)revision, "Warnings", request_warnings(r)));
+}
+
+void handle_stack_remove(struct request *r)
+{
+    struct admit a = { 0 };
+
+    request_admit(r, &a);
+    request_commit(r, admit_stack_remove(&a, r->args[0]), MHD_HTTP_NO_CONTENT, NULL);
+}

@@ -1,0 +1,66 @@
+/* Moves, standby copies and failover of volumes. */
+#include "base/fields/json_builder.h"
+#include "node/daemon/api/handlers.h"
+#include "node/daemon/api/http/server.h"
+
+#define COPY_BODY_FIELDS(X, S)                     \
+    X(S, 1, STR, LEN(256), node, "Node", OPTIONAL) \
+    X(S, 2, DURATION, ANY, interval, "Interval", OPTIONAL)
+FIELDS_STRUCT(copy_body, COPY_BODY_FIELDS);
+FIELDS_DEFINE(copy_body, COPY_BODY_FIELDS);
+
+static void handle(struct request *r, enum copy_request what)
+{
+    struct copy_body body = { 0 };
+    struct json_builder answer = { 0 };
+    struct id move = { "" };
+    struct admit a = { 0 };
+    int rc;
+
+    if (what != REQUEST_FAILOVER && !request_parse(r, &copy_body_type, &body))
+        return;
+    request_admit(r, &a);
+    rc = admit_volume_copy(&a, what, r->args[0], body.node, body.interval, &move);
+    fields_deinit(&copy_body_type, &body);
+    json_put_text(&answer, "ID", move.text);
+    request_commit(r, rc, MHD_HTTP_OK, json_built(&answer));
+}
+
+void handle_volume_move(struct request *r)
+{
+    handle(r, REQUEST_MOVE);
+}
+
+void handle_volume_standby(struct request *r)
+{
+    handle(r, REQUEST_STANDBY);
+}
+
+void handle_volume_failover(struct request *r)
+{
+    handle(r, REQUEST_FAILOVER);
+}
+
+static void reply_volume(struct request *r, const struct volume *v)
+{
+    char error[BACKUP_ERROR_MAX + 1], job_error[BACKUP_ERROR_MAX + 1];
+    struct volume shown = *v; /* borrows */
+
+    if (!role_includes(r->role, ACCESS_ADMIN)) {
+        shown.backup.error = backup_error_outline(v->backup.error, error);
+        shown.backup.last_job_error = backup_error_outline(v->backup.last_job_error, job_error);
+    }
+    reply_object(r, &volume_type, &shown);
+}
+
+void handle_cluster_volume_inspect(struct request *r)
+{
+    const struct object *v = store_find_name(request_store(r), OBJECT_VOLUME, r->args[0]);
+
+    if (v == NULL)
+        reply_status(r, MHD_HTTP_NOT_FOUND,
+                     "volume %.100s has no claim; `shoal volume ls --cluster` lists all volumes",
+                     r->args[0]);
+    else
+        reply_volume(r, object_volume(v));
+}

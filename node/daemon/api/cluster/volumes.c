@@ -1,0 +1,70 @@
+#include "node/daemon/api/cluster/volumes.h"
+
+#include "base/fields/json_builder.h"
+#include "node/daemon/api/http/server.h"
+#include "node/daemon/api/json/list.h"
+#include "node/manager/control/plan/nodes.h"
+
+static json_t *row(const char *name, const struct id *node_id, const char *node, const char *state,
+                   uint64_t size)
+{
+    struct json_builder b = { 0 };
+
+    json_put_text(&b, "Name", name);
+    json_put_text(&b, "NodeID", node_id->text);
+    json_put_text(&b, "Node", node);
+    json_put_text(&b, "State", state);
+    json_put_int(&b, "Size", (json_int_t)MIN(size, (uint64_t)INT64_MAX));
+    return json_built(&b);
+}
+
+static json_t *claim_row(const struct store *s, const struct volume *v)
+{
+    const struct node *n = store_node(s, &v->node_id);
+    const char *state = enum_text(&volume_state_names, (int)v->state);
+
+    if (v->state == VOLUME_UNBOUND)
+        return row(v->name, &v->node_id, "", state, 0);
+    return row(v->name, &v->node_id, n == NULL ? v->node_name : node_name(n),
+               n == NULL ? "orphaned" : state, v->size);
+}
+
+static void add_unclaimed(const struct store *s, const struct node *n, size_t max, json_t **list)
+{
+    const struct node_volume_list *all = &n->description.volumes.list;
+
+    for (size_t i = 0; i < all->count && json_array_size(*list) < max; i++) {
+        const struct node_volume *own = &all->items[i];
+        const struct volume *v = object_volume(store_find_name(s, OBJECT_VOLUME, own->name));
+        const char *state = own->has_options ? "mounted" : v == NULL ? "local" : "copy";
+
+        if (!own->is_removed && (v == NULL || !id_equal(&v->node_id, &n->id)))
+            list_json_add(list, row(own->name, &n->id, node_name(n), state, own->size));
+    }
+}
+
+json_t *cluster_volumes_json(const struct store *s, size_t max)
+{
+    json_t *list = json_array();
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
+        if (json_array_size(list) < max)
+            list_json_add(&list, claim_row(s, v));
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        add_unclaimed(s, n, max, &list);
+    return list;
+}
+
+void handle_cluster_volume_list(struct request *r)
+{
+    reply_json(r, MHD_HTTP_OK, cluster_volumes_json(request_store(r), SIZE_MAX));
+}
+
+void handle_volume_unbind(struct request *r)
+{
+    struct admit a = { 0 };
+
+    request_admit(r, &a);
+    request_commit(r, admit_volume_unbind(&a, r->args[0]), MHD_HTTP_OK, NULL);
+}

@@ -1,0 +1,262 @@
+/* node/daemon/api/containers/volumes.c - Serves /volumes, the volumes of this host, and /system/df, what
+ * takes up its disk space. */
+#include "base/err.h"
+#include "base/fields/json_builder.h"
+#include "base/sys/clock.h"
+#include "base/time/time_text.h"
+#include "node/daemon/api/containers/json.h"
+#include "node/daemon/api/containers/shown.h"
+#include "node/daemon/api/containers/sizes.h"
+#include "node/daemon/api/http/messages.h"
+#include "node/daemon/api/http/server.h"
+#include "node/daemon/api/json/image.h"
+#include "node/daemon/api/json/list.h"
+#include "node/daemon/api/json/map.h"
+
+static json_t *volume_json(const struct volume_info *v)
+{
+    struct json_builder b = { 0 };
+    static const struct str_map none;
+    char created[TIME_TEXT_MAX];
+
+    time_format(v->created, created);
+    json_put_text(&b, "CreatedAt", created);
+    json_put_text(&b, "Driver", v->driver);
+    json_put(&b, "Labels", map_json(v->labels == NULL ? &none : v->labels));
+    json_put_text(&b, "Mountpoint", v->mountpoint);
+    json_put_text(&b, "Name", v->name);
+    json_put(&b, "Options", map_json(v->options == NULL ? &none : v->options));
+    json_put_text(&b, "Scope", "local");
+    return json_built(&b);
+}
+
+/* --- List ----------------------------------------------------------------------------------- */
+
+struct listing {
+    json_t *list;
+    struct filters filters;
+};
+
+static void add_volume(void *owner, const struct volume_info *v)
+{
+    static const struct str_map none;
+    struct request *r = owner;
+    struct listing *l = r->state;
+    const struct filters *f = &l->filters;
+
+    if (l->list == NULL || !filters_pattern(f, "name", v->name) ||
+        !filters_exact(f, "driver", v->driver) ||
+        !filters_truth(f, "dangling", v->container_count == 0) ||
+        !filters_labels(f, "label", v->labels == NULL ? &none : v->labels))
+        return;
+    list_json_add(&l->list, volume_json(v));
+}
+
+static void on_listed(void *owner, int err, const char *message)
+{
+    struct request *r = owner;
+    struct listing *l = r->state;
+
+    filters_deinit(&l->filters);
+    reply_result_json(r, err, message, MHD_HTTP_OK,
+                      json_pack("{s:o,s:[]}", "Volumes",
+                                request_shown(r, &shown_volume_type, l->list), "Warnings"));
+}
+
+void handle_volume_list(struct request *r)
+{
+    static const char *const known[] = { "dangling", "driver", "label", "label!", "name", NULL };
+    struct runtime *rt = request_runtime(r);
+    struct listing *l = rt != NULL ? request_state(r, sizeof(*l)) : NULL;
+
+    if (l == NULL || !request_filters(r, &l->filters, known) ||
+        !request_filter_values(r, &l->filters, "dangling", filters_truth_values))
+        return;
+    l->list = json_array();
+    request_hold(r);
+    runtime_volume_list(rt, add_volume, on_listed, r);
+}
+
+/* --- One volume ----------------------------------------------------------------------------- */
+
+static void on_created(void *owner, int err, const char *message, const struct volume_info *v)
+{
+    struct request *r = owner;
+
+    if (err == 0)
+        events_volume(r->api, "create", v->name);
+    reply_result_json(r, err, message, MHD_HTTP_CREATED, err < 0 ? NULL : volume_json(v));
+}
+
+static void on_inspected(void *owner, int err, const char *message, const struct volume_info *v)
+{
+    reply_result_json(owner, err, message, MHD_HTTP_OK,
+                      err < 0 ? NULL : request_shown(owner, &shown_volume_type, volume_json(v)));
+}
+
+void handle_volume_create(struct request *r)
+{
+    struct runtime *rt = request_runtime(r);
+    struct volume_create msg = { 0 };
+
+    if (rt == NULL || !request_parse(r, &volume_create_type, &msg))
+        return;
+    if (!str_is_empty(msg.driver) && strcmp(msg.driver, "local") != 0) {
+        reply_status(r, MHD_HTTP_NOT_FOUND, "volume driver %s not found: there is \"local\"",
+                     msg.driver);
+    } else {
+        request_hold(r);
+        runtime_volume_create(rt, str_or(msg.name, NULL), &msg.labels, &msg.options, on_created, r);
+    }
+    fields_deinit(&volume_create_type, &msg);
+}
+
+void handle_volume_inspect(struct request *r)
+{
+    struct runtime *rt = request_runtime(r);
+
+    if (rt == NULL)
+        return;
+    request_hold(r);
+    runtime_volume_inspect(rt, r->args[0], on_inspected, r);
+}
+
+/* As with rm -f, a volume that does not exist is no error then. */
+static void on_removed(void *owner, int err, const char *message)
+{
+    struct request *r = owner;
+
+    if (err == 0)
+        events_volume(r->api, "destroy", r->args[0]);
+    if (err == ERR_NOT_FOUND && request_flag(r, "force"))
+        err = 0;
+    reply_result_empty(owner, err, message, MHD_HTTP_NO_CONTENT);
+}
+
+void handle_volume_remove(struct request *r)
+{
+    struct runtime *rt = request_runtime(r);
+
+    if (rt == NULL)
+        return;
+    request_hold(r);
+    runtime_volume_remove(rt, r->args[0], on_removed, r);
+}
+
+/* --- /system/df ----------------------------------------------------------------------------- */
+
+/* Of the parameter "type", which may be repeated. */
+enum { USE_CONTAINERS = 1, USE_IMAGES = 2, USE_VOLUMES = 4, USE_CACHE = 8 };
+
+struct usage {
+    unsigned kinds; /* all without the parameter */
+    json_t *images, *containers, *volumes;
+    json_int_t layers_size;
+    wall_ns now;
+    const struct container_sizes *sizes; /* while containers are listed */
+};
+
+static void use_container(void *owner, const struct container_info *info)
+{
+    struct usage *u = owner;
+    json_t *container = container_summary_json(info, u->now);
+
+    sizes_add(u->sizes, info, container);
+    list_json_add(&u->containers, container);
+}
+
+static void use_image(void *owner, const struct image_info *image)
+{
+    struct request *r = owner;
+    struct usage *u = r->state;
+    json_t *json = image_summary_json(image);
+
+    u->layers_size += (json_int_t)image->size;
+    (void)json_object_set_new(json, "Containers", json_integer((json_int_t)image->container_count));
+    (void)json_object_set_new(json, "SharedSize", json_integer(0));
+    list_json_add(&u->images, json);
+}
+
+static void use_volume(void *owner, const struct volume_info *v)
+{
+    struct request *r = owner;
+    struct usage *u = r->state;
+    json_t *json = volume_json(v);
+
+    /* -1: its size is not known without walking through it. */
+    (void)json_object_set_new(
+        json, "UsageData", json_pack("{s:i,s:i}", "Size", -1, "RefCount", (int)v->container_count));
+    list_json_add(&u->volumes, json);
+}
+
+static void on_used(void *owner, int err, const char *message)
+{
+    struct request *r = owner;
+    struct usage *u = r->state;
+    struct json_builder b = { 0 };
+
+    json_put_int(&b, "LayersSize", u->layers_size);
+    json_put(&b, "Images", u->images);
+    json_put(&b, "Containers", u->containers);
+    json_put(&b, "Volumes", u->volumes);
+    json_put(&b, "BuildCache", json_array());
+    reply_result_json(r, err, message, MHD_HTTP_OK,
+                      request_shown(r, &shown_usage_type, json_built(&b)));
+}
+
+static enum MHD_Result add_kind(void *cls, enum MHD_ValueKind kind, const char *name,
+                                const char *value)
+{
+    static const char *const names[] = { "container", "image", "volume", "build-cache" };
+    unsigned *kinds = cls;
+
+    (void)kind;
+    for (size_t i = 0; strcmp(name, "type") == 0 && i < ARRAY_LEN(names); i++) {
+        if (value != NULL && strcmp(value, names[i]) == 0)
+            *kinds |= 1u << i;
+    }
+    return MHD_YES;
+}
+
+static void on_images_used(void *owner, int err, const char *message)
+{
+    struct request *r = owner;
+
+    if (err < 0 || (((struct usage *)r->state)->kinds & USE_VOLUMES) == 0)
+        on_used(r, err, message);
+    else
+        runtime_volume_list(r->api->cfg.runtime, use_volume, on_used, r);
+}
+
+static void list_used(struct request *r, const struct container_sizes *sizes)
+{
+    struct usage *u = r->state;
+
+    u->now = clock_wall();
+    u->images = json_array();
+    u->containers = json_array();
+    u->volumes = json_array();
+    u->sizes = sizes;
+    if (sizes != NULL)
+        runtime_container_list(r->api->cfg.runtime, use_container, u);
+    request_hold(r);
+    if ((u->kinds & USE_IMAGES) != 0)
+        runtime_image_list(r->api->cfg.runtime, use_image, on_images_used, r);
+    else
+        on_images_used(r, 0, "");
+}
+
+void handle_df(struct request *r)
+{
+    struct usage *u = request_runtime(r) != NULL ? request_state(r, sizeof(*u)) : NULL;
+
+    if (u == NULL)
+        return;
+    (void)MHD_get_connection_values(r->conn, MHD_GET_ARGUMENT_KIND, add_kind, &u->kinds);
+    if (u->kinds == 0)
+        u->kinds = USE_CONTAINERS | USE_IMAGES | USE_VOLUMES | USE_CACHE;
+    if ((u->kinds & USE_CONTAINERS) != 0)
+        sizes_find(r, list_used);
+    else
+        list_used(r, NULL);
+}

@@ -1,0 +1,290 @@
+/* node/daemon/api/images/pin.c - Pins a service's image to a digest when the service is created or
+ * updated. */
+#include "node/daemon/api/images/pin.h"
+
+#include <sodium.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/attr.h"
+#include "base/err.h"
+#include "base/text/reference.h"
+#include "node/daemon/api/images/auth.h"
+#include "node/daemon/api/images/platforms.h"
+#include "node/manager/control/tasks/update.h"
+#include "node/shared/object/sidecar.h"
+#include "node/worker/agent/login.h"
+
+#define DIGEST_TEXT_MAX 160
+#define PLATFORMS_MAX   256
+
+/* Kept by the request: a change that lost a race is decided again, with the same digest. */
+struct pin {
+    unsigned next; /* number of the container to resolve; those before it are done */
+    char digests[TASK_CONTAINERS_MAX][DIGEST_TEXT_MAX]; /* "": not found, or not needed */
+    char present[DIGEST_TEXT_MAX]; /* what the service has for the name being resolved; or "" */
+    struct platform platforms[PLATFORMS_MAX]; /* of the main container's image */
+    size_t platform_count;
+    char names[PLATFORMS_MAX][2][33]; /* architecture and os, for `platforms` */
+};
+
+/* False: there are too many. */
+static bool note_platforms(struct pin *p, const char *const *platforms)
+{
+    for (; *platforms != NULL; platforms++) {
+        const char *os = *platforms, *architecture = strchr(os, '/');
+        char(*names)[33];
+
+        if (architecture == NULL || strncmp(os, "unknown/", 8) == 0)
+            continue; /* an attestation */
+        if (p->platform_count == PLATFORMS_MAX)
+            return false;
+        names = p->names[p->platform_count];
+        architecture++;
+        (void)snprintf(names[0], sizeof(names[0]), "%.*s", (int)strcspn(architecture, "/"),
+                       architecture);
+        (void)snprintf(names[1], sizeof(names[1]), "%.*s", (int)strcspn(os, "/"), os);
+        p->platforms[p->platform_count++] =
+            (struct platform){ .architecture = names[0], .os = names[1] };
+    }
+    return true;
+}
+
+static void on_resolved(void *owner, int err, const char *why, const struct distribution_info *info)
+{
+    struct request *r = owner;
+    struct pin *p = r->state;
+    char warning[MESSAGE_MAX];
+
+    if (request_is_over(r)) {
+        request_release(r);
+        return;
+    }
+    if (err == ERR_INVALID) {
+        reply_error(r, err, why);
+        request_release(r);
+        return;
+    }
+    if (err < 0 && err != ERR_NOT_FOUND && p->present[0] != '\0') {
+        (void)snprintf(p->digests[p->next], DIGEST_TEXT_MAX, "%s", p->present);
+        (void)snprintf(warning, sizeof(warning), "the service keeps the image that it has: %s",
+                       why);
+    } else if (info != NULL) {
+        if (p->next == MAIN_CONTAINER && !note_platforms(p, info->platforms)) {
+            (void)snprintf(warning, sizeof(warning),
+                           "the image has more than %d platforms; name the digest of one of them",
+                           PLATFORMS_MAX);
+            reply_error(r, ERR_INVALID, warning);
+            request_release(r);
+            return;
+        }
+        (void)snprintf(p->digests[p->next], DIGEST_TEXT_MAX, "%s", info->digest);
+        (void)snprintf(warning, sizeof(warning), "%s%s",
+                       err < 0 ? "using an image that may be outdated: " : "", why);
+    } else {
+        (void)snprintf(warning, sizeof(warning),
+                       "the image's digest is unknown, so that nodes may use different ones: %s",
+                       why);
+    }
+    p->next++;
+    if (warning[0] == '\0' || request_warn(r, warning))
+        request_ready(r);
+    request_release(r);
+}
+
+static int write_digest(const char *digest, char **image)
+{
+    char pinned[OBJECT_TEXT_LEN_MAX + 1];
+    int len = snprintf(pinned, sizeof(pinned), "%s@%s", *image, digest);
+
+    if (digest[0] == '\0')
+        return 0;
+    if (len >= (int)sizeof(pinned))
+        return ERR_TOO_LARGE;
+    return str_set(image, pinned);
+}
+
+static int encode_login(const struct registry_auth *auth, struct bytes *out)
+{
+    struct image_login login = { 0 };
+    struct buf bytes;
+    int rc = login_set(&login, auth);
+
+    buf_init(&bytes, IMAGE_LOGIN_LEN_MAX);
+    if (rc == 0)
+        rc = fields_encode(&image_login_type, &login, &bytes, NULL);
+    if (rc == 0)
+        rc = bytes_set(out, buf_slice(&bytes));
+    buf_wipe(&bytes);
+    fields_deinit(&image_login_type, &login);
+    return rc;
+}
+
+static bool is_anonymous(const struct registry_auth *auth)
+{
+    return auth->username == NULL && auth->identity_token == NULL && auth->registry_token == NULL;
+}
+
+int images_read_login(const char *header, struct service_spec *spec)
+{
+    struct registry_auth auth;
+    json_t *held = auth_parse(header, &auth);
+    int rc = is_anonymous(&auth) ? 0 : encode_login(&auth, &spec->image_login);
+
+    json_decref(held);
+    return rc;
+}
+
+static int keep_login(struct request *r, const struct service *now, struct service_spec *spec)
+{
+    const char *header = request_header(r, "X-Registry-Auth");
+    const char *from = request_query(r, "registryAuthFrom");
+    bool previous = from != NULL && strcmp(from, "previous-spec") == 0;
+    const struct service_spec *old = NULL;
+
+    if (now != NULL)
+        old = previous ? now->previous_spec : &now->spec;
+    if (header == NULL || header[0] == '\0')
+        return old == NULL ? 0 : bytes_set(&spec->image_login, bytes_slice(&old->image_login));
+    return images_read_login(header, spec);
+}
+
+bool images_keep_login(struct request *r, const struct service *now, struct service_spec *spec)
+{
+    int rc = keep_login(r, now, spec);
+
+    if (rc == 0)
+        return true;
+    fields_deinit(&service_spec_type, spec);
+    reply_error(r, rc,
+                rc == ERR_TOO_LARGE ? "X-Registry-Auth: the credentials are too long" : NULL);
+    return false;
+}
+
+static void resolve(struct request *r, const struct service_spec *spec, const char *image,
+                    const char *present)
+{
+    const struct api_backend *b = &r->api->cfg.backend;
+    struct image_login login = { 0 };
+    struct registry_auth auth;
+
+    if (spec->image_login.len > 0 && login_applies(spec->task.container->image, image))
+        IGNORE(fields_decode(&image_login_type, bytes_slice(&spec->image_login), &login,
+                             NULL)); /* on an error the registry decides without a login */
+    auth = login_auth(&login);
+    request_hold(r);
+    b->resolve_image(b->ctx, image, present, &auth, on_resolved, r);
+    fields_deinit(&image_login_type, &login);
+}
+
+/* The next image without a digest; NULL: none. */
+static const char *next_image(struct pin *p, const struct task_spec *task,
+                              const struct sidecar_list *sidecars)
+{
+    for (; p->next <= sidecars->count; p->next++) {
+        const struct sidecar *s = sidecars_get(sidecars, p->next);
+        const char *image = s == NULL ? task->container->image : s->container.image;
+
+        if (strchr(image, '@') == NULL)
+            return image;
+    }
+    return NULL;
+}
+
+/* Without what a name may leave out: clients add ":latest" or do not. */
+static struct slice short_name(const char *image)
+{
+    const char *name = reference_familiar(image);
+    size_t len = strcspn(name, "@"), tag_len = strlen(":latest");
+
+    if (len > tag_len && memcmp(name + len - tag_len, ":latest", tag_len) == 0)
+        len -= tag_len;
+    return slice_of(name, len);
+}
+
+static void note_present(struct pin *p, const struct service *now, const char *image)
+{
+    struct sidecar_list sidecars;
+    struct errmsg why;
+
+    p->present[0] = '\0';
+    if (now == NULL || now->spec.task.container == NULL)
+        return;
+    IGNORE(sidecars_read(&now->spec.task, &sidecars, &why)); /* then there are none */
+    for (unsigned i = 0; i <= sidecars.count && p->present[0] == '\0'; i++) {
+        const struct sidecar *s = sidecars_get(&sidecars, i);
+        const char *old = s == NULL ? now->spec.task.container->image : s->container.image;
+        const char *at = strchr(old, '@');
+
+        if (at != NULL && slice_equal(short_name(old), short_name(image)))
+            (void)snprintf(p->present, sizeof(p->present), "%s", at + 1);
+    }
+    sidecars_clear(&sidecars);
+}
+
+const char *images_digest_in_use(const struct request *r, const char *image)
+{
+    const struct store *store = request_store(r);
+    struct store_iter it;
+
+    if (store == NULL || strchr(image, '@') != NULL)
+        return "";
+    STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s) {
+        const char *old = s->spec.task.container == NULL ? "" : s->spec.task.container->image;
+        const char *at = strchr(old, '@');
+
+        if (at != NULL && slice_equal(short_name(old), short_name(image)))
+            return at + 1;
+    }
+    return "";
+}
+
+static int write_pin(const struct pin *p, struct sidecar_list *sidecars, struct task_spec *task)
+{
+    int rc = write_digest(p->digests[MAIN_CONTAINER], &task->container->image);
+
+    for (size_t i = 0; i < sidecars->count && rc == 0; i++)
+        rc = write_digest(p->digests[i + 1], &sidecars->items[i].container.image);
+    if (rc == 0 && sidecars->count > 0)
+        rc = sidecars_write(sidecars, task);
+    return rc;
+}
+
+/* False: answered, or the handler is called again when one more image is resolved. */
+static bool advance(struct request *r, struct pin *p, const struct service *now,
+                    struct service_spec *spec)
+{
+    const struct platform_list found = { p->platforms, p->platform_count };
+    struct errmsg why = { "" };
+    struct sidecar_list sidecars;
+    int rc = sidecars_read(&spec->task, &sidecars, &why);
+    bool keeps_tasks = now != NULL && !update_specs_differ(&now->spec.task, &spec->task);
+    const char *image = rc < 0 || keeps_tasks ? NULL : next_image(p, &spec->task, &sidecars);
+
+    if (image != NULL) {
+        note_present(p, now, image);
+        resolve(r, spec, image, p->present);
+    } else if (rc == 0 && !keeps_tasks) {
+        rc = write_pin(p, &sidecars, &spec->task);
+    }
+    if (rc == 0 && image == NULL)
+        rc = image_platforms_write(&found, now, &spec->task);
+    if (rc < 0)
+        reply_error(r, rc, why.text[0] != '\0' ? why.text : NULL);
+    sidecars_clear(&sidecars);
+    return rc == 0 && image == NULL;
+}
+
+bool images_pin(struct request *r, const struct service *now, struct service_spec *spec)
+{
+    const char *image = spec->task.container == NULL ? NULL : spec->task.container->image;
+    struct pin *p;
+
+    if (str_is_empty(image) || r->api->cfg.backend.resolve_image == NULL)
+        return true;
+    p = r->state != NULL ? r->state : request_state(r, sizeof(*p));
+    if (p != NULL && advance(r, p, now, spec))
+        return true;
+    fields_deinit(&service_spec_type, spec);
+    return false;
+}

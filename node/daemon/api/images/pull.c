@@ -1,0 +1,201 @@
+/* node/daemon/api/images/pull.c - Pulls an image for a client of the API.
+ *
+ * In a cluster the steps are to inspect the local image, resolve the name, fetch by digest and tag.
+ * Outside a cluster they are to inspect and pull. */
+#include "node/daemon/api/images/pull.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/err.h"
+#include "base/fields/json_builder.h"
+#include "base/utf8.h"
+#include "node/daemon/api/images/auth.h"
+#include "node/daemon/api/images/query.h"
+
+/* What the name means, here and where it was looked up. */
+struct pull {
+    struct request *r;
+    enum pull_policy policy;
+    api_done done;
+    json_t *credentials;
+    struct registry_auth auth; /* borrows from them */
+    char name[IMAGE_NAME_MAX];
+    char pinned[IMAGE_NAME_MAX + 80]; /* the name with `digest` */
+    char before[80], digest[80];      /* before: "" if the image was not here */
+};
+
+json_t *text_json(struct slice bytes)
+{
+    json_t *text = NULL;
+    struct buf clean;
+
+    buf_init(&clean, 3 * bytes.len + 1);
+    if (utf8_clean(bytes, &clean) == 0 && buf_append_byte(&clean, 0) == 0)
+        text = json_stringn((const char *)clean.ptr, clean.len - 1);
+    buf_deinit(&clean);
+    return text;
+}
+
+void progress_fail(struct request *r, int err, const char *message)
+{
+    json_auto_t *text =
+        text_json(slice_of_str(message != NULL && message[0] != '\0' ? message : err_text(err)));
+
+    if (!request_is_over(r))
+        reply_error(r, err, json_string_value(text));
+    else
+        (void)stream_json(
+            r, json_pack("{s:{s:O},s:O}", "errorDetail", "message", text, "error", text));
+    stream_end(r, 0);
+}
+
+/* The answer begins with the first progress, so that an image that cannot be had is a plain error. False:
+ * the client has gone, or wants a quiet build. */
+static bool begin_answer(struct request *r)
+{
+    if (r->stream.open)
+        return !request_flag(r, "q");
+    return !request_is_over(r) && stream_open(r, "application/json");
+}
+
+static void on_progress(void *owner, const struct pull_progress *p)
+{
+    static const char *const texts[] = { "Resolving", "Downloading", "Verifying Checksum",
+                                         "Extracting", "Pull complete" };
+    struct request *r = ((struct pull *)owner)->r;
+    const char *digest = strncmp(p->digest, "sha256:", 7) == 0 ? p->digest + 7 : p->digest;
+    struct json_builder b = { 0 };
+
+    /* The client draws what arrives; when it is slow, it misses steps and not the end. */
+    if (!begin_answer(r) || r->stream.out.is_held)
+        return;
+    json_put_text(&b, "status", texts[p->phase]);
+    json_put_int(&b, "progressDetail.current", (int64_t)p->current);
+    json_put_int(&b, "progressDetail.total", (int64_t)p->total);
+    json_put(&b, "id", json_sprintf("%.12s", digest));
+    (void)stream_json(r, json_built(&b));
+}
+
+static void end(struct pull *p, int err, const char *message)
+{
+    p->done(p->r, err, message);
+    json_decref(p->credentials);
+    free(p);
+}
+
+static void on_stored(void *owner, int err, const char *message)
+{
+    struct pull *p = owner;
+    const char *status =
+        strcmp(p->before, p->digest) != 0 ? "Downloaded newer image" : "Image is up to date";
+
+    if (err == 0)
+        events_repository(p->r->api, "pull", p->name);
+    if (err == 0 && begin_answer(p->r)) {
+        (void)stream_json(p->r, json_pack("{s:s+}", "status", "Digest: ", p->digest));
+        (void)stream_json(
+            p->r, json_pack("{s:o}", "status", json_sprintf("Status: %s for %s", status, p->name)));
+    }
+    end(p, err, message);
+}
+
+static void on_fetched(void *owner, int err, const char *why)
+{
+    struct pull *p = owner;
+
+    if (err < 0 || strchr(p->name, '@') != NULL)
+        on_stored(p, err, why);
+    else
+        runtime_image_tag(p->r->api->cfg.runtime, p->pinned, p->name, on_stored, p);
+}
+
+/* By digest, so that the nodes that have it are asked first. */
+static void on_pulled(void *owner, int err, const char *message, const struct image_info *image);
+
+static void on_resolved(void *owner, int err, const char *why, const struct distribution_info *info)
+{
+    struct pull *p = owner;
+    const struct api_backend *b = &p->r->api->cfg.backend;
+    bool has_digest = strchr(p->name, '@') != NULL;
+
+    if (err == -EREMOTEIO &&
+        p->r->conn != NULL) { /* unlike an inquiry, a pull waits and tries again */
+        runtime_image_pull(p->r->api->cfg.runtime, p->name, &p->auth, on_progress, on_pulled, p);
+        return;
+    }
+    /* A build that only lacks its base has not asked for the registry's present one. */
+    if (info != NULL && p->policy == PULL_IF_MISSING)
+        err = 0;
+    if (err < 0 || p->r->conn == NULL) {
+        end(p, err < 0 ? err : ERR_CLOSED, why);
+        return;
+    }
+    if (why[0] != '\0' && begin_answer(p->r))
+        (void)stream_json(p->r, json_pack("{s:s+}", "status", "Warning: ", why));
+    (void)snprintf(p->digest, sizeof(p->digest), "%s", info->digest);
+    if (strcmp(p->before, p->digest) == 0) {
+        on_stored(p, 0, "");
+        return;
+    }
+    (void)snprintf(p->pinned, sizeof(p->pinned), "%s%s%s", p->name, has_digest ? "" : "@",
+                   has_digest ? "" : p->digest);
+    b->fetch_image(b->ctx, p->pinned, &p->auth, on_progress, on_fetched, p);
+}
+
+static const char *digest_of(const struct image_info *image)
+{
+    return image->index_digest[0] != '\0' ? image->index_digest : image->manifest_digest;
+}
+
+static void on_pulled(void *owner, int err, const char *message, const struct image_info *image)
+{
+    struct pull *p = owner;
+
+    if (err == 0)
+        (void)snprintf(p->digest, sizeof(p->digest), "%s", digest_of(image));
+    on_stored(p, err, message);
+}
+
+static void on_inspected(void *owner, int err, const char *message, const struct image_info *image)
+{
+    struct pull *p = owner;
+    const struct api_backend *b = &p->r->api->cfg.backend;
+    struct api_status st;
+
+    (void)message;
+    if (p->r->conn == NULL || (err == 0 && p->policy == PULL_IF_MISSING)) {
+        end(p, p->r->conn == NULL ? ERR_CLOSED : 0, "");
+        return;
+    }
+    if (err == 0)
+        (void)snprintf(p->before, sizeof(p->before), "%s", digest_of(image));
+    request_status(p->r, &st);
+    if (b->resolve_image != NULL && b->fetch_image != NULL && st.membership == API_ACTIVE)
+        b->resolve_image(b->ctx, p->name, "", &p->auth, on_resolved, p);
+    else
+        runtime_image_pull(p->r->api->cfg.runtime, p->name, &p->auth, on_progress, on_pulled, p);
+}
+
+void image_pull(struct request *r, const char *name, enum pull_policy policy, api_done done)
+{
+    const char *by_registry = request_header(r, "X-Registry-Config");
+    struct pull *p;
+
+    if (strlen(name) >= IMAGE_NAME_MAX) {
+        done(r, ERR_INVALID, "image name is longer than 512 bytes");
+        return;
+    }
+    p = malloc(sizeof(*p));
+    if (p == NULL) {
+        done(r, -ENOMEM, "");
+        return;
+    }
+    *p = (struct pull){ .r = r, .policy = policy, .done = done };
+    (void)snprintf(p->name, sizeof(p->name), "%s", name);
+    p->credentials = by_registry != NULL
+                         ? auth_parse_config(by_registry, name, &p->auth)
+                         : auth_parse(request_header(r, "X-Registry-Auth"), &p->auth);
+    runtime_image_inspect(r->api->cfg.runtime, name, on_inspected, p);
+}

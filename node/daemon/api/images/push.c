@@ -1,0 +1,92 @@
+/* node/daemon/api/images/push.c - Serves POST /images/NAME/push, which sends an image to its registry. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "node/daemon/api/http/platform.h"
+#include "node/daemon/api/http/server.h"
+#include "node/daemon/api/images/auth.h"
+
+#define NAME_LEN_MAX 512
+
+struct push {
+    char name[NAME_LEN_MAX]; /* with the tag */
+    const char *tag;
+};
+
+static void on_progress(void *owner, const struct pull_progress *p)
+{
+    const char *text = p->phase == PUSH_SENDING     ? "Pushing"
+                       : p->phase == PUSH_WAS_THERE ? "Layer already exists"
+                                                    : "Pushed";
+    struct request *r = owner;
+    json_auto_t *detail = p->phase == PUSH_SENDING
+                              ? json_pack("{s:I,s:I}", "current", (json_int_t)p->current, "total",
+                                          (json_int_t)p->total)
+                              : json_object();
+
+    /* The client draws what arrives; when it is slow, it misses steps and not the end. Without a
+     * terminal it prints only lines that have no numbers. */
+    if (!r->stream.out.is_held)
+        (void)stream_json(r, json_pack("{s:s,s:O,s:s%}", "status", text, "progressDetail", detail,
+                                       "id", p->digest + strlen("sha256:"), (size_t)12));
+}
+
+static void on_pushed(void *owner, int err, const char *message, const char *digest, uint64_t size)
+{
+    struct request *r = owner;
+    const struct push *p = r->state;
+
+    if (err < 0) {
+        const char *text = message[0] != '\0' ? message : err_text(err);
+
+        (void)stream_json(
+            r, json_pack("{s:{s:s},s:s}", "errorDetail", "message", text, "error", text));
+    } else {
+        events_repository(r->api, "push", p->name);
+        (void)stream_json(r, json_pack("{s:o}", "status",
+                                       json_sprintf("%s: digest: %s size: %llu", p->tag, digest,
+                                                    (unsigned long long)size)));
+        (void)stream_json(r, json_pack("{s:{s:s,s:s,s:I}}", "aux", "Tag", p->tag, "Digest", digest,
+                                       "Size", (json_int_t)size));
+    }
+    stream_end(r, 0);
+    request_release(r);
+}
+
+void handle_image_push(struct request *r)
+{
+    struct runtime *rt = request_runtime(r);
+    const char *tag = request_query(r, "tag");
+    struct registry_auth auth;
+    struct push *p;
+    json_t *held;
+
+    if (rt == NULL)
+        return;
+    if (tag == NULL || tag[0] == '\0') {
+        reply_status(r, MHD_HTTP_BAD_REQUEST,
+                     "tag: is required; pushing all tags at once is not supported");
+        return;
+    }
+    if (platform_check(request_query(r, "platform"), &r->err) < 0) {
+        reply_error(r, ERR_UNSUPPORTED, r->err.text);
+        return;
+    }
+    p = request_state(r, sizeof(*p));
+    if (p == NULL)
+        return;
+    if (snprintf(p->name, sizeof(p->name), "%s:%s", r->args[0], tag) >= (int)sizeof(p->name)) {
+        reply_status(r, MHD_HTTP_BAD_REQUEST, "image name is longer than %d bytes", NAME_LEN_MAX);
+        return;
+    }
+    p->tag = strrchr(p->name, ':') + 1;
+    if (!stream_open(r, "application/json"))
+        return;
+    (void)stream_json(r, json_pack("{s:o}", "status",
+                                   json_sprintf("The push refers to repository [%s]", r->args[0])));
+    held = auth_parse(request_header(r, "X-Registry-Auth"), &auth);
+    request_hold(r);
+    runtime_image_push(rt, p->name, &auth, on_progress, on_pushed, r);
+    json_decref(held);
+}

@@ -1,0 +1,45 @@
+/* node/daemon/api/system/operations.c - Serves GET /operations and GET /operations/ID.
+ *
+ * An operation that is not known is answered with the state "unknown", because a client takes 404 to mean
+ * a manager without these routes. */
+#include "node/daemon/api/system/operations.h"
+
+#include "base/sys/clock.h"
+#include "node/daemon/api/http/server.h"
+#include "node/daemon/api/json/list.h"
+#include "node/manager/control/operations/operations.h"
+
+json_t *operations_json(const struct request *r)
+{
+    struct operation_list all;
+    json_t *rows =
+        operations_list(request_store(r), clock_wall(), r->role, &all) < 0 ? NULL : json_array();
+
+    for (size_t i = 0; rows != NULL && i < all.count; i++) {
+        json_t *row = NULL;
+
+        list_json_add(&rows,
+                      fields_to_json(&operation_type, &all.items[i], FIELDS_JSON_PLAIN, &row) < 0
+                          ? NULL
+                          : row);
+    }
+    operations_deinit(&all);
+    return rows;
+}
+
+void handle_operation_list(struct request *r)
+{
+    reply_json(r, MHD_HTTP_OK, operations_json(r));
+}
+
+void handle_operation_inspect(struct request *r)
+{
+    struct operation op = { 0 };
+    int rc = operations_get(request_store(r), clock_wall(), r->role, r->args[0], &op, &r->err);
+
+    if (rc < 0)
+        reply_error(r, rc, r->err.text);
+    else
+        reply_object(r, &operation_type, &op);
+    fields_deinit(&operation_type, &op);
+}

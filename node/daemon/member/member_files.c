@@ -1,0 +1,161 @@
+/* node/daemon/member/member_files.c - Reads, writes and deletes the files that this node has as a member
+ * of a cluster. They are below <state_dir>:
+ *
+ *     node/     identity: keys, certificate, roots (identity.h)
+ *     member/   file "member" (struct member_file), file "data-key" (with autolock: in node/)
+ *     raft/ store/   of a manager     agent/   the assignment     overlay/   its epoch
+ *
+ * A node is a member if its identity has a certificate. It is written last at init and join, and
+ * removed first when the node leaves. */
+#include "node/daemon/member/member_impl.h"
+
+#include <errno.h>
+#include <ftw.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/log.h"
+#include "base/sys/state_file.h"
+#include "node/daemon/member/member_rekey.h"
+
+#define MEMBER_FILE_LEN_MAX 65536
+
+FIELDS_DEFINE(member_file, MEMBER_FILE_FIELDS);
+
+const char *member_dir(const struct member *m, const char *name, char out[DAEMON_PATH_MAX + 64])
+{
+    (void)snprintf(out, DAEMON_PATH_MAX + 64, "%s/%s", m->cfg.options->state_dir, name);
+    return out;
+}
+
+int member_save_file(const struct member *m)
+{
+    char dir[DAEMON_PATH_MAX + 64];
+    struct buf bytes;
+    int rc;
+
+    buf_init(&bytes, MEMBER_FILE_LEN_MAX);
+    rc = state_dir_make(member_dir(m, "member", dir));
+    if (rc == 0)
+        rc = fields_encode(&member_file_type, &m->file, &bytes, NULL);
+    if (rc == 0)
+        rc = state_file_write(dir, "member", buf_slice(&bytes));
+    buf_deinit(&bytes);
+    return rc;
+}
+
+int member_save(struct member *m)
+{
+    char dir[DAEMON_PATH_MAX + 64];
+    int rc = member_save_file(m);
+
+    return rc < 0 ? rc : identity_save_membership(member_dir(m, "node", dir), &m->identity);
+}
+
+int member_read_file(struct member *m)
+{
+    char dir[DAEMON_PATH_MAX + 64];
+    struct buf bytes;
+    int rc;
+
+    buf_init(&bytes, MEMBER_FILE_LEN_MAX);
+    rc = state_file_read(member_dir(m, "member", dir), "member", &bytes);
+    if (rc == 0 && fields_decode(&member_file_type, buf_slice(&bytes), &m->file, NULL) < 0)
+        rc = ERR_CORRUPT;
+    buf_deinit(&bytes);
+    return rc;
+}
+
+int member_save_data_key(const struct member *m)
+{
+    char dir[DAEMON_PATH_MAX + 64];
+
+    return state_file_write(member_dir(m, "member", dir), MEMBER_DATA_KEY,
+                            slice_of(m->data_key, DATA_KEY_LEN));
+}
+
+/* The key that encrypts this node's state on disk. Created on first use. */
+int member_read_data_key(struct member *m)
+{
+    char dir[DAEMON_PATH_MAX + 64];
+    struct buf bytes;
+    int rc;
+
+    buf_init(&bytes, DATA_KEY_LEN);
+    rc = state_dir_make(member_dir(m, "member", dir));
+    if (rc == 0)
+        rc = state_file_read(dir, MEMBER_DATA_KEY, &bytes);
+    if (rc == 0 && bytes.len != DATA_KEY_LEN)
+        rc = ERR_CORRUPT;
+    if (rc == 0)
+        memcpy(m->data_key, bytes.ptr, DATA_KEY_LEN);
+    if (rc == -ENOENT) {
+        randombytes_buf(m->data_key, DATA_KEY_LEN);
+        rc = member_save_data_key(m);
+    }
+    buf_wipe(&bytes);
+    return rc;
+}
+
+void member_assignment_key(const uint8_t data_key[DATA_KEY_LEN], uint8_t out[AGENT_FILE_KEY_LEN])
+{
+    (void)crypto_generichash(out, AGENT_FILE_KEY_LEN, (const uint8_t *)"assignment", 10, data_key,
+                             DATA_KEY_LEN); /* cannot fail */
+}
+
+int member_read_identity(struct member *m)
+{
+    uint8_t seed[NODE_KEYS_SEED_LEN];
+    char dir[DAEMON_PATH_MAX + 64];
+    int rc = identity_load(member_dir(m, "node", dir), &m->identity);
+
+    if (rc != -ENOENT)
+        return rc;
+    randombytes_buf(seed, sizeof(seed));
+    node_keys_init(&m->identity.keys, seed);
+    sodium_memzero(seed, sizeof(seed));
+    return identity_save(dir, &m->identity);
+}
+
+static int remove_entry(const char *path, const struct stat *st, int flag, struct FTW *ftw)
+{
+    (void)st;
+    (void)flag;
+    (void)ftw;
+    return remove(path);
+}
+
+void member_remove_dir(const struct member *m, const char *name)
+{
+    char dir[DAEMON_PATH_MAX + 64];
+
+    (void)nftw(member_dir(m, name, dir), remove_entry, 16, FTW_DEPTH | FTW_PHYS);
+}
+
+/* Deletes the state of a cluster that this node has left, with the node's keys: the cluster may
+ * still list the old node, and two nodes with one key could not be distinguished. */
+void member_wipe(struct member *m)
+{
+    static const char *const dirs[] = { "member", "raft", "store", "agent", REKEY_DIR, "node" };
+    char dir[DAEMON_PATH_MAX + 64];
+
+    m->identity.is_member = false;
+    if (identity_save_membership(member_dir(m, "node", dir), &m->identity) <
+        0) /* before anything else goes */
+        log_error("member", "%s: cannot remove the membership", dir);
+    for (size_t i = 0; i < ARRAY_LEN(dirs); i++)
+        member_remove_dir(m, dirs[i]);
+    if (m->overlay == NULL) /* ends the traffic process of a locked node */
+        member_remove_dir(m, "overlay");
+    identity_deinit(&m->identity);
+    if (member_read_identity(m) < 0)
+        log_error("member", "%s: cannot write new keys", dir);
+    fields_deinit(&member_file_type, &m->file);
+    fields_deinit(&cluster_record_type, &m->record);
+    m->has_record = m->has_unlock_key = false;
+    m->problems.duplicate_until = 0;
+    sodium_memzero(m->data_key, sizeof(m->data_key));
+    sodium_memzero(m->unlock_key, sizeof(m->unlock_key));
+}

@@ -1,0 +1,83 @@
+/* node/daemon/member/member_images.c - Finds out which images the cluster's services need, from the store
+ * of this manager, or from the manager that serves this worker. */
+#include "base/err.h"
+#include "node/daemon/member/member_impl.h"
+#include "node/shared/object/sidecar.h"
+#include "node/shared/object/stack.h"
+#include "node/worker/peer/service_images.h"
+
+static int add_spec(struct service_images *set, const struct service_spec *spec)
+{
+    struct sidecar_list sidecars;
+    struct errmsg ignored;
+    int rc;
+
+    if (spec == NULL || spec->task.container == NULL)
+        return 0;
+    rc = sidecars_read(&spec->task, &sidecars, &ignored);
+    if (rc == 0)
+        rc = service_images_add(set, spec->task.container->image);
+    for (size_t i = 0; rc == 0 && i < sidecars.count; i++)
+        rc = service_images_add(set, sidecars.items[i].container.image);
+    sidecars_clear(&sidecars);
+    return rc;
+}
+
+static int add_revision(struct service_images *set, const struct revision *revision)
+{
+    struct service_spec spec = { 0 };
+    int rc = 0;
+
+    if (revision->spec.len > 0)
+        rc = fields_decode(&service_spec_type, slice_of(revision->spec.ptr, revision->spec.len),
+                           &spec, NULL);
+    if (rc == 0)
+        rc = add_spec(set, &spec);
+    fields_deinit(&service_spec_type, &spec);
+    return rc;
+}
+
+int member_list_service_images(void *member, struct service_images *out)
+{
+    const struct manager *manager = member_manager(member);
+    struct store_iter it;
+
+    if (manager == NULL)
+        return ERR_UNAVAILABLE;
+    STORE_EACH (&it, manager_store(manager), OBJECT_SERVICE, struct service, s) {
+        int rc = add_spec(out, &s->spec);
+
+        if (rc == 0)
+            rc = add_spec(out, s->previous_spec); /* for a rollback */
+        for (size_t i = 0; rc == 0 && i < s->revisions.count; i++)
+            rc = add_revision(out, &s->revisions.items[i]);
+        if (rc < 0)
+            return rc;
+    }
+    STORE_EACH (&it, manager_store(manager), OBJECT_STACK_CONTENT, struct stack_content, c) {
+        for (size_t i = 0; i < c->services.count; i++) { /* a rollback may bring one back */
+            int rc = add_spec(out, c->services.items[i].spec);
+
+            if (rc < 0)
+                return rc;
+        }
+    }
+    return 0;
+}
+
+void member_find_service_images(void *member, service_images_found done, void *owner)
+{
+    struct member *m = member;
+    struct service_images set = { 0 };
+    struct id manager = finder_leader(&m->finder);
+
+    if (m->state == MEMBER_NONE)
+        done(owner, 0, &set);
+    else if (member_manager(m) != NULL)
+        done(owner, member_list_service_images(m, &set), &set);
+    else if (member_links(m) == NULL || id_is_none(&manager))
+        done(owner, ERR_UNAVAILABLE, NULL);
+    else
+        service_images_ask(m->cfg.loop, member_links(m), &manager, done, owner);
+    fields_deinit(&service_images_type, &set);
+}

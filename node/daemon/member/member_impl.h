@@ -1,0 +1,296 @@
+/* node/daemon/member/member_impl.h - Declares the state of this node's membership of a cluster, its file,
+ * and the functions that member*.c share. Private to those files. */
+#ifndef NODE_DAEMON_MEMBER_MEMBER_IMPL_H
+#define NODE_DAEMON_MEMBER_MEMBER_IMPL_H
+
+#include "node/daemon/member/member.h"
+#include "node/daemon/member/member_list.h"
+#include "node/manager/role/manager.h"
+#include "node/shared/identity/identity.h"
+#include "node/shared/identity/renewal.h"
+#include "node/shared/identity/unlock_key.h"
+#include "node/shared/object/membership.h"
+#include "node/transport/driver/gossip_driver.h"
+#include "node/transport/link/enroll.h"
+#include "node/transport/link/gossip_streams.h"
+#include "node/worker/agent/agent_driver.h"
+#include "node/worker/host/daemon_options.h"
+#include "node/worker/host/host_address.h"
+#include "node/worker/peer/finder.h"
+#include "node/worker/peer/images.h"
+#include "node/worker/peer/requests.h"
+
+#define DATA_KEY_LEN        32
+#define MEMBER_WHY_MAX      512
+#define MEMBER_MANAGERS_MAX 64
+#define NO_PATH_NS          (10 * NS_PER_S) /* until it is reported: by then a node that is down is known */
+#define MEMBER_DATA_KEY     "data-key" /* a file in member/ */
+
+/* Contents of the file "<state_dir>/member/member". */
+#define MEMBER_FILE_FIELDS(X, S)                                                               \
+    X(S, 1, STR, LEN(64), advertise, NULL, REQUIRED)                                           \
+    X(S, 2, U64, ANY, raft_id, NULL, OPTIONAL) /* 0: no manager */                             \
+    X(S, 3, U64, ANY, boot_epoch, NULL, OPTIONAL)                                              \
+    X(S, 4, LIST_STR, COUNT(MEMBER_MANAGERS_MAX), managers, NULL, OPTIONAL) /* node ids ... */ \
+    X(S, 5, LIST_STR, COUNT(MEMBER_MANAGERS_MAX), manager_addrs, NULL,                         \
+      OPTIONAL) /* ... and their last addresses */                                             \
+    X(S, 6, U64, ANY, availability, NULL, OPTIONAL)                                            \
+    /* as the user wrote them at init or join */                                               \
+    X(S, 7, STR, LEN(256), advertise_as, NULL, OPTIONAL)                                       \
+    X(S, 8, BOOL, ANY, is_chosen, NULL, OPTIONAL) /* `advertise` was the only address */       \
+    X(S, 9, STR, LEN(256), listen, NULL, OPTIONAL)                                             \
+    X(S, 10, STR, LEN(256), data_addr, NULL, OPTIONAL)                                         \
+    X(S, 11, U32, RANGE(0, 65535), data_port, NULL, OPTIONAL) /* the cluster's */              \
+    /* never used again: its log is lost */                                                    \
+    X(S, 12, U64, ANY, lost_raft_id, NULL, OPTIONAL)                                           \
+    X(S, 13, BOOL, ANY, recovers, NULL, OPTIONAL)    /* a recovery is not complete */          \
+    X(S, 14, TIME, ANY, restored_at, NULL, OPTIONAL) /* from a backup, on this node */         \
+    /* the manager that answered the join, and where, if it advertises another address */      \
+    X(S, 50, ID, ANY, entrance, NULL, OPTIONAL)                                                \
+    X(S, 51, STR, LEN(64), entrance_addr, NULL, OPTIONAL)
+FIELDS_STRUCT(member_file, MEMBER_FILE_FIELDS);
+
+enum leave_step { LEAVE_DEMOTING, LEAVE_LET_GO, LEAVE_STOPPING };
+
+struct departure {
+    uv_timer_t timer;
+    mono_ns since;
+    member_done done; /* NULL: none is in progress */
+    void *owner;
+};
+
+struct leave {
+    member_done done; /* until the node is drained */
+    void *owner;
+    enum leave_step step;
+    mono_ns deadline; /* of the step */
+    bool is_proposing;
+    bool is_let_go; /* raft has removed this manager */
+};
+
+struct problems {
+    bool is_disk_full, lags;
+    mono_ns next_lag_check; /* MONO_NEVER: one is in progress */
+    mono_ns duplicate_until;
+    mono_ns next_host_check;
+};
+
+struct own_volumes {
+    struct volume_call *listing, *measuring; /* in progress; NULL: none */
+    mono_ns measure_at;
+    bool is_open, is_outdated;
+};
+
+struct member {
+    struct member_config cfg;
+    enum member_state state;
+    char error[MEMBER_WHY_MAX];
+
+    struct identity identity;
+    struct member_file file;
+    uint8_t data_key[DATA_KEY_LEN];
+    uint8_t unlock_key[UNLOCK_KEY_LEN]; /* what encrypts the keys on disk, while autolock is on */
+    bool has_unlock_key;
+    bool is_runtime_ready;
+    struct node_description description;
+    struct problems problems;
+    const struct served *https;     /* borrowed; may be NULL */
+    const struct node_usage *usage; /* the same */
+    struct own_volumes volumes;
+    char listen[LINK_ADDRESS_LEN]; /* resolved, as is file.advertise */
+    char data_addr[HOST_ADDRESS_LEN];
+    unsigned data_port;
+
+    struct node_description claimed; /* only its claims; they outlive `description` */
+    struct overlay *overlay;
+    struct overlay_services *services;
+    struct links *links;
+    struct gossip_link *gossip_link; /* the streams of gossip, on the links */
+    struct gossip_driver *gossip;    /* NULL until the first keys have arrived */
+    int gossip_error;                /* why it could not start, as logged last */
+    size_t gossip_key_count;         /* as last told */
+    struct agent_driver *agent;
+    struct images *images;
+    struct peer_server peer_server;
+    struct peer_upgrade_agent upgrade_agent;
+    struct manager *manager;
+    uint64_t removed_raft_id; /* at the last demotion */
+    struct finder finder;
+    struct member_list members;
+    struct gossip_contact contacts[FINDER_MANAGERS_MAX];
+    size_t contact_count;
+    struct omap detours;     /* member_detour.c */
+    mono_ns lost_since;      /* no manager answers; 0: one does */
+    bool is_searching;       /* gossip also asks all neighbours */
+    uv_timer_t timer;        /* the finder's */
+    uv_timer_t renew_timer;  /* of the certificate */
+    uv_timer_t settle_timer; /* once, when the start is complete */
+    struct renewal renewal;
+    struct {
+        struct enrolment *waiting; /* for the next read of Raft */
+        size_t count;
+        bool is_reading;
+    } doubted;                            /* joins whose token looks wrong */
+    char duplicate[GOSSIP_ADDR_TEXT_LEN]; /* where this node's identity was also seen ... */
+    mono_ns duplicate_at;                 /* ... and when */
+
+    bool serving; /* runtime ready, agent started */
+    bool closing_manager;
+    enum availability joins_as;
+    struct enroll *enroll;        /* a join or renewal in progress */
+    struct cluster_record record; /* as last told */
+    bool has_record;
+
+    /* init, join or leave in progress */
+    member_done done;
+    void *done_owner;
+    struct cluster *new_cluster; /* init: proposed once this manager leads */
+    struct node *new_node;
+    struct leave leave;
+    struct departure departure;
+
+    void (*on_announced)(void *ctx); /* member_announce_stop(); NULL */
+    void *announced_ctx;
+    bool is_closing; /* the parts are being closed */
+    bool forgets;    /* and then their state is deleted */
+    int abandoned;   /* why init or join has failed; 0 */
+    void (*on_closed)(void *ctx);
+    void *closed_ctx;
+    int open_timers;
+};
+
+/* member.c */
+/* For init and join: ERR_EXISTS, after calling `done`, if the node is in a cluster already. */
+NODISCARD int member_begin(struct member *m, member_done done, void *owner);
+void member_finish(struct member *m, int err, const char *why);
+void member_serve(struct member *m); /* active from here on */
+
+/* member_address.c. At init and join, and at each start. On an error m->error has the reason. */
+struct member_address_request {
+    const char *advertise, *listen, *data_addr; /* NULL: as configured */
+    unsigned data_port;                         /* 0: the same */
+};
+NODISCARD int member_set_addresses(struct member *m, const struct member_address_request *r);
+NODISCARD int member_resolve_addresses(struct member *m);
+
+/* member_parts.c. The description of this machine, with its addresses; owned by the caller. */
+NODISCARD int member_describe(const struct member *m, struct node_description *out);
+/* What member_activate() opened when it failed stays open: member_abandon() or
+ * member_close() closes it. */
+NODISCARD int member_activate(struct member *m);
+NODISCARD int member_start_manager(struct member *m, bool bootstrap);
+void member_stop_manager(struct member *m);
+void member_close_parts(struct member *m);
+/* After a failure of init or join: closes the parts, deletes their state, then calls `done` with
+ * m->error, or with the text of `err` if that is empty. */
+void member_abandon(struct member *m, int err);
+/* Call first when an enrolment is complete. True: the parts are closing, do nothing. */
+NODISCARD bool member_enroll_is_over(struct member *m);
+
+/* member_depart.c */
+void departure_end(struct member *m, int err);
+
+/* member_init.c, member_recover.c, member_join.c, member_leave.c: events for them */
+void init_on_leading(struct member *m); /* this manager leads */
+void init_forget(struct member *m);
+void recover_on_leading(struct member *m);
+/* Completes the join of a manager once it can answer requests: it has its own node in the store and
+ * knows a leader. */
+void join_on_contact(struct member *m); /* with the leader, or with this manager's store */
+/* link_set_peer(), with the address by which this node joined before those of that manager. */
+NODISCARD int join_set_peer(struct member *m, const struct id *node, struct link_peer_hint hint);
+void join_is_late(struct member *m);
+/* The program stops. While tasks have containers the node stays a member: no one else would remove them. */
+void leave_on_close(struct member *m);
+void leave_on_removed(struct member *m); /* raft has removed this manager */
+
+/* member_volumes.c: keeps m->description.volumes up to date. */
+void volumes_open(struct member *m);
+void volumes_changed(void *member);
+void volumes_tick(struct member *m);
+void volumes_close(struct member *m);
+
+/* member_problems.c */
+bool problems_describe(struct member *m); /* updates m->description; true: it has changed */
+void problems_tick(struct member *m);
+
+/* member_backup.c */
+void restore_on_leading(struct member *m);
+void restore_call_workers(
+    struct member *m); /* after a restore: dials nodes that have not returned */
+
+/* member_files.c: state on disk. member_dir writes the path of a folder to `out`. */
+const char *member_dir(const struct member *m, const char *name, char out[DAEMON_PATH_MAX + 64]);
+NODISCARD int member_save(struct member *m);
+NODISCARD int member_save_file(const struct member *m); /* without the identity */
+NODISCARD int member_read_file(struct member *m);
+NODISCARD int member_read_data_key(struct member *m);
+NODISCARD int member_save_data_key(const struct member *m);
+void member_assignment_key(const uint8_t data_key[DATA_KEY_LEN], uint8_t out[AGENT_FILE_KEY_LEN]);
+NODISCARD int member_read_identity(struct member *m);
+void member_remove_dir(const struct member *m,
+                       const char *name); /* with its contents, if it exists */
+void member_wipe(struct member *m); /* deletes the state of a cluster that the node has left */
+
+/* member_lock.c: autolock on disk, as the cluster's settings are now; and off, for a worker */
+void lock_follow(struct member *m);
+void lock_release(struct member *m);
+
+/* member_traffic.c: messages between agent and managers, events of links */
+NODISCARD int traffic_open_links(struct member *m);
+void traffic_send(void *ctx, const struct dispatch *frame);
+void traffic_dispatch_to(void *ctx, const struct id *node, const struct dispatch *frame);
+void traffic_dispatch_encoded(void *ctx, const struct id *node, struct slice frame);
+void traffic_on_peer(void *ctx, const struct peer *peer, bool gone);
+void traffic_on_leader(void *ctx, const struct id *leader);
+void traffic_describe(struct member *m); /* m->description has changed */
+void traffic_turn(struct member *m);     /* the finder's deadline */
+/* A notice of gossip. A node with a live link counts as reachable. */
+void traffic_suspect(struct member *m, const struct id *id, bool suspect);
+void traffic_report_reachable(struct member *m, const struct id *node, enum control_hearing what);
+
+/* member_paths.c: callbacks of the overlay and of the links, with their parameters */
+void paths_carry(void *member, const struct id *to, struct slice packet, bool is_route);
+void paths_on_message(void *member, const struct id *from, struct slice message);
+void paths_on_datagram(void *member, const struct id *from, struct slice datagram);
+bool paths_may_forward(void *member, struct slice datagram);
+void paths_learn(struct member *m, const struct id *node); /* links try the address of its path */
+/* Appends ids of nodes that run and that containers' traffic does not reach.  -ENOMEM */
+NODISCARD int paths_list_missing(const struct member *m, struct str_list *out);
+void paths_tick(struct member *m);
+
+/* member_detour.c: gossip with that node also goes another way, until it is known to arrive */
+void detour_begin(struct member *m, const struct id *node, const struct gossip_addr *addr);
+void detour_end(struct member *m, const struct id *node); /* NULL: all */
+bool detour_send(void *member, const struct gossip_addr *to, struct slice packet);
+void detour_receive(struct member *m, const struct id *from, struct slice bytes);
+
+/* member_gossip.c: starts gossip with the first keys, and passes on the later ones */
+void member_open_gossip(struct member *m, const struct cluster_record *record);
+void member_show_cert(
+    struct member *m); /* in gossip, for nodes that do not have this one in their assignment yet */
+/* The managers that gossip keeps trying; while none answers, also all neighbours on the network. */
+void member_set_contacts(struct member *m);
+
+/* member_enroll.c: what a manager does for nodes that join or renew */
+void enroll_on_request(void *ctx, const struct link_enrollment *request);
+NODISCARD int cert_sign(const struct cluster *cluster, struct cert *cert);
+
+/* member_cert.c: this node's certificate */
+void cert_check_renewal(struct member *m); /* requests a new one, now or when it is due */
+
+/* member_managers.c: the list of managers for the next start and for renewals */
+void managers_add(struct member *m, const struct peer *peer);
+void managers_remove(struct member *m, const struct id *node);
+struct str_list managers_address(const struct member *m, const struct id *node); /* borrows */
+
+/* member_role.c: admission, and this node's own role */
+void role_on_cluster(void *ctx, const struct cluster_record *record);
+int role_admit(void *ctx, const struct cert *cert, enum node_role *role);
+void role_on_removed(void *ctx);
+void role_follow(struct member *m);
+
+/* --- member_claims.c */
+NODISCARD int member_describe_claims(const struct member *m, struct node_description *out);
+
+#endif /* NODE_DAEMON_MEMBER_MEMBER_IMPL_H */

@@ -1,0 +1,134 @@
+/* Makes a working cluster of this manager alone, after a majority of the managers was lost for good.
+ *
+ *     member_recover -> the manager is closed, and opened again as Raft's only member -> it leads
+ *                    -> the other managers become workers -> committed: done
+ *
+ * All objects stay. The file of this node notes the recovery until it is done, so that the next start
+ * continues it. */
+#include <string.h>
+
+#include "base/err.h"
+#include "base/log.h"
+#include "node/daemon/member/member_impl.h"
+
+/* Where the other managers were is forgotten, and this node may have moved too. An address to listen on
+ * and one for container traffic apply from the next start. */
+static int take_addresses(struct member *m, const struct init_params *init)
+{
+    struct node_description old = m->description;
+    int rc = 0;
+
+    if (init->listen != NULL)
+        rc = str_set(&m->file.listen, init->listen);
+    if (rc == 0 && init->data_addr != NULL)
+        rc = str_set(&m->file.data_addr, init->data_addr);
+    if (rc < 0 || init->advertise == NULL)
+        return rc;
+    m->file.is_chosen = false;
+    rc = str_set(&m->file.advertise_as, init->advertise);
+    if (rc == 0)
+        rc = member_resolve_addresses(m);
+    if (rc == 0)
+        rc = member_describe(m, &m->description);
+    if (rc < 0) {
+        m->description = old;
+        return rc;
+    }
+    memcpy(m->description.issuer, old.issuer, sizeof(old.issuer));
+    m->description.gossip_key = old.gossip_key;
+    m->description.gossip_key_newest = old.gossip_key_newest;
+    m->description.volumes = old.volumes; /* a new list would lack sizes and removals */
+    old.volumes = (struct node_volumes){ 0 };
+    fields_deinit(&node_description_type, &old);
+    (void)problems_describe(m); /* reported in any case */
+    traffic_describe(m);
+    return 0;
+}
+
+void member_recover(struct member *m, const struct init_params *init, member_done done, void *owner)
+{
+    int rc;
+
+    if (m->manager == NULL || m->closing_manager) {
+        done(owner, ERR_FORBIDDEN,
+             "This node is a worker and has no copy of the cluster's state. Recover the cluster on "
+             "a node that was a manager.");
+        return;
+    }
+    if (m->done != NULL || m->file.recovers) {
+        done(owner, ERR_EXISTS, "This manager is being recovered already.");
+        return;
+    }
+    m->file.recovers = true;
+    rc = take_addresses(m, init);
+    if (rc == 0)
+        rc = member_save_file(m);
+    if (rc < 0) {
+        m->file.recovers = false;
+        done(owner, rc, "cannot save that this manager is being recovered");
+        return;
+    }
+    log_warn("member", "recovering the cluster from this manager alone");
+    m->done = done;
+    m->done_owner = owner;
+    member_stop_manager(m); /* member_parts.c opens it again */
+}
+
+static void on_recovered(void *owner, int err, const struct errmsg *why)
+{
+    struct member *m = owner;
+
+    if (err == ERR_STALE) { /* a node reported meanwhile */
+        recover_on_leading(m);
+        return;
+    }
+    if (err == 0) {
+        m->file.recovers = false;
+        err = member_save_file(m);
+    }
+    if (err < 0)
+        log_error("member", "the recovery is not complete: %s",
+                  why->text[0] != '\0' ? why->text : err_text(err));
+    else
+        log_info("member", "recovered: this manager is the only one");
+    if (m->state == MEMBER_ACTIVE) /* else the request that waits is a leave */
+        member_finish(m, err, why->text);
+}
+
+/* Former managers that come back are workers. */
+static int demote_others(struct member *m, struct transaction *t)
+{
+    struct store_iter it;
+    int rc = 0;
+
+    STORE_EACH (&it, manager_store(m->manager), OBJECT_NODE, struct node, n) {
+        struct node copy;
+
+        if (rc < 0 || n->spec.role != ROLE_MANAGER || id_equal(&n->id, &m->identity.cert.node))
+            continue;
+        rc = fields_copy(&node_type, n, &copy);
+        if (rc < 0)
+            continue;
+        copy.spec.role = ROLE_WORKER;
+        rc = transaction_update(t, OBJECT_NODE, node_object(&copy));
+        fields_deinit(&node_type, &copy);
+    }
+    return rc;
+}
+
+void recover_on_leading(struct member *m)
+{
+    struct transaction t = { 0 };
+    struct errmsg why = { "" };
+    int rc;
+
+    if (!m->file.recovers || m->manager == NULL || !manager_is_leader(m->manager))
+        return;
+    rc = demote_others(m, &t);
+    if (rc < 0 || t.changes.count == 0) {
+        fields_deinit(&transaction_type, &t);
+        on_recovered(m, rc, &why);
+        return;
+    }
+    manager_propose(m->manager, &t, on_recovered, m);
+}

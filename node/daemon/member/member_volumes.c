@@ -1,0 +1,216 @@
+/* node/daemon/member/member_volumes.c - Keeps the list of this node's named volumes in its description.
+ * They are listed when one is created or removed, and measured now and then; the runtime does both
+ * on its threads. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/daemon/member/member_impl.h"
+#include "runtime/volume/retired.h"
+
+#define MEASURE_NS_MIN (60 * NS_PER_S)
+#define MEASURE_SHARE  100 /* the pause is this many times as long as measuring took */
+#define SIZE_STEP_MIN  (64 * KIB)
+
+/* One call of the runtime. It may outlive the membership. */
+struct volume_call {
+    struct member *member; /* NULL: nobody waits for it */
+    struct node_volumes found;
+    mono_ns began;
+    bool has_changed, has_failed;
+};
+
+static struct volume_call *call_new(struct member *m)
+{
+    struct volume_call *c = calloc(1, sizeof(*c));
+
+    if (c != NULL)
+        *c = (struct volume_call){ .member = m, .found.is_complete = true, .began = uv_hrtime() };
+    return c;
+}
+
+static void call_free(struct volume_call *c)
+{
+    fields_deinit(&node_volumes_type, &c->found);
+    free(c);
+}
+
+/* --- Sizes */
+
+/* Each change is an entry in the managers' log, so small ones are left out. */
+static void on_size(void *owner, const char *name, uint64_t bytes)
+{
+    struct volume_call *c = owner;
+    struct node_volumes *all = c->member == NULL ? NULL : &c->member->description.volumes;
+    const struct node_volume *v = all == NULL ? NULL : node_volume_find(all, name);
+    uint64_t step;
+
+    if (v == NULL)
+        return;
+    step = v->size == 0 ? 1 : MAX(v->size / 8, (uint64_t)SIZE_STEP_MIN);
+    if (MAX(bytes, v->size) - MIN(bytes, v->size) < step)
+        return;
+    all->list.items[v - all->list.items].size = bytes;
+    c->has_changed = true;
+}
+
+static void on_measured(void *owner, UNUSED int err, UNUSED const char *message)
+{
+    struct volume_call *c = owner;
+    struct member *m = c->member;
+    mono_ns now = uv_hrtime();
+
+    if (m != NULL) {
+        m->volumes.measuring = NULL;
+        m->volumes.measure_at = now + MAX(MEASURE_SHARE * (now - c->began), MEASURE_NS_MIN);
+        if (c->has_changed)
+            traffic_describe(m);
+    }
+    call_free(c);
+}
+
+static void measure(struct member *m)
+{
+    if (m->volumes.measuring != NULL || uv_hrtime() < m->volumes.measure_at ||
+        m->description.volumes.list.count == 0)
+        return;
+    m->volumes.measuring = call_new(m);
+    if (m->volumes.measuring != NULL)
+        runtime_volume_sizes(m->cfg.runtime, on_size, on_measured, m->volumes.measuring);
+}
+
+/* --- The list */
+
+static void add(struct volume_call *c, const char *name, struct node_volume v)
+{
+    struct node_volume *added = LIST_ADD(&c->found.list);
+
+    v.name = NULL;
+    if (added != NULL)
+        *added = v;
+    if (added == NULL || str_set(&added->name, name) < 0)
+        c->has_failed = true;
+}
+
+static void on_volume(void *owner, const struct volume_info *v)
+{
+    struct volume_call *c = owner;
+    const struct node_volume *known;
+
+    if (c->member == NULL || v->anonymous || retired_is_vacant(v->mountpoint))
+        return;
+    if (c->found.list.count == NODE_VOLUMES_MAX) {
+        c->found.is_complete = false;
+        return;
+    }
+    known = node_volume_find(&c->member->description.volumes, v->name);
+    add(c, v->name,
+        (struct node_volume){ .made_at = v->created,
+                              .size =
+                                  known != NULL && known->made_at == v->created ? known->size : 0,
+                              .has_options = v->options != NULL && v->options->count > 0 });
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(((const struct node_volume *)a)->name, ((const struct node_volume *)b)->name);
+}
+
+static void sort(struct node_volume_list *list)
+{
+    if (list->count > 1)
+        qsort(list->items, list->count, sizeof(*list->items), compare_names);
+}
+
+/* The runtime forgets a volume only when it is asked to remove it. Older removals get the room that is
+ * left, up to half of the list. */
+static void add_removed(struct volume_call *c, const struct node_volume_list *before, bool are_new)
+{
+    size_t count = c->found.list.count, max = NODE_VOLUMES_MAX / (are_new ? 1u : 2u);
+
+    for (size_t i = 0; i < before->count && c->found.list.count < max && !c->has_failed; i++) {
+        const struct node_volume *v = &before->items[i];
+        const struct node_volumes sorted = { .list = { .items = c->found.list.items,
+                                                       .count = count } };
+
+        if (v->is_removed != are_new && node_volume_find(&sorted, v->name) == NULL)
+            add(c, v->name, (struct node_volume){ .made_at = v->made_at, .is_removed = true });
+    }
+    if (!c->has_failed)
+        sort(&c->found.list);
+}
+
+static void describe(struct member *m, struct volume_call *c)
+{
+    struct node_volumes before = m->description.volumes;
+
+    sort(&c->found.list);
+    if (c->found.is_complete) {
+        add_removed(c, &before.list, /*are_new=*/true);
+        add_removed(c, &before.list, /*are_new=*/false);
+    }
+    if (c->has_failed || fields_equal(&node_volumes_type, &before, &c->found))
+        return;
+    m->description.volumes = c->found;
+    c->found = before;
+    traffic_describe(m);
+}
+
+static void on_listed(void *owner, int err, UNUSED const char *message)
+{
+    struct volume_call *c = owner;
+    struct member *m = c->member;
+
+    c->has_failed = c->has_failed || err < 0;
+    if (m != NULL) {
+        m->volumes.listing = NULL;
+        if (!c->has_failed)
+            describe(m, c);
+        if (c->has_failed)
+            m->volumes.is_outdated = true; /* the next tick tries again */
+        else if (m->volumes.is_outdated)
+            volumes_changed(m);
+    }
+    call_free(c);
+}
+
+void volumes_changed(void *member)
+{
+    struct member *m = member;
+
+    m->volumes.is_outdated = true;
+    if (m->volumes.listing != NULL || !m->volumes.is_open)
+        return;
+    m->volumes.listing = call_new(m);
+    if (m->volumes.listing == NULL)
+        return;
+    m->volumes.is_outdated = false;
+    runtime_volume_list(m->cfg.runtime, on_volume, on_listed, m->volumes.listing);
+}
+
+/* --- Life */
+
+void volumes_open(struct member *m)
+{
+    m->volumes.is_open = true;
+    runtime_volume_watch(m->cfg.runtime, volumes_changed, m);
+    volumes_changed(m);
+}
+
+void volumes_tick(struct member *m)
+{
+    if (m->volumes.is_outdated)
+        volumes_changed(m);
+    else if (m->volumes.is_open)
+        measure(m);
+}
+
+void volumes_close(struct member *m)
+{
+    if (m->volumes.is_open)
+        runtime_volume_watch(m->cfg.runtime, NULL, NULL);
+    if (m->volumes.listing != NULL)
+        m->volumes.listing->member = NULL;
+    if (m->volumes.measuring != NULL)
+        m->volumes.measuring->member = NULL;
+    m->volumes = (struct own_volumes){ .is_open = false };
+}

@@ -10,6 +10,8 @@
 #   - base uses nothing; raft, gossip, overlaynet and runtime use base and their own subfolders; pure
 #     libraries do not use base/sys. This
 #     is stated here again so that editing the table is not enough to break the architecture.
+#   - the wings of node/ use each other as node/README.md says, and the client and what it shares include
+#     no header and name no call that only Linux has.
 # chaos/ follows the table like any folder; it may simply name more libraries there.
 . "$(dirname "$0")/lib.sh"
 
@@ -32,7 +34,24 @@ function reach(lib,    i, n, list) { # marks what lib links, into seen[]
 function implements(from, to) { # `to` is a folder of headers only, above that of `from`
     return index(dir[from], dir[to] "/") == 1 && system("ls " dir[to] "/*.c >/dev/null 2>&1") != 0
 }
-{ dir[$1] = $2; lib_of[$2] = $1; uses[$1] = $3 }
+function wing(lib,    part) { # "client" for node/client/cli, "raft" for raft
+    split(dir[lib], part, "/")
+    return part[1] == "node" ? part[2] : part[1]
+}
+function wing_may_use(from, to) {
+    return wing(to) == wing(from) || index(" base " wings[wing(from)] " ", " " wing(to) " ") ||
+        (wing(to) ~ /^(runtime|overlaynet|chaos)$/ && pure[to] == "*")
+}
+BEGIN {
+    wings["shared"] = ""
+    wings["client"] = "shared"
+    wings["tools"] = "shared client runtime chaos"
+    wings["transport"] = "shared raft gossip"
+    wings["manager"] = "shared transport raft"
+    wings["worker"] = "shared transport runtime overlaynet"
+    wings["daemon"] = "shared transport manager worker raft gossip runtime overlaynet"
+}
+{ pure[$1] = $4; dir[$1] = $2; lib_of[$2] = $1; uses[$1] = $3 }
 $4 == "*" && $3 ~ /(^|,)base_sys(,|$)/ { print "CMakeLists.txt: " $1 " USES base_sys, but is pure" }
 END {
     for (lib in uses) {
@@ -47,6 +66,11 @@ END {
     for (lib in uses) {
         n = split(uses[lib], list, ",")
         for (i = 1; i <= n; i++) print list[i], lib >libraries
+        if (dir[lib] !~ /^node\//) continue
+        if (!(wing(lib) in wings)) print "CMakeLists.txt: " dir[lib] " is in no wing of node/README.md"
+        else for (i = 1; i <= n; i++)
+            if (!wing_may_use(lib, list[i]))
+                print "CMakeLists.txt: " lib " USES " list[i] ": the wing " wing(lib) " may not use " wing(list[i])
     }
     while ((getline line <includes) > 0) {
         split(line, part, ":")
@@ -83,6 +107,11 @@ END {
         }
     }
 }' "$SHOAL_BUILD/include-table.txt" >"$work/bad"
+
+linux='<(linux/[a-z_0-9]+|sys/(epoll|eventfd|inotify|mount|prctl|signalfd|statfs|syscall|sysmacros|timerfd|vfs|xattr))\.h>'
+linux+='|\b(accept4|memfd_create|pipe2|O_PATH|O_TMPFILE|SOCK_CLOEXEC|SOCK_NONBLOCK)\b|"/proc/'
+sources '*.c' '*.h' | grep -E '^node/(client|shared)/' | xargs -rd '\n' grep -HnE "$linux" |
+    sed 's|$|: only Linux has this; put it into base/sys|' >>"$work/bad" || true
 
 if [ -f "$work/edges" ] && ! tsort "$work/edges" >/dev/null 2>"$work/loops"; then
     sed -n 's/^tsort: *-*: */include cycle: /p; s/^tsort: \([^ ]*\.h\)$/include cycle: \1/p' "$work/loops" |

@@ -88,6 +88,14 @@ fresh && sed -i 's/^raft|raft|base|/raft|raft|base,base_sys|/' build/include-tab
 catches includes 'raft USES base_sys' "a pure library that uses the system"
 fresh && printf 'node_a|node/a|node_b|\nnode_b|node/b|node_a|\n' >>build/include-table.txt
 catches includes 'circle: node_a' "libraries that use each other"
+fresh && printf 'node_a|node/worker/a|node_b|\nnode_b|node/manager/b|base|\n' >>build/include-table.txt
+catches includes 'the wing worker may not use manager' "a wing that uses a forbidden one"
+fresh && printf 'node_a|node/client/a|runtime|\n' >>build/include-table.txt
+catches includes 'the wing client may not use runtime' "a client that needs the runtime"
+fresh && printf 'node_a|node/a|base|\n' >>build/include-table.txt
+catches includes 'node/a is in no wing' "a folder beside the wings"
+fresh && mkdir -p node/client && printf '#include <sys/prctl.h>\n' >node/client/a.c
+catches includes node/client/a.c "a client that needs Linux"
 fresh && printf 'runtime_part|runtime/part|base|\n' >>build/include-table.txt && mkdir runtime/part
 : >runtime/runtime.h && printf '#include "runtime/runtime.h"\n' >runtime/part/part.c
 catches includes runtime/part/part.c "a folder that uses the code of the one above it"

@@ -92,7 +92,7 @@ void operation_report(struct agent_driver *d, const struct driver_operation *op,
                       const char *message);
 
 /* Tells the managers how far an image is. `owner`: the operation. */
-void operation_progress(void *owner, const struct pull_progress *p);
+void operation_note_progress(void *owner, const struct pull_progress *p);
 
 /* A container of the task has started. True: it counts as running only after an AGENT_HEALTHY, which comes
  * from listen_pass. */

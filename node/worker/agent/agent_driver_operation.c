@@ -54,7 +54,7 @@ static void fetch_image(struct driver_operation *op)
         log_warn("agent", "task %s: cannot read its credentials for the registry",
                  op->task_id.text);
     auth = login_auth(&login);
-    d->cfg.fetch_image(d->cfg.ctx, image, &auth, operation_progress, on_host_image, op);
+    d->cfg.fetch_image(d->cfg.ctx, image, &auth, operation_note_progress, on_host_image, op);
     fields_deinit(&image_login_type, &login);
 }
 

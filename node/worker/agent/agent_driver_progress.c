@@ -42,7 +42,7 @@ static bool format_progress(const struct driver_operation *op, char out[96])
     return total >= 0.1;
 }
 
-void operation_progress(void *owner, const struct pull_progress *p)
+void operation_note_progress(void *owner, const struct pull_progress *p)
 {
     struct driver_operation *op = owner;
     struct layer_progress *layer =

@@ -189,7 +189,7 @@ static void pump(struct gossip_driver *d)
 
             d->inbox_count--;
             step(d, &n->event);
-            free(n);
+            free(n); /* NOLINT(clang-analyzer-unix.Malloc): it has left the inbox */
         }
         if (d->closing || d->deadline > uv_hrtime())
             break;

@@ -10,12 +10,12 @@ enum { CAP_MIN = 8 };
 int array_reserve(void *items, size_t *cap, size_t count, size_t item_size)
 {
     size_t more = MAX(MAX(count, 2 * *cap), (size_t)CAP_MIN), bytes;
-    void *moved;
+    void *old, *moved;
 
     if (count <= *cap)
         return 0;
-    memcpy(&moved, items, sizeof(moved)); /* `items` points to a pointer of another type */
-    if (__builtin_mul_overflow(more, item_size, &bytes) || (moved = realloc(moved, bytes)) == NULL)
+    memcpy(&old, items, sizeof(old)); /* `items` points to a pointer of another type */
+    if (__builtin_mul_overflow(more, item_size, &bytes) || (moved = realloc(old, bytes)) == NULL)
         return -ENOMEM;
     memcpy(items, &moved, sizeof(moved));
     *cap = more;

@@ -109,7 +109,7 @@ int assignment_encrypt(const struct agent_driver *d, uint8_t **out, size_t *out_
         rc = fields_encode(&saved_assignment_type, &all, &plain, NULL);
     if (rc == 0 && (encrypted = malloc(NONCE_LEN + plain.len + TAG_LEN)) == NULL)
         rc = -ENOMEM;
-    if (rc == 0) {
+    if (encrypted != NULL) {
         unsigned long long encrypted_len;
 
         randombytes_buf(encrypted, NONCE_LEN);

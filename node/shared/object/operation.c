@@ -172,13 +172,15 @@ static int describe_move(struct operation *op, const struct volume_move *m)
 int operation_of_move(struct operation *op, const struct volume *v)
 {
     const struct move_outcome *last = &v->last_move;
-    bool is_known = asks_for(op, &last->id), is_failover = op->kind == OPERATION_FAILOVER;
+    /* A drain that finds no target writes its error beside the id of an earlier move, and clears the node. */
+    bool is_known = asks_for(op, &last->id) && !id_is_none(&last->node_id);
+    bool is_failover = op->kind == OPERATION_FAILOVER;
 
     if (v->move != NULL && asks_for(op, &v->move->id))
         return str_is_empty(op->instance) && v->move->is_failover != is_failover
                    ? 0
                    : describe_move(op, v->move);
-    if (str_is_empty(op->instance) && (is_failover || id_is_none(&last->id)))
+    if (str_is_empty(op->instance) && (is_failover || !is_known))
         return 0;
     if (is_known && operation_rename(op, op->target, last->id.text) < 0)
         return -ENOMEM;
@@ -254,7 +256,8 @@ int operation_of_backup(struct operation *op, const struct volume *v)
     bool is_restore = op->kind == OPERATION_RESTORE, is_known = asks_for(op, &b->last_job);
 
     if (b->job != NULL && asks_for(op, &b->job->id) &&
-        (!str_is_empty(op->instance) || (b->job->step >= BACKUP_FETCHING) == is_restore))
+        (!str_is_empty(op->instance) ||
+         (is_restore ? b->job->step >= BACKUP_FETCHING : b->job->step == BACKUP_SAVING)))
         return operation_rename(op, op->target, b->job->id.text) < 0
                    ? -ENOMEM
                    : proceed(op, enum_text(&backup_step_names, (int)b->job->step));
@@ -266,7 +269,7 @@ int operation_of_backup(struct operation *op, const struct volume *v)
                              is_known ? b->last_job_error
                                       : "it was cancelled, or another has followed it");
     if (is_restore)
-        return describe_restore(op, v);
+        return b->restored_from == 0 ? 0 : describe_restore(op, v);
     return b->good_at != 0
                ? describe_backup(op, v)
                : operation_say(op, OUTCOME_DONE, "the backups of volume %s are listed", v->name);

@@ -177,7 +177,8 @@ static void expect_volumes(int (*derive)(struct operation *, const struct volume
 }
 
 #define MOVE(phase, more) "'Phase':'" phase "','Move':{'ID':'" A "'" more "}"
-#define MOVED(more)       "'LastMove':{'ID':'" B "'" more "}"
+#define MOVED(more)       "'LastMove':{'ID':'" B "','NodeID':'" A "'" more "}"
+#define NO_TARGET         "'LastMove':{'ID':'" B "','Error':'no node can take it'}"
 #define HANDED_OVER       " done - 0/0: volume v is on h1; handed over after a pause of 1.5s"
 
 TEST(test_moves_and_failovers)
@@ -197,6 +198,10 @@ TEST(test_moves_and_failovers)
           "move:v:" B " failed - 0/0: the move of volume v failed: e; it is missing on h1" },
         { "move:v:" A, MOVED(""),
           "move:v:" A " unknown - 0/0: the move of volume v failed: another move has followed it; "
+          "it is on h1" },
+        { "move:v", NO_TARGET, UNKNOWN("move:v") },
+        { "move:v:" B, NO_TARGET,
+          "move:v:" B " unknown - 0/0: the move of volume v failed: another move has followed it; "
           "it is on h1" },
         { "failover:v", MOVE("installing", ",'Failover':true"),
           "failover:v:" A " in_progress installing 0/0: installing" },
@@ -239,6 +244,8 @@ TEST(test_backups_and_restores)
         { "restore:v", JOB("saving"), UNKNOWN("restore:v") },
         { "restore:v", JOB("fetching"), "restore:v:" A " in_progress fetching 0/0: " },
         { "backup:v", JOB("fetching"), UNKNOWN("backup:v") },
+        { "backup:v", JOB("listing"), UNKNOWN("backup:v") },
+        { "backup:v:" A, JOB("listing"), "backup:v:" A " in_progress listing 0/0: " },
         { "backup:v:" A, ENDED(",'GoodAt':'" T1 "','NextAt':'" T2 "'"),
           "backup:v:" A " done - 0/0: volume v is backed up as of " T1
           "|the next backup is at " T2 },
@@ -256,6 +263,7 @@ TEST(test_backups_and_restores)
         { "restore:v:" A, ENDED(",'RestoredFrom':'" T1 "'"),
           "restore:v:" A " done - 0/0: volume v is restored on h1, as of " T1
           "|any data that it had is kept as volume v.diverged-*" },
+        { "restore:v:" A, ENDED(",'GoodAt':'" T1 "'"), UNKNOWN("restore:v:" A) },
         { "restore:v:" A, ENDED(",'LastJobError':'e'"),
           "restore:v:" A " failed - 0/0: the restore of volume v failed: e" },
         { "restore:v", ENDED(",'RestoredFrom':'" T1 "'"), UNKNOWN("restore:v") },

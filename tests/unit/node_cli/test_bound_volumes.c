@@ -59,6 +59,7 @@ TEST(test_a_volume_with_copies_is_read_from_the_answer_of_the_api)
 #define ID "\"0123456789abcdefghijklmno\""
     json_auto_t *json = json_loads(
         "{\"ID\":" ID ",\"Name\":\"data\","
+        "\"Backup\":{\"Settings\":{\"PasswordSecret\":\"as the role read sees them\"}},"
         "\"Move\":{\"ID\":" ID ",\"Copy\":{\"NodeID\":" ID ",\"Phase\":\"waiting\"}},"
         "\"Standby\":{\"Copy\":{\"NodeID\":" ID ",\"Phase\":\"idle\",\"Error\":\"no space\"}}}",
         0, NULL);

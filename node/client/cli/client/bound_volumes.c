@@ -30,7 +30,8 @@ static int read_copy(const json_t *json, struct volume_copy *out)
     return str_set(&out->error, text_at(json, "Error"));
 }
 
-/* The API leaves out the id that the table of a copy requires, so copies are read apart. */
+/* The API leaves out the id that the table of a copy requires, so copies are read apart. It also hides the
+ * required repository from the role read, so the settings of backups are not read. */
 int bound_volume_read(const json_t *json, struct volume *out, struct errmsg *why)
 {
     json_auto_t *rest = json_deep_copy(json);
@@ -38,6 +39,7 @@ int bound_volume_read(const json_t *json, struct volume *out, struct errmsg *why
 
     (void)json_object_del(json_object_get(rest, "Move"), "Copy");
     (void)json_object_del(json_object_get(rest, "Standby"), "Copy");
+    (void)json_object_del(json_object_get(rest, "Backup"), "Settings");
     rc = fields_from_json(&volume_type, rest, 0, out, why);
     if (rc == 0 && out->move != NULL)
         rc = read_copy(at(json, "Move.Copy"), &out->move->copy);

@@ -82,7 +82,7 @@ export const PAGES = new Map([
   ['stacks', { draw: () => lists.stacks(cluster.Stacks) }],
   ['stacks/*', { draw: stackPage, load: loadLastWords }],
   ['stacks/*/logs', { draw: searchPage, load: loadSearch, isSearch: true }],
-  ['services', { draw: () => [lists.operations(unfinished(operationsOf(...cluster.Services))), lists.services(cluster.Services)] }],
+  ['services', { draw: () => [lists.operations(unfinished(cluster.Operations.filter(op => op.Kind === 'update'))), lists.services(cluster.Services)] }],
   ['services/*', { draw: servicePage, load: s => Promise.all([loadUsage(s), loadTail(s)]) }],
   ['services/*/logs', { draw: searchPage, load: loadSearch, isSearch: true }],
   ['nodes', { draw: () => lists.nodes(cluster.Nodes) }],

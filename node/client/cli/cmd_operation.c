@@ -45,10 +45,12 @@ static int run_list(struct invocation *in)
 /* The list comes first, so that a daemon that is absent or too old is not waited for. */
 static int run_wait(struct invocation *in)
 {
+    const char *id = in->args.positional[0];
     json_auto_t *all = get_operations(in);
 
+    /* An empty ID would ask for the list. The manager refuses "-", and says what an ID looks like. */
     return all == NULL ? EXIT_ERROR
-                       : operation_wait(in, SHOWS_RECORD, false, "%s", in->args.positional[0]);
+                       : operation_wait(in, SHOWS_RECORD, false, "%s", str_or(id, "-"));
 }
 
 const struct command operation_commands[] = {

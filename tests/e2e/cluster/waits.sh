@@ -76,6 +76,7 @@ say "-- what has ended or never was is not waited for"
 expect_success '^deploy:app:1: done' shoal 1 operation wait deploy:app
 expect_error 'unknown' shoal 1 operation wait move:absent
 expect_error 'KIND:TARGET' shoal 1 operation wait nonsense
+expect_error 'KIND:TARGET' shoal 1 operation wait ''
 expect_error 'not a.* manager' shoal 2 operation wait deploy:app
 daemon_stop 1 KILL
 expect_error 'cannot connect' shoal 1 operation wait deploy:app

@@ -47,7 +47,7 @@ TEST(test_the_manual_has_the_table)
     buf_put(&page, text, (size_t)(strstr(text, MARK) - text) + strlen(MARK));
     put_table(&page);
     assert_int_equal(page.error, 0);
-    if (getenv("REWRITE") != NULL) {
+    if (getenv("REWRITE") != NULL) { /* NOLINT(concurrency-mt-unsafe): there is one thread */
         f = fopen(PAGE, "w");
         assert_non_null(f);
         assert_int_equal(fwrite(page.ptr, 1, page.len, f), page.len);

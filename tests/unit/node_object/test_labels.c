@@ -208,7 +208,7 @@ TEST(test_the_manual_has_the_table)
     put_section(&page, "On the HTTPS proxy", LABEL_ON_PROXY, true);
     put_section(&page, "On the cluster", LABEL_ON_CLUSTER, true);
     put_section(&page, "Written by Shoal", LABEL_ANYWHERE, false);
-    if (getenv("REWRITE") != NULL) {
+    if (getenv("REWRITE") != NULL) { /* NOLINT(concurrency-mt-unsafe): there is one thread */
         file = fopen(PAGE, "w");
         assert_non_null(file);
         assert_int_equal(fwrite(page.ptr, 1, page.len, file), page.len);

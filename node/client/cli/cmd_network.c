@@ -1,4 +1,4 @@
-/* Networks. */
+/* This file has the commands that create, list, connect and remove networks. */
 #include <stdio.h>
 #include <string.h>
 
@@ -113,7 +113,8 @@ static int run_create(struct invocation *in)
 
     if (result == EXIT_OK)
         result = exit_of(call(in, "POST", body, &answer, "/networks/create"));
-    if (result == EXIT_OK && text_at(answer, "Warning")[0] != '\0')
+    print_warnings(answer);
+    if (at(answer, "Warnings") == NULL && text_at(answer, "Warning")[0] != '\0') /* older daemons */
         printable_printf(stderr, "shoal: warning: %s\n", text_at(answer, "Warning"));
     if (result == EXIT_OK)
         printable_printf(stdout, "%s\n", text_at(answer, "Id"));

@@ -29,9 +29,11 @@ printf 'services:\n  job: {image: "web:1", labels: {shoal.schedule: "@daily"}, d
 warns 'typos_job: label shoal.schedule .* inside `deploy`' stack deploy -c "$WORK/typo.yaml" typos
 warns 'shoal.rebalance has no effect here' node update --label-add shoal.rebalance=false self
 warns 'shoal.volume.cache has no effect here' volume create --label shoal.volume.cache=true typo
-warns 'shoal.allow has no effect here' network create --label shoal.allow=web typo
+warns 'shoal.allow has no effect here' network create --label shoal.a=1 --label shoal.allow=web typo
+printf 'services:\n  a: {image: "web:1", deploy: {replicas: 0}}\nnetworks:\n  default: {labels: {shoal.allow: a}}\n' >"$WORK/net.yaml"
+warns 'nets_default: label shoal.allow has no effect here' stack deploy -c "$WORK/net.yaml" nets
 warns 'shoal.allow has no effect here' config create --label shoal.allow=web typo "$WORK/typo.yaml"
-expect_exit 0 shoal 1 service rm typo typos_job
+expect_exit 0 shoal 1 service rm typo typos_job nets_a
 
 for zone in Mars/Olympus Europe ../zoneinfo/UTC; do
     expect_error 'must be a time zone' shoal 1 service create --schedule @daily --schedule-timezone $zone web:1

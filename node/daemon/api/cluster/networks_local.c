@@ -15,7 +15,9 @@ json_t *networks_created_json(const struct request *r, const struct id *id)
 {
     const char *warning = json_string_value(json_array_get(r->warnings, 0));
 
-    return json_pack("{s:s,s:s}", "Id", id->text, "Warning", str_or_empty(warning));
+    /* Docker's field has room for only one. */
+    return json_pack("{s:s,s:s,s:O*}", "Id", id->text, "Warning", str_or_empty(warning), "Warnings",
+                     warning == NULL ? NULL : r->warnings);
 }
 
 /* False: answered. */

@@ -1,4 +1,5 @@
-/* Running a container in the foreground: attach, start, wait; its exit code becomes ours. */
+/* This file has the commands that create, start and attach to a container. In the foreground, the
+ * container's exit code becomes the command's. */
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -11,6 +12,7 @@
 #include "node/client/cli/commands.h"
 #include "node/client/cli/output/printable.h"
 #include "node/client/cli/spec/container.h"
+#include "node/client/cli/spec/labels.h"
 
 #define EXIT_NOT_STARTED 125 /* as Docker's: not an exit code of the command */
 #define DETACH_GRACE_MS  500 /* between the end of the output and the exit of the container */
@@ -112,6 +114,7 @@ static int create(struct invocation *in, json_t **out)
     json_t *body = container_spec_of(&in->args);
     int status = 0;
 
+    spec_labels_warn(args_list(&in->args, "label"), LABEL_ON_LOCAL);
     if (body != NULL)
         status = call(in, "POST", body, out, "/containers/create?name=%s",
                       in_url(in, args_text(&in->args, "name", "")).text);

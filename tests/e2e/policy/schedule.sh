@@ -32,6 +32,7 @@ warns 'shoal.volume.cache has no effect here' volume create --label shoal.volume
 warns 'shoal.allow has no effect here' network create --label shoal.a=1 --label shoal.allow=web typo
 printf 'services:\n  a: {image: "web:1", deploy: {replicas: 0}}\nnetworks:\n  default: {labels: {shoal.allow: a}}\n' >"$WORK/net.yaml"
 warns 'nets_default: label shoal.allow has no effect here' stack deploy -c "$WORK/net.yaml" nets
+warns 'shoal.privileged has no effect here' container create --label shoal.privileged=true web:1
 warns 'shoal.allow has no effect here' config create --label shoal.allow=web typo "$WORK/typo.yaml"
 expect_exit 0 shoal 1 service rm typo typos_job nets_a
 

@@ -34,7 +34,12 @@ printf 'services:\n  a: {image: "web:1", deploy: {replicas: 0}}\nnetworks:\n  de
 warns 'nets_default: label shoal.allow has no effect here' stack deploy -c "$WORK/net.yaml" nets
 warns 'shoal.privileged has no effect here' container create --label shoal.privileged=true web:1
 warns 'shoal.allow has no effect here' config create --label shoal.allow=web typo "$WORK/typo.yaml"
-expect_exit 0 shoal 1 service rm typo typos_job nets_a
+# The warnings of one answer are limited: these five services have 160.
+jq -n '{image: "web:1", deploy: {replicas: 0, labels: [range(32) | "shoal.x\(.)=1"]}} as $s |
+    {services: {a: $s, b: $s, c: $s, d: $s, e: $s}}' >"$WORK/many.yaml"
+expect_exit 0 shoal 1 stack deploy -c "$WORK/many.yaml" many
+[ "$(grep -c 'has no effect' <<<"$ERR")" = 128 ] || unexpected "did not warn 128 times"
+expect_exit 0 shoal 1 service rm typo typos_job nets_a many_{a..e}
 
 for zone in Mars/Olympus Europe ../zoneinfo/UTC; do
     expect_error 'must be a time zone' shoal 1 service create --schedule @daily --schedule-timezone $zone web:1

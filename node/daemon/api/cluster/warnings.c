@@ -5,6 +5,9 @@
 
 #include "base/fields/json_each.h"
 
+/* Each warning is compared with all earlier ones, and a stack may have thousands of services. */
+#define WARNINGS_MAX 128
+
 int warnings_add(struct request *r, json_t *text)
 {
     json_auto_t *taken = text;
@@ -38,5 +41,7 @@ int warnings_of_service(struct request *r, const struct service_spec *spec, cons
 {
     struct str_list texts = { 0 };
 
+    if (json_array_size(r->warnings) >= WARNINGS_MAX)
+        return 0;
     return add_all(r, labels_warn_of_service(spec, &texts), &texts, subject);
 }

@@ -171,7 +171,7 @@
       "the earlier revision runs; mend the cause and deploy again; see `shoal stack history " \
       "{STACK}`") \
     F(FINDING_LABEL, "label_without_effect", SEVERITY_WARNING, \
-      "A `shoal.` label of any object is unknown or misplaced. At most 16 are listed.", \
+      "A `shoal.` label in the cluster is unknown or misplaced. At most 16 are listed.", \
       "correct the label or remove it; docs/reference/labels.md lists all") \
     /* Long operations */ \
     F(FINDING_RUN_STOPPED, "operation_failed", SEVERITY_WARNING, \

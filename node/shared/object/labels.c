@@ -196,6 +196,10 @@ int labels_check_values(const struct str_map *labels, unsigned places, const cha
 
         if (d == NULL || label_accepts(d, str_or_empty(labels->items[i].value)))
             continue;
+        /* Released versions take an empty value of these two for "false". */
+        if (str_is_empty(labels->items[i].value) &&
+            (strcmp(key, PRIVILEGED_LABEL) == 0 || strcmp(key, TAKE_PORTS_LABEL) == 0))
+            continue;
         if (d->names_option)
             return errmsg_set(why, ERR_INVALID, "label %s (--%s): must be %s", key, d->option,
                               d->values);

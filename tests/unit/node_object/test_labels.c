@@ -76,6 +76,9 @@ TEST(test_only_what_released_versions_refuse_is_refused)
         { LABEL_ON_CONTAINER, "shoal.readiness.retries", "+1", NULL },
         { LABEL_ON_CONTAINER, "shoal.readiness", "x", NULL },
         { LABEL_ON_CONTAINER, "shoal.autoscale.max", "many", NULL },
+        { LABEL_ON_CONTAINER, "shoal.take-ports", "", NULL },
+        { LABEL_ON_SIDECAR, "shoal.privileged", "", NULL },
+        { LABEL_ON_MOUNT, "shoal.volume.cache", "", "must be true or false" },
         { LABEL_ON_SIDECAR, "shoal.devices", "/dev/a", NULL },
         { LABEL_ON_SIDECAR, "shoal.allow.mode", "off", "must be a label of the service" },
         { LABEL_ON_MOUNT, "shoal.volume.cache", "maybe", "must be true or false" },
@@ -208,7 +211,7 @@ TEST(test_the_manual_has_the_table)
     put_section(&page, "On the HTTPS proxy", LABEL_ON_PROXY, true);
     put_section(&page, "On the cluster", LABEL_ON_CLUSTER, true);
     put_section(&page, "Written by Shoal", LABEL_ANYWHERE, false);
-    if (getenv("REWRITE") != NULL) {
+    if (getenv("REWRITE") != NULL) { /* NOLINT(concurrency-mt-unsafe): there is one thread */
         file = fopen(PAGE, "w");
         assert_non_null(file);
         assert_int_equal(fwrite(page.ptr, 1, page.len, file), page.len);

@@ -215,6 +215,7 @@ static int find_image(struct container *c, struct errmsg *f)
         image_deinit(image);
     }
     free(image);
+    atomic_store(&c->is_resolving_image, false); /* from here on, a removal spares the image */
     return rc == 0 ? launch_load_image(c, f) : rc;
 }
 
@@ -240,7 +241,6 @@ int launch_create(struct container *c, struct errmsg *f)
 
     blob_use_begin(&c->rt->images.blobs, &use);
     rc = find_image(c, f);
-    atomic_store(&c->is_resolving_image, false);
     if (rc == 0)
         rc = image_mounts_resolve(c, f);
     if (rc == 0)

@@ -49,12 +49,12 @@ static int open_ports(struct uplink *u, const struct published *p, struct errmsg
 
     if (u->is_stale)
         return uplink_load_ports(u, why);
+    if (p->count == 0)
+        return 0;
     nft_batch_begin(&b, EGRESS_TABLE, BATCH_MAX);
     add_ports(u, p, IP4_LEN, &b);
     add_ports(u, p, IP6_LEN, &b);
-    if (p->count == 0 || nft_finish(&b) == 0)
-        return 0;
-    return uplink_load_ports(u, why); /* a port led elsewhere */
+    return nft_finish(&b) == 0 ? 0 : uplink_load_ports(u, why); /* a port led elsewhere */
 }
 
 static int compare_targets(const void *a, const void *b)

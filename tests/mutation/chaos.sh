@@ -71,10 +71,10 @@ mutate control-drains-without-waiting-for-nodes node/manager/control/plan/leave.
     '!has_clients(p, t) || is_routed(p, t)' 'true' service-updated
 mutate gossip-forgets-who-returned gossip/view.c \
     'else if (!r.left && before != GOSSIP_ALIVE)' 'else if (!r.left && before == GOSSIP_SUSPECT)' worker-cut-off
-mutate control-keeps-tasks-of-dead-nodes node/manager/control/tasks/slots.c \
-    'n == NULL || n->status.state == NODE_DOWN || n->status.state == NODE_DISCONNECTED' 'n == NULL' worker-without-power
+mutate control-keeps-tasks-of-dead-nodes node/manager/control/plan/leave.c \
+    'n == NULL || node_is_down(n)' 'n == NULL' worker-without-power
 mutate agent-misses-exits-while-away node/worker/agent/runner.c \
-    'if (o->started && !o->running) {' 'if (o->started && !o->running && o->exit_code == 0) {' nodes-without-power
+    'if (o->started && !o->running)' 'if (o->started && !o->running && o->exit_code == 0)' nodes-without-power
 mutate overlay-sends-to-tasks-that-are-not-ready overlaynet/names/services_table.c \
     'return b->ready && !b->gateway' 'return !b->gateway' service-updated
 mutate runtime-leaks-a-descriptor runtime/container/container_end.c \

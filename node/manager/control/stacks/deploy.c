@@ -1,7 +1,7 @@
-/* Takes the deploy of a stack one step further. Its revision has these states, and steps.h has those of
+/* Takes the deploy of a stack one step further. Its revision has these states, and stack_steps.h has those of
  * each service:
  *
- *     in progress <-> on hold, while only canaries wait
+ *     in progress <-> awaiting promotion, while only canaries wait
  *          |-> done
  *          |-> undoing -> rolled back, or failed
  *          `-> failed, if the failure is to be kept or cannot be undone

@@ -3,7 +3,7 @@
  *
  * The control thread writes, data-path threads read; objects are replaced, never changed under a reader, and
  * freed through the reclaimer. Each data-path thread owns its own part of a session (one key and counter for
- * sending, one key and replay window for each data-path thread of the peer that is steered to it), its
+ * sending, one key and replay window for each thread of the peer that is steered to it), its
  * sockets, its TAP queues and its counters, so nothing on the path of a packet is locked.
  * Only a few flags are shared for writing; they are written when they change.
  *

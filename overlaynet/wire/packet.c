@@ -33,7 +33,7 @@ int packet_header_read(const uint8_t *packet, size_t len, struct packet_header *
         .flags = packet[7],
         .counter = be_get(packet + 8, PACKET_NUMBER_LEN),
     };
-    /* The control thread carries control packets and nothing else does: each has its own counters. */
+    /* The thread number for control marks control packets and no others: each has its own counters. */
     if ((h.type == PACKET_CONTROL) != ((h.session & PACKET_THREAD_MASK) == PACKET_THREAD_CONTROL) &&
         (h.type == PACKET_CONTROL || h.type == PACKET_DATA))
         return ERR_MALFORMED;

@@ -43,7 +43,7 @@ enum packet_type {
 /* The low bits of a session index name the sender's thread: its key and counter. */
 #define PACKET_THREAD_BITS    3
 #define PACKET_THREAD_MASK    ((1U << PACKET_THREAD_BITS) - 1)
-#define PACKET_THREAD_CONTROL PACKET_THREAD_MASK /* the thread of control packets */
+#define PACKET_THREAD_CONTROL PACKET_THREAD_MASK /* the number in control packets */
 #define PACKET_BLOCKS         (1U << (16 - PACKET_THREAD_BITS))
 
 #define PACKET_CHECKSUM_PARTIAL 0x01 /* flags: TCP or UDP checksum is not filled in */

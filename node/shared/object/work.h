@@ -51,7 +51,7 @@ void work_end(void);
  * handler. */
 bool work_count_crash(uint64_t now_s);
 
-/* "quarantined: the daemon crashed twice while it .."; static. */
+/* "quarantined, because the daemon crashed twice while it .."; static. */
 const char *work_quarantine_text(enum work_area area);
 
 /* Appends what work_begin() has refused since work_setup(), except WORK_ROUTING.  -ENOMEM */

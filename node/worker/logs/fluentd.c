@@ -49,7 +49,7 @@ static void add_time(msgpack_packer *pk, const struct log_collector *to, wall_ns
     (void)msgpack_pack_ext_body(pk, bytes, sizeof(bytes));
 }
 
-/* Docker's members, by which Fluentd and Fluent Bit join the parts. */
+/* Docker's fields, by which Fluentd and Fluent Bit join the parts. */
 static void add_part(msgpack_packer *pk, const struct log_origin *from, const struct log_line *line)
 {
     char id[64], number[16];

@@ -451,7 +451,7 @@ static void complete_queue(struct control *c, const struct store *s)
         mark_dirty(c, id);
 }
 
-/* Each pass of a service looks at all its tasks. Where that takes longer than the steps, small passes would
+/* Each pass over a service looks at all its tasks. Where that takes longer than the steps, small passes would
  * be no shorter, only more. The most that is allowed still fits one log entry. */
 static size_t steps_for(size_t tasks)
 {

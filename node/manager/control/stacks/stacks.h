@@ -38,7 +38,7 @@ const struct stack *stack_named(const struct store *s, const char *name);
 const struct stack_revision *stack_last(const struct stack *st);
 const struct stack_revision *stack_revision(const struct stack *st, uint64_t number);
 bool stack_is_deploying(const struct stack *st);
-/* Another deploy should wait for it. It does not for one that awaits promotion, or is detached and sent. */
+/* Another deploy should wait for it, but not for one that awaits promotion, or is detached and sent. */
 bool stack_is_busy(const struct stack *st);
 /* Of a rollback that names none; 0: there is none. */
 uint64_t stack_rollback_target(const struct stack *st, bool is_partial);

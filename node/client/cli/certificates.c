@@ -1,3 +1,4 @@
+/* Prints the certificates that the HTTPS proxies serve. */
 #include "node/client/cli/certificates.h"
 
 #include <stdio.h>

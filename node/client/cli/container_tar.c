@@ -1,3 +1,4 @@
+/* Saves a tar archive that the API sends, without unpacking it. */
 #include "node/client/cli/container_tar.h"
 
 #include <errno.h>

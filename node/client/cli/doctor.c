@@ -1,3 +1,4 @@
+/* Prints the findings of `shoal doctor` with their ways out. */
 #include "node/client/cli/doctor.h"
 
 #include <stdio.h>

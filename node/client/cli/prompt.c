@@ -1,3 +1,4 @@
+/* Asks the user a question and reads the answer. */
 #include "node/client/cli/prompt.h"
 
 #include <stdio.h>

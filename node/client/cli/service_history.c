@@ -1,3 +1,4 @@
+/* Prints the revisions of a service for `shoal service history`. */
 #include "node/client/cli/service_history.h"
 
 #include <string.h>

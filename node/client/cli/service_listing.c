@@ -1,3 +1,4 @@
+/* Prints services and their tasks as tables. */
 #include "node/client/cli/service_listing.h"
 
 #include <stdio.h>

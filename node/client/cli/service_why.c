@@ -1,3 +1,4 @@
+/* Prints what keeps a service from running as its spec says. */
 #include "node/client/cli/service_why.h"
 
 #include <stdio.h>

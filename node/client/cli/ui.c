@@ -1,3 +1,4 @@
+/* Serves the cluster's web page for `shoal ui`, until the command is stopped. */
 #include "node/client/cli/ui.h"
 
 #include <stdio.h>

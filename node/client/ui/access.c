@@ -1,3 +1,4 @@
+/* Decides which requests of a browser `shoal ui` serves. */
 #include "node/client/ui/access.h"
 
 #include <microhttpd.h>

@@ -1,3 +1,4 @@
+/* Builds the files of the web page into the program, and finds them by name. */
 #include "node/client/ui/files.h"
 
 #include <string.h>

@@ -1,3 +1,4 @@
+/* Answers the HTTP requests for the cluster's web page, in the process of `shoal ui`. */
 #include "node/client/ui/server.h"
 
 #include <errno.h>

@@ -1,3 +1,4 @@
+/* Checks the certificates that users provide for the HTTPS proxy. */
 #include "node/shared/https/certificate.h"
 
 #include <errno.h>

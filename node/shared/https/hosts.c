@@ -1,3 +1,4 @@
+/* Reads the label that publishes a service under host names. */
 #include "node/shared/https/hosts.h"
 
 #include <ctype.h>

@@ -1,3 +1,4 @@
+/* Builds the scripts that run in the HTTPS proxy's containers into the program. */
 #include "node/shared/https/scripts.h"
 
 #define EMBED(name, file)                                        \

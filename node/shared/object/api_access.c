@@ -1,3 +1,4 @@
+/* Reads the label that gives a service's tasks a socket of the API. */
 #include "node/shared/object/api_access.h"
 
 #include <string.h>

@@ -1,3 +1,4 @@
+/* Defines the field tables of the messages between the managers and a node's agent. */
 #include "node/shared/object/dispatch.h"
 
 #include "base/hash.h"

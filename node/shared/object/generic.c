@@ -1,3 +1,4 @@
+/* Reads and checks generic resources, such as GPUs, which nodes offer and tasks reserve. */
 #include "node/shared/object/generic.h"
 
 #include <errno.h>

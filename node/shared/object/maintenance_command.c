@@ -1,3 +1,4 @@
+/* Defines the field tables of the leader's commands to a node in an upgrade or a reboot. */
 #include "node/shared/object/maintenance_command.h"
 
 FIELDS_ENUM_DEFINE(command_verb, COMMAND_VERB_LIST);

@@ -1,3 +1,4 @@
+/* Defines the record of one change of a service, and the words for its outcome. */
 #include "node/shared/object/revision.h"
 
 const char *outcome_phrase(enum outcome_state state)

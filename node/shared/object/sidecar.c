@@ -1,3 +1,4 @@
+/* Reads and writes the sidecars of a task, which are JSON in a label of its main container. */
 #include "node/shared/object/sidecar.h"
 
 #include <errno.h>

@@ -1,3 +1,4 @@
+/* Decides in which order a deploy changes its services, and how long it waits for each. */
 #include "node/shared/object/stack_steps.h"
 
 #include <errno.h>

@@ -1,3 +1,4 @@
+/* Defines the records that say which node has the data of a named volume. */
 #include "node/shared/object/volume.h"
 
 #include <stdlib.h>

@@ -1,3 +1,4 @@
+/* Defines the settings and jobs of a volume's backups, and reads the address of a repository. */
 #include "node/shared/object/volume_backup.h"
 
 #include <stdio.h>

@@ -1,3 +1,4 @@
+/* Defines the copies of a volume on other nodes, and derives the nodes' commands from them. */
 #include "node/shared/object/volume_copy.h"
 
 #include "node/shared/object/volume.h"

@@ -1,3 +1,4 @@
+/* Notes which service the daemon is working on, and quarantines one that crashes it. */
 #include "node/shared/object/work.h"
 
 #include <errno.h>

@@ -1,3 +1,4 @@
+/* Asks the HTTPS proxy for the certificate of a host name, as a client would. */
 #include "node/worker/https_watch/handshake.h"
 
 #include <errno.h>

@@ -1,3 +1,4 @@
+/* Watches which certificates this node's task of the HTTPS proxy serves. */
 #include "node/worker/https_watch/watch.h"
 
 #include <fcntl.h>

@@ -1,3 +1,4 @@
+/* Runs long work that blocks on a thread of its own. */
 #include "node/worker/volumes/background_job.h"
 
 #include "base/check.h"

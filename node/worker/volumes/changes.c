@@ -1,3 +1,4 @@
+/* Finds the files of a volume that may differ from its copy, whatever their size and mtime. */
 #include "node/worker/volumes/changes.h"
 
 #include <dirent.h>

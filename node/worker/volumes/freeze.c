@@ -1,3 +1,4 @@
+/* Freezes the containers of a volume, so that its copy is one that a crash could have left. */
 #include "node/worker/volumes/freeze.h"
 
 #include <errno.h>

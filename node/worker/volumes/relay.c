@@ -1,3 +1,4 @@
+/* Joins a stream between nodes to a socket, with back-pressure both ways. */
 #include "node/worker/volumes/relay.h"
 
 #include <errno.h>

@@ -1,3 +1,4 @@
+/* Runs restic on the backup repository of one volume. */
 #include "node/worker/volumes/restic.h"
 
 #include <errno.h>

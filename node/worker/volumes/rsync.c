@@ -1,3 +1,4 @@
+/* Runs rsync at either end of a volume's copy, with a socket to the other end. */
 #include "node/worker/volumes/rsync.h"
 
 #include <errno.h>

@@ -1,3 +1,4 @@
+/* Reads and writes the saved context: the managers that commands use when no node is named. */
 #include "node/client/cli/client/cli_context.h"
 
 #include <fcntl.h>

@@ -1,3 +1,4 @@
+/* Reads the credentials that `docker login` has saved for a registry. */
 #include "node/client/cli/client/docker_login.h"
 
 #include <sodium.h>

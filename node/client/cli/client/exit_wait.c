@@ -1,3 +1,4 @@
+/* Waits for the exit code of a container, with a request that is sent before its start. */
 #include "node/client/cli/client/exit_wait.h"
 
 #include <jansson.h>

@@ -1,3 +1,4 @@
+/* Prints the frames of Docker's log streams as text. */
 #include "node/client/cli/client/logs.h"
 
 #include <stdio.h>

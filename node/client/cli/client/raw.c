@@ -1,3 +1,4 @@
+/* Sends a request without libcurl, so that the caller can keep using its connection. */
 #include "node/client/cli/client/raw.h"
 
 #include <errno.h>

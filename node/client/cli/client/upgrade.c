@@ -1,3 +1,4 @@
+/* Carries a command's input and output over an upgraded HTTP connection. */
 #include "node/client/cli/client/upgrade.h"
 
 #include <errno.h>

@@ -1,3 +1,4 @@
+/* Prints rows in aligned columns, or as lines of JSON. */
 #include "node/client/cli/output/listing.h"
 
 #include <jansson.h>

@@ -1,3 +1,4 @@
+/* Escapes text from other nodes, so that it cannot control the terminal. */
 #include "node/client/cli/output/printable.h"
 
 #include <stdarg.h>

@@ -1,3 +1,4 @@
+/* Shows what a command waits for: in place on a terminal, and line by line elsewhere. */
 #include "node/client/cli/output/progress_display.h"
 
 #include <stdbool.h>

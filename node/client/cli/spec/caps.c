@@ -1,3 +1,4 @@
+/* Applies --cap-add and --cap-drop to the Linux capabilities of a service's containers. */
 #include "node/client/cli/spec/caps.h"
 
 #include <ctype.h>

@@ -1,3 +1,4 @@
+/* Turns options into the request that creates a standalone container. */
 #include "node/client/cli/spec/container.h"
 
 #include <string.h>

@@ -1,3 +1,4 @@
+/* Reads the networks, ports and restart policy in the options of `shoal run`. */
 #include "node/client/cli/spec/container_network.h"
 
 #include <stdio.h>

@@ -1,3 +1,4 @@
+/* Reads the options that say what a standalone container may use of its host. */
 #include "node/client/cli/spec/container_options.h"
 
 #include <string.h>

@@ -1,3 +1,4 @@
+/* Reads environment variables from options and from files. */
 #include "node/client/cli/spec/env.h"
 
 #include <stdio.h>

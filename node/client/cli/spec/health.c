@@ -1,3 +1,4 @@
+/* Turns options into the health check of a service or a standalone container. */
 #include "node/client/cli/spec/health.h"
 
 #include <string.h>

@@ -1,3 +1,4 @@
+/* Adds, replaces and removes the entries of a spec's lists, as options ask. */
 #include "node/client/cli/spec/list.h"
 
 static json_t *key_of(const struct spec_entry *entry, json_t *item)

@@ -1,3 +1,4 @@
+/* Splits an option's value of several parts, such as "type=volume,source=data". */
 #include "node/client/cli/spec/parts.h"
 
 #include <stdio.h>

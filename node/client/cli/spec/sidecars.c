@@ -1,3 +1,4 @@
+/* Edits the label with a service's sidecars, as --sidecar asks. */
 #include "node/client/cli/spec/sidecars.h"
 
 #include <errno.h>

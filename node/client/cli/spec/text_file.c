@@ -1,3 +1,4 @@
+/* Reads a text file in any of the encodings in which editors save it. */
 #include "node/client/cli/spec/text_file.h"
 
 #include <fcntl.h>

@@ -1,3 +1,4 @@
+/* Puts the value of an option at its place in the JSON of a spec, in the API's units. */
 #include "node/client/cli/spec/value.h"
 
 #include <limits.h>

@@ -1,3 +1,4 @@
+/* Splits command lines into words, and other texts at their commas. */
 #include "node/client/cli/spec/words.h"
 
 #include <stdbool.h>

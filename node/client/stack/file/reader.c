@@ -1,3 +1,4 @@
+/* Turns values of compose files into fields of specs, and reports those that are wrong. */
 #include "node/client/stack/file/reader.h"
 
 #include <stdio.h>

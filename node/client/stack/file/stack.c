@@ -1,3 +1,4 @@
+/* Handles the JSON form in which the client holds a stack. */
 #include "node/client/stack/file/stack.h"
 
 #include <stdarg.h>

@@ -1,3 +1,4 @@
+/* Works out the changes that lead from the stack in the cluster to a wanted one. */
 #include "node/client/stack/plan/plan.h"
 
 #include <string.h>

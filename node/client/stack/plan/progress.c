@@ -1,3 +1,4 @@
+/* Prints the lines of a deploy, whether the managers or the client run it. */
 #include "node/client/stack/plan/progress.h"
 
 #include "node/client/cli/output/printable.h"

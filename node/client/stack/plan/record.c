@@ -1,3 +1,4 @@
+/* Keeps what a stack was before its last change, in a config of the stack. */
 #include "node/client/stack/plan/record.h"
 
 #include <stdlib.h>

@@ -1,3 +1,4 @@
+/* Asks the nodes before a change whether their programs listen on the ports of a spec. */
 #include "node/daemon/api/cluster/port_warnings.h"
 
 #include <stdlib.h>

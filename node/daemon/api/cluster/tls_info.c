@@ -1,3 +1,4 @@
+/* Shows a root CA key of the cluster as Docker's TLSInfo. */
 #include "node/daemon/api/cluster/tls_info.h"
 
 #include <stdio.h>

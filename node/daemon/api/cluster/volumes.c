@@ -1,3 +1,4 @@
+/* Answers the requests that list the named volumes of all nodes, or unbind one. */
 #include "node/daemon/api/cluster/volumes.h"
 
 #include "base/fields/json_builder.h"

@@ -1,3 +1,4 @@
+/* Reads the rules of a scheduled job's time zone from this machine's tzdata. */
 #include "node/daemon/api/cluster/zone_file.h"
 
 #include <stdio.h>

@@ -1,3 +1,4 @@
+/* Lists the stacks and their deploys for the web page. */
 #include "node/daemon/api/system/overview_stacks.h"
 
 #include <string.h>

@@ -1,3 +1,4 @@
+/* Admits services that are published under host names, and their HTTPS proxy. */
 #include "node/manager/control/admit/https.h"
 
 #include <errno.h>

@@ -1,3 +1,4 @@
+/* Decides the next step in the rotation of the key that encrypts gossip. */
 #include "node/manager/control/keys/gossip_key.h"
 
 #include <errno.h>

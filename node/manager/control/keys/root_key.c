@@ -1,3 +1,4 @@
+/* Completes a rotation of the root CA key once every node has a certificate from the new one. */
 #include "node/manager/control/keys/root_key.h"
 
 #include <sodium.h>

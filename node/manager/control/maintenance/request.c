@@ -1,3 +1,4 @@
+/* Checks users' requests to begin and to stop an upgrade or a reboot of the cluster. */
 #include "node/manager/control/maintenance/request.h"
 
 #include <stdio.h>

@@ -1,3 +1,4 @@
+/* Finds and changes the node steps of an upgrade or a reboot, and halts it with a reason. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>

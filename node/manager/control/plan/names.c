@@ -1,3 +1,4 @@
+/* Makes names such as "brave_otter" for services and containers that users did not name. */
 #include "node/manager/control/plan/names.h"
 
 #include <inttypes.h>

@@ -1,3 +1,4 @@
+/* Keeps the changes of one reconcile pass on top of the store, and makes a transaction of them. */
 #include "node/manager/control/plan/plan.h"
 
 #include <assert.h>

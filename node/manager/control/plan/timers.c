@@ -1,3 +1,4 @@
+/* Keeps at most one time for each id, the earliest first. */
 #include "node/manager/control/plan/timers.h"
 
 #include <errno.h>

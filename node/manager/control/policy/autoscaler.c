@@ -1,3 +1,4 @@
+/* Collects the load of tasks, and changes the replicas of their services to match it. */
 #include "node/manager/control/policy/autoscaler.h"
 
 #include <errno.h>

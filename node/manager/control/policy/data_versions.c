@@ -1,3 +1,4 @@
+/* Tracks who uses the versions of secrets and configs, and removes replaced ones that are unused. */
 #include "node/manager/control/policy/data_versions.h"
 
 #include <errno.h>

@@ -1,3 +1,4 @@
+/* Runs rebalancing, autoscaling and the removal of replaced secrets when they are due. */
 #include "node/manager/control/policy/policies.h"
 
 #include "node/manager/control/policy/data_versions.h"

@@ -1,3 +1,4 @@
+/* Mends values that a node's report may carry, but that a plan cannot use. */
 #include "node/manager/control/reconcile/report_bounds.h"
 
 #define TIME_MAX     (INT64_C(180) * 365 * 24 * 3600 * 1000000000) /* about the year 2150 */

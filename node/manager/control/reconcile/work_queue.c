@@ -1,3 +1,4 @@
+/* Queues the services that wait to be reconciled, first come first served. */
 #include "node/manager/control/reconcile/work_queue.h"
 
 #include <errno.h>

@@ -1,3 +1,4 @@
+/* Gives each task the rules that say who may connect to it. */
 #include "node/manager/control/tasks/allow.h"
 
 #include <errno.h>

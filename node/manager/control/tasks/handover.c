@@ -1,3 +1,4 @@
+/* Says whether the volumes of a task keep it on its node, or make it stop. */
 #include "node/manager/control/tasks/handover.h"
 
 #include "node/manager/control/volumes/claim.h"

@@ -1,3 +1,4 @@
+/* Starts the runs of jobs that have a schedule. */
 #include "node/manager/control/tasks/periodic.h"
 
 #include <errno.h>

@@ -1,3 +1,4 @@
+/* Has nodes pre-pull the images of an update while the old tasks still serve. */
 #include "node/manager/control/tasks/prepull.h"
 
 #include <errno.h>

@@ -1,3 +1,4 @@
+/* Computes how many replicas an autoscaled service needs. */
 #include "node/manager/control/tasks/replica_count.h"
 
 #include "base/err.h"

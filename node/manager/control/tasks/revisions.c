@@ -1,3 +1,4 @@
+/* Keeps the last revisions of a service, oldest first. */
 #include "node/manager/control/tasks/revisions.h"
 
 #include <errno.h>

@@ -1,3 +1,4 @@
+/* Groups the tasks of a service by slot, and finds the live ones of each. */
 #include "node/manager/control/tasks/service.h"
 
 #include <errno.h>

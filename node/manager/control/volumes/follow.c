@@ -1,3 +1,4 @@
+/* Keeps the claims of volumes in line with what nodes and tasks report. */
 #include "node/manager/control/volumes/follow.h"
 
 #include <string.h>

@@ -1,3 +1,4 @@
+/* Keeps tasks from getting a node while their volume changes its holder. */
 #include "node/manager/control/volumes/pause.h"
 
 #include <errno.h>

@@ -1,3 +1,4 @@
+/* Tells users how to get back the data of a volume whose holder is lost. */
 #include "node/manager/control/volumes/recovery.h"
 
 #include <stdio.h>

@@ -1,3 +1,4 @@
+/* Lists the volumes of a task that can be tied to one node. */
 #include "node/manager/control/volumes/wanted.h"
 
 #include <errno.h>

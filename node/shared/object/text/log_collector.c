@@ -1,3 +1,4 @@
+/* Reads the options that name the server to which a log driver sends a container's output. */
 #include "node/shared/object/text/log_collector.h"
 
 #include <stdio.h>

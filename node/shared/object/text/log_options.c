@@ -1,3 +1,4 @@
+/* Reads what a log driver's name and options ask for. */
 #include "node/shared/object/text/log_options.h"
 
 #include <stdio.h>

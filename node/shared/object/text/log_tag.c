@@ -1,3 +1,4 @@
+/* Expands the template in the option "tag" of log drivers, such as "{{.Name}}/{{.ID}}". */
 #include "node/shared/object/text/log_tag.h"
 
 #include <string.h>

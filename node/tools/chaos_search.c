@@ -1,4 +1,4 @@
-/* node/tools/chaos_search.c - One lab after the other, and a line about each. */
+/* Searches for failures by running one chaos lab after the other, and prints a line about each. */
 #include "node/tools/chaos_search.h"
 
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* Breaking clusters on purpose: real ones in a lab on this machine. */
+/* `shoal chaos` breaks clusters on purpose: real ones in a lab on this machine. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* Grants, and the certificates of the API over TLS. Keys and tokens are made here: a node gets only digests. */
+/* Implements the commands for grants and TLS certificates. Keys and tokens are made here: a node gets only digests. */
 #include <fcntl.h>
 #include <sodium.h>
 #include <stdio.h>

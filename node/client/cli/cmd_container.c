@@ -1,4 +1,4 @@
-/* Containers of this node, whether a service's or on their own. */
+/* Implements the commands for containers of this node, whether a service's or on their own. */
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>

@@ -1,4 +1,4 @@
-/* A command in a running container or task: `exec`, also as `container exec`. */
+/* Runs a command in a running container or task: `exec`, also as `container exec`. */
 #include <stdio.h>
 
 #include "base/attr.h"

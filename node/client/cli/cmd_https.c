@@ -1,4 +1,4 @@
-/* The commands of the HTTPS proxy. It is deployed like a stack of one service, but without a stack's
+/* Implements the commands of the HTTPS proxy. It is deployed like a stack of one service, but without a stack's
  * label; the managers keep its routes up to date. */
 #include <sodium.h>
 #include <string.h>

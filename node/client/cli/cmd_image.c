@@ -1,4 +1,4 @@
-/* Images of this node. */
+/* Implements the commands for the images of this node. */
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>

@@ -1,4 +1,4 @@
-/* init ssh://.., node add, cluster show, cluster forget. */
+/* Implements `init ssh://..`, `node add`, `cluster show` and `cluster forget`. */
 #include <arpa/inet.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* Networks. */
+/* Implements the commands for networks. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,4 +1,4 @@
-/* recover: a working cluster of one surviving manager. */
+/* `shoal recover` makes a working cluster of one surviving manager. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>

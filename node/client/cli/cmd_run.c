@@ -1,4 +1,4 @@
-/* Running a container in the foreground: attach, start, wait; its exit code becomes ours. */
+/* Runs a container in the foreground: attach, start, wait; its exit code becomes ours. */
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* Secrets and configs: the same commands on two kinds. */
+/* Implements the commands for secrets and configs, which are the same for both. */
 #include <fcntl.h>
 #include <sodium.h>
 #include <stdio.h>

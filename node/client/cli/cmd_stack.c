@@ -1,4 +1,4 @@
-/* The commands of stacks: files become a wanted stack, which is planned, shown and handed to the managers. */
+/* Implements the commands of stacks: files become a wanted stack, which is planned, shown and handed to the managers. */
 #include <fcntl.h>
 #include <limits.h>
 #include <string.h>

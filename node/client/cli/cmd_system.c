@@ -1,4 +1,4 @@
-/* What runs here, and what this node is. */
+/* Implements the commands that show what runs here, and what this node is. */
 #include <stdio.h>
 #include <string.h>
 

@@ -1,4 +1,5 @@
-/* tar(1) packs the context into a temporary file first, so that an unreadable file cannot result in an
+/* Sends a build's context to the daemon, which builds the image.
+ * tar(1) packs the context into a temporary file first, so that an unreadable file cannot result in an
  * image without it. The daemon applies .dockerignore. */
 #include "node/client/cli/image_build.h"
 

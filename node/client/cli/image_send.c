@@ -1,4 +1,5 @@
-/* An engine's own command saves the images to a temporary file, because it knows where its user's
+/* Sends images from the user's own container engine to a node.
+ * An engine's own command saves the images to a temporary file, because it knows where its user's
  * engine is. The node says which layers it has, and loads the archive without them. */
 #include "node/client/cli/image_send.h"
 

@@ -1,4 +1,5 @@
-/* Each task has three servers:
+/* Writes the service and the configuration of the cluster's HTTPS proxy.
+ * Each task has three servers:
  *
  *     :443   routes by host name to the services' virtual IPs
  *     :80    redirects to HTTPS; passes ACME challenges that it does not know to the tasks' :8080

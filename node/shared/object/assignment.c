@@ -1,4 +1,5 @@
-/* A complete assignment is a difference too: what is not in it is gone. */
+/* Applies the managers' messages to the rows that a node holds.
+ * A complete assignment is a difference too: what is not in it is gone. */
 #include "node/shared/object/assignment.h"
 
 #include <errno.h>

@@ -1,4 +1,4 @@
-/* Building transactions. */
+/* Builds the transactions that become entries of the log. */
 #include "node/shared/object/change.h"
 
 #include <errno.h>

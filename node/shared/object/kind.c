@@ -1,4 +1,4 @@
-/* The list of kinds, expanded. */
+/* Expands the list of the kinds of objects into the functions that serve all of them. */
 #include "node/shared/object/kind.h"
 
 #include <stdlib.h>

@@ -1,4 +1,5 @@
-/* The tasks are in the order of their last samples. */
+/* Keeps the recent CPU and memory usage of a node's tasks.
+ * The tasks are in the order of their last samples. */
 #include "node/shared/report/usage.h"
 
 #include <errno.h>

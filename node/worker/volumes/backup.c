@@ -1,4 +1,4 @@
-/* The commands that use a repository. A snapshot has two entries of the copy's directory: data/, and the
+/* Carries out the commands that use a backup repository. A snapshot has two entries of the copy's directory: data/, and the
  * volume's labels. What is fetched becomes a complete copy (staging.h), which is installed like any other. */
 #include <errno.h>
 #include <fcntl.h>

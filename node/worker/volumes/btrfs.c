@@ -1,4 +1,5 @@
-/* The snapshot is of the whole subvolume that the volume is in. */
+/* Takes a btrfs snapshot of a volume, so that its copy is consistent.
+ * The snapshot is of the whole subvolume that the volume is in. */
 #include "node/worker/volumes/btrfs.h"
 
 #include <fcntl.h>

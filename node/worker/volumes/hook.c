@@ -1,4 +1,4 @@
-/* The command that runs before a backup, in the oldest running container that mounts the volume. */
+/* Runs the user's command before a backup, in the oldest running container that mounts the volume. */
 #include <errno.h>
 
 #include "base/check.h"

@@ -1,4 +1,4 @@
-/* The target's side: the requests of the holder. */
+/* Receives the copy of a volume: answers the requests of its holder. */
 #include <errno.h>
 #include <unistd.h>
 

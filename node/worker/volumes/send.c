@@ -1,4 +1,4 @@
-/* The holder's side. A round sends the files that changes.h finds, then lets rsync compare the whole tree for
+/* Sends a volume from its holder. A round sends the files that changes.h finds, then lets rsync compare the whole tree for
  * what has no contents: directories, links, deletions. */
 #include <errno.h>
 #include <fcntl.h>

@@ -1,4 +1,5 @@
-/* `docker-credential-NAME get` reads a server and prints {"Username", "Secret"}, or fails and prints why. */
+/* Asks a credential helper of Docker for the login of a registry.
+ * `docker-credential-NAME get` reads a server and prints {"Username", "Secret"}, or fails and prints why. */
 #include "node/client/cli/client/credential_helper.h"
 
 #include <stdio.h>

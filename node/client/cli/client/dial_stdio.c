@@ -1,4 +1,5 @@
-/* One thread per direction, so that neither waits for the other. */
+/* Joins standard input and output to the API's socket.
+ * One thread per direction, so that neither waits for the other. */
 #include "node/client/cli/client/dial_stdio.h"
 
 #include <poll.h>

@@ -1,4 +1,5 @@
-/* libcurl 7.88, which Debian 12 has, calls connect(2) despite CURL_SOCKOPT_ALREADY_CONNECTED. So it
+/* Lets libcurl send requests over a connection by SSH or TLS.
+ * libcurl 7.88, which Debian 12 has, calls connect(2) despite CURL_SOCKOPT_ALREADY_CONNECTED. So it
  * gets a placeholder that connects to itself, and the real connection replaces that before the
  * first request. Versions before 7.80 cannot do that, and need not. */
 #include "node/client/cli/client/remote.h"

@@ -1,4 +1,4 @@
-/* Secrets and configs as files: "NAME", or "source=NAME,target=FILE,uid=0,gid=0,mode=0444".
+/* Reads the options that mount secrets and configs: "NAME", or "source=NAME,target=FILE,uid=0,gid=0,mode=0444".
  *
  * A spec refers to them by id and name. Two entries cannot have the same target: an added entry
  * replaces the one with its target. */

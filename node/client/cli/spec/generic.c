@@ -1,4 +1,4 @@
-/* Generic resources that each task reserves: KIND=COUNT. */
+/* Reads the generic resources that each task reserves: KIND=COUNT. */
 #include <string.h>
 
 #include "node/client/cli/spec/list.h"

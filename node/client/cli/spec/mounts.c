@@ -1,4 +1,4 @@
-/* Mounts: "type=volume,source=data,target=/data,readonly". The target identifies a mount. */
+/* Reads mounts such as "type=volume,source=data,target=/data,readonly". The target identifies a mount. */
 #include <string.h>
 
 #include "base/slice.h"

@@ -1,4 +1,4 @@
-/* Networks of a service: "NAME", or "name=NAME,alias=ALIAS". A spec has their ids. */
+/* Reads the networks of a service: "NAME", or "name=NAME,alias=ALIAS". A spec has their ids. */
 #include <string.h>
 
 #include "base/err.h"

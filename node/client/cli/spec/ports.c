@@ -1,4 +1,4 @@
-/* Published ports: "8080:80/udp", "80", "8000-8002:80-82", "127.0.0.1:8080:80", "eth1:8080:80", or
+/* Reads published ports: "8080:80/udp", "80", "8000-8002:80-82", "127.0.0.1:8080:80", "eth1:8080:80", or
  * "published=8080,target=80,protocol=udp,mode=host".
  *
  * An added entry replaces the one with the same published port and protocol; without a published

@@ -1,4 +1,4 @@
-/* Entries that are texts: as they are, addresses, lines of /etc/hosts, and preferences. */
+/* Reads the entries of a spec's lists that are texts: as they are, addresses, lines of /etc/hosts, and preferences. */
 #include <arpa/inet.h>
 #include <stdio.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* Limits of processes: NAME=SOFT[:HARD]; -1 is no limit. */
+/* Reads the limits of processes: NAME=SOFT[:HARD]; -1 is no limit. */
 #include <errno.h>
 #include <string.h>
 

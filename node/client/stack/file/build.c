@@ -1,4 +1,4 @@
-/* The key `build` of a compose service: an entry of the stack's "Builds".
+/* Turns the key `build` of a compose service into an entry of the stack's "Builds".
  *
  * Next to `image` it may never be used, and files with any `build` there have always been deployed.
  * So what is wrong with it is kept as its "Problem", and becomes an error only if it has to be built. */

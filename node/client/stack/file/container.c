@@ -1,4 +1,4 @@
-/* The keys of a compose service that describe one container: all that a sidecar can have. */
+/* Reads the keys of a compose service that describe one container: all that a sidecar can have. */
 #include <stdio.h>
 #include <string.h>
 

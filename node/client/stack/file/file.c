@@ -1,4 +1,4 @@
-/* The top level of a compose file, and the relations between its services: sidecars and dependencies. */
+/* Reads the top level of a compose file, and the relations between its services: sidecars and dependencies. */
 #include "node/client/stack/file/file.h"
 
 #include <ctype.h>

@@ -1,4 +1,4 @@
-/* `volumes`, `tmpfs` and `shm_size` of a compose service. Of two mounts at one target the later wins,
+/* Reads `volumes`, `tmpfs` and `shm_size` of a compose service. Of two mounts at one target the later wins,
  * which is how an override file replaces one. */
 #include <string.h>
 

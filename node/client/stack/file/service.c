@@ -1,4 +1,4 @@
-/* The keys of a compose service that concern whole tasks: mode, placement, updates, networks, ports. */
+/* Reads the keys of a compose service that concern whole tasks: mode, placement, updates, networks, ports. */
 #include <string.h>
 
 #include "base/text/parse.h"

@@ -1,4 +1,5 @@
-/* Each spec becomes a set of lines, one for each setting; the difference of the sets is the result. */
+/* Shows how two specs differ.
+ * Each spec becomes a set of lines, one for each setting; the difference of the sets is the result. */
 #include "node/client/stack/plan/diff.h"
 
 #include <stdlib.h>

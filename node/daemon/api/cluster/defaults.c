@@ -1,4 +1,4 @@
-/* node/daemon/api/cluster/defaults.c - See defaults.h. */
+/* On request, an inspection shows the defaults for what a service's spec leaves open. */
 #include "node/daemon/api/cluster/defaults.h"
 
 #include <errno.h>

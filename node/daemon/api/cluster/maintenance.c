@@ -1,4 +1,4 @@
-/* node/daemon/api/cluster/maintenance.c - /maintenance: upgrades and reboots of nodes. */
+/* node/daemon/api/cluster/maintenance.c - Answers the requests below /maintenance: upgrades and reboots of nodes. */
 #include "base/check.h"
 #include "base/err.h"
 #include "node/daemon/api/http/server.h"

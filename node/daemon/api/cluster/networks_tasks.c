@@ -1,4 +1,4 @@
-/* node/daemon/api/cluster/networks_tasks.c - See networks_tasks.h. */
+/* node/daemon/api/cluster/networks_tasks.c - The inspection of a network of the cluster lists the tasks on it. */
 #include "node/daemon/api/cluster/networks_tasks.h"
 
 #include "base/fields/json_builder.h"

@@ -1,4 +1,4 @@
-/* node/daemon/api/cluster/nodes.c - /nodes. */
+/* node/daemon/api/cluster/nodes.c - Answers the requests below /nodes. */
 #include "base/fields/json_builder.h"
 #include "node/daemon/api/cluster/tls_info.h"
 #include "node/daemon/api/http/server.h"

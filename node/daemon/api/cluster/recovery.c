@@ -1,4 +1,4 @@
-/* node/daemon/api/cluster/recovery.c - What this manager's own copy of the cluster's state has, also when a majority of
+/* Shows what this manager's own copy of the cluster's state has, also when a majority of
  * the managers is lost. */
 #include <errno.h>
 

@@ -1,4 +1,4 @@
-/* Not in Docker: the outcome of a service's change, its history, rollbacks to it, and promotion. */
+/* Serves what Docker lacks: the outcome of a service's change, its history, rollbacks to it, and promotion. */
 #include "node/manager/control/tasks/revisions.h"
 #include "base/err.h"
 #include "base/sys/clock.h"

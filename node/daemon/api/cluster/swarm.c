@@ -1,4 +1,4 @@
-/* node/daemon/api/cluster/swarm.c - /swarm: becoming and being a member of a cluster. */
+/* node/daemon/api/cluster/swarm.c - Answers the requests below /swarm: becoming and being a member of a cluster. */
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -1,4 +1,4 @@
-/* node/daemon/api/cluster/tasks.c - /tasks. */
+/* node/daemon/api/cluster/tasks.c - Answers the requests below /tasks. */
 #include <stdio.h>
 
 #include "base/fields/json_builder.h"

@@ -1,4 +1,4 @@
-/* Backups and restores of volumes. Each request begins a job, which the volume shows. */
+/* Serves backups and restores of volumes. Each request begins a job, which the volume shows. */
 #include "base/fields/json_builder.h"
 #include "node/daemon/api/handlers.h"
 #include "node/daemon/api/http/server.h"

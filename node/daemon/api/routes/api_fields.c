@@ -1,4 +1,4 @@
-/* node/daemon/api/routes/api_fields.c - The tables: the fields of the requests of Docker's API 1.51.
+/* node/daemon/api/routes/api_fields.c - Classifies the fields of the requests of Docker's API 1.51.
  *
  * A refusal is read after the field's name: "HostConfig.Devices: device mappings are not supported".
  * A field of a body that has no row is served: its field table declares it, which a test checks.

@@ -1,4 +1,4 @@
-/* node/daemon/api/routes/api_fields_build.c - Rows of api_fields.h for /build and /commit. */
+/* node/daemon/api/routes/api_fields_build.c - Classifies the fields of the requests /build and /commit. */
 #include "node/daemon/api/routes/api_fields_rows.h"
 
 #define OF_CONTAINERS "containers do not inherit it from their image"

@@ -1,4 +1,4 @@
-/* node/daemon/api/routes/api_fields_container.c - Fields of requests about containers and commands in them. */
+/* Classifies the fields of requests about containers and commands in them. */
 #include "node/daemon/api/routes/api_fields_rows.h"
 
 #define USE_CPUS          "is not supported; limit CPU time with NanoCpus, CpuQuota or CpuShares"

@@ -1,4 +1,4 @@
-/* node/daemon/api/system/health.c - GET /health for load balancers; /health/cluster and /overview for people.
+/* node/daemon/api/system/health.c - Answers GET /health for load balancers, and /health/cluster and /overview for people.
  *
  * The first is 503 when this node cannot serve requests. The others ask every node for its report,
  * and answer from this manager's store also without a leader, when they are needed most. */

@@ -1,4 +1,4 @@
-/* node/daemon/api/system/log_level.c - /log-level: what this daemon logs, until it restarts. */
+/* node/daemon/api/system/log_level.c - Serves /log-level, which sets what this daemon logs, until it restarts. */
 #include <string.h>
 
 #include "base/log.h"

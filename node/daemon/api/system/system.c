@@ -1,4 +1,4 @@
-/* node/daemon/api/system/system.c - /_ping, /version, /info, /auth, /plugins. */
+/* node/daemon/api/system/system.c - Answers /_ping, /version, /info, /auth and /plugins. */
 #include <sodium.h>
 #include <stdio.h>
 #include <sys/utsname.h>

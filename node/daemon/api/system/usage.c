@@ -1,4 +1,4 @@
-/* node/daemon/api/system/usage.c - GET /overview/usage/ID: recent CPU and memory of the tasks of a service or
+/* node/daemon/api/system/usage.c - Answers GET /overview/usage/ID: recent CPU and memory of the tasks of a service or
  * of a node. Only the nodes that have such tasks are asked; one that is too old or does not answer
  * adds nothing. It needs no leader, like the overview. */
 #include "base/err.h"

@@ -1,4 +1,4 @@
-/* What all requests share; requests about nodes. */
+/* Admits requests about nodes, and has the checks that all requests share. */
 #include "node/manager/control/admit/admit.h"
 
 #include <ctype.h>

@@ -1,4 +1,4 @@
-/* Requests about the backups of a volume. */
+/* Admits requests about the backups of a volume. */
 #include <string.h>
 
 #include "base/err.h"

@@ -1,4 +1,4 @@
-/* Requests that copy a volume to another node. */
+/* Admits requests that copy a volume to another node. */
 #include "node/manager/control/copies/copies.h"
 #include "base/err.h"
 #include "node/manager/control/admit/impl.h"

@@ -1,4 +1,4 @@
-/* Secrets and configs: named, labelled bytes that tasks get as files. Their data never changes;
+/* Admits secrets and configs: named, labelled bytes that tasks get as files. Their data never changes;
  * only their labels do. Rotation makes a new object. */
 #include <assert.h>
 #include <errno.h>

@@ -1,4 +1,4 @@
-/* Requests about grants. */
+/* Admits requests about grants, which give roles of the API. */
 #include <stdio.h>
 
 #include "base/err.h"

@@ -1,4 +1,4 @@
-/* Checks of a service's privileges, devices, seccomp profiles and addresses of ports. */
+/* Checks a service's privileges, devices, seccomp profiles and addresses of ports. */
 #include <errno.h>
 #include <jansson.h>
 #include <stdlib.h>

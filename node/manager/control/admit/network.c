@@ -1,4 +1,4 @@
-/* Requests about networks. */
+/* Admits requests about networks. */
 #include <string.h>
 
 #include "base/err.h"

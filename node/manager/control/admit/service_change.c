@@ -1,4 +1,4 @@
-/* Changes of a service. Each begins a revision, and decides what a rollback returns to. */
+/* Admits changes of a service. Each begins a revision, and decides what a rollback returns to. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* Requests about the claims of volumes. */
+/* Admits requests about the claims of volumes. */
 #include "base/err.h"
 #include "node/manager/control/admit/impl.h"
 #include "node/manager/control/copies/backups.h"

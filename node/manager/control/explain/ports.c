@@ -1,4 +1,4 @@
-/* Before a change of a service: which nodes are asked about its ports, and what their answers mean. */
+/* Decides before a change of a service which nodes are asked about its ports, and what their answers mean. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,4 +1,5 @@
-/* Before any node is changed, all are asked. One answer can refuse the whole run. */
+/* Checks whether an upgrade or a reboot can begin.
+ * Before any node is changed, all are asked. One answer can refuse the whole run. */
 #include <string.h>
 
 #include "base/err.h"

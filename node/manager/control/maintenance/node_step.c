@@ -1,4 +1,4 @@
-/* The phases of one node:
+/* Takes one node through its part of an upgrade or a reboot, in these phases:
  *
  *     upgrade   waiting -> fetching -> installing ------------> done
  *     reboot    waiting -> draining -> rebooting -> resuming -> done

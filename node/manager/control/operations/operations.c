@@ -1,4 +1,4 @@
-/* node/manager/control/operations/operations.c - The table of the kinds of operations, and the walk over the store.
+/* Computes the records of long operations from the store, by a table of their kinds.
  *
  * A kind's function gets a named record and the object that it is about. It leaves the state "unknown" if
  * that object tells of no such operation. */

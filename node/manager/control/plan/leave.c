@@ -1,4 +1,4 @@
-/* How tasks stop: docs/decisions/draining.md. A task that serves on a network is marked as leaving, and
+/* Decides how tasks stop: docs/decisions/draining.md. A task that serves on a network is marked as leaving, and
  * gets its desired state when every reachable node has stopped routing to it, or at leave_by. */
 #include "node/manager/control/plan/leave.h"
 

@@ -1,4 +1,5 @@
-/* Within a smallest group only the fullest giver and the emptiest taker matter, so the work is
+/* Chooses the next move of a task when a service is rebalanced.
+ * Within a smallest group only the fullest giver and the emptiest taker matter, so the work is
  * quadratic in the number of groups, not of nodes. */
 #include "node/manager/control/policy/best_move.h"
 

@@ -1,4 +1,4 @@
-/* One reconcile pass: reports and liveness go into the plan, then the services in the work queue are
+/* Runs one reconcile pass: reports and liveness go into the plan, then the services in the work queue are
  * reconciled, then the plan becomes one transaction. Raft's heartbeats wait for a pass, so it is limited;
  * the next one continues. */
 #include "node/manager/control/control.h"

@@ -1,4 +1,4 @@
-/* The specs of a revision: from the store, and back. */
+/* Reads the specs of a stack's revision from the store, and writes them to it. */
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>

@@ -1,4 +1,5 @@
-/* Admission gives a port or a host name to one service only. If the service that gives it up cannot have
+/* Hands ports and host names from one service of a stack to another during a deploy.
+ * Admission gives a port or a host name to one service only. If the service that gives it up cannot have
  * its turn first, because of its dependencies or because two services swap, it loses only that in advance. */
 #include <errno.h>
 #include <string.h>

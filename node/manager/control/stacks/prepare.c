@@ -1,4 +1,4 @@
-/* What a deploy has to do: its steps, and the services that it removes. */
+/* Works out what a deploy has to do: its steps, and the services that it removes. */
 #include <errno.h>
 
 #include "base/err.h"

@@ -1,4 +1,4 @@
-/* Which stack is next, and when. */
+/* Decides which stack is reconciled next, and when. */
 #include <errno.h>
 
 #include "base/err.h"

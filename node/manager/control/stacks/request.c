@@ -1,4 +1,4 @@
-/* Requests about stacks. */
+/* Admits requests about stacks. */
 #include <errno.h>
 #include <string.h>
 

@@ -1,4 +1,5 @@
-/* The check is a job with the canaries' image, networks and secrets. As an object in the store it has
+/* Runs the command that checks the canaries of an update.
+ * The check is a job with the canaries' image, networks and secrets. As an object in the store it has
  * logs and an outcome, and outlasts a change of leader. */
 #include <errno.h>
 #include <inttypes.h>

@@ -1,4 +1,5 @@
-/* Some stopped tasks of each slot are kept, so that users can inspect them. */
+/* Limits the history of a service's tasks.
+ * Some stopped tasks of each slot are kept, so that users can inspect them. */
 #include "node/manager/control/tasks/service.h"
 
 #include "node/manager/control/volumes/wanted.h"

@@ -1,4 +1,4 @@
-/* Which tasks of a service go first: what does not run, then from the fullest node, then the
+/* Decides which tasks of a service go first: what does not run, then from the fullest node, then the
  * highest slot. Slots with a claimed volume go last, the highest first, so that the others keep their data. */
 #include <errno.h>
 

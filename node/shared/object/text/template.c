@@ -1,4 +1,5 @@
-/* Text is copied; actions between {{ and }} are evaluated by template_value.c. Conditions call the function
+/* Expands Docker's templates, such as "{{.Name}}".
+ * Text is copied; actions between {{ and }} are evaluated by template_value.c. Conditions call the function
  * that handles text again for each branch; one that is not taken is only checked. */
 #include "node/shared/object/text/template.h"
 

@@ -1,4 +1,5 @@
-/* A pipeline of commands, each a value or a function with its arguments. Every value is text; what
+/* Evaluates one action of a template, the text between {{ and }}.
+ * A pipeline of commands, each a value or a function with its arguments. Every value is text; what
  * functions such as eq return is the text true or false, with its truth beside it. */
 #include "node/shared/object/text/template_value.h"
 

@@ -74,7 +74,7 @@ mutate gossip-forgets-who-returned gossip/view.c \
 mutate control-keeps-tasks-of-dead-nodes node/manager/control/plan/leave.c \
     'n == NULL || node_is_down(n)' 'n == NULL' worker-without-power
 mutate agent-misses-exits-while-away node/worker/agent/runner.c \
-    'if (o->started && !o->running) {' 'if (o->started && !o->running && o->exit_code == 0) {' nodes-without-power
+    'if (o->started && !o->running)' 'if (o->started && !o->running && o->exit_code == 0)' nodes-without-power
 mutate overlay-sends-to-tasks-that-are-not-ready overlaynet/names/services_table.c \
     'return b->ready && !b->gateway' 'return !b->gateway' service-updated
 mutate runtime-leaks-a-descriptor runtime/container/container_end.c \

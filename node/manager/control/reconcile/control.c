@@ -1,4 +1,4 @@
-/* One reconcile pass: reports and liveness go into the plan, then the services in the work queue are
+/* Runs one reconcile pass: reports and liveness go into the plan, then the services in the work queue are
  * reconciled, then the plan becomes one transaction. Raft's heartbeats wait for a pass, so it is limited;
  * the next one continues. */
 #include "node/manager/control/control.h"
@@ -451,7 +451,7 @@ static void complete_queue(struct control *c, const struct store *s)
         mark_dirty(c, id);
 }
 
-/* Each pass of a service looks at all its tasks. Where that takes longer than the steps, small passes would
+/* Each pass over a service looks at all its tasks. Where that takes longer than the steps, small passes would
  * be no shorter, only more. The most that is allowed still fits one log entry. */
 static size_t steps_for(size_t tasks)
 {

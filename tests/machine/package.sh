@@ -34,7 +34,7 @@ make_released_package() { # with the program, the scripts and the units of that 
     install -s "$released" "$WORK/deb/usr/bin/shoal"
     for file in postinst prerm postrm; do git show "$commit:packaging/$file" >"$WORK/deb/DEBIAN/$file"; done
     for file in shoal{,-containers}.service; do
-        git archive "$commit" "*/$file" | tar -xO | sed 's|@CMAKE_INSTALL_PREFIX@|/usr|' >"$WORK/deb/usr/lib/systemd/system/$file"
+        git -C ../.. archive "$commit" "*/$file" | tar -xO | sed 's|@CMAKE_INSTALL_PREFIX@|/usr|' >"$WORK/deb/usr/lib/systemd/system/$file"
     done
     make_package 0
 }

@@ -33,6 +33,8 @@ warns 'shoal.allow has no effect here' network create --label shoal.a=1 --label 
 printf 'services:\n  a: {image: "web:1", deploy: {replicas: 0}}\nnetworks:\n  default: {labels: {shoal.allow: a}}\n' >"$WORK/net.yaml"
 warns 'nets_default: label shoal.allow has no effect here' stack deploy -c "$WORK/net.yaml" nets
 warns 'shoal.privileged has no effect here' container create --label shoal.privileged=true web:1
+api 1 POST /containers/create '{"Image":"web:1","Cmd":["true"],"Labels":{"shoal.alow":"web"}}' |
+    holds '.Warnings | any(test("shoal.alow has no effect"))' || fail "the API does not warn of a container's label"
 warns 'shoal.allow has no effect here' config create --label shoal.allow=web typo "$WORK/typo.yaml"
 # The warnings of one answer are limited: these five services have 160.
 jq -n '{image: "web:1", deploy: {replicas: 0, labels: [range(32) | "shoal.x\(.)=1"]}} as $s |

@@ -2,7 +2,7 @@
 #include "node/daemon/api/cluster/certificates.h"
 
 #include "base/sys/clock.h"
-#include "node/daemon/api/cluster/warnings.h"
+#include "node/daemon/api/http/warnings.h"
 #include "node/shared/https/certificate.h"
 #include "node/shared/https/proxy.h"
 

@@ -4,8 +4,8 @@
 #include <stdio.h>
 
 #include "base/err.h"
-#include "node/daemon/api/cluster/warnings.h"
 #include "node/daemon/api/containers/standalone.h"
+#include "node/daemon/api/http/warnings.h"
 #include "node/worker/local/local.h"
 #include "node/worker/local/subnets.h"
 

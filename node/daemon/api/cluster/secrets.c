@@ -6,9 +6,9 @@
 #include "base/err.h"
 #include "base/slice.h"
 #include "node/daemon/api/cluster/certificates.h"
-#include "node/daemon/api/cluster/warnings.h"
 #include "node/daemon/api/http/object_stream.h"
 #include "node/daemon/api/http/server.h"
+#include "node/daemon/api/http/warnings.h"
 #include "node/daemon/api/json/list.h"
 #include "node/shared/object/text/template.h"
 

@@ -12,6 +12,7 @@
 #include "node/daemon/api/containers/create.h"
 #include "node/daemon/api/containers/standalone.h"
 #include "node/daemon/api/http/server.h"
+#include "node/daemon/api/http/warnings.h"
 #include "node/manager/control/plan/names.h"
 #include "node/worker/local/local.h"
 #include "node/worker/local/ports.h"
@@ -99,7 +100,7 @@ static int check_propagation(struct runtime *rt, const struct container_spec *sp
     return 0;
 }
 
-/* Docker refuses these, but earlier versions ran such containers. Without memory a warning is lost. */
+/* Docker refuses these options, but earlier versions ran such containers. Without memory a warning is lost. */
 static void warn_of_unused(struct request *r, const struct container_spec *spec,
                            const struct local_record *record)
 {
@@ -115,6 +116,7 @@ static void warn_of_unused(struct request *r, const struct container_spec *spec,
         (void)json_array_append_new(r->warnings,
                                     json_string("PublishAllPorts has no effect in the network of "
                                                 "another container; publish the ports there"));
+    IGNORE(warnings_of_labels(r, &spec->labels, LABEL_ON_LOCAL));
 }
 
 /* There is one OCI runtime; /info has its name. */

@@ -1,8 +1,8 @@
-/* node/daemon/api/cluster/warnings.h - These functions add to the warnings in the answer to a change.
+/* node/daemon/api/http/warnings.h - These functions add to the warnings in the answer to a change.
  *
  * A handler runs again when its change has lost a race, so a text that is there already is left out. */
-#ifndef NODE_DAEMON_API_CLUSTER_WARNINGS_H
-#define NODE_DAEMON_API_CLUSTER_WARNINGS_H
+#ifndef NODE_DAEMON_API_HTTP_WARNINGS_H
+#define NODE_DAEMON_API_HTTP_WARNINGS_H
 
 #include "node/daemon/api/http/server.h"
 #include "node/shared/object/labels.h"
@@ -16,4 +16,4 @@ NODISCARD int warnings_of_labels(struct request *r, const struct str_map *labels
 NODISCARD int warnings_of_service(struct request *r, const struct service_spec *spec,
                                   const char *subject);
 
-#endif /* NODE_DAEMON_API_CLUSTER_WARNINGS_H */
+#endif /* NODE_DAEMON_API_HTTP_WARNINGS_H */

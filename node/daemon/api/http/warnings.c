@@ -1,5 +1,5 @@
 /* This file puts warnings into the answer to a change, each of them once. */
-#include "node/daemon/api/cluster/warnings.h"
+#include "node/daemon/api/http/warnings.h"
 
 #include <errno.h>
 

@@ -157,6 +157,7 @@ static void fake_propose(void *ctx, struct transaction *t, api_proposed done, vo
     int err = w->fail_propose;
 
     w->proposals++;
+    w->silent += w->is_proposal_silent;
     w->fail_propose = 0;
     if (err == 0 && w->stale_count > 0) {
         w->stale_count--;

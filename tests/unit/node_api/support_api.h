@@ -31,6 +31,7 @@ struct world {
     int fail_grants;             /* err of all questions */
     int stale_count;             /* so many proposals lose a race */
     unsigned silent;             /* this many calls never come back until world_answer */
+    bool is_proposal_silent;     /* the same for proposals only */
     struct pending_call *pending;
     bool closed;
 

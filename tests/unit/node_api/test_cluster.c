@@ -452,6 +452,20 @@ TEST(test_closing_answers_what_still_waits)
     world_close(&w);
 }
 
+TEST(test_closing_says_that_a_proposed_change_may_be_made)
+{
+    struct world w;
+    uv_prepare_t prepare;
+
+    world_open_member(&w);
+    assert_int_equal(uv_prepare_init(&w.loop, &prepare), 0);
+    prepare.data = &w;
+    assert_int_equal(uv_prepare_start(&prepare, close_when_a_call_waits), 0);
+    w.is_proposal_silent = true;
+    assert_refused(&w, "POST", "/services/create", web, 503, "the change may have been made");
+    world_close(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -472,6 +486,7 @@ int main(void)
         cmocka_unit_test(test_a_body_over_the_limit_is_refused),
         cmocka_unit_test(test_events_since_are_told_and_end_at_until),
         cmocka_unit_test(test_closing_answers_what_still_waits),
+        cmocka_unit_test(test_closing_says_that_a_proposed_change_may_be_made),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -457,7 +457,10 @@ static void end_requests(struct api *api)
         else if (r->stream.open)
             stream_end(r, ERR_CLOSED);
         else if (r->conn != NULL && r->response == NULL)
-            reply_status(r, MHD_HTTP_SERVICE_UNAVAILABLE, "the daemon is stopping");
+            reply_status(r, MHD_HTTP_SERVICE_UNAVAILABLE, "the daemon is stopping%s",
+                         r->commit_status == 0
+                             ? ""
+                             : ", and the change may have been made: check before you repeat it");
         request_resume(r);
     }
 }

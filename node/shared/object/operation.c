@@ -189,6 +189,10 @@ int operation_of_move(struct operation *op, const struct volume *v)
         return operation_say(op, OUTCOME_DONE,
                              "volume %s is on %s; handed over after a pause of %.1fs", v->name,
                              str_or_empty(v->node_name), (double)last->pause / NS_PER_S);
+    if (is_known && v->unbound_at > last->ended_at) /* its node may have other data by that name */
+        return operation_say(op, OUTCOME_FAILED,
+                             "the move of volume %s failed: %s; the volume was unbound afterwards",
+                             v->name, last->error);
     return operation_say(op, is_known ? OUTCOME_FAILED : OUTCOME_UNKNOWN,
                          "the move of volume %s failed: %s; it is %son %s", v->name,
                          is_known ? last->error : "another move has followed it",
@@ -385,7 +389,7 @@ int operation_of_drain(struct operation *op, const struct node *n, const struct 
     int rc;
 
     if (n->spec.availability != AVAILABILITY_DRAIN)
-        return operation_say(op, OUTCOME_UNKNOWN, "node %s is no longer drained", op->target);
+        return operation_say(op, OUTCOME_UNKNOWN, "node %s is not drained", op->target);
     if (left->tasks == 0 && left->volume_count == 0)
         return operation_say(op, OUTCOME_DONE, "%s runs no task and holds no claimed volume",
                              op->target);

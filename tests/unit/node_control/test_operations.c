@@ -130,7 +130,7 @@ TEST(test_a_drain_ends_when_its_tasks_have_left)
     expect(id, "done", "runs no task");
     set_node(&w, 0, AVAILABILITY_ACTIVE);
     set_node(&w, 1, AVAILABILITY_ACTIVE);
-    expect(id, "unknown", "no longer drained");
+    expect(id, "unknown", "not drained");
     expect_list(ACCESS_READ, "update:web=done ");
 }
 

@@ -196,6 +196,11 @@ TEST(test_moves_and_failovers)
           "move:v:" B HANDED_OVER },
         { "move:v", "'State':'missing'," MOVED(",'Error':'e'"),
           "move:v:" B " failed - 0/0: the move of volume v failed: e; it is missing on h1" },
+        { "move:v",
+          "'AbandonedAt':'2026-01-02T00:00:00Z'," MOVED(
+              ",'EndedAt':'2026-01-01T00:00:00Z','Error':'e'"),
+          "move:v:" B
+          " failed - 0/0: the move of volume v failed: e; the volume was unbound afterwards" },
         { "move:v:" A, MOVED(""),
           "move:v:" A " unknown - 0/0: the move of volume v failed: another move has followed it; "
           "it is on h1" },
@@ -338,7 +343,7 @@ TEST(test_a_drain_waits_for_tasks_that_can_leave)
     expect_drain(&n, &nothing, 0,
                  "drain:h1 done - 0/0: h1 runs no task and holds no claimed volume");
     n.spec.availability = AVAILABILITY_ACTIVE;
-    expect_drain(&n, &nothing, 0, "drain:h1 unknown - 0/0: node h1 is no longer drained");
+    expect_drain(&n, &nothing, 0, "drain:h1 unknown - 0/0: node h1 is not drained");
 }
 
 #define WAITS "drain:h1 in_progress moving volumes 0/0: |waiting for volume v to leave h1"

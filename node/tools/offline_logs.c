@@ -26,6 +26,9 @@ int run_offline_logs(struct invocation *in)
         path_of("%.900s/runtime", args_text(&in->args, "state-dir", STATE_DIR_DEFAULT));
     char message[RUNTIME_MESSAGE_MAX];
 
+    if (args_text(&in->args, "since", NULL) != NULL || args_flag(&in->args, "timestamps"))
+        (void)fputs("shoal: warning: with --offline, --since and --timestamps have no effect\n",
+                    stderr);
     if (strcmp(tail, "all") != 0)
         options.tail = leading_uint(tail);
     if (runtime_logs_offline(dir.text, in->args.positional[0], &options, print_record, NULL,

@@ -76,6 +76,8 @@ daemon_kill 1
 within 5 ended "$(cat "$WORK/1/pid")"
 expect_exit 0 c logs --offline --state-dir "$WORK/1/state" stays
 expect_match up
+expect_exit 0 c logs --offline --state-dir "$WORK/1/state" --since 1s stays
+[[ $ERR == *'--since and --timestamps have no effect'* ]] || unexpected "ignored an option in silence"
 daemon_start 1
 expect_exit 0 c exec stays echo
 expect_exit 0 c stop stays

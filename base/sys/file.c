@@ -28,6 +28,12 @@ struct path path_of(const char *format, ...)
     return p;
 }
 
+void fd_close(int fd)
+{
+    if (fd >= 0)
+        (void)close(fd);
+}
+
 int file_read_fd(int fd, struct buf *out)
 {
     uint8_t chunk[16384];
@@ -64,8 +70,7 @@ int file_read_text(const char *path, char *out, size_t cap)
     int rc = len < 0 ? -errno : 0;
 
     out[len < 0 ? 0 : len] = '\0';
-    if (fd >= 0)
-        close(fd);
+    fd_close(fd);
     return rc;
 }
 

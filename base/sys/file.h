@@ -28,6 +28,9 @@ NODISCARD int file_read_text(const char *path, char *out, size_t cap);
  *   -ENOENT .., ERR_MALFORMED (also when it is still empty) */
 NODISCARD int file_read_number(const char *path, uint64_t *out);
 
+/* Closes a descriptor whose failure to close loses nothing. A negative one is not open. */
+void fd_close(int fd);
+
 enum file_durability { FILE_CACHED, FILE_SYNCED }; /* synced: the file and its directory entry */
 
 /* Replaces the file as a whole or not at all: a crash leaves the old one or the new one. */

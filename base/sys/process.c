@@ -90,8 +90,7 @@ int process_spawn(const char *const argv[], const char *dir, const char *const *
         rc = -posix_spawnp(out, argv[0], &actions, &attr, (char **)(uintptr_t)argv,
                            variables == process_inherit ? environ : (char **)(uintptr_t)env);
     for (size_t i = 0; i < high_count; i++) {
-        if (high[i].our_fd >= 0)
-            close(high[i].our_fd);
+        fd_close(high[i].our_fd);
     }
     posix_spawn_file_actions_destroy(&actions);
     posix_spawnattr_destroy(&attr);

@@ -53,9 +53,8 @@ static int make_device(struct lab_disk *d, uint64_t bytes)
     rc = control < 0 || ftruncate(memory, (off_t)bytes) < 0 ? err_errno() : -EBUSY;
     for (int i = 0; i < DEVICE_TRIES && rc == -EBUSY; i++)
         rc = take_device(d, control, memory);
-    if (control >= 0)
-        (void)close(control); /* a handle only */
-    (void)close(memory);      /* the device holds it */
+    fd_close(control);   /* a handle only */
+    (void)close(memory); /* the device holds it */
     return MIN(rc, 0);
 }
 

@@ -59,8 +59,7 @@ static int full_begin(struct guard *g)
 
 static int full_end(UNUSED struct guard *g)
 {
-    if (filler >= 0)
-        (void)close(filler); /* has no contents */
+    fd_close(filler); /* has no contents */
     filler = -1;
     return 0;
 }

@@ -48,8 +48,7 @@ static struct preload_control *open_control(struct guard *g)
                           : mmap(NULL, sizeof(struct preload_control), PROT_READ | PROT_WRITE,
                                  MAP_SHARED, fd, 0);
 
-    if (fd >= 0)
-        (void)close(fd); /* stays mapped */
+    fd_close(fd); /* stays mapped */
     return mapped == MAP_FAILED ? NULL : mapped;
 }
 

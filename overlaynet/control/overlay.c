@@ -13,6 +13,7 @@
 #include "base/byte_order.h"
 #include "base/check.h"
 #include "base/err.h"
+#include "base/sys/file.h"
 #include "overlaynet/address/egress_subnet.h"
 #include "overlaynet/address/ipam.h"
 #include "overlaynet/control/overlay_impl.h"
@@ -49,8 +50,7 @@ static uint32_t find_underlay_mtu(void)
     if (fd >= 0 && connect(fd, (struct sockaddr *)&world, sizeof(world)) == 0 &&
         getsockopt(fd, IPPROTO_IP, IP_MTU, &mtu, &len) < 0)
         mtu = 0;
-    if (fd >= 0)
-        (void)close(fd);
+    fd_close(fd);
     return mtu >= 576 ? (uint32_t)mtu : OVERLAY_UNDERLAY_MTU_DEFAULT;
 }
 
@@ -243,8 +243,7 @@ static void free_overlay(struct overlay *o)
     plumb_free(o->plumb);
     reclaim_deinit(&o->fabric.reclaim);
     free(o->fabric.common);
-    if (o->succession >= 0)
-        (void)close(o->succession); /* the next one may begin */
+    fd_close(o->succession); /* the next one may begin */
     sodium_memzero(o, sizeof(*o));
     free(o);
 }

@@ -125,8 +125,7 @@ static bool has_filter_table(const struct legacy *l)
     int fd = open(l->names, O_RDONLY | O_CLOEXEC);
     ssize_t n = fd < 0 ? 0 : read(fd, names, sizeof(names) - 1);
 
-    if (fd >= 0)
-        (void)close(fd);
+    fd_close(fd);
     names[n < 0 ? 0 : n] = '\0';
     return strstr(names, "filter\n") != NULL;
 }

@@ -14,6 +14,7 @@
 #include <unistd.h>
 #include <uv.h>
 
+#include "base/sys/file.h"
 #include "overlaynet/names/resolver_answer.h"
 #include "overlaynet/services/resolver_upstream.h"
 
@@ -385,10 +386,8 @@ int resolver_sockets_open(struct resolver_sockets *out)
 
 void resolver_sockets_close(struct resolver_sockets *sockets)
 {
-    if (sockets->udp >= 0)
-        (void)close(sockets->udp);
-    if (sockets->tcp >= 0)
-        (void)close(sockets->tcp);
+    fd_close(sockets->udp);
+    fd_close(sockets->tcp);
     sockets->udp = sockets->tcp = -1;
 }
 

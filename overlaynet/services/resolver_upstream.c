@@ -20,6 +20,7 @@
 #include "base/collections/list.h"
 #include "base/err.h"
 #include "base/log.h"
+#include "base/sys/file.h"
 #include "overlaynet/kernel/netns.h"
 #include "overlaynet/names/dns_message.h"
 
@@ -65,8 +66,7 @@ struct question {
 
 static void free_upstream(struct upstream *u)
 {
-    if (u->netns >= 0)
-        (void)close(u->netns);
+    fd_close(u->netns);
     free(u->servers);
     free(u);
 }
@@ -298,8 +298,7 @@ int upstream_new(const struct upstream_config *cfg, struct upstream **out)
     int rc = 0;
 
     if (u == NULL) {
-        if (cfg->netns >= 0)
-            (void)close(cfg->netns);
+        fd_close(cfg->netns);
         return -ENOMEM;
     }
     u->loop = cfg->loop;

@@ -130,8 +130,7 @@ static int start(const struct buildah *b, const char *const *args, const char *r
                             : open(path_of("%s/%s", b->work.text, result).text,
                                    O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     rc = out_fd < 0 ? err_errno() : spawn(b, args, out_fd, fds[1], out);
-    if (out_fd >= 0)
-        close(out_fd);
+    fd_close(out_fd);
     close(fds[1]);
     if (rc == 0)
         return fds[0];

@@ -212,8 +212,7 @@ static int leave_host_network(struct errmsg *f)
 
     if (fd < 0 || setns(fd, CLONE_NEWNET) < 0)
         rc = errmsg_system(f, fd < 0 ? fd : err_errno(), "the network of this step");
-    if (fd >= 0)
-        close(fd);
+    fd_close(fd);
     return rc;
 }
 

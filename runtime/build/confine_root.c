@@ -174,10 +174,8 @@ static int copy_executable(const char *to, struct errmsg *f)
     while (n > 0)
         n = sendfile(fd, from, NULL, 16 * MIB);
     rc = n < 0 ? errmsg_system(f, err_errno(), "%s", to) : 0;
-    if (fd >= 0)
-        close(fd);
-    if (from >= 0)
-        close(from);
+    fd_close(fd);
+    fd_close(from);
     return rc;
 }
 
@@ -224,8 +222,7 @@ static int lock_mounts(struct errmsg *f)
     fd = open(path_of("/proc/%d/ns/mnt", pid).text, O_RDONLY | O_CLOEXEC);
     if (fd < 0 || setns(fd, CLONE_NEWNS) < 0 || unshare(CLONE_NEWNS) < 0)
         rc = errmsg_system(f, err_errno(), "user namespace");
-    if (fd >= 0)
-        close(fd);
+    fd_close(fd);
     (void)kill(pid, SIGKILL);
     (void)waitpid(pid, NULL, 0);
     return rc;

@@ -197,8 +197,7 @@ static int import_layer(const struct buildah *b, struct blob_store *store,
     if (rc == 0)
         rc = blob_write_commit(store, &writer, blob, NULL);
     blob_write_abort(store, &writer);
-    if (fd >= 0)
-        close(fd);
+    fd_close(fd);
     return rc < 0 ? errmsg_system(f, rc, "layer %s", blob->text) : 0;
 }
 

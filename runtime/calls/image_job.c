@@ -31,8 +31,7 @@ static void free_image_job(struct image_job *j)
 {
     arrival_release(j->arrival);
     image_description_free(j->description);
-    if (j->fd >= 0)
-        close(j->fd);
+    fd_close(j->fd);
     free(j->path);
     free(j->config);
     free(j);

@@ -61,8 +61,7 @@ static void report_load(struct job *job)
             l->each(l->image.owner, l->loaded[i].id.text, l->loaded[i].name);
     }
     l->image.plain_done(l->image.owner, job->err, job_message(job));
-    if (l->image.fd >= 0)
-        close(l->image.fd);
+    fd_close(l->image.fd);
     free(l->image.path);
     free(l->loaded);
     free(l);

@@ -38,8 +38,7 @@ void container_take_state(struct container *c)
 
 static void close_fd(int *fd)
 {
-    if (*fd >= 0)
-        close(*fd);
+    fd_close(*fd);
     *fd = -1;
 }
 

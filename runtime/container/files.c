@@ -69,8 +69,7 @@ static void find_link_target(struct copy *c, int root_fd)
                          : readlink(path_of("/proc/self/fd/%d", fd).text, out, PATH_TEXT_MAX - 1);
 
     out[MAX(len, 0)] = '\0';
-    if (fd >= 0)
-        close(fd);
+    fd_close(fd);
 }
 
 static int find_path(struct copy *c, const struct view *v, struct errmsg *f)
@@ -179,8 +178,7 @@ static void report(struct work *w)
     struct copy *c = CONTAINER_OF(w, struct copy, work);
 
     release_container(c);
-    if (c->channel.socket >= 0)
-        close(c->channel.socket);
+    fd_close(c->channel.socket);
     for (const struct omap_node *n = omap_first(&c->changes); n != NULL && c->err == 0;
          n = omap_next(n))
         c->each(c->owner, (const char *)omap_key(n).ptr, *(enum file_change *)omap_value(n));
@@ -191,8 +189,7 @@ static void report(struct work *w)
 
 static void close_view(const struct copy *c)
 {
-    if (c->path_fd >= 0)
-        close(c->path_fd);
+    fd_close(c->path_fd);
     view_close(c->container->view);
 }
 

@@ -417,8 +417,7 @@ static void end_conmon(const struct container *c)
         uint64_t ticks, pid;
 
         if (lock != -EWOULDBLOCK) {
-            if (lock >= 0)
-                close(lock);
+            fd_close(lock);
             return;
         }
         if (i > 20 && file_read_number(pid_file.text, &pid) == 0 &&

@@ -72,8 +72,7 @@ static int mount_source(int root, const struct spec_source *s)
         return tree;
     target = fstat(tree, &st) < 0 ? -errno : open_mount_point(root, s->target, st.st_mode);
     rc = target < 0 ? target : mount_tree_attach(tree, target);
-    if (target >= 0)
-        close(target);
+    fd_close(target);
     close(tree);
     return rc;
 }
@@ -184,8 +183,7 @@ static void close_trees(const struct view *v)
     const int fds[] = { v->image_fd, v->merged_fd, v->root_fd };
 
     for (size_t i = 0; i < ARRAY_LEN(fds); i++) {
-        if (fds[i] >= 0)
-            close(fds[i]);
+        fd_close(fds[i]);
     }
 }
 

@@ -24,8 +24,7 @@ static bool exists(int root_fd, const char *path)
 {
     int fd = file_open_in_root(root_fd, path, O_PATH | O_NOFOLLOW, 0);
 
-    if (fd >= 0)
-        close(fd);
+    fd_close(fd);
     return fd >= 0;
 }
 

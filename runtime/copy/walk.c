@@ -58,8 +58,7 @@ static int walk_child(void *arg, int dir_fd, const char *name)
                           COPY_DEPTH_MAX, PATH_MAX - 1);
     fd = openat(dir_fd, name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
     rc = fd < 0 ? -errno : walk_file(w, fd);
-    if (fd >= 0)
-        close(fd);
+    fd_close(fd);
     if (rc < 0 && rc != -ENOENT)
         return rc;
     w->path[len] = '\0';

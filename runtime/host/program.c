@@ -8,6 +8,8 @@
 #include <sys/sendfile.h>
 #include <unistd.h>
 
+#include "base/sys/file.h"
+
 /* Exactly these are what crun and runc look for. */
 #define SEALS (F_SEAL_SEAL | F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_WRITE)
 
@@ -47,10 +49,8 @@ int program_copy(struct program *p)
         rc = copy_bytes(to, from, p->from.st_size);
     if (rc == 0)
         rc = seal(to, &p->fd);
-    if (from >= 0)
-        close(from);
-    if (to >= 0)
-        close(to);
+    fd_close(from);
+    fd_close(to);
     if (rc == 0)
         (void)snprintf(p->copy, sizeof(p->copy), "/proc/%d/fd/%d", (int)getpid(), p->fd);
     return rc;
@@ -58,8 +58,7 @@ int program_copy(struct program *p)
 
 void program_drop_copy(struct program *p)
 {
-    if (p->fd >= 0)
-        close(p->fd);
+    fd_close(p->fd);
     p->fd = -1;
 }
 

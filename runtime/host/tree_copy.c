@@ -119,8 +119,7 @@ static int copy_file(int from_dir, int to_dir, const char *name, const struct st
     if (rc == 0)
         rc = set_metadata(to_fd, st);
     close(from_fd);
-    if (to_fd >= 0)
-        close(to_fd);
+    fd_close(to_fd);
     return rc;
 }
 
@@ -237,8 +236,7 @@ static int descend(struct copy *c, const char *name)
     if (rc < 0) {
         if (from != NULL)
             closedir(from);
-        if (to_fd >= 0)
-            close(to_fd);
+        fd_close(to_fd);
         return rc;
     }
     if (up.from == NULL) {
@@ -338,8 +336,7 @@ static void close_all(struct copy *c)
 
     if (c->from != NULL)
         closedir(c->from);
-    if (c->to_fd >= 0)
-        close(c->to_fd);
+    fd_close(c->to_fd);
     for (size_t at = 0; at < c->levels.len; at += sizeof(up)) {
         memcpy(&up, c->levels.ptr + at, sizeof(up));
         if (up.from == NULL)

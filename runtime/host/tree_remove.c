@@ -149,8 +149,7 @@ static int remove_moved(struct removal *r)
         if (rc == 0)
             rc = remove_one(r->moved_fd, number);
     }
-    if (r->moved_fd >= 0)
-        close(r->moved_fd);
+    fd_close(r->moved_fd);
     if (rc == 0 && r->moved_name[0] != '\0')
         rc = remove_one(r->top_fd, r->moved_name);
     return rc;
@@ -168,8 +167,7 @@ static int clear_fd(int fd)
     rc = empty_dir(&r, fd, ".");
     if (rc == 0)
         return remove_moved(&r);
-    if (r.moved_fd >= 0)
-        close(r.moved_fd);
+    fd_close(r.moved_fd);
     return rc;
 }
 

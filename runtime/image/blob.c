@@ -326,8 +326,7 @@ static int prune_entry(void *arg, int dir_fd, const char *name)
         }
     }
     uv_mutex_unlock(&p->store->mutex);
-    if (fd >= 0)
-        close(fd);
+    fd_close(fd);
     return rc;
 }
 

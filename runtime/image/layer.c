@@ -160,8 +160,7 @@ void layer_unpack_abort(struct layer_store *store, struct layer_unpack *l)
     if (l->unpack == NULL)
         return;
     dir = number_path(store, l->number);
-    if (l->unpack->root_fd >= 0)
-        close(l->unpack->root_fd);
+    fd_close(l->unpack->root_fd);
     unpack_deinit(l->unpack);
     free(l->unpack);
     *l = (struct layer_unpack){ 0 };
@@ -222,8 +221,7 @@ static int inherit(struct layer_store *store, struct layer_unpack *l, const uint
     if (rc == 0)
         rc = unpack_inherit(l->unpack, fds, count, f);
     for (size_t i = 0; i < count; i++) {
-        if (fds[i] >= 0)
-            close(fds[i]);
+        fd_close(fds[i]);
     }
     return rc;
 }

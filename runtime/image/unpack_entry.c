@@ -192,8 +192,7 @@ static int make_hard_link(struct unpacker *p, const char *target, int dir, const
     } else {
         rc = linkat(from, slash == NULL ? path : slash + 1, dir, base, 0) < 0 ? -errno : 0;
     }
-    if (from >= 0)
-        close(from);
+    fd_close(from);
     return rc;
 }
 

@@ -15,8 +15,7 @@
 
 void unpack_forget_parent(struct unpacker *p)
 {
-    if (p->parent_fd >= 0)
-        close(p->parent_fd);
+    fd_close(p->parent_fd);
     p->parent_fd = -1;
 }
 
@@ -70,8 +69,7 @@ static int make_parents(struct unpacker *p, const char *path)
         if (rc < 0)
             return rc;
     }
-    if (fd >= 0)
-        close(fd);
+    fd_close(fd);
     return fd < 0 ? fd : 0;
 }
 

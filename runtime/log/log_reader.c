@@ -29,8 +29,7 @@ void log_reader_init(struct log_reader *r, const char *dir, const struct logs_op
 
 void log_reader_deinit(struct log_reader *r)
 {
-    if (r->fd >= 0)
-        close(r->fd);
+    fd_close(r->fd);
     r->fd = -1;
 }
 
@@ -48,8 +47,7 @@ static int open_number(const struct log_reader *r, uint32_t number)
 
 static void take_file(struct log_reader *r, int fd)
 {
-    if (r->fd >= 0)
-        close(r->fd);
+    fd_close(r->fd);
     r->fd = fd;
 }
 
@@ -185,8 +183,7 @@ static int open_tail(struct log_reader *r)
         int fd = open_number(r, i);
 
         if (fd < 0 || is_same_file(r->fd, fd)) {
-            if (fd >= 0)
-                close(fd);
+            fd_close(fd);
             continue;
         }
         take_file(r, fd);

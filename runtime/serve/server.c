@@ -326,8 +326,7 @@ static int listen_at(const struct registry_serve *config, struct errmsg *f)
         bind(fd, (struct sockaddr *)&address, sizeof(address)) == 0 && listen(fd, SOMAXCONN) == 0)
         return fd;
     rc = errmsg_system(f, err_errno(), "cannot listen on %s", config->listen);
-    if (fd >= 0)
-        close(fd);
+    fd_close(fd);
     return rc;
 }
 

@@ -366,8 +366,7 @@ static int fill(const struct volume *v, int image_fd, const char *subpath)
         return -errno;
     part = str_is_empty(subpath) ? -1 : file_open_in_root(root, subpath, O_RDONLY | O_DIRECTORY, 0);
     rc = fill_dir(part >= 0 ? part : root, image_fd);
-    if (part >= 0)
-        close(part);
+    fd_close(part);
     close(root);
     return rc;
 }

@@ -204,7 +204,6 @@ int wiring_connect(const struct keeper_config *c, struct netlink *nl, size_t mac
         rc = configure(c, machine, moves, why);
         netns_leave(home);
     }
-    if (netns >= 0)
-        (void)close(netns); /* a handle only */
+    fd_close(netns); /* a handle only */
     return rc < 0 && why->text[0] == '\0' ? errmsg_system(why, rc, "cannot connect a machine") : rc;
 }

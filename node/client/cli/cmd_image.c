@@ -119,8 +119,7 @@ static int run_pull(struct invocation *in)
     client_set_header(in->client, json_string_value(login));
     status = client_upload(in->client, path, null, "Content-Type: text/plain");
     client_set_header(in->client, NULL);
-    if (null >= 0)
-        (void)close(null); /* read only */
+    fd_close(null); /* read only */
     return exit_of(status);
 }
 

@@ -178,8 +178,7 @@ static int repack(const char *dir, struct errmsg *why)
         rc = errmsg_set(why, ERR_UNAVAILABLE, "%.*s", (int)said.len,
                         str_or_empty((const char *)said.ptr));
     buf_deinit(&said);
-    if (input >= 0)
-        (void)close(input); /* only in memory */
+    fd_close(input); /* only in memory */
     return rc;
 }
 

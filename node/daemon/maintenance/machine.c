@@ -148,8 +148,7 @@ static bool guard_runs(const struct machine *m)
     int fd = open(path_of("%s/lock", job_of(m).text).text, O_RDONLY | O_CLOEXEC);
     bool is_held = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) < 0;
 
-    if (fd >= 0)
-        (void)close(fd); /* was only locked */
+    fd_close(fd); /* was only locked */
     return is_held;
 }
 

@@ -135,8 +135,7 @@ int api_socket_remount(const char *socket, pid_t pid, const char *target, bool r
         return err_errno();
     tree = (int)syscall(SYS_open_tree, AT_FDCWD, socket, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
     rc = tree < 0 ? err_errno() : attach_in_child(namespace, tree, target, read_only);
-    if (tree >= 0)
-        (void)close(tree);
+    fd_close(tree);
     (void)close(namespace);
     return rc;
 }

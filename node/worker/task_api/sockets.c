@@ -84,8 +84,7 @@ static int open_socket(struct task_api *t, const struct id *task)
     int rc = fd < 0 ? fd : uv_poll_init(t->cfg.loop, &s->poll, fd);
 
     if (rc < 0) {
-        if (fd >= 0)
-            (void)close(fd);                      /* nothing was written */
+        fd_close(fd);                             /* nothing was written */
         (void)unlinkat(t->dir_fd, task->text, 0); /* if it was made: the task must not start */
         free(s);
         return rc;

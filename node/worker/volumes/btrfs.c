@@ -49,8 +49,7 @@ static bool control(const char *dir, unsigned long request, int source_fd)
     int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     bool is_done = fd >= 0 && ioctl(fd, request, &args) == 0;
 
-    if (fd >= 0)
-        close(fd);
+    fd_close(fd);
     return is_done;
 }
 

@@ -73,8 +73,7 @@ void restic_close(struct restic *r)
     const int fds[] = { r->password_fd, r->credentials_fd, r->host_key_fd };
 
     for (size_t i = 0; i < ARRAY_LEN(fds); i++)
-        if (fds[i] >= 0)
-            close(fds[i]);
+        fd_close(fds[i]);
 }
 
 static struct path ssh_option(const struct restic *r)
@@ -118,8 +117,7 @@ static int await(const struct background_job *bg, pid_t pid, int *status)
 
     while (pidfd >= 0 && !bg->is_cancelled && process_wait_fd(pidfd, CANCEL_CHECK_MS) == -ETIMEDOUT)
         continue;
-    if (pidfd >= 0)
-        close(pidfd);
+    fd_close(pidfd);
     (void)kill(pid, SIGINT); /* not yet reaped */
     return process_wait(pid, EXIT_WAIT_MS, status);
 }
@@ -171,10 +169,8 @@ int restic_run(const struct restic *r, const char *const *args, struct buf *outp
         errmsg_system(&r->job->errmsg, rc, "cannot run restic through setpriv");
     else if (status != 0)
         rc = explain(r, status, errors_fd);
-    if (errors_fd >= 0)
-        close(errors_fd);
-    if (output_fd >= 0)
-        close(output_fd);
+    fd_close(errors_fd);
+    fd_close(output_fd);
     return rc;
 }
 

@@ -135,10 +135,8 @@ static int mount_subpath(const struct container *c, const struct container_mount
     if (rc == 0 &&
         mount(path_of("/proc/self/fd/%d", fd).text, target.text, NULL, MS_BIND | MS_REC, NULL) < 0)
         rc = -errno;
-    if (fd >= 0)
-        close(fd);
-    if (volume_fd >= 0)
-        close(volume_fd);
+    fd_close(fd);
+    fd_close(volume_fd);
     if (rc < 0)
         return errmsg_system(f, rc, "cannot access subpath %.300s of the %s", m->subpath,
                              enum_text(&container_mount_kind_names, (int)m->kind));
@@ -155,10 +153,8 @@ static int use_volume(struct container *c, const char *name, const struct contai
 
     rc = volume_use(&c->rt->volumes, name, image_fd < 0 ? -1 : image_fd,
                     m == NULL ? NULL : m->subpath, out, f);
-    if (image_fd >= 0)
-        close(image_fd);
-    if (root >= 0)
-        close(root);
+    fd_close(image_fd);
+    fd_close(root);
     if (rc < 0 || m == NULL || str_is_empty(m->subpath))
         return rc;
     rc = mount_subpath(c, m, out, f);

@@ -42,8 +42,7 @@ int propagation_prepare(const struct container *c, struct sources *sources, stru
                                       (is_shared ? MOUNT_TREE_SHARED : MOUNT_TREE_SLAVE));
         sources->paths[i] = bundle_subpath(c, i);
         rc = tree < 0 ? tree : attach(tree, sources->paths[i].text, sources->items[i].is_file);
-        if (tree >= 0)
-            close(tree);
+        fd_close(tree);
         if (rc < 0)
             return errmsg_system(f, rc, "bind source path %.300s", m->source);
     }

@@ -95,10 +95,8 @@ static int mount_overlay(const struct container *c, const struct stack *s, const
         rc = errmsg_system(f, -errno, "%s/layers", state);
     else
         rc = mount_at(c, s, target, state_fd, layers_fd, f);
-    if (layers_fd >= 0)
-        close(layers_fd);
-    if (state_fd >= 0)
-        close(state_fd);
+    fd_close(layers_fd);
+    fd_close(state_fd);
     return rc;
 }
 

@@ -106,12 +106,10 @@ void stream_finish(struct runtime_stream *s)
         stream_close_handle(s, (uv_handle_t *)&s->pipes[i], &s->pipe_open[i]);
     stream_close_handle(s, (uv_handle_t *)&s->process, &s->process_open);
     stream_close_handle(s, (uv_handle_t *)&s->timer, &s->timer_open);
-    if (s->pidfd >= 0)
-        close(s->pidfd);
+    fd_close(s->pidfd);
     s->pidfd = -1;
     for (int i = 0; i < 3; i++) {
-        if (s->fds[i] >= 0)
-            close(s->fds[i]);
+        fd_close(s->fds[i]);
         s->fds[i] = -1;
     }
     if (s->pid > 0) {

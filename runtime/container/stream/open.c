@@ -188,8 +188,7 @@ static int spawn(struct runtime_stream *s, const char *console)
     for (int i = 0; i < 3; i++) {
         int theirs = ends[i][i == 0 ? 0 : 1];
 
-        if (theirs >= 0)
-            close(theirs);
+        fd_close(theirs);
     }
     if (rc < 0)
         return errmsg_system(&s->errmsg, rc, "%s exec", s->rt->oci.runtime.path);
@@ -225,8 +224,7 @@ static int open_exec(struct runtime_stream *s)
             stream_set_size(fd, s->rows, s->columns);
         } /* otherwise its stderr and exit status explain the failure */
     }
-    if (listener >= 0)
-        close(listener);
+    fd_close(listener);
     if (s->tty)
         (void)unlink(console.text);
     if (rc < 0 && s->pid > 0)

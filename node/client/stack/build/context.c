@@ -215,8 +215,7 @@ static int put_file(struct walk *w, int dir_fd, const char *name, const struct s
                     : put_bytes(w, w->piece, (size_t)n);
         left -= n;
     }
-    if (fd >= 0)
-        (void)close(fd); /* read only */
+    fd_close(fd); /* read only */
     return rc;
 }
 
@@ -295,8 +294,7 @@ static int put_directory(struct walk *w, int parent_fd, const char *name)
         free(entries[i]);
     }
     free(entries);
-    if (fd >= 0)
-        (void)close(fd); /* read only */
+    fd_close(fd); /* read only */
     return rc;
 }
 

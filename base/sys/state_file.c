@@ -61,11 +61,9 @@ int state_file_remove(const char *dir, const char *name)
     return rc;
 }
 
-static int remove_entry(const char *path, const struct stat *st, int flag, struct FTW *ftw)
+static int remove_entry(const char *path, UNUSED const struct stat *st, UNUSED int flag,
+                        UNUSED struct FTW *ftw)
 {
-    (void)st;
-    (void)flag;
-    (void)ftw;
     return remove(path);
 }
 

@@ -68,37 +68,32 @@ static int edit(struct guard *g, const char *kind, const char *name,
     return rc;
 }
 
-static void drain(struct guard *g, json_t *spec)
+static void drain(UNUSED struct guard *g, json_t *spec)
 {
-    (void)g;
     IGNORE(json_object_set_new(spec, "Availability", json_string("drain")));
 }
 
-static void activate(struct guard *g, json_t *spec)
+static void activate(UNUSED struct guard *g, json_t *spec)
 {
-    (void)g;
     IGNORE(json_object_set_new(spec, "Availability", json_string("active")));
 }
 
-static void make_worker(struct guard *g, json_t *spec)
+static void make_worker(UNUSED struct guard *g, json_t *spec)
 {
-    (void)g;
     IGNORE(json_object_set_new(spec, "Role", json_string("worker")));
 }
 
-static void make_manager(struct guard *g, json_t *spec)
+static void make_manager(UNUSED struct guard *g, json_t *spec)
 {
-    (void)g;
     IGNORE(json_object_set_new(spec, "Role", json_string("manager")));
 }
 
 /* As `service update --force`. */
-static void force(struct guard *g, json_t *spec)
+static void force(UNUSED struct guard *g, json_t *spec)
 {
     json_t *task = json_object_get(spec, "TaskTemplate");
     json_int_t forced = json_integer_value(json_object_get(task, "ForceUpdate"));
 
-    (void)g;
     IGNORE(json_object_set_new(task, "ForceUpdate", json_integer(forced + 1)));
 }
 

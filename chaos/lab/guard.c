@@ -27,9 +27,8 @@ static const struct fault_work *const works[FAULT_KIND_COUNT] = {
 
 static volatile sig_atomic_t asked_to_end;
 
-static void on_signal(int number)
+static void on_signal(UNUSED int number)
 {
-    (void)number;
     asked_to_end = 1;
 }
 

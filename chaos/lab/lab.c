@@ -28,9 +28,8 @@ enum {
 
 static volatile sig_atomic_t interrupted;
 
-static void on_interrupt(int number)
+static void on_interrupt(UNUSED int number)
 {
-    (void)number;
     interrupted = 1;
 }
 

@@ -53,14 +53,13 @@ void lab_each_group(const char *name, void (*each)(void *ctx, const char *path),
         (void)endmntent(mounts);
 }
 
-static int kill_group(const char *path, const struct stat *st, int type, struct FTW *at)
+static int kill_group(const char *path, UNUSED const struct stat *st, int type,
+                      UNUSED struct FTW *at)
 {
     char file[1024];
     FILE *processes;
     int pid;
 
-    (void)st;
-    (void)at;
     if (type != FTW_D && type != FTW_DP)
         return 0;
     (void)snprintf(file, sizeof(file), "%s/cgroup.procs", path);
@@ -85,10 +84,9 @@ static void remove_group(void *ctx, const char *path)
 
 /* --- The folder */
 
-static int remove_one(const char *path, const struct stat *st, int type, struct FTW *at)
+static int remove_one(const char *path, UNUSED const struct stat *st, int type,
+                      UNUSED struct FTW *at)
 {
-    (void)st;
-    (void)at;
     (void)(type == FTW_DP ? rmdir(path) : unlink(path)); /* the folder itself is checked after */
     return 0;
 }

@@ -100,17 +100,15 @@ static size_t count_rules(pid_t pid)
 
 static size_t groups; /* nftw has no argument for its callback; only the main thread counts */
 
-static int count_group(const char *path, const struct stat *st, int type, struct FTW *at)
+static int count_group(const char *path, UNUSED const struct stat *st, int type, struct FTW *at)
 {
-    (void)st;
     /* Those of containers: a node makes their parents for its first task, and keeps them. */
     groups += type == FTW_D && strlen(path + at->base) >= ID_LEN;
     return 0;
 }
 
-static void count_groups(void *ctx, const char *path)
+static void count_groups(UNUSED void *ctx, const char *path)
 {
-    (void)ctx;
     (void)nftw(path, count_group, 16, FTW_PHYS | FTW_MOUNT); /* NOLINT(concurrency-mt-unsafe) */
 }
 

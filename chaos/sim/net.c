@@ -25,12 +25,11 @@ void sim_net_init(struct sim_net *n, struct sim_clock *clock, struct prng prng,
     n->delay_mean = 200 * NS_PER_US;
 }
 
-static void arrive(void *ctx, uint64_t arg)
+static void arrive(void *ctx, UNUSED uint64_t arg)
 {
     struct packet *p = ctx;
     struct sim_net *n = p->net;
 
-    (void)arg;
     n->deliver(n->ctx, p->from, p->to, slice_of(p->bytes, p->len));
     free(p);
 }

@@ -66,15 +66,13 @@ struct daemon {
 
 /* --- Clocks of the log */
 
-static wall_ns wall_clock(void *arg)
+static wall_ns wall_clock(UNUSED void *arg)
 {
-    (void)arg;
     return clock_wall();
 }
 
-static mono_ns mono_clock(void *arg)
+static mono_ns mono_clock(UNUSED void *arg)
 {
-    (void)arg;
     return uv_hrtime();
 }
 
@@ -176,20 +174,18 @@ static void on_signal(uv_signal_t *handle, int number)
 }
 
 /* The end of a terminal session is no reason to stop. */
-static void on_hangup(uv_signal_t *handle, int number)
+static void on_hangup(UNUSED uv_signal_t *handle, int number)
 {
-    (void)handle;
     log_info("daemon", "signal %d ignored", number);
 }
 
 /* --- Host shutdown */
 
-static void on_shut_down(void *owner, int err, const char *message)
+static void on_shut_down(void *owner, int err, UNUSED const char *message)
 {
     struct daemon *d = owner;
 
     (void)err; /* always 0, as `message` is "" */
-    (void)message;
     if (!d->stopping)
         log_info("daemon", "all containers have stopped; daemon stopping");
     stop(d, 0);

@@ -12,9 +12,8 @@
 static const char *loaded_path;
 static struct config loaded; /* without what the command line replaced */
 
-static void on_refused(void *ctx, unsigned line, const char *why)
+static void on_refused(UNUSED void *ctx, unsigned line, const char *why)
 {
-    (void)ctx;
     (void)fprintf(stderr, "shoal: daemon: %s:%u: %s\n", loaded_path, line, why);
 }
 

@@ -47,12 +47,11 @@ static void on_closed(void *owner)
     (void)owner; /* the loop has nothing left, and returns */
 }
 
-static void on_shut_down(void *owner, int err, const char *message)
+static void on_shut_down(void *owner, int err, UNUSED const char *message)
 {
     struct shutdown *s = owner;
 
     (void)err; /* always 0, as `message` is "" */
-    (void)message;
     runtime_close(s->runtime, on_closed, s);
 }
 
@@ -78,12 +77,9 @@ static void on_ready(void *owner, int err, const char *message)
     runtime_shut_down(s->runtime, on_shut_down, s);
 }
 
-static void ignore_event(void *owner, enum container_event_kind kind,
-                         const struct container_info *info)
+static void ignore_event(UNUSED void *owner, UNUSED enum container_event_kind kind,
+                         UNUSED const struct container_info *info)
 {
-    (void)owner;
-    (void)kind;
-    (void)info;
 }
 
 static int stop_rest(const struct daemon_options *options, struct errmsg *why)

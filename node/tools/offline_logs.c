@@ -9,12 +9,9 @@
 
 #define STATE_DIR_DEFAULT "/var/lib/shoal"
 
-static void print_record(void *owner, enum stream_source source, wall_ns time, struct slice text,
-                         bool partial)
+static void print_record(UNUSED void *owner, enum stream_source source, UNUSED wall_ns time,
+                         struct slice text, UNUSED bool partial)
 {
-    (void)owner;
-    (void)time;
-    (void)partial;
     (void)fwrite(text.ptr, 1, text.len, source == STREAM_STDERR ? stderr : stdout);
 }
 

@@ -27,9 +27,8 @@ static int report(const struct errmsg *why)
     return EXIT_ERROR;
 }
 
-static bool never(void *arg)
+static bool never(UNUSED void *arg)
 {
-    (void)arg;
     return false;
 }
 

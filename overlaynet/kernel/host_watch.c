@@ -58,13 +58,11 @@ static void call_soon(struct host_watch *w)
     (void)uv_timer_start(&w->pause, on_pause, due - now, 0); /* fails on a closing handle only */
 }
 
-static void on_message(uv_poll_t *poll, int status, int events)
+static void on_message(uv_poll_t *poll, UNUSED int status, UNUSED int events)
 {
     struct source *s = CONTAINER_OF(poll, struct source, poll);
     char bytes[4096];
 
-    (void)status;
-    (void)events;
     while (recv(mnl_socket_get_fd(s->socket), bytes, sizeof(bytes), MSG_DONTWAIT) >= 0 ||
            errno == ENOBUFS)
         ; /* lost messages are changes, too */

@@ -22,17 +22,14 @@ static void end_if_over(const struct overlay *o)
         _exit(0);
 }
 
-static void on_change(uv_fs_event_t *watch, const char *name, int events, int status)
+static void on_change(uv_fs_event_t *watch, UNUSED const char *name, UNUSED int events,
+                      UNUSED int status)
 {
-    (void)name;
-    (void)events;
-    (void)status;
     end_if_over(watch->data);
 }
 
-static void on_limit(uv_timer_t *limit)
+static void on_limit(UNUSED uv_timer_t *limit)
 {
-    (void)limit;
     _exit(0);
 }
 

@@ -236,11 +236,10 @@ static void answer(struct resolver_seat *seat, struct connection *c, const struc
 
 /* --- UDP ------------------------------------------------------------------------------------- */
 
-static void lend_buffer(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
+static void lend_buffer(uv_handle_t *handle, UNUSED size_t suggested, uv_buf_t *buf)
 {
     struct resolver_seat *seat = CONTAINER_OF((uv_udp_t *)handle, struct resolver_seat, udp);
 
-    (void)suggested;
     *buf = uv_buf_init((char *)seat->resolver->in, sizeof(seat->resolver->in));
 }
 
@@ -259,11 +258,10 @@ static void on_datagram(uv_udp_t *udp, ssize_t len, const uv_buf_t *buf,
 
 /* --- TCP ------------------------------------------------------------------------------------- */
 
-static void lend_room(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
+static void lend_room(uv_handle_t *handle, UNUSED size_t suggested, uv_buf_t *buf)
 {
     struct connection *c = CONTAINER_OF((uv_tcp_t *)handle, struct connection, tcp);
 
-    (void)suggested;
     *buf = uv_buf_init((char *)c->in + c->len, (unsigned)(sizeof(c->in) - c->len));
 }
 
@@ -287,11 +285,10 @@ static bool take_queries(struct connection *c)
     return true;
 }
 
-static void on_bytes(uv_stream_t *stream, ssize_t len, const uv_buf_t *buf)
+static void on_bytes(uv_stream_t *stream, ssize_t len, UNUSED const uv_buf_t *buf)
 {
     struct connection *c = CONTAINER_OF((uv_tcp_t *)stream, struct connection, tcp);
 
-    (void)buf;
     if (len < 0) {
         connection_close(c);
         return;

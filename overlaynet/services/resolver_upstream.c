@@ -166,29 +166,26 @@ static ares_socket_t open_socket(int family, int type, int protocol, void *ctx)
     return fd;
 }
 
-static int close_socket(ares_socket_t fd, void *ctx)
+static int close_socket(ares_socket_t fd, UNUSED void *ctx)
 {
-    (void)ctx;
     return close(fd);
 }
 
 static int connect_socket(ares_socket_t fd, const struct sockaddr *to, ares_socklen_t len,
-                          void *ctx)
+                          UNUSED void *ctx)
 {
-    (void)ctx;
     return connect(fd, to, len);
 }
 
 static ares_ssize_t receive(ares_socket_t fd, void *out, size_t len, int flags,
-                            struct sockaddr *from, ares_socklen_t *from_len, void *ctx)
+                            struct sockaddr *from, ares_socklen_t *from_len, UNUSED void *ctx)
 {
-    (void)ctx;
     return recvfrom(fd, out, len, flags, from, from_len);
 }
 
-static ares_ssize_t send_all(ares_socket_t fd, const struct iovec *parts, int count, void *ctx)
+static ares_ssize_t send_all(ares_socket_t fd, const struct iovec *parts, int count,
+                             UNUSED void *ctx)
 {
-    (void)ctx;
     return writev(fd, parts, count);
 }
 
@@ -355,13 +352,12 @@ static int err_from_ares(int status)
 }
 
 /* Replies that only say that there is no such name or record are replies like any other. */
-static void on_reply(void *ctx, int status, int timeouts, unsigned char *reply, int len)
+static void on_reply(void *ctx, int status, UNUSED int timeouts, unsigned char *reply, int len)
 {
     struct question *q = ctx;
     bool has_reply = reply != NULL && len >= DNS_HEADER_LEN;
     int err = has_reply ? 0 : err_from_ares(status);
 
-    (void)timeouts;
     q->upstream->pending--;
     if (has_reply && q->transport == DNS_UDP_LARGE && (reply[3] & 15) == DNS_FORMERR)
         q->upstream->lost_edns = true;

@@ -201,9 +201,8 @@ static int fill(const struct confinement *c, struct errmsg *f)
 
 /* --- Entering */
 
-static int wait_for_signal(void *unused)
+static int wait_for_signal(UNUSED void *unused)
 {
-    (void)unused;
     return pause();
 }
 

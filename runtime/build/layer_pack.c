@@ -26,11 +26,10 @@ struct pack {
     char bytes[XATTR_BYTES_MAX];
 };
 
-static la_ssize_t on_write(struct archive *tar, void *arg, const void *bytes, size_t len)
+static la_ssize_t on_write(UNUSED struct archive *tar, void *arg, const void *bytes, size_t len)
 {
     struct pack *p = arg;
 
-    (void)tar;
     if (p->write_err == 0)
         p->write_err =
             atomic_load(p->cancel) ? ERR_CLOSED : blob_write(&p->writer, slice_of(bytes, len));

@@ -127,12 +127,10 @@ void container_collect(struct container *c)
     work_submit(c->rt->pools, container_pool(c), &c->collect_work);
 }
 
-static void on_monitor(uv_poll_t *poll, int status, int events)
+static void on_monitor(uv_poll_t *poll, UNUSED int status, UNUSED int events)
 {
     struct container *c = CONTAINER_OF(poll, struct container, monitor);
 
-    (void)status;
-    (void)events;
     if (atomic_load(&c->rt->closing))
         stop_monitoring(c); /* the next daemon collects it */
     else

@@ -79,9 +79,8 @@ static int load_container(struct opening *o, const char *id)
     return 0;
 }
 
-static int load_entry(void *arg, int dir_fd, const char *name)
+static int load_entry(void *arg, UNUSED int dir_fd, const char *name)
 {
-    (void)dir_fd;
     if (strlen(name) > CONTAINER_ID_LEN_MAX)
         return 0;
     return load_container(arg, name);
@@ -106,13 +105,12 @@ static bool was_found(const struct opening *o, const char *id)
     return false;
 }
 
-static int sweep_entry(void *arg, int dir_fd, const char *name)
+static int sweep_entry(void *arg, UNUSED int dir_fd, const char *name)
 {
     struct sweep *s = arg;
     struct container *c;
     struct path p = path_of("%s/%s", s->parent, name);
 
-    (void)dir_fd;
     if (name[0] == '.' || strlen(name) > CONTAINER_ID_LEN_MAX || was_found(s->opening, name))
         return 0;
     if (container_new(s->opening->rt, &c) < 0)

@@ -116,13 +116,12 @@ static void take_result(struct health *h, bool ok)
         set_state(h, HEALTH_UNHEALTHY);
 }
 
-static void on_output(void *owner, enum stream_source source, struct slice bytes)
+static void on_output(void *owner, UNUSED enum stream_source source, struct slice bytes)
 {
     struct health *h = owner;
     size_t room = HEALTH_OUTPUT_MAX - h->output_len;
     size_t len = MIN(bytes.len, room);
 
-    (void)source;
     if (len > 0)
         memcpy(h->output + h->output_len, bytes.ptr, len);
     h->output_len += len;

@@ -432,11 +432,10 @@ static void end_conmon(const struct container *c)
     }
 }
 
-static int detach_entry(void *arg, int dir_fd, const char *name)
+static int detach_entry(void *arg, UNUSED int dir_fd, const char *name)
 {
     const struct container *c = arg;
 
-    (void)dir_fd;
     (void)umount2(path_of("%s/%s", c->run_dir.text, name).text,
                   MNT_DETACH); /* most are no mounts */
     return 0;

@@ -31,12 +31,11 @@ static bool has_name(const struct search *s, const char *id)
     return same;
 }
 
-static int note_if_meant(void *arg, int dir_fd, const char *id)
+static int note_if_meant(void *arg, UNUSED int dir_fd, const char *id)
 {
     struct search *s = arg;
     bool exact = strcmp(id, s->key) == 0 || has_name(s, id);
 
-    (void)dir_fd;
     if (s->exact || strlen(id) > CONTAINER_ID_LEN_MAX)
         return 0;
     if (!exact && strncmp(id, s->key, strlen(s->key)) != 0)

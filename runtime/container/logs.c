@@ -126,12 +126,10 @@ static void read_on(struct runtime_logs *l)
     work_submit(l->rt->pools, POOL_QUICK, &l->work);
 }
 
-static void on_change(uv_fs_event_t *watch, const char *name, int events, int status)
+static void on_change(uv_fs_event_t *watch, const char *name, UNUSED int events, UNUSED int status)
 {
     struct runtime_logs *l = watch->data;
 
-    (void)events;
-    (void)status;
     if (!l->held && !l->closed && (name == NULL || strncmp(name, "log", 3) == 0))
         read_on(l);
 }

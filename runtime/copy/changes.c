@@ -42,12 +42,11 @@ static int note(struct search *s, const char *path, enum file_change change)
     return omap_set(s->found, key, &values[change]);
 }
 
-static int note_if_deleted(void *arg, int dir_fd, const char *name)
+static int note_if_deleted(void *arg, UNUSED int dir_fd, const char *name)
 {
     struct search *s = arg;
     struct path path = path_of("%s/%.255s", s->dir, name);
 
-    (void)dir_fd;
     return exists(s->trees->merged_fd, path.text) ? 0 : note(s, path.text, FILE_DELETED);
 }
 

@@ -40,12 +40,11 @@ struct place {
     char base[NORMAL_PART_MAX + 1]; /* "" = the target directory itself */
 };
 
-static la_ssize_t on_input(struct archive *tar, void *arg, const void **out)
+static la_ssize_t on_input(UNUSED struct archive *tar, void *arg, const void **out)
 {
     struct receiver *r = arg;
     la_ssize_t n = channel_receive(r->from, r->block, sizeof(r->block));
 
-    (void)tar;
     *out = r->block;
     r->is_at_end = n == 0;
     return n;

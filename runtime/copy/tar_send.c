@@ -25,9 +25,8 @@ struct sender {
     char block[XATTR_BYTES_MAX];
 };
 
-static la_ssize_t on_output(struct archive *tar, void *arg, const void *bytes, size_t len)
+static la_ssize_t on_output(UNUSED struct archive *tar, void *arg, const void *bytes, size_t len)
 {
-    (void)tar;
     return channel_send(arg, slice_of(bytes, len));
 }
 

@@ -296,9 +296,8 @@ void cgroup_each_process(const struct cgroup_host *host, const char *path,
 
 /* --- Removing */
 
-static void kill_one(void *arg, pid_t pid)
+static void kill_one(UNUSED void *arg, pid_t pid)
 {
-    (void)arg;
     (void)kill(pid, SIGKILL); /* gone already is fine */
 }
 

@@ -51,12 +51,11 @@ struct named {
     size_t count, cap;
 };
 
-static int note_named(void *arg, int dir_fd, const char *name)
+static int note_named(void *arg, UNUSED int dir_fd, const char *name)
 {
     struct named *n = arg;
     struct path link = path_of("%s/chain/%s", n->store->dir.text, name);
 
-    (void)dir_fd;
     if (ARRAY_RESERVE(n->numbers, n->cap, n->count + 1) < 0)
         return -ENOMEM;
     n->numbers[n->count++] = read_number(link.text);
@@ -70,13 +69,12 @@ static int compare_u64(const void *a, const void *b)
     return (*x > *y) - (*x < *y);
 }
 
-static int remove_unnamed(void *arg, int dir_fd, const char *name)
+static int remove_unnamed(void *arg, UNUSED int dir_fd, const char *name)
 {
     struct named *n = arg;
     uint64_t number = leading_uint(name);
     struct path p = path_of("%s/%s", n->store->dir.text, name);
 
-    (void)dir_fd;
     if (number == 0) /* chain */
         return 0;
     n->store->next_number = MAX(n->store->next_number, number + 1);
@@ -293,7 +291,7 @@ struct prune {
     struct blob_prune *out;
 };
 
-static int prune_entry(void *arg, int dir_fd, const char *name)
+static int prune_entry(void *arg, UNUSED int dir_fd, const char *name)
 {
     struct prune *p = arg;
     char text[DIGEST_TEXT_LEN + 8];
@@ -306,7 +304,6 @@ static int prune_entry(void *arg, int dir_fd, const char *name)
     bool removed = false;
     int rc = 0;
 
-    (void)dir_fd;
     (void)snprintf(text, sizeof(text), "sha256:%.70s", name);
     if (digest_parse(slice_of_str(text), &chain) == 0 && p->keep(p->arg, &chain))
         return 0;

@@ -126,14 +126,12 @@ static size_t on_body(char *bytes, size_t size, size_t count, void *arg)
     return len;
 }
 
-static int on_progress(void *arg, curl_off_t total, curl_off_t count, curl_off_t upload_total,
-                       curl_off_t uploaded)
+static int on_progress(void *arg, UNUSED curl_off_t total, curl_off_t count,
+                       UNUSED curl_off_t upload_total, curl_off_t uploaded)
 {
     struct transfer *t = arg;
     uint64_t now = uv_hrtime(), moved = (uint64_t)count + (uint64_t)uploaded;
 
-    (void)total;
-    (void)upload_total;
     if (moved != t->last_count || t->last_time == 0) {
         t->last_count = moved;
         t->last_time = now;

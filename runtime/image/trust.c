@@ -34,14 +34,13 @@ void trust_add_roots(CURL *curl, const struct buf *pem)
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 
-static CURLcode on_tls_context(CURL *curl, void *tls, void *ctx)
+static CURLcode on_tls_context(UNUSED CURL *curl, void *tls, void *ctx)
 {
     const struct buf *pem = ctx;
     BIO *in = BIO_new_mem_buf(pem->ptr, (int)pem->len);
     int added = 0;
     X509 *root;
 
-    (void)curl;
     if (in == NULL)
         return CURLE_OUT_OF_MEMORY;
     while ((root = PEM_read_bio_X509(in, NULL, NULL, NULL)) != NULL) {

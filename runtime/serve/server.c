@@ -237,13 +237,12 @@ static enum MHD_Result send_answer(struct call *c)
 }
 
 static enum MHD_Result on_access(void *cls, struct MHD_Connection *conn, const char *path,
-                                 const char *method, const char *version, const char *bytes,
+                                 const char *method, UNUSED const char *version, const char *bytes,
                                  size_t *len, void **state)
 {
     struct server *s = cls;
     struct call *c = *state;
 
-    (void)version;
     if (c == NULL) {
         *state = c = malloc(sizeof(*c));
         if (c == NULL)
@@ -272,14 +271,11 @@ static enum MHD_Result on_access(void *cls, struct MHD_Connection *conn, const c
     return send_answer(c);
 }
 
-static void on_completed(void *cls, struct MHD_Connection *conn, void **state,
-                         enum MHD_RequestTerminationCode why)
+static void on_completed(UNUSED void *cls, UNUSED struct MHD_Connection *conn, void **state,
+                         UNUSED enum MHD_RequestTerminationCode why)
 {
     struct call *c = *state;
 
-    (void)cls;
-    (void)conn;
-    (void)why;
     if (c == NULL)
         return;
     if (c->upload != NULL) /* the connection broke within the body */

@@ -128,7 +128,7 @@ static int add_volume(struct volume_store *store, const char *name, struct volum
 }
 
 /* One without `meta` was left by a crash during its creation or removal. */
-static int load_volume(void *arg, int dir_fd, const char *name)
+static int load_volume(void *arg, UNUSED int dir_fd, const char *name)
 {
     struct volume_store *store = arg;
     struct path dir = path_of("%s/%s", store->dir.text, name);
@@ -137,7 +137,6 @@ static int load_volume(void *arg, int dir_fd, const char *name)
     bool damaged;
     int rc;
 
-    (void)dir_fd;
     if (strlen(name) > CONTAINER_NAME_LEN_MAX || name[0] == '.') /* copies from other nodes */
         return 0;
     rc = read_meta(dir.text, &meta);
@@ -335,9 +334,8 @@ void volume_unref(struct volume_store *store, const char *name)
     uv_mutex_unlock(&store->mutex);
 }
 
-static int note_entry(void *arg, int dir_fd, const char *name)
+static int note_entry(void *arg, UNUSED int dir_fd, const char *name)
 {
-    (void)dir_fd;
     if (strcmp(name, "lost+found") != 0)
         *(bool *)arg = true;
     return 0;

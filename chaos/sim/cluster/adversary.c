@@ -23,11 +23,10 @@ static mono_ns some_time(struct world *w, uint64_t most_ms)
 
 /* --- The network */
 
-static void on_heal(void *ctx, uint64_t arg)
+static void on_heal(void *ctx, UNUSED uint64_t arg)
 {
     struct world *w = ctx;
 
-    (void)arg;
     if (w->over)
         return;
     sim_trace_line(&w->trace, w->clock.now, "the network is whole");
@@ -64,11 +63,10 @@ static void cut_one_way(struct world *w)
 
 /* --- Processes and power */
 
-void adversary_on_restart(void *ctx, uint64_t arg)
+void adversary_on_restart(void *ctx, UNUSED uint64_t arg)
 {
     struct computer *c = ctx;
 
-    (void)arg;
     if (c->world->over)
         return;
     if (!c->powered)
@@ -129,11 +127,10 @@ static void leave(struct world *w)
     joins_leave(any_computer(w));
 }
 
-void adversary_on_resumed(void *ctx, uint64_t arg)
+void adversary_on_resumed(void *ctx, UNUSED uint64_t arg)
 {
     struct computer *c = ctx;
 
-    (void)arg;
     if (c->world->over)
         return;
     if (c->daemon != NULL)
@@ -318,13 +315,12 @@ static void next_act(struct world *w)
     sim_clock_after(&w->clock, gap, on_act, w, w->result.acts);
 }
 
-static void on_strike(void *ctx, uint64_t arg)
+static void on_strike(void *ctx, UNUSED uint64_t arg)
 {
     struct computer *c = ctx;
     struct world *w = c->world;
     struct prng kept = w->adversary;
 
-    (void)arg;
     if (w->over || w->healing || !w->is_born)
         return;
     w->adversary = prng_fork_u64(&kept, w->clock.now);
@@ -370,11 +366,10 @@ static void activate_one(struct world *w)
     }
 }
 
-static void on_tend(void *ctx, uint64_t arg)
+static void on_tend(void *ctx, UNUSED uint64_t arg)
 {
     struct world *w = ctx;
 
-    (void)arg;
     if (w->over)
         return;
     activate_one(w);

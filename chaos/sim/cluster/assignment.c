@@ -178,11 +178,10 @@ int assignment_encrypt(const struct agent_driver *d, uint8_t **out, size_t *out_
     return 0;
 }
 
-int assignment_write(const char *state_dir, const uint8_t *bytes, size_t len)
+int assignment_write(UNUSED const char *state_dir, const uint8_t *bytes, size_t len)
 {
     const struct daemon *d = running_daemon();
 
-    (void)state_dir;
     if (d->loop.dead)
         return 0;
     if (disk_fails(d->computer))

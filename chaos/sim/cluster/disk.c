@@ -52,12 +52,11 @@ struct raft_disk {
     uv_work_t close;
 };
 
-int raft_disk_open(uv_loop_t *loop, const char *dir, const struct raft_disk_events *events,
+int raft_disk_open(uv_loop_t *loop, UNUSED const char *dir, const struct raft_disk_events *events,
                    struct raft_disk **out)
 {
     struct raft_disk *d = calloc(1, sizeof(*d));
 
-    (void)dir;
     CHECK(d != NULL);
     d->computer = computer_of_loop(loop);
     d->loop = CONTAINER_OF(loop, struct sim_loop, uv);
@@ -109,12 +108,11 @@ static void run_op(uv_work_t *req)
         q->status = disk_mem_run(q->disk->computer->raft_disk, op);
 }
 
-static void after_op(uv_work_t *req, int status)
+static void after_op(uv_work_t *req, UNUSED int status)
 {
     struct disk_queue *q = CONTAINER_OF(req, struct disk_queue, req);
     struct raft_disk *d = q->disk;
 
-    (void)status;
     if (q->status == 0 && q->next < q->job.op_count) {
         start_op(q);
         return;
@@ -148,18 +146,16 @@ bool raft_disk_is_busy(const struct raft_disk *d, unsigned queue)
     return d->queues[queue].busy;
 }
 
-static void nothing(uv_work_t *req)
+static void nothing(UNUSED uv_work_t *req)
 {
-    (void)req;
 }
 
-static void after_close(uv_work_t *req, int status)
+static void after_close(uv_work_t *req, UNUSED int status)
 {
     struct raft_disk *d = CONTAINER_OF(req, struct raft_disk, close);
     void (*on_closed)(void *ctx) = d->on_closed;
     void *ctx = d->closed_ctx;
 
-    (void)status;
     free(d);
     if (on_closed != NULL)
         on_closed(ctx);
@@ -204,15 +200,12 @@ static struct slice row_key(unsigned kind, const struct id *id, char out[ROW_KEY
 }
 
 /* The path does not matter: the loop that runs says whose disk it is. */
-int store_disk_open(const char *path, const uint8_t key[STORE_DISK_KEY_LEN],
-                    struct store_disk **out, struct errmsg *why)
+int store_disk_open(UNUSED const char *path, UNUSED const uint8_t key[STORE_DISK_KEY_LEN],
+                    struct store_disk **out, UNUSED struct errmsg *why)
 {
     struct store_disk *d = calloc(1, sizeof(*d));
     struct sim_loop *q = loop_enter(NULL);
 
-    (void)path;
-    (void)key;
-    (void)why;
     loop_leave(q);
     CHECK(d != NULL && q != NULL);
     running_daemon()->store_hash = 0;
@@ -227,9 +220,8 @@ void store_disk_close(struct store_disk *d)
     free(d);
 }
 
-int store_disk_load(struct store_disk *d, struct store *s, struct errmsg *why)
+int store_disk_load(struct store_disk *d, struct store *s, UNUSED struct errmsg *why)
 {
-    (void)why;
     for (const struct omap_node *n = omap_first(&d->computer->stored); n != NULL;
          n = omap_next(n)) {
         const struct buf *bytes = omap_value(n);

@@ -159,11 +159,10 @@ static void fetch_work(uv_work_t *req)
         CHECK(omap_set(&d->computer->images, slice_of_str(f->reference), d) == 0);
 }
 
-static void fetch_done(uv_work_t *req, int status)
+static void fetch_done(uv_work_t *req, UNUSED int status)
 {
     struct fetch *f = CONTAINER_OF(req, struct fetch, req);
 
-    (void)status;
     f->done(f->owner, f->fails ? ERR_UNAVAILABLE : 0, f->fails ? "no peer has it" : "");
     free(f->reference);
     free(f);

@@ -397,12 +397,11 @@ void joins_tidy(struct world *w)
 
 /* --- Life */
 
-static void on_thought(void *ctx, uint64_t arg)
+static void on_thought(void *ctx, UNUSED uint64_t arg)
 {
     struct joiner *j = ctx;
     struct daemon *leader = willing_leader(j->world);
 
-    (void)arg;
     if (j->world->over)
         return;
     if (j->world->healing || !j->world->is_born || prng_chance(&j->prng, 0.3))

@@ -350,7 +350,7 @@ static bool moves(struct user *u, const struct store *s)
     return true;
 }
 
-static void on_read(void *owner, int err, const struct errmsg *why)
+static void on_read(void *owner, int err, UNUSED const struct errmsg *why)
 {
     struct user *u = owner;
     struct transaction t = { 0 };
@@ -359,7 +359,6 @@ static void on_read(void *owner, int err, const struct errmsg *why)
     struct admit a;
     int rc;
 
-    (void)why;
     if (err < 0 || u->world->over || u->at->loop.dead || u->at->stopping ||
         manager_of(u->at) == NULL) {
         finish(u);
@@ -389,12 +388,11 @@ static void on_read(void *owner, int err, const struct errmsg *why)
     manager_propose(manager_of(u->at), &t, on_proposed, u);
 }
 
-static void on_thought(void *ctx, uint64_t arg)
+static void on_thought(void *ctx, UNUSED uint64_t arg)
 {
     struct user *u = ctx;
     struct sim_loop *before;
 
-    (void)arg;
     if (u->world->over || u->world->operators->stopped)
         return;
     u->at = any_manager(u->world, &u->prng);

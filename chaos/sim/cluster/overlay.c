@@ -121,10 +121,8 @@ int overlay_network_remove(struct overlay *o, const struct id *network_id)
     return 0;
 }
 
-int overlay_peer_set(struct overlay *o, const struct overlay_peer *peer)
+int overlay_peer_set(UNUSED struct overlay *o, UNUSED const struct overlay_peer *peer)
 {
-    (void)o;
-    (void)peer;
     return 0;
 }
 
@@ -159,10 +157,8 @@ bool overlay_may_forward(UNUSED struct overlay *o, UNUSED struct slice packet)
     return false;
 }
 
-void overlay_peer_remove(struct overlay *o, const struct id *node_id)
+void overlay_peer_remove(UNUSED struct overlay *o, UNUSED const struct id *node_id)
 {
-    (void)o;
-    (void)node_id;
 }
 
 int overlay_endpoint_set(struct overlay *o, const struct overlay_endpoint *endpoint)
@@ -172,12 +168,9 @@ int overlay_endpoint_set(struct overlay *o, const struct overlay_endpoint *endpo
     return known ? 0 : ERR_NOT_FOUND;
 }
 
-void overlay_endpoint_remove(struct overlay *o, const struct id *network_id,
-                             const struct id *endpoint_id)
+void overlay_endpoint_remove(UNUSED struct overlay *o, UNUSED const struct id *network_id,
+                             UNUSED const struct id *endpoint_id)
 {
-    (void)o;
-    (void)network_id;
-    (void)endpoint_id;
 }
 
 /* Removes what the previous daemon created and this one has not requested. */
@@ -231,11 +224,10 @@ static void take_effect(uv_work_t *req)
         make(op);
 }
 
-static void answer(uv_work_t *req, int status)
+static void answer(uv_work_t *req, UNUSED int status)
 {
     struct op *op = CONTAINER_OF(req, struct op, req);
 
-    (void)status;
     op->done(op->ctx, op->err, op->err < 0 ? err_text(op->err) : "");
     free(op);
 }
@@ -279,9 +271,8 @@ void overlay_sandbox_destroy(struct overlay *o, const struct id *sandbox_id, ove
     op_start(op);
 }
 
-void overlay_sandbox_netns(const struct overlay *o, const struct id *sandbox_id,
+void overlay_sandbox_netns(UNUSED const struct overlay *o, const struct id *sandbox_id,
                            char out[OVERLAY_PATH_MAX])
 {
-    (void)o;
     (void)snprintf(out, OVERLAY_PATH_MAX, "/run/netns/%s", sandbox_id->text);
 }

@@ -73,11 +73,10 @@ static const struct container_info *describe(struct runtime *rt, const struct si
     return &rt->info;
 }
 
-static void tell_exits(void *ctx, uint64_t arg)
+static void tell_exits(void *ctx, UNUSED uint64_t arg)
 {
     struct daemon *d = ctx;
 
-    (void)arg;
     LIST_EACH (link, &d->computer->containers) {
         struct sim_container *k = CONTAINER_OF(link, struct sim_container, link);
 
@@ -116,24 +115,21 @@ bool runtime_container_has_backlog(UNUSED struct runtime *rt, UNUSED const char 
     return false; /* requests take no time */
 }
 
-bool runtime_container_listens(struct runtime *rt, const char *id, const uint16_t *ports,
-                               size_t count)
+bool runtime_container_listens(struct runtime *rt, const char *id, UNUSED const uint16_t *ports,
+                               UNUSED size_t count)
 {
     const struct sim_container *k = container_find(rt->computer, id);
 
-    (void)ports;
-    (void)count;
     return k != NULL && container_listens(rt->computer, k);
 }
 
 /* --- Operations */
 
-static void answer(uv_work_t *req, int status)
+static void answer(uv_work_t *req, UNUSED int status)
 {
     struct op *op = CONTAINER_OF(req, struct op, req);
     const char *message = op->err < 0 ? err_text(op->err) : "";
 
-    (void)status;
     if (op->image_done != NULL)
         op->image_done(op->owner, op->err, message, NULL);
     else
@@ -143,9 +139,8 @@ static void answer(uv_work_t *req, int status)
     free(op);
 }
 
-static void nothing(uv_work_t *req)
+static void nothing(UNUSED uv_work_t *req)
 {
-    (void)req;
 }
 
 /* By its image, its secret or its command. */
@@ -214,12 +209,11 @@ struct early_end {
 };
 
 /* Bad programs fail soon, and jobs complete. */
-static void on_early_end(void *ctx, uint64_t arg)
+static void on_early_end(void *ctx, UNUSED uint64_t arg)
 {
     struct early_end *e = ctx;
     struct sim_container *k;
 
-    (void)arg;
     k = e->computer->world->over ? NULL : container_find(e->computer, e->id);
     if (k != NULL)
         container_exit(e->computer, k, k->is_bad ? 1 : 0);
@@ -319,11 +313,10 @@ static void take_effect(uv_work_t *req)
     }
 }
 
-static void after_effect(uv_work_t *req, int status)
+static void after_effect(uv_work_t *req, UNUSED int status)
 {
     struct op *op = CONTAINER_OF(req, struct op, req);
 
-    (void)status;
     loop_work(&op->rt->daemon->loop, prng_range(&op->rt->computer->prng, 10, 4000) * NS_PER_US, req,
               nothing, answer);
 }
@@ -385,23 +378,20 @@ void runtime_container_start(struct runtime *rt, const char *id, runtime_done do
     op_start(op_new(rt, OP_START, id, done, owner), 1, 80);
 }
 
-void runtime_container_stop(struct runtime *rt, const char *id, int signal, uint64_t grace_ns,
-                            runtime_done done, void *owner)
+void runtime_container_stop(struct runtime *rt, const char *id, UNUSED int signal,
+                            UNUSED uint64_t grace_ns, runtime_done done, void *owner)
 {
     const struct sim_container *k = container_find(rt->computer, id);
 
-    (void)signal;
-    (void)grace_ns;
     if (k != NULL && !rt->daemon->loop.dead)
         check_container_stopping(rt->computer, k);
     op_start(op_new(rt, OP_STOP, id, done, owner), 1,
              prng_chance(&rt->computer->prng, 0.1) ? 10000 : 200);
 }
 
-void runtime_container_remove(struct runtime *rt, const char *id, enum container_remove how,
+void runtime_container_remove(struct runtime *rt, const char *id, UNUSED enum container_remove how,
                               runtime_done done, void *owner)
 {
-    (void)how;
     op_start(op_new(rt, OP_REMOVE, id, done, owner), 1, 20);
 }
 

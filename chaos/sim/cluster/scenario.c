@@ -51,11 +51,10 @@ static void apply_cuts(struct world *w)
     }
 }
 
-static void on_cut_over(void *ctx, uint64_t arg)
+static void on_cut_over(void *ctx, UNUSED uint64_t arg)
 {
     struct world *w = ctx;
 
-    (void)arg;
     if (!w->over)
         apply_cuts(w);
 }

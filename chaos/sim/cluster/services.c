@@ -95,11 +95,10 @@ static void apply(struct overlay_services *s)
     check_requests(s->daemon->computer);
 }
 
-static void on_due(void *ctx, uint64_t arg)
+static void on_due(void *ctx, UNUSED uint64_t arg)
 {
     struct overlay_services *s = ctx;
 
-    (void)arg;
     s->is_due = false;
     apply(s);
 }
@@ -192,28 +191,21 @@ void overlay_services_settle(struct overlay_services *s)
     change(s);
 }
 
-int overlay_service_set(struct overlay_services *s, const struct overlay_service *service)
+int overlay_service_set(UNUSED struct overlay_services *s,
+                        UNUSED const struct overlay_service *service)
 {
-    (void)s;
-    (void)service;
     return 0;
 }
 
-void overlay_service_remove(struct overlay_services *s, const struct id *network_id,
-                            const struct id *service_id)
+void overlay_service_remove(UNUSED struct overlay_services *s, UNUSED const struct id *network_id,
+                            UNUSED const struct id *service_id)
 {
-    (void)s;
-    (void)network_id;
-    (void)service_id;
 }
 
 /* Backends of such a node are not ready in the rows either. */
-void overlay_services_reachable(struct overlay_services *s, const struct id *node_id,
-                                bool reachable)
+void overlay_services_reachable(UNUSED struct overlay_services *s, UNUSED const struct id *node_id,
+                                UNUSED bool reachable)
 {
-    (void)s;
-    (void)node_id;
-    (void)reachable;
 }
 
 bool overlay_services_ip6(void)
@@ -227,26 +219,24 @@ struct attach {
     void *ctx;
 };
 
-static void nothing(uv_work_t *req)
+static void nothing(UNUSED uv_work_t *req)
 {
-    (void)req;
 }
 
-static void after_attach(uv_work_t *req, int status)
+static void after_attach(uv_work_t *req, UNUSED int status)
 {
     struct attach *a = CONTAINER_OF(req, struct attach, req);
 
-    (void)status;
     a->done(a->ctx, 0, "");
     free(a);
 }
 
-void overlay_services_attach(struct overlay_services *s, const struct overlay_sandbox *sandbox,
+void overlay_services_attach(struct overlay_services *s,
+                             UNUSED const struct overlay_sandbox *sandbox,
                              UNUSED const struct overlay_allow *allow, overlay_done done, void *ctx)
 {
     struct attach *a = calloc(1, sizeof(*a));
 
-    (void)sandbox;
     CHECK(a != NULL);
     *a = (struct attach){ .done = done, .ctx = ctx };
     loop_work(&s->daemon->loop, prng_range(&s->daemon->computer->prng, 100, 4000) * NS_PER_US,
@@ -266,8 +256,6 @@ const struct overlay_refusal *overlay_services_refusals(UNUSED const struct over
     return NULL;
 }
 
-void overlay_services_detach(struct overlay_services *s, const struct id *sandbox_id)
+void overlay_services_detach(UNUSED struct overlay_services *s, UNUSED const struct id *sandbox_id)
 {
-    (void)s;
-    (void)sandbox_id;
 }

@@ -74,12 +74,11 @@ static void receive(struct sim_socket *s, struct slice bytes)
     loop_poke(&s->here->daemon->loop);
 }
 
-static void on_arrival(void *ctx, uint64_t arg)
+static void on_arrival(void *ctx, UNUSED uint64_t arg)
 {
     struct sim_socket *s = ctx;
     struct world *w = s->here->world;
 
-    (void)arg;
     if (s->peer->handle != NULL && !computer_reaches(s->here, s->there)) {
         sim_clock_after(&w->clock, RETRANSMIT_NS, on_arrival, s, 0);
         return;
@@ -176,12 +175,11 @@ int uv_accept(uv_stream_t *server, uv_stream_t *client)
     return 0;
 }
 
-static void on_dialled(void *ctx, uint64_t arg)
+static void on_dialled(void *ctx, UNUSED uint64_t arg)
 {
     struct sim_socket *s = ctx;
     struct daemon *other = s->there->daemon;
 
-    (void)arg;
     if (s->handle == NULL)
         return;
     if (!computer_reaches(s->here, s->there) || !computer_reaches(s->there, s->here) ||
@@ -299,12 +297,11 @@ static void on_looked_up(uv_work_t *work, int status)
 }
 
 int uv_getaddrinfo(uv_loop_t *loop, uv_getaddrinfo_t *req, uv_getaddrinfo_cb getaddrinfo_cb,
-                   const char *node, const char *service, const struct addrinfo *hints)
+                   const char *node, UNUSED const char *service,
+                   UNUSED const struct addrinfo *hints)
 {
     struct lookup *l = calloc(1, sizeof(*l));
 
-    (void)service;
-    (void)hints;
     CHECK(l != NULL && uv_ip4_addr(node, LINK_PORT, &l->address) == 0);
     l->req = req;
     req->cb = getaddrinfo_cb;
@@ -316,36 +313,29 @@ void uv_freeaddrinfo(struct addrinfo *ai)
     free(CONTAINER_OF(ai, struct lookup, found));
 }
 
-int uv_cancel(uv_req_t *req)
+int uv_cancel(UNUSED uv_req_t *req)
 {
-    (void)req;
     return UV_EBUSY; /* its thread has begun */
 }
 
 /* --- Options: they tune queues that do not exist here */
 
-int uv_tcp_nodelay(uv_tcp_t *handle, int enable)
+int uv_tcp_nodelay(UNUSED uv_tcp_t *handle, UNUSED int enable)
 {
-    (void)handle;
-    (void)enable;
     return 0;
 }
 
-int uv_fileno(const uv_handle_t *handle, uv_os_fd_t *fd)
+int uv_fileno(UNUSED const uv_handle_t *handle, uv_os_fd_t *fd)
 {
-    (void)handle;
     *fd = -1;
     return 0;
 }
 
 int __wrap_setsockopt(int fd, int level, int name, const void *value, socklen_t len);
 
-int __wrap_setsockopt(int fd, int level, int name, const void *value, socklen_t len)
+int __wrap_setsockopt(int fd, UNUSED int level, UNUSED int name, UNUSED const void *value,
+                      UNUSED socklen_t len)
 {
-    (void)level;
-    (void)name;
-    (void)value;
-    (void)len;
     CHECK(fd == -1);
     return 0;
 }

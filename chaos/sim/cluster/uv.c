@@ -83,12 +83,11 @@ static struct sim_handle *state_of(const uv_handle_t *h)
 
 /* --- Calls that come by the clock */
 
-static void on_later(void *ctx, uint64_t arg)
+static void on_later(void *ctx, UNUSED uint64_t arg)
 {
     struct later *call = ctx;
     struct sim_loop *l = call->loop, *before;
 
-    (void)arg;
     if (l->dead) {
         free(call);
         return;
@@ -226,11 +225,10 @@ static void sleep_until(struct sim_loop *l, mono_ns at)
     sim_clock_at(l->clock, l->wake_at, on_wake, l, 0);
 }
 
-static void on_turn(void *ctx, uint64_t arg)
+static void on_turn(void *ctx, UNUSED uint64_t arg)
 {
     struct sim_loop *l = ctx;
 
-    (void)arg;
     if (l->dead)
         return;
     if (l->paused_until > l->clock->now) {
@@ -246,11 +244,10 @@ static void on_turn(void *ctx, uint64_t arg)
     sleep_until(l, next_timer(l));
 }
 
-static void on_wake(void *ctx, uint64_t arg)
+static void on_wake(void *ctx, UNUSED uint64_t arg)
 {
     struct sim_loop *l = ctx;
 
-    (void)arg;
     if (!l->dead)
         loop_poke(l);
 }
@@ -440,12 +437,11 @@ void uv_close(uv_handle_t *h, uv_close_cb on_close)
     loop_poke(loop_of(h->loop));
 }
 
-static void on_work_done(void *ctx, uint64_t arg)
+static void on_work_done(void *ctx, UNUSED uint64_t arg)
 {
     struct sim_work *w = ctx;
     struct sim_loop *l = w->loop, *before;
 
-    (void)arg;
     if (l == NULL) { /* finished by loop_finish_works() */
         free(w);
         return;

@@ -115,12 +115,10 @@ static struct randombytes_implementation simulated_random = {
 
 static struct world *logged;
 
-static void on_log(void *arg, enum log_level level, struct slice line)
+static void on_log(UNUSED void *arg, UNUSED enum log_level level, struct slice line)
 {
     struct sim_loop *l = loop_enter(NULL);
 
-    (void)arg;
-    (void)level;
     loop_leave(l);
     if (logged != NULL && l != NULL && line.len > LOG_DATE_LEN)
         sim_trace_line(&logged->trace, logged->clock.now, "%u: log %.*s",
@@ -128,15 +126,13 @@ static void on_log(void *arg, enum log_level level, struct slice line)
                        (const char *)line.ptr + LOG_DATE_LEN);
 }
 
-static wall_ns log_wall(void *arg)
+static wall_ns log_wall(UNUSED void *arg)
 {
-    (void)arg;
     return 0;
 }
 
-static mono_ns log_mono(void *arg)
+static mono_ns log_mono(UNUSED void *arg)
 {
-    (void)arg;
     return logged == NULL ? 0 : logged->clock.now;
 }
 
@@ -359,11 +355,10 @@ static void give_birth(struct world *w)
 
 /* --- Phases */
 
-static void on_check(void *ctx, uint64_t arg)
+static void on_check(void *ctx, UNUSED uint64_t arg)
 {
     struct world *w = ctx;
 
-    (void)arg;
     if (w->over)
         return;
     check_periodically(w);

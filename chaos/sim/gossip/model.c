@@ -156,11 +156,10 @@ static int start_swim(struct world *w, struct world_node *n)
     return start(w, n, false);
 }
 
-static void stop(struct world *w, struct world_node *n)
+static void stop(UNUSED struct world *w, struct world_node *n)
 {
     struct model *m = n->state;
 
-    (void)w;
     free(m->statuses);
     free(m->views);
     free(m->order);
@@ -240,18 +239,16 @@ static void on_timer(struct world *w, struct world_node *n)
     arm(w, n);
 }
 
-static void on_stream(struct world *w, struct world_node *n, const struct gossip_event *e)
+static void on_stream(UNUSED struct world *w, UNUSED struct world_node *n,
+                      const struct gossip_event *e)
 {
-    (void)w;
-    (void)n;
     (void)e; /* the models open none */
 }
 
-static enum gossip_status status_of(struct world *w, struct world_node *n, unsigned subject)
+static enum gossip_status status_of(UNUSED struct world *w, struct world_node *n, unsigned subject)
 {
     const struct model *m = n->state;
 
-    (void)w;
     return (enum gossip_status)m->statuses[subject];
 }
 

@@ -146,11 +146,10 @@ static int step(struct world *w, struct world_node *n, const struct gossip_event
     return rc;
 }
 
-static void stop(struct world *w, struct world_node *n)
+static void stop(UNUSED struct world *w, struct world_node *n)
 {
     struct shoal *s = n->state;
 
-    (void)w;
     gossip_free(s->gossip);
     free(s);
     n->state = NULL;

@@ -41,11 +41,10 @@ static struct sim_host *unpack(struct world *w, uint64_t arg, bool any_life)
 
 /* --- network */
 
-static void on_heal(void *ctx, uint64_t arg)
+static void on_heal(void *ctx, UNUSED uint64_t arg)
 {
     struct world *w = ctx;
 
-    (void)arg;
     sim_net_heal(&w->net);
     sim_trace_line(&w->trace, w->clock.now, "network healed");
 }

@@ -30,11 +30,10 @@ static struct client *find_client(struct world *w, uint64_t ticket)
     return ticket_of(c) == ticket && c->state != CLIENT_IDLE ? c : NULL;
 }
 
-static void on_think_over(void *ctx, uint64_t arg)
+static void on_think_over(void *ctx, UNUSED uint64_t arg)
 {
     const struct client *c = ctx;
 
-    (void)arg;
     if (!c->world->over)
         client_begin(ctx);
 }

@@ -356,11 +356,10 @@ void host_start(struct sim_host *h)
 
 /* --- steps and their outputs */
 
-static void fire_timer(void *ctx, uint64_t arg)
+static void fire_timer(void *ctx, UNUSED uint64_t arg)
 {
     struct sim_host *h = ctx;
 
-    (void)arg;
     h->timer_at = MONO_NEVER;
     (void)host_step(h, &(struct raft_event){ .type = RAFT_TIMEOUT }); /* cannot fail */
 }
@@ -392,14 +391,13 @@ void host_checkpoint(struct sim_host *h)
     h->checkpoint.applied = h->machine.applied.index;
 }
 
-static void run_apply(void *ctx, uint64_t arg)
+static void run_apply(void *ctx, UNUSED uint64_t arg)
 {
     struct sim_host *h = ctx;
     struct raft_event event = { .type = RAFT_APPLIED };
     struct raft_entry *entries = h->applying;
     size_t count = h->applying_count;
 
-    (void)arg;
     h->apply_scheduled = false;
     h->applying = NULL;
     h->applying_count = h->applying_cap = 0;

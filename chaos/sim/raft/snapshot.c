@@ -16,14 +16,13 @@ void sim_snapshot_clear(struct sim_snapshot *s)
     buf_clear(&s->bytes);
 }
 
-static void run_create(void *ctx, uint64_t arg)
+static void run_create(void *ctx, UNUSED uint64_t arg)
 {
     struct sim_host *h = ctx;
     struct raft_event event = { .type = RAFT_SNAPSHOT_READY };
     struct raft_snapshot *s = &event.snapshot_ready;
     size_t at = 0;
 
-    (void)arg;
     if (prng_chance(&h->prng, 0.1)) {
         event = (struct raft_event){ .type = RAFT_SNAPSHOT_FAILED };
         event.snapshot_failed = RAFT_WORK_CREATE;
@@ -131,11 +130,10 @@ static void run_job(void *ctx, uint64_t arg)
         run_install(h, e);
 }
 
-static void on_job(void *ctx, uint64_t arg)
+static void on_job(void *ctx, UNUSED uint64_t arg)
 {
     struct background_job *e = ctx;
 
-    (void)arg;
     if (e->host->process.up && e->host->process.generation == e->generation) {
         if (e->host->process.paused) { /* try again */
             sim_clock_after(&e->host->world->clock, NS_PER_MS, on_job, e, 0);

@@ -94,26 +94,23 @@ static const struct option_def rollback_options[] = {
 
 /* --- Files */
 
-static int read_text(void *ctx, const char *path, struct buf *out)
+static int read_text(UNUSED void *ctx, const char *path, struct buf *out)
 {
     enum text_encoding encoding = TEXT_UTF8;
     int rc = text_file_read(strcmp(path, "-") == 0 ? "/dev/stdin" : path, out, &encoding);
 
-    (void)ctx;
     if (rc == 0 && encoding == TEXT_WINDOWS_1252)
         (void)stack_report("warning: %s is not UTF-8; it is read as Windows-1252", path);
     return rc;
 }
 
-static int read_bytes(void *ctx, const char *path, struct buf *out)
+static int read_bytes(UNUSED void *ctx, const char *path, struct buf *out)
 {
-    (void)ctx;
     return file_read(AT_FDCWD, path, out);
 }
 
-static void warn(void *ctx, const char *text)
+static void warn(UNUSED void *ctx, const char *text)
 {
-    (void)ctx;
     (void)stack_report("warning: %s", text);
 }
 

@@ -94,9 +94,8 @@ static int run_logs(struct invocation *in)
     return logs_run(in, "/containers");
 }
 
-static bool print_line(void *ctx, const uint8_t *bytes, size_t len)
+static bool print_line(UNUSED void *ctx, const uint8_t *bytes, size_t len)
 {
-    (void)ctx;
     return fwrite(bytes, 1, len, stdout) == len && fflush(stdout) == 0;
 }
 

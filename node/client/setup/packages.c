@@ -83,12 +83,11 @@ struct search {
     bool has_several_others;
 };
 
-static int add_if_wanted(void *arg, int dir_fd, const char *name)
+static int add_if_wanted(void *arg, UNUSED int dir_fd, const char *name)
 {
     struct search *s = arg;
     struct release_file file;
 
-    (void)dir_fd;
     if (!release_file_parse(name, &file))
         return 0;
     if (strcmp(file.version, s->packages->version) == 0)
@@ -182,9 +181,8 @@ static int repack(const char *dir, struct errmsg *why)
     return rc;
 }
 
-static int remove_file(void *arg, int dir_fd, const char *name)
+static int remove_file(UNUSED void *arg, int dir_fd, const char *name)
 {
-    (void)arg;
     (void)unlinkat(dir_fd, name, 0); /* what stays is in a directory for temporary files */
     return 0;
 }

@@ -119,11 +119,9 @@ int member_read_identity(struct member *m)
     return identity_save(dir, &m->identity);
 }
 
-static int remove_entry(const char *path, const struct stat *st, int flag, struct FTW *ftw)
+static int remove_entry(const char *path, UNUSED const struct stat *st, UNUSED int flag,
+                        UNUSED struct FTW *ftw)
 {
-    (void)st;
-    (void)flag;
-    (void)ftw;
     return remove(path);
 }
 

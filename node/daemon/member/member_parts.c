@@ -176,11 +176,10 @@ static int open_agent(struct member *m)
     return rc;
 }
 
-static void on_manager_failed(void *ctx, int err, const char *why)
+static void on_manager_failed(void *ctx, UNUSED int err, const char *why)
 {
     struct member *m = ctx;
 
-    (void)err;
     m->cfg.on_failed(m->cfg.ctx, why);
 }
 

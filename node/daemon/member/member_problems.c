@@ -11,11 +11,10 @@
 #define HOST_CHECK_NS (30 * NS_PER_S)
 
 /* A read succeeds only once this manager has applied all that was committed before. */
-static void on_read(void *owner, int err, const struct errmsg *why)
+static void on_read(void *owner, int err, UNUSED const struct errmsg *why)
 {
     struct member *m = owner;
 
-    (void)why;
     m->problems.lags = err == ERR_BEHIND || err == -ENOSPC;
     m->problems.next_lag_check = m->problems.lags ? 0 : uv_hrtime() + LAG_CHECK_NS;
 }

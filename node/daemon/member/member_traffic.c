@@ -239,14 +239,13 @@ static void take_frame(struct member *m, const struct link_peer *from, const str
     traffic_turn(m);
 }
 
-static void on_dispatch(void *ctx, const struct link_peer *from, enum link_channel channel,
+static void on_dispatch(void *ctx, const struct link_peer *from, UNUSED enum link_channel channel,
                         struct slice message)
 {
     struct member *m = ctx;
     struct dispatch frame = { 0 };
     struct errmsg err;
 
-    (void)channel;
     if (fields_decode(&dispatch_type, message, &frame, &err) < 0) {
         log_warn_limited(from->node.text, "dispatch",
                          "malformed frame from %s: %s; closing the link", from->node.text,
@@ -330,9 +329,8 @@ static void on_peer_down(void *ctx, const struct link_peer *peer, int reason)
     traffic_turn(m);
 }
 
-static void on_refused(void *ctx, const char *address, int reason, const char *what)
+static void on_refused(UNUSED void *ctx, const char *address, int reason, const char *what)
 {
-    (void)ctx;
     log_warn_limited(address, "link", "refused a connection from %s: %s (%s)", address,
                      err_text(reason), what);
 }

@@ -80,16 +80,13 @@ static void on_sent_data(void *ctx, struct link_stream *s, struct slice data)
     link_stream_consume(s, data.len);
 }
 
-static void on_sent_finish(void *ctx, struct link_stream *s, int status)
+static void on_sent_finish(UNUSED void *ctx, UNUSED struct link_stream *s, int status)
 {
-    (void)ctx;
-    (void)s;
     (void)status; /* on_closed follows */
 }
 
-static void on_sent_closed(void *ctx, struct link_stream *s, int reason)
+static void on_sent_closed(void *ctx, UNUSED struct link_stream *s, int reason)
 {
-    (void)s;
     finish_sent(ctx, reason == 0 ? 0 : ERR_UNKNOWN_OUTCOME);
 }
 
@@ -158,29 +155,25 @@ static void on_request_data(void *ctx, struct link_stream *s, struct slice data)
     link_stream_consume(s, data.len);
 }
 
-static void on_request_finish(void *ctx, struct link_stream *s, int status)
+static void on_request_finish(void *ctx, UNUSED struct link_stream *s, UNUSED int status)
 {
     struct forward_request *r = ctx;
 
-    (void)s;
-    (void)status;
     r->proposed = true;
     list_remove(&r->link);
     r->forward->propose(r->forward->ctx, r, buf_slice(&r->in));
 }
 
-static void on_request_closed(void *ctx, struct link_stream *s, int reason)
+static void on_request_closed(void *ctx, UNUSED struct link_stream *s, UNUSED int reason)
 {
     struct forward_request *r = ctx;
 
-    (void)s;
-    (void)reason;
     r->stream = NULL;
     if (!r->proposed)
         free_request(r);
 }
 
-static int on_stream(void *ctx, const struct link_peer *from, enum link_channel channel,
+static int on_stream(void *ctx, const struct link_peer *from, UNUSED enum link_channel channel,
                      struct slice header, struct link_stream *stream)
 {
     static const struct link_stream_callbacks callbacks = {
@@ -192,7 +185,6 @@ static int on_stream(void *ctx, const struct link_peer *from, enum link_channel 
     struct forward_request *r;
 
     (void)from; /* the link admits managers only */
-    (void)channel;
     if (!slice_equal(header, slice_of_str("propose")))
         return ERR_UNSUPPORTED;
     r = calloc(1, sizeof(*r));

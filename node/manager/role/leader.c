@@ -61,13 +61,11 @@ static void follow(struct manager *m)
 }
 
 /* Leadership begins once everything that was committed before is applied here. */
-static void on_lead_ready(void *owner, int err, raft_index index, int apply_result)
+static void on_lead_ready(void *owner, int err, UNUSED raft_index index, UNUSED int apply_result)
 {
     struct manager *m = owner;
     struct raft_status status;
 
-    (void)index;
-    (void)apply_result;
     if (m->closing)
         return;
     raft_driver_status(m->raft, &status);
@@ -193,12 +191,11 @@ static void run_dispatcher(struct manager *m, mono_ns *deadline)
         *deadline = MIN(*deadline, mono_after(uv_hrtime(), QUEUES_POLL_NS));
 }
 
-static void on_changed_members(void *owner, int err, raft_index index, int apply_result)
+static void on_changed_members(void *owner, int err, UNUSED raft_index index,
+                               UNUSED int apply_result)
 {
     struct manager *m = owner;
 
-    (void)index;
-    (void)apply_result;
     m->changing = false;
     if (m->closing)
         return;

@@ -98,13 +98,12 @@ static void keep_refusal(struct manager *m, raft_index index, const struct errms
     m->next_refusal = (m->next_refusal + 1) % REFUSALS_KEPT;
 }
 
-static int on_apply(void *ctx, raft_index index, raft_term term, struct slice data)
+static int on_apply(void *ctx, raft_index index, UNUSED raft_term term, struct slice data)
 {
     struct manager *m = ctx;
     struct errmsg why = { "" };
     int rc;
 
-    (void)term;
     if (index <= store_applied(m->store))
         return 0; /* the copy on disk already has it */
     if (data.len == 0) {
@@ -128,11 +127,10 @@ struct errmsg machine_refusal(const struct manager *m, raft_index index)
     return none;
 }
 
-static void on_applied(void *ctx, raft_index index)
+static void on_applied(void *ctx, UNUSED raft_index index)
 {
     struct manager *m = ctx;
 
-    (void)index;
     start_commit(m);
     manager_wake(m);
 }

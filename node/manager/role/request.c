@@ -104,13 +104,12 @@ static void on_proposed(void *owner, int err, raft_index index, int apply_result
 }
 
 /* The leader has applied it, and now this manager has: the caller may read here. */
-static void on_caught_up(void *owner, int err, raft_index index, int apply_result)
+static void on_caught_up(void *owner, int err, raft_index index, UNUSED int apply_result)
 {
     struct waiter *w = owner;
     struct errmsg nothing = { "" };
 
     (void)err; /* it is committed in any case; after a failed read this manager may lag */
-    (void)apply_result;
     answer(w, 0, &nothing, index);
 }
 
@@ -220,12 +219,11 @@ void request_on_forwarded(void *ctx, struct forward_request *request, struct sli
     propose_bytes(m, bytes, w);
 }
 
-static void on_read(void *owner, int err, raft_index index, int apply_result)
+static void on_read(void *owner, int err, raft_index index, UNUSED int apply_result)
 {
     struct waiter *w = owner;
     struct errmsg nothing = { "" };
 
-    (void)apply_result;
     if (err == ERR_BEHIND)
         answer_text(w, err,
                     "This manager is still catching up with the others. Try again later, or use "

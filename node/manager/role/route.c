@@ -96,13 +96,12 @@ static bool is_of_sender(const struct manager *m, raft_node_id raft_id, const st
            slice_equal(slice_of(member->context, member->context_len), id_slice(sender));
 }
 
-void route_on_message(void *ctx, const struct link_peer *from, enum link_channel channel,
+void route_on_message(void *ctx, const struct link_peer *from, UNUSED enum link_channel channel,
                       struct slice message)
 {
     struct manager *m = ctx;
     raft_node_id raft_id;
 
-    (void)channel;
     if (m->raft == NULL || message.len < ROUTE_LEN)
         return;
     memcpy(&raft_id, message.ptr, ROUTE_LEN);

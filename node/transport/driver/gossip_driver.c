@@ -230,11 +230,10 @@ static void arm_timer(struct gossip_driver *d)
     (void)uv_timer_start(&d->timer, on_timer, ms, 0); /* has a callback: cannot fail */
 }
 
-static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
+static void on_alloc(uv_handle_t *handle, UNUSED size_t suggested, uv_buf_t *buf)
 {
     struct gossip_driver *d = handle->data;
 
-    (void)suggested;
     if (d->recv_buf == NULL)
         d->recv_buf = malloc(RECV_BATCH * RECV_SLOT);
     *buf = uv_buf_init((char *)d->recv_buf, d->recv_buf == NULL ? 0 : RECV_BATCH * RECV_SLOT);

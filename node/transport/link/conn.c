@@ -312,11 +312,10 @@ static int take_bytes(struct conn *c, uint8_t *bytes, size_t len)
     return 0;
 }
 
-static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *out)
+static void on_alloc(uv_handle_t *handle, UNUSED size_t suggested, uv_buf_t *out)
 {
     struct conn *c = handle->data;
 
-    (void)suggested;
     *out = uv_buf_init((char *)c->shared->scratch->in, sizeof(c->shared->scratch->in));
 }
 

@@ -330,21 +330,17 @@ static int receive_refusal(struct enroll *e, struct slice body)
     return rc;
 }
 
-static int on_frame(void *ctx, struct conn *c, const struct frame *f)
+static int on_frame(void *ctx, UNUSED struct conn *c, const struct frame *f)
 {
     struct enroll *e = ctx;
 
-    (void)c;
     if (f->type == FRAME_GRANT)
         return receive_grant(e, f->body);
     return f->type == FRAME_REFUSE ? receive_refusal(e, f->body) : ERR_MALFORMED;
 }
 
-static int on_tick(void *ctx, struct conn *c, mono_ns now)
+static int on_tick(UNUSED void *ctx, UNUSED struct conn *c, UNUSED mono_ns now)
 {
-    (void)ctx;
-    (void)c;
-    (void)now;
     return 0; /* its deadline is enough */
 }
 
@@ -371,11 +367,10 @@ static void on_down(void *ctx, struct conn *c, int reason)
     address_failed(e, reason);
 }
 
-static void on_released(void *ctx, struct conn *c)
+static void on_released(void *ctx, UNUSED struct conn *c)
 {
     struct enroll *e = ctx;
 
-    (void)c;
     if (e->state == ENROLL_DONE && e->shared.conn_count == 0)
         finish_soon(e);
 }

@@ -56,11 +56,10 @@ static int write_frame(struct pipe *p, struct slice bytes)
     return rc;
 }
 
-static void on_writable(void *ctx, struct link_stream *s)
+static void on_writable(void *ctx, UNUSED struct link_stream *s)
 {
     struct pipe *p = ctx;
 
-    (void)s;
     if (p->held == NULL || write_frame(p, slice_of(p->held, p->held_len)) == ERR_FULL)
         return;
     free(p->held); /* written, or the stream is over and will say so */
@@ -70,19 +69,16 @@ static void on_writable(void *ctx, struct link_stream *s)
 }
 
 /* The other side has sent everything and expects nothing more: close our side too. */
-static void on_finish(void *ctx, struct link_stream *s, int status)
+static void on_finish(void *ctx, UNUSED struct link_stream *s, int status)
 {
-    (void)s;
     (void)status; /* an exchange cut short leaves no half state */
     finish(ctx);
 }
 
-static void on_closed(void *ctx, struct link_stream *s, int reason)
+static void on_closed(void *ctx, UNUSED struct link_stream *s, UNUSED int reason)
 {
     struct pipe *p = ctx;
 
-    (void)s;
-    (void)reason;
     if (p->owner->driver != NULL)
         gossip_driver_stream_closed(p->owner->driver, p->number);
     list_remove(&p->link);
@@ -181,15 +177,13 @@ static void close_pipe(void *ctx, uint64_t stream)
         finish(p);
 }
 
-static int accept_pipe(void *ctx, const struct link_peer *from, enum link_channel channel,
-                       struct slice header, struct link_stream *stream)
+static int accept_pipe(void *ctx, const struct link_peer *from, UNUSED enum link_channel channel,
+                       UNUSED struct slice header, struct link_stream *stream)
 {
     struct gossip_link *gl = ctx;
     struct pipe *p;
 
     (void)from; /* the frames say who speaks, and records are signed */
-    (void)channel;
-    (void)header;
     if (gl->driver == NULL)
         return ERR_UNAVAILABLE;
     p = pipe_new(gl);

@@ -405,11 +405,10 @@ void agent_result(struct agent *a, const struct agent_result *r, mono_ns now, wa
         runner_result(tr, r, now, wall);
 }
 
-void agent_event(struct agent *a, const struct agent_event *e, mono_ns now, wall_ns wall)
+void agent_event(struct agent *a, const struct agent_event *e, UNUSED mono_ns now, wall_ns wall)
 {
     struct runner *tr = find_runner(a, &e->task_id);
 
-    (void)now;
     if (tr != NULL)
         runner_event(tr, e, wall);
 }
@@ -424,9 +423,8 @@ void agent_progress(struct agent *a, uint64_t token, const char *message)
         runner_progress(tr, message);
 }
 
-void agent_connected(struct agent *a, mono_ns now)
+void agent_connected(struct agent *a, UNUSED mono_ns now)
 {
-    (void)now;
     a->connected = true;
     a->has_sent_goodbye = false;
     a->owes_routed = a->routed != 0;

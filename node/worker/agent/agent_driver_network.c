@@ -133,9 +133,8 @@ static int set_backend(struct agent_driver *d, const struct endpoint *e)
     return rc < 0 ? rc : overlay_backend_set(d->cfg.services, &b);
 }
 
-static void on_gateway_made(void *ctx, int err, const char *why)
+static void on_gateway_made(UNUSED void *ctx, int err, const char *why)
 {
-    (void)ctx;
     if (err < 0)
         log_error("agent",
                   "cannot set up this node's interface on an ingress network: %s; published ports "

@@ -59,12 +59,11 @@ static void fetch_image(struct driver_operation *op)
 }
 
 static void on_image_inspected(void *owner, int err, const char *message,
-                               const struct image_info *image)
+                               UNUSED const struct image_info *image)
 {
     struct driver_operation *op = owner;
     struct agent_driver *d = op->driver;
 
-    (void)image;
     if (err != ERR_NOT_FOUND || d == NULL) {
         operation_done(op, err, message);
         return;

@@ -71,12 +71,10 @@ void log_output_flush(void)
         report_dropped();
 }
 
-void log_output_write(void *arg, enum log_level level, struct slice line)
+void log_output_write(UNUSED void *arg, UNUSED enum log_level level, struct slice line)
 {
     int saved = errno;
 
-    (void)arg;
-    (void)level;
     if ((atomic_load(&is_mid_line) && !put(slice_of_str("\n"))) || !put(line)) {
         atomic_fetch_add(&dropped, MAX(reporting, 1));
     } else if (reporting == 0) {

@@ -11,6 +11,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/attr.h"
+
 static void drop(uintptr_t start, uintptr_t end, uintptr_t page)
 {
     union {
@@ -23,11 +25,10 @@ static void drop(uintptr_t start, uintptr_t end, uintptr_t page)
         (void)madvise(at.pointer, end - at.number, MADV_DONTNEED); /* refused: nothing is lost */
 }
 
-static int drop_object(struct dl_phdr_info *info, size_t size, void *arg)
+static int drop_object(struct dl_phdr_info *info, UNUSED size_t size, void *arg)
 {
     const uintptr_t *page = arg;
 
-    (void)size;
     for (unsigned i = 0; i < info->dlpi_phnum; i++) {
         const ElfW(Phdr) *p = &info->dlpi_phdr[i];
         uintptr_t start = info->dlpi_addr + p->p_vaddr;

@@ -160,9 +160,8 @@ void local_container_set_restart(struct local *l, const char *id,
 
 /* --- The daemon */
 
-static void on_removed(void *owner, int err, const char *message)
+static void on_removed(UNUSED void *owner, int err, const char *message)
 {
-    (void)owner;
     if (err < 0 && err != ERR_CLOSED)
         log_warn("local", "%s", message);
 }

@@ -197,13 +197,12 @@ static int socket_error(const struct socket *k, int status)
     return err != 0 ? -err : status;
 }
 
-static void on_poll(uv_poll_t *poll, int status, int events)
+static void on_poll(uv_poll_t *poll, int status, UNUSED int events)
 {
     struct socket *k = poll->data;
     struct log_sender *s = k->sender;
     int err = socket_error(k, status);
 
-    (void)events;
     if (err == 0 && s->state == UP)
         err = check_answer(s);
     if (err < 0)

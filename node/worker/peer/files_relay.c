@@ -20,11 +20,10 @@ static void on_poll_closed(uv_handle_t *handle)
     r->ops->on_closed(r, r->stream.outcome < 0 ? r->stream.outcome : ERR_CLOSED);
 }
 
-static void on_stream_end(struct peer_stream *s, int outcome)
+static void on_stream_end(struct peer_stream *s, UNUSED int outcome)
 {
     struct files_relay *r = CONTAINER_OF(s, struct files_relay, stream);
 
-    (void)outcome;
     if (r->open_count != NULL)
         (*r->open_count)--;
     uv_close((uv_handle_t *)&r->poll, on_poll_closed);
@@ -111,12 +110,11 @@ static int take(struct peer_stream *s, struct slice bytes)
 
 /* --- Events */
 
-static void on_socket(uv_poll_t *poll, int status, int events)
+static void on_socket(uv_poll_t *poll, int status, UNUSED int events)
 {
     struct files_relay *r = poll->data;
     int rc = r->is_sender ? read_socket(r) : uv_poll_stop(poll);
 
-    (void)events;
     if (rc == 0 && r->is_sender && !r->has_socket_ended)
         rc = status; /* libuv has stopped polling */
     if (rc < 0)

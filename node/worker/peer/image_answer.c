@@ -18,13 +18,12 @@ struct question {
     void *owner;
 };
 
-static void on_described(void *owner, int err, const char *message,
+static void on_described(void *owner, int err, UNUSED const char *message,
                          const struct distribution_info *info)
 {
     struct question *q = owner;
     struct image_answer answer = { .named_at = q->named_at, .origin = q->origin };
 
-    (void)message;
     if (err == 0)
         err = str_set(&answer.digest, info->digest);
     if (err == 0)
@@ -39,12 +38,12 @@ static void on_described(void *owner, int err, const char *message,
 }
 
 /* The manifest is in the store, so that asking for it by digest needs no registry. */
-static void on_inspected(void *owner, int err, const char *message, const struct image_info *image)
+static void on_inspected(void *owner, int err, UNUSED const char *message,
+                         const struct image_info *image)
 {
     struct question *q = owner;
     char by_digest[256];
 
-    (void)message;
     if (err < 0) {
         q->done(q->owner, err, NULL);
         free(q);

@@ -107,11 +107,10 @@ static void end(struct blob_flow *f)
     free(f);
 }
 
-static void on_written(void *owner, int err, const char *message)
+static void on_written(void *owner, int err, UNUSED const char *message)
 {
     struct blob_flow *f = owner;
 
-    (void)message;
     f->is_writing = false;
     if (err < 0 && f->err == 0)
         f->err = err;
@@ -123,11 +122,10 @@ static void on_written(void *owner, int err, const char *message)
     advance(f);
 }
 
-static void on_committed(void *owner, int err, const char *message)
+static void on_committed(void *owner, int err, UNUSED const char *message)
 {
     struct blob_flow *f = owner;
 
-    (void)message;
     f->committing = false;
     f->ingest = NULL;
     f->err = err;

@@ -155,12 +155,12 @@ static void explain_missing(const struct fetch *f, int err, const char *registry
                        f->reference, silent, registry);
 }
 
-static void on_pulled(void *owner, int err, const char *message, const struct image_info *image)
+static void on_pulled(void *owner, int err, const char *message,
+                      UNUSED const struct image_info *image)
 {
     struct fetch *f = owner;
     char text[512];
 
-    (void)image;
     f->is_pulling = false;
     if (f->images == NULL) {
         free_if_idle(f);
@@ -242,11 +242,11 @@ static void on_source_failed(struct fetch *f, int err, const char *message)
     search(f);
 }
 
-static void on_registered(void *owner, int err, const char *message, const struct image_info *image)
+static void on_registered(void *owner, int err, const char *message,
+                          UNUSED const struct image_info *image)
 {
     struct fetch *f = owner;
 
-    (void)image;
     if (!is_wanted(f))
         return;
     if (err < 0)

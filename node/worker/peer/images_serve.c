@@ -18,9 +18,9 @@ static const char *subject_of(const struct peer_call *call)
 
 /* --- Short answers */
 
-static void on_image(void *owner, int err, const char *message, const struct image_info *image)
+static void on_image(void *owner, int err, UNUSED const char *message,
+                     const struct image_info *image)
 {
-    (void)message;
     peer_reply(owner, err, err < 0 ? NULL : &(struct peer_text){ unconst(image->manifest_digest) });
 }
 
@@ -114,11 +114,10 @@ static void on_blob_changed(struct blob_follower *follower)
     advance(CONTAINER_OF(follower, struct serve_flow, blob));
 }
 
-static void on_blob(void *owner, int err, const char *message, int fd, uint64_t size)
+static void on_blob(void *owner, int err, UNUSED const char *message, int fd, uint64_t size)
 {
     struct serve_flow *f = owner;
 
-    (void)message;
     f->busy = false;
     f->blob.fd = err < 0 ? -1 : fd;
     f->blob.err = err;
@@ -126,15 +125,13 @@ static void on_blob(void *owner, int err, const char *message, int fd, uint64_t 
     advance(f);
 }
 
-static void hold(struct peer_stream *s, bool is_held)
+static void hold(struct peer_stream *s, UNUSED bool is_held)
 {
-    (void)is_held;
     advance(CONTAINER_OF(s, struct serve_flow, stream));
 }
 
-static void on_end(struct peer_stream *s, int outcome)
+static void on_end(struct peer_stream *s, UNUSED int outcome)
 {
-    (void)outcome;
     advance(CONTAINER_OF(s, struct serve_flow, stream));
 }
 

@@ -221,11 +221,10 @@ struct peer_reply {
     bool is_old, is_given;
 };
 
-static void on_reply_end(struct peer_stream *s, int outcome)
+static void on_reply_end(struct peer_stream *s, UNUSED int outcome)
 {
     struct peer_reply *r = CONTAINER_OF(s, struct peer_reply, stream);
 
-    (void)outcome;
     if (r->is_given)
         free(r);
 }

@@ -59,32 +59,29 @@ static void on_taken(struct pump *p, int outcome)
         s->ops->on_finish(s);
 }
 
-static void on_data(void *ctx, struct link_stream *link, struct slice data)
+static void on_data(void *ctx, UNUSED struct link_stream *link, struct slice data)
 {
     struct peer_stream *s = enter(ctx);
 
-    (void)link;
     s->has_received = true;
     (void)pump_put(&s->in, slice_of("", 0), data); /* a failure is the outcome */
     (void)leave(s);
 }
 
-static void on_finish(void *ctx, struct link_stream *link, int status)
+static void on_finish(void *ctx, UNUSED struct link_stream *link, int status)
 {
     struct peer_stream *s = enter(ctx);
 
-    (void)link;
     pump_finish(&s->in, MIN(status, 0));
     if (s->is_asking && s->ops->on_finish == NULL)
         pump_finish(&s->out, 0);
     (void)leave(s);
 }
 
-static void on_closed(void *ctx, struct link_stream *link, int reason)
+static void on_closed(void *ctx, UNUSED struct link_stream *link, int reason)
 {
     struct peer_stream *s = enter(ctx);
 
-    (void)link;
     if (reason == ERR_MALFORMED && s->is_asking && !s->has_received)
         reason = ERR_UNSUPPORTED; /* older nodes refuse an unknown header with either */
     close_link(s, reason);
@@ -131,9 +128,8 @@ static void on_sent(struct pump *p, int outcome)
         link_stream_finish(s->link, outcome);
 }
 
-static void on_writable(void *ctx, struct link_stream *link)
+static void on_writable(void *ctx, UNUSED struct link_stream *link)
 {
-    (void)link;
     pump_run(&enter(ctx)->out);
     (void)leave(ctx);
 }

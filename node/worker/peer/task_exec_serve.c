@@ -32,11 +32,10 @@ static void close_retry(struct serving *s)
         uv_close((uv_handle_t *)&s->retry, on_retry_closed);
 }
 
-static void on_stream_end(struct peer_stream *stream, int outcome)
+static void on_stream_end(struct peer_stream *stream, UNUSED int outcome)
 {
     struct serving *s = CONTAINER_OF(stream, struct serving, stream);
 
-    (void)outcome;
     s->server->command_count--;
     s->is_starting = false;
     if (s->process == NULL)

@@ -83,11 +83,10 @@ static int on_socket_end(struct files_relay *r)
     return 0;
 }
 
-static void on_closed(struct files_relay *r, int reason)
+static void on_closed(struct files_relay *r, UNUSED int reason)
 {
     struct serving *s = CONTAINER_OF(r, struct serving, relay);
 
-    (void)reason;
     s->is_closed = true;
     if (s->is_done)
         free(s);

@@ -125,11 +125,10 @@ static void on_record(void *owner, enum stream_source source, wall_ns time, stru
     (void)peer_stream_send(&s->stream, slice_of(header, sizeof(header)), text);
 }
 
-static void on_logs_end(void *owner, int err, const char *message)
+static void on_logs_end(void *owner, int err, UNUSED const char *message)
 {
     struct serving *s = owner;
 
-    (void)message;
     s->logs = NULL;
     if (s->stream.is_over)
         free(s);
@@ -144,11 +143,10 @@ static void hold_reader(struct peer_stream *stream, bool is_held)
     (is_held ? runtime_logs_hold : runtime_logs_resume)(s->logs);
 }
 
-static void on_served(struct peer_stream *stream, int outcome)
+static void on_served(struct peer_stream *stream, UNUSED int outcome)
 {
     struct serving *s = CONTAINER_OF(stream, struct serving, stream);
 
-    (void)outcome;
     if (s->logs != NULL)
         runtime_logs_close(s->logs); /* on_logs_end follows */
     else

@@ -142,12 +142,12 @@ static bool must_stay(const struct image_gc *gc, const struct image_info *image)
                                gc->cfg.is_awaited(gc->cfg.ctx, image)));
 }
 
-static void on_inspected(void *owner, int err, const char *message, const struct image_info *image)
+static void on_inspected(void *owner, int err, UNUSED const char *message,
+                         const struct image_info *image)
 {
     struct image_gc *gc = owner;
     struct pass *p = &gc->pass;
 
-    (void)message;
     if (err < 0 || gc->is_closed || must_stay(gc, image)) {
         next_image(gc);
     } else if (p->is_removing && (p->has_keeper || current_use(gc)->in_registry)) {

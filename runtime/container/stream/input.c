@@ -75,11 +75,10 @@ int runtime_stream_write(struct runtime_stream *s, struct slice bytes)
     return 0;
 }
 
-static void on_shut(uv_shutdown_t *request, int status)
+static void on_shut(uv_shutdown_t *request, UNUSED int status)
 {
     struct runtime_stream *s = request->data;
 
-    (void)status;
     free(request);
     /* Only a pipe of its own is closed: the others carry output too. */
     if (s != NULL && s->state == STREAM_OPEN)

@@ -159,13 +159,11 @@ void stream_finish_if_done(struct runtime_stream *s)
         stream_finish(s);
 }
 
-static void on_process(uv_poll_t *poll, int status, int events)
+static void on_process(uv_poll_t *poll, UNUSED int status, UNUSED int events)
 {
     struct runtime_stream *s = poll->data;
     int how;
 
-    (void)status;
-    (void)events;
     if (waitpid(s->pid, &how, WNOHANG) != s->pid)
         return;
     (void)uv_poll_stop(&s->process); /* cannot fail */
@@ -178,20 +176,18 @@ static void on_process(uv_poll_t *poll, int status, int events)
 
 /* --- Output */
 
-static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *out)
+static void on_alloc(uv_handle_t *handle, UNUSED size_t suggested, uv_buf_t *out)
 {
     struct runtime_stream *s = handle->data;
 
-    (void)suggested;
     *out = uv_buf_init((char *)s->buffer, sizeof(s->buffer));
 }
 
-static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
+static void on_read(uv_stream_t *stream, ssize_t n, UNUSED const uv_buf_t *buf)
 {
     struct runtime_stream *s = stream->data;
     int index = (int)((uv_pipe_t *)stream - s->pipes);
 
-    (void)buf;
     if (n > 0) {
         deliver(s, index, slice_of(s->buffer, (size_t)n));
         return;

@@ -139,11 +139,9 @@ static void on_live_end(void *owner, int err, const char *message, UNUSED int ex
     end_part(a, a->awaits_start || a->follows_log ? 0 : err, message);
 }
 
-static void on_record(void *owner, enum stream_source source, wall_ns time, struct slice text,
-                      bool partial)
+static void on_record(void *owner, enum stream_source source, UNUSED wall_ns time,
+                      struct slice text, UNUSED bool partial)
 {
-    (void)time;
-    (void)partial;
     send_output(owner, source, text);
 }
 

@@ -27,10 +27,9 @@ static void end(struct request *r)
     reply_result_json(r, c->err, r->err.text, MHD_HTTP_CREATED, json_pack("{s:s}", "Id", c->id));
 }
 
-static void on_unpaused(void *owner, int err, const char *message)
+static void on_unpaused(void *owner, int err, UNUSED const char *message)
 {
     (void)err; /* it was unpaused, stopped or removed meanwhile */
-    (void)message;
     end(owner);
 }
 

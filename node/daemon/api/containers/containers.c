@@ -273,14 +273,14 @@ static void add_id_to_aliases(json_t *details, const char *id)
     }
 }
 
-static void on_image(void *owner, int err, const char *message, const struct image_info *image)
+static void on_image(void *owner, int err, UNUSED const char *message,
+                     const struct image_info *image)
 {
     struct request *r = owner;
     const struct inspection *i = r->state;
     const struct container_info *info = runtime_container_inspect(r->api->cfg.runtime, i->id);
     json_t *details;
 
-    (void)message;
     if (info == NULL && !request_is_over(r)) {
         reply_status(r, MHD_HTTP_NOT_FOUND, "No such container: %s", r->args[0]);
     } else if (!request_is_over(r)) {
@@ -368,11 +368,8 @@ static void on_stopped(void *owner, int err, const char *message)
 }
 
 /* No request waits for this; the runtime logs failures. */
-static void on_dropped(void *owner, int err, const char *message)
+static void on_dropped(UNUSED void *owner, UNUSED int err, UNUSED const char *message)
 {
-    (void)owner;
-    (void)err;
-    (void)message;
 }
 
 static bool has_auto_remove(const struct container_info *info)

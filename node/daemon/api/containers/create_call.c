@@ -224,14 +224,14 @@ static int create(struct request *r, struct container_create *msg, const char *i
 }
 
 /* The image has the ports that -P publishes. The runtime reports a missing one, after errors of the request. */
-static void on_image(void *owner, int err, const char *message, const struct image_info *image)
+static void on_image(void *owner, int err, UNUSED const char *message,
+                     const struct image_info *image)
 {
     struct request *r = owner;
     struct container_create msg = ((struct creation *)r->state)->msg; /* the answer may free `r` */
     struct reference name;
     int rc;
 
-    (void)message;
     if (request_is_over(r))
         rc = ERR_CLOSED;
     else if (err == ERR_NOT_FOUND && reference_parse(msg.image, &name, &r->err) < 0)

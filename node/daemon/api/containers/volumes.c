@@ -204,13 +204,12 @@ static void on_used(void *owner, int err, const char *message)
                       request_shown(r, &shown_usage_type, json_built(&b)));
 }
 
-static enum MHD_Result add_kind(void *cls, enum MHD_ValueKind kind, const char *name,
+static enum MHD_Result add_kind(void *cls, UNUSED enum MHD_ValueKind kind, const char *name,
                                 const char *value)
 {
     static const char *const names[] = { "container", "image", "volume", "build-cache" };
     unsigned *kinds = cls;
 
-    (void)kind;
     for (size_t i = 0; strcmp(name, "type") == 0 && i < ARRAY_LEN(names); i++) {
         if (value != NULL && strcmp(value, names[i]) == 0)
             *kinds |= 1u << i;

@@ -42,7 +42,7 @@ static void stop_reading(struct request *r)
         stream_end(r, d->outcome);
 }
 
-static void on_readable(uv_poll_t *poll, int status, int events)
+static void on_readable(uv_poll_t *poll, int status, UNUSED int events)
 {
     const struct download *d = poll->data;
     struct request *r = d->r;
@@ -50,7 +50,6 @@ static void on_readable(uv_poll_t *poll, int status, int events)
     ssize_t n = read(d->fd, bytes, sizeof(bytes));
 
     (void)status; /* shows at the read */
-    (void)events;
     if (n < 0 && (errno == EAGAIN || errno == EINTR))
         return;
     if (n > 0 && !r->stream.open && !request_is_over(r))

@@ -238,13 +238,12 @@ static void on_body_end(struct pump *p, int outcome)
 }
 
 /* libmicrohttpd asks for more to send. */
-static ssize_t read_stream(void *cls, uint64_t pos, char *out, size_t max)
+static ssize_t read_stream(void *cls, UNUSED uint64_t pos, char *out, size_t max)
 {
     struct request *r = cls;
     struct stream *s = &r->stream;
     size_t len;
 
-    (void)pos;
     s->room = out;
     s->room_len = max;
     pump_run(&s->out);

@@ -25,12 +25,11 @@ static void refuse(struct request *r, unsigned status, const char *message)
     (void)snprintf(r->message, sizeof(r->message), "%s", message);
 }
 
-static enum MHD_Result check_text(void *cls, enum MHD_ValueKind kind, const char *key,
+static enum MHD_Result check_text(void *cls, UNUSED enum MHD_ValueKind kind, const char *key,
                                   size_t key_len, const char *value, size_t value_len)
 {
     bool *ok = cls;
 
-    (void)kind;
     *ok = *ok && utf8_is_valid(slice_of(key, key_len)) && utf8_is_valid(slice_of(value, value_len));
     return *ok ? MHD_YES : MHD_NO;
 }
@@ -283,12 +282,11 @@ static bool is_platform_of_import(struct request *r, const char *value)
            value[6 + strspn(value + 6, "abcdefghijklmnopqrstuvwxyz0123456789_")] == '\0';
 }
 
-static enum MHD_Result check_parameter(void *cls, enum MHD_ValueKind kind, const char *name,
+static enum MHD_Result check_parameter(void *cls, UNUSED enum MHD_ValueKind kind, const char *name,
                                        const char *value)
 {
     struct query_check *c = cls;
 
-    (void)kind;
     c->rc = api_fields_check_text(c->r->api_fields->query, name, str_or_empty(value),
                                   c->r->warnings, &c->r->err);
     if (c->rc == 0 && strcmp(name, "platform") == 0 &&

@@ -60,10 +60,8 @@ void api_kick(struct api *api)
         (void)uv_timer_start(&api->timer, on_deadline, 0, 0); /* not closing, callback set */
 }
 
-static void on_poll(uv_poll_t *poll, int status, int events)
+static void on_poll(uv_poll_t *poll, UNUSED int status, UNUSED int events)
 {
-    (void)status;
-    (void)events;
     run(poll->data);
 }
 
@@ -146,13 +144,12 @@ static enum MHD_Result on_headers(struct request *r)
 }
 
 static enum MHD_Result on_access(void *cls, struct MHD_Connection *conn, const char *url,
-                                 const char *method, const char *http_version, const char *bytes,
-                                 size_t *len, void **state)
+                                 const char *method, UNUSED const char *http_version,
+                                 const char *bytes, size_t *len, void **state)
 {
     struct api *api = cls;
     struct request *r = *state;
 
-    (void)http_version;
     if (r == NULL) {
         if (api->closing || remote_client_of(conn) == NULL)
             return MHD_NO;
@@ -183,14 +180,11 @@ static enum MHD_Result on_access(void *cls, struct MHD_Connection *conn, const c
 }
 
 /* libmicrohttpd calls this last for every request. */
-static void on_completed(void *cls, struct MHD_Connection *conn, void **state,
-                         enum MHD_RequestTerminationCode why)
+static void on_completed(UNUSED void *cls, UNUSED struct MHD_Connection *conn, void **state,
+                         UNUSED enum MHD_RequestTerminationCode why)
 {
     struct request *r = *state;
 
-    (void)cls;
-    (void)conn;
-    (void)why;
     *state = NULL;
     if (r == NULL)
         return;
@@ -275,11 +269,10 @@ static int listen_at(const char *path, struct errmsg *why)
     return fd;
 }
 
-static void on_log(void *cls, const char *format, va_list args)
+static void on_log(UNUSED void *cls, const char *format, va_list args)
 {
     char line[256];
 
-    (void)cls;
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wformat-nonliteral" /* libmicrohttpd's own */
     (void)vsnprintf(line, sizeof(line), format, args);

@@ -103,12 +103,11 @@ static void watch(uv_poll_t *poll, int events, uv_poll_cb callback)
     CHECK(uv_poll_start(poll, wanted, callback) == 0); /* no other handle has its descriptor */
 }
 
-static void on_relay(uv_poll_t *poll, int status, int events)
+static void on_relay(uv_poll_t *poll, int status, UNUSED int events)
 {
     struct tls_conn *c = poll->data;
 
     (void)status; /* the next call on the socket reports it */
-    (void)events;
     if (relay_step(&c->relay) < 0) {
         close_conn(c);
         return;
@@ -223,14 +222,12 @@ static void start_handshake(struct tcp_listener *l, int fd)
 
 static void on_pause_over(uv_timer_t *timer);
 
-static void on_acceptable(uv_poll_t *poll, int status, int events)
+static void on_acceptable(uv_poll_t *poll, UNUSED int status, UNUSED int events)
 {
     struct tcp_listener *l = poll->data;
     int fd = accept4(l->fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
     char address[TCP_ADDRESS_MAX];
 
-    (void)status;
-    (void)events;
     if (fd >= 0 && l->tls != NULL) {
         start_handshake(l, fd);
     } else if (fd >= 0) {

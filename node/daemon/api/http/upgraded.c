@@ -156,9 +156,8 @@ static void close_conn(struct upgraded_conn *c, bool close_process)
         s->ops->hold(s->process, /*is_held=*/false); /* its output is discarded */
 }
 
-static void on_poll(uv_poll_t *poll, int status, int events)
+static void on_poll(uv_poll_t *poll, int status, UNUSED int events)
 {
-    (void)events;
     if (status < 0)
         close_conn(poll->data, /*close_process=*/true);
     else
@@ -281,11 +280,10 @@ static void hold_process(struct pump *p, bool is_held)
 }
 
 /* The protocol has no way to tell a failure; the client learns of it from the exit code. */
-static void on_output_end(struct pump *p, int outcome)
+static void on_output_end(struct pump *p, UNUSED int outcome)
 {
     struct upgraded_conn *c = CONTAINER_OF(p, struct upgraded_conn, out);
 
-    (void)outcome;
     if (!c->starting)
         close_conn(c, /*close_process=*/true);
 }
@@ -434,14 +432,13 @@ static bool open_conn(struct upgraded *s, struct MHD_UpgradeResponseHandle *urh,
     return true;
 }
 
-static void on_upgrade(void *cls, struct MHD_Connection *connection, void *state, const char *extra,
-                       size_t extra_len, MHD_socket fd, struct MHD_UpgradeResponseHandle *urh)
+static void on_upgrade(void *cls, UNUSED struct MHD_Connection *connection, UNUSED void *state,
+                       const char *extra, size_t extra_len, MHD_socket fd,
+                       struct MHD_UpgradeResponseHandle *urh)
 {
     struct request *r = cls;
     struct upgraded *s = r->upgraded;
 
-    (void)connection;
-    (void)state;
     CHECK(s != NULL && s->conn == NULL);
     r->upgraded = NULL;
     s->awaited = false;

@@ -78,11 +78,11 @@ static void release(struct request *r)
     request_release(r);
 }
 
-static void on_inspected(void *owner, int err, const char *message, const struct image_info *image)
+static void on_inspected(void *owner, int err, UNUSED const char *message,
+                         const struct image_info *image)
 {
     struct request *r = owner;
 
-    (void)message;
     report_image(r, r->state, err < 0 ? NULL : image);
     release(r);
 }
@@ -132,7 +132,7 @@ static size_t unfinished_len(const uint8_t *bytes, size_t len)
     return 0;
 }
 
-static void on_output(uv_poll_t *poll, int status, int events)
+static void on_output(uv_poll_t *poll, int status, UNUSED int events)
 {
     struct request *r = poll->data;
     struct build *b = r->state;
@@ -140,7 +140,6 @@ static void on_output(uv_poll_t *poll, int status, int events)
     size_t len = b->piece_len + (n > 0 ? (size_t)n : 0);
 
     (void)status; /* shows at the read */
-    (void)events;
     if (n < 0 && (errno == EAGAIN || errno == EINTR))
         return;
     b->piece_len = n > 0 ? unfinished_len(b->piece, len) : 0;

@@ -247,12 +247,11 @@ struct tagging {
 };
 
 /* The event needs the image's id. */
-static void on_tagged_found(void *owner, int err, const char *message,
+static void on_tagged_found(void *owner, int err, UNUSED const char *message,
                             const struct image_info *image)
 {
     struct request *r = owner;
 
-    (void)message;
     if (err == 0 && !request_is_over(r))
         events_image_info(r->api, "tag", image, ((struct tagging *)r->state)->name);
     reply_result_empty(r, 0, "", MHD_HTTP_CREATED); /* it has its name in any case */

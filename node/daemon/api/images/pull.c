@@ -158,13 +158,13 @@ static void on_pulled(void *owner, int err, const char *message, const struct im
     on_stored(p, err, message);
 }
 
-static void on_inspected(void *owner, int err, const char *message, const struct image_info *image)
+static void on_inspected(void *owner, int err, UNUSED const char *message,
+                         const struct image_info *image)
 {
     struct pull *p = owner;
     const struct api_backend *b = &p->r->api->cfg.backend;
     struct api_status st;
 
-    (void)message;
     if (p->r->conn == NULL || (err == 0 && p->policy == PULL_IF_MISSING)) {
         end(p, p->r->conn == NULL ? ERR_CLOSED : 0, "");
         return;

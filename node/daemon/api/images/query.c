@@ -32,12 +32,11 @@ struct collection {
     int err;
 };
 
-static enum MHD_Result collect(void *cls, enum MHD_ValueKind kind, const char *key,
+static enum MHD_Result collect(void *cls, UNUSED enum MHD_ValueKind kind, const char *key,
                                const char *value)
 {
     struct collection *c = cls;
 
-    (void)kind;
     if (strcmp(key, c->parameter) == 0 && value != NULL && value[0] != '\0')
         c->err = str_list_append(c->values, value);
     return c->err == 0 ? MHD_YES : MHD_NO;

@@ -189,12 +189,11 @@ struct names {
     size_t count;
 };
 
-static enum MHD_Result add_name(void *cls, enum MHD_ValueKind kind, const char *key,
+static enum MHD_Result add_name(void *cls, UNUSED enum MHD_ValueKind kind, const char *key,
                                 const char *value)
 {
     struct names *n = cls;
 
-    (void)kind;
     if (strcmp(key, "names") == 0 && value != NULL)
         n->items[n->count++] = value;
     return MHD_YES;

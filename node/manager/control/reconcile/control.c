@@ -141,9 +141,8 @@ void control_free(struct control *c)
     free(c);
 }
 
-void control_start(struct control *c, const struct store *s, struct control_time now)
+void control_start(struct control *c, UNUSED const struct store *s, struct control_time now)
 {
-    (void)s;
     c->started = true;
     c->planning = false;
     c->routed = 0;

@@ -18,6 +18,7 @@
 
 #include <sodium.h>
 
+#include "base/collections/omap_records.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "runtime/limits.h"
@@ -112,19 +113,14 @@ static int read_meta(const char *dir, struct volume_meta *out)
 
 static int add_volume(struct volume_store *store, const char *name, struct volume **out)
 {
-    struct volume *v = calloc(1, sizeof(*v));
-    int rc;
+    struct volume *v = omap_add_record(&store->volumes, slice_of_str(name), sizeof(*v));
 
     if (v == NULL)
         return -ENOMEM;
     (void)snprintf(v->name, sizeof(v->name), "%s", name);
     v->mountpoint = path_of("%s/%s/_data", store->dir.text, name);
-    rc = omap_set(&store->volumes, slice_of_str(name), v);
-    if (rc < 0)
-        free(v);
-    else
-        *out = v;
-    return rc;
+    *out = v;
+    return 0;
 }
 
 /* One without `meta` was left by a crash during its creation or removal. */

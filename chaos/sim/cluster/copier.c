@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/collections/omap_records.h"
 #include "base/err.h"
 #include "base/unconst.h"
 #include "chaos/sim/cluster/sim.h"
@@ -47,14 +48,10 @@ static struct job *job_of_copy(const struct copier *c, const struct id *copy_id)
 
 static struct sim_copy *copy_on(struct computer *c, const struct id *id)
 {
-    struct sim_copy *copy = omap_get(&c->copies, id_slice(id));
+    struct sim_copy *copy = omap_open_record(&c->copies, id_slice(id), sizeof(*copy));
 
-    if (copy == NULL) {
-        copy = calloc(1, sizeof(*copy));
-        CHECK(copy != NULL);
-        copy->id = *id;
-        CHECK(omap_set(&c->copies, id_slice(id), copy) == 0);
-    }
+    CHECK(copy != NULL);
+    copy->id = *id;
     return copy;
 }
 
@@ -335,7 +332,5 @@ int copier_serve(UNUSED const struct peer_call *call)
 
 void copies_deinit(struct computer *c)
 {
-    for (const struct omap_node *n = omap_first(&c->copies); n != NULL; n = omap_next(n))
-        free(omap_value(n));
-    omap_deinit(&c->copies);
+    omap_free_records(&c->copies);
 }

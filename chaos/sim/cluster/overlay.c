@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/collections/omap_records.h"
 #include "base/err.h"
 #include "chaos/sim/cluster/sim.h"
 
@@ -47,10 +48,7 @@ void overlay_end(struct overlay *o)
 
 void sandboxes_clear(struct computer *c)
 {
-    for (const struct omap_node *n = omap_first(&c->sandboxes); n != NULL; n = omap_next(n))
-        free(omap_value(n));
-    omap_deinit(&c->sandboxes);
-    omap_init(&c->sandboxes);
+    omap_free_records(&c->sandboxes);
 }
 
 /* --- Life: the daemon owns the overlay, so that operations may outlast the member */
@@ -202,11 +200,8 @@ static void make(struct op *op)
             op->err = ERR_NOT_FOUND;
             return;
         }
-    s = omap_get(all, id_slice(&op->sandbox.id));
-    if (s == NULL) {
-        s = calloc(1, sizeof(*s));
-        CHECK(s != NULL && omap_set(all, id_slice(&op->sandbox.id), s) == 0);
-    }
+    s = omap_open_record(all, id_slice(&op->sandbox.id), sizeof(*s));
+    CHECK(s != NULL);
     *s = op->sandbox;
     s->asked = op->overlay->daemon;
 }

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/collections/omap_records.h"
 #include "chaos/sim/cluster/sim.h"
 #include "overlaynet/services.h"
 
@@ -36,23 +37,15 @@ struct overlay_services *services_begin(struct daemon *d)
     return s;
 }
 
-static void clear(struct omap *backends)
-{
-    for (const struct omap_node *n = omap_first(backends); n != NULL; n = omap_next(n))
-        free(omap_value(n));
-    omap_deinit(backends);
-    omap_init(backends);
-}
-
 void services_end(struct overlay_services *s)
 {
-    clear(&s->stated);
+    omap_free_records(&s->stated);
     free(s);
 }
 
 void routes_clear(struct computer *c)
 {
-    clear(&c->routes);
+    omap_free_records(&c->routes);
 }
 
 int overlay_services_open(const struct overlay_services_config *cfg, struct overlay_services **out,
@@ -70,7 +63,7 @@ void overlay_services_close(UNUSED struct overlay_services *s, void (*done)(void
 
 void overlay_services_follow(struct overlay_services *s)
 {
-    clear(&s->stated);
+    omap_free_records(&s->stated);
 }
 
 void overlay_services_suspect(UNUSED struct overlay_services *s, UNUSED const struct id *node_id,
@@ -84,7 +77,7 @@ static void apply(struct overlay_services *s)
 {
     struct omap *routes = &s->daemon->computer->routes;
 
-    clear(routes);
+    omap_free_records(routes);
     for (const struct omap_node *n = omap_first(&s->stated); n != NULL; n = omap_next(n)) {
         struct sim_backend *copy = malloc(sizeof(*copy));
 
@@ -165,12 +158,9 @@ int overlay_backend_set(struct overlay_services *s, const struct overlay_backend
 {
     char text[2 * ID_LEN];
     struct slice key = key_of(&backend->network_id, &backend->endpoint_id, text);
-    struct sim_backend *b = omap_get(&s->stated, key);
+    struct sim_backend *b = omap_open_record(&s->stated, key, sizeof(*b));
 
-    if (b == NULL) {
-        b = calloc(1, sizeof(*b));
-        CHECK(b != NULL && omap_set(&s->stated, key, b) == 0);
-    }
+    CHECK(b != NULL);
     *b = (struct sim_backend){ backend->endpoint_id, backend->service_id,
                                backend->ready && !backend->gateway };
     change(s);

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/collections/omap_records.h"
 #include "node/daemon/member/member_impl.h"
 #include "node/transport/driver/gossip_detour.h"
 
@@ -45,12 +46,9 @@ static struct detour *add(struct member *m, const struct id *node, const struct 
     if (d != NULL)
         return d;
     detour_end(m, node); /* to an earlier address */
-    d = calloc(1, sizeof(*d));
-    if (d == NULL || omap_set(&m->detours, key, d) < 0) {
-        free(d);
-        return NULL;
-    }
-    d->node = *node;
+    d = omap_add_record(&m->detours, key, sizeof(*d));
+    if (d != NULL)
+        d->node = *node;
     return d;
 }
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/collections/omap_records.h"
 #include "base/err.h"
 
 struct row {
@@ -22,9 +23,7 @@ void member_list_init(struct member_list *l)
 
 void member_list_deinit(struct member_list *l)
 {
-    for (const struct omap_node *e = omap_first(&l->rows); e != NULL; e = omap_next(e))
-        free(omap_value(e));
-    omap_deinit(&l->rows);
+    omap_free_records(&l->rows);
     omap_deinit(&l->stopped);
 }
 

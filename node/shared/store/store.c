@@ -14,6 +14,7 @@
 #include "base/byte_order.h"
 #include "base/check.h"
 #include "base/collections/omap.h"
+#include "base/collections/omap_records.h"
 #include "base/err.h"
 #include "base/slice.h"
 #include "base/unconst.h"
@@ -136,14 +137,9 @@ static int survey_add(struct store *s, const struct task *t)
         return omap_set(&s->unassigned, pair_key(&key, &t->service_id, &t->id), unconst(t));
     if (t == NULL || !task_holds_resources(t))
         return 0;
-    load = omap_get(&s->loads, id_slice(&t->node_id));
-    if (load == NULL) {
-        load = calloc(1, sizeof(*load));
-        if (load == NULL || omap_set(&s->loads, id_slice(&t->node_id), load) < 0) {
-            free(load);
-            return -ENOMEM;
-        }
-    }
+    load = omap_open_record(&s->loads, id_slice(&t->node_id), sizeof(*load));
+    if (load == NULL)
+        return -ENOMEM;
     node_load_add(load, t);
     return 0;
 }
@@ -222,9 +218,7 @@ static void clear(struct store *s)
     omap_deinit(&s->by_service);
     omap_deinit(&s->by_node);
     omap_deinit(&s->unassigned);
-    for (const struct omap_node *n = omap_first(&s->loads); n != NULL; n = omap_next(n))
-        free(omap_value(n));
-    omap_deinit(&s->loads);
+    omap_free_records(&s->loads);
 }
 
 void store_free(struct store *s)

@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/collections/omap_records.h"
 #include "base/err.h"
 #include "node/transport/link/address.h"
 #include "node/transport/link/tunnel.h"
@@ -36,7 +37,6 @@ int peer_get(struct links *l, const struct id *node, struct peer **out)
 {
     struct link_mux_events events = links_mux_events;
     struct peer *p = peer_find(l, node);
-    int rc;
 
     if (p != NULL) {
         *out = p;
@@ -44,14 +44,9 @@ int peer_get(struct links *l, const struct id *node, struct peer **out)
     }
     if (l->peers.count >= PEERS_MAX)
         return ERR_FULL;
-    p = calloc(1, sizeof(*p));
+    p = omap_add_record(&l->peers, id_slice(node), sizeof(*p));
     if (p == NULL)
         return -ENOMEM;
-    rc = omap_set(&l->peers, id_slice(node), p);
-    if (rc < 0) {
-        free(p);
-        return rc;
-    }
     p->links = l;
     p->about.node = *node;
     list_init(&p->dirty);

@@ -15,6 +15,7 @@
 #include "base/collections/array.h"
 #include "base/collections/list.h"
 #include "base/collections/map.h"
+#include "base/collections/omap_records.h"
 #include "base/err.h"
 #include "node/shared/object/allow.h"
 #include "node/shared/object/assignment.h"
@@ -82,21 +83,15 @@ static struct runner *find_runner(const struct agent *a, const struct id *id)
 static int add_runner(struct agent *a, const struct id *id, struct runner **out)
 {
     struct runner *tr = find_runner(a, id);
-    int rc;
 
     if (tr == NULL) {
         if (a->runners.count >= RUNNERS_MAX)
             return ERR_FULL;
-        tr = calloc(1, sizeof(*tr));
+        tr = omap_add_record(&a->runners, id_slice(id), sizeof(*tr));
         if (tr == NULL)
             return -ENOMEM;
         tr->id = *id;
         tr->acknowledged = true; /* nothing to report yet */
-        rc = omap_set(&a->runners, id_slice(id), tr);
-        if (rc < 0) {
-            free(tr);
-            return rc;
-        }
     }
     *out = tr;
     return 0;

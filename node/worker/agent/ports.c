@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/collections/omap_records.h"
+
 #define PROTOCOL_TCP 6
 #define PROTOCOL_UDP 17
 #define KEY_MAX      192
@@ -46,9 +48,7 @@ void ports_init(struct ports *p)
 
 void ports_deinit(struct ports *p)
 {
-    for (const struct omap_node *n = omap_first(&p->by_key); n != NULL; n = omap_next(n))
-        free(omap_value(n));
-    omap_deinit(&p->by_key);
+    omap_free_records(&p->by_key);
 }
 
 static struct slice key_of(const struct port_wish *w, char out[KEY_MAX])
@@ -66,20 +66,6 @@ static struct port_entry *find(const struct ports *p, const struct port_wish *w)
     return omap_get(&p->by_key, key_of(w, key));
 }
 
-/* NULL: no memory. */
-static struct port_entry *find_or_add(struct ports *p, struct slice key)
-{
-    struct port_entry *e = omap_get(&p->by_key, key);
-
-    if (e != NULL)
-        return e;
-    e = calloc(1, sizeof(*e));
-    if (e != NULL && omap_set(&p->by_key, key, e) == 0)
-        return e;
-    free(e);
-    return NULL;
-}
-
 static void set_result(struct port_entry *e, enum port_use use, const char *program)
 {
     e->is_judged = true;
@@ -95,7 +81,7 @@ int ports_load(struct ports *p, const struct saved_ports *saved, mono_ns now)
     p->is_loaded = true;
     for (size_t i = 0; i < saved->ports.count; i++) {
         const struct saved_port *s = &saved->ports.items[i];
-        struct port_entry *e = find_or_add(p, slice_of_str(s->key));
+        struct port_entry *e = omap_open_record(&p->by_key, slice_of_str(s->key), sizeof(*e));
 
         if (e == NULL)
             return -ENOMEM;
@@ -150,7 +136,7 @@ int ports_want(struct ports *p, const struct port_wish *wish, mono_ns now)
 {
     const char *address = str_or_empty(wish->address);
     char key[KEY_MAX];
-    struct port_entry *e = find_or_add(p, key_of(wish, key));
+    struct port_entry *e = omap_open_record(&p->by_key, key_of(wish, key), sizeof(*e));
 
     if (e == NULL)
         return -ENOMEM;

@@ -41,9 +41,9 @@ static void put_text(struct nft_batch *b, uint16_t type, const char *text)
 
 static void put_u32(struct nft_batch *b, uint16_t type, uint32_t value)
 {
-    const uint8_t bytes[] = { (uint8_t)(value >> 24), (uint8_t)(value >> 16), (uint8_t)(value >> 8),
-                              (uint8_t)value };
+    uint8_t bytes[4];
 
+    be_put(bytes, value, sizeof(bytes));
     put_attr(b, type, bytes, sizeof(bytes));
 }
 
@@ -51,8 +51,7 @@ static void put_u64(struct nft_batch *b, uint16_t type, uint64_t value)
 {
     uint8_t bytes[8];
 
-    for (int i = 0; i < 8; i++)
-        bytes[i] = (uint8_t)(value >> (56 - 8 * i));
+    be_put(bytes, value, sizeof(bytes));
     put_attr(b, type, bytes, sizeof(bytes));
 }
 

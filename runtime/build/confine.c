@@ -8,13 +8,13 @@
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 #include "base/err.h"
 #include "base/slice.h"
 #include "base/sys/file.h"
 #include "base/sys/process.h"
+#include "base/sys/temporary.h"
 #include "base/units.h"
 #include "runtime/build/confine_root.h"
 #include "runtime/build/rewrite.h"
@@ -32,21 +32,14 @@ FIELDS_DEFINE(confinement, CONFINEMENT_FIELDS);
 /* Returns a file in memory: other users can read a command line. */
 static int write_plan(const struct confinement *c)
 {
-    int rc, fd = memfd_create("confinement", MFD_CLOEXEC);
     struct buf bytes;
+    int rc;
 
-    if (fd < 0)
-        return err_errno();
     buf_init(&bytes, PLAN_BYTES_MAX);
     rc = fields_encode(&confinement_type, c, &bytes, NULL);
     if (rc == 0)
-        rc = file_write_all(fd, buf_slice(&bytes));
-    if (rc == 0 && lseek(fd, 0, SEEK_SET) < 0)
-        rc = err_errno();
+        rc = temporary_open_memory("confinement", buf_slice(&bytes));
     buf_deinit(&bytes);
-    if (rc == 0)
-        return fd;
-    close(fd);
     return rc;
 }
 

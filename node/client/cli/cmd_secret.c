@@ -44,9 +44,7 @@ static json_t *read_data(const struct invocation *in)
     buf_init(&data, DATA_LEN_MAX);
     if (read_all(in->args.count > 1 ? in->args.positional[1] : "-", &data) == 0)
         text = base64_of(buf_slice(&data));
-    if (data.ptr != NULL)
-        sodium_memzero(data.ptr, data.len);
-    buf_deinit(&data);
+    buf_wipe(&data);
     return text;
 }
 

@@ -116,8 +116,6 @@ int login_end(struct login *l)
 
 void login_deinit(struct login *l)
 {
-    if (l->input.ptr != NULL)
-        sodium_memzero(l->input.ptr, l->input.cap);
-    buf_deinit(&l->input);
+    buf_wipe(&l->input);
     buf_deinit(&l->output);
 }

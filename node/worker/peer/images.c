@@ -6,6 +6,7 @@
 #include <sodium.h>
 #include <stdlib.h>
 
+#include "base/collections/array.h"
 #include "node/worker/peer/images_impl.h"
 
 #define TICK_MS  200
@@ -76,21 +77,6 @@ int images_list_candidates(const struct images *im, struct image_search *out)
 
 /* --- Peers and life */
 
-static int reserve_peer(struct images *im)
-{
-    size_t cap = im->peer_cap == 0 ? 16 : 2 * im->peer_cap;
-    struct id *peers;
-
-    if (im->peer_count < im->peer_cap)
-        return 0;
-    peers = realloc(im->peers, cap * sizeof(*peers));
-    if (peers == NULL)
-        return -ENOMEM;
-    im->peers = peers;
-    im->peer_cap = cap;
-    return 0;
-}
-
 void images_peer(struct images *im, const struct id *node, bool gone)
 {
     size_t i = 0;
@@ -99,7 +85,8 @@ void images_peer(struct images *im, const struct id *node, bool gone)
         i++;
     if (gone && i < im->peer_count)
         im->peers[i] = im->peers[--im->peer_count];
-    else if (!gone && i == im->peer_count && reserve_peer(im) == 0) /* else it is not asked */
+    else if (!gone && i == im->peer_count &&
+             ARRAY_RESERVE(im->peers, im->peer_cap, i + 1) == 0) /* else it is not asked */
         im->peers[im->peer_count++] = *node;
 }
 

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/collections/array.h"
 #include "base/collections/omap_records.h"
 #include "node/manager/control/dispatch/rows.h"
 
@@ -108,21 +109,13 @@ static void close_holes(struct topic *t)
 static struct topic *open_topic(struct shared_rows *s, const struct id *id)
 {
     struct topic *t = omap_open_record(&s->topics, id_slice(id), sizeof(*t));
-    struct change_slot *slots;
 
     if (t == NULL)
         return NULL;
     t->id = *id;
     if (t->holes > t->count / 2)
         close_holes(t);
-    if (t->count < t->cap)
-        return t;
-    slots = realloc(t->slots, (2 * t->cap + 8) * sizeof(*slots));
-    if (slots == NULL)
-        return NULL;
-    t->slots = slots;
-    t->cap = 2 * t->cap + 8;
-    return t;
+    return ARRAY_RESERVE(t->slots, t->cap, t->count + 1) == 0 ? t : NULL;
 }
 
 /* Its key is the caller's business. */

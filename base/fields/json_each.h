@@ -1,11 +1,18 @@
 /* base/fields/json_each.h - Defines loops over JSON arrays and objects that declare their own
- * variables. Both accept NULL. */
+ * variables, and reads the text of a field. All accept NULL. */
 #ifndef BASE_FIELDS_JSON_EACH_H
 #define BASE_FIELDS_JSON_EACH_H
 
 #include <jansson.h>
 
+#include "base/slice.h"
 #include "base/unconst.h"
+
+/* "" if the field is absent or is not a text. */
+static inline const char *json_field_text(const json_t *object, const char *key)
+{
+    return str_or_empty(json_string_value(json_object_get(object, key)));
+}
 
 struct json_item {
     const json_t *array;

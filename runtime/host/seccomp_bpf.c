@@ -14,6 +14,7 @@
 #include <sodium.h>
 
 #include "base/err.h"
+#include "base/fields/json_each.h"
 #include "base/slice.h"
 #include "base/sys/file.h"
 #include "runtime/spec/seccomp.h"
@@ -21,13 +22,6 @@
 #define ARGUMENT_COUNT_MAX 6
 
 /* --- Compiling */
-
-static const char *text_at(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-
-    return str_or_empty(text);
-}
 
 /* By its manual, -EFAULT and similar codes mean a filter that libseccomp cannot compile. */
 static int err_of(int rc)
@@ -38,7 +32,7 @@ static int err_of(int rc)
 static int action_of(const json_t *object, const char *action_key, const char *errno_key,
                      uint32_t *out)
 {
-    const char *action = text_at(object, action_key);
+    const char *action = json_field_text(object, action_key);
     json_int_t code = json_integer_value(json_object_get(object, errno_key));
 
     if (strcmp(action, "SCMP_ACT_ALLOW") == 0)
@@ -106,7 +100,7 @@ static int read_arguments(const json_t *rule, struct scmp_arg_cmp *args, unsigne
         return ERR_UNSUPPORTED;
     json_array_foreach (list, i, item) {
         struct scmp_arg_cmp *a = &args[i];
-        int rc = compare_of(text_at(item, "op"), &a->op);
+        int rc = compare_of(json_field_text(item, "op"), &a->op);
 
         if (rc < 0)
             return rc;

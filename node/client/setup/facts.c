@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "base/fields/json_each.h"
 #include "base/text/parse.h"
 
 /* Of the last line with that name; its `ptr` is NULL if there is none. */
@@ -68,20 +69,16 @@ bool facts_parse(struct slice output, struct facts *out)
            read_number(output, "uid", &out->login_uid);
 }
 
-static const char *text_in(const json_t *object, const char *name)
-{
-    return str_or_empty(json_string_value(json_object_get(object, name)));
-}
-
 struct daemon_facts facts_of_daemon(const json_t *info)
 {
     const json_t *swarm = json_object_get(info, "Swarm");
-    const char *state = text_in(swarm, "LocalNodeState");
+    const char *state = json_field_text(swarm, "LocalNodeState");
     struct daemon_facts d = { .state = DAEMON_STUCK };
 
-    (void)snprintf(d.version, FACT_CAP, "%s", text_in(info, "ServerVersion"));
-    (void)snprintf(d.node, FACT_CAP, "%s", text_in(swarm, "NodeID"));
-    (void)snprintf(d.cluster, FACT_CAP, "%s", text_in(json_object_get(swarm, "Cluster"), "ID"));
+    (void)snprintf(d.version, FACT_CAP, "%s", json_field_text(info, "ServerVersion"));
+    (void)snprintf(d.node, FACT_CAP, "%s", json_field_text(swarm, "NodeID"));
+    (void)snprintf(d.cluster, FACT_CAP, "%s",
+                   json_field_text(json_object_get(swarm, "Cluster"), "ID"));
     if (state[0] == '\0')
         d.state = DAEMON_SILENT;
     else if (strcmp(state, "inactive") == 0)

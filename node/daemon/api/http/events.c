@@ -9,6 +9,7 @@
 #include <sys/utsname.h>
 
 #include "base/fields/json_builder.h"
+#include "base/fields/json_each.h"
 #include "base/slice.h"
 #include "base/sys/clock.h"
 #include "base/text/reference.h"
@@ -58,13 +59,6 @@ static wall_ns event_time(const json_t *event)
     return (wall_ns)json_integer_value(json_object_get(event, "timeNano"));
 }
 
-static const char *text_of(const json_t *object, const char *name)
-{
-    const char *text = json_string_value(json_object_get(object, name));
-
-    return str_or_empty(text);
-}
-
 /* By id or by the name among the attributes; only events of that type can match. */
 static bool is_about(const struct filters *f, const char *key, const json_t *event)
 {
@@ -73,9 +67,9 @@ static bool is_about(const struct filters *f, const char *key, const json_t *eve
 
     if (!filters_has(f, key))
         return true;
-    return strcmp(text_of(event, "Type"), key) == 0 &&
-           (filters_prefix(f, key, text_of(actor, "ID")) ||
-            filters_exact(f, key, text_of(attributes, "name")));
+    return strcmp(json_field_text(event, "Type"), key) == 0 &&
+           (filters_prefix(f, key, json_field_text(actor, "ID")) ||
+            filters_exact(f, key, json_field_text(attributes, "name")));
 }
 
 /* "web" for "web:1" and "web@sha256:..."; a port of the registry's host stays. */
@@ -99,14 +93,14 @@ static bool is_about_image(const struct filters *f, const json_t *event)
 {
     const json_t *actor = json_object_get(event, "Actor");
     const json_t *attributes = json_object_get(actor, "Attributes");
-    bool of_container = strcmp(text_of(event, "Type"), "container") == 0;
-    const char *name = text_of(attributes, of_container ? "image" : "name");
+    bool of_container = strcmp(json_field_text(event, "Type"), "container") == 0;
+    const char *name = json_field_text(attributes, of_container ? "image" : "name");
 
     if (!filters_has(f, "image"))
         return true;
-    return (of_container || strcmp(text_of(event, "Type"), "image") == 0) &&
-           (filters_exact(f, "image", text_of(actor, "ID")) || filters_exact(f, "image", name) ||
-            is_repository(f, name));
+    return (of_container || strcmp(json_field_text(event, "Type"), "image") == 0) &&
+           (filters_exact(f, "image", json_field_text(actor, "ID")) ||
+            filters_exact(f, "image", name) || is_repository(f, name));
 }
 
 /* "health_status" means "health_status: healthy" too. */
@@ -128,16 +122,16 @@ static bool is_wanted(const struct filters *f, const json_t *event)
         if (!is_about(f, kinds[i], event))
             return false;
     }
-    return is_about_image(f, event) && filters_exact(f, "type", text_of(event, "Type")) &&
-           is_action(f, text_of(event, "Action")) &&
-           filters_exact(f, "scope", text_of(event, "scope")) &&
+    return is_about_image(f, event) && filters_exact(f, "type", json_field_text(event, "Type")) &&
+           is_action(f, json_field_text(event, "Action")) &&
+           filters_exact(f, "scope", json_field_text(event, "scope")) &&
            filters_json_labels(f, "label", attributes);
 }
 
 /* "exec_start: sh -c .." without the command. False: no memory. */
 static bool hide_command(json_t *event, const char *field)
 {
-    const char *action = text_of(event, field);
+    const char *action = json_field_text(event, field);
     size_t len = strcspn(action, ":");
 
     return strncmp(action, "exec_", strlen("exec_")) != 0 || action[len] == '\0' ||
@@ -172,9 +166,9 @@ static void send_event(struct request *r, json_t *event)
 static void add_old_fields(json_t *event)
 {
     json_t *actor = json_object_get(event, "Actor");
-    bool of_container = strcmp(text_of(event, "Type"), "container") == 0;
+    bool of_container = strcmp(json_field_text(event, "Type"), "container") == 0;
 
-    if (!of_container && strcmp(text_of(event, "Type"), "image") != 0)
+    if (!of_container && strcmp(json_field_text(event, "Type"), "image") != 0)
         return;
     (void)json_object_set(event, "status", json_object_get(event, "Action"));
     (void)json_object_set(event, "id", json_object_get(actor, "ID"));
@@ -426,7 +420,7 @@ void events_repository(struct api *api, const char *action, const char *referenc
 void events_removed_image(struct api *api, const char *id, const json_t *removed)
 {
     for (size_t i = 0; i < json_array_size(removed); i++) {
-        const char *untagged = text_of(json_array_get(removed, i), "Untagged");
+        const char *untagged = json_field_text(json_array_get(removed, i), "Untagged");
 
         events_image(api, untagged[0] != '\0' ? "untag" : "delete", id, str_or(untagged, id));
     }
@@ -452,10 +446,10 @@ void events_mounts(struct api *api, const char *action, const struct container_i
     for (size_t i = 0; i < json_array_size(mounts); i++) {
         const json_t *m = json_array_get(mounts, i);
 
-        if (strcmp(text_of(m, "Type"), "volume") == 0)
-            publish(api, "volume", action, text_of(m, "Name"), "local",
+        if (strcmp(json_field_text(m, "Type"), "volume") == 0)
+            publish(api, "volume", action, json_field_text(m, "Name"), "local",
                     json_pack("{s:s,s:s,s:s,s:s}", "driver", "local", "container", info->spec->id,
-                              "destination", text_of(m, "Destination"), "read/write",
+                              "destination", json_field_text(m, "Destination"), "read/write",
                               json_is_true(json_object_get(m, "RW")) ? "true" : "false"));
     }
     json_decref(mounts);

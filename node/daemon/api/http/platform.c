@@ -9,6 +9,7 @@
 #include <sys/utsname.h>
 
 #include "base/err.h"
+#include "base/fields/json_each.h"
 #include "base/slice.h"
 
 const char *platform_architecture(const char *machine)
@@ -18,13 +19,6 @@ const char *platform_architecture(const char *machine)
                                              : machine;
 }
 
-static const char *text_at(const json_t *object, const char *name)
-{
-    const char *text = json_string_value(json_object_get(object, name));
-
-    return str_or_empty(text);
-}
-
 /* {"os":"linux","architecture":"amd64"} to "linux/amd64". */
 static int read_json(const char *text, char *out, size_t len)
 {
@@ -32,7 +26,8 @@ static int read_json(const char *text, char *out, size_t len)
 
     if (json == NULL)
         return ERR_INVALID;
-    (void)snprintf(out, len, "%.30s/%.30s", text_at(json, "os"), text_at(json, "architecture"));
+    (void)snprintf(out, len, "%.30s/%.30s", json_field_text(json, "os"),
+                   json_field_text(json, "architecture"));
     json_decref(json);
     return 0;
 }

@@ -6,6 +6,7 @@
 #include "base/text/reference.h"
 
 #include "base/fields/json_builder.h"
+#include "base/fields/json_each.h"
 #include "base/time/time_text.h"
 #include "node/daemon/api/json/list.h"
 
@@ -32,13 +33,6 @@ static json_t *field(const json_t *object, const char *name)
     json_t *value = json_object_get(object, name);
 
     return value != NULL ? json_incref(value) : json_null();
-}
-
-static const char *text_member(const json_t *object, const char *name)
-{
-    const char *text = json_string_value(json_object_get(object, name));
-
-    return str_or_empty(text);
 }
 
 json_t *image_summary_json(const struct image_info *image)
@@ -96,9 +90,9 @@ json_t *image_detail_json(const struct image_info *image)
     json_put(&b, "RepoTags", image_names_json(image->names));
     json_put(&b, "RepoDigests", image_names_json(image->repo_digests));
     json_put_text(&b, "Parent", "");
-    json_put_text(&b, "Comment", text_member(config, "comment"));
+    json_put_text(&b, "Comment", json_field_text(config, "comment"));
     json_put_text(&b, "Created", created);
-    json_put_text(&b, "Author", text_member(config, "author"));
+    json_put_text(&b, "Author", json_field_text(config, "author"));
     json_put(&b, "Config",
              json_is_object(json_object_get(config, "config")) ? field(config, "config")
                                                                : json_object());
@@ -126,7 +120,7 @@ json_t *image_history_json(const struct image_info *image)
         steps = json_array_size(json_object_get(json_object_get(config, "rootfs"), "diff_ids"));
     for (size_t i = steps; i-- > 0;) { /* newest first */
         const json_t *step = json_array_get(history, i);
-        const char *created = text_member(step, "created");
+        const char *created = json_field_text(step, "created");
         bool is_top = i + 1 == steps;
         bool has_layer = layer > 0 && !json_is_true(json_object_get(step, "empty_layer"));
         uint64_t size = has_layer ? image->layer_sizes[--layer] : 0;
@@ -135,10 +129,10 @@ json_t *image_history_json(const struct image_info *image)
         IGNORE(time_parse(slice_of_str(created), &at)); /* else the image's */
         json_put_text(&b, "Id", is_top ? image->id : "<missing>");
         json_put_int(&b, "Created", (json_int_t)(at / (wall_ns)NS_PER_S));
-        json_put_text(&b, "CreatedBy", text_member(step, "created_by"));
+        json_put_text(&b, "CreatedBy", json_field_text(step, "created_by"));
         json_put(&b, "Tags", is_top ? image_names_json(image->names) : json_null());
         json_put_int(&b, "Size", (json_int_t)size);
-        json_put_text(&b, "Comment", text_member(step, "comment"));
+        json_put_text(&b, "Comment", json_field_text(step, "comment"));
         list_json_add(&list, json_built(&b));
     }
     json_decref(config);

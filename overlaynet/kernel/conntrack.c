@@ -70,11 +70,6 @@ static int compare_port(const void *key, const void *item)
     return (int)a->port - (int)b->port;
 }
 
-static int compare_target(const void *key, const void *item)
-{
-    return ingress_udp_target_cmp(key, item);
-}
-
 static bool has(const struct ingress_udp_target *list, size_t count,
                 const struct ingress_udp_target *key, int (*compare)(const void *, const void *))
 {
@@ -92,10 +87,11 @@ static bool is_stale(const struct search *s, const struct tuple *original,
         return (original->protocol == IPPROTO_TCP || original->protocol == IPPROTO_UDP) &&
                vip_leads_end(s->leads, &original->dest, &reply->source,
                              original->protocol == IPPROTO_TCP);
-    if (original->protocol != IPPROTO_UDP || has(s->is, s->is_count, &target, compare_target))
+    if (original->protocol != IPPROTO_UDP ||
+        has(s->is, s->is_count, &target, ingress_udp_target_cmp))
         return false;
     if ((status & IPS_DST_NAT) != 0)
-        return has(s->was, s->was_count, &target, compare_target);
+        return has(s->was, s->was_count, &target, ingress_udp_target_cmp);
     return (status & IPS_SEEN_REPLY) == 0 && has(s->is, s->is_count, &target, compare_port);
 }
 

@@ -57,11 +57,6 @@ static int open_ports(struct uplink *u, const struct published *p, struct errmsg
     return uplink_load_ports(u, why); /* a port led elsewhere */
 }
 
-static int compare_targets(const void *a, const void *b)
-{
-    return ingress_udp_target_cmp(a, b);
-}
-
 enum port_change { PORTS_OPENED, PORTS_CLOSED };
 
 /* UDP flows keep their destination: conntrack.h. Those that cannot be deleted expire. */
@@ -81,7 +76,7 @@ static void forget_flows(const struct uplink *u, const struct published *p, enum
     }
     if (count == 0)
         return;
-    qsort(targets, count, sizeof(*targets), compare_targets);
+    qsort(targets, count, sizeof(*targets), ingress_udp_target_cmp);
     if (change == PORTS_OPENED)
         IGNORE(conntrack_forget_udp(NULL, 0, targets, count));
     else

@@ -408,14 +408,11 @@ int ingress_neighbours(const struct services_table *table, const struct id *netw
     return 0;
 }
 
-int ingress_udp_target_cmp(const struct ingress_udp_target *a, const struct ingress_udp_target *b)
+int ingress_udp_target_cmp(const void *one, const void *other)
 {
-    return a->port != b->port ? (int)a->port - (int)b->port : ip_cmp(&a->addr, &b->addr);
-}
+    const struct ingress_udp_target *a = one, *b = other;
 
-static int cmp_udp_targets(const void *a, const void *b)
-{
-    return ingress_udp_target_cmp(a, b);
+    return a->port != b->port ? (int)a->port - (int)b->port : ip_cmp(&a->addr, &b->addr);
 }
 
 /* Fills in when there is room given; returns how many there are. */
@@ -464,7 +461,7 @@ int ingress_udp_targets(const struct services_table *table, const struct id *net
         return -ENOMEM;
     for (size_t i = 0; i < count; i++)
         filled += each_udp_target(table, services_table_net(table, &networks[i]), all + filled);
-    qsort(all, n, sizeof(*all), cmp_udp_targets);
+    qsort(all, n, sizeof(*all), ingress_udp_target_cmp);
     *out = all;
     *out_count = n;
     return 0;

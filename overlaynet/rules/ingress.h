@@ -82,7 +82,8 @@ struct ingress_udp_target {
     struct ip_addr addr;
 };
 
-int ingress_udp_target_cmp(const struct ingress_udp_target *a, const struct ingress_udp_target *b);
+int ingress_udp_target_cmp(const void *one,
+                           const void *other); /* of two struct ingress_udp_target */
 
 /* All that the host's rules lead to, in ascending order. The caller owns *out: free().  -ENOMEM */
 NODISCARD int ingress_udp_targets(const struct services_table *table, const struct id *networks,

@@ -444,8 +444,9 @@ void agent_driver_close(struct agent_driver *d, void (*on_closed)(void *ctx), vo
     uv_close((uv_handle_t *)&d->timer, on_handle_closed);
 }
 
-void operation_done(struct driver_operation *op, int err, const char *message)
+void operation_done(void *operation, int err, const char *message)
 {
+    struct driver_operation *op = operation;
     struct agent_driver *d = op->driver;
 
     if (d != NULL) {

@@ -85,7 +85,7 @@ struct driver_operation {
 };
 
 void operation_start(struct agent_driver *d, const struct agent_operation *op);
-void operation_done(struct driver_operation *op, int err, const char *message);
+void operation_done(void *operation, int err, const char *message);
 
 /* Gives the agent the result of an operation. */
 void operation_report(struct agent_driver *d, const struct driver_operation *op, int err,

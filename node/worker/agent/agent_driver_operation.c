@@ -16,16 +16,6 @@
 
 #define NETNS_PATH_MAX OVERLAY_PATH_MAX
 
-static void on_done(void *owner, int err, const char *message)
-{
-    operation_done(owner, err, message);
-}
-
-static void on_host_image(void *owner, int err, const char *message)
-{
-    operation_done(owner, err, message);
-}
-
 /* --- Image: here, or fetched */
 
 static const char *image_of(const struct driver_operation *op, unsigned container)
@@ -54,7 +44,7 @@ static void fetch_image(struct driver_operation *op)
         log_warn("agent", "task %s: cannot read its credentials for the registry",
                  op->task_id.text);
     auth = login_auth(&login);
-    d->cfg.fetch_image(d->cfg.ctx, image, &auth, operation_note_progress, on_host_image, op);
+    d->cfg.fetch_image(d->cfg.ctx, image, &auth, operation_note_progress, operation_done, op);
     fields_deinit(&image_login_type, &login);
 }
 
@@ -109,7 +99,8 @@ static void attach_sandbox(struct driver_operation *op)
     if (rc < 0)
         operation_done(op, rc, str_or(why.text, err_text(rc)));
     else
-        overlay_services_attach(op->driver->cfg.services, &wanted.sandbox, allow, on_done, op);
+        overlay_services_attach(op->driver->cfg.services, &wanted.sandbox, allow, operation_done,
+                                op);
     free(allow);
 }
 
@@ -145,7 +136,7 @@ static void destroy_sandbox(struct driver_operation *op)
 {
     if (op->driver->cfg.services != NULL)
         overlay_services_detach(op->driver->cfg.services, &op->task_id);
-    overlay_sandbox_destroy(op->driver->cfg.overlay, &op->task_id, on_done, op);
+    overlay_sandbox_destroy(op->driver->cfg.overlay, &op->task_id, operation_done, op);
 }
 
 /* --- Container */
@@ -208,7 +199,7 @@ static void create_container(struct driver_operation *op)
     if (rc < 0)
         operation_done(op, rc, why.text);
     else
-        runtime_container_create(op->driver->cfg.runtime, &spec, on_done, op);
+        runtime_container_create(op->driver->cfg.runtime, &spec, operation_done, op);
     fields_deinit(&container_spec_type, &spec);
 }
 
@@ -263,14 +254,14 @@ void operation_start(struct agent_driver *d, const struct agent_operation *reque
         create_container(op);
         return;
     case AGENT_CONTAINER_START:
-        runtime_container_start(d->cfg.runtime, op->container_id.text, on_done, op);
+        runtime_container_start(d->cfg.runtime, op->container_id.text, operation_done, op);
         return;
     case AGENT_CONTAINER_STOP:
         stop_begin(op, uv_hrtime());
         return;
     case AGENT_CONTAINER_REMOVE:
         runtime_container_remove(d->cfg.runtime, op->container_id.text, REMOVE_FORCE_VOLUMES,
-                                 on_done, op);
+                                 operation_done, op);
         return;
     case AGENT_SANDBOX_DESTROY:
         destroy_sandbox(op);

@@ -9,11 +9,6 @@
 #define ACCEPT_WAIT_NS (1 * NS_PER_S) /* it may hang, or have clients that know its address */
 #define ACCEPT_POLL_NS (20 * NS_PER_MS)
 
-static void on_stopped(void *owner, int err, const char *message)
-{
-    operation_done(owner, err, message);
-}
-
 /* UINT64_MAX: that of the container's spec. */
 static uint64_t grace_of(const struct driver_operation *op)
 {
@@ -35,7 +30,7 @@ static mono_ns advance(struct driver_operation *op, mono_ns now)
         return op->check_at;
     }
     op->signal_by = 0;
-    runtime_container_stop(rt, op->container_id.text, 0, grace_of(op), on_stopped, op);
+    runtime_container_stop(rt, op->container_id.text, 0, grace_of(op), operation_done, op);
     return MONO_NEVER;
 }
 

@@ -377,16 +377,12 @@ static size_t each_neighbour(const struct services_table *table, const struct se
     return n;
 }
 
-int ingress_neighbour_cmp(const struct ingress_neighbour *a, const struct ingress_neighbour *b)
+int ingress_neighbour_cmp(const void *one, const void *other)
 {
+    const struct ingress_neighbour *a = one, *b = other;
     int by_network = memcmp(&a->network_id, &b->network_id, sizeof(a->network_id));
 
     return by_network != 0 ? by_network : ip_cmp(&a->addr, &b->addr);
-}
-
-static int cmp_neighbours(const void *a, const void *b)
-{
-    return ingress_neighbour_cmp(a, b);
 }
 
 int ingress_neighbours(const struct services_table *table, const struct id *networks, size_t count,
@@ -402,7 +398,7 @@ int ingress_neighbours(const struct services_table *table, const struct id *netw
         return -ENOMEM;
     for (size_t i = 0; i < count; i++)
         filled += each_neighbour(table, services_table_net(table, &networks[i]), all + filled);
-    qsort(all, n, sizeof(*all), cmp_neighbours);
+    qsort(all, n, sizeof(*all), ingress_neighbour_cmp);
     *out = all;
     *out_count = n;
     return 0;

@@ -70,7 +70,7 @@ struct ingress_neighbour {
     uint8_t mac[OVERLAY_MAC_LEN];
 };
 
-int ingress_neighbour_cmp(const struct ingress_neighbour *a, const struct ingress_neighbour *b);
+int ingress_neighbour_cmp(const void *one, const void *other); /* of two struct ingress_neighbour */
 
 /* In ascending order. The caller owns *out: free().  -ENOMEM */
 NODISCARD int ingress_neighbours(const struct services_table *table, const struct id *networks,

@@ -33,11 +33,6 @@
 #include "runtime/spec/names.h"
 #include "runtime/spec/refusal.h"
 
-static const char *id_of(const struct container *c)
-{
-    return c->record.spec.id;
-}
-
 struct path launch_secrets_dir(const struct container *c)
 {
     return path_of("%s/secrets/%s", c->rt->run_dir.text, id_of(c));

@@ -30,4 +30,9 @@ struct path bundle_subpath(const struct container *c, size_t mount);
 /* Of the first so many mounts and image volumes; SIZE_MAX = all. */
 void bundle_unuse_volumes(const struct container *c, size_t mount_count, size_t image_count);
 
+static inline const char *id_of(const struct container *c)
+{
+    return c->record.spec.id;
+}
+
 #endif /* RUNTIME_CONTAINER_LAUNCH_H */

@@ -10,11 +10,6 @@
 #include "base/sys/process.h"
 #include "runtime/container/launch.h"
 
-static const char *id_of(const struct container *c)
-{
-    return c->record.spec.id;
-}
-
 static void adopt_volume_refs(struct container *c, bool running)
 {
     const struct container_spec *spec = &c->record.spec;

@@ -23,11 +23,6 @@
 #define RESOLV_BYTES_MAX      (64 * KIB)
 #define CONFIG_JSON_BYTES_MAX (32 * MIB)
 
-static const char *id_of(const struct container *c)
-{
-    return c->record.spec.id;
-}
-
 /* --- Root file system */
 
 static int open_root(const struct container *c)

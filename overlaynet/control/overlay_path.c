@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
 #include "overlaynet/control/overlay_impl.h"
 
 #define CONFIGURED_MAX (SESSION_ADDRS_MAX + 1)

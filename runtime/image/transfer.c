@@ -19,7 +19,6 @@
 #include <jansson.h>
 #include <sodium.h>
 
-#include "base/check.h"
 #include "base/err.h"
 #include "runtime/image/trust.h"
 

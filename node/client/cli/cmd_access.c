@@ -5,7 +5,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/err.h"
 #include "base/fields/json_each.h"
 #include "base/sys/clock.h"
 #include "base/sys/file.h"

@@ -4,8 +4,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/slice.h"
-#include "base/text/parse.h"
 #include "node/client/cli/client/logs.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/container_tar.h"

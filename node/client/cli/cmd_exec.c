@@ -3,7 +3,6 @@
 
 #include "base/attr.h"
 #include "base/fields/json_builder.h"
-#include "base/slice.h"
 #include "node/client/cli/client/upgrade.h"
 #include "node/client/cli/commands.h"
 

@@ -8,7 +8,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/slice.h"
 #include "base/sys/file.h"
 #include "node/client/cli/client/docker_login.h"
 #include "node/client/cli/commands.h"

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "base/err.h"
-#include "base/slice.h"
 #include "base/text/parse.h"
 #include "node/client/cli/client/docker_login.h"
 #include "node/client/cli/client/logs.h"

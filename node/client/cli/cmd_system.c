@@ -2,7 +2,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/slice.h"
 #include "node/client/cli/client/dial_stdio.h"
 #include "node/client/cli/client/logs.h"
 #include "node/client/cli/commands.h"

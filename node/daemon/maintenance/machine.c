@@ -18,7 +18,6 @@
 #include "base/sys/state_file.h"
 #include "base/version.h"
 #include "node/daemon/maintenance/package_cache/package_cache.h"
-#include "node/manager/control/maintenance/request.h"
 #include "node/shared/release/installer.h"
 #include "node/shared/release/release.h"
 #include "runtime/host/tree.h"

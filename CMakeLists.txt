@@ -192,7 +192,7 @@ shoal_library(overlaynet_control DIR overlaynet/control
   USES base base_sys overlaynet_address overlaynet_wire overlaynet_path overlaynet_rules overlaynet_datapath
        overlaynet_kernel LIBS PkgConfig::UV)
 shoal_library(overlaynet_services DIR overlaynet/services
-  USES base overlaynet_address overlaynet_names overlaynet_rules overlaynet_kernel overlaynet_control
+  USES base base_sys overlaynet_address overlaynet_names overlaynet_rules overlaynet_kernel overlaynet_control
   LIBS PkgConfig::UV PkgConfig::CARES)
 shoal_library(overlaynet DIR overlaynet
   USES base overlaynet_address overlaynet_wire overlaynet_path overlaynet_names overlaynet_rules overlaynet_datapath

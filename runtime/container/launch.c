@@ -33,11 +33,6 @@
 #include "runtime/spec/names.h"
 #include "runtime/spec/refusal.h"
 
-static const char *id_of(const struct container *c)
-{
-    return c->record.spec.id;
-}
-
 struct path launch_secrets_dir(const struct container *c)
 {
     return path_of("%s/secrets/%s", c->rt->run_dir.text, id_of(c));
@@ -417,8 +412,7 @@ static void end_conmon(const struct container *c)
         uint64_t ticks, pid;
 
         if (lock != -EWOULDBLOCK) {
-            if (lock >= 0)
-                close(lock);
+            fd_close(lock);
             return;
         }
         if (i > 20 && file_read_number(pid_file.text, &pid) == 0 &&
@@ -433,11 +427,10 @@ static void end_conmon(const struct container *c)
     }
 }
 
-static int detach_entry(void *arg, int dir_fd, const char *name)
+static int detach_entry(void *arg, UNUSED int dir_fd, const char *name)
 {
     const struct container *c = arg;
 
-    (void)dir_fd;
     (void)umount2(path_of("%s/%s", c->run_dir.text, name).text,
                   MNT_DETACH); /* most are no mounts */
     return 0;

@@ -51,12 +51,11 @@ struct named {
     size_t count, cap;
 };
 
-static int note_named(void *arg, int dir_fd, const char *name)
+static int note_named(void *arg, UNUSED int dir_fd, const char *name)
 {
     struct named *n = arg;
     struct path link = path_of("%s/chain/%s", n->store->dir.text, name);
 
-    (void)dir_fd;
     if (ARRAY_RESERVE(n->numbers, n->cap, n->count + 1) < 0)
         return -ENOMEM;
     n->numbers[n->count++] = read_number(link.text);
@@ -70,13 +69,12 @@ static int compare_u64(const void *a, const void *b)
     return (*x > *y) - (*x < *y);
 }
 
-static int remove_unnamed(void *arg, int dir_fd, const char *name)
+static int remove_unnamed(void *arg, UNUSED int dir_fd, const char *name)
 {
     struct named *n = arg;
     uint64_t number = leading_uint(name);
     struct path p = path_of("%s/%s", n->store->dir.text, name);
 
-    (void)dir_fd;
     if (number == 0) /* chain */
         return 0;
     n->store->next_number = MAX(n->store->next_number, number + 1);
@@ -160,8 +158,7 @@ void layer_unpack_abort(struct layer_store *store, struct layer_unpack *l)
     if (l->unpack == NULL)
         return;
     dir = number_path(store, l->number);
-    if (l->unpack->root_fd >= 0)
-        close(l->unpack->root_fd);
+    fd_close(l->unpack->root_fd);
     unpack_deinit(l->unpack);
     free(l->unpack);
     *l = (struct layer_unpack){ 0 };
@@ -222,8 +219,7 @@ static int inherit(struct layer_store *store, struct layer_unpack *l, const uint
     if (rc == 0)
         rc = unpack_inherit(l->unpack, fds, count, f);
     for (size_t i = 0; i < count; i++) {
-        if (fds[i] >= 0)
-            close(fds[i]);
+        fd_close(fds[i]);
     }
     return rc;
 }
@@ -295,7 +291,7 @@ struct prune {
     struct blob_prune *out;
 };
 
-static int prune_entry(void *arg, int dir_fd, const char *name)
+static int prune_entry(void *arg, UNUSED int dir_fd, const char *name)
 {
     struct prune *p = arg;
     char text[DIGEST_TEXT_LEN + 8];
@@ -308,7 +304,6 @@ static int prune_entry(void *arg, int dir_fd, const char *name)
     bool removed = false;
     int rc = 0;
 
-    (void)dir_fd;
     (void)snprintf(text, sizeof(text), "sha256:%.70s", name);
     if (digest_parse(slice_of_str(text), &chain) == 0 && p->keep(p->arg, &chain))
         return 0;

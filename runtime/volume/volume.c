@@ -18,6 +18,7 @@
 
 #include <sodium.h>
 
+#include "base/collections/omap_records.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "runtime/limits.h"
@@ -112,23 +113,18 @@ static int read_meta(const char *dir, struct volume_meta *out)
 
 static int add_volume(struct volume_store *store, const char *name, struct volume **out)
 {
-    struct volume *v = calloc(1, sizeof(*v));
-    int rc;
+    struct volume *v = omap_add_record(&store->volumes, slice_of_str(name), sizeof(*v));
 
     if (v == NULL)
         return -ENOMEM;
     (void)snprintf(v->name, sizeof(v->name), "%s", name);
     v->mountpoint = path_of("%s/%s/_data", store->dir.text, name);
-    rc = omap_set(&store->volumes, slice_of_str(name), v);
-    if (rc < 0)
-        free(v);
-    else
-        *out = v;
-    return rc;
+    *out = v;
+    return 0;
 }
 
 /* One without `meta` was left by a crash during its creation or removal. */
-static int load_volume(void *arg, int dir_fd, const char *name)
+static int load_volume(void *arg, UNUSED int dir_fd, const char *name)
 {
     struct volume_store *store = arg;
     struct path dir = path_of("%s/%s", store->dir.text, name);
@@ -137,7 +133,6 @@ static int load_volume(void *arg, int dir_fd, const char *name)
     bool damaged;
     int rc;
 
-    (void)dir_fd;
     if (strlen(name) > CONTAINER_NAME_LEN_MAX || name[0] == '.') /* copies from other nodes */
         return 0;
     rc = read_meta(dir.text, &meta);
@@ -335,9 +330,8 @@ void volume_unref(struct volume_store *store, const char *name)
     uv_mutex_unlock(&store->mutex);
 }
 
-static int note_entry(void *arg, int dir_fd, const char *name)
+static int note_entry(void *arg, UNUSED int dir_fd, const char *name)
 {
-    (void)dir_fd;
     if (strcmp(name, "lost+found") != 0)
         *(bool *)arg = true;
     return 0;
@@ -366,8 +360,7 @@ static int fill(const struct volume *v, int image_fd, const char *subpath)
         return -errno;
     part = str_is_empty(subpath) ? -1 : file_open_in_root(root, subpath, O_RDONLY | O_DIRECTORY, 0);
     rc = fill_dir(part >= 0 ? part : root, image_fd);
-    if (part >= 0)
-        close(part);
+    fd_close(part);
     close(root);
     return rc;
 }

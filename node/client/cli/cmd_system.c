@@ -2,7 +2,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/slice.h"
 #include "node/client/cli/client/dial_stdio.h"
 #include "node/client/cli/client/logs.h"
 #include "node/client/cli/commands.h"
@@ -94,9 +93,8 @@ static int run_logs(struct invocation *in)
     return logs_run(in, "/containers");
 }
 
-static bool print_line(void *ctx, const uint8_t *bytes, size_t len)
+static bool print_line(UNUSED void *ctx, const uint8_t *bytes, size_t len)
 {
-    (void)ctx;
     return fwrite(bytes, 1, len, stdout) == len && fflush(stdout) == 0;
 }
 

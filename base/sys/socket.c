@@ -12,7 +12,9 @@ int socket_open(int family, int type)
 {
     int fd = socket(family, type | SOCK_CLOEXEC, 0);
 
-    return fd < 0 ? err_errno() : fd;
+    if (fd < 0)
+        return err_errno();
+    return fd;
 }
 
 int socket_pair(int fds[2])

@@ -8,6 +8,7 @@ option(SHOAL_DCHECK "Keep the checks that cost real time" OFF)
 option(SHOAL_WERROR "Warnings are errors" OFF)
 option(SHOAL_FUZZ "Build fuzz targets with libFuzzer instead of the corpus replayer" OFF)
 option(SHOAL_COVERAGE "Count the lines that run (clang)" OFF)
+option(SHOAL_QUICK "Objects that are the same in all checkouts, and tests with little optimisation" OFF)
 option(SHOAL_HARDEN "Hardening flags of the release build" OFF)
 set(SHOAL_DEBUG_INFO -g CACHE STRING "-g1 is enough for stack traces, and quicker to build")
 set(SHOAL_SANITIZE "" CACHE STRING "Sanitizers, as for -fsanitize=")
@@ -69,9 +70,16 @@ if(SHOAL_HARDEN)
   add_link_options(-pie -Wl,-z,relro,-z,now)
 endif()
 
+set(ccache_settings CCACHE_DEPEND=1) # no second run of the preprocessor
+if(SHOAL_QUICK)
+  list(APPEND ccache_settings CCACHE_BASEDIR=${CMAKE_SOURCE_DIR})
+  add_compile_options(-pipe -fdebug-prefix-map=${CMAKE_SOURCE_DIR}=.)
+  set(CMAKE_C_ARCHIVE_CREATE "<CMAKE_AR> qcsT <TARGET> <OBJECTS>") # refers to the objects, without copies
+  set(CMAKE_C_ARCHIVE_FINISH "")
+endif()
 find_program(CCACHE ccache)
 if(CCACHE)
-  set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_DEPEND=1 "${CCACHE}") # no second run of the preprocessor
+  set(CMAKE_C_COMPILER_LAUNCHER env ${ccache_settings} "${CCACHE}")
 endif()
 
 # Each test is a program of its own: gold links them three times as fast. Releases use the default linker.

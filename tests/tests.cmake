@@ -60,11 +60,18 @@ if(SHOAL_SANITIZE MATCHES "thread")
   target_link_libraries(shoal_base INTERFACE $<TARGET_OBJECTS:tsan_close> ${CMAKE_DL_LIBS} tsan_close)
 endif()
 
+# In a header, so that only the tests which read files of the tree differ between checkouts.
+file(CONFIGURE OUTPUT generated/source_dir.h CONTENT "#define SOURCE_DIR \"${CMAKE_SOURCE_DIR}\"\n")
+
 function(shoal_test_settings target library)
   if(NOT TARGET shoal_${library})
     message(FATAL_ERROR "tests/*/${library}: no library shoal_${library}")
   endif()
-  target_compile_definitions(${target} PRIVATE _GNU_SOURCE SOURCE_DIR="${CMAKE_SOURCE_DIR}")
+  target_compile_definitions(${target} PRIVATE _GNU_SOURCE)
+  target_include_directories(${target} PRIVATE ${CMAKE_BINARY_DIR}/generated)
+  if(SHOAL_QUICK AND target MATCHES "^(unit|fixtures)_(node|runtime)") # they compute little themselves
+    target_compile_options(${target} PRIVATE -O0)
+  endif()
   target_link_libraries(${target} PRIVATE shoal_${library} PkgConfig::CMOCKA)
   if(library STREQUAL "raft") # for the simulator's disk
     target_link_libraries(${target} PRIVATE shoal_sim)
@@ -208,7 +215,6 @@ if("e2e/daemon/quarantine" MATCHES "^(${wanted})$")
   add_executable(shoal_planted node/main.c tests/unit/node/planted_crash.c)
   shoal_test_settings(shoal_planted node_main)
   add_dependencies(shoal_planted commit)
-  target_include_directories(shoal_planted PRIVATE ${CMAKE_BINARY_DIR}/generated)
   target_link_options(shoal_planted PRIVATE
     -Wl,--wrap=policies_reconcile,--wrap=runtime_container_create,--wrap=image_platforms_hide)
 endif()

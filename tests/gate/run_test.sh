@@ -4,21 +4,18 @@
 #   - with SHOAL_NO_SKIPS, a skip of the test or a part of it, unless "the kernel lacks" something.
 # With SHOAL_PASSED, a directory, it remembers what passed and does not run that again: see `key`.
 set -u
-work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
 
 # What decides the result of a unit or scenario test: its program, the files that its arguments name, and
 # those that the program names, such as a page whose table it checks.
 key() {
-    local path paths=()
+    local sums path paths=()
     for path in "$@"; do [[ $path != /* ]] || paths+=("$path"); done
     while read -r path; do
         [[ $path = *.[ch] || ! -f $path ]] || paths+=("$path")
     done < <(LC_ALL=C grep -aos "$SHOAL_SOURCE/[[:alnum:]_./-]*" "$1")
-    {
-        printf '%s\n' "$@"
-        find "${paths[@]}" -type f -exec cksum {} + 2>&1 | sort -u
-    } | sha256sum | cut -c -64
+    sums="$* $(find "${paths[@]}" -type f -exec cksum {} + 2>&1 | sort -u)"
+    sums=$(sha256sum <<<"${sums//"$SHOAL_SOURCE"/}") # the same in every checkout
+    echo "${sums%% *}"
 }
 
 # A test says why it skips in a line "skipped: ..."; cmocka adds a line of its own after that.
@@ -44,6 +41,8 @@ if [ -n "${SHOAL_PASSED:-}" ] && [ "$1" != bash ]; then # a script can depend on
     [ ! -e "$passed" ] || { echo "unchanged since it passed"; exit 0; }
 fi
 
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
 chmod 1733 "$work" # some tests run programs as other users
 export ASAN_OPTIONS=${ASAN_OPTIONS:-}:log_path=$work/report
 export UBSAN_OPTIONS=print_stacktrace=1:${UBSAN_OPTIONS:-}:log_path=$work/report

@@ -2,6 +2,10 @@
 # tests/gate/run_test.sh stands between every test and its verdict, so it is tested itself.
 set -euo pipefail
 run_test=${SHOAL_SOURCE:?}/tests/gate/run_test.sh
+if [ -n "${SHOAL_CHANGED:-}" ] && ! grep -qE '^tests/(gate/|lint/gate)' "$SHOAL_CHANGED"; then
+    echo "the gate has not changed"
+    exit 0
+fi
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 unset SHOAL_NO_SKIPS SHOAL_PASSED
@@ -54,4 +58,8 @@ echo right >"$work/input"
 SHOAL_SOURCE=$work expect 0 "a program that names its input" "$work/reader"
 echo wrong >"$work/input"
 SHOAL_SOURCE=$work expect 1 "a change of that input" "$work/reader"
+mkdir "$work/one" "$work/other"
+echo right | tee "$work/one/page" >"$work/other/page"
+for checkout in one other; do SHOAL_SOURCE=$work/$checkout expect 0 "a checkout" grep right "$work/$checkout/page"; done
+grep -q unchanged "$work/out" || { echo "a test that has passed in another checkout is run again"; exit 1; }
 echo "the gate hides no failure"

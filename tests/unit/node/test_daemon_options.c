@@ -1,4 +1,5 @@
 /* The command line and the configuration file of `shoal daemon`, and its manual page. */
+#include <source_dir.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>

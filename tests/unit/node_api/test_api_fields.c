@@ -1,6 +1,7 @@
 /* Every field of every request of Docker's API has a class, and is treated accordingly. The list of
  * routes and fields is docker_requests.txt; the counts stand in the folder's README. */
 #include <jansson.h>
+#include <source_dir.h>
 #include <stdio.h>
 #include <stdlib.h>
 

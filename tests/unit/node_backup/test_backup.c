@@ -1,6 +1,7 @@
 /* The format of backups, what a restore changes, and retention. */
 #include <fcntl.h>
 #include <sodium.h>
+#include <source_dir.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>

@@ -1,5 +1,6 @@
 #include "tests/unit/node_control/support_explain.h"
 
+#include <source_dir.h>
 #include <stdio.h>
 #include <stdlib.h>
 

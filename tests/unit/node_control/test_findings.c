@@ -1,5 +1,6 @@
 /* The table of findings, and the page of the manual that is made from it. */
 #include <jansson.h>
+#include <source_dir.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,4 +1,5 @@
 /* The table of labels decides values, refusals and warnings, and the manual's page equals it. */
+#include <source_dir.h>
 #include <stdio.h>
 #include <stdlib.h>
 

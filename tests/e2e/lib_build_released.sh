@@ -6,8 +6,8 @@
 # Prints the path of each program. Exits with 77 if the history lacks a commit that must be built.
 set -euo pipefail
 
-RELEASES="4af57013a51864d6f37c9a88b28bb1728a0a4a51 4490a00e0274e6c726b9b037a189435c25753b58 47a59ab2d64e906c30592273f6cba858fb447ecc"
 SOURCE=${SHOAL_SOURCE:-$(dirname "$0")/../..}
+RELEASES=$(xargs <"$SOURCE/tests/gate/releases.txt")
 CACHE=${XDG_CACHE_HOME:-$HOME/.cache}/shoal-released
 
 # The build type None adds no flags, so there is no optimisation and no debug information. Each is built

@@ -12,7 +12,7 @@ if [ -n "${SHOAL_CHANGED:-}" ] && ! grep -qE '^(tests/lint/|\.clang-)' "$SHOAL_C
     echo "no check has changed"
     exit 0
 fi
-unset SHOAL_CHANGED
+unset SHOAL_CHANGED SHOAL_ANALYZE
 
 # A clean tree: pure base, pure raft on it, runtime with one pure file and one driver.
 fresh() {
@@ -199,8 +199,14 @@ printf '#include <stdlib.h>\nint number(const char *s);\nint number(const char *
 catches tidy base/sum.c "a conversion that cannot fail"
 catches tidy base/sum.c "it again: a failure is not remembered as clean"
 printf 'int f(void);\nint f(void)\n{\n    int unused;\n\n    return 0;\n}\n' >base/sum.c && build_tree
-SHOAL_ANALYZE=1 catches tidy unused "a warning of clang"
+SHOAL_ANALYZE=all catches tidy unused "a warning of clang"
 printf '#include <stdlib.h>\nint f(void);\nint f(void)\n{\n    return malloc(1) != NULL;\n}\n' >base/sum.c && build_tree
-SHOAL_ANALYZE=1 catches tidy leak "a finding of the analyzer"
+SHOAL_ANALYZE=all catches tidy leak "a finding of the analyzer"
+sed -i '1i #include "base/sum.h"' base/sum.c && build_tree
+git init -q . && git add base .clang-tidy && released=$(git write-tree)
+SHOAL_ANALYZE=$released passes tidy
+SHOAL_ANALYZE=1234567 catches tidy leak "it when the history lacks the release"
+echo '/* changed */' >>base/sum.h && build_tree
+SHOAL_ANALYZE=$released catches tidy leak "it when a header has changed since the release"
 
 [ "$failures" = 0 ] || { echo "$failures checks do not check" >&2; exit 1; }

@@ -10,7 +10,6 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
-#include "base/sys/state_file.h"
 #include "node/daemon/member/member_impl.h"
 #include "node/worker/peer/images.h"
 
@@ -70,34 +69,6 @@ static void adopt(void *owner, const struct container_info *info)
     agent_driver_container_found(m->agent, info);
 }
 
-/* What this manager had on disk is damaged, and the others have all of it. It starts as a worker until
- * the leader makes it a new member of Raft; its old one may have voted, and must not vote again. With
- * one other manager there would be no majority to decide that. */
-static int give_up_log(struct member *m)
-{
-    char dir[DAEMON_PATH_MAX + 64];
-    int rc;
-
-    log_error("member", "%s; the state is kept in raft.damaged and fetched from the other managers",
-              m->error);
-    m->file.lost_raft_id = m->description.lost_raft_id = m->file.raft_id;
-    m->file.raft_id = 0;
-    finder_remove(&m->finder, &m->identity.cert.node);
-    rc = member_save_file(m); /* before anything could start with that id again */
-    if (rc == 0)
-        rc = state_dir_set_aside(member_dir(m, "raft", dir));
-    if (rc == 0)
-        m->error[0] = '\0';
-    return rc;
-}
-
-static int start_old_manager(struct member *m)
-{
-    int rc = member_start_manager(m, /*bootstrap=*/false);
-
-    return rc == ERR_CORRUPT && m->file.managers.count >= 2 ? give_up_log(m) : rc;
-}
-
 void member_start(struct member *m)
 {
     int rc;
@@ -107,11 +78,13 @@ void member_start(struct member *m)
         overlay_settle(m->overlay); /* no agent will */
     if (m->state == MEMBER_ERROR || m->state == MEMBER_LOCKED || !m->identity.is_member)
         return;
-    rc = member_resolve_addresses(m);
+    rc = damage_take_back(m);
+    if (rc == 0)
+        rc = member_resolve_addresses(m);
     if (rc == 0)
         rc = member_activate(m);
     if (rc == 0 && m->file.raft_id != 0)
-        rc = start_old_manager(m);
+        rc = damage_start_manager(m);
     if (rc < 0) {
         m->state = MEMBER_ERROR;
         log_error("member", "%s", m->error);
@@ -279,6 +252,13 @@ const char *member_address(const struct member *m)
 struct manager *member_manager(const struct member *m)
 {
     return m->closing_manager || m->state != MEMBER_ACTIVE ? NULL : m->manager;
+}
+
+uint64_t member_raft_id_in(const struct member *m, const struct store *s)
+{
+    const struct node *n = store_node(s, &m->identity.cert.node);
+
+    return n == NULL || n->manager == NULL ? 0 : n->manager->raft_id;
 }
 
 struct links *member_links(const struct member *m)

@@ -232,6 +232,14 @@ void member_remove_dir(const struct member *m,
                        const char *name); /* with its contents, if it exists */
 void member_wipe(struct member *m); /* deletes the state of a cluster that the node has left */
 
+/* member.c: this node's id in Raft according to a store; 0: none */
+uint64_t member_raft_id_in(const struct member *m, const struct store *s);
+
+/* member_damage.c */
+NODISCARD int damage_take_back(struct member *m);     /* a sound store that was set aside */
+NODISCARD int damage_start_manager(struct member *m); /* or continues as a worker */
+void damage_set_aside(const struct member *m); /* once a majority has promoted this node again */
+
 /* member_lock.c: autolock on disk, as the cluster's settings are now; and off, for a worker */
 void lock_follow(struct member *m);
 void lock_release(struct member *m);

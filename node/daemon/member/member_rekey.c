@@ -238,6 +238,8 @@ int rekey_run(struct member *m, const uint8_t unlock_key[UNLOCK_KEY_LEN])
     struct rekey r = { .m = m, .unlock_key = unlock_key };
     int rc = settle(&r);
 
+    if (rc == 0)
+        rc = damage_take_back(m); /* while the key that opens it still exists */
     if (rc < 0 || m->file.raft_id == 0 || find(in_state(m, "member/" MARK_FILE)) < 0)
         return rc;
     make_copies(&r);

@@ -65,6 +65,7 @@ void role_follow(struct member *m)
         m->identity.cert.role == ROLE_MANAGER && m->state == MEMBER_ACTIVE && !m->is_closing &&
         m->departure.done == NULL) {
         if (m->file.raft_id != m->record.raft_id) { /* left from an earlier promotion */
+            damage_set_aside(m);
             member_remove_dir(m, "raft");
             member_remove_dir(m, "store");
         }

@@ -10,8 +10,6 @@
 
 /* --- The copy on disk */
 
-static void start_commit(struct manager *m);
-
 static void commit_on_worker(uv_work_t *req)
 {
     struct manager *m = CONTAINER_OF(req, struct manager, commit);
@@ -38,16 +36,17 @@ static void on_committed(uv_work_t *req, int status)
         store_batch_replace(m->gathering, m->store) < 0)
         m->cfg.on_failed(m->cfg.ctx, -ENOMEM, "out of memory while copying the store to disk");
     if (m->commit_err == 0) /* also when closing: the next start must not find an older store */
-        start_commit(m);
+        machine_start_commit(m);
     if (m->closing)
         manager_finish_close(m);
 }
 
-static void start_commit(struct manager *m)
+void machine_start_commit(struct manager *m)
 {
     struct store_batch *next;
 
-    if (m->writing || store_batch_is_empty(m->gathering) || store_batch_new(&next) < 0)
+    if (m->disk == NULL || m->writing || store_batch_is_empty(m->gathering) ||
+        store_batch_new(&next) < 0)
         return; /* retried with the next entry */
     m->committing = m->gathering;
     m->gathering = next;
@@ -131,7 +130,7 @@ static void on_applied(void *ctx, UNUSED raft_index index)
 {
     struct manager *m = ctx;
 
-    start_commit(m);
+    machine_start_commit(m);
     manager_wake(m);
 }
 
@@ -159,7 +158,7 @@ static int restore(void *ctx, raft_index index, struct slice snapshot)
     dispatcher_reset(m->dispatcher);
     manager_wake(m);
     m->cfg.on_reset(m->cfg.ctx);
-    start_commit(m);
+    machine_start_commit(m);
     return 0;
 }
 

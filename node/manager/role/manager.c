@@ -2,6 +2,7 @@
  * state. The work in between is in machine.c, route.c, request.c and leader.c. */
 #include "node/manager/role/manager.h"
 #include "base/sys/clock.h"
+#include "base/sys/file.h"
 #include "base/sys/state_file.h"
 
 #include <errno.h>
@@ -128,31 +129,44 @@ static void free_manager(struct manager *m)
     free(m);
 }
 
-static int open_store(struct manager *m, const char *path, struct errmsg *why)
+static struct path store_path(const char *state_dir)
 {
-    int rc = store_disk_open(path, m->cfg.data_key, &m->disk, why);
-
-    return rc < 0 ? rc : store_disk_load(m->disk, m->store, why);
+    return path_of("%s/store", state_dir);
 }
 
-/* The log still has what was in it, or else the other managers. */
-static int replace_store(struct manager *m, const char *path, struct errmsg *why)
+/* A damaged store leaves the manager with an empty one in memory, and without `disk`. */
+static int open_store(struct manager *m, struct errmsg *why)
 {
-    int rc;
+    int rc = store_disk_open(store_path(m->cfg.state_dir).text, m->cfg.data_key, &m->disk, why);
 
-    log_error("manager", "%s; kept as %s.damaged, and made again from the log", why->text, path);
-    why->text[0] = '\0';
+    if (rc == 0)
+        rc = store_disk_load(m->disk, m->store, why);
+    if (rc != ERR_CORRUPT)
+        return rc;
+    log_error("manager", "the store is damaged: %s", str_or(why->text, err_text(rc)));
     store_disk_close(m->disk);
     store_free(m->store);
     m->disk = NULL;
     m->store = NULL;
-    m->store_is_new = true;
-    rc = state_dir_set_aside(path);
+    return store_new(&m->store);
+}
+
+/* Raft has started from the empty store, so the log has all that the damaged one held. */
+static void replace_store(struct manager *m)
+{
+    const struct path path = store_path(m->cfg.state_dir);
+    struct errmsg why;
+    int rc = state_dir_set_aside(path.text);
+
     if (rc == 0)
-        rc = store_new(&m->store);
-    if (rc < 0)
-        return errmsg_system(why, rc, "cannot replace %s", path);
-    return open_store(m, path, why);
+        rc = store_disk_open(path.text, m->cfg.data_key, &m->disk, &why);
+    if (rc < 0) {
+        errmsg_system(&why, rc, "cannot replace %s", path.text);
+        m->cfg.on_failed(m->cfg.ctx, rc, why.text);
+        return;
+    }
+    log_warn("manager", "the store is kept as %s.damaged, and made again from the log", path.text);
+    machine_start_commit(m);
 }
 
 static uint64_t routed_by(void *manager, const struct id *node)
@@ -175,7 +189,6 @@ static int open_parts(struct manager *m, struct errmsg *why)
                                       .unknown_grace_ns = UNKNOWN_GRACE_NS };
     struct hash_seed seed;
     uint64_t ids;
-    char path[4096];
     int rc;
 
     randombytes_buf(&seed, sizeof(seed));
@@ -196,9 +209,7 @@ static int open_parts(struct manager *m, struct errmsg *why)
         return errmsg_set(why, rc, "%s", err_text(rc));
     control_set_routed_by(m->control, routed_by, m);
     dispatcher_set_queues(m->dispatcher, queued_for, m->cfg.links);
-    (void)snprintf(path, sizeof(path), "%s/store", m->cfg.state_dir);
-    rc = open_store(m, path, why);
-    return rc == ERR_CORRUPT ? replace_store(m, path, why) : rc;
+    return open_store(m, why);
 }
 
 int manager_write_store(const char *state_dir, const uint8_t data_key[MANAGER_KEY_LEN],
@@ -207,11 +218,9 @@ int manager_write_store(const char *state_dir, const uint8_t data_key[MANAGER_KE
     struct store_disk *disk = NULL;
     struct store_batch *all = NULL;
     struct errmsg why;
-    char path[4096];
     int rc;
 
-    (void)snprintf(path, sizeof(path), "%s/store", state_dir);
-    rc = store_disk_open(path, data_key, &disk, &why);
+    rc = store_disk_open(store_path(state_dir).text, data_key, &disk, &why);
     if (rc == 0)
         rc = store_batch_new(&all);
     if (rc == 0)
@@ -223,21 +232,26 @@ int manager_write_store(const char *state_dir, const uint8_t data_key[MANAGER_KE
     return rc;
 }
 
+int manager_read_store(const char *dir, const uint8_t data_key[MANAGER_KEY_LEN], struct store **out)
+{
+    struct store_disk *disk = NULL;
+    struct errmsg why;
+    int rc = store_new(out);
+
+    if (rc == 0)
+        rc = store_disk_open(dir, data_key, &disk, &why);
+    if (rc == 0)
+        rc = store_disk_load(disk, *out, &why);
+    store_disk_close(disk);
+    return rc;
+}
+
 int manager_copy_store(const char *state_dir, const uint8_t data_key[MANAGER_KEY_LEN],
                        const char *to_dir, const uint8_t to_key[MANAGER_KEY_LEN])
 {
-    struct store_disk *disk = NULL;
     struct store *s = NULL;
-    struct errmsg why;
-    char path[4096];
-    int rc = store_new(&s);
+    int rc = manager_read_store(store_path(state_dir).text, data_key, &s);
 
-    (void)snprintf(path, sizeof(path), "%s/store", state_dir);
-    if (rc == 0)
-        rc = store_disk_open(path, data_key, &disk, &why);
-    if (rc == 0)
-        rc = store_disk_load(disk, s, &why);
-    store_disk_close(disk);
     if (rc == 0)
         rc = manager_write_store(to_dir, to_key, s);
     store_free(s);
@@ -252,7 +266,7 @@ static int open_raft(struct manager *m, struct errmsg *why)
         .id = m->cfg.raft_id,
         .force_new_cluster = m->cfg.force_new_cluster,
         .applied = store_applied(m->store),
-        .needs_log = m->store_is_new,
+        .needs_log = m->disk == NULL,
         .machine = machine_of(m),
         .ctx = m,
         .send = route_send,
@@ -279,6 +293,12 @@ static int open_raft(struct manager *m, struct errmsg *why)
     }
     rc = raft_driver_open(&cfg, &m->raft, why);
     sodium_memzero(cfg.key, sizeof(cfg.key));
+    if (rc == ERR_CORRUPT && m->disk == NULL)
+        errmsg_set(
+            why, rc,
+            "%s/store is damaged, and the log cannot replace it; if no other manager has the "
+            "cluster's state, move the state directory away and use `shoal restore`",
+            m->cfg.state_dir);
     return rc;
 }
 
@@ -312,6 +332,8 @@ int manager_open(const struct manager_config *cfg, struct manager **out, struct 
     links_handle(cfg->links, LINK_RAFT,
                  &(struct link_handler){ .ctx = m, .on_message = route_on_message });
     *out = m;
+    if (m->disk == NULL)
+        replace_store(m);
     return 0;
 }
 

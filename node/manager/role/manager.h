@@ -53,6 +53,11 @@ NODISCARD int manager_open(const struct manager_config *cfg, struct manager **ou
                            struct errmsg *why);
 void manager_close(struct manager *m, void (*on_closed)(void *ctx), void *ctx);
 
+/* Reads the store in `dir`, which no manager has open. Blocks. The caller owns *out, also after an error.
+ *   Errors of store_disk_open() */
+NODISCARD int manager_read_store(const char *dir, const uint8_t data_key[MANAGER_KEY_LEN],
+                                 struct store **out);
+
 /* Before manager_open() with `bootstrap`: the cluster starts with these objects. Blocks.
  *   Errors of store_disk_commit() */
 NODISCARD int manager_write_store(const char *state_dir, const uint8_t data_key[MANAGER_KEY_LEN],

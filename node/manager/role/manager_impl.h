@@ -22,8 +22,7 @@ struct manager {
     struct raft_driver *raft;
     struct forward *forward;
     struct store *store;
-    bool store_is_new; /* the one on disk was damaged */
-    struct store_disk *disk;
+    struct store_disk *disk; /* NULL: it is damaged, and not yet replaced */
     struct control *control;
     struct dispatcher *dispatcher;
     struct dispatcher_pace pace;
@@ -67,6 +66,7 @@ void manager_finish_close(struct manager *m); /* frees it once nothing is pendin
 
 /* machine.c: the store behind the log, and its copy on disk */
 struct raft_driver_machine machine_of(struct manager *m);
+void machine_start_commit(struct manager *m);
 /* Why the entry at `index` was refused; "": not known any more. */
 struct errmsg machine_refusal(const struct manager *m, raft_index index);
 

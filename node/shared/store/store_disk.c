@@ -9,13 +9,14 @@
 #include <fcntl.h>
 #include <lmdb.h>
 #include <sodium.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/collections/array.h"
 #include "base/err.h"
 #include "base/unconst.h"
+#include "node/shared/store/lmdb_check.h"
 
 #define KEY_LEN        (1 + ID_LEN)
 #define NONCE_LEN      crypto_aead_xchacha20poly1305_ietf_NPUBBYTES
@@ -128,23 +129,22 @@ static int open_database(struct store_disk *d)
     return err_from_lmdb(mdb_txn_commit(txn));
 }
 
-/* LMDB maps the file into memory: reading after its end would end the process. */
-static int check_length(MDB_env *env, const char *path)
+/* Versions up to 0.6 take a file for damaged that ends before its last free page, and a node may go back to
+ * them. This version reads it either way, so a failure is no error. */
+static void lengthen(MDB_env *env)
 {
-    char name[4096];
+    mdb_filehandle_t fd;
     MDB_envinfo info;
     MDB_stat pages;
     struct stat st;
-    int rc = err_from_lmdb(mdb_env_info(env, &info));
+    off_t whole;
 
-    if (rc == 0)
-        rc = err_from_lmdb(mdb_env_stat(env, &pages));
-    (void)snprintf(name, sizeof(name), "%s/data.mdb", path);
-    if (rc == 0 && stat(name, &st) < 0)
-        return -errno;
-    if (rc == 0 && (uint64_t)st.st_size / pages.ms_psize <= info.me_last_pgno)
-        return ERR_CORRUPT;
-    return rc;
+    if (mdb_env_info(env, &info) != 0 || mdb_env_stat(env, &pages) != 0 ||
+        mdb_env_get_fd(env, &fd) != 0 || fstat(fd, &st) < 0)
+        return;
+    whole = (off_t)(info.me_last_pgno + 1) * pages.ms_psize;
+    if (st.st_size < whole && ftruncate(fd, whole) == 0)
+        (void)fdatasync(fd);
 }
 
 /* LMDB leaves its data file open across exec, so conmon would keep it writable for a container's life. */
@@ -172,11 +172,9 @@ int store_disk_open(const char *path, const uint8_t key[STORE_DISK_KEY_LEN],
     if (rc == 0)
         rc = err_from_lmdb(mdb_env_set_mapsize(d->env, MAP_SIZE_FIRST));
     if (rc == 0)
-        rc = err_from_lmdb(mdb_env_open(d->env, path, MDB_NOTLS, 0600));
+        rc = err_from_lmdb(lmdb_open_checked(d->env, path));
     if (rc == 0)
         rc = close_on_exec(d->env);
-    if (rc == 0)
-        rc = check_length(d->env, path);
     if (rc == 0)
         rc = open_database(d);
     if (rc < 0) {
@@ -245,6 +243,7 @@ int store_disk_load(struct store_disk *d, struct store *s, struct errmsg *why)
     }
     if (rc == ERR_NOT_FOUND) { /* the end */
         store_set_applied(s, applied);
+        lengthen(d->env);
         rc = 0;
     }
     if (cursor != NULL)
@@ -421,5 +420,7 @@ int store_disk_commit(struct store_disk *d, const struct store_batch *b)
         if (rc == 0)
             rc = try_commit(d, b);
     }
+    if (rc == 0)
+        lengthen(d->env);
     return rc;
 }

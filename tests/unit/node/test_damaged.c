@@ -8,6 +8,9 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/prng.h"
+#include "base/sys/state_file.h"
+#include "node/daemon/member/member_impl.h"
 #include "support_hosts.h"
 #include "tests/support/unit.h"
 
@@ -25,7 +28,7 @@ static int close_hosts(UNUSED void **state)
     return 0;
 }
 
-static void path_of(const struct host_node *n, const char *name, char out[160])
+static void path_in(const struct host_node *n, const char *name, char out[160])
 {
     (void)snprintf(out, 160, "%s/%s", n->state_dir, name);
 }
@@ -34,7 +37,7 @@ static bool exists(const struct host_node *n, const char *name)
 {
     char path[160];
 
-    path_of(n, name, path);
+    path_in(n, name, path);
     return access(path, F_OK) == 0;
 }
 
@@ -45,7 +48,7 @@ static void overwrite_store(const struct host_node *n)
     struct stat st;
     int fd;
 
-    path_of(n, "store/data.mdb", path);
+    path_in(n, "store/data.mdb", path);
     fd = open(path, O_WRONLY | O_CLOEXEC);
     assert_true(fd >= 0);
     assert_int_equal(fstat(fd, &st), 0);
@@ -59,7 +62,7 @@ static void cut_store(const struct host_node *n)
 {
     char path[160];
 
-    path_of(n, "store/data.mdb", path);
+    path_in(n, "store/data.mdb", path);
     assert_int_equal(truncate(path, 8192), 0); /* the two pages that say where the others are */
 }
 
@@ -68,8 +71,8 @@ static void lose_log(const struct host_node *n)
 {
     char path[160], elsewhere[160];
 
-    path_of(n, "raft", path);
-    path_of(n, "elsewhere", elsewhere);
+    path_in(n, "raft", path);
+    path_in(n, "elsewhere", elsewhere);
     assert_int_equal(rename(path, elsewhere), 0);
 }
 
@@ -117,10 +120,12 @@ TEST(test_without_its_log_a_manager_gets_everything_from_the_others)
     lose_log(c);
     host_node_start(c);
     assert_int_equal(member_state(c->member), MEMBER_ACTIVE);
+    assert_false(exists(c, "store.damaged")); /* The others have not answered yet. */
     HOSTS_UNTIL(&hosts,
                 host_manager(c) != NULL && store_node(manager_store(host_manager(c)), &id) != NULL);
     assert_int_not_equal(raft_id_of(a, &id), raft_id); /* the old member may have voted */
     HOSTS_UNTIL(&hosts, manager_voter_count(host_manager(a)) == 3);
+    assert_true(exists(c, "store.damaged"));
 }
 
 /* Nobody else has what it had: its files stay for who can repair them. */
@@ -135,6 +140,150 @@ TEST(test_the_only_manager_does_not_give_up_its_log)
     host_node_start(n);
     assert_true(n->has_failed);
     assert_int_equal(member_state(n->member), MEMBER_ERROR);
+    assert_non_null(strstr(member_error(n->member), "the log cannot replace it"));
+    assert_true(exists(n, "store/data.mdb"));
+    assert_false(exists(n, "store.damaged"));
+}
+
+/* --- Sound stores */
+
+static void set_aside(const struct host_node *n, const char *name)
+{
+    char path[160];
+
+    path_in(n, name, path);
+    assert_int_equal(state_dir_set_aside(path), 0);
+}
+
+/* As versions up to 0.6 did with a file that ended early. */
+static void discard_store(const struct host_node *n)
+{
+    char path[160];
+
+    set_aside(n, "store");
+    path_in(n, "store", path);
+    assert_int_equal(state_dir_make(path), 0);
+}
+
+static size_t count_configs(const struct host_node *n)
+{
+    return store_count(manager_store(host_manager(n)), OBJECT_CONFIG);
+}
+
+/* Returns the bytes that this adds to the log. */
+static size_t create_or_remove(struct host_node *n, struct prng *prng)
+{
+    static uint8_t zeros[400000];
+    const uint8_t bits[ID_RANDOM_LEN] = { (uint8_t)prng_below(prng, 4), 1 };
+    struct config c = { .id = id_from_random(bits) };
+    const struct object *old = store_get(manager_store(host_manager(n)), OBJECT_CONFIG, &c.id);
+    size_t len = old != NULL ? 0 : prng_range(prng, 20000, sizeof(zeros));
+    struct transaction t = { 0 };
+
+    c.spec = (struct config_spec){ .name = c.id.text, .data = { .ptr = zeros, .len = len } };
+    assert_int_equal(old != NULL ? transaction_remove(&t, OBJECT_CONFIG, old)
+                                 : transaction_create(&t, OBJECT_CONFIG, config_object(&c)),
+                     0);
+    host_propose(n, &t);
+    return len;
+}
+
+static void count_down(void *open, UNUSED int err, UNUSED const struct errmsg *why)
+{
+    --*(int *)open;
+}
+
+/* The log is compacted once it has 32 MiB, but keeps 5000 entries. Refused ones count too. */
+static void add_many_entries(struct host_node *n)
+{
+    struct config absent = { .id = *host_id(n) };
+    int open = 5000;
+
+    for (int i = open; i > 0; i--) {
+        struct transaction t = { 0 };
+
+        assert_int_equal(transaction_remove(&t, OBJECT_CONFIG, config_object(&absent)), 0);
+        manager_propose(host_manager(n), &t, count_down, &open);
+    }
+    HOSTS_UNTIL(&hosts, open == 0);
+}
+
+TEST(test_the_only_manager_always_starts_again_with_a_sound_store)
+{
+    struct host_node *n = &hosts.nodes[0];
+    struct prng prng;
+
+    prng_init(&prng, 1);
+    assert_int_equal(host_init(n), 0);
+    for (int round = 0; round < 4; round++) {
+        size_t configs;
+
+        for (size_t logged = 0; logged < (round == 0 ? 32 : 1) * MIB;)
+            logged += create_or_remove(n, &prng);
+        if (round == 0)
+            add_many_entries(n);
+        (void)create_or_remove(n, &prng);
+        configs = count_configs(n);
+        host_node_stop(n);
+        if (round % 2 == 1)
+            discard_store(n);
+        host_node_start(n);
+        assert_int_equal(member_state(n->member), MEMBER_ACTIVE);
+        HOSTS_UNTIL(&hosts, hosts_leader(&hosts) == n);
+        assert_int_equal(count_configs(n), configs);
+        assert_false(exists(n, "store.damaged"));
+    }
+    host_node_stop(n);
+    cut_store(n);
+    host_node_start(n);
+    assert_int_equal(member_state(n->member), MEMBER_ERROR); /* So the log was compacted. */
+    assert_false(exists(n, "store.damaged"));
+}
+
+TEST(test_managers_that_all_gave_up_sound_files_take_them_back)
+{
+    struct host_node *all = hosts.nodes;
+
+    assert_int_equal(host_init(all), 0);
+    assert_int_equal(host_join(&all[1], all, ROLE_MANAGER), 0);
+    assert_int_equal(host_join(&all[2], all, ROLE_MANAGER), 0);
+    for (struct host_node *n = all; n < all + 3; n++) {
+        struct member stopped = { .cfg.options = &n->options };
+
+        host_node_stop(n);
+        discard_store(n);
+        set_aside(n, "raft");
+        assert_int_equal(member_read_file(&stopped), 0);
+        stopped.file.lost_raft_id = stopped.file.raft_id;
+        stopped.file.raft_id = 0;
+        assert_int_equal(member_save_file(&stopped), 0);
+        fields_deinit(&member_file_type, &stopped.file);
+    }
+    for (struct host_node *n = all; n < all + 3; n++) {
+        host_node_start(n);
+        assert_non_null(host_manager(n));
+    }
+    HOSTS_UNTIL(&hosts, hosts_leader(&hosts) != NULL);
+    assert_int_equal(host_count_managers(hosts_leader(&hosts)), 3);
+}
+
+TEST(test_an_older_store_is_not_taken_back)
+{
+    struct host_node *n = &hosts.nodes[0];
+    char copy[160], aside[160];
+    struct prng prng;
+
+    prng_init(&prng, 1);
+    assert_int_equal(host_init(n), 0);
+    assert_int_equal(
+        manager_write_store(hosts.dir, n->member->data_key, manager_store(host_manager(n))), 0);
+    (void)create_or_remove(n, &prng);
+    host_node_stop(n);
+    (void)snprintf(copy, sizeof(copy), "%s/store", hosts.dir);
+    path_in(n, "store.damaged", aside);
+    assert_int_equal(rename(copy, aside), 0);
+    host_node_start(n);
+    assert_int_equal(count_configs(n), 1);
     assert_true(exists(n, "store.damaged"));
 }
 
@@ -147,6 +296,12 @@ int main(void)
             test_without_its_log_a_manager_gets_everything_from_the_others, open_three,
             close_hosts),
         cmocka_unit_test_setup_teardown(test_the_only_manager_does_not_give_up_its_log, open_three,
+                                        close_hosts),
+        cmocka_unit_test_setup_teardown(
+            test_the_only_manager_always_starts_again_with_a_sound_store, open_three, close_hosts),
+        cmocka_unit_test_setup_teardown(test_managers_that_all_gave_up_sound_files_take_them_back,
+                                        open_three, close_hosts),
+        cmocka_unit_test_setup_teardown(test_an_older_store_is_not_taken_back, open_three,
                                         close_hosts),
     };
 

@@ -51,6 +51,7 @@ int member_new(const struct member_config *cfg, struct member **out)
         rc = member_read_data_key(m);
     if (rc == ERR_LOCKED) {
         m->state = MEMBER_LOCKED;
+        lock_finish(m);
         log_warn("member", "locked: bring the unlock key with `shoal unlock`");
     } else if (rc < 0) {
         m->state = MEMBER_ERROR;
@@ -162,6 +163,7 @@ void member_tick(struct member *m)
     if (m->manager == NULL && !m->closing_manager && m->file.raft_id != 0 &&
         m->file.raft_id == m->record.raft_id) /* its promotion has failed */
         role_follow(m);
+    lock_follow(m);
     paths_tick(m);
     problems_tick(m);
     volumes_tick(m);

@@ -45,6 +45,7 @@
     X(S, 12, U64, ANY, lost_raft_id, NULL, OPTIONAL)                                           \
     X(S, 13, BOOL, ANY, recovers, NULL, OPTIONAL)    /* a recovery is not complete */          \
     X(S, 14, TIME, ANY, restored_at, NULL, OPTIONAL) /* from a backup, on this node */         \
+    X(S, 15, U64, ANY, lock_index, NULL, OPTIONAL)   /* of the log: see member_lock.c */       \
     /* the manager that answered the join, and where, if it advertises another address */      \
     X(S, 50, ID, ANY, entrance, NULL, OPTIONAL)                                                \
     X(S, 51, STR, LEN(64), entrance_addr, NULL, OPTIONAL)
@@ -242,6 +243,8 @@ void damage_set_aside(const struct member *m); /* once a majority has promoted t
 
 /* member_lock.c: autolock on disk, as the cluster's settings are now; and off, for a worker */
 void lock_follow(struct member *m);
+void lock_finish(
+    const struct member *m); /* at a locked start: a crash may have left the data key */
 void lock_release(struct member *m);
 
 /* member_traffic.c: messages between agent and managers, events of links */

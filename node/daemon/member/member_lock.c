@@ -8,6 +8,8 @@
  *
  * Each manager follows the cluster's setting when it is committed. The encrypted file has everything,
  * and replaces the plain one in one step, so a crash in between leaves a node that can start.
+ * After a crash the store may be older than the keys. So the member's file gets the log index of a
+ * setting before the keys follow it, and older states of the store are ignored.
  *
  * The data key changes at the next unlock (member_rekey.h). To change it at once, all managers would
  * close their logs at the same moment, just when the user asks for the new unlock key. */
@@ -16,6 +18,7 @@
 
 #include "base/err.h"
 #include "base/log.h"
+#include "base/sys/file.h"
 #include "base/sys/state_file.h"
 #include "node/daemon/member/member_rekey.h"
 
@@ -37,16 +40,33 @@ static int unlock(struct member *m)
     return rc < 0 ? rc : identity_save(member_dir(m, "node", dir), &m->identity);
 }
 
+static int save_index(struct member *m, uint64_t index)
+{
+    uint64_t before = m->file.lock_index;
+    int rc;
+
+    m->file.lock_index = index;
+    rc = index == before ? 0 : member_save_file(m);
+    if (rc < 0)
+        m->file.lock_index = before;
+    return rc;
+}
+
 /* NULL: off. */
-static void set(struct member *m, const uint8_t *key)
+static void set(struct member *m, const uint8_t *key, uint64_t index)
 {
     int rc;
 
     if (key == NULL ? !m->has_unlock_key
-                    : m->has_unlock_key && sodium_memcmp(key, m->unlock_key, UNLOCK_KEY_LEN) == 0)
+                    : m->has_unlock_key && sodium_memcmp(key, m->unlock_key, UNLOCK_KEY_LEN) == 0) {
+        if (key != NULL && m->file.lock_index == 0) /* Versions up to 0.6 saved none. */
+            (void)save_index(m, index);
         return;
-    rc = key == NULL ? unlock(m) : lock(m, key);
-    if (rc < 0) { /* tried again with the next change of the store */
+    }
+    rc = save_index(m, index);
+    if (rc == 0)
+        rc = key == NULL ? unlock(m) : lock(m, key);
+    if (rc < 0) { /* tried again with the next tick */
         log_warn_limited("lock", "member", "cannot write this node's keys for autolock: %s",
                          err_text(rc));
         return;
@@ -65,21 +85,36 @@ static void set(struct member *m, const uint8_t *key)
 void lock_follow(struct member *m)
 {
     const struct cluster *c;
+    const struct store *s;
 
     if (m->manager == NULL || m->closing_manager || m->is_closing)
         return;
-    c = store_the_cluster(manager_store(m->manager));
-    if (c == NULL)
-        return; /* not known yet */
+    s = manager_store(m->manager);
+    c = store_the_cluster(s);
+    /* A new manager also replays the keys from before its promotion, which users have discarded. */
+    if (c == NULL || store_applied(s) < m->file.lock_index ||
+        member_raft_id_in(m, s) != m->file.raft_id)
+        return;
     if (!c->spec.encryption.auto_lock)
-        set(m, NULL);
+        set(m, NULL, store_applied(s));
     else if (c->unlock_key.len == UNLOCK_KEY_LEN)
-        set(m, c->unlock_key.ptr);
+        set(m, c->unlock_key.ptr, store_applied(s));
 }
 
 void lock_release(struct member *m)
 {
-    set(m, NULL);
+    set(m, NULL, 0);
+}
+
+void lock_finish(const struct member *m)
+{
+    char dir[DAEMON_PATH_MAX + 64];
+    int rc = dir_sync(member_dir(m, "node", dir)); /* which has the only other copy */
+
+    if (rc == 0)
+        rc = state_file_remove(member_dir(m, "member", dir), MEMBER_DATA_KEY);
+    if (rc < 0)
+        log_warn("member", "%s: cannot remove the unencrypted data key: %s", dir, err_text(rc));
 }
 
 void member_unlock(struct member *m, const char *text, member_done done, void *owner)

@@ -84,6 +84,7 @@ static void on_recovered(void *owner, int err, const struct errmsg *why)
     }
     if (err == 0) {
         m->file.recovers = false;
+        m->file.lock_index = 0; /* The recovered log may have lost that entry. */
         err = member_save_file(m);
     }
     if (err < 0)

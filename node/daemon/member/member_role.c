@@ -68,6 +68,7 @@ void role_follow(struct member *m)
             damage_set_aside(m);
             member_remove_dir(m, "raft");
             member_remove_dir(m, "store");
+            m->file.lock_index = 0;
         }
         m->file.raft_id = m->record.raft_id;
         if (member_save(m) < 0 || member_start_manager(m, /*bootstrap=*/false) < 0)

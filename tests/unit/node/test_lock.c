@@ -57,7 +57,8 @@ static void read_key(const struct host_node *n, char out[UNLOCK_KEY_TEXT_LEN])
 static void set_auto_lock(struct host_node *n, bool is_on)
 {
     struct cluster_spec spec = { .encryption = { .auto_lock = is_on } };
-    const uint8_t key[UNLOCK_KEY_LEN] = { 7 };
+    static uint8_t calls;
+    const uint8_t key[UNLOCK_KEY_LEN] = { ++calls };
     struct manager *m = host_manager(n);
     struct transaction t = { 0 };
     struct errmsg why = { "" };
@@ -306,6 +307,84 @@ TEST(test_the_data_key_changes_despite_a_crash_after_any_step)
     }
 }
 
+/* --- A store that is behind the keys */
+
+/* Turns autolock on or rotates its key, and crashes before the store on disk has the change. */
+static void change_key_and_crash(struct host_node *n, char key[UNLOCK_KEY_TEXT_LEN])
+{
+    assert_int_equal(
+        manager_write_store(hosts.dir, n->member->data_key, manager_store(host_manager(n))), 0);
+    set_auto_lock(n, true);
+    read_key(n, key);
+    host_node_stop(n);
+    assert_int_equal(file_rename(path_of("%s/store/data.mdb", hosts.dir).text,
+                                 path_of("%s/store/data.mdb", n->state_dir).text),
+                     0);
+    host_node_start(n);
+}
+
+static bool is_locked_with(const struct host_node *n, const char *key)
+{
+    uint8_t raw[UNLOCK_KEY_LEN], data_key[32];
+    struct identity self = { 0 };
+    int rc = unlock_key_parse(key, raw);
+
+    if (rc == 0)
+        rc = identity_unlock(path_of("%s/node", n->state_dir).text, raw, data_key, &self);
+    identity_deinit(&self);
+    return rc == 0 && !is_unlocked(n);
+}
+
+TEST(test_an_older_store_undoes_neither_autolock_nor_a_rotation)
+{
+    struct host_node *n = &hosts.nodes[0];
+    char key[UNLOCK_KEY_TEXT_LEN];
+
+    assert_int_equal(host_init(n), 0);
+    for (int round = 0; round < 2; round++) {
+        change_key_and_crash(n, key);
+        member_unlock(n->member, key, on_unlocked, n); /* The log is replayed only afterwards. */
+        assert_int_equal(n->err, 0);
+        assert_true(is_locked_with(n, key));
+        HOSTS_UNTIL(&hosts, hosts_leader(&hosts) == n);
+    }
+}
+
+TEST(test_a_data_key_that_a_crash_left_is_removed_before_the_unlock)
+{
+    struct host_node *n = &hosts.nodes[0];
+    char key[UNLOCK_KEY_TEXT_LEN];
+    uint8_t old[32];
+
+    init_and_lock(n, key, old);
+    assert_int_equal(member_save_data_key(n->member), 0);
+    restart(n);
+    assert_false(is_on_disk(n, old, sizeof(old)));
+    unlock_whole(n, key);
+}
+
+static void check_no_first_key(void *ctx, UNUSED const struct store_changes *changes)
+{
+    const struct member *m = ((struct host_node *)ctx)->member;
+
+    if (m->has_unlock_key)
+        assert_memory_equal(m->unlock_key, hosts.nodes[0].member->unlock_key, UNLOCK_KEY_LEN);
+}
+
+TEST(test_a_new_manager_never_locks_with_a_discarded_key)
+{
+    struct host_node *a = &hosts.nodes[0], *b = &hosts.nodes[1];
+    char key[UNLOCK_KEY_TEXT_LEN];
+
+    assert_int_equal(host_init(a), 0);
+    set_auto_lock(a, true);
+    set_auto_lock(a, true);
+    read_key(a, key);
+    b->member->cfg.on_changed = check_no_first_key;
+    assert_int_equal(host_join(b, a, ROLE_MANAGER), 0);
+    assert_true(is_locked_with(b, key));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -318,6 +397,12 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_full_disk_only_delays_the_new_data_key, open_two,
                                         close_hosts),
         cmocka_unit_test_setup_teardown(test_the_data_key_changes_despite_a_crash_after_any_step,
+                                        open_two, close_hosts),
+        cmocka_unit_test_setup_teardown(test_an_older_store_undoes_neither_autolock_nor_a_rotation,
+                                        open_two, close_hosts),
+        cmocka_unit_test_setup_teardown(
+            test_a_data_key_that_a_crash_left_is_removed_before_the_unlock, open_two, close_hosts),
+        cmocka_unit_test_setup_teardown(test_a_new_manager_never_locks_with_a_discarded_key,
                                         open_two, close_hosts),
     };
 

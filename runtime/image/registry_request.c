@@ -93,6 +93,18 @@ static size_t on_upload(char *out, size_t size, size_t count, void *arg)
     return (size_t)n;
 }
 
+/* After a redirect, libcurl sends the body again. */
+static int on_rewind(void *arg, curl_off_t offset, int origin)
+{
+    struct transfer *t = arg;
+    off_t at = lseek(t->upload_fd, offset, origin);
+
+    if (at < 0)
+        return CURL_SEEKFUNC_FAIL;
+    t->uploaded = (uint64_t)at;
+    return CURL_SEEKFUNC_OK;
+}
+
 /* Again from the beginning with every try. */
 static void set_method(struct transfer *t, const struct registry_request *q)
 {
@@ -104,6 +116,7 @@ static void set_method(struct transfer *t, const struct registry_request *q)
         (void)curl_easy_setopt(c, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)q->body.len);
         (void)curl_easy_setopt(c, CURLOPT_POSTFIELDS,
                                q->body.len == 0 ? "" : (const char *)q->body.ptr);
+        (void)curl_easy_setopt(c, CURLOPT_POSTREDIR, (long)CURL_REDIR_POST_ALL);
         if (q->method == REGISTRY_PUT)
             (void)curl_easy_setopt(c, CURLOPT_CUSTOMREQUEST, "PUT");
     } else if (q->method == REGISTRY_PUT) {
@@ -114,6 +127,8 @@ static void set_method(struct transfer *t, const struct registry_request *q)
         (void)curl_easy_setopt(c, CURLOPT_INFILESIZE_LARGE, (curl_off_t)q->blob->size);
         (void)curl_easy_setopt(c, CURLOPT_READFUNCTION, on_upload);
         (void)curl_easy_setopt(c, CURLOPT_READDATA, t);
+        (void)curl_easy_setopt(c, CURLOPT_SEEKFUNCTION, on_rewind);
+        (void)curl_easy_setopt(c, CURLOPT_SEEKDATA, t);
     }
 }
 
@@ -141,6 +156,24 @@ static CURLcode try_once(struct transfer *t, const struct registry_request *q,
     code = transfer_perform(t);
     curl_slist_free_all(headers);
     return code;
+}
+
+/* A relative location refers to the server that has answered, which a redirect may have changed. */
+static void write_location(const struct transfer *t, char out[REGISTRY_URL_MAX])
+{
+    char *base = NULL, *whole = NULL;
+    CURLU *url = curl_url();
+    long redirects = 0;
+
+    (void)curl_easy_getinfo(t->curl, CURLINFO_REDIRECT_COUNT, &redirects);
+    (void)curl_easy_getinfo(t->curl, CURLINFO_EFFECTIVE_URL, &base);
+    if (redirects > 0 && t->location[0] != '\0' &&
+        curl_url_set(url, CURLUPART_URL, base, 0) == CURLUE_OK &&
+        curl_url_set(url, CURLUPART_URL, t->location, 0) == CURLUE_OK)
+        (void)curl_url_get(url, CURLUPART_URL, &whole, 0);
+    (void)snprintf(out, REGISTRY_URL_MAX, "%s", str_or(whole, t->location));
+    curl_free(whole);
+    curl_url_cleanup(url);
 }
 
 int registry_perform(struct registry *r, const struct registry_request *q,
@@ -189,7 +222,7 @@ int registry_perform(struct registry *r, const struct registry_request *q,
     if (rc == 0 && out_content_digest != NULL)
         *out_content_digest = t.content_digest;
     if (rc == 0 && q->out_location != NULL)
-        (void)snprintf(q->out_location, REGISTRY_URL_MAX, "%s", t.location);
+        write_location(&t, q->out_location);
     curl_easy_cleanup(t.curl);
     return rc;
 }

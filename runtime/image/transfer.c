@@ -58,6 +58,7 @@ static size_t on_header(char *bytes, size_t size, size_t count, void *arg)
     if (line.len > 5 && memcmp(line.ptr, "HTTP/", 5) == 0) { /* a new answer, after a redirect */
         t->challenge = (struct auth_challenge){ 0 };
         t->retry_after_s = 0;
+        t->location[0] = '\0';
     } else if (line.len > 17 && strncasecmp((const char *)line.ptr, "www-authenticate:", 17) == 0) {
         registry_parse_challenge(slice_of(line.ptr + 17, line.len - 17), &t->challenge);
     } else if (line.len > 9 && strncasecmp((const char *)line.ptr, "location:", 9) == 0) {

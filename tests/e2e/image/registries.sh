@@ -79,12 +79,12 @@ expect_error 'registry .*: (wants a login|refuses the credentials)' env DOCKER_C
 expect_exit 0 d tag "$PRIVATE/team/web:1" "$PRIVATE/team/pushed:1"
 expect_exit 0 d push "$PRIVATE/team/pushed:1"
 
-say "-- pushes: the right to push is asked for, a token is renewed; a long password; the default port spelled out"
+say "-- pushes: the right to push is asked for, a token is renewed; a long password; the default port spelled out; redirects"
 outside setsid python3 registry.py "$(address 100)" 80 "$WORK/" </dev/null >"$WORK/strict.out" 2>&1 &
 disown
 within 30 outside curl -s --noproxy '*' "http://$(address 100)/v2/" || fail "registry.py: $(tail -n 3 "$WORK/strict.out")"
 expect_exit 0 d login -u ann -p "$(perl -e 'print "x" x 4000')" "$(address 100)"
-for name in scoped basic; do
+for name in scoped basic moved307 moved302; do
     expect_exit 0 d tag "$PRIVATE/team/web:1" "$(address 100)/$name:1"
     expect_exit 0 d push "$(address 100)/$name:1"
 done

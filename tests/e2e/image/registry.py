@@ -12,9 +12,11 @@ The repository's name selects a behaviour:
     busy     answers its first request with a rate limit that has a date, and refuses clients that return early
     scoped   takes pushes, with tokens that were asked for with "push"; refuses others with a Basic challenge
     basic    takes pushes, with a password of 4000 characters; its upload addresses have the port
+    movedNNN takes pushes, and first redirects each request with the status NNN
 """
 import base64
 import email.utils
+import hashlib
 import http.server
 import itertools
 import json
@@ -53,9 +55,22 @@ class Handler(http.server.BaseHTTPRequestHandler):
             valid.discard(token)
         return accepted
 
+    def take_redirected(self, status, body):
+        path, _, query = self.path.partition("?")
+        if not path.startswith("/new/"):
+            return self.answer(status, b"", [("Location", self.path.replace("/v2/", "/new/"))])
+        if path.endswith("/uploads/first"):
+            return self.answer(status, b"", [("Location", "second?" + query)])
+        if self.command == "PUT":
+            is_whole = body if "/manifests/" in path else query.endswith(hashlib.sha256(body).hexdigest())
+            return self.answer(201 if is_whole else 400, b"")
+        return self.answer(202 if self.command == "POST" else 404, b"", [("Location", "first")])
+
     def take_push(self):
-        self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         name, shown = self.path.split("/")[2], self.headers.get("Authorization", "")
+        if name.startswith("moved"):
+            return self.take_redirected(int(name[5:]), body)
         wanted = "Bearer push" if name == "scoped" else "Basic " + base64.b64encode(b"ann:" + b"x" * 4000).decode()
         bearer = f'Bearer realm="http://{ADDRESS}:{PORT}/scoped-token",scope="repository:scoped:pull"'
         if shown != wanted:

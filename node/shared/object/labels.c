@@ -173,7 +173,7 @@ static const struct {
       "must be a label of the main container: " FOR_CONTAINER },
     { NOT_MAIN,
       false,
-      { SIDECARS_LABEL, PRIVILEGED_LABEL, DEVICES_LABEL, API_ACCESS_LABEL, TAKE_PORTS_LABEL },
+      { SIDECARS_LABEL, PRIVILEGED_LABEL, DEVICES_LABEL, API_ACCESS_LABEL },
       "must be a label of the main container: " FOR_CONTAINER },
 };
 
@@ -187,6 +187,12 @@ static const char *refusal_of(const char *key, unsigned places)
     return NULL;
 }
 
+/* Versions up to 0.5 accept any value of this label, so a wrong one gets a warning. */
+static bool is_lenient(const char *key)
+{
+    return strcmp(key, TAKE_PORTS_LABEL) == 0;
+}
+
 int labels_check_values(const struct str_map *labels, unsigned places, const char *prefix,
                         struct errmsg *why)
 {
@@ -194,11 +200,10 @@ int labels_check_values(const struct str_map *labels, unsigned places, const cha
         const char *key = labels->items[i].key;
         const struct label_def *d = begins(key, prefix) ? label_find(key, places) : NULL;
 
-        if (d == NULL || label_accepts(d, str_or_empty(labels->items[i].value)))
+        if (d == NULL || is_lenient(key) || label_accepts(d, str_or_empty(labels->items[i].value)))
             continue;
-        /* Released versions take an empty value of these two for "false". */
-        if (str_is_empty(labels->items[i].value) &&
-            (strcmp(key, PRIVILEGED_LABEL) == 0 || strcmp(key, TAKE_PORTS_LABEL) == 0))
+        /* Released versions take an empty value of this one for "false". */
+        if (str_is_empty(labels->items[i].value) && strcmp(key, PRIVILEGED_LABEL) == 0)
             continue;
         if (d->names_option)
             return errmsg_set(why, ERR_INVALID, "label %s (--%s): must be %s", key, d->option,
@@ -294,13 +299,24 @@ bool label_warning(const char *key, unsigned places, struct errmsg *out)
     return true;
 }
 
+static bool value_warning(const char *key, const char *value, unsigned places, struct errmsg *out)
+{
+    const struct label_def *d = is_lenient(key) ? label_find(key, places) : NULL;
+
+    if (d == NULL || str_is_empty(value) || label_accepts(d, value))
+        return false;
+    (void)errmsg_set(out, 0, "label %s has no effect: it must be %s", key, d->values);
+    return true;
+}
+
 int labels_warn(const struct str_map *labels, unsigned places, struct str_list *out)
 {
     struct errmsg warning;
     int rc = 0;
 
     for (size_t i = 0; i < labels->count && out->count < LABEL_WARNINGS_MAX && rc == 0; i++)
-        if (label_warning(labels->items[i].key, places, &warning))
+        if (label_warning(labels->items[i].key, places, &warning) ||
+            value_warning(labels->items[i].key, labels->items[i].value, places, &warning))
             rc = str_list_append(out, warning.text);
     return rc;
 }

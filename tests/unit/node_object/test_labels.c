@@ -230,6 +230,33 @@ TEST(test_the_manual_has_the_table)
     buf_deinit(&page);
 }
 
+TEST(test_a_wrong_label_for_taking_ports_gets_only_a_warning)
+{
+    static const struct {
+        unsigned place;
+        const char *value, *warning;
+    } rows[] = {
+        { LABEL_ON_CONTAINER, "true", NULL },
+        { LABEL_ON_CONTAINER, "22", "has no effect: it must be true or false" },
+        { LABEL_ON_SERVICE, "true", "use --container-label" },
+        { LABEL_ON_SIDECAR, "true", "use --container-label" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct str_map labels = { 0 };
+        struct str_list texts = { 0 };
+
+        assert_int_equal(str_map_set(&labels, TAKE_PORTS_LABEL, rows[i].value), 0);
+        assert_int_equal(labels_check(&labels, rows[i].place, &(struct errmsg){ "" }), 0);
+        assert_int_equal(labels_warn(&labels, rows[i].place, &texts), 0);
+        assert_int_equal(texts.count, rows[i].warning != NULL);
+        if (rows[i].warning != NULL)
+            assert_has(texts.items[0], rows[i].warning);
+        str_list_clear(&texts);
+        str_map_clear(&labels);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -239,6 +266,7 @@ int main(void)
         cmocka_unit_test(test_a_warning_names_the_nearest_key_or_the_right_place),
         cmocka_unit_test(test_all_labels_of_a_service_are_read_and_the_warnings_are_bounded),
         cmocka_unit_test(test_the_manual_has_the_table),
+        cmocka_unit_test(test_a_wrong_label_for_taking_ports_gets_only_a_warning),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

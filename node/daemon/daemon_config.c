@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/sys/file.h"
 #include "node/shared/options/config.h"
+#include "node/worker/host/daemon_options.h"
 
 static const char *loaded_path;
 static struct config loaded; /* without what the command line replaced */
@@ -32,12 +33,36 @@ static void keep_what_finds_containers(struct config *c)
     }
 }
 
+/* The file of --config may be that of a second daemon, and the defaults would then stop the first. */
+static bool may_use_defaults(const struct args *a)
+{
+    return args_flag(a, "shut-down") && !args_given(a, "config");
+}
+
+/* No daemon can have started with such a path. */
+static void drop_bad_paths(struct config *c)
+{
+    for (size_t i = c->count; i-- > 0;) {
+        const struct config_setting *s = &c->settings[i];
+        size_t max =
+            strcmp(s->def->name, "cgroup-parent") == 0 ? DAEMON_CGROUP_MAX : DAEMON_PATH_MAX;
+
+        if (strcmp(s->def->name, "oci-runtime") == 0 ||
+            (s->value[0] == '/' && strlen(s->value) < max))
+            continue;
+        on_refused(NULL, s->line, "the path is relative or too long; using the default instead");
+        config_drop(c, i);
+    }
+}
+
 static int apply(struct slice text, const struct option_def *settings, struct args *a)
 {
     int rc = config_parse(text, settings, on_refused, NULL, &loaded);
 
     if (rc != -ENOMEM && args_flag(a, "shut-down")) {
         keep_what_finds_containers(&loaded);
+        if (may_use_defaults(a))
+            drop_bad_paths(&loaded);
         rc = 0;
     }
     return rc < 0 ? rc : config_apply(&loaded, a);
@@ -70,7 +95,7 @@ int daemon_config_load(struct args *a, const struct option_def *settings, const 
                       "shoal: daemon: cannot read %s: %s; correct that, or name another file with "
                       "--config\n",
                       path, err_text(rc));
-    return rc < 0 ? ERR_INVALID : 0;
+    return rc < 0 && !may_use_defaults(a) ? ERR_INVALID : 0;
 }
 
 const char *daemon_config_path(void)

@@ -90,6 +90,11 @@ run "shoal exec $container sh -c 'echo kept >/data/index.html'"
 upgrade_to "$NEWER"
 expect_prints kept ask 1
 
+step a removal that fails leaves the node running
+run 'echo false >>/var/lib/dpkg/info/shoal.prerm && ! dpkg --remove shoal && sed -i /^false/d /var/lib/dpkg/info/shoal.prerm'
+run 'echo shoal install | dpkg --set-selections'
+expect_within 120 serves kept
+
 step remove while the service runs: the data stays
 run 'apt-get remove -y shoal'
 expect_nothing_runs h1

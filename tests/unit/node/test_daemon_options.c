@@ -212,6 +212,22 @@ TEST(test_the_manual_page_has_the_options_in_the_same_words)
     }
 }
 
+TEST(test_a_shutdown_uses_the_default_for_a_bad_path_in_the_default_file)
+{
+    static const char *const mistakes[] = { "state-dir = a", "run-dir = a", "cgroup-parent = a" };
+    struct daemon_options o;
+
+    for (size_t i = 0; i < ARRAY_LEN(mistakes); i++) {
+        assert_int_equal(parse_with(mistakes[i], ARGS("--shut-down"), &o), 0);
+        assert_string_equal(o.state_dir, "/var/lib/shoal");
+        assert_string_equal(o.run_dir, "/run/shoal");
+        assert_null(o.cgroup_parent);
+        assert_int_equal(parse_with(mistakes[i], ARGS("--log-level=warn"), &o), ERR_INVALID);
+        assert_int_equal(parse_with(mistakes[i], ARGS("--shut-down", "--config", config_path), &o),
+                         ERR_INVALID);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -224,6 +240,7 @@ int main(void)
             test_a_daemon_with_its_own_run_directory_does_not_read_the_file_of_the_machine),
         cmocka_unit_test(test_a_mistake_in_the_file_stops_a_start_but_not_a_shutdown),
         cmocka_unit_test(test_the_manual_page_has_the_options_in_the_same_words),
+        cmocka_unit_test(test_a_shutdown_uses_the_default_for_a_bad_path_in_the_default_file),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -225,7 +225,7 @@ TEST(test_a_task_that_its_node_rejects_runs_elsewhere)
 }
 
 /* Also of one service, and none that the service asks for by number. */
-TEST(test_host_ports_that_the_node_chooses_do_not_conflict)
+TEST(test_host_ports_without_a_number_get_different_ones)
 {
     struct port ports[] = {
         { .target_port = 80, .publish_mode = PUBLISH_HOST },
@@ -240,6 +240,7 @@ TEST(test_host_ports_that_the_node_chooses_do_not_conflict)
     id = world_create(&w, "two", 1, (struct task_spec){ 0 },
                       &(struct endpoint_spec){ .ports = { ports, 2 } });
     assert_int_equal(world_count(&w, &id, TASK_ASSIGNED), 1);
+    assert_int_equal(world_task(&w, &id, 1)->ports.items[0].published_port, 30001);
     world_deinit(&w);
 }
 
@@ -362,7 +363,7 @@ int main(void)
         cmocka_unit_test(test_preferences_spread_level_by_level),
         cmocka_unit_test(test_an_empty_preference_is_ignored),
         cmocka_unit_test(test_a_task_that_its_node_rejects_runs_elsewhere),
-        cmocka_unit_test(test_host_ports_that_the_node_chooses_do_not_conflict),
+        cmocka_unit_test(test_host_ports_without_a_number_get_different_ones),
         cmocka_unit_test(test_open_ports_are_all_different),
         cmocka_unit_test(test_a_port_that_is_added_leaves_the_others_theirs),
     };

@@ -608,7 +608,7 @@ static bool is_allocated(const struct service *s, const struct network_wish *wis
             strcmp(host_access_port_address(&s->spec.task, wanted), str_or_empty(given->address)) !=
                 0 ||
             (wanted->published_port != 0 && wanted->published_port != given->published_port) ||
-            (given->published_port == 0 && given->publish_mode == PUBLISH_INGRESS))
+            port_lacks_number(s, given))
             return false;
     }
     if (s->endpoint.virtual_ips.count != (vip ? count : 0))

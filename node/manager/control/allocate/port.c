@@ -1,6 +1,7 @@
 /* node/manager/control/allocate/port.c - Allocates the published ports of a service. */
 #include "node/manager/control/allocate/port.h"
 
+#include "node/manager/control/allocate/allocate.h"
 #include "node/shared/object/host_access.h"
 #include <errno.h>
 #include <stdio.h>
@@ -13,8 +14,8 @@ static void mark_ports(const struct port_list *ports, enum port_protocol protoco
     for (size_t i = 0; i < ports->count; i++) {
         const struct port *port = &ports->items[i];
 
-        if (port->publish_mode == PUBLISH_INGRESS && port->protocol == protocol &&
-            port->published_port >= PORT_FIRST && port->published_port <= PORT_LAST)
+        if (port->protocol == protocol && port->published_port >= PORT_FIRST &&
+            port->published_port <= PORT_LAST)
             taken[port->published_port - PORT_FIRST] = true;
     }
 }
@@ -44,13 +45,18 @@ static uint32_t choose_port(struct plan *p, const struct service *s, const struc
                             const struct port_list *given)
 {
     for (size_t i = 0; i < given->count; i++)
-        if (given->items[i].target_port == wanted->target_port &&
+        if (given->items[i].published_port != 0 &&
+            given->items[i].target_port == wanted->target_port &&
             given->items[i].protocol == wanted->protocol &&
             given->items[i].publish_mode == wanted->publish_mode)
             return given->items[i].published_port;
-    if (wanted->publish_mode == PUBLISH_HOST)
-        return 0; /* the node chooses */
     return lowest_free_port(p, s, wanted->protocol, given);
+}
+
+bool port_lacks_number(const struct service *s, const struct port *port)
+{
+    return port->published_port == 0 && (port->publish_mode == PUBLISH_INGRESS ||
+                                         !network_targets_have(&s->spec.task.networks, "host"));
 }
 
 bool allocate_ports(struct plan *p, struct service *s, struct errmsg *why)
@@ -68,9 +74,9 @@ bool allocate_ports(struct plan *p, struct service *s, struct errmsg *why)
             p->err = -ENOMEM;
             break;
         }
-        if (port->published_port == 0)
+        if (port_lacks_number(s, port))
             port->published_port = choose_port(p, s, wanted, &given);
-        if (port->published_port == 0 && port->publish_mode == PUBLISH_INGRESS) {
+        if (port_lacks_number(s, port)) {
             (void)snprintf(why->text, sizeof(why->text),
                            "no published port between %d and %d is free", PORT_FIRST, PORT_LAST);
             ok = false;

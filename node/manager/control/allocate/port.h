@@ -1,6 +1,6 @@
 /* node/manager/control/allocate/port.h - Allocates the published ports of services. Pure.
  *
- * A port that the user left open is chosen here for ingress mode, by the task's node for host mode.
+ * A port that the user left open is chosen here, in host mode too.
  * A port is in use while a service in the store has it. */
 #ifndef NODE_MANAGER_CONTROL_ALLOCATE_PORT_H
 #define NODE_MANAGER_CONTROL_ALLOCATE_PORT_H
@@ -13,5 +13,8 @@
 /* Gives the service the ports of its spec; ports that it had are kept. False: none is free, as `why`
  * says. Out of memory: p->err */
 bool allocate_ports(struct plan *p, struct service *s, struct errmsg *why);
+
+/* Whether the leader has yet to choose its number. In the host's network, host mode needs none. */
+bool port_lacks_number(const struct service *s, const struct port *port);
 
 #endif /* NODE_MANAGER_CONTROL_ALLOCATE_PORT_H */

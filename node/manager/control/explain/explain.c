@@ -12,6 +12,7 @@
 
 #include "base/err.h"
 #include "base/slice.h"
+#include "node/manager/control/allocate/port.h"
 #include "node/manager/control/explain/impl.h"
 #include "node/manager/control/explain/volumes.h"
 #include "node/manager/control/plan/nodes.h"
@@ -228,8 +229,7 @@ static void explain_dead(struct explainer *e, struct why_reason *r, const struct
 static bool lacks_port(const struct service *s)
 {
     for (size_t i = 0; i < s->endpoint.ports.count; i++)
-        if (s->endpoint.ports.items[i].publish_mode == PUBLISH_INGRESS &&
-            s->endpoint.ports.items[i].published_port == 0)
+        if (port_lacks_number(s, &s->endpoint.ports.items[i]))
             return true;
     return false;
 }

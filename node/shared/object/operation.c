@@ -180,7 +180,7 @@ int operation_of_move(struct operation *op, const struct volume *v)
         return str_is_empty(op->instance) && v->move->is_failover != is_failover
                    ? 0
                    : describe_move(op, v->move);
-    if (str_is_empty(op->instance) && (is_failover || !is_known))
+    if (str_is_empty(op->instance) && ((is_failover && !last->is_failover) || !is_known))
         return 0;
     if (is_known && operation_rename(op, op->target, last->id.text) < 0)
         return -ENOMEM;
@@ -203,7 +203,8 @@ int operation_of_standby(struct operation *op, const struct volume *v)
 {
     const struct volume_copy *c = v->standby == NULL ? NULL : &v->standby->copy;
 
-    if (c == NULL || (c->phase == PHASE_IDLE && !str_is_empty(c->error)))
+    /* The error stays during the next attempt. A success or a user's request clears it. */
+    if (c == NULL || !str_is_empty(c->error))
         return operation_say(op, c == NULL ? OUTCOME_UNKNOWN : OUTCOME_FAILED,
                              "the standby copy of volume %s failed: %s", v->name,
                              c == NULL ? "it was ended" : c->error);
@@ -247,11 +248,23 @@ static int describe_last_backup(struct operation *op, const struct volume *v)
     if (!str_is_empty(b->error))
         return operation_say(op, OUTCOME_FAILED, "the backup of volume %s failed: %s", v->name,
                              b->error);
-    if (!str_is_empty(b->last_job_error))
+    if (!str_is_empty(b->last_job_error) && !id_equal(&b->last_job, &b->last_restore))
         return operation_say(op, OUTCOME_FAILED,
                              "a restore of volume %s, or a listing of its backups, failed: %s",
                              v->name, b->last_job_error);
     return b->good_at == 0 ? 0 : describe_backup(op, v);
+}
+
+static int describe_last_restore(struct operation *op, const struct volume *v)
+{
+    const struct volume_backup *b = &v->backup;
+
+    if (operation_rename(op, op->target, b->last_restore.text) < 0)
+        return -ENOMEM;
+    if (id_equal(&b->last_restore, &b->last_job) && !str_is_empty(b->last_job_error))
+        return operation_say(op, OUTCOME_FAILED, "the restore of volume %s failed: %s", v->name,
+                             b->last_job_error);
+    return describe_restore(op, v);
 }
 
 int operation_of_backup(struct operation *op, const struct volume *v)
@@ -265,6 +278,8 @@ int operation_of_backup(struct operation *op, const struct volume *v)
         return operation_rename(op, op->target, b->job->id.text) < 0
                    ? -ENOMEM
                    : proceed(op, enum_text(&backup_step_names, (int)b->job->step));
+    if (is_restore && !id_is_none(&b->last_restore) && asks_for(op, &b->last_restore))
+        return describe_last_restore(op, v);
     if (str_is_empty(op->instance))
         return is_restore ? 0 : describe_last_backup(op, v);
     if (!is_known || !str_is_empty(b->last_job_error))
@@ -333,12 +348,24 @@ int operation_of_maintenance(struct operation *op, const struct maintenance *m)
 #define ERROR_COUNTS_AFTER_NS (3 * (int64_t)NS_PER_S)
 #define IDLE_COUNTS_AFTER_NS  (15 * (int64_t)NS_PER_S)
 
+/* The drain's own next attempt does not hide the failure. A user's move does, and so does the first attempt
+ * after no node could take the volume. */
+static bool has_failed_attempt(const struct volume *v)
+{
+    const struct move_outcome *last = &v->last_move;
+
+    return v->state != VOLUME_MISSING && move_has_just_failed(last) && last->ended_at != 0 &&
+           !id_is_none(&last->node_id) && (v->move == NULL || v->move->is_drain);
+}
+
 /* Tells why a volume stays on its drained node, none of whose volumes has moved for `idle`. NULL: it may
  * still leave. */
 static const char *obstacle_of(const struct volume *v, int64_t idle)
 {
     if (v->move != NULL && v->move->copy.phase == PHASE_WAITING)
         return "its move would pause the tasks for too long; `shoal volume move` accepts that";
+    if (has_failed_attempt(v))
+        return v->last_move.error;
     if (idle < ERROR_COUNTS_AFTER_NS)
         return NULL;
     if (v->state == VOLUME_MISSING)
@@ -402,5 +429,9 @@ int operation_of_drain(struct operation *op, const struct node *n, const struct 
                        left->tasks, left->tasks == 1 ? "" : "s", op->target);
     for (size_t i = 0; rc == 0 && i < left->blocked.count; i++)
         rc = add_obstacle(op, left->blocked.items[i]);
+    for (size_t i = 0; rc == 0 && op->state != OUTCOME_FAILED && i < left->volume_count; i++)
+        if (has_failed_attempt(&left->volumes[i]))
+            rc = operation_say(op, OUTCOME_FAILED, "volume %s is still on %s: %s",
+                               left->volumes[i].name, op->target, left->volumes[i].last_move.error);
     return rc < 0 ? rc : str_set(&op->phase, "moving tasks");
 }

@@ -19,10 +19,7 @@
  * The states are those of revision.h. Only "in_progress" is worth waiting for. "unknown" means that the
  * objects do not tell of that operation: there was none, another has followed it, or its target is gone.
  * A list leaves such records out. A drain, an update or a standby copy that has failed is still tried,
- * and may yet become "done".
- *
- * A volume does not store the kind of a move or job that has ended. So an ended failover is listed as a
- * move and an ended restore as a backup, while its own full ID keeps working. */
+ * and may yet become "done". */
 #ifndef NODE_SHARED_OBJECT_OPERATION_H
 #define NODE_SHARED_OBJECT_OPERATION_H
 
@@ -50,7 +47,7 @@
 FIELDS_ENUM(operation_kind, OPERATION_KIND_LIST);
 
 /* `message` is a line for people: the progress, the result, or the cause of a failure. That of an update
- * or a deploy is only the reason of its state, and may be empty; the others name their target when they
+ * or a deploy is the reason of its state or its obstacle, if any; the others name their target when they
  * have ended. `details` has a line for each part that is worth one, such as a node of an upgrade.
  * Numbers and times that the objects do not tell are 0. */
 #define OPERATION_FIELDS(X, S)                                                           \

@@ -56,19 +56,20 @@ FIELDS_ENUM(backup_step, BACKUP_STEP_LIST);
     X(S, 7, TIME, ANY, taken_at, NULL, OPTIONAL) /* of what was fetched */
 FIELDS_STRUCT(backup_job, BACKUP_JOB_FIELDS);
 
-#define VOLUME_BACKUP_FIELDS(X, S)                                                               \
-    X(S, 1, OPT, backup_settings, settings, "Settings", OPTIONAL)                                \
-    X(S, 2, OPT, backup_job, job, "Job", OPTIONAL)                                               \
-    X(S, 3, ID, ANY, last_job, "LastJob", OPTIONAL)                                              \
-    X(S, 4, STR, LEN(BACKUP_ERROR_MAX), last_job_error, "LastJobError", OPTIONAL)                \
-    X(S, 5, TIME, ANY, good_at, "GoodAt", OPTIONAL) /* of the last good backup's data */         \
-    X(S, 6, STR, LEN(BACKUP_ERROR_MAX), error, "Error", OPTIONAL) /* of the last backup */       \
-    X(S, 7, TIME, ANY, next_at, "NextAt", OPTIONAL)                                              \
-    X(S, 8, TIME, ANY, unbound_at, NULL, OPTIONAL) /* the volume's, as a user has seen it */     \
-    X(S, 9, LIST, OF(backup_snapshot, BACKUP_SNAPSHOTS_MAX), snapshots, "Snapshots", OPTIONAL)   \
-    X(S, 10, TIME, ANY, restored_from, "RestoredFrom", OPTIONAL)                                 \
-    X(S, 11, BOOL, ANY, was_missing, NULL, OPTIONAL) /* since a user's last backup or restore */ \
-    X(S, 12, TIME, ANY, drop_at, NULL, OPTIONAL)     /* of a claim that was made only for a job */
+#define VOLUME_BACKUP_FIELDS(X, S)                                                                 \
+    X(S, 1, OPT, backup_settings, settings, "Settings", OPTIONAL)                                  \
+    X(S, 2, OPT, backup_job, job, "Job", OPTIONAL)                                                 \
+    X(S, 3, ID, ANY, last_job, "LastJob", OPTIONAL)                                                \
+    X(S, 4, STR, LEN(BACKUP_ERROR_MAX), last_job_error, "LastJobError", OPTIONAL)                  \
+    X(S, 5, TIME, ANY, good_at, "GoodAt", OPTIONAL) /* of the last good backup's data */           \
+    X(S, 6, STR, LEN(BACKUP_ERROR_MAX), error, "Error", OPTIONAL) /* of the last backup */         \
+    X(S, 7, TIME, ANY, next_at, "NextAt", OPTIONAL)                                                \
+    X(S, 8, TIME, ANY, unbound_at, NULL, OPTIONAL) /* the volume's, as a user has seen it */       \
+    X(S, 9, LIST, OF(backup_snapshot, BACKUP_SNAPSHOTS_MAX), snapshots, "Snapshots", OPTIONAL)     \
+    X(S, 10, TIME, ANY, restored_from, "RestoredFrom", OPTIONAL)                                   \
+    X(S, 11, BOOL, ANY, was_missing, NULL, OPTIONAL) /* since a user's last backup or restore */   \
+    X(S, 12, TIME, ANY, drop_at, NULL, OPTIONAL)     /* of a claim that was made only for a job */ \
+    X(S, 13, ID, ANY, last_restore, NULL, OPTIONAL)  /* it is `last_job`, or has succeeded */
 FIELDS_STRUCT(volume_backup, VOLUME_BACKUP_FIELDS);
 
 /* The body of the API's requests. */

@@ -74,7 +74,8 @@ FIELDS_STRUCT(volume_move, VOLUME_MOVE_FIELDS);
     X(S, 5, DURATION, RANGE(0, INT64_MAX), pause, "Pause", OPTIONAL) /* until the handover */    \
     X(S, 6, BOOL, ANY, is_past, NULL, OPTIONAL) /* the error is older than the holder's drain */ \
     X(S, 7, U32, ANY, failed_stops, NULL,                                                        \
-      OPTIONAL) /* how often this drain stopped the tasks in vain */
+      OPTIONAL) /* how often this drain stopped the tasks in vain */                             \
+    X(S, 8, BOOL, ANY, is_failover, NULL, OPTIONAL)
 FIELDS_STRUCT(move_outcome, MOVE_OUTCOME_FIELDS);
 
 static inline bool move_has_just_failed(const struct move_outcome *last)

@@ -337,6 +337,8 @@ static void test_a_failed_restore_leaves_no_claim_of_its_own(UNUSED void **state
     assert_int_equal(ask(&w, BACKUP_FETCHING, "new", r), 0);
     answer_with(&w, "new", COPY_FETCH, "wrong password", 0);
     assert_non_null(strstr(claim_of(&w, "new")->backup.last_job_error, "wrong password"));
+    assert_string_equal(claim_of(&w, "new")->backup.last_restore.text,
+                        claim_of(&w, "new")->backup.last_job.text);
     assert_true(volume_is_paused(claim_of(&w, "new")));
     wait_minutes(&w, 1);
     assert_null(claim_of(&w, "new"));
@@ -374,6 +376,7 @@ static void test_a_restore_cancels_a_backup(UNUSED void **state)
                      0);
     assert_int_equal(backup(&w)->job->step, BACKUP_FETCHING);
     assert_non_null(strstr(backup(&w)->last_job_error, "cancelled"));
+    assert_true(id_is_none(&backup(&w)->last_restore));
     world_deinit(&w);
 }
 

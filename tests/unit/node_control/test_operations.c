@@ -247,6 +247,44 @@ TEST(test_a_list_is_whole_or_fails_without_memory)
     } while (has_failed);
 }
 
+TEST(test_an_update_and_its_deploy_name_the_obstacle)
+{
+    struct stack_step step = { .name = unconst("web"), .state = STEP_WAITING };
+    struct stack_revision revision = { .number = 1, .state = OUTCOME_IN_PROGRESS };
+
+    set_node(&w, 0, AVAILABILITY_PAUSE);
+    set_node(&w, 1, AVAILABILITY_PAUSE);
+    (void)world_service(&w, "web", 1);
+    pass(&w, 1);
+    put(OBJECT_STACK, &(struct stack){ .id = { RUN },
+                                       .name = unconst("shop"),
+                                       .revisions = { &revision, 1 },
+                                       .deploy.steps = { &step, 1 } });
+    expect("update:web", "in_progress", "a task: no suitable node");
+    expect("deploy:shop", "in_progress", "waiting for web (");
+    expect("deploy:shop", "in_progress", "a task: no suitable node");
+}
+
+TEST(test_a_restore_and_a_failover_keep_their_kind_after_their_end)
+{
+    struct volume v = { .id = { RUN },
+                        .name = unconst("data"),
+                        .node_id = w.nodes[0],
+                        .last_move = { .id = { RUN }, .node_id = w.nodes[0], .is_failover = true },
+                        .backup = { .last_job = { RUN },
+                                    .last_restore = { RUN },
+                                    .last_job_error = unconst("node h1: " PASSWORD) } };
+
+    put(OBJECT_VOLUME, &v);
+    expect_list(ACCESS_READ, "failover:data=done restore:data=failed ");
+    expect("move:data", "done", "handed over");
+    v = *store_volume(w.store, &v.id);
+    v.backup.last_job = w.nodes[0]; /* A listing has failed after a good restore. */
+    put(OBJECT_VOLUME, &v);
+    expect("restore:data", "done", "is restored");
+    expect("restore:data:" RUN, "done", "is restored");
+}
+
 int main(void)
 {
 #define IN_WORLD(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
@@ -259,6 +297,8 @@ int main(void)
         IN_WORLD(test_rotations_last_while_the_cluster_has_two_keys),
         IN_WORLD(test_the_role_read_sees_neither_a_reboot_nor_what_a_backup_quotes),
         IN_WORLD(test_a_list_is_whole_or_fails_without_memory),
+        IN_WORLD(test_an_update_and_its_deploy_name_the_obstacle),
+        IN_WORLD(test_a_restore_and_a_failover_keep_their_kind_after_their_end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

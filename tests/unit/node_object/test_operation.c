@@ -228,7 +228,8 @@ TEST(test_a_standby_copy_is_done_only_after_the_refresh_that_was_asked_for)
           "standby:v unknown - 0/0: the standby copy of volume v failed: it was ended" },
         { "standby:v", STANDBY("idle", ""), "standby:v in_progress due 0/0: " },
         { "standby:v", STANDBY("copying", ",'Error':'old'"),
-          "standby:v in_progress copying 0/0: " },
+          "standby:v failed - 0/0: the standby copy of volume v failed: old" },
+        { "standby:v", STANDBY("copying", ""), "standby:v in_progress copying 0/0: " },
         { "standby:v", STANDBY("idle", ",'Since':'" T1 "'"),
           "standby:v done - 0/0: volume v has a standby copy" },
         { "standby:v", STANDBY("idle", ",'Since':'" T1 "','Error':'e'"),
@@ -380,6 +381,24 @@ TEST(test_a_drain_waits_for_volumes_that_can_leave)
     }
 }
 
+TEST(test_a_drain_stays_failed_while_it_repeats_a_move)
+{
+    const struct node n = { .spec.availability = AVAILABILITY_DRAIN, .status.state = NODE_READY };
+    struct volume v;
+    struct drain_remains left = { .tasks = 1, .volumes = &v, .volume_count = 1 };
+
+    read_volume(MOVE("copying", ",'Drain':true") "," MOVED(",'Error':'e'"), &v);
+    v.last_move.ended_at = SECOND;
+    expect_drain(&n, &left, 1, "drain:h1 failed moving tasks 0/0: volume v is still on h1: e");
+    left.tasks = 0;
+    expect_drain(&n, &left, 1, STAYS ": e");
+    v.last_move.is_past = true;
+    expect_drain(&n, &left, 1, WAITS);
+    v.last_move.is_past = v.move->is_drain = false;
+    expect_drain(&n, &left, 1, WAITS);
+    fields_deinit(&volume_type, &v);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -393,6 +412,7 @@ int main(void)
         cmocka_unit_test(test_upgrades_and_reboots),
         cmocka_unit_test(test_a_drain_waits_for_tasks_that_can_leave),
         cmocka_unit_test(test_a_drain_waits_for_volumes_that_can_leave),
+        cmocka_unit_test(test_a_drain_stays_failed_while_it_repeats_a_move),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -172,6 +172,10 @@ static void end(struct plan *p, struct volume *v, const char *error)
         note_attempt(p, b, error);
     if (b->drop_at != 0)
         b->drop_at = p->now.wall + RESULT_KEPT_NS;
+    if (b->job->step >= BACKUP_FETCHING)
+        b->last_restore = b->job->id;
+    else if (id_equal(&b->last_restore, &b->last_job) && !str_is_empty(b->last_job_error))
+        b->last_restore = (struct id){ "" }; /* Its error is about to be replaced. */
     b->last_job = b->job->id;
     copy_set_error(p, &b->last_job_error, error);
     fields_deinit(&backup_job_type, b->job);

@@ -181,6 +181,7 @@ static void end(struct plan *p, struct volume *v, const char *error)
     last->id = m->id;
     last->node_id = m->copy.node_id;
     last->is_past = false;
+    last->is_failover = m->is_failover;
     last->ended_at = p->now.wall;
     last->pause = m->paused_at == 0 ? 0 : MAX(p->now.wall - m->paused_at, 0);
     last->failed_stops =

@@ -22,11 +22,46 @@
 struct walk {
     const struct store *store;
     wall_ns now;
+    bool is_listing;
     bool may_quote;    /* a backup's error may be shown whole, though it can quote a password */
     struct map drains; /* a struct drain for each drained node's id, filled at the first need */
 };
 
 /* --- Services and stacks */
+
+/* Avoids the sentences that count seconds, because a wait prints each new message. NULL: no obstacle. */
+static const char *obstacle_of(const struct why_reason *r)
+{
+    if (r->code == WHY_OUTDATED || r->code == WHY_WAITS_FOR_MANAGERS)
+        return NULL;
+    if (!str_is_empty(r->err))
+        return r->err;
+    if (r->code == WHY_WAITS_FOR_HEALTH)
+        return "its health check has not passed yet";
+    return r->code == WHY_WAITS_FOR_NODE ? "the node is preparing or starting it" : r->message;
+}
+
+/* Appends what `service why` knows about a task that holds the change up, preferably one with an error. */
+static int add_obstacle(const struct walk *w, const struct service *s, struct operation *op)
+{
+    const struct why_reason *worst = NULL;
+    struct service_why why = { 0 };
+    int rc = explain_service(w->store, w->now, &s->id, &why);
+
+    for (size_t i = 0; rc == 0 && i < why.slots.count; i++) {
+        const struct why_reason *r = &why.slots.items[i];
+
+        if (obstacle_of(r) != NULL &&
+            (worst == NULL || (str_is_empty(worst->err) && !str_is_empty(r->err))))
+            worst = r;
+    }
+    if (worst != NULL)
+        rc = operation_say(
+            op, op->state, "%s%sa task%s%s: %s", op->message, str_is_empty(op->message) ? "" : "; ",
+            str_is_empty(worst->node) ? "" : " on ", str_or_empty(worst->node), obstacle_of(worst));
+    fields_deinit(&service_why_type, &why);
+    return rc;
+}
 
 static int derive_update(struct walk *w, const struct object *o, struct operation *op)
 {
@@ -51,9 +86,30 @@ static int derive_update(struct walk *w, const struct object *o, struct operatio
         (u->state == UPDATE_UPDATING || u->state == UPDATE_ROLLBACK_STARTED))
         op->deadline = update_later(u->progressed_at, update_deadline(s));
     if (operation_count(op, u == NULL ? "" : enum_text(&update_state_names, (int)u->state), v.done,
-                        v.wanted, "tasks") < 0)
+                        v.wanted, "tasks") < 0 ||
+        operation_say(op, v.state, "%s", v.reason) < 0)
         return -ENOMEM;
-    return operation_say(op, v.state, "%s", v.reason);
+    return v.state == OUTCOME_IN_PROGRESS ? add_obstacle(w, s, op) : 0;
+}
+
+/* Appends a service that the deploy waits for, with the message of that service's update. */
+static int add_step(struct walk *w, const struct stack_step *step, struct operation *op)
+{
+    const struct object *service = store_find_name(w->store, OBJECT_SERVICE, step->name);
+    struct operation update = { 0 };
+    int rc = operation_init(&update, OPERATION_UPDATE, step->name, "");
+
+    if (rc == 0 && service != NULL)
+        rc = derive_update(w, service, &update);
+    if (rc == 0 && service != NULL &&
+        update.state == OUTCOME_DONE) /* An unchanged service may have failed since. */
+        rc = add_obstacle(w, object_service(service), &update);
+    if (rc == 0)
+        rc = operation_say(op, op->state, "%s%swaiting for %s (%s)", op->message,
+                           str_is_empty(op->message) ? "" : "; ", step->name,
+                           str_or(update.message, "updated"));
+    fields_deinit(&operation_type, &update);
+    return rc;
 }
 
 static int derive_deploy(struct walk *w, const struct object *o, struct operation *op)
@@ -63,15 +119,25 @@ static int derive_deploy(struct walk *w, const struct object *o, struct operatio
 
     if (rc == 0)
         rc = operation_of_deploy(op, &st);
+    for (size_t i = 0; rc == 0 && op->state == OUTCOME_IN_PROGRESS && i < st.deploy.steps.count;
+         i++)
+        if (st.deploy.steps.items[i].state == STEP_WAITING ||
+            st.deploy.steps.items[i].state == STEP_READY)
+            rc = add_step(w, &st.deploy.steps.items[i], op);
     fields_deinit(&stack_type, &st);
     return rc;
 }
 
 /* --- Volumes */
 
-static int derive_move(UNUSED struct walk *w, const struct object *o, struct operation *op)
+static int derive_move(struct walk *w, const struct object *o, struct operation *op)
 {
-    return operation_of_move(op, object_volume(o));
+    const struct volume *v = object_volume(o);
+
+    /* An ended failover also answers as a move, as it did in 0.6, but is listed once. */
+    if (w->is_listing && op->kind == OPERATION_MOVE && v->move == NULL && v->last_move.is_failover)
+        return 0;
+    return operation_of_move(op, v);
 }
 
 static int derive_standby(UNUSED struct walk *w, const struct object *o, struct operation *op)
@@ -329,6 +395,7 @@ int operations_list(const struct store *s, wall_ns now, enum access_role role,
     struct walk w = walk_begin(s, now);
     int rc = 0;
 
+    w.is_listing = true;
     *out = (struct operation_list){ 0 };
     for (unsigned kind = 0; rc == 0 && kind < ARRAY_LEN(kinds); kind++)
         if (role_includes(role, kinds[kind].role))

@@ -1,15 +1,29 @@
 /* `shoal operation ls` and `wait` show the managers' records of long operations, whatever their kind. */
+#include <string.h>
+
+#include "base/sys/clock.h"
 #include "node/client/cli/client/operation_wait.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/output/printable.h"
 
-/* A 404 for the list, unlike one for a record, can only mean that the route is missing. */
-static json_t *get_operations(struct invocation *in)
+/* A worker and a locked node answer with the same status as a manager without a leader, in Docker's words. */
+static bool may_pass(int status, const char *why)
 {
+    return status >= 500 && strstr(why, "not a swarm manager") == NULL &&
+           strstr(why, "needs to be unlocked") == NULL;
+}
+
+/* A 404 for the list, unlike one for a record, can only mean that the route is missing. */
+static json_t *get_operations(struct invocation *in, bool waits)
+{
+    const mono_ns began = clock_mono();
     json_t *all = NULL;
     char why[1024];
-    int status = client_try(in->client, "GET", "/operations", NULL, &all, why, sizeof(why));
+    int status;
 
+    do
+        status = client_try(in->client, "GET", "/operations", NULL, &all, why, sizeof(why));
+    while (waits && may_pass(status, why) && wait_to_repeat(status, began, /*may_reboot=*/false));
     if (status >= 400)
         printable_printf(
             stderr, "shoal: %s\n",
@@ -24,7 +38,7 @@ static int run_list(struct invocation *in)
 {
     static const char *const titles[] = { "ID",      "STATE",   "PHASE", "PROGRESS",
                                           "STARTED", "MESSAGE", NULL };
-    json_auto_t *all = get_operations(in);
+    json_auto_t *all = get_operations(in, /*waits=*/false);
     struct listing t;
     char text[96];
 
@@ -46,7 +60,7 @@ static int run_list(struct invocation *in)
 static int run_wait(struct invocation *in)
 {
     const char *id = in->args.positional[0];
-    json_auto_t *all = get_operations(in);
+    json_auto_t *all = get_operations(in, /*waits=*/true);
 
     /* An empty ID would ask for the list. The manager refuses "-", and says what an ID looks like. */
     return all == NULL ? EXIT_ERROR

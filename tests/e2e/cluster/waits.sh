@@ -7,7 +7,7 @@ cd "$(dirname "$0")"
 need jq
 cluster_up 3
 make_image
-cluster_join 1
+cluster_join 2
 expect_exit 0 shoal 1 image import "$WORK/image.tar" web:1
 cd "$WORK"
 mkdir gate
@@ -77,6 +77,15 @@ expect_success '^deploy:app:1: done' shoal 1 operation wait deploy:app
 expect_error 'unknown' shoal 1 operation wait move:absent
 expect_error 'KIND:TARGET' shoal 1 operation wait nonsense
 expect_error 'KIND:TARGET' shoal 1 operation wait ''
-expect_error 'not a.* manager' shoal 2 operation wait deploy:app
+expect_error 'not a.* manager' shoal 3 operation wait deploy:app
+
+say "-- a wait may begin while there is no leader, but not without a daemon"
+daemon_stop 2 KILL
+expect_exit 1 shoal 1 operation ls
+shoal 1 operation wait deploy:app >leaderless 2>&1 &
+pids[leaderless]=$!
+expect_exit 1 shoal 1 operation ls # This fails as late as the first request of the wait.
+daemon_start 2
+ends_with leaderless 0 '^deploy:app:1: done'
 daemon_stop 1 KILL
 expect_error 'cannot connect' shoal 1 operation wait deploy:app

@@ -71,6 +71,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         name, shown = self.path.split("/")[2], self.headers.get("Authorization", "")
         if name.startswith("moved"):
             return self.take_redirected(int(name[5:]), body)
+        if name not in ("scoped", "basic"):
+            return self.answer(404, b"")
         wanted = "Bearer push" if name == "scoped" else "Basic " + base64.b64encode(b"ann:" + b"x" * 4000).decode()
         bearer = f'Bearer realm="http://{ADDRESS}:{PORT}/scoped-token",scope="repository:scoped:pull"'
         if shown != wanted:

@@ -190,10 +190,19 @@ static void on_departed(void *owner, int err, const char *why)
     (void)uv_timer_start(&m->timer, on_leave_timer, 0, STEP_MS); /* fails for a closing handle */
 }
 
+static bool costs_majority(struct member *m, struct errmsg *why)
+{
+    struct admit admit;
+
+    manager_admit(m->manager, &admit, NULL, why);
+    return admit_node_leave(&admit, &m->identity.cert.node) < 0;
+}
+
 void member_leave(struct member *m, enum member_leave_how how, member_done done, void *owner)
 {
     bool is_closed = m->state == MEMBER_ERROR || m->state == MEMBER_LOCKED;
     bool is_manager = m->manager != NULL && !m->closing_manager;
+    struct errmsg why = { "" };
 
     if (m->state != MEMBER_ACTIVE && (!is_closed || how != LEAVE_FORCED)) {
         done(owner, ERR_NOT_FOUND, "This node is not part of a swarm");
@@ -208,6 +217,10 @@ void member_leave(struct member *m, enum member_leave_how how, member_done done,
     }
     if (m->departure.done != NULL) {
         done(owner, ERR_UNAVAILABLE, "This node is already leaving the swarm or shutting down.");
+        return;
+    }
+    if (is_manager && !is_closed && costs_majority(m, &why)) {
+        done(owner, ERR_INVALID, why.text);
         return;
     }
     m->leave = (struct leave){ .done = done, .owner = owner, .step = LEAVE_DEMOTING };

@@ -35,23 +35,41 @@ static const struct node *find_missing(const struct store *s, const struct raft_
     return NULL;
 }
 
+struct id membership_node_id(const struct raft_member *member)
+{
+    struct id id;
+
+    return id_parse(slice_of(member->context, member->context_len), &id) < 0 ? (struct id){ "" }
+                                                                             : id;
+}
+
+static bool is_ready(const struct store *s, const struct raft_member *member)
+{
+    const struct id id = membership_node_id(member);
+    const struct node *n = store_node(s, &id);
+
+    return n != NULL && n->status.state == NODE_READY;
+}
+
 /* A demoted node stays a member until the store has dropped its Raft id. Promoted again before that, it
- * keeps the id, and Raft never admits an id that it has removed. */
+ * keeps the id, and Raft never admits an id that it has removed. Nodes that are down go first: until
+ * then, Raft may need the votes of the others. */
 static raft_node_id find_superfluous(const struct store *s, const struct raft_conf *conf,
                                      raft_node_id self)
 {
-    bool self_is_superfluous = false;
+    raft_node_id found = 0;
 
     for (uint32_t i = 0; i < conf->member_count; i++) {
         raft_node_id id = conf->members[i].id;
 
         if (membership_node(s, id) != NULL)
             continue;
-        if (id != self)
+        if (id != self && !is_ready(s, &conf->members[i]))
             return id;
-        self_is_superfluous = true;
+        if (found == 0 || found == self)
+            found = id;
     }
-    return self_is_superfluous ? self : 0;
+    return found;
 }
 
 enum membership_step membership_next(const struct store *s, const struct raft_conf *conf,

@@ -13,6 +13,9 @@
 
 enum membership_step { MEMBERSHIP_DONE, MEMBERSHIP_CHANGE, MEMBERSHIP_TRANSFER };
 
+/* The node that a member of Raft stands for; none if its context is no id. */
+struct id membership_node_id(const struct raft_member *member);
+
 /* What the leader `self` should do next; for MEMBERSHIP_CHANGE *op is the change. Borrows from the
  * store. */
 enum membership_step membership_next(const struct store *s, const struct raft_conf *conf,

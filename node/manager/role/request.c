@@ -12,6 +12,7 @@
 #include "base/err.h"
 #include "base/sys/clock.h"
 #include "node/manager/role/manager_impl.h"
+#include "node/manager/role/membership.h"
 
 #define TRANSACTION_LEN_MAX (8 * MIB)
 
@@ -275,9 +276,32 @@ void request_give_up(struct manager *m)
                     ERR_UNAVAILABLE, "this manager is stopping");
 }
 
+static enum admit_voter find_voter(void *ctx, const struct id *node)
+{
+    const struct manager *m = ctx;
+    const struct raft_conf *conf = raft_driver_conf(m->raft);
+
+    for (uint32_t i = 0; i < conf->member_count; i++) {
+        const struct raft_member *member = &conf->members[i];
+        const struct id id = membership_node_id(member);
+
+        if ((member->flags & RAFT_VOTER) == 0 || !id_equal(&id, node))
+            continue;
+        if (member->id == m->cfg.raft_id || (m->leading ? raft_driver_is_active(m->raft, member->id)
+                                                        : link_is_up(m->cfg.links, node)))
+            return VOTER_REACHABLE;
+        return VOTER_UNREACHABLE;
+    }
+    return VOTER_NONE;
+}
+
 void manager_admit(struct manager *m, struct admit *a, struct transaction *out, struct errmsg *err)
 {
-    *a = (struct admit){
-        .store = m->store, .ids = &m->ids, .wall = clock_wall(), .out = out, .err = err
-    };
+    *a = (struct admit){ .store = m->store,
+                         .ids = &m->ids,
+                         .wall = clock_wall(),
+                         .out = out,
+                         .err = err,
+                         .voter = find_voter,
+                         .voter_ctx = m };
 }

@@ -9,6 +9,10 @@ cluster_up 3
 cluster_join 3
 daemon_kill 1
 within 60 node_is 2 1 down || fail "host 1 is not down"
+for n in 2 3; do # the leader and a follower
+    expect_error 'not a majority.*node demote h1' shoal $n node demote h3
+    expect_error 'not a majority.*node demote h1' shoal $n leave --force
+done
 expect_exit 0 shoal 2 node demote h1
 within 30 shoal 2 node rm --force h1 || fail "host 1 cannot be removed"
 

@@ -233,6 +233,69 @@ TEST(test_no_more_managers_than_raft_takes)
     world_deinit(&w);
 }
 
+/* One letter for each node: a manager that is [r]eachable, [u]nreachable or still a [l]earner; a voter
+ * that was demoted, and is [R]eachable or [U]nreachable. */
+static const char *members;
+
+static enum admit_voter voter(void *ctx, const struct id *node)
+{
+    const struct world *w = ctx;
+    size_t i = 0;
+
+    while (!id_equal(&w->nodes[i], node))
+        i++;
+    if (members[i] == 'l')
+        return VOTER_NONE;
+    return members[i] == 'r' || members[i] == 'R' ? VOTER_REACHABLE : VOTER_UNREACHABLE;
+}
+
+TEST(test_no_demotion_removal_or_leave_costs_the_reachable_majority)
+{
+    static const struct {
+        const char *members; /* the second one goes */
+        int result;
+    } rows[] = {
+        { "rru", ERR_INVALID },
+        { "rRu", ERR_INVALID },
+        { "rrul", ERR_INVALID },
+        { "rruR", ERR_INVALID },
+        { "rr", 0 },
+        { "rrr", 0 },
+        { "rur", 0 },
+        { "rrU", 0 },
+        { "rrl", 0 },
+        { "rrur", 0 },
+        { "uru", 0 },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        const struct node *n;
+        struct admit *a;
+        struct world w;
+        int rc;
+
+        members = rows[i].members;
+        world_init(&w, strlen(members));
+        for (size_t j = 1; j < w.node_count; j++)
+            if (strchr("rul", members[j]) != NULL)
+                assert_int_equal(set_role(&w, &w.nodes[j], ROLE_MANAGER), 0);
+        n = store_node(w.store, &w.nodes[1]);
+        a = world_admit(&w);
+        a->voter = voter;
+        a->voter_ctx = &w;
+        assert_int_equal(admit_node_leave(a, &n->id), rows[i].result);
+        if (n->spec.role == ROLE_WORKER)
+            rc = admit_node_remove(a, &n->id, ADMIT_FORCE);
+        else
+            rc = admit_node_update(a, &n->id, n->version.index,
+                                   &(struct node_spec){ .role = ROLE_WORKER });
+        assert_int_equal(world_apply(&w, rc), rows[i].result);
+        if (rc < 0)
+            assert_non_null(strstr(world_error.text, "`shoal node demote h3` first"));
+        world_deinit(&w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -244,6 +307,7 @@ int main(void)
         cmocka_unit_test(test_the_only_running_manager_is_not_demoted),
         cmocka_unit_test(test_the_node_of_a_failed_join_is_removed),
         cmocka_unit_test(test_no_more_managers_than_raft_takes),
+        cmocka_unit_test(test_no_demotion_removal_or_leave_costs_the_reachable_majority),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -148,12 +148,59 @@ static int check_room_for_manager(struct admit *a)
                   MANAGERS_MAX);
 }
 
+static enum admit_voter voter_of(const struct admit *a, const struct node *n)
+{
+    enum admit_voter voter = a->voter == NULL ? VOTER_NONE : a->voter(a->voter_ctx, &n->id);
+
+    return voter == VOTER_REACHABLE && node_is_down(n) ? VOTER_UNREACHABLE : voter;
+}
+
+/* Voters that are demoted count for the present majority only. Where that is lost already, nothing is
+ * refused: a forced leave must work there. */
+static int check_keeps_majority(struct admit *a, const struct node *n, const char *action)
+{
+    size_t now[VOTER_REACHABLE + 1] = { 0 }, then[VOTER_REACHABLE + 1] = { 0 };
+    const struct node *absent = NULL;
+    struct store_iter it;
+
+    if (voter_of(a, n) != VOTER_REACHABLE)
+        return 0;
+    STORE_EACH (&it, a->store, OBJECT_NODE, struct node, other) {
+        enum admit_voter voter = voter_of(a, other);
+
+        now[voter]++;
+        if (other == n || other->spec.role != ROLE_MANAGER)
+            continue;
+        then[voter]++;
+        if (voter == VOTER_UNREACHABLE)
+            absent = other;
+    }
+    if (absent == NULL || then[VOTER_REACHABLE] > then[VOTER_UNREACHABLE] ||
+        now[VOTER_REACHABLE] <= now[VOTER_UNREACHABLE])
+        return 0;
+    return refuse(a, ERR_INVALID,
+                  "%s cannot %s: only %zu of the remaining %zu managers would be reachable, which "
+                  "is not a majority; bring %s back, or run `shoal node demote %s` first",
+                  node_name(n), action, then[VOTER_REACHABLE],
+                  then[VOTER_REACHABLE] + then[VOTER_UNREACHABLE], node_name(absent),
+                  node_name(absent));
+}
+
+int admit_node_leave(struct admit *a, const struct id *id)
+{
+    const struct node *n = store_node(a->store, id);
+
+    return n == NULL ? 0 : check_keeps_majority(a, n, "leave the cluster");
+}
+
 static int check_may_demote(struct admit *a, const struct node *n)
 {
     struct store_iter it;
 
     if (nodes_count_managers(a->store) == 1)
         return refuse(a, ERR_INVALID, "attempting to demote the last manager of the swarm");
+    if (check_keeps_majority(a, n, "be demoted") < 0)
+        return ERR_INVALID;
     if (n->status.state != NODE_READY)
         return 0;
     STORE_EACH (&it, a->store, OBJECT_NODE, struct node, other)
@@ -227,6 +274,8 @@ int admit_node_remove(struct admit *a, const struct id *id, enum admit_force for
             id->text);
     if (force == ADMIT_CAREFUL && n->status.state == NODE_READY)
         return refuse(a, ERR_INVALID, "node %s is not down and can't be removed", id->text);
+    if (check_keeps_majority(a, n, "be removed") < 0)
+        return ERR_INVALID;
     rc = transaction_remove(a->out, OBJECT_NODE, node_object(n));
     STORE_EACH_OF_NODE (&it, a->store, id, t) {
         struct task copy;

@@ -16,6 +16,9 @@
 #include "base/prng.h"
 #include "node/shared/store/store.h"
 
+/* A node's part in Raft, as the admitting manager sees it. Stored roles run ahead of that. */
+enum admit_voter { VOTER_NONE, VOTER_UNREACHABLE, VOTER_REACHABLE };
+
 struct admit {
     const struct store *store;
     struct prng *ids;
@@ -23,6 +26,8 @@ struct admit {
     struct transaction *out;
     struct errmsg *err;
     const char *author; /* for the history of services; NULL: the cluster itself */
+    enum admit_voter (*voter)(void *ctx, const struct id *node); /* NULL: no node votes */
+    void *voter_ctx;
 };
 
 /* By id, by name, or by an id's unambiguous prefix, as Docker accepts them.
@@ -63,6 +68,8 @@ NODISCARD int admit_node_update(struct admit *a, const struct id *id, uint64_t v
                                 const struct node_spec *spec);
 enum admit_force { ADMIT_CAREFUL, ADMIT_FORCE };
 NODISCARD int admit_node_remove(struct admit *a, const struct id *id, enum admit_force force);
+/* Only checks that the managers keep their reachable majority without the node.  ERR_INVALID */
+NODISCARD int admit_node_leave(struct admit *a, const struct id *id);
 
 /* --- Services. A rollback exchanges the spec with the previous one. */
 NODISCARD int admit_service_create(struct admit *a, const struct service_spec *spec,

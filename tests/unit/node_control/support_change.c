@@ -21,6 +21,8 @@ static void act(struct world *w, const struct task *t)
         return;
     if (t->status.state == TASK_RUNNING && has_image(t, "bad"))
         world_report(w, t, TASK_FAILED, 1);
+    else if (t->status.state == TASK_RUNNING && to != TASK_SHUTDOWN && has_image(t, "brief"))
+        world_report(w, t, TASK_COMPLETE, 0);
     else if (to == TASK_COMPLETE && t->status.state < TASK_RUNNING)
         world_report(w, t, TASK_RUNNING, 0);
     else if (t->status.state < to && !(to == TASK_COMPLETE && has_image(t, "endless")))

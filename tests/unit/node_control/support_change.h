@@ -6,7 +6,7 @@
 #include "tests/unit/node_control/support_cluster.h"
 
 /* Time passes in seconds. Tasks do what is desired, but those whose image is "bad" fail a second after
- * their start, "slow" ones never start, and "endless" ones never complete. */
+ * their start, "brief" ones exit with 0 then, "slow" ones never start, and "endless" ones never complete. */
 void change_run(struct world *w, unsigned seconds);
 
 /* A copy to change. change_submit() takes it, settles, and returns admit's result. */

@@ -105,14 +105,16 @@ void canary_finish(struct plan *p, const struct service *s)
 static bool has_failed(struct plan *p, const struct service *s)
 {
     struct tasks_view tasks = plan_tasks_of_service(p, &s->id);
+    int64_t run_expected = update_run_expected(p, s);
 
     for (size_t i = 0; i < tasks.count; i++) {
         const struct task *t = tasks.items[i];
         bool is_new = t->spec_version == s->spec_version ||
                       t->status.timestamp > s->update_status->started_at;
 
-        if ((t->status.state == TASK_FAILED || t->status.state == TASK_REJECTED) && is_new &&
-            group_of(p, s, t) == CANARIES)
+        if ((t->status.state == TASK_FAILED || t->status.state == TASK_REJECTED ||
+             task_completed_within(t, run_expected)) &&
+            is_new && group_of(p, s, t) == CANARIES)
             return true;
     }
     return false;

@@ -51,8 +51,22 @@ static const struct task *last_with_data(struct plan *p, const struct task *cons
     return is_awaited && last != NULL && volumes_of_task(p, last).count > 0 ? last : NULL;
 }
 
+static bool is_updating(const struct service *s)
+{
+    return s != NULL && s->update_status != NULL &&
+           (s->update_status->state == UPDATE_UPDATING ||
+            s->update_status->state == UPDATE_ROLLBACK_STARTED);
+}
+
+/* An update compares its tasks with those that they replace. `s` may be NULL. */
+static bool is_history(struct plan *p, const struct service *s, const struct task *t)
+{
+    return !task_is_live(t) && !(is_updating(s) && update_began_with(p, s, t));
+}
+
 /* Of one slot. */
-static void trim_slot(struct plan *p, const struct task *const *tasks, size_t count, size_t limit)
+static void trim_slot(struct plan *p, const struct service *s, const struct task *const *tasks,
+                      size_t count, size_t limit)
 {
     const struct task *kept;
     size_t ended = 0;
@@ -61,9 +75,9 @@ static void trim_slot(struct plan *p, const struct task *const *tasks, size_t co
         return;
     kept = last_with_data(p, tasks, count);
     for (size_t i = 0; i < count; i++)
-        ended += !task_is_live(tasks[i]);
+        ended += is_history(p, s, tasks[i]);
     for (size_t i = 0; i < count && ended > limit; i++)
-        if (tasks[i] != kept && !task_is_live(tasks[i]) && is_reapable(p, tasks[i]) &&
+        if (tasks[i] != kept && is_history(p, s, tasks[i]) && is_reapable(p, tasks[i]) &&
             plan_step(p)) {
             plan_remove(p, OBJECT_TASK, &tasks[i]->id);
             ended--;
@@ -72,6 +86,7 @@ static void trim_slot(struct plan *p, const struct task *const *tasks, size_t co
 
 void history_trim(struct plan *p, const struct id *service_id)
 {
+    const struct service *s = plan_get_service(p, service_id);
     size_t limit = history_limit(p);
     struct tasks_view tasks;
 
@@ -81,6 +96,6 @@ void history_trim(struct plan *p, const struct id *service_id)
     tasks = tasks_by_slot(p, service_id);
     for (size_t i = 0, end; i < tasks.count; i = end) {
         end = slot_end(&tasks, i);
-        trim_slot(p, tasks.items + i, end - i, limit);
+        trim_slot(p, s, tasks.items + i, end - i, limit);
     }
 }

@@ -35,6 +35,8 @@ static void conclude(struct change_outcome *v, enum outcome_state state, const c
 
 static const char *error_of(const struct task *t)
 {
+    if (t->status.state == TASK_COMPLETE)
+        return "the task exited with status 0 instead of continuing to run";
     return str_or(t->status.err, enum_text(&task_state_names, (int)t->status.state));
 }
 
@@ -42,17 +44,19 @@ void outcome_blame(struct plan *p, const struct service *s, const char *cause,
                    struct change_outcome *out)
 {
     struct tasks_view tasks = plan_tasks_of_service(p, &s->id);
+    int64_t run_expected = update_run_expected(p, s);
     const struct task *last = NULL;
 
     for (size_t i = 0; i < tasks.count; i++) {
         const struct task *t = tasks.items[i];
 
-        if (t->spec_version == s->spec_version && !str_is_empty(t->status.err) &&
+        if (t->spec_version == s->spec_version &&
+            (!str_is_empty(t->status.err) || task_completed_within(t, run_expected)) &&
             (last == NULL || t->status.timestamp > last->status.timestamp))
             last = t;
     }
     conclude(out, out->state, "%s%s%s", str_or_empty(cause), last == NULL ? "" : ": ",
-             last == NULL ? "" : last->status.err);
+             last == NULL ? "" : error_of(last));
 }
 
 /* --- The tasks */
@@ -61,6 +65,7 @@ struct census {
     const struct service *s;
     wall_ns since;         /* of the change */
     wall_ns progressed_at; /* the last time that it came closer to its end */
+    int64_t run_expected;  /* update_run_expected() */
     uint64_t wanted, live, done;
     uint64_t settled;   /* done, and have run for the monitor time; or have ended as they should */
     bool skips_monitor; /* for tasks that replace no failed one */
@@ -153,6 +158,11 @@ static bool has_settled(struct plan *p, struct census *c, const struct task *t)
     return at != 0 && ((c->skips_monitor && t->restart_count == 0) || plan_is_due(p, at));
 }
 
+static bool has_succeeded(const struct census *c, const struct task *t)
+{
+    return t->status.state == TASK_COMPLETE && !task_completed_within(t, c->run_expected);
+}
+
 static void count_slot(struct plan *p, struct census *c, const struct slot *slot,
                        struct tasks_view tasks)
 {
@@ -163,7 +173,7 @@ static void count_slot(struct plan *p, struct census *c, const struct slot *slot
     if (!is_current(p, c->s, t))
         return;
     has_ended = slot->live_is_dead && !restart_decide(p, c->s, t).allowed;
-    if (slot->is_done || (has_ended && t->status.state == TASK_COMPLETE)) {
+    if (slot->is_done || (has_ended && has_succeeded(c, t))) {
         c->done++;
         c->settled++;
         c->progressed_at = MAX(c->progressed_at, t->status.timestamp);
@@ -216,6 +226,7 @@ static struct census take_census(struct plan *p, const struct service *s)
     struct slots slots = slots_of_sorted(p, s, tasks);
     size_t next = 0;
 
+    c.run_expected = update_run_expected(p, s);
     c.wanted = count_wanted(p, s);
     c.skips_monitor = skips_monitor(p, s, tasks);
     c.progressed_at = MAX(c.since, s->update_status == NULL ? 0 : s->update_status->progressed_at);

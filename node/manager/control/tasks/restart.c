@@ -25,12 +25,6 @@ static int64_t back_off(int64_t delay, uint64_t count)
     return MAX(MIN(delay, DELAY_MAX), 0);
 }
 
-/* How long it ran; the delay before its start does not count. */
-static int64_t run_time(const struct task *t)
-{
-    return t->running_since == 0 ? 0 : t->status.timestamp - t->running_since;
-}
-
 uint64_t restart_attempts_max(const struct service *s)
 {
     const struct restart_policy *policy = s->spec.task.restart;
@@ -45,8 +39,8 @@ static bool starts_over(const struct service *s, const struct task *dead)
     int64_t window = policy == NULL || policy->window == NULL ? 0 : *policy->window;
 
     if (window != 0)
-        return run_time(dead) >= window;
-    return restart_attempts_max(s) == 0 && run_time(dead) >= RAN_WELL;
+        return task_run_time(dead) >= window;
+    return restart_attempts_max(s) == 0 && task_run_time(dead) >= RAN_WELL;
 }
 
 struct restart restart_decide(struct plan *p, const struct service *s, const struct task *dead)
@@ -67,6 +61,7 @@ struct restart restart_decide(struct plan *p, const struct service *s, const str
     if (dead->status.state == TASK_SHUTDOWN) /* stopped from outside: it has not failed */
         r.at = p->now.wall;
     else
-        r.at = dead->status.timestamp + back_off(delay, run_time(dead) >= RAN_WELL ? 1 : r.count);
+        r.at =
+            dead->status.timestamp + back_off(delay, task_run_time(dead) >= RAN_WELL ? 1 : r.count);
     return r;
 }

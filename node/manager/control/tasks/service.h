@@ -51,6 +51,12 @@ struct slots slots_of_sorted(struct plan *p, const struct service *s, struct tas
 /* Sets what follows from the slot's live task. */
 void slot_look_at_live(struct plan *p, const struct service *s, struct slot *slot);
 
+/* How long a task that has ended ran; the delay before its start does not count. */
+static inline int64_t task_run_time(const struct task *t)
+{
+    return t->running_since == 0 ? 0 : MAX(t->status.timestamp - t->running_since, 0);
+}
+
 /* restart.c: whether and when a slot gets a new task after `dead` has stopped. */
 struct restart {
     bool allowed;
@@ -100,6 +106,18 @@ void update_fail(struct plan *p, const struct service *s, enum failure_action ac
 
 /* update.c: an update or rollback is in progress or paused, or begins when the service has its turn. */
 bool update_is_unfinished(const struct plan *p, const struct service *s);
+
+/* update.c: the task has an earlier spec, and occupied a node when the service's last update began. */
+bool update_began_with(struct plan *p, const struct service *s, const struct task *t);
+
+/* update.c: a new task that exits with status 0 sooner than this has failed. 0: the service's tasks are
+ * not known to keep running. */
+int64_t update_run_expected(struct plan *p, const struct service *s);
+
+static inline bool task_completed_within(const struct task *t, int64_t time)
+{
+    return t->status.state == TASK_COMPLETE && task_run_time(t) < time;
+}
 
 /* update.c: the progress of an update or rollback. */
 struct update_progress {

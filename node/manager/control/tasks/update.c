@@ -109,22 +109,80 @@ static bool is_unready(const struct task *t)
 
 /* --- Progress */
 
-/* A new task fails the update when it ends within the monitor time. */
-static bool has_failed(const struct task *t, int64_t monitor)
+bool update_began_with(struct plan *p, const struct service *s, const struct task *t)
 {
-    return (t->status.state == TASK_FAILED || t->status.state == TASK_REJECTED) &&
-           (t->running_since == 0 || t->status.timestamp - t->running_since <= monitor);
+    const struct task *stored;
+
+    if (s->update_status == NULL || t->spec_version == s->spec_version ||
+        t->status.state < TASK_ASSIGNED)
+        return false;
+    if (!task_state_is_terminal(t->status.state))
+        return !task_is_dead(p, t);
+    stored = store_task(p->store, &t->id); /* its time is by the managers' clocks */
+    return stored != NULL && (!task_state_is_terminal(stored->status.state) ||
+                              stored->updated_at >= s->update_status->started_at);
+}
+
+/* Of the old tasks that have not exited by themselves, the one that started first; NULL: none. */
+static const struct task *longest_running(struct plan *p, const struct service *s,
+                                          struct tasks_view tasks)
+{
+    const struct task *found = NULL;
+
+    for (size_t i = 0; i < tasks.count; i++) {
+        const struct task *t = tasks.items[i];
+
+        if ((t->status.state == TASK_RUNNING || t->status.state == TASK_SHUTDOWN) &&
+            t->running_since != 0 && (found == NULL || t->running_since < found->running_since) &&
+            update_began_with(p, s, t))
+            found = t;
+    }
+    return found;
+}
+
+/* An update may catch a one-shot task at work. So no more is expected than the old tasks have shown, and
+ * nothing in an automatic rollback, whose old tasks are the faulty ones. */
+int64_t update_run_expected(struct plan *p, const struct service *s)
+{
+    struct tasks_view tasks;
+    const struct task *old;
+    int64_t shown;
+
+    if (s->update_status == NULL || s->previous_spec == NULL)
+        return 0;
+    tasks = plan_tasks_of_service(p, &s->id);
+    old = longest_running(p, s, tasks);
+    if (old == NULL)
+        return 0;
+    shown = s->update_status->started_at - old->running_since;
+    if (shown >= update_monitor(s))
+        return update_monitor(s);
+    for (size_t i = 0; i < tasks.count; i++)
+        if (tasks.items[i]->spec_version == old->spec_version &&
+            tasks.items[i]->status.state == TASK_COMPLETE)
+            return 0;
+    return MAX(shown, 0);
+}
+
+/* A new task fails the update when it ends within the monitor time. */
+static bool has_failed(const struct task *t, int64_t monitor, int64_t run_expected)
+{
+    if (t->status.state == TASK_FAILED || t->status.state == TASK_REJECTED)
+        return task_run_time(t) <= monitor;
+    return task_completed_within(t, run_expected);
 }
 
 static size_t count_failed(struct plan *p, const struct service *s, int64_t monitor)
 {
     struct tasks_view tasks = plan_tasks_of_service(p, &s->id);
     wall_ns started = s->update_status == NULL ? 0 : s->update_status->started_at;
+    int64_t run_expected = update_run_expected(p, s);
     size_t count = 0;
 
     for (size_t i = 0; i < tasks.count; i++)
         count += tasks.items[i]->spec_version == s->spec_version &&
-                 tasks.items[i]->created_at >= started && has_failed(tasks.items[i], monitor);
+                 tasks.items[i]->created_at >= started &&
+                 has_failed(tasks.items[i], monitor, run_expected);
     return count;
 }
 

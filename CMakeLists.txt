@@ -337,7 +337,7 @@ shoal_library(node_api_cluster DIR node/daemon/api/cluster
   USES base base_sys overlaynet_address node_object node_control_allocate node_control_tasks node_control_explain
        node_control_plan node_store node_identity node_backup node_link node_local node_api_json
        node_api_http node_api_images node_api_containers node_control_stacks node_https
-       node_control_maintenance node_package_cache)
+       node_control_maintenance node_control_policy node_package_cache)
 shoal_library(node_api_system DIR node/daemon/api/system
   USES base base_sys node_control_tasks node_control_explain node_api_json node_api_http
        node_api_containers node_api_cluster node_control_stacks node_control_operations)

@@ -42,7 +42,8 @@ FIELDS_STRUCT(network_spec, NETWORK_SPEC_FIELDS);
       OPTIONAL)                                         /* as allocated: always with a gateway */ \
     X(S, 8, BOOL, ANY, encrypted, NULL, OPTIONAL)       /* unless switched off by an option */    \
     X(S, 9, U32, RANGE(0, 65535), mtu, NULL, OPTIONAL)  /* inner; 0 = from the path */            \
-    X(S, 10, BOOL, ANY, pending_delete, NULL, OPTIONAL) /* removed after its last task */
+    X(S, 10, BOOL, ANY, pending_delete, NULL, OPTIONAL) /* removed after its last task */         \
+    X(S, 11, STR, LEN(NETWORK_NAME_LEN_MAX), former_name, NULL, OPTIONAL) /* before its removal */
 FIELDS_STRUCT(network, NETWORK_FIELDS);
 
 #endif /* NODE_SHARED_OBJECT_NETWORK_H */

@@ -10,7 +10,8 @@
 /* Data never changes: its next version is a new object that takes over the name. */
 #define ROTATION_FIELDS(X, S)                                                                 \
     X(S, 1, U64, ANY, count, "Count", OPTIONAL)                /* versions before this one */ \
-    X(S, 2, STR, LEN(64), replaced_by, "ReplacedBy", OPTIONAL) /* the name that it had */
+    X(S, 2, STR, LEN(64), replaced_by, "ReplacedBy", OPTIONAL) /* the name that it had */     \
+    X(S, 3, BOOL, ANY, is_removed, NULL, OPTIONAL)             /* kept only for a rollback */
 FIELDS_STRUCT(rotation, ROTATION_FIELDS);
 
 /* Data is written by clients and never given back to them. */

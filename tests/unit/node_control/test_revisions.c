@@ -207,7 +207,10 @@ TEST(test_a_target_whose_secret_is_gone_is_not_kept)
     fields_deinit(&secret_ref_type, &spec.task.container->secrets.items[0]);
     spec.task.container->secrets.count = 0;
     assert_int_equal(change_submit(&w, &web, &spec), 0);
-    assert_int_equal(world_apply(&w, admit_data_remove(world_admit(&w), OBJECT_SECRET, &key)), 0);
+    /* As a manager of 0.6 does, which keeps nothing for a rollback. */
+    assert_int_equal(world_apply(&w, transaction_remove(world_admit(&w)->out, OBJECT_SECRET,
+                                                        store_get(w.store, OBJECT_SECRET, &key))),
+                     0);
     world_change(&w, &web, 3, "web:1", NULL); /* the same again */
     assert_int_equal(store_service(w.store, &web)->previous_spec->task.container->secrets.count, 0);
     world_deinit(&w);

@@ -385,7 +385,7 @@ void handle_network_prune(struct request *r)
     }
     request_admit(r, &a);
     STORE_EACH (&it, store, OBJECT_NETWORK, struct network, n) {
-        if (rc < 0 || n->created_at > until || is_used(store, n) ||
+        if (rc < 0 || n->pending_delete || n->created_at > until || is_used(store, n) ||
             !filters_labels(&f, "label", &n->spec.labels))
             continue;
         rc = admit_network_remove(&a, &n->id);

@@ -10,6 +10,7 @@
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/http/warnings.h"
 #include "node/daemon/api/json/list.h"
+#include "node/manager/control/policy/removed.h"
 #include "node/shared/object/text/template.h"
 
 static const struct str_map *labels_of(unsigned kind, const struct object *o)
@@ -31,8 +32,9 @@ static void list(struct request *r, unsigned kind)
          o = store_next(&it)) {
         const char *name = object_name(kind, o);
 
-        if (!filters_prefix(&f, "id", o->id.text) || !filters_prefix(&f, "name", name) ||
-            !filters_exact(&f, "names", name) || !filters_labels(&f, "label", labels_of(kind, o)))
+        if (object_is_removed(kind, o) || !filters_prefix(&f, "id", o->id.text) ||
+            !filters_prefix(&f, "name", name) || !filters_exact(&f, "names", name) ||
+            !filters_labels(&f, "label", labels_of(kind, o)))
             continue;
         list_json_add(&ids, json_string(o->id.text));
     }

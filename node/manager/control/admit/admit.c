@@ -10,6 +10,7 @@
 #include "base/slice.h"
 #include "node/manager/control/admit/impl.h"
 #include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/policy/removed.h"
 
 int refuse(struct admit *a, int code, const char *format, ...)
 {
@@ -120,7 +121,7 @@ int admit_resolve(const struct store *s, unsigned kind, const char *reference,
         o = find_hostname(s, reference, &ambiguous);
     if (o == NULL && !ambiguous)
         o = find_prefix(s, kind, reference, &ambiguous);
-    if (o != NULL && kind == OBJECT_NETWORK && object_network(o)->pending_delete)
+    if (o != NULL && object_is_removed(kind, o))
         o = NULL; /* for users it is gone */
     if (ambiguous) {
         (void)snprintf(err->text, sizeof(err->text), "%s %.64s is ambiguous; use a longer ID",

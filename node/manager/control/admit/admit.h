@@ -88,7 +88,7 @@ NODISCARD int admit_service_return(struct admit *a, const struct id *id, uint64_
 NODISCARD int admit_service_remove(struct admit *a, const struct id *id);
 
 /* --- Networks. One whose last tasks still stop is only marked (pending_delete): it counts as gone, its
- * name is free, and control removes it after those tasks. */
+ * name is free, and control removes it after those tasks. So is one that a rollback may need. */
 NODISCARD int admit_network_create(struct admit *a, const struct network_spec *spec,
                                    struct id *out_id);
 NODISCARD int admit_network_remove(struct admit *a, const struct id *id);

@@ -13,6 +13,7 @@
 #include "node/manager/control/admit/https.h"
 #include "node/manager/control/admit/impl.h"
 #include "node/manager/control/policy/data_versions.h"
+#include "node/manager/control/policy/removed.h"
 #include "node/manager/control/tasks/canary.h"
 #include "node/shared/https/proxy.h"
 
@@ -62,7 +63,10 @@ static const struct data_kind *data_kind(unsigned kind)
 static const struct data_object *find_data(const struct admit *a, unsigned kind,
                                            const struct id *id)
 {
-    return (const struct data_object *)(const void *)store_get(a->store, kind, id);
+    const struct object *o = store_get(a->store, kind, id);
+
+    return o == NULL || object_is_removed(kind, o) ? NULL
+                                                   : (const struct data_object *)(const void *)o;
 }
 
 /* --- Create */
@@ -154,8 +158,12 @@ int admit_data_update(struct admit *a, unsigned kind, const struct id *id, uint6
 
 /* --- Rotate */
 
-/* Renames it to NAME.v1, or to its id if that name is taken or too long. */
-static int retire(struct admit *a, unsigned kind, const struct data_object *old)
+enum retirement { REPLACED, REMOVED };
+
+/* Renames it to NAME.v1; or to its id if it is removed, or that name is taken or too long. The leader
+ * deletes it when it is unused. */
+static int retire(struct admit *a, unsigned kind, const struct data_object *old,
+                  enum retirement why)
 {
     struct data_object *copy = (struct data_object *)(void *)object_copy(kind, &old->head);
     char name[2 * OBJECT_NAME_LEN_MAX];
@@ -166,9 +174,11 @@ static int retire(struct admit *a, unsigned kind, const struct data_object *old)
         return -ENOMEM;
     rotation = unconst(rotation_of(kind, &copy->head));
     (void)snprintf(name, sizeof(name), "%s.v%" PRIu64, old->spec.name, rotation->count + 1);
-    if (strlen(name) > OBJECT_NAME_LEN_MAX || store_find_name(a->store, kind, name) != NULL)
+    if (why == REMOVED || strlen(name) > OBJECT_NAME_LEN_MAX ||
+        store_find_name(a->store, kind, name) != NULL)
         (void)snprintf(name, sizeof(name), "%s", old->head.id.text);
-    rc = str_set(&rotation->replaced_by, old->spec.name);
+    rotation->is_removed = why == REMOVED;
+    rc = str_is_empty(rotation->replaced_by) ? str_set(&rotation->replaced_by, old->spec.name) : 0;
     if (rc == 0)
         rc = str_set(&copy->spec.name, name);
     if (rc == 0)
@@ -262,7 +272,7 @@ int admit_data_rotate(struct admit *a, unsigned kind, const struct id *id, struc
     if (rc == 0)
         rc = check_managers_have(a, CAPABILITY_POLICIES, "rotation");
     if (rc == 0)
-        rc = retire(a, kind, old);
+        rc = retire(a, kind, old, REPLACED);
     if (rc == 0)
         rc = create_next(a, kind, old, data, &out->id);
     STORE_EACH (&it, a->store, OBJECT_SERVICE, struct service, s)
@@ -293,5 +303,7 @@ int admit_data_remove(struct admit *a, unsigned kind, const struct id *id)
                           stored->spec.name, s->spec.name);
     if (kind == OBJECT_SECRET && check_backups_spare(a, id, stored->spec.name) < 0)
         return ERR_INVALID;
+    if (rollback_needs(a->store, kind, id))
+        return retire(a, kind, stored, REMOVED);
     return transaction_remove(a->out, kind, &stored->head);
 }

@@ -42,7 +42,9 @@ NODISCARD int check_free_name(struct admit *a, unsigned kind, const char *name);
 /* service.c: what any spec must meet; and giving it to `s`, which has none. */
 NODISCARD int check_service_spec(struct admit *a, const struct service_spec *spec,
                                  const struct id *self);
-NODISCARD int check_data_references(struct admit *a, const struct task_container *c);
+enum data_scope { DATA_VISIBLE, DATA_KEPT /* also what is removed, but kept for a rollback */ };
+NODISCARD int check_data_references(struct admit *a, const struct task_container *c,
+                                    enum data_scope scope);
 NODISCARD int service_take_spec(struct admit *a, const struct service_spec *spec,
                                 struct service *s);
 NODISCARD int service_begin_iteration(struct admit *a, struct service *s);

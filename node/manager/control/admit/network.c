@@ -7,6 +7,7 @@
 #include "node/manager/control/allocate/allocate.h"
 #include "node/manager/control/allocate/claims.h"
 #include "node/manager/control/allocate/host_networks.h"
+#include "node/manager/control/policy/removed.h"
 #include "overlaynet/address/ipam.h"
 
 /* Of older versions, a cluster may have several. `except` may be NULL. */
@@ -208,7 +209,9 @@ static int mark_removed(struct admit *a, const struct network *n)
     if (rc < 0)
         return rc;
     copy.pending_delete = true;
-    rc = str_set(&copy.spec.name, n->id.text);
+    rc = str_set(&copy.former_name, n->spec.name);
+    if (rc == 0)
+        rc = str_set(&copy.spec.name, n->id.text);
     if (rc == 0)
         rc = transaction_update(a->out, OBJECT_NETWORK, network_object(&copy));
     fields_deinit(&network_type, &copy);
@@ -240,6 +243,7 @@ int admit_network_remove(struct admit *a, const struct id *id)
                           t->id.text);
         has_tasks = has_tasks || task_is_attached(t, id);
     }
-    return has_tasks ? mark_removed(a, n)
-                     : transaction_remove(a->out, OBJECT_NETWORK, network_object(n));
+    return has_tasks || rollback_needs(a->store, OBJECT_NETWORK, id)
+               ? mark_removed(a, n)
+               : transaction_remove(a->out, OBJECT_NETWORK, network_object(n));
 }

@@ -8,6 +8,7 @@
 #include "node/manager/control/admit/https.h"
 #include "node/manager/control/admit/impl.h"
 #include "node/manager/control/plan/names.h"
+#include "node/manager/control/policy/removed.h"
 #include "node/manager/control/schedule/constraint.h"
 #include "node/manager/control/tasks/periodic.h"
 #include "node/manager/control/tasks/revisions.h"
@@ -78,25 +79,27 @@ static int check_mount_labels(struct admit *a, const struct mount *m)
                : 0;
 }
 
-int check_data_references(struct admit *a, const struct task_container *c)
+static int check_reference(struct admit *a, unsigned kind, const char *text, enum data_scope scope)
 {
-    for (size_t i = 0; i < c->secrets.count; i++) {
-        struct id id;
+    struct id id;
+    const struct object *o =
+        id_parse(slice_of_str(text), &id) < 0 ? NULL : store_get(a->store, kind, &id);
 
-        if (id_parse(slice_of_str(c->secrets.items[i].secret_id), &id) < 0 ||
-            store_secret(a->store, &id) == NULL)
-            return refuse(a, ERR_INVALID, "secret not found: %.80s",
-                          str_or_empty(c->secrets.items[i].secret_id));
-    }
-    for (size_t i = 0; i < c->configs.count; i++) {
-        struct id id;
+    if (o != NULL && (scope == DATA_KEPT || !object_is_removed(kind, o)))
+        return 0;
+    return refuse(a, ERR_INVALID, "%s not found: %.80s", object_kind_text(kind),
+                  str_or_empty(text));
+}
 
-        if (id_parse(slice_of_str(c->configs.items[i].config_id), &id) < 0 ||
-            store_config(a->store, &id) == NULL)
-            return refuse(a, ERR_INVALID, "config not found: %.80s",
-                          str_or_empty(c->configs.items[i].config_id));
-    }
-    return 0;
+int check_data_references(struct admit *a, const struct task_container *c, enum data_scope scope)
+{
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < c->secrets.count; i++)
+        rc = check_reference(a, OBJECT_SECRET, c->secrets.items[i].secret_id, scope);
+    for (size_t i = 0; rc == 0 && i < c->configs.count; i++)
+        rc = check_reference(a, OBJECT_CONFIG, c->configs.items[i].config_id, scope);
+    return rc;
 }
 
 static int check_mounts(struct admit *a, const struct mount_list *mounts)
@@ -132,7 +135,7 @@ int check_container(struct admit *a, const struct task_container *c)
         rc = check_lengths(a, &c->command, "Command");
     if (rc == 0)
         rc = check_lengths(a, &c->args, "Args");
-    return rc < 0 ? rc : check_data_references(a, c);
+    return rc < 0 ? rc : check_data_references(a, c, DATA_VISIBLE);
 }
 
 static int check_placement(struct admit *a, const struct placement *p)

@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "node/manager/control/admit/impl.h"
 #include "node/manager/control/policy/data_versions.h"
+#include "node/manager/control/policy/removed.h"
 #include "node/manager/control/tasks/canary.h"
 #include "node/manager/control/tasks/replica_count.h"
 #include "node/manager/control/tasks/revisions.h"
@@ -117,7 +118,7 @@ static int spare_target(const struct admit *a, struct change_of *c)
     struct admit quiet = { .store = a->store, .err = &(struct errmsg){ "" } };
 
     if (!is_unproven(c) || service_is_job(&c->old->spec) ||
-        check_data_references(&quiet, c->old->previous_spec->task.container) < 0)
+        check_data_references(&quiet, c->old->previous_spec->task.container, DATA_KEPT) < 0)
         return 0;
     fields_deinit(&service_spec_type, c->next.previous_spec);
     return fields_copy(&service_spec_type, c->old->previous_spec, c->next.previous_spec);
@@ -206,7 +207,7 @@ static int check_previous(struct admit *a, const struct service *s)
 {
     if (s->previous_spec == NULL)
         return refuse(a, ERR_INVALID, "service %s does not have a previous spec", s->id.text);
-    if (check_data_references(a, s->previous_spec->task.container) < 0)
+    if (check_data_references(a, s->previous_spec->task.container, DATA_KEPT) < 0)
         return refuse(a, ERR_INVALID,
                       "cannot roll back %s: its previous spec uses a secret or config that was "
                       "removed or replaced; update the service, secret or config instead, or name "
@@ -277,8 +278,10 @@ static int renew_references(struct admit *a, unsigned kind, struct service_spec 
     for (size_t i = 0; data_reference_at(&spec->task, kind, i, &ref); i++) {
         const struct object *named = store_find_name(a->store, kind, str_or_empty(*ref.name));
         struct id id;
+        const struct object *had =
+            id_parse(slice_of_str(*ref.id), &id) < 0 ? NULL : store_get(a->store, kind, &id);
 
-        if (id_parse(slice_of_str(*ref.id), &id) == 0 && store_get(a->store, kind, &id) != NULL)
+        if (had != NULL && !object_is_removed(kind, had))
             continue;
         if (named == NULL)
             return refuse(a, ERR_INVALID,

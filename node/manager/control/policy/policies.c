@@ -53,8 +53,9 @@ static void remove_replaced(struct timers *replaced, struct plan *p)
 
     while (p->err == 0 && timers_due(replaced, p->now.mono, &id)) {
         unsigned kind = plan_get_secret(p, &id) != NULL ? OBJECT_SECRET : OBJECT_CONFIG;
+        const struct object *o = plan_get(p, kind, &id);
 
-        if (plan_get(p, kind, &id) == NULL) {
+        if (o == NULL || str_is_empty(rotation_of(kind, o)->replaced_by)) { /* or restored */
             timers_cancel(replaced, &id);
             continue;
         }

@@ -21,6 +21,7 @@
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/plan/plan.h"
 #include "node/manager/control/policy/policies.h"
+#include "node/manager/control/policy/removed.h"
 #include "node/manager/control/reconcile/report_bounds.h"
 #include "node/manager/control/reconcile/work_queue.h"
 #include "node/manager/control/stacks/stacks.h"
@@ -470,6 +471,7 @@ static void reconcile_one(struct control *c, struct plan *p, struct schedule **s
     p->steps = steps_for(plan_tasks_of_service(p, service).count);
     p->is_unfinished = false;
     if (s == NULL || work_begin(WORK_CONTROL, service, s->spec_version)) {
+        removed_restore(p, s);
         volumes_follow_tasks(p, service);
         service_reconcile(p, c->allocator, schedule, service);
         policies_reconcile(&c->policies, p, service);
@@ -525,7 +527,8 @@ static void remove_unused_networks(struct plan *p)
     struct store_iter it;
 
     STORE_EACH (&it, p->store, OBJECT_NETWORK, struct network, n)
-        if (n->pending_delete && !has_tasks_on(p, &n->id))
+        if (n->pending_delete && !removed_network_is_needed(p->store, &n->id) &&
+            !has_tasks_on(p, &n->id))
             plan_remove(p, OBJECT_NETWORK, &n->id);
 }
 

@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "node/manager/control/admit/impl.h"
 #include "node/manager/control/policy/data_versions.h"
+#include "node/manager/control/policy/removed.h"
 #include "node/manager/control/stacks/impl.h"
 #include "node/manager/control/tasks/replica_count.h"
 
@@ -21,6 +22,10 @@ bool is_of_stack(const struct str_map *labels, const char *stack)
 
 const struct str_map *part_labels(unsigned kind, const struct object *o)
 {
+    static const struct str_map none;
+
+    if (object_is_removed(kind, o))
+        return &none; /* it is part of no stack */
     return kind == OBJECT_NETWORK  ? &object_network(o)->spec.labels
            : kind == OBJECT_SECRET ? &object_secret(o)->spec.labels
                                    : &object_config(o)->spec.labels;

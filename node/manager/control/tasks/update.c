@@ -296,17 +296,45 @@ static void roll_back(struct plan *p, const struct id *service_id, const char *w
     update_set_status(p, service_id, UPDATE_ROLLBACK_STARTED, why);
 }
 
+static bool is_gone(struct plan *p, unsigned kind, const char *text)
+{
+    struct id id;
+
+    return id_parse(slice_of_str(text), &id) == 0 && plan_get(p, kind, &id) == NULL;
+}
+
+/* Managers of 0.6 and earlier do not keep what a rollback needs. Accepts NULL. */
+static bool uses_deleted_data(struct plan *p, const struct service_spec *spec)
+{
+    const struct task_container *c = spec == NULL ? NULL : spec->task.container;
+
+    for (size_t i = 0; c != NULL && i < c->secrets.count; i++)
+        if (is_gone(p, OBJECT_SECRET, c->secrets.items[i].secret_id))
+            return true;
+    for (size_t i = 0; c != NULL && i < c->configs.count; i++)
+        if (is_gone(p, OBJECT_CONFIG, c->configs.items[i].config_id))
+            return true;
+    return false;
+}
+
 void update_fail(struct plan *p, const struct service *s, enum failure_action action,
                  const char *cause)
 {
     struct id id = s->id;
+    const char *obstacle = "";
     char why[PREPULL_TEXT_MAX];
 
-    (void)snprintf(why, sizeof(why), "%s %s",
+    if (action == FAILURE_ROLLBACK && !is_rolling_back(s) &&
+        uses_deleted_data(p, s->previous_spec)) {
+        action = FAILURE_PAUSE;
+        obstacle =
+            " (cannot roll back: the previous spec uses a secret or config that was removed)";
+    }
+    (void)snprintf(why, sizeof(why), "%s%s %s",
                    is_rolling_back(s)           ? "rollback paused"
                    : action == FAILURE_ROLLBACK ? "update rolled back"
                                                 : "update paused",
-                   cause);
+                   obstacle, cause);
     utf8_repair(why);
     if (is_rolling_back(s))
         update_set_status(p, &id, UPDATE_ROLLBACK_PAUSED, why);

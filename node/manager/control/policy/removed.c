@@ -1,0 +1,102 @@
+/* Decides which removed secrets, configs and networks are kept, and brings them back after a rollback. */
+#include "node/manager/control/policy/removed.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "node/manager/control/policy/data_versions.h"
+#include "node/manager/control/tasks/service.h"
+
+bool object_is_removed(unsigned kind, const struct object *o)
+{
+    if (kind == OBJECT_NETWORK)
+        return object_network(o)->pending_delete;
+    return (kind == OBJECT_SECRET || kind == OBJECT_CONFIG) && rotation_of(kind, o)->is_removed;
+}
+
+static bool uses(const struct service_spec *spec, unsigned kind, const struct id *id)
+{
+    return kind == OBJECT_NETWORK ? network_targets_have(&spec->task.networks, id->text)
+                                  : data_is_used_by(&spec->task, kind, id);
+}
+
+bool rollback_needs(const struct store *store, unsigned kind, const struct id *id)
+{
+    bool is_needed = false;
+    struct store_iter it;
+    struct plan p;
+
+    plan_init(&p, store, (struct control_time){ 0 }, NULL); /* it makes nothing */
+    STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s)
+        if (s->previous_spec != NULL && uses(s->previous_spec, kind, id) &&
+            update_is_unfinished(&p, s))
+            is_needed = true;
+    plan_deinit(&p);
+    return is_needed;
+}
+
+bool removed_network_is_needed(const struct store *store, const struct id *id)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s)
+        if (uses(&s->spec, OBJECT_NETWORK, id))
+            return true;
+    return rollback_needs(store, OBJECT_NETWORK, id);
+}
+
+/* --- After a rollback */
+
+/* Another object may have got the name back in this very plan. */
+static void restore_name(struct plan *p, unsigned kind, char **name, char **former)
+{
+    struct objects_view all = plan_all(p, kind);
+
+    if (str_is_empty(*former))
+        return;
+    for (size_t i = 0; i < all.count; i++)
+        if (strcmp(object_name(kind, all.items[i]), *former) == 0)
+            return;
+    if (str_set(name, *former) < 0)
+        p->err = -ENOMEM;
+    str_clear(former);
+}
+
+static void restore(struct plan *p, unsigned kind, const char *id_text)
+{
+    struct id id;
+    const struct object *o =
+        id_parse(slice_of_str(id_text), &id) < 0 ? NULL : plan_get(p, kind, &id);
+    struct network *n;
+    struct secret *s;
+    struct config *c;
+
+    if (o == NULL || !object_is_removed(kind, o))
+        return;
+    n = kind == OBJECT_NETWORK ? plan_edit_network(p, &id) : NULL;
+    s = kind == OBJECT_SECRET ? plan_edit_secret(p, &id) : NULL;
+    c = kind == OBJECT_CONFIG ? plan_edit_config(p, &id) : NULL;
+    if (n != NULL) {
+        n->pending_delete = false;
+        restore_name(p, kind, &n->spec.name, &n->former_name);
+    } else if (s != NULL) {
+        s->rotation.is_removed = false;
+        restore_name(p, kind, &s->spec.name, &s->rotation.replaced_by);
+    } else if (c != NULL) {
+        c->rotation.is_removed = false;
+        restore_name(p, kind, &c->spec.name, &c->rotation.replaced_by);
+    }
+}
+
+void removed_restore(struct plan *p, const struct service *s)
+{
+    struct data_reference ref;
+
+    if (s == NULL)
+        return;
+    for (size_t i = 0; i < s->spec.task.networks.count; i++)
+        restore(p, OBJECT_NETWORK, s->spec.task.networks.items[i].target);
+    for (unsigned kind = OBJECT_SECRET; kind <= OBJECT_CONFIG; kind++)
+        for (size_t i = 0; data_reference_at(&s->spec.task, kind, i, &ref); i++)
+            restore(p, kind, *ref.id);
+}

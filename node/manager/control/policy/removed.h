@@ -1,0 +1,25 @@
+/* node/manager/control/policy/removed.h - Keeps a removed secret, config or network while an update may
+ * roll back to it. Pure.
+ *
+ *     present -> removed -> deleted    when no update and no task needs it
+ *                   `-> present        when a rollback has made a service use it again
+ *
+ * Users do not see a removed object. It is named by its id, so that its name is free. */
+#ifndef NODE_MANAGER_CONTROL_POLICY_REMOVED_H
+#define NODE_MANAGER_CONTROL_POLICY_REMOVED_H
+
+#include "node/manager/control/plan/plan.h"
+
+/* False for objects of other kinds. */
+bool object_is_removed(unsigned kind, const struct object *o);
+
+/* Whether an update that is in progress or paused has it in its previous spec. */
+bool rollback_needs(const struct store *store, unsigned kind, const struct id *id);
+
+/* Brings back what the service uses, under its former name if that is free. Accepts NULL. */
+void removed_restore(struct plan *p, const struct service *s);
+
+/* Whether a service uses the network, or may roll back to it. */
+bool removed_network_is_needed(const struct store *store, const struct id *id);
+
+#endif /* NODE_MANAGER_CONTROL_POLICY_REMOVED_H */

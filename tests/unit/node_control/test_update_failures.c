@@ -86,12 +86,34 @@ TEST(test_a_one_shot_service_is_updated_at_any_moment)
     }
 }
 
+TEST(test_a_change_of_ports_is_in_progress_before_the_leader_has_seen_it)
+{
+    struct port port = { .published_port = 8080 };
+    struct endpoint_spec endpoint = { .ports = { &port, 1 } };
+
+    start(1, "", "'FailureAction':'pause'");
+    for (port.target_port = 80; port.target_port <= 81; port.target_port++) {
+        const struct service *s = store_service(w.store, &web);
+        struct service_spec spec = s->spec; /* borrows */
+
+        spec.endpoint = &endpoint;
+        assert_int_equal(
+            world_apply(&w, admit_service_update(world_admit(&w), &web, s->version.index, &spec)),
+            0);
+        assert_outcome(&w, &web, "in_progress");
+        change_run(&w, 30);
+        assert_outcome(&w, &web, "done");
+    }
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_server_that_exits_with_0_is_rolled_back),
         cmocka_unit_test(test_servers_that_exit_with_0_are_not_done_when_the_update_continues),
         cmocka_unit_test(test_a_one_shot_service_is_updated_at_any_moment),
+        cmocka_unit_test(test_a_change_of_ports_is_in_progress_before_the_leader_has_seen_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -591,13 +591,11 @@ static void drop_vips(struct allocator *a, struct service *s, const struct netwo
     vips->count = kept;
 }
 
-static bool is_allocated(const struct service *s, const struct network_wish *wishes, size_t count)
+bool service_ports_follow_spec(const struct service *s)
 {
-    bool vip = s->endpoint.spec.mode == ENDPOINT_VIP;
-    enum endpoint_mode mode = s->spec.endpoint == NULL ? ENDPOINT_VIP : s->spec.endpoint->mode;
     size_t ports = s->spec.endpoint == NULL ? 0 : s->spec.endpoint->ports.count;
 
-    if (s->endpoint.spec.mode != mode || s->endpoint.ports.count != ports)
+    if (s->endpoint.ports.count != ports)
         return false;
     for (size_t i = 0; i < ports; i++) {
         const struct port *wanted = &s->spec.endpoint->ports.items[i];
@@ -607,10 +605,22 @@ static bool is_allocated(const struct service *s, const struct network_wish *wis
             wanted->publish_mode != given->publish_mode ||
             strcmp(host_access_port_address(&s->spec.task, wanted), str_or_empty(given->address)) !=
                 0 ||
-            (wanted->published_port != 0 && wanted->published_port != given->published_port) ||
-            port_lacks_number(s, given))
+            (wanted->published_port != 0 && wanted->published_port != given->published_port))
             return false;
     }
+    return true;
+}
+
+static bool is_allocated(const struct service *s, const struct network_wish *wishes, size_t count)
+{
+    bool vip = s->endpoint.spec.mode == ENDPOINT_VIP;
+    enum endpoint_mode mode = s->spec.endpoint == NULL ? ENDPOINT_VIP : s->spec.endpoint->mode;
+
+    if (s->endpoint.spec.mode != mode || !service_ports_follow_spec(s))
+        return false;
+    for (size_t i = 0; i < s->endpoint.ports.count; i++)
+        if (port_lacks_number(s, &s->endpoint.ports.items[i]))
+            return false;
     if (s->endpoint.virtual_ips.count != (vip ? count : 0))
         return false;
     for (size_t i = 0; vip && i < count; i++)

@@ -47,4 +47,7 @@ struct network_wish {
 };
 size_t allocate_wishes(struct plan *p, const struct service *s, struct network_wish **out);
 
+/* False from a change of the spec's ports until the leader has allocated them. */
+bool service_ports_follow_spec(const struct service *s);
+
 #endif /* NODE_MANAGER_CONTROL_ALLOCATE_ALLOCATE_H */

@@ -94,7 +94,7 @@ static bool ports_differ(const struct service *s, const struct task *t)
 {
     const struct port_list *now = &s->endpoint.ports;
 
-    if (now->count != t->ports.count)
+    if (now->count != t->ports.count || !service_ports_follow_spec(s))
         return true;
     for (size_t i = 0; i < now->count; i++)
         if (!fields_equal(&port_type, &now->items[i], &t->ports.items[i]))

@@ -107,6 +107,85 @@ TEST(test_a_change_of_ports_is_in_progress_before_the_leader_has_seen_it)
     world_deinit(&w);
 }
 
+/* --- Slots that cannot become ready */
+
+/* New tasks of the first `slots` slots go to `state` instead of running. */
+static void run_with_bad_slots(uint64_t slots, enum task_state state, unsigned seconds)
+{
+    while (seconds-- > 0) {
+        struct store_iter it;
+
+        world_advance(&w, SECOND);
+        STORE_EACH_OF_SERVICE (&it, w.store, &web, t) {
+            enum task_state to = MIN(t->desired_state, TASK_SHUTDOWN);
+
+            if (to == TASK_RUNNING && t->slot <= slots &&
+                strcmp(t->spec.container->image, "web:2") == 0)
+                to = state;
+            if (t->status.state >= TASK_ASSIGNED && t->status.state < to)
+                world_report(&w, t, to, 1);
+        }
+        (void)world_settle(&w);
+    }
+}
+
+TEST(test_a_slot_counts_once_against_the_ratio_and_gives_up_its_turn)
+{
+    static const enum task_state faults[] = { TASK_FAILED, TASK_REJECTED, TASK_STARTING };
+
+    for (size_t i = 0; i < 2 * ARRAY_LEN(faults); i++)
+        for (uint64_t bad = 1; bad <= 2; bad++) {
+            start(3, "", "'MaxFailureRatio':0.4,'ProgressDeadline':60000000000");
+            if (i % 2 == 0)
+                keep_no_history();
+            update(i % 2 == 0 ? IMAGE("web:2")
+                              : IMAGE("web:2") ",'UpdateConfig':{'Order':'start-first'}",
+                   0);
+            run_with_bad_slots(bad, faults[i / 2], 200);
+            assert_int_equal(change_running(&w, &web, "web:2"), bad == 1 ? 2 : 0);
+            assert_int_equal(store_service(w.store, &web)->update_status->state,
+                             bad == 1 ? UPDATE_COMPLETED : UPDATE_PAUSED);
+            assert_outcome(&w, &web, bad == 1 ? "failed" : "paused");
+            change_run(&w, 310);
+            assert_outcome(&w, &web, bad == 1 ? "done" : "paused");
+            world_deinit(&w);
+        }
+}
+
+TEST(test_a_slot_that_had_no_node_does_not_hold_up_the_others)
+{
+    for (size_t i = 0; i < 4; i++) {
+        start(2 + i / 2, "'Placement':{'MaxReplicas':1}",
+              i % 2 == 0 ? "'Order':'stop-first'" : "'Order':'start-first'");
+        if (w.node_count == 3)
+            control_heard(w.control, &w.nodes[2], CONTROL_LEFT, w.now);
+        pass(&w, 40);
+        for (int round = 0; round < 2; round++) {
+            update(round == 0 ? IMAGE("web:2") : IMAGE("web:3"), 0);
+            for (int second = 0; second < 30; second++) {
+                pass(&w, 1);
+                assert_true(change_running(&w, &web, "web:1") + change_running(&w, &web, "web:2") +
+                                change_running(&w, &web, "web:3") >=
+                            1);
+            }
+            assert_int_equal(change_running(&w, &web, round == 0 ? "web:2" : "web:3"), 2);
+            assert_outcome(&w, &web, "in_progress");
+        }
+        world_deinit(&w);
+    }
+}
+
+TEST(test_updates_that_fit_nowhere_cost_one_replica_together)
+{
+    start(3, "", "'FailureAction':'pause'");
+    update("'TaskTemplate':{'Placement':{'Constraints':['node.hostname==h9']}}", 30);
+    update(IMAGE("web:2"), 30);
+    update(IMAGE("web:3"), 610);
+    assert_int_equal(change_running(&w, &web, "web:1"), 2);
+    assert_outcome(&w, &web, "paused");
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -114,6 +193,9 @@ int main(void)
         cmocka_unit_test(test_servers_that_exit_with_0_are_not_done_when_the_update_continues),
         cmocka_unit_test(test_a_one_shot_service_is_updated_at_any_moment),
         cmocka_unit_test(test_a_change_of_ports_is_in_progress_before_the_leader_has_seen_it),
+        cmocka_unit_test(test_a_slot_counts_once_against_the_ratio_and_gives_up_its_turn),
+        cmocka_unit_test(test_a_slot_that_had_no_node_does_not_hold_up_the_others),
+        cmocka_unit_test(test_updates_that_fit_nowhere_cost_one_replica_together),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

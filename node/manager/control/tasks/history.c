@@ -93,6 +93,8 @@ void history_trim(struct plan *p, const struct id *service_id)
     remove_asked(p, service_id);
     if (limit == SIZE_MAX)
         return;
+    if (is_updating(s))
+        limit = MAX(limit, 1u); /* it shows that the slot has failed */
     tasks = tasks_by_slot(p, service_id);
     for (size_t i = 0, end; i < tasks.count; i = end) {
         end = slot_end(&tasks, i);

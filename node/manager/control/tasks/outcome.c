@@ -316,6 +316,14 @@ static void conclude_reverted(const struct service *s, uint64_t revert, struct c
              str_or(failed == NULL ? NULL : failed->reason, "the update failed"));
 }
 
+/* An update completes without the slots that have given up their turn, but the change is not done. */
+static bool may_have_left_slots(const struct census *c)
+{
+    if (revision_present(c->s) == NULL || is_revert(c->s))
+        return update_ignores_failures(c->s);
+    return update_tolerates_failures(c->s) || c->done < c->wanted;
+}
+
 static void judge_update(struct plan *p, const struct census *c, struct change_outcome *v)
 {
     const struct update_status *u = c->s->update_status;
@@ -340,7 +348,7 @@ static void judge_update(struct plan *p, const struct census *c, struct change_o
         return;
     case UPDATE_UPDATING:
     case UPDATE_ROLLBACK_STARTED:
-        if (update_ignores_failures(c->s)) /* then update.c never ends it */
+        if (update_ignores_failures(c->s)) /* then update.c never fails it */
             judge_tasks(p, c, v);
         if (v->state != OUTCOME_FAILED)
             conclude(v, OUTCOME_IN_PROGRESS, "%s", str_or_empty(u->message));
@@ -348,7 +356,7 @@ static void judge_update(struct plan *p, const struct census *c, struct change_o
     case UPDATE_COMPLETED:
     case UPDATE_ROLLBACK_COMPLETED:
         v->state = OUTCOME_DONE;
-        if (update_ignores_failures(c->s))
+        if (may_have_left_slots(c))
             judge_tasks(p, c, v);
         return;
     }

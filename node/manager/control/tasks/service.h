@@ -124,7 +124,7 @@ struct update_progress {
     size_t dirty;       /* slots whose task has to be replaced */
     size_t busy;        /* slots whose new task is monitored */
     size_t unrouted;    /* new tasks that some node does not route to yet */
-    size_t failed;      /* new tasks that stopped within the monitor time */
+    size_t failed;      /* slots in which a new task has failed */
     size_t total;       /* slots on available nodes */
     wall_ns settles_at; /* when the last new task has run for the monitor time; 0 = now */
 };

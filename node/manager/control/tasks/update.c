@@ -9,6 +9,8 @@
  *
  * Invariants:
  *   - No further slot is replaced while `parallelism` slots are busy.
+ *   - A slot that has failed counts once against the failure ratio, and gives up its turn. So does, without
+ *     counting, one that already had no node.
  *   - An update completes only when the new tasks have run for the monitor time, and nodes route to them.
  *   - A rollback that fails is paused, never rolled back. A pause lasts until a user changes the service.
  *   - A global service's slots whose node takes no tasks do not count: they are updated when it returns. */
@@ -19,6 +21,7 @@
 #include <stdlib.h>
 
 #include "base/utf8.h"
+#include "node/manager/control/schedule/reason.h"
 #include "node/manager/control/tasks/prepull.h"
 #include "node/manager/control/tasks/replace.h"
 #include "node/manager/control/tasks/replica_count.h"
@@ -70,6 +73,11 @@ int64_t update_pause(const struct service *s)
 bool update_ignores_failures(const struct service *s)
 {
     return config_of(s)->failure_action == FAILURE_CONTINUE;
+}
+
+bool update_tolerates_failures(const struct service *s)
+{
+    return update_ignores_failures(s) || config_of(s)->max_failure_ratio > 0;
 }
 
 /* A fixed host port forces stop-first, because two tasks on one node cannot both have it. */
@@ -172,25 +180,111 @@ static bool has_failed(const struct task *t, int64_t monitor, int64_t run_expect
     return task_completed_within(t, run_expected);
 }
 
-static size_t count_failed(struct plan *p, const struct service *s, int64_t monitor)
+/* What the tasks of a slot, also those that have ended, say about the update. */
+struct record {
+    wall_ns failed_at; /* of the first new task that has failed */
+    bool has_failed;
+    bool had_node;      /* when the update began */
+    bool ever_had_node; /* with an earlier spec */
+};
+
+static int compare_with_slot(const void *task, const void *slot)
 {
+    const struct task *t = task;
+    const struct slot *at = slot;
+
+    if (t->slot != at->number)
+        return t->slot < at->number ? -1 : 1;
+    return t->slot != 0 ? 0 : id_cmp(&t->node_id, &at->node_id);
+}
+
+/* One for each slot, in the plan's arena. NULL: no memory. */
+static struct record *read_records(struct plan *p, const struct service *s,
+                                   const struct slots *slots)
+{
+    struct record *all = arena_alloc(&p->arena, slots->count + 1, sizeof(*all));
     struct tasks_view tasks = plan_tasks_of_service(p, &s->id);
     wall_ns started = s->update_status == NULL ? 0 : s->update_status->started_at;
     int64_t run_expected = update_run_expected(p, s);
-    size_t count = 0;
 
-    for (size_t i = 0; i < tasks.count; i++)
-        count += tasks.items[i]->spec_version == s->spec_version &&
-                 tasks.items[i]->created_at >= started &&
-                 has_failed(tasks.items[i], monitor, run_expected);
-    return count;
+    if (all == NULL) {
+        p->err = -ENOMEM;
+        return NULL;
+    }
+    for (size_t i = 0; i < tasks.count && slots->count > 0; i++) {
+        const struct task *t = tasks.items[i];
+        const struct slot *slot =
+            bsearch(t, slots->items, slots->count, sizeof(*slot), compare_with_slot);
+        struct record *r;
+
+        if (slot == NULL)
+            continue;
+        r = &all[slot - slots->items];
+        if (t->spec_version != s->spec_version) {
+            r->had_node = r->had_node || update_began_with(p, s, t);
+            r->ever_had_node = r->ever_had_node || !id_is_none(&t->node_id);
+        } else if (t->created_at >= started && has_failed(t, update_monitor(s), run_expected)) {
+            r->failed_at =
+                r->has_failed ? MIN(r->failed_at, t->status.timestamp) : t->status.timestamp;
+            r->has_failed = true;
+        }
+    }
+    return all;
+}
+
+/* Whether a task that asks the same of its node as the new ones has found one. If none has, a slot may
+ * have lost its node to an earlier attempt at this update, and the next slot would lose it too. */
+static bool is_known_to_fit(struct plan *p, const struct service *s)
+{
+    const struct task probe = { .spec = s->spec.task,
+                                .labels = s->spec.labels,
+                                .ports = s->endpoint.ports };
+    const struct task_spec wanted = { .placement = s->spec.task.placement,
+                                      .resources = s->spec.task.resources };
+    struct tasks_view tasks = plan_tasks_of_service(p, &s->id);
+
+    for (size_t i = 0; i < tasks.count; i++) {
+        const struct task *t = tasks.items[i];
+        const struct task_spec has = { .placement = t->spec.placement,
+                                       .resources = t->spec.resources };
+        const struct node *n = plan_get_node(p, &t->node_id);
+
+        if (n != NULL && task_is_live(t) && task_is_ready(t) &&
+            fields_equal(&task_spec_type, &has, &wanted) &&
+            task_capability_missing(&probe, &n->description) == NULL)
+            return true;
+    }
+    return false;
+}
+
+/* Slots that may give up their turn. Those without a node are only counted, because one may take the
+ * node that another has left. */
+struct stalled {
+    size_t unplaced;     /* no node suits the new task */
+    size_t never_placed; /* the slot had no node when the update began, and none before */
+    size_t displaced;    /* the same, but it once had one */
+    size_t overdue;      /* the new task has a node, and is not ready by the progress deadline */
+};
+
+static void note_stalled(struct plan *p, const struct service *s, const struct task *t,
+                         struct stalled *out)
+{
+    wall_ns since = t->succession.since != 0 ? t->succession.since : t->created_at;
+
+    if (t->status.state == TASK_PENDING)
+        out->unplaced += !str_is_empty(t->status.err) && !schedule_is_waiting(t);
+    else if (t->status.state >= TASK_ASSIGNED && is_unready(t) && update_deadline(s) != 0)
+        out->overdue += plan_is_due(p, update_later(since, update_deadline(s)));
 }
 
 static void measure_slot(struct plan *p, const struct service *s, const struct slot *slot,
-                         const struct update_config *c, struct update_progress *out)
+                         const struct record *r, struct update_progress *out,
+                         struct stalled *stalled)
 {
     const struct task *t = plan_get_task(p, &slot->live);
+    const struct update_config *c = config_of(s);
 
+    out->failed += r->has_failed;
     if (t == NULL || !is_available(p, s, slot))
         return;
     out->total++;
@@ -203,9 +297,17 @@ static void measure_slot(struct plan *p, const struct service *s, const struct s
         out->busy += is_unready(t) && t->status.state >= TASK_ASSIGNED;
         return;
     }
+    stalled->never_placed += !r->had_node && !r->ever_had_node;
+    stalled->displaced += !r->had_node && r->ever_had_node;
+    if (r->has_failed && (t->restart_count > 0 || slot->live_is_dead)) {
+        out->busy += !plan_is_due(p, update_later(r->failed_at, c->delay));
+        return;
+    }
     if (is_unready(t) || !id_is_none(&slot->older)) {
         out->busy++;
         out->settles_at = MAX(out->settles_at, replace_state(p, s, slot).proven_at);
+        if (!r->has_failed)
+            note_stalled(p, s, t, stalled);
         return;
     }
     if (t->status.state != TASK_RUNNING)
@@ -215,15 +317,28 @@ static void measure_slot(struct plan *p, const struct service *s, const struct s
     out->settles_at = MAX(out->settles_at, t->running_since + monitor_of(c));
 }
 
+static bool is_within_ratio(const struct service *s, size_t failed, size_t total)
+{
+    return failed == 0 ||
+           (double)failed <= config_of(s)->max_failure_ratio * (double)MAX(total, 1u);
+}
+
 struct update_progress update_measure(struct plan *p, const struct service *s,
                                       const struct slots *slots)
 {
-    const struct update_config *c = config_of(s);
+    const struct record *records = read_records(p, s, slots);
     struct update_progress out = { 0 };
+    struct stalled stalled = { 0 };
 
-    for (size_t i = 0; i < slots->count; i++)
-        measure_slot(p, s, &slots->items[i], c, &out);
-    out.failed = count_failed(p, s, monitor_of(c));
+    for (size_t i = 0; records != NULL && i < slots->count; i++)
+        measure_slot(p, s, &slots->items[i], &records[i], &out, &stalled);
+    if (stalled.unplaced > 0 && stalled.unplaced < out.total)
+        out.busy -= MIN(stalled.unplaced,
+                        stalled.never_placed + (is_known_to_fit(p, s) ? stalled.displaced : 0));
+    if (is_within_ratio(s, out.failed + stalled.overdue, out.total)) {
+        out.failed += stalled.overdue;
+        out.busy -= stalled.overdue;
+    }
     return out;
 }
 
@@ -433,8 +548,7 @@ static void advance(struct plan *p, const struct id *id, struct slots *slots,
     char cause[160];
 
     now.failed += without_images;
-    if (now.failed > 0 && (double)now.failed > c->max_failure_ratio * (double)MAX(now.total, 1u) &&
-        c->failure_action != FAILURE_CONTINUE) {
+    if (!is_within_ratio(s, now.failed, now.total) && c->failure_action != FAILURE_CONTINUE) {
         (void)snprintf(cause, sizeof(cause),
                        "due to failure or early termination of task (%zu of %zu)", now.failed,
                        now.total);
@@ -465,9 +579,12 @@ static void catch_up(struct plan *p, const struct service *s, struct slots *slot
                      const struct prepull *prepull)
 {
     const struct update_config *c = config_of(s);
-    struct update_progress now = update_measure(p, s, slots);
+    struct update_progress now;
 
-    if (now.dirty > 0 && now.busy < parallelism_of(c))
+    if (!has_dirty(p, s, slots))
+        return;
+    now = update_measure(p, s, slots);
+    if (now.busy < parallelism_of(c))
         (void)update_some(p, s, slots, prepull, parallelism_of(c) - now.busy);
 }
 

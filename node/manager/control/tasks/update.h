@@ -24,6 +24,7 @@ int64_t update_monitor(const struct service *s);
 int64_t update_deadline(const struct service *s);
 bool update_starts_first(const struct service *s);
 bool update_ignores_failures(const struct service *s);
+bool update_tolerates_failures(const struct service *s); /* all, or a ratio */
 
 /* Users may give any length of time. */
 static inline wall_ns update_later(wall_ns at, int64_t by)

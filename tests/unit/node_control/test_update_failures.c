@@ -186,6 +186,62 @@ TEST(test_updates_that_fit_nowhere_cost_one_replica_together)
     world_deinit(&w);
 }
 
+/* --- Restart delays */
+
+#define DAY   (86400 * SECOND)
+#define DAILY "'RestartPolicy':{'Delay':86400000000000}"
+
+/* Ends the task of slot 1, and starts the next. Returns the time between. */
+static int64_t wait_after(enum task_state end)
+{
+    int64_t wait;
+
+    world_report(&w, world_task(&w, &web, 1), end, 0);
+    (void)world_settle(&w);
+    wait = world_task(&w, &web, 1)->start_after - w.now.wall;
+    world_advance(&w, wait);
+    change_run(&w, 2);
+    return wait;
+}
+
+TEST(test_only_failures_lengthen_the_delay_and_nothing_shortens_it)
+{
+    start(1, DAILY, "'FailureAction':'pause'");
+    for (int i = 0; i < 4; i++)
+        assert_int_equal(wait_after(i == 0 ? TASK_COMPLETE : TASK_FAILED), DAY);
+    update("'TaskTemplate':{'RestartPolicy':{'Delay':100000000000}}", 20);
+    for (int i = 0; i < 4; i++)
+        assert_int_equal(wait_after(TASK_COMPLETE), 100 * SECOND);
+    assert_int_equal(wait_after(TASK_FAILED), 200 * SECOND);
+    assert_int_equal(wait_after(TASK_FAILED), 300 * SECOND);
+    world_deinit(&w);
+}
+
+TEST(test_a_daily_task_keeps_its_time_on_another_node)
+{
+    start(3, DAILY ",'ContainerSpec':{'Image':'brief'}", "'Order':'start-first'");
+    set_node(&w, 1, AVAILABILITY_DRAIN);
+    control_heard(w.control, &w.nodes[2], CONTROL_LEFT, w.now);
+    change_run(&w, 60);
+    assert_int_equal(world_count(&w, &web, TASK_COMPLETE), 3);
+    world_advance(&w, DAY);
+    change_run(&w, 10);
+    assert_int_equal(world_count(&w, &web, TASK_COMPLETE), 6);
+    world_deinit(&w);
+}
+
+TEST(test_one_run_proves_a_daily_task_but_not_a_restart_loop)
+{
+    start(1, DAILY ",'ContainerSpec':{'Image':'brief'}", "'FailureAction':'pause'");
+    assert_outcome(&w, &web, "done");
+    update("'TaskTemplate':{'ForceUpdate':1}", 30);
+    assert_outcome(&w, &web, "done");
+    assert_int_equal(create_from(&w, IMAGE("brief"), &web), 0);
+    change_run(&w, 30);
+    assert_outcome(&w, &web, "failed");
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -196,6 +252,9 @@ int main(void)
         cmocka_unit_test(test_a_slot_counts_once_against_the_ratio_and_gives_up_its_turn),
         cmocka_unit_test(test_a_slot_that_had_no_node_does_not_hold_up_the_others),
         cmocka_unit_test(test_updates_that_fit_nowhere_cost_one_replica_together),
+        cmocka_unit_test(test_only_failures_lengthen_the_delay_and_nothing_shortens_it),
+        cmocka_unit_test(test_a_daily_task_keeps_its_time_on_another_node),
+        cmocka_unit_test(test_one_run_proves_a_daily_task_but_not_a_restart_loop),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

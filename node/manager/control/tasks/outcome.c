@@ -86,10 +86,8 @@ static const struct task *last_crash(struct plan *p, const struct census *c, str
                                      const struct task *live)
 {
     const struct task *last = NULL;
-    size_t count = 0;
+    size_t count = 0, brief = 0; /* exits with 0 in a row, which reset the count of restarts */
 
-    if (live->restart_count + task_state_is_terminal(live->status.state) < CRASHES_MAX)
-        return NULL;
     for (size_t i = 0; i < slot.count; i++) {
         const struct task *t = slot.items[i];
 
@@ -97,8 +95,12 @@ static const struct task *last_crash(struct plan *p, const struct census *c, str
             is_current(p, c->s, t)) {
             last = t;
             count++;
+            brief = task_completed_within(t, update_monitor(c->s)) ? brief + 1 : 0;
         }
     }
+    if (live->restart_count + task_state_is_terminal(live->status.state) < CRASHES_MAX &&
+        (brief < CRASHES_MAX || restart_is_interval(c->s)))
+        return NULL;
     return count >= CRASHES_MAX && last->status.timestamp >= c->since ? last : NULL;
 }
 
@@ -163,6 +165,21 @@ static bool has_succeeded(const struct census *c, const struct task *t)
     return t->status.state == TASK_COMPLETE && !task_completed_within(t, c->run_expected);
 }
 
+/* The slot's last run has succeeded, and the next one waits for its time. */
+static bool is_between_runs(struct plan *p, const struct census *c, struct tasks_view slot,
+                            const struct task *live)
+{
+    if (live->desired_state != TASK_READY || !restart_is_interval(c->s))
+        return false;
+    for (size_t i = slot.count; i-- > 0;) {
+        const struct task *t = slot.items[i];
+
+        if (task_state_is_terminal(t->status.state) && t->status.state != TASK_SHUTDOWN)
+            return has_succeeded(c, t) && is_current(p, c->s, t);
+    }
+    return false;
+}
+
 static void count_slot(struct plan *p, struct census *c, const struct slot *slot,
                        struct tasks_view tasks)
 {
@@ -173,7 +190,7 @@ static void count_slot(struct plan *p, struct census *c, const struct slot *slot
     if (!is_current(p, c->s, t))
         return;
     has_ended = slot->live_is_dead && !restart_decide(p, c->s, t).allowed;
-    if (slot->is_done || (has_ended && has_succeeded(c, t))) {
+    if (slot->is_done || (has_ended && has_succeeded(c, t)) || is_between_runs(p, c, tasks, t)) {
         c->done++;
         c->settled++;
         c->progressed_at = MAX(c->progressed_at, t->status.timestamp);

@@ -160,14 +160,16 @@ void replace_begin(struct plan *p, const struct service *s, struct slot *slot,
 {
     const struct task *old = take_old(p, slot);
     const struct succession succession = { old->id, cause, p->now.wall };
-    bool starts_first = !task_is_dead(p, old) && replace_starts_first(p, s, cause);
+    const struct restart when =
+        cause == REPLACE_UPDATE ? (struct restart){ 0 } : restart_inherit(p, s, old);
+    bool starts_first = when.at == 0 && !task_is_dead(p, old) && replace_starts_first(p, s, cause);
     struct task *t;
 
     if (keeps_old(p, old, cause, starts_first))
         slot->older = old->id;
     else
         task_shut(p, &succession.old_id, TASK_SHUTDOWN);
-    t = add_successor(p, s, slot, starts_first ? TASK_RUNNING : TASK_READY, (struct restart){ 0 });
+    t = add_successor(p, s, slot, starts_first ? TASK_RUNNING : TASK_READY, when);
     if (t == NULL)
         return;
     t->succession = succession;

@@ -1,9 +1,11 @@
-/* Docker's restart policy with exponential back-off: a task that stopped soon after its start doubles
- * the delay, up to five minutes; one that ran for a while resets it. */
+/* Docker's restart policy with exponential back-off: a task that failed soon after its start doubles
+ * the delay, up to five minutes; one that ran for a while or succeeded resets it. The wait is never
+ * shorter than the user's delay. */
 #include "node/manager/control/tasks/service.h"
 
-#define DELAY_MAX (INT64_C(300) * 1000000000)
-#define RAN_WELL  (INT64_C(60) * 1000000000)
+#define DELAY_MAX    (INT64_C(300) * 1000000000)
+#define INTERVAL_MIN (INT64_C(60) * 1000000000)
+#define RAN_WELL     (INT64_C(60) * 1000000000)
 
 static bool condition_holds(enum restart_condition condition, enum task_state state)
 {
@@ -18,11 +20,34 @@ static bool condition_holds(enum restart_condition condition, enum task_state st
     return false;
 }
 
+static int64_t delay_of(const struct service *s)
+{
+    const struct restart_policy *policy = s->spec.task.restart;
+
+    return policy == NULL || policy->delay == NULL ? RESTART_DELAY_DEFAULT_NS
+                                                   : MAX(*policy->delay, 0);
+}
+
 static int64_t back_off(int64_t delay, uint64_t count)
 {
     for (uint64_t i = 1; i < count && delay < DELAY_MAX; i++)
-        delay *= 2;
-    return MAX(MIN(delay, DELAY_MAX), 0);
+        delay = MIN(2 * delay, DELAY_MAX);
+    return delay;
+}
+
+bool restart_is_interval(const struct service *s)
+{
+    return delay_of(s) >= INTERVAL_MIN;
+}
+
+/* The back-off is not passed on: another node may do better. */
+struct restart restart_inherit(const struct plan *p, const struct service *s, const struct task *t)
+{
+    wall_ns at = MIN(t->start_after, update_later(t->created_at, delay_of(s)));
+
+    if (at <= p->now.wall)
+        return (struct restart){ 0 };
+    return (struct restart){ .allowed = true, .at = at, .count = t->restart_count };
 }
 
 uint64_t restart_attempts_max(const struct service *s)
@@ -38,6 +63,8 @@ static bool starts_over(const struct service *s, const struct task *dead)
     const struct restart_policy *policy = s->spec.task.restart;
     int64_t window = policy == NULL || policy->window == NULL ? 0 : *policy->window;
 
+    if (restart_attempts_max(s) == 0 && dead->status.state == TASK_COMPLETE)
+        return true;
     if (window != 0)
         return task_run_time(dead) >= window;
     return restart_attempts_max(s) == 0 && task_run_time(dead) >= RAN_WELL;
@@ -46,8 +73,7 @@ static bool starts_over(const struct service *s, const struct task *dead)
 struct restart restart_decide(struct plan *p, const struct service *s, const struct task *dead)
 {
     const struct restart_policy *policy = s->spec.task.restart;
-    int64_t delay =
-        policy == NULL || policy->delay == NULL ? RESTART_DELAY_DEFAULT_NS : *policy->delay;
+    bool backs_off = dead->status.state != TASK_COMPLETE && task_run_time(dead) < RAN_WELL;
     enum restart_condition condition = policy == NULL ? RESTART_ANY : policy->condition;
     uint64_t max = restart_attempts_max(s);
     struct restart r = { .count = starts_over(s, dead) ? 1 : dead->restart_count + 1 };
@@ -59,9 +85,8 @@ struct restart restart_decide(struct plan *p, const struct service *s, const str
     }
     r.allowed = condition_holds(condition, dead->status.state) && (max == 0 || r.count <= max);
     if (dead->status.state == TASK_SHUTDOWN) /* stopped from outside: it has not failed */
-        r.at = p->now.wall;
+        r.at = MAX(p->now.wall, restart_inherit(p, s, dead).at);
     else
-        r.at =
-            dead->status.timestamp + back_off(delay, task_run_time(dead) >= RAN_WELL ? 1 : r.count);
+        r.at = update_later(dead->status.timestamp, back_off(delay_of(s), backs_off ? r.count : 1));
     return r;
 }

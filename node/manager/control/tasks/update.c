@@ -184,6 +184,7 @@ static bool has_failed(const struct task *t, int64_t monitor, int64_t run_expect
 struct record {
     wall_ns failed_at; /* of the first new task that has failed */
     bool has_failed;
+    bool has_succeeded; /* a new task has exited with 0, as it should */
     bool had_node;      /* when the update began */
     bool ever_had_node; /* with an earlier spec */
 };
@@ -227,6 +228,8 @@ static struct record *read_records(struct plan *p, const struct service *s,
             r->failed_at =
                 r->has_failed ? MIN(r->failed_at, t->status.timestamp) : t->status.timestamp;
             r->has_failed = true;
+        } else if (t->status.state == TASK_COMPLETE) {
+            r->has_succeeded = true;
         }
     }
     return all;
@@ -303,6 +306,8 @@ static void measure_slot(struct plan *p, const struct service *s, const struct s
         out->busy += !plan_is_due(p, update_later(r->failed_at, c->delay));
         return;
     }
+    if (r->has_succeeded && restart_is_interval(s) && id_is_none(&slot->older))
+        return;
     if (is_unready(t) || !id_is_none(&slot->older)) {
         out->busy++;
         out->settles_at = MAX(out->settles_at, replace_state(p, s, slot).proven_at);

@@ -351,6 +351,62 @@ TEST(test_an_empty_preference_is_ignored)
     world_deinit(&w);
 }
 
+/* The first node is in one zone, the other two are in another. */
+static struct id create_in_zones(struct world *w, uint64_t replicas)
+{
+    char zone[] = "node.labels.zone";
+    struct spread spread = { .descriptor = zone };
+    struct placement_preference preference = { .spread = &spread };
+    struct placement placement = { .preferences = { &preference, 1 } };
+
+    world_init(w, 3);
+    for (size_t i = 0; i < 3; i++)
+        set_node(w, i, AVAILABILITY_ACTIVE, i == 0 ? "west" : "east");
+    return world_create(w, "web", replicas, (struct task_spec){ .placement = &placement }, NULL);
+}
+
+static size_t live_on(struct world *w, size_t node)
+{
+    struct store_iter it;
+    size_t count = 0;
+
+    STORE_EACH_OF_NODE (&it, w->store, &w->nodes[node], t)
+        count += task_is_live(t);
+    return count;
+}
+
+TEST(test_failures_rank_before_zones_in_placing_and_scaling_down)
+{
+    struct store_iter it;
+    struct world w;
+    struct id web = create_in_zones(&w, 4);
+
+    world_report(&w, store_first_of_node(w.store, &w.nodes[0], &it), TASK_REJECTED, 0);
+    for (int i = 0; i < 5; i++) {
+        world_advance(&w, 5 * SECOND);
+        world_agents(&w);
+    }
+    assert_int_equal(world_count(&w, &web, TASK_RUNNING), 4);
+    assert_int_equal(live_on(&w, 0), 1);
+    world_change(&w, &web, 3, "web:1", NULL);
+    assert_int_equal(live_on(&w, 0), 0);
+    world_deinit(&w);
+}
+
+TEST(test_scaling_down_keeps_zones_and_their_nodes_even)
+{
+    struct world w;
+    struct id web = create_in_zones(&w, 12);
+
+    for (uint64_t replicas = 8; replicas > 0; replicas -= 4) {
+        world_agents(&w);
+        world_change(&w, &web, replicas, "web:1", NULL);
+        assert_int_equal(live_on(&w, 0), replicas / 2);
+        assert_int_equal(live_on(&w, 1), replicas / 4);
+    }
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -366,6 +422,8 @@ int main(void)
         cmocka_unit_test(test_host_ports_without_a_number_get_different_ones),
         cmocka_unit_test(test_open_ports_are_all_different),
         cmocka_unit_test(test_a_port_that_is_added_leaves_the_others_theirs),
+        cmocka_unit_test(test_failures_rank_before_zones_in_placing_and_scaling_down),
+        cmocka_unit_test(test_scaling_down_keeps_zones_and_their_nodes_even),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -148,8 +148,8 @@ static struct balance_node *describe_nodes(const struct rebalancer *r, struct pl
         nodes[i].id = n->id;
         nodes[i].rank = prng_u64(p->rng);
         nodes[i].gives = node_takes_tasks(n);
-        nodes[i].takes = v->items[i].filter == FILTER_COUNT && node_takes_tasks(stored) &&
-                         !timers_has(&r->unsteady, &n->id);
+        nodes[i].takes = v->items[i].filter == FILTER_COUNT && !v->items[i].keeps_failing &&
+                         node_takes_tasks(stored) && !timers_has(&r->unsteady, &n->id);
         for (size_t d = 0; placement != NULL && d < placement->preferences.count; d++)
             nodes[i].values[d] = spread_value(&placement->preferences.items[d], n);
     }

@@ -18,7 +18,6 @@
 #define RECENT_FAILURE_NS   (INT64_C(5) * 60 * 1000000000)
 #define RECENT_FAILURES_MAX 5
 #define BLOCK_NODES_MAX     32
-#define FULL                1000000 /* tasks that a node with recent failures seems to have */
 
 /* --- Counting */
 
@@ -360,6 +359,11 @@ static void count_spec_failures(struct schedule *s, struct plan *p, const struct
     }
 }
 
+static bool keeps_failing(const struct candidate *c)
+{
+    return c->spec_failed >= RECENT_FAILURES_MAX;
+}
+
 static void prepare(struct schedule *s, struct plan *p, const struct task *t)
 {
     static const struct node_description without_capabilities;
@@ -404,6 +408,7 @@ struct filter_results schedule_filter_results(struct schedule *s, struct plan *p
         if (may_go_to(t, c))
             v.items[v.count++] = (struct filter_result){ .node = c->node,
                                                          .filter = refusal(p, t, c),
+                                                         .keeps_failing = keeps_failing(c),
                                                          .generic = c->generic,
                                                          .cpus_left = c->cpus_left,
                                                          .memory_left = c->memory_left };
@@ -413,17 +418,14 @@ struct filter_results schedule_filter_results(struct schedule *s, struct plan *p
 
 /* --- Scores */
 
-static size_t service_load(const struct candidate *c)
-{
-    return c->service_tasks - c->replaced + (c->spec_failed >= RECENT_FAILURES_MAX ? FULL : 0);
-}
-
-/* Negative: `a` is better for the spread of the service. */
+/* The ranking of schedule.h. Negative: `a` is the better node for a task of the service. */
 static int compare_shares(const struct schedule *s, const struct candidate *a,
                           const struct candidate *b)
 {
-    size_t x = service_load(a), y = service_load(b);
+    size_t x = a->service_tasks - a->replaced, y = b->service_tasks - b->replaced;
 
+    if (keeps_failing(a) != keeps_failing(b))
+        return keeps_failing(a) ? 1 : -1;
     for (size_t d = 0; d < s->preferences; d++)
         if (*a->spread[d] != *b->spread[d])
             return *a->spread[d] < *b->spread[d] ? -1 : 1;
@@ -552,6 +554,48 @@ static struct choice choose(struct schedule *s, struct plan *p, const struct tas
     mark_replaced(s, t, UNMARK);
     home_set_kept(s, home, was_kept && (c.how == WAITS || c.how == STOPS_FIRST));
     return c;
+}
+
+/* --- The ranking alone */
+
+struct schedule *ranking_new(struct plan *p, const struct service *service)
+{
+    const struct placement *placement = service->spec.task.placement;
+    struct schedule *s = schedule_new(p);
+
+    if (s == NULL)
+        return NULL;
+    s->service = service->id;
+    count_spec_failures(s, p, &service->spec.task);
+    if (placement != NULL && placement->preferences.count > 0)
+        group_nodes(s, p, placement);
+    return s;
+}
+
+struct candidate *ranking_add(struct schedule *s, const struct id *node)
+{
+    struct candidate *c = schedule_candidate(s, node);
+
+    if (c == NULL)
+        return NULL;
+    c->service_tasks++;
+    for (size_t d = 0; d < s->preferences; d++)
+        ++*c->spread[d];
+    return c;
+}
+
+void ranking_subtract(const struct schedule *s, struct candidate *c)
+{
+    if (c == NULL)
+        return;
+    c->service_tasks--;
+    for (size_t d = 0; d < s->preferences; d++)
+        --*c->spread[d];
+}
+
+int ranking_compare(const struct schedule *s, const struct candidate *a, const struct candidate *b)
+{
+    return a == NULL || b == NULL ? (a == NULL) - (b == NULL) : compare_shares(s, a, b);
 }
 
 /* --- Placing */

@@ -1,9 +1,9 @@
 /* node/manager/control/schedule/schedule.h - Chooses the node of a task. Pure.
  *
  * Filters exclude unsuitable nodes, in this order: ready and active, reservations, constraints,
- * platform, host ports, replicas per node, disk space, version. Of the others the best is chosen by the
- * spread preferences, then fewest tasks of the service (a node on which it failed recently counts as full;
- * the task that this one replaces does not count), then fewest tasks, then least reserved memory,
+ * platform, host ports, replicas per node, disk space, version. The others are ranked: last those on which
+ * the spec keeps failing, then by the spread preferences, then by the tasks of the service (the task that
+ * this one replaces does not count). Among equals the best has fewest tasks, then least reserved memory,
  * then the id. Tasks that are stopping count only for the filters.
  *
  * A task whose volume has a claim goes to the holder, or waits. Any other replacement stays on its
@@ -25,6 +25,15 @@ struct schedule *schedule_new(struct plan *p);
 
 /* Assigns a PENDING task to a node, or explains in status.err why no node is suitable. */
 void schedule_task(struct schedule *s, struct plan *p, const struct id *task_id);
+
+/* The same ranking for tasks that the caller counts. Such a schedule places nothing, and is borrowed from
+ * the plan's arena; NULL: out of memory (p->err). A NULL candidate is no node, and ranks last. */
+struct candidate;
+struct schedule *ranking_new(struct plan *p, const struct service *service);
+struct candidate *ranking_add(struct schedule *s, const struct id *node);
+void ranking_subtract(const struct schedule *s, struct candidate *c);
+/* Negative: `a` is the better node. */
+int ranking_compare(const struct schedule *s, const struct candidate *a, const struct candidate *b);
 
 /* X(filter, Docker's text, position of the number of nodes), in Docker's order: a node is counted
  * for the first filter that excludes it. */
@@ -50,6 +59,7 @@ enum filter {
 struct filter_result {
     const struct node *node;
     enum filter filter;             /* the first that excludes it; FILTER_COUNT: none */
+    bool keeps_failing;             /* the spec, on this node: it is ranked last */
     int64_t cpus_left, memory_left; /* not reserved by tasks */
     struct generic_pool generic;
 };

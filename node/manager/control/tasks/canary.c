@@ -59,7 +59,7 @@ static void remove_stale(struct plan *p, const struct service *s)
     struct slots stale = slots_in(p, s, STALE_CANARIES);
 
     if (stale.count > 0)
-        scale_down(p, &stale, stale.count);
+        scale_down(p, s, &stale, stale.count);
 }
 
 /* `as` is the service as the group's tasks see it. */
@@ -70,7 +70,7 @@ static void keep_group(struct plan *p, const struct service *s, const struct ser
 
     replace_advance(p, as, &slots);
     if (slots.count > wanted)
-        scale_down(p, &slots, slots.count - (size_t)wanted);
+        scale_down(p, as, &slots, slots.count - (size_t)wanted);
     service_restart_dead(p, as, &slots);
     if (slots.count < wanted) {
         struct slots all = slots_of(p, s);
@@ -90,7 +90,7 @@ void canary_finish(struct plan *p, const struct service *s)
     old = slots_in(p, s, OLD_TASKS);
     canaries = slots_in(p, s, CANARIES);
     if (old.count + canaries.count > wanted)
-        scale_down(p, &old, MIN(old.count, old.count + canaries.count - (size_t)wanted));
+        scale_down(p, s, &old, MIN(old.count, old.count + canaries.count - (size_t)wanted));
     canary_check_remove(p, s);
     edited = plan_edit_service(p, &s->id);
     if (edited == NULL)

@@ -158,7 +158,7 @@ static void reconcile_replicated(struct plan *p, const struct service *s, struct
     while (live - surplus > wanted && plan_step(p))
         surplus++;
     if (surplus > 0)
-        scale_down(p, slots, surplus);
+        scale_down(p, s, slots, surplus);
     service_restart_dead(p, s, slots);
     if (live < wanted)
         service_open_slots(p, s, slots, UINT64_MAX, wanted - live);

@@ -87,7 +87,7 @@ void history_trim(struct plan *p, const struct id *service_id);
 void migrate_tasks(struct plan *p, const struct service *s, struct slots *slots);
 
 /* scale_down.c: removes the tasks of `surplus` slots. */
-void scale_down(struct plan *p, struct slots *slots, size_t surplus);
+void scale_down(struct plan *p, const struct service *s, struct slots *slots, size_t surplus);
 
 /* jobs.c: removes tasks of earlier iterations; then starts tasks of the current one, as many as may run
  * at a time, until every slot has completed. */

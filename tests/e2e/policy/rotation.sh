@@ -4,7 +4,7 @@ set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
 
-need jq
+need jq curl
 
 names_are() { [ "$(shoal 1 "$1" ls --format json | jq -r .NAME | sort | xargs)" = "$2" ]; }
 has_logged() { shoal 1 service logs app | grep -q "$1"; }
@@ -38,3 +38,16 @@ names_are secret 'key key.v2' || fail "$(shoal 1 secret ls)"
 expect_exit 0 shoal 1 secret update key <<<three
 within 30 has_logged 'three blue' || fail "$(shoal 1 service logs app)"
 within 30 names_are secret key || fail "old secrets stay"
+
+say "-- what is removed during an update is hidden, and returns with the rollback"
+expect_exit 0 shoal 1 network create back
+expect_exit 0 shoal 1 service update --network-add back app
+expect_exit 0 shoal 1 service update --detach --update-monitor 1h --config-rm page --network-rm back app
+expect_exit 0 shoal 1 config rm page
+expect_within 30 shoal 1 network rm back
+expect_exit 0 names_are config ''
+expect_exit 0 curl -sf -X POST --unix-socket "$WORK/1/run/shoal.sock" http://shoal/networks/prune
+expect_exit 0 shoal 1 service rollback app
+expect_prints blue shoal 1 exec app.1 cat /page
+expect_exit 0 names_are config page
+expect_error 'in use by service app' shoal 1 network rm back

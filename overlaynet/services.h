@@ -79,6 +79,12 @@ NODISCARD int overlay_service_set(struct overlay_services *s,
 void overlay_service_remove(struct overlay_services *s, const struct id *network_id,
                             const struct id *service_id); /* unknown is no error */
 
+/* A published port that leads to another port in one backend than its service says. */
+struct overlay_target {
+    uint16_t protocol, published_port;
+    uint16_t target_port; /* 0 = it does not lead to this backend */
+};
+
 struct overlay_backend {
     struct id network_id, endpoint_id, service_id, node_id;
     struct ip_addr ip4, ip6;
@@ -88,6 +94,8 @@ struct overlay_backend {
     const char *short_id, *hostname; /* likewise */
     const char *const *aliases;
     size_t alias_count;
+    const struct overlay_target *targets;
+    size_t target_count;
     bool ready;    /* may get new connections */
     bool starting; /* not ready, but found by its own names and by its service's other backends */
     bool

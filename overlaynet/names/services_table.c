@@ -389,14 +389,16 @@ static bool backend_equal(const struct backend *a, const struct backend *b)
     return a->group == b->group && id_equal(&a->node_id, &b->node_id) &&
            ip_equal(&a->ip4, &b->ip4) && ip_equal(&a->ip6, &b->ip6) && a->slot == b->slot &&
            a->ready == b->ready && a->starting == b->starting && a->gateway == b->gateway &&
-           memcmp(a->mac, b->mac, OVERLAY_MAC_LEN) == 0 && names_equal(&a->names, &b->names);
+           memcmp(a->mac, b->mac, OVERLAY_MAC_LEN) == 0 && names_equal(&a->names, &b->names) &&
+           a->target_count == b->target_count &&
+           memcmp(a->targets, b->targets, a->target_count * sizeof(*a->targets)) == 0;
 }
 
 static int make_backend(struct service_net *net, const struct overlay_backend *in,
                         struct backend **out)
 {
     const char *const own[] = { in->task_name, in->short_id, in->hostname };
-    struct backend *b = calloc(1, sizeof(*b));
+    struct backend *b = calloc(1, sizeof(*b) + in->target_count * sizeof(*b->targets));
     int rc;
 
     if (b == NULL)
@@ -408,7 +410,10 @@ static int make_backend(struct service_net *net, const struct overlay_backend *i
                            .slot = in->slot,
                            .ready = in->ready,
                            .starting = in->starting,
-                           .gateway = in->gateway };
+                           .gateway = in->gateway,
+                           .target_count = in->target_count };
+    for (size_t i = 0; i < in->target_count; i++)
+        b->targets[i] = in->targets[i];
     list_init(&b->link);
     memcpy(b->mac, in->mac, OVERLAY_MAC_LEN);
     rc = names_copy(&b->names, own, ARRAY_LEN(own), in->aliases, in->alias_count);
@@ -481,6 +486,15 @@ int services_table_remove_backend(struct services_table *t, const struct id *net
     free_backend(b);
     drop_net_if_empty(t, net);
     return 1;
+}
+
+uint16_t backend_target(const struct backend *b, const struct overlay_published *port)
+{
+    for (size_t i = 0; i < b->target_count; i++)
+        if (b->targets[i].protocol == port->protocol &&
+            b->targets[i].published_port == port->published_port)
+            return b->targets[i].target_port;
+    return port->target_port;
 }
 
 bool services_table_takes(const struct services_table *t, const struct backend *b)

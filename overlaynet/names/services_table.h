@@ -50,6 +50,8 @@ struct backend {
     bool ready, starting, gateway;
     uint8_t mac[OVERLAY_MAC_LEN];
     struct names names;
+    size_t target_count;
+    struct overlay_target targets[];
 };
 
 struct service_group {
@@ -116,6 +118,9 @@ bool services_table_takes(const struct services_table *t, const struct backend *
 bool services_table_starts(const struct services_table *t, const struct backend *b);
 /* Whether load balancing chooses it: on a suspect node only if the service has no other. */
 bool services_table_prefers(const struct services_table *t, const struct backend *b);
+
+/* The backend's port to which a port of its service leads; 0 = none. */
+uint16_t backend_target(const struct backend *b, const struct overlay_published *port);
 
 /* Owners of a name, in upper or lower case; NULL = none. */
 const struct name_entry *service_net_find(const struct service_net *net, struct slice name);

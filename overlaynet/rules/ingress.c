@@ -48,18 +48,32 @@ static bool is_here(const struct ports *p, const struct backend *b)
     return id_equal(&b->node_id, p->node_id);
 }
 
-static bool takes(const struct ports *p, const struct backend *b, bool only_here)
-{
-    return services_table_prefers(p->table, b) && !ip_is_none(addr_of(p, b)) &&
-           (!only_here || is_here(p, b));
-}
+struct destination {
+    const struct ip_addr *addr;
+    uint16_t port;
+};
 
-static size_t count_backends(const struct ports *p, const struct service_group *g, bool only_here)
+/* Where a published port leads: to the backends of this host, if it has any. Returns their number. */
+static size_t find_destinations(const struct ports *p, const struct service_group *g,
+                                const struct overlay_published *port,
+                                struct destination out[VIP_SLOTS_MIN])
 {
+    bool only_here = false;
     size_t n = 0;
 
-    LIST_EACH (it, &g->backends)
-        n += takes(p, CONTAINER_OF(it, struct backend, link), only_here);
+    LIST_EACH (it, &g->backends) {
+        const struct backend *b = CONTAINER_OF(it, struct backend, link);
+        const struct destination to = { addr_of(p, b), backend_target(b, port) };
+
+        if (to.port == 0 || ip_is_none(to.addr) || !services_table_prefers(p->table, b))
+            continue;
+        if (is_here(p, b) && !only_here) {
+            only_here = true;
+            n = 0;
+        }
+        if (n < VIP_SLOTS_MIN && is_here(p, b) == only_here)
+            out[n++] = to;
+    }
     return n;
 }
 
@@ -70,7 +84,7 @@ static const char *map_of(const struct ports *p)
 
 /* Each part of a key or a value is padded to four bytes. */
 static int add_element(const struct ports *p, const struct overlay_published *port, uint32_t slot,
-                       const struct ip_addr *to)
+                       const struct destination *to)
 {
     uint8_t key[12] = { [0] = port->protocol,
                         [4] = (uint8_t)(port->published_port >> 8),
@@ -78,14 +92,14 @@ static int add_element(const struct ports *p, const struct overlay_published *po
     uint8_t value[IP6_LEN + 4] = { 0 };
 
     memcpy(key + 8, &slot, sizeof(slot)); /* as numgen leaves it in its register */
-    memcpy(value, to->bytes, to->len);
-    be_put(value + to->len, port->target_port, 2);
-    nft_element_add(p->batch, map_of(p), key, sizeof(key), value, to->len + 4u);
+    memcpy(value, to->addr->bytes, to->addr->len);
+    be_put(value + to->addr->len, to->port, 2);
+    nft_element_add(p->batch, map_of(p), key, sizeof(key), value, to->addr->len + 4u);
     return p->batch->err;
 }
 
 static int write_element(struct ports *p, const struct overlay_published *port, uint32_t slot,
-                         const struct ip_addr *to)
+                         const struct destination *to)
 {
     char text[IP_TEXT_MAX];
 
@@ -94,49 +108,44 @@ static int write_element(struct ports *p, const struct overlay_published *port, 
     return buf_printf(p->out, "%s\n      %s . %u . %u : %s . %u",
                       p->count++ == 0 ? "    elements = {" : ",",
                       port->protocol == PROTOCOL_TCP ? "tcp" : "udp", port->published_port, slot,
-                      ip_format(to, text), port->target_port);
+                      ip_format(to->addr, text), to->port);
+}
+
+/* Such a rule has one target port. It takes the share of the first `count` of `left` destinations. */
+static int write_port_rule(const struct ports *p, const struct overlay_published *port,
+                           const struct destination *to, size_t count, size_t left)
+{
+    bool is_ip4 = p->family == IP4_LEN;
+    char text[IP_TEXT_MAX];
+
+    buf_putf(p->out, "    meta nfproto %s %s dport %u", is_ip4 ? "ipv4" : "ipv6",
+             port->protocol == PROTOCOL_TCP ? "tcp" : "udp", port->published_port);
+    if (count < left)
+        buf_putf(p->out, " numgen random mod %zu < %zu", left, count);
+    buf_putf(p->out, " dnat %s to numgen random mod %zu map {", is_ip4 ? "ip" : "ip6", count);
+    for (size_t i = 0; i < count; i++)
+        buf_putf(p->out, " %zu : %s,", i, ip_format(to[i].addr, text));
+    buf_putf(p->out, " } : %u\n", to->port);
+    return buf_error(p->out);
 }
 
 static int write_port(struct ports *p, const struct service_group *g,
                       const struct overlay_published *port)
 {
-    bool only_here = count_backends(p, g, /*only_here=*/true) > 0;
-    size_t n = count_backends(p, g, only_here), i = 0;
+    struct destination to[VIP_SLOTS_MIN];
+    size_t n = find_destinations(p, g, port, to);
     int rc = 0;
 
-    LIST_EACH (it, &g->backends) {
-        const struct backend *b = CONTAINER_OF(it, struct backend, link);
-
-        if (!takes(p, b, only_here))
-            continue;
-        for (size_t slot = i; rc == 0 && slot < VIP_SLOTS_MIN; slot += n)
-            rc = write_element(p, port, (uint32_t)slot, addr_of(p, b));
-        i++;
+    for (size_t i = 0, first = 0; rc == 0 && i < n; i++) {
+        if (p->form == INGRESS_MAPS) {
+            for (size_t slot = i; rc == 0 && slot < VIP_SLOTS_MIN; slot += n)
+                rc = write_element(p, port, (uint32_t)slot, &to[i]);
+        } else if (i + 1 == n || to[i + 1].port != to[i].port) {
+            rc = write_port_rule(p, port, &to[first], i + 1 - first, n - first);
+            first = i + 1;
+        }
     }
     return rc;
-}
-
-static int write_port_rule(const struct ports *p, const struct service_group *g,
-                           const struct overlay_published *port)
-{
-    bool only_here = count_backends(p, g, /*only_here=*/true) > 0, is_ip4 = p->family == IP4_LEN;
-    size_t n = MIN(count_backends(p, g, only_here), VIP_SLOTS_MIN), i = 0;
-    char text[IP_TEXT_MAX];
-    int rc;
-
-    if (n == 0)
-        return 0;
-    rc =
-        buf_printf(p->out, "    meta nfproto %s %s dport %u dnat %s to numgen random mod %zu map {",
-                   is_ip4 ? "ipv4" : "ipv6", port->protocol == PROTOCOL_TCP ? "tcp" : "udp",
-                   port->published_port, is_ip4 ? "ip" : "ip6", n);
-    LIST_EACH (it, &g->backends) {
-        const struct backend *b = CONTAINER_OF(it, struct backend, link);
-
-        if (rc == 0 && i < n && takes(p, b, only_here))
-            rc = buf_printf(p->out, " %zu : %s,", i++, ip_format(addr_of(p, b), text));
-    }
-    return rc < 0 ? rc : buf_printf(p->out, " } : %u\n", port->target_port);
 }
 
 static bool take(struct ports *p, const struct overlay_published *port)
@@ -163,8 +172,7 @@ static int write_ports(struct ports *p, const struct id *networks, size_t count)
 
             for (size_t k = 0; rc == 0 && k < g->port_count; k++)
                 if (take(p, &g->ports[k]))
-                    rc = p->form == INGRESS_MAPS ? write_port(p, g, &g->ports[k])
-                                                 : write_port_rule(p, g, &g->ports[k]);
+                    rc = write_port(p, g, &g->ports[k]);
         }
     }
     if (rc == 0 && p->count > 0)
@@ -429,7 +437,7 @@ static size_t each_udp_target(const struct services_table *table, const struct s
                 const struct ip_addr *addrs[] = { &b->ip4, &b->ip6 };
 
                 for (size_t k = 0; services_table_takes(table, b) && k < ARRAY_LEN(addrs); k++) {
-                    if (ip_is_none(addrs[k]))
+                    if (ip_is_none(addrs[k]) || backend_target(b, &g->ports[i]) == 0)
                         continue;
                     if (out != NULL) {
                         memset(&out[n], 0, sizeof(out[n])); /* it is hashed */

@@ -25,6 +25,13 @@ FIELDS_ENUM(dispatch_kind, DISPATCH_KIND_LIST);
 
 /* --- Rows of an assignment */
 
+/* Where a published port leads in a task of another spec than its service's. Target 0: nowhere. */
+#define PORT_TARGET_FIELDS(X, S)                                  \
+    X(S, 1, ENUM, port_protocol, protocol, NULL, OPTIONAL)        \
+    X(S, 2, U32, RANGE(0, 65535), published_port, NULL, OPTIONAL) \
+    X(S, 3, U32, RANGE(0, 65535), target_port, NULL, OPTIONAL)
+FIELDS_STRUCT(port_target, PORT_TARGET_FIELDS);
+
 /* An endpoint: the address of a task or node on a network. An agent gets those of every network that
  * its node is on. Names and readiness are for the resolver and virtual IPs. Keyed by task (or node)
  * id and network id. */
@@ -42,7 +49,8 @@ FIELDS_ENUM(dispatch_kind, DISPATCH_KIND_LIST);
     X(S, 11, BOOL, ANY, gateway, NULL, OPTIONAL)      /* a node's own address on the network */ \
     X(S, 12, LIST_STR, COUNT(64), aliases, NULL, OPTIONAL)                                      \
     X(S, 13, STR, LEN(256), hostname, NULL, OPTIONAL) /* if the task's spec has one */          \
-    X(S, 14, BOOL, ANY, starting, NULL, OPTIONAL)     /* meant to run, but not ready */
+    X(S, 14, BOOL, ANY, starting, NULL, OPTIONAL)     /* meant to run, but not ready */         \
+    X(S, 15, LIST, OF(port_target, OBJECT_LIST_MAX), targets, NULL, OPTIONAL)
 FIELDS_STRUCT(endpoint, ENDPOINT_FIELDS);
 
 /* A service as seen from a network. Keyed by service id and network id. */

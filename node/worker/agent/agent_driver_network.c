@@ -109,6 +109,7 @@ static struct slice service_name_of(const struct endpoint *e)
 static int set_backend(struct agent_driver *d, const struct endpoint *e)
 {
     const char *aliases[OVERLAY_ALIASES_MAX];
+    struct overlay_target targets[OBJECT_LIST_MAX];
     char short_id[HOSTNAME_ID_LEN + 1] = "";
     struct overlay_backend b = {
         .network_id = e->network_id,
@@ -122,12 +123,21 @@ static int set_backend(struct agent_driver *d, const struct endpoint *e)
         .hostname = services_is_name(e->hostname) ? e->hostname : NULL,
         .aliases = aliases,
         .alias_count = valid_aliases(&e->aliases, aliases),
+        .targets = targets,
+        .target_count = MIN(e->targets.count, ARRAY_LEN(targets)),
         .ready = e->ready,
         .starting = e->starting,
         .gateway = e->gateway,
     };
     int rc = endpoint_addresses(e, &b.ip4, &b.ip6, b.mac);
 
+    for (size_t i = 0; i < b.target_count; i++) {
+        const struct port_target *t = &e->targets.items[i];
+
+        targets[i] =
+            (struct overlay_target){ t->protocol == PORT_UDP ? IPPROTO_UDP : IPPROTO_TCP,
+                                     (uint16_t)t->published_port, (uint16_t)t->target_port };
+    }
     if (!id_is_none(&e->service_id))
         (void)snprintf(short_id, sizeof(short_id), "%.*s", HOSTNAME_ID_LEN, e->id.text);
     return rc < 0 ? rc : overlay_backend_set(d->cfg.services, &b);

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
+#include "node/manager/control/dispatch/rows.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_cluster.h"
 
@@ -148,6 +149,44 @@ TEST(test_a_new_leader_does_not_reuse_the_last_addresses)
     world_deinit(&w);
 }
 
+static void print_targets(void *text, const struct assigned *row)
+{
+    const struct port_target_list *all = &row->endpoint->targets;
+
+    for (size_t i = 0; i < all->count; i++)
+        (void)sprintf(strchr(text, '\0'), "%u:%u ", all->items[i].published_port,
+                      all->items[i].target_port);
+}
+
+TEST(test_a_task_of_another_spec_is_reached_at_its_own_ports)
+{
+    struct port now[] = { { .published_port = 8080, .target_port = 8000 },
+                          { .published_port = 8081, .target_port = 80 },
+                          { .published_port = 8082, .target_port = 82 } };
+    struct port before = { .published_port = 8080, .target_port = 80 };
+    struct id id, none = { "" };
+    struct omap unreachable;
+    char text[64] = "";
+    struct derivation d = {
+        .unreachable = &unreachable, .node = &none, .ctx = text, .on_row = print_targets
+    };
+    struct world w;
+    struct task t;
+
+    world_init(&w, 1);
+    omap_init(&unreachable);
+    d.store = w.store;
+    id = world_create(&w, "web", 1, (struct task_spec){ 0 },
+                      &(struct endpoint_spec){ .ports = { now, 3 } });
+    t = *world_task(&w, &id, 1);
+    dispatcher_shared_rows_of_task(&d, &t);
+    assert_string_equal(text, "");
+    t.ports = (struct port_list){ &before, 1 };
+    dispatcher_shared_rows_of_task(&d, &t);
+    assert_string_equal(text, "8080:80 8082:0 ");
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -156,6 +195,7 @@ int main(void)
         cmocka_unit_test(test_a_network_of_the_same_name_can_be_created_at_once),
         cmocka_unit_test(test_an_address_is_not_reused_at_once),
         cmocka_unit_test(test_a_new_leader_does_not_reuse_the_last_addresses),
+        cmocka_unit_test(test_a_task_of_another_spec_is_reached_at_its_own_ports),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

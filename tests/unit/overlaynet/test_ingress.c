@@ -281,6 +281,43 @@ TEST(test_a_port_can_spare_loopback)
     assert_int_equal(count_of("ip6 daddr ::1 udp dport 53 return"), 4);
 }
 
+static void retarget_near_backend(uint16_t port)
+{
+    const struct overlay_target target = { 6, 8080, port };
+    const struct overlay_backend b = { .network_id = services_id("blue"),
+                                       .endpoint_id = services_id("a"),
+                                       .service_id = services_id("web"),
+                                       .node_id = services_id("near"),
+                                       .ip4 = services_ip("10.0.0.2"),
+                                       .targets = &target,
+                                       .target_count = 1,
+                                       .ready = true };
+
+    assert_int_equal(services_table_set_backend(&table, &b), 1);
+}
+
+TEST(test_each_backend_is_reached_at_its_own_target)
+{
+    const struct id network = services_id("blue"), node = services_id("elsewhere");
+
+    publish("web", 8080, 9000);
+    retarget_near_backend(80);
+    write_host("elsewhere");
+    assert_int_equal(count_of(": 10.0.0.2 . 80"), VIP_SLOTS_MIN / 2);
+    assert_int_equal(count_of(": 10.0.0.3 . 9000"), VIP_SLOTS_MIN / 2);
+
+    buf_clear(&text);
+    assert_int_equal(ingress_write_host(&table, &node, &network, 1, INGRESS_RULES, &text), 0);
+    assert_int_equal(buf_append_byte(&text, '\0'), 0);
+    assert_int_equal(
+        count_of("mod 2 < 1 dnat ip to numgen random mod 1 map { 0 : 10.0.0.3, } : 9000"), 1);
+    assert_int_equal(count_of("8080 dnat ip to numgen random mod 1 map { 0 : 10.0.0.2, } : 80"), 1);
+
+    retarget_near_backend(0);
+    write_host("near");
+    assert_int_equal(count_of(": 10.0.0.3 . 9000"), VIP_SLOTS_MIN);
+}
+
 int main(void)
 {
 #define CASE(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
@@ -294,6 +331,7 @@ int main(void)
         CASE(test_the_table_of_the_host),
         CASE(test_a_port_on_loopback_is_closed_to_neighbours),
         CASE(test_a_port_can_spare_loopback),
+        CASE(test_each_backend_is_reached_at_its_own_target),
     };
 
     return cmocka_run_group_tests_name("ingress", tests, NULL, NULL);

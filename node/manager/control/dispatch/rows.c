@@ -173,10 +173,53 @@ static bool is_given_up(const struct derivation *d, const struct task *t)
            (n == NULL || (!task_is_live(t) && n->status.state == NODE_DOWN));
 }
 
+/* A port that the task's spec does not publish leads to it if the spec publishes the same target. */
+static uint32_t target_in(const struct task *t, const struct port *port)
+{
+    uint32_t target = 0;
+
+    for (size_t i = 0; i < t->ports.count; i++) {
+        const struct port *own = &t->ports.items[i];
+
+        if (own->protocol != port->protocol)
+            continue;
+        if (own->published_port == port->published_port)
+            return own->target_port;
+        if (own->target_port == port->target_port)
+            target = own->target_port;
+    }
+    return target;
+}
+
+/* Lists the ports of the service that lead elsewhere in this task. `out` has room for all. */
+static void find_targets(const struct derivation *d, const struct task *t,
+                         const struct id *network_id, struct port_target_list *out)
+{
+    const struct service *s = store_service(d->store, &t->service_id);
+    const struct network *n = store_network(d->store, network_id);
+
+    if (s == NULL || n == NULL || !n->spec.ingress)
+        return;
+    for (size_t i = 0; i < MIN(s->endpoint.ports.count, OBJECT_LIST_MAX); i++) {
+        const struct port *port = &s->endpoint.ports.items[i];
+        uint32_t target;
+
+        if (port->publish_mode != PUBLISH_INGRESS ||
+            (i < t->ports.count && fields_equal(&port_type, port, &t->ports.items[i])))
+            continue;
+        target = target_in(t, port);
+        if (target != port->target_port)
+            out->items[out->count++] = (struct port_target){ .protocol = port->protocol,
+                                                             .published_port = port->published_port,
+                                                             .target_port = target };
+    }
+}
+
 static void offer_endpoint(const struct derivation *d, const struct task *t,
                            const struct attachment *at)
 {
     char key[DISPATCHER_KEY_MAX], name[256], hostname[HOSTNAME_TEXT_MAX];
+    struct port_target targets[OBJECT_LIST_MAX];
     struct endpoint e = { .id = t->id,
                           .network_id = at->network_id,
                           .node_id = t->node_id,
@@ -189,11 +232,13 @@ static void offer_endpoint(const struct derivation *d, const struct task *t,
                           .hostname = hostname,
                           .ready = is_ready(d, t),
                           .starting = is_starting(d, t),
-                          .aliases = at->aliases };
+                          .aliases = at->aliases,
+                          .targets.items = targets };
 
     if (is_given_up(d, t))
         return;
     find_hostname(d, t, hostname);
+    find_targets(d, t, &at->network_id, &e.targets);
     if (t->slot != 0)
         (void)snprintf(name, sizeof(name), "%s.%llu.%s", t->service_name,
                        (unsigned long long)t->slot, t->id.text);

@@ -63,6 +63,7 @@ struct overlay_published {
 struct overlay_service {
     struct id network_id, service_id;
     const char *name;
+    const char *stack; /* its backends prefer the names of this stack; NULL = none */
     const char *const *aliases;
     size_t alias_count;
     enum overlay_service_mode mode;
@@ -71,8 +72,8 @@ struct overlay_service {
     size_t port_count;
 };
 
-/* Of two services with the same name or port the one that was set first keeps it until it is
- * removed or renamed: the removal of one and the creation of the other may arrive in any order.
+/* Of two services with the same port the one that was set first keeps it until it is
+ * removed or changed: the removal of one and the creation of the other may arrive in any order.
  *   ERR_NOT_FOUND (network not set), ERR_INVALID, ERR_FULL, -ENOMEM */
 NODISCARD int overlay_service_set(struct overlay_services *s,
                                   const struct overlay_service *service);

@@ -9,21 +9,21 @@
 struct choice {
     const struct services_table *table;
     const struct id *asker; /* its endpoint */
+    const char *stack;      /* only its services and their backends count; NULL = all */
     struct prng *random;
     uint8_t family; /* IP4_LEN or IP6_LEN; 0 = a type that is no address */
     bool is_known;
-    struct ip_addr vip;
+    uint32_t ttl_s;
     const struct ip_addr *addrs[RESOLVER_ANSWERS_MAX];
     size_t count, seen; /* seen: also those that were not chosen */
 };
 
 /* Algorithm R (Vitter 1985): every backend is among the chosen with the same probability. */
-static void add(struct choice *c, const struct backend *b)
+static void add_address(struct choice *c, const struct ip_addr *addr)
 {
-    const struct ip_addr *addr = c->family == IP6_LEN ? &b->ip6 : &b->ip4;
     uint64_t at;
 
-    if (c->family == 0 || ip_is_none(addr))
+    if (c->family == 0 || addr->len != c->family)
         return;
     c->seen++;
     if (c->count < RESOLVER_ANSWERS_MAX) {
@@ -33,6 +33,11 @@ static void add(struct choice *c, const struct backend *b)
     at = prng_below(c->random, c->seen);
     if (at < RESOLVER_ANSWERS_MAX)
         c->addrs[at] = addr;
+}
+
+static void add(struct choice *c, const struct backend *b)
+{
+    add_address(c, c->family == IP6_LEN ? &b->ip6 : &b->ip4);
 }
 
 static void choose(struct choice *c, const struct backend *b)
@@ -53,20 +58,38 @@ static void choose_group(struct choice *c, const struct service_group *g)
         choose(c, CONTAINER_OF(it, struct backend, link));
 }
 
-/* The service that has a name; NULL = none. */
-static const struct service_group *find_group(const struct service_net *net, struct slice name)
+/* The owner after `last`, or the first one; NULL = no more. One that has the name twice counts once. */
+static const struct name_owner *next_owner(const struct choice *c, const struct name_entry *e,
+                                           const struct name_owner *last)
 {
-    const struct name_entry *e = service_net_find(net, name);
-
     if (e == NULL)
         return NULL;
-    LIST_EACH (it, &e->owners) {
+    for (struct list *it = last == NULL ? e->owners.next : last->link.next; it != &e->owners;
+         it = it->next) {
         const struct name_owner *o = CONTAINER_OF(it, struct name_owner, link);
+        const struct service_group *g = o->group != NULL ? o->group : o->backend->group;
 
-        if (o->group != NULL)
-            return o->group;
+        if ((last == NULL || o->group != last->group || o->backend != last->backend) &&
+            (c->stack == NULL || strcmp(g->stack, c->stack) == 0))
+            return o;
     }
     return NULL;
+}
+
+#define EACH_OWNER(o, c, e) \
+    for (const struct name_owner *o = next_owner(c, e, NULL); o != NULL; o = next_owner(c, e, o))
+
+static bool has_ready_backend(const struct choice *c, const struct service_group *g)
+{
+    LIST_EACH (it, &g->backends)
+        if (services_table_takes(c->table, CONTAINER_OF(it, struct backend, link)))
+            return true;
+    return false;
+}
+
+static bool has_vip(const struct service_group *g)
+{
+    return g->mode == OVERLAY_VIP && !ip_is_none(&g->vip);
 }
 
 static bool has_prefix(struct slice name, const char *prefix)
@@ -95,82 +118,111 @@ static bool read_slot(struct slice name, uint64_t *slot, struct slice *rest)
 /* An alias is shared like a service's name, so it never leads to a backend that is not ready. */
 static void choose_backends(struct choice *c, const struct name_entry *e)
 {
-    LIST_EACH (it, &e->owners)
-        choose(c, CONTAINER_OF(it, struct name_owner, link)->backend);
+    EACH_OWNER (o, c, e)
+        choose(c, o->backend);
     if (c->count > 0)
         return;
-    LIST_EACH (it, &e->owners) {
-        const struct name_owner *o = CONTAINER_OF(it, struct name_owner, link);
-        const struct names *names = &o->backend->names;
-
-        if (o < names->owners + names->own_count)
+    EACH_OWNER (o, c, e)
+        if (o < o->backend->names.owners + o->backend->names.own_count)
             choose_starting(c, o->backend);
-    }
 }
 
-/* Owners of the name itself: a service, or tasks by their names and aliases. */
+/* Tasks repeat the aliases of their service, so of the backends only standalone containers count.
+ * With nothing ready the name still resolves, to a virtual IP that will lead somewhere later. */
+static void choose_services(struct choice *c, const struct name_entry *e)
+{
+    const struct ip_addr *vip = NULL;
+    size_t count = 0;
+
+    EACH_OWNER (o, c, e) {
+        if (o->group == NULL && o->backend->group->is_stated)
+            continue;
+        count++;
+        if (o->group == NULL) {
+            choose(c, o->backend);
+        } else if (!has_vip(o->group)) {
+            choose_group(c, o->group);
+        } else {
+            vip = vip != NULL ? vip : &o->group->vip;
+            if (has_ready_backend(c, o->group))
+                add_address(c, &o->group->vip);
+        }
+    }
+    if (vip != NULL && c->count == 0)
+        add_address(c, vip);
+    if (vip != NULL && c->count > 0 && count == 1)
+        c->ttl_s = RESOLVER_TTL_VIP_S;
+}
+
+static bool has_service(const struct choice *c, const struct name_entry *e)
+{
+    EACH_OWNER (o, c, e)
+        if (o->group != NULL)
+            return true;
+    return false;
+}
+
+/* Owners of the name itself: services, or tasks by their names and aliases. */
 static bool choose_owners(struct choice *c, const struct service_net *net, struct slice name)
 {
     const struct name_entry *e = service_net_find(net, name);
-    const struct service_group *g = find_group(net, name);
 
-    if (e == NULL)
-        return false;
-    if (g == NULL) {
+    if (has_service(c, e))
+        choose_services(c, e);
+    else
         choose_backends(c, e);
-    } else if (g->mode == OVERLAY_VIP && !ip_is_none(&g->vip)) {
-        if (g->vip.len == c->family)
-            c->vip = g->vip;
-    } else {
-        choose_group(c, g);
-    }
-    return true;
+    return next_owner(c, e, NULL) != NULL;
 }
 
 static bool choose_tasks(struct choice *c, const struct service_net *net, struct slice name)
 {
-    const struct service_group *g = NULL;
+    const struct name_entry *e;
     const struct backend *asker;
 
-    if (has_prefix(name, "tasks."))
-        g = find_group(net, slice_of(name.ptr + 6, name.len - 6));
-    if (g == NULL)
+    if (!has_prefix(name, "tasks."))
         return false;
-    choose_group(c, g);
+    e = service_net_find(net, slice_of(name.ptr + 6, name.len - 6));
     asker = map_get(&net->backends, id_slice(c->asker));
-    if (asker != NULL && asker->group == g)
-        LIST_EACH (it, &g->backends)
-            choose_starting(c, CONTAINER_OF(it, struct backend, link));
-    return true;
+    EACH_OWNER (o, c, e) {
+        if (o->group == NULL)
+            continue;
+        choose_group(c, o->group);
+        if (asker != NULL && asker->group == o->group)
+            LIST_EACH (it, &o->group->backends)
+                choose_starting(c, CONTAINER_OF(it, struct backend, link));
+    }
+    return has_service(c, e);
 }
 
 static bool choose_slot(struct choice *c, const struct service_net *net, struct slice name,
                         bool *is_ours)
 {
-    const struct service_group *g = NULL;
+    const struct backend *starting = NULL;
+    const struct name_entry *e;
     bool found = false;
     struct slice rest;
     uint64_t slot;
 
-    if (read_slot(name, &slot, &rest))
-        g = find_group(net, rest);
-    if (g == NULL)
+    if (!read_slot(name, &slot, &rest))
         return false;
-    *is_ours = true;
-    LIST_EACH (it, &g->backends) {
-        const struct backend *b = CONTAINER_OF(it, struct backend, link);
+    e = service_net_find(net, rest);
+    EACH_OWNER (o, c, e) {
+        if (o->group == NULL)
+            continue;
+        *is_ours = true;
+        LIST_EACH (it, &o->group->backends) {
+            const struct backend *b = CONTAINER_OF(it, struct backend, link);
 
-        if (b->slot == slot) {
+            if (b->slot != slot)
+                continue;
             found = true;
             choose(c, b);
+            if (starting == NULL && services_table_starts(c->table, b))
+                starting = b;
         }
     }
-    LIST_EACH (it, &g->backends) {
-        const struct backend *b = CONTAINER_OF(it, struct backend, link);
-
-        if (b->slot == slot && c->count == 0)
-            choose_starting(c, b);
-    }
+    if (c->count == 0 && starting != NULL)
+        add(c, starting);
     return found;
 }
 
@@ -204,8 +256,7 @@ static bool choose_in(struct choice *c, const struct service_net *net, struct sl
            choose_slot(c, net, name, is_ours);
 }
 
-/* Fills `c`; false: no name of ours. */
-static bool look_up(struct choice *c, const struct resolver_view *view, struct slice name)
+static bool search_networks(struct choice *c, const struct resolver_view *view, struct slice name)
 {
     bool is_ours = false;
 
@@ -218,10 +269,34 @@ static bool look_up(struct choice *c, const struct resolver_view *view, struct s
         if (choose_in(c, net, name, &is_ours) ||
             (cut_network(name, net, &rest) && choose_in(c, net, rest, &is_ours)))
             c->is_known = true;
-        if (c->count > 0 || !ip_is_none(&c->vip))
+        if (c->count > 0)
             return true;
     }
     return is_ours || c->is_known;
+}
+
+/* NULL: the sandbox belongs to none. */
+static const char *own_stack(const struct resolver_view *view)
+{
+    for (size_t i = 0; i < view->network_count; i++) {
+        const struct service_net *net = services_table_net(view->table, &view->networks[i]);
+        const struct backend *b =
+            net == NULL ? NULL : map_get(&net->backends, id_slice(&view->endpoint_id));
+
+        if (b != NULL && b->group->stack[0] != '\0')
+            return b->group->stack;
+    }
+    return NULL;
+}
+
+/* Fills `c`; false: no name of ours. */
+static bool look_up(struct choice *c, const struct resolver_view *view, struct slice name)
+{
+    c->stack = own_stack(view);
+    if (c->stack != NULL && search_networks(c, view, name))
+        return true;
+    c->stack = NULL;
+    return search_networks(c, view, name);
 }
 
 /* --- Names of addresses ---------------------------------------------------------------------- */
@@ -287,7 +362,10 @@ enum resolver_verdict resolver_answer(const struct resolver_view *view, struct s
                                       struct prng *random, struct dns_query *q, uint8_t *out,
                                       size_t max, size_t *out_len)
 {
-    struct choice c = { .table = view->table, .asker = &view->endpoint_id, .random = random };
+    struct choice c = { .table = view->table,
+                        .asker = &view->endpoint_id,
+                        .random = random,
+                        .ttl_s = RESOLVER_TTL_TASK_S };
     struct dns_reply r;
 
     if (dns_query_read(query, q) < 0)
@@ -313,11 +391,9 @@ enum resolver_verdict resolver_answer(const struct resolver_view *view, struct s
     }
     if (!look_up(&c, view, slice_of_str(q->name)))
         return RESOLVER_FORWARD;
-    if (!ip_is_none(&c.vip))
-        dns_reply_add(&r, &c.vip, RESOLVER_TTL_VIP_S);
     shuffle(&c);
     for (size_t i = 0; i < c.count; i++)
-        dns_reply_add(&r, c.addrs[i], RESOLVER_TTL_TASK_S);
+        dns_reply_add(&r, c.addrs[i], c.ttl_s);
     *out_len = dns_reply_finish(&r, c.is_known ? DNS_NOERROR : DNS_NXDOMAIN);
     return RESOLVER_REPLY;
 }

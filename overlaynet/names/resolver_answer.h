@@ -9,9 +9,12 @@
  *     web.shop        "web" in network "shop"; the same for all of the above
  *     10.0.1.5        in a reverse lookup: the task or service that has it, with its network
  *
- * Names are looked up in the sandbox's networks, in their order; the first that has an address
- * answers. A name that exists but has none of the type asked for is NOERROR without answers;
- * a slot that is not there is NXDOMAIN; other names are forwarded. */
+ * A name with several owners on a network leads to all that have ready backends. Names are looked up
+ * in the sandbox's networks, in their order; the first that has an address answers. If the sandbox's
+ * own stack has the name on any of them, only its owners count, even while none is ready.
+ *
+ * A name that exists but has none of the type asked for is NOERROR without answers; a slot that is
+ * not there is NXDOMAIN; other names are forwarded. */
 #ifndef OVERLAYNET_NAMES_RESOLVER_ANSWER_H
 #define OVERLAYNET_NAMES_RESOLVER_ANSWER_H
 

@@ -308,7 +308,7 @@ static int set_group(struct service_group *g, const struct overlay_service *s)
     if (rc < 0)
         return rc;
     if (g->is_stated && g->mode == s->mode && ip_equal(&g->vip, &s->vip) && ports_equal(g, s) &&
-        names_equal(&g->names, &names)) {
+        names_equal(&g->names, &names) && strcmp(g->stack, str_or_empty(s->stack)) == 0) {
         names_free(&names);
         return 0;
     }
@@ -327,6 +327,7 @@ static int set_group(struct service_group *g, const struct overlay_service *s)
     g->ports = ports;
     g->port_count = s->port_count;
     g->names = names;
+    (void)snprintf(g->stack, sizeof(g->stack), "%s", str_or_empty(s->stack));
     g->mode = s->mode;
     g->vip = s->vip;
     g->is_stated = true;

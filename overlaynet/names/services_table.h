@@ -3,7 +3,7 @@
  *
  * Copies of the caller's services and backends, indexed for the resolver. A backend may be set
  * before its service: the service then exists as a group without a name. Names are compared
- * without case, as in the DNS, and may have several owners: the first one answers. */
+ * without case, as in the DNS, and may have several owners. */
 #ifndef OVERLAYNET_NAMES_SERVICES_TABLE_H
 #define OVERLAYNET_NAMES_SERVICES_TABLE_H
 
@@ -60,6 +60,7 @@ struct service_group {
     char service_name[OVERLAY_NAME_MAX]; /* as its backends have it; "" = none */
     struct list backends;                /* in the order in which they came */
     bool is_stated;                      /* the rest is filled */
+    char stack[OVERLAY_NAME_MAX];        /* "" = none */
     enum overlay_service_mode mode;
     struct ip_addr vip;
     struct overlay_published *ports;

@@ -18,6 +18,12 @@
 #define STACK_CONTENT_LEN_MAX (1280 * 1024) /* encoded; a log entry may hold two, and a stack */
 #define STACK_LEN_MAX         (1024 * 1024)
 
+/* Borrows the name of the service's stack; "" if it is in none. */
+static inline const char *stack_of(const struct service_spec *spec)
+{
+    return str_or_empty(str_map_get(&spec->labels, STACK_LABEL));
+}
+
 /* --- What a stack consists of. Its specs refer to other objects by name. */
 
 /* The numbers are those of kind.h. */

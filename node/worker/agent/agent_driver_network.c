@@ -226,6 +226,7 @@ static int set_service(struct agent_driver *d, const struct service_record *s)
         .network_id = s->network_id,
         .service_id = s->service_id,
         .name = s->name,
+        .stack = s->stack,
         .aliases = aliases,
         .alias_count = valid_aliases(&s->aliases, aliases),
         .mode = s->mode == ENDPOINT_VIP ? OVERLAY_VIP : OVERLAY_DNSRR,

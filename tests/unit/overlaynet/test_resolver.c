@@ -362,6 +362,51 @@ TEST(test_a_starting_task_is_found_by_its_own_names_and_by_its_peers)
     assert_string_equal(ask("7.db").first, "10.0.0.78");
 }
 
+static void add_api(const char *network, const char *name, const char *stack, const char *vip)
+{
+    const char *aliases[] = { "api", "API" };
+    const struct overlay_service s = { .network_id = services_id(network),
+                                       .service_id = services_id(name),
+                                       .name = name,
+                                       .stack = stack,
+                                       .aliases = aliases,
+                                       .alias_count = 2,
+                                       .vip = services_ip(vip) };
+
+    assert_int_equal(services_table_set(&table, &s), 1);
+}
+
+TEST(test_a_shared_alias_leads_to_all_owners_that_have_ready_backends)
+{
+    add_api("blue", "old", NULL, "10.0.0.201");
+    add_api("blue", "new", NULL, "10.0.0.202");
+    assert_string_equal(ask("api").first, "10.0.0.201");
+    services_add_backend(&table, "blue", "new", 22, true);
+    assert_int_equal(ask("api").answers, 1);
+    assert_string_equal(ask("api").first, "10.0.0.202");
+    assert_string_equal(ask("22.api").first, "10.0.0.22");
+    services_add_backend(&table, "blue", "old", 21, true);
+    assert_int_equal(ask("api").answers, 2);
+    assert_int_equal(ask("api").ttl, RESOLVER_TTL_TASK_S);
+    assert_int_equal(ask("tasks.api").answers, 2);
+}
+
+TEST(test_the_own_stack_wins_even_while_it_has_nothing_ready)
+{
+    const struct id both[] = { services_id("blue"), services_id("red") };
+
+    add_api("blue", "theirs", "admin", "10.0.0.201");
+    services_add_backend(&table, "blue", "theirs", 21, true);
+    add_api("red", "ours", "shop", "10.9.0.202");
+    services_add_backend(&table, "red", "ours", 22, false);
+    assert_string_equal(ask_of("api", DNS_TYPE_A, both, 2).first, "10.0.0.201");
+    asker = services_id("ours22");
+    assert_string_equal(ask_of("api", DNS_TYPE_A, both, 2).first, "10.9.0.202");
+    assert_int_equal(ask_of("tasks.api", DNS_TYPE_A, both, 2).answers, 0);
+    assert_string_equal(ask_of("api.shop_blue", DNS_TYPE_A, both, 2).first, "10.0.0.201");
+    assert_string_equal(ask_of("theirs", DNS_TYPE_A, both, 2).first, "10.0.0.201");
+}
+
 int main(void)
 {
 #define CASE(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
@@ -379,6 +424,8 @@ int main(void)
         CASE(test_addresses_of_ip6_in_reverse),
         CASE(test_edns_size_is_read_and_answered),
         CASE(test_a_starting_task_is_found_by_its_own_names_and_by_its_peers),
+        CASE(test_a_shared_alias_leads_to_all_owners_that_have_ready_backends),
+        CASE(test_the_own_stack_wins_even_while_it_has_nothing_ready),
     };
 
     return cmocka_run_group_tests_name("resolver", tests, NULL, NULL);

@@ -10,6 +10,7 @@
 #include "base/slice.h"
 #include "node/shared/object/capability.h"
 #include "node/shared/object/port_conflict.h"
+#include "node/shared/object/stack.h"
 #include "node/shared/object/text/template.h"
 #include "node/shared/object/work.h"
 
@@ -356,7 +357,7 @@ static void split_ports(const struct port_list *all, struct port room[OBJECT_LIS
 static void offer_service(const struct derivation *d, const struct service *s,
                           const struct network *n)
 {
-    char key[DISPATCHER_KEY_MAX], vip[64] = "";
+    char key[DISPATCHER_KEY_MAX], vip[64] = "", stack[OBJECT_NAME_LEN_MAX + 1];
     struct port ports[OBJECT_LIST_MAX];
     struct service_record r = { .service_id = s->id,
                                 .network_id = n->id,
@@ -372,6 +373,8 @@ static void offer_service(const struct derivation *d, const struct service *s,
             r.vip = vip;
         }
     }
+    if (snprintf(stack, sizeof(stack), "%s", stack_of(&s->spec)) < (int)sizeof(stack))
+        r.stack = stack;
     if (n->spec.ingress) {
         split_ports(&s->endpoint.ports, ports, &r);
         r.takes_ports = port_conflict_is_overridden(&s->spec.task);
@@ -426,6 +429,7 @@ bool dispatcher_service_differs(const struct service *before, const struct servi
     a = dispatched_part(before);
     b = dispatched_part(after);
     return !fields_equal(&service_spec_type, &a, &b) ||
+           strcmp(stack_of(&before->spec), stack_of(&after->spec)) != 0 ||
            port_conflict_is_overridden(&before->spec.task) !=
                port_conflict_is_overridden(&after->spec.task) ||
            !fields_equal(&service_endpoint_type, &before->endpoint, &after->endpoint);

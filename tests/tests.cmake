@@ -245,7 +245,8 @@ shoal_add_test(mutation/gossip 3000 bash ${CMAKE_SOURCE_DIR}/tests/mutation/goss
 
 # The longest scripts start first, so that none runs alone at the end.
 foreach(name e2e/stack/tutorial e2e/overlay/migrate e2e/chaos/smoke e2e/overlay/firewalls e2e/overlay/reach
-    e2e/release/installer e2e/upgrade/cluster_47a59ab2 e2e/upgrade/command e2e/upgrade/reboot lint/tidy)
+    e2e/release/installer e2e/upgrade/cluster_47a59ab2 e2e/upgrade/cluster_b12904fa
+    e2e/upgrade/command e2e/upgrade/reboot lint/tidy)
   if(TEST ${name})
     set_tests_properties(${name} PROPERTIES COST 1000)
   endif()

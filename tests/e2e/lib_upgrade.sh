@@ -187,6 +187,50 @@ upgrade_cluster() { # COMMIT
     say "upgraded host by host"
 }
 
+runs_version() { shoal 1 node ls --format json | holds "select(.HOSTNAME == \"h$1\") | .VERSION == \"$2\""; } # HOST VERSION
+copies() { ls -A "$WORK/1/state/runtime/volumes/.copies"; }
+expect_all_kept() {
+    expect_protected
+    expect_prints "$standby" copies
+}
+
+# A cluster upgrades itself with `shoal upgrade`, and then goes back host by host. Its services, a claimed volume with a
+# standby copy, a network rule and a grant are in use all the while. Needs lib_machines.sh and lib_maintenance.sh.
+upgrade_and_return() { # COMMIT VERSION
+    local i lead manager standby
+    need rsync
+    need_released "$1"
+    make_package "$VERSION"
+    make_released_package "$RELEASE" "$2" "$RELEASED"
+    export SHOAL=$RELEASED
+    packaged_cluster_up 4 "$2"
+    start_work
+    protect
+    expect_success 'has a standby copy on h1' shoal 1 volume standby --every 1h rows h1
+    standby=$(copies)
+    expect_all_kept
+
+    say "-- the released client and leader upgrade the cluster"
+    expect_success "^all nodes run $VERSION" shoal 1 upgrade "$(package_of "$VERSION")"
+    export SHOAL=$CURRENT
+    expect_upgraded
+    expect_all_kept
+    works_together 0
+
+    say "-- the way back: the followers, the leader, and the worker"
+    lead=$(leader 1)
+    for i in $(seq 1 3 | grep -vx "$lead") "$lead" 4; do
+        expect_exit 0 install_package "$i" "$2"
+        for manager in 1 2 3; do expect_ready "$manager" "$i"; done
+        expect_within 30 runs_version "$i" "$2"
+        say "-- host $i has gone back"
+        expect_all_kept
+        [ "$i" = 4 ] || works_together "$i"
+    done
+    expect_work_undisturbed
+    say ok
+}
+
 # --- Stored state
 
 expect_kept() { # WHAT CONDITION COMMAND..: of the object that it prints, alone or in a list

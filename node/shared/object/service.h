@@ -109,6 +109,12 @@ FIELDS_STRUCT(service_endpoint, SERVICE_ENDPOINT_FIELDS);
     X(S, 44, BYTES, LEN(TIME_ZONE_LEN_MAX), time_zone, NULL, OPTIONAL) /* TZif */
 FIELDS_STRUCT(service_spec, SERVICE_SPEC_FIELDS);
 
+/* Old clients put them into the service's spec, and not into that of its tasks. */
+static inline const struct network_target_list *service_networks(const struct service_spec *spec)
+{
+    return spec->task.networks.count > 0 ? &spec->task.networks : &spec->networks;
+}
+
 /* The tasks of a job complete. Each change of the service starts its next iteration. */
 #define JOB_STATUS_FIELDS(X, S)                                 \
     X(S, 1, STRUCT, version, iteration, "JobIteration", ALWAYS) \

@@ -12,6 +12,7 @@
 #include "node/daemon/api/json/list.h"
 #include "node/manager/control/explain/explain.h"
 #include "node/manager/control/explain/health.h"
+#include "node/manager/control/explain/names.h"
 #include "node/shared/object/work.h"
 #include "node/worker/local/local.h"
 
@@ -102,8 +103,7 @@ void handle_service_list(struct request *r)
 /* Admission knows only the cluster's networks: it would call one that `network ls` shows unknown. */
 static int refuse_local_networks(struct request *r, const struct service_spec *spec)
 {
-    const struct network_target_list *targets =
-        spec->task.networks.count > 0 ? &spec->task.networks : &spec->networks;
+    const struct network_target_list *targets = service_networks(spec);
 
     for (size_t i = 0; i < targets->count; i++) {
         const char *key = str_or_empty(targets->items[i].target);
@@ -122,6 +122,21 @@ static int refuse_local_networks(struct request *r, const struct service_spec *s
                               n->spec.name);
     }
     return 0;
+}
+
+/* Only if its networks change: scaling a service is no occasion. `now` may be NULL. */
+static int warn_of_names(struct request *r, const struct service *now, struct service_spec *spec)
+{
+    struct stack_service changed = { .name = spec->name, .spec = spec };
+    struct task_spec before = { 0 }, after = { .networks = *service_networks(spec) };
+    struct str_list texts = { 0 };
+    int rc = 0;
+
+    if (now != NULL)
+        before.networks = *service_networks(&now->spec);
+    if (!fields_equal(&task_spec_type, &before, &after))
+        rc = names_warn(request_store(r), &(struct stack_service_list){ &changed, 1 }, &texts);
+    return warnings_add_all(r, rc, &texts, NULL);
 }
 
 void handle_service_create(struct request *r)
@@ -144,6 +159,8 @@ void handle_service_create(struct request *r)
         rc = certificates_warn_of_spec(r, &spec);
     if (rc == 0)
         rc = warnings_of_service(r, &spec, NULL);
+    if (rc == 0)
+        rc = warn_of_names(r, NULL, &spec);
     fields_deinit(&service_spec_type, &spec);
     request_commit(r, rc, MHD_HTTP_CREATED,
                    json_pack("{s:s,s:o}", "ID", id.text, "Warnings", request_warnings(r)));
@@ -208,6 +225,8 @@ void handle_service_update(struct request *r)
             rc = certificates_warn_of_spec(r, &spec);
         if (rc == 0)
             rc = warnings_of_service(r, &spec, NULL);
+        if (rc == 0)
+            rc = warn_of_names(r, s, &spec);
         fields_deinit(&service_spec_type, &spec);
     }
     request_commit(r, rc, MHD_HTTP_OK,

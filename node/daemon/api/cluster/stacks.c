@@ -14,6 +14,7 @@
 #include "node/daemon/api/http/warnings.h"
 #include "node/daemon/api/images/pin.h"
 #include "node/daemon/api/images/platforms.h"
+#include "node/manager/control/explain/names.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/shared/object/capability.h"
 
@@ -159,6 +160,7 @@ static bool reset_warnings(struct request *r)
 void handle_stack_deploy(struct request *r)
 {
     struct stack_request request;
+    struct str_list texts = { 0 };
     struct admit a = { 0 };
     uint64_t revision = 0;
     int rc = 0;
@@ -174,6 +176,9 @@ void handle_stack_deploy(struct request *r)
         if (request.services.items[i].spec != NULL)
             rc = complete_spec(r, json_array_get(json_object_get(r->json, "Services"), i),
                                &request.services.items[i]);
+    if (rc == 0)
+        rc = warnings_add_all(r, names_warn(request_store(r), &request.services, &texts), &texts,
+                              NULL);
     if (rc == 0)
         rc = admit_stack_deploy(&a, r->args[0], &request, &revision);
     fields_deinit(&stack_request_type, &request);

@@ -20,8 +20,7 @@ int warnings_add(struct request *r, json_t *text)
     return json_array_append(r->warnings, taken) < 0 ? -ENOMEM : 0;
 }
 
-/* Clears `texts`. `rc` is the result of collecting them. */
-static int add_all(struct request *r, int rc, struct str_list *texts, const char *subject)
+int warnings_add_all(struct request *r, int rc, struct str_list *texts, const char *subject)
 {
     for (size_t i = 0; i < texts->count && rc == 0; i++)
         rc = warnings_add(r, subject == NULL ? json_string(texts->items[i])
@@ -34,7 +33,7 @@ int warnings_of_labels(struct request *r, const struct str_map *labels, enum lab
 {
     struct str_list texts = { 0 };
 
-    return add_all(r, labels_warn(labels, place, &texts), &texts, NULL);
+    return warnings_add_all(r, labels_warn(labels, place, &texts), &texts, NULL);
 }
 
 int warnings_of_service(struct request *r, const struct service_spec *spec, const char *subject)
@@ -43,5 +42,5 @@ int warnings_of_service(struct request *r, const struct service_spec *spec, cons
 
     if (json_array_size(r->warnings) >= WARNINGS_MAX)
         return 0;
-    return add_all(r, labels_warn_of_service(spec, &texts), &texts, subject);
+    return warnings_add_all(r, labels_warn_of_service(spec, &texts), &texts, subject);
 }

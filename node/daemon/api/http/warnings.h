@@ -10,7 +10,11 @@
 /* Takes `text`, which may be NULL.  -ENOMEM, as for the others */
 NODISCARD int warnings_add(struct request *r, json_t *text);
 
-/* Both warn of labels that have no effect. `subject` begins each text, unless it is NULL. */
+/* Clears `texts`. `rc` is the result of collecting them. `subject` begins each, unless it is NULL. */
+NODISCARD int warnings_add_all(struct request *r, int rc, struct str_list *texts,
+                               const char *subject);
+
+/* Both warn of labels that have no effect. */
 NODISCARD int warnings_of_labels(struct request *r, const struct str_map *labels,
                                  enum label_place place);
 NODISCARD int warnings_of_service(struct request *r, const struct service_spec *spec,

@@ -81,8 +81,7 @@ static void put_stack(struct json_builder *b, const struct store *store, const s
 /* Ids or names. */
 static json_t *network_targets(const struct service_spec *spec)
 {
-    const struct network_target_list *all =
-        spec->task.networks.count > 0 ? &spec->task.networks : &spec->networks;
+    const struct network_target_list *all = service_networks(spec);
     json_t *targets = json_array();
 
     for (size_t i = 0; i < all->count; i++)

@@ -516,8 +516,7 @@ static bool has_network(struct plan *p, const struct id *id)
 
 size_t allocate_wishes(struct plan *p, const struct service *s, struct network_wish **out)
 {
-    const struct network_target_list *targets =
-        s->spec.task.networks.count > 0 ? &s->spec.task.networks : &s->spec.networks;
+    const struct network_target_list *targets = service_networks(&s->spec);
     struct network_wish *wishes = arena_alloc(&p->arena, targets->count + 1, sizeof(*wishes));
     const struct network *ingress;
     size_t count = 0;

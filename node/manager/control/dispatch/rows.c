@@ -321,8 +321,7 @@ static void offer_network(const struct derivation *d, const struct network *n)
 /* Aliases that the service's spec gives on that network. */
 static struct str_list aliases_on(const struct service *s, const struct id *network)
 {
-    const struct network_target_list *targets =
-        s->spec.task.networks.count > 0 ? &s->spec.task.networks : &s->spec.networks;
+    const struct network_target_list *targets = service_networks(&s->spec);
 
     for (size_t i = 0; i < targets->count; i++)
         if (strcmp(targets->items[i].target, network->text) == 0)
@@ -385,8 +384,7 @@ static void offer_service(const struct derivation *d, const struct service *s,
 
 static void offer_service_on_networks(const struct derivation *d, const struct service *s)
 {
-    const struct network_target_list *targets =
-        s->spec.task.networks.count > 0 ? &s->spec.task.networks : &s->spec.networks;
+    const struct network_target_list *targets = service_networks(&s->spec);
     struct store_iter it;
 
     for (size_t i = 0; i < targets->count; i++) {

@@ -22,10 +22,11 @@
 #define TO_LEAVE_SUBNET "if they need to, move its services to a new network"
 #define TO_MEND_CHANGE \
     "mend the cause and update the service; `shoal service history` lists its changes"
-#define TO_UNBIND     ", or give it up: `shoal volume unbind {VOLUME}`{}"
-#define TO_BACK_UP    "`shoal volume backup {VOLUME}` makes one now"
-#define TO_RESTORE    "`shoal volume restore {}{VOLUME}` brings it back"
-#define TO_AWAIT_DATA "none can be made until its data is back"
+#define TO_TELL_NAMES_APART "use the full name of the service, or take one off the shared network"
+#define TO_UNBIND           ", or give it up: `shoal volume unbind {VOLUME}`{}"
+#define TO_BACK_UP          "`shoal volume backup {VOLUME}` makes one now"
+#define TO_RESTORE          "`shoal volume restore {}{VOLUME}` brings it back"
+#define TO_AWAIT_DATA       "none can be made until its data is back"
 
 /* clang-format off */
 #define FINDING_TABLE(F) \
@@ -107,6 +108,9 @@
       "Another network overlaps a host's network.", TO_LEAVE_SUBNET) \
     F(FINDING_SUBNET_IN_ROUTE, "subnet_overlap", SEVERITY_NOTE, \
       "Another network lies within a wider route of a host.", TO_LEAVE_SUBNET) \
+    F(FINDING_NAME_COLLISION, "name_collision", SEVERITY_NOTE, \
+      "A name means different services to different tasks. At most 16 are listed.", \
+      TO_TELL_NAMES_APART) \
     F(FINDING_PORT_CONFLICT, "port_conflict", SEVERITY_WARNING, \
       "A node leaves a published port to a program.", "{the ways out for that kind of conflict}") \
     F(FINDING_PORT_SHARED, "port_conflict", SEVERITY_NOTE, \

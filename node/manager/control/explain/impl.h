@@ -54,6 +54,9 @@ void health_check_full_socket(const struct service *s, struct cluster_health *ou
 /* labels.c: adds a finding for each label without effect. */
 void health_check_labels(const struct store *s, struct cluster_health *out);
 
+/* names.c: adds a finding for each name on which services collide. */
+void health_check_names(const struct store *s, struct cluster_health *out);
+
 /* Adds a reason that concerns the service. Never NULL: without memory it sets p.err and returns `spare`. */
 struct why_reason *explain_service_reason(struct explainer *e, enum why_code code);
 

@@ -42,8 +42,7 @@ static bool has_same_ports(const struct service_spec *a, const struct service_sp
 /* On the host's network a task is itself the program that listens. */
 static bool may_open(const struct service_spec *spec, const struct port *p, const struct node *n)
 {
-    const struct network_target_list *targets =
-        spec->task.networks.count > 0 ? &spec->task.networks : &spec->networks;
+    const struct network_target_list *targets = service_networks(spec);
 
     for (size_t i = 0; i < targets->count; i++)
         if (strcmp(str_or_empty(targets->items[i].target), "host") == 0)

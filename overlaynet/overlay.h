@@ -154,9 +154,13 @@ NODISCARD int overlay_join(struct overlay *o, const struct overlay_identity *ide
                            struct errmsg *why);
 void overlay_leave(struct overlay *o);
 
+/* A subnet that is chosen avoids the routes of all tables, since VPNs have their own. One that a user
+ * has named is refused only for the main table: the others may be for other traffic. */
+enum overlay_tables { OVERLAY_MAIN_TABLE, OVERLAY_ALL_TABLES };
+
 /* The first `cap` destinations that this host has a route to, except by default and by local networks.
  * Needs no overlay. Returns their number.  Errors of the kernel */
-NODISCARD int overlay_host_routes(struct ip_prefix *out, size_t cap);
+NODISCARD int overlay_host_routes(enum overlay_tables tables, struct ip_prefix *out, size_t cap);
 
 /* --- Desired state --------------------------------------------------------------------------- */
 

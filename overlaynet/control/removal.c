@@ -93,6 +93,8 @@ static int remove_interfaces(struct namespaces *n)
         rc = delete_link(n->nl, EGRESS_BRIDGE);
     if (rc == 0)
         rc = dir_each(n->dir.text, remove_namespace, n);
+    if (rc == 0)
+        IGNORE(netlink_prune_subnet_rules(n->nl)); /* what stays has no effect */
     if (rc == 0 && rmdir(n->dir.text) < 0)
         rc = -errno;
     netlink_close(n->nl);

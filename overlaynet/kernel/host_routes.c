@@ -22,14 +22,14 @@ static void add_route(void *ctx, const struct ip_prefix *to, uint32_t index)
         r->items[r->count++] = *to;
 }
 
-int overlay_host_routes(struct ip_prefix *out, size_t cap)
+int overlay_host_routes(enum overlay_tables tables, struct ip_prefix *out, size_t cap)
 {
     struct routes routes = { .items = out, .cap = cap };
     struct netlink *nl = NULL;
     int rc = netlink_open(&nl);
 
     if (rc == 0)
-        rc = netlink_list_routes(nl, add_route, &routes);
+        rc = netlink_list_routes(nl, tables, add_route, &routes);
     netlink_close(nl);
     return rc < 0 ? rc : (int)routes.count;
 }

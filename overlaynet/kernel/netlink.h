@@ -90,6 +90,11 @@ NODISCARD int netlink_set_last_udp_table(struct netlink *nl, uint32_t table, uin
 /* A hash of the rules and default routes that the two above make, to notice a change. 0: unknown. */
 uint64_t netlink_hash_marked_routes(struct netlink *nl);
 
+/* Adds a rule by which the main table's route to the subnet of `addr` comes before the tables of VPNs.
+ * Without that route the rule has no effect, and netlink_prune_subnet_rules() deletes it. */
+NODISCARD int netlink_set_subnet_rule(struct netlink *nl, const struct ip_addr *addr, uint8_t bits);
+NODISCARD int netlink_prune_subnet_rules(struct netlink *nl);
+
 /* Answers to ::1 may come in at this interface, once conntrack has led them back to it. What others
  * send to ::1 there is dropped by the kernel before. IPv4 has the sysctl route_localnet for this.
  */
@@ -118,9 +123,10 @@ NODISCARD int netlink_list_links(struct netlink *nl,
                                  void (*each)(void *ctx, const struct netlink_found *found),
                                  void *ctx);
 
-/* Calls back for each route of the main table, default routes excepted. */
+/* Calls back for each route but default ones. Callers with little room get the important ones first:
+ * those of the main table, then other tables' networks, then their single addresses. */
 NODISCARD int
-netlink_list_routes(struct netlink *nl,
+netlink_list_routes(struct netlink *nl, enum overlay_tables tables,
                     void (*each)(void *ctx, const struct ip_prefix *to, uint32_t index), void *ctx);
 
 #endif /* OVERLAYNET_KERNEL_NETLINK_H */

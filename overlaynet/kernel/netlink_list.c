@@ -152,7 +152,10 @@ struct ip_addr netlink_addr4(struct netlink *nl, uint32_t index)
     return s.found;
 }
 
+enum route_class { MAIN_ROUTE, OTHER_NETWORK, OTHER_ADDRESS };
+
 struct route_dump {
+    enum route_class wanted, last; /* `last`: of the classes that were seen */
     void (*each)(void *ctx, const struct ip_prefix *to, uint32_t index);
     void *ctx;
 };
@@ -179,24 +182,33 @@ static int on_route_attr(const struct nlattr *a, void *ctx)
 static int each_route(const struct nlmsghdr *h, void *ctx)
 {
     const struct rtmsg *r = mnl_nlmsg_get_payload(h);
-    const struct route_dump *d = ctx;
+    struct route_dump *d = ctx;
     struct route_found f = { .to = { .bits = r->rtm_dst_len } };
+    enum route_class class = MAIN_ROUTE;
 
-    if (r->rtm_table != RT_TABLE_MAIN || r->rtm_type != RTN_UNICAST || r->rtm_dst_len == 0)
+    if (r->rtm_type != RTN_UNICAST || r->rtm_dst_len == 0 ||
+        mnl_attr_parse(h, sizeof(*r), on_route_attr, &f) < 0 || f.to.addr.len == 0)
         return MNL_CB_OK;
-    if (mnl_attr_parse(h, sizeof(*r), on_route_attr, &f) >= 0 && f.to.addr.len != 0)
+    if (r->rtm_table != RT_TABLE_MAIN)
+        class = f.to.bits < f.to.addr.len * 8 ? OTHER_NETWORK : OTHER_ADDRESS;
+    d->last = MAX(d->last, class);
+    if (class == d->wanted)
         d->each(d->ctx, &f.to, f.index);
     return MNL_CB_OK;
 }
 
-int netlink_list_routes(struct netlink *nl,
+int netlink_list_routes(struct netlink *nl, enum overlay_tables tables,
                         void (*each)(void *ctx, const struct ip_prefix *to, uint32_t index),
                         void *ctx)
 {
     struct route_dump d = { .each = each, .ctx = ctx };
-    struct nlmsghdr *h = netlink_begin(nl, RTM_GETROUTE, NLM_F_DUMP);
-    struct rtmsg *r = mnl_nlmsg_put_extra_header(h, sizeof(*r));
+    int rc;
 
-    r->rtm_family = AF_UNSPEC;
-    return netlink_exchange(nl, h, each_route, &d);
+    do {
+        struct nlmsghdr *h = netlink_begin(nl, RTM_GETROUTE, NLM_F_DUMP);
+
+        (void)mnl_nlmsg_put_extra_header(h, sizeof(struct rtmsg)); /* all families */
+        rc = netlink_exchange(nl, h, each_route, &d);
+    } while (rc == 0 && tables == OVERLAY_ALL_TABLES && d.wanted++ < d.last);
+    return rc;
 }

@@ -95,6 +95,10 @@ static int set_up_interface(struct netlink *nl, int netns, const struct plumb_in
         rc = netlink_set_addr(nl, is.index, &iface->ip4, iface->bits4);
     if (rc == 0 && !ip_is_none(&iface->ip6))
         rc = netlink_set_addr(nl, is.index, &iface->ip6, iface->bits6);
+    if (rc == 0 && netns < 0) { /* a kernel without such rules has only one table */
+        IGNORE(netlink_set_subnet_rule(nl, &iface->ip4, iface->bits4));
+        IGNORE(netlink_set_subnet_rule(nl, &iface->ip6, iface->bits6));
+    }
     return rc;
 }
 

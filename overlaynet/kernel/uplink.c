@@ -42,7 +42,7 @@ static void add_route(void *ctx, const struct ip_prefix *to, uint32_t index)
     struct ip_prefix *items;
 
     if (r->bridge != 0 && index == r->bridge) {
-        if (to->addr.len == IP4_LEN)
+        if (to->addr.len == IP4_LEN && ip_is_none(&r->current.addr))
             r->current = *to;
         return;
     }
@@ -69,7 +69,9 @@ static int choose_subnets(struct uplink *u, const struct uplink_config *cfg, str
     struct egress_subnet_input in = { .configured = cfg->egress4, .last = cfg->last4 };
     const struct ip_prefix *conflict;
     char a[IP_PREFIX_TEXT_MAX], b[IP_PREFIX_TEXT_MAX];
-    int rc = netlink_list_routes(u->nl, add_route, &routes);
+    int rc = netlink_list_routes(
+        u->nl, ip_is_none(&cfg->egress4.addr) ? OVERLAY_ALL_TABLES : OVERLAY_MAIN_TABLE, add_route,
+        &routes);
 
     if (rc == 0 && u->bridge != 0)
         rc = netlink_list_links(u->nl, count_port, u);
@@ -117,6 +119,9 @@ int uplink_set_gateways(struct uplink *u)
 
     if (rc == 0 && netns_sysctl("ipv6/conf/" EGRESS_BRIDGE "/disable_ipv6", "0") == 0)
         rc = netlink_set_addr(u->nl, u->bridge, &gateway6, u->subnet6.bits);
+    /* A kernel without such rules has only one table. */
+    IGNORE(netlink_set_subnet_rule(u->nl, &gateway4, u->subnet4.bits));
+    IGNORE(netlink_set_subnet_rule(u->nl, &gateway6, u->subnet6.bits));
     return rc;
 }
 

@@ -100,6 +100,7 @@ int uplink_check(struct uplink *u, unsigned *changes, struct errmsg *why)
     if (rc < 0)
         return rc;
     IGNORE(uplink_set_gateways(u)); /* without the bridge, the checks of sandboxes report it */
+    IGNORE(netlink_prune_subnet_rules(u->nl)); /* what stays has no effect */
     rc = forwarding_enable(u->run_dir);
     if (rc < 0)
         return errmsg_system(why, rc,

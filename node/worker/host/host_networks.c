@@ -66,7 +66,7 @@ int host_networks_read(struct str_list *out)
     freeifaddrs(all);
     rc = netlink_open(&nl);
     if (rc == 0)
-        rc = netlink_list_routes(nl, add_route, &r);
+        rc = netlink_list_routes(nl, OVERLAY_ALL_TABLES, add_route, &r);
     netlink_close(nl);
     return rc < 0 ? rc : r.rc;
 }

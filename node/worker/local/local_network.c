@@ -124,7 +124,10 @@ static void forget(struct local *l, const struct network *n)
 static int add(struct local *l, const struct network_spec *spec, struct id id, struct errmsg *why)
 {
     struct ip_prefix routes[HOST_ROUTES_MAX];
-    int route_count = overlay_host_routes(routes, ARRAY_LEN(routes)), rc;
+    bool names_subnet = spec->ipam != NULL && spec->ipam->configs.count > 0;
+    int route_count = overlay_host_routes(names_subnet ? OVERLAY_MAIN_TABLE : OVERLAY_ALL_TABLES,
+                                          routes, ARRAY_LEN(routes)),
+        rc;
     struct network *n;
 
     if (route_count < 0)
@@ -154,7 +157,7 @@ static int add(struct local *l, const struct network_spec *spec, struct id id, s
 static bool hides_route(const struct local *l, const struct network *n)
 {
     struct ip_prefix routes[HOST_ROUTES_MAX];
-    int count = overlay_host_routes(routes, ARRAY_LEN(routes));
+    int count = overlay_host_routes(OVERLAY_ALL_TABLES, routes, ARRAY_LEN(routes));
     const struct ipam_network *subnets = ipam_network_get(l->ipam, slice_of_str(n->spec.name));
 
     return count > 0 && egress_subnet_conflict(&subnets->subnet4, routes, (size_t)count) != NULL;

@@ -28,6 +28,7 @@ arrivals() { back nft list table inet seen | sed -n 's/.*packets \([0-9]*\).*/\1
 
 traces() { # of machine 2
     machine 2 sh -c 'cd /proc/sys/net
+        ip rule && ip -6 rule
         grep -s . ipv[46]/conf/*/forwarding ipv6/conf/*/accept_ra ipv4/conf/*/route_localnet netfilter/*_tcp_timeout_close
         ls ipv4/conf; ip route show table all | grep -v fe80::; nft -s list ruleset 2>/dev/null; iptables-legacy -S
         cat /proc/mounts; ls -d /run/shoal /run/docker.sock 2>/dev/null

@@ -66,7 +66,7 @@ passes 10.201.0.2 && passes fd98::2 || fail "forwarding ended with a restart"
 # Wide routes are no conflict, and another subnet is chosen.
 subnet_of() { say "$1" status | tr ' ' '\n' | sed -n 's/^egress=//p'; }
 on_host b ip route add 172.16.0.0/12 via 10.200.0.3
-on_host b ip route add 192.168.192.0/20 via 10.200.0.3
+on_host b ip route add 192.168.192.0/20 via 10.200.0.3 table 52 # as a VPN does
 node_up b
 had=$(subnet_of b)
 [ "$had" = 192.168.128.0/18 ] || fail "the subnet is $had"

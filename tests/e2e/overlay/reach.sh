@@ -246,6 +246,13 @@ for cell in "${!CELL[@]}"; do
     grep -q " ${cell% *}: from ${cell#* }[12]$" "$WORK/probes" || fail "no probe tries the cell '$cell'"
 done
 
+for n in 1 2; do # From here on, a VPN's table has routes around all subnets of containers.
+    for subnet in 172.16.0.0/12 10.128.0.0/9 10.72.0.0/15 fd72::/15 fdf6::/16; do
+        host $n ip route add $subnet dev eth1 table 52
+    done
+    for family in -4 -6; do host $n ip $family rule add priority 5270 lookup 52; done
+done
+
 for n in 1 2; do host $n nft flush ruleset; done
 for n in 1 2; do expect_within 60 host $n nft list table inet shoal_egress; done
 walk "after a reload of the firewall has removed all rules"

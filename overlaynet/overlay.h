@@ -401,4 +401,12 @@ struct overlay_status {
 
 void overlay_status(const struct overlay *o, struct overlay_status *out);
 
+/* Where the host has lately dropped the most packets because it routes for containers only, as
+ * "from eth0 to eth1"; "" = nowhere. Asks the kernel. */
+struct overlay_unrouted {
+    char ip4[64], ip6[64];
+};
+
+struct overlay_unrouted overlay_unrouted(const struct overlay *o);
+
 #endif /* OVERLAYNET_OVERLAY_H */

@@ -1,11 +1,15 @@
 /* Rules and settings of the host: checked when they change, and with every reconciliation. */
 #include <fcntl.h>
+#include <net/if.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/sys/file.h"
 #include "overlaynet/control/overlay_op.h"
+#include "overlaynet/kernel/forwarding.h"
+#include "overlaynet/kernel/nft_list.h"
+#include "overlaynet/rules/egress.h"
 
 /* --- Checks ---------------------------------------------------------------------------------- */
 
@@ -62,6 +66,47 @@ int overlay_host_watch(struct overlay *o)
     rc = host_watch_new(o->loop, on_host_changed, o, &o->host_watch);
     overlay_host_check(o);
     return rc;
+}
+
+/* --- Packets of others that the host does not route ------------------------------------------ */
+
+struct busiest {
+    uint32_t interfaces[2];
+    uint64_t packets;
+};
+
+static int keep_busiest(void *ctx, struct slice key, uint64_t packets)
+{
+    struct busiest *b = ctx;
+
+    if (key.len == sizeof(b->interfaces) && packets > b->packets) {
+        memcpy(b->interfaces, key.ptr, key.len);
+        b->packets = packets;
+    }
+    return 0;
+}
+
+static void describe_drops(const char *set, char *out, size_t len)
+{
+    char from[IF_NAMESIZE], to[IF_NAMESIZE];
+    struct busiest b = { .packets = 0 };
+
+    if (nft_list_counted(EGRESS_TABLE, set, keep_busiest, &b) == 0 && b.packets > 0 &&
+        if_indextoname(b.interfaces[0], from) != NULL &&
+        if_indextoname(b.interfaces[1], to) != NULL)
+        (void)snprintf(out, len, "from %s to %s", from, to);
+}
+
+struct overlay_unrouted overlay_unrouted(const struct overlay *o)
+{
+    struct forwarding forwarding = forwarding_read(o->run_dir);
+    struct overlay_unrouted out = { "", "" };
+
+    if (!forwarding.for_others4)
+        describe_drops(EGRESS_DROPPED4, out.ip4, sizeof(out.ip4));
+    if (!forwarding.for_others6)
+        describe_drops(EGRESS_DROPPED6, out.ip6, sizeof(out.ip6));
+    return out;
 }
 
 /* --- The egress subnet of the last start ------------------------------------------------------- */

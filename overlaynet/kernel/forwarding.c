@@ -33,20 +33,23 @@ static const struct knob forwarding4 = { IP4_CONF, "forwarding", 0, 1 };
 static const struct knob loopback4 = { IP4_CONF, "route_localnet", 0, 1 };
 /* 0 never, 1 unless the interface forwards, 2 always. */
 static const struct knob advertisements = { IP6_CONF, "accept_ra", 1, 2 };
+/* Whether the interface has the role of a router; only ALL6 and the next one make it forward. */
+static const struct knob router6 = { IP6_CONF, "forwarding", 0, 1 };
+static const struct knob forced6 = { IP6_CONF, "force_forwarding", 0, 1 };
 /* Writing ALL6 overwrites these. */
-static const struct knob below_all6[] = { { IP6_CONF, "forwarding", 0, 1 },
-                                          { IP6_CONF, "force_forwarding", 0, 1 } };
+static const struct knob *const below_all6[] = { &router6, &forced6 };
 
 /* Two threads change settings, and one must not take for the host's what the other has written. */
 static pthread_mutex_t changing = PTHREAD_MUTEX_INITIALIZER;
 
-struct forwarding forwarding_read(void)
+struct forwarding forwarding_read(const char *run_dir)
 {
     struct forwarding f;
 
     (void)pthread_mutex_lock(&changing); /* cannot fail */
     f.for_others4 = setting_read(ALL4) == 1;
-    f.for_others6 = setting_read(ALL6) == 1 && setting_read(DEFAULT6) == 1;
+    f.for_others6 = setting_read(ALL6) == 1 && (setting_read(DEFAULT6) == 1 ||
+                                                setting_recorded(run_dir, ALL6) == SETTING_NONE);
     (void)pthread_mutex_unlock(&changing);
     return f;
 }
@@ -63,6 +66,26 @@ static struct setting_name name_of(const struct knob *k, const char *ifname)
 
     (void)snprintf(name.text, sizeof(name.text), "%s/%.15s/%s", k->family, ifname, k->setting);
     return name;
+}
+
+/* SETTING_NONE: Shoal has not changed it. */
+static int value_before(const char *run_dir, const struct knob *k, const char *ifname)
+{
+    int before = setting_recorded(run_dir, name_of(k, ifname).text);
+
+    return before != SETTING_NONE ? before : setting_recorded(run_dir, name_of(k, "default").text);
+}
+
+struct forwarding forwarding_read_interface(const char *run_dir, const char *ifname)
+{
+    struct forwarding f;
+
+    (void)pthread_mutex_lock(&changing); /* cannot fail */
+    f.for_others4 = value_before(run_dir, &forwarding4, ifname) != forwarding4.off &&
+                    setting_read(name_of(&forwarding4, ifname).text) == forwarding4.on;
+    f.for_others6 = setting_read(name_of(&forced6, ifname).text) == forced6.on;
+    (void)pthread_mutex_unlock(&changing);
+    return f;
 }
 
 typedef int (*knob_step)(const char *run_dir, const struct knob *k, const char *ifname);
@@ -129,15 +152,36 @@ static int turn_on_everywhere(const char *run_dir, const struct knob *k)
     return rc < 0 ? rc : each_interface(run_dir, k, turn_on);
 }
 
+static int stay_host(const char *run_dir, const struct knob *k, const char *ifname)
+{
+    struct setting_name name = name_of(k, ifname);
+
+    return setting_recorded(run_dir, name.text) == k->on ? 0 : setting_write(name.text, k->off);
+}
+
+/* ALL6 has made each interface a router, which ignores advertisements as soon as ifup sets accept_ra
+ * to 1 again. The record of the default shows that this is undone; 0.6.0 left it out. */
+static int undo_router_roles(const char *run_dir)
+{
+    int rc = each_interface(run_dir, &router6, stay_host);
+
+    if (rc == 0 && setting_recorded(run_dir, DEFAULT6) == SETTING_NONE)
+        rc = setting_record(run_dir, DEFAULT6, 0);
+    return rc;
+}
+
+/* Writing ALL6 deletes the default routes of interfaces whose accept_ra is not 2. */
 static int enable_ip6(const char *run_dir)
 {
     int rc = turn_on_everywhere(run_dir, &advertisements);
 
     for (size_t i = 0; rc == 0 && i < ARRAY_LEN(below_all6); i++)
-        rc = each_interface(run_dir, &below_all6[i], record_if_on);
+        rc = each_interface(run_dir, below_all6[i], record_if_on);
     if (rc == 0)
         rc = setting_change(run_dir, ALL6, 1);
-    return rc < 0 ? rc : setting_write(DEFAULT6, 0);
+    if (rc == 0)
+        rc = setting_write(DEFAULT6, 0);
+    return rc < 0 ? rc : undo_router_roles(run_dir);
 }
 
 int forwarding_enable(const char *run_dir)
@@ -147,7 +191,10 @@ int forwarding_enable(const char *run_dir)
     (void)pthread_mutex_lock(&changing); /* cannot fail */
     if (setting_read(ALL6) == 0)
         IGNORE(enable_ip6(run_dir)); /* what keeps it from writing, IPv4 reports */
-    if (setting_read(ALL4) == 0)     /* so the record says 1 only if it was always on */
+    else if (setting_read(DEFAULT6) == 0 && setting_recorded(run_dir, ALL6) == 0 &&
+             setting_recorded(run_dir, DEFAULT6) == SETTING_NONE)
+        IGNORE(undo_router_roles(run_dir));
+    if (setting_read(ALL4) == 0) /* so the record says 1 only if it was always on */
         rc = setting_record(run_dir, ALL4, 0);
     if (rc == 0)
         rc = turn_on_everywhere(run_dir, &forwarding4);
@@ -192,11 +239,8 @@ int forwarding_begin(const char *run_dir, enum forwarding_host host)
 static int turn_back_off(const char *run_dir, const struct knob *k, const char *ifname)
 {
     struct setting_name name = name_of(k, ifname);
-    int before = setting_recorded(run_dir, name.text);
 
-    if (before == SETTING_NONE)
-        before = setting_recorded(run_dir, name_of(k, "default").text);
-    if (before != k->off || setting_read(name.text) != k->on)
+    if (value_before(run_dir, k, ifname) != k->off || setting_read(name.text) != k->on)
         return 0;
     return setting_write(name.text, k->off);
 }
@@ -215,7 +259,7 @@ static int restore_ip6(const char *run_dir)
     if (setting_recorded(run_dir, ALL6) == 0 && setting_read(ALL6) == 1) {
         rc = setting_write(ALL6, 0);
         for (size_t i = 0; rc == 0 && i < ARRAY_LEN(below_all6); i++)
-            rc = each_interface(run_dir, &below_all6[i], turn_back_on);
+            rc = each_interface(run_dir, below_all6[i], turn_back_on);
     }
     return rc < 0 ? rc : each_interface(run_dir, &advertisements, turn_back_off);
 }
@@ -232,8 +276,8 @@ static int close_loopback(UNUSED const char *run_dir, const struct knob *k, cons
 
 int forwarding_restore(const char *run_dir)
 {
-    struct forwarding now = forwarding_read();
     int rc = forwarding_begin(run_dir, FORWARDING_HOST_USED);
+    struct forwarding now = forwarding_read(run_dir);
     int timeout = setting_recorded(run_dir, RESET_TIMEOUT);
 
     /* On a host that was always a router, only the interfaces that it had left out are recorded. */

@@ -19,7 +19,11 @@ struct forwarding {
     bool for_others4, for_others6; /* another program turned it on */
 };
 
-struct forwarding forwarding_read(void);
+struct forwarding forwarding_read(const char *run_dir);
+
+/* The same for packets that come in at one interface, by its own settings. For IPv4 that is known only
+ * of an interface that had its setting before Shoal came. */
+struct forwarding forwarding_read_interface(const char *run_dir, const char *ifname);
 
 enum forwarding_host { FORWARDING_HOST_NEW, FORWARDING_HOST_USED }; /* by Shoal, since its boot */
 
@@ -27,9 +31,8 @@ enum forwarding_host { FORWARDING_HOST_NEW, FORWARDING_HOST_USED }; /* by Shoal,
  * none: its settings are recorded as that version must have found them. Call it before the rest. */
 NODISCARD int forwarding_begin(const char *run_dir, enum forwarding_host host);
 
-/* Turns forwarding on for both families. A kernel that forwards IPv6 ignores routers' advertisements
- * on interfaces that do not ask for them explicitly; those that accept them now are told to, or the
- * host would lose its default route.  Errors of IPv4; a host without IPv6 is none. */
+/* Turns forwarding on for both families. Interfaces keep the role of a host in IPv6, so they still take
+ * their default route from routers' advertisements.  Errors of IPv4; a host without IPv6 is none. */
 NODISCARD int forwarding_enable(const char *run_dir);
 
 /* Makes the host remember for 1 s instead of 10 where a connection went that was reset. */

@@ -9,40 +9,51 @@
 #include "overlaynet/kernel/nft_list.h"
 #include "overlaynet/kernel/uplink_impl.h"
 
-#define BRIDGES_MAX 1024
+#define OTHERS_MAX 4096
 
-struct bridges {
-    char (*names)[OVERLAY_IFNAME_MAX];
+struct others {
+    const struct uplink *uplink;
+    struct forwarding everywhere;
+    struct egress_interface *items;
     size_t count;
 };
 
-static void add_bridge(void *ctx, const struct netlink_found *found)
+/* nft has no way to write a name with a quote. */
+static void add_other(void *ctx, const struct netlink_found *found)
 {
-    struct bridges *b = ctx;
+    struct others *all = ctx;
+    struct egress_interface other = { .is_bridge = strcmp(found->kind, "bridge") == 0 };
+    struct forwarding own;
 
-    if (strcmp(found->kind, "bridge") == 0 && strcmp(found->name, EGRESS_BRIDGE) != 0 &&
-        b->count < BRIDGES_MAX)
-        memcpy(b->names[b->count++], found->name, OVERLAY_IFNAME_MAX);
+    if (found->index == all->uplink->bridge || found->master == all->uplink->bridge ||
+        strchr(found->name, '"') != NULL || all->count == OTHERS_MAX)
+        return;
+    own = forwarding_read_interface(all->uplink->run_dir, found->name);
+    other.forwards4 = own.for_others4 && !all->everywhere.for_others4;
+    other.forwards6 = own.for_others6 && !all->everywhere.for_others6;
+    memcpy(other.name, found->name, sizeof(other.name));
+    if (other.is_bridge || other.forwards4 || other.forwards6)
+        all->items[all->count++] = other;
 }
 
 static int write_rules(struct uplink *u, struct buf *out)
 {
-    struct forwarding forwarding = forwarding_read();
-    struct bridges bridges = { .names = calloc(BRIDGES_MAX, sizeof(*bridges.names)) };
+    struct forwarding forwarding = forwarding_read(u->run_dir);
+    struct others others = { u, forwarding, calloc(OTHERS_MAX, sizeof(*others.items)), 0 };
     struct egress_rules rules = { .subnet4 = u->subnet4,
                                   .subnet6 = u->subnet6,
                                   .drops_others4 = !forwarding.for_others4,
                                   .drops_others6 = !forwarding.for_others6,
                                   .is_for_old_nft = nft_is_old() };
-    int rc = bridges.names == NULL ? -ENOMEM : netlink_list_links(u->nl, add_bridge, &bridges);
+    int rc = others.items == NULL ? -ENOMEM : netlink_list_links(u->nl, add_other, &others);
 
-    rules.bridges = (const char(*)[OVERLAY_IFNAME_MAX])bridges.names;
-    rules.bridge_count = bridges.count;
+    rules.others = others.items;
+    rules.other_count = others.count;
     if (rc == 0)
         rc = egress_write_table(&rules, out);
     if (rc == 0)
         rc = buf_append_byte(out, '\0');
-    free(bridges.names);
+    free(others.items);
     return rc;
 }
 

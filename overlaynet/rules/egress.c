@@ -10,6 +10,9 @@
 #define BOUND4 "bound4" /* ports of one address */
 #define BOUND6 "bound6"
 
+#define DROPPED_SET \
+    " { type iface_index . iface_index; size 64; flags dynamic, timeout; timeout 10m; }\n"
+
 __asm__(".pushsection .rodata\n"
         "egress_nft: .incbin \"" RULES_FILE "\"\n"
         ".byte 0\n"
@@ -20,21 +23,37 @@ static const char bound_maps[] =
     "  map bound4 { type ipv4_addr . inet_proto . inet_service : ipv4_addr . inet_service; }\n"
     "  map bound6 { type ipv6_addr . inet_proto . inet_service : ipv6_addr . inet_service; }";
 
+/* A rule ends where its set is full, so another one drops. */
+static void put_drop(const char *family, const char *set, struct buf *out)
+{
+    buf_putf(out, "    meta nfproto %s update @%s { meta iif . meta oif counter }\n", family, set);
+    buf_putf(out, "    meta nfproto %s drop\n", family);
+}
+
 static void put_others(const struct egress_rules *r, struct buf *out)
 {
     if (!r->drops_others4 && !r->drops_others6)
         return;
+    buf_put_str(out, "  set " EGRESS_DROPPED4 DROPPED_SET "  set " EGRESS_DROPPED6 DROPPED_SET);
     buf_put_str(out, "  chain others {\n");
     buf_putf(out, "    iifname %s accept\n", EGRESS_BRIDGE);
     buf_putf(out, "    oifname %s accept\n", EGRESS_BRIDGE);
     buf_putf(out, "    iifname \"%s*\" accept\n", INGRESS_IFNAME_PREFIX);
     buf_putf(out, "    oifname \"%s*\" accept\n", INGRESS_IFNAME_PREFIX);
-    for (size_t i = 0; i < r->bridge_count; i++)
-        buf_putf(out, "    iifname \"%s\" oifname \"%s\" accept\n", r->bridges[i], r->bridges[i]);
+    for (size_t i = 0; i < r->other_count; i++) {
+        const struct egress_interface *other = &r->others[i];
+
+        if (other->is_bridge)
+            buf_putf(out, "    iifname \"%s\" oifname \"%s\" accept\n", other->name, other->name);
+        if (other->forwards4)
+            buf_putf(out, "    meta nfproto ipv4 iifname \"%s\" accept\n", other->name);
+        if (other->forwards6)
+            buf_putf(out, "    meta nfproto ipv6 iifname \"%s\" accept\n", other->name);
+    }
     if (r->drops_others4)
-        buf_put_str(out, "    meta nfproto ipv4 drop\n");
+        put_drop("ipv4", EGRESS_DROPPED4, out);
     if (r->drops_others6)
-        buf_put_str(out, "    meta nfproto ipv6 drop\n");
+        put_drop("ipv6", EGRESS_DROPPED6, out);
     buf_put_str(out, "  }");
 }
 

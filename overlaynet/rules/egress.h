@@ -8,7 +8,8 @@
  * route to their addresses. That holds for the bridge, and for the interfaces on ingress and local networks.
  *
  * The host forwards packets for its containers only. If forwarding was off before, packets between
- * two other interfaces are dropped: the host does not become a router between its networks. */
+ * two other interfaces are dropped: the host does not become a router between its networks. They
+ * are counted for ten minutes, in sets whose key is the indices of both interfaces. */
 #ifndef OVERLAYNET_RULES_EGRESS_H
 #define OVERLAYNET_RULES_EGRESS_H
 
@@ -21,15 +22,23 @@
 #include "overlaynet/rules/interfaces.h"
 #include "overlaynet/rules/nft_batch.h"
 
-#define EGRESS_TABLE "shoal_egress"
+#define EGRESS_TABLE    "shoal_egress"
+#define EGRESS_DROPPED4 "dropped4"
+#define EGRESS_DROPPED6 "dropped6"
+
+/* An interface of others that is an exception. */
+struct egress_interface {
+    char name[OVERLAY_IFNAME_MAX];
+    /* Frames between its own ports are no routed packets, but br_netfilter shows them to the rules. */
+    bool is_bridge;
+    bool forwards4, forwards6; /* without Shoal too */
+};
 
 struct egress_rules {
     struct ip_prefix subnet4, subnet6; /* of the sandboxes */
     bool drops_others4, drops_others6; /* packets that are not of containers */
-    /* Other bridges: frames between their own ports are no routed packets, but br_netfilter shows them
-     * to the rules. */
-    const char (*bridges)[OVERLAY_IFNAME_MAX];
-    size_t bridge_count;
+    const struct egress_interface *others;
+    size_t other_count;
     bool is_for_old_nft; /* before 1.0.6; then egress_declare_maps() comes first */
 };
 

@@ -90,6 +90,11 @@ void overlay_status(const struct overlay *o, struct overlay_status *out)
     *out = (struct overlay_status){ .peers = o->daemon->world->computer_count - 1 };
 }
 
+struct overlay_unrouted overlay_unrouted(UNUSED const struct overlay *o)
+{
+    return (struct overlay_unrouted){ "", "" };
+}
+
 /* --- Desired state */
 
 int overlay_network_set(struct overlay *o, const struct overlay_network *network)

@@ -151,6 +151,7 @@ static int read_overlay(const struct member *m, struct node_report *out)
 {
     static const enum overlay_route worst_first[] = { OVERLAY_ROUTE_NONE, OVERLAY_ROUTE_CARRIED,
                                                       OVERLAY_ROUTE_RELAY, OVERLAY_ROUTE_DIRECT };
+    const struct overlay_unrouted unrouted = overlay_unrouted(m->overlay);
     struct overlay_counters counters;
     struct overlay_status status;
     int rc = overlay_stats(m->overlay, NULL, &counters);
@@ -162,6 +163,10 @@ static int read_overlay(const struct member *m, struct node_report *out)
     out->relayed_bytes = counters.relayed_bytes + links_counters(m->links)->forwarded_bytes;
     out->relay_refused = counters.drops.relay_limit;
     rc = str_set(&out->firewall_error, status.host_error);
+    if (rc == 0)
+        rc = str_set(&out->unrouted4, unrouted.ip4);
+    if (rc == 0)
+        rc = str_set(&out->unrouted6, unrouted.ip6);
     for (size_t i = 0; i < ARRAY_LEN(worst_first) && rc == 0; i++)
         rc = add_paths(m, worst_first[i], out);
     return rc;

@@ -60,6 +60,8 @@ FIELDS_STRUCT(refused_source, REFUSED_SOURCE_FIELDS);
     X(S, 15, LIST_STR, COUNT(REPORT_PEERS_MAX), peers_down, "PeersDown", OPTIONAL) /* ids */     \
     X(S, 16, U32, ANY, data_port, "DataPort", OPTIONAL)                                          \
     X(S, 17, STR, LEN(1024), firewall_error, "FirewallError", OPTIONAL)                          \
+    X(S, 18, STR, LEN(64), unrouted4, "UnroutedIPv4", OPTIONAL) /* "from eth0 to eth1" */        \
+    X(S, 19, STR, LEN(64), unrouted6, "UnroutedIPv6", OPTIONAL)                                  \
     X(S, 30, LIST, OF(node_path, REPORT_PATHS_MAX), paths, "Paths", OPTIONAL)                    \
     X(S, 31, U64, ANY, paths_left_out, "PathsLeftOut", OPTIONAL)                                 \
     X(S, 32, U64, ANY, relayed_bytes, "RelayedBytes", OPTIONAL)        /* between other nodes */ \

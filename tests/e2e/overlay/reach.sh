@@ -18,7 +18,8 @@ while IFS='|' read -ra fields; do
     esac
 done < <(grep '^[a-z]' reach.txt)
 
-# --- The machines: beside node N, "lanN" is on eth0 and "sideN" on eth1.
+# --- The machines: beside node N, "lanN" is on eth0 and "sideN" on eth1. "gateN" and "farN-end" are on
+# interfaces that forward IPv4 by their own setting.
 
 declare -A NETNS # by name
 
@@ -49,6 +50,15 @@ addr add fd88:$n::1/64 dev eth1 nodad
 EOF
     neighbour "lan$n" "10.99.0.10$n" "fd99::10$n" "$(address $n)" "fd99::$n"
     neighbour "side$n" "10.88.$n.2" "fd88:$n::2" "10.88.$n.1" "fd88:$n::1"
+    for name in "2 gate$n" "3 far$n-end"; do
+        i=${name% *} name=${name#* }
+        ip netns add "$CLUSTER-$name"
+        ip -n "$CLUSTER-$n" link add "eth$i" up type veth peer name eth0 netns "$CLUSTER-$name"
+        ip -n "$CLUSTER-$n" addr add "10.8$i.$n.1/24" dev "eth$i"
+        ip -n "$CLUSTER-$n" addr add "fd8$i:$n::1/64" dev "eth$i" nodad
+        host $n sysctl -qw "net.ipv4.conf.eth$i.forwarding=1"
+        neighbour "$name" "10.8$i.$n.2" "fd8$i:$n::2" "10.8$i.$n.1" "fd8$i:$n::1"
+    done
 done
 
 # --- The containers. They only lend their networks: reach.py has the servers and the clients.
@@ -155,7 +165,7 @@ done
 # --- A walk
 
 IS_ROUTER=
-is_neighbour() { [[ $1 = lan* || $1 = side* ]]; } # SOURCE
+is_neighbour() { [[ $1 = lan* || $1 = side* || $1 = gate* ]]; } # SOURCE
 
 # probe ROW SOURCE ADDRESS PORT TARGET TARGET_PORT WAY: it is open if the cell has that way.
 probe() {
@@ -206,7 +216,12 @@ probe_directly() { # ROW SOURCE TARGET TARGET_PORT TARGET_ADDRESSES
 
 probe_machine() { # SOURCE
     local n=${1: -1} name at way=routed
-    if [ -n "$IS_ROUTER" ] && is_neighbour "$1"; then way=if-router; fi
+    if [[ -n $IS_ROUTER && $1 != gate* ]] && is_neighbour "$1"; then way=if-router; fi
+    probe behind "$1" "10.83.$n.2" 80 "far$n-end" 80 $way
+    if [[ $1 = gate* ]]; then # Only that machine's replies are routed too.
+        probe machine "$1" "10.83.$n.2" 80 "far$n-end" 80 $way
+        return
+    fi
     if [[ $1 = side* ]]; then name=lan$n; else name=side$n; fi
     for at in ${OWN[$name]}; do probe machine "$1" "$at" 80 "$name" 80 $way; done
 }
@@ -215,7 +230,7 @@ probes() {
     local sources source row name port published only at
     local -A OWN PLACES
     sources=$(printf '%s\n' "${!NETNS[@]}" | grep '[12]$')
-    for name in host1 host2 lan1 lan2 side1 side2; do OWN[$name]=$(addresses $name | cut -d ' ' -f 2); done
+    for name in host1 host2 lan1 lan2 side1 side2; do OWN[$name]=$(addresses $name | grep -v '^eth[23]' | cut -d ' ' -f 2); done
     for name in app guarded solo; do
         [ -z "${NETNS[$name]:-}" ] || PLACES[$name]=$(addresses $name; for at in ${VIPS[$name]:-}; do echo "vip $at"; done)
     done
@@ -232,6 +247,7 @@ probes() {
         echo "listen ${NETNS[$name]} 80" # The process of its node is the control.
         for at in ${OWN[$name]}; do probe machine "host${name: -1}" "$at" 80 "$name" 80 routed; done
     done
+    for name in far1-end far2-end; do echo "listen ${NETNS[$name]} 80"; done
     for source in $sources; do probe_machine "$source"; done
 }
 
@@ -242,6 +258,9 @@ walk() { # STATE: with the probes that were written last
 
 probes >"$WORK/probes"
 walk "a running cluster"
+run_command shoal 1 doctor
+expect_match 'node h1: it drops IPv4 packets from eth. to eth.'
+expect_match 'node h2: it drops IPv6 packets from eth. to eth.'
 for cell in "${!CELL[@]}"; do
     grep -q " ${cell% *}: from ${cell#* }[12]$" "$WORK/probes" || fail "no probe tries the cell '$cell'"
 done
@@ -273,6 +292,7 @@ firewall() { # POLICY: as ufw does, it accepts known connections, loopback, ICMP
 -A INPUT -p icmp${version:+v6} -j ACCEPT
 -A INPUT -p tcp --dport 2377 -j ACCEPT
 -A INPUT -p udp -m multiport --dports 2377,7946,7947 -j ACCEPT
+-A FORWARD -i eth2 -o eth3 -j ACCEPT
 -A FORWARD -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT
 COMMIT
 EOF
@@ -292,7 +312,10 @@ forwarding() { # 0|1
 forwarding 1
 IS_ROUTER=1 probes >"$WORK/probes"
 walk "on nodes that the administrator has made routers"
-forwarding 0
+run_command shoal 1 doctor
+[[ $OUT != *"it drops"* ]] || fail "doctor says that a router drops packets: $OUT"
+forwarding 0 # This also resets the setting of each interface.
+unset "NETNS[gate1]" "NETNS[gate2]"
 for n in 1 2; do expect_match_within 60 'nfproto ipv6 drop' host $n nft list chain inet shoal_egress others; done
 
 for n in 2 1; do expect_exit 0 shoal $n leave --force; done

@@ -212,6 +212,37 @@ TEST(test_nothing_is_changed_that_cannot_be_recorded)
     assert_setting(ACCEPTS("lan"), 1);
 }
 
+TEST(test_only_an_interface_that_forwarded_before_does_so_for_others)
+{
+    enter_new_host();
+    set(FORWARDS4("wan.7"), 1);
+    start(FORWARDING_HOST_NEW);
+    add_interface("later");
+    assert_true(forwarding_read_interface(run_dir, "wan.7").for_others4);
+    assert_false(forwarding_read_interface(run_dir, "wan.7").for_others6);
+    assert_false(forwarding_read_interface(run_dir, "lan").for_others4);
+    assert_false(forwarding_read_interface(run_dir, "later").for_others4);
+    set(FORWARDS4("wan.7"), 0);
+    start(FORWARDING_HOST_USED);
+    assert_false(forwarding_read_interface(run_dir, "wan.7").for_others4);
+}
+
+TEST(test_interfaces_keep_their_role_in_ip6_also_after_an_older_version)
+{
+    enter_new_host();
+    set(FORWARDS6("wan.7"), 1);
+    start(FORWARDING_HOST_NEW);
+    assert_setting(FORWARDS6("lan"), 0);
+    assert_setting(FORWARDS6("wan.7"), 1);
+    assert_false(forwarding_read(run_dir).for_others6);
+    set(FORWARDS6("lan"), 1);
+    start(FORWARDING_HOST_USED);
+    assert_setting(FORWARDS6("lan"), 1);
+    settings_forget(run_dir);
+    start(FORWARDING_HOST_USED);
+    assert_setting(FORWARDS6("lan"), 0);
+}
+
 #define WITH_DIR(test) cmocka_unit_test_setup_teardown(test, make_run_dir, remove_run_dir)
 
 int main(void)
@@ -225,6 +256,8 @@ int main(void)
         WITH_DIR(test_a_router_that_was_turned_off_meanwhile_stays_off),
         WITH_DIR(test_a_host_without_a_record_stops_forwarding_with_and_without_a_new_daemon),
         WITH_DIR(test_nothing_is_changed_that_cannot_be_recorded),
+        WITH_DIR(test_only_an_interface_that_forwarded_before_does_so_for_others),
+        WITH_DIR(test_interfaces_keep_their_role_in_ip6_also_after_an_older_version),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

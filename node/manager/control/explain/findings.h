@@ -87,6 +87,10 @@
       "address, and restart its daemon") \
     F(FINDING_FIREWALL, "firewall", SEVERITY_ERROR, "A node cannot set its firewall rules.", \
       "correct the host's firewall; the daemon keeps retrying") \
+    F(FINDING_NOT_ROUTED, "not_routed", SEVERITY_NOTE, \
+      "In the last 10 minutes, a node has dropped packets that others sent through it.", \
+      "if it is meant to be a router, run `sysctl -w {SETTING}=1` there, and put that setting " \
+      "into /etc/sysctl.d") \
     F(FINDING_GOSSIP_BLOCKED, "gossip_blocked", SEVERITY_WARNING, "A node receives no probes.", \
       "allow that UDP port between all nodes, and check that no other program uses it") \
     F(FINDING_NO_PATH, "traffic_blocked", SEVERITY_ERROR, "Two running nodes have no path.", \

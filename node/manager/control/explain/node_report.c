@@ -172,6 +172,14 @@ static void check_host(struct checkup *c, const struct node_report *r)
     if (!str_is_empty(r->firewall_error))
         REPORT(c, FINDING_FIREWALL, "cannot set the rules for containers' traffic: %s",
                r->firewall_error);
+    if (!str_is_empty(r->unrouted4))
+        REPORT_WITH(c, FINDING_NOT_ROUTED, PARTICULARS("net.ipv4.ip_forward"),
+                    "it drops IPv4 packets %s, because it forwards only for containers",
+                    r->unrouted4);
+    if (!str_is_empty(r->unrouted6))
+        REPORT_WITH(c, FINDING_NOT_ROUTED, PARTICULARS("net.ipv6.conf.all.forwarding"),
+                    "it drops IPv6 packets %s, because it forwards only for containers",
+                    r->unrouted6);
     if (r->lacks_manager && c->has_leader)
         REPORT(c, FINDING_NO_MANAGER, "%s",
                "it has no connection to a leader, so its tasks are not updated");

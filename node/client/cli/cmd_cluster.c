@@ -124,26 +124,29 @@ static void print_join_command(struct invocation *in, const char *role, const ch
         role, token, addr);
 }
 
-static int print_unlock_key(struct invocation *in, bool quiet)
+static void show_unlock_key(const char *key, bool quiet)
 {
-    json_auto_t *answer = get_json(in, "/swarm/unlockkey");
-    const char *key = text_at(answer, "UnlockKey");
-    int status = EXIT_ERROR;
-
-    if (answer != NULL && *key == '\0')
-        (void)fputs("shoal: autolock is off: there is no unlock key\n", stderr);
-    else if (answer != NULL)
-        status = EXIT_OK;
-    if (status == EXIT_OK && quiet)
+    if (quiet)
         printable_printf(stdout, "%s\n", key);
-    else if (status == EXIT_OK)
+    else
         printable_printf(
             stdout,
             "After a restart, a manager needs `shoal unlock` with this key:\n\n    %s\n\n"
             "Keep it in a safe place outside the cluster: without it a manager cannot be "
             "restarted.\n",
             key);
-    return status;
+}
+
+static int print_unlock_key(struct invocation *in, bool quiet)
+{
+    json_auto_t *answer = get_json(in, "/swarm/unlockkey");
+    const char *key = text_at(answer, "UnlockKey");
+
+    if (*key != '\0')
+        show_unlock_key(key, quiet);
+    else if (answer != NULL)
+        (void)fputs("shoal: autolock is off: there is no unlock key\n", stderr);
+    return *key != '\0' ? EXIT_OK : EXIT_ERROR;
 }
 
 /* Adds what `init` and `join` have in common, and ends the body. */
@@ -242,7 +245,44 @@ static int post_spec(struct invocation *in, const json_t *swarm, const char *que
                         (long long)number_at(swarm, "Version.Index"), query));
 }
 
-static int rotate(struct invocation *in, const char *query)
+static bool has_autolock(const json_t *swarm)
+{
+    return json_is_true(at(swarm, "Spec.EncryptionConfig.AutoLockManagers"));
+}
+
+/* For a change that makes a new unlock key. That is shown first, because the manager may crash as soon
+ * as it has locked itself. Daemons up to 0.6 tell it only afterwards. */
+static int post_with_new_key(struct invocation *in, const json_t *swarm, const char *query,
+                             bool quiet)
+{
+    json_auto_t *answer = get_json(in, "/swarm/unlockkey?next=1");
+    const char *key = text_at(answer, "Next");
+    char header[128];
+    int status;
+
+    if (*key == '\0')
+        return answer != NULL && post_spec(in, swarm, query) == EXIT_OK
+                   ? print_unlock_key(in, quiet)
+                   : EXIT_ERROR;
+    show_unlock_key(key, quiet);
+    if (fflush(stdout) != 0 || ferror(stdout)) {
+        (void)fputs(
+            "shoal: cannot write the new unlock key to standard output; nothing was changed\n",
+            stderr);
+        return EXIT_ERROR;
+    }
+    (void)snprintf(header, sizeof(header), "X-Unlock-Key: %s", key);
+    client_set_header(in->client, header);
+    status = post_spec(in, swarm, query);
+    client_set_header(in->client, NULL);
+    if (status != EXIT_OK)
+        (void)fputs("shoal: the new key may not be in use; keep it and any previous one until "
+                    "`shoal unlock-key` answers\n",
+                    stderr);
+    return status;
+}
+
+static int post_query(struct invocation *in, const char *query)
 {
     json_auto_t *swarm = get_json(in, "/swarm");
 
@@ -260,8 +300,8 @@ static int run_token(struct invocation *in)
         return EXIT_USAGE;
     }
     if (args_flag(&in->args, "rotate") &&
-        rotate(in, strcmp(role, "manager") == 0 ? "&rotateManagerToken=true"
-                                                : "&rotateWorkerToken=true") != EXIT_OK)
+        post_query(in, strcmp(role, "manager") == 0 ? "&rotateManagerToken=true"
+                                                    : "&rotateWorkerToken=true") != EXIT_OK)
         return EXIT_ERROR;
     swarm = get_json(in, "/swarm");
     if (swarm == NULL)
@@ -402,15 +442,23 @@ static int change_settings(struct invocation *in, json_t *spec)
     return down_after == NULL ? EXIT_OK : set_down_after(spec, down_after);
 }
 
-/* The gossip key period is not part of Docker's settings and has its own request. */
-static int post_settings(struct invocation *in, const char *query)
+static int post_settings(struct invocation *in)
 {
     json_auto_t *swarm = get_json(in, "/swarm");
+    bool had_autolock = has_autolock(swarm);
     int status = swarm == NULL ? EXIT_ERROR : change_settings(in, json_object_get(swarm, "Spec"));
 
-    return status == EXIT_OK ? post_spec(in, swarm, query) : status;
+    if (status != EXIT_OK)
+        return status;
+    if (has_autolock(swarm) && !had_autolock)
+        return post_with_new_key(in, swarm, "", /*quiet=*/false);
+    status = post_spec(in, swarm, "");
+    return status == EXIT_OK && args_flag(&in->args, "autolock")
+               ? print_unlock_key(in, /*quiet=*/false)
+               : status;
 }
 
+/* The gossip key period is not part of Docker's settings and has its own request. */
 static int run_update(struct invocation *in)
 {
     const char *period = args_text(&in->args, "gossip-key-period", NULL);
@@ -420,23 +468,28 @@ static int run_update(struct invocation *in)
 
     if (period != NULL && duration_parse(slice_of_str(period), &ns) < 0)
         return usage("gossip-key-period", period);
-    status = post_settings(in, "");
+    status = post_settings(in);
     if (status == EXIT_OK && period != NULL) {
         (void)snprintf(query, sizeof(query), "&gossipKeyPeriod=%.64s", period);
-        status = post_settings(in, query);
+        status = post_query(in, query);
     }
-    return status == EXIT_OK && args_flag(&in->args, "autolock")
-               ? print_unlock_key(in, /*quiet=*/false)
-               : status;
+    return status;
 }
 
 /* --- Autolock */
 
 static int run_unlock_key(struct invocation *in)
 {
-    if (args_flag(&in->args, "rotate") && rotate(in, "&rotateManagerUnlockKey=true") != EXIT_OK)
-        return EXIT_ERROR;
-    return print_unlock_key(in, args_flag(&in->args, "quiet"));
+    const char *query = "&rotateManagerUnlockKey=true";
+    bool quiet = args_flag(&in->args, "quiet");
+    json_auto_t *swarm = NULL;
+
+    if (!args_flag(&in->args, "rotate"))
+        return print_unlock_key(in, quiet);
+    swarm = get_json(in, "/swarm");
+    if (!has_autolock(swarm))
+        return post_spec(in, swarm, query); /* the daemon says why it refuses */
+    return post_with_new_key(in, swarm, query, quiet);
 }
 
 static int run_unlock(struct invocation *in)

@@ -44,6 +44,8 @@ refuses 'invalid key' unlock 2 SWMKEY-1-AQIDBAUGBwgJCgsMDQ4PEBESExQVFhcYGRobHB0e
 say "-- a new key: managers follow it"
 unlock 2 "$first" || fail "the key does not unlock host 2"
 within 20 node_is 1 2 ready || fail "host 2 does not come back"
+! shoal 1 unlock-key --rotate >/dev/full || fail "a key that cannot be shown is a success"
+expect_prints "$first" shoal 1 unlock-key -q
 second=$(shoal 1 unlock-key --rotate -q)
 [ "$second" != "$first" ] || fail "the key is the old one"
 followed() { [ "$(grep -c 'needs the unlock key' "$WORK/$1/log")" = 2 ]; } # the first key, the second

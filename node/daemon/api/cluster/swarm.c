@@ -339,7 +339,11 @@ static int set_unlock_key(struct request *r, const struct cluster *c, struct sec
 {
     bool is_locked = change->spec->encryption.auto_lock;
     bool rotates = request_flag(r, "rotateManagerUnlockKey");
+    const char *shown = request_header(r, "X-Unlock-Key");
 
+    if (shown != NULL && unlock_key_parse(shown, fresh->key) < 0)
+        return errmsg_set(&r->err, ERR_INVALID,
+                          "X-Unlock-Key: must be a key from GET /swarm/unlockkey?next=1");
     if (rotates && !is_locked)
         return errmsg_set(&r->err, ERR_INVALID, "cannot rotate because autolock is not turned on");
     if (rotates || (is_locked && !c->spec.encryption.auto_lock))
@@ -417,11 +421,28 @@ void handle_swarm_update(struct request *r)
     request_commit(r, rc, MHD_HTTP_OK, NULL);
 }
 
+/* A client shows it before it makes the change, so that no crash leaves a key that was never seen. */
+static void reply_next_unlock_key(struct request *r)
+{
+    uint8_t key[UNLOCK_KEY_LEN];
+    char text[UNLOCK_KEY_TEXT_LEN];
+
+    randombytes_buf(key, sizeof(key));
+    unlock_key_format(key, text);
+    reply_json(r, MHD_HTTP_OK, json_pack("{s:s}", "Next", text));
+    sodium_memzero(key, sizeof(key));
+    sodium_memzero(text, sizeof(text));
+}
+
 void handle_swarm_unlock_key(struct request *r)
 {
     const struct cluster *c = store_the_cluster(request_store(r));
     char text[UNLOCK_KEY_TEXT_LEN] = "";
 
+    if (request_flag(r, "next")) {
+        reply_next_unlock_key(r);
+        return;
+    }
     if (c != NULL && c->spec.encryption.auto_lock && c->unlock_key.len == UNLOCK_KEY_LEN)
         unlock_key_format(c->unlock_key.ptr, text);
     reply_json(r, MHD_HTTP_OK, json_pack("{s:s}", "UnlockKey", text));

@@ -61,6 +61,7 @@ void shared_init(struct shared_rows *s)
     omap_init(&s->sources);
     omap_init(&s->due_sources);
     omap_init(&s->due_tasks);
+    omap_init(&s->due_ports);
     list_init(&s->gone);
 }
 
@@ -74,6 +75,7 @@ void shared_deinit(struct shared_rows *s)
     omap_deinit(&s->unreachable);
     omap_deinit(&s->due_sources);
     omap_deinit(&s->due_tasks);
+    omap_deinit(&s->due_ports);
 }
 
 /* --- Topics */
@@ -178,8 +180,12 @@ void shared_changed(struct shared_rows *s, const struct store_change *c)
             note(s, &s->due_tasks, id);
         break;
     case OBJECT_NODE:
+        note(s, &s->due_sources, id);
+        break;
     case OBJECT_SERVICE: /* any change: one that was quarantined has rows again */
         note(s, &s->due_sources, id);
+        if (dispatcher_service_differs(object_service(c->before), object_service(c->after)))
+            note(s, &s->due_ports, id);
         break;
     case OBJECT_NETWORK:
         s->are_services_due = true;
@@ -319,12 +325,16 @@ static void update_source(struct update *u, const struct id *id)
 {
     const struct node *n = store_node(u->rows.store, id);
     const struct service *service = store_service(u->rows.store, id);
+    struct store_iter it;
     struct list *rows;
 
     if (n != NULL)
         u->work += dispatcher_shared_rows_of_node(&u->rows, n) / 2;
     if (service != NULL)
         dispatcher_shared_rows_of_service(&u->rows, service);
+    if (omap_remove(&u->shared->due_ports, id_slice(id)) != NULL)
+        STORE_EACH_OF_SERVICE (&it, u->rows.store, id, t)
+            note(u->shared, &u->shared->due_tasks, &t->id);
     rows = omap_get(&u->shared->sources, id_slice(id));
     if (rows == NULL)
         return;

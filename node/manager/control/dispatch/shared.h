@@ -30,6 +30,7 @@ struct shared_rows {
     uint64_t horizon; /* removals up to this serial are forgotten */
 
     struct omap due_sources, due_tasks; /* ids whose rows may have changed */
+    struct omap due_ports; /* due services whose tasks' rows depend on the change too */
     bool are_services_due, is_all_due;
     bool is_updating;      /* the last update has left some */
     uint64_t current_at;   /* the entry at which none was left last; 0: never */

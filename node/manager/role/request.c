@@ -287,8 +287,10 @@ static enum admit_voter find_voter(void *ctx, const struct id *node)
 
         if ((member->flags & RAFT_VOTER) == 0 || !id_equal(&id, node))
             continue;
-        if (member->id == m->cfg.raft_id || (m->leading ? raft_driver_is_active(m->raft, member->id)
-                                                        : link_is_up(m->cfg.links, node)))
+        /* A new leader takes all members for active, and a link takes longer to time out. */
+        if (member->id == m->cfg.raft_id ||
+            (link_is_up(m->cfg.links, node) &&
+             (!m->leading || raft_driver_is_active(m->raft, member->id))))
             return VOTER_REACHABLE;
         return VOTER_UNREACHABLE;
     }

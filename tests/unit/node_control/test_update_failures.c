@@ -242,6 +242,19 @@ TEST(test_one_run_proves_a_daily_task_but_not_a_restart_loop)
     world_deinit(&w);
 }
 
+TEST(test_scaling_or_repeating_does_not_make_servers_that_exit_with_0_done)
+{
+    static const char *const next[] = { "'Mode':{'Replicated':{'Replicas':4}}", IMAGE("brief") };
+
+    for (unsigned i = 0; i < 20; i++) {
+        start(1, ON_FAILURE, "'FailureAction':'continue'");
+        update(IMAGE("brief"), i / 2);
+        update(next[i % 2], 30);
+        assert_outcome(&w, &web, "failed");
+        world_deinit(&w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -255,6 +268,7 @@ int main(void)
         cmocka_unit_test(test_only_failures_lengthen_the_delay_and_nothing_shortens_it),
         cmocka_unit_test(test_a_daily_task_keeps_its_time_on_another_node),
         cmocka_unit_test(test_one_run_proves_a_daily_task_but_not_a_restart_loop),
+        cmocka_unit_test(test_scaling_or_repeating_does_not_make_servers_that_exit_with_0_done),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -184,6 +184,8 @@ static void count_slot(struct plan *p, struct census *c, const struct slot *slot
                        struct tasks_view tasks)
 {
     const struct task *t = plan_get_task(p, &slot->live), *crashed;
+    const struct task *old = plan_get_task(p, &slot->older);
+    bool is_replaced = old == NULL || is_current(p, c->s, old);
     bool is_job = service_is_job(&c->s->spec), has_ended;
 
     c->live++;
@@ -192,12 +194,12 @@ static void count_slot(struct plan *p, struct census *c, const struct slot *slot
     has_ended = slot->live_is_dead && !restart_decide(p, c->s, t).allowed;
     if (slot->is_done || (has_ended && has_succeeded(c, t)) || is_between_runs(p, c, tasks, t)) {
         c->done++;
-        c->settled++;
+        c->settled += is_replaced;
         c->progressed_at = MAX(c->progressed_at, t->status.timestamp);
         return;
     }
     if (!is_job && !slot->live_is_dead && task_is_ready(t) && has_settled(p, c, t)) {
-        c->settled++;
+        c->settled += is_replaced;
         return;
     }
     c->working += is_job && !slot->live_is_dead && t->status.state == TASK_RUNNING;

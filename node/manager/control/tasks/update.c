@@ -117,32 +117,58 @@ static bool is_unready(const struct task *t)
 
 /* --- Progress */
 
-bool update_began_with(struct plan *p, const struct service *s, const struct task *t)
+/* Where the present change began. Scaling or repeating an update that is not done continues it. */
+struct origin {
+    uint64_t revision;
+    wall_ns at; /* 0: no update */
+};
+
+static struct origin origin_of(const struct service *s)
+{
+    struct origin o = { s->spec_version,
+                        s->update_status == NULL ? 0 : s->update_status->started_at };
+
+    for (const struct revision *r = revision_present(s);
+         r != NULL && r != s->revisions.items && r->carries_on && r[-1].outcome != OUTCOME_DONE &&
+         r[-1].cause != REVISION_REVERT;
+         r--)
+        o = (struct origin){ r[-1].number, r[-1].made_at };
+    return o;
+}
+
+static bool was_there_at(struct plan *p, struct origin o, const struct task *t)
 {
     const struct task *stored;
 
-    if (s->update_status == NULL || t->spec_version == s->spec_version ||
-        t->status.state < TASK_ASSIGNED)
+    if (o.at == 0 || t->spec_version >= o.revision || t->status.state < TASK_ASSIGNED)
         return false;
     if (!task_state_is_terminal(t->status.state))
         return !task_is_dead(p, t);
     stored = store_task(p->store, &t->id); /* its time is by the managers' clocks */
-    return stored != NULL && (!task_state_is_terminal(stored->status.state) ||
-                              stored->updated_at >= s->update_status->started_at);
+    return stored != NULL &&
+           (!task_state_is_terminal(stored->status.state) || stored->updated_at >= o.at);
 }
 
-/* Of the old tasks that have not exited by themselves, the one that started first; NULL: none. */
+bool update_began_with(struct plan *p, const struct service *s, const struct task *t)
+{
+    return s->update_status != NULL &&
+           (was_there_at(p, (struct origin){ s->spec_version, s->update_status->started_at }, t) ||
+            was_there_at(p, origin_of(s), t));
+}
+
+/* Of the old tasks that ran at the origin, the one that started first; NULL: none. */
 static const struct task *longest_running(struct plan *p, const struct service *s,
-                                          struct tasks_view tasks)
+                                          struct origin origin, struct tasks_view tasks)
 {
     const struct task *found = NULL;
 
     for (size_t i = 0; i < tasks.count; i++) {
         const struct task *t = tasks.items[i];
 
-        if ((t->status.state == TASK_RUNNING || t->status.state == TASK_SHUTDOWN) &&
+        if ((t->status.state == TASK_RUNNING || t->status.state == TASK_SHUTDOWN ||
+             t->status.timestamp >= origin.at) &&
             t->running_since != 0 && (found == NULL || t->running_since < found->running_since) &&
-            update_began_with(p, s, t))
+            was_there_at(p, origin, t) && update_is_dirty(s, t, plan_get_node(p, &t->node_id)))
             found = t;
     }
     return found;
@@ -152,17 +178,18 @@ static const struct task *longest_running(struct plan *p, const struct service *
  * nothing in an automatic rollback, whose old tasks are the faulty ones. */
 int64_t update_run_expected(struct plan *p, const struct service *s)
 {
+    const struct origin origin = origin_of(s);
     struct tasks_view tasks;
     const struct task *old;
     int64_t shown;
 
-    if (s->update_status == NULL || s->previous_spec == NULL)
+    if (origin.at == 0 || s->previous_spec == NULL)
         return 0;
     tasks = plan_tasks_of_service(p, &s->id);
-    old = longest_running(p, s, tasks);
+    old = longest_running(p, s, origin, tasks);
     if (old == NULL)
         return 0;
-    shown = s->update_status->started_at - old->running_since;
+    shown = origin.at - old->running_since;
     if (shown >= update_monitor(s))
         return update_monitor(s);
     for (size_t i = 0; i < tasks.count; i++)
@@ -297,7 +324,10 @@ static void measure_slot(struct plan *p, const struct service *s, const struct s
     }
     if (t->spec_version != s->spec_version) {
         /* The task need not be replaced, but the previous update may have just started it. */
-        out->busy += is_unready(t) && t->status.state >= TASK_ASSIGNED;
+        const struct task *old = plan_get_task(p, &slot->older);
+
+        out->busy += (is_unready(t) && t->status.state >= TASK_ASSIGNED) ||
+                     (old != NULL && update_is_dirty(s, old, plan_get_node(p, &old->node_id)));
         return;
     }
     stalled->never_placed += !r->had_node && !r->ever_had_node;

@@ -193,10 +193,13 @@ static void update_node(struct world *w, const struct node *n, const struct node
     struct sim_loop *before = loop_enter(&at->loop);
 
     manager_admit(manager_of(at), &a, &t, &why);
-    if (admit_node_update(&a, &n->id, n->version.index, spec) == 0)
+    if (admit_node_update(&a, &n->id, n->version.index, spec) == 0) {
+        if (spec->role != ROLE_MANAGER)
+            check_majority(at, &n->id);
         manager_propose(manager_of(at), &t, on_node_updated, w);
-    else
+    } else {
         fields_deinit(&transaction_type, &t);
+    }
     loop_leave(before);
     loop_poke(&at->loop);
 }

@@ -47,7 +47,10 @@ int __wrap_rows_assign(struct rows *r, const struct assign *a, rows_on_change on
 
 int __wrap_rows_assign(struct rows *r, const struct assign *a, rows_on_change on_change, void *ctx)
 {
-    return __real_rows_assign(r, a, on_row, &(struct observer){ on_change, ctx });
+    int rc = __real_rows_assign(r, a, on_row, &(struct observer){ on_change, ctx });
+
+    running_daemon()->has_whole_rows = rc == 0 && !r->staging && r->last_part == 0;
+    return rc;
 }
 
 static struct slice row_of(const char *entry)

@@ -1,4 +1,4 @@
-/* chaos/sim/cluster/change_rules.c - The rules of changes: each gets an outcome, none that the cluster
+/* chaos/sim/cluster/change_rules.c - The rules of changes: each gets a true outcome, none that the cluster
  * makes costs a working task, a job that must not be restarted runs once, a deploy finishes or
  * reverts. */
 #include <inttypes.h>
@@ -22,7 +22,9 @@ enum { IMAGES_LEN = 64 };
 struct change_rules {
     struct sim_run *runs; /* that have begun */
     size_t run_count;
-    char good[IMAGES_LEN]; /* the images that a failed deploy has to bring back */
+    char good[IMAGES_LEN];          /* the images that a failed deploy has to bring back */
+    uint64_t revision;              /* of MIX_SERVICE */
+    bool is_done, replaces_servers; /* that revision */
 };
 
 void change_rules_init(struct world *w)
@@ -161,6 +163,65 @@ static void check_stop(struct world *w, const struct store *store,
                    old->id.text, s->spec.name);
 }
 
+/* --- "Done" means that the wanted tasks run the wanted spec, as far as the managers know */
+
+static bool has_wanted_spec(const struct service *s, const struct task *t)
+{
+    return strcmp(t->spec.container->image, s->spec.task.container->image) == 0 &&
+           t->ports.items[0].target_port == s->spec.endpoint->ports.items[0].target_port;
+}
+
+static bool replaces_servers(const struct world *w, const struct store *store,
+                             const struct service *s)
+{
+    struct store_iter it;
+
+    STORE_EACH_OF_SERVICE (&it, store, &s->id, t) {
+        const struct computer *c = computer_by_id(w, &t->node_id);
+        const struct sim_container *k = c == NULL ? NULL : container_find(c, t->id.text);
+
+        if (k != NULL && k->state == CONTAINER_RUNNING && task_is_live(t) &&
+            !has_wanted_spec(s, t) && works(w, store, s, t))
+            return true;
+    }
+    return false;
+}
+
+/* A task that has exited with 0 may stay so, unless its version does that in place of serving. */
+static void check_done(struct world *w, const struct store *store)
+{
+    const struct service *s = object_service(store_find_name(store, OBJECT_SERVICE, MIX_SERVICE));
+    struct change_rules *r = w->change_rules;
+    struct change_outcome outcome;
+    uint64_t slots = 0; /* a bit for each */
+    struct store_iter it;
+
+    if (s == NULL || (r->revision == s->spec_version && r->is_done))
+        return;
+    if (r->revision != s->spec_version)
+        r->replaces_servers = replaces_servers(w, store, s);
+    r->revision = s->spec_version;
+    CHECK(outcome_read(store, clock_wall(), s, s->spec_version, &outcome) == 0);
+    r->is_done = outcome.state == OUTCOME_DONE;
+    if (!r->is_done)
+        return;
+    w->result.tallies[TALLY_DONE]++;
+    STORE_EACH_OF_SERVICE (&it, store, &s->id, t) {
+        bool runs = task_is_live(t) && t->status.state == TASK_RUNNING;
+        bool rests =
+            t->status.state == TASK_COMPLETE && t->spec.restart->condition != RESTART_ANY &&
+            !(r->replaces_servers && strstr(t->spec.container->image, IMAGE_THAT_QUITS) != NULL);
+
+        if (runs && !has_wanted_spec(s, t))
+            world_fail(w, "revision %" PRIu64 " is done, but task %.6s runs another spec",
+                       r->revision, t->id.text);
+        slots |= (uint64_t)((runs || rests) && has_wanted_spec(s, t)) << t->slot % 64;
+    }
+    if ((uint64_t)__builtin_popcountll(slots) < service_replicas(&s->spec))
+        world_fail(w, "revision %" PRIu64 " is done, but only %d of %" PRIu64 " replicas run it",
+                   r->revision, __builtin_popcountll(slots), service_replicas(&s->spec));
+}
+
 /* --- No update takes a serving task from a node that has yet to fetch the new image */
 
 static void check_prepulled(struct world *w, const struct store *store, const struct task *next)
@@ -269,4 +330,5 @@ void check_change_rules(struct world *w, const struct store *store,
             !task_is_live(object_task(c->after)))
             check_stop(w, store, changes, object_task(c->after));
     }
+    check_done(w, store);
 }

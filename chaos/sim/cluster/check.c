@@ -11,6 +11,8 @@
 #include "base/err.h"
 #include "base/slice.h"
 #include "chaos/sim/cluster/sim.h"
+#include "node/manager/role/manager_impl.h"
+#include "node/manager/role/membership.h"
 #include "raft/raft_msg.h"
 
 enum { TERMS_MAX = 4096, ENTRIES_MAX = 1 << 16 };
@@ -128,6 +130,40 @@ int __wrap_link_send(struct links *l, const struct id *to, enum link_channel cha
     if (channel == LINK_RAFT && !d->loop.dead)
         check_raft_message(d->world, d->computer->index, message);
     return __real_link_send(l, to, channel, message);
+}
+
+/* --- No accepted command costs the majority. A leader needs some time to notice that a voter is gone. */
+
+#define NOTICED_NS (3 * NS_PER_S)
+
+void check_majority(const struct daemon *leader, const struct id *demoted)
+{
+    const struct manager *m = manager_of(leader);
+    const struct raft_conf *conf = raft_driver_conf(m->raft);
+    struct world *w = leader->world;
+    unsigned up = 0, gone = 0;
+    bool had_vote = false;
+
+    for (uint32_t i = 0; i < conf->member_count; i++) {
+        const struct id id = membership_node_id(&conf->members[i]);
+        const struct node *n = store_node(manager_store(m), &id);
+        const struct computer *c = n == NULL ? NULL : computer_by_id(w, &n->id);
+
+        if (c == NULL || n->spec.role != ROLE_MANAGER || (conf->members[i].flags & RAFT_VOTER) == 0)
+            continue;
+        if (id_equal(&n->id, demoted))
+            had_vote = c->daemon == leader || (c->daemon != NULL && n->status.state == NODE_READY &&
+                                               link_is_up(m->cfg.links, &n->id) &&
+                                               raft_driver_is_active(m->raft, conf->members[i].id));
+        else if (c->daemon == NULL &&
+                 w->clock.now > MAX(c->ran_at, leader->loop.paused_until) + NOTICED_NS)
+            gone++;
+        else
+            up++;
+    }
+    if (had_vote && gone > 0 && up == gone)
+        world_fail(w, "a demotion is accepted that leaves %u of %u managers running", up,
+                   up + gone);
 }
 
 /* --- Refusals that a member only logs or counts: here every peer is our own code */
@@ -336,8 +372,11 @@ void check_periodically(struct world *w)
     const struct store *s = leader == NULL ? NULL : manager_store(manager_of(leader));
     struct store_iter it;
 
-    for (unsigned i = 0; i < w->computer_count; i++)
+    for (unsigned i = 0; i < w->computer_count; i++) {
         check_certificate(&w->computers[i]);
+        if (w->computers[i].daemon != NULL)
+            w->computers[i].ran_at = w->clock.now;
+    }
     if (s == NULL)
         return;
     for (unsigned i = 0; i < w->computer_count; i++)

@@ -156,7 +156,7 @@ void check_requests(struct computer *c)
     if (leader == NULL || w->over || is_new(c))
         return;
     STORE_EACH (&it, manager_store(manager_of(leader)), OBJECT_SERVICE, struct service, s) {
-        if (s->endpoint.ports.count == 0)
+        if (s->endpoint.ports.count == 0 || strcmp(s->spec.name, MIX_SERVICE) == 0)
             continue;
         watch_service(w, manager_store(manager_of(leader)), s, &since);
         if (w->clock.now > *since + SERVED_NS && !is_served(w, c, &s->id))

@@ -14,7 +14,6 @@
 #include "node/manager/control/tasks/canary.h"
 #include "node/manager/control/tasks/outcome.h"
 
-#define SERVICE   "app"
 #define JOB       "job"
 #define SECRET_OF "key"
 #define IMPATIENT 0.25 /* chance of a request during a change */
@@ -55,6 +54,10 @@ struct parts {
     struct network_target network;
     struct file_target file;
     struct secret_ref secret;
+    struct port port;
+    struct endpoint_spec endpoint;
+    struct spread zones;
+    struct placement_preference preference;
     struct service_spec spec;
 };
 
@@ -114,6 +117,27 @@ static void make_job(struct parts *p, uint64_t completions)
     p->restart.condition = RESTART_NONE;
 }
 
+/* What users tune from one version to the next. A bad version may also exit with 0. */
+static void vary(struct mixer *u, struct parts *p)
+{
+    p->port = (struct port){ .published_port = MIX_PORT, .target_port = draws(u, 0.3) ? 8000 : 80 };
+    p->endpoint.ports = (struct port_list){ &p->port, 1 };
+    p->spec.endpoint = &p->endpoint;
+    p->update.parallelism = draws(u, 0.3) ? 1 : 2;
+    p->update.max_failure_ratio = draws(u, 0.3) ? 0.4 : 0;
+    p->update.delay = draws(u, 0.2) ? 500 * (int64_t)NS_PER_MS : 0;
+    p->restart_delay *= draws(u, 0.2) ? 2 : 1;
+    p->restart.condition = draws(u, 0.4) ? RESTART_ON_FAILURE : RESTART_ANY;
+    if (p->image[0] == 'b' && draws(u, 0.5))
+        (void)snprintf(p->image, sizeof(p->image), IMAGE_THAT_QUITS ":%u", u->serial);
+    if (p->spec.task.placement == NULL && draws(u, 0.4)) {
+        p->zones.descriptor = unconst("node.labels.zone");
+        p->preference.spread = &p->zones;
+        p->placement = (struct placement){ .preferences = { &p->preference, 1 } };
+        p->spec.task.placement = &p->placement;
+    }
+}
+
 /* --- Looking */
 
 static const struct service *named(const struct store *s, const char *name)
@@ -135,6 +159,8 @@ static bool needs_repair(const struct store *store, const struct service *s)
 
     if (c->secrets.count > 0 && id_parse(slice_of_str(c->secrets.items[0].secret_id), &id) == 0 &&
         is_bad_secret(store_secret(store, &id)))
+        return true;
+    if (s->spec.task.restart->condition != RESTART_ANY) /* a task may have ended for good */
         return true;
     return strncmp(c->image, "bad", 3) == 0 || canary_is_active(s) || state == UPDATE_PAUSED ||
            state == UPDATE_ROLLBACK_PAUSED ||
@@ -162,7 +188,7 @@ static enum outcome_state outcome_of(const struct admit *a, const struct service
 
 const char *mix_unsettled(const struct store *store)
 {
-    const struct service *s = named(store, SERVICE);
+    const struct service *s = named(store, MIX_SERVICE);
 
     return (s != NULL && needs_repair(store, s)) || stack_needs_repair(store)
                ? "a user cannot repair its service"
@@ -171,10 +197,10 @@ const char *mix_unsettled(const struct store *store)
 
 /* --- Asking. Each returns what it has asked for, or TALLIES. */
 
-/* For requests that have to be admitted. */
+/* For requests that have to be admitted, except canaries on top of an unfinished change of ports. */
 static enum tally must(struct mixer *u, const struct admit *a, int rc, enum tally what)
 {
-    if (rc < 0)
+    if (rc < 0 && strstr(a->err->text, "canaries cannot have other ports") == NULL)
         world_fail(u->world, "a user is refused (%s): %s", tally_names[what], a->err->text);
     return rc < 0 ? TALLIES : what;
 }
@@ -190,25 +216,29 @@ static int put(struct admit *a, const struct service *s, const struct service_sp
 static enum tally update(struct mixer *u, struct admit *a, const struct service *s,
                          const struct secret *secret)
 {
-    bool has_canary = s != NULL && draws(u, 0.4);
+    bool has_canary = s != NULL && draws(u, 0.4), is_bad;
     struct parts p;
 
-    begin_spec(u, &p, SERVICE, s == NULL ? BAD / 3 : BAD);
+    begin_spec(u, &p, MIX_SERVICE, s == NULL ? BAD / 3 : BAD);
     make_replicated(&p, s == NULL ? prng_range(&u->prng, 2, 3) : service_replicas(&s->spec));
+    is_bad = p.image[0] == 'b' || p.spec.task.placement != NULL;
+    vary(u, &p);
     (void)snprintf(p.secret_id, sizeof(p.secret_id), "%s", secret->id.text);
     p.file.name = unconst(SECRET_OF);
     p.secret = (struct secret_ref){ &p.file, p.secret_id, p.file.name };
     p.container.secrets = (struct secret_ref_list){ &p.secret, 1 };
     p.network.target = unconst("net");
     p.spec.task.networks = (struct network_target_list){ &p.network, 1 };
+    if (has_canary) /* they must have the ports of the old tasks */
+        p.spec.endpoint = s->spec.endpoint;
     if (has_canary)
         add_label(&p, LABEL_CANARY, "1");
     if (has_canary && draws(u, 0.4))
         add_label(&p, LABEL_CANARY_CHECK, draws(u, BAD) ? "false" : "true");
     return must(u, a, put(a, s, &p.spec),
-                has_canary                                           ? TALLY_CANARIES
-                : p.image[0] == 'b' || p.spec.task.placement != NULL ? TALLY_BAD_UPDATES
-                                                                     : TALLY_UPDATES);
+                has_canary ? TALLY_CANARIES
+                : is_bad   ? TALLY_BAD_UPDATES
+                           : TALLY_UPDATES);
 }
 
 static enum tally scale(struct mixer *u, struct admit *a, const struct service *s)
@@ -218,6 +248,30 @@ static enum tally scale(struct mixer *u, struct admit *a, const struct service *
 
     spec.mode.replicated = &(struct replicated){ &replicas };
     return must(u, a, put(a, s, &spec), TALLY_SCALINGS);
+}
+
+static enum tally change_port(struct mixer *u, struct admit *a, const struct service *s)
+{
+    struct port port = s->spec.endpoint->ports.items[0];
+    struct service_spec spec = s->spec; /* borrows */
+
+    port.target_port++;
+    spec.endpoint = &(struct endpoint_spec){ .ports = { &port, 1 } };
+    return must(u, a, put(a, s, &spec), TALLY_PORTS);
+}
+
+static enum tally change_zone(struct mixer *u, struct admit *a)
+{
+    const struct computer *c = &u->world->computers[prng_below(&u->prng, u->world->computer_count)];
+    const struct node *n = c->is_outside ? NULL : store_node(a->store, &c->cert.node);
+    struct str_map_item zone = { unconst("zone"), unconst(draws(u, 0.5) ? "east" : "west") };
+    struct node_spec spec;
+
+    if (n == NULL)
+        return TALLIES;
+    spec = n->spec; /* borrows */
+    spec.labels = (struct str_map){ .items = &zone, .count = 1 };
+    return must(u, a, admit_node_update(a, &n->id, n->version.index, &spec), TALLY_ZONES);
 }
 
 static enum tally rotate(struct mixer *u, struct admit *a, const struct secret *secret)
@@ -253,13 +307,15 @@ static enum tally change_service(struct mixer *u, struct admit *a)
 {
     const struct secret *secret =
         object_secret(store_find_name(a->store, OBJECT_SECRET, SECRET_OF));
-    const struct service *s = named(a->store, SERVICE);
+    const struct service *s = named(a->store, MIX_SERVICE);
     enum outcome_state outcome;
 
     if (secret == NULL || s == NULL)
         return u->world->healing ? TALLIES
                : secret == NULL  ? create_secret(u, a)
                                  : update(u, a, NULL, secret);
+    if (draws(u, 0.1))
+        return change_zone(u, a);
     outcome = outcome_of(a, s);
     if ((outcome == OUTCOME_IN_PROGRESS && !draws(u, IMPATIENT)) ||
         (u->world->healing && !needs_repair(a->store, s)))
@@ -270,6 +326,8 @@ static enum tally change_service(struct mixer *u, struct admit *a)
         return rotate(u, a, secret);
     if (draws(u, 0.25))
         return roll_back(u, a, s);
+    if (canary_count(&s->spec) == 0 && draws(u, 0.15))
+        return change_port(u, a, s);
     return draws(u, 0.3) ? scale(u, a, s) : update(u, a, s, secret);
 }
 

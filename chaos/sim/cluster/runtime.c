@@ -196,6 +196,7 @@ static void create(struct op *op)
         k->task = task->id;
         k->service = task->service_id;
         k->slot = task->slot;
+        k->port = task->ports.count == 0 ? 0 : task->ports.items[0].target_port;
         k->epoch = task->volumes.count == 0 ? 0 : task->volumes.items[0].epoch;
     }
     if (task != NULL && task->job_iteration != NULL)
@@ -216,7 +217,8 @@ static void on_early_end(void *ctx, UNUSED uint64_t arg)
 
     k = e->computer->world->over ? NULL : container_find(e->computer, e->id);
     if (k != NULL)
-        container_exit(e->computer, k, k->is_bad ? 1 : 0);
+        container_exit(e->computer, k,
+                       k->is_bad && strstr(k->spec.image, IMAGE_THAT_QUITS) == NULL ? 1 : 0);
     free(e);
 }
 

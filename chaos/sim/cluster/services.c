@@ -14,14 +14,16 @@
 enum { APPLY_MS_MAX = 60, PAUSE_MS = 200 };
 
 struct sim_backend {
-    struct id endpoint, service;
-    bool ready;
+    struct id endpoint, service, network;
+    bool ready, has_target;
+    uint16_t target; /* of the published port, instead of its service's */
 };
 
 struct overlay_services {
     struct daemon *daemon;
-    struct omap stated; /* network and endpoint id -> struct sim_backend *, owned */
-    bool is_due;        /* changes will be in force soon */
+    struct omap stated;           /* network and endpoint id -> struct sim_backend *, owned */
+    struct sim_backend published; /* where MIX_PORT leads: its service, network and target */
+    bool is_due;                  /* changes will be in force soon */
     void (*on_applied)(void *ctx);
     void *applied_ctx;
     uint64_t awaited; /* number of the call that waits */
@@ -73,6 +75,24 @@ void overlay_services_suspect(UNUSED struct overlay_services *s, UNUSED const st
 
 /* --- In force */
 
+/* A task that gets its requests at another port is as good as stopped. */
+static void check_target(const struct overlay_services *s, const struct sim_backend *b)
+{
+    struct world *w = s->daemon->world;
+    unsigned target = b->has_target ? b->target : s->published.target;
+
+    if (!s->daemon->has_whole_rows || !b->ready || !id_equal(&b->service, &s->published.service) ||
+        !id_equal(&b->network, &s->published.network))
+        return;
+    for (unsigned i = 0; i < w->computer_count; i++) {
+        const struct sim_container *k = container_find(&w->computers[i], b->endpoint.text);
+
+        if (k != NULL && k->state == CONTAINER_RUNNING && k->port != target)
+            world_fail(w, "%u: task %.6s listens on port %u, but gets its requests at %u",
+                       s->daemon->computer->index, b->endpoint.text, k->port, target);
+    }
+}
+
 static void apply(struct overlay_services *s)
 {
     struct omap *routes = &s->daemon->computer->routes;
@@ -83,6 +103,7 @@ static void apply(struct overlay_services *s)
 
         CHECK(copy != NULL);
         *copy = *(const struct sim_backend *)omap_value(n);
+        check_target(s, copy);
         CHECK(omap_set(routes, omap_key(n), copy) == 0);
     }
     check_requests(s->daemon->computer);
@@ -161,8 +182,13 @@ int overlay_backend_set(struct overlay_services *s, const struct overlay_backend
     struct sim_backend *b = omap_open_record(&s->stated, key, sizeof(*b));
 
     CHECK(b != NULL);
-    *b = (struct sim_backend){ backend->endpoint_id, backend->service_id,
-                               backend->ready && !backend->gateway };
+    *b = (struct sim_backend){ .endpoint = backend->endpoint_id,
+                               .service = backend->service_id,
+                               .network = backend->network_id,
+                               .ready = backend->ready && !backend->gateway,
+                               .has_target = backend->target_count > 0 };
+    if (b->has_target)
+        b->target = backend->targets[0].target_port;
     change(s);
     return 0;
 }
@@ -181,9 +207,14 @@ void overlay_services_settle(struct overlay_services *s)
     change(s);
 }
 
-int overlay_service_set(UNUSED struct overlay_services *s,
-                        UNUSED const struct overlay_service *service)
+int overlay_service_set(struct overlay_services *s, const struct overlay_service *service)
 {
+    if (service->port_count > 0 && service->ports[0].published_port == MIX_PORT) {
+        s->published = (struct sim_backend){ .service = service->service_id,
+                                             .network = service->network_id,
+                                             .target = service->ports[0].target_port };
+        change(s);
+    }
     return 0;
 }
 

@@ -44,6 +44,7 @@ struct computer {
     bool powered;
     struct daemon *daemon; /* NULL: the program does not run */
     unsigned lives;
+    mono_ns ran_at; /* when its daemon was last seen to run */
 
     mono_ns disk_fails_until; /* all writes do */
     struct disk_mem *raft_disk;
@@ -83,7 +84,8 @@ struct sim_container {
     uint64_t slot;
     uint64_t epoch; /* of the claim of its volume; 0: none */
     mono_ns started;
-    bool is_bad; /* its program fails soon */
+    uint32_t port; /* on which its program listens; 0: none */
+    bool is_bad;   /* its program fails soon */
     bool is_job, runs_once;
     struct sim_run run;
 };
@@ -107,6 +109,7 @@ struct daemon {
     struct buf journal;  /* of the agent's rows; kept until the world ends */
     uint64_t store_hash; /* of the manager's store; 0: not known */
     uint64_t added_hash; /* of the objects that the last entry wrote, as encoded for the disk */
+    bool has_whole_rows; /* the last frame has ended an assignment whose sum was right */
     bool stopping;       /* asked to end */
     bool has_departed;   /* its containers were stopped for a shutdown */
     bool is_closing, is_closed;
@@ -221,6 +224,8 @@ void check_changes(struct daemon *d, const struct store_changes *changes);
 void check_reset(struct daemon *d, const struct store *s); /* it is written as a whole */
 void check_container_started(struct computer *c, struct sim_container *k);
 void check_container_stopping(struct computer *c, const struct sim_container *k);
+void check_majority(const struct daemon *leader,
+                    const struct id *demoted); /* it has accepted that */
 void check_periodically(struct world *w);
 
 /* --- assignment.c: which row a node lacks, or should not have; NULL: none */
@@ -242,8 +247,10 @@ void check_runs_once(struct computer *c, const struct sim_container *k); /* it h
 const char *outcomes_unsettled(struct daemon *leader);
 
 /* --- mix.c: users who mix all kinds of change */
-#define MIX_STACK "k"
-enum { MIX_STACK_SERVICES = 3 };
+#define MIX_STACK        "k"
+#define MIX_SERVICE      "app"
+#define IMAGE_THAT_QUITS "bad0" /* its program exits with 0 at once */
+enum { MIX_STACK_SERVICES = 3, MIX_PORT = 8080 };
 extern const char *const mix_stack_services[MIX_STACK_SERVICES];
 void mix_begin(struct world *w);
 void mix_deinit(struct world *w);

@@ -67,6 +67,9 @@
     X(TALLY_SECRETS, "secrets")                              \
     X(TALLY_ROTATIONS, "rotations")                          \
     X(TALLY_SCALINGS, "scalings")                            \
+    X(TALLY_PORTS, "changes of ports")                       \
+    X(TALLY_ZONES, "changes of zones")                       \
+    X(TALLY_DONE, "changes seen to be done")                 \
     X(TALLY_DRAINS, "drains")                                \
     X(TALLY_STOPS, "working tasks stopped")                  \
     X(TALLY_PREPULLS, "replacements with the image there")   \

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs scenarios one after the other: run.sh [PATTERN]. Reports go to build/chaos, a table to its
-# results.md, and with REWRITE=1 into docs/guides/chaos.md. `everything` and `*-endure` take long:
+# results.md, and with REWRITE=1 into docs/benchmarks/faults.md. `everything` and `*-endure` take long:
 # they run only by their full name.
 set -u
 : "${SHOAL_BUILD:?build directory}"
@@ -56,7 +56,7 @@ for name in $names; do
     [ ! -s "$out/$name.json" ] || row "$name" >>"$out/results.md"
 done
 if [ -n "${REWRITE:-}" ]; then # the table ends the page; scenarios that did not run keep their rows
-    page=$scenarios/../../docs/guides/chaos.md
+    page=$scenarios/../../docs/benchmarks/faults.md
     {
         sed '/^| scenario /,$d' "$page"
         sed -n 1,2p "$out/results.md"

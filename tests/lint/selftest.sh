@@ -159,6 +159,14 @@ catches length base/long.c "a file that is too long"
 fresh && printf 'int late(void)\n{\n    int a[2] = { 0 };\n\n    return a[2];\n}\n' >>base/sum.c
 catches cppcheck base/sum.c "an index out of range"
 
+links_tree() { fresh && mkdir docs && printf '# A node'\''s disk\n\n%s\n' "$1" >docs/a.md; }
+links_tree '[a](#a-nodes-disk) [b](../docs/a.md#a-nodes-disk) [c](../base/) [d](https://example.com)'
+passes links
+links_tree '[a](a.md) [b](https.md)'
+catches links 'docs/a.md:3: https.md' "a link to a missing page"
+links_tree '[a](a.md#disk)'
+catches links 'docs/a.md:3: a.md#disk' "a link to a missing heading"
+
 reach_tree() { # with a page that was made from the table
     fresh && mkdir -p docs tests/e2e/overlay
     printf 'way | node | a port\nsource | lan | neighbour\ntarget | web | service | no\n' >tests/e2e/overlay/reach.txt

@@ -1,0 +1,13 @@
+# The manual as a static site: mkdocs build -f docs/site/mkdocs.yml
+# It needs Debian's mkdocs and mkdocs-material. MkDocs refuses this file directly in docs/.
+site_name: Shoal
+docs_dir: ..
+site_dir: ../../build/docs
+strict: true
+use_directory_urls: false # links also work without a web server; the search needs one
+hooks: [hooks.py]
+theme:
+  name: material
+  font: false # nothing is loaded from the network
+markdown_extensions:
+  - toc: { permalink: true }

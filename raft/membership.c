@@ -133,7 +133,7 @@ static bool is_settled(const struct raft *r)
 }
 
 /* Whether a majority of the new voters has answered lately. Without one, the change could never be
- * committed and the cluster would stop. */
+ * committed and the cluster would stop. A new leader takes all for active, but knows no match yet. */
 static bool is_alive(const struct raft *r, const struct raft_conf *c)
 {
     enum ballot ballots[RAFT_MEMBERS_MAX];
@@ -141,7 +141,8 @@ static bool is_alive(const struct raft *r, const struct raft_conf *c)
     for (uint32_t i = 0; i < c->member_count; i++) {
         ballots[i] = c->members[i].id == r->cfg.id ? BALLOT_GRANTED : BALLOT_OPEN;
         for (size_t k = 0; k < r->peer_count; k++)
-            if (r->peers[k].id == c->members[i].id && is_active(r, &r->peers[k]))
+            if (r->peers[k].id == c->members[i].id && r->peers[k].match > 0 &&
+                is_active(r, &r->peers[k]))
                 ballots[i] = BALLOT_GRANTED;
     }
     return quorum_tally(c, ballots) == TALLY_WON;

@@ -152,9 +152,10 @@ void check_majority(const struct daemon *leader, const struct id *demoted)
         if (c == NULL || n->spec.role != ROLE_MANAGER || (conf->members[i].flags & RAFT_VOTER) == 0)
             continue;
         if (id_equal(&n->id, demoted))
-            had_vote = c->daemon == leader || (c->daemon != NULL && n->status.state == NODE_READY &&
-                                               link_is_up(m->cfg.links, &n->id) &&
-                                               raft_driver_is_active(m->raft, conf->members[i].id));
+            had_vote =
+                c->daemon == leader || (c->daemon != NULL && n->status.state == NODE_READY &&
+
+                                        raft_driver_is_following(m->raft, conf->members[i].id));
         else if (c->daemon == NULL &&
                  w->clock.now > MAX(c->ran_at, leader->loop.paused_until) + NOTICED_NS)
             gone++;

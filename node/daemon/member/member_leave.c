@@ -195,7 +195,7 @@ static bool costs_majority(struct member *m, struct errmsg *why)
     struct admit admit;
 
     manager_admit(m->manager, &admit, NULL, why);
-    return admit_node_leave(&admit, &m->identity.cert.node) < 0;
+    return admit_node_absence(&admit, &m->identity.cert.node, "leave the cluster") < 0;
 }
 
 void member_leave(struct member *m, enum member_leave_how how, member_done done, void *owner)

@@ -131,12 +131,47 @@ static void on_forwarded(void *owner, int err, const char *text, uint64_t index)
     answer(w, err, &why, index);
 }
 
+static bool demotes(const struct store *s, const struct change *c)
+{
+    const struct node *before = c->kind == OBJECT_NODE ? store_node(s, &c->id) : NULL;
+    struct node after;
+    bool is_worker;
+
+    if (before == NULL || before->spec.role != ROLE_MANAGER ||
+        fields_decode(&node_type, bytes_slice(&c->object), &after, NULL) < 0)
+        return false;
+    is_worker = after.spec.role != ROLE_MANAGER;
+    fields_deinit(&node_type, &after);
+    return is_worker;
+}
+
+/* The leader judges a demotion again: a follower notices later that a voter is gone, and one of 0.6
+ * does not look. */
+static bool costs_majority(struct manager *m, struct slice bytes, struct errmsg *why)
+{
+    struct transaction t;
+    struct admit a;
+    int rc = 0;
+
+    if (fields_decode(&transaction_type, bytes, &t, NULL) < 0)
+        return false; /* the store refuses it */
+    manager_admit(m, &a, NULL, why);
+    for (size_t i = 0; rc == 0 && i < t.changes.count; i++)
+        if (demotes(m->store, &t.changes.items[i]))
+            rc = admit_node_absence(&a, &t.changes.items[i].id, "be demoted");
+    fields_deinit(&transaction_type, &t);
+    return rc < 0;
+}
+
 static void propose_bytes(struct manager *m, struct slice bytes, struct waiter *w)
 {
     struct raft_status status;
+    struct errmsg why;
 
     raft_driver_status(m->raft, &status);
-    if (status.role == RAFT_LEADER || w->forwarded != NULL || w->is_plan)
+    if (m->leading && !w->is_plan && costs_majority(m, bytes, &why))
+        answer(w, ERR_INVALID, &why, 0);
+    else if (status.role == RAFT_LEADER || w->forwarded != NULL || w->is_plan)
         raft_driver_propose(m->raft, bytes, on_proposed, w);
     else if (!id_is_none(&m->leader))
         forward_propose(m->forward, &m->leader, bytes, on_forwarded, w);
@@ -287,10 +322,9 @@ static enum admit_voter find_voter(void *ctx, const struct id *node)
 
         if ((member->flags & RAFT_VOTER) == 0 || !id_equal(&id, node))
             continue;
-        /* A new leader takes all members for active, and a link takes longer to time out. */
         if (member->id == m->cfg.raft_id ||
-            (link_is_up(m->cfg.links, node) &&
-             (!m->leading || raft_driver_is_active(m->raft, member->id))))
+            (m->leading ? raft_driver_is_following(m->raft, member->id)
+                        : link_is_up(m->cfg.links, node)))
             return VOTER_REACHABLE;
         return VOTER_UNREACHABLE;
     }

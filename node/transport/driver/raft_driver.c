@@ -92,6 +92,13 @@ bool raft_driver_is_active(const struct raft_driver *d, raft_node_id member)
     return raft_peer_status(d->raft, member, &status) == 0 && status.active;
 }
 
+bool raft_driver_is_following(const struct raft_driver *d, raft_node_id member)
+{
+    struct raft_peer_status status;
+
+    return raft_peer_status(d->raft, member, &status) == 0 && status.active && status.match > 0;
+}
+
 /* --- Stopping. */
 
 static void free_list(struct list *head)

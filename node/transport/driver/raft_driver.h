@@ -113,6 +113,8 @@ void raft_driver_status(const struct raft_driver *d, struct raft_status *out);
 const struct raft_conf *raft_driver_conf(const struct raft_driver *d);
 /* Leader only: whether that member answered within one election timeout. */
 bool raft_driver_is_active(const struct raft_driver *d, raft_node_id member);
+/* The same, and it has accepted entries from this leader: a new one takes all members for active. */
+bool raft_driver_is_following(const struct raft_driver *d, raft_node_id member);
 
 /* Graceful: hands leadership over and waits for the outcome of what is open, at most a second for
  * both, or four round trips; ends what is left, flushes, frees. */

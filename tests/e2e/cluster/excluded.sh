@@ -7,6 +7,10 @@ cd "$(dirname "$0")"
 need jq
 cluster_up 3
 cluster_join 3
+for n in 2 3; do expect_within 30 node_is 1 $n reachable; done
+kill -STOP "$(cat "$WORK/1/pid")" # Its links stay up until they time out.
+expect_error 'not a majority|not have a leader' shoal 2 node demote h3
+expect_error 'not a majority|not have a leader' shoal 3 node demote h2
 daemon_kill 1
 within 60 node_is 2 1 down || fail "host 1 is not down"
 for n in 2 3; do # the leader and a follower

@@ -283,7 +283,7 @@ TEST(test_no_demotion_removal_or_leave_costs_the_reachable_majority)
         a = world_admit(&w);
         a->voter = voter;
         a->voter_ctx = &w;
-        assert_int_equal(admit_node_leave(a, &n->id), rows[i].result);
+        assert_int_equal(admit_node_absence(a, &n->id, "leave the cluster"), rows[i].result);
         if (n->spec.role == ROLE_WORKER)
             rc = admit_node_remove(a, &n->id, ADMIT_FORCE);
         else

@@ -187,11 +187,11 @@ static int check_keeps_majority(struct admit *a, const struct node *n, const cha
                   node_name(absent));
 }
 
-int admit_node_leave(struct admit *a, const struct id *id)
+int admit_node_absence(struct admit *a, const struct id *id, const char *action)
 {
     const struct node *n = store_node(a->store, id);
 
-    return n == NULL ? 0 : check_keeps_majority(a, n, "leave the cluster");
+    return n == NULL ? 0 : check_keeps_majority(a, n, action);
 }
 
 static int check_may_demote(struct admit *a, const struct node *n)

@@ -28,6 +28,7 @@ struct admit {
     const char *author; /* for the history of services; NULL: the cluster itself */
     enum admit_voter (*voter)(void *ctx, const struct id *node); /* NULL: no node votes */
     void *voter_ctx;
+    bool sees_removed; /* specs may use what is kept for a rollback: policy/removed.h */
 };
 
 /* By id, by name, or by an id's unambiguous prefix, as Docker accepts them.
@@ -68,8 +69,9 @@ NODISCARD int admit_node_update(struct admit *a, const struct id *id, uint64_t v
                                 const struct node_spec *spec);
 enum admit_force { ADMIT_CAREFUL, ADMIT_FORCE };
 NODISCARD int admit_node_remove(struct admit *a, const struct id *id, enum admit_force force);
-/* Only checks that the managers keep their reachable majority without the node.  ERR_INVALID */
-NODISCARD int admit_node_leave(struct admit *a, const struct id *id);
+/* Only checks that the managers keep their reachable majority without the node.
+ *   ERR_INVALID  "NODE cannot ACTION: .." */
+NODISCARD int admit_node_absence(struct admit *a, const struct id *id, const char *action);
 
 /* --- Services. A rollback exchanges the spec with the previous one. */
 NODISCARD int admit_service_create(struct admit *a, const struct service_spec *spec,

@@ -244,15 +244,24 @@ TEST(test_one_run_proves_a_daily_task_but_not_a_restart_loop)
 
 TEST(test_scaling_or_repeating_does_not_make_servers_that_exit_with_0_done)
 {
-    static const char *const next[] = { "'Mode':{'Replicated':{'Replicas':4}}", IMAGE("brief") };
+    static const char *const next[] = { "'Mode':{'Replicated':{'Replicas':4}}", IMAGE("brief"),
+                                        "'TaskTemplate':{'ForceUpdate':1}" };
 
-    for (unsigned i = 0; i < 20; i++) {
+    for (unsigned i = 0; i < 30; i++) {
         start(1, ON_FAILURE, "'FailureAction':'continue'");
-        update(IMAGE("brief"), i / 2);
-        update(next[i % 2], 30);
+        update(IMAGE("brief"), i / 3);
+        update(next[i % 3], 30);
         assert_outcome(&w, &web, "failed");
         world_deinit(&w);
     }
+}
+
+TEST(test_a_periodic_task_that_is_caught_at_work_may_become_quicker)
+{
+    start(1, "'RestartPolicy':{'Delay':3600000000000}", "'FailureAction':'pause'");
+    update(IMAGE("brief"), 30);
+    assert_outcome(&w, &web, "done");
+    world_deinit(&w);
 }
 
 int main(void)
@@ -269,6 +278,7 @@ int main(void)
         cmocka_unit_test(test_a_daily_task_keeps_its_time_on_another_node),
         cmocka_unit_test(test_one_run_proves_a_daily_task_but_not_a_restart_loop),
         cmocka_unit_test(test_scaling_or_repeating_does_not_make_servers_that_exit_with_0_done),
+        cmocka_unit_test(test_a_periodic_task_that_is_caught_at_work_may_become_quicker),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -117,22 +117,31 @@ static bool is_unready(const struct task *t)
 
 /* --- Progress */
 
-/* Where the present change began. Scaling or repeating an update that is not done continues it. */
+/* Where a change began. */
 struct origin {
     uint64_t revision;
     wall_ns at; /* 0: no update */
 };
 
-static struct origin origin_of(const struct service *s)
+static struct origin last_origin(const struct service *s)
 {
-    struct origin o = { s->spec_version,
-                        s->update_status == NULL ? 0 : s->update_status->started_at };
+    return (struct origin){ s->spec_version,
+                            s->update_status == NULL ? 0 : s->update_status->started_at };
+}
 
-    for (const struct revision *r = revision_present(s);
-         r != NULL && r != s->revisions.items && r->carries_on && r[-1].outcome != OUTCOME_DONE &&
-         r[-1].cause != REVISION_REVERT;
-         r--)
-        o = (struct origin){ r[-1].number, r[-1].made_at };
+/* Of the first in a row of changes that were not done: it may have ended all tasks that worked. */
+static struct origin first_origin(const struct service *s)
+{
+    struct origin o = last_origin(s);
+
+    for (size_t i = s->revisions.count; revision_present(s) != NULL && i-- > 1;) {
+        const struct revision *r = &s->revisions.items[i - 1];
+
+        if (r->outcome == OUTCOME_DONE || r->cause == REVISION_CREATE ||
+            r->cause == REVISION_REVERT)
+            break;
+        o = (struct origin){ r->number, r->made_at };
+    }
     return o;
 }
 
@@ -152,8 +161,7 @@ static bool was_there_at(struct plan *p, struct origin o, const struct task *t)
 bool update_began_with(struct plan *p, const struct service *s, const struct task *t)
 {
     return s->update_status != NULL &&
-           (was_there_at(p, (struct origin){ s->spec_version, s->update_status->started_at }, t) ||
-            was_there_at(p, origin_of(s), t));
+           (was_there_at(p, last_origin(s), t) || was_there_at(p, first_origin(s), t));
 }
 
 /* Of the old tasks that ran at the origin, the one that started first; NULL: none. */
@@ -174,16 +182,14 @@ static const struct task *longest_running(struct plan *p, const struct service *
     return found;
 }
 
-/* An update may catch a one-shot task at work. So no more is expected than the old tasks have shown, and
- * nothing in an automatic rollback, whose old tasks are the faulty ones. */
-int64_t update_run_expected(struct plan *p, const struct service *s)
+/* An update may catch a one-shot task at work. So no more is expected than the old tasks have shown. */
+static int64_t run_shown(struct plan *p, const struct service *s, struct origin origin)
 {
-    const struct origin origin = origin_of(s);
     struct tasks_view tasks;
     const struct task *old;
     int64_t shown;
 
-    if (origin.at == 0 || s->previous_spec == NULL)
+    if (origin.at == 0)
         return 0;
     tasks = plan_tasks_of_service(p, &s->id);
     old = longest_running(p, s, origin, tasks);
@@ -197,6 +203,19 @@ int64_t update_run_expected(struct plan *p, const struct service *s)
             tasks.items[i]->status.state == TASK_COMPLETE)
             return 0;
     return MAX(shown, 0);
+}
+
+/* Nothing is expected of periodic tasks, nor in an automatic rollback, whose old tasks are the faulty ones. */
+int64_t update_run_expected(struct plan *p, const struct service *s)
+{
+    const struct origin first = first_origin(s), last = last_origin(s);
+    int64_t shown;
+
+    if (s->previous_spec == NULL ||
+        (restart_is_interval(s) && s->spec.task.restart->condition == RESTART_ANY))
+        return 0;
+    shown = run_shown(p, s, first);
+    return shown > 0 || first.revision == last.revision ? shown : run_shown(p, s, last);
 }
 
 /* A new task fails the update when it ends within the monitor time. */

@@ -128,4 +128,10 @@ FIELDS_STRUCT(stack_revision, STACK_REVISION_FIELDS);
     X(S, 12, LIST, OF(stack_part, STACK_PARTS_MAX), created, NULL, OPTIONAL) /* since `good` */
 FIELDS_STRUCT(stack, STACK_FIELDS);
 
+/* Both borrow; NULL: none. */
+const struct stack_revision *stack_last(const struct stack *st);
+const struct stack_revision *stack_revision(const struct stack *st, uint64_t number);
+
+bool stack_is_deploying(const struct stack *st);
+
 #endif /* NODE_SHARED_OBJECT_STACK_H */

@@ -565,6 +565,25 @@ TEST(test_the_encoding_of_a_stack_stays)
     buf_deinit(&bytes);
 }
 
+TEST(test_a_deploy_returns_to_a_secret_that_was_removed_meanwhile)
+{
+    static struct world w;
+    struct id old;
+
+    start_world(&w);
+    assert_int_equal(deploy(&w, (struct release){ .number = 1 }), OUTCOME_DONE);
+    old = store_find_name(w.store, OBJECT_SECRET, "word.1")->id;
+    submit(&w, (struct release){ .number = 3, .flaw = CRASHES, .flawed = WEB });
+    while (version_of(&w, WEB) != 3)
+        step(&w, NULL, 0);
+    assert_int_equal(world_apply(&w, admit_data_remove(world_admit(&w), OBJECT_SECRET, &old)), 0);
+    assert_false(has_secret(&w, "word.1"));
+    assert_int_equal(finish(&w), OUTCOME_ROLLED_BACK);
+    assert_runs(&w, 1);
+    assert_true(has_secret(&w, "word.1"));
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -577,6 +596,7 @@ int main(void)
         cmocka_unit_test(test_the_encoding_of_a_stack_stays),
         cmocka_unit_test(test_requests_that_cannot_work_are_refused_or_end),
         cmocka_unit_test(test_a_stack_of_200_services_makes_small_entries),
+        cmocka_unit_test(test_a_deploy_returns_to_a_secret_that_was_removed_meanwhile),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -135,7 +135,7 @@ int check_container(struct admit *a, const struct task_container *c)
         rc = check_lengths(a, &c->command, "Command");
     if (rc == 0)
         rc = check_lengths(a, &c->args, "Args");
-    return rc < 0 ? rc : check_data_references(a, c, DATA_VISIBLE);
+    return rc < 0 ? rc : check_data_references(a, c, a->sees_removed ? DATA_KEPT : DATA_VISIBLE);
 }
 
 static int check_placement(struct admit *a, const struct placement *p)
@@ -287,6 +287,10 @@ static int resolve_targets(struct admit *a, struct network_target_list *targets)
         if (strcmp(targets->items[i].target, "host") == 0)
             continue;
         rc = admit_resolve(a->store, OBJECT_NETWORK, targets->items[i].target, &network, a->err);
+        if (rc == ERR_NOT_FOUND && a->sees_removed) {
+            network = removed_find_name(a->store, OBJECT_NETWORK, targets->items[i].target);
+            rc = network == NULL ? rc : 0;
+        }
         if (rc < 0)
             return rc;
         if (object_network(network)->spec.ingress)

@@ -15,6 +15,10 @@
 #include "node/shared/store/survey.h"
 #include "overlaynet/address/ipam.h"
 
+#define NO_SUBNET_CAUSES                                                                           \
+    ": its pool is full, or another network still uses the subnet, such as a removed one that an " \
+    "unfinished update may roll back to"
+
 #define REBUILT_TASKS_MAX 8192 /* in one pass */
 
 struct allocator {
@@ -543,7 +547,7 @@ static bool allocate_vip(struct allocator *a, struct plan *p, struct service *s,
 {
     const struct ipam_network *known = ipam_network_get(a->ipam, id_slice(network));
     struct virtual_ip *vip;
-    struct errmsg reason = { "the network has no subnet" };
+    struct errmsg reason = { "the network has no subnet" NO_SUBNET_CAUSES };
     struct ip_addr addr;
     int rc = known == NULL ? ERR_EXHAUSTED
                            : ipam_allocate(a->ipam, id_slice(network), id_slice(&s->id), IP4_LEN,
@@ -671,11 +675,8 @@ static int attach(struct allocator *a, struct plan *p, struct task *t,
     int rc;
 
     if (known == NULL) {
-        (void)snprintf(
-            why->text, sizeof(why->text),
-            "network %s has no subnet: its pool is full, or another network still uses the "
-            "subnet",
-            wish->network_id.text);
+        (void)snprintf(why->text, sizeof(why->text), "network %s has no subnet" NO_SUBNET_CAUSES,
+                       wish->network_id.text);
         return ERR_EXHAUSTED;
     }
     rc = allocate_pair(a, known, &wish->network_id, &t->id, &addr, &addr6, why);

@@ -2,6 +2,7 @@
 #include "node/manager/control/policy/policies.h"
 
 #include "node/manager/control/policy/data_versions.h"
+#include "node/manager/control/policy/removed.h"
 #include "node/manager/control/tasks/periodic.h"
 
 #define REPLACED_CHECK_NS (5 * NS_PER_S)
@@ -60,7 +61,8 @@ static void remove_replaced(struct timers *replaced, struct plan *p)
             continue;
         }
         p->err = timers_set(replaced, &id, p->now.mono + REPLACED_CHECK_NS);
-        if (!data_is_needed(p, kind, &id))
+        if (!data_is_needed(p, kind, &id) &&
+            !(object_is_removed(kind, o) && rollback_needs(p->store, kind, &id)))
             plan_remove(p, kind, &id);
     }
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/manager/control/policy/data_versions.h"
+#include "node/manager/control/tasks/revisions.h"
 #include "node/manager/control/tasks/service.h"
 
 bool object_is_removed(unsigned kind, const struct object *o)
@@ -20,16 +21,76 @@ static bool uses(const struct service_spec *spec, unsigned kind, const struct id
                                   : data_is_used_by(&spec->task, kind, id);
 }
 
+static const char *former_name(unsigned kind, const struct object *o)
+{
+    if (!object_is_removed(kind, o))
+        return object_name(kind, o);
+    return str_or_empty(kind == OBJECT_NETWORK ? object_network(o)->former_name
+                                               : rotation_of(kind, o)->replaced_by);
+}
+
+const struct object *removed_find_name(const struct store *store, unsigned kind, const char *name)
+{
+    const struct object *last = NULL;
+    struct store_iter it;
+
+    STORE_EACH (&it, store, kind, struct object, o)
+        if (object_is_removed(kind, o) && strcmp(former_name(kind, o), name) == 0 &&
+            (last == NULL || o->created_at > last->created_at))
+            last = o;
+    return last;
+}
+
+static bool uses_name(const struct service_spec *spec, unsigned kind, const char *name)
+{
+    struct data_reference ref;
+
+    if (kind == OBJECT_NETWORK)
+        return network_targets_have(&spec->task.networks, name);
+    for (size_t i = 0; data_reference_at(&spec->task, kind, i, &ref); i++)
+        if (strcmp(*ref.name, name) == 0)
+            return true;
+    return false;
+}
+
+/* A deploy that fails returns to the last good revision, whose specs have names instead of ids. */
+static bool deploy_needs(const struct store *store, unsigned kind, const struct object *o)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, store, OBJECT_STACK, struct stack, st) {
+        const struct stack_revision *good =
+            stack_is_deploying(st) ? stack_revision(st, st->good) : NULL;
+        const struct stack_content *c =
+            good == NULL ? NULL : store_stack_content(store, &good->content);
+
+        for (size_t i = 0; c != NULL && i < c->services.count; i++)
+            if (c->services.items[i].spec != NULL &&
+                uses_name(c->services.items[i].spec, kind, former_name(kind, o)))
+                return true;
+    }
+    return false;
+}
+
+/* An update that tolerates failures can be completed without being done. */
+static bool may_roll_back(const struct plan *p, const struct service *s)
+{
+    const struct revision *now = revision_present(s);
+
+    return update_is_unfinished(p, s) ||
+           (s->update_status != NULL && now != NULL && now->outcome != OUTCOME_DONE);
+}
+
 bool rollback_needs(const struct store *store, unsigned kind, const struct id *id)
 {
-    bool is_needed = false;
+    const struct object *o = store_get(store, kind, id);
+    bool is_needed = o != NULL && deploy_needs(store, kind, o);
     struct store_iter it;
     struct plan p;
 
     plan_init(&p, store, (struct control_time){ 0 }, NULL); /* it makes nothing */
     STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s)
-        if (s->previous_spec != NULL && uses(s->previous_spec, kind, id) &&
-            update_is_unfinished(&p, s))
+        if (s->previous_spec != NULL && uses(s->previous_spec, kind, id) && may_roll_back(&p, s))
             is_needed = true;
     plan_deinit(&p);
     return is_needed;

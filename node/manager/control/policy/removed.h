@@ -13,7 +13,10 @@
 /* False for objects of other kinds. */
 bool object_is_removed(unsigned kind, const struct object *o);
 
-/* Whether an update that is in progress or paused has it in its previous spec. */
+/* Borrows the newest removed object that had this name; NULL: none. */
+const struct object *removed_find_name(const struct store *store, unsigned kind, const char *name);
+
+/* Whether an update that is not done, or a deploy in progress, may return to it. */
 bool rollback_needs(const struct store *store, unsigned kind, const struct id *id);
 
 /* Brings back what the service uses, under its former name if that is free. Accepts NULL. */

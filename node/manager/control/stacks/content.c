@@ -130,6 +130,8 @@ int spec_find_data(struct admit *a, struct service_spec *spec)
         for (size_t i = 0; data_reference_at(&spec->task, kind, i, &ref); i++) {
             const struct object *o = store_find_name(a->store, kind, *ref.name);
 
+            if (o == NULL && a->sees_removed)
+                o = removed_find_name(a->store, kind, *ref.name);
             if (o == NULL)
                 return refuse(a, ERR_NOT_FOUND, "%s %.64s not found", object_kind_text(kind),
                               *ref.name);

@@ -213,6 +213,7 @@ static int put_service(struct run *r, const struct service *live, const struct s
     struct id id;
     int rc = fields_copy(&service_spec_type, wanted, &spec);
 
+    r->a->sees_removed = restores(r);
     if (rc == 0 && (live == NULL || wanted != &live->spec))
         rc = spec_find_data(r->a, &spec);
     if (rc == 0 && live != NULL && spec.image_login.len == 0 && !r->st.deploy.is_undoing)

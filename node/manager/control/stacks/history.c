@@ -13,30 +13,9 @@ const struct stack *stack_named(const struct store *s, const char *name)
     return object_stack(store_find_name(s, OBJECT_STACK, name));
 }
 
-const struct stack_revision *stack_last(const struct stack *st)
-{
-    return st->revisions.count == 0 ? NULL : &st->revisions.items[st->revisions.count - 1];
-}
-
 struct stack_revision *history_last(struct stack *st)
 {
     return &st->revisions.items[st->revisions.count - 1];
-}
-
-const struct stack_revision *stack_revision(const struct stack *st, uint64_t number)
-{
-    for (size_t i = 0; i < st->revisions.count; i++)
-        if (st->revisions.items[i].number == number)
-            return &st->revisions.items[i];
-    return NULL;
-}
-
-bool stack_is_deploying(const struct stack *st)
-{
-    const struct stack_revision *last = stack_last(st);
-
-    return last != NULL &&
-           (last->state == OUTCOME_IN_PROGRESS || last->state == OUTCOME_AWAITING_PROMOTION);
 }
 
 bool stack_is_busy(const struct stack *st)

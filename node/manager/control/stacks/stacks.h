@@ -35,9 +35,6 @@ NODISCARD int admit_stack_remove(struct admit *a, const char *name);
 /* --- Reading. Results are borrowed; NULL: none. */
 
 const struct stack *stack_named(const struct store *s, const char *name);
-const struct stack_revision *stack_last(const struct stack *st);
-const struct stack_revision *stack_revision(const struct stack *st, uint64_t number);
-bool stack_is_deploying(const struct stack *st);
 /* Another deploy should wait for it, but not for one that awaits promotion, or is detached and sent. */
 bool stack_is_busy(const struct stack *st);
 /* Of a rollback that names none; 0: there is none. */

@@ -1,5 +1,5 @@
-# The manual as a static site: mkdocs build -f docs/site/mkdocs.yml
-# It needs Debian's mkdocs and mkdocs-material. MkDocs refuses this file directly in docs/.
+# The manual as a static site: ./dev docs
+# MkDocs refuses this file directly in docs/.
 site_name: Shoal
 docs_dir: ..
 site_dir: ../../build/docs

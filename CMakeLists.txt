@@ -393,7 +393,7 @@ shoal_library(node_task_api DIR node/worker/task_api
   USES base base_sys runtime node_object node_store node_host node_peer LIBS PkgConfig::UV)
 shoal_library(node_member DIR node/daemon/member
   USES base base_sys node_volumes gossip overlaynet overlaynet_address runtime runtime_volume node_object node_store
-       node_control_explain node_identity node_backup node_driver node_link node_manager node_agent
+       node_control_explain node_control_volumes node_identity node_backup node_driver node_link node_manager node_agent
        node_host node_peer
   LIBS PkgConfig::UV PURE_FILES member_list.c)
 shoal_library(node_maintenance DIR node/daemon/maintenance

@@ -216,6 +216,7 @@ void backend_init(struct api_backend *out, struct member *m)
                                  .fetch_image = fetch_image,
                                  .share_image = member_share_image,
                                  .service_images = member_find_service_images,
+                                 .volume_needs = member_find_volume_needs,
                                  .resolve_image = resolve_image };
 }
 

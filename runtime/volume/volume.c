@@ -123,7 +123,21 @@ static int add_volume(struct volume_store *store, const char *name, struct volum
     return 0;
 }
 
-/* One without `meta` was left by a crash during its creation or removal. */
+/* Without `meta`, whether a crash has interrupted its removal or creation. Otherwise only that file is lost. */
+static bool is_debris(const char *dir)
+{
+    return access(path_of("%s/removed", dir).text, F_OK) == 0 ||
+           rmdir(path_of("%s/_data", dir).text) == 0 || errno == ENOENT || errno == ENOTDIR;
+}
+
+/* The mark of the removal goes after the data. */
+static int remove_files(const char *dir)
+{
+    int rc = tree_remove(path_of("%s/_data", dir).text);
+
+    return rc < 0 ? rc : tree_remove(dir);
+}
+
 static int load_volume(void *arg, UNUSED int dir_fd, const char *name)
 {
     struct volume_store *store = arg;
@@ -136,9 +150,16 @@ static int load_volume(void *arg, UNUSED int dir_fd, const char *name)
     if (strlen(name) > CONTAINER_NAME_LEN_MAX || name[0] == '.') /* copies from other nodes */
         return 0;
     rc = read_meta(dir.text, &meta);
-    if (rc == -ENOENT) {
-        tree_remove_leftover(dir.text);
+    if (rc == -ENOENT && is_debris(dir.text)) {
+        if (remove_files(dir.text) < 0)
+            log_warn("runtime", "cannot remove %s, which is left of a volume", dir.text);
         return 0;
+    }
+    if (rc == -ENOENT) {
+        log_warn("runtime", "volume %s: %s/meta is missing; its data is kept without labels", name,
+                 dir.text);
+        meta = (struct volume_meta){ 0 };
+        rc = 0;
     }
     if (rc < 0) {
         log_error("runtime", "volume %s: cannot read %s/meta: %s; it cannot be used", name,
@@ -205,8 +226,8 @@ static int write_volume(const struct volume_store *store, const struct volume_wi
         rc = fields_encode(&volume_meta_type, &v->meta, &bytes, &error);
     if (rc == 0)
         rc = file_replace(path_of("%s/meta", dir.text).text, buf_slice(&bytes), 0600, FILE_SYNCED);
-    if (rc < 0)
-        IGNORE(tree_remove(dir.text)); /* if it fails, the next opening retries */
+    if (rc < 0 && is_debris(dir.text))
+        IGNORE(remove_files(dir.text)); /* if it fails, the next opening retries */
     buf_deinit(&bytes);
     return rc;
 }
@@ -474,13 +495,15 @@ void volume_adopt_use(struct volume_store *store, const char *name)
 static int delete_volume(struct volume_store *store, struct volume *v, struct errmsg *f)
 {
     struct path dir = path_of("%s/%s", store->dir.text, v->name);
+    struct path meta = path_of("%s/meta", dir.text);
     bool is_gone;
     int rc;
 
     begin_io(store, v, VOLUME_RESERVED);
     /* Without its meta it is no volume any more; if the rest fails, the next opening retries. */
-    is_gone = unlink(path_of("%s/meta", dir.text).text) == 0 || errno == ENOENT;
-    rc = is_gone ? tree_remove(dir.text) : -errno;
+    is_gone = file_rename(meta.text, path_of("%s/removed", dir.text).text) == 0 ||
+              unlink(meta.text) == 0 || errno == ENOENT;
+    rc = is_gone ? remove_files(dir.text) : -errno;
     end_io(store, v);
     if (rc < 0)
         errmsg_system(f, rc, "volume %s", v->name);

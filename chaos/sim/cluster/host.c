@@ -94,6 +94,19 @@ const struct node_usage *member_usage(UNUSED void *member)
     return NULL;
 }
 
+int member_list_volume_needs(UNUSED void *member, UNUSED const struct id *node,
+                             UNUSED struct volume_needs *out)
+{
+    return ERR_UNSUPPORTED;
+}
+
+void member_find_volume_needs(UNUSED void *member,
+                              void (*done)(void *owner, const struct volume_needs *needs),
+                              void *owner)
+{
+    done(owner, NULL);
+}
+
 int member_list_service_images(UNUSED void *member, UNUSED struct service_images *out)
 {
     return ERR_UNSUPPORTED;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/client/cli/client/bound_volumes.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/output/printable.h"
 #include "node/client/cli/spec/labels.h"
@@ -23,6 +24,9 @@ static const struct option_def create_options[] = {
 
 static const struct option_def prune_options[] = {
     { .name = "all", .letter = 'a', .kind = OPTION_FLAG, .help = "also remove named volumes" },
+    { .name = "protected",
+      .kind = OPTION_FLAG,
+      .help = "like --all, and also remove volumes of services, protected ones and last copies" },
     OPTIONS_END,
 };
 
@@ -122,11 +126,18 @@ static int run_inspect(struct invocation *in)
 
 static int run_remove(struct invocation *in)
 {
-    return remove_each(in, "/volumes", "");
+    int result = EXIT_OK;
+
+    for (size_t i = 0; i < in->args.count; i++)
+        if (remove_volume_with_warning(in, in->args.positional[i]) != EXIT_OK)
+            result = EXIT_ERROR;
+    return result;
 }
 
 static int run_prune(struct invocation *in)
 {
+    if (args_flag(&in->args, "protected"))
+        return prune(in, "/volumes/prune", "VolumesDeleted", "protected", "true");
     return prune(in, "/volumes/prune", "VolumesDeleted", args_flag(&in->args, "all") ? "all" : NULL,
                  "true");
 }

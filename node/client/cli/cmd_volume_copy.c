@@ -6,6 +6,7 @@
 #include "node/client/cli/client/operation_wait.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/output/printable.h"
+#include "node/shared/object/deletion.h"
 
 static const struct option_def standby_options[] = {
     { .name = "every",
@@ -21,6 +22,18 @@ static const struct option_def failover_options[] = {
       .letter = 'y',
       .kind = OPTION_FLAG,
       .help = "accept the loss of what was written after the copy" },
+    { .include = detach_options },
+    OPTIONS_END,
+};
+
+static const struct option_def adopt_options[] = {
+    { .name = "as",
+      .placeholder = "NAME",
+      .help =
+          "volume that gets the data (default: the name before .copied-, .diverged- or .moved-)" },
+    { .name = "node",
+      .placeholder = "NODE",
+      .help = "node that has the data, if several have that name" },
     { .include = detach_options },
     OPTIONS_END,
 };
@@ -63,6 +76,21 @@ static int run_move(struct invocation *in)
     printable_printf(stdout, "volume %s stays on %s\n", in->args.positional[0],
                      in->args.positional[1]);
     return EXIT_OK;
+}
+
+static int run_adopt(struct invocation *in)
+{
+    const struct kept_name kept = kept_name_of(in->args.positional[0]);
+    const char *name = args_text(&in->args, "as", kept.of);
+    json_auto_t *body = json_pack("{s:s,s:s}", "Source", in->args.positional[0], "Node",
+                                  args_text(&in->args, "node", ""));
+    json_auto_t *begun = NULL;
+
+    if (exit_of(call(in, "POST", body, &begun, "/volumes/%s/adopt", in_url(in, name).text)) !=
+        EXIT_OK)
+        return EXIT_ERROR;
+    return operation_wait(in, SHOWS_PROGRESS, args_flag(&in->args, "detach"), "move:%s:%s", name,
+                          text_at(begun, "ID"));
 }
 
 /* --- Standby copies */
@@ -207,6 +235,13 @@ const struct command volume_copy_commands[] = {
       .min_args = 1,
       .max_args = 1,
       .run = run_failover },
+    { .name = "volume adopt",
+      .usage = "VOLUME",
+      .help = "continue with data that a node has kept, and set the present data aside",
+      .options = adopt_options,
+      .min_args = 1,
+      .max_args = 1,
+      .run = run_adopt },
     { .name = "volume status",
       .usage = "VOLUME",
       .help = "show the holder, the move and the standby copy of a volume",

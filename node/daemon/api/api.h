@@ -41,6 +41,7 @@ struct files_call;
 struct local;
 struct node_report;
 struct service_images;
+struct volume_needs;
 struct store;
 struct store_changes;
 struct survey;
@@ -140,6 +141,9 @@ struct api_backend {
                         runtime_progress on_progress, api_done done, void *owner);
     /* Copies a built image to the other managers: images_share() of node/worker/peer/images.h. */
     void (*share_image)(void *ctx, const char *reference, api_done done, void *owner);
+    /* Which volumes a prune must spare: node/shared/object/deletion.h. NULL: none. */
+    void (*volume_needs)(void *ctx, void (*done)(void *owner, const struct volume_needs *needs),
+                         void *owner);
     /* Which images a prune must spare: node/worker/peer/service_images.h. NULL: none. */
     void (*service_images)(void *ctx,
                            void (*done)(void *owner, int err, const struct service_images *set),

@@ -160,6 +160,7 @@ void handle_volume_unbind(struct request *r);
 void handle_volume_move(struct request *r);
 void handle_volume_standby(struct request *r);
 void handle_volume_failover(struct request *r);
+void handle_volume_adopt(struct request *r);
 void handle_volume_backup(struct request *r);
 void handle_volume_backups(struct request *r);
 void handle_volume_restore(struct request *r);
@@ -168,6 +169,7 @@ void handle_volume_list(struct request *r);
 void handle_volume_create(struct request *r);
 void handle_volume_inspect(struct request *r);
 void handle_volume_remove(struct request *r);
+void handle_volume_protection(struct request *r);
 void handle_df(struct request *r);
 /* stats.c */
 void handle_container_stats(struct request *r);

@@ -175,6 +175,15 @@ void member_find_image_keeper(struct member *m, const char *reference, bool want
 /* As images_share() of node/worker/peer/images.h, on a manager. */
 void member_share_image(void *member, const char *reference, member_done done, void *owner);
 
+/* See node/shared/object/deletion.h. The first is for managers: ERR_UNAVAILABLE. The second calls `done` once,
+ * within a few seconds, perhaps before it returns. Outside a cluster no volume is needed. */
+struct volume_needs;
+NODISCARD int member_list_volume_needs(void *member, const struct id *node,
+                                       struct volume_needs *out);
+void member_find_volume_needs(void *member,
+                              void (*done)(void *owner, const struct volume_needs *needs),
+                              void *owner);
+
 /* See node/worker/peer/service_images.h. The first is for managers: ERR_UNAVAILABLE. Outside a cluster the second
  * finds none. */
 struct service_images;

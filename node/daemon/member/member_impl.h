@@ -78,6 +78,7 @@ struct problems {
 
 struct own_volumes {
     struct volume_call *listing, *measuring; /* in progress; NULL: none */
+    struct str_map put_away; /* names that commands remove, until a listing has followed them */
     mono_ns measure_at;
     bool is_open, is_outdated;
 };
@@ -208,6 +209,7 @@ void leave_on_removed(struct member *m); /* raft has removed this manager */
 /* member_volumes.c: keeps m->description.volumes up to date. */
 void volumes_open(struct member *m);
 void volumes_changed(void *member);
+void volumes_commanded(struct member *m, const struct copy_command_list *commands);
 void volumes_tick(struct member *m);
 void volumes_close(struct member *m);
 

@@ -137,8 +137,9 @@ static const struct secret *find_secret(void *ctx, const struct id *id)
 
 static void on_cluster(void *ctx, const struct cluster_record *record)
 {
-    const struct member *m = ctx;
+    struct member *m = ctx;
 
+    volumes_commanded(m, &record->copy_commands);
     if (m->peer_server.copier != NULL)
         copier_command(m->peer_server.copier, &record->copy_commands);
     if (!str_is_empty(record->overlap) &&
@@ -375,12 +376,14 @@ int member_activate(struct member *m)
                                            .usage = member_usage,
                                            .ports = member_report_ports,
                                            .service_images = member_list_service_images,
+                                           .volume_needs = member_list_volume_needs,
                                            .read_grant = member_read_grant,
                                            .serve_copy = copier_serve,
                                            .task_api = m->cfg.task_api,
                                            .serve_task_api = m->cfg.serve_task_api,
                                            .upgrade_agent = &m->upgrade_agent };
     rc = copier_open(&(struct copier_config){ .loop = m->cfg.loop,
+                                              .find_needs = member_find_volume_needs,
                                               .links = m->links,
                                               .runtime = m->cfg.runtime,
                                               .state_dir = m->cfg.options->state_dir,

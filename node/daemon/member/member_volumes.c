@@ -132,7 +132,8 @@ static void add_removed(struct volume_call *c, const struct node_volume_list *be
         const struct node_volumes sorted = { .list = { .items = c->found.list.items,
                                                        .count = count } };
 
-        if (v->is_removed != are_new && node_volume_find(&sorted, v->name) == NULL)
+        if (v->is_removed != are_new && node_volume_find(&sorted, v->name) == NULL &&
+            str_map_get(&c->member->volumes.put_away, v->name) == NULL)
             add(c, v->name, (struct node_volume){ .made_at = v->made_at, .is_removed = true });
     }
     if (!c->has_failed)
@@ -155,6 +156,26 @@ static void describe(struct member *m, struct volume_call *c)
     traffic_describe(m);
 }
 
+/* Managers that have gone back to a backup would take these removals for a user's, and delete the copies. */
+static void note_put_away(struct member *m, const struct copy_command_list *commands)
+{
+    for (size_t i = 0; i < commands->count; i++) {
+        const struct copy_command *c = &commands->items[i];
+
+        if (c->action >= COPY_UNINSTALL && c->action <= COPY_DIVERGE)
+            IGNORE(
+                str_map_set(&m->volumes.put_away, c->volume, "")); /* repeated with each record */
+    }
+}
+
+void volumes_commanded(struct member *m, const struct copy_command_list *commands)
+{
+    if (m->volumes.put_away.count > 0)
+        volumes_changed(m);
+    if (m->volumes.is_open)
+        note_put_away(m, commands);
+}
+
 static void on_listed(void *owner, int err, UNUSED const char *message)
 {
     struct volume_call *c = owner;
@@ -165,6 +186,10 @@ static void on_listed(void *owner, int err, UNUSED const char *message)
         m->volumes.listing = NULL;
         if (!c->has_failed)
             describe(m, c);
+        if (!c->has_failed && !m->volumes.is_outdated) {
+            str_map_clear(&m->volumes.put_away);
+            note_put_away(m, &m->record.copy_commands);
+        }
         if (c->has_failed)
             m->volumes.is_outdated = true; /* the next tick tries again */
         else if (m->volumes.is_outdated)
@@ -212,5 +237,6 @@ void volumes_close(struct member *m)
         m->volumes.listing->member = NULL;
     if (m->volumes.measuring != NULL)
         m->volumes.measuring->member = NULL;
+    str_map_clear(&m->volumes.put_away);
     m->volumes = (struct own_volumes){ .is_open = false };
 }

@@ -32,6 +32,20 @@ static int raise_epoch(struct transaction *t, const struct cluster *c)
     return transaction_update(t, OBJECT_CLUSTER, cluster_object(&changed));
 }
 
+/* The evidence for a deletion is as old as the backup, and the newer data may be lost by now. */
+static int withdraw_deletions(struct transaction *t, const struct volume *v)
+{
+    struct volume changed;
+    int rc = fields_copy(&volume_type, v, &changed);
+
+    if (rc < 0)
+        return rc;
+    volume_keep_leftovers(&changed);
+    rc = transaction_update(t, OBJECT_VOLUME, volume_object(&changed));
+    fields_deinit(&volume_type, &changed);
+    return rc;
+}
+
 /* No log grows by an entry per microsecond, so this also exceeds the indices after an earlier restore.
  * It stays below 2^53, where numbers in JSON are exact, until the year 2255. */
 static uint64_t next_index(const struct store *s, wall_ns now)
@@ -54,6 +68,9 @@ int restore_prepare(struct store *s, const struct id *self, uint64_t raft_id, wa
         if (rc < 0)
             break;
     }
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
+        if (rc == 0 && v->leftovers.count + v->ancestors.count > 0)
+            rc = withdraw_deletions(&t, v);
     if (rc == 0 && store_count(s, OBJECT_MAINTENANCE) > 0 && store_the_cluster(s) != NULL)
         rc = raise_epoch(&t, store_the_cluster(s));
     if (rc == 0)

@@ -75,6 +75,7 @@ static const struct {
     [CAPABILITY_MAINTENANCE] = { .name = "maintenance" },
     [CAPABILITY_GRANTS] = { .name = "grants" },
     [CAPABILITY_NETWORK_RULES] = { .name = "network-rules" },
+    [CAPABILITY_ADOPTION] = { .name = "adoption" },
     [CAPABILITY_PREPULL] = { .name = "fetch-ahead" },
 };
 

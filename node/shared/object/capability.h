@@ -43,6 +43,9 @@ enum capability {
     CAPABILITY_API_ACCESS,    /* api_access.h: it makes the sockets, and serves them */
     CAPABILITY_PREPULL,       /* it answers a task's fetch_command */
 
+    /* Since 0.7.0 */
+    CAPABILITY_ADOPTION, /* a move that has a `source` */
+
     CAPABILITY_COUNT
 };
 

@@ -50,6 +50,7 @@ struct service_spec;
 #define TAKE_PORTS_LABEL            "shoal.take-ports"
 #define LABEL_VOLUME_CACHE          "shoal.volume.cache"
 #define LABEL_EXPIRES               "shoal.volume.expires"
+#define LABEL_TWO_WRITERS           "shoal.volume.two-writers"
 #define LABEL_MAX_PAUSE             "shoal.volume.max-pause"
 
 #define HTTPS_PROXY "shoal-https" /* the name of the proxy's service, network and volume */
@@ -118,6 +119,9 @@ enum label_place {
     X(HTTPS_HOSTS_LABEL, LABEL_ON_SERVICE, "", "", "", \
       "serve https://HOST on every node from the tasks' HTTP port, by default 80", \
       LABEL_IS_TEXT("HOST[:PORT], with commas"), .own_option = "publish-host") \
+    X(LABEL_TWO_WRITERS, LABEL_ON_SERVICE, "false", "", "", \
+      "two tasks may safely write to its volumes at once, so start-first causes no warning", \
+      LABEL_IS_FLAG) \
     X(LABEL_MAX_PAUSE, LABEL_ON_SERVICE, "30s", "", "", \
       "longest time for which the tasks may be stopped or frozen to move or copy their volumes", \
       LABEL_IS_DELAY) \

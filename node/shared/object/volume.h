@@ -9,9 +9,10 @@
 #include "node/shared/object/labels.h"
 #include "node/shared/object/volume_copy.h"
 
-#define VOLUME_NAME_LEN_MAX 253
-#define NODE_VOLUMES_MAX    1024 /* that a node lists */
-#define VOLUME_SERVICES_MAX 32   /* that a claim remembers */
+#define VOLUME_NAME_LEN_MAX  253
+#define NODE_VOLUMES_MAX     1024 /* that a node lists */
+#define VOLUME_SERVICES_MAX  32   /* that a claim remembers */
+#define VOLUME_ANCESTORS_MAX 32   /* the same */
 
 #define VOLUME_STATE_LIST(E)                                                           \
     E(VOLUME_NEW, 0, "new")           /* its first task is placed, and may have run */ \
@@ -36,6 +37,8 @@ FIELDS_ENUM(volume_state, VOLUME_STATE_LIST);
     X(S, 21, STRUCT, move_outcome, last_move, "LastMove", OPTIONAL)                               \
     X(S, 22, OPT, volume_standby, standby, "Standby", OPTIONAL)                                   \
     X(S, 23, LIST, OF(volume_leftover, COPY_COMMANDS_MAX), leftovers, NULL, OPTIONAL)             \
+    /* the ids of the copies by which the present data has moved here */                          \
+    X(S, 28, LIST_STR, COUNT(VOLUME_ANCESTORS_MAX), ancestors, NULL, OPTIONAL)                    \
     X(S, 40, STRUCT, volume_backup, backup, "Backup", OPTIONAL)
 FIELDS_STRUCT(volume, VOLUME_FIELDS);
 

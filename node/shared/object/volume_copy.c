@@ -32,7 +32,10 @@ static void visit_copy(const struct visit *at, const struct volume_copy *c, enum
     /* A new command would cancel what the target receives. It prepares once for a move, and once for each
      * refresh, whose two steps follow each other. */
     command.step = send == COPY_SEND_FROZEN ? c->step - (c->phase == PHASE_COPYING) : 0;
+    if (send == COPY_SEND_FROZEN && (c->phase != PHASE_IDLE || at->v->standby->taken_at != 0))
+        command.epoch = at->v->epoch;
     at->each(at->ctx, &c->node_id, &command);
+    command.epoch = 0;
     if (id_is_none(&at->v->node_id) || id_equal(&at->v->node_id, &c->node_id))
         return;
     command.peer = c->node_id;
@@ -77,17 +80,26 @@ void volume_each_command(const struct volume *v,
              &(struct copy_command){ .copy_id = l->copy_id,
                                      .volume = v->name,
                                      .action = l->action,
-                                     .discards = l->discards });
+                                     .discards = l->discards,
+                                     .epoch = l->discards ? v->epoch : 0 });
         has_standby = has_standby && !id_equal(&l->copy_id, &v->standby->copy.id);
         has_former = has_former && !id_equal(&l->copy_id, &v->standby->former.id);
     }
     if (has_former)
         each(ctx, &v->standby->former.node_id,
-             &(struct copy_command){
-                 .copy_id = v->standby->former.id, .volume = v->name, .action = COPY_KEEP });
+             &(struct copy_command){ .copy_id = v->standby->former.id,
+                                     .volume = v->name,
+                                     .action = COPY_KEEP,
+                                     .epoch = v->epoch });
     if (v->backup.job != NULL)
         visit_job(&at, v->backup.job);
-    if (v->move != NULL)
+    if (volume_is_adopting(v) && v->move->copy.phase == PHASE_INSTALLING)
+        each(ctx, &v->move->copy.node_id,
+             &(struct copy_command){ .copy_id = v->move->copy.id,
+                                     .volume = v->name,
+                                     .action = COPY_INSTALL,
+                                     .source = v->move->source });
+    if (v->move != NULL && !volume_is_adopting(v))
         visit_copy(&at, &v->move->copy, COPY_SEND_LIVE);
     if (has_standby)
         visit_copy(&at, &v->standby->copy, COPY_SEND_FROZEN);
@@ -105,6 +117,37 @@ bool volume_has_standby_copy(const struct volume *v, const struct id *copy_id)
 {
     return v->standby != NULL &&
            (id_equal(&v->standby->copy.id, copy_id) || id_equal(&v->standby->former.id, copy_id));
+}
+
+/* A copy that a failed failover has left keeps its command, because it remains the standby copy. */
+void volume_keep_leftovers(struct volume *v)
+{
+    str_list_clear(&v->ancestors);
+    for (size_t i = 0; i < v->leftovers.count; i++) {
+        struct volume_leftover *l = &v->leftovers.items[i];
+
+        if (l->action == COPY_RECEIVE)
+            l->discards = false;
+        else if (!volume_has_standby_copy(v, &l->copy_id))
+            l->action = COPY_DIVERGE;
+    }
+}
+
+bool volume_is_adopting(const struct volume *v)
+{
+    return v->move != NULL && !str_is_empty(v->move->source);
+}
+
+bool volume_standby_works(const struct volume *v)
+{
+    return v != NULL && v->standby != NULL && v->standby->taken_at != 0 &&
+           str_is_empty(v->standby->copy.error);
+}
+
+bool volume_backups_work(const struct volume *v)
+{
+    return v != NULL && v->backup.settings != NULL && v->backup.good_at != 0 &&
+           str_is_empty(v->backup.error);
 }
 
 bool volume_is_paused(const struct volume *v)

@@ -63,7 +63,8 @@ FIELDS_STRUCT(copy_progress, COPY_PROGRESS_FIELDS);
     X(S, 3, STRUCT, copy_progress, progress, "Progress", ALWAYS)                 \
     X(S, 4, BOOL, ANY, is_drain, "Drain", OPTIONAL)                              \
     X(S, 5, BOOL, ANY, is_failover, "Failover", OPTIONAL)                        \
-    X(S, 6, TIME, ANY, paused_at, NULL, OPTIONAL)
+    X(S, 6, TIME, ANY, paused_at, NULL, OPTIONAL)                                \
+    X(S, 12, STR, LEN(253), source, "Source", OPTIONAL) /* the target's volume to adopt */
 FIELDS_STRUCT(volume_move, VOLUME_MOVE_FIELDS);
 
 #define MOVE_OUTCOME_FIELDS(X, S)                                                                \
@@ -109,23 +110,26 @@ FIELDS_STRUCT(volume_leftover, VOLUME_LEFTOVER_FIELDS);
 /* A node has at most one command for each copy. It deletes a complete copy only after one that `discards`.
  * Versions before 0.6 skip that tag, so it comes with an action that harms nothing and is reported: to
  * receive from no peer. */
-#define COPY_COMMAND_FIELDS(X, S)                                                           \
-    X(S, 1, ID, ANY, copy_id, NULL, REQUIRED)                                               \
-    X(S, 2, STR, LEN(1, 253), volume, NULL, REQUIRED)                                       \
-    X(S, 3, ENUM, copy_action, action, NULL, OPTIONAL)                                      \
-    X(S, 4, U64, ANY, step, NULL, OPTIONAL)                                                 \
-    X(S, 5, ID, ANY, peer, NULL, OPTIONAL)                                                  \
-    X(S, 6, DURATION, RANGE(0, INT64_MAX), max_pause, NULL, OPTIONAL) /* of frozen tasks */ \
-    X(S, 7, BOOL, ANY, discards, NULL, OPTIONAL)                                            \
+#define COPY_COMMAND_FIELDS(X, S)                                                              \
+    X(S, 1, ID, ANY, copy_id, NULL, REQUIRED)                                                  \
+    X(S, 2, STR, LEN(1, 253), volume, NULL, REQUIRED)                                          \
+    X(S, 3, ENUM, copy_action, action, NULL, OPTIONAL)                                         \
+    X(S, 4, U64, ANY, step, NULL, OPTIONAL)                                                    \
+    X(S, 5, ID, ANY, peer, NULL, OPTIONAL)                                                     \
+    X(S, 6, DURATION, RANGE(0, INT64_MAX), max_pause, NULL, OPTIONAL) /* of frozen tasks */    \
+    X(S, 7, BOOL, ANY, discards, NULL, OPTIONAL)                                               \
+    X(S, 12, STR, LEN(253), source, NULL, OPTIONAL) /* a volume to install as the copy */      \
+    X(S, 13, U64, ANY, epoch, NULL, OPTIONAL) /* of the claim; to keep: a copy is on record */ \
     X(S, 40, OPT, backup_command, backup, NULL, OPTIONAL)
 FIELDS_STRUCT(copy_command, COPY_COMMAND_FIELDS);
 
-#define COPY_REPORT_FIELDS(X, S)                                               \
-    X(S, 1, STRUCT, copy_command, command, NULL, REQUIRED)                     \
-    X(S, 2, BOOL, ANY, has_ended, NULL, OPTIONAL)                              \
-    X(S, 3, STR, LEN(COPY_ERROR_MAX), error, NULL, OPTIONAL) /* "": success */ \
-    X(S, 4, STRUCT, copy_progress, progress, NULL, OPTIONAL)                   \
-    X(S, 5, TIME, ANY, taken_at, NULL, OPTIONAL)                               \
+#define COPY_REPORT_FIELDS(X, S)                                                            \
+    X(S, 1, STRUCT, copy_command, command, NULL, REQUIRED)                                  \
+    X(S, 2, BOOL, ANY, has_ended, NULL, OPTIONAL)                                           \
+    X(S, 3, STR, LEN(COPY_ERROR_MAX), error, NULL, OPTIONAL) /* "": success */              \
+    X(S, 4, STRUCT, copy_progress, progress, NULL, OPTIONAL)                                \
+    X(S, 5, TIME, ANY, taken_at, NULL, OPTIONAL)                                            \
+    X(S, 12, BOOL, ANY, lacks_copy, NULL, OPTIONAL) /* it is gone, or not that on record */ \
     X(S, 40, LIST, OF(backup_snapshot, BACKUP_SNAPSHOTS_MAX), snapshots, NULL, OPTIONAL)
 FIELDS_STRUCT(copy_report, COPY_REPORT_FIELDS);
 
@@ -146,6 +150,15 @@ bool volume_has_leftover_on(const struct volume *v, const struct id *node);
 
 /* Also the former one. */
 bool volume_has_standby_copy(const struct volume *v, const struct id *copy_id);
+
+/* The holder's data is gone, so what other nodes were to put away or delete may be all that is left. */
+void volume_keep_leftovers(struct volume *v);
+
+bool volume_is_adopting(const struct volume *v);
+
+/* There is a complete standby copy, or a good backup, and the last attempt has not failed. Both accept NULL. */
+bool volume_standby_works(const struct volume *v);
+bool volume_backups_work(const struct volume *v);
 
 /* Its tasks stop, and no other gets a node. */
 bool volume_is_paused(const struct volume *v);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/shared/object/deletion.h"
 #include "node/shared/object/maintenance_command.h"
 #include "node/worker/peer/compat.h"
 #include "node/worker/peer/files_wire.h"
@@ -49,6 +50,19 @@ static int serve_task_api(const struct peer_call *call)
     return s->task_api == NULL ? ERR_UNAVAILABLE : s->serve_task_api(s->task_api, call);
 }
 
+static int serve_needs(const struct peer_call *call)
+{
+    const struct peer_server *s = call->server;
+    struct volume_needs needs = { 0 };
+    int rc =
+        s->volume_needs == NULL ? ERR_UNAVAILABLE : s->volume_needs(s->ctx, call->from, &needs);
+
+    if (rc == 0)
+        peer_reply(call->reply, 0, &needs);
+    fields_deinit(&volume_needs_type, &needs);
+    return rc;
+}
+
 const struct peer_row peer_rows[PEER_REQUEST_COUNT] = {
     [PEER_IMAGE] = { "image", LINK_BLOBS, false, &peer_text_type, &peer_text_type,
                      images_serve_image },
@@ -76,6 +90,8 @@ const struct peer_row peer_rows[PEER_REQUEST_COUNT] = {
                      serve_piece },
     [PEER_SERVICE_IMAGES] = { "service-images", LINK_BLOBS, false, NULL, &service_images_type,
                               service_images_serve },
+    [PEER_VOLUME_NEEDS] = { "volume-needs", LINK_BLOBS, false, NULL, &volume_needs_type,
+                            serve_needs },
     [PEER_GRANT] = { "grant", LINK_BLOBS, false, &credential_type, &grant_type, grants_serve },
     [PEER_TASK_API] = { "task-api", LINK_BLOBS, false, &task_api_request_type, NULL,
                         serve_task_api },

@@ -34,6 +34,7 @@ enum peer_request {
     PEER_KEEP,
     PEER_USAGE,
     PEER_PORTS,
+    PEER_VOLUME_NEEDS,
     PEER_REQUEST_COUNT
 };
 
@@ -84,6 +85,7 @@ struct peer_call;
 struct port_question;
 struct service_images;
 struct task_api;
+struct volume_needs;
 
 /* node/daemon/maintenance/upgrade_agent.h; zeroed: there is none. */
 struct peer_upgrade_agent {
@@ -101,6 +103,7 @@ struct peer_server {
     int (*report)(void *ctx, struct node_report *out);
     int (*service_images)(void *ctx, struct service_images *out);                    /* the same */
     int (*ports)(void *ctx, const struct port_question *q, struct node_report *out); /* the same */
+    int (*volume_needs)(void *ctx, const struct id *node, struct volume_needs *out); /* the same */
     void (*read_grant)(void *ctx,
                        const struct credential *credential, /* node/worker/peer/grants.h */
                        void (*done)(void *owner, int err, const struct grant *grant), void *owner);

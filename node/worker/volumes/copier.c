@@ -97,7 +97,9 @@ static void report(struct copier *c)
     EACH_COPY(c, copy)
     {
         struct copy_report *r =
-            is_current(copy) && copy->wanted.action != COPY_KEEP ? LIST_ADD(&all.copies) : NULL;
+            is_current(copy) && (copy->wanted.action != COPY_KEEP || copy->report.lacks_copy)
+                ? LIST_ADD(&all.copies)
+                : NULL;
 
         if (r != NULL)
             *r = copy->report; /* borrows */
@@ -144,6 +146,7 @@ static void on_command_done(struct background_job *bg, int err)
     } else {
         c->report.has_ended = true;
         c->report.taken_at = c->taken_at;
+        c->report.lacks_copy = c->lacks_copy;
         report(c->copier);
     }
     copy_ended(c);
@@ -157,14 +160,15 @@ static void begin_command(struct copy *c)
         [COPY_INSTALL] = run_install, [COPY_UNINSTALL] = run_uninstall,
         [COPY_RETIRE] = run_retire,   [COPY_DIVERGE] = run_retire,
         [COPY_SAVE] = run_backup,     [COPY_LIST] = run_backup,
-        [COPY_FETCH] = run_backup,
+        [COPY_FETCH] = run_backup,    [COPY_KEEP] = run_check,
     };
     int rc;
 
     fields_deinit(&copy_report_type, &c->report);
     c->is_swept = false;
+    c->lacks_copy = false;
     rc = fields_copy(&copy_command_type, &c->wanted, &c->report.command);
-    if (rc == 0 && c->wanted.action != COPY_KEEP)
+    if (rc == 0 && (c->wanted.action != COPY_KEEP || c->wanted.epoch != 0))
         rc = copy_start(c, runs[c->wanted.action], on_command_done);
     if (rc < 0)
         c->report.command.copy_id = (struct id){ "" }; /* the next tick tries again */
@@ -269,7 +273,17 @@ static bool has_command_for(const struct copier *c, const char *volume)
     return false;
 }
 
-static void remove_if_expired(void *owner, const struct volume_info *v)
+static void remove_left(struct copier *c, const struct deletion *d)
+{
+    if (c->on_closed != NULL || deletion_refusal(d) != NULL)
+        return;
+    log_info("volumes", "removing volume %s: a move has left it, and nothing has used it since",
+             d->volume);
+    c->calls++;
+    runtime_volume_remove(c->cfg.runtime, d->volume, on_call_done, c);
+}
+
+static void note_if_expired(void *owner, const struct volume_info *v)
 {
     const char *text = v->labels == NULL ? NULL : str_map_get(v->labels, LABEL_EXPIRES);
     uint64_t expires = text == NULL ? 0 : leading_uint(text);
@@ -279,10 +293,35 @@ static void remove_if_expired(void *owner, const struct volume_info *v)
     if (c->on_closed != NULL || v->container_count > 0 || has_command_for(c, v->name) ||
         !(is_due ? retired_is_set(v->mountpoint) : retired_is_vacant(v->mountpoint)))
         return;
-    log_info("volumes", "removing volume %s: a move has left it, and nothing has used it since",
-             v->name);
-    c->calls++;
-    runtime_volume_remove(c->cfg.runtime, v->name, on_call_done, c);
+    if (retired_is_vacant(v->mountpoint))
+        remove_left(c, &(struct deletion){ .volume = v->name, .is_worthless = true });
+    else
+        IGNORE(str_list_append(&c->expired, v->name)); /* the next round finds it again */
+}
+
+static void on_needs(void *owner, const struct volume_needs *needs)
+{
+    struct copier *c = owner;
+
+    for (size_t i = 0; i < c->expired.count; i++) {
+        const char *name = c->expired.items[i];
+
+        if (retired_is_set(path_of("%s/%s/_data", c->volumes_dir.text, name).text))
+            remove_left(
+                c, &(struct deletion){ .cause = DELETION_EXPIRED, .volume = name, .needs = needs });
+    }
+    str_list_clear(&c->expired);
+    on_call_done(c, 0, "");
+}
+
+static void on_listed(void *owner, UNUSED int err, UNUSED const char *message)
+{
+    struct copier *c = owner;
+
+    if (c->expired.count > 0 && c->on_closed == NULL)
+        c->cfg.find_needs(c->cfg.ctx, on_needs, c);
+    else
+        on_needs(c, NULL);
 }
 
 static void on_tick(uv_timer_t *timer)
@@ -294,7 +333,7 @@ static void on_tick(uv_timer_t *timer)
     if (uv_hrtime() >= c->expire_at) {
         c->expire_at = uv_hrtime() + EXPIRE_TICK_NS;
         c->calls++;
-        runtime_volume_list(c->cfg.runtime, remove_if_expired, on_call_done, c);
+        runtime_volume_list(c->cfg.runtime, note_if_expired, on_listed, c);
     }
     if (list_is_empty(&c->copies))
         CHECK(uv_timer_start(timer, on_tick, EXPIRE_TICK_NS / NS_PER_MS + 1, TICK_MS) == 0);

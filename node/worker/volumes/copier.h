@@ -5,6 +5,7 @@
 #define NODE_WORKER_VOLUMES_COPIER_H
 
 #include "base/errmsg.h"
+#include "node/shared/object/deletion.h"
 #include "node/shared/object/dispatch.h"
 #include "node/worker/peer/requests.h"
 #include "node/worker/space/space_rules.h"
@@ -19,6 +20,7 @@ struct copier_config {
     void *ctx;
     const struct secret *(*secret)(void *ctx, const struct id *id); /* NULL: not assigned */
     void (*send)(void *ctx, const struct dispatch *frame);          /* to the leader; may be lost */
+    void (*find_needs)(void *ctx, volume_needs_found done, void *owner);
 };
 
 NODISCARD int copier_open(const struct copier_config *cfg, struct copier **out); /* -ENOMEM */

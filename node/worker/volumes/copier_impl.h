@@ -17,6 +17,7 @@ struct copier {
     struct list copies;
     uv_timer_t timer;
     mono_ns expire_at;
+    struct str_list expired;      /* volumes, while the leader is asked about them */
     size_t calls;                 /* of the runtime, and the closing of the timer */
     void (*on_closed)(void *ctx); /* set while it closes */
     void *closed_ctx;
@@ -46,6 +47,7 @@ struct copy {
 
     /* The receiver */
     uint64_t room;
+    bool lacks_copy;
     struct volume_sync sync;
     struct peer_reply *reply;
 };
@@ -64,6 +66,7 @@ void copy_ended(struct copy *c); /* the last call of `done` */
 
 /* What runs for a command: send.c, receive.c, names.c */
 int run_send(struct background_job *bg);
+int run_check(struct background_job *bg);
 int run_prepare(struct background_job *bg);
 int run_install(struct background_job *bg);
 int run_uninstall(struct background_job *bg);

@@ -40,12 +40,9 @@ static void create_volume(struct background_job *bg, void *arg)
                           on_created, bg);
 }
 
-static void remove_volume(struct background_job *bg, UNUSED void *arg)
+static void remove_volume(struct background_job *bg, void *name)
 {
-    const struct copy *c = copy_of(bg);
-
-    runtime_volume_remove(c->copier->cfg.runtime, c->report.command.volume, background_job_on_done,
-                          bg);
+    runtime_volume_remove(copy_of(bg)->copier->cfg.runtime, name, background_job_on_done, bg);
 }
 
 static int refuse_entry(UNUSED void *arg, UNUSED int dir_fd, UNUSED const char *name)
@@ -61,14 +58,16 @@ static bool is_empty(const char *dir)
 }
 
 /* Removes the volume if it has no data. While a stopped container refers to it, it stays with a mark. */
-static int remove_if_empty(struct background_job *bg, const char *data_dir)
+static int remove_if_empty(struct background_job *bg, char *name)
 {
+    const struct path path = copy_data_dir(copy_of(bg), name);
+    const char *data_dir = path.text;
     int rc;
 
-    if (!is_empty(data_dir))
+    if (deletion_refusal(&(struct deletion){ .is_worthless = is_empty(data_dir) }) != NULL)
         return 0;
     rc = retired_set(data_dir);
-    (void)background_job_call(bg, remove_volume, NULL);
+    (void)background_job_call(bg, remove_volume, name);
     return rc < 0 && rc != -ENOENT ? errmsg_system(&bg->errmsg, rc, "cannot mark %s", data_dir) : 0;
 }
 
@@ -123,7 +122,7 @@ static int retire(void *job)
     int rc = set_aside(bg, data_dir.text, command->action);
 
     if (rc == 0)
-        rc = remove_if_empty(bg, data_dir.text);
+        rc = remove_if_empty(bg, command->volume);
     return rc == -ENOTEMPTY ? 0 : rc; /* done before, and the name has new data since */
 }
 
@@ -159,10 +158,11 @@ int keep_without_command(struct background_job *bg)
 {
     const struct copy *c = copy_of(bg);
     const struct path noted = staging_name(c->dir.text);
-    int rc;
+    int rc = staging_describe(c->dir.text, NULL, &(struct errmsg){ "" });
+    bool is_worthless = rc == 0 || rc == ERR_NOT_FOUND || copy_is_fetched(c->dir.text);
 
-    if (copy_is_fetched(c->dir.text))
-        return 0; /* the repository has it */
+    if (deletion_refusal(&(struct deletion){ .is_worthless = is_worthless }) == NULL)
+        return 0;
     rc = keep_staged(bg, str_or(noted.text, str_or(c->report.command.volume, "unnamed")));
     return MIN(rc, 0);
 }
@@ -204,17 +204,54 @@ static int try_install(struct background_job *bg, bool *has_volume)
     return while_unused(bg, install);
 }
 
-/* A restore that has made the volume, or put its data aside, may not give up: tasks would start on an empty
+static int take_source(void *job)
+{
+    struct background_job *bg = job;
+    const struct copy *c = copy_of(bg);
+    const struct copy_command *command = &c->report.command;
+    const struct path from = copy_data_dir(c, command->source);
+    int rc;
+
+    if (is_empty(from.text))
+        return errmsg_set(&bg->errmsg, ERR_NOT_FOUND, "volume %s is empty or gone",
+                          command->source);
+    rc = dir_make(c->dir.text, 0700);
+    if (rc == 0)
+        rc = staging_set_name(c->dir.text, command->volume, &bg->errmsg);
+    if (rc == 0)
+        rc = staging_take(c->dir.text, &(struct volume_sync){ .copy_id = c->id }, from.text,
+                          &bg->errmsg);
+    return rc < 0 || strcmp(command->source, command->volume) == 0
+               ? rc
+               : remove_if_empty(bg, command->source);
+}
+
+/* A volume that is adopted first becomes the complete copy, which is kept whatever fails afterwards. */
+static int stage_source(struct background_job *bg)
+{
+    const struct copy *c = copy_of(bg);
+
+    if (staging_describe(c->dir.text, NULL, &(struct errmsg){ "" }) != ERR_NOT_FOUND)
+        return 0; /* done before */
+    return freeze_during(bg, &(struct freeze_request){ .runtime = c->copier->cfg.runtime,
+                                                       .volume = c->report.command.source,
+                                                       .pass = take_source,
+                                                       .arg = bg });
+}
+
+/* A restore or adoption that has made the volume, or put its data aside, may not give up: tasks would start on an empty
  * directory. */
 int run_install(struct background_job *bg)
 {
     const struct copy *c = copy_of(bg);
-    bool has_volume = false;
-    int rc = try_install(bg, &has_volume);
+    bool has_volume = false, adopts = !str_is_empty(c->report.command.source);
+    int rc = adopts ? stage_source(bg) : 0;
 
+    if (rc == 0)
+        rc = try_install(bg, &has_volume);
     if (rc == ERR_IN_USE && !is_empty(copy_data_dir(c, c->report.command.volume).text))
         has_volume = false; /* its data is untouched */
-    if (rc < 0 && c->report.command.backup != NULL &&
+    if (rc < 0 && (adopts || c->report.command.backup != NULL) &&
         (has_volume || !is_empty(copy_data_dir(c, aside_name(c, COPY_DIVERGE).text).text)))
         return errmsg_prefix(&bg->errmsg, -EINPROGRESS, "its restore will be tried again");
     return rc;
@@ -227,7 +264,7 @@ static int uninstall(void *job)
     struct path data_dir = copy_data_dir(c, c->report.command.volume);
     int rc = staging_uninstall(c->dir.text, data_dir.text, &bg->errmsg);
 
-    return rc == 1 ? remove_if_empty(bg, data_dir.text) : rc;
+    return rc == 1 ? remove_if_empty(bg, c->report.command.volume) : rc;
 }
 
 int run_uninstall(struct background_job *bg)

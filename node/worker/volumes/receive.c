@@ -8,16 +8,33 @@
 #include "node/worker/volumes/rsync.h"
 #include "node/worker/volumes/staging.h"
 
+int run_check(struct background_job *bg)
+{
+    struct copy *c = copy_of(bg);
+    int rc = staging_describe(c->dir.text, NULL, &(struct errmsg){ "" });
+
+    c->lacks_copy = rc == 0 || rc == ERR_NOT_FOUND;
+    return 0;
+}
+
 int run_prepare(struct background_job *bg)
 {
-    const struct copy *c = copy_of(bg);
+    struct copy *c = copy_of(bg);
+    const char *refusal = deletion_refusal(&(struct deletion){ .cause = DELETION_COMMANDED,
+                                                               .own = staging_epoch(c->dir.text),
+                                                               .other = c->report.command.epoch });
     int rc;
 
+    c->lacks_copy = refusal != NULL;
+    if (refusal != NULL)
+        return errmsg_set(&bg->errmsg, ERR_CONFLICT, "this node's copy is kept: %s", refusal);
     if (c->report.command.discards)
         return staging_discard(c->dir.text, &bg->errmsg);
     rc = rsync_check(&bg->errmsg);
     if (rc == 0)
         rc = staging_prepare(c->dir.text, 0, NULL, &bg->errmsg);
+    if (rc == 0)
+        rc = staging_set_epoch(c->dir.text, c->report.command.epoch, &bg->errmsg);
     return rc < 0 ? rc : staging_set_name(c->dir.text, c->report.command.volume, &bg->errmsg);
 }
 

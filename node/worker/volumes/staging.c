@@ -13,7 +13,7 @@
 #include "base/sys/process.h"
 #include "base/sys/state_file.h"
 #include "base/text/parse.h"
-#include "node/shared/object/volume.h"
+#include "node/shared/object/deletion.h"
 #include "runtime/host/tree.h"
 
 #define COPY_PREFIX     "copy-"
@@ -120,6 +120,23 @@ int staging_set_name(const char *dir, const char *volume, struct errmsg *f)
     return rc < 0 ? errmsg_system(f, rc, "%s/volume", dir) : 0;
 }
 
+uint64_t staging_epoch(const char *dir)
+{
+    uint64_t epoch = 0;
+
+    return file_read_number(path_of("%s/epoch", dir).text, &epoch) < 0 ? 0 : epoch;
+}
+
+int staging_set_epoch(const char *dir, uint64_t epoch, struct errmsg *f)
+{
+    int rc =
+        epoch <= staging_epoch(dir)
+            ? 0
+            : state_file_write(dir, "epoch", slice_of_str(path_of("%" PRIu64 "\n", epoch).text));
+
+    return rc < 0 ? errmsg_system(f, rc, "%s/epoch", dir) : 0;
+}
+
 /* A full disk may refuse a new name, but not a removal. */
 int staging_discard(const char *dir, struct errmsg *f)
 {
@@ -150,12 +167,14 @@ static int remove_older(void *arg, UNUSED int dir_fd, const char *name)
     uint64_t time = 0;
 
     (void)note_copy(&time, -1, name);
-    if (time != 0 && time < newest_copy(dir))
+    if (time != 0 &&
+        deletion_refusal(&(struct deletion){
+            .cause = DELETION_REPLACED, .own = time, .other = newest_copy(dir) }) == NULL)
         tree_remove_leftover(copy_path(dir, time).text);
     return 0;
 }
 
-static int complete(const char *dir, const struct volume_sync *request)
+static int complete(const char *dir, const struct volume_sync *request, const char *data_dir)
 {
     /* The sender's clock may have been set back. */
     uint64_t time = MAX((uint64_t)MAX(request->taken_at, 1), newest_copy(dir) + 1);
@@ -169,8 +188,20 @@ static int complete(const char *dir, const struct volume_sync *request)
         rc = state_file_write(dir, "meta", buf_slice(&bytes));
     buf_deinit(&bytes);
     if (rc == 0)
-        rc = move(path_of("%s/data", dir).text, copy_path(dir, time).text);
+        rc = move(data_dir, copy_path(dir, time).text);
     return rc < 0 ? rc : dir_each(dir, remove_older, own.text);
+}
+
+int staging_take(const char *dir, const struct volume_sync *meta, const char *data_dir,
+                 struct errmsg *f)
+{
+    int rc = sync_file_system(dir); /* `dir` is new, and must outlast a crash */
+
+    if (rc == 0)
+        rc = complete(dir, meta, data_dir);
+    if (rc == 0)
+        rc = dir_make(data_dir, 0755);
+    return rc < 0 ? errmsg_system(f, rc, "cannot move %s", data_dir) : 0;
 }
 
 int staging_sync(const char *dir, const struct volume_sync *request, struct errmsg *f)
@@ -178,7 +209,7 @@ int staging_sync(const char *dir, const struct volume_sync *request, struct errm
     int rc = sync_file_system(dir);
 
     if (rc == 0 && request->taken_at != 0)
-        rc = complete(dir, request);
+        rc = complete(dir, request, path_of("%s/data", dir).text);
     return rc < 0 ? errmsg_system(f, rc, "cannot write the copy to disk") : 0;
 }
 

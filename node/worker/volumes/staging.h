@@ -5,6 +5,7 @@
  *     copy-TIME/   the last complete copy; data/ begins as hard links to its files, which rsync replaces
  *     installed    the name of the copy that has become the volume
  *     volume       the name of the volume
+ *     epoch        the latest epoch of the claim in which it has received data
  *
  * Each call can be repeated after a crash. */
 #ifndef NODE_WORKER_VOLUMES_STAGING_H
@@ -22,6 +23,14 @@ NODISCARD int staging_prepare(const char *dir, uint64_t room, const struct disk_
 /* The name outlasts the commands, so that a copy without any can be kept under it. "": it is not known. */
 NODISCARD int staging_set_name(const char *dir, const char *volume, struct errmsg *f);
 struct path staging_name(const char *dir);
+
+/* The epoch only grows. 0: it is not known. */
+NODISCARD int staging_set_epoch(const char *dir, uint64_t epoch, struct errmsg *f);
+uint64_t staging_epoch(const char *dir);
+
+/* A volume's data becomes the complete copy, and leaves an empty directory. */
+NODISCARD int staging_take(const char *dir, const struct volume_sync *meta, const char *data_dir,
+                           struct errmsg *f);
 
 /* Afterwards there is no complete copy. Quick: the files stay, for the removal of `dir`. */
 NODISCARD int staging_discard(const char *dir, struct errmsg *f);

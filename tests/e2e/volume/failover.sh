@@ -61,7 +61,8 @@ expect_exit 0 shoal 1 service create --name brief --constraint node.hostname==h2
     --mount type=volume,source=scratch,target=/data web:1 sleep 1d
 expect_exit 0 shoal 1 volume standby scratch h1
 expect_exit 0 shoal 1 service rm brief
-expect_within 60 shoal 2 volume rm scratch
+expect_match_within 60 'scratch is kept: .* would end its standby copy' shoal 2 volume prune --all
+expect_success 'ends its standby copy' shoal 2 volume rm scratch
 expect_within 30 has_no_copies 1
 expect_within 30 prints_no scratch shoal 1 volume ls --cluster
 expect_absent copied shoal 1 volume ls
@@ -74,6 +75,8 @@ daemon_kill 2
 expect_within 60 node_is 1 2 down
 expect_error 'was taken .* ago' shoal 1 volume failover data
 expect_match_within 30 'standby copy of volume data is not refreshed' shoal 1 doctor
+expect_success '^shoal_volume_protected\{volume="data",by="standby"\} 0' api 1 GET /metrics
+expect_success '"unprotected".*"scratch"' api 1 GET "/events?since=1&until=$(date +%s.%N)"
 expect_success 'volume data is on h1' shoal 1 volume failover --yes data
 expect_within 60 db_is_on 1
 expect_prints new shoal 1 exec db.1 sh -c 'cat /data/*'
@@ -93,3 +96,12 @@ expect_within 30 has_no_copies 2
 expect_success '^data.copied-' shoal 2 volume ls
 expect_prints new cat "$(volumes_of 2)"/data.copied-*/_data/rows
 expect_exit 0 grep -q 'is kept as the volume data.copied-' "$WORK/2/log"
+
+say "-- prune spares what is kept, and the new cluster adopts it"
+expect_success 'may be the last copy' shoal 2 volume prune --all
+kept=$(basename "$(volumes_of 2)"/data.copied-*)
+expect_match_within 30 "shoal volume adopt $kept" shoal 2 doctor
+expect_success 'volume data is on h2' shoal 2 volume adopt "$kept"
+expect_prints new cat "$(data_on 2)/rows"
+expect_absent copied shoal 2 volume ls
+expect_success '^data.diverged-' shoal 2 volume prune --protected

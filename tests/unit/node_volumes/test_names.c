@@ -16,7 +16,7 @@ static char dir[] = "/tmp/shoal-names.XXXXXX";
 static uv_loop_t loop;
 static struct runtime *runtime;
 static int opened = 1; /* then the result */
-static bool has_ended;
+static bool has_ended, lacks_copy;
 
 static void on_ready(UNUSED void *owner, int err, UNUSED const char *message)
 {
@@ -31,6 +31,7 @@ static void on_event(UNUSED void *owner, UNUSED enum container_event_kind kind,
 static void on_frame(UNUSED void *ctx, const struct dispatch *frame)
 {
     has_ended = frame->report->copies.items[0].has_ended;
+    lacks_copy = frame->report->copies.items[0].lacks_copy;
 }
 
 static void note_closed(void *is_closed)
@@ -172,6 +173,56 @@ TEST(test_a_copy_that_cannot_become_a_volume_stays)
     assert_int_equal(rows_of("unnamed.copied-s0000000"), 1);
 }
 
+TEST(test_a_command_of_an_earlier_epoch_neither_overwrites_nor_discards_a_copy)
+{
+    struct copy_command command = { .copy_id = { "e000000000000000000000000" },
+                                    .volume = (char[]){ "db" },
+                                    .epoch = 2 };
+    const struct copy_command_list one = { &command, 1 };
+
+    if (opened < 0)
+        SKIP("the runtime needs root, crun and conmon");
+    obey(&one, NULL);
+    assert_true(lacks_copy);
+    command.action = COPY_RECEIVE;
+    obey(&one, NULL);
+    assert_false(lacks_copy);
+    complete(&command.copy_id);
+    command.epoch = 1;
+    obey(&one, NULL);
+    assert_true(lacks_copy);
+    command.discards = true;
+    obey(&one, NULL);
+    assert_true(becomes(&command.copy_id, "db.copied-e0000000"));
+}
+
+TEST(test_an_adoption_that_is_repeated_exchanges_the_data_once)
+{
+    struct copy_command command = { .copy_id = { "a000000000000000000000000" },
+                                    .volume = (char[]){ "own" },
+                                    .source = (char[]){ "found" },
+                                    .action = COPY_INSTALL };
+
+    if (opened < 0)
+        SKIP("the runtime needs root, crun and conmon");
+    write_rows(path_of("%s/runtime/volumes/own/_data", dir).text, "1\n");
+    obey(&(struct copy_command_list){ &command, 1 }, NULL);
+    assert_int_equal(rows_of("own"), 1); /* there was nothing to adopt */
+    write_rows(path_of("%s/runtime/volumes/found/_data", dir).text, "7\n");
+    obey(&(struct copy_command_list){ &command, 1 }, NULL);
+    obey(&(struct copy_command_list){ &command, 1 }, NULL);
+    assert_int_equal(rows_of("own"), 7);
+    assert_int_equal(rows_of("own.diverged-a0000000"), 1);
+}
+
+TEST(test_a_volume_without_its_record_is_deleted_only_if_its_removal_had_begun)
+{
+    if (opened < 0)
+        SKIP("the runtime needs root, crun and conmon");
+    assert_int_equal(rows_of("bare"), 3);
+    assert_int_equal(access(path_of("%s/runtime/volumes/half", dir).text, F_OK), -1);
+}
+
 static int set_up(UNUSED void **state)
 {
     struct path state_dir, run_dir, cgroup = path_of("/shoal-names-%d", (int)getpid());
@@ -179,6 +230,11 @@ static int set_up(UNUSED void **state)
     assert_non_null(mkdtemp(dir));
     state_dir = path_of("%s/runtime", dir);
     run_dir = path_of("%s/run", dir);
+    write_rows(path_of("%s/volumes/bare/_data", state_dir.text).text, "3\n");
+    write_rows(path_of("%s/volumes/half/_data", state_dir.text).text, "3\n");
+    assert_int_equal(
+        file_write(path_of("%s/volumes/half/removed", state_dir.text).text, slice_of_str(""), 0600),
+        0);
     assert_int_equal(uv_loop_init(&loop), 0);
     assert_int_equal(runtime_open(&(struct runtime_config){ .loop = &loop,
                                                             .state_dir = state_dir.text,
@@ -205,6 +261,9 @@ static int tear_down(UNUSED void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_command_of_an_earlier_epoch_neither_overwrites_nor_discards_a_copy),
+        cmocka_unit_test(test_an_adoption_that_is_repeated_exchanges_the_data_once),
+        cmocka_unit_test(test_a_volume_without_its_record_is_deleted_only_if_its_removal_had_begun),
         cmocka_unit_test(test_a_complete_copy_that_was_never_installed_becomes_a_volume),
         cmocka_unit_test(test_a_complete_copy_without_a_command_becomes_a_volume),
         cmocka_unit_test(test_a_copy_goes_if_it_is_discarded_or_incomplete_or_from_a_repository),

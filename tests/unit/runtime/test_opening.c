@@ -44,6 +44,9 @@ TEST(test_leftovers_that_cannot_be_removed_do_not_prevent_opening)
         assert_int_equal(file_write(file.text, slice_of_str("x"), 0644), 0);
         stuck += set_immutable(file.text, FS_IMMUTABLE_FL);
     }
+    assert_int_equal(
+        file_write(path_of("%s/state/volumes/half/removed", fx.dir).text, slice_of_str(""), 0600),
+        0);
     if (stuck == 0)
         print_message("  this file system has no immutable files\n");
     fixture_open(&fx);

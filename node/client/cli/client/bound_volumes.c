@@ -125,3 +125,21 @@ int remove_node_with_warning(struct invocation *in, const char *node, const char
     warn(node, names, /*are_claimed=*/true);
     return EXIT_OK;
 }
+
+int remove_volume_with_warning(struct invocation *in, const char *volume)
+{
+    json_auto_t *found = NULL;
+    char path[PATH_MAX_LEN + 32];
+
+    (void)snprintf(path, sizeof(path), "/volumes/%s/protection", in_url(in, volume).text);
+    if (!ask(in, path, &found) ||
+        exit_of(call(in, "DELETE", NULL, NULL, "/volumes/%s", in_url(in, volume).text)) != EXIT_OK)
+        return EXIT_ERROR;
+    (void)puts(volume);
+    if (at(found, "Protection") != NULL)
+        printable_printf(stderr,
+                         "shoal: warning: the removal of volume %s ends %s; a new volume of that "
+                         "name is not protected\n",
+                         volume, text_at(found, "Protection"));
+    return EXIT_OK;
+}

@@ -15,6 +15,7 @@ NODISCARD int bound_volume_read(const json_t *json, struct volume *out, struct e
 
 /* Both send the request, and warn about the data that stays behind. Return the exit status. */
 int leave_with_warning(struct invocation *in, const char *query);
+int remove_volume_with_warning(struct invocation *in, const char *volume);
 int remove_node_with_warning(struct invocation *in, const char *node, const char *query);
 
 #endif /* NODE_CLIENT_CLI_CLIENT_BOUND_VOLUMES_H */

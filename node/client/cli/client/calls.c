@@ -241,6 +241,7 @@ int prune(struct invocation *in, const char *path, const char *list, const char 
 
     EACH_ITEM (gone, at(answer, list))
         printable_printf(stdout, "%s\n", text_at(gone.value, ""));
+    print_warnings(answer);
     free(text);
     free(query);
     return result;

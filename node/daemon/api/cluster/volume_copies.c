@@ -41,6 +41,27 @@ void handle_volume_failover(struct request *r)
     handle(r, REQUEST_FAILOVER);
 }
 
+#define ADOPT_BODY_FIELDS(X, S)                                           \
+    X(S, 1, STR, LEN(1, VOLUME_NAME_LEN_MAX), source, "Source", REQUIRED) \
+    X(S, 2, STR, LEN(256), node, "Node", OPTIONAL)
+FIELDS_STRUCT(adopt_body, ADOPT_BODY_FIELDS);
+FIELDS_DEFINE(adopt_body, ADOPT_BODY_FIELDS);
+
+void handle_volume_adopt(struct request *r)
+{
+    struct adopt_body body = { 0 };
+    struct id move = { "" };
+    struct admit a = { 0 };
+    int rc;
+
+    if (!request_parse(r, &adopt_body_type, &body))
+        return;
+    request_admit(r, &a);
+    rc = admit_volume_adopt(&a, r->args[0], body.source, body.node, &move);
+    fields_deinit(&adopt_body_type, &body);
+    request_commit(r, rc, MHD_HTTP_OK, json_pack("{s:s}", "ID", move.text));
+}
+
 static void reply_volume(struct request *r, const struct volume *v)
 {
     char error[BACKUP_ERROR_MAX + 1], job_error[BACKUP_ERROR_MAX + 1];

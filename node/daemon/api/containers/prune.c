@@ -3,9 +3,12 @@
  *
  * What is to go is drawn up first and then removed one after the other. What has come into use
  * meanwhile the runtime refuses to remove, and the answer does not list it. */
+#include "base/log.h"
 #include "node/daemon/api/containers/sizes.h"
 #include "node/daemon/api/http/server.h"
+#include "node/daemon/api/http/warnings.h"
 #include "node/daemon/api/json/list.h"
+#include "node/shared/object/deletion.h"
 #include "node/worker/local/local.h"
 
 struct pruning {
@@ -18,6 +21,7 @@ struct pruning {
     size_t next;         /* in keys */
     json_t *written;     /* bytes by container id, or NULL */
     json_int_t freed;
+    json_t *named; /* volumes that go unless the cluster needs them */
 };
 
 static void add_key(struct pruning *p, const char *key)
@@ -30,6 +34,9 @@ static void finish(struct request *r, int err, const char *message)
     struct pruning *p = r->state;
     json_t *answer = json_pack("{s:o,s:I}", p->list_name, p->gone, "SpaceReclaimed", p->freed);
 
+    if (json_array_size(r->warnings) > 0)
+        (void)json_object_set(answer, "Warnings", r->warnings); /* the log has them too */
+    json_decref(p->named);
     json_decref(p->keys);
     json_decref(p->written);
     filters_deinit(&p->filters);
@@ -73,6 +80,7 @@ static struct pruning *begin(struct request *r, const char *list_name, const cha
 
     if (p == NULL || !request_filters(r, &p->filters, known) ||
         !request_filter_values(r, &p->filters, "all", filters_truth_values) ||
+        !request_filter_values(r, &p->filters, "protected", filters_truth_values) ||
         !prune_until(r, &p->filters, &p->until))
         return NULL;
     p->local = r->api->cfg.local;
@@ -124,37 +132,103 @@ void handle_container_prune(struct request *r)
 }
 
 /* --- Volumes: the anonymous ones, or with the filter all=true every one that has no driver
- * options: those mount data that is kept elsewhere. Before API 1.42 all was meant. */
+ * options: those mount data that is kept elsewhere. Before API 1.42 all was meant. Those
+ * that the cluster needs go only with protected=true. */
 
 static void add_volume(void *owner, const struct volume_info *v)
 {
     static const struct str_map none;
     struct request *r = owner;
     struct pruning *p = r->state;
-    bool all = r->minor < 42 || filters_flag(&p->filters, "all");
+    bool all =
+        r->minor < 42 || filters_flag(&p->filters, "all") || filters_flag(&p->filters, "protected");
     bool has_options = v->options != NULL && v->options->count > 0;
 
     if (v->container_count == 0 && ((all && !has_options) || v->anonymous) &&
         filters_labels(&p->filters, "label", v->labels != NULL ? v->labels : &none))
-        add_key(p, v->name);
+        list_json_add(v->anonymous ? &p->keys : &p->named, json_string(v->name));
+}
+
+static void find_needs(struct request *r, volume_needs_found done)
+{
+    const struct api_backend *b = &r->api->cfg.backend;
+
+    if (b->volume_needs != NULL)
+        b->volume_needs(b->ctx, done, r);
+    else
+        done(r, &(struct volume_needs){ 0 });
+}
+
+static void choose_named(struct request *r, const struct volume_needs *needs, const char *name)
+{
+    struct pruning *p = r->state;
+    const char *ends = volume_protection(needs, name);
+    const char *refusal = deletion_refusal(&(struct deletion){
+        .cause = filters_flag(&p->filters, "protected") ? DELETION_NAMED : DELETION_PRUNED,
+        .volume = name,
+        .needs = needs });
+    struct errmsg warning;
+
+    if (refusal == NULL)
+        add_key(p, name);
+    if (refusal != NULL)
+        errmsg_set(&warning, 0,
+                   "volume %s is kept: %s%s%s; `shoal volume rm` or --protected removes it", name,
+                   refusal, ends == NULL ? "" : ", and its removal would end ", str_or_empty(ends));
+    else if (ends != NULL)
+        errmsg_set(&warning, 0, "the removal of volume %s ends %s", name, ends);
+    else
+        return;
+    log_info("volumes", "prune: %s", warning.text); /* Docker's client shows no warnings here */
+    IGNORE(warnings_add(r, json_string(warning.text)));
+}
+
+static void on_needs(void *owner, const struct volume_needs *needs)
+{
+    struct request *r = owner;
+    const struct pruning *p = r->state;
+
+    for (size_t i = 0; !request_is_over(r) && i < json_array_size(p->named); i++)
+        choose_named(r, needs, json_string_value(json_array_get(p->named, i)));
+    remove_next(r);
 }
 
 static void on_listed(void *owner, int err, const char *message)
 {
-    if (err < 0)
-        finish(owner, err, message);
+    struct request *r = owner;
+    const struct pruning *p = r->state;
+
+    if (err < 0 || p->named == NULL)
+        finish(r, err < 0 ? err : -ENOMEM, message);
+    else if (request_is_over(r) || json_array_size(p->named) == 0)
+        remove_next(r);
     else
-        remove_next(owner);
+        find_needs(r, on_needs);
 }
 
 void handle_volume_prune(struct request *r)
 {
-    static const char *const known[] = { "all", "label", "label!", NULL };
+    static const char *const known[] = { "all", "protected", "label", "label!", NULL };
     struct pruning *p = begin(r, "VolumesDeleted", known);
 
     if (p == NULL)
         return;
     p->remove = runtime_volume_remove;
+    p->named = json_array();
     request_hold(r);
     runtime_volume_list(r->api->cfg.runtime, add_volume, on_listed, r);
+}
+
+static void on_protection(void *owner, const struct volume_needs *needs)
+{
+    struct request *r = owner;
+
+    reply_result_json(r, 0, "", MHD_HTTP_OK,
+                      json_pack("{s:s*}", "Protection", volume_protection(needs, r->args[0])));
+}
+
+void handle_volume_protection(struct request *r)
+{
+    request_hold(r);
+    find_needs(r, on_protection);
 }

@@ -305,12 +305,24 @@ static void publish_claim(struct api *api, const char *action, const struct volu
             json_pack("{s:s,s:s}", "driver", "local", "node", v->node_name));
 }
 
+static void events_protection(struct api *api, const struct volume *v, const char *by, bool worked,
+                              bool works)
+{
+    if (worked != works)
+        publish(api, "volume", works ? "protected" : "unprotected", v->name, "swarm",
+                json_pack("{s:s,s:s}", "driver", "local", "by", by));
+}
+
 static void events_claim(struct api *api, const struct volume *old, const struct volume *new)
 {
+    const struct volume *v = new != NULL ? new : old;
+
+    events_protection(api, v, "standby", volume_standby_works(old), volume_standby_works(new));
+    events_protection(api, v, "backup", volume_backups_work(old), volume_backups_work(new));
     if (old != NULL && new != NULL && old->unbound_at != new->unbound_at)
         publish_claim(api, "abandon", old);
     if (claim_action(old, new) != NULL)
-        publish_claim(api, claim_action(old, new), new != NULL ? new : old);
+        publish_claim(api, claim_action(old, new), v);
 }
 
 void events_object(struct api *api, const struct store_change *c)

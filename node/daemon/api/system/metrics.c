@@ -272,6 +272,27 @@ static void print_backups(struct metrics *m, const struct store *s)
     }
 }
 
+static void print_protected(struct metrics *m, const struct volume *v, const char *by, bool works)
+{
+    PRINT(m, "%s{volume=", "shoal_volume_protected");
+    quote(m, v->name);
+    PRINT(m, ",by=\"%s\"} %d\n", by, works);
+}
+
+static void print_protection(struct metrics *m, const struct store *s)
+{
+    struct store_iter it;
+
+    describe(m, "shoal_volume_protected", "gauge",
+             "1 if a volume has its standby copy or backup, and the last attempt has not failed.");
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v) {
+        if (v->standby != NULL)
+            print_protected(m, v, "standby", volume_standby_works(v));
+        if (v->backup.settings != NULL)
+            print_protected(m, v, "backup", volume_backups_work(v));
+    }
+}
+
 /* These series are older than shoal_operation, and alerts use them. */
 static void print_outcomes(struct metrics *m, const struct operation_list *all,
                            enum operation_kind kind, const char *name, const char *label)
@@ -329,6 +350,7 @@ void handle_metrics(struct request *r)
         if (store != NULL) {
             print_cluster(&m, store, &health);
             print_backups(&m, store);
+            print_protection(&m, store);
             rc = print_operations(&m, store);
         }
         buf_put_byte(&m.text, '\0');

@@ -44,3 +44,21 @@ int admit_volume_copy(struct admit *a, enum copy_request what, const char *name,
                                     store_find_name(a->store, OBJECT_VOLUME, name))
                : rc;
 }
+
+int admit_volume_adopt(struct admit *a, const char *name, const char *source, const char *node,
+                       struct id *out_move)
+{
+    const struct object *n = NULL;
+    int rc = str_is_empty(node) ? 0 : admit_resolve(a->store, OBJECT_NODE, node, &n, a->err);
+    struct plan p;
+
+    if (rc == 0)
+        rc = check_name_up_to(a, "volume", name, VOLUME_NAME_LEN_MAX);
+    if (rc < 0)
+        return rc;
+    plan_init(&p, a->store, (struct control_time){ .wall = a->wall }, a->ids);
+    rc = adopt_request(&p, source, object_node(n), name, out_move, a->err);
+    rc = rc < 0 ? errmsg_prefix(a->err, rc, "volume %.100s", source) : plan_finish(&p, a->out);
+    plan_deinit(&p);
+    return rc;
+}

@@ -75,6 +75,7 @@ static void match_command(void *ctx, const struct id *node, const struct copy_co
     struct copy_command as_read = *command; /* borrows */
 
     as_read.discards = command->discards && m->command->discards; /* a node before 0.6 skips it */
+    as_read.epoch = m->command->epoch == 0 ? 0 : command->epoch;  /* and before 0.7, this */
     if (id_equal(node, m->node) && fields_equal(&copy_command_type, &as_read, m->command))
         m->is_found = true;
 }
@@ -145,6 +146,11 @@ void copies_reported(struct plan *p, const struct id *node, const struct copy_re
             return;
         }
     }
+    if (r->lacks_copy && volume_has_standby_copy(seen, &r->command.copy_id)) {
+        if (r->command.epoch != 0 && (v = plan_edit_volume(p, &seen->id)) != NULL)
+            standby_forget_copy(p, v, &r->command.copy_id);
+        return;
+    }
     if (!str_is_empty(r->error))
         errmsg_set(&why, 0, is_job ? "node %.64s: %.560s" : "node %s: %.500s",
                    n == NULL ? node->text : node_name(n), r->error);
@@ -196,6 +202,7 @@ static bool reconcile_volume(struct plan *p, struct id id)
         drain_volume(p, v);
     else
         concerns_tasks = step_move(p, v);
+    standby_replace_lost(p, plan_get_volume(p, &id));
     if (plan_get_volume(p, &id)->standby != NULL)
         (void)step(p, &standby_machine, &alone);
     follow_leftovers(p, plan_get_volume(p, &id));

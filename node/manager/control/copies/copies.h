@@ -15,6 +15,9 @@ NODISCARD int move_request(struct plan *p, const struct volume *v, const struct 
                            struct id *out_id, struct errmsg *why);
 NODISCARD int failover_request(struct plan *p, const struct volume *v, struct id *out_id,
                                struct errmsg *why);
+/* The volume `source` of a node becomes the data of `name`. With `on` NULL, only one node may have it. */
+NODISCARD int adopt_request(struct plan *p, const char *source, const struct node *on,
+                            const char *name, struct id *out_id, struct errmsg *why);
 /* With `on` NULL, the volume gives up its standby copy, which is deleted. */
 NODISCARD int standby_request(struct plan *p, const struct volume *v, const struct node *on,
                               int64_t interval, struct errmsg *why);

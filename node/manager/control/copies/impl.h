@@ -58,7 +58,13 @@ bool volume_has_source(const struct plan *p,
                        const struct volume *v); /* its holder is up, with the data */
 struct id move_begin(struct plan *p, const struct group *g, const struct volume_move *like);
 
+/* adopt.c */
+int adoption_decide(const struct plan *p, const struct volume *v, struct errmsg *why);
+void adoption_failed(const struct plan *p, struct volume *v);
+
 /* drain.c, standby.c */
+void standby_replace_lost(struct plan *p, const struct volume *v);
+void standby_forget_copy(struct plan *p, struct volume *v, const struct id *copy_id);
 void drain_volume(struct plan *p, const struct volume *v);
 void standby_return_to_former(struct plan *p, struct volume *v); /* `v` must have a former copy */
 void standby_follow_holder(struct plan *p, struct volume *v, const struct id *former);

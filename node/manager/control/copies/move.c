@@ -66,7 +66,7 @@ int move_request(struct plan *p, const struct volume *v, const struct node *to, 
     struct volume *moving;
 
     *out_id = (struct id){ "" };
-    if (v->move != NULL && id_equal(&v->move->copy.node_id, &to->id)) {
+    if (v->move != NULL && !volume_is_adopting(v) && id_equal(&v->move->copy.node_id, &to->id)) {
         /* Whoever asks for the move that waits accepts its pause. */
         *out_id = v->move->id;
         for (size_t i = 0; (moving = group_edit(p, &g, i)) != NULL; i++) {
@@ -157,18 +157,33 @@ bool volume_has_source(const struct plan *p, const struct volume *v)
            check_copies(plan_get_node(p, &v->node_id), &(struct errmsg){ "" }) == 0;
 }
 
+/* The oldest gives way, and what it has left then stays until a user removes it. */
+static void add_ancestor(struct plan *p, struct volume *v, const struct str_list *before)
+{
+    for (size_t i = before->count == VOLUME_ANCESTORS_MAX; i <= before->count; i++)
+        if (str_list_append(&v->ancestors,
+                            i < before->count ? before->items[i] : v->move->copy.id.text) < 0)
+            p->err = -ENOMEM;
+}
+
 static void hand_over(struct plan *p, struct volume *v)
 {
     const struct id former = v->node_id;
+    bool continues = !v->move->is_failover && !volume_is_adopting(v);
+    struct str_list ancestors = v->ancestors;
     uint64_t size = v->size;
 
-    if (!id_is_none(&former))
-        volume_add_leftover(p, v, v->move->copy.id, former,
-                            v->move->is_failover ? COPY_DIVERGE : COPY_RETIRE);
+    v->ancestors = (struct str_list){ 0 };
+    if (!id_is_none(&former) && !id_equal(&former, &v->move->copy.node_id))
+        volume_add_leftover(p, v, v->move->copy.id, former, continues ? COPY_RETIRE : COPY_DIVERGE);
     volume_hand_over(p, v, plan_get_node(p, &v->move->copy.node_id));
     v->state = VOLUME_BOUND;
     v->size = size;
-    standby_follow_holder(p, v, &former);
+    if (continues)
+        add_ancestor(p, v, &ancestors);
+    str_list_clear(&ancestors);
+    if (!volume_is_adopting(v))
+        standby_follow_holder(p, v, &former);
 }
 
 /* `error` is NULL after a handover. */
@@ -205,7 +220,9 @@ static void fail(struct plan *p, struct volume *v, const char *error)
     const struct volume_copy *c = &v->move->copy;
     bool may_be_last = v->state == VOLUME_UNBOUND && !v->move->is_failover;
 
-    if (c->phase == PHASE_INSTALLING)
+    if (volume_is_adopting(v))
+        adoption_failed(p, v);
+    else if (c->phase == PHASE_INSTALLING)
         volume_add_leftover(p, v, c->id, c->node_id, may_be_last ? COPY_DIVERGE : COPY_UNINSTALL);
     else if (c->phase == PHASE_FINAL_SYNC && c->epoch == v->epoch && volume_has_source(p, v))
         volume_discard_copy(p, v, c->id, c->node_id); /* the target would keep a complete copy */
@@ -252,6 +269,8 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
     const struct volume_move *m = v->move;
     bool needs_source = m->copy.phase != PHASE_INSTALLING; /* else the target has every write */
 
+    if (volume_is_adopting(v))
+        return adoption_decide(p, v, why);
     if (check_copies(plan_get_node(p, &m->copy.node_id), why) < 0)
         return errmsg_prefix(why, ERR_CONFLICT, "the target");
     if (v->epoch != m->copy.epoch || (needs_source && v->state != VOLUME_BOUND) ||

@@ -6,6 +6,7 @@
  *   - A copy of another epoch, or of data that is missing or abandoned, is never refreshed: it may be all
  *     that is left. Only a user's request overwrites it.
  *   - When the standby node changes, the former copy stays until the new one is complete.
+ *   - A node that is removed, or down for long, is replaced only while the holder has the copy's data.
  *   - A refresh gives way to a move, and is due again as soon as that has ended. */
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +14,8 @@
 #include "base/err.h"
 #include "node/manager/control/copies/impl.h"
 #include "node/manager/control/volumes/claim.h"
+
+#define LOST_AFTER_NS (1800 * (int64_t)NS_PER_S) /* longer than a reboot takes */
 
 static void start_over(struct plan *p, struct volume *v, const struct id *node)
 {
@@ -94,13 +97,84 @@ void standby_follow_holder(struct plan *p, struct volume *v, const struct id *fo
     }
     if (is_of_this_data && !v->move->is_failover) /* the move has brought a newer one */
         volume_discard_copy(p, v, v->standby->copy.id, v->node_id);
-    if (plan_get_node(p, former) == NULL) {
-        volume_end_standby(v);
-    } else {
-        start_over(p, v, former);
-        v->standby->copy.epoch = v->epoch;
-    }
+    start_over(p, v, former);
+    if (id_is_none(former))
+        v->standby->copy.node_id = fresh_id(p); /* it is replaced like a removed node */
+    v->standby->copy.epoch = v->epoch;
 }
+
+/* --- A copy or a node that is lost */
+
+/* The next copy has another id, so the node keeps whatever it has under this one. */
+void standby_forget_copy(struct plan *p, struct volume *v, const struct id *copy_id)
+{
+    const struct id node = v->standby->copy.node_id;
+    uint64_t epoch = v->standby->copy.epoch;
+
+    if (id_equal(&v->standby->former.id, copy_id)) {
+        v->standby->former = (struct former_standby){ 0 };
+        return;
+    }
+    start_over(p, v, &node);
+    v->standby->copy.epoch = epoch;
+}
+
+/* Lower is better. The volumes of a task can fail over only if their copies are on one node. */
+static size_t rank_of(const struct plan *p, const struct group *g, const struct node *n)
+{
+    struct store_iter it;
+    size_t copies = 0;
+
+    STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
+        const struct volume *v = plan_get_volume(p, &stored->id);
+
+        if (v == NULL || v->standby == NULL || !id_equal(&v->standby->copy.node_id, &n->id))
+            continue;
+        for (size_t i = 0; i < g->count; i++)
+            if (id_equal(&g->volumes[i], &v->id))
+                return 0;
+        copies++;
+    }
+    return copies + 1;
+}
+
+static const struct node *choose_node(struct plan *p, const struct volume *v)
+{
+    const struct group g = group_by_tasks(p, v);
+    const struct node *best = NULL;
+    struct store_iter it;
+
+    STORE_EACH (&it, p->store, OBJECT_NODE, struct node, stored) {
+        const struct node *n = plan_get_node(p, &stored->id);
+
+        if (n != NULL && !id_equal(&n->id, &v->node_id) &&
+            check_target(p, &g, n, &(struct errmsg){ "" }) == 0 &&
+            (best == NULL || rank_of(p, &g, n) < rank_of(p, &g, best)))
+            best = n;
+    }
+    return best;
+}
+
+void standby_replace_lost(struct plan *p, const struct volume *seen)
+{
+    const struct node *n;
+    struct volume *v;
+
+    if (seen->standby == NULL || seen->standby->copy.epoch != seen->epoch || seen->move != NULL ||
+        seen->state != VOLUME_BOUND || !volume_has_source(p, seen))
+        return;
+    n = plan_get_node(p, &seen->standby->copy.node_id);
+    if (n != NULL && !(node_is_down(n) && plan_is_due(p, n->status.since + LOST_AFTER_NS)))
+        return;
+    n = choose_node(p, seen);
+    if (n == NULL || (v = plan_edit_volume(p, &seen->id)) == NULL)
+        return;
+    change_node(p, v, &n->id);
+    v->standby->copy.epoch = v->epoch;
+    v->standby->copy.since = 0; /* due at once */
+}
+
+/* --- Refreshing */
 
 static int check_standby(const struct plan *p, const struct volume *v, struct errmsg *why)
 {

@@ -11,7 +11,7 @@
 #define NODE_MANAGER_CONTROL_EXPLAIN_FINDINGS_H
 
 #include "node/manager/control/allocate/host_networks.h"
-#include "node/shared/object/common.h"
+#include "node/shared/object/labels.h"
 
 /* Ways out that several rows share. */
 #define TO_REACH_NODE "start its daemon, or check the network to it; if it is lost for good, run "
@@ -24,9 +24,12 @@
     "mend the cause and update the service; `shoal service history` lists its changes"
 #define TO_TELL_NAMES_APART "use the full name of the service, or take one off the shared network"
 #define TO_UNBIND           ", or give it up: `shoal volume unbind {VOLUME}`{}"
-#define TO_BACK_UP          "`shoal volume backup {VOLUME}` makes one now"
-#define TO_RESTORE          "`shoal volume restore {}{VOLUME}` brings it back"
-#define TO_AWAIT_DATA       "none can be made until its data is back"
+#define TO_STOP_FIRST                                                                           \
+    "use the order stop-first, or set the label " LABEL_TWO_WRITERS "=true if two writers are " \
+    "safe"
+#define TO_BACK_UP    "`shoal volume backup {VOLUME}` makes one now"
+#define TO_RESTORE    "`shoal volume restore {}{VOLUME}` brings it back"
+#define TO_AWAIT_DATA "none can be made until its data is back"
 
 /* clang-format off */
 #define FINDING_TABLE(F) \
@@ -198,6 +201,9 @@
     F(FINDING_VOLUME_COPY, "volume_copy", SEVERITY_NOTE, \
       "A node keeps a copy that no service uses.", \
       "save what you need from it, then run `shoal volume rm {VOLUME}` on {NODE}") \
+    F(FINDING_KEPT_COPY, "volume_copy", SEVERITY_NOTE, \
+      "A node keeps data that no claim covers.", \
+      "continue with it: `shoal volume adopt {VOLUME}`, or run `shoal volume rm {VOLUME}` on {NODE}") \
     F(FINDING_EMPTY_COPY, "volume_copy", SEVERITY_NOTE, \
       "A lost volume's name is on an empty one.", \
       "do not continue with it: it is empty, or has not been measured yet") \
@@ -208,6 +214,12 @@
       "node.hostname=={NODE}") \
     F(FINDING_VOLUME_STANDBY, "volume_standby", SEVERITY_WARNING, \
       "A standby copy is not refreshed.", "`shoal volume status {VOLUME}` says how old it is") \
+    F(FINDING_STANDBY_LOST, "volume_standby", SEVERITY_WARNING, \
+      "A standby node was removed, and no other has taken its place.", \
+      "add a node that can run its tasks, name one with `shoal volume standby {VOLUME} NODE`, or " \
+      "use --off") \
+    F(FINDING_TWO_WRITERS, "volume_writers", SEVERITY_WARNING, \
+      "An update would run two tasks on one volume.", TO_STOP_FIRST) \
     F(FINDING_BACKUP_AGE, "volume_backup", SEVERITY_NOTE, "Gives the age of a backup.", \
       TO_BACK_UP) \
     F(FINDING_BACKUP_FAILS, "volume_backup", SEVERITY_WARNING, "Backups fail or are overdue.", \

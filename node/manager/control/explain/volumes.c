@@ -6,6 +6,7 @@
 
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/volumes/claim.h"
+#include "node/manager/control/volumes/needs.h"
 #include "node/manager/control/volumes/recovery.h"
 
 bool node_holds_volumes(const struct store *s, const struct id *node)
@@ -52,7 +53,8 @@ void volume_kept_text(const struct store *s, const struct volume *v, char out[KE
     if (!volume_is_lost(s, v))
         return;
     add_kept(s, v, ".copied-", "a copy of it as the volume", ", which may be the newest", out);
-    add_kept(s, v, ".moved-", "the data from before a move as", ", for a day after it", out);
+    add_kept(s, v, ".moved-", "the data from before a move as", "", out);
+    add_kept(s, v, ".diverged-", "data that was set aside as", "", out);
 }
 
 static void check_holder(const struct store *s, const struct volume *v, wall_ns now,
@@ -120,10 +122,11 @@ static void check_kept_copies(const struct store *s, const struct node *n,
     for (size_t i = 0; i < all->count && n->status.state == NODE_READY; i++) {
         const char *name = all->items[i].name;
 
-        if (all->items[i].is_removed || strstr(name, ".copied-") == NULL ||
+        if (all->items[i].is_removed || kept_name_of(name).how == KEPT_NOT ||
+            volume_is_superseded(s, &all->items[i]) ||
             store_find_name(s, OBJECT_VOLUME, name) != NULL)
             continue;
-        finding_add_with(out, FINDING_VOLUME_COPY, &n->id, PARTICULARS(name, node_name(n)),
+        finding_add_with(out, FINDING_KEPT_COPY, &n->id, PARTICULARS(name, name, node_name(n)),
                          "%s keeps a copy that may be the last one as the volume %s", node_name(n),
                          name);
     }
@@ -136,7 +139,11 @@ int health_check_volumes(const struct store *s, wall_ns now, struct cluster_heal
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
         check_holder(s, v, now, out);
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
-        if (v->standby != NULL && !str_is_empty(v->standby->copy.error))
+        if (v->standby != NULL && store_node(s, &v->standby->copy.node_id) == NULL)
+            finding_add_with(out, FINDING_STANDBY_LOST, &v->id, PARTICULARS(v->name),
+                             "the standby copy of volume %s is not refreshed: the node was removed",
+                             v->name);
+        else if (v->standby != NULL && !str_is_empty(v->standby->copy.error))
             finding_add_with(out, FINDING_VOLUME_STANDBY, &v->standby->copy.node_id,
                              PARTICULARS(v->name),
                              "the standby copy of volume %s is not refreshed: %.600s", v->name,

@@ -31,6 +31,7 @@ void volume_hand_over(struct plan *p, struct volume *v, const struct node *n)
     v->state = VOLUME_NEW;
     v->size = 0;
     v->made_at = 0;
+    str_list_clear(&v->ancestors);
     if (str_set(&v->node_name, node_name(n)) < 0)
         p->err = -ENOMEM;
 }
@@ -42,19 +43,6 @@ void volume_unbind(struct volume *v, wall_ns now)
     v->unbound_at = now;
     str_list_clear(&v->services);
     volume_keep_leftovers(v);
-}
-
-/* A copy that a failed failover has left keeps its command, because it remains the standby copy. */
-void volume_keep_leftovers(struct volume *v)
-{
-    for (size_t i = 0; i < v->leftovers.count; i++) {
-        struct volume_leftover *l = &v->leftovers.items[i];
-
-        if (l->action == COPY_RECEIVE)
-            l->discards = false;
-        else if (!volume_has_standby_copy(v, &l->copy_id))
-            l->action = COPY_DIVERGE;
-    }
 }
 
 struct volume_leftover *volume_add_leftover(struct plan *p, struct volume *v, struct id copy_id,

@@ -23,9 +23,6 @@ void volume_hand_over(struct plan *p, struct volume *v, const struct node *n);
 
 void volume_unbind(struct volume *v, wall_ns now);
 
-/* The holder's data is gone, so what other nodes were to put away or delete may be all that is left. */
-void volume_keep_leftovers(struct volume *v);
-
 /* Tells a node to put its data of that name away; the command stands until the node reports success. `v` is
  * being edited in `p`. Returns the new entry of `v`, or NULL if memory is short. */
 struct volume_leftover *volume_add_leftover(struct plan *p, struct volume *v, struct id copy_id,

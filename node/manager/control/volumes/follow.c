@@ -53,13 +53,14 @@ static void note_listed(struct plan *p, const struct volume *seen, const struct 
 
 /* A user has removed the volume, and so its standby copy, unless that is of other data. The command to
  * delete it is part of the claim, which stays for that moment without a holder, and holds tasks back. */
-static void release(struct plan *p, const struct volume *seen)
+static void release(struct plan *p, const struct volume *seen, const struct node_volume *removed)
 {
     struct volume *v = plan_edit_volume(p, &seen->id);
 
     if (v == NULL)
         return;
-    if (v->standby != NULL && v->state != VOLUME_MISSING && v->standby->copy.epoch == v->epoch)
+    if (v->standby != NULL && v->state != VOLUME_MISSING && v->standby->copy.epoch == v->epoch &&
+        MAX(removed->made_at, 1) == v->made_at)
         volume_discard_standby(p, v);
     if (v->move != NULL || !volume_awaits_discard(p, v)) {
         plan_remove(p, OBJECT_VOLUME, &v->id);
@@ -82,8 +83,8 @@ static void follow_holder(struct plan *p, const struct volume *v, const struct n
         if (all->is_complete && v->made_at != 0)
             set_state(p, v, VOLUME_MISSING);
     } else if (listed->is_removed) {
-        if (v->made_at != 0)
-            release(p, v);
+        if (v->made_at != 0 && !volume_is_adopting(v))
+            release(p, v, listed);
     } else if (listed->has_options) {
         plan_remove(p, OBJECT_VOLUME, &v->id);
     } else {
@@ -132,7 +133,8 @@ static bool is_forgotten(const struct plan *p, const struct volume *v)
 {
     struct store_iter it;
 
-    if (v->state != VOLUME_UNBOUND || p->now.wall < v->unbound_at + UNBOUND_KEPT_NS)
+    if (v->state != VOLUME_UNBOUND ||
+        p->now.wall < MAX(v->unbound_at + UNBOUND_KEPT_NS, v->backup.drop_at))
         return false;
     if (v->standby != NULL || v->move != NULL || v->backup.job != NULL || v->leftovers.count > 0)
         return false; /* their commands are part of the claim */

@@ -1,0 +1,111 @@
+/* Makes a volume that a node keeps the data of a claim. That is a move with nothing to copy.
+ *
+ *     stopping -> installing -> handed over, in a new epoch
+ *
+ * Invariants:
+ *   - The data that the claim had is set aside, and its standby copy is not refreshed.
+ *   - Installing ends only by the node's report or its removal: it may have exchanged the data already. */
+#include <errno.h>
+
+#include "base/err.h"
+#include "node/manager/control/copies/impl.h"
+#include "node/manager/control/volumes/claim.h"
+
+#define ERROR_KEPT_NS (15 * (int64_t)NS_PER_S) /* for the command to read it from the claim */
+
+/* `on` may be NULL, for any node. */
+static const struct node *find_keeper(const struct plan *p, const char *source,
+                                      const struct node *on, struct errmsg *why)
+{
+    const struct volume *claim = volume_named(p, source);
+    const struct node *found = NULL;
+    struct store_iter it;
+
+    STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n) {
+        if ((on != NULL && on != n) || n->status.state != NODE_READY ||
+            node_copy(n, source) == NULL || (claim != NULL && id_equal(&claim->node_id, &n->id)))
+            continue;
+        if (found != NULL) {
+            errmsg_set(why, 0, "both %s and %s have it; choose one with --node", node_name(found),
+                       node_name(n));
+            return NULL;
+        }
+        found = n;
+    }
+    if (found == NULL)
+        errmsg_set(why, 0,
+                   "no node that is up has it without a claim; `shoal volume ls --cluster` lists "
+                   "all volumes");
+    return found;
+}
+
+static int check_adoption(struct plan *p, const char *name, const struct node *n,
+                          struct errmsg *why)
+{
+    const struct node *old = node_has(&n->description, CAPABILITY_ADOPTION)
+                                 ? manager_lacking(p->store, CAPABILITY_ADOPTION)
+                                 : n;
+    const struct volume *v = volume_named(p, name);
+    const struct group g = v == NULL ? (struct group){ 0 } : group_by_tasks(p, v);
+
+    if (old != NULL)
+        return errmsg_set(
+            why, ERR_CONFLICT,
+            "the version of Shoal on %s cannot adopt volumes; upgrade that node first",
+            node_name(old));
+    if (v == NULL && !volume_may_be_claimed(p, name))
+        return errmsg_set(
+            why, ERR_CONFLICT,
+            "a node has a volume %s with mount options; choose another name with --as", name);
+    if (v != NULL && (v->move != NULL || v->backup.job != NULL || v->backup.drop_at != 0))
+        return errmsg_set(why, ERR_CONFLICT,
+                          "volume %s is being moved, backed up or restored; try again afterwards",
+                          name);
+    return check_target(p, &g, n, why);
+}
+
+int adopt_request(struct plan *p, const char *source, const struct node *on, const char *name,
+                  struct id *out_id, struct errmsg *why)
+{
+    const struct node *n = find_keeper(p, source, on, why);
+    const struct volume *seen = volume_named(p, name);
+    struct volume *v;
+
+    if (n == NULL || check_adoption(p, name, n, why) < 0)
+        return ERR_CONFLICT;
+    v = seen == NULL ? volume_create(p, name, n) : plan_edit_volume(p, &seen->id);
+    if (v == NULL)
+        return -ENOMEM;
+    *out_id = move_begin(p, &(struct group){ .volumes = &v->id, .count = 1 },
+                         &(struct volume_move){ .copy.node_id = n->id });
+    if (v->move == NULL)
+        return -ENOMEM;
+    copy_enter(p, &v->move->copy, PHASE_STOPPING);
+    v->move->paused_at = p->now.wall;
+    return str_set(&v->move->source, source);
+}
+
+int adoption_decide(const struct plan *p, const struct volume *v, struct errmsg *why)
+{
+    const struct volume_copy *c = &v->move->copy;
+    const struct node *n = plan_get_node(p, &c->node_id), *holder = plan_get_node(p, &v->node_id);
+
+    if (!str_is_empty(c->error))
+        return errmsg_set(why, ERR_CONFLICT, "%s", c->error);
+    if (c->phase == PHASE_INSTALLING && n != NULL)
+        return c->is_done ? MOVE_HANDED_OVER : STAY;
+    if (check_copies(n, why) < 0)
+        return ERR_CONFLICT;
+    return holder != NULL && !node_is_down(holder) && volume_has_tasks(p, v) ? STAY
+                                                                             : PHASE_INSTALLING;
+}
+
+/* A claim that was made only for the adoption would tie tasks to a node without data. */
+void adoption_failed(const struct plan *p, struct volume *v)
+{
+    if (v->epoch > 1 || v->state != VOLUME_NEW || v->services.count > 0)
+        return;
+    v->node_id = (struct id){ "" };
+    v->state = VOLUME_UNBOUND;
+    v->backup.drop_at = p->now.wall + ERROR_KEPT_NS;
+}

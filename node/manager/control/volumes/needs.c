@@ -1,0 +1,112 @@
+/* Tells a node what its volumes are to the cluster. */
+#include "node/manager/control/volumes/needs.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "node/manager/control/volumes/claim.h"
+
+bool volume_is_superseded(const struct store *s, const struct node_volume *kept)
+{
+    const struct kept_name name = kept_name_of(kept->name);
+    const struct volume *v =
+        name.how == KEPT_MOVED ? object_volume(store_find_name(s, OBJECT_VOLUME, name.of)) : NULL;
+    const struct node *holder = v == NULL ? NULL : store_node(s, &v->node_id);
+
+    if (holder == NULL || holder->status.state != NODE_READY || v->state != VOLUME_BOUND ||
+        node_copy(holder, v->name) == NULL || v->move != NULL ||
+        (v->backup.job != NULL && v->backup.job->step >= BACKUP_FETCHING))
+        return false;
+    for (size_t i = 0; i < v->ancestors.count; i++) {
+        const char *id = strrchr(kept->name, '-') + 1;
+
+        if (strncmp(v->ancestors.items[i], id, strlen(id)) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* The first slot counts even at a scale of 0. Other slots are known by their claims. */
+static bool is_mounted(const struct service *s, const struct wanted_volumes *first,
+                       const struct volume *v, const char *name)
+{
+    if (wanted_find(first, name) != NULL)
+        return true;
+    return v != NULL && v->services.count > 0 && volume_serves(v, s->spec.name);
+}
+
+static int note_services(const struct store *s, struct volume_need_list *all)
+{
+    struct store_iter it;
+    struct plan p;
+    int rc;
+
+    plan_init(&p, s, (struct control_time){ 0 }, NULL);
+    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service) {
+        const struct wanted_volumes first = volumes_of_slot(&p, service, 1);
+
+        for (size_t i = 0; first.count > 0 && i < all->count; i++)
+            if (is_mounted(service, &first, volume_named(&p, all->items[i].name),
+                           all->items[i].name))
+                all->items[i].has_service = true;
+    }
+    rc = p.err;
+    plan_deinit(&p);
+    return rc;
+}
+
+static int add(struct volume_need_list *all, struct volume_need need)
+{
+    struct volume_need *added = LIST_ADD(all);
+
+    if (added == NULL)
+        return -ENOMEM;
+    *added = need; /* borrows */
+    return 0;
+}
+
+/* The node's list may be out of date, so claims count without it. */
+static int collect(const struct store *s, const struct node *n, struct volume_need_list *all)
+{
+    const struct node_volume_list *listed = &n->description.volumes.list;
+    struct store_iter it;
+    int rc = 0;
+
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v) {
+        bool holds = id_equal(&v->node_id, &n->id),
+             is_busy = v->move != NULL || v->backup.job != NULL;
+
+        if (rc == 0 && (holds || is_busy || node_copy(n, v->name) != NULL ||
+                        volume_has_leftover_on(v, &n->id)))
+            rc = add(all, (struct volume_need){ .name = v->name,
+                                                .has_standby = holds && v->standby != NULL,
+                                                .has_backups = holds && v->backup.settings != NULL,
+                                                .may_be_last = !holds || is_busy });
+    }
+    for (size_t i = 0; rc == 0 && i < listed->count; i++)
+        if (store_find_name(s, OBJECT_VOLUME, listed->items[i].name) == NULL)
+            rc = add(all, (struct volume_need){ .name = listed->items[i].name,
+                                                .is_superseded =
+                                                    volume_is_superseded(s, &listed->items[i]) });
+    return rc < 0 ? rc : note_services(s, all);
+}
+
+int volume_needs_of_node(const struct store *s, const struct id *node, struct volume_needs *out)
+{
+    const struct node *n = store_node(s, node);
+    struct volume_need_list all = { 0 };
+    int rc = n == NULL ? ERR_NOT_FOUND : collect(s, n, &all);
+    size_t count = 0;
+
+    for (size_t i = 0; i < all.count; i++)
+        if (!fields_equal(&volume_need_type, &all.items[i],
+                          &(struct volume_need){ .name = all.items[i].name }))
+            all.items[count++] = all.items[i];
+    all.count = count;
+    if (rc == 0)
+        rc = fields_copy(&volume_needs_type, &(struct volume_needs){ all }, out);
+    free(all.items);
+    return rc;
+}

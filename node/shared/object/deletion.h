@@ -1,0 +1,63 @@
+/* node/shared/object/deletion.h - Decides whether a node may delete a volume, a copy or a backup:
+ * docs/decisions/deleting-data.md. Pure.
+ *
+ * Deleting needs evidence: a user's command, or a newer whole copy that was seen. Every zero in these
+ * records means "not known", and keeps the data. */
+#ifndef NODE_SHARED_OBJECT_DELETION_H
+#define NODE_SHARED_OBJECT_DELETION_H
+
+#include "node/shared/object/volume.h"
+
+/* What a volume of one node is to the cluster. */
+#define VOLUME_NEED_FIELDS(X, S)                                                              \
+    X(S, 1, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, NULL, REQUIRED)                           \
+    X(S, 2, BOOL, ANY, has_service, NULL, OPTIONAL)                                           \
+    X(S, 3, BOOL, ANY, has_standby, NULL, OPTIONAL)                                           \
+    X(S, 4, BOOL, ANY, has_backups, NULL, OPTIONAL)                                           \
+    X(S, 5, BOOL, ANY, may_be_last, NULL, OPTIONAL)   /* it moves, or is claimed elsewhere */ \
+    X(S, 6, BOOL, ANY, is_superseded, NULL, OPTIONAL) /* a holder continues this moved data */
+FIELDS_STRUCT(volume_need, VOLUME_NEED_FIELDS);
+
+/* The leader's answer. It omits the volumes of which nothing is true. */
+#define VOLUME_NEEDS_FIELDS(X, S) \
+    X(S, 1, LIST, OF(volume_need, COPY_COMMANDS_MAX), list, NULL, OPTIONAL)
+FIELDS_STRUCT(volume_needs, VOLUME_NEEDS_FIELDS);
+
+/* `needs` is borrowed for the call; NULL: no leader has answered. */
+typedef void (*volume_needs_found)(void *owner, const struct volume_needs *needs);
+
+enum deletion_cause {
+    DELETION_UNWANTED,  /* no command mentions the data */
+    DELETION_NAMED,     /* by a user */
+    DELETION_PRUNED,    /* a user has asked for all unused volumes */
+    DELETION_EXPIRED,   /* a move has left it a day ago */
+    DELETION_COMMANDED, /* the managers have a copy discarded or overwritten */
+    DELETION_REPLACED,  /* by the next copy or backup of the same data */
+};
+
+struct deletion {
+    enum deletion_cause cause;
+    bool is_worthless; /* it is empty, incomplete, or fetched from a repository that has it */
+
+    const char *volume;               /* pruned, expired */
+    const struct volume_needs *needs; /* the same; may be NULL */
+
+    /* Commanded: the epochs of the data and of the command, which versions before 0.7 lack.
+     * Replaced: the times of the data and of the newest whole copy. */
+    uint64_t own, other;
+};
+
+/* NULL: the data may be deleted. Otherwise why it stays, as a clause; static. */
+const char *deletion_refusal(const struct deletion *d);
+
+/* What ends with the removal of that volume, such as "its backups"; static. NULL: nothing is known. */
+const char *volume_protection(const struct volume_needs *needs, const char *volume);
+
+/* Data that has lost its name is kept as the volume NAME.moved-ID, NAME.diverged-ID or NAME.copied-ID. */
+struct kept_name {
+    enum { KEPT_NOT, KEPT_MOVED, KEPT_DIVERGED, KEPT_COPIED } how;
+    char of[VOLUME_NAME_LEN_MAX + 1]; /* NAME; for any other volume, its own name */
+};
+struct kept_name kept_name_of(const char *volume);
+
+#endif /* NODE_SHARED_OBJECT_DELETION_H */

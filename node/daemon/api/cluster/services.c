@@ -13,6 +13,7 @@
 #include "node/manager/control/explain/explain.h"
 #include "node/manager/control/explain/health.h"
 #include "node/manager/control/explain/names.h"
+#include "node/manager/control/explain/volumes.h"
 #include "node/shared/object/work.h"
 #include "node/worker/local/local.h"
 
@@ -139,6 +140,14 @@ static int warn_of_names(struct request *r, const struct service *now, struct se
     return warnings_add_all(r, rc, &texts, NULL);
 }
 
+static int warn_of_spec(struct request *r, const struct service_spec *spec)
+{
+    struct str_list texts = { 0 };
+    int rc = warnings_add_all(r, two_writers_warn(request_store(r), spec, &texts), &texts, NULL);
+
+    return rc < 0 ? rc : warnings_of_service(r, spec, NULL);
+}
+
 void handle_service_create(struct request *r)
 {
     struct service_spec spec = { 0 };
@@ -158,7 +167,7 @@ void handle_service_create(struct request *r)
     if (rc == 0)
         rc = certificates_warn_of_spec(r, &spec);
     if (rc == 0)
-        rc = warnings_of_service(r, &spec, NULL);
+        rc = warn_of_spec(r, &spec);
     if (rc == 0)
         rc = warn_of_names(r, NULL, &spec);
     fields_deinit(&service_spec_type, &spec);
@@ -224,7 +233,7 @@ void handle_service_update(struct request *r)
         if (rc == 0)
             rc = certificates_warn_of_spec(r, &spec);
         if (rc == 0)
-            rc = warnings_of_service(r, &spec, NULL);
+            rc = warn_of_spec(r, &spec);
         if (rc == 0)
             rc = warn_of_names(r, s, &spec);
         fields_deinit(&service_spec_type, &spec);

@@ -15,6 +15,7 @@
 #include "node/daemon/api/images/pin.h"
 #include "node/daemon/api/images/platforms.h"
 #include "node/manager/control/explain/names.h"
+#include "node/manager/control/explain/volumes.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/shared/object/capability.h"
 
@@ -128,12 +129,16 @@ void handle_stack_resolve(struct request *r)
 static int complete_spec(struct request *r, json_t *json, struct stack_service *s)
 {
     const char *login = json_string_value(json_object_get(json, "RegistryAuth"));
+    struct str_list texts = { 0 };
     int rc = check_fields(r, json_object_get(json, "Spec"));
 
     if (rc == 0)
         rc = zone_file_attach(s->spec);
     if (rc == 0)
         rc = warnings_of_service(r, s->spec, s->name);
+    if (rc == 0)
+        rc = warnings_add_all(r, two_writers_warn(request_store(r), s->spec, &texts), &texts,
+                              s->name);
     if (rc == 0 && login != NULL)
         rc = images_read_login(login, s->spec);
     if (rc == ERR_TOO_LARGE)

@@ -1,6 +1,7 @@
-/* Reports volumes whose data is lost, standby copies that fail, and copies that nodes still keep. */
+/* Reports volumes whose data is lost, standby copies that fail, copies that nodes keep, and two writers. */
 #include "node/manager/control/explain/volumes.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -132,6 +133,67 @@ static void check_kept_copies(const struct store *s, const struct node *n,
     }
 }
 
+static bool starts_first(const struct service_spec *spec)
+{
+    for (size_t i = 0; spec->endpoint != NULL && i < spec->endpoint->ports.count; i++)
+        if (spec->endpoint->ports.items[i].publish_mode == PUBLISH_HOST &&
+            spec->endpoint->ports.items[i].published_port != 0)
+            return false; /* as in update_starts_first() */
+    return (spec->update != NULL && spec->update->order == ORDER_START_FIRST) ||
+           (spec->rollback != NULL && spec->rollback->order == ORDER_START_FIRST);
+}
+
+/* Leaves `out` empty if there is no such danger. */
+static int describe_writers(const struct store *s, const struct service_spec *spec,
+                            struct errmsg *out)
+{
+    struct wanted_volumes all;
+    struct plan p;
+    int rc;
+
+    *out = (struct errmsg){ "" };
+    if (!starts_first(spec) || service_is_job(spec) ||
+        label_is_true(&spec->labels, LABEL_TWO_WRITERS))
+        return 0;
+    plan_init(&p, s, (struct control_time){ 0 }, NULL);
+    all = volumes_of_slot(&p, &(struct service){ .spec = *spec }, 1);
+    for (size_t i = 0; i < all.count && out->text[0] == '\0'; i++) {
+        const struct wanted_volume *w = &all.items[i];
+
+        if (!w->is_read_only && !w->is_shared && !w->is_cache)
+            errmsg_set(out, 0,
+                       "with start-first, the old and the new task both write to volume %s, which "
+                       "can corrupt a database",
+                       w->name);
+    }
+    rc = p.err;
+    plan_deinit(&p);
+    return rc;
+}
+
+int two_writers_warn(const struct store *s, const struct service_spec *spec, struct str_list *out)
+{
+    struct errmsg danger, warning;
+    int rc = describe_writers(s, spec, &danger);
+
+    if (rc < 0 || danger.text[0] == '\0')
+        return rc;
+    errmsg_set(&warning, 0, "%s; " TO_STOP_FIRST, danger.text);
+    return str_list_append(out, warning.text);
+}
+
+static void check_writers(const struct store *s, const struct service *service,
+                          struct cluster_health *out)
+{
+    struct errmsg danger;
+
+    if (describe_writers(s, &service->spec, &danger) < 0)
+        out->err = -ENOMEM;
+    else if (danger.text[0] != '\0' && !service->pending_delete)
+        finding_add(out, FINDING_TWO_WRITERS, &service->id, "service %s: %s", service->spec.name,
+                    danger.text);
+}
+
 int health_check_volumes(const struct store *s, wall_ns now, struct cluster_health *out)
 {
     struct store_iter it;
@@ -152,5 +214,7 @@ int health_check_volumes(const struct store *s, wall_ns now, struct cluster_heal
         check_copies(s, n, out);
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
         check_kept_copies(s, n, out);
+    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
+        check_writers(s, service, out);
     return out->err;
 }

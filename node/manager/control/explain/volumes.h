@@ -8,6 +8,10 @@
 #define KEPT_TEXT_MAX 1024
 void volume_kept_text(const struct store *s, const struct volume *v, char out[KEPT_TEXT_MAX]);
 
+/* Appends a warning if start-first would run two tasks of the service on a claimed volume.  -ENOMEM */
+NODISCARD int two_writers_warn(const struct store *s, const struct service_spec *spec,
+                               struct str_list *out);
+
 bool node_holds_volumes(const struct store *s, const struct id *node);
 
 #endif /* NODE_MANAGER_CONTROL_EXPLAIN_VOLUMES_H */

@@ -14,12 +14,16 @@ static int make_only_manager(struct transaction *t, const struct node *n, uint64
     return transaction_update(t, OBJECT_NODE, node_object(&changed));
 }
 
+/* A ready node stays so, or its tasks would be replaced at once. The message keeps them from being counted. */
 static int make_worker(struct transaction *t, const struct node *n)
 {
+    char unconfirmed[] = "it has not reported since the cluster was restored";
     struct node changed = *n; /* borrows */
 
     changed.spec.role = ROLE_WORKER;
     changed.manager = NULL;
+    if (n->status.state == NODE_READY)
+        changed.status.message = unconfirmed;
     return transaction_update(t, OBJECT_NODE, node_object(&changed));
 }
 
@@ -63,7 +67,7 @@ int restore_prepare(struct store *s, const struct id *self, uint64_t raft_id, wa
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
         if (id_equal(&n->id, self))
             rc = make_only_manager(&t, n, raft_id);
-        else if (n->spec.role == ROLE_MANAGER)
+        else
             rc = make_worker(&t, n);
         if (rc < 0)
             break;

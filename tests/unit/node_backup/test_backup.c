@@ -116,10 +116,19 @@ TEST(test_the_keys_must_be_those_of_the_node)
 
 TEST(test_a_restore_leaves_one_manager_and_never_repeats_a_version)
 {
+    struct node ready = *store_node(store, &other); /* borrows */
+    struct transaction t = { .at = NOW };
+    struct store_changes changes;
+
+    ready.status.state = NODE_READY;
+    assert_int_equal(transaction_update(&t, OBJECT_NODE, node_object(&ready)), 0);
+    assert_int_equal(store_apply(store, 8, &t, &changes, NULL), 0);
+    fields_deinit(&transaction_type, &t);
     assert_int_equal(restore_prepare(store, &self, 9, NOW), 0);
     assert_int_equal(store_node(store, &self)->manager->raft_id, 9);
     assert_int_equal(store_node(store, &other)->spec.role, ROLE_WORKER);
     assert_null(store_node(store, &other)->manager);
+    assert_non_null(strstr(store_node(store, &other)->status.message, "has not reported"));
     assert_int_equal(store_applied(store), NOW / 1000);
     assert_int_equal(restore_prepare(store, &self, 11, NOW - HOUR), 0); /* a clock that is behind */
     assert_int_equal(store_applied(store), NOW / 1000 + 1);

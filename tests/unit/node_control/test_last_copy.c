@@ -293,6 +293,30 @@ TEST(test_start_first_on_a_written_volume_is_warned_of_until_a_label_allows_it)
     assert_false(warns_of_writers(START_FIRST "'Labels':{'" LABEL_TWO_WRITERS "':'true'},", ""));
 }
 
+TEST(test_a_task_from_a_backup_counts_once_its_node_has_reported)
+{
+    struct service_counts count;
+    struct node restored;
+
+    begin();
+    control_stop(w.control);
+    control_start(w.control, w.store, w.now);
+    restored = *store_node(w.store, holder); /* borrows */
+    restored.status.message = unconst("it has not reported");
+    assert_int_equal(world_apply(&w, transaction_update(world_admit(&w)->out, OBJECT_NODE,
+                                                        node_object(&restored))),
+                     0);
+    (void)world_settle(&w);
+    health_count_tasks(w.store, store_service(w.store, &service), &count);
+    assert_int_equal(count.running, 0);
+    assert_why(&w, &service, WHY_WAITS_FOR_NODE, "node_unconfirmed");
+    hear(holder, CONTROL_ALIVE);
+    health_count_tasks(w.store, store_service(w.store, &service), &count);
+    assert_int_equal(count.running, 1);
+    assert_converged(&w, &service);
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -305,6 +329,7 @@ int main(void)
         cmocka_unit_test(test_an_adoption_waits_for_its_node_and_keeps_the_former_data),
         cmocka_unit_test(test_a_failed_adoption_leaves_no_claim),
         cmocka_unit_test(test_start_first_on_a_written_volume_is_warned_of_until_a_label_allows_it),
+        cmocka_unit_test(test_a_task_from_a_backup_counts_once_its_node_has_reported),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -403,6 +403,12 @@ static void explain_containers(struct explainer *e, struct why_reason *r, const 
     explain_text(e, &r->message, "%s is %.*s", r->node, EXPLAIN_ERR(t->status.message));
 }
 
+static void explain_unconfirmed(struct explainer *e, struct why_reason *r)
+{
+    r->code = WHY_WAITS_FOR_NODE;
+    explain_text(e, &r->message, "%s has not reported since the cluster was restored", r->node);
+}
+
 /* Of a slot that has not converged. */
 static void explain_slot(struct explainer *e, struct why_reason *r, const struct subject *of)
 {
@@ -416,6 +422,8 @@ static void explain_slot(struct explainer *e, struct why_reason *r, const struct
         explain_allocation(e, r, t);
     else if (t->status.state < TASK_ASSIGNED)
         explain_pending(e, r, t);
+    else if (node_is_unconfirmed(plan_get_node(&e->p, &t->node_id)))
+        explain_unconfirmed(e, r);
     else if (held)
         explain_waiting(e, r, of);
     else if (t->status.cause == TASK_CAUSE_READINESS && !str_is_empty(t->status.err))
@@ -440,6 +448,7 @@ static bool has_converged(const struct explainer *e, const struct slot *slot, co
     if (slot->is_done)
         return true;
     return !slot->live_is_dead && t->status.state == TASK_RUNNING && t->status.healthy &&
+           !node_is_unconfirmed(plan_get_node(&e->p, &t->node_id)) &&
            (service_is_job(&e->s->spec) ||
             !update_is_dirty(e->s, t, plan_get_node(&e->p, &t->node_id)));
 }

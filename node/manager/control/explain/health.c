@@ -35,7 +35,7 @@ static bool is_on_lost_node(const struct store *s, const struct task *t)
 {
     const struct node *n = store_node(s, &t->node_id);
 
-    return n != NULL && n->status.state == NODE_DOWN;
+    return n != NULL && (n->status.state == NODE_DOWN || node_is_unconfirmed(n));
 }
 
 void health_count_tasks(const struct store *s, const struct service *service,
@@ -120,7 +120,7 @@ static void check_node(struct checkup *c, const struct node *n)
     bool is_reachable = true;
 
     c->out->nodes++;
-    c->out->nodes_ready += n->status.state == NODE_READY;
+    c->out->nodes_ready += n->status.state == NODE_READY && !node_is_unconfirmed(n);
     if (n->status.state == NODE_READY) {
         check_quarantined(c, n);
         check_paths(c, n);

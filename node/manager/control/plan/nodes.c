@@ -225,7 +225,7 @@ bool nodes_reconcile(struct liveness *l, struct plan *p)
         if (at != MONO_NEVER && at > p->now.mono)
             p->deadline = MIN(p->deadline, at);
         assign_raft_id(p, n);
-        if (state != n->status.state) {
+        if (state != n->status.state || (node_is_unconfirmed(n) && at == MONO_NEVER)) {
             set_state(p, &id, state, message_of(l, n, state));
             changed = true;
         }

@@ -388,7 +388,8 @@ shoal_library(node_peer DIR node/worker/peer
   USES base base_sys runtime node_object node_report node_link node_agent LIBS PkgConfig::UV
   PURE_FILES image_fallback.c image_relay.c image_search.c)
 shoal_library(node_volumes DIR node/worker/volumes
-  USES base base_sys runtime_host runtime_volume runtime node_object node_space node_peer LIBS PkgConfig::UV)
+  USES base base_sys runtime_host runtime_volume runtime node_object node_space node_peer
+  LIBS PkgConfig::UV PkgConfig::SECCOMP)
 shoal_library(node_task_api DIR node/worker/task_api
   USES base base_sys runtime node_object node_store node_host node_peer LIBS PkgConfig::UV)
 shoal_library(node_member DIR node/daemon/member

@@ -30,3 +30,40 @@ T
     chmod +x "$WORK/bin/rsync"
     PATH=$WORK/bin:$PATH
 }
+
+# tree_fill DIR makes DIR/kinds, with every kind of file and attribute; tree_describe DIR prints all about it.
+tree_fill() {
+    mkdir "$1/kinds"
+    python3 - "$1/kinds" <<'P'
+import os, stat, struct, sys
+os.chdir(sys.argv[1])
+open("file", "w").write("rows")
+os.chown("file", 70, 71); os.chmod("file", 0o2750); os.link("file", "twin")
+os.setxattr("file", "user.kind", b"rows"); os.setxattr("file", "trusted.kind", b"\0\1")
+entries = [(1, 7, 0), (2, 4, 77), (4, 0, 0), (16, 5, 0), (32, 0, 0)]
+acl = struct.pack("<I", 2) + b"".join(struct.pack("<HHI", *e) for e in entries)
+os.setxattr("file", "system.posix_acl_access", acl)
+os.symlink("/etc/passwd", "link"); os.lchown("link", 72, 73); os.mkfifo("pipe")
+os.mknod("device", stat.S_IFCHR | 0o600, os.makedev(1, 3)); os.mkdir("sticky", 0o1777)
+open(b"odd \n\xff", "w").close()
+with open("hole", "w") as f:
+    f.write("head"); f.seek(10 << 20); f.write("middle"); f.truncate(20 << 20)
+os.chmod("hole", 0o4755)
+os.setxattr("hole", "security.capability", struct.pack("<5I", 0x2000001, 1 << 10, 0, 0, 0))
+for kind in "access", "default":
+    os.setxattr(".", "system.posix_acl_" + kind, acl)
+P
+}
+tree_describe() {
+    python3 - "$1/kinds" <<'P'
+import os, stat, sys, zlib
+os.chdir(sys.argv[1])
+for name in sorted(os.listdir(b".")) + ["."]:
+    s = os.lstat(name)
+    attrs = {a: os.getxattr(name, a, follow_symlinks=False).hex() for a in sorted(os.listxattr(name, follow_symlinks=False))
+             if not a.startswith("trusted.SGI_ACL_")}  # XFS shows each ACL twice
+    print(name, oct(s.st_mode), s.st_uid, s.st_gid, s.st_rdev, s.st_mtime_ns, s.st_blocks > 1000, attrs,
+          os.readlink(name) if os.path.islink(name) else "",
+          (s.st_nlink, zlib.crc32(open(name, "rb").read())) if stat.S_ISREG(s.st_mode) else "")
+P
+}

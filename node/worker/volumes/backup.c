@@ -10,6 +10,7 @@
 #include "node/shared/object/secret.h"
 #include "node/worker/volumes/btrfs.h"
 #include "node/worker/volumes/copier_impl.h"
+#include "node/worker/volumes/data_dir.h"
 #include "node/worker/volumes/restic.h"
 #include "node/worker/volumes/staging.h"
 #include "runtime/host/tree.h"
@@ -18,8 +19,6 @@
 #define SECRET_POLL_US 100000
 #define SECRET_WAIT_S  300
 #define LABELS_LEN_MAX MIB
-
-#define RESTIC(r, ...) restic_run(r, (const char *const[]){ __VA_ARGS__, NULL }, NULL)
 
 /* --- On the loop */
 
@@ -93,17 +92,30 @@ static int await_secret(struct background_job *bg, const struct id *id, struct s
 /* Clusters may share a repository. */
 static struct path cluster_tag(const struct copy *c)
 {
-    return path_of("cluster-%s", c->report.command.backup->cluster_id.text);
+    return path_of(TAG_CLUSTER "%s", c->report.command.backup->cluster_id.text);
 }
 
+/* Reports the newest snapshots; after a backup, those that the retention leaves. */
 static int list(struct copy *c, const struct restic *r)
 {
-    struct volume_backup all = { 0 };
-    int rc = restic_list(r, NULL, "", &all.snapshots);
+    struct volume_backup newest = { 0 };
+    struct backup_history h = { 0 };
+    int rc = restic_list(r, &h);
 
+    if (rc == 0 && c->report.command.action == COPY_SAVE)
+        rc = retention_apply(c, r, &h);
+    for (size_t i = h.list.count - MIN(h.list.count, BACKUP_SNAPSHOTS_MAX);
+         rc == 0 && i < h.list.count; i++) {
+        struct backup_snapshot *s = LIST_ADD(&newest.snapshots);
+
+        rc = s == NULL ? -ENOMEM : str_set(&s->id, h.list.items[i].id);
+        if (rc == 0)
+            s->time = h.list.items[i].time;
+    }
     if (rc == 0)
-        rc = background_job_call(&c->job, swap_listing, &all.snapshots);
-    fields_deinit(&volume_backup_type, &all);
+        rc = background_job_call(&c->job, swap_listing, &newest.snapshots);
+    fields_deinit(&volume_backup_type, &newest);
+    fields_deinit(&backup_history_type, &h);
     return rc;
 }
 
@@ -120,18 +132,6 @@ static int write_labels(struct copy *c)
     return rc;
 }
 
-static int apply_retention(const struct copy *c, const struct restic *r,
-                           const struct backup_settings *s)
-{
-    if (s->keep_last + s->keep_daily + s->keep_weekly + s->keep_monthly == 0)
-        return 0;
-    return RESTIC(r, "forget", "--prune", "--host", "shoal", "--group-by", "host", "--tag",
-                  cluster_tag(c).text, path_of("--keep-last=%" PRIu32, s->keep_last).text,
-                  path_of("--keep-daily=%" PRIu32, s->keep_daily).text,
-                  path_of("--keep-weekly=%" PRIu32, s->keep_weekly).text,
-                  path_of("--keep-monthly=%" PRIu32, s->keep_monthly).text);
-}
-
 static int make_consistent(struct copy *c)
 {
     c->taken_at = clock_wall_exact();
@@ -142,9 +142,10 @@ static int make_consistent(struct copy *c)
 
 static int upload(struct copy *c, const struct restic *r)
 {
-    const struct path tag = path_of("job-%s", c->id.text);
+    const struct path tag = path_of(TAG_JOB "%s", c->id.text);
+    uint64_t size = tree_size(path_of("%s/data", c->dir.text).text, &c->job.is_cancelled);
     int rc = RESTIC(r, "backup", "--host", "shoal", "--tag", cluster_tag(c).text, "--tag", tag.text,
-                    "data", "labels");
+                    "--tag", path_of(TAG_SIZE "%" PRIu64, size).text, "data", "labels");
     struct errmsg cause = c->job.errmsg;
 
     /* What was written of it would keep the repository full. */
@@ -186,9 +187,9 @@ static int save(struct copy *c, const struct restic *r)
         c->taken_at = 0;
         return rc;
     }
-    rc = apply_retention(c, r, s);
+    rc = list(c, r);
     return rc < 0 ? errmsg_prefix(&c->job.errmsg, rc, "it is saved, but old ones were not removed")
-                  : list(c, r);
+                  : 0;
 }
 
 bool copy_is_fetched(const char *dir)
@@ -215,28 +216,36 @@ static int complete_fetched(struct copy *c)
     return rc;
 }
 
-static int fetch(struct copy *c, const struct restic *r)
+static int fetch_snapshot(struct copy *c, const struct restic *r, const struct snapshot_record *s)
 {
-    const char *id = c->report.command.backup->snapshot;
-    struct volume_backup found = { 0 };
-    int rc = str_is_empty(id) ? restic_list(r, cluster_tag(c).text, id, &found.snapshots) : 0;
+    int rc = restic_restore(r, s->id, &c->copier->cfg.min_free);
 
-    if (rc == 0 && found.snapshots.count == 0)
-        rc = restic_list(r, NULL, id, &found.snapshots);
-    if (rc == 0 && found.snapshots.count == 0) {
-        rc = errmsg_set(&c->job.errmsg, ERR_NOT_FOUND, "repository %.400s has no backup %s",
-                        r->repository.text, id);
-    } else if (rc == 0) {
-        const struct backup_snapshot *s = &found.snapshots.items[found.snapshots.count - 1];
-
-        c->taken_at = MAX(s->time, 1);
-        /* Without a lock, so that a repository that is full or read-only will do. */
-        rc = RESTIC(r, "restore", "--no-lock", "--verify", "--target", c->dir.text, s->id);
-    }
-    fields_deinit(&volume_backup_type, &found);
+    c->taken_at = MAX(s->time, 1);
     if (rc == -ENOSPC)
         return errmsg_set(&c->job.errmsg, rc, "no space left on its disk; make room there");
+    if (rc == 0)
+        rc = data_dir_check_exchange(&c->job, path_of("%s/data", c->dir.text).text,
+                                     copy_data_dir(c, c->report.command.volume).text);
     return rc < 0 ? rc : complete_fetched(c);
+}
+
+static int fetch(struct copy *c, const struct restic *r)
+{
+    const struct backup_command *command = c->report.command.backup;
+    struct backup_history h = { 0 };
+    int rc = restic_list(r, &h);
+
+    if (rc == 0) {
+        const struct snapshot_record *s =
+            history_choose(&h, command->snapshot, &command->cluster_id);
+
+        rc = s != NULL
+                 ? fetch_snapshot(c, r, s)
+                 : errmsg_set(&c->job.errmsg, ERR_NOT_FOUND, "repository %.400s has no backup %s",
+                              r->repository.text, command->snapshot);
+    }
+    fields_deinit(&backup_history_type, &h);
+    return rc;
 }
 
 static int use_repository(struct copy *c, const struct secret *password,

@@ -182,7 +182,16 @@ int changes_find(const char *dir, const struct baseline *since, enum changes_use
     rc = walk_dir(&w, fd, 1);
     if (out->next.dirs.count > 1)
         qsort(out->next.dirs.items, out->next.dirs.count, sizeof(uint64_t), compare);
-    return rc == 0 && (fflush(list) != 0 || ferror(list)) ? -EIO : rc;
+    return rc == 0 && list != NULL && (fflush(list) != 0 || ferror(list)) ? -EIO : rc;
+}
+
+uint64_t changes_size(const char *dir, const atomic_bool *is_cancelled)
+{
+    struct changes all;
+
+    IGNORE(changes_find(dir, &(struct baseline){ 0 }, CHANGES_ONLY, is_cancelled, NULL, &all));
+    baseline_clear(&all.next);
+    return all.bytes;
 }
 
 void baseline_clear(struct baseline *b)

@@ -36,6 +36,9 @@ enum changes_use {
 NODISCARD int changes_find(const char *dir, const struct baseline *since, enum changes_use use,
                            const atomic_bool *is_cancelled, FILE *list, struct changes *out);
 
+/* The bytes that a copy of `dir` takes, as far as it can be read. */
+uint64_t changes_size(const char *dir, const atomic_bool *is_cancelled);
+
 /* `is_baseline`: they were found CHANGES_WITH_BASELINE, and are all copied and on disk. */
 void changes_end(struct changes *c, struct baseline *b, bool is_baseline);
 void baseline_clear(struct baseline *b);

@@ -24,6 +24,7 @@
 #include "base/text/parse.h"
 #include "node/worker/volumes/btrfs.h"
 #include "node/worker/volumes/copier_impl.h"
+#include "node/worker/volumes/data_dir.h"
 #include "node/worker/volumes/staging.h"
 #include "runtime/host/tree.h"
 #include "runtime/runtime.h"
@@ -293,6 +294,8 @@ static void note_if_expired(void *owner, const struct volume_info *v)
     if (c->on_closed != NULL || v->container_count > 0 || has_command_for(c, v->name) ||
         !(is_due ? retired_is_set(v->mountpoint) : retired_is_vacant(v->mountpoint)))
         return;
+    if (data_dir_is_mounted(v->mountpoint))
+        return; /* its removal would unmount the disk */
     if (retired_is_vacant(v->mountpoint))
         remove_left(c, &(struct deletion){ .volume = v->name, .is_worthless = true });
     else

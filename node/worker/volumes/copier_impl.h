@@ -10,6 +10,7 @@
 #include "node/worker/volumes/changes.h"
 #include "node/worker/volumes/copier.h"
 #include "node/worker/volumes/relay.h"
+#include "node/worker/volumes/restic.h"
 
 struct copier {
     struct copier_config cfg;
@@ -63,6 +64,9 @@ struct copy *copier_find(struct copier *c, const struct id *id);
 NODISCARD int copy_start(struct copy *c, int (*run)(struct background_job *bg),
                          void (*done)(struct background_job *bg, int err));
 void copy_ended(struct copy *c); /* the last call of `done` */
+
+/* retention.c: removes old snapshots, also from `h` */
+NODISCARD int retention_apply(struct copy *c, const struct restic *r, struct backup_history *h);
 
 /* What runs for a command: send.c, receive.c, names.c */
 int run_send(struct background_job *bg);

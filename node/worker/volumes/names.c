@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "base/sys/clock.h"
 #include "node/worker/volumes/copier_impl.h"
+#include "node/worker/volumes/data_dir.h"
 #include "node/worker/volumes/freeze.h"
 #include "node/worker/volumes/staging.h"
 #include "runtime/volume/retired.h"
@@ -45,29 +46,19 @@ static void remove_volume(struct background_job *bg, void *name)
     runtime_volume_remove(copy_of(bg)->copier->cfg.runtime, name, background_job_on_done, bg);
 }
 
-static int refuse_entry(UNUSED void *arg, UNUSED int dir_fd, UNUSED const char *name)
-{
-    return -ENOTEMPTY;
-}
-
-static bool is_empty(const char *dir)
-{
-    int rc = dir_each(dir, refuse_entry, NULL);
-
-    return rc == 0 || rc == -ENOENT;
-}
-
-/* Removes the volume if it has no data. While a stopped container refers to it, it stays with a mark. */
+/* Removes the volume if it has no data. While a stopped container refers to it, or a disk is mounted on it,
+ * it stays with a mark. */
 static int remove_if_empty(struct background_job *bg, char *name)
 {
     const struct path path = copy_data_dir(copy_of(bg), name);
     const char *data_dir = path.text;
     int rc;
 
-    if (deletion_refusal(&(struct deletion){ .is_worthless = is_empty(data_dir) }) != NULL)
+    if (deletion_refusal(&(struct deletion){ .is_worthless = data_dir_is_empty(data_dir) }) != NULL)
         return 0;
     rc = retired_set(data_dir);
-    (void)background_job_call(bg, remove_volume, name);
+    if (!data_dir_is_mounted(data_dir))
+        (void)background_job_call(bg, remove_volume, name);
     return rc < 0 && rc != -ENOENT ? errmsg_system(&bg->errmsg, rc, "cannot mark %s", data_dir) : 0;
 }
 
@@ -95,16 +86,18 @@ static int set_aside(struct background_job *bg, const char *data_dir, enum copy_
     char key[] = LABEL_EXPIRES, expires[24];
     struct str_map_item label = { key, expires };
     struct str_map labels = { &label, how == COPY_RETIRE ? 1 : 0 };
-    int rc;
+    int rc = data_dir_recover(bg, data_dir);
 
-    if (is_empty(data_dir))
+    if (rc < 0)
+        return errmsg_system(&bg->errmsg, rc, "cannot empty %s", data_dir);
+    if (data_dir_is_empty(data_dir))
         return 0;
     (void)snprintf(expires, sizeof(expires), "%" PRIu64,
                    (uint64_t)clock_wall_exact() / NS_PER_S + RETIRED_KEPT_S);
     rc = background_job_call(bg, create_volume, &(struct creation){ name, &labels });
     if (rc < 0)
         return rc;
-    rc = data_dir_move(data_dir, copy_data_dir(c, name).text);
+    rc = data_dir_vacate(bg, data_dir, copy_data_dir(c, name).text);
     if (rc < 0)
         return errmsg_system(&bg->errmsg, rc, "cannot move %s to volume %s", data_dir, name);
     if (how == COPY_RETIRE)
@@ -136,12 +129,12 @@ static int keep_staged(struct background_job *bg, const char *volume)
     int rc = staging_describe(c->dir.text, NULL, &(struct errmsg){ "" });
 
     if (rc == 0 || rc == ERR_NOT_FOUND)
-        return !is_empty(data_dir.text); /* done before */
+        return !data_dir_is_empty(data_dir.text); /* done before */
     /* The files are kept also if their labels are damaged. */
     rc = background_job_call(bg, create_volume,
                              &(struct creation){ name.text, &(struct str_map){ 0 } });
     if (rc == 0)
-        rc = staging_install(c->dir.text, data_dir.text, &bg->errmsg);
+        rc = staging_install(c->dir.text, data_dir.text, bg);
     if (rc < 0)
         return rc;
     log_warn(
@@ -184,7 +177,7 @@ static int install(void *job)
     struct path data_dir = copy_data_dir(c, c->report.command.volume);
     int rc = set_aside(bg, data_dir.text, COPY_DIVERGE);
 
-    return rc < 0 ? rc : staging_install(c->dir.text, data_dir.text, &bg->errmsg);
+    return rc < 0 ? rc : staging_install(c->dir.text, data_dir.text, bg);
 }
 
 static int try_install(struct background_job *bg, bool *has_volume)
@@ -212,7 +205,7 @@ static int take_source(void *job)
     const struct path from = copy_data_dir(c, command->source);
     int rc;
 
-    if (is_empty(from.text))
+    if (data_dir_is_empty(from.text))
         return errmsg_set(&bg->errmsg, ERR_NOT_FOUND, "volume %s is empty or gone",
                           command->source);
     rc = dir_make(c->dir.text, 0700);
@@ -249,10 +242,10 @@ int run_install(struct background_job *bg)
 
     if (rc == 0)
         rc = try_install(bg, &has_volume);
-    if (rc == ERR_IN_USE && !is_empty(copy_data_dir(c, c->report.command.volume).text))
+    if (rc == ERR_IN_USE && !data_dir_is_empty(copy_data_dir(c, c->report.command.volume).text))
         has_volume = false; /* its data is untouched */
     if (rc < 0 && (adopts || c->report.command.backup != NULL) &&
-        (has_volume || !is_empty(copy_data_dir(c, aside_name(c, COPY_DIVERGE).text).text)))
+        (has_volume || !data_dir_is_empty(copy_data_dir(c, aside_name(c, COPY_DIVERGE).text).text)))
         return errmsg_prefix(&bg->errmsg, -EINPROGRESS, "its restore will be tried again");
     return rc;
 }
@@ -262,7 +255,7 @@ static int uninstall(void *job)
     struct background_job *bg = job;
     const struct copy *c = copy_of(bg);
     struct path data_dir = copy_data_dir(c, c->report.command.volume);
-    int rc = staging_uninstall(c->dir.text, data_dir.text, &bg->errmsg);
+    int rc = staging_uninstall(c->dir.text, data_dir.text, bg);
 
     return rc == 1 ? remove_if_empty(bg, c->report.command.volume) : rc;
 }

@@ -43,7 +43,11 @@ static int run_files(struct background_job *bg)
     const struct copy *c = copy_of(bg);
     int rc = staging_prepare(c->dir.text, c->room, &c->copier->cfg.min_free, &bg->errmsg);
 
-    return rc < 0 ? rc : rsync_receive(bg, c->dir.text, c->socket);
+    if (rc == 0)
+        rc = rsync_receive(bg, c->dir.text, c->socket, &c->copier->cfg.min_free);
+    if (rc == -ENOSPC)
+        staging_drop_partial(c->dir.text);
+    return rc;
 }
 
 /* The stream ends only now, so that the next request finds the copy free. */

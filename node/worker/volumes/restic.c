@@ -15,13 +15,17 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/sys/process.h"
+#include "node/worker/volumes/data_dir.h"
+#include "node/worker/volumes/holes.h"
+#include "node/worker/volumes/reserve.h"
 
-#define ARGS_MAX        40
+#define ARGS_MAX        (RESTIC_ARGS_MAX + 16)
 #define CANCEL_CHECK_MS 100
 #define EXIT_WAIT_MS    10000
 #define EXIT_INCOMPLETE 3
 #define EXIT_NOT_FOUND  127
-#define LISTING_LEN_MAX (16 * MIB)
+#define LISTING_LEN_MAX (64 * MIB)
+#define RESUME_ROOM     (8 * MIB)
 #define ERRORS_LEN      400
 
 /* ssh refuses a key that others may read, or whose last line is not ended. */
@@ -87,17 +91,19 @@ static struct path ssh_option(const struct restic *r)
                    (int)r->server.len, (const char *)r->server.ptr);
 }
 
-/* At SIGINT restic removes its lock; setpriv has it sent when the daemon dies. */
-static int spawn(const struct restic *r, const char *const *args, int output_fd, int errors_fd,
-                 pid_t *out)
+/* At SIGINT restic removes its lock; setpriv has it sent when the daemon dies. A restore has no lock, and
+ * may be stopped then. */
+static int spawn(const struct restic *r, const char *const *args, bool restores, int output_fd,
+                 int errors_fd, pid_t *out)
 {
     struct path password = path_of_fd(r->password_fd), ssh = ssh_option(r);
     struct path temporary = path_of("TMPDIR=%s", r->dir);
     struct path s3 = path_of("AWS_SHARED_CREDENTIALS_FILE=%s", path_of_fd(r->credentials_fd).text);
     const char *variables[] = { temporary.text, r->kind == REPOSITORY_S3 ? s3.text : NULL, NULL };
-    const char *argv[ARGS_MAX] = { "setpriv",         "--pdeathsig", "INT",    "restic",
-                                   "--no-cache",      "--quiet",     "--repo", r->repository.text,
-                                   "--password-file", password.text };
+    const char *argv[ARGS_MAX] = { "setpriv",    "--pdeathsig",      restores ? "KILL" : "INT",
+                                   "restic",     "--no-cache",       "--quiet",
+                                   "--repo",     r->repository.text, "--password-file",
+                                   password.text };
     struct process_fds fds[] = { { 2, errors_fd }, { 1, output_fd } };
     size_t n = 10;
 
@@ -112,15 +118,34 @@ static int spawn(const struct restic *r, const char *const *args, int output_fd,
     return process_spawn(argv, r->dir, variables, fds, output_fd < 0 ? 1 : 2, out);
 }
 
-static int await(const struct background_job *bg, pid_t pid, int *status)
+/* Stops a restore while the zeros that it has written become holes. True: it may continue. */
+static bool make_room(const struct restic *r, pid_t pid, const struct disk_limit *min_free)
 {
-    int pidfd = process_open_child(pid);
+    siginfo_t info;
 
-    while (pidfd >= 0 && !bg->is_cancelled && process_wait_fd(pidfd, CANCEL_CHECK_MS) == -ETIMEDOUT)
-        continue;
+    return kill(pid, SIGSTOP) == 0 &&
+           waitid(P_PID, (id_t)pid, &info, WSTOPPED | WEXITED | WNOWAIT) == 0 &&
+           holes_dig(r->dir, &r->job->is_cancelled) == 0 && file_system_sync(r->dir) == 0 &&
+           reserve_has_room(r->dir, RESUME_ROOM, min_free) && kill(pid, SIGCONT) == 0;
+}
+
+static int await(const struct restic *r, pid_t pid, const struct disk_limit *min_free, int *status)
+{
+    int pidfd = process_open_child(pid), rc;
+    bool has_room = true;
+
+    while (pidfd >= 0 && !r->job->is_cancelled && has_room) {
+        int wait_ms = min_free == NULL ? CANCEL_CHECK_MS : reserve_wait_ms(r->dir, min_free);
+
+        if (wait_ms == 0)
+            has_room = make_room(r, pid, min_free);
+        else if (process_wait_fd(pidfd, (uint64_t)wait_ms) != -ETIMEDOUT)
+            break;
+    }
     fd_close(pidfd);
-    (void)kill(pid, SIGINT); /* not yet reaped */
-    return process_wait(pid, EXIT_WAIT_MS, status);
+    (void)kill(pid, has_room ? SIGINT : SIGKILL); /* not yet reaped */
+    rc = process_wait(pid, EXIT_WAIT_MS, status);
+    return has_room ? rc : -ENOSPC;
 }
 
 /* The cause comes first; a trace of calls may follow. */
@@ -153,7 +178,9 @@ static int explain(const struct restic *r, int status, int errors_fd)
                       str_or(text, "restic was killed"));
 }
 
-int restic_run(const struct restic *r, const char *const *args, struct buf *output)
+/* Only a restore has `min_free`. */
+static int run(const struct restic *r, const char *const *args, const struct disk_limit *min_free,
+               struct buf *output)
 {
     int errors_fd = memory_file("", slice_of("", 0)), status = 0;
     int output_fd = output == NULL ? -1 : memory_file("", slice_of("", 0));
@@ -161,9 +188,10 @@ int restic_run(const struct restic *r, const char *const *args, struct buf *outp
     pid_t pid = 0;
 
     if (rc >= 0)
-        rc = r->job->is_cancelled ? -ECANCELED : spawn(r, args, output_fd, errors_fd, &pid);
+        rc = r->job->is_cancelled ? -ECANCELED
+                                  : spawn(r, args, min_free != NULL, output_fd, errors_fd, &pid);
     if (rc == 0)
-        rc = await(r->job, pid, &status);
+        rc = await(r, pid, min_free, &status);
     if (rc == 0 && status == 0 && output != NULL)
         rc = lseek(output_fd, 0, SEEK_SET) < 0 ? err_errno() : file_read_fd(output_fd, output);
     if (rc < 0)
@@ -175,54 +203,62 @@ int restic_run(const struct restic *r, const char *const *args, struct buf *outp
     return rc;
 }
 
+int restic_run(const struct restic *r, const char *const *args)
+{
+    return run(r, args, NULL, NULL);
+}
+
+int restic_json(const struct restic *r, const char *const *args, json_t **out)
+{
+    struct buf text;
+    int rc;
+
+    *out = NULL;
+    buf_init(&text, LISTING_LEN_MAX);
+    rc = run(r, args, NULL, &text);
+    if (rc == 0 && text.len > 0 &&
+        (*out = json_loadb((const char *)text.ptr, text.len, JSON_DECODE_ANY, NULL)) == NULL)
+        rc = errmsg_set(&r->job->errmsg, ERR_MALFORMED, "`restic %s` has printed no JSON", args[0]);
+    buf_deinit(&text);
+    return rc;
+}
+
 static int compare_times(const void *a, const void *b)
 {
-    wall_ns x = ((const struct backup_snapshot *)a)->time;
-    wall_ns y = ((const struct backup_snapshot *)b)->time;
+    wall_ns x = ((const struct snapshot_record *)a)->time;
+    wall_ns y = ((const struct snapshot_record *)b)->time;
 
     return (x > y) - (x < y);
 }
 
-static int read_listing(json_t *all, const char *id, struct backup_snapshot_list *out)
+int restic_list(const struct restic *r, struct backup_history *out)
 {
-    for (size_t i = 0; i < json_array_size(all); i++) {
-        struct backup_snapshot *s = LIST_ADD(out);
-        int rc = s == NULL ? -ENOMEM
-                           : fields_from_json(&backup_snapshot_type, json_array_get(all, i),
-                                              FIELDS_JSON_PLAIN, s, NULL);
+    json_auto_t *all = NULL;
+    int rc = RESTIC_JSON(r, &all, "snapshots", "--no-lock", "--host", "shoal");
 
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        struct snapshot_record *s = LIST_ADD(&out->list);
+
+        rc = s == NULL ? -ENOMEM
+                       : fields_from_json(&snapshot_record_type, json_array_get(all, i),
+                                          FIELDS_JSON_PLAIN, s, NULL);
         if (rc < 0)
-            return rc;
-        if (strncmp(s->id, id, strlen(id)) != 0)
-            fields_deinit(&backup_snapshot_type, &out->items[--out->count]);
-        if (out->count > 1)
-            qsort(out->items, out->count, sizeof(*s), compare_times);
-        if (out->count > BACKUP_SNAPSHOTS_MAX) {
-            fields_deinit(&backup_snapshot_type, &out->items[0]);
-            memmove(out->items, out->items + 1, --out->count * sizeof(*s));
-        }
+            return errmsg_system(&r->job->errmsg, rc, "cannot read restic's list of snapshots");
     }
-    return 0;
+    if (out->list.count > 1)
+        qsort(out->list.items, out->list.count, sizeof(*out->list.items), compare_times);
+    return rc;
 }
 
-int restic_list(const struct restic *r, const char *tag, const char *id,
-                struct backup_snapshot_list *out)
+/* Without a lock, so that a repository that is full or read-only will do. */
+int restic_restore(const struct restic *r, const char *id, const struct disk_limit *min_free)
 {
-    const char *const args[] = { "snapshots", "--no-lock", "--host",
-                                 "shoal",     "--json",    tag == NULL ? NULL : "--tag",
-                                 tag,         NULL };
-    struct buf text;
+    const char *const args[] = { "restore", "--no-lock", "--verify", "--target", r->dir, id, NULL };
     int rc;
 
-    buf_init(&text, LISTING_LEN_MAX);
-    rc = restic_run(r, args, &text);
-    if (rc == 0) {
-        json_auto_t *all = json_loadb((const char *)text.ptr, text.len, JSON_DECODE_ANY, NULL);
-
-        rc = all == NULL ? ERR_MALFORMED : read_listing(all, id, out);
-        if (rc < 0)
-            errmsg_system(&r->job->errmsg, rc, "cannot read restic's list of snapshots");
-    }
-    buf_deinit(&text);
+    IGNORE(holes_forbid_preallocation()); /* without that, a sparse file needs its full size */
+    rc = run(r, args, min_free, NULL);
+    if (rc == 0 && (rc = holes_dig(r->dir, &r->job->is_cancelled)) < 0)
+        errmsg_system(&r->job->errmsg, rc, "cannot make the holes of the restored files");
     return rc;
 }

@@ -6,7 +6,11 @@
 
 #include "base/sys/file.h"
 #include "node/shared/object/volume_backup.h"
+#include "node/worker/space/space_rules.h"
 #include "node/worker/volumes/background_job.h"
+#include "node/worker/volumes/history.h"
+
+#define RESTIC_ARGS_MAX 1000
 
 struct restic {
     struct background_job *job;
@@ -24,14 +28,22 @@ NODISCARD int restic_open(struct restic *r, struct background_job *bg,
                           struct slice password, struct slice credentials);
 void restic_close(struct restic *r);
 
-/* `args` ends with NULL. `output` gets its standard output, unless NULL.
+/* `args` ends with NULL.
  *   ERR_NOT_FOUND: there is no repository, as far as restic can tell
  *   -ENODATA: it has made a snapshot that lacks files; -ENOSPC, -EIO, .. */
-NODISCARD int restic_run(const struct restic *r, const char *const *args, struct buf *output);
+NODISCARD int restic_run(const struct restic *r, const char *const *args);
+#define RESTIC(r, ...) restic_run(r, (const char *const[]){ __VA_ARGS__, NULL })
 
-/* The newest BACKUP_SNAPSHOTS_MAX, or those that `id` names, oldest first. `tag` NULL: of all clusters.
- * *out is owned, also after an error. */
-NODISCARD int restic_list(const struct restic *r, const char *tag, const char *id,
-                          struct backup_snapshot_list *out);
+/* The same; *out is what it prints, owned, or NULL. */
+NODISCARD int restic_json(const struct restic *r, const char *const *args, struct json_t **out);
+#define RESTIC_JSON(r, out, ...) \
+    restic_json(r, (const char *const[]){ __VA_ARGS__, "--json", NULL }, out)
+
+/* The snapshots of all clusters. *out is owned, also after an error. */
+NODISCARD int restic_list(const struct restic *r, struct backup_history *out);
+
+/* Into its directory, with holes for zeros.  -ENOSPC: it has reached `min_free` */
+NODISCARD int restic_restore(const struct restic *r, const char *id,
+                             const struct disk_limit *min_free);
 
 #endif /* NODE_WORKER_VOLUMES_RESTIC_H */

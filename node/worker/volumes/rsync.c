@@ -14,12 +14,24 @@
 #include "base/err.h"
 #include "base/sys/file.h"
 #include "base/sys/process.h"
+#include "node/worker/volumes/reserve.h"
 
 #define MOUNT_NOSYMFOLLOW 256 /* Linux 5.10; older kernels ignore it */
 #define EXIT_PARTIAL      23
 #define EXIT_VANISHED     24
 #define CANCEL_CHECK_MS   50
 #define EXIT_WAIT_MS      (60 * UINT64_C(1000))
+
+/* XFS shows an ACL also as an xattr, and rsync would delete the ACL along with that. Any rule for xattrs
+ * replaces rsync's own, which leaves system.* to -A. */
+#define ALL_ATTRIBUTES \
+    "-aHAX", "--numeric-ids", "--filter=-x trusted.SGI_ACL_*", "--filter=-x system.*"
+
+/* Where rsync writes. */
+struct target {
+    const char *dir; /* NULL: on another node */
+    const struct disk_limit *min_free;
+};
 
 /* rsync talks only to a program. This one joins it to descriptor 3, and ends when the other end does. */
 static const char remote_shell[] = "sh -c 'exec 4<&0; cat <&4 >&3 & exec cat <&3' relay";
@@ -85,17 +97,22 @@ static int confine(const char *dir, const char *other, struct errmsg *f)
     return rc;
 }
 
-/* Keeps the beginning of what it prints, until it has exited or the background job is cancelled. */
-static void watch(const struct background_job *bg, int pidfd, int output_fd, char *text, size_t cap)
+/* Keeps the beginning of what it prints, until it has exited or the background job is cancelled.
+ * False: it has reached the reserve. */
+static bool watch(const struct background_job *bg, struct target to, int pidfd, int output_fd,
+                  char *text, size_t cap)
 {
     struct pollfd fds[] = { { output_fd, POLLIN, 0 }, { pidfd, POLLIN, 0 } };
     size_t len = 0;
 
     while (!bg->is_cancelled) {
+        int wait_ms = to.dir == NULL ? CANCEL_CHECK_MS : reserve_wait_ms(to.dir, to.min_free);
         char chunk[4096];
         ssize_t n;
 
-        if (poll(fds, ARRAY_LEN(fds), CANCEL_CHECK_MS) <= 0)
+        if (wait_ms == 0)
+            return false;
+        if (poll(fds, ARRAY_LEN(fds), wait_ms) <= 0)
             continue;
         if (fds[0].revents == 0)
             break;
@@ -106,6 +123,7 @@ static void watch(const struct background_job *bg, int pidfd, int output_fd, cha
             text[len++] = chunk[i] >= ' ' && chunk[i] <= '~' ? chunk[i] : ' ';
     }
     text[len] = '\0';
+    return true;
 }
 
 static int judge(struct background_job *bg, int status, const char *text)
@@ -124,10 +142,11 @@ static int judge(struct background_job *bg, int status, const char *text)
 
 /* The first of `fds` gets its errors. */
 static int run(struct background_job *bg, const char *const argv[], const char *dir,
-               struct process_fds *fds, size_t count)
+               struct target to, struct process_fds *fds, size_t count)
 {
     int output[2], status = 0, pidfd, rc;
     char text[400] = "";
+    bool has_room = true;
     pid_t pid;
 
     if (pipe2(output, O_CLOEXEC) < 0)
@@ -138,25 +157,29 @@ static int run(struct background_job *bg, const char *const argv[], const char *
     if (rc == 0) {
         pidfd = process_open_child(pid);
         if (pidfd >= 0) {
-            watch(bg, pidfd, output[0], text, sizeof(text));
+            has_room = watch(bg, to, pidfd, output[0], text, sizeof(text));
             close(pidfd);
         }
-        (void)kill(pid, SIGTERM); /* not yet reaped; at this signal it ends its children */
+        /* It is not yet reaped. At both signals it ends its children, but at SIGTERM only after a while. */
+        (void)kill(pid, has_room ? SIGTERM : SIGUSR1);
         rc = process_wait(pid, EXIT_WAIT_MS, &status);
     }
     close(output[0]);
+    if (!has_room)
+        return errmsg_set(&bg->errmsg, -ENOSPC, "no space left above --disk-min-free for %s",
+                          to.dir);
     return rc < 0 ? explain_spawn(&bg->errmsg, rc) : judge(bg, status, text);
 }
 
-/* To the directory `to`, or if that is NULL through the socket. */
+/* To a directory of this node, or else through the socket. */
 static int transfer(struct background_job *bg, const char *dir, const struct rsync_pass *pass,
-                    int socket, const char *to)
+                    int socket, struct target to)
 {
-    const char *argv[20] = { "rsync",   "-aHAX",         "--numeric-ids", "--modify-window=-1",
-                             "--force", "--blocking-io", "--rsh",         remote_shell };
+    const char *argv[20] = { "rsync",         ALL_ATTRIBUTES, "--modify-window=-1", "--force",
+                             "--blocking-io", "--rsh",        remote_shell };
     struct process_fds fds[] = { { 0 }, { 3, socket }, { 0, pass->list_fd } };
-    size_t n = 8;
-    int rc = confine(dir, to, &bg->errmsg);
+    size_t n = 10;
+    int rc = confine(dir, to.dir, &bg->errmsg);
 
     if (rc < 0)
         return rc;
@@ -172,25 +195,39 @@ static int transfer(struct background_job *bg, const char *dir, const struct rsy
         argv[n++] = "--delete";
     }
     argv[n++] = "./";
-    argv[n] = str_or(to, "node::copy/");
-    if (to != NULL)
+    argv[n] = str_or(to.dir, "node::copy/");
+    if (to.dir != NULL)
         fds[1] = fds[2];
-    return run(bg, argv, dir, fds, 1u + (to == NULL) + (pass->which == RSYNC_LISTED));
+    return run(bg, argv, dir, to, fds, 1u + (to.dir == NULL) + (pass->which == RSYNC_LISTED));
 }
 
 int rsync_send(struct background_job *bg, const char *dir, const struct rsync_pass *pass,
                int socket)
 {
-    return transfer(bg, dir, pass, socket, NULL);
+    return transfer(bg, dir, pass, socket, (struct target){ 0 });
 }
 
 int rsync_copy(struct background_job *bg, const char *dir, const struct rsync_pass *pass,
-               const char *to)
+               const char *to, const struct disk_limit *min_free)
 {
-    return transfer(bg, dir, pass, -1, to);
+    return transfer(bg, dir, pass, -1, (struct target){ to, min_free });
 }
 
-int rsync_receive(struct background_job *bg, const char *staging, int socket)
+/* It has to exit with the daemon, because the next one empties `to`. */
+int rsync_clone(struct background_job *bg, const char *dir, const char *to,
+                const struct disk_limit *min_free)
+{
+    const char *const argv[] = { "setpriv",  "--pdeathsig",  "USR1",
+                                 "rsync",    ALL_ATTRIBUTES, "--modify-window=-1",
+                                 "--sparse", "./",           to,
+                                 NULL };
+    int rc = run(bg, argv, dir, (struct target){ to, min_free }, &(struct process_fds){ 0 }, 1);
+
+    return rc > 0 ? -EIO : rc;
+}
+
+int rsync_receive(struct background_job *bg, const char *staging, int socket,
+                  const struct disk_limit *min_free)
 {
     static const char *const argv[] = { "rsync", "--server", "--daemon", "--config=rsyncd.conf",
                                         ".",     NULL };
@@ -201,5 +238,7 @@ int rsync_receive(struct background_job *bg, const char *staging, int socket)
     if (rc < 0)
         return errmsg_system(&bg->errmsg, rc, "%s", staging);
     rc = confine(path_of("%s/data", staging).text, NULL, &bg->errmsg);
-    return rc < 0 ? rc : run(bg, argv, staging, fds, ARRAY_LEN(fds));
+    return rc < 0
+               ? rc
+               : run(bg, argv, staging, (struct target){ staging, min_free }, fds, ARRAY_LEN(fds));
 }

@@ -6,6 +6,7 @@
 #ifndef NODE_WORKER_VOLUMES_RSYNC_H
 #define NODE_WORKER_VOLUMES_RSYNC_H
 
+#include "node/worker/space/space_rules.h"
 #include "node/worker/volumes/background_job.h"
 
 NODISCARD int rsync_check(struct errmsg *f); /* that it is installed */
@@ -28,11 +29,16 @@ enum { RSYNC_VANISHED = 1, RSYNC_PARTIAL = 2 };
 NODISCARD int rsync_send(struct background_job *bg, const char *dir, const struct rsync_pass *pass,
                          int socket);
 
-/* The same to a directory of this node. */
+/* The same to a directory of this node. This and the next two stop at `min_free` with -ENOSPC. */
 NODISCARD int rsync_copy(struct background_job *bg, const char *dir, const struct rsync_pass *pass,
-                         const char *to);
+                         const char *to, const struct disk_limit *min_free);
+
+/* Copies all of a directory that nothing uses, or fails. It enters no namespace. */
+NODISCARD int rsync_clone(struct background_job *bg, const char *dir, const char *to,
+                          const struct disk_limit *min_free);
 
 /* Writes to `staging`/data, in a chroot. */
-NODISCARD int rsync_receive(struct background_job *bg, const char *staging, int socket);
+NODISCARD int rsync_receive(struct background_job *bg, const char *staging, int socket,
+                            const struct disk_limit *min_free);
 
 #endif /* NODE_WORKER_VOLUMES_RSYNC_H */

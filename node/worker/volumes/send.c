@@ -137,10 +137,11 @@ static bool is_local(const struct sender *s)
 static int copy_files(struct sender *s, const struct rsync_pass *pass, uint64_t room)
 {
     struct background_job *bg = &s->c->job;
-    int rc = staging_prepare(s->c->dir.text, room, NULL, &bg->errmsg);
+    const struct disk_limit *min_free = &s->c->copier->cfg.min_free;
+    int rc = staging_prepare(s->c->dir.text, room, min_free, &bg->errmsg);
 
     if (rc == 0)
-        rc = rsync_copy(bg, s->dir.text, pass, path_of("%s/data", s->c->dir.text).text);
+        rc = rsync_copy(bg, s->dir.text, pass, path_of("%s/data", s->c->dir.text).text, min_free);
     return rc != -ENOSPC
                ? rc
                : errmsg_set(

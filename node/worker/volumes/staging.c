@@ -2,10 +2,8 @@
 #include "node/worker/volumes/staging.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <string.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/err.h"
@@ -14,6 +12,8 @@
 #include "base/sys/state_file.h"
 #include "base/text/parse.h"
 #include "node/shared/object/deletion.h"
+#include "node/worker/volumes/data_dir.h"
+#include "node/worker/volumes/reserve.h"
 #include "runtime/host/tree.h"
 
 #define COPY_PREFIX     "copy-"
@@ -47,14 +47,6 @@ static struct path copy_path(const char *dir, uint64_t time)
     return path_of("%s/" COPY_PREFIX "%" PRIu64, dir, time);
 }
 
-/* Renames, and brings the new name to the disk. */
-static int move(const char *from, const char *to)
-{
-    int rc = file_rename(from, to);
-
-    return rc < 0 ? (rc == -EEXIST ? -ENOTEMPTY : rc) : dir_sync(path_of("%s/..", to).text);
-}
-
 static int link_copy(const char *dir, uint64_t time, struct errmsg *f)
 {
     struct path from = copy_path(dir, time), to = path_of("%s/linking", dir);
@@ -72,19 +64,6 @@ static int link_copy(const char *dir, uint64_t time, struct errmsg *f)
     return rc < 0 ? rc : file_rename(to.text, path_of("%s/data", dir).text);
 }
 
-static bool has_room(const char *dir, uint64_t room, const struct disk_limit *min_free)
-{
-    struct disk_usage usage;
-    struct statvfs fs;
-
-    if (room == 0 || statvfs(dir, &fs) < 0)
-        return true;
-    usage = (struct disk_usage){ .bytes = (uint64_t)fs.f_blocks * fs.f_frsize,
-                                 .free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize };
-    return usage.free_bytes >= room &&
-           (min_free == NULL || usage.free_bytes - room >= disk_limit_bytes(min_free, &usage));
-}
-
 int staging_prepare(const char *dir, uint64_t room, const struct disk_limit *min_free,
                     struct errmsg *f)
 {
@@ -94,9 +73,21 @@ int staging_prepare(const char *dir, uint64_t room, const struct disk_limit *min
 
     if (rc == 0 && !exists(data.text))
         rc = newest == 0 ? dir_make(data.text, 0700) : link_copy(dir, newest, f);
-    if (rc == 0 && !has_room(dir, room, min_free))
+    if (rc == 0 && !reserve_has_room(dir, room, min_free))
         rc = -ENOSPC;
     return rc < 0 && f->text[0] == '\0' ? errmsg_system(f, rc, "%s", dir) : rc;
+}
+
+void staging_drop_partial(const char *dir)
+{
+    const struct path data = path_of("%s/data", dir);
+    const char *const argv[] = { "find", data.text, "-type", "f", "-links", "1", "-delete", NULL };
+    struct buf output;
+    int status;
+
+    buf_init(&output, 300);
+    IGNORE(process_run(argv, NULL, -1, LINK_TIMEOUT_MS, &output, &status));
+    buf_deinit(&output);
 }
 
 struct path staging_name(const char *dir)
@@ -144,21 +135,11 @@ int staging_discard(const char *dir, struct errmsg *f)
     int rc = 0;
 
     while (rc == 0 && (time = newest_copy(dir)) != 0)
-        rc = move(copy_path(dir, time).text, path_of("%s/discarded-%" PRIu64, dir, time).text);
+        rc = data_dir_rename(copy_path(dir, time).text,
+                             path_of("%s/discarded-%" PRIu64, dir, time).text);
     if (rc < 0)
         rc = tree_remove(dir);
     return rc < 0 ? errmsg_system(f, rc, "cannot delete the copy in %s", dir) : 0;
-}
-
-static int sync_file_system(const char *dir)
-{
-    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC), rc;
-
-    if (fd < 0)
-        return -errno;
-    rc = syncfs(fd) < 0 ? -errno : 0;
-    close(fd);
-    return rc;
 }
 
 static int remove_older(void *arg, UNUSED int dir_fd, const char *name)
@@ -188,14 +169,14 @@ static int complete(const char *dir, const struct volume_sync *request, const ch
         rc = state_file_write(dir, "meta", buf_slice(&bytes));
     buf_deinit(&bytes);
     if (rc == 0)
-        rc = move(data_dir, copy_path(dir, time).text);
+        rc = data_dir_rename(data_dir, copy_path(dir, time).text);
     return rc < 0 ? rc : dir_each(dir, remove_older, own.text);
 }
 
 int staging_take(const char *dir, const struct volume_sync *meta, const char *data_dir,
                  struct errmsg *f)
 {
-    int rc = sync_file_system(dir); /* `dir` is new, and must outlast a crash */
+    int rc = file_system_sync(dir); /* `dir` is new, and must outlast a crash */
 
     if (rc == 0)
         rc = complete(dir, meta, data_dir);
@@ -206,7 +187,7 @@ int staging_take(const char *dir, const struct volume_sync *meta, const char *da
 
 int staging_sync(const char *dir, const struct volume_sync *request, struct errmsg *f)
 {
-    int rc = sync_file_system(dir);
+    int rc = file_system_sync(dir);
 
     if (rc == 0 && request->taken_at != 0)
         rc = complete(dir, request, path_of("%s/data", dir).text);
@@ -246,7 +227,7 @@ int staging_describe(const char *dir, struct volume_sync *out, struct errmsg *f)
     return rc < 0 ? errmsg_system(f, rc, "%s/meta", dir) : 1;
 }
 
-int staging_install(const char *dir, const char *data_dir, struct errmsg *f)
+int staging_install(const char *dir, const char *data_dir, struct background_job *bg)
 {
     uint64_t time = newest_copy(dir);
     /* Its files are also the copy's, whose counts of links would be wrong. */
@@ -255,22 +236,17 @@ int staging_install(const char *dir, const char *data_dir, struct errmsg *f)
     if (rc == 0)
         rc = state_file_write(dir, "installed", slice_of_str(path_of("%" PRIu64 "\n", time).text));
     if (rc == 0)
-        rc = move(copy_path(dir, time).text, data_dir);
-    return rc < 0 ? errmsg_system(f, rc, "cannot move the copy to %s", data_dir) : 0;
+        rc = data_dir_fill(bg, copy_path(dir, time).text, data_dir);
+    return rc < 0 ? errmsg_system(&bg->errmsg, rc, "cannot move the copy to %s", data_dir) : 0;
 }
 
-int data_dir_move(const char *from, const char *to)
-{
-    int rc = move(from, to), made = dir_make(from, 0755);
-
-    return rc < 0 ? rc : made;
-}
-
-int staging_uninstall(const char *dir, const char *data_dir, struct errmsg *f)
+int staging_uninstall(const char *dir, const char *data_dir, struct background_job *bg)
 {
     uint64_t time = installed_copy(dir);
-    int rc =
-        time == 0 || !exists(data_dir) ? 0 : data_dir_move(data_dir, copy_path(dir, time).text);
+    int rc = time == 0 || !exists(data_dir)
+                 ? 0
+                 : data_dir_vacate(bg, data_dir, copy_path(dir, time).text);
 
-    return rc < 0 ? errmsg_system(f, rc, "cannot take the copy back from %s", data_dir) : time != 0;
+    return rc < 0 ? errmsg_system(&bg->errmsg, rc, "cannot take the copy back from %s", data_dir)
+                  : time != 0;
 }

@@ -15,10 +15,15 @@
 #include "base/sys/file.h"
 #include "node/worker/peer/requests.h"
 #include "node/worker/space/space_rules.h"
+#include "node/worker/volumes/background_job.h"
 
 /* Makes data/.  -ENOSPC: `room` more bytes would leave less than `min_free`, which may be NULL */
 NODISCARD int staging_prepare(const char *dir, uint64_t room, const struct disk_limit *min_free,
                               struct errmsg *f);
+
+/* Frees the files of data/ that the complete copy does not share. They are missing then, not outdated, so
+ * the next round sends them whatever its baseline says. */
+void staging_drop_partial(const char *dir);
 
 /* The name outlasts the commands, so that a copy without any can be kept under it. "": it is not known. */
 NODISCARD int staging_set_name(const char *dir, const char *volume, struct errmsg *f);
@@ -44,11 +49,8 @@ NODISCARD int staging_sync(const char *dir, const struct volume_sync *request, s
 NODISCARD int staging_describe(const char *dir, struct volume_sync *out, struct errmsg *f);
 
 /* The copy takes the place of `data_dir`.  -ENOTEMPTY: nothing is overwritten */
-NODISCARD int staging_install(const char *dir, const char *data_dir, struct errmsg *f);
+NODISCARD int staging_install(const char *dir, const char *data_dir, struct background_job *bg);
 /* The reverse. 1: it was installed. */
-NODISCARD int staging_uninstall(const char *dir, const char *data_dir, struct errmsg *f);
-
-/* Puts a volume's data in the place of another's empty directory, and leaves an empty one.  -ENOTEMPTY */
-NODISCARD int data_dir_move(const char *from, const char *to);
+NODISCARD int staging_uninstall(const char *dir, const char *data_dir, struct background_job *bg);
 
 #endif /* NODE_WORKER_VOLUMES_STAGING_H */

@@ -7,32 +7,6 @@ cd "$(dirname "$0")"
 
 need jq rsync python3
 
-# Everything about the files below DIR/kinds.
-describe() {
-    python3 - "$1/kinds" <<'P'
-import os, sys
-os.chdir(sys.argv[1])
-for name in sorted(os.listdir(".")) + ["."]:
-    s = os.lstat(name)
-    attrs = {a: os.getxattr(name, a, follow_symlinks=False) for a in sorted(os.listxattr(name, follow_symlinks=False))}
-    print(name, oct(s.st_mode), s.st_uid, s.st_gid, s.st_nlink, s.st_mtime_ns, s.st_blocks > 1000, attrs,
-          os.readlink(name) if os.path.islink(name) else "")
-P
-}
-fill() {
-    mkdir "$1/kinds"
-    python3 - "$1/kinds" <<'P'
-import os, struct, sys
-os.chdir(sys.argv[1])
-open("file", "w").write("rows")
-os.chown("file", 70, 71); os.chmod("file", 0o2750); os.link("file", "twin")
-os.setxattr("file", "user.kind", b"rows")
-entries = [(1, 7, 0), (2, 4, 77), (4, 5, 0), (16, 5, 0), (32, 0, 0)]
-os.setxattr("file", "system.posix_acl_access", struct.pack("<I", 2) + b"".join(struct.pack("<HHI", *e) for e in entries))
-os.symlink("/etc/passwd", "link"); os.mkfifo("pipe")
-open("hole", "w").truncate(20 << 20)
-P
-}
 # The writer counts on from what it finds, so a lost write leaves a number twice or not at all.
 counts_up() { awk '$1 != NR { exit 1 } END { exit NR == 0 }' "$1/count"; }
 
@@ -41,9 +15,9 @@ cluster_up 3
 make_image
 cluster_join 1
 db_create 2 'n=$(sed -n "\$=" /data/count); while :; do n=$((n + 1)); echo $n >>/data/count; sleep 0.05; done'
-fill "$(data_on 2)"
+tree_fill "$(data_on 2)"
 head -c 3000000 /dev/urandom >"$(data_on 2)/big"
-before=$(describe "$(data_on 2)")
+before=$(tree_describe "$(data_on 2)")
 
 say "-- a full target leaves everything as it was"
 mkdir "$(volumes_of 3)/.copies"
@@ -99,7 +73,7 @@ expect_within 30 has_no_copies 3
 say "-- a move"
 expect_success 'volume data is on h3' shoal 1 volume move data h3
 expect_within 60 db_is_on 3
-expect_prints "$before" describe "$(data_on 3)"
+expect_prints "$before" tree_describe "$(data_on 3)"
 expect_success '"kind": *"rows"' shoal 3 volume inspect data
 expect_within 30 has_no_copies 3
 expect_within 30 test ! -e "$(data_on 2)/count"
@@ -116,7 +90,7 @@ expect_exit 0 shoal 1 node update --availability pause h1
 expect_exit 0 shoal 1 node update --availability drain --wait h3
 expect_success '^data +h2 +held' shoal 1 volume ls --cluster
 expect_within 60 db_is_on 2
-expect_prints "$before" describe "$(data_on 2)"
+expect_prints "$before" tree_describe "$(data_on 2)"
 counts_up "$(data_on 2)" || fail "a write was lost"
 expect_error 'h3 takes no tasks' shoal 1 volume move data h3
 

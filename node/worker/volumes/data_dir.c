@@ -1,0 +1,140 @@
+/* Moves data into and out of a volume's directory: by a rename, or for a mount point by copying.
+ *
+ * While a mount point may have only a part of the data, the file `whole` in the copy's directory names the
+ * directory that has all of it. That directory appears and disappears by one rename. The mount point is
+ * emptied only while it is there. */
+#include "node/worker/volumes/data_dir.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/sys/state_file.h"
+#include "node/worker/volumes/copier_impl.h"
+#include "node/worker/volumes/reserve.h"
+#include "node/worker/volumes/rsync.h"
+#include "runtime/host/tree.h"
+
+static int refuse_entry(UNUSED void *arg, UNUSED int dir_fd, UNUSED const char *name)
+{
+    return -ENOTEMPTY;
+}
+
+bool data_dir_is_empty(const char *dir)
+{
+    int rc = dir_each(dir, refuse_entry, NULL);
+
+    return rc == 0 || rc == -ENOENT;
+}
+
+bool data_dir_is_mounted(const char *dir)
+{
+    struct statx st;
+
+    return statx(AT_FDCWD, dir, 0, 0, &st) == 0 && (st.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+}
+
+int file_system_sync(const char *dir)
+{
+    int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC), rc;
+
+    if (fd < 0)
+        return -errno;
+    rc = syncfs(fd) < 0 ? -errno : 0;
+    close(fd);
+    return rc;
+}
+
+int data_dir_rename(const char *from, const char *to)
+{
+    int rc = file_rename(from, to);
+
+    return rc < 0 ? (rc == -EEXIST ? -ENOTEMPTY : rc) : dir_sync(path_of("%s/..", to).text);
+}
+
+int data_dir_recover(struct background_job *bg, const char *data_dir)
+{
+    const char *dir = copy_of(bg)->dir.text;
+    struct deletion partial = { 0 };
+    struct path whole;
+    int rc = file_read_text(path_of("%s/whole", dir).text, whole.text, sizeof(whole.text));
+
+    if (rc < 0)
+        return rc == -ENOENT ? 0 : rc;
+    partial.is_worthless = dir_each(whole.text, refuse_entry, NULL) == -ENOTEMPTY;
+    if (deletion_refusal(&partial) == NULL)
+        rc = dir_clear(data_dir);
+    if (rc == 0)
+        rc = file_system_sync(data_dir);
+    return rc < 0 ? rc : state_file_remove(dir, "whole");
+}
+
+static uint64_t size_of(struct background_job *bg, const char *dir)
+{
+    return changes_size(dir, &bg->is_cancelled);
+}
+
+static int move_by_copying(struct background_job *bg, const char *data_dir, const char *other,
+                           bool fills)
+{
+    const struct copy *c = copy_of(bg);
+    const struct path passing = path_of("%s/passing", c->dir.text);
+    const struct disk_limit *min_free = fills ? NULL : &c->copier->cfg.min_free;
+    const char *from = fills ? other : data_dir, *to = fills ? data_dir : passing.text;
+    int rc, recovered;
+
+    if (!data_dir_is_empty(fills ? data_dir : other))
+        return -ENOTEMPTY;
+    rc = tree_remove(passing.text);
+    if (rc == 0)
+        rc = dir_make(passing.text, 0700);
+    if (rc == 0 && !fills && !reserve_has_room(to, size_of(bg, from), min_free))
+        rc = -ENOSPC;
+    if (rc == 0)
+        rc = state_file_write(c->dir.text, "whole", slice_of_str(other));
+    if (rc == 0)
+        rc = rsync_clone(bg, from, to, min_free);
+    if (rc == 0)
+        rc = file_system_sync(to);
+    if (rc == 0)
+        rc = fills ? data_dir_rename(other, passing.text) : data_dir_rename(passing.text, other);
+    recovered = data_dir_recover(bg, data_dir);
+    tree_remove_leftover(passing.text);
+    return rc < 0 ? rc : recovered;
+}
+
+int data_dir_fill(struct background_job *bg, const char *from, const char *data_dir)
+{
+    return data_dir_is_mounted(data_dir) ? move_by_copying(bg, data_dir, from, /*fills=*/true)
+                                         : data_dir_rename(from, data_dir);
+}
+
+int data_dir_vacate(struct background_job *bg, const char *data_dir, const char *to)
+{
+    int rc = data_dir_is_mounted(data_dir) ? move_by_copying(bg, data_dir, to, /*fills=*/false)
+                                           : data_dir_rename(data_dir, to);
+    int made = dir_make(data_dir, 0755);
+
+    return rc < 0 ? rc : made;
+}
+
+int data_dir_check_exchange(struct background_job *bg, const char *from, const char *data_dir)
+{
+    uint64_t present, coming;
+
+    if (!data_dir_is_mounted(data_dir))
+        return 0;
+    present = size_of(bg, data_dir);
+    coming = size_of(bg, from);
+    if (!reserve_has_room(from, present, &copy_of(bg)->copier->cfg.min_free))
+        return errmsg_set(&bg->errmsg, -ENOSPC,
+                          "no space left on its disk to keep the present data of the mount point "
+                          "%.400s; make room there",
+                          data_dir);
+    if (!reserve_has_room(data_dir, coming - MIN(coming, present), NULL))
+        return errmsg_set(&bg->errmsg, -ENOSPC,
+                          "no space left on the disk that is mounted on %.400s; mount a larger one",
+                          data_dir);
+    return 0;
+}

@@ -1,0 +1,29 @@
+/* node/worker/volumes/data_dir.h - Moves data into and out of a volume's directory, which may be a mount point.
+ *
+ * For the thread of a copy's background job, while nothing uses the volume. */
+#ifndef NODE_WORKER_VOLUMES_DATA_DIR_H
+#define NODE_WORKER_VOLUMES_DATA_DIR_H
+
+#include "node/worker/volumes/background_job.h"
+
+bool data_dir_is_empty(const char *dir); /* or absent */
+bool data_dir_is_mounted(const char *dir);
+
+NODISCARD int file_system_sync(const char *dir);
+
+/* Renames, and brings the new name to the disk.  -ENOTEMPTY */
+NODISCARD int data_dir_rename(const char *from, const char *to);
+
+/* The directory `from` takes the place of the empty `data_dir`.  -ENOTEMPTY, -ENOSPC */
+NODISCARD int data_dir_fill(struct background_job *bg, const char *from, const char *data_dir);
+/* The reverse; it leaves an empty `data_dir`. */
+NODISCARD int data_dir_vacate(struct background_job *bg, const char *data_dir, const char *to);
+
+/* After a crash in either, empties a mount point that has only a part of the data. */
+NODISCARD int data_dir_recover(struct background_job *bg, const char *data_dir);
+
+/* Whether both disks have room to vacate `data_dir`, and then to fill it with `from`.  -ENOSPC */
+NODISCARD int data_dir_check_exchange(struct background_job *bg, const char *from,
+                                      const char *data_dir);
+
+#endif /* NODE_WORKER_VOLUMES_DATA_DIR_H */

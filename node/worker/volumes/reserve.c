@@ -1,0 +1,40 @@
+/* Compares the free space of a disk with its reserve. */
+#include "node/worker/volumes/reserve.h"
+
+#include <sys/statvfs.h>
+
+#include "base/attr.h"
+
+#define BYTES_PER_MS_MAX (4 * MIB) /* that a program writes to the page cache */
+#define WAIT_MS_MAX      50
+
+/* The bytes above the reserve; none if inodes are short. */
+static uint64_t room_of(const char *dir, const struct disk_limit *min_free)
+{
+    struct disk_usage usage;
+    struct statvfs fs;
+
+    if (statvfs(dir, &fs) < 0 || fs.f_blocks == 0)
+        return UINT64_MAX;
+    usage = (struct disk_usage){ .bytes = (uint64_t)fs.f_blocks * fs.f_frsize,
+                                 .free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize,
+                                 .inodes = fs.f_files,
+                                 .free_inodes = fs.f_favail };
+    if (min_free == NULL)
+        return usage.free_bytes;
+    if (disk_level_of(min_free, &usage, DISK_OK) == DISK_FULL)
+        return 0;
+    return usage.free_bytes - MIN(usage.free_bytes, disk_limit_bytes(min_free, &usage));
+}
+
+bool reserve_has_room(const char *dir, uint64_t bytes, const struct disk_limit *min_free)
+{
+    return room_of(dir, min_free) >= bytes;
+}
+
+int reserve_wait_ms(const char *dir, const struct disk_limit *min_free)
+{
+    uint64_t room = room_of(dir, min_free);
+
+    return room == 0 ? 0 : (int)MIN(room / BYTES_PER_MS_MAX + 1, WAIT_MS_MAX);
+}

@@ -1,0 +1,16 @@
+/* node/worker/volumes/reserve.h - Keeps copies out of the space that --disk-min-free reserves. Blocks.
+ *
+ * A writer asks for room if it knows its size, and looks at the disk again while it writes: its data may
+ * have grown, and other writers share the disk. */
+#ifndef NODE_WORKER_VOLUMES_RESERVE_H
+#define NODE_WORKER_VOLUMES_RESERVE_H
+
+#include "node/worker/space/space_rules.h"
+
+/* Whether `bytes` more on the file system of `dir` leave `min_free`, which may be NULL. */
+bool reserve_has_room(const char *dir, uint64_t bytes, const struct disk_limit *min_free);
+
+/* The milliseconds for which a program may write until the next look; 0: it has reached the reserve. */
+int reserve_wait_ms(const char *dir, const struct disk_limit *min_free);
+
+#endif /* NODE_WORKER_VOLUMES_RESERVE_H */

@@ -67,3 +67,14 @@ for name in sorted(os.listdir(b".")) + ["."]:
           (s.st_nlink, zlib.crc32(open(name, "rb").read())) if stat.S_ISREG(s.st_mode) else "")
 P
 }
+
+# Before cluster_up: a file system of its own.
+disk() { # DIRECTORY SIZE TYPE
+    local image PATH=$PATH:/usr/sbin:/sbin
+    need "mkfs.$3"
+    image=$(mktemp "$WORK/disk.XXXXXX")
+    mkdir -p "$1"
+    truncate -s "$2" "$image"
+    expect_exit 0 "mkfs.$3" -q "$image"
+    mount -o loop "$image" "$1" || skip "the kernel lacks $3 or loop devices"
+}

@@ -76,6 +76,7 @@ static const struct {
     [CAPABILITY_GRANTS] = { .name = "grants" },
     [CAPABILITY_NETWORK_RULES] = { .name = "network-rules" },
     [CAPABILITY_ADOPTION] = { .name = "adoption" },
+    [CAPABILITY_VOLUME_SETS] = { .name = "volume-sets" },
     [CAPABILITY_PREPULL] = { .name = "fetch-ahead" },
 };
 

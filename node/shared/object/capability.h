@@ -44,7 +44,8 @@ enum capability {
     CAPABILITY_PREPULL,       /* it answers a task's fetch_command */
 
     /* Since 0.7.0 */
-    CAPABILITY_ADOPTION, /* a move that has a `source` */
+    CAPABILITY_ADOPTION,    /* a move that has a `source` */
+    CAPABILITY_VOLUME_SETS, /* see struct volume_set */
 
     CAPABILITY_COUNT
 };

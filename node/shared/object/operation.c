@@ -236,6 +236,10 @@ static int describe_restore(struct operation *op, const struct volume *v)
     time_format(v->backup.restored_from, time);
     if (add_detail(op, "any data that it had is kept as volume %s.diverged-*", v->name) < 0)
         return -ENOMEM;
+    if (!str_is_empty(v->backup.restored_with) &&
+        add_detail(op, "these volumes are restored to the same moment: %s",
+                   v->backup.restored_with) < 0)
+        return -ENOMEM;
     return operation_say(op, OUTCOME_DONE, "volume %s is restored on %s, as of %s", v->name,
                          str_or_empty(v->node_name), time);
 }

@@ -10,6 +10,14 @@
 #define BACKUP_SNAPSHOTS_MAX 256 /* the newest are listed */
 #define BACKUP_ERROR_MAX     1024
 
+/* One refresh, backup or restore of several volumes: docs/decisions/volume-sets.md. Zeros: of one volume. */
+#define VOLUME_SET_FIELDS(X, S)          \
+    X(S, 1, ID, ANY, id, NULL, OPTIONAL) \
+    X(S, 2, U32, ANY, size, NULL, OPTIONAL)
+FIELDS_STRUCT(volume_set, VOLUME_SET_FIELDS);
+
+#define SET_IS_BROKEN "it was cancelled for another volume of the same task; try again"
+
 #define BACKUP_SETTINGS_FIELDS(X, S)                                          \
     X(S, 1, STR, LEN(1, 1024), repository, "Repository", SENSITIVE(REQUIRED)) \
     X(S, 2, STR, LEN(1, 64), password, "PasswordSecret", REQUIRED)            \
@@ -29,13 +37,14 @@ FIELDS_STRUCT(backup_settings, BACKUP_SETTINGS_FIELDS);
     X(S, 2, TIME, ANY, time, "Time", ALWAYS)
 FIELDS_STRUCT(backup_snapshot, BACKUP_SNAPSHOT_FIELDS);
 
-#define BACKUP_COMMAND_FIELDS(X, S)                                                  \
-    X(S, 1, STRUCT, backup_settings, settings, NULL, REQUIRED)                       \
-    X(S, 2, ID, ANY, password_id, NULL, REQUIRED)                                    \
-    X(S, 3, ID, ANY, credentials_id, NULL, OPTIONAL)                                 \
-    X(S, 4, STR, LEN(64), snapshot, NULL, OPTIONAL) /* to restore; "": the newest */ \
-    X(S, 5, ID, ANY, cluster_id, NULL, OPTIONAL)                                     \
-    X(S, 6, BOOL, ANY, must_exist, NULL, OPTIONAL) /* the node makes no repository */
+#define BACKUP_COMMAND_FIELDS(X, S)                                                     \
+    X(S, 1, STRUCT, backup_settings, settings, NULL, REQUIRED)                          \
+    X(S, 2, ID, ANY, password_id, NULL, REQUIRED)                                       \
+    X(S, 3, ID, ANY, credentials_id, NULL, OPTIONAL)                                    \
+    X(S, 4, STR, LEN(64), snapshot, NULL, OPTIONAL) /* to restore; "": the newest */    \
+    X(S, 5, ID, ANY, cluster_id, NULL, OPTIONAL)                                        \
+    X(S, 6, BOOL, ANY, must_exist, NULL, OPTIONAL)   /* the node makes no repository */ \
+    X(S, 7, BOOL, ANY, is_companion, NULL, OPTIONAL) /* asked for another volume of its set */
 FIELDS_STRUCT(backup_command, BACKUP_COMMAND_FIELDS);
 
 #define BACKUP_STEP_LIST(E)                                                    \
@@ -46,14 +55,17 @@ FIELDS_STRUCT(backup_command, BACKUP_COMMAND_FIELDS);
     E(BACKUP_INSTALLING, 4, "installing")
 FIELDS_ENUM(backup_step, BACKUP_STEP_LIST);
 
-#define BACKUP_JOB_FIELDS(X, S)                                       \
-    X(S, 1, ID, ANY, id, "ID", REQUIRED)                              \
-    X(S, 2, ID, ANY, node_id, "NodeID", REQUIRED)                     \
-    X(S, 3, ENUM, backup_step, step, "Step", ALWAYS)                  \
-    X(S, 4, STRUCT, backup_command, command, NULL, REQUIRED)          \
-    X(S, 5, U64, ANY, epoch, NULL, OPTIONAL)                          \
-    X(S, 6, DURATION, RANGE(0, INT64_MAX), max_pause, NULL, OPTIONAL) \
-    X(S, 7, TIME, ANY, taken_at, NULL, OPTIONAL) /* of what was fetched */
+#define BACKUP_JOB_FIELDS(X, S)                                                            \
+    X(S, 1, ID, ANY, id, "ID", REQUIRED)                                                   \
+    X(S, 2, ID, ANY, node_id, "NodeID", REQUIRED)                                          \
+    X(S, 3, ENUM, backup_step, step, "Step", ALWAYS)                                       \
+    X(S, 4, STRUCT, backup_command, command, NULL, REQUIRED)                               \
+    X(S, 5, U64, ANY, epoch, NULL, OPTIONAL)                                               \
+    X(S, 6, DURATION, RANGE(0, INT64_MAX), max_pause, NULL, OPTIONAL)                      \
+    X(S, 7, TIME, ANY, taken_at, NULL, OPTIONAL) /* of what was saved or fetched */        \
+    X(S, 8, STRUCT, volume_set, set, NULL, OPTIONAL)                                       \
+    X(S, 9, BOOL, ANY, is_done, NULL, OPTIONAL) /* with this step; it waits for its set */ \
+    X(S, 10, STR, LEN(BACKUP_ERROR_MAX), error, NULL, OPTIONAL)
 FIELDS_STRUCT(backup_job, BACKUP_JOB_FIELDS);
 
 #define VOLUME_BACKUP_FIELDS(X, S)                                                                 \
@@ -69,7 +81,8 @@ FIELDS_STRUCT(backup_job, BACKUP_JOB_FIELDS);
     X(S, 10, TIME, ANY, restored_from, "RestoredFrom", OPTIONAL)                                   \
     X(S, 11, BOOL, ANY, was_missing, NULL, OPTIONAL) /* since a user's last backup or restore */   \
     X(S, 12, TIME, ANY, drop_at, NULL, OPTIONAL)     /* of a claim that was made only for a job */ \
-    X(S, 13, ID, ANY, last_restore, NULL, OPTIONAL)  /* it is `last_job`, or has succeeded */
+    X(S, 13, ID, ANY, last_restore, NULL, OPTIONAL)  /* it is `last_job`, or has succeeded */      \
+    X(S, 14, STR, LEN(BACKUP_ERROR_MAX), restored_with, "RestoredWith", OPTIONAL) /* names */
 FIELDS_STRUCT(volume_backup, VOLUME_BACKUP_FIELDS);
 
 /* The body of the API's requests. */

@@ -43,7 +43,10 @@ static void visit_copy(const struct visit *at, const struct volume_copy *c, enum
                      : c->phase == PHASE_FINAL_SYNC ? COPY_SEND_LAST
                                                     : COPY_KEEP;
     command.step = c->step;
-    command.max_pause = command.action == COPY_SEND_FROZEN ? c->max_pause : 0;
+    if (command.action == COPY_SEND_FROZEN) {
+        command.max_pause = c->max_pause;
+        command.set = c->set;
+    }
     at->each(at->ctx, &at->v->node_id, &command);
 }
 
@@ -60,6 +63,7 @@ static void visit_job(const struct visit *at, struct backup_job *job)
                                      .volume = at->v->name,
                                      .action = actions[job->step],
                                      .max_pause = job->max_pause,
+                                     .set = job->set,
                                      .backup = &job->command });
 }
 

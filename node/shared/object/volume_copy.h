@@ -47,7 +47,8 @@ FIELDS_ENUM(copy_action, COPY_ACTION_LIST);
     X(S, 6, BOOL, ANY, is_done, NULL, OPTIONAL) /* the work of this phase */                  \
     X(S, 7, STR, LEN(COPY_ERROR_MAX), error, "Error", OPTIONAL)                               \
     X(S, 8, U64, ANY, epoch, NULL, OPTIONAL)                                /* of the data */ \
-    X(S, 9, DURATION, RANGE(0, INT64_MAX), max_pause, "MaxPause", OPTIONAL) /* 0: no limit */
+    X(S, 9, DURATION, RANGE(0, INT64_MAX), max_pause, "MaxPause", OPTIONAL) /* 0: no limit */ \
+    X(S, 10, STRUCT, volume_set, set, NULL, OPTIONAL)                       /* during a refresh */
 FIELDS_STRUCT(volume_copy, VOLUME_COPY_FIELDS);
 
 #define COPY_PROGRESS_FIELDS(X, S)                                       \
@@ -118,6 +119,7 @@ FIELDS_STRUCT(volume_leftover, VOLUME_LEFTOVER_FIELDS);
     X(S, 5, ID, ANY, peer, NULL, OPTIONAL)                                                     \
     X(S, 6, DURATION, RANGE(0, INT64_MAX), max_pause, NULL, OPTIONAL) /* of frozen tasks */    \
     X(S, 7, BOOL, ANY, discards, NULL, OPTIONAL)                                               \
+    X(S, 8, STRUCT, volume_set, set, NULL, OPTIONAL)                                           \
     X(S, 12, STR, LEN(253), source, NULL, OPTIONAL) /* a volume to install as the copy */      \
     X(S, 13, U64, ANY, epoch, NULL, OPTIONAL) /* of the claim; to keep: a copy is on record */ \
     X(S, 40, OPT, backup_command, backup, NULL, OPTIONAL)

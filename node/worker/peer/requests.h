@@ -52,7 +52,8 @@ FIELDS_STRUCT(volume_files, VOLUME_FILES_FIELDS);
 #define VOLUME_SYNC_FIELDS(X, S)                                                             \
     X(S, 1, ID, ANY, copy_id, NULL, REQUIRED)                                                \
     X(S, 2, TIME, ANY, taken_at, NULL, OPTIONAL) /* the copy is complete, as of this time */ \
-    X(S, 3, MAP_STR, COUNT(128), labels, NULL, OPTIONAL)
+    X(S, 3, MAP_STR, COUNT(128), labels, NULL, OPTIONAL)                                     \
+    X(S, 4, LIST_ID, COUNT(4096), set, NULL, OPTIONAL) /* copies that are complete only together */
 FIELDS_STRUCT(volume_sync, VOLUME_SYNC_FIELDS);
 
 /* The stream carries one connection to the API, after the greeting of socket_stream.h. */

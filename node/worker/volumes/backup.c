@@ -12,6 +12,7 @@
 #include "node/worker/volumes/copier_impl.h"
 #include "node/worker/volumes/data_dir.h"
 #include "node/worker/volumes/restic.h"
+#include "node/worker/volumes/set.h"
 #include "node/worker/volumes/staging.h"
 #include "runtime/host/tree.h"
 #include "runtime/runtime.h"
@@ -19,6 +20,7 @@
 #define SECRET_POLL_US 100000
 #define SECRET_WAIT_S  300
 #define LABELS_LEN_MAX MIB
+#define TAGS_LEN_MAX   (128 * KIB) /* of one argument */
 
 /* --- On the loop */
 
@@ -89,12 +91,6 @@ static int await_secret(struct background_job *bg, const struct id *id, struct s
     return rc;
 }
 
-/* Clusters may share a repository. */
-static struct path cluster_tag(const struct copy *c)
-{
-    return path_of(TAG_CLUSTER "%s", c->report.command.backup->cluster_id.text);
-}
-
 /* Reports the newest snapshots; after a backup, those that the retention leaves. */
 static int list(struct copy *c, const struct restic *r)
 {
@@ -132,27 +128,69 @@ static int write_labels(struct copy *c)
     return rc;
 }
 
+static int renew_snapshot(void *copy)
+{
+    struct copy *c = copy;
+
+    return btrfs_snapshot_renew(copy_data_dir(c, c->report.command.volume).text, c->dir.text)
+               ? 0
+               : errmsg_set(&c->job.errmsg, -EIO, "cannot take a btrfs snapshot; try again");
+}
+
+/* In a set, the first snapshot only shows that the volume needs no copy. */
 static int make_consistent(struct copy *c)
 {
+    int rc;
+
     c->taken_at = clock_wall_exact();
-    return btrfs_snapshot(copy_data_dir(c, c->report.command.volume).text, c->dir.text)
-               ? 0
-               : run_send(&c->job);
+    if (!btrfs_snapshot(copy_data_dir(c, c->report.command.volume).text, c->dir.text))
+        return run_send(&c->job);
+    rc = set_meet(c); /* as run_send() does */
+    return rc < 0 || !copy_is_in_set(c) ? rc : set_freeze_during(c, renew_snapshot, c);
+}
+
+/* A set is named by its moment, because a job that is repeated has another. */
+static int add_snapshot(struct copy *c, const struct restic *r)
+{
+    const struct backup_command *command = c->report.command.backup;
+    struct set_members all = { 0 };
+    int rc = copy_is_in_set(c) ? set_find_all(c, &all) : 0;
+    struct buf tags;
+
+    buf_init(&tags, TAGS_LEN_MAX);
+    buf_putf(&tags, "%s%s," TAG_JOB "%s," TAG_SIZE "%" PRIu64,
+             command->is_companion ? TAG_COMPANION : TAG_CLUSTER, command->cluster_id.text,
+             c->id.text, tree_size(path_of("%s/data", c->dir.text).text, &c->job.is_cancelled));
+    if (copy_is_in_set(c))
+        buf_putf(&tags, "," TAG_SET "%" PRId64, c->taken_at);
+    for (size_t i = 0; i < all.volumes.count; i++)
+        buf_putf(&tags, "," TAG_MEMBER "%s", all.volumes.items[i]);
+    buf_put_byte(&tags, 0);
+    if (rc == 0)
+        rc = buf_error(&tags);
+    if (rc == 0)
+        rc = RESTIC(r, "backup", "--host", "shoal", "--tag", (const char *)tags.ptr, "data",
+                    "labels");
+    buf_deinit(&tags);
+    fields_deinit(&set_members_type, &all);
+    return rc;
 }
 
 static int upload(struct copy *c, const struct restic *r)
 {
     const struct path tag = path_of(TAG_JOB "%s", c->id.text);
-    uint64_t size = tree_size(path_of("%s/data", c->dir.text).text, &c->job.is_cancelled);
-    int rc = RESTIC(r, "backup", "--host", "shoal", "--tag", cluster_tag(c).text, "--tag", tag.text,
-                    "--tag", path_of(TAG_SIZE "%" PRIu64, size).text, "data", "labels");
-    struct errmsg cause = c->job.errmsg;
+    int rc = add_snapshot(c, r);
+    struct errmsg cause;
 
+    if (rc == 0 && set_meet(c) < 0)
+        rc = -ENODATA; /* its set lacks a volume */
+    cause = c->job.errmsg;
     /* What was written of it would keep the repository full. */
     if (rc == -ENOSPC)
         IGNORE(RESTIC(r, "prune", "--max-repack-size", "0"));
     /* It would be restored as the newest, and count for the retention. */
-    if (rc == -ENODATA && RESTIC(r, "forget", "--tag", tag.text, "latest") < 0)
+    if (deletion_refusal(&(struct deletion){ .is_worthless = rc == -ENODATA }) == NULL &&
+        RESTIC(r, "forget", "--tag", tag.text, "latest") < 0)
         errmsg_prefix(&cause, rc,
                       "remove the incomplete snapshot with the tag %s by `restic forget`",
                       tag.text);
@@ -177,6 +215,8 @@ static int save(struct copy *c, const struct restic *r)
         c->job.errmsg.text[0] = '\0';
         rc = write_labels(c);
     }
+    if (rc == 0)
+        rc = set_meet(c);
     if (rc == 0 && !str_is_empty(s->hook))
         rc = run_hook(&c->job);
     if (rc == 0)
@@ -226,26 +266,34 @@ static int fetch_snapshot(struct copy *c, const struct restic *r, const struct s
     if (rc == 0)
         rc = data_dir_check_exchange(&c->job, path_of("%s/data", c->dir.text).text,
                                      copy_data_dir(c, c->report.command.volume).text);
+    if (rc == 0 && copy_is_in_set(c)) /* it could not give up later */
+        rc = copy_refuse_standalone(c);
     return rc < 0 ? rc : complete_fetched(c);
 }
 
-static int fetch(struct copy *c, const struct restic *r)
+/* A companion that has no part in the chosen backup needs no repository, and reports no time. */
+static int fetch(struct copy *c, const struct restic *r, int opened)
 {
     const struct backup_command *command = c->report.command.backup;
+    const struct snapshot_record *s = NULL;
     struct backup_history h = { 0 };
-    int rc = restic_list(r, &h);
+    struct set_history all = { 0 };
+    int rc = opened < 0 ? opened : restic_list(r, &h);
 
-    if (rc == 0) {
-        const struct snapshot_record *s =
-            history_choose(&h, command->snapshot, &command->cluster_id);
-
-        rc = s != NULL
-                 ? fetch_snapshot(c, r, s)
-                 : errmsg_set(&c->job.errmsg, ERR_NOT_FOUND, "repository %.400s has no backup %s",
-                              r->repository.text, command->snapshot);
+    if (rc < 0 && command->is_companion) {
+        fields_deinit(&backup_history_type, &h);
+        rc = copy_error_set(&h.error, str_or(c->job.errmsg.text, err_text(rc)));
     }
+    if (rc == 0)
+        rc = set_share(c, &h, &all);
+    if (rc == 0)
+        rc = history_choose(&all, command->snapshot, &command->cluster_id, h.volume, &s,
+                            &c->job.errmsg);
+    if (s != NULL)
+        rc = fetch_snapshot(c, r, s);
     fields_deinit(&backup_history_type, &h);
-    return rc;
+    fields_deinit(&set_history_type, &all);
+    return rc < 0 ? rc : set_meet(c);
 }
 
 static int use_repository(struct copy *c, const struct secret *password,
@@ -256,10 +304,10 @@ static int use_repository(struct copy *c, const struct secret *password,
     int rc = restic_open(&r, &c->job, &command->backup->settings, command->volume, c->dir.text,
                          bytes_slice(&password->spec.data), bytes_slice(&credentials->spec.data));
 
-    if (rc == 0)
-        rc = command->action == COPY_SAVE    ? save(c, &r)
-             : command->action == COPY_FETCH ? fetch(c, &r)
-                                             : list(c, &r);
+    if (command->action == COPY_FETCH)
+        rc = fetch(c, &r, rc);
+    else if (rc == 0)
+        rc = command->action == COPY_SAVE ? save(c, &r) : list(c, &r);
     restic_close(&r);
     return rc;
 }

@@ -94,6 +94,12 @@ bool btrfs_snapshot(const char *data_dir, const char *dir)
     return is_shown;
 }
 
+bool btrfs_snapshot_renew(const char *data_dir, const char *dir)
+{
+    return umount(path_of("%s/data", dir).text) == 0 && control(dir, BTRFS_IOC_SNAP_DESTROY, 0) &&
+           btrfs_snapshot(data_dir, dir);
+}
+
 void btrfs_snapshot_remove(const char *dir)
 {
     if (access(path_of("%s/" SNAPSHOT, dir).text, F_OK) == 0)

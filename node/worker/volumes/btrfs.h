@@ -9,6 +9,9 @@
  * snapshot of `data_dir`. False: it is not on btrfs, has subvolumes, or the snapshot has failed. */
 bool btrfs_snapshot(const char *data_dir, const char *dir);
 
+/* Replaces the snapshot that this thread has taken by a new one. */
+bool btrfs_snapshot_renew(const char *data_dir, const char *dir);
+
 /* If there is one; also that of a daemon that was killed. */
 void btrfs_snapshot_remove(const char *dir);
 

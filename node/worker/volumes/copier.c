@@ -25,6 +25,7 @@
 #include "node/worker/volumes/btrfs.h"
 #include "node/worker/volumes/copier_impl.h"
 #include "node/worker/volumes/data_dir.h"
+#include "node/worker/volumes/set.h"
 #include "node/worker/volumes/staging.h"
 #include "runtime/host/tree.h"
 #include "runtime/runtime.h"
@@ -158,7 +159,7 @@ static void begin_command(struct copy *c)
     static int (*const runs[])(struct background_job *) = {
         [COPY_RECEIVE] = run_prepare, [COPY_SEND_LIVE] = run_send,
         [COPY_SEND_LAST] = run_send,  [COPY_SEND_FROZEN] = run_send,
-        [COPY_INSTALL] = run_install, [COPY_UNINSTALL] = run_uninstall,
+        [COPY_INSTALL] = set_install, [COPY_UNINSTALL] = run_uninstall,
         [COPY_RETIRE] = run_retire,   [COPY_DIVERGE] = run_retire,
         [COPY_SAVE] = run_backup,     [COPY_LIST] = run_backup,
         [COPY_FETCH] = run_backup,    [COPY_KEEP] = run_check,
@@ -167,6 +168,7 @@ static void begin_command(struct copy *c)
 
     fields_deinit(&copy_report_type, &c->report);
     c->is_swept = false;
+    c->meetings = 0;
     c->lacks_copy = false;
     rc = fields_copy(&copy_command_type, &c->wanted, &c->report.command);
     if (rc == 0 && (c->wanted.action != COPY_KEEP || c->wanted.epoch != 0))
@@ -231,6 +233,7 @@ static void advance_all(struct copier *c)
         next = copy_at(c, copy->link.next);
         advance(copy);
     }
+    sets_review(c);
 }
 
 static void finish_close(struct copier *c)
@@ -250,6 +253,7 @@ void copy_ended(struct copy *c)
 
     c->is_busy = false;
     advance(c);
+    sets_review(copier);
     finish_close(copier);
 }
 

@@ -41,6 +41,11 @@ struct copy {
     struct relay *relay;
     int socket;
 
+    /* set.c */
+    unsigned meetings;
+    bool is_waiting;
+    wall_ns met_at;
+
     /* The sender */
     struct baseline baseline;
     struct peer_stream *question;
@@ -67,6 +72,9 @@ void copy_ended(struct copy *c); /* the last call of `done` */
 
 /* retention.c: removes old snapshots, also from `h` */
 NODISCARD int retention_apply(struct copy *c, const struct restic *r, struct backup_history *h);
+
+/* send.c: fails if a container that is not a task runs with the volume */
+NODISCARD int copy_refuse_standalone(struct copy *c);
 
 /* What runs for a command: send.c, receive.c, names.c */
 int run_send(struct background_job *bg);

@@ -39,13 +39,21 @@ bool container_mounts_volume(const struct container_info *c, const char *volume)
     return false;
 }
 
+static bool is_user(const struct container_info *c, const struct freeze_request *request)
+{
+    for (size_t i = 0; i < request->others.count; i++)
+        if (container_mounts_volume(c, request->others.items[i]))
+            return true;
+    return container_mounts_volume(c, request->volume);
+}
+
 /* --- On the loop */
 
 static void note_user(void *owner, const struct container_info *c)
 {
     struct freeze *z = owner;
 
-    if (!container_mounts_volume(c, z->request->volume))
+    if (!is_user(c, z->request))
         return;
     if (z->request->limit == 0 && (c->state == CONTAINER_RUNNING || c->state == CONTAINER_PAUSED))
         z->err = errmsg_set(&z->errmsg, ERR_IN_USE, "container %s uses volume %s; stop it first",
@@ -129,8 +137,7 @@ static void note_runner(void *owner, const struct container_info *c)
 {
     struct freeze *z = owner;
 
-    if (container_mounts_volume(c, z->request->volume) &&
-        (c->state == CONTAINER_RUNNING || c->started >= z->began))
+    if (is_user(c, z->request) && (c->state == CONTAINER_RUNNING || c->started >= z->began))
         z->err = errmsg_set(&z->errmsg, ERR_IN_USE, "container %s ran during the final sync",
                             c->spec->name);
 }

@@ -13,13 +13,14 @@ struct freeze_request {
     struct runtime *runtime;
     const char *run_dir;
     const char *volume;
+    struct str_list others; /* volumes whose containers are frozen too; borrows */
     mono_ns limit;          /* 0: nothing is frozen, because nothing may use the volume */
     int (*pass)(void *arg); /* on the thread; explains an error in the job's `errmsg` */
     void *arg;
 };
 
-/* On the background job's thread. 0 only if no container has run with the volume during the pass. One volume of
- * a node is frozen at a time, because two may belong to one container.
+/* On the background job's thread. 0 only if no container has run with the volume during the pass. A node has
+ * one freeze at a time, because two may concern one container.
  *   ERR_TIMEOUT, ERR_IN_USE, the error of `pass` */
 NODISCARD int freeze_during(struct background_job *bg, const struct freeze_request *request);
 

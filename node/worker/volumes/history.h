@@ -6,9 +6,12 @@
 #include "base/fields/fields.h"
 
 /* The beginnings of tags */
-#define TAG_CLUSTER "cluster-"
-#define TAG_JOB     "job-"
-#define TAG_SIZE    "size-"
+#define TAG_CLUSTER   "cluster-"
+#define TAG_COMPANION "companion-" /* in its place, so that no --keep option counts the snapshot */
+#define TAG_SET       "set-"
+#define TAG_MEMBER    "member-"
+#define TAG_JOB       "job-"
+#define TAG_SIZE      "size-"
 
 #define HISTORY_MAX 200000
 
@@ -20,9 +23,16 @@
     X(S, 4, BOOL, ANY, is_expired, NULL, OPTIONAL) /* its volume's retention does not want it */
 FIELDS_STRUCT(snapshot_record, SNAPSHOT_RECORD_FIELDS);
 
-#define BACKUP_HISTORY_FIELDS(X, S) \
-    X(S, 1, LIST, OF(snapshot_record, HISTORY_MAX), list, NULL, OPTIONAL) /* oldest first */
+#define BACKUP_HISTORY_FIELDS(X, S)                                                          \
+    X(S, 1, LIST, OF(snapshot_record, HISTORY_MAX), list, NULL, OPTIONAL) /* oldest first */ \
+    X(S, 2, STR, ANY, volume, NULL, OPTIONAL)                                                \
+    X(S, 3, BOOL, ANY, is_companion, NULL, OPTIONAL) /* in the present job */                \
+    X(S, 4, STR, ANY, error, NULL, OPTIONAL)         /* why the list is not known */
 FIELDS_STRUCT(backup_history, BACKUP_HISTORY_FIELDS);
+
+/* Of all volumes in one backup or restore. */
+#define SET_HISTORY_FIELDS(X, S) X(S, 1, LIST, OF(backup_history, 4096), members, NULL, OPTIONAL)
+FIELDS_STRUCT(set_history, SET_HISTORY_FIELDS);
 
 /* Borrows the rest of the first tag that begins so; "": none. */
 const char *snapshot_tag(const struct snapshot_record *s, const char *prefix);
@@ -32,8 +42,14 @@ bool snapshot_is_of(const struct snapshot_record *s, const struct id *cluster);
  * after, by which later runs see the same. */
 void history_spare_shrinks(struct backup_history *h, const struct id *cluster);
 
-/* The snapshot whose id begins with `id`; with "" the cluster's newest, or else any newest. NULL: none. */
-const struct snapshot_record *history_choose(const struct backup_history *h, const char *id,
-                                             const struct id *cluster);
+/* A snapshot of a set expires only if every volume of that set is known to want it no more. */
+void history_spare_sets(struct backup_history *h, const struct set_history *all);
+
+/* Chooses a snapshot of the volume that is no companion: that whose id begins with `id`; with "" the
+ * cluster's newest whose set is whole, or else any such. *out borrows the part that `volume` has in its
+ * set; NULL: it has none.  ERR_NOT_FOUND; ERR_UNAVAILABLE: a repository that it needs is not known */
+NODISCARD int history_choose(const struct set_history *all, const char *id,
+                             const struct id *cluster, const char *volume,
+                             const struct snapshot_record **out, struct errmsg *why);
 
 #endif /* NODE_WORKER_VOLUMES_HISTORY_H */

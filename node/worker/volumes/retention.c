@@ -5,8 +5,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "node/worker/volumes/copier_impl.h"
 #include "node/worker/volumes/restic.h"
+#include "node/worker/volumes/set.h"
 
 static const struct id *cluster_of(const struct copy *c)
 {
@@ -20,6 +20,9 @@ static int mark_expired(const struct copy *c, const struct restic *r, struct bac
     const json_t *expired;
     int rc;
 
+    for (size_t i = 0; i < h->list.count; i++)
+        h->list.items[i].is_expired =
+            strcmp(snapshot_tag(&h->list.items[i], TAG_COMPANION), cluster_of(c)->text) == 0;
     if (s->keep_last + s->keep_daily + s->keep_weekly + s->keep_monthly == 0)
         return 0;
     rc =
@@ -116,11 +119,17 @@ static void spare_unreplaced(const struct copy *c, struct backup_history *h)
 
 int retention_apply(struct copy *c, const struct restic *r, struct backup_history *h)
 {
+    struct set_history all = { 0 };
     int rc = mark_expired(c, r, h);
 
     if (rc == 0 && has_expired(h))
         rc = measure_last_untagged(c, r, h);
     spare_unreplaced(c, h);
     history_spare_shrinks(h, cluster_of(c));
+    if (rc == 0)
+        rc = set_share(c, h, &all);
+    if (rc == 0)
+        history_spare_sets(h, &all);
+    fields_deinit(&set_history_type, &all);
     return rc < 0 ? rc : forget_expired(r, h);
 }

@@ -10,6 +10,7 @@
 #include "node/worker/volumes/copier_impl.h"
 #include "node/worker/volumes/freeze.h"
 #include "node/worker/volumes/rsync.h"
+#include "node/worker/volumes/set.h"
 #include "node/worker/volumes/staging.h"
 
 #define LIVE_ROUNDS_MAX 5
@@ -74,10 +75,18 @@ static void sync_round(struct background_job *bg, UNUSED void *arg)
     ask_sync(copy_of(bg), &(struct volume_sync){ .copy_id = copy_of(bg)->id });
 }
 
+struct completion {
+    struct copy *c;
+    struct set_members set;
+};
+
 static void on_inspected(void *owner, int err, const char *message, const struct volume_info *v)
 {
-    struct copy *c = owner;
-    struct volume_sync request = { .copy_id = c->id, .taken_at = c->taken_at };
+    const struct completion *done = owner;
+    struct copy *c = done->c;
+    struct volume_sync request = { .copy_id = c->id,
+                                   .taken_at = c->taken_at,
+                                   .set = done->set.ids };
 
     if (err < 0) {
         background_job_on_done(&c->job, err, message);
@@ -113,11 +122,12 @@ static void refuse_standalone(struct background_job *bg, UNUSED void *arg)
     background_job_return(bg, bg->errmsg.text[0] == '\0' ? 0 : ERR_IN_USE);
 }
 
-static void complete_copy(struct background_job *bg, UNUSED void *arg)
+static void complete_copy(struct background_job *bg, void *completion)
 {
     struct copy *c = copy_of(bg);
 
-    runtime_volume_inspect(c->copier->cfg.runtime, c->report.command.volume, on_inspected, c);
+    runtime_volume_inspect(c->copier->cfg.runtime, c->report.command.volume, on_inspected,
+                           completion);
 }
 
 /* --- On the thread */
@@ -249,10 +259,24 @@ static int send_live(struct sender *s)
 
 static int send_last(void *sender)
 {
-    struct sender *s = sender;
+    return send_round(sender, CHANGES_ONLY);
+}
 
-    s->c->taken_at = clock_wall_exact();
-    return send_round(s, CHANGES_ONLY);
+/* The target completes a set with its last copy, so each member waits for that before it reports. */
+static int complete(struct copy *c)
+{
+    struct completion done = { .c = c };
+    int rc = copy_is_in_set(c) ? set_find_all(c, &done.set) : 0;
+
+    if (rc == 0)
+        rc = background_job_call(&c->job, complete_copy, &done);
+    fields_deinit(&set_members_type, &done.set);
+    return rc < 0 ? rc : set_meet(c);
+}
+
+int copy_refuse_standalone(struct copy *c)
+{
+    return background_job_call(&c->job, refuse_standalone, NULL);
 }
 
 int run_send(struct background_job *bg)
@@ -260,20 +284,17 @@ int run_send(struct background_job *bg)
     struct copy *c = copy_of(bg);
     const struct copy_command *command = &c->report.command;
     struct sender s = { .c = c, .dir = copy_data_dir(c, command->volume) };
-    int rc =
-        command->action == COPY_SEND_LIVE ? background_job_call(bg, refuse_standalone, NULL) : 0;
+    int rc = command->action == COPY_SEND_LIVE ? copy_refuse_standalone(c) : 0;
 
     if (rc == 0 && command->action != COPY_SEND_LAST)
+        rc = send_live(&s);
+    /* What has changed while it waited for a larger volume would lengthen the freeze. */
+    if (rc == 0 && copy_is_in_set(c) && (rc = set_meet(c)) == 0)
         rc = send_live(&s);
     if (rc < 0)
         return rc;
     if (command->action == COPY_SEND_LIVE)
-        return background_job_call(bg, refuse_standalone, NULL);
-    rc = freeze_during(bg, &(struct freeze_request){ .runtime = c->copier->cfg.runtime,
-                                                     .run_dir = c->copier->cfg.run_dir,
-                                                     .volume = command->volume,
-                                                     .limit = (mono_ns)command->max_pause,
-                                                     .pass = send_last,
-                                                     .arg = &s });
-    return rc < 0 || is_local(&s) ? rc : background_job_call(bg, complete_copy, NULL);
+        return copy_refuse_standalone(c);
+    rc = set_freeze_during(c, send_last, &s);
+    return rc < 0 || is_local(&s) ? rc : complete(c);
 }

@@ -3,9 +3,11 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <pthread.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "base/check.h"
 #include "base/err.h"
 #include "base/sys/file.h"
 #include "base/sys/process.h"
@@ -64,13 +66,105 @@ static int link_copy(const char *dir, uint64_t time, struct errmsg *f)
     return rc < 0 ? rc : file_rename(to.text, path_of("%s/data", dir).text);
 }
 
+/* --- Completing a copy, or a set of them
+ *
+ * A set is complete from the moment at which all its directories have a `ready` of the same time. Whatever
+ * uses one of them first finishes the renames of such a set, and `ready` goes before data/ changes again. */
+
+static pthread_mutex_t sets_lock = PTHREAD_MUTEX_INITIALIZER;
+
+static int write_request(const char *dir, const char *name, const struct volume_sync *request)
+{
+    struct buf bytes;
+    int rc;
+
+    buf_init(&bytes, LINK_HEADER_LEN_MAX);
+    rc = fields_encode(&volume_sync_type, request, &bytes, NULL);
+    if (rc == 0)
+        rc = state_file_write(dir, name, buf_slice(&bytes));
+    buf_deinit(&bytes);
+    return rc;
+}
+
+static int read_request(const char *dir, const char *name, struct volume_sync *out)
+{
+    struct buf bytes;
+    int rc;
+
+    buf_init(&bytes, LINK_HEADER_LEN_MAX);
+    rc = state_file_read(dir, name, &bytes);
+    if (rc == 0)
+        rc = fields_decode(&volume_sync_type, buf_slice(&bytes), out, NULL);
+    buf_deinit(&bytes);
+    return rc;
+}
+
+static int complete(const char *dir, const struct volume_sync *request, const char *data_dir)
+{
+    /* The sender's clock may have been set back. */
+    uint64_t time = MAX((uint64_t)MAX(request->taken_at, 1), newest_copy(dir) + 1);
+    int rc = write_request(dir, "meta", request);
+
+    return rc < 0 ? rc : data_dir_rename(data_dir, copy_path(dir, time).text);
+}
+
+static struct path sibling_of(const char *dir, const struct id *id)
+{
+    return path_of("%s/../%s", dir, id->text);
+}
+
+enum set_step { SET_CHECK, SET_RENAME, SET_TIDY };
+
+/* ERR_NOT_FOUND: this copy is not ready. */
+static int step_member(const char *dir, wall_ns taken_at, enum set_step step)
+{
+    const struct path data = path_of("%s/data", dir);
+    struct volume_sync ready = { 0 };
+    int rc = read_request(dir, "ready", &ready);
+
+    if (rc == -ENOENT || (rc == 0 && ready.taken_at != taken_at))
+        rc = ERR_NOT_FOUND;
+    else if (rc == 0 && step == SET_RENAME && exists(data.text))
+        rc = complete(dir, &ready, data.text);
+    else if (rc == 0 && step == SET_TIDY)
+        rc = state_file_remove(dir, "ready");
+    fields_deinit(&volume_sync_type, &ready);
+    return rc;
+}
+
+/* Completes the set of `dir` if it can, and returns 1 then. `leaves`: if not now, then never. */
+static int settle(const char *dir, bool leaves)
+{
+    struct volume_sync own = { 0 };
+    int rc;
+
+    if (!exists(path_of("%s/ready", dir).text))
+        return 0;
+    CHECK(pthread_mutex_lock(&sets_lock) == 0);
+    rc = read_request(dir, "ready", &own);
+    for (enum set_step step = SET_CHECK; step <= SET_TIDY; step++)
+        for (size_t i = 0; i < own.set.count && rc == 0; i++)
+            rc = step_member(sibling_of(dir, &own.set.items[i]).text, own.taken_at, step);
+    if (rc == 0)
+        rc = 1;
+    else if (rc == ERR_NOT_FOUND || (rc == -ENOENT && own.set.count == 0))
+        rc = leaves ? state_file_remove(dir, "ready") : 0;
+    CHECK(pthread_mutex_unlock(&sets_lock) == 0);
+    fields_deinit(&volume_sync_type, &own);
+    return rc;
+}
+
+/* --- The calls */
+
 int staging_prepare(const char *dir, uint64_t room, const struct disk_limit *min_free,
                     struct errmsg *f)
 {
     struct path data = path_of("%s/data", dir);
+    int rc = settle(dir, /*leaves=*/true);
     uint64_t newest = newest_copy(dir);
-    int rc = dir_make(dir, 0700);
 
+    if (rc >= 0)
+        rc = dir_make(dir, 0700);
     if (rc == 0 && !exists(data.text))
         rc = newest == 0 ? dir_make(data.text, 0700) : link_copy(dir, newest, f);
     if (rc == 0 && !reserve_has_room(dir, room, min_free))
@@ -85,6 +179,8 @@ void staging_drop_partial(const char *dir)
     struct buf output;
     int status;
 
+    if (settle(dir, /*leaves=*/true) < 0)
+        return; /* data/ may belong to a complete set */
     buf_init(&output, 300);
     IGNORE(process_run(argv, NULL, -1, LINK_TIMEOUT_MS, &output, &status));
     buf_deinit(&output);
@@ -132,9 +228,9 @@ int staging_set_epoch(const char *dir, uint64_t epoch, struct errmsg *f)
 int staging_discard(const char *dir, struct errmsg *f)
 {
     uint64_t time;
-    int rc = 0;
+    int rc = settle(dir, /*leaves=*/true);
 
-    while (rc == 0 && (time = newest_copy(dir)) != 0)
+    while (rc >= 0 && (time = newest_copy(dir)) != 0)
         rc = data_dir_rename(copy_path(dir, time).text,
                              path_of("%s/discarded-%" PRIu64, dir, time).text);
     if (rc < 0)
@@ -155,24 +251,6 @@ static int remove_older(void *arg, UNUSED int dir_fd, const char *name)
     return 0;
 }
 
-static int complete(const char *dir, const struct volume_sync *request, const char *data_dir)
-{
-    /* The sender's clock may have been set back. */
-    uint64_t time = MAX((uint64_t)MAX(request->taken_at, 1), newest_copy(dir) + 1);
-    struct path own = path_of("%s", dir);
-    struct buf bytes;
-    int rc;
-
-    buf_init(&bytes, LINK_HEADER_LEN_MAX);
-    rc = fields_encode(&volume_sync_type, request, &bytes, NULL);
-    if (rc == 0)
-        rc = state_file_write(dir, "meta", buf_slice(&bytes));
-    buf_deinit(&bytes);
-    if (rc == 0)
-        rc = data_dir_rename(data_dir, copy_path(dir, time).text);
-    return rc < 0 ? rc : dir_each(dir, remove_older, own.text);
-}
-
 int staging_take(const char *dir, const struct volume_sync *meta, const char *data_dir,
                  struct errmsg *f)
 {
@@ -185,12 +263,32 @@ int staging_take(const char *dir, const struct volume_sync *meta, const char *da
     return rc < 0 ? errmsg_system(f, rc, "cannot move %s", data_dir) : 0;
 }
 
+static void remove_replaced(struct path dir)
+{
+    IGNORE(dir_each(dir.text, remove_older, dir.text)); /* the next copy tries again */
+}
+
+static int offer_to_set(const char *dir, const struct volume_sync *request)
+{
+    int rc = write_request(dir, "ready", request);
+
+    if (rc == 0)
+        rc = settle(dir, /*leaves=*/false);
+    for (size_t i = 0; i < request->set.count && rc == 1; i++)
+        remove_replaced(sibling_of(dir, &request->set.items[i]));
+    return rc;
+}
+
 int staging_sync(const char *dir, const struct volume_sync *request, struct errmsg *f)
 {
     int rc = file_system_sync(dir);
 
-    if (rc == 0 && request->taken_at != 0)
+    if (rc == 0 && request->set.count > 0) {
+        rc = offer_to_set(dir, request);
+    } else if (rc == 0 && request->taken_at != 0) {
         rc = complete(dir, request, path_of("%s/data", dir).text);
+        remove_replaced(path_of("%s", dir));
+    }
     return rc < 0 ? errmsg_system(f, rc, "cannot write the copy to disk") : 0;
 }
 
@@ -208,31 +306,29 @@ int staging_describe(const char *dir, struct volume_sync *out, struct errmsg *f)
 {
     struct volume_sync unwanted = { 0 };
     uint64_t newest = 0;
-    struct buf bytes;
-    int rc = dir_each(dir, note_copy, &newest);
+    int rc = settle(dir, /*leaves=*/false);
 
+    if (rc >= 0)
+        rc = dir_each(dir, note_copy, &newest);
     if (rc < 0 && rc != -ENOENT)
         return errmsg_system(f, rc, "cannot read %s", dir);
     if (installed_copy(dir) != 0)
         return 0;
     if (newest == 0)
         return errmsg_set(f, ERR_NOT_FOUND, "there is no complete copy in %s", dir);
-    buf_init(&bytes, LINK_HEADER_LEN_MAX);
-    rc = state_file_read(dir, "meta", &bytes);
-    if (rc == 0)
-        rc = fields_decode(&volume_sync_type, buf_slice(&bytes), out != NULL ? out : &unwanted,
-                           NULL);
+    rc = read_request(dir, "meta", out != NULL ? out : &unwanted);
     fields_deinit(&volume_sync_type, &unwanted);
-    buf_deinit(&bytes);
     return rc < 0 ? errmsg_system(f, rc, "%s/meta", dir) : 1;
 }
 
 int staging_install(const char *dir, const char *data_dir, struct background_job *bg)
 {
+    int rc = settle(dir, /*leaves=*/true);
     uint64_t time = newest_copy(dir);
-    /* Its files are also the copy's, whose counts of links would be wrong. */
-    int rc = tree_remove(path_of("%s/data", dir).text);
 
+    /* Its files are also the copy's, whose counts of links would be wrong. */
+    if (rc >= 0)
+        rc = tree_remove(path_of("%s/data", dir).text);
     if (rc == 0)
         rc = state_file_write(dir, "installed", slice_of_str(path_of("%" PRIu64 "\n", time).text));
     if (rc == 0)

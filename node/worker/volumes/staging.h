@@ -3,6 +3,7 @@
  *
  *     data/        what the sender writes to
  *     copy-TIME/   the last complete copy; data/ begins as hard links to its files, which rsync replaces
+ *     ready        data/ is whole, and waits for the other copies of its set
  *     installed    the name of the copy that has become the volume
  *     volume       the name of the volume
  *     epoch        the latest epoch of the claim in which it has received data
@@ -40,7 +41,7 @@ NODISCARD int staging_take(const char *dir, const struct volume_sync *meta, cons
 /* Afterwards there is no complete copy. Quick: the files stay, for the removal of `dir`. */
 NODISCARD int staging_discard(const char *dir, struct errmsg *f);
 
-/* Brings data/ to the disk. With a time, it becomes the complete copy. */
+/* Brings data/ to the disk. With a time, it becomes the complete copy: in a set, all do with the last. */
 NODISCARD int staging_sync(const char *dir, const struct volume_sync *request, struct errmsg *f);
 
 /* 1: there is a complete copy, and *out is the request that completed it, owned; `out` may be NULL.

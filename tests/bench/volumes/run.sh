@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Moves of volumes against plain rsync between the same two hosts. MEGABYTES and FILES set the sizes.
+# Moves of volumes against plain rsync between the same two hosts, and the freeze of a task with two volumes.
+# MEGABYTES and FILES set the sizes.
 set -eu
 cd "$(dirname "$0")"
 . ../../e2e/lib_cluster.sh
@@ -83,3 +84,24 @@ for i in range(int(sys.argv[2])):
     open(f"{folder}/{i}", "wb").write(os.urandom(1000))
 P
 measure "$FILES small files (pause under 5 s)" 2 1
+
+# The freeze is the longest gap in the task's log, which a loop of its own writes to memory.
+expect_exit 0 shoal 1 service rm db
+expect_exit 0 shoal 1 service create --name pair --constraint node.hostname==h1 --stop-signal KILL \
+    --mount type=volume,source=a,target=/a --mount type=volume,source=b,target=/b web:1 sh -c '
+    while :; do read -r up _ </proc/uptime; echo $up >>/dev/shm/alive; sleep 0.02; done &
+    while :; do i=$(((i + 1) % 10)); for v in a b; do head -c 1000000 /dev/urandom >/$v/changing$i; done; sleep 0.1; done'
+expect_match_within 30 '^b +h1 +held' shoal 1 volume ls --cluster
+for name in a b; do
+    head -c "${MEGABYTES}000000" /dev/urandom | split -b 10000000 - "$(volumes_of 1)/$name/_data/"
+    expect_exit 0 shoal 1 volume standby --every 1h $name h2
+done
+freezes=
+for _ in 1 2 3 4 5; do
+    expect_exit 0 shoal 1 exec pair.1 sh -c ': >/dev/shm/alive'
+    expect_exit 0 shoal 1 volume standby --every 1h a h2
+    freezes+=$(shoal 1 exec pair.1 cat /dev/shm/alive |
+        awk 'NR > 1 && $1 - last > gap { gap = $1 - last } { last = $1 } END { printf " %.2f", gap }')
+done
+say "two volumes of $MEGABYTES MB with 10 MB changing in each (freeze under 2 s): freezes$freezes s;" \
+    "peak memory $(peak_kb 1) / $(peak_kb 2) kB"

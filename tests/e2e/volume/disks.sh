@@ -6,17 +6,8 @@ cd "$(dirname "$0")"
 . ../lib_cluster.sh
 . ../lib_volume.sh
 
-PATH=$PATH:/usr/sbin:/sbin
-need jq rsync restic python3 mkfs.ext4 mkfs.xfs mkfs.btrfs
+need jq rsync restic python3
 
-disk() { # DIRECTORY SIZE TYPE
-    local image
-    image=$(mktemp "$WORK/disk.XXXXXX")
-    mkdir -p "$1"
-    truncate -s "$2" "$image"
-    expect_exit 0 "mkfs.$3" -q "$image"
-    mount -o loop "$image" "$1" || skip "the kernel lacks $3 or loop devices"
-}
 free_mb() { df -m --output=avail "$WORK/1/state" | tail -n 1; }
 has_the_tree() { expect_prints "$tree" tree_describe "$1"; }
 
@@ -26,6 +17,7 @@ disk "$WORK/3/state" 320M btrfs
 disk "$WORK/mounted" 20M ext4
 rmdir "$WORK/mounted/lost+found"
 mkdir "$WORK/repository"
+# shellcheck disable=SC2034 # lib_cluster.sh reads it
 DAEMON_OPTIONS=(--disk-min-free 60m)
 cluster_up 3
 make_image

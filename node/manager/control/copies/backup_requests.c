@@ -115,13 +115,15 @@ int backup_request_save(struct plan *p, const struct volume *seen, const struct 
         return turn_off(v, why);
     if (check_settings(p, settings_of(v, r), why) < 0)
         return ERR_INVALID;
+    if (v->backup.job != NULL && v->backup.job->command.is_companion && !volume_is_restored(v))
+        backup_drop_job(v);
     if (check_idle(v, why) < 0 || backup_check_source(p, v, why) < 0)
         return ERR_CONFLICT;
     if (r->settings != NULL && set_settings(&v->backup, r->settings) < 0)
         return -ENOMEM;
     v->backup.unbound_at = v->unbound_at;
     v->backup.was_missing = false;
-    return backup_begin(p, &v->id, v->backup.settings, BACKUP_SAVING, &v->node_id, "", why);
+    return backup_begin_saving(p, v, why);
 }
 
 /* With `g` NULL, the node need not be able to run the volume's tasks. */
@@ -225,6 +227,45 @@ static int check_restore(const struct plan *p, const struct volume *v,
     return 0;
 }
 
+static void cancel_saving(struct plan *p, struct volume *v)
+{
+    if (v->backup.job != NULL && v->backup.job->step == BACKUP_SAVING)
+        backup_machine.fail(p, v, "it was cancelled by a restore");
+}
+
+/* Only the repository tells which volumes a backup covers, so all that may have a part in it get a job. A
+ * place that the request brings in is taken for theirs too. */
+static int add_companions(struct plan *p, const struct volume *v, const struct node *on,
+                          const struct backup_request *r, struct errmsg *why)
+{
+    struct group g = group_by_tasks_anywhere(p, v);
+    struct backup_request same = *r; /* borrows */
+    size_t all = g.count;
+
+    if (v->backup.settings != NULL &&
+        strcmp(v->backup.settings->repository, settings_of(v, r)->repository) == 0)
+        same.settings = NULL;
+    g.count = MIN(all, 1u);
+    for (size_t i = 1; i < all; i++) {
+        struct volume *other = plan_edit_volume(p, &g.volumes[i]);
+
+        if (other == NULL || settings_of(other, &same) == NULL)
+            continue;
+        cancel_saving(p, other);
+        if (check_restore(p, other, &same, why) < 0 ||
+            check_node(p, other, &(struct group){ .volumes = &other->id, .count = 1 }, on, why) <
+                0 ||
+            backup_begin(p, &other->id, settings_of(other, &same), BACKUP_FETCHING, &on->id,
+                         r->snapshot, why) < 0)
+            return errmsg_prefix(why, ERR_CONFLICT,
+                                 "volume %s of the same task is restored with it", other->name);
+        other->backup.job->command.is_companion = true;
+        g.volumes[g.count++] = other->id;
+    }
+    backup_join(p, &g);
+    return 0;
+}
+
 int backup_request_restore(struct plan *p, const char *name, const struct node *on,
                            const struct backup_request *r, struct errmsg *why)
 {
@@ -234,8 +275,7 @@ int backup_request_restore(struct plan *p, const char *name, const struct node *
 
     if (rc < 0)
         return rc;
-    if (v->backup.job != NULL && v->backup.job->step == BACKUP_SAVING)
-        backup_machine.fail(p, v, "it was cancelled by a restore");
+    cancel_saving(p, v);
     rc = check_restore(p, v, r, why);
     if (rc < 0)
         return rc;
@@ -243,5 +283,8 @@ int backup_request_restore(struct plan *p, const char *name, const struct node *
     on = choose_node(p, v, &g, on, why);
     if (on == NULL)
         return ERR_CONFLICT;
-    return backup_begin(p, &v->id, settings_of(v, r), BACKUP_FETCHING, &on->id, r->snapshot, why);
+    rc = backup_begin(p, &v->id, settings_of(v, r), BACKUP_FETCHING, &on->id, r->snapshot, why);
+    return rc < 0 || g.count == 0 || !node_takes_sets(p, &on->id)
+               ? rc
+               : add_companions(p, v, on, r, why);
 }

@@ -6,6 +6,8 @@
  *
  * Invariants:
  *   - A volume has one job at a time.
+ *   - The jobs for a task's volumes are one set, which takes each step together. A companion's job, which
+ *     another volume has brought about, leaves its schedule as it is.
  *   - Running tasks stop only after the fetch, and a restore that fails before installing changes no data.
  *   - Installing ends only by its node's report or that node's removal. The node may have exchanged the
  *     data already, so nothing else may change the holder meanwhile.
@@ -13,6 +15,7 @@
 #include "node/manager/control/copies/backups.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -32,6 +35,9 @@
 /* The most that ids, numbers and tags take when they are encoded. */
 #define COPY_COMMAND_FIXED_LEN   80
 #define BACKUP_COMMAND_FIXED_LEN 144
+#define SET_LEN                  40
+
+#define BACKUP_ENDED (BACKUP_INSTALLING + 1) /* a last step that is never stored */
 
 /* Returns when the schedule asks for the next backup, or 0 for never. */
 static wall_ns next_time(const struct backup_settings *s, wall_ns now)
@@ -77,6 +83,7 @@ static void add_length(void *ctx, const struct id *node, const struct copy_comma
 
     if (id_equal(node, all->node))
         all->len += COPY_COMMAND_FIXED_LEN + strlen(command->volume) +
+                    (command->set.size == 0 ? 0 : SET_LEN) +
                     (command->backup == NULL ? 0 : length_of_backup(command->backup));
 }
 
@@ -124,9 +131,75 @@ int backup_begin(struct plan *p, const struct id *volume, const struct backup_se
     if (v == NULL || (v->backup.job = calloc(1, sizeof(job))) == NULL ||
         fields_copy(&backup_job_type, &job, v->backup.job) < 0)
         return p->err = errmsg_set(why, -ENOMEM, "out of memory");
-    if (step == BACKUP_SAVING)
-        v->backup.next_at = next_time(settings, p->now.wall);
     return 0;
+}
+
+void backup_drop_job(struct volume *v)
+{
+    fields_deinit(&backup_job_type, v->backup.job);
+    free(v->backup.job);
+    v->backup.job = NULL;
+}
+
+/* A job that was running gets another command by this, and begins again. */
+void backup_join(struct plan *p, const struct group *g)
+{
+    const struct volume_set set = set_for(p, g);
+    struct volume *v;
+
+    for (size_t i = 0; (v = group_edit(p, g, i)) != NULL && v->backup.job != NULL; i++) {
+        v->backup.job->set = set;
+        v->backup.job->is_done = false;
+    }
+}
+
+/* Backups of a new, empty volume would push those of the data out of the retention. */
+static bool has_other_data(const struct volume *v)
+{
+    return v->unbound_at != v->backup.unbound_at || v->backup.was_missing;
+}
+
+/* The volumes of its tasks that can be backed up; `v` comes first. */
+static struct group group_by_backups(struct plan *p, const struct volume *v)
+{
+    struct group g = group_by_tasks(p, v);
+    size_t all = g.count;
+
+    g.count = MIN(all, 1u);
+    for (size_t i = 1; i < all && node_takes_sets(p, &v->node_id); i++) {
+        const struct volume *other = plan_get_volume(p, &g.volumes[i]);
+
+        if (other->backup.settings != NULL && other->state == VOLUME_BOUND &&
+            !has_other_data(other))
+            g.volumes[g.count++] = g.volumes[i];
+    }
+    return g;
+}
+
+int backup_begin_saving(struct plan *p, const struct volume *v, struct errmsg *why)
+{
+    const struct group g = group_by_backups(p, v);
+    struct volume *each;
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && (each = group_edit(p, &g, i)) != NULL; i++) {
+        struct volume_backup *b = &each->backup;
+
+        if (b->job != NULL && b->job->step != BACKUP_SAVING)
+            return errmsg_set(
+                why, ERR_CONFLICT,
+                "a backup or restore of volume %s of the same task is in progress (%s); try again",
+                each->name, enum_text(&backup_step_names, (int)b->job->step));
+        if (b->job != NULL)
+            continue;
+        rc = backup_begin(p, &each->id, b->settings, BACKUP_SAVING, &each->node_id, "", why);
+        if (i == 0 || (b->next_at != 0 && b->next_at <= p->now.wall))
+            b->next_at = next_time(b->settings, p->now.wall);
+        else if (b->job != NULL)
+            b->job->command.is_companion = true;
+    }
+    backup_join(p, &g); /* after an error the set is not whole, and fails */
+    return rc;
 }
 
 int backup_check_source(const struct plan *p, const struct volume *v, struct errmsg *why)
@@ -168,7 +241,9 @@ static void end(struct plan *p, struct volume *v, const char *error)
 {
     struct volume_backup *b = &v->backup;
 
-    if (b->job->step == BACKUP_SAVING)
+    if (b->job->step == BACKUP_SAVING && b->job->command.is_companion)
+        copy_set_error(p, &b->error, error);
+    else if (b->job->step == BACKUP_SAVING)
         note_attempt(p, b, error);
     if (b->drop_at != 0)
         b->drop_at = p->now.wall + RESULT_KEPT_NS;
@@ -178,9 +253,7 @@ static void end(struct plan *p, struct volume *v, const char *error)
         b->last_restore = (struct id){ "" }; /* Its error is about to be replaced. */
     b->last_job = b->job->id;
     copy_set_error(p, &b->last_job_error, error);
-    fields_deinit(&backup_job_type, b->job);
-    free(b->job);
-    b->job = NULL;
+    backup_drop_job(v);
 }
 
 /* --- Reports */
@@ -214,24 +287,28 @@ static void reported(struct plan *p, struct volume *v, const struct copy_report 
                      const char *error)
 {
     struct backup_job *job = v->backup.job;
-    bool is_saved =
-        job->step == BACKUP_SAVING && r->taken_at > 0; /* also if the retention has failed */
 
-    if (str_is_empty(error) && job->step == BACKUP_FETCHING) {
-        job->step = BACKUP_STOPPING;
+    job->is_done = true;
+    copy_set_error(p, &job->error, error);
+    if (job->step != BACKUP_INSTALLING)
         job->taken_at = r->taken_at;
-        return;
-    }
-    if (str_is_empty(error) && job->step == BACKUP_INSTALLING)
-        hand_over(p, v);
-    else if (str_is_empty(error))
+    if (str_is_empty(error) && !volume_is_restored(v))
         take_listing(p, &v->backup, r);
-    end(p, v, error);
-    if (is_saved) {
-        v->backup.good_at = MIN(r->taken_at, p->now.wall);
-        v->backup.next_at =
-            next_time(v->backup.settings, p->now.wall); /* a retry would only add snapshots */
-    }
+}
+
+static void finish(struct plan *p, struct volume *v)
+{
+    const struct backup_job job = *v->backup.job; /* its texts end with the job */
+
+    if (job.step == BACKUP_INSTALLING)
+        hand_over(p, v);
+    end(p, v, str_or_empty(job.error));
+    if (job.step != BACKUP_SAVING || job.taken_at <= 0)
+        return;
+    /* It is saved also if the retention has failed, and a retry would only add snapshots. */
+    v->backup.good_at = MIN(job.taken_at, p->now.wall);
+    if (!job.command.is_companion)
+        v->backup.next_at = next_time(v->backup.settings, p->now.wall);
 }
 
 /* --- Reconcile passes */
@@ -241,27 +318,78 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
     const struct backup_job *job = v->backup.job;
     const struct node *n = plan_get_node(p, &job->node_id);
 
+    if (job->is_done && !volume_is_restored(v))
+        return BACKUP_ENDED;
+    if (job->is_done && !str_is_empty(job->error))
+        return errmsg_set(why, ERR_CONFLICT, "%s", job->error);
     /* The data may have been exchanged already, and only the job's node knows. */
     if (job->step == BACKUP_INSTALLING && n != NULL)
-        return STAY;
-    if (check_copies(n, why) < 0)
+        return job->is_done ? BACKUP_ENDED : STAY;
+    if (check_copies(n, why) < 0 || check_set(p, v, &job->set, &job->node_id, why) < 0)
         return ERR_CONFLICT;
     if (job->step == BACKUP_LISTING)
         return STAY;
     if (v->epoch != job->epoch || (job->step != BACKUP_SAVING && v->move != NULL))
         return errmsg_set(why, ERR_CONFLICT, "the volume was moved or unbound meanwhile");
+    if (job->step == BACKUP_FETCHING && job->is_done)
+        return BACKUP_STOPPING;
     if (job->step == BACKUP_STOPPING &&
         (check_copies(plan_get_node(p, &v->node_id), why) < 0 || !volume_has_tasks(p, v)))
         return BACKUP_INSTALLING;
     return job->step == BACKUP_SAVING && backup_check_source(p, v, why) < 0 ? ERR_CONFLICT : STAY;
 }
 
-static void enter(UNUSED struct plan *p, struct volume *v, int step)
+/* The backup that was fetched is from before this volume had any, or from a version without sets. */
+static bool has_no_part(const struct backup_job *job)
 {
-    v->backup.job->step = (enum backup_step)step;
+    return job->command.is_companion && job->taken_at == 0;
 }
 
-const struct machine backup_machine = { decide, NULL, enter, end, reported };
+/* Before the tasks stop, the set shrinks to the volumes that the backup covers. */
+static int confirm(struct plan *p, const struct group *g, int step, UNUSED struct errmsg *why)
+{
+    char names[BACKUP_ERROR_MAX + 1] = "";
+    uint32_t size = 0;
+    struct volume *v;
+
+    if (step != BACKUP_STOPPING)
+        return 0;
+    for (size_t i = 0; (v = group_edit(p, g, i)) != NULL; i++)
+        if (!has_no_part(v->backup.job))
+            (void)snprintf(names + strlen(names), sizeof(names) - strlen(names), "%s%s",
+                           size++ == 0 ? "" : ", ", v->name);
+    for (size_t i = 0; (v = group_edit(p, g, i)) != NULL; i++) {
+        v->backup.job->set.size = size == 1 ? 0 : size;
+        if (!has_no_part(v->backup.job) &&
+            str_set(&v->backup.restored_with, size == 1 ? "" : names) < 0)
+            p->err = -ENOMEM;
+    }
+    return 0;
+}
+
+static void enter(struct plan *p, struct volume *v, int step)
+{
+    if (step == BACKUP_ENDED) {
+        finish(p, v);
+    } else if (has_no_part(v->backup.job)) {
+        backup_drop_job(v);
+    } else {
+        v->backup.job->step = (enum backup_step)step;
+        v->backup.job->is_done = false;
+    }
+}
+
+const struct machine backup_machine = { decide, confirm, enter, end, reported };
+
+static bool is_set_busy(struct plan *p, const struct volume *v)
+{
+    const struct group g = group_by_backups(p, v);
+
+    for (size_t i = 0; i < g.count; i++)
+        if (plan_get_volume(p, &g.volumes[i])->backup.job != NULL)
+            return true;
+    return false;
+}
 
 static void begin_due(struct plan *p, const struct volume *seen)
 {
@@ -271,14 +399,13 @@ static void begin_due(struct plan *p, const struct volume *seen)
 
     if (v == NULL)
         return;
-    /* Backups of the new, empty volume would push those of the data out of the retention. */
-    if (v->unbound_at != v->backup.unbound_at || v->backup.was_missing)
+    if (has_other_data(v))
         errmsg_set(&why, 0,
                    "its data was %s; restore it, or back up the new data with `shoal volume "
                    "backup %s`",
                    v->backup.was_missing ? "missing" : "abandoned", v->name);
     else if (backup_check_source(p, v, &why) == 0)
-        rc = backup_begin(p, &v->id, v->backup.settings, BACKUP_SAVING, &v->node_id, "", &why);
+        rc = backup_begin_saving(p, v, &why);
     if (rc < 0)
         note_attempt(p, &v->backup, why.text);
     plan_wake_at(p, v->backup.next_at);
@@ -305,7 +432,7 @@ bool backup_follow_schedule(struct plan *p, const struct volume *v)
     if (v->backup.drop_at != 0)
         return drop_claim_of_job(p, v);
     if (v->backup.job == NULL && v->backup.next_at != 0 && v->move == NULL &&
-        plan_is_due(p, v->backup.next_at))
+        plan_is_due(p, v->backup.next_at) && !is_set_busy(p, v))
         begin_due(p, v);
     return false;
 }

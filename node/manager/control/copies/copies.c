@@ -37,6 +37,8 @@ void copy_enter(struct plan *p, struct volume_copy *c, enum copy_phase phase)
     c->since = p->now.wall;
     c->is_done = false;
     c->step++;
+    if (phase == PHASE_IDLE)
+        c->set = (struct volume_set){ 0 };
 }
 
 /* Takes the group one step, and returns what was decided. */
@@ -76,6 +78,8 @@ static void match_command(void *ctx, const struct id *node, const struct copy_co
 
     as_read.discards = command->discards && m->command->discards; /* a node before 0.6 skips it */
     as_read.epoch = m->command->epoch == 0 ? 0 : command->epoch;  /* and before 0.7, this */
+    if (command->action == COPY_INSTALL) /* it has to end also on a node that has gone back */
+        as_read.set = m->command->set;
     if (id_equal(node, m->node) && fields_equal(&copy_command_type, &as_read, m->command))
         m->is_found = true;
 }
@@ -191,24 +195,34 @@ static bool step_move(struct plan *p, const struct volume *v)
     return next < 0 || next == PHASE_STOPPING || next == MOVE_HANDED_OVER;
 }
 
+/* The first volume of a set takes the steps for all. */
+static int step_set(struct plan *p, const struct machine *m, const struct volume *v,
+                    const struct volume_set *set)
+{
+    struct group g = group_by_set(p, v, set);
+
+    return g.count > 0 && id_equal(&g.volumes[0], &v->id) ? step(p, m, &g) : STAY;
+}
+
 /* Each step may edit the volume, so it is looked up again after each. */
 static bool reconcile_volume(struct plan *p, struct id id)
 {
-    const struct group alone = { .volumes = &id, .count = 1 };
     const struct volume *v = plan_get_volume(p, &id);
-    bool concerns_tasks = false, was_paused;
+    bool concerns_tasks = false, restores;
 
     if (v->move == NULL)
         drain_volume(p, v);
     else
         concerns_tasks = step_move(p, v);
     standby_replace_lost(p, plan_get_volume(p, &id));
-    if (plan_get_volume(p, &id)->standby != NULL)
-        (void)step(p, &standby_machine, &alone);
+    v = plan_get_volume(p, &id);
+    if (v->standby != NULL)
+        (void)step_set(p, &standby_machine, v, &v->standby->copy.set);
     follow_leftovers(p, plan_get_volume(p, &id));
     v = plan_get_volume(p, &id);
-    was_paused = volume_is_paused(v);
-    if (v->backup.job != NULL && step(p, &backup_machine, &alone) < 0 && was_paused)
+    restores = volume_is_restored(v);
+    if (v->backup.job != NULL && step_set(p, &backup_machine, v, &v->backup.job->set) != STAY &&
+        restores)
         concerns_tasks = true;
     return backup_follow_schedule(p, plan_get_volume(p, &id)) || concerns_tasks;
 }

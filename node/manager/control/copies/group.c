@@ -28,9 +28,9 @@ static bool has_id(const struct id *ids, size_t count, const struct id *id)
     return false;
 }
 
-/* Adds the slot's other volumes on that holder, if it mounts `v`. A cache is not worth its copy. */
+/* Adds the slot's other volumes, if it mounts `v`. A cache is not worth its copy. */
 static void add_slot(struct plan *p, struct group *g, const struct volume *v,
-                     const struct service *s, uint64_t slot)
+                     const struct service *s, uint64_t slot, bool is_anywhere)
 {
     struct wanted_volumes all = volumes_of_slot(p, s, slot);
 
@@ -41,13 +41,14 @@ static void add_slot(struct plan *p, struct group *g, const struct volume *v,
     for (size_t i = 0; i < all.count; i++) {
         const struct volume *other = volume_named(p, all.items[i].name);
 
-        if (other != NULL && !all.items[i].is_cache && id_equal(&other->node_id, &v->node_id) &&
+        if (other != NULL && !all.items[i].is_cache &&
+            (is_anywhere || id_equal(&other->node_id, &v->node_id)) &&
             store_volume(p->store, &other->id) != NULL && !has_id(g->volumes, g->count, &other->id))
             g->volumes[g->count++] = other->id;
     }
 }
 
-struct group group_by_tasks(struct plan *p, const struct volume *first)
+static struct group follow_tasks(struct plan *p, const struct volume *first, bool is_anywhere)
 {
     struct group g = group_new(p);
     struct store_iter it;
@@ -59,17 +60,74 @@ struct group group_by_tasks(struct plan *p, const struct volume *first)
 
         /* The first slot counts even if the service is scaled to 0. */
         STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s)
-            add_slot(p, &g, v, s, 1);
+            add_slot(p, &g, v, s, 1, is_anywhere);
         STORE_EACH (&it, p->store, OBJECT_TASK, struct task, t) {
             const struct service *s = t->slot > 1 && task_volume_find(&t->volumes, v->name) != NULL
                                           ? store_service(p->store, &t->service_id)
                                           : NULL;
 
             if (s != NULL)
-                add_slot(p, &g, v, s, t->slot);
+                add_slot(p, &g, v, s, t->slot, is_anywhere);
         }
     }
     return g;
+}
+
+struct group group_by_tasks(struct plan *p, const struct volume *v)
+{
+    return follow_tasks(p, v, /*is_anywhere=*/false);
+}
+
+struct group group_by_tasks_anywhere(struct plan *p, const struct volume *v)
+{
+    return follow_tasks(p, v, /*is_anywhere=*/true);
+}
+
+static bool is_in_set(const struct volume *v, const struct volume_set *set)
+{
+    return v != NULL && ((v->standby != NULL && id_equal(&v->standby->copy.set.id, &set->id)) ||
+                         (v->backup.job != NULL && id_equal(&v->backup.job->set.id, &set->id)));
+}
+
+struct group group_by_set(struct plan *p, const struct volume *v, const struct volume_set *set)
+{
+    struct group g = { .volumes = arena_alloc(&p->arena, MAX(set->size, 1u), sizeof(struct id)) };
+    struct store_iter it;
+
+    if (g.volumes == NULL) {
+        p->err = -ENOMEM;
+    } else if (set->size == 0) {
+        g.volumes[g.count++] = v->id;
+    } else {
+        STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored)
+            if (g.count < set->size && is_in_set(plan_get_volume(p, &stored->id), set))
+                g.volumes[g.count++] = stored->id;
+    }
+    return g;
+}
+
+struct volume_set set_for(struct plan *p, const struct group *g)
+{
+    return g->count < 2 ? (struct volume_set){ 0 }
+                        : (struct volume_set){ fresh_id(p), (uint32_t)g->count };
+}
+
+bool node_takes_sets(const struct plan *p, const struct id *node)
+{
+    const struct node *n = plan_get_node(p, node);
+
+    return n != NULL && node_has(&n->description, CAPABILITY_VOLUME_SETS) &&
+           manager_lacking(p->store, CAPABILITY_VOLUME_SETS) == NULL;
+}
+
+int check_set(struct plan *p, const struct volume *v, const struct volume_set *set,
+              const struct id *node, struct errmsg *why)
+{
+    if (set->size > 0 && !node_takes_sets(p, node))
+        return errmsg_set(why, ERR_CONFLICT, "a node has gone back to an older version; try again");
+    return set->size > 0 && group_by_set(p, v, set).count != set->size
+               ? errmsg_set(why, ERR_CONFLICT, SET_IS_BROKEN)
+               : 0;
 }
 
 struct group group_by_move(struct plan *p, const struct id *move_id)

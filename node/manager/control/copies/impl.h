@@ -41,6 +41,16 @@ void copy_set_error(struct plan *p, char **error, const char *text);
 
 /* group.c */
 struct group group_by_tasks(struct plan *p, const struct volume *v);
+struct group group_by_tasks_anywhere(struct plan *p,
+                                     const struct volume *v); /* whatever their holders */
+/* The volumes whose refresh or job is in `set`; if that is none, `v` alone. */
+struct group group_by_set(struct plan *p, const struct volume *v, const struct volume_set *set);
+/* A new set for the group; none for a single volume. */
+struct volume_set set_for(struct plan *p, const struct group *g);
+bool node_takes_sets(const struct plan *p, const struct id *node); /* and so do all managers */
+/* Fails if a volume has left the set, or the node has gone back to a version without sets. */
+NODISCARD int check_set(struct plan *p, const struct volume *v, const struct volume_set *set,
+                        const struct id *node, struct errmsg *why);
 struct group group_by_move(struct plan *p, const struct id *move_id);
 /* Returns a volume of the group for editing; NULL after the last, or if memory is short. */
 struct volume *group_edit(struct plan *p, const struct group *g, size_t index);
@@ -70,10 +80,20 @@ void standby_return_to_former(struct plan *p, struct volume *v); /* `v` must hav
 void standby_follow_holder(struct plan *p, struct volume *v, const struct id *former);
 
 /* backups.c */
+static inline bool volume_is_restored(const struct volume *v) /* right now */
+{
+    return v->backup.job != NULL && v->backup.job->step >= BACKUP_FETCHING;
+}
+
 /* Copies its arguments. */
 NODISCARD int backup_begin(struct plan *p, const struct id *volume,
                            const struct backup_settings *settings, enum backup_step step,
                            const struct id *node, const char *snapshot, struct errmsg *why);
+/* Also of the other volumes of its tasks that have backups. */
+NODISCARD int backup_begin_saving(struct plan *p, const struct volume *v, struct errmsg *why);
+/* Makes one set of the jobs that the volumes have. */
+void backup_join(struct plan *p, const struct group *g);
+void backup_drop_job(struct volume *v); /* without a result */
 NODISCARD int backup_check_source(const struct plan *p, const struct volume *v, struct errmsg *why);
 /* Begins a backup that is due, or ends a claim that was made only for a job. True: the claim is removed. */
 bool backup_follow_schedule(struct plan *p, const struct volume *v);

@@ -7,7 +7,8 @@
  *     that is left. Only a user's request overwrites it.
  *   - When the standby node changes, the former copy stays until the new one is complete.
  *   - A node that is removed, or down for long, is replaced only while the holder has the copy's data.
- *   - A refresh gives way to a move, and is due again as soon as that has ended. */
+ *   - A task's copies on one node are refreshed as one set, when any is due, or not at all.
+ *   - A refresh gives way to a move or a restore, and is due again as soon as that has ended. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -51,6 +52,36 @@ static void change_node(struct plan *p, struct volume *v, const struct id *node)
     start_over(p, v, node);
 }
 
+/* The volumes of its tasks that have the same standby node; `v` comes first. */
+static struct group group_by_standby(struct plan *p, const struct volume *v)
+{
+    struct group g = group_by_tasks(p, v);
+    size_t all = g.count;
+
+    g.count = MIN(all, 1u);
+    for (size_t i = 1; i < all && node_takes_sets(p, &v->node_id); i++) {
+        const struct volume_standby *s = plan_get_volume(p, &g.volumes[i])->standby;
+
+        if (s != NULL && id_equal(&s->copy.node_id, &v->standby->copy.node_id))
+            g.volumes[g.count++] = g.volumes[i];
+    }
+    return g;
+}
+
+/* The others keep their epochs, so a copy that may not be overwritten stays, and holds back the set. */
+static void change_node_of_set(struct plan *p, const struct volume *first, const struct id *node)
+{
+    const struct group g = group_by_standby(p, first);
+    struct volume *v;
+
+    for (size_t i = 0; (v = group_edit(p, &g, i)) != NULL; i++) {
+        uint64_t epoch = v->standby->copy.epoch;
+
+        change_node(p, v, node);
+        v->standby->copy.epoch = epoch;
+    }
+}
+
 int standby_request(struct plan *p, const struct volume *seen, const struct node *on,
                     int64_t interval, struct errmsg *why)
 {
@@ -74,7 +105,7 @@ int standby_request(struct plan *p, const struct volume *seen, const struct node
     if (v->standby == NULL && (v->standby = calloc(1, sizeof(*v->standby))) == NULL)
         return errmsg_set(why, ERR_UNAVAILABLE, "out of memory");
     if (!id_equal(&v->standby->copy.node_id, &on->id))
-        change_node(p, v, &on->id);
+        change_node_of_set(p, v, &on->id);
     v->standby->interval = interval;
     v->standby->copy.epoch = v->epoch;
     copy_enter(p, &v->standby->copy, PHASE_IDLE);
@@ -169,7 +200,7 @@ void standby_replace_lost(struct plan *p, const struct volume *seen)
     n = choose_node(p, seen);
     if (n == NULL || (v = plan_edit_volume(p, &seen->id)) == NULL)
         return;
-    change_node(p, v, &n->id);
+    change_node_of_set(p, v, &n->id);
     v->standby->copy.epoch = v->epoch;
     v->standby->copy.since = 0; /* due at once */
 }
@@ -196,28 +227,74 @@ static int check_standby(const struct plan *p, const struct volume *v, struct er
     return check_copies(plan_get_node(p, &v->node_id), why);
 }
 
+static bool gives_way(const struct volume *v)
+{
+    return v->move != NULL || v->state != VOLUME_BOUND || volume_is_restored(v) ||
+           volume_has_leftover_on(v, &v->standby->copy.node_id);
+}
+
+/* An idle copy fails only to show another error. */
+static int refuse(const struct volume_copy *c, const struct errmsg *why)
+{
+    return c->phase == PHASE_IDLE && strcmp(str_or_empty(c->error), why->text) == 0 ? STAY
+                                                                                    : ERR_CONFLICT;
+}
+
+static int decide_due(struct plan *p, const struct volume *v, struct errmsg *why)
+{
+    const struct group g = group_by_standby(p, v);
+
+    for (size_t i = 1; i < g.count; i++) {
+        const struct volume *other = plan_get_volume(p, &g.volumes[i]);
+
+        if (check_standby(p, other, why) < 0) {
+            errmsg_prefix(why, 0, "it waits for the copy of volume %s of the same task",
+                          other->name);
+            return refuse(&v->standby->copy, why);
+        }
+        if (gives_way(other) || other->standby->copy.phase != PHASE_IDLE)
+            return STAY;
+    }
+    return PHASE_PREPARING;
+}
+
 static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
 {
     const struct volume_copy *c = &v->standby->copy;
-    const char *error = str_or_empty(c->error);
 
     if (check_standby(p, v, why) < 0)
-        return c->phase == PHASE_IDLE && strcmp(error, why->text) == 0 ? STAY : ERR_CONFLICT;
+        return refuse(c, why);
     /* The refresh gives way, and keeps the error of the last attempt. */
-    if (v->move != NULL || v->state != VOLUME_BOUND || volume_has_leftover_on(v, &c->node_id))
-        return c->phase == PHASE_IDLE ? STAY : errmsg_set(why, ERR_CONFLICT, "%s", error);
+    if (gives_way(v) || check_set(p, v, &c->set, &v->node_id, why) < 0)
+        return c->phase == PHASE_IDLE ? STAY
+                                      : errmsg_set(why, ERR_CONFLICT, "%s", str_or_empty(c->error));
     if (c->phase != PHASE_IDLE)
         return c->phase == PHASE_PREPARING && c->is_done ? PHASE_COPYING : STAY;
     /* The interval also follows an error that a node has reported: each attempt may freeze the tasks. */
-    return c->since == 0 || plan_is_due(p, c->since + v->standby->interval) ? PHASE_PREPARING
+    return c->since == 0 || plan_is_due(p, c->since + v->standby->interval) ? decide_due(p, v, why)
                                                                             : STAY;
+}
+
+static void begin_refresh(struct plan *p, const struct volume *due)
+{
+    const struct group g = group_by_standby(p, due);
+    const struct volume_set set = set_for(p, &g);
+    struct volume *v;
+
+    for (size_t i = 0; (v = group_edit(p, &g, i)) != NULL; i++) {
+        copy_enter(p, &v->standby->copy, PHASE_PREPARING);
+        v->standby->copy.set = set;
+    }
 }
 
 static void enter(struct plan *p, struct volume *v, int phase)
 {
     struct group g = phase == PHASE_COPYING ? group_by_tasks(p, v) : (struct group){ 0 };
 
-    copy_enter(p, &v->standby->copy, (enum copy_phase)phase);
+    if (phase == PHASE_PREPARING)
+        begin_refresh(p, v);
+    else
+        copy_enter(p, &v->standby->copy, (enum copy_phase)phase);
     v->standby->copy.max_pause = group_max_pause(p, &g);
 }
 
@@ -228,15 +305,11 @@ static void fail(struct plan *p, struct volume *v, const char *error)
     copy_set_error(p, &v->standby->copy.error, error);
 }
 
-static void reported(struct plan *p, struct volume *v, const struct copy_report *r,
-                     const char *error)
+static void end_refresh(struct plan *p, struct volume *v, const struct copy_report *r,
+                        const char *error)
 {
     struct volume_standby *s = v->standby;
 
-    if (str_is_empty(error) && r->command.action == COPY_RECEIVE) {
-        s->copy.is_done = true;
-        return;
-    }
     if (str_is_empty(error)) {
         s->taken_at = MAX(MIN(r->taken_at, p->now.wall), 1);
         volume_discard_copy(p, v, s->former.id, s->former.node_id);
@@ -244,6 +317,20 @@ static void reported(struct plan *p, struct volume *v, const struct copy_report 
     }
     copy_set_error(p, &s->copy.error, error);
     copy_enter(p, &s->copy, PHASE_IDLE);
+}
+
+/* The holder reports a success only when the whole set is complete, so one report ends it for all. */
+static void reported(struct plan *p, struct volume *v, const struct copy_report *r,
+                     const char *error)
+{
+    const struct group g = group_by_set(p, v, &v->standby->copy.set);
+
+    if (str_is_empty(error) && r->command.action == COPY_RECEIVE) {
+        v->standby->copy.is_done = true;
+        return;
+    }
+    for (size_t i = 0; (v = group_edit(p, &g, i)) != NULL; i++)
+        end_refresh(p, v, r, error);
 }
 
 const struct machine standby_machine = { decide, NULL, enter, fail, reported };

@@ -141,6 +141,7 @@ void runtime_close(struct runtime *rt, void (*on_closed)(void *owner), void *own
 
 struct runtime_host {
     const char *oci_runtime;    /* "crun 1.8.1" */
+    const char *programs[2];    /* the paths of that runtime and of conmon */
     const char *cgroup_layout;  /* "v1", "v2" or "hybrid" */
     const char *memory_warning; /* why memory limits have no effect; NULL = they have */
     bool has_apparmor;          /* containers get a profile by default */

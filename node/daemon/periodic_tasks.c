@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/check.h"
 #include "base/log.h"
@@ -16,16 +17,20 @@
 #include "node/worker/host/memory.h"
 #include "node/worker/https_watch/watch.h"
 #include "node/worker/peer/service_images.h"
+#include "node/worker/space/disk_probe.h"
 #include "node/worker/space/image_gc.h"
 #include "runtime/serve.h"
 
 #define TICK_MS    2000
 #define TRIM_TICKS 15
+#define MEMORY_LOW (64 * MIB) /* until twice as much is available */
 
 struct periodic_tasks {
     struct member *member;
     struct runtime *runtime;
     struct disk_watch disk;
+    struct disk_probe probe;
+    bool is_memory_low;
     struct image_gc *images;
     struct backup_timer *backups; /* NULL: none are scheduled */
     struct https_watch https;
@@ -133,6 +138,23 @@ static void refresh_https(struct manager *manager)
     fields_deinit(&transaction_type, &t);
 }
 
+static void check_machine(struct periodic_tasks *p)
+{
+    const struct runtime_host *host = runtime_host(p->runtime);
+    uint64_t memory = memory_available();
+    struct errmsg missing = { "" };
+
+    disk_probe_tick(&p->probe, p->disk.dir);
+    member_set_fault(p->member, CONDITION_DISK, p->probe.failure.text);
+    for (size_t i = 0; i < ARRAY_LEN(host->programs); i++)
+        if (access(host->programs[i], X_OK) < 0)
+            (void)errmsg_system(&missing, -errno, "cannot run %s", host->programs[i]);
+    member_set_fault(p->member, CONDITION_RUNTIME, missing.text);
+    p->is_memory_low = memory != 0 && memory < (p->is_memory_low ? 2 * MEMORY_LOW : MEMORY_LOW);
+    member_set_fault(p->member, CONDITION_MEMORY,
+                     p->is_memory_low ? "less than 64 MiB were available" : "");
+}
+
 static void on_tick(uv_timer_t *timer)
 {
     struct periodic_tasks *p = timer->data;
@@ -140,6 +162,7 @@ static void on_tick(uv_timer_t *timer)
 
     member_set_disk_full(p->member, is_full);
     runtime_serve_set_disk_full(p->runtime, is_full);
+    check_machine(p);
     member_tick(p->member);
     refresh_https(member_manager(p->member));
     https_watch_tick(&p->https, p->runtime);
@@ -203,6 +226,7 @@ void periodic_tasks_close(struct periodic_tasks *p, void (*on_closed)(void *ctx)
     https_watch_deinit(&p->https);
     member_set_usage(p->member, NULL);
     usage_meter_deinit(&p->meter);
+    disk_probe_deinit(&p->probe);
     image_gc_close(p->images);
     p->open_parts = 1U + (p->backups != NULL) + (p->upgrade_agent != NULL);
     if (p->backups != NULL)

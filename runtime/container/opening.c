@@ -205,6 +205,8 @@ static void on_loaded(struct work *w)
     }
     rt->host.has_apparmor = rt->has_apparmor;
     rt->host.oci_runtime = rt->oci.version;
+    rt->host.programs[0] = rt->oci.runtime.path;
+    rt->host.programs[1] = rt->oci.conmon;
     rt->host.cgroup_layout = cgroup_layout_name(rt->cgroup.layout);
     if (!rt->cgroup.can_limit_memory) {
         rt->host.memory_warning = "memory limits are ignored: the kernel's memory controller is "

@@ -43,7 +43,7 @@ static void add_problems(struct listing *t, const json_t *node)
         { "DuplicateIdentity", "duplicate identity" },
     };
     const json_t *reported = at(node, "Description.Problems");
-    char text[64] = ""; /* all of them fit */
+    char text[512] = "", age[32];
     size_t len = 0;
 
     for (size_t i = 0; i < ARRAY_LEN(problems); i++)
@@ -53,6 +53,13 @@ static void add_problems(struct listing *t, const json_t *node)
     if (json_array_size(json_object_get(reported, "NoPathTo")) > 0 &&
         strcmp(text_at(node, "Status.State"), "ready") == 0)
         (void)snprintf(text + len, sizeof(text) - len, "%spaths missing", len > 0 ? ", " : "");
+    EACH_ITEM (condition, at(node, "Status.Conditions")) {
+        len = strlen(text);
+        (void)snprintf(text + len, sizeof(text) - len, "%s%s (%s %s)", len > 0 ? ", " : "",
+                       text_at(condition.value, "Kind"),
+                       json_is_true(at(condition.value, "Over")) ? "over; began" : "began",
+                       ago(text_at(condition.value, "Since"), age, sizeof(age)));
+    }
     listing_add(t, text);
 }
 

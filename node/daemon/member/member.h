@@ -27,6 +27,7 @@
 #define NODE_DAEMON_MEMBER_MEMBER_H
 
 #include "base/attr.h"
+#include "node/shared/object/condition.h"
 #include "runtime/runtime.h"
 
 struct agent_driver;
@@ -205,6 +206,8 @@ void member_set_upgrade_agent(struct member *m, const struct peer_upgrade_agent 
 
 /* The next tick reports it to the managers. */
 void member_set_disk_full(struct member *m, bool is_full);
+/* What is wrong with this machine, for the managers. Copies; "": nothing of that kind. */
+void member_set_fault(struct member *m, enum condition_kind kind, const char *evidence);
 void member_tick(struct member *m); /* call every few seconds */
 
 /* Events of the runtime since member_start(). */

@@ -1,14 +1,20 @@
 /* node/daemon/member/member_problems.c - Collects what this node knows about its own problems. They are
  * part of its description, so every manager can show them, and the scheduler can use them. */
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
+#include "base/log.h"
+#include "base/sys/clock.h"
 #include "node/daemon/member/member_impl.h"
 #include "node/shared/object/work.h"
 #include "node/worker/host/host_networks.h"
 
 #define LAG_CHECK_NS  (10 * NS_PER_S)
 #define HOST_CHECK_NS (30 * NS_PER_S)
+#define HAND_OVER_NS  (300 * NS_PER_S) /* the next leader may have a bad disk too */
+#define CLOCK_STEP_NS (10 * (wall_ns)NS_PER_S)
 
 /* A read succeeds only once this manager has applied all that was committed before. */
 static void on_read(void *owner, int err, UNUSED const struct errmsg *why)
@@ -31,6 +37,30 @@ static void check_lag(struct member *m)
     }
 }
 
+/* The first evidence stays, so that a fault that lasts is reported once. */
+void member_set_fault(struct member *m, enum condition_kind kind, const char *evidence)
+{
+    const char *name = enum_text(&condition_kind_names, (int)kind);
+    char *known = m->problems.faults[kind];
+
+    if (str_is_empty(known) == str_is_empty(evidence))
+        return;
+    (void)snprintf(known, sizeof(m->problems.faults[kind]), "%s", str_or_empty(evidence));
+    if (str_is_empty(known))
+        log_info("member", "the condition \"%s\" is over", name);
+    else
+        log_error("member", "%s: %s", name, known);
+}
+
+static int list_faults(const struct member *m, struct condition_list *out)
+{
+    for (enum condition_kind kind = 0; kind < CONDITION_KINDS; kind++)
+        if (m->problems.faults[kind][0] != '\0' &&
+            condition_add(out, kind, m->problems.faults[kind]) == NULL)
+            return -ENOMEM;
+    return 0;
+}
+
 bool problems_describe(struct member *m)
 {
     struct node_description *d = &m->description;
@@ -42,6 +72,7 @@ bool problems_describe(struct member *m)
     bool has_changed;
 
     if (work_list_quarantined(&now.services) < 0 || paths_list_missing(m, &now.no_path) < 0 ||
+        list_faults(m, &now.faults) < 0 ||
         (m->agent != NULL && agent_driver_refusals(m->agent, &now.services) < 0)) {
         fields_deinit(&node_problems_type, &now);
         return false; /* until the next tick */
@@ -75,11 +106,37 @@ static bool follow_host_networks(struct member *m)
     return !is_same;
 }
 
+/* Each description tells the leader the time. */
+static bool clock_has_stepped(struct member *m)
+{
+    wall_ns before = m->problems.booted_at;
+
+    m->problems.booted_at = clock_wall() - (wall_ns)uv_hrtime();
+    return before != 0 && llabs(m->problems.booted_at - before) > CLOCK_STEP_NS;
+}
+
+static void hand_over_if_disk_fails(struct member *m)
+{
+    struct manager *manager = member_manager(m);
+
+    if (m->problems.faults[CONDITION_DISK][0] == '\0' || manager == NULL ||
+        !manager_is_leader(manager) || manager_voter_count(manager) == 1 ||
+        uv_hrtime() < m->problems.next_hand_over)
+        return;
+    m->problems.next_hand_over = uv_hrtime() + HAND_OVER_NS;
+    manager_hand_over(manager);
+}
+
 void problems_tick(struct member *m)
 {
-    bool has_moved = follow_host_networks(m);
+    bool has_moved = follow_host_networks(m), has_stepped = clock_has_stepped(m);
+    struct overlay_status overlay = { 0 };
 
+    if (m->overlay != NULL)
+        overlay_status(m->overlay, &overlay);
+    member_set_fault(m, CONDITION_NETWORK, overlay.host_error);
+    hand_over_if_disk_fails(m);
     check_lag(m);
-    if (problems_describe(m) || has_moved)
+    if (problems_describe(m) || has_moved || has_stepped)
         traffic_describe(m);
 }

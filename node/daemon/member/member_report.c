@@ -15,6 +15,7 @@
 #include "base/text/parse.h"
 #include "node/daemon/member/member_impl.h"
 #include "node/transport/link/address.h"
+#include "node/worker/host/memory.h"
 #include "node/worker/peer/reports.h"
 
 #define INODES_FREE_MIN   256
@@ -22,16 +23,6 @@
 #define DUPLICATE_KEPT_NS (150 * NS_PER_S) /* gossip repeats its notice at least once a minute */
 
 /* With the caches that the kernel can drop, which libuv's figure leaves out. */
-static uint64_t read_available_memory(void)
-{
-    static const char key[] = "MemAvailable:";
-    char text[1024], *line; /* it is the third line */
-
-    IGNORE(file_read_text("/proc/meminfo", text, sizeof(text)));
-    line = strstr(text, key);
-    return line == NULL ? 0 : leading_uint(line + strlen(key)) * KIB;
-}
-
 static void read_machine(const char *state_dir, struct node_report *out)
 {
     long cpus = sysconf(_SC_NPROCESSORS_ONLN);
@@ -40,7 +31,7 @@ static void read_machine(const char *state_dir, struct node_report *out)
 
     out->time = clock_wall();
     out->memory = uv_get_total_memory();
-    out->memory_free = read_available_memory();
+    out->memory_free = memory_available();
     if (cpus > 0 && getloadavg(&load, 1) == 1)
         out->load = (uint64_t)(100 * load / (double)cpus);
     if (statvfs(state_dir, &fs) == 0) {

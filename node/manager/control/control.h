@@ -72,6 +72,10 @@ void control_heard(struct control *c, const struct id *node, enum control_hearin
 NODISCARD int control_reported(struct control *c, const struct id *node, const struct report *r,
                                struct control_time now);
 
+/* The node has just read this time from its clock. */
+void control_saw_clock(struct control *c, const struct id *node, wall_ns time,
+                       struct control_time now);
+
 /* The load of a node's tasks, for autoscaling. No pass is due because of it. */
 void control_measured(struct control *c, const struct store *s, const struct id *node,
                       const struct task_load_list *loads, struct control_time now);
@@ -82,6 +86,11 @@ bool control_routed(struct control *c, uint64_t index);
 /* How to ask the same of one node, during a pass. */
 void control_set_routed_by(struct control *c,
                            uint64_t (*routed_by)(void *ctx, const struct id *node), void *ctx);
+
+/* How to ask whether a node's agent is connected to this leader, with the same `ctx`; and that one is not
+ * any more. */
+void control_set_linked(struct control *c, bool (*is_linked)(void *ctx, const struct id *node));
+void control_link_lost(struct control *c);
 
 /* Makes at most one plan.  -ENOMEM: nothing was decided, try again */
 NODISCARD int control_pass(struct control *c, const struct store *s, struct control_time now,

@@ -308,6 +308,8 @@ static void take_hello(struct manager *m, const struct id *from, struct hello *h
     if (control_reported(m->control, from, &description, manager_now()) < 0)
         log_warn("manager", "dropped the description of node %s; the node will resend it",
                  from->text);
+    if (hello->time != 0)
+        control_saw_clock(m->control, from, hello->time, manager_now());
     manager_heard(m, from, CONTROL_ALIVE);
     acknowledge(m, from, control_acknowledged(m->control, from));
 }
@@ -333,6 +335,7 @@ void manager_link_down(struct manager *m, const struct id *node)
 {
     if (m->leading && !m->closing) {
         dispatcher_gone(m->dispatcher, node);
+        control_link_lost(m->control);
         manager_wake(m);
     }
 }

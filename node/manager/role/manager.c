@@ -176,6 +176,13 @@ static uint64_t routed_by(void *manager, const struct id *node)
     return dispatcher_routed_by(m->dispatcher, node);
 }
 
+static bool is_linked(void *manager, const struct id *node)
+{
+    const struct manager *m = manager;
+
+    return dispatcher_is_connected(m->dispatcher, node);
+}
+
 static size_t queued_for(void *links, const struct id *node)
 {
     return link_queued(links, node, LINK_DISPATCH);
@@ -208,6 +215,7 @@ static int open_parts(struct manager *m, struct errmsg *why)
     if (rc < 0)
         return errmsg_set(why, rc, "%s", err_text(rc));
     control_set_routed_by(m->control, routed_by, m);
+    control_set_linked(m->control, is_linked);
     dispatcher_set_queues(m->dispatcher, queued_for, m->cfg.links);
     return open_store(m, why);
 }

@@ -169,7 +169,8 @@ FIELDS_STRUCT(holding, HOLDING_FIELDS);
     X(S, 2, STRUCT, node_description, description, NULL, REQUIRED)                        \
     X(S, 3, U64, ANY, boot, NULL, OPTIONAL)        /* random per start of the agent */    \
     X(S, 4, BOOL, ANY, confirms, NULL, OPTIONAL)   /* only for capability.c */            \
-    X(S, 5, OPT, holding, holding, NULL, OPTIONAL) /* since 0.4.0; replaces `version` */
+    X(S, 5, OPT, holding, holding, NULL, OPTIONAL) /* since 0.4.0; replaces `version` */  \
+    X(S, 6, TIME, ANY, time, NULL, OPTIONAL)       /* by its clock */
 FIELDS_STRUCT(hello, HELLO_FIELDS);
 
 #define ACK_FIELDS(X, S) X(S, 1, U64, ANY, sequence, NULL, REQUIRED)

@@ -4,6 +4,7 @@
 
 #include "node/shared/object/claim.h"
 #include "node/shared/object/common.h"
+#include "node/shared/object/condition.h"
 #include "node/shared/object/volume.h"
 
 #define NODE_ROLE_LIST(E)       \
@@ -63,7 +64,8 @@ FIELDS_STRUCT(service_problem, SERVICE_PROBLEM_FIELDS);
     X(S, 2, BOOL, ANY, log_lags, "LogLags", OPTIONAL)   /* a manager that cannot keep up */      \
     X(S, 3, BOOL, ANY, duplicate_identity, "DuplicateIdentity", OPTIONAL) /* a cloned machine */ \
     X(S, 20, LIST_STR, COUNT(NO_PATH_MAX), no_path, "NoPathTo", OPTIONAL) /* ids of nodes */     \
-    X(S, 34, LIST, OF(service_problem, SERVICE_PROBLEMS_MAX), services, NULL, OPTIONAL)
+    X(S, 34, LIST, OF(service_problem, SERVICE_PROBLEMS_MAX), services, NULL, OPTIONAL)          \
+    X(S, 35, LIST, OF(condition, CONDITIONS_MAX), faults, NULL, OPTIONAL)
 FIELDS_STRUCT(node_problems, NODE_PROBLEMS_FIELDS);
 
 #define HOST_NETWORKS_MAX 64
@@ -94,11 +96,12 @@ FIELDS_STRUCT(node_problems, NODE_PROBLEMS_FIELDS);
     X(S, 50, LIST_STR, COUNT_LEN(HOST_NETWORKS_MAX, 64), host_networks, NULL, OPTIONAL)
 FIELDS_STRUCT(node_description, NODE_DESCRIPTION_FIELDS);
 
-#define NODE_STATUS_FIELDS(X, S)                                         \
-    X(S, 1, ENUM, node_state, state, "State", ALWAYS)                    \
-    X(S, 2, STR, LEN(OBJECT_TEXT_LEN_MAX), message, "Message", OPTIONAL) \
-    X(S, 3, STR, LEN(64), addr, "Addr", OPTIONAL)                        \
-    X(S, 4, TIME, ANY, since, NULL, OPTIONAL) /* when this state began */
+#define NODE_STATUS_FIELDS(X, S)                                          \
+    X(S, 1, ENUM, node_state, state, "State", ALWAYS)                     \
+    X(S, 2, STR, LEN(OBJECT_TEXT_LEN_MAX), message, "Message", OPTIONAL)  \
+    X(S, 3, STR, LEN(64), addr, "Addr", OPTIONAL)                         \
+    X(S, 4, TIME, ANY, since, NULL, OPTIONAL) /* when this state began */ \
+    X(S, 5, LIST, OF(condition, CONDITIONS_MAX), conditions, "Conditions", OPTIONAL)
 FIELDS_STRUCT(node_status, NODE_STATUS_FIELDS);
 
 #define MANAGER_STATUS_FIELDS(X, S)                                                              \

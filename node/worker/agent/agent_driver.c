@@ -224,7 +224,8 @@ static void send_hello(struct agent_driver *d)
     struct holding holding;
     struct hello hello = { .version = needs_all ? 0 : agent_version(d->agent),
                            .boot = d->boot,
-                           .holding = &holding };
+                           .holding = &holding,
+                           .time = clock_wall() };
     struct dispatch frame = { .kind = DISPATCH_HELLO, .hello = &hello };
 
     hello.description = *d->cfg.description; /* borrowed for the call */

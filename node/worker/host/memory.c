@@ -8,10 +8,13 @@
 #include <link.h>
 #include <malloc.h>
 #include <stdint.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "base/attr.h"
+#include "base/sys/file.h"
+#include "base/text/parse.h"
+#include "base/units.h"
 
 static void drop(uintptr_t start, uintptr_t end, uintptr_t page)
 {
@@ -49,4 +52,14 @@ void memory_drop_start_pages(void)
 void memory_trim(void)
 {
     (void)malloc_trim(0); /* says whether there were any */
+}
+
+uint64_t memory_available(void)
+{
+    static const char key[] = "MemAvailable:";
+    char text[1024], *line; /* it is the third line */
+
+    IGNORE(file_read_text("/proc/meminfo", text, sizeof(text)));
+    line = strstr(text, key);
+    return line == NULL ? 0 : leading_uint(line + strlen(key)) * KIB;
 }

@@ -1,6 +1,10 @@
-/* node/worker/host/memory.h - Releases memory that is no longer needed. */
+/* node/worker/host/memory.h - Releases memory that is no longer needed, and reads what the machine has left. */
 #ifndef NODE_WORKER_HOST_MEMORY_H
 #define NODE_WORKER_HOST_MEMORY_H
+
+#include <stdint.h>
+
+uint64_t memory_available(void); /* in bytes; 0: unknown */
 
 /* Unmaps the code and constants of this program and its libraries; what is used comes back from the
  * page cache at the next touch, one short fault each. Binding symbols, running constructors and the

@@ -66,6 +66,7 @@ function serviceState(s) {
 
 function nodeState(n) {
   if (n.State !== 'ready') return [n.State === 'unknown' ? 'warn' : 'bad', n.State];
+  if (n.Condition) return ['bad', n.Condition];
   if (n.result === 'no_answer') return ['warn', 'no answer'];
   if (n.report?.LoadPercent >= OVERLOAD_PERCENT) return ['warn', 'overloaded'];
   return n.Availability === 'active' ? ['good', 'ready'] : ['idle', n.Availability];

@@ -9,11 +9,11 @@
 
 #include "node/daemon/api/http/server.h"
 
-enum condition { WAIT_NOT_RUNNING, WAIT_NEXT_EXIT, WAIT_REMOVED };
+enum wait_condition { WAIT_NOT_RUNNING, WAIT_NEXT_EXIT, WAIT_REMOVED };
 
 struct wait {
     char id[CONTAINER_ID_LEN_MAX + 1];
-    enum condition condition;
+    enum wait_condition condition;
 };
 
 static void answer(struct request *r, int exit_code, const char *error)
@@ -25,7 +25,7 @@ static void answer(struct request *r, int exit_code, const char *error)
 }
 
 /* False: answered. */
-static bool parse_condition(struct request *r, enum condition *out)
+static bool parse_condition(struct request *r, enum wait_condition *out)
 {
     static const char *const names[] = { [WAIT_NOT_RUNNING] = "not-running",
                                          [WAIT_NEXT_EXIT] = "next-exit",
@@ -37,7 +37,7 @@ static bool parse_condition(struct request *r, enum condition *out)
         return true;
     for (size_t i = 0; i < ARRAY_LEN(names); i++) {
         if (strcmp(text, names[i]) == 0) {
-            *out = (enum condition)i;
+            *out = (enum wait_condition)i;
             return true;
         }
     }
@@ -50,7 +50,7 @@ static bool parse_condition(struct request *r, enum condition *out)
 void handle_container_wait(struct request *r)
 {
     const struct container_info *info = request_container(r);
-    enum condition condition;
+    enum wait_condition condition;
     struct wait *w;
 
     if (info == NULL || !parse_condition(r, &condition))

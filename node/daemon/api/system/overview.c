@@ -33,6 +33,7 @@ static json_t *node_row(const struct node *n, const struct id *leader)
 {
     struct json_builder b = { 0 };
     const struct node_description *d = &n->description;
+    const struct condition *worst = condition_worst(&n->status.conditions);
     const char *role =
         id_equal(&n->id, leader) ? "leader" : enum_text(&node_role_names, (int)n->spec.role);
 
@@ -44,6 +45,7 @@ static json_t *node_row(const struct node *n, const struct id *leader)
                           enum_text(&availability_names, (int)n->spec.availability));
     json_put_text_or_null(&b, "Address", str_or(n->status.addr, NULL));
     json_put_text_or_null(&b, "Version", str_or(d->engine.version, NULL));
+    json_put_optional_text(&b, "Condition", worst == NULL || worst->is_over ? NULL : worst->kind);
     json_put_int(&b, "NanoCPUs", (json_int_t)d->resources.nano_cpus);
     return json_built(&b);
 }

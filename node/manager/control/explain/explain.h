@@ -54,7 +54,8 @@
     E(WHY_SCHEDULED, 45, "scheduled") /* the next run is at Until */                             \
     E(WHY_RUN, 46, "run")             /* of a scheduled job */                                   \
     E(WHY_AUTOSCALED, 47, "autoscaled")                                                          \
-    E(WHY_UNUSED_RULE, 130, "unused_rule") /* its source is not there */
+    E(WHY_NODE_CONDITION, 140, "node_condition") /* of a node that has one of its tasks */       \
+    E(WHY_UNUSED_RULE, 130, "unused_rule")       /* its source is not there */
 FIELDS_ENUM(why_code, WHY_CODE_LIST);
 
 #define WHY_FILTER_KIND_LIST(E)                   \
@@ -69,6 +70,7 @@ FIELDS_ENUM(why_code, WHY_CODE_LIST);
     E(WHY_FILTER_HOST_PORT, 8, "host_port")       \
     E(WHY_FILTER_REPLICAS, 9, "max_replicas")     \
     E(WHY_FILTER_DISK, 10, "disk_full")           \
+    E(WHY_FILTER_CONDITION, 11, "condition")      \
     E(WHY_FILTER_GENERIC, 50, "generic_resource") \
     E(WHY_FILTER_VERSION, 51, "version")          \
     E(WHY_FILTER_ACCESS, 52, "not_allowed")

@@ -64,6 +64,14 @@
       "inspect` shows that address") \
     F(FINDING_NO_MANAGER, "no_manager", SEVERITY_ERROR, "A node has no connection to a leader.", \
       "run `shoal doctor` on a manager, and allow TCP to the managers' port (default 2377)") \
+    F(FINDING_NODE_UNFIT, "node_condition", SEVERITY_ERROR, \
+      "A node is up, but its link, disk or runtime fails. It gets no new tasks.", \
+      "{the way out for that condition}") \
+    F(FINDING_NODE_IMPAIRED, "node_condition", SEVERITY_WARNING, \
+      "A node's network, memory or clock is in a bad condition, or tasks do not start there.", \
+      "{the way out for that condition}") \
+    F(FINDING_NODE_RECOVERS, "node_condition", SEVERITY_NOTE, "A node's condition has just ended.", \
+      "this note goes when the node has stayed well; if it keeps returning, see the node's log") \
     F(FINDING_NO_REPORT, "no_report", SEVERITY_WARNING, "A node does not answer this manager.", \
       "check that its daemon runs, and allow TCP to its port (default 2377) from all nodes") \
     F(FINDING_VERSIONS_DIFFER, "versions_differ", SEVERITY_NOTE, "Nodes run different versions.", \

@@ -114,6 +114,33 @@ static void check_paths(struct checkup *c, const struct node *n)
     }
 }
 
+static void check_conditions(struct checkup *c, const struct node *n)
+{
+    static const char *const ways_out[CONDITION_KINDS] = {
+        [CONDITION_LINK] =
+            "run `shoal doctor` there, and allow TCP to the managers' port (default 2377)",
+        [CONDITION_DISK] = "see `dmesg` there; drain the node, and repair or replace its disk",
+        [CONDITION_RUNTIME] = "install that program there again",
+        [CONDITION_NETWORK] = "correct the host's firewall; the daemon keeps retrying",
+        [CONDITION_MEMORY] = "give its services memory limits and reservations, or add memory",
+        [CONDITION_STARTS] = "`shoal service ps` has the errors of the tasks",
+        [CONDITION_CLOCK] = "synchronize its clock: `timedatectl set-ntp true`",
+    };
+
+    for (enum condition_kind kind = 0; kind < CONDITION_KINDS; kind++) {
+        const struct condition *found = condition_find(&n->status.conditions, kind);
+
+        if (found != NULL && found->is_over)
+            finding_add(c->out, FINDING_NODE_RECOVERS, &n->id, "node %s: %s", node_name(n),
+                        condition_text(found).text);
+        else if (found != NULL)
+            finding_add_with(
+                c->out, found->effect >= EFFECT_REFUSE ? FINDING_NODE_UNFIT : FINDING_NODE_IMPAIRED,
+                &n->id, PARTICULARS(ways_out[kind]), "node %s: %s", node_name(n),
+                condition_text(found).text);
+    }
+}
+
 static void check_node(struct checkup *c, const struct node *n)
 {
     bool is_manager = n->spec.role == ROLE_MANAGER;
@@ -124,6 +151,7 @@ static void check_node(struct checkup *c, const struct node *n)
     if (n->status.state == NODE_READY) {
         check_quarantined(c, n);
         check_paths(c, n);
+        check_conditions(c, n);
     }
     if (is_manager) {
         is_reachable = c->view->reachability(c->view->ctx, &n->id) != REACHABILITY_UNREACHABLE;

@@ -10,11 +10,12 @@
 
 static const char *what_happened(enum replace_cause cause)
 {
-    return cause == REPLACE_DRAIN      ? "which is drained"
-           : cause == REPLACE_SHUTDOWN ? "which shuts down"
-           : cause == REPLACE_MISFIT   ? "which no longer meets its constraints"
-           : cause == REPLACE_LOST     ? "which is down"
-                                       : "from which its volume moves";
+    return cause == REPLACE_DRAIN       ? "which is drained"
+           : cause == REPLACE_SHUTDOWN  ? "which shuts down"
+           : cause == REPLACE_MISFIT    ? "which no longer meets its constraints"
+           : cause == REPLACE_CONDITION ? "which has a bad condition"
+           : cause == REPLACE_LOST      ? "which is down"
+                                        : "from which its volume moves";
 }
 
 static bool is_said(const struct explainer *e, enum why_code code, const struct task *t)

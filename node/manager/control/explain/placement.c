@@ -53,6 +53,8 @@ static enum why_filter_kind kind_of(const struct filter_result *v, const struct 
         return WHY_FILTER_REPLICAS;
     case FILTER_DISK:
         return WHY_FILTER_DISK;
+    case FILTER_CONDITION:
+        return WHY_FILTER_CONDITION;
     case FILTER_COUNT:
         break;
     }
@@ -264,6 +266,13 @@ static void describe_filter(struct explainer *e, struct why_filter *f, size_t al
                      " of %zu nodes (on %s by service "
                      "%s)",
                      f->port, f->nodes, all, f->node, str_or_empty(f->service));
+        return;
+    case WHY_FILTER_CONDITION:
+        explain_text(
+            e, &f->message, "%" PRIu64 " of %zu nodes %s in a bad condition (on %s: %s)", f->nodes,
+            all, be, f->node,
+            condition_text(condition_worst(&plan_get_node(&e->p, &f->node_id)->status.conditions))
+                .text);
         return;
     case WHY_FILTER_DISK:
         explain_text(e, &f->message,

@@ -67,6 +67,13 @@ void liveness_add(struct liveness *l, const struct id *node, enum control_hearin
     *heard = (struct heard){ .what = what, .since = now };
 }
 
+bool liveness_is_alive(const struct liveness *l, const struct id *node)
+{
+    const struct heard *heard = omap_get(&l->by_node, id_slice(node));
+
+    return heard != NULL && heard->what == CONTROL_ALIVE;
+}
+
 /* How long users want an unreachable node to keep its tasks; 0: they have not said. */
 static mono_ns chosen_grace(const struct plan *p)
 {

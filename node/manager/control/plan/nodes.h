@@ -16,6 +16,8 @@ void liveness_start(struct liveness *l, mono_ns now);
 void liveness_add(struct liveness *l, const struct id *node, enum control_hearing what,
                   mono_ns now);
 
+bool liveness_is_alive(const struct liveness *l, const struct id *node);
+
 /* Writes the states that have changed. True: there are some, so any service may be affected. */
 bool nodes_reconcile(struct liveness *l, struct plan *p);
 
@@ -39,7 +41,20 @@ static inline bool node_is_drained(const struct node *n)
     return n->spec.availability == AVAILABILITY_DRAIN || n->description.is_departing;
 }
 
-/* Whether new tasks may be assigned to the node. */
+static inline bool node_has_effect(const struct node *n, enum condition_effect effect)
+{
+    const struct condition *worst = condition_worst(&n->status.conditions);
+
+    return worst != NULL && worst->effect >= effect;
+}
+
+/* Whether the machine can start tasks. */
+static inline bool node_is_fit(const struct node *n)
+{
+    return !n->description.problems.disk_full && !node_has_effect(n, EFFECT_REFUSE);
+}
+
+/* Whether new tasks may be assigned to the node, if it is fit. */
 static inline bool node_takes_tasks(const struct node *n)
 {
     return n->status.state == NODE_READY && !n->description.stopped &&

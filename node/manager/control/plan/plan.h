@@ -23,6 +23,7 @@ struct tasks_view {
 struct confirmations {
     uint64_t (*routed_by)(void *ctx, const struct id *node); /* as plan.routed; NULL: unknown */
     void *ctx;
+    bool (*is_linked)(void *ctx, const struct id *node); /* NULL: all are */
 };
 
 struct plan {

@@ -246,9 +246,9 @@ void rebalancer_clear(struct rebalancer *r)
 
 static bool has_new_room(const struct node *before, const struct node *n)
 {
-    return node_takes_tasks(n) &&
-           (before == NULL || !node_takes_tasks(before) || before->description.problems.disk_full ||
-            !fields_equal(&node_spec_type, &before->spec, &n->spec));
+    return node_takes_tasks(n) && (before == NULL || !node_takes_tasks(before) ||
+                                   !node_is_fit(before) || node_has_effect(before, EFFECT_AVOID) ||
+                                   !fields_equal(&node_spec_type, &before->spec, &n->spec));
 }
 
 void rebalancer_changed(struct rebalancer *r, const struct store_change *c)

@@ -18,7 +18,7 @@
 #include "node/manager/control/copies/copies.h"
 #include "node/manager/control/keys/gossip_key.h"
 #include "node/manager/control/keys/root_key.h"
-#include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/plan/conditions.h"
 #include "node/manager/control/plan/plan.h"
 #include "node/manager/control/policy/policies.h"
 #include "node/manager/control/policy/removed.h"
@@ -54,6 +54,7 @@ struct control {
     struct prng rng;
     struct allocator *allocator;
     struct liveness *liveness;
+    struct conditions conditions;
     struct gossip_keys gossip_keys;
     struct policies policies;
     struct stacks stacks;
@@ -138,6 +139,7 @@ void control_free(struct control *c)
     policies_clear(&c->policies);
     allocator_free(c->allocator);
     liveness_free(c->liveness);
+    conditions_clear(&c->conditions);
     gossip_keys_deinit(&c->gossip_keys);
     free(c);
 }
@@ -154,6 +156,7 @@ void control_start(struct control *c, UNUSED const struct store *s, struct contr
     drop_reports(c);
     drop_reporters(c);
     liveness_start(c->liveness, now.mono);
+    conditions_clear(&c->conditions);
     allocator_start(c->allocator);
     liveness_add(c->liveness, &c->cfg.node_id, CONTROL_ALIVE, now.mono);
     control_reset(c);
@@ -275,7 +278,18 @@ bool control_routed(struct control *c, uint64_t index)
 void control_set_routed_by(struct control *c,
                            uint64_t (*routed_by)(void *ctx, const struct id *node), void *ctx)
 {
-    c->confirmations = (struct confirmations){ routed_by, ctx };
+    c->confirmations.routed_by = routed_by;
+    c->confirmations.ctx = ctx;
+}
+
+void control_set_linked(struct control *c, bool (*is_linked)(void *ctx, const struct id *node))
+{
+    c->confirmations.is_linked = is_linked;
+}
+
+void control_link_lost(struct control *c)
+{
+    c->nodes_dirty = true;
 }
 
 /* --- Reports */
@@ -318,6 +332,13 @@ int control_reported(struct control *c, const struct id *node, const struct repo
     return 0;
 }
 
+void control_saw_clock(struct control *c, const struct id *node, wall_ns time,
+                       struct control_time now)
+{
+    conditions_saw_clock(&c->conditions, node, time, now.mono);
+    c->nodes_dirty = true;
+}
+
 void control_measured(struct control *c, const struct store *s, const struct id *node,
                       const struct task_load_list *loads, struct control_time now)
 {
@@ -346,7 +367,8 @@ uint64_t control_acknowledged(const struct control *c, const struct id *node)
 }
 
 /* States only go forward; the same state may have new details. */
-static void merge_status(struct plan *p, const struct id *node, const struct reported *r)
+static void merge_status(struct control *c, struct plan *p, const struct id *node,
+                         const struct reported *r)
 {
     const struct task *seen = plan_get_task(p, &r->task_id);
     struct task_status status;
@@ -355,6 +377,7 @@ static void merge_status(struct plan *p, const struct id *node, const struct rep
     if (seen == NULL || !id_equal(&seen->node_id, node) || r->status.state < seen->status.state ||
         fields_equal(&task_status_type, &seen->status, &r->status))
         return;
+    conditions_saw_task(&c->conditions, p, seen, &r->status);
     t = plan_edit_task(p, &r->task_id);
     if (t == NULL || fields_copy(&task_status_type, &r->status, &status) < 0) {
         p->err = -ENOMEM;
@@ -423,7 +446,7 @@ static void merge_reports(struct control *c, struct plan *p)
         for (size_t i = 0; i < q->report.tasks.count; i++) {
             const struct task *t = plan_get_task(p, &q->report.tasks.items[i].task_id);
 
-            merge_status(p, &q->node, &q->report.tasks.items[i]);
+            merge_status(c, p, &q->node, &q->report.tasks.items[i]);
             if (t != NULL)
                 mark_dirty(c, &t->service_id);
         }
@@ -538,6 +561,7 @@ static void decide(struct control *c, struct plan *p)
     if (nodes_reconcile(c->liveness, p))
         c->all_dirty = true;
     if (c->nodes_dirty || c->all_dirty) {
+        conditions_reconcile(&c->conditions, c->liveness, p);
         gossip_keys_reconcile(&c->gossip_keys, p);
         roots_reconcile(p);
     }

@@ -117,6 +117,8 @@ enum filter filter_refusal(struct plan *p, const struct task *t, const struct ca
         return FILTER_MAX_REPLICAS;
     if (c->node->description.problems.disk_full)
         return FILTER_DISK;
+    if (node_has_effect(c->node, EFFECT_REFUSE))
+        return FILTER_CONDITION;
     if (c->may_lack && task_capability_missing(t, &c->node->description) != NULL)
         return FILTER_VERSION;
     if (c->may_lack && host_access_is_denied(&t->spec, &c->node->description, option))

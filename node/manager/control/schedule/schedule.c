@@ -361,7 +361,7 @@ static void count_spec_failures(struct schedule *s, struct plan *p, const struct
 
 static bool keeps_failing(const struct candidate *c)
 {
-    return c->spec_failed >= RECENT_FAILURES_MAX;
+    return c->spec_failed >= RECENT_FAILURES_MAX || node_has_effect(c->node, EFFECT_AVOID);
 }
 
 static void prepare(struct schedule *s, struct plan *p, const struct task *t)

@@ -1,8 +1,9 @@
 /* node/manager/control/schedule/schedule.h - Chooses the node of a task. Pure.
  *
  * Filters exclude unsuitable nodes, in this order: ready and active, reservations, constraints,
- * platform, host ports, replicas per node, disk space, version. The others are ranked: last those on which
- * the spec keeps failing, then by the spread preferences, then by the tasks of the service (the task that
+ * platform, host ports, replicas per node, disk space, conditions, version. The others are ranked: last those
+ * with a lesser condition or on which the spec keeps failing,
+ * then by the spread preferences, then by the tasks of the service (the task that
  * this one replaces does not count). Among equals the best has fewest tasks, then least reserved memory,
  * then the id. Tasks that are stopping count only for the filters.
  *
@@ -45,6 +46,7 @@ int ranking_compare(const struct schedule *s, const struct candidate *a, const s
     X(HOST_PORT, "host-mode port already in use", AFTER)           \
     X(MAX_REPLICAS, "max replicas per node limit exceed", NOWHERE) \
     X(DISK, "disk full", AFTER)                                    \
+    X(CONDITION, "bad condition", AFTER)                           \
     X(VERSION, "version too old", AFTER)                           \
     X(ACCESS, "devices or privileges not allowed", AFTER)
 

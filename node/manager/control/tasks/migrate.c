@@ -58,7 +58,7 @@ void migrate_tasks(struct plan *p, const struct service *s, struct slots *slots)
         if (cause == REPLACE_NO_CAUSE)
             continue;
         if (id_is_none(&slot->older) && room == 0 && cause != REPLACE_SHUTDOWN &&
-            cause != REPLACE_VOLUME)
+            cause != REPLACE_VOLUME && cause != REPLACE_CONDITION)
             continue;
         if (!plan_step(p))
             return;

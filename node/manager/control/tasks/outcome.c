@@ -215,8 +215,7 @@ static void count_slot(struct plan *p, struct census *c, const struct slot *slot
 /* A global service does not wait for nodes that are away. */
 static bool is_wanted_on(const struct service *s, const struct node *n)
 {
-    return n != NULL && node_takes_tasks(n) && !n->description.problems.disk_full &&
-           service_suits_node(s, n);
+    return n != NULL && node_takes_tasks(n) && node_is_fit(n) && service_suits_node(s, n);
 }
 
 static uint64_t count_wanted(struct plan *p, const struct service *s)

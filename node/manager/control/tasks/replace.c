@@ -24,6 +24,24 @@
 
 /* --- The cause */
 
+bool replace_is_stranded(struct plan *p, const struct service *s, const struct task *t)
+{
+    const struct node *n = plan_get_node(p, &t->node_id);
+
+    return n != NULL && node_has_effect(n, EFFECT_REASSIGN) && t->status.state < TASK_RUNNING &&
+           !jobs_run_once(s, t) && !replace_keeps_data(p, &t->spec);
+}
+
+/* Such a node may be unable to stop a task, so only those leave that may run beside their successor. */
+static bool leaves_for_condition(struct plan *p, const struct service *s, const struct task *t,
+                                 const struct node *n)
+{
+    if (t->status.state < TASK_RUNNING)
+        return t->desired_state >= TASK_RUNNING && replace_is_stranded(p, s, t);
+    return node_has_effect(n, EFFECT_EVACUATE) && replace_starts_first(p, s, REPLACE_DRAIN) &&
+           !replace_keeps_data(p, &t->spec);
+}
+
 enum replace_cause replace_cause_to_leave(struct plan *p, const struct service *s,
                                           const struct task *t)
 {
@@ -43,7 +61,7 @@ enum replace_cause replace_cause_to_leave(struct plan *p, const struct service *
     if (placement != NULL && !constraints_hold(&placement->constraints, n) &&
         !update_is_dirty(s, t, n))
         return REPLACE_MISFIT;
-    return REPLACE_NO_CAUSE;
+    return leaves_for_condition(p, s, t, n) ? REPLACE_CONDITION : REPLACE_NO_CAUSE;
 }
 
 enum replace_cause replace_cause_to_begin(struct plan *p, const struct service *s,
@@ -53,6 +71,8 @@ enum replace_cause replace_cause_to_begin(struct plan *p, const struct service *
 
     if (cause == REPLACE_VOLUME && handover_of(p, t) == HANDOVER_DONE)
         return cause; /* even a job: what it writes from now on is lost */
+    if (cause == REPLACE_CONDITION)
+        return cause;
     if (cause == REPLACE_NO_CAUSE || jobs_may_finish(p, s, t) ||
         (cause != REPLACE_SHUTDOWN && handover_of(p, t) == HANDOVER_STAY))
         return REPLACE_NO_CAUSE;
@@ -102,6 +122,8 @@ bool replace_keeps_data(struct plan *p, const struct task_spec *spec)
 /* A service without update settings and without data moves start-first, and so loses no request. */
 bool replace_starts_first(struct plan *p, const struct service *s, enum replace_cause cause)
 {
+    if (cause == REPLACE_CONDITION)
+        return true;
     if (service_is_job(&s->spec) || cause == REPLACE_LOST || cause == REPLACE_VOLUME)
         return false;
     if (cause == REPLACE_UPDATE)
@@ -152,7 +174,7 @@ static bool keeps_old(struct plan *p, const struct task *old, enum replace_cause
 {
     if (cause == REPLACE_LOST)
         return old->status.state >= TASK_STARTING && plan_get_node(p, &old->node_id) != NULL;
-    return starts_first && old->status.state == TASK_RUNNING;
+    return starts_first && (old->status.state == TASK_RUNNING || cause == REPLACE_CONDITION);
 }
 
 void replace_begin(struct plan *p, const struct service *s, struct slot *slot,
@@ -294,6 +316,8 @@ static enum replace_outcome judge(struct plan *p, const struct service *s, const
         return REPLACE_DONE;
     if (r->cause == REPLACE_NO_CAUSE || (is_dirty(p, s, t) && !is_dirty(p, s, old)))
         return REPLACE_UNDONE; /* the cause is gone, or the service was rolled back */
+    if (r->cause == REPLACE_CONDITION && old->status.state < TASK_RUNNING)
+        return t->status.state >= TASK_ASSIGNED ? REPLACE_DONE : REPLACE_OPEN;
     if (r->cause == REPLACE_SHUTDOWN)
         return judge_shutdown(p, t, r->deadline);
     if (!task_is_dead(p, t) &&
@@ -336,7 +360,7 @@ struct replacement replace_state(struct plan *p, const struct service *s, const 
         return r;
     if (r.cause == REPLACE_SHUTDOWN)
         r.deadline = now.since + SHUTDOWN_WAIT_NS;
-    else if (r.cause != REPLACE_UPDATE && r.cause != REPLACE_LOST)
+    else if (r.cause != REPLACE_UPDATE && r.cause != REPLACE_LOST && r.cause != REPLACE_CONDITION)
         r.deadline = replace_deadline(s, now.since);
     r.proven_at = replace_proven_at(p, s, plan_get_task(p, &slot->live));
     r.outcome = judge(p, s, slot, &r);

@@ -11,6 +11,7 @@
  *   update         has run for the monitor time            the update fails, by update.c
  *   rebalance      the same                                the new task stops
  *   drain, misfit  the same                                the old task stops
+ *   condition      the same; if it does not run, has a node  has none
  *   shutdown       is ready                                the old task stops
  *   lost           has a node                              has none: the old task cannot be stopped
  *
@@ -26,10 +27,11 @@ enum replace_cause {
     REPLACE_UPDATE = 1, /* also a rollback, or the rotation of a secret or config */
     REPLACE_REBALANCE = 2,
     REPLACE_DRAIN = 3,
-    REPLACE_MISFIT = 4,   /* the node does not meet the constraints any more */
-    REPLACE_SHUTDOWN = 5, /* the node shuts down or leaves */
-    REPLACE_LOST = 6,     /* the node is down */
-    REPLACE_VOLUME = 7,   /* a volume moves */
+    REPLACE_MISFIT = 4,    /* the node does not meet the constraints any more */
+    REPLACE_SHUTDOWN = 5,  /* the node shuts down or leaves */
+    REPLACE_LOST = 6,      /* the node is down */
+    REPLACE_VOLUME = 7,    /* a volume moves */
+    REPLACE_CONDITION = 8, /* the node is up, but has a bad condition */
 };
 
 enum replace_outcome {
@@ -60,6 +62,10 @@ wall_ns replace_proven_at(const struct plan *p, const struct service *s, const s
 
 /* When a move that began at `since` is overdue; 0: never. */
 wall_ns replace_deadline(const struct service *s, wall_ns since);
+
+/* Whether the task does not run, its node may never start or stop it, and it is harmless if it has
+ * started after all. */
+bool replace_is_stranded(struct plan *p, const struct service *s, const struct task *t);
 
 /* Why the task has to leave its node, which is up; REPLACE_NO_CAUSE: it need not. */
 enum replace_cause replace_cause_to_leave(struct plan *p, const struct service *s,

@@ -235,13 +235,14 @@ static void reconcile_global(struct plan *p, const struct service *s, struct slo
 /* --- What may start */
 
 /* Another task of the slot has not stopped yet, on a node that can still stop it. */
-static bool predecessor_runs(struct plan *p, const struct task *const *slot, size_t count)
+static bool predecessor_runs(struct plan *p, const struct service *s,
+                             const struct task *const *slot, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         const struct task *t = plan_get_task(p, &slot[i]->id);
 
         if (t != NULL && !task_is_live(t) && t->status.state >= TASK_ASSIGNED &&
-            !task_is_dead(p, t))
+            !task_is_dead(p, t) && !replace_is_stranded(p, s, t))
             return true;
     }
     return false;
@@ -254,7 +255,7 @@ static void start_slot(struct plan *p, const struct service *s, const struct tas
         const struct task *t = plan_get_task(p, &slot[i]->id);
         struct task *edited;
 
-        if (t == NULL || t->desired_state != TASK_READY || predecessor_runs(p, slot, count))
+        if (t == NULL || t->desired_state != TASK_READY || predecessor_runs(p, s, slot, count))
             continue;
         if (!plan_is_due(p, t->start_after))
             continue;

@@ -97,8 +97,7 @@ static bool is_available(struct plan *p, const struct service *s, const struct s
 {
     const struct node *n = plan_get_node(p, &slot->node_id);
 
-    return !service_is_global(&s->spec) ||
-           (n != NULL && node_takes_tasks(n) && !n->description.problems.disk_full);
+    return !service_is_global(&s->spec) || (n != NULL && node_takes_tasks(n) && node_is_fit(n));
 }
 
 static bool is_dirty(struct plan *p, const struct service *s, const struct slot *slot)

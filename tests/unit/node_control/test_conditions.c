@@ -1,0 +1,238 @@
+/* What the leader does about nodes that are up, but half broken. */
+#include <stdio.h>
+#include <string.h>
+
+#include "tests/support/unit.h"
+#include "tests/unit/node_control/support_change.h"
+#include "tests/unit/node_control/support_policy.h"
+
+#define NODES 3
+#define THREE "'Mode':{'Replicated':{'Replicas':3}}"
+#define WITH_DATA                                                                                \
+    THREE ",'TaskTemplate':{'ContainerSpec':{'Mounts':[{'Type':'bind','Source':'/a','Target':'/" \
+          "a'}]}}"
+
+static struct world w;
+static bool is_cut[NODES];
+
+static bool is_linked(UNUSED void *ctx, const struct id *node)
+{
+    for (size_t i = 0; i < NODES; i++)
+        if (id_equal(node, &w.nodes[i]))
+            return !is_cut[i];
+    return false;
+}
+
+static void cut(size_t node, bool is)
+{
+    is_cut[node] = is;
+    control_link_lost(w.control);
+    (void)world_settle(&w);
+}
+
+/* Only the nodes that have a link obey. */
+static void run(int seconds)
+{
+    struct store_iter it;
+
+    while (seconds-- > 0) {
+        STORE_EACH (&it, w.store, OBJECT_TASK, struct task, t) {
+            enum task_state to = MIN(t->desired_state, TASK_SHUTDOWN);
+
+            if (t->status.state >= TASK_ASSIGNED && t->status.state < to &&
+                is_linked(NULL, &t->node_id))
+                world_report(&w, t, to, 0);
+        }
+        world_advance(&w, SECOND);
+        (void)world_settle(&w);
+    }
+}
+
+/* NULL: the node has no fault. */
+static void report_fault(size_t node, enum condition_kind kind, const char *evidence)
+{
+    struct node_description d = store_node(w.store, &w.nodes[node])->description; /* borrows */
+
+    d.problems = (struct node_problems){ 0 };
+    if (evidence != NULL)
+        assert_non_null(condition_add(&d.problems.faults, kind, evidence));
+    assert_int_equal(
+        control_reported(w.control, &w.nodes[node], &(struct report){ .description = &d }, w.now),
+        0);
+    fields_deinit(&node_problems_type, &d.problems);
+    (void)world_settle(&w);
+}
+
+static const struct condition *condition_of(size_t node)
+{
+    return condition_worst(&store_node(w.store, &w.nodes[node])->status.conditions);
+}
+
+static struct id create(const char *json)
+{
+    char named[512];
+    struct id id;
+
+    (void)snprintf(named, sizeof(named), "'Name':'s%zu',%s", store_count(w.store, OBJECT_SERVICE),
+                   json);
+    assert_int_equal(create_from(&w, named, &id), 0);
+    return id;
+}
+
+static const struct task *task_on(size_t node, const struct id *service)
+{
+    struct store_iter it;
+
+    STORE_EACH_OF_SERVICE (&it, w.store, service, t)
+        if (task_is_live(t) && id_equal(&t->node_id, &w.nodes[node]))
+            return t;
+    return NULL;
+}
+
+static int set_up(UNUSED void **state)
+{
+    memset(is_cut, 0, sizeof(is_cut));
+    world_init(&w, NODES);
+    control_set_linked(w.control, is_linked);
+    return 0;
+}
+
+static int tear_down(UNUSED void **state)
+{
+    world_deinit(&w);
+    return 0;
+}
+
+TEST(test_without_a_link_only_harmless_tasks_that_never_ran_go_elsewhere)
+{
+    struct id old = create(THREE), web, db, later;
+
+    run(10);
+    cut(2, true);
+    web = create(THREE);
+    db = create(WITH_DATA);
+    run(8);
+    assert_null(condition_of(2));
+    assert_non_null(task_on(2, &web));
+    run(5);
+    assert_true(change_doctor_says(&w, "no link since"));
+    assert_int_equal(world_count(&w, &web, TASK_RUNNING), 3);
+    assert_null(task_on(2, &web));
+    later = create("'Mode':{'Global':{}}");
+    assert_int_equal(update_from(&w, &web, "'TaskTemplate':{'ForceUpdate':1}"), 0);
+    run(400);
+    assert_outcome(&w, &web, "done");
+    assert_int_equal(task_on(2, &later)->status.state, TASK_PENDING);
+    assert_non_null(task_on(2, &old));
+    assert_int_equal(world_live(&w, &db), 3); /* it may be writing there */
+    assert_true(why_says(&w, &db, "no link since"));
+}
+
+TEST(test_a_condition_that_lasts_writes_nothing_also_under_a_new_leader)
+{
+    uint64_t index;
+
+    cut(2, true);
+    run(20);
+    index = w.index;
+    run(100);
+    change_leader(&w);
+    run(100);
+    assert_int_equal(w.index, index);
+}
+
+TEST(test_nothing_moves_while_most_nodes_look_sick)
+{
+    struct id web;
+
+    cut(1, true);
+    web = create(THREE);
+    run(5);
+    cut(2, true);
+    run(60);
+    assert_non_null(task_on(1, &web));
+    assert_int_equal(world_live(&w, &web), 3);
+    cut(2, false);
+    run(2);
+    assert_null(task_on(1, &web));
+}
+
+TEST(test_running_tasks_leave_a_bad_disk_late_and_only_for_a_successor)
+{
+    struct id web = create(THREE), db = create(WITH_DATA);
+    struct id each = create(THREE ",'TaskTemplate':{'Placement':{'MaxReplicas':1}}");
+
+    run(10);
+    report_fault(2, CONDITION_DISK, "read-only");
+    run(290);
+    assert_non_null(task_on(2, &web));
+    run(2000);
+    assert_null(task_on(2, &web));
+    assert_int_equal(world_count(&w, &web, TASK_RUNNING), 3);
+    assert_non_null(task_on(2, &db));
+    assert_non_null(task_on(2, &each));
+    report_fault(2, CONDITION_DISK, NULL);
+    assert_int_equal(world_live(&w, &each), 3);
+}
+
+TEST(test_a_node_that_has_recovered_is_avoided_for_longer_after_each_relapse)
+{
+    struct id web, everywhere;
+    wall_ns since = w.now.wall;
+
+    for (int i = 0; i < 2; i++) {
+        report_fault(2, CONDITION_DISK, "hangs");
+        report_fault(2, CONDITION_DISK, NULL);
+        run(50);
+    }
+    web = create(THREE);
+    everywhere = create("'Mode':{'Global':{}}");
+    run(60);
+    assert_null(task_on(2, &web));
+    assert_int_equal(world_count(&w, &everywhere, TASK_RUNNING), 3);
+    assert_true(condition_of(2)->is_over);
+    assert_int_equal(condition_of(2)->since, since);
+    run(20);
+    assert_null(condition_of(2));
+}
+
+TEST(test_failed_starts_count_only_if_the_service_runs_elsewhere)
+{
+    for (size_t i = 0; i < 6; i++) {
+        struct id web = create(THREE);
+
+        assert_null(condition_of(2));
+        if (i >= 3)
+            world_report(&w, task_on(0, &web), TASK_RUNNING, 0);
+        (void)world_settle(&w);
+        world_report(&w, task_on(2, &web), TASK_REJECTED, 0);
+        (void)world_settle(&w);
+    }
+    assert_true(change_doctor_says(&w, "starts fail since"));
+}
+
+TEST(test_the_clock_that_differs_from_most_is_wrong_even_that_of_the_leader)
+{
+    for (size_t i = 0; i < NODES; i++)
+        control_saw_clock(w.control, &w.nodes[i], w.now.wall - (i == 0 ? 0 : 3600 * SECOND), w.now);
+    run(1);
+    assert_string_equal(condition_of(0)->evidence, "it is 3600 s ahead of the other nodes");
+    assert_null(condition_of(1));
+    assert_null(condition_of(2));
+}
+
+int main(void)
+{
+#define CASE(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
+    const struct CMUnitTest tests[] = {
+        CASE(test_without_a_link_only_harmless_tasks_that_never_ran_go_elsewhere),
+        CASE(test_a_condition_that_lasts_writes_nothing_also_under_a_new_leader),
+        CASE(test_nothing_moves_while_most_nodes_look_sick),
+        CASE(test_running_tasks_leave_a_bad_disk_late_and_only_for_a_successor),
+        CASE(test_a_node_that_has_recovered_is_avoided_for_longer_after_each_relapse),
+        CASE(test_failed_starts_count_only_if_the_service_runs_elsewhere),
+        CASE(test_the_clock_that_differs_from_most_is_wrong_even_that_of_the_leader),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

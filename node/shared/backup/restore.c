@@ -2,6 +2,8 @@
  * manager. */
 #include "node/shared/backup/restore.h"
 
+#include <stdlib.h>
+
 static int make_only_manager(struct transaction *t, const struct node *n, uint64_t raft_id)
 {
     struct manager_status manager = { .raft_id = raft_id, .reachability = REACHABILITY_REACHABLE };
@@ -11,6 +13,7 @@ static int make_only_manager(struct transaction *t, const struct node *n, uint64
         manager.addr = n->description.link_addrs.items[0];
     changed.spec.role = ROLE_MANAGER;
     changed.manager = &manager;
+    changed.description.volumes.is_stale = true;
     return transaction_update(t, OBJECT_NODE, node_object(&changed));
 }
 
@@ -22,6 +25,7 @@ static int make_worker(struct transaction *t, const struct node *n)
 
     changed.spec.role = ROLE_WORKER;
     changed.manager = NULL;
+    changed.description.volumes.is_stale = true;
     if (n->status.state == NODE_READY)
         changed.status.message = unconfirmed;
     return transaction_update(t, OBJECT_NODE, node_object(&changed));
@@ -36,7 +40,8 @@ static int raise_epoch(struct transaction *t, const struct cluster *c)
     return transaction_update(t, OBJECT_CLUSTER, cluster_object(&changed));
 }
 
-/* The evidence for a deletion is as old as the backup, and the newer data may be lost by now. */
+/* The evidence for a deletion is as old as the backup, and the newer data may be lost by now. So is the
+ * final sync of a move, after which the tasks may have run at the source again. */
 static int withdraw_deletions(struct transaction *t, const struct volume *v)
 {
     struct volume changed;
@@ -45,6 +50,11 @@ static int withdraw_deletions(struct transaction *t, const struct volume *v)
     if (rc < 0)
         return rc;
     volume_keep_leftovers(&changed);
+    if (changed.move != NULL && !changed.move->is_failover && !volume_is_adopting(v)) {
+        fields_deinit(&volume_move_type, changed.move);
+        free(changed.move);
+        changed.move = NULL;
+    }
     rc = transaction_update(t, OBJECT_VOLUME, volume_object(&changed));
     fields_deinit(&volume_type, &changed);
     return rc;
@@ -73,7 +83,7 @@ int restore_prepare(struct store *s, const struct id *self, uint64_t raft_id, wa
             break;
     }
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
-        if (rc == 0 && v->leftovers.count + v->ancestors.count > 0)
+        if (rc == 0 && (v->move != NULL || v->leftovers.count + v->ancestors.count > 0))
             rc = withdraw_deletions(&t, v);
     if (rc == 0 && store_count(s, OBJECT_MAINTENANCE) > 0 && store_the_cluster(s) != NULL)
         rc = raise_epoch(&t, store_the_cluster(s));

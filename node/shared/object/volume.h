@@ -51,9 +51,10 @@ FIELDS_STRUCT(volume, VOLUME_FIELDS);
     X(S, 5, BOOL, ANY, is_removed, NULL, OPTIONAL)  /* on request, since the daemon's start */
 FIELDS_STRUCT(node_volume, NODE_VOLUME_FIELDS);
 
-#define NODE_VOLUMES_FIELDS(X, S)                                                        \
-    X(S, 1, LIST, OF(node_volume, NODE_VOLUMES_MAX), list, NULL, OPTIONAL) /* by name */ \
-    X(S, 2, BOOL, ANY, is_complete, NULL, OPTIONAL) /* what the list lacks is not there */
+#define NODE_VOLUMES_FIELDS(X, S)                                                          \
+    X(S, 1, LIST, OF(node_volume, NODE_VOLUMES_MAX), list, NULL, OPTIONAL) /* by name */   \
+    X(S, 2, BOOL, ANY, is_complete, NULL, OPTIONAL) /* what the list lacks is not there */ \
+    X(S, 3, BOOL, ANY, is_stale, NULL, OPTIONAL)    /* managers: from before an outage or restore */
 FIELDS_STRUCT(node_volumes, NODE_VOLUMES_FIELDS);
 
 /* A claim as it was when the task got its node, or was found running there. */

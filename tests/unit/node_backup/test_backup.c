@@ -187,6 +187,27 @@ TEST(test_retention_removes_only_the_oldest_backups_of_this_node)
 
 #define WITH_BACKUP(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 
+TEST(test_a_restore_withdraws_moves_and_deletions)
+{
+    struct volume_leftover discard = {
+        .copy_id = self, .node_id = other, .action = COPY_RECEIVE, .discards = true
+    };
+    struct volume_move move = { .id = self, .copy = { .id = self, .node_id = other } };
+    const struct volume v = {
+        .id = self, .name = (char[]){ "a" }, .move = &move, .leftovers = { &discard, 1 }
+    };
+    struct transaction t = { .at = NOW };
+    struct store_changes changes;
+
+    assert_int_equal(transaction_create(&t, OBJECT_VOLUME, volume_object(&v)), 0);
+    assert_int_equal(store_apply(store, store_applied(store) + 1, &t, &changes, NULL), 0);
+    fields_deinit(&transaction_type, &t);
+    assert_int_equal(restore_prepare(store, &self, 9, NOW), 0);
+    assert_null(store_volume(store, &self)->move);
+    assert_false(store_volume(store, &self)->leftovers.items[0].discards);
+    assert_true(store_node(store, &other)->description.volumes.is_stale);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -196,6 +217,7 @@ int main(void)
         WITH_BACKUP(test_the_keys_must_be_those_of_the_node),
         WITH_BACKUP(test_a_restore_leaves_one_manager_and_never_repeats_a_version),
         WITH_BACKUP(test_a_restore_ends_an_upgrade_or_reboot),
+        WITH_BACKUP(test_a_restore_withdraws_moves_and_deletions),
         WITH_BACKUP(test_retention_removes_only_the_oldest_backups_of_this_node),
     };
 

@@ -158,6 +158,9 @@ TEST(test_moved_data_expires_only_while_a_holder_continues_it)
     hear(third, CONTROL_LEFT);
     assert_false(may_go(holder, moved, DELETION_EXPIRED));
     hear(third, CONTROL_ALIVE);
+    assert_false(may_go(holder, moved, DELETION_EXPIRED));
+    list(third, "a");
+    assert_true(may_go(holder, moved, DELETION_EXPIRED));
     list_volume(&w, third, NULL);
     list(third, "a"); /* other data */
     assert_false(may_go(holder, moved, DELETION_EXPIRED));

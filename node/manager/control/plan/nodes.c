@@ -128,6 +128,9 @@ static void set_state(struct plan *p, const struct id *id, enum node_state state
         return;
     n->status.state = state;
     n->status.since = p->now.wall;
+    /* It may return with another disk, and is ready before it has listed that. */
+    if (state == NODE_DOWN)
+        n->description.volumes.is_stale = true;
     if (n->manager != NULL)
         n->manager->reachability =
             state == NODE_READY ? REACHABILITY_REACHABLE : REACHABILITY_UNREACHABLE;

@@ -15,7 +15,8 @@ bool volume_is_superseded(const struct store *s, const struct node_volume *kept)
         name.how == KEPT_MOVED ? object_volume(store_find_name(s, OBJECT_VOLUME, name.of)) : NULL;
     const struct node *holder = v == NULL ? NULL : store_node(s, &v->node_id);
 
-    if (holder == NULL || holder->status.state != NODE_READY || v->state != VOLUME_BOUND ||
+    if (holder == NULL || holder->status.state != NODE_READY ||
+        holder->description.volumes.is_stale || v->state != VOLUME_BOUND ||
         node_copy(holder, v->name) == NULL || v->move != NULL ||
         (v->backup.job != NULL && v->backup.job->step >= BACKUP_FETCHING))
         return false;
@@ -78,8 +79,8 @@ static int collect(const struct store *s, const struct node *n, struct volume_ne
         bool holds = id_equal(&v->node_id, &n->id),
              is_busy = v->move != NULL || v->backup.job != NULL;
 
-        if (rc == 0 && (holds || is_busy || node_copy(n, v->name) != NULL ||
-                        volume_has_leftover_on(v, &n->id)))
+        if (rc == 0 && (holds || is_busy || !n->description.volumes.is_complete ||
+                        node_copy(n, v->name) != NULL || volume_has_leftover_on(v, &n->id)))
             rc = add(all, (struct volume_need){ .name = v->name,
                                                 .has_standby = holds && v->standby != NULL,
                                                 .has_backups = holds && v->backup.settings != NULL,
@@ -93,11 +94,17 @@ static int collect(const struct store *s, const struct node *n, struct volume_ne
     return rc < 0 ? rc : note_services(s, all);
 }
 
+static bool is_known(const struct node_volumes *all)
+{
+    return !all->is_stale && (all->is_complete || all->list.count > 0);
+}
+
 int volume_needs_of_node(const struct store *s, const struct id *node, struct volume_needs *out)
 {
     const struct node *n = store_node(s, node);
     struct volume_need_list all = { 0 };
-    int rc = n == NULL ? ERR_NOT_FOUND : collect(s, n, &all);
+    int rc =
+        n == NULL || !is_known(&n->description.volumes) ? ERR_UNAVAILABLE : collect(s, n, &all);
     size_t count = 0;
 
     for (size_t i = 0; i < all.count; i++)

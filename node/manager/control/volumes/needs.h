@@ -6,7 +6,8 @@
 #include "node/manager/control/plan/plan.h"
 #include "node/shared/object/deletion.h"
 
-/* *out comes zeroed, and is to be freed after errors too.  ERR_NOT_FOUND, -ENOMEM */
+/* *out comes zeroed, and is to be freed after errors too.
+ *   ERR_UNAVAILABLE: the node has yet to list its volumes; -ENOMEM */
 NODISCARD int volume_needs_of_node(const struct store *s, const struct id *node,
                                    struct volume_needs *out);
 

@@ -22,8 +22,8 @@ link=${link#*&& }
 link=${link%% && :*}
 
 missed=0 total=0
-one() { # id file edit meaning
-    local id=$1 file=$2 edit=$3 meaning=$4 found
+one() { # id file edit meaning setting
+    local id=$1 file=$2 edit=$3 meaning=$4 setting=$5 found
     total=$((total + 1))
     mkdir -p "$work/$(dirname "$file")"
     sed "$edit" "$file" >"$work/$file"
@@ -34,7 +34,7 @@ one() { # id file edit meaning
     fi
     "${cc[@]}" -I"$source" -c "$work/$file" -o "$work/bug.o"
     (cd "$build" && eval "${link/ -o sim_cluster / $work/bug.o -o $work/sim_cluster }")
-    if found=$("$work/sim_cluster" --once --seed 1 --count "$seeds" --seconds "$seconds" "${sets[@]}" 2>&1); then
+    if found=$("$work/sim_cluster" --once --seed 1 --count "$seeds" --seconds "$seconds" "${sets[@]}" ${setting:+--set "$setting"} 2>&1); then
         found="NOT NOTICED"
         missed=$((missed + 1))
     else
@@ -47,11 +47,11 @@ wanted=" $* "
 while IFS= read -r line; do
     case $line in
     '## '*)
-        read -r _ id file <<<"$line"
+        read -r _ id file setting <<<"$line"
         IFS= read -r edit
         IFS= read -r meaning
         if [ $# -eq 0 ] || [[ $wanted == *" $id "* ]]; then
-            one "$id" "$file" "$edit" "$meaning"
+            one "$id" "$file" "$edit" "$meaning" "$setting"
         fi
         ;;
     esac

@@ -333,6 +333,7 @@ void check_changes(struct daemon *d, const struct store_changes *changes)
             if (c->kind == OBJECT_TASK && c->before != NULL && c->after != NULL)
                 check_task(w, object_task(c->before), object_task(c->after));
         }
+        lineage_on_store(w, manager_store(d->member->manager));
         check_change_rules(w, manager_store(d->member->manager), changes);
     }
     compare_store(d, changes);

@@ -1,8 +1,8 @@
-/* chaos/sim/cluster/copier.c - Carries out the commands of moves as node/worker/volumes does, without files.
+/* chaos/sim/cluster/copier.c - Carries out the commands for copies as node/worker/volumes does, without files.
  *
  * A command has a beginning and, a random time later, an end. Faults come in between, and the adversary
  * also aims at that time. A pass carries what the volume had at its beginning. Commands are lost with the
- * daemon; struct sim_copy stays. No user asks for standby copies or backups. */
+ * daemon; struct sim_copy stays. No user asks for backups of volumes. */
 #include "node/worker/volumes/copier.h"
 
 #include <errno.h>
@@ -11,6 +11,8 @@
 #include "base/check.h"
 #include "base/collections/omap_records.h"
 #include "base/err.h"
+#include "base/sys/clock.h"
+#include "base/sys/file.h"
 #include "base/unconst.h"
 #include "chaos/sim/cluster/sim.h"
 
@@ -64,6 +66,7 @@ static int send_pass(const struct copier *c, const struct job *j)
     const struct copier *other = to == NULL || to->daemon == NULL ? NULL : to->daemon->copier;
     const struct job *receiver = other == NULL ? NULL : job_of_copy(other, &command->copy_id);
     struct sim_copy *copy;
+    uint64_t before;
 
     if (other == NULL || !computer_reaches(c->computer, to) || !computer_reaches(to, c->computer))
         return ERR_UNAVAILABLE;
@@ -75,21 +78,36 @@ static int send_pass(const struct copier *c, const struct job *j)
     if (command->action == COPY_SEND_LIVE)
         return 0; /* the final sync replaces all of it */
     copy = copy_on(to, &command->copy_id);
+    before = copy->staged == STAGED_COMPLETE && !copy->is_given_up ? copy->content : 0;
     copy->staged = STAGED_COMPLETE;
     copy->content = j->content;
+    to->world->result.tallies[TALLY_REFRESHES] += command->action == COPY_SEND_FROZEN;
+    check_deleted(to, "a copy that is overwritten", before, to->world->clock.now);
     return 0;
 }
 
-/* `is_taken`: whether the volume that gets the data has any. */
-static int set_aside(struct sim_volume *v, bool *is_taken)
+static struct path kept_name(const struct sim_copy *copy, const char *how)
 {
-    if (v->content == 0)
-        return 0;
-    if (*is_taken)
-        return -ENOTEMPTY;
-    *is_taken = true;
-    v->content = 0;
-    return 0;
+    return path_of("%s.%s-%.8s", copy->volume, how, copy->id.text);
+}
+
+static int set_aside(struct computer *c, const struct sim_copy *copy, const char *how)
+{
+    struct sim_volume *v = volume_on(c, copy->volume);
+    int rc = v->content == 0 ? 0 : kept_add(c, kept_name(copy, how).text, v->content);
+
+    if (rc == 0)
+        v->content = 0;
+    return rc;
+}
+
+static int keep_staged(struct computer *c, struct sim_copy *copy)
+{
+    int rc = kept_add(c, kept_name(copy, "copied").text, copy->content);
+
+    if (rc == 0)
+        copy->staged = STAGED_INSTALLED;
+    return rc;
 }
 
 static int install(struct computer *c, const char *name, struct sim_copy *copy)
@@ -99,7 +117,7 @@ static int install(struct computer *c, const char *name, struct sim_copy *copy)
 
     if (copy->staged == STAGED_INSTALLED)
         return 0;
-    rc = volume_is_written(c, name) ? ERR_IN_USE : set_aside(v, &copy->has_diverged);
+    rc = volume_is_written(c, name) ? ERR_IN_USE : set_aside(c, copy, "diverged");
     if (rc < 0)
         return rc;
     v->content = copy->content;
@@ -124,29 +142,36 @@ static int retire(struct computer *c, const struct copy_command *command, struct
 {
     bool diverges = command->action == COPY_DIVERGE;
 
-    if (diverges && (copy->staged == STAGED_COMPLETE || copy->has_copied)) {
-        copy->staged = STAGED_INSTALLED;
-        copy->has_copied = true;
+    if (diverges && copy->staged == STAGED_COMPLETE)
+        return keep_staged(c, copy);
+    if (diverges && omap_get(&c->kept, slice_of_str(kept_name(copy, "copied").text)) != NULL)
         return 0;
-    }
     if (volume_is_written(c, command->volume))
         return ERR_IN_USE;
-    if (set_aside(volume_on(c, command->volume),
-                  diverges ? &copy->has_diverged : &copy->has_moved) == 0)
+    if (set_aside(c, copy, diverges ? "diverged" : "moved") == 0)
         volume_vacate(c, command->volume);
     return 0;
 }
 
 static bool sends(const struct copy_command *command)
 {
-    return command->action == COPY_SEND_LIVE || command->action == COPY_SEND_LAST;
+    return command->action >= COPY_SEND_LIVE && command->action <= COPY_SEND_FROZEN;
 }
 
 static int begin_work(struct computer *c, struct job *j)
 {
     const struct copy_command *command = &j->report.command;
-    const struct sim_copy *copy = copy_on(c, &command->copy_id);
+    struct sim_copy *copy = copy_on(c, &command->copy_id);
 
+    (void)snprintf(copy->volume, sizeof(copy->volume), "%s", command->volume);
+    if (command->discards && copy->condemned_at == 0)
+        copy->condemned_at = c->world->clock.now;
+    if (!str_is_empty(command->source) && copy->staged == STAGED_NOTHING) {
+        if (volume_is_written(c, command->source))
+            return ERR_IN_USE;
+        copy->content = volume_take(c, command->source);
+        copy->staged = copy->content == 0 ? STAGED_NOTHING : STAGED_COMPLETE;
+    }
     if (command->action == COPY_SEND_LAST && volume_is_written(c, command->volume))
         return ERR_IN_USE;
     if (sends(command))
@@ -158,19 +183,53 @@ static int begin_work(struct computer *c, struct job *j)
     return 0;
 }
 
-static int end_work(const struct copier *c, const struct job *j)
+static void delete_copy(struct computer *c, struct sim_copy *copy, mono_ns decided_at)
+{
+    bool counts = copy->staged == STAGED_COMPLETE && !copy->is_given_up;
+
+    copy->staged = STAGED_NOTHING;
+    check_deleted(c, "a copy", counts ? copy->content : 0, decided_at);
+}
+
+static int prepare(struct computer *c, struct copy_report *r, struct sim_copy *copy)
+{
+    r->lacks_copy =
+        deletion_refusal(&(struct deletion){
+            .cause = DELETION_COMMANDED, .own = copy->epoch, .other = r->command.epoch }) != NULL;
+    if (r->lacks_copy)
+        return ERR_CONFLICT;
+    if (!r->command.discards)
+        copy->epoch = MAX(copy->epoch, r->command.epoch);
+    else if (copy->staged == STAGED_COMPLETE)
+        delete_copy(c, copy, copy->condemned_at);
+    return 0;
+}
+
+static void sweep(struct computer *c, struct sim_copy *copy)
+{
+    if (deletion_refusal(&(struct deletion){ .is_worthless = copy->staged != STAGED_COMPLETE }) !=
+            NULL &&
+        keep_staged(c, copy) < 0)
+        return;
+    delete_copy(c, copy, c->world->clock.now);
+    *copy = (struct sim_copy){ .id = copy->id, .is_given_up = copy->is_given_up };
+}
+
+static int end_work(const struct copier *c, struct job *j)
 {
     const struct copy_command *command = &j->report.command;
     struct sim_copy *copy = copy_on(c->computer, &command->copy_id);
 
     if (sends(command))
         return send_pass(c, j);
+    if (command->action == COPY_KEEP) {
+        j->report.lacks_copy = copy->staged != STAGED_COMPLETE;
+        return 0;
+    }
     if (disk_fails(c->computer))
         return -EIO;
-    if (command->discards && copy->staged == STAGED_COMPLETE)
-        copy->staged = STAGED_NOTHING;
     if (command->action == COPY_RECEIVE)
-        return 0;
+        return prepare(c->computer, &j->report, copy);
     if (command->action == COPY_INSTALL)
         return install(c->computer, command->volume, copy);
     if (command->action == COPY_UNINSTALL)
@@ -194,6 +253,7 @@ static void finish(const struct copier *c, struct job *j)
     if (rc < 0 && command->action >= COPY_UNINSTALL)
         return; /* managers wait for these to succeed */
     j->report.has_ended = true;
+    j->report.taken_at = command->action == COPY_SEND_FROZEN ? clock_wall() : 0;
     j->report.error = unconst(rc == 0 ? "" : err_text(rc));
 }
 
@@ -246,7 +306,7 @@ static void begin(struct copier *c, const struct copy_command *command)
     j->serial = ++c->daemon->copy_jobs;
     j->is_wanted = true;
     list_push_back(&c->jobs, &j->link);
-    if (command->action == COPY_KEEP)
+    if (command->action == COPY_KEEP && command->epoch == 0)
         return;
     j->err = begin_work(c->computer, j);
     loop_after(&c->daemon->loop, takes, on_tick, c->daemon, j->serial);
@@ -290,10 +350,8 @@ void copier_command(struct copier *c, const struct copy_command_list *commands)
          n = omap_next(n)) {
         struct sim_copy *copy = omap_value(n);
 
-        if (job_of_copy(c, &copy->id) != NULL)
-            continue;
-        copy->has_copied = copy->has_copied || copy->staged == STAGED_COMPLETE;
-        copy->staged = STAGED_NOTHING;
+        if (job_of_copy(c, &copy->id) == NULL)
+            sweep(c->computer, copy);
     }
 }
 
@@ -333,4 +391,5 @@ int copier_serve(UNUSED const struct peer_call *call)
 void copies_deinit(struct computer *c)
 {
     omap_free_records(&c->copies);
+    omap_free_records(&c->kept);
 }

@@ -88,6 +88,12 @@ void joins_on_store(struct world *w, const struct store *s)
     note_secret(&w->joins->manager, &c->join.manager);
 }
 
+void joins_on_restore(struct world *w, const struct store *s)
+{
+    w->joins->version = 0;
+    joins_on_store(w, s);
+}
+
 void joins_on_node(struct world *w, const struct store *s, const struct node *added)
 {
     struct joiner *j;

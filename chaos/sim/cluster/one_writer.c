@@ -35,6 +35,8 @@ static void check_writers_on(const struct computer *at, struct computer *c,
         if (other == k || other->state != CONTAINER_RUNNING || its == NULL ||
             strcmp(its, name) != 0)
             continue;
+        if (at != c && c->world->recovery != NULL)
+            continue; /* its user goes on without waiting for the holder */
         if (at == c ? stops_first(c->world, &k->service)
                     : !volumes_were_unbound(c->world, name, MIN(k->epoch, other->epoch)))
             world_fail(c->world, "%u: two writers of %s: task %.6s starts while %.6s runs on %u",

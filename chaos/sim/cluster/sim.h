@@ -63,6 +63,7 @@ struct computer {
     struct omap sandboxes;  /* id -> struct sim_sandbox *, owned */
     struct sim_volume volumes[VOLUMES_MAX];
     struct omap copies; /* id -> struct sim_copy *, owned */
+    struct omap kept;   /* name -> struct sim_kept *, owned */
     struct omap images; /* names that are here */
     struct omap routes; /* backends that requests from here go to: services.c */
 };
@@ -142,7 +143,9 @@ struct world {
 
     struct checks *checks;
     struct change_rules *change_rules;
-    struct mix *mix; /* NULL: no such users */
+    struct mix *mix;           /* NULL: no such users */
+    struct recovery *recovery; /* the same */
+    struct lineage *lineage;
     struct joins *joins;
     struct operator* operators;
 };
@@ -199,11 +202,29 @@ void volume_vacate(struct computer *c, const char *name); /* its data has gone e
 bool volume_is_written(const struct computer *c, const char *name); /* by a running container */
 int volume_read(struct computer *c, const char *name, uint64_t *content); /* ERR_NOT_FOUND */
 const char *volumes_unsettled(const struct store *s);
+int kept_add(struct computer *c, const char *name, uint64_t content); /* -ENOTEMPTY */
+uint64_t volume_take(struct computer *c,
+                     const char *name); /* also a kept one; returns its content */
+bool volume_is_mounted(const struct computer *c, const char *name);
 void copies_deinit(struct computer *c);
 bool volumes_were_unbound(const struct world *w, const char *name, uint64_t epoch);
 int volumes_attach(struct computer *c, const struct container_spec *spec); /* ERR_NOT_FOUND */
 void volumes_unbound(struct world *w, const struct volume *v);             /* a user asks for it */
 void check_volumes(struct computer *c, const struct sim_container *k);     /* it starts */
+
+/* --- last_copy.c: a content is the number of a write, and includes the writes that it has followed */
+void lineage_init(struct world *w);
+void lineage_deinit(struct world *w);
+uint64_t lineage_write(struct world *w, uint64_t onto); /* returns the new content */
+void lineage_give_up(struct world *w, uint64_t content);
+void lineage_lose_disk(struct computer *c);
+void lineage_on_store(struct world *w, const struct store *s); /* of the leader */
+void check_deleted(struct computer *c, const char *what, uint64_t content, mono_ns decided_at);
+
+/* --- recovery.c: a user who protects data, loses machines and recovers */
+void recovery_narrow(struct cluster_options *o);
+void recovery_begin(struct world *w);
+void recovery_deinit(struct world *w);
 
 /* --- services.c */
 struct overlay_services *services_begin(struct daemon *d);
@@ -272,6 +293,7 @@ void joins_leave(struct computer *c); /* if it can be spared; it joins again lat
 void joins_deinit(struct world *w);
 void joins_tidy(struct world *w); /* one step in removing what failed commands have left */
 void joins_on_store(struct world *w, const struct store *s);
+void joins_on_restore(struct world *w, const struct store *s);
 void joins_on_node(struct world *w, const struct store *s, const struct node *added);
 void joins_on_grant(struct computer *c, const struct cert *cert);
 const char *joins_unsettled(const struct world *w, const struct store *s);

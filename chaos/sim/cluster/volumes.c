@@ -1,9 +1,11 @@
 /* chaos/sim/cluster/volumes.c - Volumes without files, and their rule: no task starts without the data
  * that its predecessors have written, unless a user has unbound it. */
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/check.h"
+#include "base/collections/omap_records.h"
 #include "base/err.h"
 #include "chaos/sim/cluster/sim.h"
 #include "runtime/volume/retired.h"
@@ -82,6 +84,38 @@ void volume_vacate(struct computer *c, const char *name)
     tell_watcher(c);
 }
 
+bool volume_is_mounted(const struct computer *c, const char *name)
+{
+    return find_user(c, name, /*must_run=*/false) != NULL;
+}
+
+int kept_add(struct computer *c, const char *name, uint64_t content)
+{
+    struct sim_kept *kept = omap_open_record(&c->kept, slice_of_str(name), sizeof(*kept));
+
+    CHECK(kept != NULL);
+    if (kept->content != 0)
+        return -ENOTEMPTY;
+    *kept = (struct sim_kept){ .content = content, .made_at = (wall_ns)c->world->clock.now };
+    (void)snprintf(kept->name, sizeof(kept->name), "%s", name);
+    tell_watcher(c);
+    return 0;
+}
+
+uint64_t volume_take(struct computer *c, const char *name)
+{
+    struct sim_kept *kept = omap_remove(&c->kept, slice_of_str(name));
+    uint64_t content = kept == NULL ? 0 : kept->content;
+
+    if (strchr(name, '.') == NULL) {
+        content = volume_on(c, name)->content;
+        volume_vacate(c, name);
+    }
+    free(kept);
+    tell_watcher(c);
+    return content;
+}
+
 int volumes_attach(struct computer *c, const struct container_spec *spec)
 {
     for (size_t i = 0; i < spec->mounts.count; i++) {
@@ -123,10 +157,12 @@ static void write_to(struct computer *c, const char *name, const struct sim_cont
 {
     struct sim_data *data = &c->world->data[number_of(name)];
 
-    volume_on(c, name)->content = ++data->writes;
+    volume_on(c, name)->content = lineage_write(c->world, volume_on(c, name)->content);
+    sim_trace_line(&c->world->trace, c->world->clock.now, "%u: content %llu in %s", c->index,
+                   (unsigned long long)volume_on(c, name)->content, name);
     if (is_superseded(data, k))
         return;
-    data->content = data->writes;
+    data->content = volume_on(c, name)->content;
     data->at = c;
     data->epoch = k->epoch;
 }
@@ -155,7 +191,8 @@ void check_volumes(struct computer *c, const struct sim_container *k)
 
         if (data->at != NULL && content == data->content)
             w->result.tallies[TALLY_MOVED_STARTS] += data->at != c;
-        else if (data->at != NULL && !is_superseded(data, k) && !is_unbound(data, data->epoch))
+        else if (data->at != NULL && w->recovery == NULL && !is_superseded(data, k) &&
+                 !is_unbound(data, data->epoch))
             world_fail(w, "%u: task %.6s starts with %s %s, which was last written on %u", c->index,
                        k->task.text, content == 0 ? "an empty" : "an old copy of", name,
                        data->at->index);
@@ -172,6 +209,9 @@ const char *volumes_unsettled(const struct store *s)
         if (v->move != NULL || v->leftovers.count > 0)
             return v->move != NULL ? "the move of a volume does not end"
                                    : "a node does not put its old copy of a volume aside";
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        if (n->description.volumes.is_stale)
+            return "a node does not list its volumes again";
     return NULL;
 }
 
@@ -180,6 +220,7 @@ const char *volumes_unsettled(const struct store *s)
 struct listing {
     uv_work_t req;
     struct sim_volume volumes[VOLUMES_MAX];
+    const struct computer *computer;
     void (*each)(void *owner, const struct volume_info *volume);
     runtime_done done;
     void *owner;
@@ -200,6 +241,11 @@ static void on_listed(uv_work_t *req, UNUSED int status)
             l->each(l->owner,
                     &(struct volume_info){ .name = name, .created = l->volumes[i].made_at });
     }
+    for (const struct omap_node *n = omap_first(&l->computer->kept); n != NULL; n = omap_next(n)) {
+        const struct sim_kept *kept = omap_value(n);
+
+        l->each(l->owner, &(struct volume_info){ .name = kept->name, .created = kept->made_at });
+    }
     l->done(l->owner, 0, "");
     free(l);
 }
@@ -218,7 +264,7 @@ void runtime_volume_list(struct runtime *rt,
     struct listing *l = calloc(1, sizeof(*l));
 
     CHECK(l != NULL);
-    *l = (struct listing){ .each = each, .done = done, .owner = owner };
+    *l = (struct listing){ .computer = d->computer, .each = each, .done = done, .owner = owner };
     memcpy(l->volumes, d->computer->volumes, sizeof(l->volumes));
     loop_work(&d->loop, LISTING_NS, &l->req, nothing, on_listed);
 }

@@ -23,13 +23,21 @@ struct sim_copy {
     struct id id;
     enum { STAGED_NOTHING, STAGED_COMPLETE, STAGED_INSTALLED } staged;
     uint64_t content;
-    /* The volumes NAME.moved-ID, NAME.diverged-ID and NAME.copied-ID have data. */
-    bool has_moved, has_diverged, has_copied;
+    uint64_t epoch; /* as in staging.h */
+    char volume[4];
+    mono_ns condemned_at; /* when the first command to discard it arrived */
+    bool is_given_up;     /* by a user */
+};
+
+/* A volume NAME.moved-ID, NAME.diverged-ID or NAME.copied-ID. */
+struct sim_kept {
+    char name[32];
+    uint64_t content;
+    wall_ns made_at;
 };
 
 /* What tasks have written to the volumes of one name. */
 struct sim_data {
-    uint64_t writes;
     uint64_t content;          /* the last write that counts, .. */
     const struct computer *at; /* .. where it was made (NULL: there is none) .. */
     uint64_t epoch;            /* .. and under which claim */

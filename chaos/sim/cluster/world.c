@@ -190,6 +190,7 @@ static void computer_init(struct world *w, unsigned index)
     omap_init(&c->stored);
     omap_init(&c->sandboxes);
     omap_init(&c->copies);
+    omap_init(&c->kept);
     omap_init(&c->images);
     omap_init(&c->routes);
     list_init(&c->containers);
@@ -203,6 +204,8 @@ static struct world *world_new(const struct cluster_options *o)
 
     CHECK(w != NULL);
     w->options = *o;
+    recovery_narrow(&w->options);
+    o = &w->options;
     prng_init(&root, o->seed);
     w->adversary = prng_fork(&root, "adversary");
     w->workload = prng_fork(&root, "workload");
@@ -225,6 +228,7 @@ static struct world *world_new(const struct cluster_options *o)
     checks_init(w);
     change_rules_init(w);
     joins_init(w);
+    lineage_init(w);
     operators_init(w);
     set_log(w);
     return w;
@@ -252,6 +256,8 @@ static void world_free(struct world *w)
     operators_deinit(w);
     joins_deinit(w);
     mix_deinit(w);
+    recovery_deinit(w);
+    lineage_deinit(w);
     change_rules_deinit(w);
     checks_deinit(w);
     set_log(NULL);
@@ -387,6 +393,7 @@ void cluster_world_run(const struct cluster_options *o, struct cluster_result *o
     CHECK(randombytes_set_implementation(&simulated_random) == 0);
     CHECK(sodium_init() >= 0);
     w = world_new(o);
+    o = &w->options;
     give_birth(w);
     w->calm_since = w->clock.now;
     w->net.loss = (double)o->loss / 1000;
@@ -394,6 +401,7 @@ void cluster_world_run(const struct cluster_options *o, struct cluster_result *o
     on_check(w, 0);
     operators_begin(w);
     mix_begin(w);
+    recovery_begin(w);
     for (unsigned i = w->founder_count; i < w->computer_count; i++)
         joins_begin(&w->computers[i], o->duration_ms * 3 / 4);
     adversary_begin(w);

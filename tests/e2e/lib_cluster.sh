@@ -234,7 +234,8 @@ daemon_run() { # HOST [OPTION..]
     esac
 }
 
-daemon_kill() { kill -9 "$(cat "$WORK/$1/pid")" 2>/dev/null || true; }
+# Both wait for the exit: a killed daemon holds the lock of its state until its writes to the disk end.
+daemon_kill() { ended "$(cat "$WORK/$1/pid")" || daemon_stop "$1" KILL; }
 daemon_stop() { # HOST [SIGNAL]
     local pid
     pid=$(cat "$WORK/$1/pid")

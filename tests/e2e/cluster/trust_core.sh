@@ -8,7 +8,6 @@ need
 ulimit -c unlimited 2>/dev/null || skip "core dumps cannot be allowed here"
 cluster_up 1
 daemon_kill 1
-within 10 ended "$(cat "$WORK/1/pid")" || fail "the daemon does not end"
 
 # crash READY COMMAND..: ends the command by a signal once READY succeeds; true if there is a core dump
 crash() {

@@ -73,7 +73,6 @@ expect_exit 0 c unpause stays
 
 say "== The daemon goes and comes back"
 daemon_kill 1
-within 5 ended "$(cat "$WORK/1/pid")"
 expect_exit 0 c logs --offline --state-dir "$WORK/1/state" stays
 expect_match up
 expect_exit 0 c logs --offline --state-dir "$WORK/1/state" --since 1s stays

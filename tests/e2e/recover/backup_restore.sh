@@ -81,7 +81,6 @@ expect_within 60 has_rows 2
 
 say "-- It survives a restart, and a new manager gets the state"
 daemon_kill 4
-within 20 ended "$(cat "$WORK/4/pid")" || fail "the daemon does not stop"
 daemon_start 4
 within 30 leads 4 4 || fail "no leader after the restart"
 expect_exit 0 shoal 4 node rm --force h1

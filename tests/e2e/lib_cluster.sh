@@ -15,12 +15,12 @@ say() { printf '%s\n' "$*"; }
 skip() { say "skipped: $*"; exit 77; }
 fail() {
     local log
-    printf 'FAILED: %s\n' "$*" >&2
     for log in "$WORK"/*/log; do
         [ -s "$log" ] || continue
         printf -- '--- %s\n' "$log" >&2
         tail -n 15 "$log" >&2
     done
+    printf 'FAILED: %s\n' "$*" >&2
     exit 1
 }
 

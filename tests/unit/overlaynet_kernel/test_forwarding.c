@@ -10,6 +10,7 @@
 #include "base/sys/file.h"
 #include "overlaynet/kernel/netlink.h"
 #include "overlaynet/kernel/settings.h"
+#include "tests/support/skip.h"
 #include "tests/support/unit.h"
 
 #define FORWARDS4(ifname) "ipv4/conf/" ifname "/forwarding"
@@ -39,10 +40,8 @@ static void add_interface(const char *name)
 /* It has the interfaces lan and wan.7, and forwards nothing. */
 static void enter_new_host(void)
 {
-    if (unshare(CLONE_NEWNET) < 0) {
-        print_message("skipped: needs root and network namespaces\n");
-        skip();
-    }
+    if (unshare(CLONE_NEWNET) < 0)
+        SKIP("needs root and network namespaces");
     set(FORWARDS4("all"), 1); /* only a change resets what the namespace has inherited */
     set(FORWARDS4("all"), 0);
     set(FORWARDS6("all"), 0);

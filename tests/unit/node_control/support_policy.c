@@ -95,3 +95,17 @@ bool why_says(struct world *w, const struct id *service, const char *text)
     fields_deinit(&service_why_type, &why);
     return found;
 }
+
+void report_fault(struct world *w, size_t node, enum condition_kind kind, const char *evidence)
+{
+    struct node_description d = store_node(w->store, &w->nodes[node])->description; /* borrows */
+
+    d.problems = (struct node_problems){ 0 };
+    if (evidence != NULL)
+        assert_non_null(condition_add(&d.problems.faults, kind, evidence));
+    assert_int_equal(control_reported(w->control, &w->nodes[node],
+                                      &(struct report){ .description = &d }, w->now),
+                     0);
+    fields_deinit(&node_problems_type, &d.problems);
+    (void)world_settle(w);
+}

@@ -16,4 +16,7 @@ void change_leader(struct world *w);
 void set_node(struct world *w, size_t node, enum availability to);
 bool why_says(struct world *w, const struct id *service, const char *text);
 
+/* With `evidence` NULL, the node has no fault. Settles. */
+void report_fault(struct world *w, size_t node, enum condition_kind kind, const char *evidence);
+
 #endif /* TESTS_UNIT_NODE_CONTROL_SUPPORT_POLICY_H */

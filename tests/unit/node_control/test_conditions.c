@@ -48,21 +48,6 @@ static void run(int seconds)
     }
 }
 
-/* NULL: the node has no fault. */
-static void report_fault(size_t node, enum condition_kind kind, const char *evidence)
-{
-    struct node_description d = store_node(w.store, &w.nodes[node])->description; /* borrows */
-
-    d.problems = (struct node_problems){ 0 };
-    if (evidence != NULL)
-        assert_non_null(condition_add(&d.problems.faults, kind, evidence));
-    assert_int_equal(
-        control_reported(w.control, &w.nodes[node], &(struct report){ .description = &d }, w.now),
-        0);
-    fields_deinit(&node_problems_type, &d.problems);
-    (void)world_settle(&w);
-}
-
 static const struct condition *condition_of(size_t node)
 {
     return condition_worst(&store_node(w.store, &w.nodes[node])->status.conditions);
@@ -163,7 +148,7 @@ TEST(test_running_tasks_leave_a_bad_disk_late_and_only_for_a_successor)
     struct id each = create(THREE ",'TaskTemplate':{'Placement':{'MaxReplicas':1}}");
 
     run(10);
-    report_fault(2, CONDITION_DISK, "read-only");
+    report_fault(&w, 2, CONDITION_DISK, "read-only");
     run(290);
     assert_non_null(task_on(2, &web));
     run(2000);
@@ -171,7 +156,7 @@ TEST(test_running_tasks_leave_a_bad_disk_late_and_only_for_a_successor)
     assert_int_equal(world_count(&w, &web, TASK_RUNNING), 3);
     assert_non_null(task_on(2, &db));
     assert_non_null(task_on(2, &each));
-    report_fault(2, CONDITION_DISK, NULL);
+    report_fault(&w, 2, CONDITION_DISK, NULL);
     assert_int_equal(world_live(&w, &each), 3);
 }
 
@@ -181,8 +166,8 @@ TEST(test_a_node_that_has_recovered_is_avoided_for_longer_after_each_relapse)
     wall_ns since = w.now.wall;
 
     for (int i = 0; i < 2; i++) {
-        report_fault(2, CONDITION_DISK, "hangs");
-        report_fault(2, CONDITION_DISK, NULL);
+        report_fault(&w, 2, CONDITION_DISK, "hangs");
+        report_fault(&w, 2, CONDITION_DISK, NULL);
         run(50);
     }
     web = create(THREE);

@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "node/manager/control/explain/volumes.h"
+#include "node/manager/control/volumes/needs.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_explain.h"
 #include "tests/unit/node_control/support_volume.h"
@@ -490,7 +491,7 @@ static void test_a_failed_move_discards_its_copy_only_if_the_source_is_up(UNUSED
 
 static void test_a_copy_whose_deletion_waits_is_kept_if_the_newer_data_is_lost(UNUSED void **state)
 {
-    enum { NOTHING, HOLDER_DOWN, MISSING, MADE_AGAIN, UNBOUND, CASES };
+    enum { NOTHING, HOLDER_DOWN, DISK_FAILS, MISSING, MADE_AGAIN, UNBOUND, CASES };
 
     for (int loss = 0; loss < CASES; loss++) {
         struct node_volume listed = { .name = (char[]){ "a" }, .made_at = 5, .size = 1 };
@@ -505,6 +506,8 @@ static void test_a_copy_whose_deletion_waits_is_kept_if_the_newer_data_is_lost(U
         set_down(l, new, true);
         set_node(&l->w, from, AVAILABILITY_PAUSE);
         set_down(l, from, loss == HOLDER_DOWN);
+        if (loss == DISK_FAILS)
+            report_fault(&l->w, from, CONDITION_DISK, "I/O error");
         listed.made_at += loss == MADE_AGAIN;
         list_volume(&l->w, &l->w.nodes[from], loss == MISSING ? NULL : &listed);
         if (loss == UNBOUND)
@@ -515,6 +518,41 @@ static void test_a_copy_whose_deletion_waits_is_kept_if_the_newer_data_is_lost(U
         (void)world_settle(&l->w);
         assert_false(has_command(l, old));
         assert_int_equal(l->disks[old][0].discards, loss == NOTHING);
+        world_deinit(&l->w);
+    }
+}
+
+TEST(test_what_a_move_has_left_does_not_expire_while_the_new_disk_fails)
+{
+    struct node_volume listed = { .name = (char[]){ "a" }, .made_at = 5, .size = 1 };
+    struct lab *l = &lab;
+    char kept[32];
+    size_t to;
+
+    lab_init(l);
+    to = (holder(l) + 1) % NODES;
+    assert_int_equal(request(l, REQUEST_MOVE, "a", to), 0);
+    (void)snprintf(kept, sizeof(kept), "a.moved-%.8s", claim_of(&l->w, "a")->move->copy.id.text);
+    assert_settled_on(l, to);
+    list_volume(&l->w, &l->w.nodes[to], &listed);
+    assert_true(volume_is_superseded(l->w.store, &(struct node_volume){ .name = kept }));
+    report_fault(&l->w, to, CONDITION_DISK, "I/O error");
+    assert_false(volume_is_superseded(l->w.store, &(struct node_volume){ .name = kept }));
+    world_deinit(&l->w);
+}
+
+TEST(test_no_volume_moves_to_a_node_that_cannot_start_its_task)
+{
+    for (size_t i = 1; i < NODES; i++) {
+        struct lab *l = &lab;
+        size_t from;
+
+        lab_init(l);
+        from = holder(l);
+        report_fault(&l->w, (from + i) % NODES, CONDITION_RUNTIME, "crun is gone");
+        assert_int_equal(request(l, REQUEST_MOVE, "a", (from + i) % NODES), ERR_CONFLICT);
+        set_node(&l->w, from, AVAILABILITY_DRAIN);
+        assert_settled_on(l, (from + NODES - i) % NODES);
         world_deinit(&l->w);
     }
 }
@@ -915,6 +953,8 @@ int main(void)
         cmocka_unit_test(test_a_move_to_the_standby_node_discards_the_copy_there),
         cmocka_unit_test(test_a_failed_move_discards_its_copy_only_if_the_source_is_up),
         cmocka_unit_test(test_a_copy_whose_deletion_waits_is_kept_if_the_newer_data_is_lost),
+        cmocka_unit_test(test_what_a_move_has_left_does_not_expire_while_the_new_disk_fails),
+        cmocka_unit_test(test_no_volume_moves_to_a_node_that_cannot_start_its_task),
         cmocka_unit_test(test_off_discards_the_copy_also_if_the_holder_is_down),
         cmocka_unit_test(test_a_removed_volume_holds_its_name_only_for_a_while),
         cmocka_unit_test(test_doctor_names_a_copy_that_has_become_a_volume),

@@ -65,7 +65,7 @@ NODISCARD int check_target(struct plan *p, const struct group *g, const struct n
 #define MOVE_HANDED_OVER (PHASE_INSTALLING + 1) /* a last phase that is never stored */
 bool volume_has_tasks(const struct plan *p, const struct volume *v); /* on its holder */
 bool volume_has_source(const struct plan *p,
-                       const struct volume *v); /* its holder is up, with the data */
+                       const struct volume *v); /* its holder is up, and can read the data */
 struct id move_begin(struct plan *p, const struct group *g, const struct volume_move *like);
 
 /* adopt.c */

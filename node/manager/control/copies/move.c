@@ -153,8 +153,10 @@ int failover_request(struct plan *p, const struct volume *v, struct id *out_id, 
 
 bool volume_has_source(const struct plan *p, const struct volume *v)
 {
-    return v->state != VOLUME_MISSING &&
-           check_copies(plan_get_node(p, &v->node_id), &(struct errmsg){ "" }) == 0;
+    const struct node *holder = plan_get_node(p, &v->node_id);
+
+    return v->state != VOLUME_MISSING && check_copies(holder, &(struct errmsg){ "" }) == 0 &&
+           !node_disk_fails(holder);
 }
 
 /* The oldest gives way, and what it has left then stays until a user removes it. */

@@ -48,6 +48,12 @@ static inline bool node_has_effect(const struct node *n, enum condition_effect e
     return worst != NULL && worst->effect >= effect;
 }
 
+/* Also while a failure that is over may return. */
+static inline bool node_disk_fails(const struct node *n)
+{
+    return condition_find(&n->status.conditions, CONDITION_DISK) != NULL;
+}
+
 /* Whether the machine can start tasks. */
 static inline bool node_is_fit(const struct node *n)
 {

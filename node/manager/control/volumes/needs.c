@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/volumes/claim.h"
 
 bool volume_is_superseded(const struct store *s, const struct node_volume *kept)
@@ -15,7 +16,7 @@ bool volume_is_superseded(const struct store *s, const struct node_volume *kept)
         name.how == KEPT_MOVED ? object_volume(store_find_name(s, OBJECT_VOLUME, name.of)) : NULL;
     const struct node *holder = v == NULL ? NULL : store_node(s, &v->node_id);
 
-    if (holder == NULL || holder->status.state != NODE_READY ||
+    if (holder == NULL || holder->status.state != NODE_READY || node_disk_fails(holder) ||
         holder->description.volumes.is_stale || v->state != VOLUME_BOUND ||
         node_copy(holder, v->name) == NULL || v->move != NULL ||
         (v->backup.job != NULL && v->backup.job->step >= BACKUP_FETCHING))

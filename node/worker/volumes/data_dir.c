@@ -7,14 +7,19 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <unistd.h>
 
+#include "base/err.h"
 #include "base/sys/state_file.h"
 #include "node/worker/volumes/copier_impl.h"
 #include "node/worker/volumes/reserve.h"
 #include "node/worker/volumes/rsync.h"
 #include "runtime/host/tree.h"
+
+#define ZFS_MAGIC 0x2fc12fc1
 
 static int refuse_entry(UNUSED void *arg, UNUSED int dir_fd, UNUSED const char *name)
 {
@@ -33,6 +38,30 @@ bool data_dir_is_mounted(const char *dir)
     struct statx st;
 
     return statx(AT_FDCWD, dir, 0, 0, &st) == 0 && (st.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+}
+
+int data_dir_check_local(const char *dir, struct errmsg *why)
+{
+    struct statfs fs;
+
+    if (!data_dir_is_mounted(dir) || data_dir_is_empty(dir))
+        return 0;
+    if (statfs(dir, &fs) < 0)
+        return errmsg_system(why, -errno, "cannot examine %s", dir);
+    switch ((unsigned)fs.f_type) {
+    case EXT4_SUPER_MAGIC:
+    case XFS_SUPER_MAGIC:
+    case BTRFS_SUPER_MAGIC:
+    case F2FS_SUPER_MAGIC:
+    case ZFS_MAGIC:
+    case TMPFS_MAGIC:
+        return 0;
+    default:
+        return errmsg_set(why, ERR_IN_USE,
+                          "other machines may use the file system that is mounted on %.400s, so it "
+                          "is not emptied; unmount it, or empty it yourself",
+                          dir);
+    }
 }
 
 int file_system_sync(const char *dir)
@@ -122,9 +151,10 @@ int data_dir_vacate(struct background_job *bg, const char *data_dir, const char 
 int data_dir_check_exchange(struct background_job *bg, const char *from, const char *data_dir)
 {
     uint64_t present, coming;
+    int rc = data_dir_check_local(data_dir, &bg->errmsg);
 
-    if (!data_dir_is_mounted(data_dir))
-        return 0;
+    if (rc < 0 || !data_dir_is_mounted(data_dir))
+        return rc;
     present = size_of(bg, data_dir);
     coming = size_of(bg, from);
     if (!reserve_has_room(from, present, &copy_of(bg)->copier->cfg.min_free))

@@ -9,6 +9,9 @@
 bool data_dir_is_empty(const char *dir); /* or absent */
 bool data_dir_is_mounted(const char *dir);
 
+/* ERR_IN_USE: it is a mount point with data, and its file system is not known to be local. */
+NODISCARD int data_dir_check_local(const char *dir, struct errmsg *why);
+
 NODISCARD int file_system_sync(const char *dir);
 
 /* Renames, and brings the new name to the disk.  -ENOTEMPTY */
@@ -22,7 +25,7 @@ NODISCARD int data_dir_vacate(struct background_job *bg, const char *data_dir, c
 /* After a crash in either, empties a mount point that has only a part of the data. */
 NODISCARD int data_dir_recover(struct background_job *bg, const char *data_dir);
 
-/* Whether both disks have room to vacate `data_dir`, and then to fill it with `from`.  -ENOSPC */
+/* Whether both disks have room to vacate `data_dir`, and then to fill it with `from`.  -ENOSPC, ERR_IN_USE */
 NODISCARD int data_dir_check_exchange(struct background_job *bg, const char *from,
                                       const char *data_dir);
 

@@ -92,6 +92,9 @@ static int set_aside(struct background_job *bg, const char *data_dir, enum copy_
         return errmsg_system(&bg->errmsg, rc, "cannot empty %s", data_dir);
     if (data_dir_is_empty(data_dir))
         return 0;
+    rc = data_dir_check_local(data_dir, &bg->errmsg);
+    if (rc < 0)
+        return rc;
     (void)snprintf(expires, sizeof(expires), "%" PRIu64,
                    (uint64_t)clock_wall_exact() / NS_PER_S + RETIRED_KEPT_S);
     rc = background_job_call(bg, create_volume, &(struct creation){ name, &labels });

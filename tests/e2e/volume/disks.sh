@@ -9,6 +9,7 @@ cd "$(dirname "$0")"
 need jq rsync restic python3
 
 free_mb() { df -m --output=avail "$WORK/1/state" | tail -n 1; }
+on_1() { nsenter -t "$(cat "$WORK/1/mounts.pid")" -m "$@"; }
 has_the_tree() { expect_prints "$tree" tree_describe "$1"; }
 
 disk "$WORK/1/state" 260M ext4
@@ -46,7 +47,7 @@ expect_error 'no space left' shoal 1 volume standby --every 1h data h1
 
 say "-- a failover from btrfs onto a mount point"
 expect_exit 0 shoal 1 volume create data
-nsenter -t "$(cat "$WORK/1/mounts.pid")" -m mount --bind "$WORK/mounted" "$(data_on 1)"
+on_1 mount --bind "$WORK/mounted" "$(data_on 1)"
 host_kill 3
 expect_within 60 node_is 1 3 down
 expect_exit 0 shoal 1 volume failover --yes data
@@ -77,4 +78,12 @@ expect_exit 0 shoal 1 volume move data h2
 has_the_tree "$(data_on 2)"
 expect_within 30 prints_no . ls "$WORK/mounted"
 expect_within 30 has_no_copies 1
-expect_exit 0 nsenter -t "$(cat "$WORK/1/mounts.pid")" -m mountpoint "$(data_on 1)"
+expect_exit 0 on_1 mountpoint "$(data_on 1)"
+
+say "-- a file system that other machines may share is not emptied; ramfs stands for one"
+on_1 mount -t ramfs shared "$(data_on 1)"
+on_1 touch "$(data_on 1)/theirs"
+expect_error 'other machines may use' shoal 1 volume restore --replace --node h1 data
+expect_error 'other machines may use' shoal 1 volume move data h1
+expect_prints theirs on_1 ls "$(data_on 1)"
+has_the_tree "$(data_on 2)"

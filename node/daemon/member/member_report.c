@@ -22,7 +22,6 @@
 #define GOSSIP_SILENCE_NS (10 * NS_PER_S)
 #define DUPLICATE_KEPT_NS (150 * NS_PER_S) /* gossip repeats its notice at least once a minute */
 
-/* With the caches that the kernel can drop, which libuv's figure leaves out. */
 static void read_machine(const char *state_dir, struct node_report *out)
 {
     long cpus = sysconf(_SC_NPROCESSORS_ONLN);

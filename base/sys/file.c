@@ -221,6 +221,16 @@ int dir_each(const char *path, int (*each)(void *arg, int dir_fd, const char *na
     return fd < 0 ? -errno : each_entry_of_fd(fd, each, arg);
 }
 
+static int refuse_entry(UNUSED void *arg, UNUSED int dir_fd, UNUSED const char *name)
+{
+    return -ENOTEMPTY;
+}
+
+int dir_check_empty(const char *path)
+{
+    return dir_each(path, refuse_entry, NULL);
+}
+
 int file_open_in_root(int root_fd, const char *path, int flags, mode_t mode)
 {
     struct open_how how = { .flags = (uint64_t)(unsigned)(flags | O_CLOEXEC),

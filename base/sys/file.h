@@ -51,6 +51,8 @@ NODISCARD int dir_sync(const char *path);
 NODISCARD int dir_each(const char *path, int (*each)(void *arg, int dir_fd, const char *name),
                        void *arg);
 
+NODISCARD int dir_check_empty(const char *path); /* -ENOTEMPTY, -ENOENT */
+
 /* Opens below `root_fd` as if that were "/": no link leads out of it. */
 NODISCARD int file_open_in_root(int root_fd, const char *path, int flags, mode_t mode);
 

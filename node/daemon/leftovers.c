@@ -45,14 +45,9 @@ static struct path bundles_of(const struct daemon_options *o)
     return path_of("%s/runtime/containers", o->run_dir);
 }
 
-static int refuse_entry(UNUSED void *arg, UNUSED int dir_fd, UNUSED const char *name)
-{
-    return ERR_EXISTS;
-}
-
 bool leftovers_have_containers(const struct daemon_options *options)
 {
-    return dir_each(bundles_of(options).text, refuse_entry, NULL) == ERR_EXISTS;
+    return dir_check_empty(bundles_of(options).text) == -ENOTEMPTY;
 }
 
 static int kill_container(void *arg, UNUSED int dir_fd, const char *id)

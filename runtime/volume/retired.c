@@ -1,6 +1,5 @@
 #include "runtime/volume/retired.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
@@ -44,12 +43,7 @@ bool retired_is_set(const char *mountpoint)
     return access(mark_of(mountpoint).text, F_OK) == 0;
 }
 
-static int refuse_entry(UNUSED void *arg, UNUSED int dir_fd, UNUSED const char *name)
-{
-    return -ENOTEMPTY;
-}
-
 bool retired_is_vacant(const char *mountpoint)
 {
-    return retired_is_set(mountpoint) && dir_each(mountpoint, refuse_entry, NULL) == 0;
+    return retired_is_set(mountpoint) && dir_check_empty(mountpoint) == 0;
 }

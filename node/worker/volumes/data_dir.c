@@ -21,14 +21,9 @@
 
 #define ZFS_MAGIC 0x2fc12fc1
 
-static int refuse_entry(UNUSED void *arg, UNUSED int dir_fd, UNUSED const char *name)
-{
-    return -ENOTEMPTY;
-}
-
 bool data_dir_is_empty(const char *dir)
 {
-    int rc = dir_each(dir, refuse_entry, NULL);
+    int rc = dir_check_empty(dir);
 
     return rc == 0 || rc == -ENOENT;
 }
@@ -91,7 +86,7 @@ int data_dir_recover(struct background_job *bg, const char *data_dir)
 
     if (rc < 0)
         return rc == -ENOENT ? 0 : rc;
-    partial.is_worthless = dir_each(whole.text, refuse_entry, NULL) == -ENOTEMPTY;
+    partial.is_worthless = dir_check_empty(whole.text) == -ENOTEMPTY;
     if (deletion_refusal(&partial) == NULL)
         rc = dir_clear(data_dir);
     if (rc == 0)

@@ -151,12 +151,22 @@ int operation_of_deploy(struct operation *op, const struct stack *st)
 
 /* --- Volumes */
 
+static int add_retry_cause(struct operation *op, const char *obstacle)
+{
+    return str_is_empty(obstacle)
+               ? 0
+               : add_detail(op,
+                            "%s; the node keeps all data and tries again: remove the cause, for "
+                            "example by unmounting that disk",
+                            obstacle);
+}
+
 static int describe_move(struct operation *op, const struct volume_move *m)
 {
     const char *phase = enum_text(&copy_phase_names, (int)m->copy.phase);
     const struct copy_progress *p = &m->progress;
 
-    if (operation_rename(op, op->target, m->id.text) < 0 ||
+    if (operation_rename(op, op->target, m->id.text) < 0 || add_retry_cause(op, m->obstacle) < 0 ||
         operation_count(op, phase, MIN(p->sent, p->total), p->total, "bytes") < 0)
         return -ENOMEM;
     if (m->copy.phase == PHASE_COPYING && p->total > 0)
@@ -279,7 +289,8 @@ int operation_of_backup(struct operation *op, const struct volume *v)
     if (b->job != NULL && asks_for(op, &b->job->id) &&
         (!str_is_empty(op->instance) ||
          (is_restore ? b->job->step >= BACKUP_FETCHING : b->job->step == BACKUP_SAVING)))
-        return operation_rename(op, op->target, b->job->id.text) < 0
+        return operation_rename(op, op->target, b->job->id.text) < 0 ||
+                       add_retry_cause(op, b->job->obstacle) < 0
                    ? -ENOMEM
                    : proceed(op, enum_text(&backup_step_names, (int)b->job->step));
     if (is_restore && !id_is_none(&b->last_restore) && asks_for(op, &b->last_restore))

@@ -65,7 +65,8 @@ FIELDS_ENUM(backup_step, BACKUP_STEP_LIST);
     X(S, 7, TIME, ANY, taken_at, NULL, OPTIONAL) /* of what was saved or fetched */        \
     X(S, 8, STRUCT, volume_set, set, NULL, OPTIONAL)                                       \
     X(S, 9, BOOL, ANY, is_done, NULL, OPTIONAL) /* with this step; it waits for its set */ \
-    X(S, 10, STR, LEN(BACKUP_ERROR_MAX), error, NULL, OPTIONAL)
+    X(S, 10, STR, LEN(BACKUP_ERROR_MAX), error, NULL, OPTIONAL)                            \
+    X(S, 15, STR, LEN(BACKUP_ERROR_MAX), obstacle, NULL, OPTIONAL) /* to installing */
 FIELDS_STRUCT(backup_job, BACKUP_JOB_FIELDS);
 
 #define VOLUME_BACKUP_FIELDS(X, S)                                                                 \

@@ -58,14 +58,15 @@ FIELDS_STRUCT(volume_copy, VOLUME_COPY_FIELDS);
     X(S, 4, DURATION, RANGE(0, INT64_MAX), pause, "ExpectedPause", OPTIONAL)
 FIELDS_STRUCT(copy_progress, COPY_PROGRESS_FIELDS);
 
-#define VOLUME_MOVE_FIELDS(X, S)                                                 \
-    X(S, 1, ID, ANY, id, "ID", REQUIRED) /* of all volumes that move together */ \
-    X(S, 2, STRUCT, volume_copy, copy, "Copy", ALWAYS)                           \
-    X(S, 3, STRUCT, copy_progress, progress, "Progress", ALWAYS)                 \
-    X(S, 4, BOOL, ANY, is_drain, "Drain", OPTIONAL)                              \
-    X(S, 5, BOOL, ANY, is_failover, "Failover", OPTIONAL)                        \
-    X(S, 6, TIME, ANY, paused_at, NULL, OPTIONAL)                                \
-    X(S, 12, STR, LEN(253), source, "Source", OPTIONAL) /* the target's volume to adopt */
+#define VOLUME_MOVE_FIELDS(X, S)                                                           \
+    X(S, 1, ID, ANY, id, "ID", REQUIRED) /* of all volumes that move together */           \
+    X(S, 2, STRUCT, volume_copy, copy, "Copy", ALWAYS)                                     \
+    X(S, 3, STRUCT, copy_progress, progress, "Progress", ALWAYS)                           \
+    X(S, 4, BOOL, ANY, is_drain, "Drain", OPTIONAL)                                        \
+    X(S, 5, BOOL, ANY, is_failover, "Failover", OPTIONAL)                                  \
+    X(S, 6, TIME, ANY, paused_at, NULL, OPTIONAL)                                          \
+    X(S, 12, STR, LEN(253), source, "Source", OPTIONAL) /* the target's volume to adopt */ \
+    X(S, 15, STR, LEN(COPY_ERROR_MAX), obstacle, NULL, OPTIONAL) /* to installing */
 FIELDS_STRUCT(volume_move, VOLUME_MOVE_FIELDS);
 
 #define MOVE_OUTCOME_FIELDS(X, S)                                                                \
@@ -132,6 +133,7 @@ FIELDS_STRUCT(copy_command, COPY_COMMAND_FIELDS);
     X(S, 4, STRUCT, copy_progress, progress, NULL, OPTIONAL)                                \
     X(S, 5, TIME, ANY, taken_at, NULL, OPTIONAL)                                            \
     X(S, 12, BOOL, ANY, lacks_copy, NULL, OPTIONAL) /* it is gone, or not that on record */ \
+    X(S, 15, STR, LEN(COPY_ERROR_MAX), obstacle, NULL, OPTIONAL) /* it tries again */       \
     X(S, 40, LIST, OF(backup_snapshot, BACKUP_SNAPSHOTS_MAX), snapshots, NULL, OPTIONAL)
 FIELDS_STRUCT(copy_report, COPY_REPORT_FIELDS);
 

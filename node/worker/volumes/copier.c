@@ -42,6 +42,16 @@ struct path copy_data_dir(const struct copy *c, const char *volume)
     return path_of("%s/%s/_data", c->copier->volumes_dir.text, volume);
 }
 
+int copy_labels(const struct str_map *of_volume, struct str_map *out)
+{
+    int rc = 0;
+
+    for (size_t i = 0; i < of_volume->count && rc == 0; i++)
+        if (strcmp(of_volume->items[i].key, LABEL_EXPIRES) != 0)
+            rc = str_map_set(out, of_volume->items[i].key, of_volume->items[i].value);
+    return rc;
+}
+
 static struct copy *copy_at(const struct copier *c, struct list *link)
 {
     return link == &c->copies ? NULL : CONTAINER_OF(link, struct copy, link);
@@ -82,6 +92,7 @@ static void copy_free(struct copy *c)
     fields_deinit(&copy_command_type, &c->wanted);
     fields_deinit(&copy_report_type, &c->report);
     baseline_clear(&c->baseline);
+    str_clear(&c->obstacle);
     free(c);
 }
 
@@ -105,6 +116,9 @@ static void report(struct copier *c)
 
         if (r != NULL)
             *r = copy->report; /* borrows */
+        else if (copy->is_wanted && !str_is_empty(copy->obstacle) &&
+                 (r = LIST_ADD(&all.copies)) != NULL)
+            *r = (struct copy_report){ .command = copy->wanted, .obstacle = copy->obstacle };
     }
     if (all.copies.count > 0 && c->on_closed == NULL)
         c->cfg.send(c->cfg.ctx, &(struct dispatch){ .kind = DISPATCH_REPORT, .report = &all });
@@ -141,6 +155,8 @@ static void on_command_done(struct background_job *bg, int err)
 
     if (err < 0 && !bg->is_cancelled && !(awaits_stop && c->retry_at != 0))
         log_warn("volumes", "volume %s: %s", c->report.command.volume, why);
+    if (err == -EINPROGRESS && !bg->is_cancelled)
+        IGNORE(copy_error_set(&c->obstacle, why)); /* the log has it */
     if (bg->is_cancelled || (err < 0 && (is_repeated(c->report.command.action, err) ||
                                          copy_error_set(&c->report.error, why) < 0))) {
         fields_deinit(&copy_report_type, &c->report);
@@ -403,6 +419,8 @@ void copier_command(struct copier *c, const struct copy_command_list *commands)
         copy->is_wanted = true;
         if (fields_copy(&copy_command_type, &commands->items[i], &command) < 0)
             continue;
+        if (!fields_equal(&copy_command_type, &copy->wanted, &command))
+            str_clear(&copy->obstacle);
         fields_deinit(&copy_command_type, &copy->wanted);
         copy->wanted = command;
     }

@@ -34,6 +34,7 @@ struct copy {
     struct path dir;
     struct copy_command wanted; /* the last command */
     struct copy_report report;  /* of the one that was begun last */
+    char *obstacle;             /* why `wanted`, an installation, has to be repeated */
     bool is_wanted, is_busy, is_swept;
     mono_ns retry_at, sweep_at;
     struct background_job job;
@@ -65,6 +66,8 @@ static inline struct copy *copy_of(struct background_job *bg)
 
 /* copier.c */
 struct path copy_data_dir(const struct copy *c, const char *volume);
+NODISCARD int copy_labels(const struct str_map *of_volume,
+                          struct str_map *out); /* that go with its data */
 struct copy *copier_find(struct copier *c, const struct id *id);
 NODISCARD int copy_start(struct copy *c, int (*run)(struct background_job *bg),
                          void (*done)(struct background_job *bg, int err));

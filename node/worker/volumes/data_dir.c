@@ -77,21 +77,41 @@ int data_dir_rename(const char *from, const char *to)
     return rc < 0 ? (rc == -EEXIST ? -ENOTEMPTY : rc) : dir_sync(path_of("%s/..", to).text);
 }
 
+/* An adoption has two volumes, and the note about one must never empty the other. */
+static const char *note_of(const struct copy *c, const char *data_dir)
+{
+    const struct copy_command *command = &c->report.command;
+
+    return !str_is_empty(command->source) &&
+                   strcmp(data_dir, copy_data_dir(c, command->volume).text) != 0
+               ? "whole-source"
+               : "whole";
+}
+
+bool data_dir_needs_recovery(struct background_job *bg, const char *data_dir)
+{
+    const struct copy *c = copy_of(bg);
+
+    return access(path_of("%s/%s", c->dir.text, note_of(c, data_dir)).text, F_OK) == 0;
+}
+
 int data_dir_recover(struct background_job *bg, const char *data_dir)
 {
-    const char *dir = copy_of(bg)->dir.text;
+    const char *dir = copy_of(bg)->dir.text, *note = note_of(copy_of(bg), data_dir);
     struct deletion partial = { 0 };
     struct path whole;
-    int rc = file_read_text(path_of("%s/whole", dir).text, whole.text, sizeof(whole.text));
+    int rc = file_read_text(path_of("%s/%s", dir, note).text, whole.text, sizeof(whole.text));
 
     if (rc < 0)
         return rc == -ENOENT ? 0 : rc;
+    if (!data_dir_is_mounted(data_dir))
+        return state_file_remove(dir, note); /* these files were hidden by the mount */
     partial.is_worthless = dir_check_empty(whole.text) == -ENOTEMPTY;
     if (deletion_refusal(&partial) == NULL)
         rc = dir_clear(data_dir);
     if (rc == 0)
         rc = file_system_sync(data_dir);
-    return rc < 0 ? rc : state_file_remove(dir, "whole");
+    return rc < 0 ? rc : state_file_remove(dir, note);
 }
 
 static uint64_t size_of(struct background_job *bg, const char *dir)
@@ -116,7 +136,7 @@ static int move_by_copying(struct background_job *bg, const char *data_dir, cons
     if (rc == 0 && !fills && !reserve_has_room(to, size_of(bg, from), min_free))
         rc = -ENOSPC;
     if (rc == 0)
-        rc = state_file_write(c->dir.text, "whole", slice_of_str(other));
+        rc = state_file_write(c->dir.text, note_of(c, data_dir), slice_of_str(other));
     if (rc == 0)
         rc = rsync_clone(bg, from, to, min_free);
     if (rc == 0)
@@ -150,6 +170,9 @@ int data_dir_check_exchange(struct background_job *bg, const char *from, const c
 
     if (rc < 0 || !data_dir_is_mounted(data_dir))
         return rc;
+    if (access(data_dir, W_OK) < 0)
+        return errmsg_system(&bg->errmsg, -errno, "cannot write to the mount point %.400s",
+                             data_dir);
     present = size_of(bg, data_dir);
     coming = size_of(bg, from);
     if (!reserve_has_room(from, present, &copy_of(bg)->copier->cfg.min_free))

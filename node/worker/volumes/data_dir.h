@@ -23,9 +23,10 @@ NODISCARD int data_dir_fill(struct background_job *bg, const char *from, const c
 NODISCARD int data_dir_vacate(struct background_job *bg, const char *data_dir, const char *to);
 
 /* After a crash in either, empties a mount point that has only a part of the data. */
+bool data_dir_needs_recovery(struct background_job *bg, const char *data_dir);
 NODISCARD int data_dir_recover(struct background_job *bg, const char *data_dir);
 
-/* Whether both disks have room to vacate `data_dir`, and then to fill it with `from`.  -ENOSPC, ERR_IN_USE */
+/* Whether both disks have room to vacate `data_dir`, and then to fill it with `from`.  -ENOSPC, -EROFS, ERR_IN_USE */
 NODISCARD int data_dir_check_exchange(struct background_job *bg, const char *from,
                                       const char *data_dir);
 

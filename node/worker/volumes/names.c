@@ -72,6 +72,35 @@ static int while_unused(struct background_job *bg, int (*pass)(void *job))
                                                        .arg = bg });
 }
 
+struct recovery {
+    struct background_job *bg;
+    struct path volume;
+};
+
+static int empty_partial(void *recovery)
+{
+    struct recovery *r = recovery;
+    const struct path data_dir = copy_data_dir(copy_of(r->bg), r->volume.text);
+    int rc = data_dir_recover(r->bg, data_dir.text);
+
+    return rc < 0 ? errmsg_system(&r->bg->errmsg, rc, "cannot empty %s", data_dir.text)
+                  : remove_if_empty(r->bg, r->volume.text);
+}
+
+/* Empties a mount point that a crash has left with a part of the data, while the whole is still in place. */
+static int recover(struct background_job *bg, const char *volume)
+{
+    const struct copy *c = copy_of(bg);
+    struct recovery r = { bg, path_of("%s", volume) };
+
+    if (!data_dir_needs_recovery(bg, copy_data_dir(c, volume).text))
+        return 0;
+    return freeze_during(bg, &(struct freeze_request){ .runtime = c->copier->cfg.runtime,
+                                                       .volume = volume,
+                                                       .pass = empty_partial,
+                                                       .arg = &r });
+}
+
 static struct path aside_name(const struct copy *c, enum copy_action how)
 {
     return path_of("%.200s.%s-%.8s", c->report.command.volume,
@@ -157,6 +186,11 @@ int keep_without_command(struct background_job *bg)
     int rc = staging_describe(c->dir.text, NULL, &(struct errmsg){ "" });
     bool is_worthless = rc == 0 || rc == ERR_NOT_FOUND || copy_is_fetched(c->dir.text);
 
+    /* One attempt: a container that uses the mount point by now may write to it. */
+    rc = str_is_empty(noted.text) ? 0 : recover(bg, noted.text);
+    if (rc < 0)
+        log_warn("volumes", "volume %s may have only a part of its data: %s", noted.text,
+                 bg->errmsg.text);
     if (deletion_refusal(&(struct deletion){ .is_worthless = is_worthless }) == NULL)
         return 0;
     rc = keep_staged(bg, str_or(noted.text, str_or(c->report.command.volume, "unnamed")));
@@ -166,9 +200,10 @@ int keep_without_command(struct background_job *bg)
 int run_retire(struct background_job *bg)
 {
     const struct copy *c = copy_of(bg);
-    int rc =
-        c->report.command.action == COPY_DIVERGE ? keep_staged(bg, c->report.command.volume) : 0;
+    int rc = recover(bg, c->report.command.volume);
 
+    if (rc == 0 && c->report.command.action == COPY_DIVERGE)
+        rc = keep_staged(bg, c->report.command.volume);
     /* If the copy never left staging, a local volume of this name is unrelated. Leave it alone. */
     return rc == 0 ? while_unused(bg, retire) : MIN(rc, 0);
 }
@@ -200,23 +235,54 @@ static int try_install(struct background_job *bg, bool *has_volume)
     return while_unused(bg, install);
 }
 
+struct source {
+    struct background_job *bg;
+    struct volume_sync meta;
+};
+
+static void on_source(void *source, int err, const char *message, const struct volume_info *v)
+{
+    struct source *s = source;
+
+    if (err < 0) {
+        background_job_on_done(s->bg, err == ERR_NOT_FOUND ? 0 : err, message);
+        return;
+    }
+    if (v->options->count > 0)
+        err = errmsg_set(&s->bg->errmsg, ERR_CONFLICT,
+                         "volume %s has mount options; copy its data to one without", v->name);
+    background_job_return(s->bg, err < 0 ? err : copy_labels(v->labels, &s->meta.labels));
+}
+
+static void inspect_source(struct background_job *bg, void *source)
+{
+    const struct copy *c = copy_of(bg);
+
+    runtime_volume_inspect(c->copier->cfg.runtime, c->report.command.source, on_source, source);
+}
+
 static int take_source(void *job)
 {
     struct background_job *bg = job;
     const struct copy *c = copy_of(bg);
     const struct copy_command *command = &c->report.command;
     const struct path from = copy_data_dir(c, command->source);
+    struct source source = { bg, { .copy_id = c->id } };
     int rc;
 
     if (data_dir_is_empty(from.text))
         return errmsg_set(&bg->errmsg, ERR_NOT_FOUND, "volume %s is empty or gone",
                           command->source);
-    rc = dir_make(c->dir.text, 0700);
+    rc = data_dir_check_local(from.text, &bg->errmsg);
+    if (rc == 0)
+        rc = background_job_call(bg, inspect_source, &source);
+    if (rc == 0)
+        rc = dir_make(c->dir.text, 0700);
     if (rc == 0)
         rc = staging_set_name(c->dir.text, command->volume, &bg->errmsg);
     if (rc == 0)
-        rc = staging_take(c->dir.text, &(struct volume_sync){ .copy_id = c->id }, from.text,
-                          &bg->errmsg);
+        rc = staging_take(c->dir.text, &source.meta, from.text, bg);
+    fields_deinit(&volume_sync_type, &source.meta);
     return rc < 0 || strcmp(command->source, command->volume) == 0
                ? rc
                : remove_if_empty(bg, command->source);
@@ -228,7 +294,7 @@ static int stage_source(struct background_job *bg)
     const struct copy *c = copy_of(bg);
 
     if (staging_describe(c->dir.text, NULL, &(struct errmsg){ "" }) != ERR_NOT_FOUND)
-        return 0; /* done before */
+        return recover(bg, c->report.command.source); /* done before */
     return freeze_during(bg, &(struct freeze_request){ .runtime = c->copier->cfg.runtime,
                                                        .volume = c->report.command.source,
                                                        .pass = take_source,
@@ -249,7 +315,7 @@ int run_install(struct background_job *bg)
         has_volume = false; /* its data is untouched */
     if (rc < 0 && (adopts || c->report.command.backup != NULL) &&
         (has_volume || !data_dir_is_empty(copy_data_dir(c, aside_name(c, COPY_DIVERGE).text).text)))
-        return errmsg_prefix(&bg->errmsg, -EINPROGRESS, "its restore will be tried again");
+        return -EINPROGRESS;
     return rc;
 }
 
@@ -268,5 +334,5 @@ int run_uninstall(struct background_job *bg)
     int rc = staging_describe(copy_of(bg)->dir.text, NULL, &(struct errmsg){ "" });
 
     /* If the copy was never installed, a local volume of this name is unrelated, and may be in use. */
-    return rc == 0 ? while_unused(bg, uninstall) : 0;
+    return rc == 0 ? while_unused(bg, uninstall) : recover(bg, copy_of(bg)->report.command.volume);
 }

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/log.h"
 #include "base/sys/file.h"
 #include "base/sys/process.h"
 #include "node/worker/volumes/reserve.h"
@@ -217,12 +218,19 @@ int rsync_copy(struct background_job *bg, const char *dir, const struct rsync_pa
 int rsync_clone(struct background_job *bg, const char *dir, const char *to,
                 const struct disk_limit *min_free)
 {
+    static const int causes[] = { -EROFS, -EDQUOT, -EOPNOTSUPP, -EPERM, -EACCES, -EFBIG };
     const char *const argv[] = { "setpriv",  "--pdeathsig",  "USR1",
                                  "rsync",    ALL_ATTRIBUTES, "--modify-window=-1",
                                  "--sparse", "./",           to,
                                  NULL };
     int rc = run(bg, argv, dir, (struct target){ to, min_free }, &(struct process_fds){ 0 }, 1);
 
+    if (rc == 0 || rc == -ECANCELED)
+        return rc;
+    log_warn("volumes", "cannot copy to %s: %s", to, bg->errmsg.text);
+    for (size_t i = 0; i < ARRAY_LEN(causes); i++)
+        if (strstr(bg->errmsg.text, err_text(causes[i])) != NULL)
+            return causes[i];
     return rc > 0 ? -EIO : rc;
 }
 

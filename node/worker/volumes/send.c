@@ -92,9 +92,7 @@ static void on_inspected(void *owner, int err, const char *message, const struct
         background_job_on_done(&c->job, err, message);
         return;
     }
-    for (size_t i = 0; i < v->labels->count && err == 0; i++)
-        if (strcmp(v->labels->items[i].key, LABEL_EXPIRES) != 0)
-            err = str_map_set(&request.labels, v->labels->items[i].key, v->labels->items[i].value);
+    err = copy_labels(v->labels, &request.labels);
     if (err < 0)
         background_job_return(&c->job, err);
     else

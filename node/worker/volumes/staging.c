@@ -252,15 +252,15 @@ static int remove_older(void *arg, UNUSED int dir_fd, const char *name)
 }
 
 int staging_take(const char *dir, const struct volume_sync *meta, const char *data_dir,
-                 struct errmsg *f)
+                 struct background_job *bg)
 {
     int rc = file_system_sync(dir); /* `dir` is new, and must outlast a crash */
 
     if (rc == 0)
-        rc = complete(dir, meta, data_dir);
+        rc = write_request(dir, "meta", meta);
     if (rc == 0)
-        rc = dir_make(data_dir, 0755);
-    return rc < 0 ? errmsg_system(f, rc, "cannot move %s", data_dir) : 0;
+        rc = data_dir_vacate(bg, data_dir, copy_path(dir, newest_copy(dir) + 1).text);
+    return rc < 0 ? errmsg_system(&bg->errmsg, rc, "cannot move %s", data_dir) : 0;
 }
 
 static void remove_replaced(struct path dir)

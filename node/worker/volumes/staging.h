@@ -36,7 +36,7 @@ uint64_t staging_epoch(const char *dir);
 
 /* A volume's data becomes the complete copy, and leaves an empty directory. */
 NODISCARD int staging_take(const char *dir, const struct volume_sync *meta, const char *data_dir,
-                           struct errmsg *f);
+                           struct background_job *bg);
 
 /* Afterwards there is no complete copy. Quick: the files stay, for the removal of `dir`. */
 NODISCARD int staging_discard(const char *dir, struct errmsg *f);

@@ -87,3 +87,19 @@ expect_error 'other machines may use' shoal 1 volume restore --replace --node h1
 expect_error 'other machines may use' shoal 1 volume move data h1
 expect_prints theirs on_1 ls "$(data_on 1)"
 has_the_tree "$(data_on 2)"
+
+say "-- a restore is refused by a read-only mount, and names the cause if a mount fails later"
+on_1 umount "$(data_on 1)"
+on_1 mount -t tmpfs -o ro,nr_inodes=2 few "$(data_on 1)"
+expect_error 'Read-only file system' shoal 1 volume restore --replace --node h1 data
+on_1 mount -o remount,rw "$(data_on 1)"
+shoal 1 volume restore --replace --node h1 data >"$WORK/restore" 2>&1 &
+restore=$!
+expect_within 30 grep 'node h1: cannot move the copy to .*: No space left' "$WORK/restore"
+has_the_tree "$(data_on 2)"
+daemon_stop 1
+on_1 umount "$(data_on 1)"
+daemon_start 1
+wait "$restore" || true # it may have lost its daemon
+expect_exit 0 shoal 1 operation wait restore:data
+has_the_tree "$WORK/mounted"

@@ -1,5 +1,7 @@
 /* Commands that give data another name, against a real runtime. */
+#include <sched.h>
 #include <stdlib.h>
+#include <sys/mount.h>
 #include <unistd.h>
 
 #include "base/sys/file.h"
@@ -16,7 +18,7 @@ static char dir[] = "/tmp/shoal-names.XXXXXX";
 static uv_loop_t loop;
 static struct runtime *runtime;
 static int opened = 1; /* then the result */
-static bool has_ended, lacks_copy;
+static bool has_ended, lacks_copy, has_own_mounts;
 
 static void on_ready(UNUSED void *owner, int err, UNUSED const char *message)
 {
@@ -215,6 +217,75 @@ TEST(test_an_adoption_that_is_repeated_exchanges_the_data_once)
     assert_int_equal(rows_of("own.diverged-a0000000"), 1);
 }
 
+static struct path mount_on(const char *volume)
+{
+    struct path data = path_of("%s/runtime/volumes/%s/_data", dir, volume);
+
+    if (opened < 0 || !has_own_mounts)
+        SKIP("the runtime needs root, crun and conmon");
+    assert_int_equal(dir_make(data.text, 0755), 0);
+    assert_int_equal(mount("disk", data.text, "tmpfs", 0, NULL), 0);
+    return data;
+}
+
+TEST(test_a_mount_point_that_a_crash_left_half_filled_is_emptied_whatever_follows)
+{
+    static const enum copy_action next[] = { COPY_UNINSTALL, COPY_DIVERGE, COPY_KEEP };
+    const struct path data = mount_on("db"), part = path_of("%s/rows", data.text);
+
+    for (size_t i = 0; i < ARRAY_LEN(next); i++) {
+        struct copy_command command = { .copy_id = copy,
+                                        .volume = (char[]){ "db" },
+                                        .action = next[i] };
+        const struct id *id = &command.copy_id;
+
+        command.copy_id.text[1] = (char)('1' + i);
+        receive(id, /*discards=*/false);
+        complete(id);
+        write_rows(data.text, "");
+        assert_int_equal(file_write(path_of("%s/whole", dir_of(id).text).text,
+                                    slice_of_str(path_of("%s/copy-5", dir_of(id).text).text), 0600),
+                         0);
+        if (next[i] != COPY_KEEP) {
+            obey(&(struct copy_command_list){ &command, 1 }, NULL);
+            assert_int_equal(access(part.text, F_OK), -1);
+        }
+        assert_true(becomes(id, path_of("db.copied-%.8s", id->text).text));
+        assert_int_equal(access(part.text, F_OK), -1);
+    }
+    assert_int_equal(umount(data.text), 0);
+}
+
+static void expect_label(void *is_done, int err, UNUSED const char *message,
+                         const struct volume_info *v)
+{
+    assert_int_equal(err, 0);
+    assert_string_equal(str_or_empty(str_map_get(v->labels, "team")), "shop");
+    *(bool *)is_done = true;
+}
+
+TEST(test_an_adoption_takes_the_data_of_a_mount_point_and_its_labels)
+{
+    struct copy_command command = { .copy_id = { "m000000000000000000000000" },
+                                    .volume = (char[]){ "new" },
+                                    .source = (char[]){ "disk" },
+                                    .action = COPY_INSTALL };
+    struct str_map_item label = { (char[]){ "team" }, (char[]){ "shop" } };
+    const struct path data = mount_on("disk");
+    bool is_created = false, is_inspected = false;
+
+    runtime_volume_create(runtime, "disk", &(struct str_map){ &label, 1 }, NULL, expect_label,
+                          &is_created);
+    LOOP_UNTIL(&loop, 60, is_created);
+    write_rows(data.text, "7\n");
+    obey(&(struct copy_command_list){ &command, 1 }, NULL);
+    assert_int_equal(rows_of("new"), 7);
+    assert_int_equal(access(path_of("%s/rows", data.text).text, F_OK), -1);
+    runtime_volume_inspect(runtime, "new", expect_label, &is_inspected);
+    LOOP_UNTIL(&loop, 60, is_inspected);
+    assert_int_equal(umount(data.text), 0);
+}
+
 TEST(test_a_volume_without_its_record_is_deleted_only_if_its_removal_had_begun)
 {
     if (opened < 0)
@@ -227,6 +298,8 @@ static int set_up(UNUSED void **state)
 {
     struct path state_dir, run_dir, cgroup = path_of("/shoal-names-%d", (int)getpid());
 
+    has_own_mounts =
+        unshare(CLONE_NEWNS) == 0 && mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0;
     assert_non_null(mkdtemp(dir));
     state_dir = path_of("%s/runtime", dir);
     run_dir = path_of("%s/run", dir);
@@ -268,6 +341,9 @@ int main(void)
         cmocka_unit_test(test_a_complete_copy_without_a_command_becomes_a_volume),
         cmocka_unit_test(test_a_copy_goes_if_it_is_discarded_or_incomplete_or_from_a_repository),
         cmocka_unit_test(test_a_copy_that_cannot_become_a_volume_stays),
+        cmocka_unit_test(
+            test_a_mount_point_that_a_crash_left_half_filled_is_emptied_whatever_follows),
+        cmocka_unit_test(test_an_adoption_takes_the_data_of_a_mount_point_and_its_labels),
     };
 
     return cmocka_run_group_tests(tests, set_up, tear_down);

@@ -1,5 +1,7 @@
 /* The directories of two copies that are complete only together, and what a crash leaves in them. */
+#include <sched.h>
 #include <stdlib.h>
+#include <sys/mount.h>
 #include <unistd.h>
 
 #include "base/err.h"
@@ -7,6 +9,7 @@
 #include "node/worker/volumes/data_dir.h"
 #include "node/worker/volumes/staging.h"
 #include "runtime/host/tree.h"
+#include "tests/support/skip.h"
 #include "tests/support/unit.h"
 
 static struct id ids[] = { { "a000000000000000000000000" }, { "b000000000000000000000000" } };
@@ -80,6 +83,10 @@ TEST(test_after_a_crash_a_directory_is_emptied_only_if_the_whole_data_is_elsewhe
     const struct path whole = path_of("%s/aside", root.text);
     struct copy c = { .dir = dirs[0] };
 
+    if (unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0)
+        SKIP("a mount needs root");
+    assert_int_equal(mount("disk", dirs[1].text, "tmpfs", 0, NULL), 0);
+    prepare(1);
     for (int is_there = 0; is_there <= 1; is_there++) {
         assert_int_equal(dir_make(path_of("%s/%s", whole.text, is_there ? "rows" : ".").text, 0700),
                          0);
@@ -89,6 +96,11 @@ TEST(test_after_a_crash_a_directory_is_emptied_only_if_the_whole_data_is_elsewhe
         assert_int_equal(data_dir_is_empty(dirs[1].text), is_there);
         assert_false(has(0, "whole"));
     }
+    assert_int_equal(umount(dirs[1].text), 0);
+    assert_int_equal(
+        file_write(path_of("%s/whole", c.dir.text).text, slice_of_str(whole.text), 0600), 0);
+    assert_int_equal(data_dir_recover(&c.job, dirs[1].text), 0);
+    assert_true(has(1, "copy-1")); /* what the mount had hidden */
 }
 
 static int set_up(UNUSED void **state)

@@ -101,8 +101,11 @@ static void show(struct wait *w, const struct followed *f, const json_t *record,
 
     if (f->shown < (status == EXIT_ERROR ? SHOWS_FAILURE
                     : status == EXIT_OK  ? SHOWS_RESULT
-                                         : SHOWS_PROGRESS))
+                                         : SHOWS_PROGRESS)) {
+        if (f->shown == SHOWS_RESULT) /* what holds it up */
+            show_details(f, record, stderr);
         return;
+    }
     for (size_t i = f->shown == SHOWS_RECORD ? 0 : ARRAY_LEN(parts) - 1; i < ARRAY_LEN(parts); i++)
         if (parts[i][0] != '\0')
             (void)snprintf(line + strlen(line), sizeof(line) - strlen(line), "%s%s",

@@ -126,6 +126,29 @@ static const struct machine *machine_awaiting(const struct volume *v, const stru
     return NULL;
 }
 
+/* The volumes that are installed together all wait for it. */
+static void note_obstacle(struct plan *p, const struct volume *seen, const struct node *n,
+                          const struct copy_report *r)
+{
+    const struct backup_job *job = r->command.backup != NULL ? seen->backup.job : NULL;
+    struct errmsg text;
+    struct volume *v;
+    struct group g;
+
+    if (n == NULL || (job == NULL && seen->move == NULL))
+        return;
+    errmsg_set(&text, 0, "node %.64s: %.500s", node_name(n), r->obstacle);
+    if (strcmp(str_or_empty(job != NULL ? job->obstacle : seen->move->obstacle), text.text) == 0)
+        return;
+    g = job != NULL ? group_by_set(p, seen, &job->set) : group_by_move(p, &seen->move->id);
+    for (size_t i = 0; (v = group_edit(p, &g, i)) != NULL; i++) {
+        char **obstacle = job != NULL ? &v->backup.job->obstacle : &v->move->obstacle;
+
+        if (str_is_empty(*obstacle) || id_equal(&v->id, &seen->id))
+            copy_set_error(p, obstacle, text.text);
+    }
+}
+
 void copies_reported(struct plan *p, const struct id *node, const struct copy_report *r)
 {
     const struct volume *seen = object_volume(plan_find_name(p, OBJECT_VOLUME, r->command.volume));
@@ -149,6 +172,10 @@ void copies_reported(struct plan *p, const struct id *node, const struct copy_re
                 end_leftover(p, seen, i);
             return;
         }
+    }
+    if (!str_is_empty(r->obstacle)) {
+        note_obstacle(p, seen, n, r);
+        return;
     }
     if (r->lacks_copy && volume_has_standby_copy(seen, &r->command.copy_id)) {
         if (r->command.epoch != 0 && (v = plan_edit_volume(p, &seen->id)) != NULL)

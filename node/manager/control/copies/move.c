@@ -135,8 +135,8 @@ int failover_request(struct plan *p, const struct volume *v, struct id *out_id, 
     if (id_equal(&like.copy.node_id, &v->node_id))
         return errmsg_set(why, ERR_CONFLICT,
                           "the node of its standby copy holds it; move it first");
-    if (holder != NULL && !node_is_down(holder) && v->state != VOLUME_MISSING &&
-        v->standby->copy.epoch == v->epoch)
+    if (holder != NULL && !node_is_down(holder) && !node_disk_fails(holder) &&
+        v->state != VOLUME_MISSING && v->standby->copy.epoch == v->epoch)
         return errmsg_set(why, ERR_CONFLICT,
                           "its holder %s is not down; `shoal volume move` loses no data",
                           node_name(holder));
@@ -247,11 +247,24 @@ bool volume_has_tasks(const struct plan *p, const struct volume *v)
     return false;
 }
 
+/* Installing onto a mount point copies the data, at 1 MB a second or more. */
+static int64_t time_to_install(struct plan *p, const struct volume_move *m)
+{
+    const struct group g = group_by_move(p, &m->id);
+    uint64_t seconds = 0;
+
+    for (size_t i = 0; i < g.count; i++)
+        seconds += plan_get_volume(p, &g.volumes[i])->size / 1000000;
+    return (int64_t)(MIN(seconds, UINT64_C(1000000)) * NS_PER_S);
+}
+
 /* True once the phase has lasted as long as it may. Copying has no limit. */
 static bool is_overdue(struct plan *p, const struct volume_move *m)
 {
     int64_t limit = PAUSED_PHASE_NS + 10 * MIN(m->progress.pause, 1000 * PAUSED_PHASE_NS);
 
+    if (m->copy.phase == PHASE_INSTALLING)
+        limit += time_to_install(p, m);
     return m->copy.phase != PHASE_COPYING &&
            plan_is_due(p, m->copy.since + (m->copy.phase == PHASE_WAITING ? COPY_RETRY_NS : limit));
 }

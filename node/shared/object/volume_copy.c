@@ -142,6 +142,11 @@ bool volume_is_adopting(const struct volume *v)
     return v->move != NULL && !str_is_empty(v->move->source);
 }
 
+bool volume_is_restored(const struct volume *v)
+{
+    return v->backup.job != NULL && v->backup.job->step >= BACKUP_FETCHING;
+}
+
 bool volume_standby_works(const struct volume *v)
 {
     return v != NULL && v->standby != NULL && v->standby->taken_at != 0 &&

@@ -159,6 +159,7 @@ bool volume_has_standby_copy(const struct volume *v, const struct id *copy_id);
 void volume_keep_leftovers(struct volume *v);
 
 bool volume_is_adopting(const struct volume *v);
+bool volume_is_restored(const struct volume *v); /* right now */
 
 /* There is a complete standby copy, or a good backup, and the last attempt has not failed. Both accept NULL. */
 bool volume_standby_works(const struct volume *v);

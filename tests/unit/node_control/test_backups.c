@@ -112,6 +112,20 @@ static void assert_finding(struct world *w, enum finding_severity severity, cons
     fields_deinit(&cluster_health_type, &health);
 }
 
+static void test_a_backup_that_waits_long_for_a_move_has_failed(UNUSED void **state)
+{
+    struct world w;
+
+    (void)begin(&w);
+    wait_minutes(&w, 59);
+    set_node(&w, 1, AVAILABILITY_DRAIN);
+    wait_minutes(&w, 2);
+    assert_true(volume_backups_work(claim_of(&w, "data")));
+    wait_minutes(&w, 6);
+    assert_finding(&w, SEVERITY_WARNING, "it is being moved");
+    world_deinit(&w);
+}
+
 static void test_the_outline_of_an_error_quotes_nothing_that_a_node_has_written(UNUSED void **state)
 {
     static const char *const cases[][2] = {
@@ -458,6 +472,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_settings_that_cannot_work_are_refused),
+        cmocka_unit_test(test_a_backup_that_waits_long_for_a_move_has_failed),
         cmocka_unit_test(test_the_outline_of_an_error_quotes_nothing_that_a_node_has_written),
         cmocka_unit_test(test_backups_follow_the_schedule_and_a_failure_is_retried_sooner),
         cmocka_unit_test(test_the_schedule_does_not_back_up_what_replaced_abandoned_data),

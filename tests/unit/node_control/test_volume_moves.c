@@ -938,6 +938,40 @@ static void test_a_drain_whose_final_sync_fails_waits_longer_and_gives_up(UNUSED
     world_deinit(&l->w);
 }
 
+static void test_a_refresh_that_gives_way_for_long_has_failed(UNUSED void **state)
+{
+    struct lab *l = &lab;
+
+    (void)lab_init_with_standby(l);
+    l->pause = 31 * SECOND;
+    set_node(&l->w, holder(l), AVAILABILITY_DRAIN);
+    steps(l, 60);
+    assert_true(volume_standby_works(claim_of(&l->w, "a")));
+    steps(l, 600);
+    assert_non_null(strstr(claim_of(&l->w, "a")->standby->copy.error, "is being moved"));
+    set_node(&l->w, holder(l), AVAILABILITY_ACTIVE);
+    steps(l, 10);
+    assert_true(volume_standby_works(claim_of(&l->w, "a")));
+    world_deinit(&l->w);
+}
+
+static void test_a_large_volume_fails_over_from_a_dead_disk_in_an_hour(UNUSED void **state)
+{
+    struct lab *l = &lab;
+    size_t to = lab_init_with_standby(l);
+
+    list_volume(&l->w, &l->w.nodes[holder(l)],
+                &(struct node_volume){ .name = (char[]){ "a" }, .size = UINT64_C(100) << 30 });
+    report_fault(&l->w, holder(l), CONDITION_DISK, "I/O error");
+    assert_int_equal(request(l, REQUEST_FAILOVER, "a", to), 0);
+    world_advance(&l->w, 3600 * SECOND);
+    (void)world_settle(&l->w);
+    step_volume(l, 0);
+    step_volume(l, 1);
+    assert_int_equal(holder(l), to);
+    world_deinit(&l->w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -967,6 +1001,8 @@ int main(void)
         cmocka_unit_test(test_a_move_does_not_displace_the_copy_of_another_service),
         cmocka_unit_test(test_an_unbound_claim_keeps_its_standby_copy),
         cmocka_unit_test(test_a_refresh_that_a_move_interrupts_is_still_due),
+        cmocka_unit_test(test_a_refresh_that_gives_way_for_long_has_failed),
+        cmocka_unit_test(test_a_large_volume_fails_over_from_a_dead_disk_in_an_hour),
         cmocka_unit_test(test_an_old_node_is_refused_by_name),
         cmocka_unit_test(test_a_target_that_returns_keeps_its_copy_if_the_source_is_lost),
         cmocka_unit_test(test_a_drain_whose_final_sync_fails_waits_longer_and_gives_up),

@@ -399,7 +399,9 @@ static void begin_due(struct plan *p, const struct volume *seen)
 
     if (v == NULL)
         return;
-    if (has_other_data(v))
+    if (v->move != NULL)
+        errmsg_set(&why, 0, "it is being moved; see `shoal operation ls`");
+    else if (has_other_data(v))
         errmsg_set(&why, 0,
                    "its data was %s; restore it, or back up the new data with `shoal volume "
                    "backup %s`",
@@ -431,8 +433,9 @@ bool backup_follow_schedule(struct plan *p, const struct volume *v)
 {
     if (v->backup.drop_at != 0)
         return drop_claim_of_job(p, v);
-    if (v->backup.job == NULL && v->backup.next_at != 0 && v->move == NULL &&
-        plan_is_due(p, v->backup.next_at) && !is_set_busy(p, v))
+    if (v->backup.job == NULL && v->backup.next_at != 0 &&
+        plan_is_due(p, v->backup.next_at + (v->move == NULL ? 0 : GIVE_WAY_NS)) &&
+        !is_set_busy(p, v))
         begin_due(p, v);
     return false;
 }

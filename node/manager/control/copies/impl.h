@@ -8,6 +8,7 @@
 #include "node/manager/control/plan/nodes.h"
 
 #define COPY_RETRY_NS          (60 * (int64_t)NS_PER_S)
+#define GIVE_WAY_NS            (300 * (int64_t)NS_PER_S) /* a copy or backup that waits longer has failed */
 #define DRAIN_FAILED_STOPS_MAX 5
 
 /* Volumes that move together, and the services that mount them. The plan's arena owns both lists. */
@@ -80,11 +81,6 @@ void standby_return_to_former(struct plan *p, struct volume *v); /* `v` must hav
 void standby_follow_holder(struct plan *p, struct volume *v, const struct id *former);
 
 /* backups.c */
-static inline bool volume_is_restored(const struct volume *v) /* right now */
-{
-    return v->backup.job != NULL && v->backup.job->step >= BACKUP_FETCHING;
-}
-
 /* Copies its arguments. */
 NODISCARD int backup_begin(struct plan *p, const struct id *volume,
                            const struct backup_settings *settings, enum backup_step step,

@@ -240,6 +240,22 @@ static int refuse(const struct volume_copy *c, const struct errmsg *why)
                                                                                     : ERR_CONFLICT;
 }
 
+/* The refresh of `v` gives way to what happens to `cause`. */
+static int wait_for(struct plan *p, const struct volume *v, const struct volume *cause,
+                    struct errmsg *why)
+{
+    const struct volume_standby *s = v->standby;
+
+    if (s->taken_at == 0 || !plan_is_due(p, s->taken_at + s->interval + GIVE_WAY_NS))
+        return STAY;
+    errmsg_set(why, 0, "it is not refreshed while volume %s %s", cause->name,
+               cause->move != NULL ? "is being moved; see `shoal operation ls`"
+               : volume_is_restored(cause)
+                   ? "is being restored"
+                   : "is still on the standby node; stop what uses it there");
+    return refuse(&s->copy, why);
+}
+
 static int decide_due(struct plan *p, const struct volume *v, struct errmsg *why)
 {
     const struct group g = group_by_standby(p, v);
@@ -252,7 +268,9 @@ static int decide_due(struct plan *p, const struct volume *v, struct errmsg *why
                           other->name);
             return refuse(&v->standby->copy, why);
         }
-        if (gives_way(other) || other->standby->copy.phase != PHASE_IDLE)
+        if (gives_way(other))
+            return wait_for(p, v, other, why);
+        if (other->standby->copy.phase != PHASE_IDLE)
             return STAY;
     }
     return PHASE_PREPARING;
@@ -266,7 +284,7 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
         return refuse(c, why);
     /* The refresh gives way, and keeps the error of the last attempt. */
     if (gives_way(v) || check_set(p, v, &c->set, &v->node_id, why) < 0)
-        return c->phase == PHASE_IDLE ? STAY
+        return c->phase == PHASE_IDLE ? wait_for(p, v, v, why)
                                       : errmsg_set(why, ERR_CONFLICT, "%s", str_or_empty(c->error));
     if (c->phase != PHASE_IDLE)
         return c->phase == PHASE_PREPARING && c->is_done ? PHASE_COPYING : STAY;

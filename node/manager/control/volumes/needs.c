@@ -18,8 +18,7 @@ bool volume_is_superseded(const struct store *s, const struct node_volume *kept)
 
     if (holder == NULL || holder->status.state != NODE_READY || node_disk_fails(holder) ||
         holder->description.volumes.is_stale || v->state != VOLUME_BOUND ||
-        node_copy(holder, v->name) == NULL || v->move != NULL ||
-        (v->backup.job != NULL && v->backup.job->step >= BACKUP_FETCHING))
+        node_copy(holder, v->name) == NULL || v->move != NULL || volume_is_restored(v))
         return false;
     for (size_t i = 0; i < v->ancestors.count; i++) {
         const char *id = strrchr(kept->name, '-') + 1;

@@ -387,6 +387,7 @@ shoal_library(node_host DIR node/worker/host USES base base_sys overlaynet_addre
 shoal_library(node_peer DIR node/worker/peer
   USES base base_sys runtime node_object node_report node_link node_agent LIBS PkgConfig::UV
   PURE_FILES image_fallback.c image_relay.c image_search.c)
+shoal_library(node_mirror_protocol DIR node/worker/mirror/protocol PURE USES base node_object)
 shoal_library(node_volumes DIR node/worker/volumes
   USES base base_sys runtime_host runtime_volume runtime node_object node_space node_peer
   LIBS PkgConfig::UV PkgConfig::SECCOMP)
@@ -411,6 +412,7 @@ shoal_library(node_main DIR node USES runtime_build node node_cli node_tools) # 
 shoal_library(sim DIR chaos/sim USES base raft)
 shoal_library(sim_raft DIR chaos/sim/raft USES base raft chaos_scenario sim)
 shoal_library(sim_gossip DIR chaos/sim/gossip USES base gossip)
+shoal_library(sim_mirror DIR chaos/sim/mirror USES base node_mirror_protocol sim)
 shoal_library(sim_cluster DIR chaos/sim/cluster
   USES base base_sys raft gossip overlaynet runtime runtime_volume chaos_scenario node_object node_store node_identity
        node_driver node_link node_manager node_agent node_host node_peer node_member node_volumes
@@ -447,9 +449,11 @@ if(EXISTS ${CMAKE_SOURCE_DIR}/node/main.c)
 endif()
 
 # The simulator as a program; some of its seeds are tests.
-add_executable(sim_raft chaos/sim/raft/main.c)
-target_compile_definitions(sim_raft PRIVATE _GNU_SOURCE)
-target_link_libraries(sim_raft PRIVATE shoal_sim_raft)
+foreach(world raft mirror)
+  add_executable(sim_${world} chaos/sim/${world}/main.c)
+  target_compile_definitions(sim_${world} PRIVATE _GNU_SOURCE)
+  target_link_libraries(sim_${world} PRIVATE shoal_sim_${world})
+endforeach()
 
 # Whole clusters: its own definitions of libuv, disks, runtime and overlay come first, so that
 # the linker takes nothing of the real ones.

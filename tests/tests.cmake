@@ -133,6 +133,7 @@ endforeach()
 set(sim $<TARGET_FILE:sim_cluster>)
 set(seeds ${CMAKE_SOURCE_DIR}/tests/scenario/sim)
 shoal_add_test(scenario/sim/raft 300 $<TARGET_FILE:sim_raft> --seed 1 --count 300)
+shoal_add_test(scenario/sim/mirror 300 $<TARGET_FILE:sim_mirror> --seed 1 --count 200)
 set(count 20)
 if(SHOAL_SANITIZE) # four times as slow
   set(count 5)
@@ -174,7 +175,7 @@ shoal_add_test(scenario/sim/cluster_leave_role_seeds 300 ${sim} --once --set lea
   --set services=1 --set computers=3 --set duration_ms=15000 --set think_ms=4000 --set fault_gap_ms=300
   --seeds ${seeds}/cluster_leave_role_seeds.txt)
 if(NOT "scenario/sim/" MATCHES "^(${wanted})$")
-  set_target_properties(sim_raft sim_cluster shoal_sim PROPERTIES EXCLUDE_FROM_ALL ON)
+  set_target_properties(sim_raft sim_mirror sim_cluster shoal_sim PROPERTIES EXCLUDE_FROM_ALL ON)
 endif()
 
 # tests/fuzz/<library>/fuzz_x.c: every build replays corpus/x/ beside it; only the preset fuzz searches.
@@ -241,8 +242,9 @@ foreach(script ${scripts})
   endif()
 endforeach()
 
-# Of the scripts that plant bugs, only this one is quick enough for every change.
+# Of the scripts that plant bugs, only these are quick enough for every change.
 shoal_add_test(mutation/gossip 3000 bash ${CMAKE_SOURCE_DIR}/tests/mutation/gossip.sh)
+shoal_add_test(mutation/mirror 3000 bash ${CMAKE_SOURCE_DIR}/tests/mutation/mirror.sh)
 
 # The longest scripts start first, so that none runs alone at the end.
 foreach(name e2e/stack/tutorial e2e/overlay/migrate e2e/chaos/smoke e2e/overlay/firewalls e2e/overlay/reach

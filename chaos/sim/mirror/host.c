@@ -1,0 +1,216 @@
+/* Gives a simulated replica its disk and its connection. */
+#include <errno.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "chaos/sim/mirror/world.h"
+
+/* --- The disk */
+
+static int use_disk(struct host *h)
+{
+    h->good_calls -= h->good_calls > 1;
+    return h->good_calls == 1 ? -EIO : 0;
+}
+
+/* A call that fails may have had its effect. */
+static bool takes_effect(struct host *h, int err)
+{
+    return err == 0 || prng_chance(&h->world->random, 0.5);
+}
+
+static int read_image(void *ctx, uint64_t offset, uint8_t *out, size_t len)
+{
+    struct host *h = ctx;
+
+    memcpy(out, &h->cache.sectors[offset / SECTOR_LEN], len);
+    return use_disk(h);
+}
+
+static int write_image(void *ctx, uint64_t offset, struct slice data)
+{
+    struct host *h = ctx;
+
+    memcpy(&h->cache.sectors[offset / SECTOR_LEN], data.ptr, data.len);
+    return use_disk(h);
+}
+
+static void begin_sync(void *ctx)
+{
+    struct host *h = ctx;
+
+    CHECK(!h->is_syncing);
+    h->is_syncing = true;
+    h->syncing = h->cache;
+}
+
+void host_end_sync(struct host *h)
+{
+    int err;
+
+    if (!h->is_syncing || h->is_stalled[STALL_DISK])
+        return;
+    err = use_disk(h);
+    h->is_syncing = false;
+    if (err == 0)
+        h->disk = h->syncing;
+    else
+        h->cache = h->disk;
+    replica_synced(h->replica, err);
+}
+
+void host_write_back(struct host *h)
+{
+    uint64_t i = prng_below(&h->world->random, SECTORS);
+
+    h->disk.sectors[i] = h->syncing.sectors[i] = h->cache.sectors[i];
+}
+
+static int save_state(void *ctx, const struct replica_state *state)
+{
+    struct host *h = ctx;
+    int err = use_disk(h);
+
+    if (takes_effect(h, err))
+        h->state = *state;
+    return err;
+}
+
+static int save_marks(void *ctx, size_t offset, struct slice marks)
+{
+    struct host *h = ctx;
+    int err = use_disk(h);
+
+    for (size_t i = 0; i < marks.len; i++)
+        if (takes_effect(h, err))
+            h->saved_marks[offset + i] = marks.ptr[i];
+    return err;
+}
+
+/* --- The connection. An end that closes tells the other nothing. */
+
+static bool is_heard(const struct host *h)
+{
+    return h->connection != 0 && h->peer->connection == h->connection;
+}
+
+static void put(struct wire *w, const uint8_t head[REPLICA_HEAD_LEN], struct slice data)
+{
+    size_t at = (w->first + w->count++) % WIRE_LEN;
+
+    w->messages[at].len = REPLICA_HEAD_LEN + data.len;
+    CHECK(w->count <= WIRE_LEN && w->messages[at].len <= sizeof(w->messages[at].bytes));
+    memcpy(w->messages[at].bytes, head, REPLICA_HEAD_LEN);
+    if (data.len > 0)
+        memcpy(w->messages[at].bytes + REPLICA_HEAD_LEN, data.ptr, data.len);
+}
+
+static void send(void *ctx, const uint8_t head[REPLICA_HEAD_LEN], struct slice data)
+{
+    const struct host *h = ctx;
+
+    if (is_heard(h))
+        put(&h->peer->inbox, head, data);
+}
+
+static bool can_send(void *ctx)
+{
+    const struct host *h = ctx;
+
+    return !is_heard(h) || h->peer->inbox.count < 8;
+}
+
+static void disconnect(void *ctx)
+{
+    struct host *h = ctx;
+
+    h->connection = h->inbox.count = 0;
+    h->is_greeting = false;
+}
+
+struct host *host_with(struct mirror_world *w, const struct mirror_copy *c)
+{
+    for (size_t i = 0; i < HOSTS; i++)
+        if (memcmp(w->hosts[i].copy.key, c->key, sizeof(c->key)) == 0)
+            return &w->hosts[i];
+    return NULL;
+}
+
+static void deliver_hello(struct host *h)
+{
+    struct host *to = host_with(h->world, replica_peer(h->replica));
+    uint8_t refusal[REPLICA_HEAD_LEN];
+
+    h->is_greeting = false;
+    if (to == NULL || to->replica == NULL || host_with(h->world, replica_peer(to->replica)) != h) {
+        replica_disconnect(h->replica);
+    } else if (replica_accept(to->replica, h->hello, refusal)) {
+        h->peer = to;
+        to->peer = h;
+        h->connection = to->connection = ++h->world->connections;
+    } else {
+        put(&h->inbox, refusal, slice_of(NULL, 0));
+    }
+}
+
+void host_use_network(struct host *h)
+{
+    struct wire *in = &h->inbox;
+    uint8_t salt[REPLICA_SALT_LEN];
+    size_t at = in->first;
+
+    if (h->is_stalled[STALL_NETWORK])
+        return;
+    if (replica_wants_to_dial(h->replica)) {
+        prng_bytes(&h->world->random, salt, sizeof(salt));
+        replica_greet(h->replica, salt, h->hello);
+        h->is_greeting = true;
+    } else if (h->is_greeting) {
+        deliver_hello(h);
+    } else if (in->count > 0) {
+        in->first = (at + 1) % WIRE_LEN;
+        in->count--;
+        replica_receive(h->replica, slice_of(in->messages[at].bytes, in->messages[at].len));
+    }
+}
+
+/* --- The process */
+
+static void detach(void *ctx)
+{
+    struct host *h = ctx;
+
+    h->epoch = h->flush_count = 0;
+}
+
+void host_start_replica(struct host *h)
+{
+    static const struct replica_io io = { read_image, write_image, begin_sync,
+                                          save_state, save_marks,  send,
+                                          can_send,   disconnect,  detach };
+    struct replica_config cfg = { .io = &io,
+                                  .ctx = h,
+                                  .block_len = 2 * SECTOR_LEN,
+                                  .extent_blocks = 2,
+                                  .sync_every = 16 * SECTOR_LEN,
+                                  .state = h->state,
+                                  .marks = memcpy(h->marks, h->saved_marks, MARKS_LEN),
+                                  .marks_len = MARKS_LEN };
+
+    memcpy(cfg.key, h->copy.key, sizeof(cfg.key));
+    CHECK(replica_new(&cfg, &h->replica) == 0);
+}
+
+void host_stop_replica(struct host *h, bool loses_power)
+{
+    replica_free(h->replica);
+    h->replica = NULL;
+    h->is_syncing = false;
+    h->good_calls = 0;
+    disconnect(h);
+    detach(h);
+    for (uint64_t n = loses_power ? prng_below(&h->world->random, SECTORS) : 0; n > 0; n--)
+        host_write_back(h);
+    if (loses_power)
+        h->cache = h->disk;
+}

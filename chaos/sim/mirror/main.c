@@ -1,0 +1,92 @@
+/* Runs seeds of the simulated mirrored volume. The options are those of chaos/sim/program.h. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "chaos/sim/mirror/world.h"
+
+#define COLUMN(name)                                 \
+    {                                                \
+#name, offsetof(struct mirror_options, name) \
+    }
+
+static const struct sim_column columns[] = {
+    COLUMN(steps),   COLUMN(needs_both), COLUMN(writes), COLUMN(power),
+    COLUMN(kill),    COLUMN(disk_error), COLUMN(stall),  COLUMN(reset),
+    COLUMN(promote), COLUMN(replace),    COLUMN(leap),   { NULL, 0 },
+};
+
+static struct mirror_options options, drawn;
+static struct mirror_world world;
+static uint64_t current_seed, acknowledged, promotions;
+
+static void draw(uint64_t seed)
+{
+    struct prng p;
+
+    prng_init(&p, ~seed);
+    current_seed = seed;
+    options.steps = STEPS_MAX;
+    options.needs_both = prng_chance(&p, 0.2);
+    options.writes = UINT64_C(10) << prng_below(&p, 9);
+    for (const struct sim_column *c = columns + 3; c->name != NULL; c++)
+        *sim_column_in(&options, c) = sim_maybe(&p, 0.6, 1, UINT64_C(2) << prng_below(&p, 6));
+    options.stall *= 4;
+    options.leap *= 4;
+    drawn = options;
+}
+
+static void print(FILE *f)
+{
+    sim_print_columns(columns, current_seed, &options, &drawn, f);
+}
+
+static void run(FILE *text, struct sim_outcome *out)
+{
+    memset(&world, 0, sizeof(world));
+    world.options = options;
+    mirror_world_run(&world, current_seed, text);
+    *out = (struct sim_outcome){ world.violation != NULL, world.violation, world.now, world.now,
+                                 world.trace.hash };
+}
+
+/* Leaves out each kind of fault that the failure does not need. */
+static void minimise(UNUSED unsigned runs, struct sim_outcome *out)
+{
+    for (const struct sim_column *c = columns + 1; c->name != NULL; c++) {
+        const struct mirror_options before = options;
+
+        *sim_column_in(&options, c) = 0;
+        run(NULL, out);
+        if (!out->failed)
+            options = before;
+    }
+    run(NULL, out);
+}
+
+static void count(void)
+{
+    acknowledged += world.acknowledged;
+    promotions += world.promotions;
+}
+
+static void totals(void)
+{
+    printf("%" PRIu64 " flushes, %" PRIu64 " failovers\n", acknowledged, promotions);
+}
+
+int main(int argc, char **argv)
+{
+    static const struct sim_program program = {
+        .name = "sim_mirror",
+        .draw = draw,
+        .options = &options,
+        .columns = columns,
+        .print = print,
+        .run = run,
+        .minimise = minimise,
+        .count = count,
+        .totals = totals,
+    };
+
+    return sim_main(&program, argc, argv);
+}

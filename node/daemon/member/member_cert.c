@@ -51,7 +51,7 @@ static void take(struct member *m, const struct cert *cert, const struct trust *
 {
     struct renewal_target target = target_of(m);
 
-    if (!renewal_accepts(&m->identity.cert, cert, &target)) {
+    if (!renewal_accepts(&m->identity.cert, cert, trust, &target)) {
         failed(m);
         log_warn("member", "rejected a certificate signed by an older root; requesting another");
         cert_check_renewal(m);
@@ -59,7 +59,7 @@ static void take(struct member *m, const struct cert *cert, const struct trust *
     }
     /* With it, a demoted manager could not hear from raft that it is removed. */
     if (cert->role == ROLE_WORKER && m->manager != NULL &&
-        clock_wall() < m->identity.cert.not_after) {
+        cert_is_in_time(&m->identity.cert, clock_wall(), 0)) {
         failed(m);
         cert_check_renewal(m);
         return;

@@ -11,10 +11,11 @@
 #include "node/shared/object/work.h"
 #include "node/worker/host/host_networks.h"
 
-#define LAG_CHECK_NS  (10 * NS_PER_S)
-#define HOST_CHECK_NS (30 * NS_PER_S)
-#define HAND_OVER_NS  (300 * NS_PER_S) /* the next leader may have a bad disk too */
-#define CLOCK_STEP_NS (10 * (wall_ns)NS_PER_S)
+#define LAG_CHECK_NS   (10 * NS_PER_S)
+#define HOST_CHECK_NS  (30 * NS_PER_S)
+#define HAND_OVER_NS   (300 * NS_PER_S) /* the next leader may have a bad disk too */
+#define CLOCK_CHECK_NS (300 * NS_PER_S)
+#define CLOCK_STEP_NS  (10 * (wall_ns)NS_PER_S)
 
 /* A read succeeds only once this manager has applied all that was committed before. */
 static void on_read(void *owner, int err, UNUSED const struct errmsg *why)
@@ -106,13 +107,21 @@ static bool follow_host_networks(struct member *m)
     return !is_same;
 }
 
-/* Each description tells the leader the time. */
-static bool clock_has_stepped(struct member *m)
+/* True: the leader needs the time, which each description has. A slewed correction changes the monotonic
+ * clock as well, also the leader's, so only a new comparison shows it. */
+static bool follow_clock(struct member *m)
 {
-    wall_ns before = m->problems.booted_at;
+    wall_ns before = m->problems.booted_at, now = clock_wall() - (wall_ns)uv_hrtime();
+    bool has_stepped = before != 0 && llabs(now - before) > CLOCK_STEP_NS;
 
-    m->problems.booted_at = clock_wall() - (wall_ns)uv_hrtime();
-    return before != 0 && llabs(m->problems.booted_at - before) > CLOCK_STEP_NS;
+    if (!has_stepped && uv_hrtime() < m->problems.next_clock_check)
+        return false;
+    m->problems.booted_at = now;
+    m->problems.next_clock_check = uv_hrtime() + CLOCK_CHECK_NS;
+    if (has_stepped)
+        renewal_done(&m->renewal); /* the clock may have caused its failures */
+    cert_check_renewal(m);
+    return before != 0;
 }
 
 static void hand_over_if_disk_fails(struct member *m)
@@ -129,7 +138,7 @@ static void hand_over_if_disk_fails(struct member *m)
 
 void problems_tick(struct member *m)
 {
-    bool has_moved = follow_host_networks(m), has_stepped = clock_has_stepped(m);
+    bool has_moved = follow_host_networks(m), owes_time = follow_clock(m);
     struct overlay_status overlay = { 0 };
 
     if (m->overlay != NULL)
@@ -137,6 +146,6 @@ void problems_tick(struct member *m)
     member_set_fault(m, CONDITION_NETWORK, overlay.host_error);
     hand_over_if_disk_fails(m);
     check_lag(m);
-    if (problems_describe(m) || has_moved || has_stepped)
+    if (problems_describe(m) || has_moved || owes_time)
         traffic_describe(m);
 }

@@ -86,17 +86,21 @@ static bool cert_is_signed(const struct cert *c)
            crypto_sign_verify_detached(c->signature, d, sizeof(d), c->issuer) == 0;
 }
 
-int cert_check(const struct cert *c, const struct trust *trust, wall_ns now, wall_ns grace)
+bool cert_is_in_time(const struct cert *c, wall_ns now, wall_ns grace)
 {
+    wall_ns begin = c->not_before < INT64_MIN + grace ? INT64_MIN : c->not_before - grace;
     wall_ns end = c->not_after > INT64_MAX - grace ? INT64_MAX : c->not_after + grace;
 
+    return begin <= now && now <= end;
+}
+
+int cert_check(const struct cert *c, const struct trust *trust, wall_ns now, wall_ns grace)
+{
     if (!id_equal(&c->cluster, &trust->cluster))
         return ERR_WRONG_CLUSTER;
     if (!trust_has_root(trust, c->issuer) || !cert_is_signed(c))
         return ERR_UNAUTHENTICATED;
-    if (now < c->not_before || now > end)
-        return ERR_EXPIRED;
-    return 0;
+    return cert_is_in_time(c, now, grace) ? 0 : ERR_EXPIRED;
 }
 
 wall_ns cert_renew_at(const struct cert *c)

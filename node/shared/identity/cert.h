@@ -81,12 +81,13 @@ NODISCARD int cert_digest(const struct cert *c, uint8_t out[CERT_DIGEST_LEN]);
 void trust_cross_digest(const struct id *cluster, const uint8_t next[CLUSTER_KEY_LEN],
                         const uint8_t by[CLUSTER_KEY_LEN], uint8_t out[CERT_DIGEST_LEN]);
 
-/* Whether a node with `trust` may accept `c` at `now`. `grace` extends the end: 0 for members;
+/* Whether a node with `trust` may accept `c` at `now`. `grace` extends both ends: 0 for members;
  * CERT_RENEWAL_GRACE_NS for a node that only wants to renew. ERR_WRONG_CLUSTER issued for another
  * cluster ERR_UNAUTHENTICATED no trusted root signed it ERR_EXPIRED expired, or not valid yet:
  * compare the clocks */
 NODISCARD int cert_check(const struct cert *c, const struct trust *trust, wall_ns now,
                          wall_ns grace);
+bool cert_is_in_time(const struct cert *c, wall_ns now, wall_ns grace); /* only the last check */
 
 #define CERT_VALIDITY_NS      (INT64_C(90) * 24 * 3600 * 1000000000)
 #define CERT_BACKDATE_NS      (INT64_C(3600) * 1000000000) /* clocks of a cluster may differ */

@@ -35,7 +35,7 @@ static mono_ns wait_for_age(const struct cert *c, wall_ns wall)
 {
     wall_ns at = renewal_at(c);
 
-    return wall >= at ? 0 : (mono_ns)(at - wall);
+    return wall >= at || wall < c->not_before ? 0 : (mono_ns)(at - wall);
 }
 
 /* Each node follows a change of the root after a delay of its own. */
@@ -66,13 +66,15 @@ mono_ns renewal_wait(struct renewal *r, const struct cert *c, const struct renew
     return r->pause_end > mono ? MAX(wait, r->pause_end - mono) : wait;
 }
 
-bool renewal_accepts(const struct cert *c, const struct cert *next,
+bool renewal_accepts(const struct cert *c, const struct cert *next, const struct trust *shown,
                      const struct renewal_target *target)
 {
     bool has_newest = memcmp(c->issuer, target->root, CLUSTER_KEY_LEN) == 0;
-    bool gets_newest = memcmp(next->issuer, target->root, CLUSTER_KEY_LEN) == 0;
+    struct trust later = { .cluster = c->cluster, .root_count = 1 };
 
-    return !target->is_known || gets_newest || !has_newest;
+    memcpy(later.roots[0].key, c->issuer, CLUSTER_KEY_LEN);
+    trust_follow(&later, shown);
+    return !target->is_known || !has_newest || trust_has_root(&later, next->issuer);
 }
 
 void renewal_failed(struct renewal *r, mono_ns now, uint64_t jitter)

@@ -1,7 +1,8 @@
 /* node/shared/identity/renewal.h - Decides when a node asks for a new certificate.
  *
  * For age, at a point between half and two thirds of the validity that differs from node to node,
- * so that nodes which joined together do not ask together; at once when its role is another one;
+ * so that nodes which joined together do not ask together; at once when its role is another one,
+ * or the certificate is not valid yet, as a clock that was ahead leaves it;
  * within seconds when the root has another successor. What fails is tried again with growing
  * pauses, for as long as it takes: an expired certificate still serves to renew for a year.
  *
@@ -44,8 +45,9 @@ mono_ns renewal_wait(struct renewal *r, const struct cert *c, const struct renew
 
 /* Whether `next` may take the place of `c`. One from an older root may not, once this node has one
  * of the newest: a manager that has not caught up signs with what it has, and when that root is
- * dropped the node would be locked out. */
-bool renewal_accepts(const struct cert *c, const struct cert *next,
+ * dropped the node would be locked out. The target of a node that was away is outdated, so the cross
+ * signatures in `shown`, which came with `next`, tell which root is later. */
+bool renewal_accepts(const struct cert *c, const struct cert *next, const struct trust *shown,
                      const struct renewal_target *target);
 
 /* The next pause doubles, and differs by `jitter`, any random number. */

@@ -101,6 +101,16 @@ TEST(test_a_clock_change_is_noticed_within_an_hour)
     assert_int_equal(renewal_wait(&r, &c, &target, NOW + 300 * DAY, BOOT + RENEWAL_LOOK_NS), 0);
 }
 
+TEST(test_a_certificate_that_is_not_valid_yet_is_due_at_once)
+{
+    struct cert c = issue(1, 90 * DAY);
+    struct renewal_target target = fitting(&c);
+    struct renewal r = { 0 };
+
+    assert_int_equal(renewal_wait(&r, &c, &target, c.not_before, BOOT), RENEWAL_LOOK_NS);
+    assert_int_equal(renewal_wait(&r, &c, &target, c.not_before - 1, BOOT), 0);
+}
+
 TEST(test_a_changed_role_is_requested_at_once)
 {
     struct cert c = issue(1, 90 * DAY);
@@ -167,16 +177,21 @@ TEST(test_a_certificate_of_an_older_root_does_not_replace_a_newer_one)
     const uint8_t seed[CLUSTER_KEY_LEN] = { 2 };
     struct cert of_old = issue(1, 90 * DAY), of_new = of_old;
     struct renewal_target target = fitting(&of_old);
+    struct trust shown = { .root_count = 2, .roots[1] = ca_root(&ca) };
     struct ca next;
 
     ca_init(&next, seed);
     assert_int_equal(ca_issue(&next, &of_new, NOW), 0);
-    assert_true(renewal_accepts(&of_old, &of_old, &target));
+    shown.roots[0] = ca_root(&next);
+    assert_false(renewal_accepts(&of_old, &of_new, &shown, &target));
+    shown.roots[0] = ca_cross_sign(&ca, &of_old.cluster, &next);
+    assert_true(renewal_accepts(&of_old, &of_new, &shown, &target)); /* it was away */
+    assert_true(renewal_accepts(&of_old, &of_old, &shown, &target));
     memcpy(target.root, next.root, CLUSTER_KEY_LEN);
-    assert_true(renewal_accepts(&of_old, &of_new, &target));
-    assert_true(renewal_accepts(&of_old, &of_old, &target)); /* as old as the present one */
-    assert_true(renewal_accepts(&of_new, &of_new, &target));
-    assert_false(renewal_accepts(&of_new, &of_old, &target));
+    assert_true(renewal_accepts(&of_old, &of_new, &shown, &target));
+    assert_true(renewal_accepts(&of_old, &of_old, &shown, &target)); /* as old as the present one */
+    assert_true(renewal_accepts(&of_new, &of_new, &shown, &target));
+    assert_false(renewal_accepts(&of_new, &of_old, &shown, &target));
 }
 
 static int make_ca(UNUSED void **state)
@@ -194,6 +209,7 @@ int main(void)
         cmocka_unit_test(test_nodes_that_joined_together_renew_at_different_times),
         cmocka_unit_test(test_a_daemon_that_waits_until_the_returned_time_renews_in_time),
         cmocka_unit_test(test_a_clock_change_is_noticed_within_an_hour),
+        cmocka_unit_test(test_a_certificate_that_is_not_valid_yet_is_due_at_once),
         cmocka_unit_test(test_a_changed_role_is_requested_at_once),
         cmocka_unit_test(test_nodes_renew_at_different_times_after_a_new_root),
         cmocka_unit_test(test_failures_are_retried_with_growing_pauses),

@@ -311,6 +311,23 @@ static void test_the_schedule_does_not_back_up_what_replaced_missing_data(UNUSED
     world_deinit(&w);
 }
 
+static void test_the_schedule_continues_after_the_clock_was_ahead(UNUSED void **state)
+{
+    const wall_ns week = 7 * INT64_C(86400) * (wall_ns)NS_PER_S;
+    struct world w;
+
+    (void)begin(&w);
+    w.now.wall += week;
+    wait_minutes(&w, 61);
+    answer(&w, COPY_SAVE, "");
+    w.now.wall -= week;
+    wait_minutes(&w, 1);
+    assert_null(backup(&w)->job);
+    wait_minutes(&w, 61);
+    assert_non_null(backup(&w)->job);
+    world_deinit(&w);
+}
+
 static void test_a_failed_retention_brings_no_early_backup(UNUSED void **state)
 {
     struct world w;
@@ -481,6 +498,7 @@ int main(void)
         cmocka_unit_test(test_a_volume_without_a_claim_holds_its_tasks_while_it_is_fetched),
         cmocka_unit_test(test_the_holder_stays_while_a_restore_is_installed),
         cmocka_unit_test(test_the_schedule_does_not_back_up_what_replaced_missing_data),
+        cmocka_unit_test(test_the_schedule_continues_after_the_clock_was_ahead),
         cmocka_unit_test(test_a_failed_retention_brings_no_early_backup),
         cmocka_unit_test(test_a_repository_is_made_only_before_its_first_good_backup),
         cmocka_unit_test(test_a_failed_restore_leaves_no_claim_of_its_own),

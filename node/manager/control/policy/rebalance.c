@@ -103,7 +103,7 @@ static mono_ns unsteady_for(struct plan *p, const struct service *s, const struc
         if (task_is_dead(p, t) || t->status.state < TASK_ASSIGNED)
             continue;
         if (!task_is_live(t) || !task_is_ready(t) ||
-            MAX(t->running_since, t->created_at) > p->now.wall - pause)
+            MIN(MAX(t->running_since, t->created_at), t->updated_at) > p->now.wall - pause)
             return RETRY_NS;
         if (may_have_volumes(p, t))
             return MONO_NEVER;

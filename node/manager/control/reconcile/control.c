@@ -23,6 +23,7 @@
 #include "node/manager/control/policy/policies.h"
 #include "node/manager/control/policy/removed.h"
 #include "node/manager/control/reconcile/report_bounds.h"
+#include "node/manager/control/reconcile/times.h"
 #include "node/manager/control/reconcile/work_queue.h"
 #include "node/manager/control/stacks/stacks.h"
 #include "node/manager/control/tasks/service.h"
@@ -72,6 +73,7 @@ struct control {
     bool all_dirty, nodes_dirty, networks_dirty, volumes_dirty;
     bool started, planning;
     mono_ns deadline; /* of what belongs to no service */
+    wall_ns latest;   /* of the changes whose times were not corrected; INT64_MAX: not known */
 };
 
 int control_new(const struct control_config *cfg, struct control **out)
@@ -175,6 +177,7 @@ void control_reset(struct control *c)
     c->all_dirty = c->nodes_dirty = c->networks_dirty = true;
     c->is_queue_complete = false;
     c->stacks.due = 0;
+    c->latest = INT64_MAX;
     allocator_reset(c->allocator);
 }
 
@@ -205,6 +208,8 @@ static void mark_change(struct control *c, const struct store_change *change)
 
     if (c->started)
         policies_changed(&c->policies, change);
+    if (change->after != NULL)
+        c->latest = MAX(c->latest, change->after->updated_at);
     stacks_changed(&c->stacks, change);
     switch (change->kind) {
     case OBJECT_SERVICE:
@@ -337,6 +342,10 @@ void control_saw_clock(struct control *c, const struct id *node, wall_ns time,
 {
     conditions_saw_clock(&c->conditions, node, time, now.mono);
     c->nodes_dirty = true;
+    if (id_equal(node, &c->cfg.node_id)) { /* if its clock was set, all waits have another length */
+        c->all_dirty = true;
+        c->stacks.due = 0;
+    }
 }
 
 void control_measured(struct control *c, const struct store *s, const struct id *node,
@@ -371,15 +380,17 @@ static void merge_status(struct control *c, struct plan *p, const struct id *nod
                          const struct reported *r)
 {
     const struct task *seen = plan_get_task(p, &r->task_id);
-    struct task_status status;
+    struct task_status status, bounded = r->status; /* borrows */
     struct task *t;
 
-    if (seen == NULL || !id_equal(&seen->node_id, node) || r->status.state < seen->status.state ||
-        fields_equal(&task_status_type, &seen->status, &r->status))
+    if (seen == NULL || !id_equal(&seen->node_id, node) || r->status.state < seen->status.state)
+        return;
+    bounded.timestamp = times_of_status(seen, &r->status, p->now.wall);
+    if (fields_equal(&task_status_type, &seen->status, &bounded))
         return;
     conditions_saw_task(&c->conditions, p, seen, &r->status);
     t = plan_edit_task(p, &r->task_id);
-    if (t == NULL || fields_copy(&task_status_type, &r->status, &status) < 0) {
+    if (t == NULL || fields_copy(&task_status_type, &bounded, &status) < 0) {
         p->err = -ENOMEM;
         return;
     }
@@ -557,6 +568,10 @@ static void remove_unused_networks(struct plan *p)
 
 static void decide(struct control *c, struct plan *p)
 {
+    if (times_is_ahead(c->latest, p->now.wall)) {
+        times_reconcile(p);
+        c->latest = p->now.wall;
+    }
     merge_reports(c, p);
     if (nodes_reconcile(c->liveness, p))
         c->all_dirty = true;
@@ -604,6 +619,8 @@ static int plan_pass(struct control *c, const struct store *s, struct control_ti
     bool cut;
     int rc;
 
+    if (times_is_ahead(c->latest, now.wall))
+        c->all_dirty = true;
     if (now.mono < next_pass(c)) {
         out->deadline_ns = next_pass(c);
         return 0;

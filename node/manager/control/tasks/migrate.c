@@ -12,7 +12,7 @@ static bool is_moving(struct plan *p, const struct service *s, const struct slot
     if (t == NULL || slot->live_is_dead || t->restart_count > 0 ||
         t->status.state < TASK_ASSIGNED || task_serves(p, t))
         return false;
-    deadline = replace_deadline(s, t->created_at);
+    deadline = replace_deadline(s, MIN(t->created_at, t->updated_at));
     return deadline == 0 || !plan_is_due(p, deadline);
 }
 

@@ -242,7 +242,7 @@ wall_ns replace_proven_at(const struct plan *p, const struct service *s, const s
 
     if (stored == NULL || !task_is_ready(stored) || !task_is_ready(t))
         return 0;
-    return update_later(MAX(MIN(stored->running_since, stored->updated_at), stored->created_at),
+    return update_later(MIN(MAX(stored->running_since, stored->created_at), stored->updated_at),
                         update_monitor(s));
 }
 

@@ -42,35 +42,51 @@ FIELDS_STRUCT(node_path, NODE_PATH_FIELDS);
     X(S, 6, BOOL, ANY, is_audit, "Audit", OPTIONAL) /* they were accepted */
 FIELDS_STRUCT(refused_source, REFUSED_SOURCE_FIELDS);
 
-#define NODE_REPORT_FIELDS(X, S)                                                                 \
-    X(S, 1, TIME, ANY, time, "Time", OPTIONAL)                                                   \
-    X(S, 2, U64, ANY, load, "LoadPercent", OPTIONAL) /* of one minute, per CPU */                \
-    X(S, 3, U64, ANY, memory, "MemoryBytes", OPTIONAL)                                           \
-    X(S, 4, U64, ANY, memory_free, "MemoryFreeBytes", OPTIONAL)                                  \
-    X(S, 5, U64, ANY, disk, "DiskBytes", OPTIONAL) /* of the state directory; 0: unknown */      \
-    X(S, 6, U64, ANY, disk_free, "DiskFreeBytes", OPTIONAL)                                      \
-    X(S, 7, BOOL, ANY, lacks_inodes, "LacksInodes", OPTIONAL)                                    \
-    X(S, 8, TIME, ANY, cert_start, "CertificateStart", OPTIONAL)                                 \
-    X(S, 9, TIME, ANY, cert_end, "CertificateEnd", OPTIONAL)                                     \
-    X(S, 10, U64, ANY, applied, "AppliedIndex", OPTIONAL) /* of a manager's log */               \
-    X(S, 11, BOOL, ANY, lacks_manager, "LacksManager", OPTIONAL)                                 \
-    X(S, 12, STR, LEN(64), duplicate, "DuplicateAt", OPTIONAL)       /* has the same identity */ \
-    X(S, 13, STR, LEN(64), foreign_addr, "ForeignAddress", OPTIONAL) /* on no interface */       \
-    X(S, 14, STR, LEN(64), silent_addr, "SilentAddress", OPTIONAL)   /* gets no gossip */        \
-    X(S, 15, LIST_STR, COUNT(REPORT_PEERS_MAX), peers_down, "PeersDown", OPTIONAL) /* ids */     \
-    X(S, 16, U32, ANY, data_port, "DataPort", OPTIONAL)                                          \
-    X(S, 17, STR, LEN(1024), firewall_error, "FirewallError", OPTIONAL)                          \
-    X(S, 18, STR, LEN(64), unrouted4, "UnroutedIPv4", OPTIONAL) /* "from eth0 to eth1" */        \
-    X(S, 19, STR, LEN(64), unrouted6, "UnroutedIPv6", OPTIONAL)                                  \
-    X(S, 30, LIST, OF(node_path, REPORT_PATHS_MAX), paths, "Paths", OPTIONAL)                    \
-    X(S, 31, U64, ANY, paths_left_out, "PathsLeftOut", OPTIONAL)                                 \
-    X(S, 32, U64, ANY, relayed_bytes, "RelayedBytes", OPTIONAL)        /* between other nodes */ \
-    X(S, 33, U64, ANY, relay_refused, "RelayRefusedPackets", OPTIONAL) /* by its limit */        \
-    X(S, 34, U64, ANY, peers_cut, "NodesWithoutPath", OPTIONAL)                                  \
-    X(S, 35, STR, LEN(256), relayed_manager, "RelayedManager", OPTIONAL) /* via a third */       \
-    X(S, 36, BOOL, ANY, is_refused, "RefusedByManagers", OPTIONAL)                               \
-    X(S, 40, STRUCT, served, https, "HTTPS", OPTIONAL) /* by its task of the proxy */            \
-    X(S, 50, LIST, OF(refused_source, REPORT_REFUSED_MAX), refused, "RefusedByRules", OPTIONAL)  \
+#define REFUSAL_CAUSE_LIST(E)                                                       \
+    E(REFUSAL_DATE, 0, "date")     /* of a certificate, by one of the two clocks */ \
+    E(REFUSAL_LAPSED, 1, "lapsed") /* too far even for a renewal */                 \
+    E(REFUSAL_NO_MEMBER, 2, "no_member")                                            \
+    E(REFUSAL_ROOT, 3, "root")
+FIELDS_ENUM(refusal_cause, REFUSAL_CAUSE_LIST);
+
+/* A link to another node that one of the two has refused lately. */
+#define REFUSED_LINK_FIELDS(X, S)                        \
+    X(S, 1, ID, ANY, node, "NodeID", OPTIONAL)           \
+    X(S, 2, STR, LEN(256), name, "Name", ALWAYS)         \
+    X(S, 3, ENUM, refusal_cause, cause, "Cause", ALWAYS) \
+    X(S, 4, BOOL, ANY, is_by_peer, "ByPeer", OPTIONAL)
+FIELDS_STRUCT(refused_link, REFUSED_LINK_FIELDS);
+
+#define NODE_REPORT_FIELDS(X, S)                                                                  \
+    X(S, 1, TIME, ANY, time, "Time", OPTIONAL)                                                    \
+    X(S, 2, U64, ANY, load, "LoadPercent", OPTIONAL) /* of one minute, per CPU */                 \
+    X(S, 3, U64, ANY, memory, "MemoryBytes", OPTIONAL)                                            \
+    X(S, 4, U64, ANY, memory_free, "MemoryFreeBytes", OPTIONAL)                                   \
+    X(S, 5, U64, ANY, disk, "DiskBytes", OPTIONAL) /* of the state directory; 0: unknown */       \
+    X(S, 6, U64, ANY, disk_free, "DiskFreeBytes", OPTIONAL)                                       \
+    X(S, 7, BOOL, ANY, lacks_inodes, "LacksInodes", OPTIONAL)                                     \
+    X(S, 8, TIME, ANY, cert_start, "CertificateStart", OPTIONAL)                                  \
+    X(S, 9, TIME, ANY, cert_end, "CertificateEnd", OPTIONAL)                                      \
+    X(S, 10, U64, ANY, applied, "AppliedIndex", OPTIONAL) /* of a manager's log */                \
+    X(S, 11, BOOL, ANY, lacks_manager, "LacksManager", OPTIONAL)                                  \
+    X(S, 12, STR, LEN(64), duplicate, "DuplicateAt", OPTIONAL)       /* has the same identity */  \
+    X(S, 13, STR, LEN(64), foreign_addr, "ForeignAddress", OPTIONAL) /* on no interface */        \
+    X(S, 14, STR, LEN(64), silent_addr, "SilentAddress", OPTIONAL)   /* gets no gossip */         \
+    X(S, 15, LIST_STR, COUNT(REPORT_PEERS_MAX), peers_down, "PeersDown", OPTIONAL) /* ids */      \
+    X(S, 16, U32, ANY, data_port, "DataPort", OPTIONAL)                                           \
+    X(S, 17, STR, LEN(1024), firewall_error, "FirewallError", OPTIONAL)                           \
+    X(S, 18, STR, LEN(64), unrouted4, "UnroutedIPv4", OPTIONAL) /* "from eth0 to eth1" */         \
+    X(S, 19, STR, LEN(64), unrouted6, "UnroutedIPv6", OPTIONAL)                                   \
+    X(S, 30, LIST, OF(node_path, REPORT_PATHS_MAX), paths, "Paths", OPTIONAL)                     \
+    X(S, 31, U64, ANY, paths_left_out, "PathsLeftOut", OPTIONAL)                                  \
+    X(S, 32, U64, ANY, relayed_bytes, "RelayedBytes", OPTIONAL)        /* between other nodes */  \
+    X(S, 33, U64, ANY, relay_refused, "RelayRefusedPackets", OPTIONAL) /* by its limit */         \
+    X(S, 34, U64, ANY, peers_cut, "NodesWithoutPath", OPTIONAL)                                   \
+    X(S, 35, STR, LEN(256), relayed_manager, "RelayedManager", OPTIONAL) /* via a third */        \
+    X(S, 36, BOOL, ANY, is_refused, "RefusedByManagers", OPTIONAL)                                \
+    X(S, 37, LIST, OF(refused_link, REPORT_REFUSED_MAX), refused_links, "RefusedLinks", OPTIONAL) \
+    X(S, 40, STRUCT, served, https, "HTTPS", OPTIONAL) /* by its task of the proxy */             \
+    X(S, 50, LIST, OF(refused_source, REPORT_REFUSED_MAX), refused, "RefusedByRules", OPTIONAL)   \
     X(S, 60, LIST, OF(port_conflict, PORT_CONFLICTS_MAX), ports, "PortConflicts", OPTIONAL)
 FIELDS_STRUCT(node_report, NODE_REPORT_FIELDS);
 

@@ -187,6 +187,18 @@ bool link_is_up(const struct links *l, const struct id *node);
  * has a certificate that it does not trust. A hint for people: whoever has its address can say so. */
 bool link_is_refused(const struct links *l, const struct id *node);
 
+/* The last handshake with a node that one side refused, if no link has followed. A hint for people. */
+#define LINK_REFUSALS_MAX 16
+struct link_refusal {
+    struct id node; /* none: the slot is free */
+    char host[LINK_ADDRESS_LEN];
+    int reason;
+    bool is_by_peer;
+    bool has_lapsed; /* the refused certificate does not even serve for a renewal */
+    mono_ns at;
+};
+const struct link_refusal *links_refusals(const struct links *l); /* all slots; borrows */
+
 struct link_info {
     struct link_peer peer;
     mono_ns rtt;     /* base/time/round_trip.h; 0 = not measured yet */

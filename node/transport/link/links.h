@@ -99,6 +99,7 @@ struct links {
     bool has_answers; /* some enrolment has been answered since the pump ran */
     struct link_attempts attempts;
 
+    struct link_refusal refusals[LINK_REFUSALS_MAX];
     struct links_counters counters;
     bool is_closing;
     size_t open_handles; /* of this struct, not of connections */

@@ -7,6 +7,7 @@
 
 #include "base/err.h"
 #include "base/sys/clock.h"
+#include "node/transport/link/address.h"
 #include "node/transport/link/hello.h"
 #include "node/transport/link/links.h"
 
@@ -48,6 +49,41 @@ static bool is_refusal(int reason)
 {
     return reason <= ERR_MALFORMED && reason != ERR_CLOSED && reason != ERR_EXISTS &&
            reason != ERR_STALE;
+}
+
+const struct link_refusal *links_refusals(const struct links *l)
+{
+    return l->refusals;
+}
+
+/* That of the node, or else the oldest. */
+static struct link_refusal *refusal_slot(struct links *l, const struct id *node)
+{
+    struct link_refusal *slot = &l->refusals[0];
+
+    for (size_t i = 1; i < LINK_REFUSALS_MAX && !id_equal(&slot->node, node); i++)
+        if (l->refusals[i].at < slot->at || id_equal(&l->refusals[i].node, node))
+            slot = &l->refusals[i];
+    return slot;
+}
+
+static void note_refusal(struct links *l, const struct conn *c, const struct id *node,
+                         const struct cert *refused, int reason)
+{
+    struct link_refusal *slot = refusal_slot(l, node);
+
+    if (reason != ERR_EXPIRED && reason != ERR_UNAVAILABLE && reason != ERR_REMOVED &&
+        reason != ERR_UNAUTHENTICATED && reason != ERR_WRONG_CLUSTER)
+        return;
+    *slot = (struct link_refusal){ .node = *node,
+                                   .reason = reason,
+                                   .is_by_peer = c->is_told,
+                                   .has_lapsed = refused->role == ROLE_WORKER &&
+                                                 !cert_is_in_time(refused, clock_wall(),
+                                                                  CERT_RENEWAL_GRACE_NS),
+                                   .at = uv_hrtime() };
+    if (c->tunnel == NULL)
+        address_format_host((const struct sockaddr *)&c->address, slot->host);
 }
 
 /* --- Channels --- */
@@ -113,28 +149,36 @@ static int on_hello(void *ctx, struct conn *c, const struct link_hello *hello)
 {
     struct links *l = ctx;
     int rc = hello_check(hello, c->static_key, &l->identity.trust, clock_wall());
+    const struct peer *dialled = c->is_dialler ? c->owner : NULL;
 
+    /* The signature of an expired certificate was checked. Strangers that dial leave no note. */
+    if (hello->cert != NULL && (rc == ERR_EXPIRED || (rc < 0 && dialled != NULL)))
+        note_refusal(l, c, dialled != NULL ? &dialled->about.node : &hello->cert->node, hello->cert,
+                     rc);
     if (rc < 0)
         return rc;
     if ((c->is_dialler || c->tunnel != NULL) && hello->purpose != LINK_PURPOSE_MEMBER)
         return ERR_MALFORMED;
     c->knows_relays = hello->knows_relays;
-    if (hello->cert != NULL)
-        rc = peer_admit(l, c, hello->cert);
-    if (rc < 0)
+    if (hello->cert != NULL && (rc = peer_admit(l, c, hello->cert)) < 0) {
+        note_refusal(l, c, &hello->cert->node, hello->cert, rc);
         return rc;
+    }
     return hello->purpose == LINK_PURPOSE_MEMBER ? peer_claim(l, c) : enrollment_begin(l, c, hello);
 }
 
 static void on_open(void *ctx, struct conn *c)
 {
     struct links *l = ctx;
+    struct link_refusal *refusal = refusal_slot(l, &c->cert.node);
 
     if (c->purpose != LINK_PURPOSE_MEMBER) { /* a handshake until the request has arrived */
         conn_set_deadline(c, mono_after(uv_hrtime(), HANDSHAKE_NS));
         return;
     }
     links_leave_handshakes(l, c);
+    if (id_equal(&refusal->node, &c->cert.node))
+        *refusal = (struct link_refusal){ 0 };
     peer_up(c);
 }
 
@@ -283,6 +327,8 @@ static void on_down(void *ctx, struct conn *c, int reason)
     if (p != NULL && p->dial == c && c->is_told &&
         (reason == ERR_REMOVED || reason == ERR_UNAUTHENTICATED))
         p->is_refusing = true;
+    if (p != NULL && p->dial == c && c->is_told)
+        note_refusal(l, c, &p->about.node, &l->identity.cert, reason);
     if (!is_member)
         enrollment_gone(l, c);
     else if (was_up)

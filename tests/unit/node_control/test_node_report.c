@@ -42,6 +42,7 @@ TEST(test_each_fault_has_one_finding)
                                         { .name = text, .route = ROUTE_TCP },
                                         { .name = text, .route = ROUTE_RELAY } };
     static struct refused_source refused = { .service = text, .count = UINT64_MAX };
+    static struct refused_link link = { .name = text, .cause = REFUSAL_NO_MEMBER };
     static const struct {
         struct node_report report;
         enum finding_kind code;
@@ -63,6 +64,8 @@ TEST(test_each_fault_has_one_finding)
         { { .applied = 899 }, FINDING_LOG_LAGS },
         { { .relayed_manager = text }, FINDING_MANAGER_RELAYED },
         { { .lacks_manager = true }, FINDING_NO_MANAGER },
+        { { .lacks_manager = true, .refused_links = { &link, 1 } }, FINDING_SHUT_OUT },
+        { { .refused_links = { &link, 1 } }, FINDING_LINK_REFUSED },
         { { .duplicate = text }, FINDING_DUPLICATE_IDENTITY },
         { { .foreign_addr = text }, FINDING_FOREIGN_ADDRESS },
         { { .firewall_error = text }, FINDING_FIREWALL },

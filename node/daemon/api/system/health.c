@@ -175,14 +175,30 @@ static json_t *health_json(const struct request *r, const struct inquiry *q)
     return NULL;
 }
 
+/* The survey has dialled other nodes, which may have refused. */
+static void update_refused_links(const struct request *r, struct node_report *own)
+{
+    struct refused_link_list before = own->refused_links;
+    struct survey again = { 0 };
+
+    if (health_probe_self(r, &again) == 0) {
+        own->refused_links = again.probes.items[0].report.refused_links;
+        again.probes.items[0].report.refused_links = before;
+    }
+    fields_deinit(&survey_type, &again);
+}
+
 static void on_surveyed(void *owner)
 {
     struct request *r = owner;
     struct inquiry *q = r->state;
 
     if (!request_is_over(r)) {
-        json_t *json = health_json(r, q);
+        json_t *json;
 
+        if (q->survey.probes.count > 1)
+            update_refused_links(r, &q->survey.probes.items[0].report);
+        json = health_json(r, q);
         reply_json(r, MHD_HTTP_OK, q->wrap == NULL ? json : q->wrap(r, json));
     }
     fields_deinit(&survey_type, &q->survey);

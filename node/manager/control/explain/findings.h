@@ -72,6 +72,10 @@
       "{the way out for that condition}") \
     F(FINDING_NODE_RECOVERS, "node_condition", SEVERITY_NOTE, "A node's condition has just ended.", \
       "this note goes when the node has stayed well; if it keeps returning, see the node's log") \
+    F(FINDING_SHUT_OUT, "no_manager", SEVERITY_ERROR, \
+      "A worker reaches a manager, but one refuses the other.", "{set the clocks, or join again}") \
+    F(FINDING_LINK_REFUSED, "link_refused", SEVERITY_WARNING, \
+      "This manager reaches a node, but one refuses the other.", "{set the clocks, or join again}") \
     F(FINDING_NO_REPORT, "no_report", SEVERITY_WARNING, "A node does not answer this manager.", \
       "check that its daemon runs, and allow TCP to its port (default 2377) from all nodes") \
     F(FINDING_VERSIONS_DIFFER, "versions_differ", SEVERITY_NOTE, "Nodes run different versions.", \

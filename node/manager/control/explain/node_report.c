@@ -180,7 +180,8 @@ static void check_host(struct checkup *c, const struct node_report *r)
         REPORT_WITH(c, FINDING_NOT_ROUTED, PARTICULARS("net.ipv6.conf.all.forwarding"),
                     "it drops IPv6 packets %s, because it forwards only for containers",
                     r->unrouted6);
-    if (r->lacks_manager && c->has_leader)
+    if (r->lacks_manager && c->has_leader &&
+        finding_find(c->out, FINDING_SHUT_OUT, &c->probe->node) == NULL)
         REPORT(c, FINDING_NO_MANAGER, "%s",
                "it has no connection to a leader, so its tasks are not updated");
 }
@@ -270,10 +271,78 @@ static void check_port_conflicts(struct checkup *c, const struct node_report *r)
     }
 }
 
+/* Findings about a missing link would otherwise blame the network, or suggest a recovery. */
+static void correct_remedies(struct checkup *c, const struct refused_link *link, const char *remedy)
+{
+    for (size_t i = 0; i < c->out->findings.count; i++) {
+        struct finding *f = &c->out->findings.items[i];
+        bool is_about_link = f->kind == FINDING_NODE_DOWN ||
+                             f->kind == FINDING_MANAGER_UNREACHABLE ||
+                             (f->kind == FINDING_NODE_UNFIT &&
+                              strstr(str_or_empty(f->message),
+                                     enum_text(&condition_kind_names, CONDITION_LINK)) != NULL);
+        bool needs_clock = f->kind == FINDING_NO_LEADER && link->cause == REFUSAL_DATE &&
+                           finding_find(c->out, FINDING_MANAGER_UNREACHABLE, &link->node) != NULL;
+
+        if ((needs_clock || (is_about_link && id_equal(&f->subject, &link->node))) &&
+            str_set(&f->remedy, remedy) < 0)
+            c->out->err = -ENOMEM;
+    }
+}
+
+static void check_refused_link(struct checkup *c, const struct node_report *r,
+                               const struct refused_link *link)
+{
+    static const struct {
+        const char *cause, *condition;
+    } texts[] = {
+        [REFUSAL_LAPSED] = { "its certificate is more than a year out of date",
+                             "both clocks are right" },
+        [REFUSAL_NO_MEMBER] = { "it was removed, or joined after the backup that was restored",
+                                "`shoal node ls` on the leader does not list it" },
+        [REFUSAL_ROOT] = { "they have different root CA keys, as after a restore or a new `shoal "
+                           "init`",
+                           "the manager has the cluster that you want to keep" },
+    };
+    const char *own = name_of(c->probe), *other = str_or_empty(link->name);
+    bool is_outside = r->lacks_manager || (link->is_by_peer && link->cause != REFUSAL_ROOT);
+    struct errmsg message, remedy;
+    char time[TIME_TEXT_MAX];
+
+    time_format(seconds(r->time) * (wall_ns)NS_PER_S, time);
+    if (link->cause == REFUSAL_DATE) {
+        errmsg_set(&message, 0,
+                   "it has no link to %s, because a certificate has expired or is not valid yet; "
+                   "its own clock shows %s",
+                   other, time);
+        errmsg_set(&remedy, 0,
+                   "synchronize the clocks of %s and %s: `timedatectl set-ntp true`; the link then "
+                   "returns by itself",
+                   own, other);
+    } else {
+        errmsg_set(&message, 0, "%s refuses %s, because %s", link->is_by_peer ? other : "it",
+                   link->is_by_peer ? "it" : other, texts[link->cause].cause);
+        errmsg_set(&remedy, 0,
+                   "if %s, run `shoal leave --force && shoal join --token TOKEN MANAGER` on %s, "
+                   "which keeps its volumes; `shoal token worker` on a manager prints both values",
+                   texts[link->cause].condition, is_outside ? own : other);
+    }
+    if (link->cause == REFUSAL_LAPSED)
+        errmsg_prefix(&remedy, 0, "the clock of %s shows %s, and a wrong one only needs to be set",
+                      own, time);
+    correct_remedies(c, link, remedy.text);
+    finding_add_with(c->out, r->lacks_manager ? FINDING_SHUT_OUT : FINDING_LINK_REFUSED,
+                     r->lacks_manager ? &c->probe->node : &link->node, PARTICULARS(remedy.text),
+                     "node %.256s: %s", own, message.text);
+}
+
 static void check_answer(struct checkup *c, const struct node_probe *p)
 {
     const struct node_report *r = &p->report;
 
+    /* The first probe is this node's. Other managers would repeat it. */
+    for (size_t i = 0; p == c->survey->probes.items && i < r->refused_links.count; i++)
+        check_refused_link(c, r, &r->refused_links.items[i]);
     check_clock(c, p);
     check_disk(c, r);
     check_identity(c, r);
@@ -291,7 +360,8 @@ static void check_silence(struct checkup *c, const struct node_probe *p)
 {
     if (!c->has_leader && c->out->nodes_ready > 0)
         c->out->nodes_ready--; /* only a leader marks nodes as down */
-    if (finding_find(c->out, FINDING_MANAGER_UNREACHABLE, &p->node) == NULL)
+    if (finding_find(c->out, FINDING_MANAGER_UNREACHABLE, &p->node) == NULL &&
+        finding_find(c->out, FINDING_LINK_REFUSED, &p->node) == NULL)
         REPORT(c, FINDING_NO_REPORT, "%s", "it does not answer this manager");
 }
 

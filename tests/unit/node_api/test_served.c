@@ -208,6 +208,39 @@ TEST(test_refusals_about_membership_name_their_cause)
     world_close(&w);
 }
 
+#define DATABASE(name, order)                                                                   \
+    "{\"Name\":\"" name "\",\"UpdateConfig\":{\"Order\":\"" order "\"},"                        \
+    "\"Labels\":{\"com.docker.stack.namespace\":\"shop\"},\"TaskTemplate\":{\"ContainerSpec\":" \
+    "{\"Image\":\"a\",\"Mounts\":[{\"Type\":\"volume\",\"Source\":\"rows\",\"Target\":\"/a\"}]}}}"
+#define SHOP(order) \
+    "{\"Services\":[{\"Name\":\"shop_db\",\"Spec\":" DATABASE("shop_db", order) "}]}"
+
+static bool warns_of_writers(struct world *w, const char *path, const char *body)
+{
+    struct answer a = ask(w, "POST", path, body);
+    bool warns = strstr(a.body, "both write to volume rows") != NULL;
+
+    if (a.status >= 300)
+        fail_msg("%s: %s", path, a.body);
+    answer_free(&a);
+    return warns;
+}
+
+TEST(test_an_update_and_a_deploy_warn_of_two_writers)
+{
+    char path[64];
+    struct world w;
+
+    world_open_member(&w);
+    world_upgrade(&w);
+    assert_false(warns_of_writers(&w, "/services/create", DATABASE("db", "stop-first")));
+    (void)snprintf(path, sizeof(path), "/services/db/update?version=%d",
+                   (int)store_find_name(w.store, OBJECT_SERVICE, "db")->version.index);
+    assert_true(warns_of_writers(&w, path, DATABASE("db", "start-first")));
+    assert_true(warns_of_writers(&w, "/stacks/shop/deploy", SHOP("start-first")));
+    world_close(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -219,6 +252,7 @@ int main(void)
         cmocka_unit_test(test_info_names_the_host_and_its_drivers),
         cmocka_unit_test(test_a_data_path_address_of_zeros_counts_as_none),
         cmocka_unit_test(test_refusals_about_membership_name_their_cause),
+        cmocka_unit_test(test_an_update_and_a_deploy_warn_of_two_writers),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

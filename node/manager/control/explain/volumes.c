@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/tasks/update.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/needs.h"
 #include "node/manager/control/volumes/recovery.h"
@@ -135,12 +136,11 @@ static void check_kept_copies(const struct store *s, const struct node *n,
 
 static bool starts_first(const struct service_spec *spec)
 {
-    for (size_t i = 0; spec->endpoint != NULL && i < spec->endpoint->ports.count; i++)
-        if (spec->endpoint->ports.items[i].publish_mode == PUBLISH_HOST &&
-            spec->endpoint->ports.items[i].published_port != 0)
-            return false; /* as in update_starts_first() */
-    return (spec->update != NULL && spec->update->order == ORDER_START_FIRST) ||
-           (spec->rollback != NULL && spec->rollback->order == ORDER_START_FIRST);
+    struct port_list ports =
+        spec->endpoint == NULL ? (struct port_list){ 0 } : spec->endpoint->ports;
+
+    return update_config_starts_first(spec->update, &ports) ||
+           update_config_starts_first(spec->rollback, &ports);
 }
 
 /* Leaves `out` empty if there is no such danger. */

@@ -81,13 +81,17 @@ bool update_tolerates_failures(const struct service *s)
 }
 
 /* A fixed host port forces stop-first, because two tasks on one node cannot both have it. */
+bool update_config_starts_first(const struct update_config *config, const struct port_list *ports)
+{
+    for (size_t i = 0; i < ports->count; i++)
+        if (ports->items[i].publish_mode == PUBLISH_HOST && ports->items[i].published_port != 0)
+            return false;
+    return config != NULL && config->order == ORDER_START_FIRST;
+}
+
 bool update_starts_first(const struct service *s)
 {
-    for (size_t i = 0; i < s->endpoint.ports.count; i++)
-        if (s->endpoint.ports.items[i].publish_mode == PUBLISH_HOST &&
-            s->endpoint.ports.items[i].published_port != 0)
-            return false;
-    return config_of(s)->order == ORDER_START_FIRST;
+    return update_config_starts_first(config_of(s), &s->endpoint.ports);
 }
 
 /* --- Slots */

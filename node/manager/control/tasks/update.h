@@ -23,6 +23,8 @@ int64_t update_pause(const struct service *s);
 int64_t update_monitor(const struct service *s);
 int64_t update_deadline(const struct service *s);
 bool update_starts_first(const struct service *s);
+/* The same for any settings, which may be NULL, and ports. */
+bool update_config_starts_first(const struct update_config *config, const struct port_list *ports);
 bool update_ignores_failures(const struct service *s);
 bool update_tolerates_failures(const struct service *s); /* all, or a ratio */
 

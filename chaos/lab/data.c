@@ -89,7 +89,7 @@ static enum answer_kind send_request(struct lab *lab, size_t probe, size_t node,
     bool is_get = command == data_of(lab, probe)->commands[DATA_GET];
     struct api_request r = { .timeout_ms = (unsigned)(data_of(lab, probe)->timeout / NS_PER_MS),
                              .answer = output };
-    char url[512], why[120] = "", *path, *body;
+    char url[4096 + 128], why[120] = "", *path, *body;
     struct buf line;
     int status = ERR_UNAVAILABLE;
 

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/mount.h>
@@ -84,7 +85,8 @@ static int mount_disk(const struct lab_disk *d)
 {
     int rc = dir_make(d->folder, 0700);
 
-    if (rc == 0 && mount(d->device, d->folder, "ext4", MS_NOSUID | MS_NODEV, "noinit_itable") < 0)
+    if (rc == 0 && mount(d->device, d->folder, "ext4", MS_NOSUID | MS_NODEV,
+                         "noinit_itable,errors=remount-ro") < 0)
         rc = err_errno();
     return rc;
 }
@@ -131,6 +133,17 @@ int lab_disk_cut_power(struct lab_disk *d)
     (void)close(fd); /* read only */
     if (rc == 0)
         d->is_down = true;
+    return rc;
+}
+
+int lab_disk_make_read_only(const struct lab_disk *d)
+{
+    struct path trigger = path_of("/sys/fs/ext4/%s/trigger_fs_error", d->device + strlen("/dev/"));
+    int fd = lab_disk_open(d);
+    int rc =
+        fd < 0 ? fd : file_write(trigger.text, slice_of_str("a fault of shoal chaos lab"), 0200);
+
+    fd_close(fd);
     return rc;
 }
 

@@ -29,6 +29,9 @@ NODISCARD int lab_disk_open(const struct lab_disk *d);
 /* From now on nothing reaches the device, not even the journal. */
 NODISCARD int lab_disk_cut_power(struct lab_disk *d);
 
+/* As after an error of ext4; it lasts until the power is cut. */
+NODISCARD int lab_disk_make_read_only(const struct lab_disk *d);
+
 /* Mounts what had reached the device.  -EBUSY: a file is still open; call again */
 NODISCARD int lab_disk_restart(struct lab_disk *d);
 

@@ -1,4 +1,4 @@
-/* chaos/lab/fault_disk.c - Disks that are full, old or damaged. */
+/* chaos/lab/fault_disk.c - Disks that are full, read-only, old or damaged. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -155,6 +155,30 @@ static int old_end(struct guard *g)
 }
 
 const struct fault_work work_old_disk = { .begin = old_begin, .end = old_end };
+
+/* --- disk-read-only: only a new mount ends it, so the node reboots */
+
+static int read_only_begin(struct guard *g)
+{
+    int rc = lab_disk_make_read_only(&g->machine->disk);
+
+    return rc < 0 ? errmsg_system(&g->why, rc, "cannot make the node's disk read-only") : 0;
+}
+
+static int read_only_end(struct guard *g)
+{
+    pid_t pid = g->machine->process_one;
+    int rc;
+
+    if (pid <= 0) /* another fault has taken its power */
+        return 0;
+    g->machine->stopping = true;
+    rc = lab_disk_cut_power(&g->machine->disk);
+    (void)kill(pid, SIGKILL);
+    return rc < 0 ? errmsg_system(&g->why, rc, "cannot stop the node's disk") : 0;
+}
+
+const struct fault_work work_read_only = { .begin = read_only_begin, .end = read_only_end };
 
 /* --- damage: one bit of something that was written */
 

@@ -2,6 +2,7 @@
  *
  * The node of the order drops what goes to its peers and comes from them. It cannot tell a peer behind
  * NAT from that peer's neighbours, so such a peer has the rules instead. */
+#include <stdio.h>
 
 #include "base/err.h"
 #include "chaos/lab/guard.h"
@@ -19,18 +20,40 @@ struct rules {
     struct buf text;
     uint32_t id;
     bool to, from; /* which packets are dropped */
+    int tcp, udp;  /* only those of these ports; both 0: all */
 };
 
-static void put_range(struct rules *r, struct ip_prefix range)
+static void put_drops(struct rules *r, struct ip_prefix range, const char *match)
 {
     const char *ip = range.addr.len == IP6_LEN ? "ip6" : "ip";
     char text[IP_PREFIX_TEXT_MAX];
 
     (void)ip_prefix_format(&range, text);
     if (r->to)
-        buf_putf(&r->text, "add rule inet chaos_%u out %s daddr %s drop\n", r->id, ip, text);
+        buf_putf(&r->text, "add rule inet chaos_%u out %s daddr %s %s drop\n", r->id, ip, text,
+                 match);
     if (r->from)
-        buf_putf(&r->text, "add rule inet chaos_%u in %s saddr %s drop\n", r->id, ip, text);
+        buf_putf(&r->text, "add rule inet chaos_%u in %s saddr %s %s drop\n", r->id, ip, text,
+                 match);
+}
+
+static void put_port(struct rules *r, struct ip_prefix range, const char *protocol, int port)
+{
+    static const char *const ends[] = { "sport", "dport" };
+    char match[32];
+
+    for (size_t i = 0; i < ARRAY_LEN(ends) && port != 0; i++) {
+        (void)snprintf(match, sizeof(match), "%s %s %d", protocol, ends[i], port);
+        put_drops(r, range, match);
+    }
+}
+
+static void put_range(struct rules *r, struct ip_prefix range)
+{
+    if (r->tcp == 0 && r->udp == 0)
+        put_drops(r, range, "");
+    put_port(r, range, "tcp", r->tcp);
+    put_port(r, range, "udp", r->udp);
 }
 
 static void put_address(struct rules *r, struct ip_addr address)
@@ -59,6 +82,8 @@ static void put_cut(struct rules *r, const struct guard *g, size_t at)
     size_t own = g->order->node;
     bool both_ways = g->order->options[OPTION_ONE_WAY] == 0;
 
+    r->tcp = (int)g->order->options[OPTION_TCP];
+    r->udp = (int)g->order->options[OPTION_UDP];
     r->to = at == own || both_ways;
     r->from = at != own || both_ways;
     buf_putf(&r->text,

@@ -260,7 +260,7 @@ static bool may_stop(const struct lab *lab, const struct event *e)
     for (size_t i = 0; i < LAB_ORDERS_MAX; i++)
         if (lab->orders[i].open && lab->orders[i].node == e->node &&
             (lab->orders[i].kind == FAULT_DISK_ERROR || lab->orders[i].kind == FAULT_DISK_FULL ||
-             lab->orders[i].kind == FAULT_MEMORY))
+             lab->orders[i].kind == FAULT_DISK_READ_ONLY || lab->orders[i].kind == FAULT_MEMORY))
             return strstr(e->text, "signal") == NULL;
     return false;
 }

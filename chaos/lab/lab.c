@@ -146,6 +146,7 @@ static int start_machines(struct lab *lab, struct errmsg *why)
     for (size_t i = 0; i < lab->scenario->fault_count; i++)
         config.preload |= lab->scenario->faults[i].kind == FAULT_CLOCK ||
                           lab->scenario->faults[i].kind == FAULT_DISK_SLOW ||
+                          lab->scenario->faults[i].kind == FAULT_DISK_HANG ||
                           lab->scenario->faults[i].kind == FAULT_DISK_ERROR;
     for (size_t i = 0; i < lab->node_count; i++) {
         struct ip_addr address = topology_address(&config.topology, i);
@@ -537,8 +538,10 @@ int lab_run(const struct lab_options *options, struct record *record, struct err
     record->incomplete |= lab_is_interrupted();
     if (options->logs != NULL && options->attach == NULL)
         save_logs(lab);
-    if (options->keep && lab->keeper != NULL && !lab_is_interrupted())
+    if (options->keep && lab->keeper != NULL && !lab_is_interrupted()) {
+        options->on_kept(options->ctx, rc);
         wait_for_user(lab);
+    }
     keeper_stop(lab->keeper);
     if (lab->dir.path[0] != '\0') {
         IGNORE(lab_dir_remove(&lab->dir)); /* the keeper has done it, unless it was killed */

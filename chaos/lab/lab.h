@@ -25,6 +25,8 @@ struct lab_options {
     const char *program;    /* that the nodes run; NULL = this one */
     const char *logs;       /* a folder for the nodes' logs; NULL = none */
     bool keep;              /* wait for Ctrl-C before the lab is taken away */
+    void (*on_kept)(void *ctx, int rc); /* before that wait: the record and `why` are complete */
+    void *ctx;
     void (*progress)(const char *text); /* a line about what happens; NULL = none */
 };
 

@@ -59,6 +59,11 @@ struct lab_node {
     bool is_drained;     /* .. */
     bool was_drained;    /* at some time in this run */
     uint64_t services;   /* bit per service of the record that has a running task here */
+    struct {
+        char task[SCENARIO_NAME_MAX]; /* "" = none */
+        mono_ns since;
+        bool is_reported;
+    } assigned;                                            /* see assigned.c */
     struct host_container containers[HOST_CONTAINERS_MAX]; /* changed only by its watcher */
 };
 
@@ -115,6 +120,10 @@ void host_look(struct lab *lab, size_t node, bool answers);
 pid_t host_process_of(struct lab *lab, size_t node, const char *service); /* 0 = none */
 /* What the specs say of the task's volumes. Under the lock. */
 void run_take_specs(struct record_run *run, const json_t *service, const json_t *task);
+
+/* --- assigned.c. The managers' answers; NULL: there was none. Under the lock. */
+void assigned_check(struct lab *lab, const json_t *cluster, const json_t *nodes,
+                    const json_t *tasks, mono_ns now);
 
 /* --- opinion.c */
 NODISCARD int opinions_start(struct lab *lab);

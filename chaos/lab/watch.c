@@ -314,15 +314,18 @@ static void *watch_tasks(void *ctx)
     struct lab *lab = ctx;
 
     while (!lab->stopping) {
+        json_t *cluster = cluster_get(lab, "/swarm");
         json_t *services = cluster_get(lab, "/services"), *tasks = cluster_get(lab, "/tasks");
         json_t *nodes = cluster_get(lab, "/nodes"); /* after the tasks: as new as their reasons */
 
+        (void)pthread_mutex_lock(&lab->lock);
+        assigned_check(lab, cluster, nodes, tasks, clock_mono());
         if (services != NULL && tasks != NULL && nodes != NULL) {
-            (void)pthread_mutex_lock(&lab->lock);
             note_drained(lab, nodes);
             take_tasks(lab, services, tasks);
-            (void)pthread_mutex_unlock(&lab->lock);
         }
+        (void)pthread_mutex_unlock(&lab->lock);
+        json_decref(cluster);
         json_decref(services);
         json_decref(tasks);
         json_decref(nodes);

@@ -9,7 +9,7 @@
 #include "base/attr.h"
 #include "base/errmsg.h"
 
-enum { ARGUMENTS_MAX = 96, ARGUMENTS_LEN_MAX = 1536 };
+enum { ARGUMENTS_MAX = 192, ARGUMENTS_LEN_MAX = 3072 };
 
 struct arguments {
     char text[ARGUMENTS_LEN_MAX]; /* one after the other, each with its NUL */

@@ -18,7 +18,7 @@
 /* Services of the lab's clients have this before the name of the service that they use. */
 #define DATA_CLIENT_PREFIX "chaos-client-"
 
-enum { SCENARIO_DATA_MAX = 4, DATA_TEXT_MAX = 200, DATA_NAME_MAX = 64 };
+enum { SCENARIO_DATA_MAX = 4, DATA_TEXT_MAX = 1024, DATA_NAME_MAX = 64 };
 
 enum data_verb { DATA_PREPARE, DATA_WRITE, DATA_LIST, DATA_GET, DATA_SET, DATA_SWAP, DATA_VERBS };
 

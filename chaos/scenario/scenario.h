@@ -39,7 +39,7 @@ enum {
     SCENARIO_SERVICES_MAX = 16,
     SCENARIO_PROBES_MAX = 16,
     SCENARIO_COMMANDS_MAX = 16,
-    SCENARIO_LINE_MAX = 200,
+    SCENARIO_LINE_MAX = 1024,
     SCENARIO_NAME_MAX = 64,
 };
 
@@ -63,6 +63,9 @@ enum {
     X(DISK_FULL, "disk-full", 0, "no space is left for the node's state")                         \
     X(DISK_SLOW, "disk-slow", 0, "every flush to disk takes longer")                              \
     X(DISK_ERROR, "disk-error", 0, "writes to the node's state fail")                             \
+    X(DISK_HANG, "disk-hang", 0, "writes to the node's state wait until the end")                 \
+    X(DISK_READ_ONLY, "disk-read-only", 0,                                                        \
+      "the disk is read-only, and the node reboots at the end")                                   \
     X(OLD_DISK, "old-disk", FAULT_BRIEF, "the node restarts with its first state")                \
     X(DAMAGE, "damage", FAULT_BRIEF, "the node restarts with flipped bits in its log")            \
     X(CLOCK, "clock", 0, "the node's clock jumps, or runs at another speed")                      \
@@ -95,6 +98,8 @@ enum fault_kind {
 #define FAULT_OPTIONS(X)                                                                          \
     X(FLAP, "flap", DURATION, 10000000, INT64_MAX, CUT, "cut and whole in turns of this length")  \
     X(ONE_WAY, "one-way", NUMBER, 0, 1, CUT, "1: only packets from the first set are lost")       \
+    X(TCP, "tcp", NUMBER, 1, 65535, CUT, "only this TCP port is blocked")                         \
+    X(UDP, "udp", NUMBER, 1, 65535, CUT, "only this UDP port is blocked")                         \
     X(LOSS, "loss", SHARE, 0, 1000000, LINK, "share of the packets that are lost")                \
     X(DELAY, "delay", DURATION, 0, 60000000000, LINK, "added to the time of each packet")         \
     X(JITTER, "jitter", DURATION, 0, 60000000000, LINK, "the delay varies by up to this")         \

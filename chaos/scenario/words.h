@@ -11,7 +11,7 @@
 #include "base/errmsg.h"
 #include "chaos/scenario/scenario.h"
 
-enum { WORDS_MAX = 40 };
+enum { WORDS_MAX = 128 };
 
 struct words {
     char line[SCENARIO_LINE_MAX], split[SCENARIO_LINE_MAX]; /* as written; with a NUL per word */

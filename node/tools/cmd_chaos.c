@@ -248,6 +248,34 @@ static int write_reports(const struct record *r, const struct str_list *paths)
     return rc;
 }
 
+struct verdict {
+    const struct invocation *in;
+    const char *command;
+    const struct lab_options *options;
+    struct record *record;
+    const struct errmsg *why;
+    bool is_given, has_passed;
+};
+
+/* Prints and writes the reports, once. `rc` is the result of the run. */
+static void conclude(void *ctx, int rc)
+{
+    struct verdict *v = ctx;
+
+    if (v->is_given)
+        return;
+    v->is_given = true;
+    name_run(v->record, v->command, v->in->args.positional[0], v->options);
+    if (rc < 0 && rc != -EINTR) {
+        printable_printf(stderr, "shoal: %s\n", v->why->text);
+        return;
+    }
+    print_report(v->record);
+    v->has_passed = write_reports(v->record, args_list(&v->in->args, "report")) == 0 && rc == 0 &&
+                    record_passed(v->record);
+    (void)fflush(stdout); /* the lab may stay */
+}
+
 /* What `chaos lab` and `chaos run` have in common; `options` says which it is. */
 static int run_scenario(struct invocation *in, const char *command, struct lab_options *options,
                         uint64_t seeds)
@@ -257,6 +285,9 @@ static int run_scenario(struct invocation *in, const char *command, struct lab_o
     struct scenario *scenario = calloc(1, sizeof(*scenario));
     struct record record = { 0 };
     struct errmsg why = { "" };
+    struct verdict verdict = {
+        .in = in, .command = command, .options = options, .record = &record, .why = &why
+    };
     const char *slash = strrchr(path, '/');
     static char folder[PATH_MAX_LEN];
     struct buf text;
@@ -278,15 +309,12 @@ static int run_scenario(struct invocation *in, const char *command, struct lab_o
     options->progress = args_flag(&in->args, "quiet") ? NULL : print_progress;
     if (options->attach != NULL)
         print_plan(scenario, options->seed);
+    options->on_kept = conclude;
+    options->ctx = &verdict;
     rc = chaos_try_seeds(options, seeds, &record, &why);
-    name_run(&record, command, path, options);
-    result = rc < 0 || !record_passed(&record) ? EXIT_ERROR : EXIT_OK;
-    if (rc < 0 && rc != -EINTR)
-        printable_printf(stderr, "shoal: %s\n", why.text);
-    if (rc == 0 || rc == -EINTR) {
-        print_report(&record);
-        result = write_reports(&record, reports) < 0 ? EXIT_ERROR : result;
-    }
+    conclude(&verdict, rc);
+    options->ctx = NULL;
+    result = verdict.has_passed ? EXIT_OK : EXIT_ERROR;
     if (rc == 0 && !record_passed(&record) && options->attach == NULL &&
         args_flag(&in->args, "shrink"))
         rc = chaos_shrink(options, slice_of(text.ptr, text.len - 1), &record);

@@ -1,5 +1,5 @@
 /* chaos/lab/preload/preload.c - Loaded into a lab's daemons before libc: clocks that are wrong, and
- * disks that are slow or fail.
+ * disks that are slow, hang or fail.
  *
  * Only calls on files of the node's disk are touched. The variables that load it are removed at
  * once, so that nothing the daemon starts has it. */
@@ -97,6 +97,8 @@ static bool is_ours(int fd)
 
 static bool fails(int fd)
 {
+    while (control->hangs != 0 && is_ours(fd))
+        (void)nanosleep(&(struct timespec){ .tv_nsec = NS / 50 }, NULL);
     if (control->write_error == 0 || !is_ours(fd))
         return false;
     errno = (int)control->write_error;

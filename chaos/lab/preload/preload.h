@@ -14,6 +14,7 @@ struct preload_control {
     _Atomic int64_t speed_from;  /* wall time, ns: since when */
     _Atomic int64_t flush_ns;    /* how much longer a flush takes */
     _Atomic int64_t write_error; /* errno of each write; 0 = none */
+    _Atomic int64_t hangs;       /* 1: writes and flushes wait */
     _Atomic uint64_t device;     /* whose files these are: st_dev */
 };
 

@@ -166,7 +166,8 @@ const char *scenario_unsupported(const struct scenario *s)
 {
     for (size_t i = 0; i < s->fault_count; i++)
         if ((fault_flags(s->faults[i].kind) & FAULT_SIMULATED) == 0 ||
-            fault_has(&s->faults[i], OPTION_FLAP))
+            fault_has(&s->faults[i], OPTION_FLAP) || fault_has(&s->faults[i], OPTION_TCP) ||
+            fault_has(&s->faults[i], OPTION_UDP))
             return s->faults[i].text;
     return scenario_needs_lab(s);
 }

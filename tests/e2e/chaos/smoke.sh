@@ -87,6 +87,17 @@ kill $kept
 ! wait $kept || fail "an interrupted run passes: $(cat "$work/kept")"
 grep -q INCOMPLETE "$work/kept" || fail "$(cat "$work/kept")"
 
+# A lab that is kept gives its verdict while it stands, and only then.
+printf 'cluster managers=1 workers=0\nat 0s shoal node ls\n' >"$work/stands.txt"
+"$shoal" chaos lab --keep --report "$work/stands.json" "$work/stands.txt" >"$work/stands" &
+kept=$!
+await_text Ctrl-C "$work/stands"
+passed=$(jq -r .passed "$work/stands.json") || true
+kill $kept
+wait $kept || fail "$(cat "$work/stands")"
+[ "$passed" = true ] || fail "no report while the lab stands: $(cat "$work/stands")"
+tail -n 1 "$work/stands" | grep -q Ctrl-C || fail "$(cat "$work/stands")"
+
 # Killed, a lab takes its machines, disks, control groups and folder along.
 printf 'at 1s pause leader for 60s\nat 1s cut h2 from others for 60s\n' >"$work/long.txt"
 "$shoal" chaos lab "$work/long.txt" >"$work/long" &

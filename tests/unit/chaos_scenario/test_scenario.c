@@ -1,6 +1,7 @@
 /* Scenario files: what is read, and what is said of mistakes. */
 #include "chaos/scenario/scenario.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/err.h"
@@ -153,6 +154,20 @@ TEST(test_mistakes_are_explained_with_their_line)
     }
 }
 
+TEST(test_a_long_command_is_read_whole_or_refused)
+{
+    char text[2 * SCENARIO_LINE_MAX];
+    struct errmsg why;
+    int len = snprintf(text, sizeof(text), "at 1s shoal %0600d", 0);
+
+    for (int i = 0; i < 100; i++)
+        len += snprintf(text + len, sizeof(text) - (size_t)len, " a");
+    assert_int_equal(parse(text)->faults[0].command.count, 101);
+    assert_int_equal(strlen(arguments_at(&parsed->faults[0].command, 0)), 600);
+    (void)snprintf(text, sizeof(text), "at 1s shoal %0*d", SCENARIO_LINE_MAX, 0);
+    assert_int_equal(scenario_parse(slice_of_str(text), parsed, &why), ERR_TOO_LARGE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -161,6 +176,7 @@ int main(void)
         cmocka_unit_test(test_commands_and_options_need_a_lab),
         cmocka_unit_test(test_an_empty_scenario_is_a_cluster_without_faults),
         cmocka_unit_test(test_mistakes_are_explained_with_their_line),
+        cmocka_unit_test(test_a_long_command_is_read_whole_or_refused),
     };
 
     return cmocka_run_group_tests(tests, set_up, tear_down);

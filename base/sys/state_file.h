@@ -17,6 +17,12 @@ NODISCARD int state_dir_make(const char *dir);
 /* Replaces dir/name, mode 0600.  Negative errno */
 NODISCARD int state_file_write(const char *dir, const char *name, struct slice bytes);
 
+/* For a file that must shrink before a full disk gets room: `path`.spare holds the blocks for its next
+ * version, and may hold the previous one. Best effort; does nothing if there is no such file. */
+void state_file_keep_spare(const char *path);
+/* Replaces the file, mode 0600, and keeps its spare.  Negative errno */
+NODISCARD int state_file_write_with_spare(const char *path, struct slice bytes);
+
 /* Appends the contents to `out`.  -ENOENT, ERR_TOO_LARGE (out's limit), negative errno */
 NODISCARD int state_file_read(const char *dir, const char *name, struct buf *out);
 

@@ -37,6 +37,16 @@ static int read_epoch(const char *path, uint32_t *out, struct errmsg *why)
     return 0;
 }
 
+/* Needs no new block. The text never gets shorter and lies in one sector, so a crash does not tear it. */
+static int overwrite(const char *path, struct slice text)
+{
+    int fd = open(path, O_WRONLY | O_DSYNC | O_CLOEXEC);
+    int rc = fd < 0 ? err_errno() : file_write_all(fd, text);
+
+    fd_close(fd);
+    return rc;
+}
+
 static int write_epoch(const char *path, uint32_t epoch, struct errmsg *why)
 {
     char text[32];
@@ -44,6 +54,8 @@ static int write_epoch(const char *path, uint32_t epoch, struct errmsg *why)
 
     (void)snprintf(text, sizeof(text), "%" PRIu32 "\n", epoch);
     rc = file_replace(path, slice_of_str(text), 0600, FILE_SYNCED);
+    if ((rc == -ENOSPC || rc == -EDQUOT) && overwrite(path, slice_of_str(text)) == 0)
+        return 0;
     return rc < 0 ? errmsg_system(why, rc, "cannot write %s", path) : 0;
 }
 

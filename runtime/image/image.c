@@ -5,6 +5,7 @@
 #include "base/collections/array.h"
 #include "base/slice.h"
 #include "base/sys/file.h"
+#include "base/sys/state_file.h"
 #include "base/text/digest.h"
 
 #include <errno.h>
@@ -69,6 +70,7 @@ int image_store_init(struct image_store *store, const char *state_dir, struct er
     rc = load_references(store, f);
     if (rc < 0)
         goto no_references;
+    state_file_keep_spare(store->references_path.text);
     rc = uv_mutex_init(&store->mutex);
     if (rc == 0)
         return 0;
@@ -98,7 +100,7 @@ static int store_references(struct image_store *store, struct errmsg *f)
     buf_init(&bytes, REFERENCES_BYTES_MAX);
     rc = fields_encode(&image_references_type, &store->references, &bytes, &error);
     if (rc == 0)
-        rc = file_replace(store->references_path.text, buf_slice(&bytes), 0600, FILE_SYNCED);
+        rc = state_file_write_with_spare(store->references_path.text, buf_slice(&bytes));
     buf_deinit(&bytes);
     return rc < 0 ? errmsg_system(f, rc, "%s", store->references_path.text) : 0;
 }

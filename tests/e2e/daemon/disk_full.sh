@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The disk of one of three managers fills up. That is reported, tasks run elsewhere, its requests fail with the
-# reason instead of hanging, and all of it ends when there is space again.
+# reason instead of hanging, its daemon still starts and makes room, and all of it ends when there is space again.
 set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
@@ -20,6 +20,9 @@ cluster_up 3
 cluster_join 3
 make_image
 shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
+tar -cf "$WORK/small.tar" disk_full.sh
+for name in first second; do shoal 3 image import "$WORK/small.tar" $name:1 >/dev/null; done
+shoal 3 volume create junk >/dev/null
 
 say "-- Above the limit, but too little space for the image: the reason is the real one"
 leave_free 12000
@@ -49,6 +52,24 @@ refuses_reads() {
 within 300 refuses_reads || fail "the full manager does not name its disk: $(shoal 3 node ls 2>&1)"
 within 60 has_problems 'disk full, log lags' || fail "node ls: $(shoal 1 node ls)"
 expect_exit 0 shoal 2 config create last "$WORK/large"
+
+say "-- Without a free block the daemon starts, and serves the commands that make room"
+fill() {
+    rm -f "$DISK/reserve"
+    cat /dev/zero >>"$DISK/rest" 2>/dev/null || true
+}
+daemon_stop 3 KILL
+fill
+daemon_start 3
+for name in first second; do
+    fill
+    expect_exit 0 shoal 3 image rm $name:1
+done
+fill
+expect_exit 0 shoal 3 volume rm junk
+fill
+daemon_restart 3 KILL
+expect_absent 'first|second' shoal 3 image ls
 
 say "-- Space again"
 mount -o remount,size=500m "$DISK"

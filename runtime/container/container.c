@@ -171,6 +171,7 @@ void container_refresh(struct container *c)
     i->exit_code = (int)s->exit_code;
     i->signal = s->exit_code > 128 && s->exit_code <= 128 + 64 ? (int)s->exit_code - 128 : 0;
     i->oom_killed = s->oom_killed;
+    i->was_shut_down = s->was_shut_down;
     i->error = str_or_empty(s->error);
     i->created = c->record.created;
     i->started = s->started;

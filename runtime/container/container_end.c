@@ -120,6 +120,7 @@ void container_collect(struct container *c)
     }
     c->end_seen = false;
     container_lend_state(c);
+    c->next.was_shut_down = c->rt->shutdown.begun && !c->found_ended;
     container_forget_process(c);
     c->collecting = true;
     c->collect_work.run = run_collect;

@@ -339,7 +339,7 @@ static int run_start(struct container *c, struct errmsg *f)
     (void)unlink(exit_file.text); /* of an earlier run */
     c->next.phase = PHASE_STARTING;
     c->next.exit_code = 0;
-    c->next.oom_killed = c->next.paused = false;
+    c->next.oom_killed = c->next.paused = c->next.was_shut_down = false;
     c->next.finished = 0;
     rc = str_set(&c->next.error, NULL);
     if (rc == 0)

@@ -50,7 +50,8 @@ FIELDS_STRUCT(container_record, CONTAINER_RECORD_FIELDS);
     X(S, 10, TIME, ANY, started, "Started", OPTIONAL)                                        \
     X(S, 11, TIME, ANY, finished, "Finished", OPTIONAL)                                      \
     X(S, 12, BOOL, ANY, paused, "Paused", OPTIONAL)                                          \
-    X(S, 13, BOOL, ANY, restart_due, "RestartDue", OPTIONAL)
+    X(S, 13, BOOL, ANY, restart_due, "RestartDue", OPTIONAL)                                 \
+    X(S, 14, BOOL, ANY, was_shut_down, "ShutDown", OPTIONAL)
 FIELDS_STRUCT(container_state_record, CONTAINER_STATE_FIELDS);
 
 /* `dir` is STATE/containers/ID. */

@@ -79,6 +79,7 @@ enum task_cause {
     TASK_CAUSE_SIDECAR = 3,   /* `message` names the sidecar that it waits for */
     TASK_CAUSE_STOPPING = 4,  /* it has failed or finished; some of its containers still run */
     TASK_CAUSE_RIVAL = 20,    /* `message` names the task that has to stop before this one starts */
+    TASK_CAUSE_MACHINE = 21,  /* it has failed because its container was lost, as in a power cut */
 };
 
 /* Whether a task may run on its node beside another one of its slot. A number on the wire, too. */
@@ -143,6 +144,18 @@ FIELDS_STRUCT(task, TASK_FIELDS);
 static inline bool task_state_is_terminal(enum task_state state)
 {
     return state > TASK_RUNNING;
+}
+
+/* It was ended from outside, which says nothing about its program. */
+static inline bool task_was_interrupted(const struct task_status *s)
+{
+    return s->state == TASK_SHUTDOWN || (s->state == TASK_FAILED && s->cause == TASK_CAUSE_MACHINE);
+}
+
+/* Its program has failed, or could not be started. */
+static inline bool task_has_failed(const struct task_status *s)
+{
+    return (s->state == TASK_FAILED || s->state == TASK_REJECTED) && !task_was_interrupted(s);
 }
 
 /* What is desired of the task in the end: it may have to leave the routing first. */

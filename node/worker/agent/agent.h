@@ -84,6 +84,7 @@ struct agent_event {
     const char *output; /* of the readiness check; may be NULL */
     int64_t exit_code;  /* 128 + signal when killed by one */
     bool oom_killed;
+    bool is_lost; /* it left no exit status: the host or its monitor went down */
 };
 
 /* A container that the runtime has, from before. */
@@ -94,6 +95,8 @@ struct agent_observed {
     bool started; /* was it ever started? */
     int64_t exit_code;
     bool oom_killed;
+    bool is_lost;          /* as in agent_event */
+    bool was_shut_down;    /* stopped because the host shut down */
     bool awaits_health;    /* it has a health check that has not passed yet */
     bool awaits_readiness; /* it has a readiness check; an event brings the result */
     wall_ns finished;

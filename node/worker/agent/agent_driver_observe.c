@@ -39,11 +39,18 @@ static bool is_decided(enum container_health h)
     return h == HEALTH_HEALTHY || h == HEALTH_UNHEALTHY;
 }
 
+/* A program may exit with the same code, but then the runtime has no error. */
+static bool is_lost(const struct container_info *info)
+{
+    return info->exit_code == CONTAINER_EXIT_UNKNOWN && !str_is_empty(info->error);
+}
+
 static void pass_event(struct agent_driver *d, enum container_event_kind kind,
                        const struct container_info *info)
 {
     struct agent_event e = { .exit_code = info->exit_code,
                              .oom_killed = info->oom_killed,
+                             .is_lost = is_lost(info),
                              .output = info->readiness_output };
 
     if (!identify(info->spec, &e.task_id, &e.container))
@@ -75,6 +82,8 @@ void agent_driver_container_found(struct agent_driver *d, const struct container
         .started = info->state != CONTAINER_CREATED,
         .exit_code = info->exit_code,
         .oom_killed = info->oom_killed,
+        .is_lost = is_lost(info),
+        .was_shut_down = info->was_shut_down,
         .awaits_readiness = info->readiness != HEALTH_NONE,
         .finished = info->finished,
         .container = &status,

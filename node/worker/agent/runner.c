@@ -134,7 +134,7 @@ static bool settle(struct runner *tr, wall_ns wall)
     status_update(tr, wall); /* an exit explains more than a missing container */
     for (unsigned i = 0; i <= tr->sidecars.count && tr->status.state >= TASK_STARTING; i++)
         if (!tr->containers[i].exists)
-            status_fail(tr, i, TASK_CAUSE_UNKNOWN, "its container is no longer on this host");
+            status_fail(tr, i, TASK_CAUSE_MACHINE, "its container is no longer on this host");
     return true;
 }
 
@@ -316,6 +316,7 @@ void runner_event(struct runner *tr, const struct agent_event *e, wall_ns wall)
     switch (e->kind) {
     case AGENT_EXITED:
         set_exit(c, e->exit_code, e->oom_killed, wall);
+        c->is_lost = e->is_lost;
         break;
     case AGENT_HEALTHY:
         c->awaits_health = false;
@@ -350,7 +351,10 @@ void runner_observe(struct runner *tr, const struct agent_observed *o, wall_ns w
     *c = (struct runner_container){ .has_image = true,
                                     .exists = true,
                                     .started = o->started || o->running,
+                                    .is_lost = o->is_lost,
                                     .awaits_health = o->awaits_health };
+    if (o->was_shut_down) /* the managers may have been gone before they could store that */
+        tr->stopping = true;
     if (o->awaits_readiness)
         tr->readiness = RUNNER_UNCHECKED;
     take_container(tr, o->number, o->container);

@@ -124,6 +124,9 @@ static void decide_by_exit(struct runner *tr, unsigned number)
 
     if (tr->stopping || tr->cut_off != NULL) {
         status_shut_down(tr);
+    } else if (c->is_lost && !c->oom_killed) {
+        status_fail(tr, number, TASK_CAUSE_MACHINE,
+                    "non-zero exit (255): its host or its monitor went down");
     } else if (c->exit_code != 0 || c->oom_killed) {
         (void)snprintf(err, sizeof(err), "non-zero exit (%" PRId64 ")%s", c->exit_code,
                        c->oom_killed ? ": killed, out of memory" : "");

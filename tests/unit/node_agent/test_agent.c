@@ -833,6 +833,52 @@ TEST(test_a_node_departs_when_its_tasks_on_networks_have_stopped)
     bench_close(&b);
 }
 
+TEST(test_a_container_without_an_exit_status_is_charged_to_the_machine)
+{
+    struct agent_observed found = {
+        .task_id = id_of(1), .started = true, .exit_code = 255, .is_lost = true
+    };
+    struct agent_event late = {
+        .kind = AGENT_EXITED, .task_id = id_of(2), .exit_code = 255, .is_lost = true
+    };
+    struct bench b;
+
+    bench_open_stopped(&b);
+    load(&b, (const unsigned[]){ 1, 2, 3, 4, 5 }, 5);
+    assert_int_equal(agent_observe(b.agent, &found, 1), 0);
+    observe(&b, 2, true, 0);
+    observe(&b, 4, false, 255); /* the program's own status */
+    found.task_id = id_of(5);
+    found.oom_killed = true;
+    assert_int_equal(agent_observe(b.agent, &found, 1), 0);
+    start(&b); /* of 3 there is no trace */
+    agent_event(b.agent, &late, b.now, 1);
+    bench_pass(&b);
+    for (unsigned task = 1; task <= 5; task++) {
+        assert_int_equal(bench_state(&b, task), TASK_FAILED);
+        assert_int_equal(task_was_interrupted(bench_status(&b, task)), task <= 3);
+    }
+    bench_close(&b);
+}
+
+TEST(test_a_container_that_a_shutdown_has_stopped_has_neither_failed_nor_finished)
+{
+    struct agent_observed found = { .task_id = id_of(1), .started = true, .was_shut_down = true };
+    struct bench b;
+
+    bench_open_stopped(&b);
+    load(&b, (const unsigned[]){ 1, 2 }, 2);
+    assert_int_equal(agent_observe(b.agent, &found, 1), 0);
+    found.task_id = id_of(2);
+    found.exit_code = 137;
+    assert_int_equal(agent_observe(b.agent, &found, 1), 0);
+    start(&b);
+    bench_pass(&b);
+    assert_int_equal(bench_state(&b, 1), TASK_SHUTDOWN);
+    assert_int_equal(bench_state(&b, 2), TASK_SHUTDOWN);
+    bench_close(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -870,6 +916,9 @@ int main(void)
         cmocka_unit_test(test_reports_are_gathered),
         cmocka_unit_test(test_a_long_report_is_continued),
         cmocka_unit_test(test_a_node_departs_when_its_tasks_on_networks_have_stopped),
+        cmocka_unit_test(test_a_container_without_an_exit_status_is_charged_to_the_machine),
+        cmocka_unit_test(
+            test_a_container_that_a_shutdown_has_stopped_has_neither_failed_nor_finished),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "node/manager/control/explain/health.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_change.h"
 #include "tests/unit/node_control/support_policy.h"
@@ -206,6 +207,66 @@ TEST(test_the_clock_that_differs_from_most_is_wrong_even_that_of_the_leader)
     assert_null(condition_of(2));
 }
 
+static uint64_t counted_tasks(const struct id *service)
+{
+    struct service_counts count;
+
+    (void)world_settle(&w);
+    health_count_tasks(w.store, store_service(w.store, service), &count);
+    return count.running;
+}
+
+TEST(test_after_a_blackout_a_task_counts_once_its_node_has_connected)
+{
+    struct id service = world_service(&w, "spread", NODES);
+
+    (void)world_settle(&w);
+    change_run(&w, 3);
+    assert_int_equal(counted_tasks(&service), NODES);
+    is_cut[NODES - 1] = true;
+    control_stop(w.control);
+    control_start(w.control, w.store, w.now);
+    control_heard(w.control, &w.nodes[0], CONTROL_ALIVE, w.now);
+    assert_int_equal(counted_tasks(&service), 1);
+    for (size_t i = 0; i < NODES; i++)
+        control_heard(w.control, &w.nodes[i], CONTROL_ALIVE, w.now);
+    assert_int_equal(counted_tasks(&service), NODES - 1);
+    is_cut[NODES - 1] = false;
+    control_heard(w.control, &w.nodes[NODES - 1], CONTROL_ALIVE, w.now);
+    assert_int_equal(counted_tasks(&service), NODES);
+    assert_int_equal(store_count(w.store, OBJECT_TASK), NODES);
+}
+
+TEST(test_a_new_leader_writes_nothing_about_nodes_that_gossip_knows)
+{
+    (void)world_settle(&w);
+    control_stop(w.control);
+    control_start(w.control, w.store, w.now);
+    for (size_t i = 0; i < NODES; i++) {
+        is_cut[i] = true;
+        control_heard(w.control, &w.nodes[i], CONTROL_ALIVE, w.now);
+    }
+    assert_int_equal(world_settle(&w), 0);
+}
+
+TEST(test_a_change_is_neither_done_nor_overdue_until_the_nodes_have_reported)
+{
+    struct id service;
+
+    world_upgrade(&w);
+    assert_int_equal(create_from(&w, THREE ",'UpdateConfig':{'Monitor':60000000000}", &service), 0);
+    change_run(&w, 3);
+    control_stop(w.control);
+    w.now.wall += 3600 * SECOND;
+    control_start(w.control, w.store, w.now);
+    (void)world_settle(&w);
+    assert_outcome(&w, &service, "in_progress");
+    for (size_t i = 0; i < NODES; i++)
+        control_heard(w.control, &w.nodes[i], CONTROL_ALIVE, w.now);
+    (void)world_settle(&w);
+    assert_outcome(&w, &service, "done");
+}
+
 int main(void)
 {
 #define CASE(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
@@ -217,6 +278,9 @@ int main(void)
         CASE(test_a_node_that_has_recovered_is_avoided_for_longer_after_each_relapse),
         CASE(test_failed_starts_count_only_if_the_service_runs_elsewhere),
         CASE(test_the_clock_that_differs_from_most_is_wrong_even_that_of_the_leader),
+        CASE(test_after_a_blackout_a_task_counts_once_its_node_has_connected),
+        CASE(test_a_new_leader_writes_nothing_about_nodes_that_gossip_knows),
+        CASE(test_a_change_is_neither_done_nor_overdue_until_the_nodes_have_reported),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -58,11 +58,13 @@ static void forget_networks_ip6(struct world *w)
     fields_deinit(&network_type, &n);
 }
 
-/* The manager that leads now knows only the store. */
+/* The manager that leads now knows only the store, and which nodes are alive. */
 static size_t another_leads(struct world *w)
 {
     control_stop(w->control);
     control_start(w->control, w->store, w->now);
+    for (size_t i = 0; i < w->node_count; i++)
+        control_heard(w->control, &w->nodes[i], CONTROL_ALIVE, w->now);
     return world_settle(w);
 }
 

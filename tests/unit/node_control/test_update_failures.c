@@ -264,6 +264,77 @@ TEST(test_a_periodic_task_that_is_caught_at_work_may_become_quicker)
     world_deinit(&w);
 }
 
+static void end_task(const struct task *t, enum task_state state, enum task_cause cause)
+{
+    struct reported row = { .task_id = t->id,
+                            .status = { .state = state, .cause = cause, .timestamp = w.now.wall } };
+    const struct report report = { .sequence = 1, .tasks = { .items = &row, .count = 1 } };
+
+    assert_int_equal(control_reported(w.control, &t->node_id, &report, w.now), 0);
+    (void)world_settle(&w);
+}
+
+TEST(test_only_failures_of_the_program_use_up_attempts)
+{
+    start(1, "'RestartPolicy':{'Condition':'on-failure','MaxAttempts':2}", "'Delay':0");
+    for (uint64_t failures = 0; failures <= 2; failures++) {
+        end_task(world_task(&w, &web, 1), TASK_SHUTDOWN, TASK_CAUSE_UNKNOWN);
+        change_run(&w, 3);
+        assert_int_equal(change_running(&w, &web, "web:1"), 3);
+        end_task(world_task(&w, &web, 1), TASK_FAILED, TASK_CAUSE_MACHINE);
+        assert_int_equal(world_task(&w, &web, 1)->start_after,
+                         w.now.wall + RESTART_DELAY_DEFAULT_NS);
+        assert_int_equal(world_task(&w, &web, 1)->restart_count, failures);
+        change_run(&w, 8);
+        end_task(world_task(&w, &web, 1), TASK_FAILED, TASK_CAUSE_UNKNOWN);
+        change_run(&w, 15);
+    }
+    assert_int_equal(change_running(&w, &web, "web:1"), 2);
+    world_deinit(&w);
+}
+
+TEST(test_a_power_cut_restarts_no_task_whose_condition_is_none)
+{
+    start(1, "'RestartPolicy':{'Condition':'none'}", "'Delay':0");
+    end_task(world_task(&w, &web, 1), TASK_FAILED, TASK_CAUSE_MACHINE);
+    change_run(&w, 30);
+    assert_int_equal(change_running(&w, &web, "web:1"), 2);
+    world_deinit(&w);
+}
+
+static const struct task *running_new_task(void)
+{
+    struct store_iter it;
+
+    STORE_EACH_OF_SERVICE (&it, w.store, &web, t)
+        if (t->status.state == TASK_RUNNING && strcmp(t->spec.container->image, "web:2") == 0)
+            return t;
+    return NULL;
+}
+
+TEST(test_power_cuts_fail_no_update)
+{
+    static const char *const changes[] = {
+        IMAGE("web:2"),
+        IMAGE("web:2") ",'Labels':{'" LABEL_CANARY "':'1'}",
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(changes); i++) {
+        start(1, "", "'FailureAction':'rollback','Monitor':60000000000");
+        update(changes[i], 8);
+        for (int cuts = 0; cuts < 4; cuts++) {
+            assert_non_null(running_new_task());
+            end_task(running_new_task(), TASK_FAILED, TASK_CAUSE_MACHINE);
+            change_run(&w, 8);
+        }
+        change_run(&w, 300);
+        assert_int_equal(change_running(&w, &web, "web:2"), i == 0 ? 3 : 1);
+        if (i == 0)
+            assert_outcome(&w, &web, "done");
+        world_deinit(&w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -279,6 +350,9 @@ int main(void)
         cmocka_unit_test(test_one_run_proves_a_daily_task_but_not_a_restart_loop),
         cmocka_unit_test(test_scaling_or_repeating_does_not_make_servers_that_exit_with_0_done),
         cmocka_unit_test(test_a_periodic_task_that_is_caught_at_work_may_become_quicker),
+        cmocka_unit_test(test_only_failures_of_the_program_use_up_attempts),
+        cmocka_unit_test(test_a_power_cut_restarts_no_task_whose_condition_is_none),
+        cmocka_unit_test(test_power_cuts_fail_no_update),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -52,6 +52,8 @@ static void test_before_the_host_goes_down_all_containers_end_in_order(void **st
     fixture_close(&fx);
     fx.event_count = 0;
     fixture_open(&fx); /* what they ended with is known to the next daemon */
+    assert_true(runtime_container_inspect(fx.rt, "down1")->was_shut_down);
+    assert_false(runtime_container_inspect(fx.rt, "down5")->was_shut_down);
     assert_int_equal(runtime_container_inspect(fx.rt, "down1")->exit_code, 3);
     assert_int_equal(count_events(&fx, "down1", CONTAINER_EVENT_EXITED), 0);
 }

@@ -134,6 +134,11 @@ static void explain_back_off(struct explainer *e, struct why_reason *r, const st
         explain_text(e, &r->err, "%s", what_failed(failed));
     r->code = is_missing_image(failed) ? WHY_IMAGE_MISSING : WHY_BACKS_OFF;
     explain_duration(r->until - e->p.now.wall, wait);
+    if (failed != NULL && task_was_interrupted(&failed->status)) { /* it uses no attempt */
+        explain_text(e, &r->message, "%.*s; restarting in %s", EXPLAIN_ERR(what_failed(failed)),
+                     wait);
+        return;
+    }
     if (r->attempts_left != NULL)
         (void)snprintf(max, sizeof(max), " of %" PRIu64, restart_attempts_max(e->s));
     explain_text(e, &r->message, "%.*s; restarting in %s (attempt %" PRIu64 "%s)",
@@ -406,7 +411,7 @@ static void explain_containers(struct explainer *e, struct why_reason *r, const 
 static void explain_unconfirmed(struct explainer *e, struct why_reason *r)
 {
     r->code = WHY_WAITS_FOR_NODE;
-    explain_text(e, &r->message, "%s has not reported since the cluster was restored", r->node);
+    explain_text(e, &r->message, "%s has not reported since the managers started", r->node);
 }
 
 /* Of a slot that has not converged. */

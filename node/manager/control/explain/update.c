@@ -13,8 +13,7 @@ static const struct task *failed_before(struct explainer *e, size_t *count)
     for (size_t i = 0; i < e->tasks.count; i++) {
         const struct task *t = e->tasks.items[i];
 
-        if ((t->status.state != TASK_FAILED && t->status.state != TASK_REJECTED) ||
-            t->spec_version + 1 != e->s->spec_version)
+        if (!task_has_failed(&t->status) || t->spec_version + 1 != e->s->spec_version)
             continue;
         (*count)++;
         if (newest == NULL || t->status.timestamp > newest->status.timestamp)

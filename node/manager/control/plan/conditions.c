@@ -96,8 +96,7 @@ void conditions_saw_task(struct conditions *c, struct plan *p, const struct task
     if (next->state == TASK_RUNNING || next->state == TASK_COMPLETE ||
         p->now.mono >= s->failed_at + FAILURE_AGE_NS)
         s->failed_count = 0;
-    if ((next->state != TASK_REJECTED && next->state != TASK_FAILED) ||
-        !runs_elsewhere(p->store, t))
+    if (!task_has_failed(next) || !runs_elsewhere(p->store, t))
         return;
     s->failed_at = p->now.mono;
     for (size_t i = 0; i < s->failed_count; i++)

@@ -3,7 +3,7 @@
  *   alive          READY at once
  *   left           DOWN at once
  *   unreachable    the state stays, and becomes DOWN after a grace time
- *   nothing yet    READY stays, and becomes DOWN a grace time after this leader began
+ *   nothing yet    READY stays, unconfirmed, and becomes DOWN a grace time after this leader began
  *
  * Only a report makes a node READY, and a change of leader alone makes no node DOWN before its grace time. */
 #include "node/manager/control/plan/nodes.h"
@@ -138,6 +138,27 @@ static void set_state(struct plan *p, const struct id *id, enum node_state state
         p->err = -ENOMEM;
 }
 
+/* A new leader begins with what gossip knows, so it lacks news of a node only if it has just started
+ * itself. Gossip does not end the doubt: it carries nothing about tasks. */
+static bool is_in_doubt(const struct liveness *l, const struct plan *p, const struct node *n)
+{
+    const struct confirmations *links = &p->confirmations;
+
+    if (!node_is_unconfirmed(n))
+        return omap_get(&l->by_node, id_slice(&n->id)) == NULL;
+    return !liveness_is_alive(l, &n->id) ||
+           (links->is_linked != NULL && !links->is_linked(links->ctx, &n->id));
+}
+
+static void set_doubt(struct plan *p, const struct id *id, bool has_doubt)
+{
+    struct node *n = plan_edit_node(p, id);
+
+    if (n != NULL && str_set(&n->status.message,
+                             has_doubt ? "it has not reported since the managers started" : "") < 0)
+        p->err = -ENOMEM;
+}
+
 /* As the leader it would place tasks with rules on any node. */
 static bool would_ignore_rules(const struct store *store, const struct node *n)
 {
@@ -235,8 +256,11 @@ bool nodes_reconcile(struct liveness *l, struct plan *p)
         if (at != MONO_NEVER && at > p->now.mono)
             p->deadline = MIN(p->deadline, at);
         assign_raft_id(p, n);
-        if (state != n->status.state || (node_is_unconfirmed(n) && at == MONO_NEVER)) {
+        if (state != n->status.state) {
             set_state(p, &id, state, message_of(l, n, state));
+            changed = true;
+        } else if (state == NODE_READY && is_in_doubt(l, p, n) != node_is_unconfirmed(n)) {
+            set_doubt(p, &id, !node_is_unconfirmed(n));
             changed = true;
         }
     }

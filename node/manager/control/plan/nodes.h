@@ -67,7 +67,8 @@ static inline bool node_takes_tasks(const struct node *n)
            !n->description.is_departing && n->spec.availability == AVAILABILITY_ACTIVE;
 }
 
-/* Its state and that of its tasks are from a backup. Only a restore gives a ready node a message. */
+/* Its state and that of its tasks are from a backup, or from before the managers started. Nothing else
+ * gives a ready node a message. */
 static inline bool node_is_unconfirmed(const struct node *n)
 {
     return n != NULL && n->status.state == NODE_READY && !str_is_empty(n->status.message);

@@ -124,7 +124,7 @@ static bool blames_node(const struct plan *p, const struct service *s, const str
 
     return t->updated_at > p->now.wall - FAILURE_MEMORY_NS &&
            (t->status.state == TASK_REJECTED || failed_its_move ||
-            (t->status.state == TASK_FAILED && t->restart_count > 1));
+            (task_has_failed(&t->status) && t->restart_count > 1));
 }
 
 static int compare_with_node(const void *id, const void *node)

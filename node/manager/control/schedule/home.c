@@ -39,8 +39,7 @@ static void settle_home(struct schedule *s, struct plan *p, struct home *h)
 
     h->predecessor_id = old->id;
     h->has_volume = mounts && old->running_since != 0;
-    if (mounts && !h->has_volume &&
-        (old->status.state == TASK_REJECTED || old->status.state == TASK_FAILED))
+    if (mounts && !h->has_volume && task_has_failed(&old->status))
         h->shunned = schedule_candidate(s, &old->node_id);
     else if (h->has_volume || old->spec_version != h->task->spec_version)
         h->candidate = schedule_candidate(s, &old->node_id);

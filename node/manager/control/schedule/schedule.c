@@ -114,7 +114,7 @@ static size_t count_failure(const struct plan *p, const struct task *t)
 {
     if (p->now.wall - t->status.timestamp >= RECENT_FAILURE_NS)
         return 0;
-    return t->status.state == TASK_REJECTED ? RECENT_FAILURES_MAX : t->status.state == TASK_FAILED;
+    return t->status.state == TASK_REJECTED ? RECENT_FAILURES_MAX : task_has_failed(&t->status);
 }
 
 static int compare_seats(const void *a, const void *b)

@@ -112,9 +112,8 @@ static bool has_failed(struct plan *p, const struct service *s)
         bool is_new = t->spec_version == s->spec_version ||
                       t->status.timestamp > s->update_status->started_at;
 
-        if ((t->status.state == TASK_FAILED || t->status.state == TASK_REJECTED ||
-             task_completed_within(t, run_expected)) &&
-            is_new && group_of(p, s, t) == CANARIES)
+        if ((task_has_failed(&t->status) || task_completed_within(t, run_expected)) && is_new &&
+            group_of(p, s, t) == CANARIES)
             return true;
     }
     return false;

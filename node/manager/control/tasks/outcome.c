@@ -69,7 +69,7 @@ struct census {
     uint64_t wanted, live, done;
     uint64_t settled;   /* done, and have run for the monitor time; or have ended as they should */
     bool skips_monitor; /* for tasks that replace no failed one */
-    uint64_t working;   /* tasks of a job that run */
+    uint64_t working;   /* tasks of a job that run, and tasks whose node has yet to report */
     const struct task *given_up, *crashed, *waiting; /* one of each; NULL: none */
 };
 
@@ -91,7 +91,7 @@ static const struct task *last_crash(struct plan *p, const struct census *c, str
     for (size_t i = 0; i < slot.count; i++) {
         const struct task *t = slot.items[i];
 
-        if (task_state_is_terminal(t->status.state) && t->status.state != TASK_SHUTDOWN &&
+        if (task_state_is_terminal(t->status.state) && !task_was_interrupted(&t->status) &&
             is_current(p, c->s, t)) {
             last = t;
             count++;
@@ -174,7 +174,7 @@ static bool is_between_runs(struct plan *p, const struct census *c, struct tasks
     for (size_t i = slot.count; i-- > 0;) {
         const struct task *t = slot.items[i];
 
-        if (task_state_is_terminal(t->status.state) && t->status.state != TASK_SHUTDOWN)
+        if (task_state_is_terminal(t->status.state) && !task_was_interrupted(&t->status))
             return has_succeeded(c, t) && is_current(p, c->s, t);
     }
     return false;
@@ -185,6 +185,7 @@ static void count_slot(struct plan *p, struct census *c, const struct slot *slot
 {
     const struct task *t = plan_get_task(p, &slot->live), *crashed;
     const struct task *old = plan_get_task(p, &slot->older);
+    const struct node *node = plan_get_node(p, &t->node_id);
     bool is_replaced = old == NULL || is_current(p, c->s, old);
     bool is_job = service_is_job(&c->s->spec), has_ended;
 
@@ -198,7 +199,12 @@ static void count_slot(struct plan *p, struct census *c, const struct slot *slot
         c->progressed_at = MAX(c->progressed_at, t->status.timestamp);
         return;
     }
-    if (!is_job && !slot->live_is_dead && task_is_ready(t) && has_settled(p, c, t)) {
+    if (!slot->live_is_dead && node_is_unconfirmed(node) && node_is_fit(node)) {
+        c->working++; /* no verdict: soon the node reports, is down, or has a condition */
+        return;
+    }
+    if (!is_job && !slot->live_is_dead && task_is_ready(t) && !node_is_unconfirmed(node) &&
+        has_settled(p, c, t)) {
         c->settled += is_replaced;
         return;
     }

@@ -1,6 +1,6 @@
 /* Docker's restart policy with exponential back-off: a task that failed soon after its start doubles
  * the delay, up to five minutes; one that ran for a while or succeeded resets it. The wait is never
- * shorter than the user's delay. */
+ * shorter than the user's delay. A task that was interrupted uses no attempt and causes no back-off. */
 #include "node/manager/control/tasks/service.h"
 
 #define DELAY_MAX    (INT64_C(300) * 1000000000)
@@ -73,10 +73,12 @@ static bool starts_over(const struct service *s, const struct task *dead)
 struct restart restart_decide(struct plan *p, const struct service *s, const struct task *dead)
 {
     const struct restart_policy *policy = s->spec.task.restart;
-    bool backs_off = dead->status.state != TASK_COMPLETE && task_run_time(dead) < RAN_WELL;
+    bool counts = !task_was_interrupted(&dead->status);
+    bool backs_off =
+        counts && dead->status.state != TASK_COMPLETE && task_run_time(dead) < RAN_WELL;
     enum restart_condition condition = policy == NULL ? RESTART_ANY : policy->condition;
     uint64_t max = restart_attempts_max(s);
-    struct restart r = { .count = starts_over(s, dead) ? 1 : dead->restart_count + 1 };
+    struct restart r = { .count = (starts_over(s, dead) ? 0 : dead->restart_count) + counts };
 
     if (!task_state_is_terminal(dead->status.state)) { /* its node is gone: it has not failed */
         r.allowed = !jobs_run_once(s, dead);

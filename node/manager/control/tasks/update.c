@@ -224,7 +224,7 @@ int64_t update_run_expected(struct plan *p, const struct service *s)
 /* A new task fails the update when it ends within the monitor time. */
 static bool has_failed(const struct task *t, int64_t monitor, int64_t run_expected)
 {
-    if (t->status.state == TASK_FAILED || t->status.state == TASK_REJECTED)
+    if (task_has_failed(&t->status))
         return task_run_time(t) <= monitor;
     return task_completed_within(t, run_expected);
 }

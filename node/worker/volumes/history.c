@@ -2,11 +2,13 @@
 #include "node/worker/volumes/history.h"
 
 #include <string.h>
+#include <time.h>
 
 #include "base/err.h"
 #include "base/text/parse.h"
 
 #define SHRINK_FACTOR 4
+#define SKEW_NS       (600 * (int64_t)NS_PER_S) /* between the nodes that save and restore */
 
 FIELDS_DEFINE(snapshot_record, SNAPSHOT_RECORD_FIELDS);
 FIELDS_DEFINE(backup_history, BACKUP_HISTORY_FIELDS);
@@ -30,6 +32,39 @@ bool snapshot_is_of(const struct snapshot_record *s, const struct id *cluster)
 {
     return strcmp(str_or(snapshot_tag(s, TAG_CLUSTER), snapshot_tag(s, TAG_COMPANION)),
                   cluster->text) == 0;
+}
+
+/* In local time, as restic counts. */
+static bool is_same_period(enum keep_period period, wall_ns a, wall_ns b)
+{
+    const time_t times[] = { a / (int64_t)NS_PER_S, b / (int64_t)NS_PER_S };
+    char names[2][16];
+    struct tm tm;
+
+    for (size_t i = 0; i < ARRAY_LEN(times); i++)
+        if (localtime_r(&times[i], &tm) == NULL || strftime(names[i], sizeof(names[i]),
+                                                            period == KEEP_DAILY    ? "%F"
+                                                            : period == KEEP_WEEKLY ? "%G-%V"
+                                                                                    : "%Y-%m",
+                                                            &tm) == 0)
+            return false;
+    return strcmp(names[0], names[1]) == 0;
+}
+
+uint32_t history_places(const struct backup_history *h, const struct id *cluster, uint32_t keep,
+                        enum keep_period period)
+{
+    wall_ns before = h->listed_at;
+
+    for (size_t i = 0; keep > 0 && i < h->list.count; i++) {
+        const struct snapshot_record *s = &h->list.items[i];
+
+        if (s->time <= h->listed_at || strcmp(snapshot_tag(s, TAG_CLUSTER), cluster->text) != 0)
+            continue;
+        keep += period == KEEP_LAST || !is_same_period(period, before, s->time);
+        before = s->time;
+    }
+    return keep;
 }
 
 static uint64_t size_of(const struct snapshot_record *s)
@@ -112,15 +147,18 @@ static int check_whole(const struct set_history *all, const struct snapshot_reco
     return 0;
 }
 
-/* `cluster` NULL: of any. */
+/* `cluster` NULL: of any. Goes back from the present, and then back from the latest future date. */
 static int find_newest(const struct set_history *all, const struct backup_history *h,
                        const char *id, const struct id *cluster, const struct snapshot_record **out,
                        struct errmsg *why)
 {
+    size_t past = h->list.count;
     int rc = ERR_NOT_FOUND;
 
+    while (past > 0 && h->list.items[past - 1].time > h->listed_at + SKEW_NS)
+        past--;
     for (size_t i = h->list.count; rc == ERR_NOT_FOUND && i-- > 0;) {
-        const struct snapshot_record *s = &h->list.items[i];
+        const struct snapshot_record *s = &h->list.items[(past + i) % h->list.count];
 
         if (after(s->id, id) == NULL || (cluster != NULL && !snapshot_is_of(s, cluster)))
             continue;

@@ -27,7 +27,8 @@ FIELDS_STRUCT(snapshot_record, SNAPSHOT_RECORD_FIELDS);
     X(S, 1, LIST, OF(snapshot_record, HISTORY_MAX), list, NULL, OPTIONAL) /* oldest first */ \
     X(S, 2, STR, ANY, volume, NULL, OPTIONAL)                                                \
     X(S, 3, BOOL, ANY, is_companion, NULL, OPTIONAL) /* in the present job */                \
-    X(S, 4, STR, ANY, error, NULL, OPTIONAL)         /* why the list is not known */
+    X(S, 4, STR, ANY, error, NULL, OPTIONAL)         /* why the list is not known */         \
+    X(S, 5, TIME, ANY, listed_at, NULL, OPTIONAL)
 FIELDS_STRUCT(backup_history, BACKUP_HISTORY_FIELDS);
 
 /* Of all volumes in one backup or restore. */
@@ -38,6 +39,13 @@ FIELDS_STRUCT(set_history, SET_HISTORY_FIELDS);
 const char *snapshot_tag(const struct snapshot_record *s, const char *prefix);
 bool snapshot_is_of(const struct snapshot_record *s, const struct id *cluster);
 
+enum keep_period { KEEP_LAST, KEEP_DAILY, KEEP_WEEKLY, KEEP_MONTHLY };
+
+/* restic fills a --keep option from the latest date down. Returns `keep` plus the places that the
+ * cluster's snapshots with future dates take. */
+uint32_t history_places(const struct backup_history *h, const struct id *cluster, uint32_t keep,
+                        enum keep_period period);
+
 /* Where the volume shrank to less than a quarter, the snapshot before does not expire. Nor does the one
  * after, by which later runs see the same. */
 void history_spare_shrinks(struct backup_history *h, const struct id *cluster);
@@ -46,8 +54,9 @@ void history_spare_shrinks(struct backup_history *h, const struct id *cluster);
 void history_spare_sets(struct backup_history *h, const struct set_history *all);
 
 /* Chooses a snapshot of the volume that is no companion: that whose id begins with `id`; with "" the
- * cluster's newest whose set is whole, or else any such. *out borrows the part that `volume` has in its
- * set; NULL: it has none.  ERR_NOT_FOUND; ERR_UNAVAILABLE: a repository that it needs is not known */
+ * cluster's newest whose set is whole, or else any such; one with a future date only for lack of others.
+ * *out borrows the part that `volume` has in its set; NULL: it has none.
+ *   ERR_NOT_FOUND; ERR_UNAVAILABLE: a repository that it needs is not known */
 NODISCARD int history_choose(const struct set_history *all, const char *id,
                              const struct id *cluster, const char *volume,
                              const struct snapshot_record **out, struct errmsg *why);

@@ -14,6 +14,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/sys/clock.h"
 #include "base/sys/process.h"
 #include "node/worker/volumes/data_dir.h"
 #include "node/worker/volumes/holes.h"
@@ -245,6 +246,7 @@ int restic_list(const struct restic *r, struct backup_history *out)
         if (rc < 0)
             return errmsg_system(&r->job->errmsg, rc, "cannot read restic's list of snapshots");
     }
+    out->listed_at = clock_wall_exact();
     if (out->list.count > 1)
         qsort(out->list.items, out->list.count, sizeof(*out->list.items), compare_times);
     return rc;

@@ -96,6 +96,29 @@ TEST(test_a_repository_that_cannot_be_opened_does_not_count_as_empty)
     assert_chosen("a0", "b", 0, "");
 }
 
+TEST(test_future_dates_take_no_places_and_are_restored_last)
+{
+    const int64_t second = (int64_t)NS_PER_S, day = 86400 * second;
+
+    a->listed_at = 100 * day + second;
+    ADD(a, "a1", "cluster-c")->time = a->listed_at - day;
+    ADD(a, "a2", "cluster-c")->time = a->listed_at + second;
+    ADD(a, "a3", "cluster-c")->time = a->listed_at + 60 * day;
+    ADD(a, "a4", "cluster-c")->time = a->listed_at + 61 * day;
+    ADD(a, "a5", "cluster-c")->time = a->listed_at + 68 * day;
+    ADD(a, "a6", "companion-c")->time = a->listed_at + 200 * day;
+    ADD(a, "a7", "cluster-other")->time = a->listed_at + 300 * day;
+    assert_int_equal(history_places(a, &cluster, 0, KEEP_LAST), 0);
+    assert_int_equal(history_places(a, &cluster, 10, KEEP_LAST), 14);
+    assert_int_equal(history_places(a, &cluster, 10, KEEP_DAILY), 13);
+    assert_int_equal(history_places(a, &cluster, 10, KEEP_WEEKLY), 12);
+    assert_int_equal(history_places(a, &cluster, 10, KEEP_MONTHLY), 11);
+    assert_chosen("", "a", 0, "a2");
+    assert_chosen("a4", "a", 0, "a4");
+    a->listed_at = day;
+    assert_chosen("", "a", 0, "a6");
+}
+
 static int set_up(UNUSED void **state)
 {
     all = (struct set_history){ { both, ARRAY_LEN(both) } };
@@ -113,6 +136,8 @@ static int tear_down(UNUSED void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_future_dates_take_no_places_and_are_restored_last,
+                                        set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_the_snapshots_around_a_shrink_stay, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_set_stays_while_any_of_its_volumes_may_want_it,
                                         set_up, tear_down),

@@ -466,7 +466,7 @@ target_compile_definitions(sim_cluster PRIVATE _GNU_SOURCE)
 target_link_libraries(sim_cluster PRIVATE shoal_node shoal_chaos_scenario)
 foreach(function wal_config_defaults setsockopt rows_assign nftw host_address_broadcast link_send
     host_networks_read host_address_has_ip6 link_drop gossip_step uname sysconf
-    enroll_on_request identity_save_membership) # each has a __wrap_ in chaos/sim/cluster
+    enroll_on_request identity_save identity_save_membership) # each has a __wrap_ in chaos/sim/cluster
   target_link_options(sim_cluster PRIVATE -Wl,--wrap=${function})
 endforeach()
 if(NOT SHOAL_SANITIZE)

@@ -86,6 +86,16 @@ int __wrap_identity_save_membership(const char *dir, const struct identity *id)
     return 0;
 }
 
+__typeof__(identity_save) __real_identity_save, __wrap_identity_save;
+
+/* A restore saves the membership by this, and the linker wraps no call within a file. */
+int __wrap_identity_save(const char *dir, const struct identity *id)
+{
+    int rc = __real_identity_save(dir, id);
+
+    return rc < 0 || !id->is_member ? rc : __wrap_identity_save_membership(dir, id);
+}
+
 /* --- Start */
 
 static void on_failed_later(void *ctx, UNUSED uint64_t arg)

@@ -66,6 +66,14 @@ int state_file_write(const char *dir, const char *name, struct slice bytes)
     return find(dir, ".") == NULL ? -ENOENT : put(dir, name, bytes);
 }
 
+int state_file_write_with_spare(const char *path, struct slice bytes)
+{
+    const char *slash = strrchr(path, '/');
+
+    CHECK(slash != NULL);
+    return state_file_write(path_of("%.*s", (int)(slash - path), path).text, slash + 1, bytes);
+}
+
 int state_file_read(const char *dir, const char *name, struct buf *out)
 {
     const struct buf *file = find(dir, name);

@@ -2,7 +2,7 @@
  * of a cluster. They are below <state_dir>:
  *
  *     node/     identity: keys, certificate, roots (identity.h)
- *     member/   file "member" (struct member_file), file "data-key" (with autolock: in node/)
+ *     member/   file "member" (struct member_file) and its spare, file "data-key" (with autolock: in node/)
  *     raft/ store/   of a manager     agent/   the assignment     overlay/   its epoch
  *
  * A node is a member if its identity has a certificate. It is written last at init and join, and
@@ -17,6 +17,7 @@
 
 #include "base/err.h"
 #include "base/log.h"
+#include "base/sys/file.h"
 #include "base/sys/state_file.h"
 #include "node/daemon/member/member_rekey.h"
 
@@ -30,6 +31,8 @@ const char *member_dir(const struct member *m, const char *name, char out[DAEMON
     return out;
 }
 
+/* Gossip needs this at each start, also on a full disk. The spare may keep the previous version, so
+ * the file must hold no secret. */
 int member_save_file(const struct member *m)
 {
     char dir[DAEMON_PATH_MAX + 64];
@@ -41,7 +44,7 @@ int member_save_file(const struct member *m)
     if (rc == 0)
         rc = fields_encode(&member_file_type, &m->file, &bytes, NULL);
     if (rc == 0)
-        rc = state_file_write(dir, "member", buf_slice(&bytes));
+        rc = state_file_write_with_spare(path_of("%s/member", dir).text, buf_slice(&bytes));
     buf_deinit(&bytes);
     return rc;
 }

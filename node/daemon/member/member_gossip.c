@@ -105,7 +105,7 @@ static void on_notice(void *ctx, const struct gossip_notice *notice)
         break;
     case GOSSIP_NOTICE_EPOCH:
         m->file.boot_epoch = notice->incarnation.epoch;
-        if (member_save(m) < 0)
+        if (member_save_file(m) < 0)
             log_warn("gossip", "cannot save the boot epoch");
         break;
     case GOSSIP_NOTICE_CONFLICT:
@@ -131,7 +131,7 @@ static void on_notice(void *ctx, const struct gossip_notice *notice)
 static int next_boot_epoch(struct member *m)
 {
     m->file.boot_epoch++;
-    return member_save(m);
+    return member_save_file(m);
 }
 
 static size_t copy_keys(const struct cluster_record *record, struct gossip_key *out)

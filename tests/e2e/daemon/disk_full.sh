@@ -60,7 +60,9 @@ fill() {
 }
 daemon_stop 3 KILL
 fill
+lines=$(wc -l <"$WORK/3/log")
 daemon_start 3
+expect_match_within 60 'gossip encryption key .* in use' sed "1,${lines}d" "$WORK/3/log"
 for name in first second; do
     fill
     expect_exit 0 shoal 3 image rm $name:1

@@ -331,7 +331,7 @@ shoal_library(node_api_images DIR node/daemon/api/images
   USES base base_sys runtime_image runtime_build runtime node_object node_control_tasks node_agent
        node_local node_api_json node_api_http node_peer)
 shoal_library(node_api_containers DIR node/daemon/api/containers
-  USES base base_sys runtime_spec runtime node_object node_control_plan node_local node_api_json
+  USES base base_sys runtime_spec runtime runtime_volume node_object node_control_plan node_local node_api_json
        node_api_http node_api_images node_peer PURE_FILES buildx.c)
 shoal_library(node_api_cluster DIR node/daemon/api/cluster
   USES base base_sys overlaynet_address node_object node_control_allocate node_control_tasks node_control_explain

@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "chaos/sim/cluster/sim.h"
 #include "runtime/volume/retired.h"
+#include "runtime/volume/stranded.h"
 
 #define LISTING_NS (2 * NS_PER_MS)
 
@@ -248,6 +249,11 @@ static void on_listed(uv_work_t *req, UNUSED int status)
     }
     l->done(l->owner, 0, "");
     free(l);
+}
+
+/* The simulated disks have no directories of volumes. */
+void stranded_set_all(UNUSED const char *volumes_dir)
+{
 }
 
 /* The real one would look at this machine's files. Vacant volumes are not listed. */

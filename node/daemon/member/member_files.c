@@ -20,6 +20,7 @@
 #include "base/sys/file.h"
 #include "base/sys/state_file.h"
 #include "node/daemon/member/member_rekey.h"
+#include "runtime/volume/stranded.h"
 
 #define MEMBER_FILE_LEN_MAX 65536
 
@@ -142,6 +143,8 @@ void member_wipe(struct member *m)
     static const char *const dirs[] = { "member", "raft", "store", "agent", REKEY_DIR, "node" };
     char dir[DAEMON_PATH_MAX + 64];
 
+    if (m->abandoned == 0) /* else an init or join has failed */
+        stranded_set_all(member_dir(m, "runtime/volumes", dir));
     m->identity.is_member = false;
     if (identity_save_membership(member_dir(m, "node", dir), &m->identity) <
         0) /* before anything else goes */

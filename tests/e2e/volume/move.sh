@@ -99,4 +99,9 @@ expect_exit 0 shoal 1 service scale db=0
 expect_error 'volume data is still on h2: no node can take it' \
     shoal 1 node update --availability drain --wait h2
 expect_success 'may be claimed:.* data' shoal 2 leave
+expect_exit 0 shoal 2 container rm reader
+expect_exit 0 shoal 2 volume create later
+expect_success 'volume data is kept: a cluster that this node has left' shoal 2 volume prune --all
+expect_absent later shoal 2 volume ls
 expect_success 'h2 held claimed volumes: data' shoal 1 node rm --force h2
+expect_success '^data$' shoal 2 volume prune --protected

@@ -10,6 +10,7 @@
 #include "node/daemon/api/json/list.h"
 #include "node/shared/object/deletion.h"
 #include "node/worker/local/local.h"
+#include "runtime/volume/stranded.h"
 
 struct pruning {
     const struct local *local;
@@ -21,7 +22,7 @@ struct pruning {
     size_t next;         /* in keys */
     json_t *written;     /* bytes by container id, or NULL */
     json_int_t freed;
-    json_t *named; /* volumes that go unless the cluster needs them */
+    json_t *named; /* volumes that go unless the cluster needs them: [name, is stranded] */
 };
 
 static void add_key(struct pruning *p, const char *key)
@@ -146,7 +147,9 @@ static void add_volume(void *owner, const struct volume_info *v)
 
     if (v->container_count == 0 && ((all && !has_options) || v->anonymous) &&
         filters_labels(&p->filters, "label", v->labels != NULL ? v->labels : &none))
-        list_json_add(v->anonymous ? &p->keys : &p->named, json_string(v->name));
+        list_json_add(v->anonymous ? &p->keys : &p->named,
+                      v->anonymous ? json_string(v->name)
+                                   : json_pack("[s,b]", v->name, stranded_is_set(v->mountpoint)));
 }
 
 static void find_needs(struct request *r, volume_needs_found done)
@@ -159,16 +162,18 @@ static void find_needs(struct request *r, volume_needs_found done)
         done(r, &(struct volume_needs){ 0 });
 }
 
-static void choose_named(struct request *r, const struct volume_needs *needs, const char *name)
+static void choose_named(struct request *r, const struct volume_needs *needs, const json_t *volume)
 {
     struct pruning *p = r->state;
+    const char *name = json_string_value(json_array_get(volume, 0));
+    bool is_forced = filters_flag(&p->filters, "protected");
     const char *ends = volume_protection(needs, name);
     const char *refusal = deletion_refusal(&(struct deletion){
-        .cause = filters_flag(&p->filters, "protected") ? DELETION_NAMED : DELETION_PRUNED,
-        .volume = name,
-        .needs = needs });
+        .cause = is_forced ? DELETION_NAMED : DELETION_PRUNED, .volume = name, .needs = needs });
     struct errmsg warning;
 
+    if (refusal == NULL && !is_forced && json_is_true(json_array_get(volume, 1)))
+        refusal = "a cluster that this node has left may still need it";
     if (refusal == NULL)
         add_key(p, name);
     if (refusal != NULL)
@@ -189,7 +194,7 @@ static void on_needs(void *owner, const struct volume_needs *needs)
     const struct pruning *p = r->state;
 
     for (size_t i = 0; !request_is_over(r) && i < json_array_size(p->named); i++)
-        choose_named(r, needs, json_string_value(json_array_get(p->named, i)));
+        choose_named(r, needs, json_array_get(p->named, i));
     remove_next(r);
 }
 

@@ -272,3 +272,11 @@ int dir_make_in_root(int root_fd, const char *path, mode_t mode)
     close(dir);
     return 0;
 }
+
+bool dir_is_mount_point(const char *path)
+{
+    struct statx st;
+
+    return statx(AT_FDCWD, path, 0, 0, &st) == 0 &&
+           (st.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+}

@@ -51,6 +51,7 @@ NODISCARD int dir_sync(const char *path);
 NODISCARD int dir_each(const char *path, int (*each)(void *arg, int dir_fd, const char *name),
                        void *arg);
 
+bool dir_is_mount_point(const char *path);
 NODISCARD int dir_check_empty(const char *path); /* -ENOTEMPTY, -ENOENT */
 
 /* Opens below `root_fd` as if that were "/": no link leads out of it. */

@@ -258,3 +258,16 @@ void process_close_from(int fd)
 {
     (void)syscall(__NR_close_range, fd, ~0U, 0); /* glibc has it only since 2.34 */
 }
+
+struct path process_companion(const char *name)
+{
+    char own[PATH_TEXT_MAX / 2] = "";
+    char *slash =
+        readlink(PROCESS_OWN_PROGRAM, own, sizeof(own) - 1) < 0 ? NULL : strrchr(own, '/');
+    struct path beside;
+
+    if (slash != NULL)
+        *slash = '\0';
+    beside = path_of("%s/%s", own, name);
+    return access(beside.text, X_OK) == 0 ? beside : path_of("%s/../lib/shoal/%s", own, name);
+}

@@ -9,6 +9,7 @@
 
 #include "base/attr.h"
 #include "base/buf.h"
+#include "base/sys/file.h"
 
 struct process_fds {
     int child_fd; /* the number it gets */
@@ -42,6 +43,9 @@ NODISCARD int process_run_until_idle(const char *const argv[], const char *const
 
 /* The path by which this process finds its own program. */
 #define PROCESS_OWN_PROGRAM "/proc/self/exe"
+
+/* Another of Shoal's programs: beside this one, or else where the package has it. */
+struct path process_companion(const char *name);
 
 /* For a child after fork(): the first makes it get SIGTERM when its parent ends; the second closes its
  * descriptors from `fd` up. */

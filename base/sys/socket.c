@@ -7,6 +7,7 @@
 #include <uv.h>
 
 #include "base/err.h"
+#include "base/unconst.h"
 
 int socket_open(int family, int type)
 {
@@ -70,4 +71,41 @@ int socket_pair_polled(uv_loop_t *loop, uv_poll_t *poll, int *near)
     }
     *near = fds[0];
     return fds[1];
+}
+
+union one_descriptor {
+    char bytes[CMSG_SPACE(sizeof(int))];
+    struct cmsghdr header;
+};
+
+int socket_send_fd(int socket, struct slice bytes, int fd)
+{
+    union one_descriptor control = { { 0 } };
+    const struct msghdr message = { .msg_iov = &(struct iovec){ unconst(bytes.ptr), bytes.len },
+                                    .msg_iovlen = 1,
+                                    .msg_control = control.bytes,
+                                    .msg_controllen = fd < 0 ? 0 : sizeof(control.bytes) };
+
+    control.header.cmsg_len = CMSG_LEN(sizeof(fd));
+    control.header.cmsg_level = SOL_SOCKET;
+    control.header.cmsg_type = SCM_RIGHTS;
+    memcpy(control.bytes + CMSG_LEN(0), &fd, sizeof(fd));
+    return sendmsg(socket, &message, MSG_DONTWAIT | MSG_NOSIGNAL) < 0 ? err_errno() : 0;
+}
+
+int socket_receive_fd(int socket, void *out, size_t cap, int *out_fd)
+{
+    union one_descriptor control = { { 0 } };
+    struct msghdr message = { .msg_iov = &(struct iovec){ out, cap },
+                              .msg_iovlen = 1,
+                              .msg_control = control.bytes,
+                              .msg_controllen = sizeof(control.bytes) };
+    ssize_t len = recvmsg(socket, &message, MSG_CMSG_CLOEXEC);
+
+    *out_fd = -1;
+    if (len <= 0)
+        return len == 0 ? -EPIPE : err_errno();
+    if (control.header.cmsg_type == SCM_RIGHTS)
+        memcpy(out_fd, control.bytes + CMSG_LEN(0), sizeof(*out_fd));
+    return (int)len;
 }

@@ -20,6 +20,12 @@ NODISCARD int socket_probe(const char *path);
 /* As pump_ops.write: returns how many bytes were sent without blocking.  ERR_FULL, -EPIPE, .. */
 NODISCARD int socket_send(int fd, struct slice bytes);
 
+/* One packet, without blocking. It borrows `fd`, which may be -1. */
+NODISCARD int socket_send_fd(int socket, struct slice bytes, int fd);
+
+/* Returns the packet's length. *out_fd is the descriptor that came with it, owned, or -1.  -EPIPE, .. */
+NODISCARD int socket_receive_fd(int socket, void *out, size_t cap, int *out_fd);
+
 struct uv_loop_s;
 struct uv_poll_s;
 

@@ -12,6 +12,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/sys/file.h"
+#include "base/sys/process.h"
 #include "base/text/parse.h"
 #include "chaos/lab/lab.h"
 #include "chaos/scenario/plan.h"
@@ -402,25 +403,17 @@ static const char *as_utf8(const char *path, char *out, size_t len)
     return path;
 }
 
-/* The simulator defines its own clocks, disks and links, so it is a program of its own: beside this
- * one, or where `./dev install` puts it. */
+/* The simulator defines its own clocks, disks and links, so it is a program of its own. */
 static int run_sim(struct invocation *in)
 {
-    static const char *const places[] = { "sim_cluster", "../lib/shoal/sim_cluster" };
     const char *seed = args_text(&in->args, "seed", "1"),
                *count = args_text(&in->args, "count", "5");
-    char own[PATH_MAX_LEN], path[PATH_MAX_LEN + 64];
-    ssize_t len = readlink("/proc/self/exe", own, sizeof(own) - 1);
-    char *slash, decoded[32];
+    char decoded[32];
     const char *scenario = as_utf8(in->args.positional[0], decoded, sizeof(decoded));
 
-    own[len < 0 ? 0 : len] = '\0';
-    slash = strrchr(own, '/');
-    for (size_t i = 0; slash != NULL && i < ARRAY_LEN(places); i++) {
-        (void)snprintf(path, sizeof(path), "%.*s/%s", (int)(slash - own), own, places[i]);
-        (void)execl(path, "sim_cluster", "--scenario", scenario, "--seed", seed, "--count", count,
-                    args_flag(&in->args, "text") ? "--text" : (char *)NULL, (char *)NULL);
-    }
+    (void)execl(process_companion("sim_cluster").text, "sim_cluster", "--scenario", scenario,
+                "--seed", seed, "--count", count,
+                args_flag(&in->args, "text") ? "--text" : (char *)NULL, (char *)NULL);
     (void)fprintf(stderr, "shoal: the simulator is not installed: build it with `./dev build`\n");
     return EXIT_ERROR;
 }

@@ -14,6 +14,7 @@
 #include "base/attr.h"
 #include "base/slice.h"
 #include "base/sys/process.h"
+#include "base/sys/socket.h"
 #include "runtime/container/stream/stream.h"
 #include "runtime/host/cdi.h"
 
@@ -98,26 +99,10 @@ static int listen_console(const char *path)
 
 static int receive_fd(int connection)
 {
-    union {
-        char bytes[CMSG_SPACE(sizeof(int))];
-        struct cmsghdr align;
-    } control;
-    char text[64];
-    struct iovec iov = { .iov_base = text, .iov_len = sizeof(text) };
-    struct msghdr message = { .msg_iov = &iov,
-                              .msg_iovlen = 1,
-                              .msg_control = control.bytes,
-                              .msg_controllen = sizeof(control.bytes) };
-    struct cmsghdr *header;
+    char name[64];
     int fd;
 
-    if (recvmsg(connection, &message, MSG_CMSG_CLOEXEC) <= 0)
-        return -EPIPE;
-    header = CMSG_FIRSTHDR(&message);
-    if (header == NULL || header->cmsg_type != SCM_RIGHTS)
-        return -EPIPE;
-    memcpy(&fd, CMSG_DATA(header), sizeof(fd));
-    return fd;
+    return socket_receive_fd(connection, name, sizeof(name), &fd) < 0 || fd < 0 ? -EPIPE : fd;
 }
 
 /* The terminal, or an error when the OCI runtime exited without sending one. */

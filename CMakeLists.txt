@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.18...3.25)
-project(shoal VERSION 0.7.0 LANGUAGES C)
+project(shoal VERSION 0.8.0 LANGUAGES C)
 if(CMAKE_SIZEOF_VOID_P LESS 8)
   message(FATAL_ERROR "32-bit systems are not supported; on a Raspberry Pi, install the 64-bit system")
 endif()
@@ -94,7 +94,7 @@ find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
 foreach(pair UV=libuv SODIUM=libsodium MSGPACK=msgpack LMDB=lmdb CMOCKA=cmocka MHD=libmicrohttpd
     JANSSON=jansson CURL=libcurl ARCHIVE=libarchive ZSTD=libzstd MNL=libmnl BPF=libbpf
-    CARES=libcares SECCOMP=libseccomp YAML=yaml-0.1 CRYPTO=libcrypto SSL=libssl)
+    CARES=libcares SECCOMP=libseccomp YAML=yaml-0.1 CRYPTO=libcrypto SSL=libssl FUSE=fuse3)
   string(REPLACE "=" ";" pair ${pair})
   list(GET pair 0 var)
   list(GET pair 1 module)
@@ -388,8 +388,11 @@ shoal_library(node_peer DIR node/worker/peer
   USES base base_sys runtime node_object node_report node_link node_agent LIBS PkgConfig::UV
   PURE_FILES image_fallback.c image_relay.c image_search.c)
 shoal_library(node_mirror_protocol DIR node/worker/mirror/protocol PURE USES base node_object)
+shoal_library(node_mirror DIR node/worker/mirror USES base base_sys node_object node_mirror_protocol)
+shoal_library(node_mirror_program DIR node/worker/mirror/program
+  USES base base_sys runtime_host node_link node_mirror_protocol node_mirror LIBS PkgConfig::FUSE Threads::Threads)
 shoal_library(node_volumes DIR node/worker/volumes
-  USES base base_sys runtime_host runtime_volume runtime node_object node_space node_peer
+  USES base base_sys runtime_host runtime_volume runtime node_object node_space node_peer node_mirror
   LIBS PkgConfig::UV PkgConfig::SECCOMP)
 shoal_library(node_task_api DIR node/worker/task_api
   USES base base_sys runtime node_object node_store node_host node_peer LIBS PkgConfig::UV)
@@ -438,6 +441,11 @@ if(EXISTS ${CMAKE_SOURCE_DIR}/node/main.c)
       configure_file(${CMAKE_SOURCE_DIR}/packaging/${unit} \"\$ENV{DESTDIR}\${unit}\" @ONLY)
       list(APPEND CMAKE_INSTALL_MANIFEST_FILES \"\${unit}\")")
   endforeach()
+  add_executable(shoal-mirror node/worker/mirror/program/main.c)
+  target_link_libraries(shoal-mirror PRIVATE shoal_node_mirror_program)
+  target_link_options(shoal-mirror PRIVATE -Wl,--as-needed) # it locks all that it has loaded in memory
+  add_dependencies(shoal shoal-mirror)
+  install(TARGETS shoal-mirror RUNTIME DESTINATION lib/shoal)
   install(TARGETS shoal RUNTIME DESTINATION bin)
   install(PROGRAMS packaging/shoal-install DESTINATION lib/shoal)
   install(FILES ${CMAKE_BINARY_DIR}/shoal.1 DESTINATION share/man/man1)

@@ -191,9 +191,9 @@ void runtime_container_unpause(struct runtime *rt, const char *id, runtime_done 
  * and runtime_close() next. */
 void runtime_shut_down(struct runtime *rt, runtime_done done, void *owner);
 
-/* Moves this process to the control group of the containers' monitors: like them it outlives the
- * service whose group it was in. A failure is logged. */
-void runtime_outlive_service(const struct runtime *rt);
+/* Moves a process to the control group of the containers' monitors: like them it outlives the
+ * service whose group it was in. A failure is logged. Any thread. */
+void runtime_outlive_service(const struct runtime *rt, int pid);
 
 enum container_remove {
     REMOVE_STOPPED,         /* ERR_CONFLICT while it runs */

@@ -115,7 +115,7 @@ static void on_member_closed(void *ctx)
     struct daemon *d = ctx;
 
     if (d->traffic != NULL)
-        runtime_outlive_service(d->runtime);
+        runtime_outlive_service(d->runtime, getpid());
     log_forwarder_close(d->logs, on_logs_closed, d);
 }
 

@@ -15,6 +15,7 @@
 #include "node/daemon/daemon.h"
 #include "node/daemon/leftovers.h"
 #include "node/worker/host/state_lock.h"
+#include "node/worker/volumes/copier.h"
 #include "overlaynet/removal.h"
 
 struct shutdown {
@@ -109,6 +110,7 @@ static int clear_host(const struct daemon_options *options, struct errmsg *why)
     if (rc < 0 && leftovers_have_containers(options)) /* a host that cannot run any has none */
         return rc;
     leftovers_kill_containers(options);
+    mirrors_shut_down(options->state_dir, options->run_dir);
     rc = overlay_remove_from_host(path_of("%s/overlay", options->state_dir).text, options->run_dir,
                                   why);
     return rc < 0 ? rc : leftovers_remove(options, why);

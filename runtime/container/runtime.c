@@ -173,11 +173,11 @@ int runtime_open(const struct runtime_config *config, struct runtime **out)
 
 /* --- Closing */
 
-void runtime_outlive_service(const struct runtime *rt)
+void runtime_outlive_service(const struct runtime *rt, int pid)
 {
     struct errmsg f = { "" };
 
-    if (conmon_cgroup_add(&rt->monitors, getpid(), &f) < 0)
+    if (conmon_cgroup_add(&rt->monitors, pid, &f) < 0)
         log_warn("runtime", "%s", f.text);
 }
 

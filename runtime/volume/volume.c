@@ -23,6 +23,7 @@
 #include "base/log.h"
 #include "runtime/limits.h"
 #include "runtime/spec/names.h"
+#include "runtime/volume/mirrored.h"
 #include "runtime/volume/retired.h"
 #include "runtime/volume/volume_mount.h"
 
@@ -449,9 +450,11 @@ static int use(struct volume_store *store, struct volume *v, int image_fd, const
 int volume_use(struct volume_store *store, const char *name, int image_fd, const char *subpath,
                struct path *out, struct errmsg *f)
 {
+    int rc = mirrored_check(path_of("%s/%s/_data", store->dir.text, name).text, f);
     struct volume *v;
-    int rc;
 
+    if (rc < 0)
+        return errmsg_prefix(f, rc, "volume %s", name);
     uv_mutex_lock(&store->mutex);
     v = find(store, name);
     if (v == NULL) {
@@ -500,10 +503,12 @@ static int delete_volume(struct volume_store *store, struct volume *v, struct er
     int rc;
 
     begin_io(store, v, VOLUME_RESERVED);
+    rc = mirrored_note_removal(v->mountpoint.text);
     /* Without its meta it is no volume any more; if the rest fails, the next opening retries. */
-    is_gone = file_rename(meta.text, path_of("%s/removed", dir.text).text) == 0 ||
-              unlink(meta.text) == 0 || errno == ENOENT;
-    rc = is_gone ? remove_files(dir.text) : -errno;
+    is_gone = rc == 0 && (file_rename(meta.text, path_of("%s/removed", dir.text).text) == 0 ||
+                          unlink(meta.text) == 0 || errno == ENOENT);
+    if (rc == 0)
+        rc = is_gone ? remove_files(dir.text) : -errno;
     end_io(store, v);
     if (rc < 0)
         errmsg_system(f, rc, "volume %s", v->name);

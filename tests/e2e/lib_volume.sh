@@ -78,3 +78,14 @@ disk() { # DIRECTORY SIZE TYPE
     expect_exit 0 "mkfs.$3" -q "$image"
     mount -o loop "$image" "$1" || skip "the kernel lacks $3 or loop devices"
 }
+
+# Mirrored volumes. A mount is seen only in the namespace of its host.
+needs_mirrors() {
+    PATH=$PATH:/usr/sbin:/sbin
+    need jq rsync python3 mkfs.ext4
+    [ -c /dev/fuse ] && [ -c /dev/loop-control ] || skip "the kernel lacks FUSE or loop devices"
+}
+mounted_on() { echo "/proc/$(cat "$WORK/$1/mounts.pid")/root$(data_on "$1")"; }
+mirror_pid() { pgrep -f "shoal-mirror serve $WORK/$1/"; }
+has_no_images() { [ -z "$(ls -A "$(volumes_of "$1")/.mirrors" 2>/dev/null)" ]; }
+expect_mirror_on() { expect_match_within 60 "its mirror is on h$1, and in sync" shoal "${2:-1}" volume status data; }

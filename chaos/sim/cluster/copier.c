@@ -378,6 +378,10 @@ void copier_close(struct copier *c, void (*on_closed)(void *ctx), void *ctx)
     on_closed(ctx);
 }
 
+void copier_pass_connection(UNUSED struct copier *c, UNUSED const struct id *copy, UNUSED int fd)
+{
+}
+
 void copier_describe_left(UNUSED const char *state_dir, struct errmsg *out)
 {
     *out = (struct errmsg){ "" };

@@ -2,17 +2,33 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/text/parse.h"
 #include "base/time/time_text.h"
 #include "node/client/cli/client/operation_wait.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/output/printable.h"
 #include "node/shared/object/deletion.h"
+#include "node/shared/object/volume_mirror.h"
 
 static const struct option_def standby_options[] = {
     { .name = "every",
       .placeholder = "DURATION",
       .help = "time from one refresh to the next (default 5m)" },
     { .name = "off", .kind = OPTION_FLAG, .help = "stop refreshing, and delete the copy" },
+    { .include = detach_options },
+    OPTIONS_END,
+};
+
+static const struct option_def mirror_options[] = {
+    { .name = "size",
+      .placeholder = "SIZE",
+      .help = "size of the volume, such as 20G; it can grow later" },
+    { .name = "min-copies",
+      .placeholder = "N",
+      .help = "with 2, writes wait while there is no mirror (default 1)" },
+    { .name = "off",
+      .kind = OPTION_FLAG,
+      .help = "make it a plain volume again, and delete the mirror" },
     { .include = detach_options },
     OPTIONS_END,
 };
@@ -93,6 +109,34 @@ static int run_adopt(struct invocation *in)
                           text_at(begun, "ID"));
 }
 
+static int run_mirror(struct invocation *in)
+{
+    const char *size = args_text(&in->args, "size", NULL),
+               *copies = args_text(&in->args, "min-copies", NULL);
+    bool is_off = args_flag(&in->args, "off");
+    uint64_t bytes = 0, count = 0;
+    const char *mistake = NULL;
+
+    if (is_off && (in->args.count > 1 || size != NULL || copies != NULL))
+        mistake = "--off takes only the volume";
+    else if (size != NULL && (!parse_size(size, &bytes) || bytes == 0))
+        mistake = "--size must be a size, such as 20G";
+    else if (copies != NULL && !parse_uint(copies, 1, 2, &count))
+        mistake = "--min-copies must be 1 or 2";
+    if (mistake != NULL) {
+        (void)fprintf(stderr, "shoal: %s\n", mistake);
+        return EXIT_USAGE;
+    }
+    if (post(in, "mirror",
+             json_pack("{s:s,s:I,s:i,s:b}", "Node",
+                       in->args.count > 1 ? in->args.positional[1] : "", "Size", (json_int_t)bytes,
+                       "MinCopies", (int)count, "Off", is_off),
+             NULL) != EXIT_OK)
+        return EXIT_ERROR;
+    return operation_wait(in, SHOWS_PROGRESS, args_flag(&in->args, "detach"), "mirror:%s%s",
+                          in->args.positional[0], is_off ? ":off" : "");
+}
+
 /* --- Standby copies */
 
 static int run_standby(struct invocation *in)
@@ -146,7 +190,10 @@ static int run_failover(struct invocation *in)
     if (v == NULL)
         return EXIT_ERROR;
     print_age(v);
-    if (!args_flag(&in->args, "yes") && copy_time(v)[0] != '\0') {
+    if (at(v, "Mirror") != NULL)
+        printable_printf(stdout, "its mirror was last known to be in sync at %s\n",
+                         str_or(text_at(v, "Mirror.AloneSince"), "the last report"));
+    if (!args_flag(&in->args, "yes") && (copy_time(v)[0] != '\0' || at(v, "Mirror") != NULL)) {
         (void)fflush(stdout);
         (void)fputs("shoal: what was written since then will be missing; repeat with --yes\n",
                     stderr);
@@ -167,6 +214,39 @@ static void print_node(struct invocation *in, const char *what, const char *id)
         if (strcmp(text_at(json_array_get(nodes, i), "ID"), id) == 0)
             name = text_at(json_array_get(nodes, i), "Description.Hostname");
     printable_printf(stdout, "%s %s", what, name);
+}
+
+static void print_mirror(struct invocation *in, const json_t *m)
+{
+    static const char *const texts[][2] = { { "Failure", "the last change of its mirror failed" },
+                                            { "OfHolder.Error", "its holder has a fault" },
+                                            { "OfMirror.Error", "its mirror has a fault" },
+                                            { "Obstacle", "it cannot fail over" } };
+    char age[64];
+
+    if (text_at(m, "Set.Mirror.NodeID")[0] != '\0') {
+        print_node(in, "its mirror is on", text_at(m, "Set.Mirror.NodeID"));
+        if (json_is_true(at(m, "Set.InSync")))
+            (void)printf(", and in sync\n");
+        else if (json_is_true(at(m, "OfHolder.Connected")))
+            (void)printf(", and catches up: %.0f MB to compare\n",
+                         (double)number_at(m, "Remaining") / 1e6);
+        else
+            (void)printf(", and is not connected; it fell behind %s\n",
+                         ago(text_at(m, "AloneSince"), age, sizeof(age)));
+    }
+    if (number_at(m, "Set.Size") > 0)
+        printable_printf(stdout, "it has %.0f MiB, and is %s; without a mirror, writes %s\n",
+                         (double)number_at(m, "Set.Size") / MIB,
+                         strcmp(text_at(m, "Phase"), "on") != 0 ? text_at(m, "Phase")
+                         : json_is_true(at(m, "Mounted"))       ? "mounted"
+                                                                : "not mounted",
+                         json_is_true(at(m, "Set.NeedsBoth")) ? "wait" : "continue");
+    for (size_t i = 0; i < ARRAY_LEN(texts); i++)
+        if (text_at(m, texts[i][0])[0] != '\0')
+            printable_printf(stdout, "%s: %s\n", texts[i][1], text_at(m, texts[i][0]));
+    if (at(m, "OfHolder.InDoubt") != NULL || at(m, "OfMirror.InDoubt") != NULL)
+        (void)puts(MIRROR_IN_DOUBT);
 }
 
 static int run_status(struct invocation *in)
@@ -195,6 +275,7 @@ static int run_status(struct invocation *in)
                      "accepts it\n",
                      seconds_at(v, "Move.Progress.ExpectedPause"),
                      seconds_at(v, "Move.Copy.MaxPause"));
+    print_mirror(in, at(v, "Mirror"));
     if (text_at(v, "Backup.Error")[0] != '\0')
         printable_printf(stdout, "its last backup failed: %s\n", text_at(v, "Backup.Error"));
     if (at(v, "Standby") == NULL)
@@ -221,6 +302,13 @@ const struct command volume_copy_commands[] = {
       .min_args = 2,
       .max_args = 2,
       .run = run_move },
+    { .name = "volume mirror",
+      .usage = "VOLUME [NODE]",
+      .help = "write a volume to a second node too, which takes over by itself",
+      .options = mirror_options,
+      .min_args = 1,
+      .max_args = 2,
+      .run = run_mirror },
     { .name = "volume standby",
       .usage = "VOLUME [NODE]",
       .help = "keep a copy of a volume on another node",
@@ -230,7 +318,7 @@ const struct command volume_copy_commands[] = {
       .run = run_standby },
     { .name = "volume failover",
       .usage = "VOLUME",
-      .help = "continue from the standby copy after the loss of a node",
+      .help = "continue from the standby copy or an outdated mirror after the loss of a node",
       .options = failover_options,
       .min_args = 1,
       .max_args = 1,
@@ -244,7 +332,7 @@ const struct command volume_copy_commands[] = {
       .run = run_adopt },
     { .name = "volume status",
       .usage = "VOLUME",
-      .help = "show the holder, the move and the standby copy of a volume",
+      .help = "show the holder, the move and the copies of a volume",
       .min_args = 1,
       .max_args = 1,
       .run = run_status },

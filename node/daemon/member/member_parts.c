@@ -390,6 +390,7 @@ int member_activate(struct member *m)
                                               .run_dir = m->cfg.options->run_dir,
                                               .min_free = m->cfg.options->disk,
                                               .ctx = m,
+                                              .images = m->images,
                                               .secret = find_secret,
                                               .send = traffic_send },
                      &m->peer_server.copier);

@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "node/daemon/member/member_impl.h"
+#include "node/shared/object/volume_mirror.h"
 
 /* Where the other managers were is forgotten, and this node may have moved too. An address to listen on
  * and one for container traffic apply from the next start. */
@@ -117,6 +118,26 @@ static int demote_others(struct member *m, struct transaction *t)
     return rc;
 }
 
+/* This manager may have missed the last changes of an in-sync set. */
+static int doubt_mirrors(struct member *m, struct transaction *t)
+{
+    struct store_iter it;
+    int rc = 0;
+
+    STORE_EACH (&it, manager_store(m->manager), OBJECT_VOLUME, struct volume, v) {
+        struct volume changed = *v; /* borrows */
+        struct volume_mirror mirror;
+
+        if (rc < 0 || !volume_is_mirrored(v))
+            continue;
+        mirror = *v->mirror;
+        mirror_doubt(&mirror);
+        changed.mirror = &mirror;
+        rc = transaction_update(t, OBJECT_VOLUME, volume_object(&changed));
+    }
+    return rc;
+}
+
 void recover_on_leading(struct member *m)
 {
     struct transaction t = { 0 };
@@ -126,6 +147,8 @@ void recover_on_leading(struct member *m)
     if (!m->file.recovers || m->manager == NULL || !manager_is_leader(m->manager))
         return;
     rc = demote_others(m, &t);
+    if (rc == 0)
+        rc = doubt_mirrors(m, &t);
     if (rc < 0 || t.changes.count == 0) {
         fields_deinit(&transaction_type, &t);
         on_recovered(m, rc, &why);

@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "node/daemon/member/member_impl.h"
+#include "node/worker/volumes/copier.h"
 
 #define FRAME_LEN_MAX   (4 * MIB)
 #define SEARCH_AFTER_NS (3 * NS_PER_S)
@@ -335,6 +336,14 @@ static void on_refused(UNUSED void *ctx, const char *address, int reason, const 
                      err_text(reason), what);
 }
 
+static void on_mirror(void *ctx, const struct id *copy, int fd)
+{
+    const struct member *m = ctx;
+
+    if (m->peer_server.copier != NULL)
+        copier_pass_connection(m->peer_server.copier, copy, fd);
+}
+
 int traffic_open_links(struct member *m)
 {
     struct links_config cfg = {
@@ -345,6 +354,7 @@ int traffic_open_links(struct member *m)
                     .on_peer_down = on_peer_down,
                     .on_enroll = enroll_on_request,
                     .on_refused = on_refused,
+                    .on_mirror = on_mirror,
                     .on_datagram = paths_on_datagram,
                     .may_forward = paths_may_forward },
     };

@@ -96,8 +96,12 @@ static void on_volume(void *owner, const struct volume_info *v)
     struct volume_call *c = owner;
     const struct node_volume *known;
 
-    if (c->member == NULL || v->anonymous || retired_is_vacant(v->mountpoint))
+    if (c->member == NULL || v->anonymous)
         return;
+    if (retired_is_vacant(v->mountpoint)) { /* no user has removed it */
+        c->has_failed = str_map_set(&c->member->volumes.put_away, v->name, "") < 0 || c->has_failed;
+        return;
+    }
     if (c->found.list.count == NODE_VOLUMES_MAX) {
         c->found.is_complete = false;
         return;

@@ -1,6 +1,7 @@
 /* node/shared/backup/restore.c - Adapts a backup's objects to a cluster that continues with one
  * manager. */
 #include "node/shared/backup/restore.h"
+#include "node/shared/object/volume_mirror.h"
 
 #include <stdlib.h>
 
@@ -50,6 +51,8 @@ static int withdraw_deletions(struct transaction *t, const struct volume *v)
     if (rc < 0)
         return rc;
     volume_keep_leftovers(&changed);
+    if (volume_is_mirrored(&changed))
+        mirror_doubt(changed.mirror);
     if (changed.move != NULL && !changed.move->is_failover && !volume_is_adopting(v)) {
         fields_deinit(&volume_move_type, changed.move);
         free(changed.move);
@@ -83,7 +86,8 @@ int restore_prepare(struct store *s, const struct id *self, uint64_t raft_id, wa
             break;
     }
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
-        if (rc == 0 && (v->move != NULL || v->leftovers.count + v->ancestors.count > 0))
+        if (rc == 0 &&
+            (v->move != NULL || v->mirror != NULL || v->leftovers.count + v->ancestors.count > 0))
             rc = withdraw_deletions(&t, v);
     if (rc == 0 && store_count(s, OBJECT_MAINTENANCE) > 0 && store_the_cluster(s) != NULL)
         rc = raise_epoch(&t, store_the_cluster(s));

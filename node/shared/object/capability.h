@@ -47,6 +47,9 @@ enum capability {
     CAPABILITY_ADOPTION,    /* a move that has a `source` */
     CAPABILITY_VOLUME_SETS, /* see struct volume_set */
 
+    /* Since 0.8.0 */
+    CAPABILITY_MIRRORS, /* volume_mirror.h */
+
     CAPABILITY_COUNT
 };
 

@@ -42,6 +42,9 @@ const char *volume_protection(const struct volume_needs *needs, const char *volu
 {
     const struct volume_need need = need_of(needs, volume);
 
+    if (need.has_mirror)
+        return need.has_standby || need.has_backups ? "its mirror and its other protection"
+                                                    : "its mirror";
     if (need.has_standby)
         return need.has_backups ? "its standby copy and its backups" : "its standby copy";
     return need.has_backups ? "its backups" : NULL;
@@ -56,7 +59,7 @@ static const char *refusal_of_volume(const struct deletion *d)
         return "no manager has confirmed that the cluster does not need it";
     if (need.has_service)
         return "a service mounts it";
-    if (need.has_standby || need.has_backups)
+    if (need.has_mirror || need.has_standby || need.has_backups)
         return "it is protected";
     return need.may_be_last || (needs_newer && !need.is_superseded)
                ? "it may be the last copy of its data"

@@ -14,6 +14,7 @@
     X(S, 2, BOOL, ANY, has_service, NULL, OPTIONAL)                                           \
     X(S, 3, BOOL, ANY, has_standby, NULL, OPTIONAL)                                           \
     X(S, 4, BOOL, ANY, has_backups, NULL, OPTIONAL)                                           \
+    X(S, 7, BOOL, ANY, has_mirror, NULL, OPTIONAL)                                            \
     X(S, 5, BOOL, ANY, may_be_last, NULL, OPTIONAL)   /* it moves, or is claimed elsewhere */ \
     X(S, 6, BOOL, ANY, is_superseded, NULL, OPTIONAL) /* a holder continues this moved data */
 FIELDS_STRUCT(volume_need, VOLUME_NEED_FIELDS);

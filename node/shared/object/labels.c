@@ -76,6 +76,9 @@ static bool parse(const struct label_def *d, const char *text, struct value *out
                parse_int(text, (int64_t)d->min, (int64_t)d->max, &out->number);
     case LABEL_AMOUNT:
         return parse_real(text, d->min, d->max, &out->amount);
+    case LABEL_SIZE:
+        return parse_size(text, (uint64_t *)&out->number) && (double)out->number >= d->min &&
+               (double)out->number <= d->max;
     case LABEL_TIME:
         return duration_parse(slice_of_str(text), &out->number) == 0 &&
                (double)out->number >= d->min && (double)out->number <= d->max;

@@ -49,6 +49,7 @@ struct service_spec;
 #define STACK_VERSION_LABEL         "shoal.stack.version-of"
 #define TAKE_PORTS_LABEL            "shoal.take-ports"
 #define LABEL_VOLUME_CACHE          "shoal.volume.cache"
+#define LABEL_VOLUME_MIRROR         "shoal.volume.mirror"
 #define LABEL_EXPIRES               "shoal.volume.expires"
 #define LABEL_TWO_WRITERS           "shoal.volume.two-writers"
 #define LABEL_MAX_PAUSE             "shoal.volume.max-pause"
@@ -159,6 +160,9 @@ enum label_place {
     \
     X(LABEL_VOLUME_CACHE, LABEL_ON_MOUNT, "false", "", "", \
       "the volume is a cache: its task may move to another node without the data", LABEL_IS_FLAG) \
+    X(LABEL_VOLUME_MIRROR, LABEL_ON_MOUNT, "", "", "", \
+      "the volume has this size, and a mirror on another node that takes over by itself", \
+      .type = LABEL_SIZE, .values = "a size from 32M to 8T", .min = 0x1p25, .max = 0x1p43) \
     \
     X(HTTPS_EMAIL_LABEL, LABEL_ON_PROXY, "", "email", "ADDRESS", \
       "contact address for the certificate authority", LABEL_IS_TEXT("an e-mail address")) \
@@ -194,6 +198,7 @@ enum label_type {
     LABEL_COUNT,   /* only digits */
     LABEL_INTEGER, /* blanks and a sign may come first */
     LABEL_AMOUNT,  /* it may have a fraction */
+    LABEL_SIZE,    /* "20G" */
     LABEL_TIME,    /* "1m30s"; its limits and its value are in nanoseconds */
 };
 

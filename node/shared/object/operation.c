@@ -9,6 +9,7 @@
 #include "base/text/parse.h"
 #include "base/time/time_text.h"
 #include "base/utf8.h"
+#include "node/shared/object/volume_mirror.h"
 
 FIELDS_ENUM_DEFINE(operation_kind, OPERATION_KIND_LIST);
 FIELDS_DEFINE(operation, OPERATION_FIELDS);
@@ -207,6 +208,37 @@ int operation_of_move(struct operation *op, const struct volume *v)
                          "the move of volume %s failed: %s; it is %son %s", v->name,
                          is_known ? last->error : "another move has followed it",
                          v->state == VOLUME_MISSING ? "missing " : "", str_or_empty(v->node_name));
+}
+
+int operation_of_mirror(struct operation *op, const struct volume *v)
+{
+    const struct volume_mirror *m = v->mirror;
+    const char *error;
+
+    if (m == NULL) /* the instance "off" waits for this */
+        return str_is_empty(op->instance)
+                   ? 0
+                   : operation_say(op, OUTCOME_DONE, "volume %s is a plain volume", v->name);
+    error = str_or(m->failure, m->size == 0 ? "" : str_or(m->of_holder.error, m->of_mirror.error));
+    if (!str_is_empty(error) || mirror_is_in_doubt(m))
+        return operation_say(op, OUTCOME_FAILED, "the mirror of volume %s: %s", v->name,
+                             str_or(error, MIRROR_IN_DOUBT));
+    if (m->phase != MIRROR_ON || m->size != m->set.size)
+        return proceed(op, m->phase == MIRROR_ON ? "preparing"
+                                                 : enum_text(&mirror_phase_names, (int)m->phase));
+    if (m->set.is_in_sync)
+        return !m->is_mounted
+                   ? proceed(op, "mounting")
+                   : operation_say(op, OUTCOME_DONE, "volume %s is mirrored and in sync", v->name);
+    if (!m->of_holder.is_connected)
+        return operation_say(op, OUTCOME_IN_PROGRESS, "connecting to the mirror%s%s",
+                             m->dial_error < 0 ? ": " : "",
+                             m->dial_error < 0 ? err_text(m->dial_error) : "");
+    if (operation_count(op, "catching up", m->set.size - MIN(m->remaining, m->set.size),
+                        m->set.size, "bytes") < 0)
+        return -ENOMEM;
+    return operation_say(op, OUTCOME_IN_PROGRESS, "catching up: %.0f MB to compare",
+                         (double)m->remaining / 1e6);
 }
 
 int operation_of_standby(struct operation *op, const struct volume *v)

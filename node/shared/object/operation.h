@@ -11,7 +11,7 @@
  *   deploy                      stack                  its revision
  *   move, failover              volume                 "ID" in the answer to the request
  *   backup, restore             volume                 the same; a listing of backups is a "backup"
- *   standby                     volume                 none
+ *   standby, mirror             volume                 none
  *   drain                       node, name or id       none
  *   upgrade, reboot             "cluster"              "Run" in the answer to the request
  *   ca-rotation, key-rotation   "cluster"              none
@@ -31,19 +31,20 @@
 #define OPERATION_TEXT_MAX    1536
 #define OPERATION_DETAILS_MAX MAINTENANCE_NODES_MAX
 
-#define OPERATION_KIND_LIST(E)                                     \
-    E(OPERATION_UPDATE, 1, "update") /* any change of a service */ \
-    E(OPERATION_DEPLOY, 2, "deploy")                               \
-    E(OPERATION_MOVE, 3, "move")                                   \
-    E(OPERATION_FAILOVER, 4, "failover")                           \
-    E(OPERATION_STANDBY, 5, "standby")                             \
-    E(OPERATION_BACKUP, 6, "backup")                               \
-    E(OPERATION_RESTORE, 7, "restore")                             \
-    E(OPERATION_DRAIN, 8, "drain")                                 \
-    E(OPERATION_UPGRADE, 9, "upgrade")                             \
-    E(OPERATION_REBOOT, 10, "reboot")                              \
-    E(OPERATION_CA_ROTATION, 11, "ca-rotation")                    \
-    E(OPERATION_KEY_ROTATION, 12, "key-rotation") /* the gossip key */
+#define OPERATION_KIND_LIST(E)                                         \
+    E(OPERATION_UPDATE, 1, "update") /* any change of a service */     \
+    E(OPERATION_DEPLOY, 2, "deploy")                                   \
+    E(OPERATION_MOVE, 3, "move")                                       \
+    E(OPERATION_FAILOVER, 4, "failover")                               \
+    E(OPERATION_STANDBY, 5, "standby")                                 \
+    E(OPERATION_BACKUP, 6, "backup")                                   \
+    E(OPERATION_RESTORE, 7, "restore")                                 \
+    E(OPERATION_DRAIN, 8, "drain")                                     \
+    E(OPERATION_UPGRADE, 9, "upgrade")                                 \
+    E(OPERATION_REBOOT, 10, "reboot")                                  \
+    E(OPERATION_CA_ROTATION, 11, "ca-rotation")                        \
+    E(OPERATION_KEY_ROTATION, 12, "key-rotation") /* the gossip key */ \
+    E(OPERATION_MIRROR, 13, "mirror")
 FIELDS_ENUM(operation_kind, OPERATION_KIND_LIST);
 
 /* `message` is a line for people: the progress, the result, or the cause of a failure. That of an update
@@ -100,8 +101,9 @@ NODISCARD int operation_say(struct operation *op, enum outcome_state state, cons
 /* A deploy, from GET /stacks/NAME. */
 NODISCARD int operation_of_deploy(struct operation *op, const struct stack *st);
 
-/* A move or a failover, a standby copy, and a backup or a restore, from GET /cluster/volumes/NAME. */
+/* A move or a failover, a mirror, a standby copy, and a backup or a restore, from GET /cluster/volumes/NAME. */
 NODISCARD int operation_of_move(struct operation *op, const struct volume *v);
+NODISCARD int operation_of_mirror(struct operation *op, const struct volume *v);
 NODISCARD int operation_of_standby(struct operation *op, const struct volume *v);
 NODISCARD int operation_of_backup(struct operation *op, const struct volume *v);
 

@@ -1,5 +1,6 @@
 /* Defines the records that say which node has the data of a named volume. */
 #include "node/shared/object/volume.h"
+#include "node/shared/object/volume_mirror.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -37,6 +37,7 @@ FIELDS_ENUM(volume_state, VOLUME_STATE_LIST);
     X(S, 21, STRUCT, move_outcome, last_move, "LastMove", OPTIONAL)                               \
     X(S, 22, OPT, volume_standby, standby, "Standby", OPTIONAL)                                   \
     X(S, 23, LIST, OF(volume_leftover, COPY_COMMANDS_MAX), leftovers, NULL, OPTIONAL)             \
+    X(S, 24, OPT, volume_mirror, mirror, "Mirror", OPTIONAL)                                      \
     /* the ids of the copies by which the present data has moved here */                          \
     X(S, 28, LIST_STR, COUNT(VOLUME_ANCESTORS_MAX), ancestors, NULL, OPTIONAL)                    \
     X(S, 40, STRUCT, volume_backup, backup, "Backup", OPTIONAL)

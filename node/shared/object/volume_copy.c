@@ -2,6 +2,7 @@
 #include "node/shared/object/volume_copy.h"
 
 #include "node/shared/object/volume.h"
+#include "node/shared/object/volume_mirror.h"
 
 FIELDS_ENUM_DEFINE(copy_phase, COPY_PHASE_LIST);
 FIELDS_ENUM_DEFINE(copy_action, COPY_ACTION_LIST);
@@ -67,6 +68,28 @@ static void visit_job(const struct visit *at, struct backup_job *job)
                                      .backup = &job->command });
 }
 
+static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
+{
+    struct mirror_command wanted = { .set = m->set, .addresses = m->addresses, .room = m->size };
+    struct copy_command command = { .copy_id = m->set.holder.id,
+                                    .volume = at->v->name,
+                                    .action =
+                                        m->phase == MIRROR_EXTRACTING ? COPY_INSTALL : COPY_MIRROR,
+                                    .mirror = &wanted };
+    bool is_made = mirror_copy_is_made(&m->set.holder);
+
+    wanted.comparison = m->is_comparing ? (uint64_t)m->compared_at : 0;
+    wanted.unmounts = m->phase == MIRROR_UNMOUNTING ||
+                      (volume_swaps(at->v) && at->v->move->copy.phase >= PHASE_FINAL_SYNC);
+    if (is_made || m->phase == MIRROR_FILLING)
+        at->each(at->ctx, &m->set.holder.node_id, &command);
+    wanted = (struct mirror_command){ .set = m->set, .room = m->size, .images = m->images };
+    command.copy_id = m->set.mirror.id;
+    command.action = COPY_MIRROR;
+    if (is_made && !id_is_none(&command.copy_id))
+        at->each(at->ctx, &m->set.mirror.node_id, &command);
+}
+
 void volume_each_command(const struct volume *v,
                          void (*each)(void *ctx, const struct id *node,
                                       const struct copy_command *command),
@@ -103,7 +126,9 @@ void volume_each_command(const struct volume *v,
                                      .volume = v->name,
                                      .action = COPY_INSTALL,
                                      .source = v->move->source });
-    if (v->move != NULL && !volume_is_adopting(v))
+    if (volume_is_mirrored(v))
+        visit_mirror(&at, v->mirror);
+    if (v->move != NULL && !volume_is_adopting(v) && !volume_swaps(v))
         visit_copy(&at, &v->move->copy, COPY_SEND_LIVE);
     if (has_standby)
         visit_copy(&at, &v->standby->copy, COPY_SEND_FROZEN);
@@ -137,6 +162,28 @@ void volume_keep_leftovers(struct volume *v)
     }
 }
 
+bool volume_is_mirrored(const struct volume *v)
+{
+    return v != NULL && v->mirror != NULL && v->mirror->phase != MIRROR_OFF;
+}
+
+bool volume_is_unmounted(const struct volume *v)
+{
+    return volume_is_mirrored(v) && (!v->mirror->is_mounted || v->mirror->phase != MIRROR_ON);
+}
+
+bool volume_swaps(const struct volume *v)
+{
+    return volume_is_mirrored(v) && v->move != NULL && !v->move->is_failover &&
+           !volume_is_adopting(v);
+}
+
+bool volume_mirror_works(const struct volume *v)
+{
+    return volume_is_mirrored(v) && v->mirror->set.is_in_sync && v->mirror->unfit_since == 0 &&
+           str_is_empty(v->mirror->obstacle) && !mirror_is_in_doubt(v->mirror);
+}
+
 bool volume_is_adopting(const struct volume *v)
 {
     return v->move != NULL && !str_is_empty(v->move->source);
@@ -168,7 +215,7 @@ bool volume_is_paused(const struct volume *v)
         return true;
     if (v->backup.drop_at != 0 && id_is_none(&v->node_id))
         return true; /* it would not look for a node with a copy */
-    return v->move != NULL && v->move->copy.phase >= PHASE_STOPPING;
+    return volume_is_unmounted(v) || (v->move != NULL && v->move->copy.phase >= PHASE_STOPPING);
 }
 
 int copy_error_set(char **error, const char *text)

@@ -34,7 +34,8 @@ FIELDS_ENUM(copy_phase, COPY_PHASE_LIST);
     E(COPY_DIVERGE, 8, "diverge") /* the same, for good */                             \
     E(COPY_SAVE, 16, "save")      /* these three use a repository */                   \
     E(COPY_LIST, 17, "list")                                                           \
-    E(COPY_FETCH, 18, "fetch")
+    E(COPY_FETCH, 18, "fetch")                                                         \
+    E(COPY_MIRROR, 24, "mirror") /* keep a copy of a mirrored volume, in either role */
 FIELDS_ENUM(copy_action, COPY_ACTION_LIST);
 
 /* The part that moves and standby copies share. */
@@ -123,6 +124,7 @@ FIELDS_STRUCT(volume_leftover, VOLUME_LEFTOVER_FIELDS);
     X(S, 8, STRUCT, volume_set, set, NULL, OPTIONAL)                                           \
     X(S, 12, STR, LEN(253), source, NULL, OPTIONAL) /* a volume to install as the copy */      \
     X(S, 13, U64, ANY, epoch, NULL, OPTIONAL) /* of the claim; to keep: a copy is on record */ \
+    X(S, 24, OPT, mirror_command, mirror, NULL, OPTIONAL)                                      \
     X(S, 40, OPT, backup_command, backup, NULL, OPTIONAL)
 FIELDS_STRUCT(copy_command, COPY_COMMAND_FIELDS);
 
@@ -134,6 +136,7 @@ FIELDS_STRUCT(copy_command, COPY_COMMAND_FIELDS);
     X(S, 5, TIME, ANY, taken_at, NULL, OPTIONAL)                                            \
     X(S, 12, BOOL, ANY, lacks_copy, NULL, OPTIONAL) /* it is gone, or not that on record */ \
     X(S, 15, STR, LEN(COPY_ERROR_MAX), obstacle, NULL, OPTIONAL) /* it tries again */       \
+    X(S, 24, OPT, mirror_status, mirror, NULL, OPTIONAL)                                    \
     X(S, 40, LIST, OF(backup_snapshot, BACKUP_SNAPSHOTS_MAX), snapshots, NULL, OPTIONAL)
 FIELDS_STRUCT(copy_report, COPY_REPORT_FIELDS);
 
@@ -143,7 +146,7 @@ struct volume;
  * one that cannot be encoded would make every later plan or report fail.  -ENOMEM */
 NODISCARD int copy_error_set(char **error, const char *text);
 
-/* Calls `each` for the commands of all nodes; they borrow from `v`. */
+/* Calls `each` for the commands of all nodes; they are lent for the call. */
 void volume_each_command(const struct volume *v,
                          void (*each)(void *ctx, const struct id *node,
                                       const struct copy_command *command),
@@ -158,10 +161,18 @@ bool volume_has_standby_copy(const struct volume *v, const struct id *copy_id);
 /* The holder's data is gone, so what other nodes were to put away or delete may be all that is left. */
 void volume_keep_leftovers(struct volume *v);
 
+/* Also while it is converted. Accepts NULL. */
+bool volume_is_mirrored(const struct volume *v);
+bool volume_is_unmounted(
+    const struct volume *v);               /* it is mirrored, and its files are out of reach */
+bool volume_swaps(const struct volume *v); /* it moves by exchanging roles with its mirror */
+
 bool volume_is_adopting(const struct volume *v);
 bool volume_is_restored(const struct volume *v); /* right now */
 
-/* There is a complete standby copy, or a good backup, and the last attempt has not failed. Both accept NULL. */
+/* There is a mirror that can take over, or a complete standby copy or a good backup whose last attempt has
+ * not failed. All accept NULL. */
+bool volume_mirror_works(const struct volume *v);
 bool volume_standby_works(const struct volume *v);
 bool volume_backups_work(const struct volume *v);
 

@@ -8,6 +8,18 @@ FIELDS_DEFINE(mirror_copy, MIRROR_COPY_FIELDS);
 FIELDS_DEFINE(mirror_set, MIRROR_SET_FIELDS);
 FIELDS_DEFINE(mirror_command, MIRROR_COMMAND_FIELDS);
 FIELDS_DEFINE(mirror_status, MIRROR_STATUS_FIELDS);
+FIELDS_ENUM_DEFINE(mirror_phase, MIRROR_PHASE_LIST);
+FIELDS_DEFINE(mirror_view, MIRROR_VIEW_FIELDS);
+FIELDS_DEFINE(volume_mirror, VOLUME_MIRROR_FIELDS);
+FIELDS_DEFINE(mirror_request, MIRROR_REQUEST_FIELDS);
+
+void mirror_doubt(struct volume_mirror *m)
+{
+    m->of_holder.is_in_doubt = true;
+    m->of_mirror.is_in_doubt = mirror_copy_is_made(&m->set.mirror);
+    m->size = MAX(m->size, m->set.size);
+    m->phase = MIRROR_ON;
+}
 
 bool mirror_copy_is_made(const struct mirror_copy *c)
 {

@@ -12,6 +12,7 @@
 
 #include "node/shared/object/volume_copy.h"
 
+#define MIRROR_IMAGES_MAX 8u
 #define MIRROR_KEY_LEN    32
 #define MIRROR_EXTENT_LEN (UINT64_C(2) << 20) /* sizes are multiples of it */
 #define MIRROR_SIZE_MIN   (UINT64_C(32) << 20)
@@ -48,7 +49,8 @@ FIELDS_ENUM(mirror_wish, MIRROR_WISH_LIST);
     X(S, 2, LIST_STR, COUNT_LEN(8, 64), addresses, NULL, OPTIONAL) /* of the mirror */      \
     X(S, 3, U64, RANGE(0, MIRROR_SIZE_MAX), room, NULL, OPTIONAL)  /* bytes to allocate */  \
     X(S, 4, U64, ANY, comparison, NULL, OPTIONAL) /* the number of one that is due, or 0 */ \
-    X(S, 5, BOOL, ANY, unmounts, NULL, OPTIONAL)
+    X(S, 5, BOOL, ANY, unmounts, NULL, OPTIONAL)                                            \
+    X(S, 6, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL) /* to fetch in advance */
 FIELDS_STRUCT(mirror_command, MIRROR_COMMAND_FIELDS);
 
 /* What a node says of its copy. It owns no memory either. */
@@ -65,8 +67,72 @@ FIELDS_STRUCT(mirror_command, MIRROR_COMMAND_FIELDS);
     X(S, 10, U64, ANY, mended, NULL, OPTIONAL)       /* bytes that differed in it */           \
     X(S, 11, BOOL, ANY, is_attached, NULL, OPTIONAL) /* the kernel has it as a block device */ \
     X(S, 12, BOOL, ANY, is_mounted, NULL, OPTIONAL)                                            \
-    X(S, 13, U64, ANY, room, NULL, OPTIONAL) /* bytes that are allocated */
+    X(S, 13, U64, ANY, room, NULL, OPTIONAL) /* bytes that are allocated */                    \
+    X(S, 14, I32, ANY, dial_error, NULL, OPTIONAL)                                             \
+    X(S, 15, BOOL, ANY, is_lost, NULL, OPTIONAL)    /* the copy is missing or damaged */       \
+    X(S, 16, BOOL, ANY, is_removed, NULL, OPTIONAL) /* a user has removed the volume */
 FIELDS_STRUCT(mirror_status, MIRROR_STATUS_FIELDS);
+
+#define MIRROR_PHASE_LIST(E)                                                      \
+    E(MIRROR_ON, 0, "on")                                                         \
+    E(MIRROR_STOPPING, 1, "stopping") /* its tasks */                             \
+    E(MIRROR_FILLING, 2, "filling")   /* the first image, with the plain files */ \
+    E(MIRROR_UNMOUNTING, 3, "unmounting")                                         \
+    E(MIRROR_EXTRACTING, 4, "extracting")                                         \
+    E(MIRROR_OFF, 5, "off") /* it is a plain volume, and `failure` says why */
+FIELDS_ENUM(mirror_phase, MIRROR_PHASE_LIST);
+
+/* What the managers keep of a node's reports. */
+#define MIRROR_VIEW_FIELDS(X, S)                                                               \
+    X(S, 1, STR, LEN(COPY_ERROR_MAX), error, "Error", OPTIONAL)                                \
+    X(S, 2, BOOL, ANY, is_connected, "Connected", OPTIONAL)                                    \
+    X(S, 3, BOOL, ANY, is_whole, "Whole", OPTIONAL) /* a state that a crash could have left */ \
+    X(S, 4, BOOL, ANY, is_in_doubt, "InDoubt", OPTIONAL) /* it may know a newer set */         \
+    X(S, 5, U64, ANY, room, NULL, OPTIONAL)
+FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
+
+#define VOLUME_MIRROR_FIELDS(X, S)                                                              \
+    X(S, 1, STRUCT, mirror_set, set, "Set", ALWAYS)                                             \
+    X(S, 2, U64, RANGE(0, MIRROR_SIZE_MAX), size, "Size", ALWAYS) /* wanted; 0: plain */        \
+    X(S, 3, ENUM, mirror_phase, phase, "Phase", ALWAYS)                                         \
+    X(S, 4, STR, LEN(COPY_ERROR_MAX), failure, "Failure", OPTIONAL)   /* of the last request */ \
+    X(S, 5, STR, LEN(COPY_ERROR_MAX), obstacle, "Obstacle", OPTIONAL) /* to a failover */       \
+    X(S, 6, STRUCT, mirror_view, of_holder, "OfHolder", ALWAYS)                                 \
+    X(S, 7, STRUCT, mirror_view, of_mirror, "OfMirror", ALWAYS)                                 \
+    X(S, 8, BOOL, ANY, is_mounted, "Mounted", ALWAYS)                                           \
+    X(S, 9, BOOL, ANY, resigns, NULL, OPTIONAL)                                                 \
+    X(S, 10, I32, ANY, dial_error, NULL, OPTIONAL)                                              \
+    X(S, 11, U64, ANY, remaining, "Remaining", OPTIONAL)                                        \
+    X(S, 12, BOOL, ANY, is_misplaced, NULL, OPTIONAL) /* the tasks cannot run at the mirror */  \
+    X(S, 13, TIME, ANY, unfit_since, NULL, OPTIONAL)  /* the mirror's node */                   \
+    X(S, 14, TIME, ANY, alone_since, "AloneSince", OPTIONAL)                                    \
+    X(S, 15, TIME, ANY, compared_at, "ComparedAt", OPTIONAL)                                    \
+    X(S, 16, BOOL, ANY, is_comparing, NULL, OPTIONAL)                                           \
+    X(S, 17, U64, ANY, mended, "Mended", OPTIONAL)                                              \
+    X(S, 18, LIST_STR, COUNT_LEN(8, 64), addresses, NULL, OPTIONAL)                             \
+    X(S, 19, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL)
+FIELDS_STRUCT(volume_mirror, VOLUME_MIRROR_FIELDS);
+
+/* The body of POST /volumes/NAME/mirror. What is absent stays as it is. */
+#define MIRROR_REQUEST_FIELDS(X, S)                              \
+    X(S, 1, STR, LEN(256), node, "Node", OPTIONAL)               \
+    X(S, 2, U64, ANY, size, "Size", OPTIONAL)                    \
+    X(S, 3, U32, RANGE(0, 2), min_copies, "MinCopies", OPTIONAL) \
+    X(S, 4, BOOL, ANY, is_off, "Off", OPTIONAL)
+FIELDS_STRUCT(mirror_request, MIRROR_REQUEST_FIELDS);
+
+#define MIRROR_IN_DOUBT                                                                            \
+    "the cluster was restored or recovered, and one of its two nodes has not yet said which copy " \
+    "is newer; start that node, or give its copy up: the mirror's by `shoal node rm`, the "        \
+    "holder's by `shoal volume failover`"
+
+/* For managers that have gone back in time. A change that was under way begins again. */
+void mirror_doubt(struct volume_mirror *m);
+
+static inline bool mirror_is_in_doubt(const struct volume_mirror *m)
+{
+    return m->of_holder.is_in_doubt || m->of_mirror.is_in_doubt;
+}
 
 bool mirror_copy_is_made(const struct mirror_copy *c);
 

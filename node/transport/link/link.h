@@ -116,6 +116,10 @@ struct links_events {
     void (*on_datagram)(void *ctx, const struct id *from, struct slice datagram);
     /* On a manager: whether to forward one between two other nodes. NULL: all. */
     bool (*may_forward)(void *ctx, struct slice datagram);
+
+    /* Somebody unknown has dialled the copy of a mirrored volume, which has its own handshake. Borrow the
+     * socket. May be NULL. */
+    void (*on_mirror)(void *ctx, const struct id *copy, int fd);
 };
 
 struct links_config {

@@ -5,6 +5,9 @@
 
 #include "base/noise.h"
 
+/* "SM", in the place of the first length: the connection is for the copy of a mirrored volume. */
+#define RECORD_MIRROR_MARK 0x534d
+
 /* The tag follows the `len` bytes. */
 NODISCARD int record_seal(struct noise_cipher *c, uint8_t *bytes, size_t len);
 

@@ -347,7 +347,16 @@ static void on_released(void *ctx, struct conn *c)
     links_check_closed(l);
 }
 
+static void on_mirror(void *ctx, const struct id *copy, int fd)
+{
+    const struct links *l = ctx;
+
+    if (l->events.on_mirror != NULL)
+        l->events.on_mirror(l->events.ctx, copy, fd);
+}
+
 const struct conn_events links_conn_events = {
+    .on_mirror = on_mirror,
     .on_hello = on_hello,
     .on_open = on_open,
     .on_frame = on_frame,

@@ -16,25 +16,29 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 
 #include "base/check.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/sys/clock.h"
 #include "base/text/parse.h"
+#include "node/worker/mirror/control.h"
 #include "node/worker/volumes/btrfs.h"
 #include "node/worker/volumes/copier_impl.h"
 #include "node/worker/volumes/data_dir.h"
+#include "node/worker/volumes/mirror.h"
 #include "node/worker/volumes/set.h"
 #include "node/worker/volumes/staging.h"
 #include "runtime/host/tree.h"
 #include "runtime/runtime.h"
+#include "runtime/volume/mirrored.h"
 #include "runtime/volume/retired.h"
 
-#define VOLUMES_DIR    "runtime/volumes"
 #define COPIES_DIR     VOLUMES_DIR "/.copies"
 #define TICK_MS        1000
 #define RETRY_NS       (30 * NS_PER_S)
+#define ORPHAN_NS      (30 * NS_PER_S) /* restored managers may yet learn of a mirrored copy */
 #define EXPIRE_TICK_NS (600 * NS_PER_S)
 
 struct path copy_data_dir(const struct copy *c, const char *volume)
@@ -93,6 +97,8 @@ static void copy_free(struct copy *c)
     fields_deinit(&copy_report_type, &c->report);
     baseline_clear(&c->baseline);
     str_clear(&c->obstacle);
+    mirror_child_forget(&c->server);
+    mirror_child_forget(&c->mounter);
     free(c);
 }
 
@@ -103,7 +109,7 @@ static bool is_current(const struct copy *c)
     return c->is_wanted && fields_equal(&copy_command_type, &c->wanted, &c->report.command);
 }
 
-static void report(struct copier *c)
+void copier_report(struct copier *c)
 {
     struct report all = { 0 };
 
@@ -165,7 +171,7 @@ static void on_command_done(struct background_job *bg, int err)
         c->report.has_ended = true;
         c->report.taken_at = c->taken_at;
         c->report.lacks_copy = c->lacks_copy;
-        report(c->copier);
+        copier_report(c->copier);
     }
     copy_ended(c);
 }
@@ -179,6 +185,7 @@ static void begin_command(struct copy *c)
         [COPY_RETIRE] = run_retire,   [COPY_DIVERGE] = run_retire,
         [COPY_SAVE] = run_backup,     [COPY_LIST] = run_backup,
         [COPY_FETCH] = run_backup,    [COPY_KEEP] = run_check,
+        [COPY_MIRROR] = run_mirror,
     };
     int rc;
 
@@ -195,8 +202,10 @@ static void begin_command(struct copy *c)
 
 static int run_sweep(struct background_job *bg)
 {
-    int rc = keep_without_command(bg);
+    int rc = mirror_extract(copy_of(bg));
 
+    if (rc == 0)
+        rc = keep_without_command(bg);
     if (rc < 0)
         return rc;
     btrfs_snapshot_remove(copy_of(bg)->dir.text);
@@ -221,6 +230,8 @@ static void on_swept(struct background_job *bg, int err)
 static void cancel(struct copy *c)
 {
     c->job.is_cancelled = true;
+    if (c->wake > 0)
+        (void)eventfd_write(c->wake, 1); /* else it looks within a second */
     if (c->question != NULL)
         peer_stream_abort(c->question, -ECANCELED);
 }
@@ -231,7 +242,7 @@ static void advance(struct copy *c)
     bool is_closing = c->copier->on_closed != NULL;
 
     if (c->is_busy) {
-        if (is_closing || !is_current(c))
+        if (is_closing || (!is_current(c) && (c->is_wanted || c->job.run != run_sweep)))
             cancel(c);
     } else if (is_closing || (!c->is_wanted && c->is_swept)) {
         copy_free(c);
@@ -314,7 +325,7 @@ static void note_if_expired(void *owner, const struct volume_info *v)
     if (c->on_closed != NULL || v->container_count > 0 || has_command_for(c, v->name) ||
         !(is_due ? retired_is_set(v->mountpoint) : retired_is_vacant(v->mountpoint)))
         return;
-    if (data_dir_is_mounted(v->mountpoint))
+    if (dir_is_mount_point(v->mountpoint))
         return; /* its removal would unmount the disk */
     if (retired_is_vacant(v->mountpoint))
         remove_left(c, &(struct deletion){ .volume = v->name, .is_worthless = true });
@@ -352,7 +363,7 @@ static void on_tick(uv_timer_t *timer)
     struct copier *c = timer->data;
 
     advance_all(c);
-    report(c);
+    copier_report(c);
     if (uv_hrtime() >= c->expire_at) {
         c->expire_at = uv_hrtime() + EXPIRE_TICK_NS;
         c->calls++;
@@ -400,14 +411,37 @@ static int note_found(void *arg, UNUSED int dir_fd, const char *name)
     return id_parse(slice_of_str(name), &id) < 0 || find_or_add(arg, &id) != NULL ? 0 : -ENOMEM;
 }
 
+static int note_image(void *arg, UNUSED int dir_fd, const char *name)
+{
+    struct id id;
+    struct copy *c = id_parse(slice_of_str(name), &id) < 0 ? NULL : find_or_add(arg, &id);
+
+    if (c != NULL)
+        c->sweep_at = uv_hrtime() + ORPHAN_NS;
+    return 0;
+}
+
+void copier_pass_connection(struct copier *c, const struct id *copy, int fd)
+{
+    const struct copy *found = copier_find(c, copy);
+
+    if (found != NULL && found->is_wanted && found->wanted.action == COPY_MIRROR)
+        IGNORE(mirror_control_tell(mirror_dir(found).text, MIRROR_CONNECTION,
+                                   fd)); /* it dials again */
+}
+
 void copier_command(struct copier *c, const struct copy_command_list *commands)
 {
-    if (!c->has_swept)
-        IGNORE(dir_each(c->copies_dir.text, note_found, c)); /* usually absent */
+    if (!c->has_swept) { /* both are usually absent */
+        IGNORE(dir_each(c->copies_dir.text, note_found, c));
+        IGNORE(dir_each(path_of("%s/" MIRRORS_DIR, c->volumes_dir.text).text, note_image, c));
+    }
     c->has_swept = true;
     c->may_lack_commands = commands->count >= COPY_COMMANDS_MAX;
     EACH_COPY(c, copy)
     {
+        if (copy->is_wanted && copy->wanted.action == COPY_MIRROR)
+            copy->sweep_at = uv_hrtime() + ORPHAN_NS;
         copy->is_wanted = false;
     }
     for (size_t i = 0; i < commands->count; i++) {

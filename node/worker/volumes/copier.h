@@ -15,6 +15,7 @@ struct copier_config {
     uv_loop_t *loop;
     struct links *links;
     struct runtime *runtime;
+    struct images *images;
     const char *state_dir, *run_dir; /* the daemon's */
     struct disk_limit min_free; /* with less, the node would refuse the task of a moved volume */
     void *ctx;
@@ -29,6 +30,13 @@ void copier_close(struct copier *c, void (*on_closed)(void *ctx), void *ctx);
 
 /* All commands of this node; copies. The runtime is ready. */
 void copier_command(struct copier *c, const struct copy_command_list *commands);
+
+/* To the process of a mirrored copy, if this node has a command for it. Borrows `fd`. */
+void copier_pass_connection(struct copier *c, const struct id *copy, int fd);
+
+/* When the machine shuts down, and no container runs: unmounts the mirrored volumes, and ends the
+ * processes of all copies. Blocks. */
+void mirrors_shut_down(const char *state_dir, const char *run_dir);
 
 /* For a node that has left its cluster: a warning that names its complete copies, or "". Blocks briefly. */
 void copier_describe_left(const char *state_dir, struct errmsg *out);

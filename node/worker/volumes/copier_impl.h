@@ -12,6 +12,8 @@
 #include "node/worker/volumes/relay.h"
 #include "node/worker/volumes/restic.h"
 
+#define VOLUMES_DIR "runtime/volumes"
+
 struct copier {
     struct copier_config cfg;
     struct path volumes_dir, copies_dir;
@@ -24,6 +26,11 @@ struct copier {
     void *closed_ctx;
     bool has_swept;
     bool may_lack_commands; /* their list was full, and so perhaps cut */
+};
+
+struct mirror_child {
+    pid_t pid; /* 0: none */
+    int output;
 };
 
 /* One background job at a time works on a copy: its command, a request of the sender, or its removal. */
@@ -52,6 +59,10 @@ struct copy {
     struct peer_stream *question;
     wall_ns taken_at;
 
+    /* A mirrored copy */
+    struct mirror_child server, mounter;
+    int wake; /* an eventfd on which its job waits, if above 0 */
+
     /* The receiver */
     uint64_t room;
     bool lacks_copy;
@@ -72,6 +83,13 @@ struct copy *copier_find(struct copier *c, const struct id *id);
 NODISCARD int copy_start(struct copy *c, int (*run)(struct background_job *bg),
                          void (*done)(struct background_job *bg, int err));
 void copy_ended(struct copy *c); /* the last call of `done` */
+void copier_report(struct copier *c);
+
+/* names.c, for the volume of the command */
+NODISCARD int names_create(struct background_job *bg, const char *volume);
+NODISCARD int names_set_aside(struct background_job *bg, const char *data_dir,
+                              enum copy_action how);
+NODISCARD int names_while_unused(struct background_job *bg, int (*pass)(void *job));
 
 /* retention.c: removes old snapshots, also from `h` */
 NODISCARD int retention_apply(struct copy *c, const struct restic *r, struct backup_history *h);

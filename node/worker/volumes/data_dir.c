@@ -28,18 +28,11 @@ bool data_dir_is_empty(const char *dir)
     return rc == 0 || rc == -ENOENT;
 }
 
-bool data_dir_is_mounted(const char *dir)
-{
-    struct statx st;
-
-    return statx(AT_FDCWD, dir, 0, 0, &st) == 0 && (st.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
-}
-
 int data_dir_check_local(const char *dir, struct errmsg *why)
 {
     struct statfs fs;
 
-    if (!data_dir_is_mounted(dir) || data_dir_is_empty(dir))
+    if (!dir_is_mount_point(dir) || data_dir_is_empty(dir))
         return 0;
     if (statfs(dir, &fs) < 0)
         return errmsg_system(why, -errno, "cannot examine %s", dir);
@@ -104,7 +97,7 @@ int data_dir_recover(struct background_job *bg, const char *data_dir)
 
     if (rc < 0)
         return rc == -ENOENT ? 0 : rc;
-    if (!data_dir_is_mounted(data_dir))
+    if (!dir_is_mount_point(data_dir))
         return state_file_remove(dir, note); /* these files were hidden by the mount */
     partial.is_worthless = dir_check_empty(whole.text) == -ENOTEMPTY;
     if (deletion_refusal(&partial) == NULL)
@@ -150,14 +143,14 @@ static int move_by_copying(struct background_job *bg, const char *data_dir, cons
 
 int data_dir_fill(struct background_job *bg, const char *from, const char *data_dir)
 {
-    return data_dir_is_mounted(data_dir) ? move_by_copying(bg, data_dir, from, /*fills=*/true)
-                                         : data_dir_rename(from, data_dir);
+    return dir_is_mount_point(data_dir) ? move_by_copying(bg, data_dir, from, /*fills=*/true)
+                                        : data_dir_rename(from, data_dir);
 }
 
 int data_dir_vacate(struct background_job *bg, const char *data_dir, const char *to)
 {
-    int rc = data_dir_is_mounted(data_dir) ? move_by_copying(bg, data_dir, to, /*fills=*/false)
-                                           : data_dir_rename(data_dir, to);
+    int rc = dir_is_mount_point(data_dir) ? move_by_copying(bg, data_dir, to, /*fills=*/false)
+                                          : data_dir_rename(data_dir, to);
     int made = dir_make(data_dir, 0755);
 
     return rc < 0 ? rc : made;
@@ -168,7 +161,7 @@ int data_dir_check_exchange(struct background_job *bg, const char *from, const c
     uint64_t present, coming;
     int rc = data_dir_check_local(data_dir, &bg->errmsg);
 
-    if (rc < 0 || !data_dir_is_mounted(data_dir))
+    if (rc < 0 || !dir_is_mount_point(data_dir))
         return rc;
     if (access(data_dir, W_OK) < 0)
         return errmsg_system(&bg->errmsg, -errno, "cannot write to the mount point %.400s",

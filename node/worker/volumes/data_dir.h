@@ -7,7 +7,6 @@
 #include "node/worker/volumes/background_job.h"
 
 bool data_dir_is_empty(const char *dir); /* or absent */
-bool data_dir_is_mounted(const char *dir);
 
 /* ERR_IN_USE: it is a mount point with data, and its file system is not known to be local. */
 NODISCARD int data_dir_check_local(const char *dir, struct errmsg *why);

@@ -12,6 +12,8 @@
 #include "base/sys/clock.h"
 #include "base/sys/file.h"
 #include "node/shared/object/labels.h"
+#include "node/worker/volumes/copier_impl.h"
+#include "runtime/volume/mirrored.h"
 
 static pthread_mutex_t one_at_a_time = PTHREAD_MUTEX_INITIALIZER;
 
@@ -187,6 +189,12 @@ int freeze_during(struct background_job *bg, const struct freeze_request *reques
     struct freeze z = { .bg = bg, .request = request };
     int rc = 0;
 
+    for (size_t i = 0; i <= request->others.count; i++) {
+        const char *volume = i == 0 ? request->volume : request->others.items[i - 1];
+
+        if (mirrored_check(copy_data_dir(copy_of(bg), volume).text, &bg->errmsg) < 0)
+            return errmsg_prefix(&bg->errmsg, ERR_UNAVAILABLE, "volume %s", volume);
+    }
     if (request->limit != 0)
         CHECK(pthread_mutex_lock(&one_at_a_time) == 0);
     (void)background_job_call(bg, find_users, &z);

@@ -11,6 +11,7 @@
 #include "node/worker/volumes/copier_impl.h"
 #include "node/worker/volumes/data_dir.h"
 #include "node/worker/volumes/freeze.h"
+#include "node/worker/volumes/mirror.h"
 #include "node/worker/volumes/staging.h"
 #include "runtime/volume/retired.h"
 
@@ -41,6 +42,12 @@ static void create_volume(struct background_job *bg, void *arg)
                           on_created, bg);
 }
 
+int names_create(struct background_job *bg, const char *volume)
+{
+    return background_job_call(bg, create_volume,
+                               &(struct creation){ volume, &(struct str_map){ 0 } });
+}
+
 static void remove_volume(struct background_job *bg, void *name)
 {
     runtime_volume_remove(copy_of(bg)->copier->cfg.runtime, name, background_job_on_done, bg);
@@ -57,12 +64,12 @@ static int remove_if_empty(struct background_job *bg, char *name)
     if (deletion_refusal(&(struct deletion){ .is_worthless = data_dir_is_empty(data_dir) }) != NULL)
         return 0;
     rc = retired_set(data_dir);
-    if (!data_dir_is_mounted(data_dir))
+    if (!dir_is_mount_point(data_dir))
         (void)background_job_call(bg, remove_volume, name);
     return rc < 0 && rc != -ENOENT ? errmsg_system(&bg->errmsg, rc, "cannot mark %s", data_dir) : 0;
 }
 
-static int while_unused(struct background_job *bg, int (*pass)(void *job))
+int names_while_unused(struct background_job *bg, int (*pass)(void *job))
 {
     const struct copy *c = copy_of(bg);
 
@@ -107,7 +114,7 @@ static struct path aside_name(const struct copy *c, enum copy_action how)
                    how == COPY_RETIRE ? "moved" : "diverged", c->id.text);
 }
 
-static int set_aside(struct background_job *bg, const char *data_dir, enum copy_action how)
+int names_set_aside(struct background_job *bg, const char *data_dir, enum copy_action how)
 {
     const struct copy *c = copy_of(bg);
     const struct path aside = aside_name(c, how);
@@ -144,7 +151,7 @@ static int retire(void *job)
     struct background_job *bg = job;
     const struct copy_command *command = &copy_of(bg)->report.command;
     struct path data_dir = copy_data_dir(copy_of(bg), command->volume);
-    int rc = set_aside(bg, data_dir.text, command->action);
+    int rc = names_set_aside(bg, data_dir.text, command->action);
 
     if (rc == 0)
         rc = remove_if_empty(bg, command->volume);
@@ -163,8 +170,7 @@ static int keep_staged(struct background_job *bg, const char *volume)
     if (rc == 0 || rc == ERR_NOT_FOUND)
         return !data_dir_is_empty(data_dir.text); /* done before */
     /* The files are kept also if their labels are damaged. */
-    rc = background_job_call(bg, create_volume,
-                             &(struct creation){ name.text, &(struct str_map){ 0 } });
+    rc = names_create(bg, name.text);
     if (rc == 0)
         rc = staging_install(c->dir.text, data_dir.text, bg);
     if (rc < 0)
@@ -205,7 +211,7 @@ int run_retire(struct background_job *bg)
     if (rc == 0 && c->report.command.action == COPY_DIVERGE)
         rc = keep_staged(bg, c->report.command.volume);
     /* If the copy never left staging, a local volume of this name is unrelated. Leave it alone. */
-    return rc == 0 ? while_unused(bg, retire) : MIN(rc, 0);
+    return rc == 0 ? names_while_unused(bg, retire) : MIN(rc, 0);
 }
 
 static int install(void *job)
@@ -213,7 +219,7 @@ static int install(void *job)
     struct background_job *bg = job;
     const struct copy *c = copy_of(bg);
     struct path data_dir = copy_data_dir(c, c->report.command.volume);
-    int rc = set_aside(bg, data_dir.text, COPY_DIVERGE);
+    int rc = names_set_aside(bg, data_dir.text, COPY_DIVERGE);
 
     return rc < 0 ? rc : staging_install(c->dir.text, data_dir.text, bg);
 }
@@ -232,7 +238,7 @@ static int try_install(struct background_job *bg, bool *has_volume)
     if (rc < 0)
         return rc;
     *has_volume = true;
-    return while_unused(bg, install);
+    return names_while_unused(bg, install);
 }
 
 struct source {
@@ -307,10 +313,13 @@ int run_install(struct background_job *bg)
 {
     const struct copy *c = copy_of(bg);
     bool has_volume = false, adopts = !str_is_empty(c->report.command.source);
-    int rc = adopts ? stage_source(bg) : 0;
+    int rc = adopts ? stage_source(bg) : mirror_extract(copy_of(bg));
 
     if (rc == 0)
         rc = try_install(bg, &has_volume);
+    if (rc < 0 && c->report.command.mirror != NULL &&
+        staging_describe(c->dir.text, NULL, &(struct errmsg){ "" }) == 1)
+        return -EINPROGRESS; /* its image may be gone */
     if (rc == ERR_IN_USE && !data_dir_is_empty(copy_data_dir(c, c->report.command.volume).text))
         has_volume = false; /* its data is untouched */
     if (rc < 0 && (adopts || c->report.command.backup != NULL) &&
@@ -334,5 +343,6 @@ int run_uninstall(struct background_job *bg)
     int rc = staging_describe(copy_of(bg)->dir.text, NULL, &(struct errmsg){ "" });
 
     /* If the copy was never installed, a local volume of this name is unrelated, and may be in use. */
-    return rc == 0 ? while_unused(bg, uninstall) : recover(bg, copy_of(bg)->report.command.volume);
+    return rc == 0 ? names_while_unused(bg, uninstall)
+                   : recover(bg, copy_of(bg)->report.command.volume);
 }

@@ -5,6 +5,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "node/worker/volumes/copier_impl.h"
+#include "node/worker/volumes/mirror.h"
 #include "node/worker/volumes/rsync.h"
 #include "node/worker/volumes/staging.h"
 
@@ -29,7 +30,7 @@ int run_prepare(struct background_job *bg)
     if (refusal != NULL)
         return errmsg_set(&bg->errmsg, ERR_CONFLICT, "this node's copy is kept: %s", refusal);
     if (c->report.command.discards)
-        return staging_discard(c->dir.text, &bg->errmsg);
+        return mirror_discard(c) < 0 ? -EIO : staging_discard(c->dir.text, &bg->errmsg);
     rc = rsync_check(&bg->errmsg);
     if (rc == 0)
         rc = staging_prepare(c->dir.text, 0, NULL, &bg->errmsg);

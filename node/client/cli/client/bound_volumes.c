@@ -40,6 +40,7 @@ int bound_volume_read(const json_t *json, struct volume *out, struct errmsg *why
     (void)json_object_del(json_object_get(rest, "Move"), "Copy");
     (void)json_object_del(json_object_get(rest, "Standby"), "Copy");
     (void)json_object_del(json_object_get(rest, "Backup"), "Settings");
+    (void)json_object_del(rest, "Mirror"); /* a manager that has it also has /operations */
     rc = fields_from_json(&volume_type, rest, 0, out, why);
     if (rc == 0 && out->move != NULL)
         rc = read_copy(at(json, "Move.Copy"), &out->move->copy);

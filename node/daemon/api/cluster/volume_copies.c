@@ -2,6 +2,7 @@
 #include "base/fields/json_builder.h"
 #include "node/daemon/api/handlers.h"
 #include "node/daemon/api/http/server.h"
+#include "node/shared/object/volume_mirror.h"
 
 #define COPY_BODY_FIELDS(X, S)                     \
     X(S, 1, STR, LEN(256), node, "Node", OPTIONAL) \
@@ -39,6 +40,20 @@ void handle_volume_standby(struct request *r)
 void handle_volume_failover(struct request *r)
 {
     handle(r, REQUEST_FAILOVER);
+}
+
+void handle_volume_mirror(struct request *r)
+{
+    struct mirror_request body = { 0 };
+    struct admit a = { 0 };
+    int rc;
+
+    if (!request_parse(r, &mirror_request_type, &body))
+        return;
+    request_admit(r, &a);
+    rc = admit_volume_mirror(&a, r->args[0], &body);
+    fields_deinit(&mirror_request_type, &body);
+    request_commit(r, rc, MHD_HTTP_OK, json_object());
 }
 
 #define ADOPT_BODY_FIELDS(X, S)                                           \

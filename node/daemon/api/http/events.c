@@ -317,6 +317,7 @@ static void events_claim(struct api *api, const struct volume *old, const struct
 {
     const struct volume *v = new != NULL ? new : old;
 
+    events_protection(api, v, "mirror", volume_mirror_works(old), volume_mirror_works(new));
     events_protection(api, v, "standby", volume_standby_works(old), volume_standby_works(new));
     events_protection(api, v, "backup", volume_backups_work(old), volume_backups_work(new));
     if (old != NULL && new != NULL && old->unbound_at != new->unbound_at)

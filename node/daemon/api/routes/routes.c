@@ -172,6 +172,7 @@ static const struct route routes[] = {
     { "POST", "volumes/*/abandon", ROUTE_MANAGER, handle_volume_unbind, ACCESS_ADMIN },
     { "POST", "volumes/*/move", ROUTE_MANAGER, handle_volume_move, ACCESS_ADMIN },
     { "POST", "volumes/*/standby", ROUTE_MANAGER, handle_volume_standby, ACCESS_ADMIN },
+    { "POST", "volumes/*/mirror", ROUTE_MANAGER, handle_volume_mirror, ACCESS_ADMIN },
     { "POST", "volumes/*/failover", ROUTE_MANAGER, handle_volume_failover, ACCESS_ADMIN },
     { "POST", "volumes/*/adopt", ROUTE_MANAGER, handle_volume_adopt, ACCESS_ADMIN },
     { "POST", "volumes/*/backup", ROUTE_MANAGER, handle_volume_backup, ACCESS_ADMIN },

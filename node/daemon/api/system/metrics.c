@@ -284,8 +284,11 @@ static void print_protection(struct metrics *m, const struct store *s)
     struct store_iter it;
 
     describe(m, "shoal_volume_protected", "gauge",
-             "1 if a volume has its standby copy or backup, and the last attempt has not failed.");
+             "1 if a volume has its mirror, standby copy or backup, and the last attempt has not "
+             "failed.");
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v) {
+        if (v->mirror != NULL)
+            print_protected(m, v, "mirror", volume_mirror_works(v));
         if (v->standby != NULL)
             print_protected(m, v, "standby", volume_standby_works(v));
         if (v->backup.settings != NULL)

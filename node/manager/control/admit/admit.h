@@ -103,6 +103,9 @@ NODISCARD int admit_volume_unbind(struct admit *a, const char *name);
 enum copy_request { REQUEST_MOVE, REQUEST_STANDBY, REQUEST_FAILOVER };
 NODISCARD int admit_volume_copy(struct admit *a, enum copy_request what, const char *name,
                                 const char *node, int64_t interval, struct id *out_move);
+struct mirror_request;
+NODISCARD int admit_volume_mirror(struct admit *a, const char *name,
+                                  const struct mirror_request *r);
 /* The volume `source` becomes the data of `name`. `node` may be empty if only one has it. */
 NODISCARD int admit_volume_adopt(struct admit *a, const char *name, const char *source,
                                  const char *node, struct id *out_move);

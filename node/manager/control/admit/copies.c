@@ -2,25 +2,34 @@
 #include "node/manager/control/copies/copies.h"
 #include "base/err.h"
 #include "node/manager/control/admit/impl.h"
+#include "node/shared/object/volume_mirror.h"
 
 #define INTERVAL_MIN_NS ((int64_t)NS_PER_S)
 #define INTERVAL_MAX_NS (INT64_C(30) * 24 * 3600 * (int64_t)NS_PER_S)
 
-static int ask(struct plan *p, enum copy_request what, const struct volume *v, const struct node *n,
-               int64_t interval, struct id *out_move, struct errmsg *why)
+struct wish {
+    enum copy_request what;
+    int64_t interval;
+    const struct mirror_request *mirror; /* if set, the others do not count */
+};
+
+static int ask(struct plan *p, struct wish w, const struct volume *v, const struct node *n,
+               struct id *out_move, struct errmsg *why)
 {
-    if (what == REQUEST_FAILOVER)
+    if (w.mirror != NULL)
+        return mirror_request(p, v, n, w.mirror, why);
+    if (w.what == REQUEST_FAILOVER)
         return failover_request(p, v, out_move, why);
-    if (what == REQUEST_MOVE)
+    if (w.what == REQUEST_MOVE)
         return n == NULL ? errmsg_set(why, ERR_INVALID, "Node is required")
                          : move_request(p, v, n, out_move, why);
-    if (n != NULL && (interval < INTERVAL_MIN_NS || interval > INTERVAL_MAX_NS))
+    if (n != NULL && (w.interval < INTERVAL_MIN_NS || w.interval > INTERVAL_MAX_NS))
         return errmsg_set(why, ERR_INVALID, "the interval must be between 1s and 720h");
-    return standby_request(p, v, n, interval, why);
+    return standby_request(p, v, n, w.interval, why);
 }
 
-int admit_volume_copy(struct admit *a, enum copy_request what, const char *name, const char *node,
-                      int64_t interval, struct id *out_move)
+static int admit(struct admit *a, struct wish w, const char *name, const char *node,
+                 struct id *out_move)
 {
     const struct volume *v = object_volume(store_find_name(a->store, OBJECT_VOLUME, name));
     const struct object *n = NULL;
@@ -35,7 +44,7 @@ int admit_volume_copy(struct admit *a, enum copy_request what, const char *name,
     if (rc < 0)
         return rc;
     plan_init(&p, a->store, (struct control_time){ .wall = a->wall }, a->ids);
-    rc = ask(&p, what, v, object_node(n), interval, out_move, a->err);
+    rc = ask(&p, w, v, object_node(n), out_move, a->err);
     rc = rc < 0 ? errmsg_prefix(a->err, rc, "volume %.100s", name) : plan_finish(&p, a->out);
     plan_deinit(&p);
     /* A transaction has at least one change. */
@@ -43,6 +52,17 @@ int admit_volume_copy(struct admit *a, enum copy_request what, const char *name,
                ? transaction_update(a->out, OBJECT_VOLUME,
                                     store_find_name(a->store, OBJECT_VOLUME, name))
                : rc;
+}
+
+int admit_volume_copy(struct admit *a, enum copy_request what, const char *name, const char *node,
+                      int64_t interval, struct id *out_move)
+{
+    return admit(a, (struct wish){ what, interval, NULL }, name, node, out_move);
+}
+
+int admit_volume_mirror(struct admit *a, const char *name, const struct mirror_request *r)
+{
+    return admit(a, (struct wish){ .mirror = r }, name, r->node, NULL);
 }
 
 int admit_volume_adopt(struct admit *a, const char *name, const char *source, const char *node,

@@ -76,6 +76,7 @@ NODISCARD int check_backups_spare(struct admit *a, const struct id *secret,
 NODISCARD int check_may_promote(struct admit *a, const struct node *n);
 
 /* host_access.c */
+NODISCARD int check_mirror_labels(struct admit *a, const struct service_spec *spec);
 NODISCARD int check_container_access(struct admit *a, const struct task_container *c);
 NODISCARD int check_port_addresses(struct admit *a, const struct service_spec *spec);
 

@@ -7,17 +7,8 @@
 
 int check_stores_volumes(struct admit *a, const struct node *n)
 {
-    const char *what = NULL;
+    const char *what = node_cannot_store(a->store, n);
 
-    if (store_count(a->store, OBJECT_GRANT) > 0 && !node_has(&n->description, CAPABILITY_GRANTS))
-        what = "grants";
-    if (store_count(a->store, OBJECT_STACK) > 0 && !node_has(&n->description, CAPABILITY_STACKS))
-        what = "the history of stacks";
-    if (store_count(a->store, OBJECT_MAINTENANCE) > 0 &&
-        !node_has(&n->description, CAPABILITY_MAINTENANCE))
-        what = "the last upgrade or reboot";
-    if (store_count(a->store, OBJECT_VOLUME) > 0 && !node_has(&n->description, CAPABILITY_VOLUMES))
-        what = "which node has a volume";
     if (what == NULL)
         return 0;
     return refuse(a, ERR_CONFLICT,
@@ -57,5 +48,37 @@ int admit_volume_unbind(struct admit *a, const char *name)
         volume_unbind(&changed, a->wall);
     rc = transaction_update(a->out, OBJECT_VOLUME, volume_object(&changed));
     fields_deinit(&volume_type, &changed);
+    return rc;
+}
+
+/* The label has an effect only on a volume that gets a claim. */
+int check_mirror_labels(struct admit *a, const struct service_spec *spec)
+{
+    const struct task_container *c = spec->task.container;
+    struct plan p;
+    int rc = 0;
+
+    plan_init(&p, a->store, (struct control_time){ 0 }, NULL);
+    for (size_t i = 0; c != NULL && i < c->mounts.count && rc == 0; i++) {
+        struct service alone = { .spec = *spec }; /* borrows */
+        struct wanted_volumes w;
+
+        if (mount_mirror_size(&c->mounts.items[i]) == 0)
+            continue;
+        alone.spec.task.container =
+            &(struct task_container){ .mounts = { &c->mounts.items[i], 1 } };
+        w = volumes_of_slot(&p, &alone, 1);
+        if (w.count > 0 && !w.items[0].is_shared && !w.items[0].is_cache)
+            rc = check_managers_have(a, CAPABILITY_MIRRORS, "mirrored volumes");
+        else
+            rc = p.err < 0 ? p.err
+                           : refuse(a, ERR_INVALID,
+                                    "ContainerSpec.Mounts: %.100s: " LABEL_VOLUME_MIRROR
+                                    " needs a named volume of one replica, "
+                                    "which is not a cache and has no mount options; for more "
+                                    "replicas, put {{.Task.Slot}} into its name",
+                                    str_or_empty(c->mounts.items[i].target));
+    }
+    plan_deinit(&p);
     return rc;
 }

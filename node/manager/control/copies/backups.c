@@ -207,6 +207,8 @@ int backup_check_source(const struct plan *p, const struct volume *v, struct err
     if (v->state != VOLUME_BOUND)
         return errmsg_set(why, ERR_CONFLICT, "the volume is %s",
                           enum_text(&volume_state_names, (int)v->state));
+    if (volume_is_unmounted(v))
+        return errmsg_set(why, ERR_CONFLICT, "it is not mounted; see `shoal volume status`");
     return check_copies(plan_get_node(p, &v->node_id), why) < 0
                ? errmsg_prefix(why, ERR_CONFLICT, "its holder")
                : 0;

@@ -11,19 +11,10 @@
 #include <limits.h>
 
 #include "base/err.h"
-#include "node/manager/control/copies/impl.h"
+#include "node/manager/control/copies/mirror.h"
 #include "node/manager/control/volumes/claim.h"
 
 /* --- Steps */
-
-struct id fresh_id(struct plan *p)
-{
-    uint8_t random[ID_RANDOM_LEN];
-
-    for (size_t i = 0; i < sizeof(random); i++)
-        random[i] = (uint8_t)prng_u64(p->rng);
-    return id_from_random(random);
-}
 
 void copy_set_error(struct plan *p, char **error, const char *text)
 {
@@ -163,6 +154,11 @@ void copies_reported(struct plan *p, const struct id *node, const struct copy_re
         volume_each_command(seen, match_command, &m);
     if (!m.is_found || (is_job && n == NULL))
         return;
+    if (!str_is_empty(r->error))
+        errmsg_set(&why, 0, is_job ? "node %.64s: %.560s" : "node %s: %.500s",
+                   n == NULL ? node->text : node_name(n), r->error);
+    if (mirror_reported(p, seen, r, why.text))
+        return;
     for (size_t i = 0; !is_job && i < seen->leftovers.count; i++) {
         const struct volume_leftover *l = &seen->leftovers.items[i];
 
@@ -182,9 +178,6 @@ void copies_reported(struct plan *p, const struct id *node, const struct copy_re
             standby_forget_copy(p, v, &r->command.copy_id);
         return;
     }
-    if (!str_is_empty(r->error))
-        errmsg_set(&why, 0, is_job ? "node %.64s: %.560s" : "node %s: %.500s",
-                   n == NULL ? node->text : node_name(n), r->error);
     machine = machine_awaiting(seen, r);
     if (machine != NULL && (v = plan_edit_volume(p, &seen->id)) != NULL)
         machine->reported(p, v, r, why.text);
@@ -250,6 +243,10 @@ static bool reconcile_volume(struct plan *p, struct id id)
     restores = volume_is_restored(v);
     if (v->backup.job != NULL && step_set(p, &backup_machine, v, &v->backup.job->set) != STAY &&
         restores)
+        concerns_tasks = true;
+    mirror_reconcile(p, &id);
+    if (volume_is_unmounted(plan_get_volume(p, &id)) !=
+        volume_is_unmounted(store_volume(p->store, &id)))
         concerns_tasks = true;
     return backup_follow_schedule(p, plan_get_volume(p, &id)) || concerns_tasks;
 }

@@ -21,6 +21,10 @@ NODISCARD int adopt_request(struct plan *p, const char *source, const struct nod
 /* With `on` NULL, the volume gives up its standby copy, which is deleted. */
 NODISCARD int standby_request(struct plan *p, const struct volume *v, const struct node *on,
                               int64_t interval, struct errmsg *why);
+/* With `on` NULL, the mirror stays where it is, or the managers choose. */
+struct mirror_request;
+NODISCARD int mirror_request(struct plan *p, const struct volume *v, const struct node *on,
+                             const struct mirror_request *r, struct errmsg *why);
 
 /* --- Reconcile passes */
 

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "node/manager/control/copies/impl.h"
+#include "node/shared/object/volume_mirror.h"
 
 /* The last task that mounted the volume says whether it is a cache. */
 static bool is_cache(const struct plan *p, const struct volume *v)
@@ -41,7 +42,7 @@ static size_t load_of(const struct plan *p, const struct node *n)
     return load;
 }
 
-/* Chooses the node with the fewest tasks, and the target of the last attempt only if no other suits. */
+/* Chooses its mirror, or the node with the fewest tasks, and the target of the last attempt only if no other suits. */
 static const struct node *choose_target(struct plan *p, const struct group *g,
                                         const struct volume *v, struct errmsg *why)
 {
@@ -56,6 +57,8 @@ static const struct node *choose_target(struct plan *p, const struct group *g,
 
         if (n == NULL || id_equal(&n->id, &v->node_id) || check_target(p, g, n, why) < 0)
             continue;
+        if (volume_is_mirrored(v) && id_equal(&v->mirror->set.mirror.node_id, &n->id))
+            return n;
         load = id_equal(&n->id, &v->last_move.node_id) ? SIZE_MAX - 1 : load_of(p, n);
         if (load < least) {
             best = n;

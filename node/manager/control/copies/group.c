@@ -174,6 +174,16 @@ int check_copies(const struct node *n, struct errmsg *why)
     return 0;
 }
 
+int check_mirrors(const struct node *n, struct errmsg *why)
+{
+    return n == NULL || node_has(&n->description, CAPABILITY_MIRRORS)
+               ? 0
+               : errmsg_set(
+                     why, ERR_CONFLICT,
+                     "the version of Shoal on %s cannot mirror volumes; upgrade that node first",
+                     node_name(n));
+}
+
 static void reserve(struct resources *sum, const struct task_spec *spec)
 {
     const struct resources *r = spec->resources == NULL ? NULL : spec->resources->reservations;
@@ -249,6 +259,8 @@ int check_target(struct plan *p, const struct group *g, const struct node *n, st
         const struct volume *v = plan_get_volume(p, &g->volumes[i]);
         const struct task *user = user_of_copy(p, v, n);
 
+        if (volume_is_mirrored(v) && check_mirrors(n, why) < 0)
+            return ERR_CONFLICT;
         if (user != NULL)
             return errmsg_set(why, ERR_CONFLICT,
                               "service %s has its own volume %s on %s; choose another node",

@@ -6,6 +6,7 @@
 #include "node/manager/control/copies/copies.h"
 #include "node/manager/control/plan/due.h"
 #include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/volumes/claim.h"
 
 #define COPY_RETRY_NS          (60 * (int64_t)NS_PER_S)
 #define GIVE_WAY_NS            (300 * (int64_t)NS_PER_S) /* a copy or backup that waits longer has failed */
@@ -36,7 +37,6 @@ struct machine {
 extern const struct machine move_machine, standby_machine, backup_machine;
 
 /* copies.c */
-struct id fresh_id(struct plan *p);
 void copy_enter(struct plan *p, struct volume_copy *c, enum copy_phase phase);
 void copy_set_error(struct plan *p, char **error, const char *text);
 
@@ -58,6 +58,8 @@ struct volume *group_edit(struct plan *p, const struct group *g, size_t index);
 int64_t group_max_pause(const struct plan *p, const struct group *g);
 /* Fails unless the node is up and can take part in a copy. Accepts NULL, for a removed node. */
 NODISCARD int check_copies(const struct node *n, struct errmsg *why);
+NODISCARD int check_mirrors(const struct node *n,
+                            struct errmsg *why); /* its version; NULL passes */
 /* Also fails unless the node can take the group and its tasks. */
 NODISCARD int check_target(struct plan *p, const struct group *g, const struct node *n,
                            struct errmsg *why);

@@ -4,7 +4,8 @@
  *                   |   ^
  *                  waiting      while the expected pause is too long
  *
- * A failover is a move that begins with installing the standby copy.
+ * A failover is a move that begins with installing the standby copy. A mirrored volume copies by having its
+ * mirror on the target, and its final sync is to unmount.
  *
  * Invariants:
  *   - The volumes that a task mounts move together.
@@ -19,9 +20,10 @@
 
 #include "base/err.h"
 #include "node/manager/control/copies/backups.h"
-#include "node/manager/control/copies/impl.h"
+#include "node/manager/control/copies/mirror.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/volumes/claim.h"
+#include "node/manager/control/volumes/recovery.h"
 
 /* The time limit of a phase, to which ten times the expected pause is added. */
 #define PAUSED_PHASE_NS (600 * (int64_t)NS_PER_S)
@@ -124,6 +126,8 @@ int failover_request(struct plan *p, const struct volume *v, struct id *out_id, 
     struct group g = group_by_tasks(p, v);
     struct volume *each;
 
+    if (volume_is_mirrored(v) && (v->standby == NULL || volume_prefers_mirror(p->store, v)))
+        return mirror_force_failover(p, v, out_id, why);
     /* While the standby node changes, the complete copy is the former one. */
     for (size_t i = 0; (each = group_edit(p, &g, i)) != NULL; i++)
         if (each->standby != NULL && !id_is_none(&each->standby->former.id))
@@ -224,7 +228,7 @@ static void fail(struct plan *p, struct volume *v, const char *error)
 
     if (volume_is_adopting(v))
         adoption_failed(p, v);
-    else if (c->phase == PHASE_INSTALLING)
+    else if (c->phase == PHASE_INSTALLING && !volume_swaps(v))
         volume_add_leftover(p, v, c->id, c->node_id, may_be_last ? COPY_DIVERGE : COPY_UNINSTALL);
     else if (c->phase == PHASE_FINAL_SYNC && c->epoch == v->epoch && volume_has_source(p, v))
         volume_discard_copy(p, v, c->id, c->node_id); /* the target would keep a complete copy */
@@ -278,11 +282,25 @@ static bool is_pause_too_long(const struct plan *p, const struct volume *v)
            volume_has_tasks(p, v);
 }
 
+/* 1: the work of the phase is done. */
+static int check_work(const struct plan *p, const struct volume *v, struct errmsg *why)
+{
+    const struct volume_copy *c = &v->move->copy;
+    int rc = volume_swaps(v) ? mirror_check_swap(v, why) : c->is_done;
+
+    if (rc < 0 || c->phase == PHASE_STOPPING)
+        return rc < 0 ? rc : !volume_has_tasks(p, v);
+    if (!volume_swaps(v) || c->phase == PHASE_COPYING)
+        return rc;
+    return c->phase == PHASE_PREPARING || !v->mirror->is_mounted;
+}
+
 static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
 {
     const struct node *source = plan_get_node(p, &v->node_id);
     const struct volume_move *m = v->move;
     bool needs_source = m->copy.phase != PHASE_INSTALLING; /* else the target has every write */
+    int rc;
 
     if (volume_is_adopting(v))
         return adoption_decide(p, v, why);
@@ -302,8 +320,8 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
     if (is_overdue(p, m))
         return errmsg_set(why, ERR_TIMEOUT, "the phase \"%s\" took too long",
                           enum_text(&copy_phase_names, (int)m->copy.phase));
-    if (m->copy.phase == PHASE_STOPPING ? volume_has_tasks(p, v) : !m->copy.is_done)
-        return STAY;
+    if ((rc = check_work(p, v, why)) <= 0)
+        return rc < 0 ? rc : STAY;
     if (m->copy.phase == PHASE_COPYING && !is_pause_too_long(p, v))
         return PHASE_STOPPING;
     return (int)m->copy.phase + 1; /* the phases are numbered in their order */
@@ -312,7 +330,7 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
 static void enter(struct plan *p, struct volume *v, int phase)
 {
     if (phase == MOVE_HANDED_OVER) {
-        hand_over(p, v);
+        (volume_swaps(v) ? mirror_swap : hand_over)(p, v);
         end(p, v, NULL);
         return;
     }

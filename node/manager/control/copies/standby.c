@@ -126,7 +126,8 @@ void standby_follow_holder(struct plan *p, struct volume *v, const struct id *fo
         v->standby->copy.epoch += is_of_this_data;
         return;
     }
-    if (is_of_this_data && !v->move->is_failover) /* the move has brought a newer one */
+    if (is_of_this_data &&
+        (v->move == NULL || !v->move->is_failover)) /* the move has brought a newer one */
         volume_discard_copy(p, v, v->standby->copy.id, v->node_id);
     start_over(p, v, former);
     if (id_is_none(former))
@@ -230,7 +231,7 @@ static int check_standby(const struct plan *p, const struct volume *v, struct er
 static bool gives_way(const struct volume *v)
 {
     return v->move != NULL || v->state != VOLUME_BOUND || volume_is_restored(v) ||
-           volume_has_leftover_on(v, &v->standby->copy.node_id);
+           volume_is_unmounted(v) || volume_has_leftover_on(v, &v->standby->copy.node_id);
 }
 
 /* An idle copy fails only to show another error. */
@@ -249,7 +250,8 @@ static int wait_for(struct plan *p, const struct volume *v, const struct volume 
     if (s->taken_at == 0 || !plan_is_due(p, s->taken_at + s->interval + GIVE_WAY_NS))
         return STAY;
     errmsg_set(why, 0, "it is not refreshed while volume %s %s", cause->name,
-               cause->move != NULL ? "is being moved; see `shoal operation ls`"
+               cause->move != NULL          ? "is being moved; see `shoal operation ls`"
+               : volume_is_unmounted(cause) ? "is not mounted; see `shoal volume status`"
                : volume_is_restored(cause)
                    ? "is being restored"
                    : "is still on the standby node; stop what uses it there");

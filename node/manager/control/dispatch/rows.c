@@ -449,10 +449,8 @@ static void add_command(void *ctx, const struct id *node, const struct copy_comm
     if (!id_equal(node, all->node) || all->list.count == COPY_COMMANDS_MAX)
         return;
     added = LIST_ADD(&all->list);
-    if (added == NULL)
+    if (added == NULL || fields_copy(&copy_command_type, command, added) < 0)
         all->has_failed = true;
-    else
-        *added = *command;
 }
 
 static void find_overlap(const struct derivation *d, const struct node *n, char *out, size_t len)
@@ -509,6 +507,8 @@ static void offer_cluster(const struct derivation *d)
     r.copy_commands = commands.list;
     /* A node deletes a copy for which it has no command. */
     offer(d, commands.has_failed ? NULL : &(struct assigned){ .key = key, .cluster = &r });
+    for (size_t i = 0; i < commands.list.count; i++)
+        fields_deinit(&copy_command_type, &commands.list.items[i]);
     free(commands.list.items);
     offer_backup_secrets(d);
 }

@@ -230,6 +230,17 @@
       "A standby node was removed, and no other has taken its place.", \
       "add a node that can run its tasks, name one with `shoal volume standby {VOLUME} NODE`, or " \
       "use --off") \
+    F(FINDING_MIRROR_BEHIND, "volume_mirror", SEVERITY_WARNING, \
+      "A mirrored volume has only one current copy, or cannot fail over.", \
+      "mend that, or name another node with `shoal volume mirror {VOLUME} NODE`") \
+    F(FINDING_MIRROR_STOPPED, "volume_mirror", SEVERITY_ERROR, \
+      "A mirrored volume cannot take writes.", "`shoal volume status {VOLUME}` shows both copies") \
+    F(FINDING_MIRROR_FAILED, "volume_mirror", SEVERITY_WARNING, \
+      "A volume could not be mirrored, grown or made plain.", \
+      "repeat `shoal volume mirror {VOLUME}` with the options that you want, or with --off") \
+    F(FINDING_MIRROR_MENDED, "volume_mirror", SEVERITY_WARNING, \
+      "The weekly comparison has found the two copies to differ.", \
+      "check the disks and the memory of both nodes, and let the application verify its data") \
     F(FINDING_TWO_WRITERS, "volume_writers", SEVERITY_WARNING, \
       "An update would run two tasks on one volume.", TO_STOP_FIRST) \
     F(FINDING_BACKUP_AGE, "volume_backup", SEVERITY_NOTE, "Gives the age of a backup.", \

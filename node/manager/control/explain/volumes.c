@@ -10,6 +10,7 @@
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/needs.h"
 #include "node/manager/control/volumes/recovery.h"
+#include "node/shared/object/volume_mirror.h"
 
 bool node_holds_volumes(const struct store *s, const struct id *node)
 {
@@ -103,7 +104,8 @@ static void check_copies(const struct store *s, const struct node *n, struct clu
         const struct volume *v = object_volume(store_find_name(s, OBJECT_VOLUME, name));
 
         if (v == NULL || v->state == VOLUME_UNBOUND || id_equal(&v->node_id, &n->id) ||
-            node_copy(n, name) == NULL || is_former_self(n, v))
+            node_copy(n, name) == NULL || is_former_self(n, v) ||
+            (volume_is_mirrored(v) && id_equal(&v->mirror->set.mirror.node_id, &n->id)))
             continue;
         finding_add_with(out,
                          is_safe_on_holder(s, v)   ? FINDING_VOLUME_COPY
@@ -200,6 +202,9 @@ int health_check_volumes(const struct store *s, wall_ns now, struct cluster_heal
 
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
         check_holder(s, v, now, out);
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
+        if (v->mirror != NULL)
+            health_check_mirror(s, v, out);
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
         if (v->standby != NULL && store_node(s, &v->standby->copy.node_id) == NULL)
             finding_add_with(out, FINDING_STANDBY_LOST, &v->id, PARTICULARS(v->name),

@@ -14,4 +14,7 @@ NODISCARD int two_writers_warn(const struct store *s, const struct service_spec 
 
 bool node_holds_volumes(const struct store *s, const struct id *node);
 
+/* `v` has a record of a mirror. */
+void health_check_mirror(const struct store *s, const struct volume *v, struct cluster_health *out);
+
 #endif /* NODE_MANAGER_CONTROL_EXPLAIN_VOLUMES_H */

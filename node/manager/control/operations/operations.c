@@ -145,6 +145,11 @@ static int derive_standby(UNUSED struct walk *w, const struct object *o, struct 
     return operation_of_standby(op, object_volume(o));
 }
 
+static int derive_mirror(UNUSED struct walk *w, const struct object *o, struct operation *op)
+{
+    return operation_of_mirror(op, object_volume(o));
+}
+
 static int derive_backup(struct walk *w, const struct object *o, struct operation *op)
 {
     char error[BACKUP_ERROR_MAX + 1], job_error[BACKUP_ERROR_MAX + 1];
@@ -313,6 +318,7 @@ static const struct kind {
     [OPERATION_MOVE] = { OBJECT_VOLUME, ACCESS_READ, derive_move },
     [OPERATION_FAILOVER] = { OBJECT_VOLUME, ACCESS_READ, derive_move },
     [OPERATION_STANDBY] = { OBJECT_VOLUME, ACCESS_READ, derive_standby },
+    [OPERATION_MIRROR] = { OBJECT_VOLUME, ACCESS_READ, derive_mirror },
     [OPERATION_BACKUP] = { OBJECT_VOLUME, ACCESS_READ, derive_backup },
     [OPERATION_RESTORE] = { OBJECT_VOLUME, ACCESS_READ, derive_backup },
     [OPERATION_DRAIN] = { OBJECT_NODE, ACCESS_READ, derive_drain },

@@ -159,6 +159,26 @@ static void set_doubt(struct plan *p, const struct id *id, bool has_doubt)
         p->err = -ENOMEM;
 }
 
+const char *node_cannot_store(const struct store *s, const struct node *n)
+{
+    struct store_iter it;
+    const char *what = NULL;
+
+    if (store_count(s, OBJECT_GRANT) > 0 && !node_has(&n->description, CAPABILITY_GRANTS))
+        what = "grants";
+    if (store_count(s, OBJECT_STACK) > 0 && !node_has(&n->description, CAPABILITY_STACKS))
+        what = "the history of stacks";
+    if (store_count(s, OBJECT_MAINTENANCE) > 0 &&
+        !node_has(&n->description, CAPABILITY_MAINTENANCE))
+        what = "the last upgrade or reboot";
+    if (store_count(s, OBJECT_VOLUME) > 0 && !node_has(&n->description, CAPABILITY_VOLUMES))
+        what = "which node has a volume";
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
+        if (volume_is_mirrored(v) && !node_has(&n->description, CAPABILITY_MIRRORS))
+            what = "the mirrors of volumes";
+    return what;
+}
+
 /* As the leader it would place tasks with rules on any node. */
 static bool would_ignore_rules(const struct store *store, const struct node *n)
 {
@@ -183,18 +203,8 @@ static void assign_raft_id(struct plan *p, const struct node *seen)
 
     if (wanted == has)
         return;
-    if (wanted && store_count(p->store, OBJECT_VOLUME) > 0 &&
-        !node_has(&seen->description, CAPABILITY_VOLUMES))
-        return; /* promoted while the first claim was written: it could not read the log */
-    if (wanted && store_count(p->store, OBJECT_STACK) > 0 &&
-        !node_has(&seen->description, CAPABILITY_STACKS))
-        return;
-    if (wanted && store_count(p->store, OBJECT_MAINTENANCE) > 0 &&
-        !node_has(&seen->description, CAPABILITY_MAINTENANCE))
-        return;
-    if (wanted && store_count(p->store, OBJECT_GRANT) > 0 &&
-        !node_has(&seen->description, CAPABILITY_GRANTS))
-        return;
+    if (wanted && node_cannot_store(p->store, seen) != NULL)
+        return; /* promoted while the first of those was written */
     if (wanted && would_ignore_rules(p->store, seen))
         return;
     n = plan_edit_node(p, &seen->id);

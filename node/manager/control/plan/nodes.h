@@ -30,6 +30,9 @@ const char *node_name(const struct node *n);
 /* The first one, also if it is demoted but still a member of Raft; NULL: all have it. */
 const struct node *manager_lacking(const struct store *s, enum capability c);
 
+/* What the cluster has and this node's version would lose as a manager; NULL: nothing. */
+const char *node_cannot_store(const struct store *s, const struct node *n);
+
 /* A node that has announced that it stops counts as down too. */
 static inline bool node_is_down(const struct node *n)
 {

@@ -679,6 +679,10 @@ static void decide(struct schedule *s, struct plan *p, const struct task *t)
     } else if (c.how == WAITS || c.how == STOPS_FIRST) {
         wait_at_home(p, t, home, &c);
     } else {
+        for (size_t i = 0; i < tie.wanted.count; i++)
+            volume_follow_label(p, &tie.wanted.items[i], c.candidate->node);
+        if (tie.wanted.count > 0 && task_wait_for_move(p, t))
+            return;
         place(s, p, &t->id, c.candidate);
         for (size_t i = 0; i < tie.wanted.count; i++)
             (void)volume_claim_for(p, &t->id, &tie.wanted.items[i]); /* p->err says if it failed */

@@ -7,6 +7,18 @@
 
 #include "node/manager/control/plan/leave.h"
 #include "node/manager/control/plan/nodes.h"
+#include "node/shared/object/volume_mirror.h"
+
+#define DISCARD_WAIT_NS (15 * (int64_t)NS_PER_S)
+
+struct id fresh_id(struct plan *p)
+{
+    uint8_t random[ID_RANDOM_LEN];
+
+    for (size_t i = 0; i < sizeof(random); i++)
+        random[i] = (uint8_t)prng_u64(p->rng);
+    return id_from_random(random);
+}
 
 const struct volume *volume_named(const struct plan *p, const char *name)
 {
@@ -97,6 +109,56 @@ bool volume_awaits_discard(const struct plan *p, const struct volume *v)
     return false;
 }
 
+void volume_release(struct plan *p, struct volume *v)
+{
+    if (v->move != NULL || !volume_awaits_discard(p, v)) {
+        plan_remove(p, OBJECT_VOLUME, &v->id);
+        return;
+    }
+    volume_end_standby(v);
+    fields_deinit(&volume_backup_type, &v->backup);
+    v->backup.drop_at = p->now.wall + DISCARD_WAIT_NS;
+    v->node_id = (struct id){ "" };
+    v->state = VOLUME_UNBOUND;
+}
+
+bool volume_want_mirror(struct plan *p, struct volume *v, uint64_t size)
+{
+    struct volume_mirror *m = v->mirror;
+
+    if (m == NULL && (m = v->mirror = calloc(1, sizeof(*m))) == NULL) {
+        p->err = -ENOMEM;
+        return false;
+    }
+    if (size != 0)
+        m->size = (size + MIRROR_EXTENT_LEN - 1) / MIRROR_EXTENT_LEN * MIRROR_EXTENT_LEN;
+    str_clear(&m->failure);
+    if (id_is_none(&m->set.holder.id)) {
+        m->set = (struct mirror_set){ .size = m->size,
+                                      .holder = { .id = fresh_id(p), .node_id = v->node_id } };
+        m->phase = MIRROR_STOPPING;
+        m->compared_at = p->now.wall;
+        v->state = VOLUME_BOUND;
+    }
+    return true;
+}
+
+void volume_discard_mirror(struct plan *p, struct volume *v)
+{
+    volume_discard_copy(p, v, v->mirror->set.holder.id, v->mirror->set.holder.node_id);
+    volume_discard_copy(p, v, v->mirror->set.mirror.id, v->mirror->set.mirror.node_id);
+}
+
+void volume_end_mirror(struct plan *p, struct volume *v)
+{
+    if (v->mirror == NULL)
+        return;
+    volume_discard_mirror(p, v);
+    fields_deinit(&volume_mirror_type, v->mirror);
+    free(v->mirror);
+    v->mirror = NULL;
+}
+
 bool volume_may_be_claimed(const struct plan *p, const char *name)
 {
     struct store_iter it;
@@ -144,6 +206,17 @@ static const struct volume *claim_on(struct plan *p, const char *name, const str
         volume_unbind(v, p->now.wall);
     volume_hand_over(p, v, n);
     return v;
+}
+
+void volume_follow_label(struct plan *p, const struct wanted_volume *w, const struct node *n)
+{
+    const struct volume *seen = w->mirror_size == 0 ? NULL : claim_on(p, w->name, n);
+    struct volume *v;
+
+    if (seen != NULL && seen->move == NULL &&
+        (seen->mirror == NULL || seen->mirror->size < w->mirror_size) &&
+        (v = plan_edit_volume(p, &seen->id)) != NULL)
+        (void)volume_want_mirror(p, v, w->mirror_size); /* p->err says if it failed */
 }
 
 static bool lists_service(const struct volume *v, const char *service_name)
@@ -205,7 +278,7 @@ bool volume_is_cache(struct plan *p, const struct task *t, const struct wanted_v
 {
     struct store_iter it;
 
-    if (!w->is_cache)
+    if (!w->is_cache || volume_is_mirrored(volume_named(p, w->name)))
         return false;
     STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s) {
         struct wanted_volumes all = { 0 };

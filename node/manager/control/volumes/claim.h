@@ -5,6 +5,8 @@
 
 #include "node/manager/control/volumes/wanted.h"
 
+struct id fresh_id(struct plan *p); /* for a copy, a move or a job */
+
 /* Returns the claim as the plan has it, or NULL. */
 const struct volume *volume_named(const struct plan *p, const char *name);
 
@@ -38,6 +40,20 @@ void volume_end_standby(struct volume *v);
 
 /* A node that is up has not yet agreed to delete a copy. */
 bool volume_awaits_discard(const struct plan *p, const struct volume *v);
+
+/* Ends the claim of a volume that a user has removed. The commands to delete its copies are part of the claim,
+ * which stays for that moment without a holder, and holds tasks back. `v` may be freed. */
+void volume_release(struct plan *p, struct volume *v);
+
+/* Begins to mirror the volume, or changes the size that it is to have; 0 keeps that. False: out of memory. */
+bool volume_want_mirror(struct plan *p, struct volume *v, uint64_t size);
+
+/* Before a task is placed on `n`: claims the volume there and asks for its mirror, if its label says so. */
+void volume_follow_label(struct plan *p, const struct wanted_volume *w, const struct node *n);
+
+/* Both have the nodes delete the two images. The second also forgets the mirror, if there is one. */
+void volume_discard_mirror(struct plan *p, struct volume *v);
+void volume_end_mirror(struct plan *p, struct volume *v);
 
 /* Whether a name without a claim may get one. It may not while a manager is too old to store claims, or if
  * a node mounts a volume of that name from elsewhere. */

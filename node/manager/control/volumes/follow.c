@@ -9,7 +9,6 @@
 #include "node/manager/control/volumes/claim.h"
 
 #define UNBOUND_KEPT_NS (INT64_C(24) * 3600 * 1000000000)
-#define DISCARD_WAIT_NS (15 * (int64_t)NS_PER_S)
 
 /* --- Nodes */
 
@@ -51,8 +50,7 @@ static void note_listed(struct plan *p, const struct volume *seen, const struct 
     v->made_at = made_at;
 }
 
-/* A user has removed the volume, and so its standby copy, unless that is of other data. The command to
- * delete it is part of the claim, which stays for that moment without a holder, and holds tasks back. */
+/* A user has removed the volume, and so its standby copy, unless that is of other data. */
 static void release(struct plan *p, const struct volume *seen, const struct node_volume *removed)
 {
     struct volume *v = plan_edit_volume(p, &seen->id);
@@ -62,15 +60,7 @@ static void release(struct plan *p, const struct volume *seen, const struct node
     if (v->standby != NULL && v->state != VOLUME_MISSING && v->standby->copy.epoch == v->epoch &&
         MAX(removed->made_at, 1) == v->made_at)
         volume_discard_standby(p, v);
-    if (v->move != NULL || !volume_awaits_discard(p, v)) {
-        plan_remove(p, OBJECT_VOLUME, &v->id);
-        return;
-    }
-    volume_end_standby(v);
-    fields_deinit(&volume_backup_type, &v->backup);
-    v->backup.drop_at = p->now.wall + DISCARD_WAIT_NS;
-    v->node_id = (struct id){ "" };
-    v->state = VOLUME_UNBOUND;
+    volume_release(p, v);
 }
 
 /* Until the holder has listed the volume, its list may be older than the claim. */
@@ -90,6 +80,16 @@ static void follow_holder(struct plan *p, const struct volume *v, const struct n
     } else {
         note_listed(p, v, listed);
     }
+}
+
+/* All else about a mirrored volume comes with the reports of its copies. */
+static void follow_size(struct plan *p, const struct volume *seen, const struct node *holder)
+{
+    const struct node_volume *listed = holder == NULL ? NULL : node_copy(holder, seen->name);
+    struct volume *v = listed == NULL || listed->size == 0 ? NULL : plan_edit_volume(p, &seen->id);
+
+    if (v != NULL)
+        v->size = listed->size;
 }
 
 /* The node that has the very volume of a holder that is gone: the same machine, with a new id. While the
@@ -157,7 +157,9 @@ void volumes_follow_nodes(struct plan *p)
         const struct node *holder = v == NULL ? NULL : plan_get_node(p, &v->node_id);
         const struct node *heir = v == NULL ? NULL : find_heir(p, v, holder);
 
-        if (heir != NULL)
+        if (volume_is_mirrored(v))
+            follow_size(p, v, holder);
+        else if (heir != NULL)
             pass_to_heir(p, v, heir);
         else if (holder != NULL)
             follow_holder(p, v, holder);

@@ -82,6 +82,7 @@ static int collect(const struct store *s, const struct node *n, struct volume_ne
         if (rc == 0 && (holds || is_busy || !n->description.volumes.is_complete ||
                         node_copy(n, v->name) != NULL || volume_has_leftover_on(v, &n->id)))
             rc = add(all, (struct volume_need){ .name = v->name,
+                                                .has_mirror = holds && volume_is_mirrored(v),
                                                 .has_standby = holds && v->standby != NULL,
                                                 .has_backups = holds && v->backup.settings != NULL,
                                                 .may_be_last = !holds || is_busy });

@@ -45,6 +45,10 @@ bool task_wait_for_move(struct plan *p, const struct task *t)
             &why, 0,
             "waiting for volume %s, whose old copy a node puts aside once no container uses it",
             v->name);
+    else if (v->move == NULL && volume_is_unmounted(v))
+        errmsg_set(&why, 0,
+                   "waiting for volume %s to be mounted on %s; see `shoal volume status %s`",
+                   v->name, v->node_name, v->name);
     else if (v->move == NULL && v->backup.job == NULL && volume_awaits_discard(p, v))
         errmsg_set(&why, 0, "waiting for volume %s, whose standby copy is being deleted", v->name);
     else

@@ -5,6 +5,7 @@
 
 #include "base/time/time_text.h"
 #include "node/manager/control/plan/nodes.h"
+#include "node/shared/object/volume_mirror.h"
 
 #define WHEN_MAX 64
 
@@ -35,6 +36,15 @@ static wall_ns failover_time(const struct store *s, const struct volume *v)
     return standby->taken_at != 0 ? standby->taken_at : standby->former.taken_at;
 }
 
+bool volume_prefers_mirror(const struct store *s, const struct volume *v)
+{
+    const struct volume_mirror *m = v->mirror;
+    const struct node *n = volume_is_mirrored(v) ? store_node(s, &m->set.mirror.node_id) : NULL;
+
+    return n != NULL && n->status.state == NODE_READY &&
+           (m->set.is_in_sync || (m->of_mirror.is_whole && m->alone_since > failover_time(s, v)));
+}
+
 static const char *when(wall_ns taken, wall_ns now, char out[WHEN_MAX])
 {
     const int64_t second = (int64_t)NS_PER_S;
@@ -57,7 +67,12 @@ void volume_recovery_text(const struct store *s, const struct volume *v, wall_ns
     out[0] = '\0';
     if (!volume_is_lost(s, v))
         return;
-    if (failover_time(s, v) != 0)
+    if (volume_prefers_mirror(s, v))
+        len = (size_t)snprintf(
+            out, RECOVERY_TEXT_MAX, "use its mirror%s%s: `shoal volume failover %.253s`, or ",
+            v->mirror->set.is_in_sync ? "" : " of ",
+            v->mirror->set.is_in_sync ? "" : when(v->mirror->alone_since, now, text), v->name);
+    else if (failover_time(s, v) != 0)
         len = (size_t)snprintf(out, RECOVERY_TEXT_MAX,
                                "use the standby copy of %s: `shoal volume failover %.253s`, or ",
                                when(failover_time(s, v), now, text), v->name);

@@ -18,4 +18,7 @@ const char *volume_restore_option(const struct store *s, const struct volume *v)
 void volume_recovery_text(const struct store *s, const struct volume *v, wall_ns now,
                           char out[RECOVERY_TEXT_MAX]);
 
+/* True if a failover would use its mirror, and not a standby copy. */
+bool volume_prefers_mirror(const struct store *s, const struct volume *v);
+
 #endif /* NODE_MANAGER_CONTROL_VOLUMES_RECOVERY_H */

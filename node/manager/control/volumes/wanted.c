@@ -65,6 +65,13 @@ static bool is_cache(const struct mount *m)
     return label != NULL && strcmp(label, "true") == 0;
 }
 
+uint64_t mount_mirror_size(const struct mount *m)
+{
+    return m->volume_options == NULL
+               ? 0
+               : (uint64_t)label_number(&m->volume_options->labels, LABEL_VOLUME_MIRROR);
+}
+
 static size_t position_of(const struct wanted_volumes *all, const char *name)
 {
     size_t i = 0;
@@ -91,6 +98,7 @@ static void add_mount(struct plan *p, const struct service *s, const struct task
     if (len == 0 || strcmp(name.text, expand(p, m->source, t, t->slot, 'b').text) != 0)
         return;
     if (at < out->count) {
+        out->items[at].mirror_size = MAX(out->items[at].mirror_size, mount_mirror_size(m));
         out->items[at].is_cache = out->items[at].is_cache && is_cache(m);
         out->items[at].is_read_only = out->items[at].is_read_only && m->read_only;
         return;
@@ -102,6 +110,7 @@ static void add_mount(struct plan *p, const struct service *s, const struct task
     }
     out->items[out->count++] = (struct wanted_volume){
         .name = memcpy(kept, name.text, len + 1),
+        .mirror_size = mount_mirror_size(m),
         .is_cache = is_cache(m),
         .is_read_only = m->read_only,
         .is_shared = !has_one_slot(s) &&

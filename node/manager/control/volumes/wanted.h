@@ -8,7 +8,8 @@
 #include "node/manager/control/plan/plan.h"
 
 struct wanted_volume {
-    const char *name; /* with its placeholders replaced */
+    const char *name;     /* with its placeholders replaced */
+    uint64_t mirror_size; /* by its label; 0: none */
     bool is_cache;
     bool is_read_only; /* in all its mounts */
     bool is_shared;    /* other slots of the service have that name, each on its own node */
@@ -23,6 +24,8 @@ struct wanted_volumes {
 struct wanted_volumes volumes_of_task(struct plan *p, const struct task *t);
 /* Lists what the next task of a slot would mount. */
 struct wanted_volumes volumes_of_slot(struct plan *p, const struct service *s, uint64_t slot);
+
+uint64_t mount_mirror_size(const struct mount *m);
 
 /* NULL: none. */
 const struct wanted_volume *wanted_find(const struct wanted_volumes *all, const char *name);

@@ -1,0 +1,29 @@
+/* node/manager/control/copies/mirror.h - Declares the decisions about mirrored volumes, for the other files
+ * of this folder. A `struct volume *` is being edited in the plan. */
+#ifndef NODE_MANAGER_CONTROL_COPIES_MIRROR_H
+#define NODE_MANAGER_CONTROL_COPIES_MIRROR_H
+
+#include "node/manager/control/copies/impl.h"
+#include "node/shared/object/volume_mirror.h"
+
+/* mirror.c */
+bool mirror_may_be_replaced(const struct plan *p, const struct volume *v);
+void mirror_replace(struct plan *p, struct volume *v, struct id node);
+void mirror_give_up(struct plan *p, struct volume *v, const char *failure);
+void mirror_reconcile(struct plan *p, const struct id *volume);
+
+/* mirror_failover.c */
+
+/* False: the report is not of a mirrored copy. `error` names the node, or is "". */
+bool mirror_reported(struct plan *p, const struct volume *seen, const struct copy_report *r,
+                     const char *error);
+
+/* For a move: 1 if the mirror is in sync on its target, 0 if it catches up there, or an error. */
+NODISCARD int mirror_check_swap(const struct volume *v, struct errmsg *why);
+void mirror_swap(struct plan *p, struct volume *v);
+
+/* For a user who accepts a loss. */
+NODISCARD int mirror_force_failover(struct plan *p, const struct volume *v, struct id *out_id,
+                                    struct errmsg *why);
+
+#endif /* NODE_MANAGER_CONTROL_COPIES_MIRROR_H */

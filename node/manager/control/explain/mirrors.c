@@ -1,0 +1,54 @@
+/* Reports mirrored volumes that would not survive the loss of their holder, or that take no writes. */
+#include "base/err.h"
+#include "node/manager/control/explain/volumes.h"
+#include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/volumes/recovery.h"
+#include "node/shared/object/volume_mirror.h"
+
+static void describe_lag(const struct volume_mirror *m, const struct node *n, struct errmsg *out)
+{
+    if (n == NULL || !str_is_empty(m->of_mirror.error))
+        errmsg_set(out, 0, "%.600s", str_or(m->of_mirror.error, "its mirror has no node"));
+    else if (node_is_down(n))
+        errmsg_set(out, 0, "its mirror is on %s, which is down", node_name(n));
+    else if (m->of_holder.is_connected)
+        errmsg_set(out, 0, "its mirror on %s is catching up", node_name(n));
+    else
+        errmsg_set(out, 0, "its holder has no connection to %s at %s%s%s", node_name(n),
+                   m->addresses.count == 0 ? "any address" : m->addresses.items[0],
+                   m->dial_error < 0 ? ": " : "", m->dial_error < 0 ? err_text(m->dial_error) : "");
+}
+
+void health_check_mirror(const struct store *s, const struct volume *v, struct cluster_health *out)
+{
+    const struct volume_mirror *m = v->mirror;
+    struct errmsg lag;
+
+    if (!str_is_empty(m->failure))
+        finding_add_with(
+            out, FINDING_MIRROR_FAILED, &v->id, PARTICULARS(v->name), "volume %s %s: %.600s",
+            v->name, m->phase == MIRROR_OFF ? "is not mirrored" : "stays as it was", m->failure);
+    if (m->mended > 0)
+        finding_add(out, FINDING_MIRROR_MENDED, &v->id,
+                    "the copies of volume %s differed in %.0f kB, which the mirror has taken from "
+                    "the holder",
+                    v->name, (double)m->mended / 1e3);
+    if (!m->is_mounted && !str_is_empty(m->of_holder.error))
+        finding_add_with(out, FINDING_MIRROR_STOPPED, &v->id, PARTICULARS(v->name),
+                         "volume %s is not mounted: %.600s", v->name, m->of_holder.error);
+    if (m->phase == MIRROR_OFF || m->size == 0 || volume_mirror_works(v))
+        return;
+    describe_lag(m, store_node(s, &m->set.mirror.node_id), &lag);
+    if (mirror_is_in_doubt(m))
+        finding_add_with(out, FINDING_MIRROR_STOPPED, &v->id, PARTICULARS(v->name),
+                         "volume %s: " MIRROR_IN_DOUBT, v->name);
+    else if (m->set.is_in_sync)
+        finding_add_with(out, FINDING_MIRROR_BEHIND, &v->id, PARTICULARS(v->name),
+                         "volume %s cannot fail over: %.600s", v->name,
+                         str_or(m->obstacle, str_or(m->of_mirror.error,
+                                                    "the node of its mirror takes no tasks")));
+    else if (!volume_is_lost(s, v) && m->set.epoch > 0)
+        finding_add_with(out, m->set.needs_both ? FINDING_MIRROR_STOPPED : FINDING_MIRROR_BEHIND,
+                         &v->id, PARTICULARS(v->name), "volume %s has only one copy%s: %s", v->name,
+                         m->set.needs_both ? ", so its writes wait" : "", lag.text);
+}

@@ -1,0 +1,41 @@
+/* node/worker/mirror/control.h - Carries the packets between the process of a copy and its daemon, over
+ * the socket in the copy's directory. They may be of different versions. No call blocks. */
+#ifndef NODE_WORKER_MIRROR_CONTROL_H
+#define NODE_WORKER_MIRROR_CONTROL_H
+
+#include "node/shared/object/volume_mirror.h"
+
+#define MIRROR_PROGRAM "shoal-mirror"
+
+/* The descriptors that `shoal-mirror serve` is started with. */
+enum { MIRROR_LISTENER_FD = 3, MIRROR_IMAGE_FD, MIRROR_STATE_FD };
+
+#define MIRROR_PACKET_KIND_LIST(E)                                                      \
+    E(MIRROR_COMMAND, 0, "command") /* is answered with the status */                   \
+    E(MIRROR_STATUS, 1, "status")                                                       \
+    E(MIRROR_CHANGED, 2, "changed")       /* the last status is outdated */             \
+    E(MIRROR_CONNECTION, 3, "connection") /* with a socket that a holder has dialled */ \
+    E(MIRROR_ATTACH, 4, "attach")         /* with /dev/fuse */                          \
+    E(MIRROR_DETACH, 5, "detach")         /* all I/O of the device fails from now on */ \
+    E(MIRROR_EXIT, 6, "exit")
+FIELDS_ENUM(mirror_packet_kind, MIRROR_PACKET_KIND_LIST);
+
+#define MIRROR_PACKET_FIELDS(X, S)                           \
+    X(S, 1, ENUM, mirror_packet_kind, kind, NULL, OPTIONAL)  \
+    X(S, 2, STRUCT, mirror_command, command, NULL, OPTIONAL) \
+    X(S, 3, STRUCT, mirror_status, status, NULL, OPTIONAL)
+FIELDS_STRUCT(mirror_packet, MIRROR_PACKET_FIELDS);
+
+/* Both return a descriptor. Listen only while the image is open. */
+NODISCARD int mirror_control_listen(const char *dir);
+NODISCARD int mirror_control_connect(const char *dir); /* -ENOENT, -ECONNREFUSED: no process */
+
+NODISCARD int mirror_control_send(int socket, const struct mirror_packet *packet);
+
+/* One packet on a connection of its own. Borrows `fd`, which may be -1. */
+NODISCARD int mirror_control_tell(const char *dir, enum mirror_packet_kind kind, int fd);
+
+/* Returns both owned; *out_fd may be -1.  -EAGAIN, -EPIPE */
+NODISCARD int mirror_control_receive(int socket, struct mirror_packet *out, int *out_fd);
+
+#endif /* NODE_WORKER_MIRROR_CONTROL_H */

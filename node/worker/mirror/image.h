@@ -1,0 +1,48 @@
+/* node/worker/mirror/image.h - Keeps the files of one copy of a mirrored volume: docs/formats/mirrors.md.
+ * Blocks.
+ *
+ *     image   an ext4 file system, whose directory /data is the volume
+ *     state   the copy's key, its replica's state and its marks; the copy exists once this does
+ *
+ * Both are allocated in full and overwritten in place, so that they work on a full disk. */
+#ifndef NODE_WORKER_MIRROR_IMAGE_H
+#define NODE_WORKER_MIRROR_IMAGE_H
+
+#include "node/worker/mirror/protocol/replica.h"
+
+#define MIRROR_MARKS_LEN (MIRROR_SIZE_MAX / MIRROR_EXTENT_LEN / 8)
+
+#define MIRROR_HEADER_FIELDS(X, S)                                       \
+    X(S, 1, FIXED, SIZE(MIRROR_KEY_LEN), secret, NULL, SECRET(REQUIRED)) \
+    X(S, 2, STRUCT, replica_state, state, NULL, OPTIONAL)
+FIELDS_STRUCT(mirror_header, MIRROR_HEADER_FIELDS);
+
+struct mirror_image {
+    int image_fd, state_fd;
+    struct mirror_header header;
+    uint8_t key[MIRROR_KEY_LEN]; /* public */
+};
+
+/* Makes the file `image` that long, unless it is. What is added reads as zeros. */
+NODISCARD int mirror_image_allocate(const char *dir, uint64_t size);
+uint64_t mirror_image_room(const char *dir);
+
+/* Makes a copy of it, with a new key, and with marks wherever it has been written. */
+NODISCARD int mirror_image_complete(const char *dir);
+
+/* For one process at a time. Close it after an error too.  -ENOENT, ERR_IN_USE, ERR_CORRUPT */
+NODISCARD int mirror_image_open(const char *dir, struct mirror_image *out);
+void mirror_image_close(struct mirror_image *m);
+
+/* Reads the header through `state_fd`, and MIRROR_MARKS_LEN bytes of marks unless that is NULL. */
+NODISCARD int mirror_image_load(struct mirror_image *m, uint8_t *out_marks);
+
+/* As in struct replica_io. */
+NODISCARD int mirror_image_read(const struct mirror_image *m, uint64_t offset, uint8_t *out,
+                                size_t len);
+NODISCARD int mirror_image_write(const struct mirror_image *m, uint64_t offset, struct slice data);
+NODISCARD int mirror_image_save_state(struct mirror_image *m, const struct replica_state *state);
+NODISCARD int mirror_image_save_marks(const struct mirror_image *m, size_t offset,
+                                      struct slice marks);
+
+#endif /* NODE_WORKER_MIRROR_IMAGE_H */

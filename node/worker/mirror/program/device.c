@@ -1,0 +1,149 @@
+/* Serves the kernel's reads, writes and flushes through FUSE.
+ *
+ * A flush fails only by the end of the session: after one answer of ENOSYS, the kernel would report success
+ * without asking. There is no fallocate(), so the kernel writes zeros itself, and never frees the image's space. */
+#include "node/worker/mirror/program/device.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+
+#define FUSE_USE_VERSION 35
+#include <fuse_lowlevel.h>
+
+#include "base/sys/file.h"
+
+static struct {
+    struct replica *replica;
+    struct fuse_session *session;
+    struct fuse_buf request; /* libfuse allocates it once */
+    bool is_ending;
+    time_t flush_count;
+    fuse_req_t waiting[16];
+    uint64_t awaited[16];
+    size_t waiting_count;
+    uint8_t data[DEVICE_IO_LEN_MAX];
+} device;
+
+/* An answer fails only when the session is over, which the next read finds. */
+
+static void on_init(UNUSED void *ctx, struct fuse_conn_info *conn)
+{
+    conn->max_write = DEVICE_IO_LEN_MAX;
+    conn->max_background = 64;
+}
+
+static void on_getattr(fuse_req_t req, fuse_ino_t ino, UNUSED struct fuse_file_info *file)
+{
+    const struct stat st = { .st_ino = ino,
+                             .st_mode = S_IFREG | 0600,
+                             .st_nlink = 1,
+                             .st_size = (off_t)replica_status(device.replica).set.size,
+                             .st_mtime = device.flush_count };
+
+    (void)fuse_reply_attr(req, &st, 0);
+}
+
+static void on_open(fuse_req_t req, UNUSED fuse_ino_t ino, struct fuse_file_info *file)
+{
+    file->direct_io = 1;
+    (void)fuse_reply_open(req, file);
+}
+
+static void on_read(fuse_req_t req, UNUSED fuse_ino_t ino, size_t len, off_t offset,
+                    UNUSED struct fuse_file_info *file)
+{
+    if (len > sizeof(device.data) ||
+        replica_read(device.replica, (uint64_t)offset, device.data, len) < 0)
+        (void)fuse_reply_err(req, EIO);
+    else
+        (void)fuse_reply_buf(req, (const char *)device.data, len);
+}
+
+static void on_write(fuse_req_t req, UNUSED fuse_ino_t ino, const char *data, size_t len,
+                     off_t offset, UNUSED struct fuse_file_info *file)
+{
+    if (replica_write(device.replica, (uint64_t)offset, slice_of(data, len)) < 0)
+        (void)fuse_reply_err(req, EIO);
+    else
+        (void)fuse_reply_write(req, len);
+}
+
+static void on_fsync(fuse_req_t req, UNUSED fuse_ino_t ino, UNUSED int only_data,
+                     UNUSED struct fuse_file_info *file)
+{
+    device.flush_count++;
+    device.waiting[device.waiting_count] = req;
+    device.awaited[device.waiting_count++] = replica_flush(device.replica);
+}
+
+void device_attach(struct replica *r, int fd)
+{
+    static const struct fuse_lowlevel_ops ops = { .init = on_init,
+                                                  .getattr = on_getattr,
+                                                  .open = on_open,
+                                                  .read = on_read,
+                                                  .write = on_write,
+                                                  .fsync = on_fsync };
+    char name[] = "shoal", *argv[] = { name, NULL };
+    struct fuse_args args = FUSE_ARGS_INIT(1, argv);
+    struct fuse_session *session = NULL;
+
+    if (device.session == NULL && replica_status(r).is_serving &&
+        fcntl(fd, F_SETFL, O_NONBLOCK) == 0)
+        session = fuse_session_new(&args, &ops, sizeof(ops), NULL);
+    fuse_opt_free_args(&args);
+    if (session != NULL && fuse_session_mount(session, path_of("/dev/fd/%d", fd).text) == 0) {
+        device.replica = r;
+        device.session = session;
+        device.is_ending = false;
+        return;
+    }
+    if (session != NULL)
+        fuse_session_destroy(session);
+    close(fd);
+}
+
+bool device_is_attached(void)
+{
+    return device.session != NULL && !device.is_ending;
+}
+
+void device_detach(void)
+{
+    device.is_ending = true;
+}
+
+int device_fd(void)
+{
+    return device_is_attached() && device.waiting_count < ARRAY_LEN(device.waiting) &&
+                   replica_can_write(device.replica)
+               ? fuse_session_fd(device.session)
+               : -1;
+}
+
+void device_read(void)
+{
+    int rc = device_fd() < 0 ? -EAGAIN : fuse_session_receive_buf(device.session, &device.request);
+
+    if (rc > 0)
+        fuse_session_process_buf(device.session, &device.request);
+    else if (rc != -EAGAIN && rc != -EINTR)
+        device_detach(); /* the last mount is gone */
+}
+
+void device_step(void)
+{
+    for (size_t i = device.waiting_count; i-- > 0;) {
+        if (!device.is_ending && device.awaited[i] > replica_flushed(device.replica))
+            continue;
+        (void)fuse_reply_err(device.waiting[i], device.is_ending ? EIO : 0);
+        device.waiting[i] = device.waiting[--device.waiting_count];
+        device.awaited[i] = device.awaited[device.waiting_count];
+    }
+    if (device.is_ending && device.session != NULL) {
+        fuse_session_destroy(device.session); /* closes the only descriptor, so the kernel aborts */
+        device.session = NULL;
+    }
+}

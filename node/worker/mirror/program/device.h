@@ -1,0 +1,23 @@
+/* node/worker/mirror/program/device.h - Serves the kernel's reads, writes and flushes from a replica.
+ *
+ * This is the whole seam to the kernel: the volume is one FUSE file, which mount.c puts under a loop device.
+ * The file's time of modification counts the flushes that have arrived. */
+#ifndef NODE_WORKER_MIRROR_PROGRAM_DEVICE_H
+#define NODE_WORKER_MIRROR_PROGRAM_DEVICE_H
+
+#include "node/worker/mirror/protocol/replica.h"
+
+#define DEVICE_IO_LEN_MAX (256 * KIB)
+
+/* A process has one device. Takes `fd`, and closes it if it cannot serve it. */
+void device_attach(struct replica *r, int fd);
+bool device_is_attached(void);
+
+/* Nothing more is acknowledged, and the next step fails all I/O. May be called from within the replica. */
+void device_detach(void);
+
+int device_fd(void); /* to wait for; -1: it takes no request now */
+void device_read(void);
+void device_step(void); /* after the replica's */
+
+#endif /* NODE_WORKER_MIRROR_PROGRAM_DEVICE_H */

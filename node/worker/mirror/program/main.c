@@ -1,0 +1,24 @@
+/* Starts the program `shoal-mirror`, which only the daemon runs. */
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "node/worker/mirror/program/commands.h"
+
+int main(int argc, char **argv)
+{
+    struct errmsg why = {
+        "shoal-mirror: only `shoal daemon` runs this; see `shoal volume mirror --help`"
+    };
+    int rc = -1;
+
+    if (argc == 3 && strcmp(argv[1], "serve") == 0) /* the directory is only for ps(1) */
+        rc = serve_copy(&why);
+    else if (argc == 5 && strcmp(argv[1], "mount") == 0)
+        rc = mount_copy(argv[2], argv[3], argv[4], &why);
+    else if (argc == 5 && strcmp(argv[1], "unmount") == 0)
+        rc = unmount_copy(argv[2], argv[3], argv[4], &why);
+    if (rc < 0)
+        (void)fprintf(stderr, "%s\n", why.text);
+    _exit(rc < 0 ? 1 : 0); /* the server has no files left for what runs at exit() */
+}

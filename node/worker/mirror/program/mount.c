@@ -1,0 +1,124 @@
+/* Mounts and unmounts a mirrored volume on its holder.
+ *
+ *     the volume's directory -> ext4 -> loop device -> FUSE file -> the process of the copy
+ *
+ * Only the first has a name, and each keeps the next alive, so a crash at any step leaves nothing behind.
+ * The host's mount is the last to come and the last to go: it is the one that the daemon sees. */
+#include <errno.h>
+#include <fcntl.h>
+#include <sched.h>
+#include <sys/file.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "node/worker/mirror/control.h"
+#include "node/worker/mirror/ext4.h"
+#include "node/worker/mirror/program/commands.h"
+#include "node/worker/mirror/program/device.h"
+#include "runtime/host/mount_tree.h"
+
+enum { OF_RUNTIME, OF_HOST, NAMESPACES };
+
+/* A command of the last daemon may still run. */
+static int begin(const char *dir, const char *namespace, int out[NAMESPACES], struct errmsg *why)
+{
+    int lock = open(dir, O_RDONLY | O_CLOEXEC);
+
+    out[OF_RUNTIME] = open(namespace, O_RDONLY | O_CLOEXEC);
+    out[OF_HOST] = open("/proc/self/ns/mnt", O_RDONLY | O_CLOEXEC);
+    return lock < 0 || out[OF_HOST] < 0 || flock(lock, LOCK_EX) < 0
+               ? errmsg_system(why, -errno, "%s", dir)
+               : 0;
+}
+
+/* The FUSE file covers the image, in a namespace that ends with this process. */
+static int open_served_file(const char *dir, struct errmsg *why)
+{
+    const struct path image = path_of("%s/image", dir);
+    int fuse = open("/dev/fuse", O_RDWR | O_CLOEXEC), rc;
+    const struct path options = path_of("fd=%d,rootmode=100600,user_id=0,group_id=0,max_read=%d",
+                                        fuse, (int)DEVICE_IO_LEN_MAX);
+
+    if (fuse < 0 || unshare(CLONE_NEWNS) < 0 ||
+        mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) < 0 ||
+        mount("shoal", image.text, "fuse", MS_NOATIME, options.text) < 0)
+        return errmsg_system(why, -errno, "cannot use /dev/fuse");
+    rc = mirror_control_tell(dir, MIRROR_ATTACH, fuse);
+    close(fuse); /* while a second one is open, callers would wait for a dead server */
+    if (rc == 0 && (rc = open(image.text, O_RDWR | O_CLOEXEC)) < 0)
+        rc = -errno;
+    return rc < 0 ? errmsg_system(why, rc, "the process of its copy does not serve it") : rc;
+}
+
+static int prove_flush(int file, int device, const char *name, struct errmsg *why)
+{
+    struct stat before, after;
+
+    if (fstat(file, &before) < 0 || fsync(device) < 0 || fstat(file, &after) < 0)
+        return errmsg_system(why, -errno, "cannot flush %s", name);
+    return after.st_mtime > before.st_mtime
+               ? 0
+               : errmsg_set(why, -EIO,
+                            "%s does not pass flushes on, so writes could be lost; "
+                            "remove the rule that sets its queue/write_cache",
+                            name);
+}
+
+static int attach_data(const char *target, const int namespaces[NAMESPACES])
+{
+    int trees[NAMESPACES], rc = 0;
+
+    for (size_t i = 0; i < NAMESPACES; i++)
+        if ((trees[i] =
+                 mount_tree_copy(path_of("%s/" EXT4_DATA_DIR, target).text, MOUNT_TREE_SHARED)) < 0)
+            return trees[i];
+    for (size_t i = 0; i < NAMESPACES && rc == 0; i++)
+        if (namespaces[i] >= 0)
+            rc = setns(namespaces[i], CLONE_NEWNS) < 0
+                     ? -errno
+                     : mount_tree_attach(trees[i], open(target, O_PATH | O_CLOEXEC));
+    return rc;
+}
+
+static int detach_data(const char *target, const int namespaces[NAMESPACES], struct errmsg *why)
+{
+    for (size_t i = 0; i < NAMESPACES; i++) {
+        if (namespaces[i] >= 0 && setns(namespaces[i], CLONE_NEWNS) < 0)
+            return errmsg_system(why, -errno, "cannot unmount %s", target);
+        while (namespaces[i] >= 0 && umount2(target, MNT_DETACH) == 0)
+            continue; /* the host's mount may also have propagated */
+    }
+    return 0;
+}
+
+int mount_copy(const char *dir, const char *target, const char *namespace, struct errmsg *why)
+{
+    int namespaces[NAMESPACES], file, device, rc = begin(dir, namespace, namespaces, why);
+    struct path name;
+
+    if (rc == 0)
+        rc = detach_data(target, namespaces, why);
+    file = rc < 0 ? rc : open_served_file(dir, why);
+    device = file < 0 ? file : ext4_open_device(file, &name, why);
+    rc = device < 0 ? device : prove_flush(file, device, name.text, why);
+    if (rc == 0)
+        rc = ext4_mount(device, name.text, target, why);
+    if (rc < 0)
+        return rc;
+    rc = attach_data(target, namespaces);
+    return rc < 0 ? errmsg_system(why, rc, "cannot mount %s", target) : 0;
+}
+
+/* Unmounting flushes nothing while another namespace has a copy of the mount. If the sync fails, the device
+ * is dead already, and that was a crash. */
+int unmount_copy(const char *dir, const char *target, const char *namespace, struct errmsg *why)
+{
+    int namespaces[NAMESPACES], rc = begin(dir, namespace, namespaces, why);
+    int root = open(target, O_RDONLY | O_CLOEXEC);
+
+    if (root >= 0 && syncfs(root) == 0)
+        (void)fsync(root);
+    fd_close(root);
+    return rc < 0 ? rc : detach_data(target, namespaces, why);
+}

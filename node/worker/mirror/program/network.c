@@ -1,0 +1,297 @@
+/* Connects a replica to the other copy.
+ *
+ *     holder                                   mirror
+ *     "SM", the id of the copy         ->      (read by the daemon)
+ *                                      <-      offer: its highest version
+ *     answer: the version, the hello   ->
+ *                     records: a length of two bytes, and an encrypted message
+ *
+ * The mirror begins the handshake, because only the second message of KK cannot be replayed. */
+#include "node/worker/mirror/program/network.h"
+
+#include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <sodium.h>
+
+#include "base/byte_order.h"
+#include "base/err.h"
+#include "base/sys/clock.h"
+#include "base/sys/file.h"
+#include "base/sys/socket.h"
+#include "node/transport/link/address.h"
+#include "node/transport/link/record.h"
+
+#define VERSION      1
+#define OFFER_LEN    (NOISE_KK_OVERHEAD + 1)
+#define HANDSHAKE_NS (2 * NS_PER_S)
+#define REDIAL_NS    (20 * NS_PER_MS) /* times the number of attempts, up to a second */
+#define IN_LEN       (256 * KIB)
+#define OUT_LEN \
+    MIB /* half of it takes writes; the rest is for the last one, and for small messages */
+#define BATCH_LEN (128 * KIB)
+
+int network_init(struct network *n, struct replica *r, const uint8_t *secret)
+{
+    *n = (struct network){
+        .replica = r, .secret = secret, .dialled.fd = -1, .accepted.fd = -1, .fd = -1
+    };
+    buf_init(&n->in, IN_LEN);
+    buf_init(&n->out, OUT_LEN);
+    return buf_reserve(&n->in, IN_LEN) < 0 ? -ENOMEM : buf_reserve(&n->out, OUT_LEN);
+}
+
+static void end_handshake(struct handshake *h)
+{
+    fd_close(h->fd);
+    sodium_memzero(h, sizeof(*h));
+    h->fd = -1;
+}
+
+void network_disconnect(struct network *n)
+{
+    end_handshake(&n->dialled);
+    end_handshake(&n->accepted);
+    fd_close(n->fd);
+    n->fd = -1;
+    n->is_broken = n->is_urgent = false;
+    n->attempts = MIN(n->attempts, 10u);
+    buf_clear(&n->in);
+    buf_clear(&n->out);
+}
+
+/* --- Records */
+
+static size_t record_len(struct slice data)
+{
+    return 2 + REPLICA_HEAD_LEN + data.len + NOISE_TAG_LEN;
+}
+
+static int seal(struct noise_cipher *c, const uint8_t head[REPLICA_HEAD_LEN], struct slice data,
+                uint8_t *out)
+{
+    out = be_put(out, record_len(data) - 2, 2);
+    memcpy(out, head, REPLICA_HEAD_LEN);
+    if (data.len > 0)
+        memcpy(out + REPLICA_HEAD_LEN, data.ptr, data.len);
+    return record_seal(c, out, REPLICA_HEAD_LEN + data.len);
+}
+
+/* Blocks wait for the flush or the ping that follows them, so that the mirror wakes once for all. */
+void network_send(struct network *n, const uint8_t head[REPLICA_HEAD_LEN], struct slice data)
+{
+    uint8_t *out;
+
+    if (buf_extend(&n->out, record_len(data), &out) < 0 || seal(&n->send, head, data, out) < 0)
+        n->is_broken = true;
+    n->is_urgent = n->is_urgent || data.len < 4 * KIB || n->out.len >= BATCH_LEN;
+}
+
+bool network_can_send(const struct network *n)
+{
+    return n->out.len < OUT_LEN / 2;
+}
+
+void network_write(struct network *n)
+{
+    int rc = n->is_broken   ? -EPIPE
+             : n->is_urgent ? socket_send(n->fd, buf_slice(&n->out))
+                            : ERR_FULL;
+
+    if (rc >= 0) {
+        buf_consume(&n->out, (size_t)rc);
+        n->is_urgent = n->out.len > 0;
+    } else if (rc != ERR_FULL) {
+        replica_disconnect(n->replica);
+    }
+}
+
+/* Adds to *in_out_len. */
+static int receive(int fd, uint8_t *bytes, size_t *in_out_len, size_t cap)
+{
+    ssize_t got = recv(fd, bytes + *in_out_len, cap - *in_out_len, MSG_DONTWAIT);
+
+    if (got < 0)
+        return errno == EAGAIN ? 0 : -errno;
+    *in_out_len += (size_t)got;
+    return got == 0 ? -ECONNRESET : 0;
+}
+
+static void read_records(struct network *n)
+{
+    int rc = receive(n->fd, n->in.ptr, &n->in.len, IN_LEN);
+    size_t at = 0;
+
+    while (rc == 0 && n->in.len - at >= 2 && n->in.len - at - 2 >= be_get16(n->in.ptr + at)) {
+        size_t len = be_get16(n->in.ptr + at);
+
+        rc = record_open(&n->receive, n->in.ptr + at + 2, len);
+        if (rc == 0)
+            replica_receive(n->replica, slice_of(n->in.ptr + at + 2, len - NOISE_TAG_LEN));
+        if (n->fd < 0)
+            return;
+        at += 2 + len;
+    }
+    buf_consume(&n->in, at);
+    if (rc < 0)
+        replica_disconnect(n->replica);
+}
+
+/* --- Handshakes. Their messages are short, so the socket takes each whole. */
+
+static int send_whole(int fd, const uint8_t *bytes, size_t len)
+{
+    int rc = socket_send(fd, slice_of(bytes, len));
+
+    return rc < 0 ? rc : (size_t)rc == len ? 0 : -EPIPE;
+}
+
+static int begin_handshake(struct network *n, struct handshake *h, int fd, enum noise_role role)
+{
+    uint8_t ephemeral[NOISE_KEY_LEN];
+
+    end_handshake(h);
+    h->fd = fd;
+    h->deadline = clock_mono() + HANDSHAKE_NS;
+    if (setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){ 1 }, sizeof(int)) < 0)
+        return -errno;
+    randombytes_buf(ephemeral, sizeof(ephemeral));
+    return noise_init(
+        &h->noise, &(struct noise_config){ NOISE_KK, role, slice_of_str("shoal mirror"), n->secret,
+                                           ephemeral, replica_peer(n->replica)->key });
+}
+
+static int send_handshake(struct handshake *h, struct slice payload)
+{
+    uint8_t message[NETWORK_ANSWER_LEN];
+    size_t len = 0;
+    int rc = noise_write(&h->noise, payload, message, sizeof(message), &len);
+
+    return rc < 0 ? rc : send_whole(h->fd, message, len);
+}
+
+/* 1: the message of that length has come. */
+static int read_handshake(struct handshake *h, size_t len, uint8_t *out_payload)
+{
+    int rc = receive(h->fd, h->received, &h->len, len);
+
+    if (rc < 0 || h->len < len)
+        return rc;
+    rc = noise_read(&h->noise, slice_of(h->received, len), out_payload, len - NOISE_KK_OVERHEAD,
+                    &len);
+    return rc < 0 ? rc : 1;
+}
+
+static void take_connection(struct network *n, struct handshake *h)
+{
+    n->fd = h->fd;
+    h->fd = -1;
+    n->is_broken = noise_split(&h->noise, &n->send, &n->receive) < 0;
+}
+
+void network_accept(struct network *n, int fd)
+{
+    if (begin_handshake(n, &n->accepted, fd, NOISE_INITIATOR) < 0 ||
+        send_handshake(&n->accepted, slice_of(&(uint8_t){ VERSION }, 1)) < 0)
+        end_handshake(&n->accepted);
+}
+
+static int read_answer(struct network *n)
+{
+    uint8_t answer[1 + REPLICA_HELLO_LEN] = { 0 }, refusal[REPLICA_HEAD_LEN];
+    uint8_t record[2 + REPLICA_HEAD_LEN + NOISE_TAG_LEN];
+    int rc = read_handshake(&n->accepted, NETWORK_ANSWER_LEN, answer);
+    struct handshake h = n->accepted;
+    struct noise_cipher send, unused;
+
+    if (rc <= 0 || answer[0] != VERSION)
+        return rc <= 0 ? rc : ERR_UNSUPPORTED;
+    n->accepted.fd = -1; /* accepting closes all others */
+    if (replica_accept(n->replica, answer + 1, refusal))
+        take_connection(n, &h);
+    else if (noise_split(&h.noise, &send, &unused) == 0 &&
+             seal(&send, refusal, slice_of(NULL, 0), record) == 0)
+        (void)send_whole(h.fd, record, sizeof(record)); /* else it dials again */
+    end_handshake(&h);
+    return 0;
+}
+
+static int dial(struct network *n)
+{
+    struct sockaddr_storage address;
+    int rc = address_parse(n->addresses.items[n->attempts % n->addresses.count], &address);
+
+    n->attempts++;
+    n->dial_at = clock_mono() + MIN(n->attempts * REDIAL_NS, NS_PER_S);
+    if (rc == 0)
+        rc = socket_open(address.ss_family, SOCK_STREAM | SOCK_NONBLOCK);
+    if (rc >= 0)
+        rc = begin_handshake(n, &n->dialled, rc, NOISE_RESPONDER);
+    n->dialled.is_connecting = true;
+    return rc == 0 && connect(n->dialled.fd, (struct sockaddr *)&address, sizeof(address)) < 0 &&
+                   errno != EINPROGRESS
+               ? -errno
+               : rc;
+}
+
+static int continue_dial(struct network *n)
+{
+    uint8_t answer[1 + REPLICA_HELLO_LEN], salt[REPLICA_SALT_LEN], preface[2 + ID_LEN] = { 0 };
+    struct handshake *h = &n->dialled;
+    int rc;
+
+    if (h->is_connecting) {
+        h->is_connecting = false;
+        memcpy(be_put(preface, RECORD_MIRROR_MARK, 2), replica_peer(n->replica)->id.text, ID_LEN);
+        return send_whole(h->fd, preface, sizeof(preface));
+    }
+    rc = read_handshake(h, OFFER_LEN, answer);
+    if (rc <= 0)
+        return rc;
+    answer[0] = VERSION;
+    randombytes_buf(salt, sizeof(salt));
+    replica_greet(n->replica, salt, answer + 1);
+    rc = send_handshake(h, slice_of(answer, sizeof(answer)));
+    take_connection(n, h);
+    n->attempts = (n->attempts - 1) % MAX(n->addresses.count, 1u); /* this address comes first */
+    n->dial_error = 0;
+    return rc;
+}
+
+/* --- Events */
+
+static bool may_dial(const struct network *n)
+{
+    return n->dialled.fd < 0 && n->addresses.count > 0 && replica_wants_to_dial(n->replica);
+}
+
+mono_ns network_prepare(const struct network *n, struct pollfd out[NETWORK_POLLS])
+{
+    out[0] = (struct pollfd){ n->fd, n->is_urgent ? POLLIN | POLLOUT : POLLIN, 0 };
+    out[1] = (struct pollfd){ n->accepted.fd, POLLIN, 0 };
+    out[2] = (struct pollfd){ n->dialled.fd, n->dialled.is_connecting ? POLLOUT : POLLIN, 0 };
+    return may_dial(n) ? n->dial_at : MONO_NEVER;
+}
+
+void network_read(struct network *n, const struct pollfd polls[NETWORK_POLLS])
+{
+    const mono_ns now = clock_mono();
+    int rc = 0;
+
+    if (n->fd >= 0 && polls[0].revents != 0)
+        read_records(n);
+    if (n->accepted.fd >= 0 &&
+        (now > n->accepted.deadline || (polls[1].revents != 0 && read_answer(n) < 0)))
+        end_handshake(&n->accepted);
+    if (n->dialled.fd >= 0)
+        rc = now > n->dialled.deadline ? -ETIMEDOUT : polls[2].revents != 0 ? continue_dial(n) : 0;
+    else if (may_dial(n) && now >= n->dial_at)
+        rc = dial(n);
+    if (rc < 0) {
+        n->dial_error = rc;
+        end_handshake(&n->dialled);
+    }
+}

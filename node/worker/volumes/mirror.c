@@ -1,0 +1,319 @@
+/* Looks after one copy of a mirrored volume for as long as its command stands: keeps its process running,
+ * passes the command to it and its status to the managers, and mounts the volume while that process serves.
+ *
+ * Each round acts on what it finds, so a new command or a new daemon continues anywhere.
+ *
+ * Invariants:
+ *   - No round waits for the volume itself: the report that ends such a wait comes from here.
+ *   - The containers of a mount that has died are killed, and it is unmounted before the next one. */
+#include "node/worker/volumes/mirror.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/log.h"
+#include "base/sys/clock.h"
+#include "node/worker/mirror/control.h"
+#include "node/worker/mirror/image.h"
+#include "node/worker/peer/images.h"
+#include "runtime/volume/mirrored.h"
+
+#define ROUND_MS      1000
+#define URGENT_MS     200 /* a failover begins with a report of the mirror */
+#define MOUNTER_MS    10
+#define ANSWER_MS     8000
+#define RETRY_NS      (2 * NS_PER_S)
+#define DISK_RETRY_NS (10 * NS_PER_S) /* a failover comes first */
+#define FETCH_NS      (15 * NS_PER_S)
+
+struct watch {
+    struct copy *copy;
+    const struct mirror_command *command;
+    struct path dir, data_dir;
+    int control, wake;
+    struct mirror_status status;
+    struct errmsg error, room_error;
+    mono_ns retry_at, restart_at, fetch_at;
+};
+
+static const struct mirror_copy *own_copy(const struct watch *w)
+{
+    const struct mirror_set *s = &w->command->set;
+
+    return id_equal(&s->holder.id, &w->copy->id) ? &s->holder : &s->mirror;
+}
+
+static bool holds(const struct watch *w)
+{
+    return own_copy(w) == &w->command->set.holder;
+}
+
+static bool misses_holder(const struct watch *w)
+{
+    return !holds(w) && w->command->set.is_in_sync && !w->status.is_connected;
+}
+
+/* --- On the loop */
+
+static void set_wake(struct background_job *bg, void *fd)
+{
+    copy_of(bg)->wake = *(int *)fd;
+    background_job_return(bg, 0);
+}
+
+static void publish(struct background_job *bg, void *watch)
+{
+    struct watch *w = watch;
+    struct copy_report *r = &w->copy->report;
+    bool is_news = r->mirror == NULL || !fields_equal(&mirror_status_type, r->mirror, &w->status);
+
+    if (r->mirror == NULL)
+        r->mirror = malloc(sizeof(*r->mirror));
+    if (r->mirror != NULL)
+        *r->mirror = w->status;
+    IGNORE(
+        copy_error_set(&r->error, str_or(w->room_error.text, w->error.text))); /* the log has it */
+    if (is_news || misses_holder(w))
+        copier_report(w->copy->copier);
+    background_job_return(bg, 0);
+}
+
+static void on_inspected(void *job, int err, UNUSED const char *message,
+                         UNUSED const struct image_info *image)
+{
+    background_job_return(job, err);
+}
+
+static void inspect_image(struct background_job *bg, void *name)
+{
+    runtime_image_inspect(copy_of(bg)->copier->cfg.runtime, name, on_inspected, bg);
+}
+
+static void on_fetched(UNUSED void *owner, int err, const char *message)
+{
+    if (err < 0 && err != ERR_CLOSED)
+        log_warn("volumes", "cannot fetch the image that a failover to this node needs: %s",
+                 message);
+}
+
+static void fetch_image(struct background_job *bg, void *name)
+{
+    images_fetch(copy_of(bg)->copier->cfg.images, name, NULL, NULL, on_fetched, NULL);
+    background_job_return(bg, 0);
+}
+
+/* --- The process */
+
+static int await_packet(const struct watch *w, int timeout_ms)
+{
+    struct pollfd polls[] = { { w->control, POLLIN, 0 }, { w->wake, POLLIN, 0 } };
+
+    if (!w->copy->job.is_cancelled && poll(polls, ARRAY_LEN(polls), timeout_ms) == 0)
+        return -ETIMEDOUT;
+    return w->copy->job.is_cancelled ? -ECANCELED : 0;
+}
+
+static int exchange(struct watch *w)
+{
+    struct mirror_packet packet = { .command = *w->command }; /* borrows */
+    int rc, fd;
+
+    packet.command.images.count = 0;
+    rc = mirror_control_send(w->control, &packet);
+    for (bool is_answer = false; rc == 0 && !is_answer;) {
+        rc = await_packet(w, ANSWER_MS);
+        if (rc == 0)
+            rc = mirror_control_receive(w->control, &packet, &fd);
+        if (rc < 0)
+            break;
+        is_answer = packet.kind == MIRROR_STATUS;
+        w->status = packet.status;
+        fd_close(fd);
+        fields_deinit(&mirror_packet_type, &packet);
+    }
+    return rc;
+}
+
+static void disconnect(struct watch *w)
+{
+    fd_close(w->control);
+    w->control = -1;
+}
+
+static int ask(struct watch *w)
+{
+    struct errmsg *why = &w->copy->job.errmsg;
+    int rc;
+
+    if (w->control < 0 && (w->control = mirror_connect(w->copy)) < 0)
+        return w->control;
+    rc = exchange(w);
+    if (rc < 0)
+        return errmsg_system(why, rc, "the process of its copy does not answer");
+    if (memcmp(w->status.key, own_copy(w)->key, MIRROR_KEY_LEN) != 0)
+        return errmsg_set(why, ERR_NOT_FOUND, "%s has another copy than the cluster has made",
+                          w->dir.text);
+    if (w->status.disk_error == 0)
+        return 0;
+    IGNORE(mirror_control_tell(w->dir.text, MIRROR_EXIT, -1)); /* else the next round does */
+    w->restart_at = clock_mono() + DISK_RETRY_NS;
+    return errmsg_system(why, -EIO, "its disk has failed (%s)", err_text(w->status.disk_error));
+}
+
+/* --- The mount */
+
+static int unmount(void *job)
+{
+    return mirror_start_mounter(copy_of(job), "unmount", copy_of(job)->report.command.volume);
+}
+
+static int leave_name(struct watch *w)
+{
+    const char *volume = w->copy->report.command.volume;
+
+    (void)unlink(path_of("%s/" MIRROR_REMOVED, w->dir.text).text); /* it was of outdated data */
+    return mirrored_by(w->data_dir.text, w->copy->id.text) &&
+                   mirror_kill_users(w->copy, volume) == 0
+               ? mirror_give_name(w->copy, volume)
+               : 0;
+}
+
+static bool has_mount(const struct watch *w)
+{
+    return mirrored_by(w->data_dir.text, w->copy->id.text) && dir_is_mount_point(w->data_dir.text);
+}
+
+static int follow_status(struct watch *w)
+{
+    struct copy *c = w->copy;
+    int rc;
+
+    if (has_mount(w) && !w->status.is_attached) {
+        (void)mirror_kill_users(c, c->report.command.volume);
+        return unmount(&c->job);
+    }
+    if (w->status.set.version != w->command->set.version)
+        return 0; /* the managers have gone back to a backup, and learn from the report */
+    if (w->status.is_mounted)
+        return w->command->unmounts ? names_while_unused(&c->job, unmount) : 0;
+    if (w->status.is_attached)
+        return mirror_control_tell(w->dir.text, MIRROR_DETACH, -1);
+    if (!holds(w))
+        return leave_name(w);
+    if (!w->status.is_serving || w->command->unmounts || w->status.is_removed)
+        return 0;
+    (void)mirror_kill_users(c, c->report.command.volume);
+    rc = mirror_take_name(c);
+    return rc < 0 ? rc : mirror_start_mounter(c, "mount", c->report.command.volume);
+}
+
+/* --- Rounds */
+
+static void note_error(struct watch *w, int err)
+{
+    struct errmsg *why = &w->copy->job.errmsg;
+
+    if (why->text[0] == '\0')
+        errmsg_system(why, err, "its copy in %s", w->dir.text);
+    if (strcmp(why->text, w->error.text) != 0)
+        log_warn("volumes", "volume %s: %s", w->copy->report.command.volume, why->text);
+    w->error = *why;
+    why->text[0] = '\0';
+}
+
+/* A holder without a process that answers resigns. One that is only slow keeps its mount. */
+static void refresh(struct watch *w)
+{
+    int rc = clock_mono() < w->restart_at ? -ECANCELED : ask(w);
+
+    if (rc < 0 && rc != -ECANCELED) {
+        note_error(w, rc);
+        disconnect(w);
+        w->status = (struct mirror_status){ .wish = WISH_RESIGN,
+                                            .is_attached = rc == -ETIMEDOUT || rc == -EAGAIN,
+                                            .is_lost = rc == ERR_NOT_FOUND };
+    }
+    w->status.is_mounted = w->status.is_attached && has_mount(w);
+    w->status.is_removed = access(path_of("%s/" MIRROR_REMOVED, w->dir.text).text, F_OK) == 0;
+    w->status.room = mirror_image_room(w->dir.text);
+}
+
+/* The holder may be the only node that has them. */
+static void fetch_images(struct watch *w)
+{
+    const struct str_list *images = &w->command->images;
+
+    if (clock_mono() < w->fetch_at)
+        return;
+    w->fetch_at = clock_mono() + FETCH_NS;
+    for (size_t i = 0; i < images->count; i++)
+        if (background_job_call(&w->copy->job, inspect_image, images->items[i]) == ERR_NOT_FOUND)
+            (void)background_job_call(&w->copy->job, fetch_image, images->items[i]);
+}
+
+/* The status is read after the mounter has ended, so it includes what that has done. */
+static void run_round(struct watch *w)
+{
+    struct background_job *bg = &w->copy->job;
+    int rc = mirror_child_poll(&w->copy->mounter, &bg->errmsg);
+
+    refresh(w);
+    if (bg->is_cancelled)
+        return;
+    (void)background_job_call(bg, publish, w);
+    if (rc == 0 && clock_mono() >= w->retry_at) {
+        rc = follow_status(w);
+        if (rc == 0 && w->control >= 0 && w->copy->mounter.pid == 0)
+            w->error.text[0] = '\0';
+    }
+    if (rc < 0) {
+        note_error(w, rc);
+        w->retry_at = clock_mono() + RETRY_NS;
+    }
+    fetch_images(w);
+    (void)await_packet(w, w->copy->mounter.pid != 0 ? MOUNTER_MS
+                          : misses_holder(w)        ? URGENT_MS
+                                                    : ROUND_MS);
+}
+
+/* The managers give up a holder that fails at this, and wait for a mirror. */
+static void make(struct watch *w)
+{
+    int rc = mirror_make(w->copy, w->status.key);
+
+    if (w->copy->job.is_cancelled)
+        return;
+    if (rc < 0)
+        note_error(w, rc);
+    else
+        w->error.text[0] = '\0';
+    (void)background_job_call(&w->copy->job, publish, w);
+    (void)await_packet(w, DISK_RETRY_NS / NS_PER_MS);
+}
+
+int run_mirror(struct background_job *bg)
+{
+    struct copy *c = copy_of(bg);
+    struct watch w = { c, c->report.command.mirror, mirror_dir(c),
+                       copy_data_dir(c, c->report.command.volume), .control = -1 };
+    bool is_made;
+
+    if (w.command == NULL)
+        return ERR_MALFORMED;
+    is_made = mirror_copy_is_made(own_copy(&w));
+    if (is_made && w.command->room > w.command->set.size && mirror_allocate(c, w.command->room) < 0)
+        w.room_error = bg->errmsg;
+    w.wake = eventfd(0, EFD_CLOEXEC); /* without it, a new command waits for the end of a round */
+    (void)background_job_call(bg, set_wake, &w.wake);
+    while (!bg->is_cancelled)
+        (is_made ? run_round : make)(&w);
+    (void)background_job_call(bg, set_wake, &(int){ 0 });
+    fd_close(w.wake);
+    disconnect(&w);
+    return -ECANCELED;
+}

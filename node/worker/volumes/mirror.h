@@ -1,0 +1,43 @@
+/* node/worker/volumes/mirror.h - Carries out the command for one copy of a mirrored volume. All but the
+ * first two calls are for the thread of the copy's background job. */
+#ifndef NODE_WORKER_VOLUMES_MIRROR_H
+#define NODE_WORKER_VOLUMES_MIRROR_H
+
+#include "node/shared/object/volume_mirror.h"
+#include "node/worker/volumes/copier_impl.h"
+
+/* mirror_process.c */
+struct path mirror_dir(const struct copy *c);
+void mirror_child_forget(struct mirror_child *child); /* it may run on */
+
+/* Returns a connection to the copy's process, which it starts if there is none.
+ *   ERR_NOT_FOUND: the copy is missing or damaged */
+NODISCARD int mirror_connect(struct copy *c);
+
+/* Starts `shoal-mirror mount` or `unmount` as the copy's `mounter`. */
+NODISCARD int mirror_start_mounter(struct copy *c, const char *verb, const char *volume);
+/* 1: it runs. 0: there is none, or it has succeeded. */
+NODISCARD int mirror_child_poll(struct mirror_child *child, struct errmsg *why);
+
+/* Kills the containers that run with the volume. Returns how many run, or may yet start. */
+size_t mirror_kill_users(struct copy *c, const char *volume);
+
+/* Ends the copy's process, and with it the mount and its containers. */
+NODISCARD int mirror_stop(struct copy *c, const char *volume);
+
+/* mirror_data.c */
+NODISCARD int mirror_make(struct copy *c, uint8_t out_key[MIRROR_KEY_LEN]);
+NODISCARD int mirror_allocate(struct copy *c, uint64_t size);
+
+/* The volume's name leads to this copy, or no longer does. Plain data under it is set aside. */
+NODISCARD int mirror_take_name(struct copy *c);
+NODISCARD int mirror_give_name(struct copy *c, const char *volume);
+
+/* If the copy is an image, the first turns it into a complete copy in staging, and the second deletes it. */
+NODISCARD int mirror_extract(struct copy *c);
+NODISCARD int mirror_discard(struct copy *c);
+
+/* mirror.c */
+int run_mirror(struct background_job *bg);
+
+#endif /* NODE_WORKER_VOLUMES_MIRROR_H */

@@ -1,0 +1,303 @@
+/* Turns a volume's files into the image of a mirrored copy, and an image into files again.
+ *
+ * Invariants:
+ *   - The former form continuesly when the new one is whole on disk. Each call can be repeated after a crash.
+ *   - From the first byte that is copied into the image, no container can use the plain files. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <unistd.h>
+
+#include "base/check.h"
+#include "base/err.h"
+#include "base/sys/clock.h"
+#include "node/worker/mirror/ext4.h"
+#include "node/worker/mirror/image.h"
+#include "node/worker/volumes/data_dir.h"
+#include "node/worker/volumes/mirror.h"
+#include "node/worker/volumes/reserve.h"
+#include "node/worker/volumes/rsync.h"
+#include "node/worker/volumes/staging.h"
+#include "runtime/host/tree.h"
+#include "runtime/volume/mirrored.h"
+#include "runtime/volume/retired.h"
+
+/* Unlike mirror_image_open(), it also works while a process has the copy. */
+static int peek(const struct copy *c, struct mirror_image *out)
+{
+    int rc;
+
+    *out = (struct mirror_image){ .image_fd = -1 };
+    out->state_fd = open(path_of("%s/state", mirror_dir(c).text).text, O_RDONLY | O_CLOEXEC);
+    rc = out->state_fd < 0 ? -errno : mirror_image_load(out, NULL);
+    mirror_image_close(out);
+    return rc;
+}
+
+/* No process has ever served it. */
+static bool is_unused(const struct copy *c)
+{
+    struct mirror_image image;
+    int rc = peek(c, &image);
+
+    return rc == -ENOENT || (rc == 0 && image.header.state.set.version == 0);
+}
+
+/* --- Copying between a directory and the image, which no process serves meanwhile */
+
+struct transfer {
+    struct copy *copy;
+    const char *plain;
+    bool fills;
+    int result;
+};
+
+static int copy_files(const struct transfer *t, const char *inner)
+{
+    struct background_job *bg = &t->copy->job;
+    const struct disk_limit *min_free = t->fills ? NULL : &t->copy->copier->cfg.min_free;
+    const char *from = t->fills ? t->plain : inner, *to = t->fills ? inner : t->plain;
+    int rc = dir_make(to, 0755);
+
+    if (rc == 0 && !reserve_has_room(to, changes_size(from, &bg->is_cancelled), min_free))
+        return errmsg_set(
+            &bg->errmsg, -ENOSPC, "%s",
+            t->fills ? "its files do not fit; choose a larger size"
+                     : "its disk has no room for the files beside the image; free some space");
+    if (rc == 0)
+        rc = rsync_clone(bg, from, to, min_free);
+    return rc < 0 ? rc : file_system_sync(to);
+}
+
+/* The thread ends in another mount namespace. */
+static void run_transfer(void *arg)
+{
+    struct transfer *t = arg;
+    struct errmsg *why = &t->copy->job.errmsg;
+    struct path dir = mirror_dir(t->copy), name;
+    int file = open(path_of("%s/image", dir.text).text, O_RDWR | O_CLOEXEC);
+    int device = file < 0 ? errmsg_system(why, -errno, "%s/image", dir.text)
+                          : ext4_open_device(file, &name, why);
+
+    t->result = device < 0 ? device : ext4_mount(device, name.text, dir.text, why);
+    if (t->result == 0) {
+        t->result = copy_files(t, path_of("%s/" EXT4_DATA_DIR, dir.text).text);
+        if (umount(dir.text) < 0 && t->result == 0)
+            t->result = errmsg_system(why, -errno, "cannot unmount its image");
+    }
+    fd_close(device);
+    fd_close(file);
+}
+
+static int transfer(struct transfer t)
+{
+    uv_thread_t thread;
+    int rc = uv_thread_create(&thread, run_transfer, &t);
+
+    if (rc < 0)
+        return rc;
+    CHECK(uv_thread_join(&thread) == 0);
+    return t.result;
+}
+
+/* --- The name */
+
+static int check_no_other_mount(struct copy *c, const char *data_dir)
+{
+    return dir_is_mount_point(data_dir) && !mirrored_by(data_dir, c->id.text)
+               ? errmsg_set(
+                     &c->job.errmsg, ERR_IN_USE,
+                     "a file system is mounted on %s, where a mirrored "
+                     "volume needs its own; move its files to a plain volume, and unmount it",
+                     data_dir)
+               : 0;
+}
+
+static int mark_name(struct copy *c)
+{
+    const struct path data_dir = copy_data_dir(c, c->report.command.volume);
+    int rc = check_no_other_mount(c, data_dir.text);
+
+    if (rc == 0)
+        rc = names_create(&c->job, c->report.command.volume);
+    return rc < 0 ? rc : mirrored_set(data_dir.text, c->id.text);
+}
+
+/* Files under a name that has the mark already are those that the image was filled with. */
+int mirror_take_name(struct copy *c)
+{
+    const struct path data_dir = copy_data_dir(c, c->report.command.volume);
+    int rc = check_no_other_mount(c, data_dir.text);
+
+    if (rc == 0)
+        rc = names_set_aside(&c->job, data_dir.text,
+                             mirrored_by(data_dir.text, c->id.text) ? COPY_RETIRE : COPY_DIVERGE);
+    return rc < 0 ? rc : mark_name(c);
+}
+
+/* Plain files that were never set aside stay: their conversion may have been given up. */
+int mirror_give_name(struct copy *c, const char *volume)
+{
+    const struct path data_dir = copy_data_dir(c, volume);
+    int rc = 0;
+
+    if (!mirrored_by(data_dir.text, c->id.text))
+        return 0;
+    if (data_dir_is_empty(data_dir.text) && !is_unused(c))
+        rc = retired_set(data_dir.text);
+    if (rc < 0)
+        return errmsg_system(&c->job.errmsg, rc, "cannot mark %s", data_dir.text);
+    mirrored_clear(data_dir.text);
+    return 0;
+}
+
+/* --- Making */
+
+int mirror_allocate(struct copy *c, uint64_t size)
+{
+    const struct path dir = mirror_dir(c);
+    uint64_t room = mirror_image_room(dir.text);
+    int rc;
+
+    if (size <= room)
+        return 0;
+    if (!reserve_has_room(dir.text, size - room, &c->copier->cfg.min_free))
+        return errmsg_set(
+            &c->job.errmsg, -ENOSPC,
+            "%.0f MB more would leave its disk less than --disk-min-free; free some space, or "
+            "choose a smaller size",
+            (double)(size - room) / 1e6);
+    rc = mirror_image_allocate(dir.text, size);
+    return rc < 0 ? errmsg_system(&c->job.errmsg, rc, "cannot allocate %s/image", dir.text) : 0;
+}
+
+static int fill(void *job)
+{
+    struct copy *c = copy_of(job);
+    const struct path data_dir = copy_data_dir(c, c->report.command.volume);
+    int rc = mark_name(c);
+
+    if (rc == 0)
+        rc = ext4_format(path_of("%s/image", mirror_dir(c).text).text, &c->job.errmsg);
+    return rc < 0 ? rc : transfer((struct transfer){ c, data_dir.text, .fills = true });
+}
+
+static int make_files(struct copy *c, const char *dir)
+{
+    const struct copy_command *command = &c->report.command;
+    int rc = check_no_other_mount(c, copy_data_dir(c, command->volume).text);
+
+    if (rc == 0)
+        rc = dir_make(dir, 0700);
+    if (rc == 0)
+        rc = staging_set_name(dir, command->volume, &c->job.errmsg);
+    if (rc == 0)
+        rc = mirror_allocate(c, command->mirror->set.size);
+    if (rc == 0 && id_equal(&command->mirror->set.holder.id, &c->id))
+        rc = names_while_unused(&c->job, fill);
+    return rc < 0 ? rc : mirror_image_complete(dir);
+}
+
+int mirror_make(struct copy *c, uint8_t out_key[MIRROR_KEY_LEN])
+{
+    struct mirror_image image;
+    int rc = peek(c, &image);
+
+    if (rc == -ENOENT && (rc = mirror_discard(c)) == 0) {
+        rc = make_files(c, mirror_dir(c).text);
+        if (rc < 0)
+            IGNORE(mirror_discard(c)); /* the sweep tries again */
+        else
+            rc = peek(c, &image);
+    }
+    memcpy(out_key, image.key, MIRROR_KEY_LEN);
+    return rc;
+}
+
+/* --- The end */
+
+static int stop_and_give_name(struct copy *c, const char *volume)
+{
+    struct mirror_image image;
+    int rc = peek(c, &image) == -ENOENT ? 0 : mirror_stop(c, volume);
+
+    return rc < 0 ? rc : mirror_give_name(c, volume);
+}
+
+int mirror_discard(struct copy *c)
+{
+    const struct path dir = mirror_dir(c);
+    int rc = stop_and_give_name(c, str_or(staging_name(dir.text).text, "unnamed"));
+
+    if (rc == 0)
+        rc = tree_remove(path_of("%s/image", dir.text).text);
+    return rc < 0 ? rc : tree_remove(dir.text);
+}
+
+/* Mounting writes to the image, which stays in service if the rest fails. */
+static int mark_all(const char *dir)
+{
+    struct mirror_image image;
+    uint8_t *marks = malloc(MIRROR_MARKS_LEN);
+    int rc = mirror_image_open(dir, &image);
+
+    if (rc == 0)
+        rc = marks == NULL ? -ENOMEM
+                           : mirror_image_save_marks(
+                                 &image, 0,
+                                 slice_of(memset(marks, 0xff, MIRROR_MARKS_LEN), MIRROR_MARKS_LEN));
+    mirror_image_close(&image);
+    free(marks);
+    return rc;
+}
+
+static int stage_files(struct copy *c, const char *volume)
+{
+    const struct path data = path_of("%s/data", c->dir.text);
+    struct errmsg *why = &c->job.errmsg;
+    int rc = tree_remove(data.text);
+
+    if (rc == 0)
+        rc = staging_prepare(c->dir.text, 0, NULL, why);
+    if (rc == 0)
+        rc = staging_set_name(c->dir.text, volume, why);
+    if (rc == 0)
+        rc = transfer((struct transfer){ c, data.text, .fills = false });
+    if (rc == 0)
+        rc = staging_sync(c->dir.text,
+                          &(struct volume_sync){ .copy_id = c->id, .taken_at = clock_wall_exact() },
+                          why);
+    if (rc < 0)
+        tree_remove_leftover(data.text);
+    return rc;
+}
+
+int mirror_extract(struct copy *c)
+{
+    const struct path dir = mirror_dir(c), name = staging_name(dir.text);
+    const char *volume = str_or(name.text, "unnamed");
+    struct mirror_image image;
+    int rc;
+
+    if (access(dir.text, F_OK) < 0)
+        return 0;
+    rc = stop_and_give_name(c, volume);
+    if (rc < 0)
+        return rc;
+    rc = peek(c, &image);
+    if (deletion_refusal(&(struct deletion){
+            .is_worthless = mirror_image_room(dir.text) == 0 ||
+                            (rc == 0 && image.header.state.set.version == 0) }) == NULL)
+        return mirror_discard(c);
+    if (rc < 0 || image.header.state.is_partial)
+        return errmsg_set(&c->job.errmsg, ERR_CORRUPT,
+                          "%s/image may be only a part of volume %s; examine it with e2fsck, or "
+                          "delete its directory",
+                          dir.text, volume);
+    rc = mark_all(dir.text);
+    if (rc == 0)
+        rc = stage_files(c, volume);
+    return rc < 0 ? rc : mirror_discard(c);
+}

@@ -1,0 +1,232 @@
+/* Starts and ends the processes of `shoal-mirror`, which outlive the daemon. */
+#include <errno.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/log.h"
+#include "base/sys/process.h"
+#include "node/worker/mirror/control.h"
+#include "node/worker/mirror/image.h"
+#include "node/worker/volumes/freeze.h"
+#include "node/worker/volumes/mirror.h"
+#include "node/worker/volumes/staging.h"
+#include "runtime/volume/mirrored.h"
+
+#define NAMESPACE    "runtime/ns/mnt"
+#define STOP_WAIT_MS 10000
+#define STOP_POLL_MS 20
+
+struct path mirror_dir(const struct copy *c)
+{
+    return path_of("%s/" MIRRORS_DIR "/%s", c->copier->volumes_dir.text, c->id.text);
+}
+
+/* --- Children */
+
+void mirror_child_forget(struct mirror_child *child)
+{
+    if (child->pid != 0)
+        close(child->output);
+    child->pid = 0;
+}
+
+int mirror_child_poll(struct mirror_child *child, struct errmsg *why)
+{
+    char text[sizeof(why->text)] = "";
+    int status = 0;
+
+    if (child->pid == 0 || waitpid(child->pid, &status, WNOHANG) == 0)
+        return child->pid != 0;
+    if (status != 0 && pread(child->output, text, sizeof(text) - 1, 0) <= 0)
+        errmsg_set(why, 0, MIRROR_PROGRAM " was ended by signal %d", WTERMSIG(status));
+    else if (status != 0)
+        errmsg_set(why, 0, "%.*s", (int)strlen(text) - 1, text);
+    mirror_child_forget(child);
+    return status == 0 ? 0 : -EIO;
+}
+
+/* The first of `argv` and of `fds` are set here. */
+static int start(struct mirror_child *child, const char *argv[], struct process_fds *fds,
+                 size_t count, struct errmsg *why)
+{
+    const struct path program = process_companion(MIRROR_PROGRAM);
+    int rc;
+
+    mirror_child_forget(child);
+    child->output = memfd_create("output", MFD_CLOEXEC);
+    argv[0] = program.text;
+    fds[0] = (struct process_fds){ STDERR_FILENO, child->output };
+    rc = child->output < 0 ? -errno : process_spawn(argv, "/", NULL, fds, count, &child->pid);
+    argv[0] = NULL;
+    if (rc == 0)
+        return 0;
+    fd_close(child->output);
+    child->pid = 0;
+    return errmsg_system(why, rc, "cannot run %s, which is part of Shoal's package", program.text);
+}
+
+int mirror_start_mounter(struct copy *c, const char *verb, const char *volume)
+{
+    const struct path dir = mirror_dir(c), target = copy_data_dir(c, volume),
+                      namespace = path_of("%s/" NAMESPACE, c->copier->cfg.run_dir);
+
+    return start(&c->mounter,
+                 (const char *[]){ NULL, verb, dir.text, target.text, namespace.text, NULL },
+                 &(struct process_fds){ 0 }, 1, &c->job.errmsg);
+}
+
+/* --- The server */
+
+static int start_server(struct copy *c, const char *dir, const struct mirror_image *image)
+{
+    int listener = mirror_control_listen(dir), rc;
+    struct process_fds fds[] = { { 0 },
+                                 { MIRROR_LISTENER_FD, listener },
+                                 { MIRROR_IMAGE_FD, image->image_fd },
+                                 { MIRROR_STATE_FD, image->state_fd } };
+
+    if (listener < 0)
+        return errmsg_system(&c->job.errmsg, listener, "%s/socket", dir);
+    rc = start(&c->server, (const char *[]){ NULL, "serve", dir, NULL }, fds, ARRAY_LEN(fds),
+               &c->job.errmsg);
+    close(listener);
+    if (rc < 0)
+        return rc;
+    runtime_outlive_service(c->copier->cfg.runtime, c->server.pid);
+    if (prctl(PR_GET_IO_FLUSHER, 0, 0, 0, 0) < 0)
+        log_warn("volumes",
+                 "volume %s: without CAP_SYS_RESOURCE, it may hang when this machine runs out "
+                 "of memory, and a crash while it grows may damage it",
+                 c->report.command.volume);
+    return 0;
+}
+
+int mirror_connect(struct copy *c)
+{
+    const struct path dir = mirror_dir(c);
+    struct mirror_image image;
+    int rc = mirror_control_connect(dir.text);
+
+    if (rc != -ENOENT && rc != -ECONNREFUSED)
+        return rc < 0 ? errmsg_system(&c->job.errmsg, rc, "the process of its copy does not answer")
+                      : rc;
+    if (mirror_child_poll(&c->server, &c->job.errmsg) < 0)
+        return -EIO;
+    rc = mirror_image_open(dir.text, &image);
+    if (rc == -ENOENT || rc == ERR_CORRUPT)
+        rc = errmsg_set(&c->job.errmsg, ERR_NOT_FOUND, "its copy in %s is %s", dir.text,
+                        rc == -ENOENT ? "missing" : "damaged");
+    else
+        rc = rc < 0 ? errmsg_system(&c->job.errmsg, rc, "cannot open its copy in %s", dir.text)
+                    : start_server(c, dir.text, &image);
+    mirror_image_close(&image);
+    return rc < 0 ? rc : mirror_control_connect(dir.text);
+}
+
+/* --- The end of a mount */
+
+struct users {
+    struct runtime *runtime;
+    const char *volume;
+    size_t count;
+};
+
+static void on_killed(UNUSED void *owner, UNUSED int err, UNUSED const char *message)
+{
+}
+
+static void kill_user(void *owner, const struct container_info *c)
+{
+    struct users *u = owner;
+    bool runs = c->state == CONTAINER_RUNNING || c->state == CONTAINER_PAUSED;
+
+    if (!container_mounts_volume(c, u->volume))
+        return;
+    u->count += runs || c->started == 0;
+    if (runs)
+        runtime_container_kill(u->runtime, c->spec->id, SIGKILL, on_killed, NULL);
+}
+
+static void kill_users(struct background_job *bg, void *users)
+{
+    runtime_container_list(copy_of(bg)->copier->cfg.runtime, kill_user, users);
+    background_job_return(bg, 0);
+}
+
+size_t mirror_kill_users(struct copy *c, const char *volume)
+{
+    struct users u = { c->copier->cfg.runtime, volume, 0 };
+
+    (void)background_job_call(&c->job, kill_users, &u);
+    return u.count;
+}
+
+int mirror_stop(struct copy *c, const char *volume)
+{
+    const struct path dir = mirror_dir(c), data_dir = copy_data_dir(c, volume);
+    struct errmsg ignored;
+
+    for (int waited = 0; waited < STOP_WAIT_MS; waited += STOP_POLL_MS) {
+        bool has_name = mirrored_by(data_dir.text, c->id.text);
+        int told = mirror_control_tell(dir.text, MIRROR_EXIT, -1);
+
+        if (has_name)
+            (void)mirror_kill_users(c, volume);
+        if ((told == -ENOENT || told == -ECONNREFUSED) &&
+            mirror_child_poll(&c->server, &ignored) <= 0 &&
+            mirror_child_poll(&c->mounter, &ignored) <= 0) {
+            if (!has_name || !dir_is_mount_point(data_dir.text))
+                return 0;
+            if (mirror_start_mounter(c, "unmount", volume) < 0)
+                return -EIO;
+        }
+        uv_sleep(STOP_POLL_MS);
+    }
+    return errmsg_set(&c->job.errmsg, ERR_TIMEOUT,
+                      "the process of its copy does not end; its disk may hang");
+}
+
+/* --- When the machine shuts down */
+
+struct places {
+    struct path volumes, namespace;
+};
+
+/* A flush that waits for a lost mirror fails when the server exits. */
+static int shut_down_copy(void *arg, UNUSED int dir_fd, const char *id)
+{
+    const struct places *at = arg;
+    const struct path dir = path_of("%s/" MIRRORS_DIR "/%s", at->volumes.text, id),
+                      target =
+                          path_of("%s/%s/_data", at->volumes.text, staging_name(dir.text).text);
+    struct mirror_child child = { 0 };
+    struct errmsg why = { "" };
+
+    if (mirrored_by(target.text, id))
+        (void)start(
+            &child,
+            (const char *[]){ NULL, "unmount", dir.text, target.text, at->namespace.text, NULL },
+            &(struct process_fds){ 0 }, 1, &why);
+    for (int waited = 0; waited < 3 * STOP_WAIT_MS && mirror_child_poll(&child, &why) > 0;
+         waited += STOP_POLL_MS)
+        uv_sleep(STOP_POLL_MS);
+    if (child.pid != 0 || why.text[0] != '\0')
+        log_warn("volumes", "%s: %s", target.text,
+                 str_or(why.text, "its last writes are not flushed"));
+    mirror_child_forget(&child);
+    IGNORE(mirror_control_tell(dir.text, MIRROR_EXIT, -1)); /* none may run */
+    return 0;
+}
+
+void mirrors_shut_down(const char *state_dir, const char *run_dir)
+{
+    struct places at = { path_of("%s/" VOLUMES_DIR, state_dir), path_of("%s/" NAMESPACE, run_dir) };
+
+    IGNORE(dir_each(path_of("%s/" MIRRORS_DIR, at.volumes.text).text, shut_down_copy,
+                    &at)); /* usually absent */
+}

@@ -1,0 +1,24 @@
+/* runtime/volume/mirrored.h - Marks a volume whose data is in a mirrored image, by the link `mirrored`
+ * beside its data, which leads to the image's directory and ends with it. Such a volume may be used only
+ * while the image is mounted on it. Each call takes the mountpoint, and blocks. */
+#ifndef RUNTIME_VOLUME_MIRRORED_H
+#define RUNTIME_VOLUME_MIRRORED_H
+
+#include <stdbool.h>
+
+#include "base/errmsg.h"
+
+#define MIRRORS_DIR    ".mirrors" /* among the volumes; it has a directory for each image */
+#define MIRROR_REMOVED "removed"  /* a file in that directory: a user has removed the volume */
+
+NODISCARD int mirrored_set(const char *mountpoint, const char *image_id);
+void mirrored_clear(const char *mountpoint);
+bool mirrored_by(const char *mountpoint, const char *image_id);
+
+/* ERR_UNAVAILABLE: it has the mark, and nothing is mounted on it. */
+NODISCARD int mirrored_check(const char *mountpoint, struct errmsg *f);
+
+/* Before the volume is removed: if an image is mounted, notes that there, and unmounts it. */
+NODISCARD int mirrored_note_removal(const char *mountpoint);
+
+#endif /* RUNTIME_VOLUME_MIRRORED_H */

@@ -1,0 +1,80 @@
+#!/usr/bin/env bash
+# A volume becomes mirrored, grows, moves, is backed up and restored, and becomes plain again, with all its files.
+set -eu
+cd "$(dirname "$0")"
+. ../lib_cluster.sh
+. ../lib_volume.sh
+
+needs_mirrors
+need restic
+
+expect_whole_on() {
+    expect_within 60 db_is_on "$1"
+    expect_prints "$tree" tree_describe "$(mounted_on "$1")"
+}
+
+cluster_up 3
+make_image
+cluster_join 1
+db_create 2 'sleep 1d'
+tree_fill "$(data_on 2)"
+tree=$(tree_describe "$(data_on 2)")
+
+say "-- what cannot work is refused, and the volume stays as it was"
+expect_error 'give --size' shoal 1 volume mirror data
+expect_error 'h2 holds it' shoal 1 volume mirror --size 64M data h2
+expect_error 'disk-min-free' shoal 1 volume mirror --size 8T data
+expect_whole_on 2
+
+say "-- to a mirrored volume"
+expect_success 'mirrored and in sync' shoal 1 volume mirror --size 64M data h3
+expect_whole_on 2
+expect_prints kinds shoal 1 exec db.1 busybox ls /data
+expect_success '^data.moved-' shoal 2 volume ls
+expect_success '^shoal_volume_protected\{volume="data",by="mirror"\} 1' api 1 GET /metrics
+
+say "-- it grows, and does not shrink"
+expect_error 'cannot shrink' shoal 1 volume mirror --size 32M data
+expect_error 'disk-min-free' shoal 1 volume mirror --size 8T data
+expect_exit 0 shoal 1 volume mirror --size 160M data
+expect_whole_on 2
+expect_exit 0 test "$(stat -f -c %b "$(mounted_on 2)")" -gt $((128 * 256))
+
+say "-- a drain exchanges the roles, with what was never synced"
+expect_exit 0 shoal 1 exec db.1 sh -c 'echo late >/data/late'
+expect_exit 0 shoal 1 node update --availability drain h2
+expect_whole_on 3
+expect_prints late shoal 1 exec db.1 cat /data/late
+expect_match_within 30 'volume data cannot fail over: node h2 takes no tasks' shoal 1 doctor
+expect_exit 0 shoal 1 node update --availability active h2
+
+say "-- a move to a third node"
+expect_success 'volume data is on h1' shoal 1 volume move data h1
+expect_whole_on 1
+expect_mirror_on 3
+expect_within 30 has_no_images 2
+
+say "-- a restore reaches both copies"
+mkdir "$WORK/repository"
+echo secret | shoal 1 secret create word - >/dev/null
+expect_exit 0 shoal 1 volume backup --repository "$WORK/repository" --password-secret word data
+expect_exit 0 shoal 1 exec db.1 sh -c 'echo wrong >/data/late'
+expect_exit 0 shoal 1 volume restore --replace data
+expect_exit 0 shoal 1 volume move data h3
+expect_whole_on 3
+expect_prints late shoal 1 exec db.1 cat /data/late
+
+say "-- to a plain volume"
+expect_success 'is a plain volume' shoal 1 volume mirror --off data
+expect_whole_on 3
+expect_prints late cat "$(data_on 3)/late"
+expect_within 30 has_no_images 1
+expect_exit 0 has_no_images 3
+
+say "-- prune spares a mirrored volume, and its removal deletes both images"
+expect_exit 0 shoal 1 volume mirror --size 64M data h2
+expect_exit 0 shoal 1 service rm db
+expect_match_within 60 'data is kept: .* would end its mirror' shoal 3 volume prune --all
+expect_exit 0 shoal 3 volume rm data
+expect_within 30 has_no_images 2
+expect_within 30 has_no_images 3

@@ -1,0 +1,276 @@
+/* The managers' decisions about mirrored volumes, against nodes that do at once what they are told. */
+#include <string.h>
+
+#include "base/err.h"
+#include "node/manager/control/explain/volumes.h"
+#include "node/shared/object/volume_mirror.h"
+#include "tests/support/unit.h"
+#include "tests/unit/node_control/support_moves.h"
+
+#define LABELLED                                                                                   \
+    "{'Type':'volume','Source':'c','Target':'/c','VolumeOptions':{'Labels':{'" LABEL_VOLUME_MIRROR \
+    "':'1G'}}}"
+
+static struct {
+    struct lab l;
+    size_t holder, mirror, third; /* at first */
+    bool is_silent[NODES], is_cut[2];
+    struct mirror_status
+        says[NODES]; /* a wish or a newer set here takes the place of the usual one */
+} t;
+
+static const struct volume_mirror *mirror_of(const char *name)
+{
+    return claim_of(&t.l.w, name)->mirror;
+}
+
+static size_t mirror_node(const char *name)
+{
+    return number_of(&t.l, &mirror_of(name)->set.mirror.node_id);
+}
+
+static bool is_up(const struct id *node)
+{
+    return !id_is_none(node) && !t.l.is_down[number_of(&t.l, node)];
+}
+
+static void answer(void *lab, const struct id *node, const struct copy_command *command)
+{
+    const struct mirror_command *c = command->mirror;
+    struct mirror_status s = t.says[number_of(lab, node)];
+    struct copy_report r = { .command = *command, .mirror = &s };
+
+    if (c == NULL)
+        obey(lab, node, command);
+    if (c == NULL || !is_up(node) || t.is_silent[number_of(lab, node)])
+        return;
+    s.set = s.set.version > c->set.version && t.l.volume == 0 ? s.set : c->set;
+    memcpy(s.key, command->copy_id.text, ID_LEN);
+    s.is_connected = !t.is_cut[t.l.volume] && mirror_copy_is_made(&s.set.mirror) &&
+                     is_up(&s.set.mirror.node_id) && is_up(&s.set.holder.node_id);
+    s.is_mounted = !c->unmounts;
+    s.comparison = c->comparison;
+    s.room = c->room;
+    if (s.wish == WISH_NONE && s.is_connected != s.set.is_in_sync)
+        s.wish = s.is_connected ? WISH_ADD : WISH_DROP;
+    assert_int_equal(
+        control_reported(t.l.w.control, node, &(struct report){ .copies = { &r, 1 } }, t.l.w.now),
+        0);
+}
+
+static void run(int seconds)
+{
+    for (int i = 0; i < seconds; i++) {
+        for (t.l.volume = 0; t.l.volume < ARRAY_LEN(names); t.l.volume++)
+            volume_each_command(claim_of(&t.l.w, names[t.l.volume]), answer, &t.l);
+        pass(&t.l.w, 1);
+    }
+}
+
+static int ask(const char *name, struct mirror_request r)
+{
+    return world_apply(&t.l.w, admit_volume_mirror(world_admit(&t.l.w), name, &r));
+}
+
+static bool doctor_says(const char *text)
+{
+    struct cluster_health health = { 0 };
+    bool is_found = false;
+
+    assert_int_equal(health_check_volumes(t.l.w.store, t.l.w.now.wall, &health), 0);
+    for (size_t i = 0; i < health.findings.count; i++)
+        is_found = is_found || strstr(health.findings.items[i].message, text) != NULL;
+    fields_deinit(&cluster_health_type, &health);
+    return is_found;
+}
+
+static void begin(size_t mirrored)
+{
+    memset(&t, 0, sizeof(t));
+    lab_init(&t.l);
+    for (size_t i = 0; i < mirrored; i++)
+        assert_int_equal(ask(names[i], (struct mirror_request){ .size = 64 * MIB }), 0);
+    run(10);
+    t.holder = holder(&t.l);
+    t.mirror = mirror_node("a");
+    t.third = NODES - t.holder - t.mirror;
+}
+
+static int end(UNUSED void **state)
+{
+    world_deinit(&t.l.w);
+    return 0;
+}
+
+static void assert_held_by(size_t node)
+{
+    run(10);
+    for (size_t i = 0; i < ARRAY_LEN(names); i++)
+        assert_int_equal(number_of(&t.l, &claim_of(&t.l.w, names[i])->node_id), node);
+}
+
+static void test_a_pair_in_sync_is_quiet_and_writes_nothing(UNUSED void **state)
+{
+    uint64_t applied;
+
+    begin(2);
+    applied = store_applied(t.l.w.store);
+    run(100);
+    assert_int_equal(store_applied(t.l.w.store), applied);
+    assert_false(doctor_says("volume"));
+}
+
+static void test_the_first_of_two_lost_nodes_to_return_gets_the_volumes(UNUSED void **state)
+{
+    begin(2);
+    t.is_silent[t.mirror] = true; /* but it still counts as ready */
+    set_down(&t.l, t.holder, true);
+    assert_held_by(t.holder);
+    t.is_silent[t.mirror] = false;
+    assert_held_by(t.mirror);
+    assert_true(doctor_says("has only one copy"));
+}
+
+static void test_one_volume_that_is_behind_holds_back_the_failover_of_both(UNUSED void **state)
+{
+    begin(2);
+    t.is_cut[1] = t.says[t.mirror].is_partial = true;
+    run(2);
+    assert_int_equal(request(&t.l, REQUEST_FAILOVER, "a", 0), ERR_CONFLICT);
+    set_down(&t.l, t.holder, true);
+    run(700);
+    assert_held_by(t.holder);
+    assert_int_equal(mirror_node("b"), t.mirror);
+    assert_int_equal(request(&t.l, REQUEST_FAILOVER, "a", 0), ERR_CONFLICT);
+    assert_non_null(strstr(world_error.text, "volume b has not caught up"));
+    t.says[t.mirror].is_partial = false;
+    run(1);
+    assert_int_equal(request(&t.l, REQUEST_FAILOVER, "a", 0), 0);
+    set_down(&t.l, t.holder, false);
+    assert_held_by(t.mirror);
+    assert_int_equal(t.l.disks[t.holder][1].discards, 0);
+}
+
+static void test_a_plain_volume_of_the_task_prevents_a_failover_but_no_move(UNUSED void **state)
+{
+    begin(1);
+    assert_true(doctor_says("also mounts volume b"));
+    set_down(&t.l, t.holder, true);
+    assert_held_by(t.holder);
+    set_down(&t.l, t.holder, false);
+    assert_int_equal(request(&t.l, REQUEST_MOVE, "a", t.third), 0);
+    run(10);
+    assert_held_by(t.third);
+}
+
+static void test_a_holder_whose_disk_fails_hands_over(UNUSED void **state)
+{
+    begin(2);
+    t.says[t.holder].wish = WISH_RESIGN;
+    assert_held_by(t.mirror);
+}
+
+static void test_a_lost_mirror_is_replaced_after_a_while(UNUSED void **state)
+{
+    begin(2);
+    set_down(&t.l, t.mirror, true);
+    run(500);
+    assert_int_equal(mirror_node("a"), t.mirror);
+    run(120);
+    assert_int_equal(mirror_node("b"), t.third);
+    assert_true(volume_mirror_works(claim_of(&t.l.w, "a")));
+}
+
+static void test_a_move_fails_if_the_mirror_falls_behind(UNUSED void **state)
+{
+    begin(2);
+    assert_int_equal(request(&t.l, REQUEST_MOVE, "a", t.mirror), 0);
+    (void)world_settle(&t.l.w);
+    t.is_cut[1] = true;
+    assert_held_by(t.holder);
+    assert_non_null(strstr(claim_of(&t.l.w, "a")->last_move.error, "fallen behind"));
+}
+
+static void test_restored_managers_wait_for_both_nodes_and_learn_from_them(UNUSED void **state)
+{
+    struct volume_mirror doubted;
+    struct volume v;
+
+    begin(2);
+    v = *claim_of(&t.l.w, "a"); /* borrows */
+    doubted = *v.mirror;
+    v.mirror = &doubted;
+    mirror_doubt(&doubted);
+    assert_int_equal(world_apply(&t.l.w, transaction_update(world_admit(&t.l.w)->out, OBJECT_VOLUME,
+                                                            volume_object(&v))),
+                     0);
+    set_down(&t.l, t.holder, true);
+    assert_held_by(t.holder);
+    assert_true(doctor_says("which copy is newer"));
+
+    t.says[t.holder].set = doubted.set;
+    mirror_set_begin_epoch(&t.says[t.holder].set);
+    t.is_cut[0] = true;
+    set_down(&t.l, t.holder, false);
+    assert_held_by(t.holder);
+    assert_false(mirror_is_in_doubt(mirror_of("a")));
+    assert_int_equal(mirror_of("a")->set.epoch, doubted.set.epoch + 1);
+}
+
+static void test_the_copies_are_compared_each_week(UNUSED void **state)
+{
+    begin(2);
+    t.says[t.holder].mended = 32 * KIB;
+    run(2);
+    assert_false(doctor_says("differed"));
+    world_advance(&t.l.w, 7 * 24 * 3600 * SECOND);
+    run(3);
+    assert_true(doctor_says("differed in 33 kB"));
+    assert_false(mirror_of("a")->is_comparing);
+}
+
+static void test_the_label_is_refused_where_it_could_have_no_effect(UNUSED void **state)
+{
+    struct id id;
+
+    begin(1);
+    assert_int_equal(create_from(&t.l.w,
+                                 "'Name':'c','Mode':{'Replicated':{'Replicas':2}},'TaskTemplate':{'"
+                                 "ContainerSpec':{'Mounts':[" LABELLED "]}}",
+                                 &id),
+                     ERR_INVALID);
+    assert_int_equal(
+        create_from(
+            &t.l.w,
+            "'Name':'c','Mode':{'Global':{}},'TaskTemplate':{'ContainerSpec':{'Mounts':[" LABELLED
+            "]}}",
+            &id),
+        ERR_INVALID);
+    assert_int_equal(
+        create_from(&t.l.w, "'Name':'c','TaskTemplate':{'ContainerSpec':{'Mounts':[" LABELLED "]}}",
+                    &id),
+        0);
+    run(2);
+    assert_int_equal(mirror_of("c")->phase, MIRROR_FILLING);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(test_a_pair_in_sync_is_quiet_and_writes_nothing, end),
+        cmocka_unit_test_teardown(test_the_first_of_two_lost_nodes_to_return_gets_the_volumes, end),
+        cmocka_unit_test_teardown(test_one_volume_that_is_behind_holds_back_the_failover_of_both,
+                                  end),
+        cmocka_unit_test_teardown(test_a_plain_volume_of_the_task_prevents_a_failover_but_no_move,
+                                  end),
+        cmocka_unit_test_teardown(test_a_holder_whose_disk_fails_hands_over, end),
+        cmocka_unit_test_teardown(test_a_lost_mirror_is_replaced_after_a_while, end),
+        cmocka_unit_test_teardown(test_a_move_fails_if_the_mirror_falls_behind, end),
+        cmocka_unit_test_teardown(test_restored_managers_wait_for_both_nodes_and_learn_from_them,
+                                  end),
+        cmocka_unit_test_teardown(test_the_copies_are_compared_each_week, end),
+        cmocka_unit_test_teardown(test_the_label_is_refused_where_it_could_have_no_effect, end),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

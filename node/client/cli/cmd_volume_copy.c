@@ -76,6 +76,7 @@ static double seconds_at(const json_t *v, const char *path)
 
 static int wait_for_move(struct invocation *in, const char *kind, const json_t *begun)
 {
+    print_warnings(begun);
     return operation_wait(in, SHOWS_PROGRESS, args_flag(&in->args, "detach"), "%s:%s:%s", kind,
                           in->args.positional[0], text_at(begun, "ID"));
 }
@@ -102,9 +103,17 @@ static int run_adopt(struct invocation *in)
                                   args_text(&in->args, "node", ""));
     json_auto_t *begun = NULL;
 
+    if (name[0] == '\0' || name[0] == '.' || strchr(name, '/') != NULL) { /* no route would match */
+        printable_printf(stderr,
+                         "shoal: volume \"%s\": a name must be letters, digits and _.-, and begin "
+                         "with a letter or digit\n",
+                         name);
+        return EXIT_ERROR;
+    }
     if (exit_of(call(in, "POST", body, &begun, "/volumes/%s/adopt", in_url(in, name).text)) !=
         EXIT_OK)
         return EXIT_ERROR;
+    print_warnings(begun);
     return operation_wait(in, SHOWS_PROGRESS, args_flag(&in->args, "detach"), "move:%s:%s", name,
                           text_at(begun, "ID"));
 }

@@ -72,3 +72,11 @@ expect_exit 0 shoal 1 volume restore --replace data "$rare"
 is_of_one_moment
 expect_prints 4 grep -c diverged <<<"$(ls "$(volumes_of 1)")"
 expect_absent retired ls "$(volumes_of 1)"/*.diverged-*
+
+say "-- a volume that comes back alone is warned of, also without its service"
+kept=$(find "$(volumes_of 1)" -maxdepth 1 -name 'wal.diverged-*' -printf %f -quit)
+expect_match_within 30 "$kept" shoal 1 volume ls --cluster
+expect_error 'a name must be' shoal 1 volume adopt --as ../x "$kept"
+expect_success 'wal and data .* different moments' shoal 1 volume adopt "$kept"
+expect_exit 0 shoal 1 service rm db
+expect_success 'wal and data .* different moments' shoal 1 volume restore --replace wal

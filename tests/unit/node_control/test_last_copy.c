@@ -280,6 +280,9 @@ static bool warns_of_writers(const char *members, const char *of_mount)
     assert_int_equal(two_writers_warn(w.store, &store_service(w.store, &service)->spec, &texts), 0);
     warns = doctor_finds(FINDING_TWO_WRITERS);
     assert_int_equal(texts.count, warns);
+    if (texts.count > 0)
+        assert_int_equal(strstr(texts.items[0], "rollback") != NULL,
+                         strstr(members, "Rollback") != NULL);
     str_list_clear(&texts);
     world_deinit(&w);
     return warns;

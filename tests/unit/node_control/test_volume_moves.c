@@ -515,6 +515,7 @@ static void test_the_advice_for_a_lost_volume_names_all_that_is_kept(UNUSED void
         list_volume(&l->w, &l->w.nodes[from],
                     &(struct node_volume){ .name = (char[]){ "a" }, .made_at = 5, .size = 1 });
         assert_int_equal(request(l, REQUEST_STANDBY, "a", (from + 1) % NODES), 0);
+        assert_int_equal(request(l, REQUEST_STANDBY, "b", (from + 1) % NODES), 0);
         steps(l, 10);
         if (is_missing) {
             const struct task *running = NULL;

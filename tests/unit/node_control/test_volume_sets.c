@@ -3,13 +3,15 @@
 
 #include "base/err.h"
 #include "base/unconst.h"
+#include "node/manager/control/explain/moments.h"
+#include "node/manager/control/explain/volumes.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_volume.h"
 
 #define MOUNT(name) "{'Type':'volume','Source':'" name "','Target':'/" name "'}"
 
 static struct world w;
-static struct id holder, others[2];
+static struct id service, holder, others[2];
 
 static const struct volume *claim(const char *name)
 {
@@ -127,10 +129,115 @@ static void fail_over(void)
     assert_string_equal(claim("a")->node_id.text, others[0].text);
 }
 
+static bool warns(enum data_change change)
+{
+    struct str_list texts = { 0 };
+    bool has_warned;
+
+    assert_int_equal(moments_warn(w.store, "a", change, &texts), 0);
+    has_warned = texts.count == 1 && strstr(texts.items[0], "volumes a and b") != NULL;
+    str_list_clear(&texts);
+    return has_warned;
+}
+
+static bool doctor_advises(const char *text)
+{
+    struct cluster_health health = { 0 };
+    bool is_found = false;
+
+    assert_int_equal(health_check_volumes(w.store, w.now.wall, &health), 0);
+    for (size_t i = 0; i < health.findings.count; i++)
+        is_found = is_found || strstr(health.findings.items[i].remedy, text) != NULL;
+    fields_deinit(&cluster_health_type, &health);
+    return is_found;
+}
+
+static void copy_alone(const char *name, const struct id *node)
+{
+    assert_int_equal(ask_copy(REQUEST_STANDBY, name, node), 0);
+    answer(name, COPY_RECEIVE, "", 0);
+    answer(name, COPY_SEND_FROZEN, "", w.now.wall);
+    pass(&w, 1);
+}
+
+static void lose_holder_of_incomplete_set(void)
+{
+    assert_true(doctor_advises("`shoal volume standby --every 10m0s b h"));
+    assert_false(doctor_advises("10m0s a h"));
+    control_heard(w.control, &holder, CONTROL_LEFT, w.now);
+    pass(&w, 3);
+    assert_true(doctor_advises("incomplete set"));
+    assert_false(doctor_advises("volume failover"));
+    assert_false(why_says(&w, &service, "volume failover"));
+    assert_int_equal(ask_copy(REQUEST_FAILOVER, "a", &holder), ERR_CONFLICT);
+}
+
+TEST(test_a_copy_of_only_one_volume_is_warned_of)
+{
+    copy_alone("a", &others[0]);
+    lose_holder_of_incomplete_set();
+}
+
+TEST(test_the_advice_for_copies_on_two_nodes_brings_both_back)
+{
+    copy_alone("a", &others[0]);
+    copy_alone("b", &others[1]);
+    assert_true(warns(BEFORE_FAILOVER));
+    lose_holder_of_incomplete_set();
+    assert_int_equal(update_from(&w, &service, "'Mode':{'Replicated':{'Replicas':0}}"), 0);
+    assert_int_equal(world_apply(&w, admit_volume_unbind(world_admit(&w), "b")), 0);
+    pass(&w, 60);
+    assert_int_equal(ask_copy(REQUEST_FAILOVER, "b", &holder), 0);
+    answer("b", COPY_INSTALL, "", 0);
+    assert_int_equal(ask_copy(REQUEST_MOVE, "b", &others[0]), 0);
+    answer("b", COPY_RECEIVE, "", 0);
+    answer("b", COPY_SEND_LIVE, "", 0);
+    answer("b", COPY_SEND_LAST, "", 0);
+    answer("b", COPY_INSTALL, "", 0);
+    assert_true(warns(BEFORE_FAILOVER));
+    assert_int_equal(ask_copy(REQUEST_FAILOVER, "a", &holder), 0);
+    answer("a", COPY_INSTALL, "", 0);
+    assert_string_equal(claim("a")->node_id.text, others[0].text);
+    assert_string_equal(claim("b")->node_id.text, others[0].text);
+}
+
+TEST(test_a_lost_holder_is_not_told_to_remove_its_data)
+{
+    const struct node_volume a = { .name = unconst("a"), .made_at = 1, .size = 1 };
+
+    begin_standby();
+    list_volume(&w, &holder, &a);
+    fail_over();
+    list_volume(&w, &others[0], &a);
+    assert_false(doctor_advises("volume rm"));
+    list_volume(&w, &others[1], &a);
+    assert_true(doctor_advises("volume rm"));
+}
+
+TEST(test_an_adoption_on_the_standby_node_moves_the_standby_and_deletes_no_copy)
+{
+    struct id move;
+
+    begin_standby();
+    list_volume(&w, &others[0], &(struct node_volume){ .name = unconst("kept"), .size = 1 });
+    assert_true(warns(BEFORE_ADOPTION));
+    assert_int_equal(world_apply(&w, admit_volume_adopt(world_admit(&w), "a", "kept", "", &move)),
+                     0);
+    pass(&w, 3);
+    answer("a", COPY_INSTALL, "", 0);
+    assert_string_equal(claim("a")->node_id.text, others[0].text);
+    assert_string_equal(claim("a")->standby->copy.node_id.text, holder.text);
+    assert_int_equal(claim("a")->leftovers.count, 1);
+    answer("a", COPY_DIVERGE, "", 0);
+    assert_int_equal(claim("a")->standby->copy.phase, PHASE_PREPARING);
+}
+
 TEST(test_the_first_refresh_of_a_set_allows_a_failover)
 {
     begin_standby();
     assert_int_equal(claim("a")->standby->taken_at, claim("b")->standby->taken_at);
+    assert_false(doctor_advises("volume standby"));
+    assert_false(warns(BEFORE_FAILOVER));
     fail_over();
 }
 
@@ -159,6 +266,7 @@ TEST(test_a_restore_leaves_the_standby_copies_until_a_user_has_named_each)
         assert_int_equal(claim("a")->standby->copy.phase, PHASE_IDLE);
         assert_int_equal(claim("b")->standby->copy.phase, PHASE_IDLE);
         assert_non_null(strstr(claim("a")->standby->copy.error, "copy of volume b"));
+        assert_non_null(strstr(claim("b")->standby->copy.error, "standby --every 10m0s b h"));
     }
     assert_int_equal(ask_copy(REQUEST_STANDBY, "b", &others[1]), 0);
     refresh();
@@ -205,6 +313,7 @@ TEST(test_a_set_is_restored_whole_or_not_at_all)
     answer("b", COPY_INSTALL, "", 0);
     assert_int_equal(claim("a")->epoch, 2);
     assert_int_equal(claim("b")->epoch, 2);
+    assert_false(warns(AFTER_RESTORE));
 }
 
 TEST(test_a_backup_of_one_volume_restores_only_that)
@@ -216,6 +325,7 @@ TEST(test_a_backup_of_one_volume_restores_only_that)
     answer("a", COPY_INSTALL, "", 0);
     assert_int_equal(claim("a")->epoch, 2);
     assert_int_equal(claim("b")->epoch, 1);
+    assert_true(warns(AFTER_RESTORE));
     assert_null(claim("b")->backup.job);
 }
 
@@ -253,6 +363,7 @@ static int set_up(UNUSED void **state)
                                  &id),
                      0);
     pass(&w, 3);
+    service = id;
     holder = claim("a")->node_id;
     for (size_t i = 0; i < ARRAY_LEN(others); i++)
         others[i] = w.nodes[id_equal(&w.nodes[i], &holder) ? 2 : i];
@@ -271,6 +382,15 @@ static int tear_down(UNUSED void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_a_copy_of_only_one_volume_is_warned_of, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_the_advice_for_copies_on_two_nodes_brings_both_back,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_lost_holder_is_not_told_to_remove_its_data, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(
+            test_an_adoption_on_the_standby_node_moves_the_standby_and_deletes_no_copy, set_up,
+            tear_down),
         cmocka_unit_test_setup_teardown(test_the_first_refresh_of_a_set_allows_a_failover, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(

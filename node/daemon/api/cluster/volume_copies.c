@@ -1,7 +1,8 @@
 /* Moves, standby copies and failover of volumes. */
-#include "base/fields/json_builder.h"
 #include "node/daemon/api/handlers.h"
 #include "node/daemon/api/http/server.h"
+#include "node/daemon/api/http/warnings.h"
+#include "node/manager/control/explain/moments.h"
 #include "node/shared/object/volume_mirror.h"
 
 #define COPY_BODY_FIELDS(X, S)                     \
@@ -10,10 +11,24 @@
 FIELDS_STRUCT(copy_body, COPY_BODY_FIELDS);
 FIELDS_DEFINE(copy_body, COPY_BODY_FIELDS);
 
+static int warn_of_moments(struct request *r, enum data_change change)
+{
+    struct str_list texts = { 0 };
+
+    return warnings_add_all(r, moments_warn(request_store(r), r->args[0], change, &texts), &texts,
+                            NULL);
+}
+
+static void commit(struct request *r, int rc, const struct id *move)
+{
+    request_commit(r, rc, MHD_HTTP_OK,
+                   json_pack("{s:s,s:O*}", "ID", move->text, "Warnings",
+                             json_array_size(r->warnings) > 0 ? r->warnings : NULL));
+}
+
 static void handle(struct request *r, enum copy_request what)
 {
     struct copy_body body = { 0 };
-    struct json_builder answer = { 0 };
     struct id move = { "" };
     struct admit a = { 0 };
     int rc;
@@ -23,8 +38,9 @@ static void handle(struct request *r, enum copy_request what)
     request_admit(r, &a);
     rc = admit_volume_copy(&a, what, r->args[0], body.node, body.interval, &move);
     fields_deinit(&copy_body_type, &body);
-    json_put_text(&answer, "ID", move.text);
-    request_commit(r, rc, MHD_HTTP_OK, json_built(&answer));
+    if (rc == 0 && what == REQUEST_FAILOVER)
+        rc = warn_of_moments(r, BEFORE_FAILOVER);
+    commit(r, rc, &move);
 }
 
 void handle_volume_move(struct request *r)
@@ -74,7 +90,7 @@ void handle_volume_adopt(struct request *r)
     request_admit(r, &a);
     rc = admit_volume_adopt(&a, r->args[0], body.source, body.node, &move);
     fields_deinit(&adopt_body_type, &body);
-    request_commit(r, rc, MHD_HTTP_OK, json_pack("{s:s}", "ID", move.text));
+    commit(r, rc < 0 ? rc : warn_of_moments(r, BEFORE_ADOPTION), &move);
 }
 
 static void reply_volume(struct request *r, const struct volume *v)

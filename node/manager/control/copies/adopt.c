@@ -3,7 +3,7 @@
  *     stopping -> installing -> handed over, in a new epoch
  *
  * Invariants:
- *   - The data that the claim had is set aside, and its standby copy is not refreshed.
+ *   - The data that the claim had is set aside, and its standby copy is not overwritten.
  *   - Installing ends only by the node's report or its removal: it may have exchanged the data already. */
 #include <errno.h>
 

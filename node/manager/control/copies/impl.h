@@ -7,16 +7,11 @@
 #include "node/manager/control/plan/due.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/volumes/claim.h"
+#include "node/manager/control/volumes/task_group.h"
 
 #define COPY_RETRY_NS          (60 * (int64_t)NS_PER_S)
 #define GIVE_WAY_NS            (300 * (int64_t)NS_PER_S) /* a copy or backup that waits longer has failed */
 #define DRAIN_FAILED_STOPS_MAX 5
-
-/* Volumes that move together, and the services that mount them. The plan's arena owns both lists. */
-struct group {
-    struct id *volumes, *services;
-    size_t count, service_count;
-};
 
 #define STAY 0 /* no machine enters the phase of that number by its own decision */
 
@@ -41,9 +36,6 @@ void copy_enter(struct plan *p, struct volume_copy *c, enum copy_phase phase);
 void copy_set_error(struct plan *p, char **error, const char *text);
 
 /* group.c */
-struct group group_by_tasks(struct plan *p, const struct volume *v);
-struct group group_by_tasks_anywhere(struct plan *p,
-                                     const struct volume *v); /* whatever their holders */
 /* The volumes whose refresh or job is in `set`; if that is none, `v` alone. */
 struct group group_by_set(struct plan *p, const struct volume *v, const struct volume_set *set);
 /* A new set for the group; none for a single volume. */
@@ -80,6 +72,7 @@ void standby_replace_lost(struct plan *p, const struct volume *v);
 void standby_forget_copy(struct plan *p, struct volume *v, const struct id *copy_id);
 void drain_volume(struct plan *p, const struct volume *v);
 void standby_return_to_former(struct plan *p, struct volume *v); /* `v` must have a former copy */
+void standby_leave_holder(struct plan *p, struct volume *v, const struct id *former);
 void standby_follow_holder(struct plan *p, struct volume *v, const struct id *former);
 
 /* backups.c */

@@ -104,18 +104,36 @@ int move_request(struct plan *p, const struct volume *v, const struct node *to, 
     return 0;
 }
 
-static int check_standby_on(const struct volume *v, const struct id *node, struct errmsg *why)
+static int check_own_copy(const struct volume *v, struct errmsg *why)
 {
     if (v->move != NULL)
         return errmsg_set(why, ERR_CONFLICT, "volume %s is being moved", v->name);
     if (v->standby == NULL || v->standby->taken_at == 0)
         return errmsg_set(why, ERR_CONFLICT, "volume %s has no complete standby copy", v->name);
-    if (node != NULL && !id_equal(&v->standby->copy.node_id, node))
+    return 0;
+}
+
+/* Another volume of the task. Without the scale of 0, a task would start on it while it is empty. */
+static int check_partner(const struct volume *v, const struct node *n, struct errmsg *why)
+{
+    if (v->standby == NULL || v->standby->taken_at == 0)
+        return errmsg_set(why, ERR_CONFLICT,
+                          "its task also mounts volume %s, which has no complete standby copy; "
+                          "bring its holder back, or %s",
+                          v->name,
+                          v->backup.good_at != 0
+                              ? "use its backup as docs/reference/volume-copies.md describes for "
+                                "an incomplete set"
+                              : "give up the data of that volume with `shoal volume unbind`, and "
+                                "repeat this command");
+    if (!id_equal(&v->standby->copy.node_id, &n->id))
         return errmsg_set(why, ERR_CONFLICT,
                           "its task also mounts volume %s, whose standby copy is on another node; "
-                          "unbind that volume first",
-                          v->name);
-    return 0;
+                          "bring its holder back, or scale the service to 0, run `shoal volume "
+                          "unbind %s`, `shoal volume failover %s` and `shoal volume move %s %s`, "
+                          "repeat this command, and only then scale up",
+                          v->name, v->name, v->name, v->name, node_name(n));
+    return check_own_copy(v, why);
 }
 
 int failover_request(struct plan *p, const struct volume *v, struct id *out_id, struct errmsg *why)
@@ -133,7 +151,7 @@ int failover_request(struct plan *p, const struct volume *v, struct id *out_id, 
         if (each->standby != NULL && !id_is_none(&each->standby->former.id))
             standby_return_to_former(p, each);
     v = plan_get_volume(p, &id);
-    if (check_no_install(p, &g, why) < 0 || check_standby_on(v, NULL, why) < 0)
+    if (check_no_install(p, &g, why) < 0 || check_own_copy(v, why) < 0)
         return ERR_CONFLICT;
     like.copy.node_id = v->standby->copy.node_id;
     if (id_equal(&like.copy.node_id, &v->node_id))
@@ -144,11 +162,12 @@ int failover_request(struct plan *p, const struct volume *v, struct id *out_id, 
         return errmsg_set(why, ERR_CONFLICT,
                           "its holder %s is not down; `shoal volume move` loses no data",
                           node_name(holder));
-    for (size_t i = 1; i < g.count; i++)
-        if (check_standby_on(plan_get_volume(p, &g.volumes[i]), &like.copy.node_id, why) < 0)
-            return ERR_CONFLICT;
     if (check_target(p, &g, plan_get_node(p, &like.copy.node_id), why) < 0)
         return ERR_CONFLICT;
+    for (size_t i = 1; i < g.count; i++)
+        if (check_partner(plan_get_volume(p, &g.volumes[i]), plan_get_node(p, &like.copy.node_id),
+                          why) < 0)
+            return ERR_CONFLICT;
     *out_id = move_begin(p, &g, &like);
     return 0;
 }
@@ -188,7 +207,9 @@ static void hand_over(struct plan *p, struct volume *v)
     if (continues)
         add_ancestor(p, v, &ancestors);
     str_list_clear(&ancestors);
-    if (!volume_is_adopting(v))
+    if (volume_is_adopting(v))
+        standby_leave_holder(p, v, &former);
+    else
         standby_follow_holder(p, v, &former);
 }
 

@@ -15,6 +15,7 @@
 #include "base/err.h"
 #include "node/manager/control/copies/impl.h"
 #include "node/manager/control/volumes/claim.h"
+#include "node/manager/control/volumes/recovery.h"
 
 #define LOST_AFTER_NS (1800 * (int64_t)NS_PER_S) /* longer than a reboot takes */
 
@@ -135,6 +136,18 @@ void standby_follow_holder(struct plan *p, struct volume *v, const struct id *fo
     v->standby->copy.epoch = v->epoch;
 }
 
+/* The copies are of other data, so none is discarded: their nodes keep them as volumes. */
+void standby_leave_holder(struct plan *p, struct volume *v, const struct id *former)
+{
+    if (v->standby == NULL || !id_equal(&v->standby->copy.node_id, &v->node_id))
+        return;
+    v->standby->former = (struct former_standby){ 0 };
+    start_over(p, v, former);
+    if (id_is_none(former) || id_equal(former, &v->node_id))
+        v->standby->copy.node_id = fresh_id(p); /* it is replaced like a removed node */
+    v->standby->copy.epoch = v->epoch;
+}
+
 /* --- A copy or a node that is lost */
 
 /* The next copy has another id, so the node keeps whatever it has under this one. */
@@ -211,18 +224,22 @@ void standby_replace_lost(struct plan *p, const struct volume *seen)
 static int check_standby(const struct plan *p, const struct volume *v, struct errmsg *why)
 {
     const struct volume_copy *c = &v->standby->copy;
+    char again[STANDBY_ARGUMENTS_MAX];
 
+    standby_arguments(p->store, v, v, again);
     if (plan_get_node(p, &c->node_id) == NULL) /* then there is no copy to speak of */
         return check_copies(NULL, why);
     if (v->state == VOLUME_UNBOUND || v->state == VOLUME_MISSING)
         return errmsg_set(why, ERR_CONFLICT,
                           "the data of which it is a copy was abandoned or is missing; use `shoal "
-                          "volume failover`, or overwrite the copy with `shoal volume standby`");
+                          "volume failover`, or overwrite the copy with `shoal volume standby %s`",
+                          again);
     if (c->epoch != v->epoch)
         return errmsg_set(
             why, ERR_CONFLICT,
             "it keeps the data from before the volume was restored or replaced; `shoal "
-            "volume standby` overwrites it with the present data");
+            "volume standby %s` overwrites it with the present data",
+            again);
     if (check_copies(plan_get_node(p, &c->node_id), why) < 0)
         return ERR_CONFLICT;
     return check_copies(plan_get_node(p, &v->node_id), why);

@@ -241,6 +241,8 @@
     F(FINDING_MIRROR_MENDED, "volume_mirror", SEVERITY_WARNING, \
       "The weekly comparison has found the two copies to differ.", \
       "check the disks and the memory of both nodes, and let the application verify its data") \
+    F(FINDING_STANDBY_APART, "volume_standby", SEVERITY_WARNING, \
+      "A standby node lacks one of a task's volumes.", "run `shoal volume standby {ARGUMENTS}`") \
     F(FINDING_TWO_WRITERS, "volume_writers", SEVERITY_WARNING, \
       "An update would run two tasks on one volume.", TO_STOP_FIRST) \
     F(FINDING_BACKUP_AGE, "volume_backup", SEVERITY_NOTE, "Gives the age of a backup.", \

@@ -10,6 +10,7 @@
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/needs.h"
 #include "node/manager/control/volumes/recovery.h"
+#include "node/manager/control/volumes/task_group.h"
 #include "node/shared/object/volume_mirror.h"
 
 bool node_holds_volumes(const struct store *s, const struct id *node)
@@ -107,6 +108,8 @@ static void check_copies(const struct store *s, const struct node *n, struct clu
             node_copy(n, name) == NULL || is_former_self(n, v) ||
             (volume_is_mirrored(v) && id_equal(&v->mirror->set.mirror.node_id, &n->id)))
             continue;
+        if (is_safe_on_holder(s, v) && (node_is_down(n) || volume_has_leftover_on(v, &n->id)))
+            continue; /* it cannot be removed now, or is about to get another name */
         finding_add_with(out,
                          is_safe_on_holder(s, v)   ? FINDING_VOLUME_COPY
                          : all->items[i].size == 0 ? FINDING_EMPTY_COPY
@@ -136,6 +139,40 @@ static void check_kept_copies(const struct store *s, const struct node *n,
     }
 }
 
+/* Only the first protected volume by name reports, so that all advice for a set names one node. */
+static void check_standby_set(const struct store *s, const struct volume *v,
+                              struct cluster_health *out)
+{
+    char arguments[STANDBY_ARGUMENTS_MAX];
+    struct group g;
+    struct plan p;
+
+    plan_init(&p, s, (struct control_time){ 0 }, NULL);
+    g = group_by_tasks(&p, v);
+    for (size_t i = 1; i < g.count; i++) {
+        const struct volume *other = store_volume(s, &g.volumes[i]);
+
+        if (other->standby != NULL && strcmp(other->name, v->name) < 0)
+            g.count = 0;
+    }
+    for (size_t i = 1; i < g.count; i++) {
+        const struct volume *other = store_volume(s, &g.volumes[i]);
+
+        if (other->standby != NULL &&
+            id_equal(&other->standby->copy.node_id, &v->standby->copy.node_id))
+            continue;
+        standby_arguments(s, other, v, arguments);
+        finding_add_with(
+            out, FINDING_STANDBY_APART, &other->id, PARTICULARS(arguments),
+            "volume %s cannot fail over to its standby copy: its task also mounts volume %s, %s",
+            v->name, other->name,
+            other->standby == NULL ? "which has none" : "whose copy is on another node");
+    }
+    if (p.err < 0)
+        out->err = p.err;
+    plan_deinit(&p);
+}
+
 static bool starts_first(const struct service_spec *spec)
 {
     struct port_list ports =
@@ -163,10 +200,15 @@ static int describe_writers(const struct store *s, const struct service_spec *sp
         const struct wanted_volume *w = &all.items[i];
 
         if (!w->is_read_only && !w->is_shared && !w->is_cache)
-            errmsg_set(out, 0,
-                       "with start-first, the old and the new task both write to volume %s, which "
-                       "can corrupt a database",
-                       w->name);
+            errmsg_set(
+                out, 0,
+                "with start-first%s, the old and the new task both write to volume %s, which "
+                "can corrupt a database",
+                spec->rollback == NULL || spec->rollback->order != ORDER_START_FIRST ? ""
+                : spec->update != NULL && spec->update->order == ORDER_START_FIRST
+                    ? " for updates and rollbacks"
+                    : " for rollbacks",
+                w->name);
     }
     rc = p.err;
     plan_deinit(&p);
@@ -215,6 +257,9 @@ int health_check_volumes(const struct store *s, wall_ns now, struct cluster_heal
                              PARTICULARS(v->name),
                              "the standby copy of volume %s is not refreshed: %.600s", v->name,
                              v->standby->copy.error);
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
+        if (v->standby != NULL && v->state == VOLUME_BOUND && !volume_is_lost(s, v))
+            check_standby_set(s, v, out);
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
         check_copies(s, n, out);
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n)

@@ -11,6 +11,7 @@
 #include "base/err.h"
 #include "base/text/parse.h"
 #include "node/manager/control/explain/explain.h"
+#include "node/manager/control/explain/moments.h"
 #include "node/manager/control/keys/gossip_key.h"
 #include "node/manager/control/maintenance/request.h"
 #include "node/manager/control/plan/nodes.h"
@@ -160,6 +161,15 @@ static int derive_backup(struct walk *w, const struct object *o, struct operatio
         shown.backup.last_job_error = backup_error_outline(shown.backup.last_job_error, job_error);
     }
     return operation_of_backup(op, &shown);
+}
+
+static int derive_restore(struct walk *w, const struct object *o, struct operation *op)
+{
+    int rc = derive_backup(w, o, op);
+
+    return rc < 0 || w->is_listing || op->state != OUTCOME_DONE
+               ? rc
+               : moments_warn(w->store, object_volume(o)->name, AFTER_RESTORE, &op->details);
 }
 
 /* --- Drains. All are examined together, so that each volume and service is looked at only once. */
@@ -320,7 +330,7 @@ static const struct kind {
     [OPERATION_STANDBY] = { OBJECT_VOLUME, ACCESS_READ, derive_standby },
     [OPERATION_MIRROR] = { OBJECT_VOLUME, ACCESS_READ, derive_mirror },
     [OPERATION_BACKUP] = { OBJECT_VOLUME, ACCESS_READ, derive_backup },
-    [OPERATION_RESTORE] = { OBJECT_VOLUME, ACCESS_READ, derive_backup },
+    [OPERATION_RESTORE] = { OBJECT_VOLUME, ACCESS_READ, derive_restore },
     [OPERATION_DRAIN] = { OBJECT_NODE, ACCESS_READ, derive_drain },
     [OPERATION_UPGRADE] = { OBJECT_CLUSTER, ACCESS_ADMIN, derive_maintenance },
     [OPERATION_REBOOT] = { OBJECT_CLUSTER, ACCESS_ADMIN, derive_maintenance },

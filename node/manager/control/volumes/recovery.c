@@ -5,6 +5,7 @@
 
 #include "base/time/time_text.h"
 #include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/volumes/task_group.h"
 #include "node/shared/object/volume_mirror.h"
 
 #define WHEN_MAX 64
@@ -22,15 +23,30 @@ const char *volume_restore_option(const struct store *s, const struct volume *v)
     return v->state != VOLUME_MISSING && store_node(s, &v->node_id) != NULL ? "--replace " : "";
 }
 
-/* The time of the copy that a failover would use; 0: there is none. */
-static wall_ns failover_time(const struct store *s, const struct volume *v)
+void standby_arguments(const struct store *s, const struct volume *v, const struct volume *like,
+                       char out[STANDBY_ARGUMENTS_MAX])
+{
+    const struct node *n = store_node(s, &like->standby->copy.node_id);
+    char every[DURATION_TEXT_MAX];
+
+    duration_format((v->standby != NULL ? v : like)->standby->interval, every);
+    (void)snprintf(out, STANDBY_ARGUMENTS_MAX, "--every %s %.253s %.64s", every, v->name,
+                   n == NULL || id_equal(&n->id, &v->node_id) ? "NODE" : node_name(n));
+}
+
+static const struct id *failover_node(const struct volume_standby *standby)
+{
+    return standby->taken_at != 0 ? &standby->copy.node_id : &standby->former.node_id;
+}
+
+wall_ns failover_time(const struct store *s, const struct volume *v)
 {
     const struct volume_standby *standby = v->standby;
     const struct node *n;
 
     if (standby == NULL)
         return 0;
-    n = store_node(s, standby->taken_at != 0 ? &standby->copy.node_id : &standby->former.node_id);
+    n = store_node(s, failover_node(standby));
     if (n == NULL || n->status.state != NODE_READY || id_equal(&n->id, &v->node_id))
         return 0;
     return standby->taken_at != 0 ? standby->taken_at : standby->former.taken_at;
@@ -43,6 +59,27 @@ bool volume_prefers_mirror(const struct store *s, const struct volume *v)
 
     return n != NULL && n->status.state == NODE_READY &&
            (m->set.is_in_sync || (m->of_mirror.is_whole && m->alone_since > failover_time(s, v)));
+}
+
+/* Whether the other volumes of its tasks have their copies on the node of its own. */
+static bool is_set_whole(const struct store *s, const struct volume *v)
+{
+    bool is_whole = true;
+    struct group g;
+    struct plan p;
+
+    if (store_volume(s, &v->id) == NULL) /* a claim that is only planned */
+        return true;
+    plan_init(&p, s, (struct control_time){ 0 }, NULL);
+    g = group_by_tasks(&p, v);
+    for (size_t i = 1; i < g.count && is_whole; i++) {
+        const struct volume *other = store_volume(s, &g.volumes[i]);
+
+        is_whole = other->standby != NULL &&
+                   id_equal(failover_node(other->standby), failover_node(v->standby));
+    }
+    plan_deinit(&p);
+    return is_whole;
 }
 
 static const char *when(wall_ns taken, wall_ns now, char out[WHEN_MAX])
@@ -72,6 +109,11 @@ void volume_recovery_text(const struct store *s, const struct volume *v, wall_ns
             out, RECOVERY_TEXT_MAX, "use its mirror%s%s: `shoal volume failover %.253s`, or ",
             v->mirror->set.is_in_sync ? "" : " of ",
             v->mirror->set.is_in_sync ? "" : when(v->mirror->alone_since, now, text), v->name);
+    else if (failover_time(s, v) != 0 && !is_set_whole(s, v))
+        len = (size_t)snprintf(out, RECOVERY_TEXT_MAX,
+                               "use the standby copy of %s as docs/reference/volume-copies.md "
+                               "describes for an incomplete set, or ",
+                               when(failover_time(s, v), now, text));
     else if (failover_time(s, v) != 0)
         len = (size_t)snprintf(out, RECOVERY_TEXT_MAX,
                                "use the standby copy of %s: `shoal volume failover %.253s`, or ",

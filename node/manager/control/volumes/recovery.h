@@ -13,6 +13,15 @@ bool volume_is_lost(const struct store *s, const struct volume *v);
 /* "--replace " where a restore needs it: a holder that is only down still has the data. Else "". */
 const char *volume_restore_option(const struct store *s, const struct volume *v);
 
+/* The arguments of `shoal volume standby` that put the copy of `v` on the standby node of `like`, which may
+ * be `v`. They keep its interval, if it has one. */
+#define STANDBY_ARGUMENTS_MAX 384
+void standby_arguments(const struct store *s, const struct volume *v, const struct volume *like,
+                       char out[STANDBY_ARGUMENTS_MAX]);
+
+/* The time of the standby copy that a failover would use; 0: there is none. */
+wall_ns failover_time(const struct store *s, const struct volume *v);
+
 /* The failover and the restore that are possible, each followed by ", or "; else "". With `now` 0 it has
  * times instead of ages, for a text that is stored. */
 void volume_recovery_text(const struct store *s, const struct volume *v, wall_ns now,

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# image.sh postgres|redis|etcd FILE: makes the image example-NAME:1 of Debian's packages, as an archive
+# image.sh postgres|sqlite|redis|etcd FILE: makes the image example-NAME:1 of Debian's packages, as an archive
 # for `shoal chaos lab --image`. Needs root and busybox-static; installs nothing.
 set -euo pipefail
 name=${1:-} out=$(realpath -m "${2:-images.tar}")
@@ -7,12 +7,13 @@ case $name in
 postgres)
     version=$(apt-cache depends postgresql | sed -n 's/.*Depends: postgresql-\([0-9]*\)$/\1/p')
     packages="postgresql-$version postgresql-client-$version"
-    programs=$(echo "usr/lib/postgresql/$version/bin/"{postgres,initdb,psql})
-    files=$(echo "usr/share/postgresql/$version" "usr/lib/postgresql/$version/lib/"{plpgsql,dict_snowball}.so)
+    programs=$(echo "usr/lib/postgresql/$version/bin/"{postgres,initdb,psql,pg_amcheck})
+    files=$(echo "usr/share/postgresql/$version" "usr/lib/postgresql/$version/lib/"{plpgsql,dict_snowball,amcheck}.so)
     ;;
+sqlite) packages=sqlite3 programs=usr/bin/sqlite3 files= ;;
 redis) packages="redis-server redis-tools" programs=$(echo usr/bin/redis-{server,check-rdb,cli}) files= ;;
 etcd) packages="etcd-server etcd-client" programs=$(echo usr/bin/etcd{,ctl}) files= ;;
-*) echo "usage: $0 postgres|redis|etcd FILE" >&2 && exit 2 ;;
+*) echo "usage: $0 postgres|sqlite|redis|etcd FILE" >&2 && exit 2 ;;
 esac
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT

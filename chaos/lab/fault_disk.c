@@ -1,7 +1,8 @@
-/* chaos/lab/fault_disk.c - Disks that are full, read-only, old or damaged. */
+/* chaos/lab/fault_disk.c - Disks that are full, read-only, old or damaged, and the check of their images. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -227,10 +228,61 @@ static int damage_begin(struct guard *g)
     return rc;
 }
 
-static int damage_end(struct guard *g)
+static int power_on(struct guard *g)
 {
     g->machine->power_from = 0;
     return 0;
 }
 
-const struct fault_work work_damage = { .begin = damage_begin, .end = damage_end };
+const struct fault_work work_damage = { .begin = damage_begin, .end = power_on };
+
+/* --- fsck: of a copy of each image, because replaying the journal writes to it */
+
+enum { TOOL_MS = 600000 };
+
+static int run_tool(struct guard *g, const char *const *argv)
+{
+    struct buf output;
+    int status = 0, rc;
+
+    buf_init(&output, 64 * KIB);
+    rc = process_run(argv, NULL, -1, TOOL_MS, &output, &status);
+    if (rc < 0) {
+        errmsg_system(&g->why, rc, "cannot run %s", argv[0]);
+    } else if (status != 0) {
+        IGNORE(write(STDERR_FILENO, output.ptr, output.len)); /* too long for a report */
+        rc = errmsg_set(&g->why, -EIO, "`%s %s` of an image exited with status %d", argv[0],
+                        argv[1], WEXITSTATUS(status));
+    }
+    buf_deinit(&output);
+    return rc;
+}
+
+static int fsck_image(struct guard *g, const char *image)
+{
+    const struct path own = node_path(g, "image");
+    int rc = run_tool(g, (const char *[]){ "cp", "--sparse=always", image, own.text, NULL });
+
+    if (rc == 0)
+        rc = run_tool(g, (const char *[]){ "e2fsck", "-pEjournal_only", own.text, NULL });
+    if (rc == 0)
+        rc = run_tool(g, (const char *[]){ "e2fsck", "-fn", own.text, NULL });
+    (void)unlink(own.text);
+    return rc;
+}
+
+static int fsck_begin(struct guard *g)
+{
+    const struct path pattern = node_path(g, LAB_VOLUMES "/.mirrors/*/image");
+    glob_t images = { 0 };
+    int rc = power_off(g);
+
+    if (rc == 0 && glob(pattern.text, 0, NULL, &images) != 0) /* NOLINT(concurrency-mt-unsafe) */
+        rc = errmsg_set(&g->why, -ENOENT, "the node has no copy of a mirrored volume");
+    for (size_t i = 0; i < images.gl_pathc && rc == 0; i++)
+        rc = fsck_image(g, images.gl_pathv[i]);
+    globfree(&images);
+    return rc;
+}
+
+const struct fault_work work_fsck = { .begin = fsck_begin, .end = power_on };

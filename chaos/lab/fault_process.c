@@ -1,11 +1,14 @@
 /* chaos/lab/fault_process.c - Faults of processes: killed, stopped, paused, starved. */
 #include <signal.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
 #include "base/err.h"
 #include "base/sys/clock.h"
+#include "base/sys/file.h"
+#include "base/text/parse.h"
 #include "chaos/lab/guard.h"
 #include "chaos/lab/machine.h"
 
@@ -137,6 +140,36 @@ static int kill_task_begin(struct guard *g)
 }
 
 const struct fault_work work_kill_task = { .begin = kill_task_begin };
+
+/* --- kill-mirror: in the machine, whose /proc has only its own processes */
+
+static int kill_if_mirror(void *count, UNUSED int dir_fd, const char *name)
+{
+    char program[32];
+    uint64_t pid;
+
+    if (parse_uint(name, 1, INT32_MAX, &pid) &&
+        file_read_text(path_of("/proc/%s/comm", name).text, program, sizeof(program)) >= 0 &&
+        strcmp(program, "shoal-mirror\n") == 0)
+        *(size_t *)count += kill((pid_t)pid, SIGKILL) == 0;
+    return 0;
+}
+
+static int kill_mirrors(UNUSED void *ctx)
+{
+    size_t count = 0;
+
+    return dir_each("/proc", kill_if_mirror, &count) < 0 || count == 0 ? -ESRCH : 0;
+}
+
+static int kill_mirror_begin(struct guard *g)
+{
+    return machine_run(g->machine->process_one, kill_mirrors, NULL) < 0
+               ? errmsg_set(&g->why, -ESRCH, "no shoal-mirror runs on the node")
+               : 0;
+}
+
+const struct fault_work work_kill_mirror = { .begin = kill_mirror_begin };
 
 /* --- cpu: stands still for a part of every 50 ms */
 

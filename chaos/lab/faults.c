@@ -239,13 +239,28 @@ static bool is_down_by_other(const struct lab *lab, const struct lab_order *o)
     return false;
 }
 
+/* An earlier fault can leave a node without its daemon or shoal-mirror for some seconds. */
+static bool may_miss(const struct lab *lab, const struct lab_order *o)
+{
+    bool is_random = lab->scenario->phases[lab->record->faults[o->fault].phase].random_for != 0;
+
+    return (is_random && (o->kind == FAULT_KILL || o->kind == FAULT_KILL_MIRROR)) ||
+           (o->hurts && is_down_by_other(lab, o));
+}
+
 static void on_fault_event(struct lab *lab, const struct event *e)
 {
     struct lab_order *o = &lab->orders[e->order % LAB_ORDERS_MAX];
 
-    if (e->kind == EVENT_FAILED) {
+    if (e->kind == EVENT_BEGAN && o->kind == FAULT_POWER)
+        lab->record->faults[o->fault].powerless = e->at;
+    if (e->kind == EVENT_BEGAN && o->kind == FAULT_FSCK)
+        record_checked(lab->record, RULE_FSCK, "h%zu", o->node + 1);
+    if (e->kind == EVENT_FAILED && o->kind == FAULT_FSCK) {
+        record_finding(lab->record, RULE_FSCK, e->at, "h%zu: %s", o->node + 1, e->text);
+    } else if (e->kind == EVENT_FAILED) {
         note_failure(lab, o->fault, e->text);
-        if (!o->hurts || !is_down_by_other(lab, o))
+        if (!may_miss(lab, o))
             lab->record->incomplete = true; /* what held was not put to the test */
     }
     if (e->kind != EVENT_ENDED)

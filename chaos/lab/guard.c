@@ -36,6 +36,8 @@ static const struct fault_work *const works[FAULT_KIND_COUNT] = {
     [FAULT_SCALE] = &work_remote,
     [FAULT_DISK_HANG] = &work_preload,
     [FAULT_DISK_READ_ONLY] = &work_read_only,
+    [FAULT_KILL_MIRROR] = &work_kill_mirror,
+    [FAULT_FSCK] = &work_fsck,
 };
 
 static volatile sig_atomic_t asked_to_end;

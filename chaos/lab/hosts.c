@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/sys/clock.h"
+#include "base/sys/file.h"
 #include "base/sys/process.h"
 #include "base/text/parse.h"
 #include "chaos/lab/api.h"
@@ -122,6 +123,17 @@ static bool is_made_unclaimed(const struct lab *lab, size_t node, const char *na
     return is_so;
 }
 
+static bool is_mirrored(const struct lab *lab, size_t node, const char *name)
+{
+    char volumes[LAB_PATH_MAX + 32];
+    struct stat st;
+
+    (void)lab_path(&lab->dir, node, LAB_VOLUMES, volumes, sizeof(volumes));
+    return lstat(path_of("/proc/%d/root%s/%s/mirrored", (int)keeper_pid(lab->keeper), volumes, name)
+                     .text,
+                 &st) == 0;
+}
+
 static void take_volumes(const struct lab *lab, const json_t *mounts,
                          const struct host_container *c, struct record_run *run)
 {
@@ -134,6 +146,7 @@ static void take_volumes(const struct lab *lab, const json_t *mounts,
         run->volume_count++;
         (void)snprintf(v->name, sizeof(v->name), "%s", api_text(m, "Name"));
         (void)snprintf(v->target, sizeof(v->target), "%s", api_text(m, "Destination"));
+        v->is_mirrored = is_mirrored(lab, run->node, v->name);
         look_at_volume(lab, c, v, true);
         v->is_unclaimed = is_made_unclaimed(lab, run->node, v->name);
     }
@@ -261,9 +274,12 @@ static void follow(struct lab *lab, struct host_container *c)
     run = &lab->record->runs[c->run];
     if (alive)
         run->seen = now;
-    for (size_t i = 0; alive && i < run->volume_count; i++)
-        if (!run->volumes[i].was_written)
-            look_at_volume(lab, c, &run->volumes[i], false);
+    for (size_t i = 0; alive && i < run->volume_count; i++) {
+        struct record_volume *v = &run->volumes[i];
+
+        if (v->is_mirrored ? !v->has_data : !v->was_written) /* a fault can make its reads wait */
+            look_at_volume(lab, c, v, false);
+    }
     if (!alive)
         c->pid = 0;
     (void)pthread_mutex_unlock(&lab->lock);

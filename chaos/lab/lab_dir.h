@@ -12,6 +12,8 @@
 
 enum { LAB_PATH_MAX = 128 };
 
+#define LAB_VOLUMES "state/runtime/volumes" /* in a node's folder */
+
 struct lab_dir {
     char path[LAB_PATH_MAX]; /* /tmp/shoal-lab.XXXXXX */
     char group[64];          /* name of its control groups, below the root of each hierarchy */

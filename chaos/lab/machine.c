@@ -32,7 +32,12 @@ static void be_process_one(size_t node, int ready)
         mount("proc", "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL) < 0)
         _exit(1);
     (void)close(ready); /* tells the parent */
-    for (;;)            /* whose parents are gone are its children */
+    /* The kernel kills the others only after process 1 has left its mounts. As their last user it
+     * would unmount a mirrored volume, and wait for a process that stands still. */
+    if (fork() == 0)
+        for (;;)
+            (void)pause();
+    for (;;) /* whose parents are gone are its children */
         if (waitpid(-1, NULL, 0) < 0)
             (void)usleep(100000);
 }

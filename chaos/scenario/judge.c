@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/time/time_text.h"
 #include "chaos/scenario/linear.h"
@@ -273,6 +274,53 @@ void summarize(const struct record *r, size_t probe, mono_ns from, mono_ns to,
         find_outage(answered, out->ok, from, to, out);
     free(took);
     free(answered);
+}
+
+enum { SEEN_LAG_S = 2, QUIET_S = 5 };
+
+static bool ends_task(const struct record *r, const struct record_fault *f, const char *service)
+{
+    for (const struct record_run *run = r->runs; run < r->runs + r->run_count; run++)
+        if (f->nodes >> run->node & 1 && run->began <= f->powerless &&
+            run->seen + SEEN_LAG_S * NS_PER_S >= f->began &&
+            strcmp(service_title(r, run->service), service) == 0)
+            return true;
+    return false;
+}
+
+static bool is_single(const struct record *r, const struct record_fault *f, mono_ns until)
+{
+    for (const struct record_fault *o = r->faults; o < r->faults + r->fault_count; o++)
+        if (o != f && o->hurts && o->failure[0] == '\0' && o->began < until &&
+            (o->ended == 0 || o->ended + QUIET_S * NS_PER_S > f->began))
+            return false;
+    return (f->nodes & (f->nodes - 1)) == 0;
+}
+
+void summarize_gaps(const struct record *r, size_t probe, bool only_single, struct gap_summary *out)
+{
+    mono_ns *gaps = calloc(r->fault_count + 1, sizeof(*gaps));
+
+    *out = (struct gap_summary){ 0 };
+    for (size_t i = 0; gaps != NULL && i < r->fault_count; i++) {
+        const struct record_fault *f = &r->faults[i];
+        mono_ns next = r->ended;
+
+        if (f->powerless == 0 || !ends_task(r, f, r->scenario->probes[probe].target))
+            continue;
+        for (const struct record_op *op = r->ops; op < r->ops + r->op_count; op++)
+            if (op->probe == probe && op->outcome == ANSWER_OK && op->called >= f->powerless)
+                next = MIN(next, op->returned);
+        if (!only_single || is_single(r, f, next))
+            gaps[out->count++] = next - f->began;
+    }
+    if (out->count > 0) {
+        qsort(gaps, out->count, sizeof(*gaps), compare_times);
+        out->median = gaps[out->count / 2];
+        out->p95 = gaps[out->count * 95 / 100];
+        out->longest = gaps[out->count - 1];
+    }
+    free(gaps);
 }
 
 static void judge_outage(struct record *r, const char *title, const struct probe_summary *s,

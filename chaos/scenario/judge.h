@@ -40,6 +40,15 @@ struct probe_summary {
 void summarize(const struct record *r, size_t probe, mono_ns from, mono_ns to,
                struct probe_summary *out);
 
+struct gap_summary {
+    size_t count;
+    mono_ns median, p95, longest;
+};
+/* From each loss of power under a task of the probe's service to the next acknowledged write, or to the
+ * end of the run. `only_single`: of one node, with no other fault meanwhile or just before. */
+void summarize_gaps(const struct record *r, size_t probe, bool only_single,
+                    struct gap_summary *out);
+
 /* "350 ms", "4.2 s", "3 min 5 s"; "-" for 0. */
 const char *time_text(mono_ns t, char out[24]);
 

@@ -85,6 +85,8 @@ static bool is_exclusive(const struct record *r, const struct record_run *old,
         return false;
     if (old->node == next->node)
         return !old->starts_first && !next->starts_first;
+    if (v->is_mirrored && was_out_of_reach(r, old->node, next->began, MIN(old->seen, next->seen)))
+        return false; /* it runs on, but can acknowledge nothing */
     return is_claimed(old, v) && is_claimed(next, same) && !was_given_up(r, old, next);
 }
 
@@ -131,7 +133,7 @@ static void judge_start(struct record *r, const struct record_run *next,
         holder = is_claimed(old, had) ? old : NULL;
         if (old->node == next->node)
             outdated = 0;
-        else if (had->was_written)
+        else if (had->was_written && !had->is_mirrored) /* a failover drops unflushed writes */
             outdated = old->began;
     }
     /* On the holder itself, files may have been replaced just after the start. */
@@ -172,8 +174,8 @@ void judge_runs(struct record *r)
     if (tasks > 0)
         record_checked(r, RULE_TASKS, "containers seen on the hosts: %zu", tasks);
     if (excused > 0)
-        record_checked(r, RULE_TASKS, "without a claimed volume and out of reach, so allowed: %zu",
-                       excused);
+        record_checked(r, RULE_TASKS,
+                       "out of reach and without a claimed plain volume, so allowed: %zu", excused);
     if (writers > 0)
         record_checked(r, RULE_VOLUME_WRITER, "containers with a volume: %zu", writers);
     if (restarts > 0)

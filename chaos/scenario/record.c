@@ -53,6 +53,8 @@ static const struct {
                             "no task with a claimed volume was replaced" },
     [RULE_HEALTH] = { "health", "doctor and /health notice when requests fail for long",
                       "no requests failed for 20 s" },
+    [RULE_FSCK] = { "fsck", "the file systems of mirrored volumes have no errors",
+                    "needs 'fsck NODES'" },
 };
 
 const char *rule_needs(enum rule r)

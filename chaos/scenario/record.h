@@ -50,6 +50,7 @@ struct record_fault {
     uint64_t nodes; /* bit per node */
     unsigned phase;
     mono_ns began, ended; /* 0 = not yet */
+    mono_ns powerless;    /* from then on its nodes were off; 0 = it is no loss of power */
     char text[SCENARIO_LINE_MAX], failure[160];
     bool hurts;      /* it can put its nodes out of reach */
     bool is_command; /* of the user, and no fault */
@@ -78,6 +79,7 @@ enum rule {
     RULE_VOLUME_WRITER, /* a task and its successor do not have a volume at the same time */
     RULE_VOLUME_EMPTY,  /* no successor starts without the volume's data */
     RULE_HEALTH,        /* doctor and /health notice when requests fail for long */
+    RULE_FSCK,          /* the images of mirrored volumes have no errors */
     RULE_COUNT
 };
 const char *rule_name(enum rule r);
@@ -103,7 +105,8 @@ struct record_volume { /* that a container may write to */
     bool had_data, has_data; /* files that are not the image's: at the start; at any time */
     bool was_written;        /* since the start */
     bool is_unclaimed;       /* tasks need not stay with it: docs/guides/volumes.md */
-    mono_ns filled;          /* the last change on this node before the start */
+    bool is_mirrored;
+    mono_ns filled; /* the last change on this node before the start */
 };
 
 /* A container of a task, as its host shows it. Runs are recorded in the order of `began`. */

@@ -101,6 +101,20 @@ static void put_clients(const struct record *r, struct buf *out)
     }
 }
 
+static void put_gaps(const struct record *r, size_t probe, bool only_single, struct buf *out)
+{
+    char median[24], p95[24], longest[24];
+    struct gap_summary s;
+
+    summarize_gaps(r, probe, only_single, &s);
+    if (s.count > 0)
+        buf_putf(
+            out,
+            "    from a power loss%s to the next write (%zu): median %s, 95%% %s, longest %s\n",
+            only_single ? " with no other fault" : "", s.count, time_text(s.median, median),
+            time_text(s.p95, p95), time_text(s.longest, longest));
+}
+
 static void put_values(const struct record *r, struct buf *out)
 {
     for (size_t i = 0; i < r->scenario->probe_count; i++) {
@@ -115,6 +129,8 @@ static void put_values(const struct record *r, struct buf *out)
                      v->duplicated);
         else
             buf_put_str(out, "not listed at the end\n");
+        put_gaps(r, i, /*only_single=*/false, out);
+        put_gaps(r, i, /*only_single=*/true, out);
     }
 }
 

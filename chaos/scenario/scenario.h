@@ -60,6 +60,7 @@ enum {
     X(RENUMBER, "renumber", 0, "the node has another address")                                    \
     X(KILL_TASK, "kill-task", FAULT_SERVICE | FAULT_SIMULATED | FAULT_BRIEF,                      \
       "the container of one task is killed")                                                      \
+    X(KILL_MIRROR, "kill-mirror", FAULT_BRIEF, "the processes of mirrored volumes are killed")    \
     X(DISK_FULL, "disk-full", 0, "no space is left for the node's state")                         \
     X(DISK_SLOW, "disk-slow", 0, "every flush to disk takes longer")                              \
     X(DISK_ERROR, "disk-error", 0, "writes to the node's state fail")                             \
@@ -68,6 +69,7 @@ enum {
       "the disk is read-only, and the node reboots at the end")                                   \
     X(OLD_DISK, "old-disk", FAULT_BRIEF, "the node restarts with its first state")                \
     X(DAMAGE, "damage", FAULT_BRIEF, "the node restarts with flipped bits in its log")            \
+    X(FSCK, "fsck", FAULT_BRIEF, "the node is off while its mirrored volumes are checked")        \
     X(CLOCK, "clock", 0, "the node's clock jumps, or runs at another speed")                      \
     X(CPU, "cpu", 0, "the daemon gets only a share of a processor")                               \
     X(MEMORY, "memory", 0, "the daemon can allocate only so much more memory")                    \

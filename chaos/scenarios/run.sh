@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs scenarios one after the other: run.sh [PATTERN]. Reports go to build/chaos, a table to its
 # results.md, and with REWRITE=1 into docs/benchmarks/faults.md. `everything` and `*-endure` take long:
-# they run only by their full name.
+# they run only by their full name. MINUTES sets the length of random phases, and SEED their faults.
 set -u
 : "${SHOAL_BUILD:?build directory}"
 scenarios=$(cd "$(dirname "$0")" && pwd)
@@ -42,7 +42,14 @@ for name in $names; do
     printf '[%d/%d, %s] %s ' "$number" "$count" "$left" "$name"
     folder=$(dirname "$scenarios"/*/"$name.txt")
     [ ! -e "$folder/files/$name.sh" ] || bash "$folder/files/$name.sh" # makes what it needs
-    "$SHOAL_BUILD/shoal" chaos lab --quiet --seed "${SEED:-1}" --report "$out/$name.html" \
+    if [ -n "${MINUTES:-}" ]; then
+        timed=$scenarios/../../build/chaos/timed # as deep as the original, for its relative paths
+        mkdir -p "$timed"
+        ln -sfn "$folder/files" "$timed/files"
+        sed "s/^random [^ ]*/random ${MINUTES}m/" "$folder/$name.txt" >"$timed/$name.txt"
+        folder=$timed
+    fi
+    "$SHOAL_BUILD/shoal" chaos lab --quiet --seed "${SEED:-1}" --logs "$out/$name.logs" --report "$out/$name.html" \
         --report "$out/$name.json" --report "$out/$name.xml" "$folder/$name.txt" >"$out/$name.txt" 2>&1
     status=$?
     [ $status != 130 ] || exit 130
@@ -53,6 +60,7 @@ for name in $names; do
         echo "FAILED: $out/$name.html"
         sed -n '/^shoal:\|^      not done:\|^  INCOMPLETE/p; /^  BROKEN/,/^  ok\|^$/{/^  ok\|^$/!p}' "$out/$name.txt"
     fi
+    grep '^  values of\|^    from a power loss' "$out/$name.txt"
     [ ! -s "$out/$name.json" ] || row "$name" >>"$out/results.md"
 done
 if [ -n "${REWRITE:-}" ]; then # the table ends the page; scenarios that did not run keep their rows

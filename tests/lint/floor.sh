@@ -18,6 +18,7 @@ chaos/lab/command.c         fork      the child enters the namespaces of a machi
 chaos/lab/container.c       fork      the child enters the namespaces of a container
 chaos/lab/machine.c         fork      the children create and enter namespaces
 chaos/lab/keeper.c          fork      the children undo faults even if the lab is killed
+chaos/lab/preload/preload.c posix_spawnp  it stands in for that function
 T
 
 # A call has no digit as its argument, unlike "fork(2)" in a comment.

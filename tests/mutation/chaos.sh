@@ -18,14 +18,16 @@ commands=$(ninja -C "$SHOAL_BUILD" -t commands shoal)
 
 # Compiles as the build does, but from the copy.
 make_shoal() { # FOLDER FILE
-    local compile link
+    local compile link program=shoal
+    [[ $2 != node/worker/mirror/* ]] || program=shoal-mirror
+    cp "$SHOAL_BUILD"/{shoal,shoal-mirror} "$1"
     compile=$(grep -F -- " -c $SHOAL_SOURCE/$2" <<<"$commands")
     compile=${compile%% -MD *}
-    link=$(tail -n 1 <<<"$commands")
+    link=$(grep -F -- " -o $program " <<<"$commands")
     link=${link#*&& }
     link=${link%% && :*}
     (cd "$SHOAL_BUILD" && eval "$compile -w -c $1/$2 -o $1/bug.o" &&
-        eval "${link/ -o shoal / $1/bug.o -o $1/shoal }")
+        eval "${link/ -o $program / $1/bug.o -o $1/$program }")
 }
 
 broken_rules() { # REPORT
@@ -79,6 +81,8 @@ mutate overlay-sends-to-tasks-that-are-not-ready overlaynet/names/services_table
     'return b->ready && !b->gateway' 'return !b->gateway' service-updated
 mutate runtime-leaks-a-descriptor runtime/container/container_end.c \
     'close_fd(&c->conmon_fd);' 'c->conmon_fd = -1;' service-updated
+mutate mirror-never-flushes node/worker/mirror/protocol/mirror.c \
+    'r->cfg.io->begin_sync(r->cfg.ctx);' 'r->is_syncing = false;' mirror-returns-alone
 wait
 noticed=$(find "$work" -name noticed | wc -l)
 echo "$noticed of $tried bugs noticed"

@@ -2,13 +2,16 @@
  * disks that are slow, hang or fail.
  *
  * Only calls on files of the node's disk are touched. The variables that load it are removed at
- * once, so that nothing the daemon starts has it. */
+ * once, so that nothing the daemon starts has it, except the servers of mirrored volumes. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <spawn.h>
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/time.h>
@@ -21,10 +24,11 @@
 #define NS 1000000000LL
 
 static struct preload_control none, *control = &none;
+static char variables[2][256];
 
 __attribute__((constructor)) static void load(void)
 {
-    const char *path = getenv(PRELOAD_VARIABLE);
+    const char *path = getenv(PRELOAD_VARIABLE), *library = getenv("LD_PRELOAD");
     int fd = path == NULL ? -1 : open(path, O_RDWR | O_CLOEXEC);
     void *mapped = fd < 0 ? MAP_FAILED : mmap(NULL, sizeof(*control), PROT_READ, MAP_SHARED, fd, 0);
 
@@ -32,6 +36,10 @@ __attribute__((constructor)) static void load(void)
         control = mapped;
     if (fd >= 0)
         (void)close(fd);
+    if (path == NULL || library == NULL)
+        return;
+    (void)snprintf(variables[0], sizeof(variables[0]), "LD_PRELOAD=%s", library);
+    (void)snprintf(variables[1], sizeof(variables[1]), PRELOAD_VARIABLE "=%s", path);
     (void)unsetenv("LD_PRELOAD");
     (void)unsetenv(PRELOAD_VARIABLE);
 }
@@ -41,6 +49,17 @@ __attribute__((constructor)) static void load(void)
     static __typeof__(&(name)) next; \
     if (next == NULL)                \
     *(void **)(&next) = dlsym(RTLD_NEXT, #name)
+
+/* Such a server reads no other variable. */
+int posix_spawnp(pid_t *pid, const char *file, const posix_spawn_file_actions_t *actions,
+                 const posix_spawnattr_t *attributes, char *const argv[], char *const env[])
+{
+    NEXT(posix_spawnp);
+    char *const own[] = { variables[0], variables[1], NULL };
+    bool serves = strcmp(basename(file), "shoal-mirror") == 0 && strcmp(argv[1], "serve") == 0;
+
+    return next(pid, file, actions, attributes, argv, serves ? own : env);
+}
 
 /* --- Clocks */
 

@@ -390,6 +390,51 @@ TEST(test_a_start_on_the_copy_that_a_move_has_left_is_found)
                                            "whose data is on h3, after 'cut h2' on h2");
 }
 
+TEST(test_a_former_holder_of_a_mirrored_volume_may_run_on_only_out_of_reach)
+{
+    run_on(1, 0, 16, EMPTY);
+    run_on(2, 9, 60, FILLED);
+    r.runs[0].volumes[0].is_mirrored = r.runs[1].volumes[0].is_mirrored = true;
+    judge_runs(&r);
+    assert_true(record_passed(&r));
+    r.runs[0].node = 0;
+    r.runs[1].volumes[0].had_data = false;
+    judge_runs(&r);
+    assert_int_equal(record_findings_of(&r, RULE_VOLUME_WRITER), 1);
+    assert_int_equal(record_findings_of(&r, RULE_VOLUME_EMPTY), 1);
+}
+
+static void lose_power(size_t node, unsigned second, unsigned gap)
+{
+    (void)record_fault(&r, &(struct record_fault){ .nodes = 1U << node,
+                                                   .began = at(second),
+                                                   .powerless = at(second) + 1,
+                                                   .ended = at(second + 1),
+                                                   .hurts = true });
+    record_op(&r, &(struct record_op){ .called = at(second), .returned = at(second + 1) });
+    record_op(&r, &(struct record_op){ .called = at(second + 1),
+                                       .returned = at(second + 1),
+                                       .outcome = ANSWER_UNKNOWN });
+    record_op(&r, &(struct record_op){ .called = at(second + 1), .returned = at(second + gap) });
+}
+
+TEST(test_a_gap_lasts_from_the_holders_power_loss_to_a_write_that_began_later)
+{
+    struct gap_summary s;
+
+    run_on(0, 0, 10, EMPTY);
+    lose_power(0, 10, 9); /* during the cut */
+    run_on(2, 18, 30, FILLED);
+    lose_power(2, 30, 4);
+    lose_power(0, 40, 12); /* it has no task */
+    summarize_gaps(&r, VALUES, false, &s);
+    assert_int_equal(s.count, 2);
+    assert_int_equal(s.p95, 9 * NS_PER_S);
+    summarize_gaps(&r, VALUES, true, &s);
+    assert_int_equal(s.count, 1);
+    assert_int_equal(s.median, 4 * NS_PER_S);
+}
+
 /* --- The end of a run */
 
 TEST(test_a_list_from_before_the_end_ticks_nothing)
@@ -465,6 +510,12 @@ TEST(test_requests_that_fail_for_long_must_be_noticed)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            test_a_former_holder_of_a_mirrored_volume_may_run_on_only_out_of_reach, set_up,
+            tear_down),
+        cmocka_unit_test_setup_teardown(
+            test_a_gap_lasts_from_the_holders_power_loss_to_a_write_that_began_later, set_up,
+            tear_down),
         cmocka_unit_test_setup_teardown(test_data_lines_make_loads_with_a_client_per_node, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_data_lines_that_cannot_check_anything_are_refused,

@@ -1,7 +1,7 @@
 #!/bin/sh
-# The command of volumes-endure.txt's database. A first start that is interrupted leaves nothing under /data/pg.
+# The command of the scenarios' PostgreSQL. A first start that is interrupted leaves nothing under /data/pg.
 if [ ! -e /data/pg ]; then
     rm -rf /data/new && initdb -A trust --no-locale /data/new &&
         echo 'host all all all trust' >>/data/new/pg_hba.conf && mv /data/new /data/pg && sync -f /data
 fi
-exec postgres -D /data/pg -c listen_addresses='*' -c unix_socket_directories=/tmp
+exec postgres -D /data/pg -c listen_addresses='*' -c unix_socket_directories=/tmp "$@"

@@ -58,11 +58,16 @@ static void answer(void *lab, const struct id *node, const struct copy_command *
         0);
 }
 
+static void answer_all(void)
+{
+    for (t.l.volume = 0; t.l.volume < ARRAY_LEN(names); t.l.volume++)
+        volume_each_command(claim_of(&t.l.w, names[t.l.volume]), answer, &t.l);
+}
+
 static void run(int seconds)
 {
     for (int i = 0; i < seconds; i++) {
-        for (t.l.volume = 0; t.l.volume < ARRAY_LEN(names); t.l.volume++)
-            volume_each_command(claim_of(&t.l.w, names[t.l.volume]), answer, &t.l);
+        answer_all();
         pass(&t.l.w, 1);
     }
 }
@@ -170,6 +175,24 @@ static void test_a_holder_whose_disk_fails_hands_over(UNUSED void **state)
     assert_held_by(t.mirror);
 }
 
+static void test_a_failover_does_not_wait_for_a_task_that_cannot_stop(UNUSED void **state)
+{
+    struct store_iter it;
+    size_t started = 0;
+
+    begin(2);
+    t.says[t.holder].wish = WISH_RESIGN;
+    for (int i = 0; i < 5; i++) { /* no agent reports a task */
+        answer_all();
+        world_advance(&t.l.w, SECOND);
+        (void)world_settle(&t.l.w);
+    }
+    STORE_EACH (&it, t.l.w.store, OBJECT_TASK, struct task, task)
+        started +=
+            task->desired_state == TASK_RUNNING && id_equal(&task->node_id, &t.l.w.nodes[t.mirror]);
+    assert_int_equal(started, 1);
+}
+
 static void test_a_lost_mirror_is_replaced_after_a_while(UNUSED void **state)
 {
     begin(2);
@@ -264,6 +287,7 @@ int main(void)
         cmocka_unit_test_teardown(test_a_plain_volume_of_the_task_prevents_a_failover_but_no_move,
                                   end),
         cmocka_unit_test_teardown(test_a_holder_whose_disk_fails_hands_over, end),
+        cmocka_unit_test_teardown(test_a_failover_does_not_wait_for_a_task_that_cannot_stop, end),
         cmocka_unit_test_teardown(test_a_lost_mirror_is_replaced_after_a_while, end),
         cmocka_unit_test_teardown(test_a_move_fails_if_the_mirror_falls_behind, end),
         cmocka_unit_test_teardown(test_restored_managers_wait_for_both_nodes_and_learn_from_them,

@@ -43,6 +43,17 @@ bool task_is_dead(struct plan *p, const struct task *t)
     return n == NULL || node_is_down(n);
 }
 
+bool task_is_fenced(const struct plan *p, const struct task *t)
+{
+    for (size_t i = 0; i < t->volumes.count; i++) {
+        const struct volume *v = plan_get_volume(p, &t->volumes.items[i].id);
+
+        if (volume_is_mirrored(v) && !id_equal(&v->node_id, &t->node_id))
+            return true;
+    }
+    return false;
+}
+
 bool task_is_ready(const struct task *t)
 {
     return t->status.state == TASK_RUNNING && t->status.healthy;
@@ -52,7 +63,8 @@ bool task_is_ready(const struct task *t)
 static bool has_clients(struct plan *p, const struct task *t)
 {
     return task_is_ready(t) && t->attachments.count > 0 &&
-           plan_get_service(p, &t->service_id) != NULL && !task_is_dead(p, t);
+           plan_get_service(p, &t->service_id) != NULL && !task_is_dead(p, t) &&
+           !task_is_fenced(p, t);
 }
 
 void task_shut(struct plan *p, const struct id *task_id, enum task_state desired)

@@ -6,6 +6,10 @@
 
 bool task_is_dead(struct plan *p, const struct task *t); /* terminal, or on a node that is gone */
 
+/* A mirror has taken over a volume of the task. The task can commit nothing more, and its node may be unable
+ * to stop it: not even SIGKILL ends a wait for a disk that hangs. */
+bool task_is_fenced(const struct plan *p, const struct task *t);
+
 /* Stops a task. One that serves on a network leaves the routing first. */
 void task_shut(struct plan *p, const struct id *task_id, enum task_state desired);
 /* Tasks that no node routes to any more get their desired state. */

@@ -242,7 +242,7 @@ static bool predecessor_runs(struct plan *p, const struct service *s,
         const struct task *t = plan_get_task(p, &slot[i]->id);
 
         if (t != NULL && !task_is_live(t) && t->status.state >= TASK_ASSIGNED &&
-            !task_is_dead(p, t) && !replace_is_stranded(p, s, t))
+            !task_is_dead(p, t) && !replace_is_stranded(p, s, t) && !task_is_fenced(p, t))
             return true;
     }
     return false;

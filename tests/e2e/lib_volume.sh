@@ -89,3 +89,14 @@ mounted_on() { echo "/proc/$(cat "$WORK/$1/mounts.pid")/root$(data_on "$1")"; }
 mirror_pid() { pgrep -f "shoal-mirror serve $WORK/$1/"; }
 has_no_images() { [ -z "$(ls -A "$(volumes_of "$1")/.mirrors" 2>/dev/null)" ]; }
 expect_mirror_on() { expect_match_within 60 "its mirror is on h$1, and in sync" shoal "${2:-1}" volume status data; }
+
+# PostgreSQL runs as the user 70, from this host's /usr.
+# shellcheck disable=SC2034
+PG=$(printf '%s\n' /usr/lib/postgresql/*/bin | tail -n 1)
+make_postgres_image() {
+    make_image
+    echo 'postgres:x:70:70::/:/bin/sh' >>"$WORK/root/etc/passwd"
+    chmod 1777 "$WORK/root/tmp"
+    install -d -o 70 -g 70 "$WORK/root/data"
+    tar -C "$WORK/root" -cf "$WORK/image.tar" .
+}

@@ -6,7 +6,6 @@ cd "$(dirname "$0")"
 . ../../e2e/lib_cluster.sh
 . ../../e2e/lib_volume.sh
 
-PG=$(printf '%s\n' /usr/lib/postgresql/*/bin | tail -n 1)
 need jq rsync restic "$PG/pgbench"
 
 in_db() { shoal 1 exec db.1 "$@" </dev/null; }
@@ -33,10 +32,7 @@ check() { # TITLE
 
 mkdir "$WORK/repository"
 cluster_up 3
-make_image
-echo 'postgres:x:70:70::/:/bin/sh' >>"$WORK/root/etc/passwd"
-chmod 1777 "$WORK/root/tmp"
-tar -C "$WORK/root" -cf "$WORK/image.tar" .
+make_postgres_image
 cluster_join 1
 expect_exit 0 shoal 1 secret create word - <<<"a-word"
 expect_exit 0 shoal 1 image import "$WORK/image.tar" web:1

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # Moves of volumes against plain rsync between the same two hosts, and the freeze of a task with two volumes.
-# MEGABYTES and FILES set the sizes.
+# MEGABYTES and FILES set the sizes. With the argument `mirror` or `postgres`, it runs that script instead.
 set -eu
 cd "$(dirname "$0")"
+[ $# = 0 ] || exec "./$1.sh"
 . ../../e2e/lib_cluster.sh
 . ../../e2e/lib_volume.sh
 

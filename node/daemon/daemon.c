@@ -376,8 +376,8 @@ static int lock_state(const struct daemon_options *o, int *out)
     int lock = state_lock_open(o->state_dir); /* kept open until the process exits */
 
     if (lock < 0) {
-        (void)fprintf(stderr, "shoal: cannot create %s and %s: run as root\n", o->state_dir,
-                      o->run_dir);
+        (void)fprintf(stderr, "shoal: cannot create %s and %s: %s\n", o->state_dir, o->run_dir,
+                      geteuid() == 0 ? err_text(lock) : "run as root");
         return ERR_FORBIDDEN;
     }
     if (state_lock_take(lock) < 0) {

@@ -291,6 +291,9 @@ int member_report(void *member, struct node_report *out)
     rc = read_overlay(m, out);
     if (rc == 0)
         rc = read_refused_links(m, out);
+    for (size_t i = 0; i < CONDITION_MEMORY && rc == 0 && manager == NULL; i++)
+        if (m->problems.faults[i][0] != '\0')
+            rc = copy_error_set(&out->fault, m->problems.faults[i]);
     if (rc == 0)
         rc = read_refusals(m, out);
     if (rc == 0)

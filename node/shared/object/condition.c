@@ -49,6 +49,6 @@ struct errmsg condition_text(const struct condition *c)
 
     time_format(c->since - c->since % (wall_ns)NS_PER_S, since);
     (void)errmsg_set(&out, 0, "%s since %s%s: %s", c->kind, since,
-                     c->is_over ? ", but not at present" : "", str_or_empty(c->evidence));
+                     c->is_over ? ", now over; it began with" : "", str_or_empty(c->evidence));
     return out;
 }

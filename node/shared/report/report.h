@@ -84,6 +84,7 @@ FIELDS_STRUCT(refused_link, REFUSED_LINK_FIELDS);
     X(S, 34, U64, ANY, peers_cut, "NodesWithoutPath", OPTIONAL)                                   \
     X(S, 35, STR, LEN(256), relayed_manager, "RelayedManager", OPTIONAL) /* via a third */        \
     X(S, 36, BOOL, ANY, is_refused, "RefusedByManagers", OPTIONAL)                                \
+    X(S, 38, STR, LEN(640), fault, "Fault", OPTIONAL) /* the evidence for a condition */          \
     X(S, 37, LIST, OF(refused_link, REPORT_REFUSED_MAX), refused_links, "RefusedLinks", OPTIONAL) \
     X(S, 40, STRUCT, served, https, "HTTPS", OPTIONAL) /* by its task of the proxy */             \
     X(S, 50, LIST, OF(refused_source, REPORT_REFUSED_MAX), refused, "RefusedByRules", OPTIONAL)   \

@@ -174,7 +174,8 @@ int changes_find(const char *dir, const struct baseline *since, enum changes_use
     if (fd < 0)
         return -errno;
     out->is_everything = !ctime_tells(fd, since, &out->next);
-    if (use == CHANGES_WITH_BASELINE && syncfs(fd) < 0) {
+    /* A disk that has turned read-only has nothing more to write, and its data must get away. */
+    if (use == CHANGES_WITH_BASELINE && syncfs(fd) < 0 && errno != EROFS) {
         rc = -errno;
         close(fd);
         return rc;

@@ -343,6 +343,9 @@ static void check_answer(struct checkup *c, const struct node_probe *p)
     /* The first probe is this node's. Other managers would repeat it. */
     for (size_t i = 0; p == c->survey->probes.items && i < r->refused_links.count; i++)
         check_refused_link(c, r, &r->refused_links.items[i]);
+    if (p == c->survey->probes.items && !str_is_empty(r->fault))
+        REPORT_WITH(c, FINDING_NODE_UNFIT,
+                    PARTICULARS("`shoal doctor` on a manager says what to do"), "%s", r->fault);
     check_clock(c, p);
     check_disk(c, r);
     check_identity(c, r);

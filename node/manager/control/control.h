@@ -60,6 +60,9 @@ NODISCARD int control_new(const struct control_config *cfg, struct control **out
 void control_free(struct control *c);
 
 void control_start(struct control *c, const struct store *s, struct control_time now);
+/* After that, if it is the first leader that this manager knows of: gossip may have found a node that has
+ * rebooted, so its tasks count only once it has a link. */
+void control_doubt_unlinked(struct control *c, const struct store *s);
 void control_stop(struct control *c);
 void control_changed(struct control *c, const struct store_changes *changes);
 void control_reset(struct control *c); /* anything may have changed */

@@ -22,6 +22,9 @@ static void lead(struct manager *m)
     m->changing = false;
     dispatcher_set_leader(m->dispatcher, &m->cfg.node_id);
     control_start(m->control, m->store, manager_now());
+    if (!m->has_known_leader && store_count(m->store, OBJECT_TASK) > 0)
+        control_doubt_unlinked(m->control, m->store);
+    m->has_known_leader = true;
     m->cfg.on_leader(m->cfg.ctx, &m->leader); /* again: from now on it accepts events */
     manager_wake(m);
 }
@@ -88,6 +91,8 @@ void leader_on_role(void *ctx, const struct raft_status *status)
     m->leader = node == NULL ? (struct id){ "" } : *node;
     if (status->leader == m->cfg.raft_id)
         m->leader = m->cfg.node_id;
+    else if (status->leader != 0)
+        m->has_known_leader = true;
     if (!id_is_none(&m->leader))
         dispatcher_set_leader(m->dispatcher, &m->leader);
     if (status->role != RAFT_LEADER)

@@ -40,8 +40,9 @@ struct manager {
     struct id served_by;
     mono_ns change_retry_at;
 
-    struct map routes; /* raft id -> struct id *, learned from messages */
-    struct id leader;  /* none: unknown */
+    struct map routes;     /* raft id -> struct id *, learned from messages */
+    bool has_known_leader; /* since its start */
+    struct id leader;      /* none: unknown */
 
     struct store_batch *gathering; /* applied since the last commit to disk */
     struct store_batch *committing;

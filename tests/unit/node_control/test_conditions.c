@@ -267,6 +267,41 @@ TEST(test_a_change_is_neither_done_nor_overdue_until_the_nodes_have_reported)
     assert_outcome(&w, &service, "done");
 }
 
+TEST(test_an_update_is_not_judged_by_rows_from_before_a_blackout)
+{
+    const struct id web = world_service(&w, "web", NODES);
+
+    change_run(&w, 30);
+    world_change(&w, &web, NODES, "web:2", NULL);
+    (void)world_settle(&w);
+    control_stop(w.control);
+    w.now.wall += 3600 * SECOND;
+    control_start(w.control, w.store, w.now);
+    control_doubt_unlinked(w.control, w.store);
+    for (int is_linked = 0; is_linked < 2; is_linked++) {
+        for (size_t i = 0; i < NODES; i++) {
+            is_cut[i] = !is_linked;
+            control_heard(w.control, &w.nodes[i], CONTROL_ALIVE, w.now);
+        }
+        assert_int_equal(counted_tasks(&web) > 0, is_linked);
+        assert_int_equal(store_service(w.store, &web)->update_status->state, UPDATE_UPDATING);
+    }
+}
+
+TEST(test_a_leader_whose_clock_is_behind_the_others_moves_no_time)
+{
+    const struct id web = world_service(&w, "web", 1);
+    wall_ns since;
+
+    change_run(&w, 30);
+    since = world_task(&w, &web, 1)->running_since;
+    for (size_t i = 1; i < NODES; i++)
+        control_saw_clock(w.control, &w.nodes[i], w.now.wall, w.now);
+    w.now.wall -= 86400 * SECOND;
+    run(2);
+    assert_int_equal(world_task(&w, &web, 1)->running_since, since);
+}
+
 int main(void)
 {
 #define CASE(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
@@ -279,6 +314,8 @@ int main(void)
         CASE(test_failed_starts_count_only_if_the_service_runs_elsewhere),
         CASE(test_the_clock_that_differs_from_most_is_wrong_even_that_of_the_leader),
         CASE(test_after_a_blackout_a_task_counts_once_its_node_has_connected),
+        CASE(test_an_update_is_not_judged_by_rows_from_before_a_blackout),
+        CASE(test_a_leader_whose_clock_is_behind_the_others_moves_no_time),
         CASE(test_a_new_leader_writes_nothing_about_nodes_that_gossip_knows),
         CASE(test_a_change_is_neither_done_nor_overdue_until_the_nodes_have_reported),
     };

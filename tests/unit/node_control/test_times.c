@@ -34,11 +34,12 @@ static struct id start(void)
 
 TEST(test_a_task_restarts_after_its_delay_whatever_the_clock_of_its_node)
 {
+    const wall_ns offsets[] = { -DAYS(9), DAYS(9), 90 * SECOND };
     const struct id web = start();
 
-    for (int days = -9; days <= 9; days += 18) {
+    for (size_t i = 0; i < ARRAY_LEN(offsets); i++) {
         const struct id task = world_task(&w, &web, 1)->id;
-        wall_ns time = w.now.wall + DAYS(days);
+        wall_ns time = w.now.wall + offsets[i];
         uint64_t applied;
 
         report_at(&task, TASK_FAILED, time);

@@ -124,6 +124,25 @@ static int64_t common_clock(struct conditions *c, struct plan *p, struct objects
     return lead == 0 ? own : common;
 }
 
+bool conditions_trust_own_clock(struct conditions *c, const struct plan *p)
+{
+    const struct confirmations *links = &p->confirmations;
+    size_t ready = 0, against = 0;
+    struct store_iter it;
+
+    STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n) {
+        const struct seen *s = n->status.state == NODE_READY ? seen_of(c, &n->id) : NULL;
+
+        if (s == NULL)
+            continue;
+        ready++;
+        against += s->has_clock
+                       ? llabs(s->clock_s - clock_of(p->now.wall, p->now.mono)) > CLOCK_OFFSET_MAX_S
+                       : links->is_linked != NULL && !links->is_linked(links->ctx, &n->id);
+    }
+    return ready == 1 || 2 * against <= ready;
+}
+
 struct examination {
     struct plan *p;
     const struct liveness *liveness;

@@ -22,6 +22,7 @@ struct heard {
 
 struct liveness {
     mono_ns unreachable_grace, stopped_grace, unknown_grace, started;
+    uint64_t doubted_index;
     struct omap by_node; /* id -> struct heard *, owned */
 };
 
@@ -51,6 +52,12 @@ void liveness_start(struct liveness *l, mono_ns now)
 {
     omap_free_records(&l->by_node);
     l->started = now;
+    l->doubted_index = 0;
+}
+
+void liveness_doubt_until(struct liveness *l, uint64_t index)
+{
+    l->doubted_index = index;
 }
 
 void liveness_add(struct liveness *l, const struct id *node, enum control_hearing what, mono_ns now)
@@ -143,11 +150,13 @@ static void set_state(struct plan *p, const struct id *id, enum node_state state
 static bool is_in_doubt(const struct liveness *l, const struct plan *p, const struct node *n)
 {
     const struct confirmations *links = &p->confirmations;
+    bool is_linked = links->is_linked == NULL || links->is_linked(links->ctx, &n->id);
 
-    if (!node_is_unconfirmed(n))
-        return omap_get(&l->by_node, id_slice(&n->id)) == NULL;
-    return !liveness_is_alive(l, &n->id) ||
-           (links->is_linked != NULL && !links->is_linked(links->ctx, &n->id));
+    if (node_is_unconfirmed(n))
+        return !liveness_is_alive(l, &n->id) || !is_linked;
+    return omap_get(&l->by_node, id_slice(&n->id)) == NULL ||
+           (!is_linked && n->version.index <= l->doubted_index &&
+            p->now.mono - l->started < l->unknown_grace);
 }
 
 static void set_doubt(struct plan *p, const struct id *id, bool has_doubt)

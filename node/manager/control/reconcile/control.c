@@ -164,6 +164,11 @@ void control_start(struct control *c, UNUSED const struct store *s, struct contr
     control_reset(c);
 }
 
+void control_doubt_unlinked(struct control *c, const struct store *s)
+{
+    liveness_doubt_until(c->liveness, store_applied(s));
+}
+
 void control_stop(struct control *c)
 {
     c->started = false;
@@ -568,7 +573,7 @@ static void remove_unused_networks(struct plan *p)
 
 static void decide(struct control *c, struct plan *p)
 {
-    if (times_is_ahead(c->latest, p->now.wall)) {
+    if (times_is_ahead(c->latest, p->now.wall) && conditions_trust_own_clock(&c->conditions, p)) {
         times_reconcile(p);
         c->latest = p->now.wall;
     }

@@ -10,13 +10,18 @@ bool times_is_ahead(wall_ns time, wall_ns now)
     return time > now + TOLERANCE_NS;
 }
 
-/* A node repeats a status that its row does not have, so the same state keeps its time. */
+/* A node repeats a status that its row does not have, so an end keeps its time, also once the node's has
+ * become possible. */
 wall_ns times_of_status(const struct task *t, const struct task_status *reported, wall_ns now)
 {
-    if (!times_is_ahead(reported->timestamp, now) &&
-        !times_is_ahead(t->created_at, reported->timestamp))
-        return reported->timestamp;
-    return reported->state == t->status.state ? t->status.timestamp : now;
+    bool is_possible = !times_is_ahead(reported->timestamp, now) &&
+                       !times_is_ahead(t->created_at, reported->timestamp) &&
+                       reported->timestamp >= t->running_since;
+
+    if (reported->state == t->status.state &&
+        (!is_possible || task_state_is_terminal(reported->state)))
+        return t->status.timestamp;
+    return is_possible ? reported->timestamp : now;
 }
 
 struct correction {

@@ -150,11 +150,14 @@ static void hold(struct plan *p, const struct id *id)
 static void judge(struct plan *p, const struct service *s)
 {
     struct slots canaries = slots_in(p, s, CANARIES);
-    wall_ns deadline = replace_deadline(s, s->update_status->started_at);
+    wall_ns deadline =
+        replace_deadline(s, MAX(s->update_status->started_at, s->update_status->progressed_at));
     enum failure_action action = s->spec.update != NULL && !update_ignores_failures(s)
                                      ? s->spec.update->failure_action
                                      : FAILURE_PAUSE;
 
+    if (update_awaits_nodes(p, s))
+        return;
     if (canary_has_check(&s->spec)) /* nobody is there to decide */
         action = FAILURE_ROLLBACK;
     if (has_failed(p, s))

@@ -240,7 +240,8 @@ wall_ns replace_proven_at(const struct plan *p, const struct service *s, const s
 {
     const struct task *stored = store_task(p->store, &t->id);
 
-    if (stored == NULL || !task_is_ready(stored) || !task_is_ready(t))
+    if (stored == NULL || !task_is_ready(stored) || !task_is_ready(t) ||
+        node_is_unconfirmed(plan_get_node(p, &t->node_id)))
         return 0;
     return update_later(MIN(MAX(stored->running_since, stored->created_at), stored->updated_at),
                         update_monitor(s));

@@ -21,6 +21,7 @@
 #include <stdlib.h>
 
 #include "base/utf8.h"
+#include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/schedule/reason.h"
 #include "node/manager/control/tasks/prepull.h"
 #include "node/manager/control/tasks/replace.h"
@@ -548,6 +549,23 @@ static void note_progress(struct plan *p, const struct id *id, wall_ns at)
         s->update_status->progressed_at = at;
 }
 
+bool update_awaits_nodes(struct plan *p, const struct service *s)
+{
+    const struct tasks_view tasks = plan_tasks_of_service(p, &s->id);
+
+    for (size_t i = 0; i < tasks.count; i++) {
+        const struct node *n = plan_get_node(p, &tasks.items[i]->node_id);
+
+        if (task_state_is_terminal(tasks.items[i]->status.state) || !node_is_unconfirmed(n) ||
+            !node_is_fit(n))
+            continue;
+        if (p->now.wall - s->update_status->progressed_at > (int64_t)NS_PER_S)
+            note_progress(p, &s->id, p->now.wall);
+        return true;
+    }
+    return false;
+}
+
 /* True if the progress deadline has passed. Monitoring a new task counts as progress. */
 static bool is_stuck(struct plan *p, const struct service *s, const struct update_progress *now)
 {
@@ -604,6 +622,8 @@ static void advance(struct plan *p, const struct id *id, struct slots *slots,
     struct update_progress now = update_measure(p, s, slots);
     char cause[160];
 
+    if (update_awaits_nodes(p, s))
+        return;
     now.failed += without_images;
     if (!is_within_ratio(s, now.failed, now.total) && c->failure_action != FAILURE_CONTINUE) {
         (void)snprintf(cause, sizeof(cause),

@@ -22,6 +22,11 @@ int64_t update_pause(const struct service *s);
 /* Of the service's updates, or of its rollback while that lasts. A deadline of 0 is none. */
 int64_t update_monitor(const struct service *s);
 int64_t update_deadline(const struct service *s);
+
+struct plan;
+
+/* True while the row of a task may be from before a blackout. The wait counts as progress. */
+bool update_awaits_nodes(struct plan *p, const struct service *s);
 bool update_starts_first(const struct service *s);
 /* The same for any settings, which may be NULL, and ports. */
 bool update_config_starts_first(const struct update_config *config, const struct port_list *ports);

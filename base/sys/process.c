@@ -15,6 +15,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -270,4 +271,53 @@ struct path process_companion(const char *name)
         *slash = '\0';
     beside = path_of("%s/%s", own, name);
     return access(beside.text, X_OK) == 0 ? beside : path_of("%s/../lib/shoal/%s", own, name);
+}
+
+/* --- Children that are polled */
+
+void process_child_forget(struct process_child *child)
+{
+    if (child->pid != 0)
+        close(child->errors);
+    child->pid = 0;
+}
+
+int process_child_start(struct process_child *child, const char *const argv[],
+                        const struct process_fds *fds, size_t fd_count, struct errmsg *why)
+{
+    struct process_fds all[4] = { { STDERR_FILENO, memfd_create("errors", MFD_CLOEXEC) } };
+    int rc = all[0].our_fd < 0 ? -errno : 0;
+    pid_t pid = 0;
+
+    CHECK(fd_count < ARRAY_LEN(all));
+    for (size_t i = 0; i < fd_count; i++)
+        all[i + 1] = fds[i];
+    process_child_forget(child);
+    if (rc == 0)
+        rc = process_spawn(argv, "/", NULL, all, fd_count + 1, &pid);
+    if (rc < 0) {
+        fd_close(all[0].our_fd);
+        return errmsg_system(why, rc, "cannot run %s", argv[0]);
+    }
+    *child = (struct process_child){ pid, all[0].our_fd };
+    return 0;
+}
+
+int process_child_poll(struct process_child *child, struct errmsg *why)
+{
+    char text[sizeof(why->text)];
+    int status = 0;
+    ssize_t len;
+
+    if (child->pid == 0 || waitpid(child->pid, &status, WNOHANG) == 0)
+        return child->pid != 0;
+    len = pread(child->errors, text, sizeof(text), 0);
+    process_child_forget(child);
+    if (status == 0)
+        return 0;
+    if (len > 0)
+        return errmsg_set(why, -EIO, "%.*s", (int)len - (text[len - 1] == '\n'), text);
+    return WIFEXITED(status)
+               ? errmsg_set(why, -EIO, "its process has exited with %d", WEXITSTATUS(status))
+               : errmsg_set(why, -EIO, "its process was ended by signal %d", WTERMSIG(status));
 }

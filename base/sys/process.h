@@ -9,6 +9,7 @@
 
 #include "base/attr.h"
 #include "base/buf.h"
+#include "base/errmsg.h"
 #include "base/sys/file.h"
 
 struct process_fds {
@@ -40,6 +41,21 @@ NODISCARD int process_run(const char *const argv[], const char *const *variables
 NODISCARD int process_run_until_idle(const char *const argv[], const char *const *variables,
                                      int input_fd, uint64_t idle_ms, struct buf *output,
                                      int *out_status);
+
+/* A child for which nobody blocks. It starts as zeros. */
+struct process_child {
+    pid_t pid; /* 0: none */
+    int errors;
+};
+
+/* As process_spawn() in "/", with at most 3 descriptors. It keeps the child's stderr. */
+NODISCARD int process_child_start(struct process_child *child, const char *const argv[],
+                                  const struct process_fds *fds, size_t fd_count,
+                                  struct errmsg *why);
+
+/* 1: it runs. 0: there is none, or it has succeeded.  -EIO: `why` has the beginning of its stderr */
+NODISCARD int process_child_poll(struct process_child *child, struct errmsg *why);
+void process_child_forget(struct process_child *child); /* it may continue to run */
 
 /* The path by which this process finds its own program. */
 #define PROCESS_OWN_PROGRAM "/proc/self/exe"

@@ -97,8 +97,8 @@ static void copy_free(struct copy *c)
     fields_deinit(&copy_report_type, &c->report);
     baseline_clear(&c->baseline);
     str_clear(&c->obstacle);
-    mirror_child_forget(&c->server);
-    mirror_child_forget(&c->mounter);
+    process_child_forget(&c->server);
+    process_child_forget(&c->mounter);
     free(c);
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/collections/list.h"
 #include "base/sys/file.h"
+#include "base/sys/process.h"
 #include "node/shared/object/labels.h"
 #include "node/worker/volumes/background_job.h"
 #include "node/worker/volumes/changes.h"
@@ -26,11 +27,6 @@ struct copier {
     void *closed_ctx;
     bool has_swept;
     bool may_lack_commands; /* their list was full, and so perhaps cut */
-};
-
-struct mirror_child {
-    pid_t pid; /* 0: none */
-    int output;
 };
 
 /* One background job at a time works on a copy: its command, a request of the sender, or its removal. */
@@ -60,7 +56,7 @@ struct copy {
     wall_ns taken_at;
 
     /* A mirrored copy */
-    struct mirror_child server, mounter;
+    struct process_child server, mounter;
     int wake; /* an eventfd on which its job waits, if above 0 */
 
     /* The receiver */

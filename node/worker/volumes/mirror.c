@@ -260,7 +260,7 @@ static void fetch_images(struct watch *w)
 static void run_round(struct watch *w)
 {
     struct background_job *bg = &w->copy->job;
-    int rc = mirror_child_poll(&w->copy->mounter, &bg->errmsg);
+    int rc = process_child_poll(&w->copy->mounter, &bg->errmsg);
 
     refresh(w);
     if (bg->is_cancelled)

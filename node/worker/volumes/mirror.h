@@ -1,5 +1,5 @@
 /* node/worker/volumes/mirror.h - Carries out the command for one copy of a mirrored volume. All but the
- * first two calls are for the thread of the copy's background job. */
+ * first call are for the thread of the copy's background job. */
 #ifndef NODE_WORKER_VOLUMES_MIRROR_H
 #define NODE_WORKER_VOLUMES_MIRROR_H
 
@@ -8,7 +8,6 @@
 
 /* mirror_process.c */
 struct path mirror_dir(const struct copy *c);
-void mirror_child_forget(struct mirror_child *child); /* it may run on */
 
 /* Returns a connection to the copy's process, which it starts if there is none.
  *   ERR_NOT_FOUND: the copy is missing or damaged */
@@ -16,8 +15,6 @@ NODISCARD int mirror_connect(struct copy *c);
 
 /* Starts `shoal-mirror mount` or `unmount` as the copy's `mounter`. */
 NODISCARD int mirror_start_mounter(struct copy *c, const char *verb, const char *volume);
-/* 1: it runs. 0: there is none, or it has succeeded. */
-NODISCARD int mirror_child_poll(struct mirror_child *child, struct errmsg *why);
 
 /* Kills the containers that run with the volume. Returns how many run, or may yet start. */
 size_t mirror_kill_users(struct copy *c, const char *volume);

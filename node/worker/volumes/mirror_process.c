@@ -1,10 +1,7 @@
 /* Starts and ends the processes of `shoal-mirror`, which outlive the daemon. */
 #include <errno.h>
 #include <signal.h>
-#include <string.h>
-#include <sys/mman.h>
 #include <sys/prctl.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/err.h"
@@ -17,7 +14,6 @@
 #include "node/worker/volumes/staging.h"
 #include "runtime/volume/mirrored.h"
 
-#define NAMESPACE    "runtime/ns/mnt"
 #define STOP_WAIT_MS 10000
 #define STOP_POLL_MS 20
 
@@ -26,58 +22,21 @@ struct path mirror_dir(const struct copy *c)
     return path_of("%s/" MIRRORS_DIR "/%s", c->copier->volumes_dir.text, c->id.text);
 }
 
-/* --- Children */
-
-void mirror_child_forget(struct mirror_child *child)
+static int start_mounter(struct process_child *child, const char *verb, const char *dir,
+                         const char *target, const char *run_dir, struct errmsg *why)
 {
-    if (child->pid != 0)
-        close(child->output);
-    child->pid = 0;
-}
+    const struct path program = process_companion(MIRROR_PROGRAM),
+                      namespace = path_of("%s/runtime/ns/mnt", run_dir);
 
-int mirror_child_poll(struct mirror_child *child, struct errmsg *why)
-{
-    char text[sizeof(why->text)] = "";
-    int status = 0;
-
-    if (child->pid == 0 || waitpid(child->pid, &status, WNOHANG) == 0)
-        return child->pid != 0;
-    if (status != 0 && pread(child->output, text, sizeof(text) - 1, 0) <= 0)
-        errmsg_set(why, 0, MIRROR_PROGRAM " was ended by signal %d", WTERMSIG(status));
-    else if (status != 0)
-        errmsg_set(why, 0, "%.*s", (int)strlen(text) - 1, text);
-    mirror_child_forget(child);
-    return status == 0 ? 0 : -EIO;
-}
-
-/* The first of `argv` and of `fds` are set here. */
-static int start(struct mirror_child *child, const char *argv[], struct process_fds *fds,
-                 size_t count, struct errmsg *why)
-{
-    const struct path program = process_companion(MIRROR_PROGRAM);
-    int rc;
-
-    mirror_child_forget(child);
-    child->output = memfd_create("output", MFD_CLOEXEC);
-    argv[0] = program.text;
-    fds[0] = (struct process_fds){ STDERR_FILENO, child->output };
-    rc = child->output < 0 ? -errno : process_spawn(argv, "/", NULL, fds, count, &child->pid);
-    argv[0] = NULL;
-    if (rc == 0)
-        return 0;
-    fd_close(child->output);
-    child->pid = 0;
-    return errmsg_system(why, rc, "cannot run %s, which is part of Shoal's package", program.text);
+    return process_child_start(
+        child, (const char *[]){ program.text, verb, dir, target, namespace.text, NULL }, NULL, 0,
+        why);
 }
 
 int mirror_start_mounter(struct copy *c, const char *verb, const char *volume)
 {
-    const struct path dir = mirror_dir(c), target = copy_data_dir(c, volume),
-                      namespace = path_of("%s/" NAMESPACE, c->copier->cfg.run_dir);
-
-    return start(&c->mounter,
-                 (const char *[]){ NULL, verb, dir.text, target.text, namespace.text, NULL },
-                 &(struct process_fds){ 0 }, 1, &c->job.errmsg);
+    return start_mounter(&c->mounter, verb, mirror_dir(c).text, copy_data_dir(c, volume).text,
+                         c->copier->cfg.run_dir, &c->job.errmsg);
 }
 
 /* --- The server */
@@ -85,15 +44,15 @@ int mirror_start_mounter(struct copy *c, const char *verb, const char *volume)
 static int start_server(struct copy *c, const char *dir, const struct mirror_image *image)
 {
     int listener = mirror_control_listen(dir), rc;
-    struct process_fds fds[] = { { 0 },
-                                 { MIRROR_LISTENER_FD, listener },
+    struct process_fds fds[] = { { MIRROR_LISTENER_FD, listener },
                                  { MIRROR_IMAGE_FD, image->image_fd },
                                  { MIRROR_STATE_FD, image->state_fd } };
 
     if (listener < 0)
         return errmsg_system(&c->job.errmsg, listener, "%s/socket", dir);
-    rc = start(&c->server, (const char *[]){ NULL, "serve", dir, NULL }, fds, ARRAY_LEN(fds),
-               &c->job.errmsg);
+    rc = process_child_start(
+        &c->server, (const char *[]){ process_companion(MIRROR_PROGRAM).text, "serve", dir, NULL },
+        fds, ARRAY_LEN(fds), &c->job.errmsg);
     close(listener);
     if (rc < 0)
         return rc;
@@ -115,7 +74,7 @@ int mirror_connect(struct copy *c)
     if (rc != -ENOENT && rc != -ECONNREFUSED)
         return rc < 0 ? errmsg_system(&c->job.errmsg, rc, "the process of its copy does not answer")
                       : rc;
-    if (mirror_child_poll(&c->server, &c->job.errmsg) < 0)
+    if (process_child_poll(&c->server, &c->job.errmsg) < 0)
         return -EIO;
     rc = mirror_image_open(dir.text, &image);
     if (rc == -ENOENT || rc == ERR_CORRUPT)
@@ -178,8 +137,8 @@ int mirror_stop(struct copy *c, const char *volume)
         if (has_name)
             (void)mirror_kill_users(c, volume);
         if ((told == -ENOENT || told == -ECONNREFUSED) &&
-            mirror_child_poll(&c->server, &ignored) <= 0 &&
-            mirror_child_poll(&c->mounter, &ignored) <= 0) {
+            process_child_poll(&c->server, &ignored) <= 0 &&
+            process_child_poll(&c->mounter, &ignored) <= 0) {
             if (!has_name || !dir_is_mount_point(data_dir.text))
                 return 0;
             if (mirror_start_mounter(c, "unmount", volume) < 0)
@@ -194,7 +153,8 @@ int mirror_stop(struct copy *c, const char *volume)
 /* --- When the machine shuts down */
 
 struct places {
-    struct path volumes, namespace;
+    struct path volumes;
+    const char *run_dir;
 };
 
 /* A flush that waits for a lost mirror fails when the server exits. */
@@ -204,28 +164,25 @@ static int shut_down_copy(void *arg, UNUSED int dir_fd, const char *id)
     const struct path dir = path_of("%s/" MIRRORS_DIR "/%s", at->volumes.text, id),
                       target =
                           path_of("%s/%s/_data", at->volumes.text, staging_name(dir.text).text);
-    struct mirror_child child = { 0 };
+    struct process_child child = { 0 };
     struct errmsg why = { "" };
 
     if (mirrored_by(target.text, id))
-        (void)start(
-            &child,
-            (const char *[]){ NULL, "unmount", dir.text, target.text, at->namespace.text, NULL },
-            &(struct process_fds){ 0 }, 1, &why);
-    for (int waited = 0; waited < 3 * STOP_WAIT_MS && mirror_child_poll(&child, &why) > 0;
+        (void)start_mounter(&child, "unmount", dir.text, target.text, at->run_dir, &why);
+    for (int waited = 0; waited < 3 * STOP_WAIT_MS && process_child_poll(&child, &why) > 0;
          waited += STOP_POLL_MS)
         uv_sleep(STOP_POLL_MS);
     if (child.pid != 0 || why.text[0] != '\0')
         log_warn("volumes", "%s: %s", target.text,
                  str_or(why.text, "its last writes are not flushed"));
-    mirror_child_forget(&child);
+    process_child_forget(&child);
     IGNORE(mirror_control_tell(dir.text, MIRROR_EXIT, -1)); /* none may run */
     return 0;
 }
 
 void mirrors_shut_down(const char *state_dir, const char *run_dir)
 {
-    struct places at = { path_of("%s/" VOLUMES_DIR, state_dir), path_of("%s/" NAMESPACE, run_dir) };
+    struct places at = { path_of("%s/" VOLUMES_DIR, state_dir), run_dir };
 
     IGNORE(dir_each(path_of("%s/" MIRRORS_DIR, at.volumes.text).text, shut_down_copy,
                     &at)); /* usually absent */

@@ -272,7 +272,7 @@ shoal_library(node_control_tasks DIR node/manager/control/tasks PURE
   USES base node_object node_store node_https node_control_plan node_control_allocate node_control_volumes
        node_control_schedule)
 shoal_library(node_control_policy DIR node/manager/control/policy PURE
-  USES base node_object node_control_plan node_control_tasks)
+  USES base node_object node_control_plan node_control_schedule node_control_tasks)
 shoal_library(node_control_copies DIR node/manager/control/copies PURE
   USES base node_object node_control_plan node_control_volumes node_control_schedule)
 shoal_library(node_control_keys DIR node/manager/control/keys PURE USES node_control_plan)
@@ -290,7 +290,7 @@ shoal_library(node_control_maintenance DIR node/manager/control/maintenance PURE
   USES base node_object node_store node_release node_control_plan node_control_admit)
 shoal_library(node_control_operations DIR node/manager/control/operations PURE
   USES base node_object node_store node_control_plan node_control_tasks node_control_keys node_control_admit
-       node_control_stacks node_control_explain node_control_maintenance)
+       node_control_stacks node_control_explain node_control_maintenance node_control_policy)
 shoal_library(node_control_dispatch DIR node/manager/control/dispatch PURE
   USES base node_object node_store node_control_allocate)
 shoal_library(node_control_reconcile DIR node/manager/control/reconcile PURE
@@ -384,6 +384,8 @@ shoal_library(node_space DIR node/worker/space USES base base_sys runtime LIBS P
   PURE_FILES space_rules.c)
 shoal_library(node_host DIR node/worker/host USES base base_sys overlaynet_address overlaynet_rules overlaynet_kernel node_object node_space
   LIBS PkgConfig::UV)
+shoal_library(node_floating DIR node/worker/floating USES base base_sys overlaynet_wire overlaynet_kernel node_object node_host
+  LIBS PkgConfig::UV PURE_FILES holding.c)
 shoal_library(node_peer DIR node/worker/peer
   USES base base_sys runtime node_object node_report node_link node_agent LIBS PkgConfig::UV
   PURE_FILES image_fallback.c image_relay.c image_search.c)
@@ -397,7 +399,7 @@ shoal_library(node_volumes DIR node/worker/volumes
 shoal_library(node_task_api DIR node/worker/task_api
   USES base base_sys runtime node_object node_store node_host node_peer LIBS PkgConfig::UV)
 shoal_library(node_member DIR node/daemon/member
-  USES base base_sys node_volumes gossip overlaynet overlaynet_address runtime runtime_volume node_object node_store
+  USES base base_sys node_volumes node_floating gossip overlaynet overlaynet_address runtime runtime_volume node_object node_store
        node_control_explain node_control_volumes node_identity node_backup node_driver node_link node_manager node_agent
        node_host node_peer
   LIBS PkgConfig::UV PURE_FILES member_list.c)

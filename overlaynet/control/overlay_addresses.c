@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "overlaynet/control/overlay_impl.h"
+#include "overlaynet/kernel/netlink.h"
 #include "overlaynet/rules/interfaces.h"
 
 #define LOCAL_ADDRS_NS (2 * NS_PER_S) /* reading them takes long on a host with many containers */
@@ -76,7 +77,8 @@ static void read_local_addrs(struct overlay *o)
     for (const struct ifaddrs *i = all; i != NULL; i = i->ifa_next) {
         struct ip_addr a = address_of(i);
 
-        if (!ip_is_none(&a) && o->local_addr_count < ARRAY_LEN(o->local_addrs))
+        if (!ip_is_none(&a) && o->local_addr_count < ARRAY_LEN(o->local_addrs) &&
+            netlink_find_lease(NULL, &a) == 0) /* a floating address moves to other nodes */
             o->local_addrs[o->local_addr_count++] = a;
     }
     freeifaddrs(all);

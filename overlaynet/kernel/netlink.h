@@ -73,6 +73,14 @@ NODISCARD int netlink_set_addr(struct netlink *nl, uint32_t index, const struct 
                                uint8_t bits);
 NODISCARD int netlink_delete_addr(struct netlink *nl, uint32_t index, const struct ip_addr *addr,
                                   uint8_t bits);
+/* A single address that the kernel deletes unless this is repeated in time. It is deprecated, so it is not
+ * chosen as a source. */
+NODISCARD int netlink_lease_addr(struct netlink *nl, uint32_t index, const struct ip_addr *addr,
+                                 uint32_t seconds);
+
+/* The index of the interface that has it in that way; 0 = none. With `nl` NULL it opens its own socket. */
+uint32_t netlink_find_lease(struct netlink *nl, const struct ip_addr *addr);
+
 /* The interface's IPv4 address; none = it has none. */
 struct ip_addr netlink_addr4(struct netlink *nl, uint32_t index);
 /* A route through `gateway` (none: on the link). `to` none = default of the gateway's family. */

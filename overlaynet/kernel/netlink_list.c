@@ -152,6 +152,46 @@ struct ip_addr netlink_addr4(struct netlink *nl, uint32_t index)
     return s.found;
 }
 
+static int on_lease_attr(const struct nlattr *a, void *ctx)
+{
+    const struct ip_addr *wanted = ctx;
+
+    return mnl_attr_get_type(a) == IFA_ADDRESS && mnl_attr_get_payload_len(a) == wanted->len &&
+                   memcmp(mnl_attr_get_payload(a), wanted->bytes, wanted->len) == 0
+               ? MNL_CB_STOP
+               : MNL_CB_OK;
+}
+
+static int each_lease(const struct nlmsghdr *h, void *ctx)
+{
+    const struct ifaddrmsg *a = mnl_nlmsg_get_payload(h);
+    struct addr_search *s = ctx;
+
+    if (a->ifa_prefixlen == 8 * s->found.len &&
+        (a->ifa_flags & (IFA_F_DEPRECATED | IFA_F_PERMANENT)) == IFA_F_DEPRECATED &&
+        mnl_attr_parse(h, sizeof(*a), on_lease_attr, &s->found) == MNL_CB_STOP)
+        s->index = a->ifa_index;
+    return MNL_CB_OK;
+}
+
+uint32_t netlink_find_lease(struct netlink *nl, const struct ip_addr *addr)
+{
+    struct addr_search s = { .found = *addr };
+    struct netlink *own = NULL;
+    struct ifaddrmsg *a;
+    struct nlmsghdr *h;
+
+    if (nl == NULL && netlink_open(&own) < 0)
+        return 0;
+    nl = nl == NULL ? own : nl;
+    h = netlink_begin(nl, RTM_GETADDR, NLM_F_DUMP);
+    a = mnl_nlmsg_put_extra_header(h, sizeof(*a));
+    a->ifa_family = netlink_family(addr);
+    IGNORE(netlink_exchange(nl, h, each_lease, &s)); /* none then */
+    netlink_close(own);
+    return s.index;
+}
+
 enum route_class { MAIN_ROUTE, OTHER_NETWORK, OTHER_ADDRESS };
 
 struct route_dump {

@@ -63,6 +63,19 @@ int netlink_set_addr(struct netlink *nl, uint32_t index, const struct ip_addr *a
                                                          : 0;
 }
 
+int netlink_lease_addr(struct netlink *nl, uint32_t index, const struct ip_addr *addr,
+                       uint32_t seconds)
+{
+    struct nlmsghdr *h = netlink_begin(nl, RTM_NEWADDR, NLM_F_CREATE | NLM_F_REPLACE);
+    const struct ifa_cacheinfo life = { .ifa_valid = seconds };
+
+    put_addr(h, index, addr, (uint8_t)(8 * addr->len));
+    mnl_attr_put(h, IFA_CACHEINFO, sizeof(life), &life);
+    if (addr->len == IP6_LEN)
+        mnl_attr_put_u32(h, IFA_FLAGS, IFA_F_NODAD | IFA_F_NOPREFIXROUTE);
+    return netlink_request(nl, h);
+}
+
 int netlink_delete_addr(struct netlink *nl, uint32_t index, const struct ip_addr *addr,
                         uint8_t bits)
 {

@@ -28,6 +28,9 @@ void handle_usage(struct request *r);
 void handle_log_level(struct request *r);
 void handle_log_level_set(struct request *r);
 /* grants.c, identity.c */
+void handle_address_list(struct request *r);
+void handle_address_create(struct request *r);
+void handle_address_remove(struct request *r);
 void handle_grant_list(struct request *r);
 void handle_grant_create(struct request *r);
 void handle_grant_revoke(struct request *r);

@@ -115,6 +115,7 @@ struct member {
     size_t gossip_key_count;         /* as last told */
     struct agent_driver *agent;
     struct images *images;
+    struct floating *floating; /* NULL until the cluster has such an address */
     struct peer_server peer_server;
     struct peer_upgrade_agent upgrade_agent;
     struct manager *manager;

@@ -19,6 +19,7 @@
 #include "node/daemon/member/member_grants.h"
 #include "node/daemon/member/member_impl.h"
 #include "node/daemon/member/member_report.h"
+#include "node/worker/floating/floating.h"
 #include "node/worker/host/description.h"
 #include "node/worker/host/host_networks.h"
 #include "node/worker/host/memory.h"
@@ -135,10 +136,40 @@ static const struct secret *find_secret(void *ctx, const struct id *id)
     return m->agent == NULL ? NULL : agent_driver_secret(m->agent, id);
 }
 
+static bool has_leader(void *ctx)
+{
+    const struct member *m = ctx;
+
+    return m->finder.state == FINDER_SERVED;
+}
+
+static void on_floating_changed(void *ctx)
+{
+    if (problems_describe(ctx))
+        traffic_describe(ctx);
+}
+
+static void command_floating(struct member *m, const struct floating_address_list *all)
+{
+    const struct floating_config cfg = {
+        m->cfg.loop, m->identity.cert.node, m->cfg.options->address_hook, m,
+        has_leader,  on_floating_changed
+    };
+    int rc = m->floating == NULL && all->count > 0 && m->overlay != NULL
+                 ? floating_open(&cfg, &m->floating)
+                 : 0;
+
+    if (rc < 0)
+        log_warn("member", "cannot hold floating addresses: %s", err_text(rc));
+    if (m->floating != NULL)
+        floating_command(m->floating, all);
+}
+
 static void on_cluster(void *ctx, const struct cluster_record *record)
 {
     struct member *m = ctx;
 
+    command_floating(m, &record->floating);
     volumes_commanded(m, &record->copy_commands);
     if (m->peer_server.copier != NULL)
         copier_command(m->peer_server.copier, &record->copy_commands);
@@ -446,6 +477,8 @@ static bool close_one(struct member *m)
         agent_driver_close(agent, on_part_closed, m);
         return true;
     }
+    floating_close(m->floating);
+    m->floating = NULL;
     if (m->gossip != NULL) {
         struct gossip_driver *gossip = m->gossip;
 
@@ -473,6 +506,8 @@ struct overlay_services *member_take_traffic(struct member *m)
     if (status.local_sandboxes == 0 && (status.sandboxes == 0 || status.peers == 0))
         return NULL;
     overlay_stop_events(m->overlay);
+    floating_leave(m->floating);
+    m->floating = NULL;
     m->services = NULL;
     m->overlay = NULL;
     return services;

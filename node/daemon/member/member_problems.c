@@ -9,6 +9,7 @@
 #include "base/sys/clock.h"
 #include "node/daemon/member/member_impl.h"
 #include "node/shared/object/work.h"
+#include "node/worker/floating/floating.h"
 #include "node/worker/host/host_networks.h"
 
 #define LAG_CHECK_NS   (10 * NS_PER_S)
@@ -73,7 +74,7 @@ bool problems_describe(struct member *m)
     bool has_changed;
 
     if (work_list_quarantined(&now.services) < 0 || paths_list_missing(m, &now.no_path) < 0 ||
-        list_faults(m, &now.faults) < 0 ||
+        list_faults(m, &now.faults) < 0 || floating_describe(m->floating, &now.floating) < 0 ||
         (m->agent != NULL && agent_driver_refusals(m->agent, &now.services) < 0)) {
         fields_deinit(&node_problems_type, &now);
         return false; /* until the next tick */

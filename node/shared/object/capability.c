@@ -77,6 +77,7 @@ static const struct {
     [CAPABILITY_NETWORK_RULES] = { .name = "network-rules" },
     [CAPABILITY_ADOPTION] = { .name = "adoption" },
     [CAPABILITY_VOLUME_SETS] = { .name = "volume-sets" },
+    [CAPABILITY_FLOATING] = { .name = "floating-addresses" },
     [CAPABILITY_MIRRORS] = { .name = "mirrors" },
     [CAPABILITY_PREPULL] = { .name = "fetch-ahead" },
 };

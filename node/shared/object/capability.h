@@ -48,7 +48,8 @@ enum capability {
     CAPABILITY_VOLUME_SETS, /* see struct volume_set */
 
     /* Since 0.8.0 */
-    CAPABILITY_MIRRORS, /* volume_mirror.h */
+    CAPABILITY_MIRRORS,  /* volume_mirror.h */
+    CAPABILITY_FLOATING, /* floating.h */
 
     CAPABILITY_COUNT
 };

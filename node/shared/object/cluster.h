@@ -5,6 +5,7 @@
 #define NODE_SHARED_OBJECT_CLUSTER_H
 
 #include "node/shared/object/common.h"
+#include "node/shared/object/floating.h"
 
 #define TASK_HISTORY_DEFAULT 5 /* stopped tasks kept per slot */
 #define ORCHESTRATION_FIELDS(X, S) \
@@ -92,7 +93,8 @@ FIELDS_STRUCT(join_secrets, JOIN_SECRETS_FIELDS);
     X(S, 15, U64, ANY, gossip_key_index, NULL,                                               \
       OPTIONAL) /* of the log: when the newest key was made */                               \
     X(S, 16, DURATION, RANGE(0, INT64_MAX), gossip_key_period, NULL, OPTIONAL) /* 0: 12 h */ \
-    X(S, 17, BYTES, LEN(32), backup_key, NULL, SECRET(OPTIONAL))               /* absent: derived */
+    X(S, 17, BYTES, LEN(32), backup_key, NULL, SECRET(OPTIONAL)) /* absent: derived */       \
+    X(S, 24, LIST, OF(floating_address, FLOATING_MAX), floating, NULL, OPTIONAL)
 FIELDS_STRUCT(cluster, CLUSTER_FIELDS);
 
 /* A node that was removed: rejected until its certificate has expired. Its id is the node's. */

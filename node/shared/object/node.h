@@ -5,6 +5,7 @@
 #include "node/shared/object/claim.h"
 #include "node/shared/object/common.h"
 #include "node/shared/object/condition.h"
+#include "node/shared/object/floating.h"
 #include "node/shared/object/volume.h"
 
 #define NODE_ROLE_LIST(E)       \
@@ -65,7 +66,8 @@ FIELDS_STRUCT(service_problem, SERVICE_PROBLEM_FIELDS);
     X(S, 3, BOOL, ANY, duplicate_identity, "DuplicateIdentity", OPTIONAL) /* a cloned machine */ \
     X(S, 20, LIST_STR, COUNT(NO_PATH_MAX), no_path, "NoPathTo", OPTIONAL) /* ids of nodes */     \
     X(S, 34, LIST, OF(service_problem, SERVICE_PROBLEMS_MAX), services, NULL, OPTIONAL)          \
-    X(S, 35, LIST, OF(condition, CONDITIONS_MAX), faults, NULL, OPTIONAL)
+    X(S, 35, LIST, OF(condition, CONDITIONS_MAX), faults, NULL, OPTIONAL)                        \
+    X(S, 36, LIST, OF(floating_status, FLOATING_MAX), floating, NULL, OPTIONAL)
 FIELDS_STRUCT(node_problems, NODE_PROBLEMS_FIELDS);
 
 #define HOST_NETWORKS_MAX 64

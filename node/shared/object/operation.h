@@ -14,6 +14,7 @@
  *   standby, mirror             volume                 none
  *   drain                       node, name or id       none
  *   upgrade, reboot             "cluster"              "Run" in the answer to the request
+ *   address                     "cluster"              the name of a floating address
  *   ca-rotation, key-rotation   "cluster"              none
  *
  * The states are those of revision.h. Only "in_progress" is worth waiting for. "unknown" means that the
@@ -44,7 +45,8 @@
     E(OPERATION_REBOOT, 10, "reboot")                                  \
     E(OPERATION_CA_ROTATION, 11, "ca-rotation")                        \
     E(OPERATION_KEY_ROTATION, 12, "key-rotation") /* the gossip key */ \
-    E(OPERATION_MIRROR, 13, "mirror")
+    E(OPERATION_MIRROR, 13, "mirror")                                  \
+    E(OPERATION_ADDRESS, 14, "address")
 FIELDS_ENUM(operation_kind, OPERATION_KIND_LIST);
 
 /* `message` is a line for people: the progress, the result, or the cause of a failure. That of an update

@@ -35,6 +35,7 @@ struct daemon_options {
     uint64_t relay_rate;       /* bytes a second of it; 0 = no limit */
     const char *egress_subnet; /* of containers on this host; NULL = 172.31.192.0/18 */
     const char *address_pool;  /* of a new cluster; NULL = 10.0.0.0/8 */
+    const char *address_hook;  /* NULL = none */
     const char *oci_runtime;
     const char *cgroup_parent; /* of every container; NULL = the runtime's choice */
     const char *registries;    /* path of the file that docs/guides/registries.md describes */

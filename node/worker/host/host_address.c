@@ -15,6 +15,7 @@
 
 #include "base/err.h"
 #include "base/text/endpoint.h"
+#include "overlaynet/kernel/netlink.h"
 #include "overlaynet/rules/interfaces.h"
 
 static void format(const struct sockaddr *a, char out[HOST_ADDRESS_LEN])
@@ -25,6 +26,26 @@ static void format(const struct sockaddr *a, char out[HOST_ADDRESS_LEN])
 
     out[0] = '\0';
     (void)inet_ntop(a->sa_family, bytes, out, HOST_ADDRESS_LEN); /* it fits */
+}
+
+struct ip_addr host_address_of(const struct sockaddr *a)
+{
+    struct ip_addr out = { 0 };
+
+    if (a != NULL && a->sa_family == AF_INET)
+        memcpy(out.bytes, &((const struct sockaddr_in *)(const void *)a)->sin_addr,
+               out.len = IP4_LEN);
+    if (a != NULL && a->sa_family == AF_INET6)
+        memcpy(out.bytes, &((const struct sockaddr_in6 *)(const void *)a)->sin6_addr,
+               out.len = IP6_LEN);
+    return out;
+}
+
+static bool is_floating(const struct sockaddr *a)
+{
+    const struct ip_addr address = host_address_of(a);
+
+    return netlink_find_lease(NULL, &address) != 0;
 }
 
 static bool is_link_local(const struct sockaddr *a)
@@ -66,7 +87,8 @@ static int of_interface(const char *name, int family, char out[HOST_ADDRESS_LEN]
         return err_errno();
     for (const struct ifaddrs *i = all; i != NULL && rc < 0; i = i->ifa_next) {
         if (i->ifa_addr == NULL || i->ifa_addr->sa_family != family ||
-            strcmp(i->ifa_name, name) != 0 || is_link_local(i->ifa_addr))
+            strcmp(i->ifa_name, name) != 0 || is_link_local(i->ifa_addr) ||
+            is_floating(i->ifa_addr))
             continue;
         format(i->ifa_addr, out);
         rc = 0;
@@ -129,7 +151,7 @@ static int only_of(int family, char *out, size_t len)
 
         if (i->ifa_addr == NULL || i->ifa_addr->sa_family != family ||
             (i->ifa_flags & IFF_LOOPBACK) != 0 || is_link_local(i->ifa_addr) ||
-            host_leads_to_containers(i->ifa_name))
+            host_leads_to_containers(i->ifa_name) || is_floating(i->ifa_addr))
             continue;
         format(i->ifa_addr, text);
         if (used + strlen(text) + 3 > len)

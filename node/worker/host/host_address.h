@@ -7,6 +7,7 @@
 #include <stddef.h>
 
 #include "base/attr.h"
+#include "overlaynet/address/ip.h"
 
 #define HOST_ADDRESS_LEN 64 /* "10.0.0.1", "fd00::1", and a NUL */
 
@@ -34,5 +35,8 @@ bool host_address_is_own(const char *address);
 
 /* The broadcast address of the network that `address` of this machine is on.  ERR_NOT_FOUND */
 NODISCARD int host_address_broadcast(const char *address, char out[HOST_ADDRESS_LEN]);
+
+struct sockaddr;
+struct ip_addr host_address_of(const struct sockaddr *a); /* none for NULL and other families */
 
 #endif /* NODE_WORKER_HOST_HOST_ADDRESS_H */

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # The main job on this machine, with assertions: three hosts, an encrypted network, a service that
-# answers everywhere, a lost host, a rolling update under load. KEEP=1 leaves the cluster running;
-# `demo.sh --end` removes such clusters.
+# answers everywhere, the loss of a database's host under a writing client, a rolling update under load.
+# KEEP=1 leaves the cluster running; `demo.sh --end` removes such clusters.
 set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
@@ -10,7 +10,8 @@ bold=$(printf '\033[1m') plain=$(printf '\033[0m')
 [ -t 1 ] || bold='' plain=''
 step() { printf '\n%s== %s%s\n' "$bold" "$*" "$plain"; }
 
-need jq tcpdump strings
+PATH=$PATH:/usr/sbin:/sbin
+need jq tcpdump strings sqlite3 rsync mkfs.ext4
 if [ "${1:-}" = --end ]; then
     sweep kept
     exit 0
@@ -23,7 +24,7 @@ cluster_join
 shoal 1 node ls
 
 step "An image on the first host only: the others fetch it from there"
-make_image
+make_image sqlite3
 shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
 shoal 1 image import "$WORK/image.tar" web:2 >/dev/null
 shoal 1 image ls
@@ -62,13 +63,46 @@ if strings "$WORK/wire.pcap" | grep -q 'GET / HTTP\|Host: web'; then
 fi
 say "$(stat -c %s "$WORK/wire.pcap") bytes captured between the hosts: no request in plain text"
 
-step "A host is lost: its tasks run elsewhere"
+step "A database on a mirrored volume, behind a floating address; host 3 has both"
 shoal 1 service rm client >/dev/null
-lost=3
+lost=3 public=10.99.0.50
+# SQLite behind a web server: /cgi-bin/rows?N commits the row N, and lists all.
+shoal 1 config create rows - >/dev/null <<'CGI'
+#!/bin/sh
+rows=$(sqlite3 -cmd '.timeout 1000' /data/rows.db "create table if not exists t (n);
+    insert into t values ($((QUERY_STRING))); select n from t") || echo 'Status: 500'
+printf 'Content-Type: text/plain\r\n\r\n%s\n' "$rows"
+CGI
+shoal 1 node update --label-add db=yes h$lost >/dev/null
+expect_exit 0 shoal 1 service create --name db --constraint node.labels.db==yes -p 8081:80 \
+    --mount type=volume,source=data,target=/data,volume-label=shoal.volume.mirror=64M \
+    --config source=rows,target=/www/cgi-bin/rows,mode=0755 web:1 httpd -f -p 80 -h /www
+shoal 1 address create --constraint node.labels.db==yes public $public | tail -n 1
+for i in 1 2; do shoal 1 node update --label-add db=yes "h$i" >/dev/null; done
+expect_match_within 60 'in sync' shoal 1 volume status data
+shoal 1 volume status data
+
+step "The plug of host 3 is pulled while a client writes to $public"
+commit() { ip netns exec "$CLUSTER-client" curl -sf --connect-timeout 0.3 -m 2 "http://$public:8081/cgi-bin/rows?$1"; }
+write_row() {
+    local row
+    row=$(milliseconds)
+    commit "$row" | grep -qx "$row" && echo "$row $(milliseconds)" >>"$WORK/acknowledged"
+}
+has_rows_since() { [ "$(awk -v since="$1" '$1 > since' "$WORK/acknowledged" | wc -l)" -ge 20 ]; }
+load_start rows write_row
+expect_within 60 has_rows_since 0
 started=$(milliseconds)
 host_kill $lost
 within 20 running_off 1 web 3 $lost || { shoal 1 node ls; shoal 1 service ps web; fail "the lost replicas did not come back"; }
-say "three replicas on the remaining hosts after $(($(milliseconds) - started)) ms"
+say "web has three replicas on the remaining hosts after $(($(milliseconds) - started)) ms"
+expect_within 60 has_rows_since "$started"
+load_stop rows >/dev/null
+missing=$(comm -23 <(cut -d' ' -f1 "$WORK/acknowledged" | sort) <(commit 0 | sort) | wc -l)
+awk -v missing="$missing" 'NR > 1 && $2 - last > gap { gap = $2 - last } { last = $2 } END {
+    printf "the client could not write for %.1f s; of %d acknowledged rows, %d are lost\n", gap / 1000, NR, missing }' "$WORK/acknowledged"
+[ "$missing" = 0 ] || fail "acknowledged rows are lost"
+shoal 1 address ls
 shoal 1 node ls
 
 step "A rolling update under load"

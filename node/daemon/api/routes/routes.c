@@ -53,6 +53,9 @@ static const struct route routes[] = {
     { "POST", "swarm/unlock", ROUTE_LOCAL, handle_swarm_unlock, ACCESS_ADMIN },
     { "GET", "swarm/unlockkey", ROUTE_MANAGER, handle_swarm_unlock_key, ACCESS_ADMIN },
 
+    { "GET", "addresses", ROUTE_MANAGER, handle_address_list, ACCESS_READ },
+    { "POST", "addresses", ROUTE_MANAGER, handle_address_create, ACCESS_ADMIN },
+    { "DELETE", "addresses/*", ROUTE_MANAGER, handle_address_remove, ACCESS_ADMIN },
     { "GET", "access/grants", ROUTE_MANAGER, handle_grant_list, ACCESS_ADMIN },
     { "POST", "access/grants", ROUTE_MANAGER, handle_grant_create, ACCESS_ADMIN },
     { "DELETE", "access/grants/*", ROUTE_MANAGER, handle_grant_revoke, ACCESS_ADMIN },

@@ -135,4 +135,9 @@ FIELDS_STRUCT(rotated, ROTATED_FIELDS);
 NODISCARD int admit_data_rotate(struct admit *a, unsigned kind, const struct id *id,
                                 struct slice data, struct rotated *out);
 
+/* --- Floating addresses */
+
+NODISCARD int admit_floating_create(struct admit *a, const struct floating_address *asked);
+NODISCARD int admit_floating_remove(struct admit *a, const char *name);
+
 #endif /* NODE_MANAGER_CONTROL_ADMIT_ADMIT_H */

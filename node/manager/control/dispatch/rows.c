@@ -491,6 +491,7 @@ static void offer_cluster(const struct derivation *d)
                                  .role = n->spec.role,
                                  .data_port = c->data_port,
                                  .claims = n->claims,
+                                 .floating = c->floating,
                                  .raft_id = n->manager == NULL ? 0 : n->manager->raft_id,
                                  .stopped = n->description.stopped };
     find_overlap(d, n, overlap, sizeof(overlap));

@@ -230,6 +230,11 @@
       "A standby node was removed, and no other has taken its place.", \
       "add a node that can run its tasks, name one with `shoal volume standby {VOLUME} NODE`, or " \
       "use --off") \
+    F(FINDING_ADDRESS_FAILS, "floating_address", SEVERITY_ERROR, \
+      "No node holds a floating address, or another machine has it too.", \
+      "mend that, or choose another address after `shoal address rm {ADDRESS}`") \
+    F(FINDING_ADDRESS_STUCK, "floating_address", SEVERITY_WARNING, \
+      "A floating address would be lost with its holder.", "give it a second node on its subnet") \
     F(FINDING_MIRROR_BEHIND, "volume_mirror", SEVERITY_WARNING, \
       "A mirrored volume has only one current copy, or cannot fail over.", \
       "mend that, or name another node with `shoal volume mirror {VOLUME} NODE`") \

@@ -56,6 +56,7 @@ void health_check_labels(const struct store *s, struct cluster_health *out);
 
 /* names.c: adds a finding for each name on which services collide. */
 void health_check_names(const struct store *s, struct cluster_health *out);
+void health_check_floating(const struct store *s, struct cluster_health *out);
 
 /* Adds a reason that concerns the service. Never NULL: without memory it sets p.err and returns `spare`. */
 struct why_reason *explain_service_reason(struct explainer *e, enum why_code code);

@@ -15,6 +15,7 @@
 #include "node/manager/control/keys/gossip_key.h"
 #include "node/manager/control/maintenance/request.h"
 #include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/policy/floating.h"
 #include "node/manager/control/stacks/stacks.h"
 #include "node/manager/control/tasks/outcome.h"
 #include "node/manager/control/tasks/revisions.h"
@@ -301,6 +302,18 @@ static int derive_ca_rotation(struct walk *w, const struct object *o, struct ope
                          all, waiting);
 }
 
+static int derive_address(struct walk *w, UNUSED const struct object *o, struct operation *op)
+{
+    const struct floating_address *a = floating_named(w->store, str_or_empty(op->instance));
+    enum outcome_state state;
+    struct errmsg message;
+
+    if (a == NULL)
+        return 0;
+    state = floating_outcome(w->store, a, &message);
+    return operation_say(op, state, "address %s: %s", a->address, message.text);
+}
+
 static int derive_key_rotation(UNUSED struct walk *w, const struct object *o, struct operation *op)
 {
     const struct cluster *c = object_cluster(o);
@@ -334,6 +347,7 @@ static const struct kind {
     [OPERATION_DRAIN] = { OBJECT_NODE, ACCESS_READ, derive_drain },
     [OPERATION_UPGRADE] = { OBJECT_CLUSTER, ACCESS_ADMIN, derive_maintenance },
     [OPERATION_REBOOT] = { OBJECT_CLUSTER, ACCESS_ADMIN, derive_maintenance },
+    [OPERATION_ADDRESS] = { OBJECT_CLUSTER, ACCESS_READ, derive_address },
     [OPERATION_CA_ROTATION] = { OBJECT_CLUSTER, ACCESS_READ, derive_ca_rotation },
     [OPERATION_KEY_ROTATION] = { OBJECT_CLUSTER, ACCESS_ADMIN, derive_key_rotation },
 };

@@ -185,6 +185,9 @@ const char *node_cannot_store(const struct store *s, const struct node *n)
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
         if (volume_is_mirrored(v) && !node_has(&n->description, CAPABILITY_MIRRORS))
             what = "the mirrors of volumes";
+    STORE_EACH (&it, s, OBJECT_CLUSTER, struct cluster, c)
+        if (c->floating.count > 0 && !node_has(&n->description, CAPABILITY_FLOATING))
+            what = "floating addresses";
     return what;
 }
 

@@ -20,6 +20,7 @@
 #include "node/manager/control/keys/root_key.h"
 #include "node/manager/control/plan/conditions.h"
 #include "node/manager/control/plan/plan.h"
+#include "node/manager/control/policy/floating.h"
 #include "node/manager/control/policy/policies.h"
 #include "node/manager/control/policy/removed.h"
 #include "node/manager/control/reconcile/report_bounds.h"
@@ -584,6 +585,7 @@ static void decide(struct control *c, struct plan *p)
         conditions_reconcile(&c->conditions, c->liveness, p);
         gossip_keys_reconcile(&c->gossip_keys, p);
         roots_reconcile(p);
+        floating_reconcile(p, c->liveness);
     }
     if (copies_reconcile(p))
         c->all_dirty = true;

@@ -1,0 +1,21 @@
+/* Reports floating addresses that no node holds, that another machine has too, or that could not move. */
+#include "node/manager/control/policy/floating.h"
+#include "node/manager/control/explain/impl.h"
+
+void health_check_floating(const struct store *s, struct cluster_health *out)
+{
+    const struct cluster *c = store_the_cluster(s);
+
+    for (size_t i = 0; c != NULL && i < c->floating.count; i++) {
+        const struct floating_address *a = &c->floating.items[i];
+        struct errmsg why;
+        enum outcome_state state = floating_outcome(s, a, &why);
+
+        if (state != OUTCOME_DONE)
+            finding_add_with(out, FINDING_ADDRESS_FAILS, &c->id, PARTICULARS(a->name),
+                             "address %s (%s): %s", a->name, a->address, why.text);
+        else if (!floating_has_spare(s, a, &why))
+            finding_add(out, FINDING_ADDRESS_STUCK, &c->id, "address %s (%s) cannot move: %s",
+                        a->name, a->address, why.text);
+    }
+}

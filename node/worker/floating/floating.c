@@ -1,0 +1,279 @@
+/* Carries out what holding.h decides for each floating address. */
+#include "node/worker/floating/floating.h"
+
+#include <errno.h>
+#include <ifaddrs.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/err.h"
+#include "base/log.h"
+#include "node/worker/floating/holding.h"
+#include "node/worker/floating/hook.h"
+#include "node/worker/floating/lan.h"
+#include "overlaynet/kernel/netlink.h"
+
+#define LOOPBACK_INDEX 1
+#define REFUSED_NS     (60 * NS_PER_S) /* after an error of the kernel, another node should try */
+
+struct description {
+    uint64_t epoch;
+    const char *obstacle;
+    char rival[18];
+};
+
+struct entry {
+    struct entry *next;
+    struct ip_addr address;
+    char text[IP_TEXT_MAX];
+    bool is_listed, has_hook;
+    struct holding_input wanted; /* what the managers say */
+    struct holding holding;
+    struct address_hook hook;
+    int socket;
+    unsigned socket_index;
+    uint8_t rival[FRAME_MAC_LEN];
+    mono_ns refused_until;
+    struct description told;
+};
+
+struct floating {
+    struct floating_config cfg;
+    uv_timer_t timer;
+    struct netlink *netlink;
+    struct ifaddrs *interfaces;
+    mono_ns interfaces_until;
+    struct entry *entries;
+};
+
+static const char *obstacle_of(const struct floating *f, const struct entry *e,
+                               const struct lan *lan, bool is_leased)
+{
+    if (lan->has_address && !is_leased && e->holding.state != HOLDING_HELD)
+        return "it is that machine's own address";
+    if (lan->is_reserved)
+        return "it is the network or broadcast address of its subnet";
+    if (e->has_hook && f->cfg.hook == NULL)
+        return "its daemon has no --address-hook";
+    if (lan->index == 0)
+        return e->has_hook ? NULL : "it has no Ethernet interface on that subnet";
+    return lan->has_carrier ? NULL : "its interface on that subnet has no carrier";
+}
+
+static int follow_interface(struct entry *e, const struct lan *lan)
+{
+    unsigned index = e->holding.state == HOLDING_IDLE || e->has_hook ? 0 : lan->index;
+
+    if (index == e->socket_index)
+        return 0;
+    fd_close(e->socket);
+    e->socket = index == 0 ? -1 : lan_open(lan, &e->address);
+    e->socket_index = e->socket < 0 ? 0 : index;
+    return index == 0 ? 0 : MIN(e->socket, 0);
+}
+
+/* A frame that cannot be sent is like one that is lost. */
+static int act(struct floating *f, struct entry *e, const struct lan *lan, unsigned leased_on,
+               struct holding_output out)
+{
+    const unsigned index = lan->index == 0 ? LOOPBACK_INDEX : lan->index;
+    uint8_t frame[NEIGH_REPLY_LEN_MAX];
+    int rc = follow_interface(e, lan);
+
+    if (out.releases || (leased_on != 0 && leased_on != index)) {
+        IGNORE(netlink_delete_addr(f->netlink, leased_on, &e->address,
+                                   (uint8_t)(8 * e->address.len))); /* it expires */
+        f->interfaces_until = 0;
+        log_info("floating", "this node has given up %s", e->text);
+    }
+    if (rc == 0 && out.renews)
+        rc = netlink_lease_addr(f->netlink, index, &e->address, HOLDING_LEASE_S);
+    if (rc == 0 && out.renews && leased_on == 0)
+        log_info("floating", "this node holds %s", e->text);
+    if (rc == 0 && e->socket >= 0 && out.announces)
+        (void)send(e->socket, frame, neigh_announce(&e->address, lan->mac, frame), 0);
+    if (rc == 0 && e->socket >= 0 && out.probes)
+        (void)send(e->socket, frame, neigh_probe(&e->address, lan->mac, frame), 0);
+    return rc;
+}
+
+/* True: it has changed. */
+static bool describe(struct entry *e, const char *obstacle, mono_ns now)
+{
+    const struct description before = e->told;
+    const uint8_t *mac = e->rival;
+
+    e->told = (struct description){ .obstacle = obstacle };
+    if (now < e->hook.unfit_until)
+        e->told.obstacle = "its hook fails; its log has the output";
+    if (now < e->refused_until)
+        e->told.obstacle = "its kernel refuses the address; its log has the error";
+    if (e->holding.state == HOLDING_HELD && e->told.obstacle == NULL)
+        e->told.epoch = e->has_hook ? e->hook.acquired : e->holding.epoch;
+    if (e->holding.state != HOLDING_IDLE && now < e->holding.rival_until)
+        (void)snprintf(e->told.rival, sizeof(e->told.rival), "%02x:%02x:%02x:%02x:%02x:%02x",
+                       mac[0], mac[1], mac[2], mac[3], mac[4], mac[5]);
+    return before.epoch != e->told.epoch || before.obstacle != e->told.obstacle ||
+           before.rival[0] != e->told.rival[0];
+}
+
+static bool step_entry(struct floating *f, struct entry *e, bool has_leader, mono_ns now)
+{
+    const struct lan lan = lan_find(f->interfaces, &e->address);
+    const unsigned leased_on = lan.has_address || e->holding.state == HOLDING_HELD
+                                   ? netlink_find_lease(f->netlink, &e->address)
+                                   : 0;
+    const char *obstacle = obstacle_of(f, e, &lan, leased_on != 0);
+    enum neigh_claim claim =
+        e->socket < 0 ? NEIGH_NO_CLAIM : lan_read(e->socket, f->interfaces, &e->address, e->rival);
+    struct holding_input in = e->wanted;
+    int rc;
+
+    in.has_leader = has_leader;
+    in.has_carrier = obstacle == NULL;
+    in.is_leased = leased_on != 0;
+    in.was_claimed = claim != NEIGH_NO_CLAIM;
+    in.was_announced = claim == NEIGH_ANNOUNCEMENT;
+    rc = act(f, e, &lan, leased_on, holding_step(&e->holding, &in, now));
+    if (rc < 0) {
+        log_warn_limited(e->text, "floating", "cannot hold %s: %s", e->text, err_text(rc));
+        e->refused_until = now + REFUSED_NS;
+    }
+    address_hook_step(&e->hook, f->cfg.hook, e->text,
+                      e->has_hook && has_leader && e->holding.state == HOLDING_HELD ? in.epoch : 0,
+                      now);
+    return describe(e, obstacle, now);
+}
+
+static void read_interfaces(struct floating *f, mono_ns now)
+{
+    struct ifaddrs *all;
+
+    if (now < f->interfaces_until || getifaddrs(&all) < 0)
+        return;
+    if (f->interfaces != NULL)
+        freeifaddrs(f->interfaces);
+    f->interfaces = all;
+    f->interfaces_until = now + NS_PER_S;
+}
+
+static void on_step(uv_timer_t *timer)
+{
+    struct floating *f = timer->data;
+    bool has_leader = f->cfg.ctx != NULL && f->cfg.has_leader(f->cfg.ctx), has_changed = false;
+    const mono_ns now = uv_hrtime();
+
+    read_interfaces(f, now);
+    for (struct entry **at = &f->entries, *e; (e = *at) != NULL;) {
+        bool is_new = e->holding.epoch == 0;
+
+        has_changed = step_entry(f, e, has_leader, now) || is_new || !e->is_listed || has_changed;
+        if (e->is_listed || (e->hook.child.pid != 0 && f->cfg.ctx != NULL)) {
+            at = &e->next;
+        } else {
+            *at = e->next;
+            process_child_forget(&e->hook.child);
+            free(e);
+        }
+    }
+    if (f->entries == NULL)
+        (void)uv_timer_stop(timer); /* always 0 */
+    if (has_changed && f->cfg.ctx != NULL)
+        f->cfg.on_change(f->cfg.ctx);
+}
+
+static struct entry *find_or_add(struct floating *f, const char *text)
+{
+    struct ip_addr address;
+    struct entry *e = f->entries;
+
+    if (ip_parse(slice_of_str(text), &address) < 0)
+        return NULL;
+    while (e != NULL && !ip_equal(&e->address, &address))
+        e = e->next;
+    if (e == NULL && (e = malloc(sizeof(*e))) != NULL) {
+        *e = (struct entry){ .next = f->entries, .address = address, .socket = -1 };
+        (void)ip_format(&address, e->text);
+        f->entries = e;
+    }
+    return e;
+}
+
+void floating_command(struct floating *f, const struct floating_address_list *all)
+{
+    for (struct entry *e = f->entries; e != NULL; e = e->next)
+        e->is_listed = e->wanted.is_assigned = false;
+    for (size_t i = 0; i < all->count; i++) {
+        const struct floating_address *a = &all->items[i];
+        struct entry *e = find_or_add(f, a->address);
+
+        if (e == NULL)
+            continue; /* the managers choose only a node that reports on it */
+        e->is_listed = true;
+        e->has_hook = a->has_hook;
+        e->wanted = (struct holding_input){ .epoch = a->epoch,
+                                            .is_assigned = id_equal(&a->node_id, &f->cfg.self),
+                                            .is_new = a->is_new };
+    }
+    CHECK(uv_timer_start(&f->timer, on_step, 0, HOLDING_STEP_MS) == 0);
+}
+
+int floating_describe(const struct floating *f, struct floating_status_list *out)
+{
+    for (const struct entry *e = f == NULL ? NULL : f->entries; e != NULL; e = e->next) {
+        struct floating_status *s;
+
+        if (!e->is_listed || e->holding.epoch == 0)
+            continue;
+        s = LIST_ADD(out);
+        if (s == NULL || str_set(&s->address, e->text) < 0 ||
+            str_set(&s->obstacle, e->told.obstacle) < 0 || str_set(&s->rival, e->told.rival) < 0)
+            return -ENOMEM;
+        s->epoch = e->told.epoch;
+    }
+    return 0;
+}
+
+int floating_open(const struct floating_config *cfg, struct floating **out)
+{
+    struct floating *f = calloc(1, sizeof(*f));
+    int rc = f == NULL ? -ENOMEM : netlink_open(&f->netlink);
+
+    if (rc < 0) {
+        free(f);
+        return rc;
+    }
+    f->cfg = *cfg;
+    CHECK(uv_timer_init(cfg->loop, &f->timer) == 0);
+    f->timer.data = f;
+    *out = f;
+    return 0;
+}
+
+void floating_leave(struct floating *f)
+{
+    if (f == NULL)
+        return;
+    f->cfg.ctx = NULL;
+    on_step(&f->timer);
+    for (struct entry *e = f->entries; e != NULL; e = e->next)
+        process_child_forget(&e->hook.child); /* after the fork it is nobody's child */
+}
+
+static void on_closed(uv_handle_t *timer)
+{
+    free(timer->data);
+}
+
+void floating_close(struct floating *f)
+{
+    if (f == NULL)
+        return;
+    floating_command(f, &(struct floating_address_list){ 0 });
+    floating_leave(f);
+    if (f->interfaces != NULL)
+        freeifaddrs(f->interfaces);
+    netlink_close(f->netlink);
+    uv_close((uv_handle_t *)&f->timer, on_closed);
+}

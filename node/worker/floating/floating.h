@@ -1,0 +1,34 @@
+/* node/worker/floating/floating.h - Holds the floating addresses that the managers give this node, and tells
+ * them which it could hold. It runs on the loop, also in the process that a stopped daemon leaves behind. */
+#ifndef NODE_WORKER_FLOATING_FLOATING_H
+#define NODE_WORKER_FLOATING_FLOATING_H
+
+#include <uv.h>
+
+#include "node/shared/object/floating.h"
+
+struct floating_config {
+    uv_loop_t *loop;
+    struct id self;
+    const char *hook; /* borrowed for good; NULL: none */
+    void *ctx;
+    bool (*has_leader)(void *ctx);
+    void (*on_change)(void *ctx); /* of what floating_describe() gives */
+};
+
+struct floating;
+
+NODISCARD int floating_open(const struct floating_config *cfg, struct floating **out);
+
+/* All addresses of the cluster; copies. */
+void floating_command(struct floating *f, const struct floating_address_list *all);
+
+/* Appends owned items. Accepts NULL.  -ENOMEM */
+NODISCARD int floating_describe(const struct floating *f, struct floating_status_list *out);
+
+/* After either, no callback comes and `f` may not be used. The first gives the addresses up. After the second
+ * they stay, as without a leader, until the process ends. Both accept NULL. */
+void floating_close(struct floating *f);
+void floating_leave(struct floating *f);
+
+#endif /* NODE_WORKER_FLOATING_FLOATING_H */

@@ -1,0 +1,124 @@
+/* Finds the interface for a floating address, and speaks ARP or neighbour discovery on it. */
+#include "node/worker/floating/lan.h"
+
+#include <errno.h>
+#include <ifaddrs.h>
+#include <linux/filter.h>
+#include <net/if.h>
+#include <net/if_arp.h>
+#include <netinet/icmp6.h>
+#include <netpacket/packet.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/sys/socket.h"
+#include "node/worker/host/host_address.h"
+
+#define FRAMES_MAX 256 /* of one call */
+
+static const struct sockaddr_ll *ethernet_of(const struct ifaddrs *i)
+{
+    const struct sockaddr_ll *link = (const void *)i->ifa_addr;
+
+    return link != NULL && link->sll_family == AF_PACKET && link->sll_hatype == ARPHRD_ETHER ? link
+                                                                                             : NULL;
+}
+
+static struct ip_prefix subnet_of(const struct ifaddrs *i)
+{
+    const struct ip_addr mask = host_address_of(i->ifa_netmask);
+    struct ip_prefix subnet = { .addr = host_address_of(i->ifa_addr) };
+
+    for (size_t k = 0; k < mask.len; k++) {
+        subnet.addr.bytes[k] &= mask.bytes[k];
+        subnet.bits += (uint8_t)__builtin_popcount(mask.bytes[k]);
+    }
+    return subnet;
+}
+
+struct lan lan_find(const struct ifaddrs *all, const struct ip_addr *address)
+{
+    struct lan lan = { 0 };
+    unsigned index = 0;
+
+    for (const struct ifaddrs *i = all; i != NULL; i = i->ifa_next) {
+        const struct ip_addr own = host_address_of(i->ifa_addr);
+        const struct ip_prefix subnet = subnet_of(i);
+
+        if (ip_equal(&own, address)) {
+            lan.has_address = true;
+        } else if (!lan.has_carrier && ip_prefix_has(&subnet, address) &&
+                   !host_leads_to_containers(i->ifa_name)) {
+            index = if_nametoindex(i->ifa_name);
+            lan.has_carrier = (i->ifa_flags & IFF_RUNNING) != 0;
+            lan.is_reserved =
+                address->len == IP4_LEN &&
+                (ip_prefix_offset(&subnet, address) + 1) % ip_prefix_size(&subnet) < 2;
+        }
+    }
+    for (const struct ifaddrs *i = all; i != NULL; i = i->ifa_next) {
+        const struct sockaddr_ll *link = ethernet_of(i);
+
+        if (link != NULL && (unsigned)link->sll_ifindex == index) {
+            lan.index = index;
+            memcpy(lan.mac, link->sll_addr, sizeof(lan.mac));
+        }
+    }
+    return lan;
+}
+
+int lan_open(const struct lan *lan, const struct ip_addr *address)
+{
+    struct sock_filter advertisements[] = {
+        BPF_STMT(BPF_LD | BPF_B | BPF_ABS, FRAME_ETH_LEN + 6),
+        BPF_JUMP(BPF_JMP | BPF_JEQ, IPPROTO_ICMPV6, 0, 3),
+        BPF_STMT(BPF_LD | BPF_B | BPF_ABS, FRAME_ETH_LEN + 40),
+        BPF_JUMP(BPF_JMP | BPF_JEQ, ND_NEIGHBOR_ADVERT, 0, 1),
+        BPF_STMT(BPF_RET, NEIGH_REPLY_LEN_MAX),
+        BPF_STMT(BPF_RET, 0),
+    };
+    const struct sock_fprog filter = { ARRAY_LEN(advertisements), advertisements };
+    const struct sockaddr_ll at = { .sll_family = AF_PACKET,
+                                    .sll_protocol = htons(address->len == IP4_LEN ? FRAME_TYPE_ARP
+                                                                                  : FRAME_TYPE_IP6),
+                                    .sll_ifindex = (int)lan->index };
+    int fd = socket_open(AF_PACKET, SOCK_RAW | SOCK_NONBLOCK), rc = fd;
+
+    if (fd >= 0 && ((address->len == IP6_LEN &&
+                     setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof(filter)) < 0) ||
+                    bind(fd, (const struct sockaddr *)&at, sizeof(at)) < 0)) {
+        rc = -errno;
+        close(fd);
+    }
+    return rc;
+}
+
+/* Linux answers on each interface of a LAN. */
+static bool is_own_mac(const struct ifaddrs *all, const uint8_t *mac)
+{
+    for (const struct ifaddrs *i = all; i != NULL; i = i->ifa_next) {
+        const struct sockaddr_ll *link = ethernet_of(i);
+
+        if (link != NULL && memcmp(link->sll_addr, mac, FRAME_MAC_LEN) == 0)
+            return true;
+    }
+    return false;
+}
+
+enum neigh_claim lan_read(int fd, const struct ifaddrs *all, const struct ip_addr *address,
+                          uint8_t out_mac[FRAME_MAC_LEN])
+{
+    enum neigh_claim strongest = NEIGH_NO_CLAIM;
+    uint8_t frame[NEIGH_REPLY_LEN_MAX];
+    ssize_t len;
+
+    for (int i = 0; i < FRAMES_MAX && (len = recv(fd, frame, sizeof(frame), 0)) > 0; i++) {
+        enum neigh_claim claim = neigh_claim_of(slice_of(frame, (size_t)len), address);
+
+        if (claim > strongest && !is_own_mac(all, frame_source(frame))) {
+            strongest = claim;
+            memcpy(out_mac, frame_source(frame), FRAME_MAC_LEN);
+        }
+    }
+    return strongest;
+}

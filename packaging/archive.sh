@@ -19,7 +19,7 @@ Each has the licence that PACKAGE.copyright states. \`apt-get source SOURCE=VERS
 
 LIBRARY PACKAGE SOURCE=VERSION
 TEXT
-for library in $(ldd "$prefix/bin/shoal" | grep -o '/[^ ]*'); do
+for library in $(ldd "$prefix/bin/shoal" "$prefix/lib/shoal/shoal-mirror" | grep -v ':$' | grep -o '/[^ ]*' | sort -u); do
     file=$(realpath "$library")
     package=$(dpkg-query -S "*${file#/usr}" | sed -n '1s/:.*//p')
     cp "/usr/share/doc/$package/copyright" "$doc/libraries/$package.copyright"

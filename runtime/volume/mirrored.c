@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/mount.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/err.h"
@@ -15,9 +16,18 @@ static struct path beside(const char *mountpoint, const char *name)
     return path_of("%.*s%s", (int)(strlen(mountpoint) - strlen("_data")), mountpoint, name);
 }
 
-static bool is_set(const char *mountpoint)
+bool mirrored_is_set(const char *mountpoint)
 {
     return access(beside(mountpoint, "mirrored").text, F_OK) == 0;
+}
+
+/* A thread that copies the volume has mounted even the bare directory onto itself. */
+static bool has_image(const char *mountpoint)
+{
+    struct stat inner, outer;
+
+    return stat(mountpoint, &inner) == 0 && stat(beside(mountpoint, "").text, &outer) == 0 &&
+           inner.st_dev != outer.st_dev;
 }
 
 bool mirrored_by(const char *mountpoint, const char *image_id)
@@ -46,7 +56,7 @@ void mirrored_clear(const char *mountpoint)
 
 int mirrored_check(const char *mountpoint, struct errmsg *f)
 {
-    return is_set(mountpoint) && !dir_is_mount_point(mountpoint)
+    return mirrored_is_set(mountpoint) && !has_image(mountpoint)
                ? errmsg_set(
                      f, ERR_UNAVAILABLE,
                      "it is mirrored, and not mounted on this node now; see `shoal volume status`")
@@ -57,7 +67,7 @@ int mirrored_note_removal(const char *mountpoint)
 {
     int rc;
 
-    if (!is_set(mountpoint) || !dir_is_mount_point(mountpoint))
+    if (!mirrored_is_set(mountpoint) || !has_image(mountpoint))
         return 0;
     rc = file_replace(beside(mountpoint, "mirrored/" MIRROR_REMOVED).text, slice_of("", 0), 0600,
                       FILE_SYNCED);

@@ -12,6 +12,7 @@
 #define MIRROR_REMOVED "removed"  /* a file in that directory: a user has removed the volume */
 
 NODISCARD int mirrored_set(const char *mountpoint, const char *image_id);
+bool mirrored_is_set(const char *mountpoint);
 void mirrored_clear(const char *mountpoint);
 bool mirrored_by(const char *mountpoint, const char *image_id);
 

@@ -49,6 +49,17 @@ static bool uses_log_options(const struct task_spec *spec)
     return d != NULL && log_collector_has_new_option(d->name, &d->options);
 }
 
+static bool uses_mirrors(const struct task_spec *spec)
+{
+    const struct task_container *c = spec->container;
+
+    for (size_t i = 0; c != NULL && i < c->mounts.count; i++)
+        if (c->mounts.items[i].volume_options != NULL &&
+            str_map_get(&c->mounts.items[i].volume_options->labels, LABEL_VOLUME_MIRROR) != NULL)
+            return true;
+    return false;
+}
+
 static const struct {
     const char *name;                                /* stored: it never changes */
     bool (*is_needed)(const struct task_spec *spec); /* NULL: the table of labels decides */
@@ -78,7 +89,7 @@ static const struct {
     [CAPABILITY_ADOPTION] = { .name = "adoption" },
     [CAPABILITY_VOLUME_SETS] = { .name = "volume-sets" },
     [CAPABILITY_FLOATING] = { .name = "floating-addresses" },
-    [CAPABILITY_MIRRORS] = { .name = "mirrors" },
+    [CAPABILITY_MIRRORS] = { .name = "mirrors", .is_needed = uses_mirrors },
     [CAPABILITY_PREPULL] = { .name = "fetch-ahead" },
 };
 

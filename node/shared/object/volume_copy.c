@@ -88,6 +88,9 @@ static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
     command.action = COPY_MIRROR;
     if (is_made && !id_is_none(&command.copy_id))
         at->each(at->ctx, &m->set.mirror.node_id, &command);
+    if (!id_is_none(&m->former.id))
+        at->each(at->ctx, &m->former.node_id,
+                 &(struct copy_command){ .copy_id = m->former.id, .volume = at->v->name });
 }
 
 void volume_each_command(const struct volume *v,

@@ -19,6 +19,7 @@ void mirror_doubt(struct volume_mirror *m)
     m->of_mirror.is_in_doubt = mirror_copy_is_made(&m->set.mirror);
     m->size = MAX(m->size, m->set.size);
     m->phase = MIRROR_ON;
+    m->former = (struct mirror_copy){ 0 }; /* so nothing deletes it */
 }
 
 bool mirror_copy_is_made(const struct mirror_copy *c)

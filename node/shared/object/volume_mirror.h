@@ -110,6 +110,8 @@ FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
     X(S, 16, BOOL, ANY, is_comparing, NULL, OPTIONAL)                                           \
     X(S, 17, U64, ANY, mended, "Mended", OPTIONAL)                                              \
     X(S, 18, LIST_STR, COUNT_LEN(8, 64), addresses, NULL, OPTIONAL)                             \
+    X(S, 20, STRUCT, mirror_copy, former, "Former", OPTIONAL) /* until the next is in sync */   \
+    X(S, 21, U64, ANY, refused_size, NULL, OPTIONAL)                                            \
     X(S, 19, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_mirror, VOLUME_MIRROR_FIELDS);
 

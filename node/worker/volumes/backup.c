@@ -16,6 +16,7 @@
 #include "node/worker/volumes/staging.h"
 #include "runtime/host/tree.h"
 #include "runtime/runtime.h"
+#include "runtime/volume/mirrored.h"
 
 #define SECRET_POLL_US 100000
 #define SECRET_WAIT_S  300
@@ -140,10 +141,11 @@ static int renew_snapshot(void *copy)
 /* In a set, the first snapshot only shows that the volume needs no copy. */
 static int make_consistent(struct copy *c)
 {
+    const struct path data_dir = copy_data_dir(c, c->report.command.volume);
     int rc;
 
     c->taken_at = clock_wall_exact();
-    if (!btrfs_snapshot(copy_data_dir(c, c->report.command.volume).text, c->dir.text))
+    if (mirrored_is_set(data_dir.text) || !btrfs_snapshot(data_dir.text, c->dir.text))
         return run_send(&c->job);
     rc = set_meet(c); /* as run_send() does */
     return rc < 0 || !copy_is_in_set(c) ? rc : set_freeze_during(c, renew_snapshot, c);

@@ -24,6 +24,7 @@
 #include "base/sys/clock.h"
 #include "base/text/parse.h"
 #include "node/worker/mirror/control.h"
+#include "node/worker/mirror/image.h"
 #include "node/worker/volumes/btrfs.h"
 #include "node/worker/volumes/copier_impl.h"
 #include "node/worker/volumes/data_dir.h"
@@ -191,6 +192,7 @@ static void begin_command(struct copy *c)
 
     fields_deinit(&copy_report_type, &c->report);
     c->is_swept = false;
+    c->may_serve = c->wanted.action == COPY_MIRROR;
     c->meetings = 0;
     c->lacks_copy = false;
     rc = fields_copy(&copy_command_type, &c->wanted, &c->report.command);
@@ -202,7 +204,7 @@ static void begin_command(struct copy *c)
 
 static int run_sweep(struct background_job *bg)
 {
-    int rc = mirror_extract(copy_of(bg));
+    int rc = mirror_extract(copy_of(bg), /*is_orphan=*/true);
 
     if (rc == 0)
         rc = keep_without_command(bg);
@@ -227,6 +229,22 @@ static void on_swept(struct background_job *bg, int err)
     copy_ended(c);
 }
 
+static int run_release(struct background_job *bg)
+{
+    return mirror_release(copy_of(bg));
+}
+
+/* The sweep repeats it, and logs a failure. */
+static void on_released(struct background_job *bg, UNUSED int err)
+{
+    struct copy *c = copy_of(bg);
+
+    c->may_serve = false;
+    c->sweep_at = uv_hrtime() + ORPHAN_NS;
+    c->report.command.copy_id = (struct id){ "" };
+    copy_ended(c);
+}
+
 static void cancel(struct copy *c)
 {
     c->job.is_cancelled = true;
@@ -247,8 +265,10 @@ static void advance(struct copy *c)
     } else if (is_closing || (!c->is_wanted && c->is_swept)) {
         copy_free(c);
     } else if (!c->is_wanted) {
-        if (!c->copier->may_lack_commands && uv_hrtime() >= c->sweep_at)
-            IGNORE(copy_start(c, run_sweep, on_swept)); /* the next tick tries again */
+        if (!c->copier->may_lack_commands && (c->may_serve || uv_hrtime() >= c->sweep_at))
+            IGNORE(c->may_serve
+                       ? copy_start(c, run_release, on_released)
+                       : copy_start(c, run_sweep, on_swept)); /* the next tick tries again */
     } else if (!is_current(c) && uv_hrtime() >= c->retry_at) {
         begin_command(c);
     }
@@ -384,7 +404,9 @@ static int note_left(void *arg, UNUSED int dir_fd, const char *id)
     struct left_copies *left = arg;
     const struct path dir = path_of("%s/%s", left->dir.text, id), name = staging_name(dir.text);
 
-    if (!copy_is_fetched(dir.text) && staging_describe(dir.text, NULL, &(struct errmsg){ "" }) == 1)
+    if (mirror_image_room(dir.text) > 0 ||
+        (!copy_is_fetched(dir.text) &&
+         staging_describe(dir.text, NULL, &(struct errmsg){ "" }) == 1))
         left->names = path_of("%.400s %s", left->names.text, str_or(name.text, "unnamed"));
     return 0;
 }
@@ -395,6 +417,8 @@ void copier_describe_left(const char *state_dir, struct errmsg *out)
 
     *out = (struct errmsg){ "" };
     IGNORE(dir_each(left.dir.text, note_left, &left)); /* usually absent */
+    left.dir = path_of("%s/" VOLUMES_DIR "/" MIRRORS_DIR, state_dir);
+    IGNORE(dir_each(left.dir.text, note_left, &left)); /* the same */
     if (left.names.text[0] != '\0')
         errmsg_set(out, 0,
                    "this node keeps copies of volumes:%.400s%s; each becomes a volume "
@@ -417,7 +441,7 @@ static int note_image(void *arg, UNUSED int dir_fd, const char *name)
     struct copy *c = id_parse(slice_of_str(name), &id) < 0 ? NULL : find_or_add(arg, &id);
 
     if (c != NULL)
-        c->sweep_at = uv_hrtime() + ORPHAN_NS;
+        c->may_serve = true;
     return 0;
 }
 
@@ -440,8 +464,6 @@ void copier_command(struct copier *c, const struct copy_command_list *commands)
     c->may_lack_commands = commands->count >= COPY_COMMANDS_MAX;
     EACH_COPY(c, copy)
     {
-        if (copy->is_wanted && copy->wanted.action == COPY_MIRROR)
-            copy->sweep_at = uv_hrtime() + ORPHAN_NS;
         copy->is_wanted = false;
     }
     for (size_t i = 0; i < commands->count; i++) {

@@ -30,8 +30,10 @@ NODISCARD int mirror_allocate(struct copy *c, uint64_t size);
 NODISCARD int mirror_take_name(struct copy *c);
 NODISCARD int mirror_give_name(struct copy *c, const char *volume);
 
-/* If the copy is an image, the first turns it into a complete copy in staging, and the second deletes it. */
-NODISCARD int mirror_extract(struct copy *c);
+/* If the copy is an image, these take it out of service. The second then turns it into a complete copy in
+ * staging, and the third deletes it. An orphan has no command, and may have been a mirror. */
+NODISCARD int mirror_release(struct copy *c);
+NODISCARD int mirror_extract(struct copy *c, bool is_orphan);
 NODISCARD int mirror_discard(struct copy *c);
 
 /* mirror.c */

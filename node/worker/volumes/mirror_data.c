@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/sys/clock.h"
+#include "node/worker/mirror/control.h"
 #include "node/worker/mirror/ext4.h"
 #include "node/worker/mirror/image.h"
 #include "node/worker/volumes/data_dir.h"
@@ -23,6 +24,8 @@
 #include "runtime/host/tree.h"
 #include "runtime/volume/mirrored.h"
 #include "runtime/volume/retired.h"
+
+#define NAME_WAIT_MS 10000
 
 /* Unlike mirror_image_open(), it also works while a process has the copy. */
 static int peek(const struct copy *c, struct mirror_image *out)
@@ -184,10 +187,28 @@ static int fill(void *job)
     return rc < 0 ? rc : transfer((struct transfer){ c, data_dir.text, .fills = true });
 }
 
+/* Also the mirror's node must be able to mount. An image that has just lost its command gives the name back. */
+static int check_host(struct copy *c, const char *data_dir)
+{
+    const struct path program = process_companion(MIRROR_PROGRAM);
+    const char *const needed[] = { "/dev/fuse", "/dev/loop-control", program.text };
+
+    for (size_t i = 0; i < ARRAY_LEN(needed); i++) {
+        int fd = open(needed[i], O_RDONLY | O_CLOEXEC);
+
+        if (fd < 0)
+            return errmsg_system(&c->job.errmsg, -errno, "a mirrored volume needs %s", needed[i]);
+        close(fd);
+    }
+    for (int i = 0; i < NAME_WAIT_MS && mirrored_is_set(data_dir) && !c->job.is_cancelled; i += 20)
+        uv_sleep(20);
+    return check_no_other_mount(c, data_dir);
+}
+
 static int make_files(struct copy *c, const char *dir)
 {
     const struct copy_command *command = &c->report.command;
-    int rc = check_no_other_mount(c, copy_data_dir(c, command->volume).text);
+    int rc = check_host(c, copy_data_dir(c, command->volume).text);
 
     if (rc == 0)
         rc = dir_make(dir, 0700);
@@ -218,8 +239,10 @@ int mirror_make(struct copy *c, uint8_t out_key[MIRROR_KEY_LEN])
 
 /* --- The end */
 
-static int stop_and_give_name(struct copy *c, const char *volume)
+int mirror_release(struct copy *c)
 {
+    const struct path name = staging_name(mirror_dir(c).text);
+    const char *volume = str_or(name.text, "unnamed");
     struct mirror_image image;
     int rc = peek(c, &image) == -ENOENT ? 0 : mirror_stop(c, volume);
 
@@ -229,7 +252,7 @@ static int stop_and_give_name(struct copy *c, const char *volume)
 int mirror_discard(struct copy *c)
 {
     const struct path dir = mirror_dir(c);
-    int rc = stop_and_give_name(c, str_or(staging_name(dir.text).text, "unnamed"));
+    int rc = mirror_release(c);
 
     if (rc == 0)
         rc = tree_remove(path_of("%s/image", dir.text).text);
@@ -274,8 +297,9 @@ static int stage_files(struct copy *c, const char *volume)
     return rc;
 }
 
-int mirror_extract(struct copy *c)
+int mirror_extract(struct copy *c, bool is_orphan)
 {
+    struct deletion empty = { 0 };
     const struct path dir = mirror_dir(c), name = staging_name(dir.text);
     const char *volume = str_or(name.text, "unnamed");
     struct mirror_image image;
@@ -283,15 +307,14 @@ int mirror_extract(struct copy *c)
 
     if (access(dir.text, F_OK) < 0)
         return 0;
-    rc = stop_and_give_name(c, volume);
+    rc = mirror_release(c);
     if (rc < 0)
         return rc;
     rc = peek(c, &image);
-    if (deletion_refusal(&(struct deletion){
-            .is_worthless = mirror_image_room(dir.text) == 0 ||
-                            (rc == 0 && image.header.state.set.version == 0) }) == NULL)
+    empty.is_worthless = mirror_image_room(dir.text) == 0 || (rc == 0 && is_orphan && is_unused(c));
+    if (deletion_refusal(&empty) == NULL)
         return mirror_discard(c);
-    if (rc < 0 || image.header.state.is_partial)
+    if (rc < 0 || (is_orphan && image.header.state.is_partial))
         return errmsg_set(&c->job.errmsg, ERR_CORRUPT,
                           "%s/image may be only a part of volume %s; examine it with e2fsck, or "
                           "delete its directory",

@@ -313,7 +313,7 @@ int run_install(struct background_job *bg)
 {
     const struct copy *c = copy_of(bg);
     bool has_volume = false, adopts = !str_is_empty(c->report.command.source);
-    int rc = adopts ? stage_source(bg) : mirror_extract(copy_of(bg));
+    int rc = adopts ? stage_source(bg) : mirror_extract(copy_of(bg), /*is_orphan=*/false);
 
     if (rc == 0)
         rc = try_install(bg, &has_volume);

@@ -204,6 +204,29 @@ static void test_a_lost_mirror_is_replaced_after_a_while(UNUSED void **state)
     assert_true(volume_mirror_works(claim_of(&t.l.w, "a")));
 }
 
+static void test_a_former_mirror_is_deleted_only_when_the_next_is_in_sync(UNUSED void **state)
+{
+    begin(2);
+    t.is_cut[0] = true;
+    assert_int_equal(ask("a", (struct mirror_request){ .node = t.l.w.nodes[t.third].text }), 0);
+    run(20);
+    assert_int_equal(t.l.disks[t.mirror][1].discards, 1);
+    set_down(&t.l, t.holder, true);
+    run(20);
+    assert_int_equal(t.l.disks[t.mirror][0].discards, 0);
+}
+
+static void test_a_holder_that_returns_does_not_cost_the_mirror_at_once(UNUSED void **state)
+{
+    begin(2);
+    t.is_cut[0] = t.is_cut[1] = true;
+    run(2);
+    set_down(&t.l, t.holder, true);
+    run(700);
+    set_down(&t.l, t.holder, false);
+    assert_int_equal(mirror_node("a"), t.mirror);
+}
+
 static void test_a_move_fails_if_the_mirror_falls_behind(UNUSED void **state)
 {
     begin(2);
@@ -280,6 +303,9 @@ static void test_the_label_is_refused_where_it_could_have_no_effect(UNUSED void 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(test_a_former_mirror_is_deleted_only_when_the_next_is_in_sync,
+                                  end),
+        cmocka_unit_test_teardown(test_a_holder_that_returns_does_not_cost_the_mirror_at_once, end),
         cmocka_unit_test_teardown(test_a_pair_in_sync_is_quiet_and_writes_nothing, end),
         cmocka_unit_test_teardown(test_the_first_of_two_lost_nodes_to_return_gets_the_volumes, end),
         cmocka_unit_test_teardown(test_one_volume_that_is_behind_holds_back_the_failover_of_both,

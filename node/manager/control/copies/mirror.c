@@ -5,7 +5,8 @@
  *
  * Invariants:
  *   - The volumes of a task have their mirrors on one node.
- *   - A mirror is replaced only while the holder is up and has its copy.
+ *   - A mirror is replaced only while the holder is up and has its copy. A whole one stays until its
+ *     successor is in sync, and becomes a volume of its node if the holder is lost before.
  *   - While the set is in doubt, nothing changes it. */
 #include <errno.h>
 #include <stdlib.h>
@@ -13,6 +14,7 @@
 #include "base/err.h"
 #include "node/manager/control/copies/mirror.h"
 #include "node/manager/control/volumes/claim.h"
+#include "node/manager/control/volumes/recovery.h"
 
 #define REPLACE_AFTER_NS (600 * (int64_t)NS_PER_S) /* longer than a reboot takes */
 #define COMPARE_EVERY_NS (INT64_C(7) * 24 * 3600 * (int64_t)NS_PER_S)
@@ -62,7 +64,10 @@ void mirror_replace(struct plan *p, struct volume *v, struct id node)
 {
     struct volume_mirror *m = v->mirror;
 
-    volume_discard_copy(p, v, m->set.mirror.id, m->set.mirror.node_id);
+    if (id_is_none(&m->former.id) && (m->set.is_in_sync || m->of_mirror.is_whole))
+        m->former = m->set.mirror;
+    else
+        volume_discard_copy(p, v, m->set.mirror.id, m->set.mirror.node_id);
     mirror_set_replace(&m->set, &(struct mirror_copy){ .id = fresh_id(p), .node_id = node });
     fields_deinit(&mirror_view_type, &m->of_mirror);
     str_clear(&m->obstacle);
@@ -107,7 +112,9 @@ static void place(struct plan *p, struct volume *v)
             mirror_replace(p, v, v->move->copy.node_id);
         return;
     }
-    if (is_fit || (n != NULL && !plan_is_due(p, m->unfit_since + REPLACE_AFTER_NS)))
+    if (is_fit || (n != NULL && !plan_is_due(p, MAX(m->unfit_since,
+                                                    plan_get_node(p, &v->node_id)->status.since) +
+                                                    REPLACE_AFTER_NS)))
         return;
     g = group_by_tasks(p, v);
     if ((n = choose_node(p, &g, v, &why)) != NULL) {
@@ -137,8 +144,12 @@ static int request_end(struct plan *p, const struct group *g, struct volume *v, 
     }
     if (!volume_is_mirrored(v) || !mirror_copy_is_made(&v->mirror->set.holder)) {
         volume_end_mirror(p, v);
+    } else if (mirror_is_in_doubt(v->mirror)) {
+        return errmsg_set(why, ERR_CONFLICT, MIRROR_IN_DOUBT);
     } else {
         v->mirror->size = 0;
+        v->mirror->set.needs_both = false; /* or it could not be unmounted without a mirror */
+        v->mirror->set.version++;
         str_clear(&v->mirror->failure);
     }
     return 0;
@@ -311,6 +322,10 @@ void mirror_reconcile(struct plan *p, const struct id *volume)
     }
     if (!mirror_is_in_doubt(m) || !mirror_copy_is_made(&m->set.holder))
         step_phase(p, v);
+    if (m->set.is_in_sync)
+        volume_discard_copy(p, v, m->former.id, m->former.node_id);
+    if (m->set.is_in_sync || volume_is_lost(p->store, v))
+        m->former = (struct mirror_copy){ 0 };
     place(p, v);
     follow_nodes(p, v);
     if (m->set.is_in_sync)

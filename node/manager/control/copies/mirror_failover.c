@@ -148,7 +148,8 @@ int mirror_force_failover(struct plan *p, const struct volume *v, struct id *out
     const struct id *node = &v->mirror->set.mirror.node_id;
     const struct group g = group_by_tasks(p, v);
 
-    if (!is_holder_lost(p, v))
+    if (!is_holder_lost(p, v) &&
+        (v->mirror->is_mounted || str_is_empty(v->mirror->of_holder.error)))
         return errmsg_set(why, ERR_CONFLICT,
                           "its holder %s is not down; `shoal volume move` loses no data",
                           v->node_name);
@@ -219,8 +220,11 @@ static void follow_holder(struct plan *p, struct volume *v, const struct mirror_
         m->compared_at = p->now.wall;
         m->mended = s->mended;
     }
-    if (mirror_is_in_doubt(m))
+    if (mirror_is_in_doubt(m)) {
+        if (s->is_lost && !m->of_mirror.is_in_doubt && m->of_mirror.room == 0)
+            mirror_give_up(p, v, "both copies were deleted after the backup of the cluster");
         return;
+    }
     if (s->is_removed) {
         volume_end_mirror(p, v);
         volume_discard_standby(p, v);
@@ -258,6 +262,7 @@ static void note_made(struct plan *p, struct volume *v, struct mirror_copy *copy
 /* What the user has asked for is given up, and the volume continues as it was. */
 static void refuse_change(struct plan *p, struct volume_mirror *m, const char *error)
 {
+    m->refused_size = m->size;
     m->size = m->set.size;
     m->phase = MIRROR_ON;
     copy_set_error(p, &m->failure, error);

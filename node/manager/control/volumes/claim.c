@@ -122,6 +122,11 @@ void volume_release(struct plan *p, struct volume *v)
     v->state = VOLUME_UNBOUND;
 }
 
+static uint64_t whole_extents(uint64_t size)
+{
+    return (size + MIRROR_EXTENT_LEN - 1) / MIRROR_EXTENT_LEN * MIRROR_EXTENT_LEN;
+}
+
 bool volume_want_mirror(struct plan *p, struct volume *v, uint64_t size)
 {
     struct volume_mirror *m = v->mirror;
@@ -131,7 +136,7 @@ bool volume_want_mirror(struct plan *p, struct volume *v, uint64_t size)
         return false;
     }
     if (size != 0)
-        m->size = (size + MIRROR_EXTENT_LEN - 1) / MIRROR_EXTENT_LEN * MIRROR_EXTENT_LEN;
+        m->size = whole_extents(size);
     str_clear(&m->failure);
     if (id_is_none(&m->set.holder.id)) {
         m->set = (struct mirror_set){ .size = m->size,
@@ -147,6 +152,7 @@ void volume_discard_mirror(struct plan *p, struct volume *v)
 {
     volume_discard_copy(p, v, v->mirror->set.holder.id, v->mirror->set.holder.node_id);
     volume_discard_copy(p, v, v->mirror->set.mirror.id, v->mirror->set.mirror.node_id);
+    volume_discard_copy(p, v, v->mirror->former.id, v->mirror->former.node_id);
 }
 
 void volume_end_mirror(struct plan *p, struct volume *v)
@@ -210,11 +216,15 @@ static const struct volume *claim_on(struct plan *p, const char *name, const str
 
 void volume_follow_label(struct plan *p, const struct wanted_volume *w, const struct node *n)
 {
-    const struct volume *seen = w->mirror_size == 0 ? NULL : claim_on(p, w->name, n);
+    const struct volume *seen =
+        w->mirror_size == 0 || !node_has(&n->description, CAPABILITY_MIRRORS)
+            ? NULL
+            : claim_on(p, w->name, n);
     struct volume *v;
 
     if (seen != NULL && seen->move == NULL &&
-        (seen->mirror == NULL || seen->mirror->size < w->mirror_size) &&
+        (seen->mirror == NULL || (seen->mirror->size < w->mirror_size &&
+                                  seen->mirror->refused_size != whole_extents(w->mirror_size))) &&
         (v = plan_edit_volume(p, &seen->id)) != NULL)
         (void)volume_want_mirror(p, v, w->mirror_size); /* p->err says if it failed */
 }

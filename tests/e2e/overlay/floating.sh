@@ -82,7 +82,7 @@ switch ip link set "p$holder" up
 
 for side in iifname oifname; do
     settle
-    switch nft "table bridge cut { chain all { type filter hook forward priority 0; $side p$holder drop; }; }"
+    switch nft "table bridge cut { chain frames { type filter hook forward priority 0; $side p$holder drop; }; }"
     expect_move "cut at $side"
     switch nft delete table bridge cut
 done

@@ -32,12 +32,20 @@ static int make_worker(struct transaction *t, const struct node *n)
     return transaction_update(t, OBJECT_NODE, node_object(&changed));
 }
 
-/* An upgrade or reboot that was in progress at the backup ends when it sees this. */
-static int raise_epoch(struct transaction *t, const struct cluster *c)
+/* An upgrade or reboot that was in progress at the backup ends when it sees the epoch. The original
+ * cluster may still have the floating addresses. */
+static int renew_cluster(struct transaction *t, const struct cluster *c)
 {
     struct cluster changed = *c; /* borrows */
+    struct floating_address floating[FLOATING_MAX];
 
     changed.epoch++;
+    changed.floating.items = floating;
+    for (size_t i = 0; i < c->floating.count; i++) {
+        floating[i] = c->floating.items[i];
+        floating[i].is_new = true;
+        floating[i].epoch++; /* its holder's report in the backup is no evidence */
+    }
     return transaction_update(t, OBJECT_CLUSTER, cluster_object(&changed));
 }
 
@@ -89,8 +97,9 @@ int restore_prepare(struct store *s, const struct id *self, uint64_t raft_id, wa
         if (rc == 0 &&
             (v->move != NULL || v->mirror != NULL || v->leftovers.count + v->ancestors.count > 0))
             rc = withdraw_deletions(&t, v);
-    if (rc == 0 && store_count(s, OBJECT_MAINTENANCE) > 0 && store_the_cluster(s) != NULL)
-        rc = raise_epoch(&t, store_the_cluster(s));
+    if (rc == 0 && store_the_cluster(s) != NULL &&
+        store_count(s, OBJECT_MAINTENANCE) + store_the_cluster(s)->floating.count > 0)
+        rc = renew_cluster(&t, store_the_cluster(s));
     if (rc == 0)
         rc = store_apply(s, next_index(s, now), &t, &changes, NULL);
     fields_deinit(&transaction_type, &t);

@@ -63,7 +63,7 @@ static const char *obstacle_of(const struct floating *f, const struct entry *e,
 
 static int follow_interface(struct entry *e, const struct lan *lan)
 {
-    unsigned index = e->holding.state == HOLDING_IDLE || e->has_hook ? 0 : lan->index;
+    unsigned index = e->holding.state == HOLDING_IDLE ? 0 : lan->index;
 
     if (index == e->socket_index)
         return 0;
@@ -93,7 +93,8 @@ static int act(struct floating *f, struct entry *e, const struct lan *lan, unsig
         log_info("floating", "this node holds %s", e->text);
     if (rc == 0 && e->socket >= 0 && out.announces)
         (void)send(e->socket, frame, neigh_announce(&e->address, lan->mac, frame), 0);
-    if (rc == 0 && e->socket >= 0 && out.probes)
+    if (rc == 0 && e->socket >= 0 && out.probes &&
+        !e->has_hook) /* a cloud answers for any address */
         (void)send(e->socket, frame, neigh_probe(&e->address, lan->mac, frame), 0);
     return rc;
 }
@@ -133,7 +134,7 @@ static bool step_entry(struct floating *f, struct entry *e, bool has_leader, mon
     in.has_leader = has_leader;
     in.has_carrier = obstacle == NULL;
     in.is_leased = leased_on != 0;
-    in.was_claimed = claim != NEIGH_NO_CLAIM;
+    in.was_claimed = claim >= (e->has_hook ? NEIGH_ANNOUNCEMENT : NEIGH_USE);
     in.was_announced = claim == NEIGH_ANNOUNCEMENT;
     rc = act(f, e, &lan, leased_on, holding_step(&e->holding, &in, now));
     if (rc < 0) {

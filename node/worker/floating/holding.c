@@ -38,7 +38,7 @@ static void change_state(struct holding *h, const struct holding_input *in, mono
     else if (h->epoch == 0 && in->is_leased)
         enter(h, HOLDING_HELD, now);
     else if (is_news || (h->state == HOLDING_IDLE && is_current))
-        enter(h, in->is_new ? HOLDING_PROBING : HOLDING_HELD, now);
+        enter(h, in->is_new && !in->is_leased ? HOLDING_PROBING : HOLDING_HELD, now);
     if (h->state == HOLDING_PROBING && now - h->since >= PROBING_NS && now >= h->rival_until)
         enter(h, HOLDING_HELD, now);
     h->epoch = in->epoch;

@@ -16,7 +16,8 @@ static void note_result(struct address_hook *h, const char *address, const char 
 {
     h->failures = error == NULL ? 0 : h->failures + 1;
     h->due_at = now + (error == NULL ? REPEAT_NS : MIN(h->failures * RETRY_NS, REPEAT_NS));
-    h->unfit_until = h->failures < FAILURES_MAX ? 0 : now + UNFIT_NS;
+    /* If only a repeat fails, the provider still routes to this node. */
+    h->unfit_until = h->failures < FAILURES_MAX || h->acquired == h->epoch ? 0 : now + UNFIT_NS;
     if (error == NULL)
         h->acquired = h->epoch;
     else /* only here: its output may have a token */
@@ -31,7 +32,7 @@ void address_hook_step(struct address_hook *h, const char *program, const char *
 
     if (h->child.pid != 0) {
         if (epoch != h->epoch || now >= h->due_at)
-            (void)kill(h->child.pid, SIGKILL); /* it is not reaped yet */
+            (void)kill(-h->child.pid, SIGKILL); /* with its children; else the next step does */
         rc = process_child_poll(&h->child, &why);
         if (rc <= 0 && epoch == h->epoch)
             note_result(h, address, rc == 0 ? NULL : why.text, now);
@@ -41,7 +42,7 @@ void address_hook_step(struct address_hook *h, const char *program, const char *
         h->epoch = epoch;
         h->due_at = now + LIMIT_NS;
         if (process_child_start(&h->child,
-                                (const char *[]){ program, "acquire", address,
+                                (const char *[]){ "setsid", program, "acquire", address,
                                                   path_of("%" PRIu64, epoch).text, NULL },
                                 NULL, 0, &why) < 0)
             note_result(h, address, why.text, now);

@@ -142,6 +142,8 @@ static int run_mirror(struct invocation *in)
                        "MinCopies", (int)count, "Off", is_off),
              NULL) != EXIT_OK)
         return EXIT_ERROR;
+    if (copies != NULL && size == NULL && in->args.count == 1)
+        return EXIT_OK; /* it is needed most while the mirror is away */
     return operation_wait(in, SHOWS_PROGRESS, args_flag(&in->args, "detach"), "mirror:%s%s",
                           in->args.positional[0], is_off ? ":off" : "");
 }
@@ -199,9 +201,8 @@ static int run_failover(struct invocation *in)
     if (v == NULL)
         return EXIT_ERROR;
     print_age(v);
-    if (at(v, "Mirror") != NULL)
-        printable_printf(stdout, "its mirror was last known to be in sync at %s\n",
-                         str_or(text_at(v, "Mirror.AloneSince"), "the last report"));
+    if (at(v, "Mirror.AloneSince") != NULL)
+        printable_printf(stdout, "its mirror fell behind at %s\n", text_at(v, "Mirror.AloneSince"));
     if (!args_flag(&in->args, "yes") && (copy_time(v)[0] != '\0' || at(v, "Mirror") != NULL)) {
         (void)fflush(stdout);
         (void)fputs("shoal: what was written since then will be missing; repeat with --yes\n",

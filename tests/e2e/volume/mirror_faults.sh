@@ -67,6 +67,16 @@ ip -n "$CLUSTER-3" link set eth0 up
 expect_mirror_on 3
 expect_all_rows_on 2
 
+say "-- a holder that shuts down first flushes what was never synced"
+for i in 2 3; do
+    seq "$i" 999999 >"$(mounted_on "$i")/.late"
+    expect_exit 0 shut_down "$i"
+    expect_all_rows_on $((5 - i))
+    expect_exit 0 cmp <(seq "$i" 999999) "$(mounted_on $((5 - i)))/.late"
+    host_return "$i"
+    expect_mirror_on "$i"
+done
+
 say "-- the mirror hangs; then the holder's process is killed"
 hung=$(mirror_pid 3)
 kill -STOP "$hung"

@@ -227,6 +227,24 @@ static void test_a_holder_that_returns_does_not_cost_the_mirror_at_once(UNUSED v
     assert_int_equal(mirror_node("a"), t.mirror);
 }
 
+static void
+test_a_holder_that_shuts_down_keeps_its_volumes_until_both_are_flushed(UNUSED void **state)
+{
+    struct node_description leaving;
+
+    begin(2);
+    leaving = store_node(t.l.w.store, &t.l.w.nodes[t.holder])->description; /* borrows */
+    leaving.is_departing = t.is_silent[t.holder] = true;
+    assert_int_equal(control_reported(t.l.w.control, &t.l.w.nodes[t.holder],
+                                      &(struct report){ .description = &leaving }, t.l.w.now),
+                     0);
+    control_heard(t.l.w.control, &t.l.w.nodes[t.holder], CONTROL_LEFT, t.l.w.now);
+    t.is_cut[0] = true;
+    assert_held_by(t.holder);
+    t.is_cut[1] = true;
+    assert_held_by(t.mirror);
+}
+
 static void test_a_move_fails_if_the_mirror_falls_behind(UNUSED void **state)
 {
     begin(2);
@@ -303,6 +321,8 @@ static void test_the_label_is_refused_where_it_could_have_no_effect(UNUSED void 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(
+            test_a_holder_that_shuts_down_keeps_its_volumes_until_both_are_flushed, end),
         cmocka_unit_test_teardown(test_a_former_mirror_is_deleted_only_when_the_next_is_in_sync,
                                   end),
         cmocka_unit_test_teardown(test_a_holder_that_returns_does_not_cost_the_mirror_at_once, end),

@@ -63,8 +63,11 @@ static const struct node *choose_node(struct plan *p, const struct group *g, con
 void mirror_replace(struct plan *p, struct volume *v, struct id node)
 {
     struct volume_mirror *m = v->mirror;
+    bool is_partial = m->of_mirror.is_connected && !m->of_mirror.is_whole && !m->set.is_in_sync;
 
-    if (id_is_none(&m->former.id) && (m->set.is_in_sync || m->of_mirror.is_whole))
+    /* Only a copy that is lost is replaced on its own node. */
+    if (id_is_none(&m->former.id) && mirror_copy_is_made(&m->set.mirror) && !is_partial &&
+        !id_equal(&node, &m->set.mirror.node_id))
         m->former = m->set.mirror;
     else
         volume_discard_copy(p, v, m->set.mirror.id, m->set.mirror.node_id);
@@ -146,10 +149,11 @@ static int request_end(struct plan *p, const struct group *g, struct volume *v, 
         volume_end_mirror(p, v);
     } else if (mirror_is_in_doubt(v->mirror)) {
         return errmsg_set(why, ERR_CONFLICT, MIRROR_IN_DOUBT);
+    } else if (v->mirror->set.needs_both && !v->mirror->set.is_in_sync) {
+        return errmsg_set(why, ERR_CONFLICT,
+                          "its writes wait for a mirror; use --min-copies 1 first");
     } else {
         v->mirror->size = 0;
-        v->mirror->set.needs_both = false; /* or it could not be unmounted without a mirror */
-        v->mirror->set.version++;
         str_clear(&v->mirror->failure);
     }
     return 0;
@@ -296,6 +300,8 @@ static void follow_nodes(struct plan *p, struct volume *v)
 
     if (n == NULL)
         m->of_mirror.is_in_doubt = false;
+    else if (node_is_down(n) && check_copies(n, &why) < 0)
+        copy_set_error(p, &m->of_mirror.error, why.text); /* until its next report */
     str_list_clear(&m->addresses);
     for (size_t i = 0; n != NULL && i < n->description.link_addrs.count; i++)
         if (str_list_append(&m->addresses, n->description.link_addrs.items[i]) < 0)

@@ -14,7 +14,8 @@
 #include "node/manager/control/copies/mirror.h"
 #include "node/manager/control/volumes/claim.h"
 
-#define PROGRESS_STEPS 16 /* each is a log entry */
+#define SHUTDOWN_NS    (300 * (int64_t)NS_PER_S) /* as in shoal-containers.service */
+#define PROGRESS_STEPS 16                        /* each is a log entry */
 
 /* --- Handing over */
 
@@ -104,8 +105,8 @@ static int check_together(const struct plan *p, const struct group *g, const str
             return errmsg_set(
                 why, ERR_CONFLICT,
                 "its task also mounts volume %s, which has no mirror on the same node; use "
-                "`shoal volume mirror %s`",
-                v->name, v->name);
+                "`shoal volume mirror %s %s`",
+                v->name, v->name, node_name(plan_get_node(p, node)));
     }
     return 0;
 }
@@ -125,6 +126,13 @@ static bool is_ready(const struct volume *v)
            (v->backup.job == NULL || v->backup.job->step != BACKUP_INSTALLING);
 }
 
+/* A node that shuts down says goodbye before it has stopped its containers and flushed their volumes. */
+static bool still_flushes(const struct plan *p, const struct volume *v, const struct node *holder)
+{
+    return holder != NULL && holder->description.is_departing && v->mirror->is_mounted &&
+           v->mirror->of_mirror.is_connected && p->now.wall < holder->status.since + SHUTDOWN_NS;
+}
+
 static bool should_fail_over(const struct plan *p, const struct group *g, const struct volume *v)
 {
     const struct node *holder = plan_get_node(p, &v->node_id);
@@ -133,7 +141,7 @@ static bool should_fail_over(const struct plan *p, const struct group *g, const 
     for (size_t i = 0; i < g->count; i++) {
         const struct volume *each = plan_get_volume(p, &g->volumes[i]);
 
-        if (!is_ready(each))
+        if (!is_ready(each) || still_flushes(p, each, holder))
             return false;
         is_unmounted = is_unmounted && !each->mirror->is_mounted;
     }

@@ -243,6 +243,8 @@
     F(FINDING_MIRROR_FAILED, "volume_mirror", SEVERITY_WARNING, \
       "A volume could not be mirrored, grown or made plain.", \
       "repeat `shoal volume mirror {VOLUME}` with the options that you want, or with --off") \
+    F(FINDING_MIRROR_FULL, "volume_mirror", SEVERITY_WARNING, "A mirrored volume is nearly full.", \
+      "raise its label, or use `shoal volume mirror --size SIZE {VOLUME}`") \
     F(FINDING_MIRROR_MENDED, "volume_mirror", SEVERITY_WARNING, \
       "The weekly comparison has found the two copies to differ.", \
       "check the disks and the memory of both nodes, and let the application verify its data") \

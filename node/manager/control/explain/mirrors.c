@@ -9,8 +9,6 @@ static void describe_lag(const struct volume_mirror *m, const struct node *n, st
 {
     if (n == NULL || !str_is_empty(m->of_mirror.error))
         errmsg_set(out, 0, "%.600s", str_or(m->of_mirror.error, "its mirror has no node"));
-    else if (node_is_down(n))
-        errmsg_set(out, 0, "its mirror is on %s, which is down", node_name(n));
     else if (m->of_holder.is_connected)
         errmsg_set(out, 0, "its mirror on %s is catching up", node_name(n));
     else
@@ -28,6 +26,10 @@ void health_check_mirror(const struct store *s, const struct volume *v, struct c
         finding_add_with(
             out, FINDING_MIRROR_FAILED, &v->id, PARTICULARS(v->name), "volume %s %s: %.600s",
             v->name, m->phase == MIRROR_OFF ? "is not mirrored" : "stays as it was", m->failure);
+    if (m->set.size > 0 && v->size > m->set.size / 4 * 3)
+        finding_add_with(out, FINDING_MIRROR_FULL, &v->id, PARTICULARS(v->name),
+                         "the files of volume %s take %.0f of its %.0f MiB", v->name,
+                         (double)v->size / MIB, (double)m->set.size / MIB);
     if (m->mended > 0)
         finding_add(out, FINDING_MIRROR_MENDED, &v->id,
                     "the copies of volume %s differed in %.0f kB, which the mirror has taken from "
@@ -48,7 +50,8 @@ void health_check_mirror(const struct store *s, const struct volume *v, struct c
                          str_or(m->obstacle, str_or(m->of_mirror.error,
                                                     "the node of its mirror takes no tasks")));
     else if (!volume_is_lost(s, v) && m->set.epoch > 0)
-        finding_add_with(out, m->set.needs_both ? FINDING_MIRROR_STOPPED : FINDING_MIRROR_BEHIND,
-                         &v->id, PARTICULARS(v->name), "volume %s has only one copy%s: %s", v->name,
-                         m->set.needs_both ? ", so its writes wait" : "", lag.text);
+        finding_add_with(
+            out, m->set.needs_both ? FINDING_MIRROR_STOPPED : FINDING_MIRROR_BEHIND, &v->id,
+            PARTICULARS(v->name), "volume %s has only one copy%s: %s", v->name,
+            m->set.needs_both ? ", so it waits for a mirror or for --min-copies 1" : "", lag.text);
 }

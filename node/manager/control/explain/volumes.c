@@ -11,7 +11,6 @@
 #include "node/manager/control/volumes/needs.h"
 #include "node/manager/control/volumes/recovery.h"
 #include "node/manager/control/volumes/task_group.h"
-#include "node/shared/object/volume_mirror.h"
 
 bool node_holds_volumes(const struct store *s, const struct id *node)
 {
@@ -105,8 +104,7 @@ static void check_copies(const struct store *s, const struct node *n, struct clu
         const struct volume *v = object_volume(store_find_name(s, OBJECT_VOLUME, name));
 
         if (v == NULL || v->state == VOLUME_UNBOUND || id_equal(&v->node_id, &n->id) ||
-            node_copy(n, name) == NULL || is_former_self(n, v) ||
-            (volume_is_mirrored(v) && id_equal(&v->mirror->set.mirror.node_id, &n->id)))
+            node_copy(n, name) == NULL || is_former_self(n, v) || volume_is_mirrored(v))
             continue;
         if (is_safe_on_holder(s, v) && (node_is_down(n) || volume_has_leftover_on(v, &n->id)))
             continue; /* it cannot be removed now, or is about to get another name */

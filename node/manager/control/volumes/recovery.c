@@ -107,7 +107,7 @@ void volume_recovery_text(const struct store *s, const struct volume *v, wall_ns
     if (volume_prefers_mirror(s, v))
         len = (size_t)snprintf(
             out, RECOVERY_TEXT_MAX, "use its mirror%s%s: `shoal volume failover %.253s`, or ",
-            v->mirror->set.is_in_sync ? "" : " of ",
+            v->mirror->set.is_in_sync ? "" : ", losing the commits since ",
             v->mirror->set.is_in_sync ? "" : when(v->mirror->alone_since, now, text), v->name);
     else if (failover_time(s, v) != 0 && !is_set_whole(s, v))
         len = (size_t)snprintf(out, RECOVERY_TEXT_MAX,

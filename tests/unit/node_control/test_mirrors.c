@@ -193,6 +193,16 @@ static void test_a_failover_does_not_wait_for_a_task_that_cannot_stop(UNUSED voi
     assert_int_equal(started, 1);
 }
 
+static void test_a_disk_that_works_again_causes_no_failover(UNUSED void **state)
+{
+    begin(2);
+    report_fault(&t.l.w, t.holder, CONDITION_DISK, "I/O error");
+    report_fault(&t.l.w, t.holder, CONDITION_DISK, NULL);
+    assert_held_by(t.holder);
+    report_fault(&t.l.w, t.holder, CONDITION_DISK, "I/O error");
+    assert_held_by(t.mirror);
+}
+
 static void test_a_lost_mirror_is_replaced_after_a_while(UNUSED void **state)
 {
     begin(2);
@@ -333,6 +343,7 @@ int main(void)
         cmocka_unit_test_teardown(test_a_plain_volume_of_the_task_prevents_a_failover_but_no_move,
                                   end),
         cmocka_unit_test_teardown(test_a_holder_whose_disk_fails_hands_over, end),
+        cmocka_unit_test_teardown(test_a_disk_that_works_again_causes_no_failover, end),
         cmocka_unit_test_teardown(test_a_failover_does_not_wait_for_a_task_that_cannot_stop, end),
         cmocka_unit_test_teardown(test_a_lost_mirror_is_replaced_after_a_while, end),
         cmocka_unit_test_teardown(test_a_move_fails_if_the_mirror_falls_behind, end),

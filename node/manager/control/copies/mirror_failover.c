@@ -111,11 +111,20 @@ static int check_together(const struct plan *p, const struct group *g, const str
     return 0;
 }
 
+/* A condition stays listed for a while after it is over. */
+static bool still_has(const struct node *n, enum condition_kind kind)
+{
+    const struct condition *c = condition_find(&n->status.conditions, kind);
+
+    return c != NULL && !c->is_over;
+}
+
 static bool is_holder_lost(const struct plan *p, const struct volume *v)
 {
     const struct node *holder = plan_get_node(p, &v->node_id);
 
-    return holder == NULL || node_is_down(holder) || node_disk_fails(holder) || v->mirror->resigns;
+    return holder == NULL || node_is_down(holder) || still_has(holder, CONDITION_DISK) ||
+           v->mirror->resigns;
 }
 
 /* A restore or adoption that is half done would be mounted as if it were whole. */
@@ -146,8 +155,7 @@ static bool should_fail_over(const struct plan *p, const struct group *g, const 
         is_unmounted = is_unmounted && !each->mirror->is_mounted;
     }
     return is_holder_lost(p, v) || (holder->description.is_departing && is_unmounted) ||
-           (!v->mirror->of_mirror.is_connected &&
-            condition_find(&holder->status.conditions, CONDITION_LINK) != NULL);
+           (!v->mirror->of_mirror.is_connected && still_has(holder, CONDITION_LINK));
 }
 
 int mirror_force_failover(struct plan *p, const struct volume *v, struct id *out_id,

@@ -79,6 +79,7 @@ pid_t container_process(const struct lab *lab, size_t node, const char *containe
 
 struct entry { /* prepared before the fork, since the lab has threads */
     int process, root, output, errors;
+    int namespaces;
     uid_t user;
     gid_t group;
     char **env;
@@ -111,9 +112,7 @@ NORETURN static void be_parent(const struct entry *e)
 
     (void)setsid(); /* a terminal's Ctrl-C is for the lab */
     if (dup2(input, 0) != 0 || dup2(e->output, 1) != 1 || dup2(e->errors, 2) != 2 ||
-        setns(e->process, CLONE_NEWNET | CLONE_NEWNS | CLONE_NEWUTS | CLONE_NEWIPC | CLONE_NEWPID) <
-            0 ||
-        fchdir(e->root) < 0 || chroot(".") < 0)
+        setns(e->process, e->namespaces) < 0 || fchdir(e->root) < 0 || chroot(".") < 0)
         _exit(NOT_STARTED);
     (void)syscall(SYS_close_range, 3U, ~0U, 0U); /* the keeper waits for the lab's to close */
     pid = fork();
@@ -178,8 +177,8 @@ static int run_entry(const struct entry *e, struct buf *output)
     return ERR_UNKNOWN_OUTCOME;
 }
 
-int container_run(pid_t container, const char *command, const struct arguments *variables,
-                  unsigned timeout_ms, struct buf *output)
+int container_run(pid_t container, bool has_its_network, const char *command,
+                  const struct arguments *variables, unsigned timeout_ms, struct buf *output)
 {
     char shell[] = "sh", option[] = "-c", line[DATA_TEXT_MAX], path[64];
     struct entry e = { .argv = { shell, option, line }, .timeout_ms = timeout_ms };
@@ -190,6 +189,8 @@ int container_run(pid_t container, const char *command, const struct arguments *
     (void)snprintf(line, sizeof(line), "%s", command);
     (void)snprintf(path, sizeof(path), "/proc/%d/root", (int)container);
     buf_init(&text, MIB);
+    e.namespaces = (has_its_network ? CLONE_NEWNET : 0) | CLONE_NEWNS | CLONE_NEWUTS |
+                   CLONE_NEWIPC | CLONE_NEWPID;
     e.file_size = (struct rlimit){ output->limit + 1, output->limit + 1 };
     e.env = environment_of(container, variables, &text);
     e.process = (int)syscall(SYS_pidfd_open, container, 0);

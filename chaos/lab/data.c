@@ -2,7 +2,7 @@
  *
  * Commands run in the containers of a global service that has the image, variables, secrets and networks
  * of the user's service. Each client keeps to one node, also while that is cut off. HTTP requests go from
- * outside to the published port. */
+ * outside to the published port. With a floating address, commands have the network of the outside too. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -82,6 +82,23 @@ int data_clients_make(struct lab *lab, struct errmsg *why)
 
 /* --- One command or request */
 
+static bool go_outside(const struct lab *lab)
+{
+    return machine_enter_network(keeper_machine(lab->keeper, lab->node_count)->process_one) == 0;
+}
+
+static struct address_text endpoint_of(const struct lab *lab, size_t probe, size_t node)
+{
+    const char *floating = data_of(lab, probe)->address;
+    struct address_text out = client_endpoint(lab, node, (unsigned)lab->ports[probe]);
+
+    if (floating[0] != '\0')
+        (void)snprintf(out.text, sizeof(out.text),
+                       strchr(floating, ':') != NULL ? "[%.45s]:%u" : "%.45s:%u", floating,
+                       (uint16_t)lab->ports[probe]);
+    return out;
+}
+
 static enum answer_kind send_request(struct lab *lab, size_t probe, size_t node,
                                      const char *command, const struct data_variables *v,
                                      struct buf *output)
@@ -94,14 +111,12 @@ static enum answer_kind send_request(struct lab *lab, size_t probe, size_t node,
     int status = ERR_UNAVAILABLE;
 
     buf_init(&line, 4096);
-    if (data_expand(command, v, &line) == 0 &&
-        machine_enter_network(keeper_machine(lab->keeper, lab->node_count)->process_one) == 0) {
+    if (data_expand(command, v, &line) == 0 && go_outside(lab)) {
         r.method = (char *)line.ptr;
         path = (char *)line.ptr + strcspn(r.method, " ");
         *path++ = '\0';
         body = path + strcspn(path, " ");
-        (void)snprintf(url, sizeof(url), "http://%s%.*s",
-                       client_endpoint(lab, node, (unsigned)lab->ports[probe]).text,
+        (void)snprintf(url, sizeof(url), "http://%s%.*s", endpoint_of(lab, probe, node).text,
                        (int)(body - path), path);
         body += strspn(body, " ");
         r.url = url;
@@ -152,6 +167,7 @@ static size_t sound_node(struct lab *lab, size_t probe, size_t turn)
 static enum answer_kind run_command(struct lab *lab, size_t probe, size_t node, const char *command,
                                     const struct data_variables *v, struct buf *output)
 {
+    const char *floating = data_of(lab, probe)->address;
     pid_t container = client_on(lab, probe, node);
     struct arguments variables = { 0 };
     int rc = ERR_UNAVAILABLE;
@@ -159,8 +175,10 @@ static enum answer_kind run_command(struct lab *lab, size_t probe, size_t node, 
     arguments_add(&variables, "KEY=%llu", (unsigned long long)v->key);
     arguments_add(&variables, "OLD=%llu", (unsigned long long)v->old);
     arguments_add(&variables, "N=%llu", (unsigned long long)v->value);
-    if (container != 0)
-        rc = container_run(container, command, &variables,
+    if (floating[0] != '\0')
+        arguments_add(&variables, "ADDRESS=%s", floating);
+    if (container != 0 && (floating[0] == '\0' || go_outside(lab)))
+        rc = container_run(container, floating[0] == '\0', command, &variables,
                            (unsigned)(data_of(lab, probe)->timeout / NS_PER_MS), output);
     if (rc == ERR_UNAVAILABLE)
         buf_put_str(output, "no container of the client runs");

@@ -136,10 +136,11 @@ NODISCARD int data_verify(struct lab *lab, struct errmsg *why); /* after the cli
 
 /* --- container.c */
 /* Runs `sh -c command` beside that first process, with more variables ("NAME=value"); appends what it
- * prints, to standard error only if it fails.
+ * prints, to standard error only if it fails. Without the container's network it has this thread's.
  *   ERR_UNAVAILABLE (it did not start), ERR_UNKNOWN_OUTCOME (it failed, or took too long) */
-NODISCARD int container_run(pid_t container, const char *command, const struct arguments *variables,
-                            unsigned timeout_ms, struct buf *output);
+NODISCARD int container_run(pid_t container, bool has_its_network, const char *command,
+                            const struct arguments *variables, unsigned timeout_ms,
+                            struct buf *output);
 
 /* The first process of a container, as this process sees it; 0: it does not run. */
 pid_t container_process(const struct lab *lab, size_t node, const char *container);

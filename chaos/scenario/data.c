@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "chaos/scenario/words.h"
+#include "overlaynet/address/ip.h"
 
 const char *data_verb_word(enum data_verb verb)
 {
@@ -98,9 +99,15 @@ static int parse_settings(struct scenario_data *d, struct words *w, struct errms
         { "timeout", VALUE_DURATION, ms, hour, &d->timeout },
         { "image", VALUE_TEXT, 0, sizeof(d->image), d->image },
         { "port", VALUE_NUMBER, 1, 65535, &d->port },
+        { "address", VALUE_TEXT, 0, sizeof(d->address), d->address },
     };
+    int rc = values_parse(w, defs, ARRAY_LEN(defs), why);
 
-    return values_parse(w, defs, ARRAY_LEN(defs), why);
+    return rc == 0 && d->address[0] != '\0' &&
+                   ip_parse(slice_of_str(d->address), &(struct ip_addr){ 0 }) < 0
+               ? errmsg_set(why, ERR_INVALID,
+                            "address=%s: must be an IP address, such as 10.99.0.150", d->address)
+               : rc;
 }
 
 static bool names_variable(const char *command, const char *name)

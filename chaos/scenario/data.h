@@ -26,8 +26,9 @@ struct scenario_data {
     char service[DATA_NAME_MAX];
     char image[DATA_TEXT_MAX];                /* of the clients; "" = the service's */
     char commands[DATA_VERBS][DATA_TEXT_MAX]; /* for sh, or an HTTP request; "" = none */
-    struct arguments refusals;                /* texts which say that nothing was written */
-    uint64_t clients, port;                   /* 0: one per node; the published one */
+    char address[48]; /* the clients are outside the cluster, and know only this; "" = none */
+    struct arguments refusals; /* texts which say that nothing was written */
+    uint64_t clients, port;    /* 0: one per node; the published one */
     mono_ns every, timeout;
 };
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# For mirrors-endure.txt: the images of PostgreSQL and SQLite.
+# For mirrors-endure.txt and plugs-endure.txt: the images of PostgreSQL and SQLite.
 set -eu
 chaos=$(dirname "$0")/../../..
 out=$chaos/../build/chaos/mirrors

@@ -269,11 +269,17 @@ static void on_fault_event(struct lab *lab, const struct event *e)
     lab->record->faults[o->fault].ended = e->at;
 }
 
+/* A daemon needs a moment from a failed write to its exit. */
+static bool is_recent(const struct lab *lab, const struct lab_order *o, mono_ns now)
+{
+    return o->open || (o->hurts && now < lab->record->faults[o->fault].ended + NS_PER_S);
+}
+
 /* A daemon that cannot write, or gets no memory, does right to stop; but not by a signal. */
 static bool may_stop(const struct lab *lab, const struct event *e)
 {
     for (size_t i = 0; i < LAB_ORDERS_MAX; i++)
-        if (lab->orders[i].open && lab->orders[i].node == e->node &&
+        if (is_recent(lab, &lab->orders[i], e->at) && lab->orders[i].node == e->node &&
             (lab->orders[i].kind == FAULT_DISK_ERROR || lab->orders[i].kind == FAULT_DISK_FULL ||
              lab->orders[i].kind == FAULT_DISK_READ_ONLY || lab->orders[i].kind == FAULT_MEMORY))
             return strstr(e->text, "signal") == NULL;

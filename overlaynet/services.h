@@ -99,6 +99,9 @@ struct overlay_backend {
     size_t target_count;
     bool ready;    /* may get new connections */
     bool starting; /* not ready, but found by its own names and by its service's other backends */
+    /* Neither, in a service without roles. The virtual IP and published ports never lead to a replica,
+     * nor to any backend while another one is a ready primary. Names of backends ignore both. */
+    bool primary, replica;
     bool
         gateway; /* a node's interface on the ingress network: never a backend, but replies return to it */
     uint8_t mac[OVERLAY_MAC_LEN];

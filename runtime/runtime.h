@@ -95,6 +95,7 @@ struct container_info {
 
     enum container_health readiness; /* as `health`, by spec->readiness_check */
     const char *readiness_output;
+    enum container_health primary; /* as `health`, by spec->primary_check */
 };
 
 enum container_event_kind {
@@ -104,6 +105,7 @@ enum container_event_kind {
     CONTAINER_EVENT_EXITED,    /* exactly once per start, also if it exited while no daemon ran */
     CONTAINER_EVENT_HEALTH,    /* info->health changed */
     CONTAINER_EVENT_READINESS, /* info->readiness changed */
+    CONTAINER_EVENT_PRIMARY,   /* info->primary changed */
     CONTAINER_EVENT_PAUSED,
     CONTAINER_EVENT_UNPAUSED,
     CONTAINER_EVENT_REMOVED, /* the last event of an id */

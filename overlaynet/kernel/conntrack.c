@@ -24,7 +24,7 @@ struct flow {
 
 struct search {
     const struct vip_leads *leads; /* NULL: published ports, by `was` and `is` */
-    const struct ingress_udp_target *was, *is;
+    const struct ingress_target *was, *is;
     size_t was_count, is_count;
     struct flow *flows;
     size_t count, cap;
@@ -65,13 +65,13 @@ static struct tuple read_tuple(const struct nlattr *a)
 
 static int compare_port(const void *key, const void *item)
 {
-    const struct ingress_udp_target *a = key, *b = item;
+    const struct ingress_target *a = key, *b = item;
 
-    return (int)a->port - (int)b->port;
+    return b->is_barred_tcp ? -1 : (int)a->port - (int)b->port; /* those are sorted last */
 }
 
-static bool has(const struct ingress_udp_target *list, size_t count,
-                const struct ingress_udp_target *key, int (*compare)(const void *, const void *))
+static bool has(const struct ingress_target *list, size_t count, const struct ingress_target *key,
+                int (*compare)(const void *, const void *))
 {
     return count > 0 && bsearch(key, list, count, sizeof(*list), compare) != NULL;
 }
@@ -81,17 +81,20 @@ static bool has(const struct ingress_udp_target *list, size_t count,
 static bool is_stale(const struct search *s, const struct tuple *original,
                      const struct tuple *reply, uint32_t status)
 {
-    struct ingress_udp_target target = { .port = original->dest_port, .addr = reply->source };
+    struct ingress_target target = { .port = original->dest_port,
+                                     .addr = reply->source,
+                                     .is_barred_tcp = original->protocol == IPPROTO_TCP };
 
     if (s->leads != NULL)
         return (original->protocol == IPPROTO_TCP || original->protocol == IPPROTO_UDP) &&
                vip_leads_end(s->leads, &original->dest, &reply->source,
                              original->protocol == IPPROTO_TCP);
-    if (original->protocol != IPPROTO_UDP ||
-        has(s->is, s->is_count, &target, ingress_udp_target_cmp))
+    if (original->protocol == IPPROTO_TCP)
+        return (status & IPS_DST_NAT) != 0 && has(s->is, s->is_count, &target, ingress_target_cmp);
+    if (original->protocol != IPPROTO_UDP || has(s->is, s->is_count, &target, ingress_target_cmp))
         return false;
     if ((status & IPS_DST_NAT) != 0)
-        return has(s->was, s->was_count, &target, ingress_udp_target_cmp);
+        return has(s->was, s->was_count, &target, ingress_target_cmp);
     return (status & IPS_SEEN_REPLY) == 0 && has(s->is, s->is_count, &target, compare_port);
 }
 
@@ -142,8 +145,8 @@ static int forget_stale(struct search s)
     return rc;
 }
 
-int conntrack_forget_udp(const struct ingress_udp_target *was, size_t was_count,
-                         const struct ingress_udp_target *is, size_t is_count)
+int conntrack_forget_published(const struct ingress_target *was, size_t was_count,
+                               const struct ingress_target *is, size_t is_count)
 {
     return forget_stale(
         (struct search){ .was = was, .is = is, .was_count = was_count, .is_count = is_count });

@@ -14,10 +14,11 @@
 #include "overlaynet/rules/vip_leads.h"
 
 /* Forgets UDP flows of the thread's namespace to published ports that do not lead to one of their
- * backends. `was` and `is` are sorted: the targets before and after a change. Flows to ports of neither
+ * backends, and TCP connections that lead to a barred one.
+ * `was` and `is` are sorted: the targets before and after a change. Flows to ports of neither
  * stay, and so do replies that other connections of the host wait for.  -ENOMEM, errors of the kernel */
-NODISCARD int conntrack_forget_udp(const struct ingress_udp_target *was, size_t was_count,
-                                   const struct ingress_udp_target *is, size_t is_count);
+NODISCARD int conntrack_forget_published(const struct ingress_target *was, size_t was_count,
+                                         const struct ingress_target *is, size_t is_count);
 
 /* Forgets the flows to virtual IPs that vip_leads_end() names. The next packet of such a TCP
  * connection goes to another backend or to the rule that refuses; both reset it.  Errors as above */

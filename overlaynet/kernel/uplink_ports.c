@@ -62,7 +62,7 @@ enum port_change { PORTS_OPENED, PORTS_CLOSED };
 /* UDP flows keep their destination: conntrack.h. Those that cannot be deleted expire. */
 static void forget_flows(const struct uplink *u, const struct published *p, enum port_change change)
 {
-    struct ingress_udp_target targets[2 * OVERLAY_PUBLISH_MAX];
+    struct ingress_target targets[2 * OVERLAY_PUBLISH_MAX];
     struct ip_addr addr4 = uplink_addr4(u, &p->sandbox_id);
     size_t count = 0;
 
@@ -71,16 +71,16 @@ static void forget_flows(const struct uplink *u, const struct published *p, enum
 
         if (p->ports[i].protocol != IPPROTO_UDP)
             continue;
-        targets[count++] = (struct ingress_udp_target){ port, addr4 };
-        targets[count++] = (struct ingress_udp_target){ port, uplink_addr6(u, &addr4) };
+        targets[count++] = (struct ingress_target){ .port = port, .addr = addr4 };
+        targets[count++] = (struct ingress_target){ .port = port, .addr = uplink_addr6(u, &addr4) };
     }
     if (count == 0)
         return;
-    qsort(targets, count, sizeof(*targets), ingress_udp_target_cmp);
+    qsort(targets, count, sizeof(*targets), ingress_target_cmp);
     if (change == PORTS_OPENED)
-        IGNORE(conntrack_forget_udp(NULL, 0, targets, count));
+        IGNORE(conntrack_forget_published(NULL, 0, targets, count));
     else
-        IGNORE(conntrack_forget_udp(targets, count, NULL, 0));
+        IGNORE(conntrack_forget_published(targets, count, NULL, 0));
 }
 
 static struct published *find_published(const struct uplink *u, const struct id *sandbox_id)

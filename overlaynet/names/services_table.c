@@ -373,6 +373,11 @@ int services_table_remove(struct services_table *t, const struct id *network_id,
 
 /* --- Backends -------------------------------------------------------------------------------- */
 
+static bool is_ready_primary(const struct backend *b)
+{
+    return b->ready && b->primary;
+}
+
 static void free_backend(struct backend *b)
 {
     struct service_group *g = b->group;
@@ -381,6 +386,7 @@ static void free_backend(struct backend *b)
     names_free(&b->names);
     list_remove(&b->link);
     g->net->gateway_count -= b->gateway;
+    g->primary_count -= is_ready_primary(b);
     free(b);
     drop_group_if_empty(g);
 }
@@ -390,6 +396,7 @@ static bool backend_equal(const struct backend *a, const struct backend *b)
     return a->group == b->group && id_equal(&a->node_id, &b->node_id) &&
            ip_equal(&a->ip4, &b->ip4) && ip_equal(&a->ip6, &b->ip6) && a->slot == b->slot &&
            a->ready == b->ready && a->starting == b->starting && a->gateway == b->gateway &&
+           a->primary == b->primary && a->replica == b->replica &&
            memcmp(a->mac, b->mac, OVERLAY_MAC_LEN) == 0 && names_equal(&a->names, &b->names) &&
            a->target_count == b->target_count &&
            memcmp(a->targets, b->targets, a->target_count * sizeof(*a->targets)) == 0;
@@ -412,6 +419,8 @@ static int make_backend(struct service_net *net, const struct overlay_backend *i
                            .ready = in->ready,
                            .starting = in->starting,
                            .gateway = in->gateway,
+                           .primary = in->primary,
+                           .replica = in->replica,
                            .target_count = in->target_count };
     for (size_t i = 0; i < in->target_count; i++)
         b->targets[i] = in->targets[i];
@@ -431,6 +440,7 @@ static int make_backend(struct service_net *net, const struct overlay_backend *i
                        (int)in->service_name.len, (const char *)in->service_name.ptr);
     list_push_back(&b->group->backends, &b->link);
     net->gateway_count += b->gateway;
+    b->group->primary_count += is_ready_primary(b);
     *out = b;
     return 0;
 }
@@ -510,6 +520,11 @@ bool services_table_starts(const struct services_table *t, const struct backend 
     return b->starting && map_get(&t->unreachable, id_slice(&b->node_id)) == NULL;
 }
 
+bool backend_is_barred(const struct backend *b)
+{
+    return b->replica || b->group->primary_count > (is_ready_primary(b) ? 1u : 0u);
+}
+
 static bool is_suspect(const struct services_table *t, const struct backend *b)
 {
     return t->suspect.count > 0 && map_get(&t->suspect, id_slice(&b->node_id)) != NULL;
@@ -517,12 +532,14 @@ static bool is_suspect(const struct services_table *t, const struct backend *b)
 
 bool services_table_prefers(const struct services_table *t, const struct backend *b)
 {
+    if (backend_is_barred(b))
+        return false;
     if (!is_suspect(t, b))
         return services_table_takes(t, b);
     LIST_EACH (link, &b->group->backends) {
         const struct backend *other = CONTAINER_OF(link, struct backend, link);
 
-        if (services_table_takes(t, other) && !is_suspect(t, other))
+        if (services_table_takes(t, other) && !is_suspect(t, other) && !backend_is_barred(other))
             return false;
     }
     return services_table_takes(t, b);

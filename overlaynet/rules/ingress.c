@@ -412,16 +412,18 @@ int ingress_neighbours(const struct services_table *table, const struct id *netw
     return 0;
 }
 
-int ingress_udp_target_cmp(const void *one, const void *other)
+int ingress_target_cmp(const void *one, const void *other)
 {
-    const struct ingress_udp_target *a = one, *b = other;
+    const struct ingress_target *a = one, *b = other;
 
+    if (a->is_barred_tcp != b->is_barred_tcp)
+        return a->is_barred_tcp ? 1 : -1;
     return a->port != b->port ? (int)a->port - (int)b->port : ip_cmp(&a->addr, &b->addr);
 }
 
 /* Fills in when there is room given; returns how many there are. */
-static size_t each_udp_target(const struct services_table *table, const struct service_net *net,
-                              struct ingress_udp_target *out)
+static size_t each_target(const struct services_table *table, const struct service_net *net,
+                          struct ingress_target *out)
 {
     struct map_iter it = { 0 };
     size_t n = 0;
@@ -430,19 +432,22 @@ static size_t each_udp_target(const struct services_table *table, const struct s
         const struct service_group *g = it.value;
 
         for (size_t i = 0; i < g->port_count; i++) {
-            if (g->ports[i].protocol == PROTOCOL_TCP)
-                continue;
+            bool is_tcp = g->ports[i].protocol == PROTOCOL_TCP;
+
             LIST_EACH (link, &g->backends) {
                 const struct backend *b = CONTAINER_OF(link, struct backend, link);
                 const struct ip_addr *addrs[] = { &b->ip4, &b->ip6 };
+                bool is_listed = is_tcp ? backend_is_barred(b)
+                                        : services_table_takes(table, b) && !backend_is_barred(b);
 
-                for (size_t k = 0; services_table_takes(table, b) && k < ARRAY_LEN(addrs); k++) {
+                for (size_t k = 0; is_listed && k < ARRAY_LEN(addrs); k++) {
                     if (ip_is_none(addrs[k]) || backend_target(b, &g->ports[i]) == 0)
                         continue;
                     if (out != NULL) {
                         memset(&out[n], 0, sizeof(out[n])); /* it is hashed */
                         out[n].port = g->ports[i].published_port;
                         out[n].addr = *addrs[k];
+                        out[n].is_barred_tcp = is_tcp;
                     }
                     n++;
                 }
@@ -452,20 +457,20 @@ static size_t each_udp_target(const struct services_table *table, const struct s
     return n;
 }
 
-int ingress_udp_targets(const struct services_table *table, const struct id *networks, size_t count,
-                        struct ingress_udp_target **out, size_t *out_count)
+int ingress_targets(const struct services_table *table, const struct id *networks, size_t count,
+                    struct ingress_target **out, size_t *out_count)
 {
-    struct ingress_udp_target *all;
+    struct ingress_target *all;
     size_t n = 0, filled = 0;
 
     for (size_t i = 0; i < count; i++)
-        n += each_udp_target(table, services_table_net(table, &networks[i]), NULL);
+        n += each_target(table, services_table_net(table, &networks[i]), NULL);
     all = calloc(n + 1, sizeof(*all));
     if (all == NULL)
         return -ENOMEM;
     for (size_t i = 0; i < count; i++)
-        filled += each_udp_target(table, services_table_net(table, &networks[i]), all + filled);
-    qsort(all, n, sizeof(*all), ingress_udp_target_cmp);
+        filled += each_target(table, services_table_net(table, &networks[i]), all + filled);
+    qsort(all, n, sizeof(*all), ingress_target_cmp);
     *out = all;
     *out_count = n;
     return 0;

@@ -76,18 +76,18 @@ int ingress_neighbour_cmp(const void *one, const void *other); /* of two struct 
 NODISCARD int ingress_neighbours(const struct services_table *table, const struct id *networks,
                                  size_t count, struct ingress_neighbour **out, size_t *out_count);
 
-/* A backend of a published UDP port. */
-struct ingress_udp_target {
+/* A backend that a published UDP port leads to, or one that a published TCP port must not lead to. */
+struct ingress_target {
     uint16_t port; /* of the host */
     struct ip_addr addr;
+    bool is_barred_tcp;
 };
 
-int ingress_udp_target_cmp(const void *one,
-                           const void *other); /* of two struct ingress_udp_target */
+int ingress_target_cmp(const void *one, const void *other); /* of two struct ingress_target */
 
-/* All that the host's rules lead to, in ascending order. The caller owns *out: free().  -ENOMEM */
-NODISCARD int ingress_udp_targets(const struct services_table *table, const struct id *networks,
-                                  size_t count, struct ingress_udp_target **out, size_t *out_count);
+/* In ascending order. The caller owns *out: free().  -ENOMEM */
+NODISCARD int ingress_targets(const struct services_table *table, const struct id *networks,
+                              size_t count, struct ingress_target **out, size_t *out_count);
 
 /* A sandbox's interface on an ingress network. */
 struct ingress_interface {

@@ -43,7 +43,12 @@ static void add_group(const struct services_table *t, const struct service_group
         const struct backend *b = CONTAINER_OF(it, struct backend, link);
         struct vip_lead lead = { .vip = g->vip, .to = g->vip.len == IP4_LEN ? b->ip4 : b->ip6 };
 
-        if (!services_table_takes(t, b)) {
+        if (backend_is_barred(b)) { /* always listed: a new daemon does not know what it was */
+            const struct vip_lead *was = find(before, &lead, compare_leads);
+
+            lead.state = VIP_LEAD_GONE;
+            out->has_losses = out->has_losses || (was != NULL && was->state != VIP_LEAD_GONE);
+        } else if (!services_table_takes(t, b)) {
             const struct vip_lead *was = find(before, &lead, compare_leads);
 
             if (was == NULL || was->state == VIP_LEAD_GONE)

@@ -1,7 +1,8 @@
 /* overlaynet/rules/vip_leads.h - Tracks the backends that a sandbox's flows to virtual IPs may lead
  * to, and decides which of these flows must end after a change. Pure.
  *
- * UDP leaves a backend as soon as that takes no new flows. TCP stays until the task is gone. */
+ * UDP leaves a backend as soon as that takes no new flows. TCP stays until the task is gone, or barred
+ * by its role. */
 #ifndef OVERLAYNET_RULES_VIP_LEADS_H
 #define OVERLAYNET_RULES_VIP_LEADS_H
 

@@ -219,7 +219,7 @@ static void free_op(struct rules_op *op)
     free(op->allowed.items);
     free(op->gateways);
     free(op->neighbours);
-    free(op->udp);
+    free(op->port_targets);
     free(op);
 }
 
@@ -229,10 +229,10 @@ static void keep_applied(struct overlay_services *s, struct rules_op *op)
     s->neighbours = op->neighbours;
     s->neighbour_count = op->host.neighbour_count;
     op->neighbours = NULL;
-    free(s->udp);
-    s->udp = op->udp;
-    s->udp_count = op->host.udp_count;
-    op->udp = NULL;
+    free(s->port_targets);
+    s->port_targets = op->port_targets;
+    s->port_target_count = op->host.port_target_count;
+    op->port_targets = NULL;
 }
 
 static void on_op_done(struct work *work, bool is_cancelled)
@@ -486,7 +486,7 @@ static void on_part_closed(void *ctx)
     map_deinit(&s->targets);
     nft_close(s->host.netlink);
     free(s->neighbours);
-    free(s->udp);
+    free(s->port_targets);
     services_table_deinit(&s->table);
     if (s->closed != NULL)
         s->closed(s->closed_ctx);
@@ -576,13 +576,13 @@ void overlay_service_remove(struct overlay_services *s, const struct id *network
         mark(s, network_id);
 }
 
-/* It is ready, and so was its service without it. */
+/* It is ready, and so was its service without it. A change of role is always urgent. */
 static bool joins_others(const struct overlay_services *s, const struct overlay_backend *backend)
 {
     const struct service_net *net = services_table_net(&s->table, &backend->network_id);
     const struct backend *b = map_get(&net->backends, id_slice(&backend->endpoint_id));
 
-    if (!b->ready || b->gateway)
+    if (!b->ready || b->gateway || b->primary || b->replica)
         return false;
     LIST_EACH (it, &b->group->backends)
         if (it != &b->link &&

@@ -333,13 +333,15 @@ static int allow_loopback(const struct id *network, bool has_ip6)
     return forwarding_allow_loopback(ifname, has_ip6);
 }
 
-/* Flows of UDP follow the rules only when they are new. */
+/* Flows follow the rules only when they are new. */
 static int renew_flows(const struct services_apply_host *a)
 {
-    if (a->udp_count == a->udp_before_count &&
-        (a->udp_count == 0 || memcmp(a->udp, a->udp_before, a->udp_count * sizeof(*a->udp)) == 0))
+    if (a->port_target_count == a->port_targets_before_count &&
+        (a->port_target_count == 0 || memcmp(a->port_targets, a->port_targets_before,
+                                             a->port_target_count * sizeof(*a->port_targets)) == 0))
         return 0;
-    return conntrack_forget_udp(a->udp_before, a->udp_before_count, a->udp, a->udp_count);
+    return conntrack_forget_published(a->port_targets_before, a->port_targets_before_count,
+                                      a->port_targets, a->port_target_count);
 }
 
 static int load_host(const struct services_apply_host *a, struct errmsg *why)
@@ -362,7 +364,7 @@ int services_apply_host(const struct services_apply_host *a, struct errmsg *why)
     if (rc == 0) {
         rc = renew_flows(a);
         if (rc < 0)
-            (void)errmsg_system(why, rc, "UDP flows to published ports");
+            (void)errmsg_system(why, rc, "flows to published ports");
     }
 
     if (rc < 0 || a->network_count == 0)

@@ -73,8 +73,9 @@ struct services_apply_host {
     size_t network_count;
     const struct ingress_neighbour *neighbours, *before; /* both sorted; `before` are in force */
     size_t neighbour_count, before_count;
-    const struct ingress_udp_target *udp, *udp_before; /* the same for published UDP ports */
-    size_t udp_count, udp_before_count;
+    const struct ingress_target *port_targets,
+        *port_targets_before; /* the same for published ports */
+    size_t port_target_count, port_targets_before_count;
 };
 
 /* In the host's namespace.

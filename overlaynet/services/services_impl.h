@@ -69,8 +69,8 @@ struct overlay_services {
     bool has_host_rules;                  /* the table of published ports must be there */
     struct ingress_neighbour *neighbours; /* in force on the host */
     size_t neighbour_count;
-    struct ingress_udp_target *udp; /* that published UDP ports lead to */
-    size_t udp_count;
+    struct ingress_target *port_targets; /* as last applied */
+    size_t port_target_count;
     struct departed_task departed[DEPARTED_MAX]; /* a ring */
     size_t departures;
     struct overlay_refusal refusals[OVERLAY_REFUSALS_MAX];
@@ -110,7 +110,7 @@ struct rules_op {
     bool has_ip6[SERVICES_INGRESS_NETWORKS_MAX];       /* its interface there */
     struct services_apply_host host;
     struct ingress_neighbour *neighbours;
-    struct ingress_udp_target *udp;
+    struct ingress_target *port_targets;
     int rc;
     struct errmsg why;
     overlay_done done; /* NULL: a flush */

@@ -233,11 +233,14 @@ int services_write_host(struct rule_target *target, struct rules_op *op)
         rc = ingress_neighbours(&s->table, of_ip6, count6, &op->neighbours,
                                 &op->host.neighbour_count);
     if (rc == 0)
-        rc = ingress_udp_targets(&s->table, op->networks, count, &op->udp, &op->host.udp_count);
+        rc = ingress_targets(&s->table, op->networks, count, &op->port_targets,
+                             &op->host.port_target_count);
     if (rc < 0)
         return rc;
     op->hash = hash_of(s, hash_bytes(&s->seed, buf_slice(&op->rules)), op->neighbours,
                        op->host.neighbour_count * sizeof(*op->neighbours));
+    op->hash ^= hash_bytes(&s->seed, slice_of(op->port_targets, op->host.port_target_count *
+                                                                    sizeof(*op->port_targets)));
     op->host.run_dir = s->cfg.overlay->run_dir;
     op->host.rules = &op->rules;
     op->host.networks = op->networks;
@@ -246,8 +249,8 @@ int services_write_host(struct rule_target *target, struct rules_op *op)
     op->host.neighbours = op->neighbours;
     op->host.before = s->neighbours;
     op->host.before_count = s->neighbour_count;
-    op->host.udp = op->udp;
-    op->host.udp_before = s->udp;
-    op->host.udp_before_count = s->udp_count;
+    op->host.port_targets = op->port_targets;
+    op->host.port_targets_before = s->port_targets;
+    op->host.port_targets_before_count = s->port_target_count;
     return buf_append_byte(&op->rules, '\0');
 }

@@ -1,4 +1,4 @@
-/* Health and readiness checks. One timer for each; a check is an exec whose exit status decides.
+/* Health, readiness and primary checks. One timer for each; a check is an exec whose exit status decides.
  *
  *     starting --ok--> healthy <--ok / `retries` failures--> unhealthy
  *
@@ -93,7 +93,7 @@ static void show_output(struct health *h, int exit_code)
     h->output[h->output_len] = '\0';
     if (h == h->container->health)
         add_to_log(h, exit_code);
-    else
+    else if (h == h->container->readiness)
         memcpy(h->container->readiness_output, h->output, h->output_len + 1);
 }
 
@@ -222,28 +222,31 @@ static void start(struct container *c, const struct spec_health *check, struct r
     schedule(h);
 }
 
-static bool readiness_check(const struct container_spec *spec, struct spec_health *out)
+/* Of a check that an image cannot set. */
+static bool own_check(struct container_health_check *given, struct spec_health *out)
 {
     static const struct image_config no_image;
 
-    return spec_health_check(&(struct container_spec){ .health_check = spec->readiness_check },
-                             &no_image, out);
+    return spec_health_check(&(struct container_spec){ .health_check = given }, &no_image, out);
 }
 
 void health_start(struct container *c)
 {
     const struct results health = { &c->info.health, CONTAINER_EVENT_HEALTH };
     const struct results readiness = { &c->info.readiness, CONTAINER_EVENT_READINESS };
+    const struct results primary = { &c->info.primary, CONTAINER_EVENT_PRIMARY };
     struct spec_health check;
 
     c->info.failing_streak = 0;
     health_clear_log(c);
     c->readiness_output[0] = '\0';
-    c->info.health = c->info.readiness = HEALTH_NONE;
+    c->info.health = c->info.readiness = c->info.primary = HEALTH_NONE;
     if (spec_health_check(&c->record.spec, &c->image, &check))
         start(c, &check, health, &c->health);
-    if (readiness_check(&c->record.spec, &check))
+    if (own_check(c->record.spec.readiness_check, &check))
         start(c, &check, readiness, &c->readiness);
+    if (own_check(c->record.spec.primary_check, &check))
+        start(c, &check, primary, &c->primary);
 }
 
 static void on_timer_closed(uv_handle_t *handle)
@@ -273,4 +276,5 @@ void health_stop(struct container *c)
 {
     stop(&c->health);
     stop(&c->readiness);
+    stop(&c->primary);
 }

@@ -197,7 +197,7 @@ struct container {
     bool killed;           /* that stop has sent SIGKILL */
     unsigned open_handles; /* and references */
     bool freed;            /* memory goes with the last handle */
-    struct health *health, *readiness;
+    struct health *health, *readiness, *primary;
     struct view *view;    /* while its files are being copied */
     atomic_bool removing; /* for threads too: cancels those copies */
     struct health_result health_log[HEALTH_LOG_MAX];

@@ -156,6 +156,7 @@ FIELDS_STRUCT(container_paths, CONTAINER_PATHS_FIELDS);
     X(S, 20, OPT_DURATION, RANGE(0, INT64_MAX), stop_grace, "StopGracePeriod", OPTIONAL)           \
     X(S, 21, OPT, container_health_check, health_check, "Healthcheck", OPTIONAL)                   \
     X(S, 25, OPT, container_health_check, readiness_check, NULL, OPTIONAL) /* never kills */       \
+    X(S, 27, OPT, container_health_check, primary_check, NULL, OPTIONAL)   /* likewise */          \
     X(S, 26, U32, RANGE(0, 64), stop_round, NULL, OPTIONAL) /* see runtime_shut_down() */          \
     X(S, 22, MAP_STR, COUNT(65536), labels, "Labels", OPTIONAL)                                    \
     X(S, 23, BOOL, ANY, stdin_once, "StdinOnce",                                                   \

@@ -90,6 +90,7 @@ static const struct {
     [CAPABILITY_VOLUME_SETS] = { .name = "volume-sets" },
     [CAPABILITY_FLOATING] = { .name = "floating-addresses" },
     [CAPABILITY_MIRRORS] = { .name = "mirrors", .is_needed = uses_mirrors },
+    [CAPABILITY_PRIMARY] = { .name = "primary" },
     [CAPABILITY_PREPULL] = { .name = "fetch-ahead" },
 };
 

@@ -50,6 +50,7 @@ enum capability {
     /* Since 0.8.0 */
     CAPABILITY_MIRRORS,  /* volume_mirror.h */
     CAPABILITY_FLOATING, /* floating.h */
+    CAPABILITY_PRIMARY,  /* it runs primary checks, and routes by their results */
 
     CAPABILITY_COUNT
 };

@@ -50,7 +50,11 @@ FIELDS_STRUCT(port_target, PORT_TARGET_FIELDS);
     X(S, 12, LIST_STR, COUNT(64), aliases, NULL, OPTIONAL)                                      \
     X(S, 13, STR, LEN(256), hostname, NULL, OPTIONAL) /* if the task's spec has one */          \
     X(S, 14, BOOL, ANY, starting, NULL, OPTIONAL)     /* meant to run, but not ready */         \
-    X(S, 15, LIST, OF(port_target, OBJECT_LIST_MAX), targets, NULL, OPTIONAL)
+    X(S, 15, LIST, OF(port_target, OBJECT_LIST_MAX), targets, NULL, OPTIONAL)                   \
+    X(S, 16, BOOL, ANY, primary, NULL, OPTIONAL) /* its primary check passes */                 \
+    X(S, 17, BOOL, ANY, replica, NULL, OPTIONAL) /* it has one that does not */                 \
+    /* instead of `ready`, so that an older node leads no connection to a replica */            \
+    X(S, 18, BOOL, ANY, replica_ready, NULL, OPTIONAL)
 FIELDS_STRUCT(endpoint, ENDPOINT_FIELDS);
 
 /* A service as seen from a network. Keyed by service id and network id. */

@@ -176,7 +176,7 @@ static const struct {
       "must be a label of the main container: " FOR_CONTAINER },
     { NOT_MAIN,
       false,
-      { SIDECARS_LABEL, PRIVILEGED_LABEL, DEVICES_LABEL, API_ACCESS_LABEL },
+      { SIDECARS_LABEL, PRIVILEGED_LABEL, DEVICES_LABEL, API_ACCESS_LABEL, PRIMARY_CMD_LABEL },
       "must be a label of the main container: " FOR_CONTAINER },
 };
 

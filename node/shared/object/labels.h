@@ -32,6 +32,7 @@ struct service_spec;
 #define HTTPS_EMAIL_LABEL           "shoal.https.email"
 #define HTTPS_HOSTS_LABEL           "shoal.https.hosts"
 #define ALLOW_ISOLATE_LABEL         "shoal.https.isolate"
+#define PRIMARY_CMD_LABEL           "shoal.primary.cmd"
 #define PRIVILEGED_LABEL            "shoal.privileged"
 #define PUBLISH_LABEL_PREFIX        "shoal.publish."
 #define READINESS_LABEL_PREFIX      "shoal.readiness."
@@ -137,6 +138,10 @@ enum label_place {
       "time after which a readiness check has failed", LABEL_IS_PERIOD) \
     X(READINESS_RETRIES_LABEL, LABEL_ON_CONTAINER, "2", "ready-retries", "N", \
       "consecutive failures until the task is not ready", LABEL_IS_NUMBER(LABEL_INTEGER, 1, 1000)) \
+    X(PRIMARY_CMD_LABEL, LABEL_ON_CONTAINER, "", "primary-cmd", "COMMAND", \
+      "the service's name and ports lead only to the one task in which this succeeds (empty = none)", \
+      LABEL_IS_TEXT("a shell command, or a JSON array of strings"), LABEL_NEEDS(PRIMARY), \
+      .family = PRIMARY_CMD_LABEL, .is_sensitive = true) \
     X(SIDECARS_LABEL, LABEL_ON_CONTAINER, "", "", "", \
       "run further containers in each task", LABEL_IS_TEXT("a JSON array"), LABEL_NEEDS(SIDECARS), \
       .own_option = "sidecar", .is_sensitive = true) \

@@ -1,4 +1,4 @@
-/* This file makes a task's readiness check from the labels of its container. */
+/* This file makes a task's readiness check and primary check from the labels of its container. */
 #include "node/shared/object/readiness.h"
 
 #include <jansson.h>
@@ -9,6 +9,11 @@
 /* A program that starts quickly does not wait a whole interval for its first check. */
 #define START_PERIOD_NS   ((int64_t)(2 * NS_PER_S))
 #define START_INTERVAL_NS ((int64_t)(250 * NS_PER_MS))
+
+/* A failed primary check resets connections, so one slow answer must not be enough. */
+#define PRIMARY_INTERVAL_NS ((int64_t)NS_PER_S)
+#define PRIMARY_TIMEOUT_NS  ((int64_t)(5 * NS_PER_S))
+#define PRIMARY_RETRIES     2
 
 static int read_words(const char *text, struct str_list *test, struct errmsg *err)
 {
@@ -65,4 +70,22 @@ int readiness_read(const struct str_map *labels, struct health_config *out, stru
     }
     rc = read_command(command, &out->test, err);
     return rc == ERR_INVALID ? errmsg_prefix(err, rc, "label " READINESS_CMD_LABEL) : rc;
+}
+
+int primary_check_read(const struct str_map *labels, struct health_config *out, struct errmsg *err)
+{
+    const char *command = str_map_get(labels, PRIMARY_CMD_LABEL);
+    int rc;
+
+    *out = (struct health_config){ .interval = PRIMARY_INTERVAL_NS,
+                                   .timeout = PRIMARY_TIMEOUT_NS,
+                                   .retries = PRIMARY_RETRIES };
+    rc = command == NULL ? 0 : read_command(command, &out->test, err);
+    return rc == ERR_INVALID ? errmsg_prefix(err, rc, "label " PRIMARY_CMD_LABEL) : rc;
+}
+
+bool primary_check_is_used(const struct task_spec *spec)
+{
+    return spec->container != NULL &&
+           str_map_get(&spec->container->labels, PRIMARY_CMD_LABEL) != NULL;
 }

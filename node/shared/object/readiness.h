@@ -1,5 +1,5 @@
-/* node/shared/object/readiness.h - Labels of a task's container describe its readiness check:
- * docs/guides/readiness-checks.md. Pure. */
+/* node/shared/object/readiness.h - Labels of a task's container describe its readiness check and its
+ * primary check: docs/reference/task-options.md. Pure. */
 #ifndef NODE_SHARED_OBJECT_READINESS_H
 #define NODE_SHARED_OBJECT_READINESS_H
 
@@ -10,5 +10,10 @@
  * (health_config_type), also after an error.  ERR_INVALID, -ENOMEM */
 NODISCARD int readiness_read(const struct str_map *labels, struct health_config *out,
                              struct errmsg *err);
+/* Likewise. */
+NODISCARD int primary_check_read(const struct str_map *labels, struct health_config *out,
+                                 struct errmsg *err);
+
+bool primary_check_is_used(const struct task_spec *spec);
 
 #endif /* NODE_SHARED_OBJECT_READINESS_H */

@@ -67,6 +67,7 @@ FIELDS_STRUCT(fetch_status, FETCH_STATUS_FIELDS);
     X(S, 6, STRUCT, port_status, ports, "PortStatus", ALWAYS)                           \
     X(S, 7, BOOL, ANY, healthy, NULL, OPTIONAL) /* runs, and may receive connections */ \
     X(S, 8, U32, ANY, cause, NULL, OPTIONAL)    /* enum task_cause, of `err` */         \
+    X(S, 9, BOOL, ANY, primary, NULL, OPTIONAL) /* its primary check passes */          \
     X(S, 50, OPT, fetch_status, prepull, NULL, OPTIONAL)
 FIELDS_STRUCT(task_status, TASK_STATUS_FIELDS);
 

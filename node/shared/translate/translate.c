@@ -99,11 +99,16 @@ static int translate_health(const struct health_config *h, struct container_heal
 static int translate_checks(const struct task_container *c, struct container_spec *out,
                             struct errmsg *err)
 {
-    struct health_config readiness;
+    struct health_config readiness, primary = { 0 };
     int rc = readiness_read(&c->labels, &readiness, err);
 
     if (rc == 0 && readiness.test.count > 0)
         rc = translate_health(&readiness, &out->readiness_check);
+    if (rc == 0)
+        rc = primary_check_read(&c->labels, &primary, err);
+    if (rc == 0 && primary.test.count > 0)
+        rc = translate_health(&primary, &out->primary_check);
+    fields_deinit(&health_config_type, &primary);
     fields_deinit(&health_config_type, &readiness);
     return rc < 0 ? rc : translate_health(c->health, &out->health_check);
 }

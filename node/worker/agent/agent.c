@@ -19,6 +19,7 @@
 #include "base/err.h"
 #include "node/shared/object/allow.h"
 #include "node/shared/object/assignment.h"
+#include "node/shared/object/readiness.h"
 #include "node/shared/object/work.h"
 #include "node/worker/agent/runner.h"
 #include "node/worker/agent/runner_prepull.h"
@@ -655,9 +656,16 @@ static int step_runners(struct agent *a, mono_ns now, wall_ns wall, mono_ns *dea
     return 0;
 }
 
+/* The role in a saved row may be out of date, and reporting a wrong one resets connections. */
+static bool awaits_role(const struct runner *tr)
+{
+    return tr->reported == 0 && !tr->knows_role && tr->status.state == TASK_RUNNING &&
+           !runner_is_ending(tr) && primary_check_is_used(&tr->task->spec);
+}
+
 static bool has_news(const struct runner *tr)
 {
-    return tr->task != NULL && tr->dirty;
+    return tr->task != NULL && tr->dirty && !awaits_role(tr);
 }
 
 static int build_report(struct agent *a, struct report *out)

@@ -74,7 +74,9 @@ enum agent_event_kind {
     AGENT_HEALTHY,
     AGENT_UNHEALTHY,
     AGENT_READY,
-    AGENT_NOT_READY
+    AGENT_NOT_READY,
+    AGENT_PRIMARY,
+    AGENT_NOT_PRIMARY
 };
 
 struct agent_event {

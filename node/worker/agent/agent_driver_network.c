@@ -125,8 +125,10 @@ static int set_backend(struct agent_driver *d, const struct endpoint *e)
         .alias_count = valid_aliases(&e->aliases, aliases),
         .targets = targets,
         .target_count = MIN(e->targets.count, ARRAY_LEN(targets)),
-        .ready = e->ready,
-        .starting = e->starting,
+        .ready = e->ready || e->replica_ready,
+        .starting = e->starting && !e->replica_ready,
+        .primary = e->primary,
+        .replica = e->replica,
         .gateway = e->gateway,
     };
     int rc = endpoint_addresses(e, &b.ip4, &b.ip6, b.mac);

@@ -61,6 +61,8 @@ static void pass_event(struct agent_driver *d, enum container_event_kind kind,
         e.kind = info->health == HEALTH_HEALTHY ? AGENT_HEALTHY : AGENT_UNHEALTHY;
     else if (kind == CONTAINER_EVENT_READINESS && is_decided(info->readiness))
         e.kind = info->readiness == HEALTH_HEALTHY ? AGENT_READY : AGENT_NOT_READY;
+    else if (kind == CONTAINER_EVENT_PRIMARY && is_decided(info->primary))
+        e.kind = info->primary == HEALTH_HEALTHY ? AGENT_PRIMARY : AGENT_NOT_PRIMARY;
     else
         return;
     agent_event(d->agent, &e, uv_hrtime(), clock_wall());
@@ -98,6 +100,7 @@ void agent_driver_container_found(struct agent_driver *d, const struct container
     if (agent_observe(d->agent, &o, clock_wall()) < 0)
         log_error("agent", "cannot take over container %s: out of memory", info->spec->id);
     pass_event(d, CONTAINER_EVENT_READINESS, info); /* checks also run while a manager is locked */
+    pass_event(d, CONTAINER_EVENT_PRIMARY, info);
 }
 
 void operation_report(struct agent_driver *d, const struct driver_operation *op, int err,

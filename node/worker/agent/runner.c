@@ -330,6 +330,12 @@ void runner_event(struct runner *tr, const struct agent_event *e, wall_ns wall)
         status_note_output(tr, e->output);
         status_changed(tr); /* after a restart, the managers' status may not be the saved one */
         break;
+    case AGENT_PRIMARY:
+    case AGENT_NOT_PRIMARY:
+        tr->knows_role = true;
+        tr->is_primary = e->kind == AGENT_PRIMARY;
+        status_changed(tr);
+        break;
     }
     status_update(tr, wall);
 }

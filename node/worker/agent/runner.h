@@ -78,6 +78,7 @@ struct runner {
 
     enum runner_readiness readiness;
     char readiness_output[RUNNER_OUTPUT_MAX + 1];
+    bool knows_role, is_primary; /* by a primary check since this daemon started */
 
     struct runner_outcome outcome;
     uint64_t leaves_with; /* the version that has to be routed before it stops */

@@ -230,11 +230,15 @@ static void report_not_ready(struct runner *tr)
     set_details(tr, TASK_CAUSE_READINESS, "not ready", text);
 }
 
-/* While readiness is unchecked, the status stays what the previous daemon reported. */
+/* While readiness or role is unchecked, the status stays what the previous daemon reported. */
 void status_update(struct runner *tr, wall_ns wall)
 {
     if (!tr->settled || task_state_is_terminal(tr->status.state))
         return;
+    if (tr->knows_role && tr->status.primary != tr->is_primary) {
+        tr->status.primary = tr->is_primary;
+        status_changed(tr);
+    }
     find_outcome(tr);
     if (runner_is_ending(tr)) {
         report_outcome(tr, wall);

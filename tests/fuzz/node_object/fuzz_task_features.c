@@ -58,6 +58,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
         CHECK(fields_validate(&resources_type, &offered, &err) == 0);
     if (readiness_read(&c.labels, &check, &err) == 0)
         CHECK(check.test.count != 1 && check.interval > 0 && check.retries > 0);
+    fields_deinit(&health_config_type, &check);
+    if (primary_check_read(&c.labels, &check, &err) == 0)
+        CHECK(check.test.count != 1);
     check_sidecars(&(struct task_spec){ .container = &c });
     fields_deinit(&health_config_type, &check);
     fields_deinit(&resources_type, &offered);

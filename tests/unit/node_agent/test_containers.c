@@ -241,6 +241,30 @@ TEST(test_a_new_daemon_reports_readiness_only_after_a_check)
     bench_close(&b);
 }
 
+TEST(test_a_new_daemon_reports_no_role_before_its_own_check)
+{
+    const struct agent_observed runs = { .task_id = id_of(1), .started = true, .running = true };
+    struct assign f = { 0 };
+    struct task *t = frame_task(&f, 1, TASK_RUNNING);
+    struct bench b;
+
+    t->status.state = TASK_RUNNING;
+    assert_int_equal(str_map_set(&t->spec.container->labels, PRIMARY_CMD_LABEL, "true"), 0);
+    bench_open_stopped(&b);
+    assert_int_equal(bench_assign_all(&b, &f), 0);
+    assert_int_equal(agent_observe(b.agent, &runs, b.wall), 0);
+    agent_started(b.agent, b.now);
+    agent_connected(b.agent, b.now);
+    step(&b, AGENT_SANDBOX_CREATE, APP);
+    event(&b, AGENT_READY, APP);
+    assert_null(rest(&b));
+    event(&b, AGENT_PRIMARY, APP);
+    assert_true(rest(&b)->primary);
+    event(&b, AGENT_NOT_PRIMARY, APP);
+    assert_false(rest(&b)->primary);
+    bench_close(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -254,6 +278,7 @@ int main(void)
         cmocka_unit_test(test_credentials_go_only_to_the_registry_of_the_main_image),
         cmocka_unit_test(test_a_task_that_is_not_ready_is_reported_and_keeps_running),
         cmocka_unit_test(test_a_new_daemon_reports_readiness_only_after_a_check),
+        cmocka_unit_test(test_a_new_daemon_reports_no_role_before_its_own_check),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -194,6 +194,22 @@ TEST(test_a_node_in_doubt_goes_on_serving_its_own_clients)
     close_bench(&b);
 }
 
+TEST(test_an_older_node_takes_a_replica_for_a_starting_task)
+{
+    const struct endpoint *e;
+    struct bench b;
+
+    open_bench(&b);
+    assert_int_equal(
+        str_map_set(&task_on(&b, 1)->spec.container->labels, "shoal.primary.cmd", "true"), 0);
+    hello(&b, 0, 0);
+    turn(&b);
+    e = endpoint_of(&b, 0, task_on(&b, 1));
+    assert_true(e->replica && e->replica_ready);
+    assert_true(e->starting && !e->ready);
+    close_bench(&b);
+}
+
 TEST(test_the_address_of_a_replaced_task_on_a_lost_node_is_withdrawn)
 {
     struct bench b;
@@ -556,6 +572,7 @@ int main(void)
         cmocka_unit_test(test_what_differs_is_told_alone),
         cmocka_unit_test(test_who_comes_back_at_its_version_is_told_the_difference),
         cmocka_unit_test(test_a_node_in_doubt_goes_on_serving_its_own_clients),
+        cmocka_unit_test(test_an_older_node_takes_a_replica_for_a_starting_task),
         cmocka_unit_test(test_the_address_of_a_replaced_task_on_a_lost_node_is_withdrawn),
         cmocka_unit_test(test_others_send_requests_to_a_node_whose_daemon_is_stopped),
         cmocka_unit_test(test_credentials_for_a_registry_go_where_the_tasks_are),

@@ -1,4 +1,4 @@
-/* What managers do about generic resources, readiness, sidecars and access to the API. */
+/* What managers do about generic resources, readiness, primaries, sidecars and access to the API. */
 #include <stdio.h>
 
 #include "base/err.h"
@@ -166,6 +166,9 @@ TEST(test_bad_labels_are_refused)
         { "shoal.readiness.timeout", "1s", "needs shoal.readiness.cmd" },
         { "shoal.readiness.retries", "0", "from 1 to" },
         { "shoal.readiness.path", "/", "unknown setting" },
+        { "shoal.primary.cmd", "", "must be a command" },
+        { "shoal.sidecars", SIDECAR(",\"Labels\":{\"shoal.primary.cmd\":\"x\"}"),
+          "main container" },
     };
     struct world w;
     struct id id;
@@ -331,6 +334,126 @@ TEST(test_a_mount_in_the_place_of_the_task_s_socket_is_refused)
     world_deinit(&w);
 }
 
+/* --- Primaries */
+
+static int create_database(struct world *w, enum endpoint_mode mode, struct id *out)
+{
+    char image[] = "db:1", name[] = "db";
+    struct task_container c = { .image = image };
+    struct service_spec spec = { .name = name,
+                                 .task.container = &c,
+                                 .mode.replicated =
+                                     &(struct replicated){ .replicas = &(uint64_t){ 3 } },
+                                 .endpoint = &(struct endpoint_spec){ .mode = mode } };
+    int rc;
+
+    assert_int_equal(str_map_set(&c.labels, "shoal.primary.cmd", "true"), 0);
+    rc = world_apply(w, admit_service_create(world_admit(w), &spec, out));
+    str_map_clear(&c.labels);
+    (void)world_settle(w);
+    run_all(w);
+    return rc;
+}
+
+static struct id open_database(struct world *w, size_t nodes)
+{
+    struct id id;
+
+    world_init(w, nodes);
+    upgrade(w, 0, NOTHING);
+    assert_int_equal(create_database(w, ENDPOINT_VIP, &id), 0);
+    return id;
+}
+
+static void set_primary(struct world *w, const struct id *service, uint64_t slot)
+{
+    const struct task *t = world_task(w, service, slot);
+    struct reported row = { .task_id = t->id, .status = t->status };
+
+    row.status.primary = true;
+    assert_int_equal(control_reported(w->control, &t->node_id,
+                                      &(struct report){ .sequence = 1, .tasks = { &row, 1 } },
+                                      w->now),
+                     0);
+    (void)world_settle(w);
+}
+
+TEST(test_no_primary_and_two_are_explained)
+{
+    struct world w;
+    struct id id = open_database(&w, 1);
+
+    assert_why(&w, &id, WHY_NO_PRIMARY, "no primary");
+    set_primary(&w, &id, 2);
+    assert_why(&w, &id, WHY_PRIMARY, "one primary");
+    set_primary(&w, &id, 3);
+    assert_why(&w, &id, WHY_SEVERAL_PRIMARIES, "two primaries");
+    world_deinit(&w);
+}
+
+TEST(test_an_update_takes_the_primary_last_and_alone)
+{
+    struct world w;
+    struct id id = open_database(&w, 1);
+
+    set_primary(&w, &id, 1);
+    world_change(&w, &id, 3, "db:2", &(struct update_config){ .parallelism = 0, .delay = SECOND });
+    run_all(&w);
+    run_all(&w);
+    assert_string_equal(image_in(&w, &id, 1), "db:1");
+    assert_string_equal(image_in(&w, &id, 2), "db:2");
+    assert_string_equal(image_in(&w, &id, 3), "db:2");
+    world_advance(&w, 2 * SECOND);
+    (void)world_settle(&w);
+    assert_string_equal(image_in(&w, &id, 1), "db:2");
+    world_deinit(&w);
+}
+
+TEST(test_scaling_down_keeps_the_primary)
+{
+    struct world w;
+    struct id id = open_database(&w, 1);
+
+    set_primary(&w, &id, 2);
+    world_change(&w, &id, 1, "db:1", NULL);
+    run_all(&w);
+    assert_int_equal(world_live(&w, &id), 1);
+    assert_why(&w, &id, WHY_PRIMARY, "one primary");
+    world_deinit(&w);
+}
+
+static void make_older(struct world *w, size_t i)
+{
+    struct node *n = unconst(store_node(w->store, &w->nodes[i]));
+
+    assert_int_equal(str_set(&n->description.engine.version, "0.7.0"), 0);
+}
+
+TEST(test_a_primary_check_needs_a_virtual_ip_and_all_nodes)
+{
+    struct world w;
+    struct id id;
+
+    world_init(&w, 2);
+    upgrade(&w, 0, NOTHING);
+    assert_error(create_database(&w, ENDPOINT_DNSRR, &id), "endpoint mode vip");
+    make_older(&w, 1);
+    assert_error(create_database(&w, ENDPOINT_VIP, &id), "node h2");
+    world_deinit(&w);
+}
+
+TEST(test_an_older_node_that_comes_later_is_named_and_blocks_no_change)
+{
+    struct world w;
+    struct id id = open_database(&w, 2);
+
+    set_primary(&w, &id, 1);
+    make_older(&w, 1);
+    assert_why(&w, &id, WHY_PRIMARY_UNSUPPORTED, "primary, older node");
+    world_change(&w, &id, 2, "db:1", NULL);
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -345,6 +468,11 @@ int main(void)
         cmocka_unit_test(test_a_privileged_sidecar_needs_a_capable_node_that_allows_it),
         cmocka_unit_test(test_access_to_the_api_is_for_a_capable_node_while_its_task_should_run),
         cmocka_unit_test(test_a_mount_in_the_place_of_the_task_s_socket_is_refused),
+        cmocka_unit_test(test_no_primary_and_two_are_explained),
+        cmocka_unit_test(test_an_update_takes_the_primary_last_and_alone),
+        cmocka_unit_test(test_scaling_down_keeps_the_primary),
+        cmocka_unit_test(test_a_primary_check_needs_a_virtual_ip_and_all_nodes),
+        cmocka_unit_test(test_an_older_node_that_comes_later_is_named_and_blocks_no_change),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -42,6 +42,10 @@ static const char *container_action(enum container_event_kind kind,
         return info->readiness == HEALTH_HEALTHY     ? "readiness: ready"
                : info->readiness == HEALTH_UNHEALTHY ? "readiness: not ready"
                                                      : NULL;
+    case CONTAINER_EVENT_PRIMARY:
+        return info->primary == HEALTH_HEALTHY     ? "role: primary"
+               : info->primary == HEALTH_UNHEALTHY ? "role: replica"
+                                                   : NULL;
     case CONTAINER_EVENT_HEALTH:
         return info->health == HEALTH_HEALTHY     ? "health_status: healthy"
                : info->health == HEALTH_UNHEALTHY ? "health_status: unhealthy"

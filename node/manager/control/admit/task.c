@@ -1,8 +1,9 @@
-/* This file checks a service's labels, sidecars, readiness check, access to the API and generic resources. */
+/* This file checks a service's labels, sidecars, checks, access to the API and generic resources. */
 #include <string.h>
 
 #include "base/err.h"
 #include "node/manager/control/admit/impl.h"
+#include "node/manager/control/plan/nodes.h"
 #include "node/shared/object/api_access.h"
 #include "node/shared/object/capability.h"
 #include "node/shared/object/generic.h"
@@ -77,6 +78,31 @@ static int check_readiness(struct admit *a, const struct task_container *c)
     return rc;
 }
 
+/* Every node routes. One that joins later must not prevent changes of the service; `doctor` names it. */
+static int check_primary(struct admit *a, const struct service_spec *spec)
+{
+    const struct object *stored =
+        store_find_name(a->store, OBJECT_SERVICE, str_or_empty(spec->name));
+    const struct node *old = live_node_lacking(a->store, CAPABILITY_PRIMARY);
+    struct health_config check;
+    int rc = primary_check_read(&spec->task.container->labels, &check, a->err);
+
+    fields_deinit(&health_config_type, &check);
+    if (rc < 0)
+        return rc;
+    if (spec->endpoint != NULL && spec->endpoint->mode == ENDPOINT_DNSRR)
+        return refuse(a, ERR_INVALID,
+                      "label " PRIMARY_CMD_LABEL " (--primary-cmd): needs the endpoint mode vip, "
+                      "because with dnsrr clients would stay with a former primary");
+    if (old != NULL && (stored == NULL ||
+                        !primary_check_is_used(&store_service(a->store, &stored->id)->spec.task)))
+        return refuse(
+            a, ERR_INVALID,
+            "node %s runs a version that does not support --primary-cmd; upgrade all nodes first",
+            node_name(old));
+    return 0;
+}
+
 /* In most images /var/run is a link to /run. */
 static bool is_api_target(const char *target)
 {
@@ -116,6 +142,8 @@ int check_task_features(struct admit *a, const struct service_spec *spec)
         rc = check_port_addresses(a, spec);
     if (rc == 0)
         rc = check_readiness(a, spec->task.container);
+    if (rc == 0 && primary_check_is_used(&spec->task))
+        rc = check_primary(a, spec);
     if (rc == 0)
         rc = check_api_access(a, &spec->task);
     if (rc == 0)

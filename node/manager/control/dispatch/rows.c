@@ -10,6 +10,7 @@
 #include "base/slice.h"
 #include "node/shared/object/capability.h"
 #include "node/shared/object/port_conflict.h"
+#include "node/shared/object/readiness.h"
 #include "node/shared/object/stack.h"
 #include "node/shared/object/text/template.h"
 #include "node/shared/object/work.h"
@@ -233,11 +234,17 @@ static void offer_endpoint(const struct derivation *d, const struct task *t,
                           .hostname = hostname,
                           .ready = is_ready(d, t),
                           .starting = is_starting(d, t),
+                          .primary = t->status.primary,
+                          .replica = !t->status.primary && primary_check_is_used(&t->spec),
                           .aliases = at->aliases,
                           .targets.items = targets };
 
     if (is_given_up(d, t))
         return;
+    if (e.replica && e.ready) {
+        e.ready = false;
+        e.starting = e.replica_ready = true;
+    }
     find_hostname(d, t, hostname);
     find_targets(d, t, &at->network_id, &e.targets);
     if (t->slot != 0)

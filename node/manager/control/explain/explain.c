@@ -600,7 +600,8 @@ static bool is_note(enum why_code code)
 {
     return code == WHY_SCALED_TO_ZERO || code == WHY_ROLLED_BACK || code == WHY_REBALANCING ||
            code == WHY_SCHEDULED || code == WHY_RUN || code == WHY_AUTOSCALED ||
-           code == WHY_COMPLETED || code == WHY_UNUSED_RULE || code == WHY_NODE_CONDITION;
+           code == WHY_COMPLETED || code == WHY_UNUSED_RULE || code == WHY_NODE_CONDITION ||
+           code == WHY_PRIMARY;
 }
 
 static void conclude(struct explainer *e, const struct slots *slots)
@@ -644,6 +645,7 @@ int explain_service(const struct store *s, wall_ns now, const struct id *service
         explain_leaving(&e, &slots);
         explain_policies(&e, &slots);
         explain_rules(&e);
+        explain_primary(&e);
         if (e.p.err == 0)
             explain_slots(&e, &slots);
         conclude(&e, &slots);

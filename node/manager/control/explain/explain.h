@@ -46,6 +46,9 @@
     E(WHY_MOVE_BLOCKED, 71, "move_blocked") /* and needs help; at Until it is stopped */         \
     E(WHY_QUARANTINED, 34, "set_aside")     /* by a daemon that crashed while it worked on it */ \
     E(WHY_REFUSED_BY_NODE, 35, "refused_by_node") /* a name or a port */                         \
+    E(WHY_NO_PRIMARY, 150, "no_primary")                                                         \
+    E(WHY_SEVERAL_PRIMARIES, 151, "several_primaries")                                           \
+    E(WHY_PRIMARY_UNSUPPORTED, 152, "primary_unsupported") /* by the version of a node */        \
     /* of a service that has converged: worth knowing */                                         \
     E(WHY_SCALED_TO_ZERO, 30, "scaled_to_zero")                                                  \
     E(WHY_COMPLETED, 120, "completed") /* tasks have exited with 0 and are not restarted */      \
@@ -54,6 +57,7 @@
     E(WHY_SCHEDULED, 45, "scheduled") /* the next run is at Until */                             \
     E(WHY_RUN, 46, "run")             /* of a scheduled job */                                   \
     E(WHY_AUTOSCALED, 47, "autoscaled")                                                          \
+    E(WHY_PRIMARY, 153, "primary")                                                               \
     E(WHY_NODE_CONDITION, 140, "node_condition") /* of a node that has one of its tasks */       \
     E(WHY_UNUSED_RULE, 130, "unused_rule")       /* its source is not there */
 FIELDS_ENUM(why_code, WHY_CODE_LIST);

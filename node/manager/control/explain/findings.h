@@ -162,6 +162,14 @@
     F(FINDING_NONE_RUNS, "service_not_ready", SEVERITY_ERROR, \
       "No task runs or is being started, and no change is in progress.", \
       "`shoal service why` has the cause") \
+    F(FINDING_NO_PRIMARY, "no_primary", SEVERITY_ERROR, \
+      "No ready task passes the primary check, and no change is in progress.", \
+      "see the election in `shoal service logs`, and try the check with `shoal exec`") \
+    F(FINDING_SEVERAL_PRIMARIES, "several_primaries", SEVERITY_ERROR, \
+      "More than one ready task passes the primary check.", \
+      "demote all but one with the database's own tools, or correct the check") \
+    F(FINDING_PRIMARY_UNSUPPORTED, "primary_unsupported", SEVERITY_ERROR, \
+      "A service has a primary check, and a node is too old to route by it.", "upgrade that node") \
     F(FINDING_QUARANTINED, "service_set_aside", SEVERITY_ERROR, \
       "A service has crashed a daemon twice.", \
       "a changed service is tried again; report the crash, with that node's log") \

@@ -263,6 +263,24 @@ static void check_moves(struct checkup *c, const struct service_why *why)
                         "service %s: %s", why->name, why->reasons.items[i].message);
 }
 
+static void check_primary(struct checkup *c, const struct service_why *why)
+{
+    for (size_t i = 0; i < why->reasons.count; i++) {
+        const struct why_reason *r = &why->reasons.items[i];
+        enum finding_kind kind;
+
+        if (r->code == WHY_NO_PRIMARY && why->outcome != OUTCOME_IN_PROGRESS)
+            kind = FINDING_NO_PRIMARY;
+        else if (r->code == WHY_SEVERAL_PRIMARIES)
+            kind = FINDING_SEVERAL_PRIMARIES;
+        else if (r->code == WHY_PRIMARY_UNSUPPORTED)
+            kind = FINDING_PRIMARY_UNSUPPORTED;
+        else
+            continue;
+        finding_add(c->out, kind, &why->service_id, "service %s: %s", why->name, r->message);
+    }
+}
+
 /* The rollback of a rotation brings back an earlier version, and later updates keep it. */
 static void check_data_versions(struct checkup *c, const struct service *s, unsigned kind)
 {
@@ -354,6 +372,7 @@ static void check_service(struct checkup *c, const struct service *s)
     check_data_versions(c, s, OBJECT_SECRET);
     check_data_versions(c, s, OBJECT_CONFIG);
     check_moves(c, &why);
+    check_primary(c, &why);
     fields_deinit(&service_why_type, &why);
 }
 

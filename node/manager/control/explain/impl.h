@@ -65,4 +65,7 @@ struct why_reason *explain_service_reason(struct explainer *e, enum why_code cod
 #define explain_reason(e, code, ...) \
     explain_text(e, &explain_service_reason(e, code)->message, __VA_ARGS__)
 
+/* primary.c: which task is the primary, or why connections are refused. */
+void explain_primary(struct explainer *e);
+
 #endif /* NODE_MANAGER_CONTROL_EXPLAIN_IMPL_H */

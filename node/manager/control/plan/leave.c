@@ -59,6 +59,11 @@ bool task_is_ready(const struct task *t)
     return t->status.state == TASK_RUNNING && t->status.healthy;
 }
 
+bool task_is_primary(struct plan *p, const struct task *t)
+{
+    return t != NULL && t->status.primary && task_is_ready(t) && !task_is_dead(p, t);
+}
+
 /* Tasks of a removed service need not stay reachable. */
 static bool has_clients(struct plan *p, const struct task *t)
 {

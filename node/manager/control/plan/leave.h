@@ -17,6 +17,8 @@ void tasks_leave(struct plan *p, const struct id *service_id);
 /* Running and healthy. Another task may leave for it: rows arrive in order, so a node that has
  * stopped routing to the other one routes to this one. */
 bool task_is_ready(const struct task *t);
+/* It is ready, passes its primary check, and is on a node that is not down. Accepts NULL. */
+bool task_is_primary(struct plan *p, const struct task *t);
 /* Every reachable node has put it in force as it is, or has had 5 s for that. */
 bool task_is_known(struct plan *p, const struct task *t);
 /* Ready, and every reachable node routes to it. */

@@ -191,6 +191,17 @@ const char *node_cannot_store(const struct store *s, const struct node *n)
     return what;
 }
 
+const struct node *live_node_lacking(const struct store *s, enum capability c)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        if (!node_is_down(n) && !str_is_empty(n->description.engine.version) &&
+            !node_has(&n->description, c))
+            return n;
+    return NULL;
+}
+
 /* As the leader it would place tasks with rules on any node. */
 static bool would_ignore_rules(const struct store *store, const struct node *n)
 {

@@ -79,4 +79,7 @@ static inline bool node_is_unconfirmed(const struct node *n)
     return n != NULL && n->status.state == NODE_READY && !str_is_empty(n->status.message);
 }
 
+/* A node that is not down, and whose version is known to lack the capability; NULL: none. */
+const struct node *live_node_lacking(const struct store *s, enum capability c);
+
 #endif /* NODE_MANAGER_CONTROL_PLAN_NODES_H */

@@ -8,6 +8,7 @@
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/policy/best_move.h"
 #include "node/manager/control/tasks/replace.h"
+#include "node/shared/object/readiness.h"
 #include "node/shared/object/sidecar.h"
 
 #define REST_NS           (500 * NS_PER_MS) /* between two passes that examine services */
@@ -60,10 +61,11 @@ const char *rebalance_obstacle(const struct service_spec *spec)
 }
 
 /* Stop-first lowers the capacity, clients of dnsrr keep addresses, and a task that is never restarted
- * may not be meant to run twice. Volumes of sidecars' images are not known. */
+ * may not be meant to run twice. Volumes of sidecars' images are not known. Moving a primary is a failover. */
 static bool needs_consent(const struct service_spec *spec)
 {
-    return (spec->task.container != NULL &&
+    return primary_check_is_used(&spec->task) ||
+           (spec->task.container != NULL &&
             str_map_get(&spec->task.container->labels, SIDECARS_LABEL) != NULL) ||
            (spec->update != NULL && spec->update->order == ORDER_STOP_FIRST) ||
            (spec->endpoint != NULL && spec->endpoint->mode == ENDPOINT_DNSRR) ||

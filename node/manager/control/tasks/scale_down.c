@@ -1,13 +1,14 @@
 /* Decides which tasks of a service go first: what does not run, then from the node that the scheduler
  * ranks last, then the highest slot. Slots with a claimed volume go last, the highest first,
- * so that the others keep their data. */
+ * so that the others keep their data. A primary goes after all of them. */
 #include <errno.h>
 
 #include "node/manager/control/schedule/reason.h"
 #include "node/manager/control/tasks/service.h"
 #include "node/manager/control/volumes/claim.h"
 
-#define RANK_TIED 3
+#define RANK_TIED    3
+#define RANK_PRIMARY 4
 
 struct entry {
     struct slot *slot; /* NULL: it is gone */
@@ -19,6 +20,8 @@ static int rank_of(struct plan *p, const struct slot *slot, const struct task *t
 {
     const struct task *older = plan_get_task(p, &slot->older);
 
+    if (task_is_primary(p, t) || task_is_primary(p, older))
+        return RANK_PRIMARY;
     if (t != NULL && (task_is_tied(p, t) || schedule_is_tied(t)))
         return RANK_TIED;
     if (older != NULL && task_is_ready(older) && !task_is_dead(p, older))

@@ -519,20 +519,32 @@ void update_fail(struct plan *p, const struct service *s, enum failure_action ac
 
 /* --- Replacing tasks */
 
+enum turn { TURN_UNREADY, TURN_READY, TURN_PRIMARY };
+
+static enum turn turn_of(struct plan *p, const struct slot *slot)
+{
+    const struct task *t = plan_get_task(p, &slot->live);
+
+    return is_unready(t) ? TURN_UNREADY : task_is_primary(p, t) ? TURN_PRIMARY : TURN_READY;
+}
+
 /* Tasks that are not ready come first: the others are the ones that serve. A slot that waits for its images
- * keeps its turn. Returns whether any was replaced. */
+ * keeps its turn. A primary waits until all others are done, so that one of them can take over.
+ * Returns whether any was replaced. */
 static bool update_some(struct plan *p, const struct service *s, struct slots *slots,
-                        const struct prepull *prepull, size_t room)
+                        const struct prepull *prepull, size_t busy, size_t limit)
 {
     bool has_begun = false;
 
-    for (int pass = 0; pass < 2; pass++)
-        for (size_t i = 0; i < slots->count && room > 0 && p->err == 0 && !p->is_unfinished; i++) {
+    for (int turn = TURN_UNREADY; turn <= TURN_PRIMARY; turn++)
+        for (size_t i = 0; i < slots->count && busy < limit && p->err == 0 && !p->is_unfinished;
+             i++) {
             struct slot *slot = &slots->items[i];
 
-            if (is_unready(plan_get_task(p, &slot->live)) != (pass == 0) || !is_dirty(p, s, slot))
+            if ((int)turn_of(p, slot) != turn || (turn == TURN_PRIMARY && busy > 0) ||
+                !is_dirty(p, s, slot))
                 continue;
-            room--;
+            busy++;
             if (prepull_holds(p, s, prepull, slot) || !plan_step(p))
                 continue;
             replace_begin(p, s, slot, REPLACE_UPDATE);
@@ -635,7 +647,7 @@ static void advance(struct plan *p, const struct id *id, struct slots *slots,
     if (now.dirty == 0 && now.busy == 0)
         complete(p, s, &now);
     else if ((now.dirty > 0 && now.busy < parallelism &&
-              update_some(p, s, slots, prepull, parallelism - now.busy)) ||
+              update_some(p, s, slots, prepull, now.busy, parallelism)) ||
              (now.busy == 0 && prepull->has_new_commands))
         note_progress(p, id, p->now.wall);
     else if (!p->is_unfinished && is_stuck(p, s, &now))
@@ -662,7 +674,7 @@ static void catch_up(struct plan *p, const struct service *s, struct slots *slot
         return;
     now = update_measure(p, s, slots);
     if (now.busy < parallelism_of(c))
-        (void)update_some(p, s, slots, prepull, parallelism_of(c) - now.busy);
+        (void)update_some(p, s, slots, prepull, now.busy, parallelism_of(c));
 }
 
 void update_reconcile(struct plan *p, const struct id *service_id, struct slots *slots)

@@ -302,6 +302,8 @@ shoal_library(node_control DIR node/manager/control PURE
        node_control_dispatch node_control_reconcile node_control_volumes node_control_copies node_control_stacks
        node_control_maintenance node_control_operations)
 
+shoal_library(node_history DIR node/manager/history PURE USES base node_object node_control_plan node_control_explain)
+
 shoal_library(node_identity DIR node/shared/identity PURE USES base node_object)
 shoal_library(node_backup DIR node/shared/backup USES base base_sys node_object node_store node_identity
   LIBS PkgConfig::ZSTD PURE_FILES restore.c)
@@ -322,9 +324,11 @@ shoal_library(node_local DIR node/worker/local
 
 shoal_library(node_package_cache DIR node/daemon/maintenance/package_cache USES base base_sys runtime_host node_object node_release)
 
+shoal_library(node_notify DIR node/daemon/notify USES base runtime_image node_history node_volumes)
+
 shoal_library(node_api_json DIR node/daemon/api/json USES base runtime LIBS PkgConfig::UV)
 shoal_library(node_api_http DIR node/daemon/api/http
-  USES base base_sys node_object node_remote node_store node_control_admit node_backup node_api_json
+  USES base base_sys node_object node_remote node_store node_control_admit node_backup node_api_json node_history
        runtime_spec
   LIBS PkgConfig::UV PkgConfig::MHD PkgConfig::CRYPTO)
 shoal_library(node_api_images DIR node/daemon/api/images
@@ -340,7 +344,7 @@ shoal_library(node_api_cluster DIR node/daemon/api/cluster
        node_control_maintenance node_control_policy node_package_cache)
 shoal_library(node_api_system DIR node/daemon/api/system
   USES base base_sys node_control_tasks node_control_explain node_api_json node_api_http
-       node_api_containers node_api_cluster node_control_stacks node_control_operations)
+       node_api_containers node_api_cluster node_control_stacks node_control_operations node_history node_notify)
 shoal_library(node_api_routes DIR node/daemon/api/routes
   USES base node_object node_api_http node_api_images node_api_containers node_api_cluster node_api_system)
 shoal_library(node_api DIR node/daemon/api
@@ -399,7 +403,7 @@ shoal_library(node_volumes DIR node/worker/volumes
 shoal_library(node_task_api DIR node/worker/task_api
   USES base base_sys runtime node_object node_store node_host node_peer LIBS PkgConfig::UV)
 shoal_library(node_member DIR node/daemon/member
-  USES base base_sys node_volumes node_floating gossip overlaynet overlaynet_address runtime runtime_volume node_object node_store
+  USES base base_sys node_volumes node_floating node_history gossip overlaynet overlaynet_address runtime runtime_volume node_object node_store
        node_control_explain node_control_volumes node_identity node_backup node_driver node_link node_manager node_agent
        node_host node_peer
   LIBS PkgConfig::UV PURE_FILES member_list.c)
@@ -411,7 +415,8 @@ shoal_library(node DIR node/daemon
   USES base base_sys overlaynet_address overlaynet runtime runtime_host runtime_build node_object node_control_allocate
        node_control_admit node_backup node_manager node_agent node_local node_api node_options
        node_logs node_https_watch node_space node_host node_peer node_member node_volumes node_maintenance
-       node_task_api node_report node_control_explain LIBS PkgConfig::UV)
+       node_task_api node_report node_control_explain node_control_operations node_control_plan node_history node_notify
+  LIBS PkgConfig::UV)
 shoal_library(node_main DIR node USES runtime_build node node_cli node_tools) # main.c
 
 shoal_library(sim DIR chaos/sim USES base raft)

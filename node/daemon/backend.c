@@ -206,6 +206,7 @@ void backend_init(struct api_backend *out, struct member *m)
                                  .join = join,
                                  .leave = leave,
                                  .unlock = unlock,
+                                 .history = member_history,
                                  .draft_backup = draft_backup,
                                  .restore = restore,
                                  .logs_open = logs_open,

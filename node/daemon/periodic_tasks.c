@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "node/daemon/backup_timer.h"
 #include "node/daemon/maintenance/upgrade_agent.h"
+#include "node/daemon/notifier.h"
 #include "node/daemon/usage_meter.h"
 #include "node/manager/control/admit/https.h"
 #include "node/manager/role/manager.h"
@@ -35,6 +36,7 @@ struct periodic_tasks {
     struct backup_timer *backups; /* NULL: none are scheduled */
     struct https_watch https;
     struct upgrade_agent *upgrade_agent; /* NULL: opening has failed */
+    struct notifier *notifier;           /* the same */
     struct usage_meter meter;
     uv_timer_t tick;
     unsigned ticks;
@@ -169,6 +171,7 @@ static void on_tick(uv_timer_t *timer)
     usage_meter_tick(&p->meter, p->runtime, member_agent(p->member));
     image_gc_tick(p->images);
     upgrade_agent_tick(p->upgrade_agent);
+    notifier_tick(p->notifier);
     if (++p->ticks % TRIM_TICKS == 0)
         memory_trim();
 }
@@ -194,6 +197,8 @@ int periodic_tasks_open(uv_loop_t *loop, const struct daemon_options *options,
         rc = open_backups(p, &options->backup);
     if (rc == 0)
         rc = upgrade_agent_open(loop, options, member, &p->upgrade_agent);
+    if (rc == 0)
+        rc = notifier_open(loop, options->state_dir, member, &p->notifier);
     return rc < 0 ? rc : uv_timer_start(&p->tick, on_tick, 0, TICK_MS);
 }
 
@@ -228,7 +233,9 @@ void periodic_tasks_close(struct periodic_tasks *p, void (*on_closed)(void *ctx)
     usage_meter_deinit(&p->meter);
     disk_probe_deinit(&p->probe);
     image_gc_close(p->images);
-    p->open_parts = 1U + (p->backups != NULL) + (p->upgrade_agent != NULL);
+    p->open_parts = 1U + (p->backups != NULL) + (p->upgrade_agent != NULL) + (p->notifier != NULL);
+    if (p->notifier != NULL)
+        notifier_close(p->notifier, on_part_closed, p);
     if (p->backups != NULL)
         backup_timer_close(p->backups, on_part_closed, p);
     if (p->upgrade_agent != NULL)

@@ -28,6 +28,11 @@ void handle_usage(struct request *r);
 void handle_log_level(struct request *r);
 void handle_log_level_set(struct request *r);
 /* grants.c, identity.c */
+void handle_history(struct request *r);
+void handle_receiver_list(struct request *r);
+void handle_receiver_add(struct request *r);
+void handle_receiver_remove(struct request *r);
+void handle_receiver_test(struct request *r);
 void handle_address_list(struct request *r);
 void handle_address_create(struct request *r);
 void handle_address_remove(struct request *r);

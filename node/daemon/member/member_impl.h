@@ -99,6 +99,7 @@ struct member {
     struct node_description description;
     struct problems problems;
     const struct served *https;     /* borrowed; may be NULL */
+    const struct history *history;  /* the same */
     const struct node_usage *usage; /* the same */
     struct own_volumes volumes;
     char listen[LINK_ADDRESS_LEN]; /* resolved, as is file.advertise */

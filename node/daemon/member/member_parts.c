@@ -19,6 +19,7 @@
 #include "node/daemon/member/member_grants.h"
 #include "node/daemon/member/member_impl.h"
 #include "node/daemon/member/member_report.h"
+#include "node/manager/history/history.h"
 #include "node/worker/floating/floating.h"
 #include "node/worker/host/description.h"
 #include "node/worker/host/host_networks.h"
@@ -134,6 +135,31 @@ static const struct secret *find_secret(void *ctx, const struct id *id)
     const struct member *m = ctx;
 
     return m->agent == NULL ? NULL : agent_driver_secret(m->agent, id);
+}
+
+void member_set_history(struct member *m, const struct history *history)
+{
+    m->history = history;
+}
+
+const struct history *member_history(void *member)
+{
+    const struct member *m = member;
+
+    return member_manager(m) == NULL ? NULL : m->history;
+}
+
+static int serve_history(const struct peer_call *call)
+{
+    const struct history *own = member_history(call->server->ctx), *asked = call->request;
+    struct notice room[HISTORY_PAGE_LEN];
+    struct history page;
+
+    if (own == NULL)
+        return ERR_UNAVAILABLE;
+    page = history_page(own, asked->change, room);
+    peer_reply(call->reply, 0, &page);
+    return 0;
 }
 
 static bool has_leader(void *ctx)
@@ -409,6 +435,7 @@ int member_activate(struct member *m)
                                            .service_images = member_list_service_images,
                                            .volume_needs = member_list_volume_needs,
                                            .read_grant = member_read_grant,
+                                           .serve_history = serve_history,
                                            .serve_copy = copier_serve,
                                            .task_api = m->cfg.task_api,
                                            .serve_task_api = m->cfg.serve_task_api,

@@ -88,6 +88,7 @@ static const struct {
     [CAPABILITY_NETWORK_RULES] = { .name = "network-rules" },
     [CAPABILITY_ADOPTION] = { .name = "adoption" },
     [CAPABILITY_VOLUME_SETS] = { .name = "volume-sets" },
+    [CAPABILITY_HISTORY] = { .name = "history" },
     [CAPABILITY_FLOATING] = { .name = "floating-addresses" },
     [CAPABILITY_MIRRORS] = { .name = "mirrors", .is_needed = uses_mirrors },
     [CAPABILITY_PRIMARY] = { .name = "primary" },

@@ -48,6 +48,7 @@ enum capability {
     CAPABILITY_VOLUME_SETS, /* see struct volume_set */
 
     /* Since 0.8.0 */
+    CAPABILITY_HISTORY,  /* notice.h, receiver.h */
     CAPABILITY_MIRRORS,  /* volume_mirror.h */
     CAPABILITY_FLOATING, /* floating.h */
     CAPABILITY_PRIMARY,  /* it runs primary checks, and routes by their results */

@@ -6,6 +6,7 @@
 
 #include "node/shared/object/common.h"
 #include "node/shared/object/floating.h"
+#include "node/shared/object/receiver.h"
 
 #define TASK_HISTORY_DEFAULT 5 /* stopped tasks kept per slot */
 #define ORCHESTRATION_FIELDS(X, S) \
@@ -94,7 +95,8 @@ FIELDS_STRUCT(join_secrets, JOIN_SECRETS_FIELDS);
       OPTIONAL) /* of the log: when the newest key was made */                               \
     X(S, 16, DURATION, RANGE(0, INT64_MAX), gossip_key_period, NULL, OPTIONAL) /* 0: 12 h */ \
     X(S, 17, BYTES, LEN(32), backup_key, NULL, SECRET(OPTIONAL)) /* absent: derived */       \
-    X(S, 24, LIST, OF(floating_address, FLOATING_MAX), floating, NULL, OPTIONAL)
+    X(S, 24, LIST, OF(floating_address, FLOATING_MAX), floating, NULL, OPTIONAL)             \
+    X(S, 25, LIST, OF(receiver, RECEIVERS_MAX), receivers, NULL, OPTIONAL)
 FIELDS_STRUCT(cluster, CLUSTER_FIELDS);
 
 /* A node that was removed: rejected until its certificate has expired. Its id is the node's. */

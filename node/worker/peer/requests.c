@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "node/shared/object/deletion.h"
 #include "node/shared/object/maintenance_command.h"
+#include "node/shared/object/notice.h"
 #include "node/worker/peer/compat.h"
 #include "node/worker/peer/files_wire.h"
 #include "node/worker/peer/grants.h"
@@ -48,6 +49,12 @@ static int serve_task_api(const struct peer_call *call)
     const struct peer_server *s = call->server;
 
     return s->task_api == NULL ? ERR_UNAVAILABLE : s->serve_task_api(s->task_api, call);
+}
+
+static int serve_history(const struct peer_call *call)
+{
+    return call->server->serve_history == NULL ? ERR_UNAVAILABLE
+                                               : call->server->serve_history(call);
 }
 
 static int serve_needs(const struct peer_call *call)
@@ -92,6 +99,7 @@ const struct peer_row peer_rows[PEER_REQUEST_COUNT] = {
                               service_images_serve },
     [PEER_VOLUME_NEEDS] = { "volume-needs", LINK_BLOBS, false, NULL, &volume_needs_type,
                             serve_needs },
+    [PEER_HISTORY] = { "history", LINK_LOGS, true, &history_type, &history_type, serve_history },
     [PEER_GRANT] = { "grant", LINK_BLOBS, false, &credential_type, &grant_type, grants_serve },
     [PEER_TASK_API] = { "task-api", LINK_BLOBS, false, &task_api_request_type, NULL,
                         serve_task_api },

@@ -35,6 +35,7 @@ enum peer_request {
     PEER_USAGE,
     PEER_PORTS,
     PEER_VOLUME_NEEDS,
+    PEER_HISTORY,
     PEER_REQUEST_COUNT
 };
 
@@ -110,6 +111,7 @@ struct peer_server {
                        void (*done)(void *owner, int err, const struct grant *grant), void *owner);
     const struct node_usage *(*usage)(void *ctx); /* borrowed; may be NULL */
     struct copier *copier;                        /* node/worker/volumes/copier.h */
+    int (*serve_history)(const struct peer_call *call);
     int (*serve_copy)(const struct peer_call *call);
     struct task_api *task_api; /* node/worker/task_api/task_api.h; NULL: none */
     int (*serve_task_api)(struct task_api *t, const struct peer_call *call);

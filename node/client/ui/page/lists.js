@@ -42,6 +42,13 @@ export function findings(all, max = Infinity, leftOut = 0) {
     found.slice(0, max).map(f => [badge(f.state), h('p', f.subject?.href ? linkTo(f.subject, f.Message, 'a') : f.Message), advice(f)]));
 }
 
+export function notices(all) {
+  const found = all.filter(n => matches(n.Kind, n.Message)), local = time => new Date(time).toLocaleString();
+  const tone = n => ({ error: 'bad', warning: 'warn' })[n.Severity] ?? (n.Kind === 'ended' ? 'good' : 'idle');
+  return list('History', String(found.length), found.map(n => [badge([tone(n), n.Kind]), h('p', withCode(n.Message)),
+    h('p.soft', joined(local(n.Time), n.Count > 1 && `${n.Count} times, last at ${local(n.LastTime)}`))]));
+}
+
 export function operations(all, max = Infinity) {
   const found = all.filter(op => matches(op.Kind, op.Target, op.state[1], op.Message));
   const progress = ({ Kind, Done, Total, Unit }) => Unit === 'bytes' ? `${size(Done)} of ${size(Total)}`

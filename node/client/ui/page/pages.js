@@ -1,5 +1,5 @@
 // The pages. A page is { draw, load }: load fetches what it needs besides the overview.
-import { h, joined, plural, shortImage } from './elements.js';
+import { get, h, joined, plural, shortImage } from './elements.js';
 import * as lists from './lists.js';
 import { loadLastWords, loadSearch, loadTail, searchLink, searchPage, tail } from './logs.js';
 import { ago, cluster, current, isWrong, sum } from './model.js';
@@ -32,6 +32,12 @@ function overviewPage() {
     unlessEmpty(cluster.Stacks, stacks => lists.stacks(stacks, FIRST_CARDS)), lists.nodes(cluster.Nodes, FIRST_CARDS),
     lists.services(cluster.Services, FIRST_SERVICES)];
 }
+
+let notices = [];
+const historyPage = {
+  load: async () => { notices = (await (await get('history')).json()).reverse(); },
+  draw: () => notices.length ? lists.notices(notices) : empty('Nothing has happened yet.'),
+};
 
 const problemsPage = () =>
   cluster.findings.length ? lists.findings(cluster.findings, Infinity, cluster.Health.FindingsLeftOut) : empty('No problems.');
@@ -78,6 +84,7 @@ const networkPage = n => [
 export const PAGES = new Map([
   ['', { draw: overviewPage, load: loadLastWords }],
   ['problems', { draw: problemsPage, load: loadLastWords }],
+  ['history', historyPage],
   ['operations', { draw: () => cluster.Operations.length ? lists.operations(cluster.Operations) : empty('No operations yet.') }],
   ['stacks', { draw: () => lists.stacks(cluster.Stacks) }],
   ['stacks/*', { draw: stackPage, load: loadLastWords }],

@@ -16,6 +16,7 @@
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/http/shown.h"
 #include "node/daemon/api/json/image.h"
+#include "node/manager/history/observer.h"
 
 #define REPOSITORY_MAX 512
 #define KEPT_BYTES_MAX (STREAM_BUFFER_MAX - STREAM_HIGH_WATER) /* "since" queues them at once */
@@ -326,12 +327,24 @@ static void events_claim(struct api *api, const struct volume *old, const struct
         publish_claim(api, claim_action(old, new), v);
 }
 
+static void count_task(struct events *e, const struct task *old, const struct task *t)
+{
+    if (t == NULL || old == NULL || old->status.state == t->status.state)
+        return;
+    e->restarts += t->restart_count > 0 && old->status.state < TASK_RUNNING &&
+                   t->status.state >= TASK_RUNNING && t->status.container != NULL;
+    e->failed_tasks += t->status.state == TASK_FAILED || t->status.state == TASK_REJECTED;
+    e->oom_kills += t->status.state == TASK_FAILED && task_was_out_of_memory(t);
+}
+
 void events_object(struct api *api, const struct store_change *c)
 {
     const struct object *o = c->after != NULL ? c->after : c->before;
     const char *action = c->before == NULL ? "create" : c->after == NULL ? "remove" : "update";
     json_t *attributes;
 
+    if (c->kind == OBJECT_TASK)
+        count_task(&api->events, object_task(c->before), object_task(c->after));
     if (c->kind == OBJECT_VOLUME) {
         events_claim(api, object_volume(c->before), object_volume(c->after));
         return;

@@ -13,10 +13,11 @@ struct network;
 struct store_change;
 
 struct events {
-    json_t *kept[API_EVENTS_KEPT]; /* a ring; the oldest is dropped */
-    size_t lens[API_EVENTS_KEPT];  /* as they are sent */
-    size_t len;                    /* their sum */
-    size_t next;                   /* where the next goes */
+    json_t *kept[API_EVENTS_KEPT];              /* a ring; the oldest is dropped */
+    size_t lens[API_EVENTS_KEPT];               /* as they are sent */
+    size_t len;                                 /* their sum */
+    size_t next;                                /* where the next goes */
+    uint64_t failed_tasks, oom_kills, restarts; /* in the cluster, since this daemon started */
 };
 
 void events_deinit(struct events *e);

@@ -564,6 +564,13 @@ const struct store *request_store(const struct request *r)
     return r->api->cfg.backend.store(r->api->cfg.backend.ctx);
 }
 
+const struct history *request_history(const struct request *r)
+{
+    const struct api_backend *b = &r->api->cfg.backend;
+
+    return b->history == NULL ? NULL : b->history(b->ctx);
+}
+
 const struct object *request_object(struct request *r, unsigned kind)
 {
     const struct object *found = NULL;

@@ -153,6 +153,7 @@ const char *request_header(const struct request *r, const char *name);
 bool request_flag(const struct request *r, const char *name);
 /* Answers 400 itself and returns false when it is not there or not a number. */
 bool request_version(struct request *r, uint64_t *out);
+const struct history *request_history(const struct request *r); /* NULL: it is no manager */
 /* A time: seconds, RFC 3339, or "10m" ago. False: none of them. */
 bool moment_parse(const char *text, wall_ns *out);
 /* The same of a query parameter; absent is 0. */

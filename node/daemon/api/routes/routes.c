@@ -53,6 +53,11 @@ static const struct route routes[] = {
     { "POST", "swarm/unlock", ROUTE_LOCAL, handle_swarm_unlock, ACCESS_ADMIN },
     { "GET", "swarm/unlockkey", ROUTE_MANAGER, handle_swarm_unlock_key, ACCESS_ADMIN },
 
+    { "GET", "history", ROUTE_LOCAL, handle_history, ACCESS_READ },
+    { "GET", "notify/receivers", ROUTE_MANAGER, handle_receiver_list, ACCESS_ADMIN },
+    { "POST", "notify/receivers", ROUTE_MANAGER, handle_receiver_add, ACCESS_ADMIN },
+    { "POST", "notify/receivers/*/test", ROUTE_MANAGER, handle_receiver_test, ACCESS_ADMIN },
+    { "DELETE", "notify/receivers/*", ROUTE_MANAGER, handle_receiver_remove, ACCESS_ADMIN },
     { "GET", "addresses", ROUTE_MANAGER, handle_address_list, ACCESS_READ },
     { "POST", "addresses", ROUTE_MANAGER, handle_address_create, ACCESS_ADMIN },
     { "DELETE", "addresses/*", ROUTE_MANAGER, handle_address_remove, ACCESS_ADMIN },

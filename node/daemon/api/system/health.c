@@ -9,6 +9,7 @@
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/system/overview.h"
 #include "node/manager/control/operations/operations.h"
+#include "node/manager/history/history.h"
 
 static enum reachability reachability_of(void *ctx, const struct id *manager)
 {
@@ -79,6 +80,18 @@ static int add_excluded(struct cluster_health *out)
     return out->err;
 }
 
+/* Only the leader sees it, and writes it into the history. */
+static void check_deliveries(const struct history *h, struct cluster_health *out)
+{
+    const struct notice *last =
+        h == NULL ? NULL
+                  : history_newest(h, enum_text(&finding_kind_names, FINDING_NOT_DELIVERED),
+                                   &(struct id){ "" });
+
+    if (last != NULL && notice_is(last, NOTICE_BEGAN))
+        finding_add(out, FINDING_NOT_DELIVERED, NULL, "%s", last->message);
+}
+
 int health_collect(const struct request *r, const struct survey *survey, struct cluster_health *out)
 {
     const struct health_view view = { .ctx = &r->api->cfg.backend,
@@ -96,6 +109,7 @@ int health_collect(const struct request *r, const struct survey *survey, struct 
     if (rc == 0)
         rc = health_check_operations(store, clock_wall(), &operations, out);
     operations_deinit(&operations);
+    check_deliveries(request_history(r), out);
     if (rc == 0)
         rc = check_membership(r, out);
     return rc < 0 ? rc : survey_check(survey, out);

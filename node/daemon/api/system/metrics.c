@@ -16,6 +16,7 @@
 #include "node/daemon/api/system/health.h"
 #include "node/manager/control/operations/operations.h"
 #include "node/manager/control/tasks/periodic.h"
+#include "node/manager/history/history.h"
 
 #define METRICS_LEN_MAX (16 * MIB)
 
@@ -279,6 +280,18 @@ static void print_protected(struct metrics *m, const struct volume *v, const cha
     PRINT(m, ",by=\"%s\"} %d\n", by, works);
 }
 
+static void print_counts(struct metrics *m, const struct events *e, const struct history *h)
+{
+    counter(m, "shoal_task_failures_total", "Tasks that have failed or were rejected.",
+            e->failed_tasks);
+    counter(m, "shoal_task_oom_kills_total", "Tasks that were killed for lack of memory.",
+            e->oom_kills);
+    counter(m, "shoal_task_restarts_total", "Tasks that were started again by a restart policy.",
+            e->restarts);
+    counter(m, "shoal_leader_changes_total", "Leaders that this manager has seen elected.",
+            h == NULL ? 0 : h->leaders);
+}
+
 static void print_protection(struct metrics *m, const struct store *s)
 {
     struct store_iter it;
@@ -354,6 +367,7 @@ void handle_metrics(struct request *r)
             print_cluster(&m, store, &health);
             print_backups(&m, store);
             print_protection(&m, store);
+            print_counts(&m, &r->api->events, request_history(r));
             rc = print_operations(&m, store);
         }
         buf_put_byte(&m.text, '\0');

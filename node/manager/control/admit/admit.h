@@ -140,4 +140,11 @@ NODISCARD int admit_data_rotate(struct admit *a, unsigned kind, const struct id 
 NODISCARD int admit_floating_create(struct admit *a, const struct floating_address *asked);
 NODISCARD int admit_floating_remove(struct admit *a, const char *name);
 
+/* --- Receivers of notifications */
+
+#define RECEIVER_NOT_FOUND "receiver %.100s not found; `shoal notify ls` lists all"
+const struct receiver *receiver_named(const struct store *s, const char *name); /* NULL: none */
+NODISCARD int admit_receiver_add(struct admit *a, const struct receiver *asked);
+NODISCARD int admit_receiver_remove(struct admit *a, const char *name);
+
 #endif /* NODE_MANAGER_CONTROL_ADMIT_ADMIT_H */

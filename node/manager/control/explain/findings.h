@@ -43,6 +43,9 @@
     F(FINDING_EXCLUDED, "no_leader", SEVERITY_ERROR, "The other managers refuse this one.", \
       "if `shoal node ls` on one of them does not list it, it was removed: run `shoal leave " \
       "--force` here, and join again") \
+    F(FINDING_NOT_DELIVERED, "notify_failed", SEVERITY_WARNING, \
+      "Notifications or heartbeats are not delivered.", \
+      "try `shoal notify test`; messages wait, and are sent when it works again") \
     F(FINDING_MANAGER_UNREACHABLE, "manager_unreachable", SEVERITY_WARNING, \
       "A manager is unreachable.", TO_REACH_NODE "`shoal node demote` and `shoal node rm`") \
     F(FINDING_NO_MAJORITY, "no_spare_manager", SEVERITY_ERROR, "Too few managers are reachable.", \

@@ -1,6 +1,16 @@
 /* Reports floating addresses that no node holds, that another machine has too, or that could not move. */
 #include "node/manager/control/policy/floating.h"
 #include "node/manager/control/explain/impl.h"
+#include "overlaynet/address/ip.h"
+
+/* An address has no id, and the history tells findings apart by theirs. */
+static struct id subject_of(const struct floating_address *a)
+{
+    struct ip_addr address = { 0 };
+
+    IGNORE(ip_parse(slice_of_str(a->address), &address)); /* it was admitted */
+    return id_from_random(address.bytes);
+}
 
 void health_check_floating(const struct store *s, struct cluster_health *out)
 {
@@ -8,14 +18,15 @@ void health_check_floating(const struct store *s, struct cluster_health *out)
 
     for (size_t i = 0; c != NULL && i < c->floating.count; i++) {
         const struct floating_address *a = &c->floating.items[i];
+        const struct id subject = subject_of(a);
         struct errmsg why;
         enum outcome_state state = floating_outcome(s, a, &why);
 
         if (state != OUTCOME_DONE)
-            finding_add_with(out, FINDING_ADDRESS_FAILS, &c->id, PARTICULARS(a->name),
+            finding_add_with(out, FINDING_ADDRESS_FAILS, &subject, PARTICULARS(a->name),
                              "address %s (%s): %s", a->name, a->address, why.text);
         else if (!floating_has_spare(s, a, &why))
-            finding_add(out, FINDING_ADDRESS_STUCK, &c->id, "address %s (%s) cannot move: %s",
+            finding_add(out, FINDING_ADDRESS_STUCK, &subject, "address %s (%s) cannot move: %s",
                         a->name, a->address, why.text);
     }
 }

@@ -188,6 +188,8 @@ const char *node_cannot_store(const struct store *s, const struct node *n)
     STORE_EACH (&it, s, OBJECT_CLUSTER, struct cluster, c)
         if (c->floating.count > 0 && !node_has(&n->description, CAPABILITY_FLOATING))
             what = "floating addresses";
+        else if (c->receivers.count > 0 && !node_has(&n->description, CAPABILITY_HISTORY))
+            what = "the receivers of notifications";
     return what;
 }
 

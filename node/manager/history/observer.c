@@ -1,0 +1,361 @@
+/* Writes into the history what has changed in the cluster. */
+#include "node/manager/history/observer.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/collections/omap_records.h"
+#include "base/hash.h"
+#include "base/unconst.h"
+#include "base/utf8.h"
+#include "node/manager/control/plan/nodes.h"
+
+#define STANDS_NS (10 * NS_PER_S)
+#define HOUR_NS   (3600 * (int64_t)NS_PER_S)
+
+struct step {
+    struct observer *o;
+    const struct observation *seen;
+    wall_ns horizon; /* what is older may have been noted and dropped */
+};
+
+struct event {
+    const char *kind, *code, *remedy;
+    struct id subject;
+    enum finding_severity severity;
+    wall_ns at;
+    int64_t mark;
+    int64_t merges_ns; /* into a notice that is at most so old */
+    uint64_t count;    /* 0: one */
+    bool is_told;
+    struct errmsg message;
+};
+
+static void write_down(const struct step *s, struct event *e)
+{
+    const struct receiver_list *receivers = &store_the_cluster(s->seen->store)->receivers;
+    struct history *h = s->o->history;
+    const struct notice *last = history_newest(h, e->code, &e->subject);
+    uint8_t random[ID_RANDOM_LEN];
+    uint64_t owed[RECEIVERS_MAX];
+    struct errmsg remedy;
+    struct notice n = { .at = e->at,
+                        .kind = unconst(e->kind),
+                        .code = unconst(e->code),
+                        .subject = e->subject,
+                        .severity = unconst(enum_text(&finding_severity_names, (int)e->severity)),
+                        .message = e->message.text,
+                        .remedy = remedy.text,
+                        .count = MAX(e->count, 1u),
+                        .last_at = e->at,
+                        .mark = e->mark,
+                        .owed.items = owed };
+
+    errmsg_set(&remedy, 0, "%.600s", str_or_empty(e->remedy));
+    utf8_repair(n.remedy);
+    utf8_repair(n.message);
+    prng_bytes(&s->o->random, random, sizeof(random));
+    n.id = id_from_random(random);
+    n.order = MAX((uint64_t)MAX(s->seen->now, 0),
+                  h->notices.count == 0 ? 0 : h->notices.items[h->notices.count - 1].order + 1);
+    for (size_t i = 0; e->is_told && i < receivers->count; i++)
+        if (receivers->items[i].format != RECEIVER_HEARTBEAT)
+            owed[n.owed.count++] = receivers->items[i].number;
+    if (last != NULL && e->merges_ns != 0 && last->at > e->at - e->merges_ns &&
+        strcmp(last->severity, n.severity) == 0) {
+        n.id = last->id;
+        n.count += last->count;
+    }
+    IGNORE(history_merge(h, &n)); /* the next step finds it again */
+}
+
+/* --- Findings */
+
+struct wait {
+    mono_ns since, seen_at;
+};
+
+/* Returns when the change began, once it has stood long enough; else 0. */
+static wall_ns has_stood(const struct step *s, const char *code, const struct id *subject)
+{
+    char key[128];
+    struct wait *w;
+
+    (void)snprintf(key, sizeof(key), "%s/%s", subject->text, code);
+    w = omap_open_record(&s->o->waiting, slice_of_str(key), sizeof(*w));
+    if (w == NULL)
+        return 0;
+    w->since = w->since == 0 ? s->seen->mono : w->since;
+    w->seen_at = s->seen->mono - w->since < STANDS_NS ? s->seen->mono : 0;
+    return w->seen_at != 0 ? 0 : s->seen->now - (wall_ns)(s->seen->mono - w->since);
+}
+
+static void forget_waits(const struct step *s)
+{
+    for (const struct omap_node *n = omap_first(&s->o->waiting); n != NULL;) {
+        const struct wait *w = omap_value(n);
+
+        if (w->seen_at == s->seen->mono) {
+            n = omap_next(n);
+        } else {
+            free(omap_remove(&s->o->waiting, omap_key(n)));
+            n = omap_first(&s->o->waiting);
+        }
+    }
+}
+
+static const char *code_of(const struct finding *f)
+{
+    return enum_text(&finding_kind_names, (int)f->kind);
+}
+
+/* Of several, the most severe. */
+static const struct finding *find_problem(const struct step *s, const char *code,
+                                          const struct id *subject)
+{
+    const struct finding_list *all = &s->seen->health->findings;
+    const struct finding *worst = NULL;
+
+    for (const struct finding *f = all->items; f != NULL && f < all->items + all->count; f++)
+        if (f->severity > (worst == NULL ? SEVERITY_NOTE : worst->severity) &&
+            id_equal(&f->subject, subject) && strcmp(code_of(f), code) == 0)
+            worst = f;
+    return worst;
+}
+
+static const struct operation *update_of(const struct step *s, const struct id *service)
+{
+    for (size_t i = 0; i < s->seen->operations.count; i++) {
+        const struct operation *op = &s->seen->operations.items[i];
+
+        if (op->kind == OPERATION_UPDATE && op->state == OUTCOME_IN_PROGRESS &&
+            id_equal(&op->target_id, service))
+            return op;
+    }
+    return NULL;
+}
+
+/* A service that is being created may lack all its tasks, and one that is being updated some. */
+static bool is_expected(const struct step *s, const struct finding *f)
+{
+    const struct operation *op = update_of(s, &f->subject);
+    struct service_counts tasks;
+
+    if (op == NULL)
+        return false;
+    health_count_tasks(s->seen->store, store_service(s->seen->store, &f->subject), &tasks);
+    return tasks.ready > 0 || strcmp(str_or_empty(op->instance), "1") == 0;
+}
+
+bool notice_is_sent_by(const struct notice *n, const struct id *self, bool leads)
+{
+    return strcmp(n->code, enum_text(&finding_kind_names, FINDING_NO_LEADER)) == 0
+               ? id_equal(&n->subject, self)
+               : leads;
+}
+
+static void note_beginnings(const struct step *s)
+{
+    for (size_t i = 0; i < s->seen->health->findings.count; i++) {
+        const struct finding *f = &s->seen->health->findings.items[i];
+        struct event e = { NOTICE_BEGAN, code_of(f),          f->remedy,      f->subject,
+                           f->severity,  .mark = f->severity, .is_told = true };
+        const struct notice *last = history_newest(s->o->history, e.code, &f->subject);
+
+        if (find_problem(s, e.code, &f->subject) != f || is_expected(s, f) ||
+            (last != NULL && notice_is(last, NOTICE_BEGAN) && last->mark >= e.mark) ||
+            (e.at = has_stood(s, e.code, &f->subject)) == 0)
+            continue;
+        errmsg_set(&e.message, 0, "%.600s", f->message);
+        write_down(s, &e);
+    }
+}
+
+/* A node that is no longer a manager cannot end its own finding. */
+static bool may_end(const struct step *s, const struct notice *n)
+{
+    const struct node *author = store_node(s->seen->store, &n->subject);
+
+    return notice_is_sent_by(n, &s->seen->self, s->seen->leads) ||
+           (s->seen->leads && (author == NULL || author->manager == NULL));
+}
+
+/* During an update, the findings of a service are hidden, not over. */
+static void note_ends(const struct step *s)
+{
+    const struct history *h = s->o->history;
+
+    for (size_t i = 0; i < h->notices.count; i++) {
+        const struct notice *n = &h->notices.items[i];
+        struct event e = { NOTICE_ENDED, n->code, .subject = n->subject,
+                           .is_told = notice_is_sent_by(n, &s->seen->self, s->seen->leads) };
+
+        if (!notice_is(n, NOTICE_BEGAN) || !may_end(s, n) || !notice_is_open(h, n) ||
+            update_of(s, &n->subject) != NULL || find_problem(s, n->code, &n->subject) != NULL ||
+            (e.at = has_stood(s, n->code, &n->subject)) == 0)
+            continue;
+        errmsg_set(&e.message, 0, "%.600s", n->message);
+        write_down(s, &e);
+    }
+}
+
+/* --- Events, which the state dates */
+
+static bool is_news(const struct step *s, const struct event *e)
+{
+    const struct notice *last =
+        e->at < s->horizon ? NULL : history_newest(s->o->history, e->code, &e->subject);
+
+    return e->at >= s->horizon && (last == NULL || last->mark != e->mark);
+}
+
+/* 0: it is not known. A restore has no time, but its end has changed the volume. */
+static wall_ns time_of(const struct step *s, const struct operation *op)
+{
+    const struct volume *v =
+        op->kind == OPERATION_RESTORE ? store_volume(s->seen->store, &op->target_id) : NULL;
+
+    return v != NULL && id_equal(&v->backup.last_job, &v->backup.last_restore)
+               ? v->updated_at
+               : MAX(op->ended_at, op->started_at);
+}
+
+/* Standby copies and mirrors never end, and have findings. So have most failures. */
+static void note_operation(const struct step *s, const struct operation *op)
+{
+    bool has_failed = op->state == OUTCOME_FAILED || op->state == OUTCOME_ROLLED_BACK ||
+                      op->state == OUTCOME_PAUSED;
+    struct event e = { NOTICE_OPERATION, enum_text(&operation_kind_names, (int)op->kind),
+                       .subject = op->target_id,
+                       .severity = has_failed ? SEVERITY_WARNING : SEVERITY_NOTE,
+                       .at = time_of(s, op) };
+    struct errmsg remedy;
+
+    e.mark = (int64_t)(hash_bytes(&(struct hash_seed){ 0 }, slice_of_str(op->id)) >> 1) ^
+             op->ended_at ^ op->state;
+    if (op->state == OUTCOME_IN_PROGRESS || op->kind == OPERATION_STANDBY ||
+        op->kind == OPERATION_MIRROR || op->kind == OPERATION_KEY_ROTATION || !is_news(s, &e))
+        return;
+    e.is_told =
+        has_failed && find_problem(s,
+                                   enum_text(&finding_kind_names, op->kind == OPERATION_DEPLOY
+                                                                      ? FINDING_STACK_DEPLOY
+                                                                      : FINDING_CHANGE_FAILED),
+                                   &op->target_id) == NULL;
+    e.merges_ns = op->kind == OPERATION_BACKUP && !has_failed ? 24 * HOUR_NS
+                  : op->kind == OPERATION_MOVE && has_failed  ? HOUR_NS
+                                                              : 0;
+    errmsg_set(&remedy, 0, "`shoal operation wait %s` shows more", op->id);
+    e.remedy = has_failed ? remedy.text : "";
+    errmsg_set(&e.message, 0, "%s of %.100s: %s%s%.450s", e.code, op->target,
+               enum_text(&outcome_state_names, (int)op->state),
+               str_is_empty(op->message) ? "" : ": ", str_or_empty(op->message));
+    write_down(s, &e);
+}
+
+static void note_node(const struct step *s, const struct node *n)
+{
+    struct event e = { NOTICE_NODE,
+                       NOTICE_NODE,
+                       .subject = n->id,
+                       .at = n->status.since,
+                       .mark = n->status.state,
+                       .severity = node_is_down(n) ? SEVERITY_WARNING : SEVERITY_NOTE };
+
+    if ((!node_is_down(n) && n->status.state != NODE_READY) || !is_news(s, &e))
+        return;
+    errmsg_set(&e.message, 0, "node %.256s is %s", node_name(n),
+               node_is_down(n) ? "down" : "ready");
+    write_down(s, &e);
+}
+
+bool task_was_out_of_memory(const struct task *t)
+{
+    return strstr(str_or_empty(t->status.err), "out of memory") != NULL;
+}
+
+/* A task's error may quote a secret, so only its exit code is noted. */
+static void note_tasks(const struct step *s, const struct service *service)
+{
+    struct event e = { NOTICE_TASK, NOTICE_TASK, .subject = service->id,
+                       .severity = SEVERITY_WARNING, .merges_ns = HOUR_NS };
+    const struct task *newest = NULL;
+    const struct notice *last;
+    const struct node *n;
+    struct store_iter it;
+    char how[40] = "could not start";
+
+    STORE_EACH_OF_SERVICE (&it, s->seen->store, &service->id, t) {
+        if ((t->status.state != TASK_FAILED && t->status.state != TASK_REJECTED) ||
+            t->status.timestamp < s->horizon)
+            continue;
+        last = history_newest(s->o->history, e.code, &e.subject);
+        if (last != NULL && t->status.timestamp <= last->mark)
+            continue;
+        e.count++;
+        newest = newest == NULL || t->status.timestamp > newest->status.timestamp ? t : newest;
+    }
+    if (newest == NULL)
+        return;
+    e.at = e.mark = newest->status.timestamp;
+    n = store_node(s->seen->store, &newest->node_id);
+    if (newest->status.state == TASK_FAILED && newest->status.container != NULL)
+        (void)snprintf(how, sizeof(how), "exited with %" PRId64,
+                       newest->status.container->exit_code);
+    errmsg_set(&e.message, 0, "a task of service %.256s on %.256s %s", service->spec.name,
+               n == NULL ? "a removed node" : node_name(n),
+               task_was_out_of_memory(newest)               ? "ran out of memory"
+               : newest->status.cause == TASK_CAUSE_MACHINE ? "was lost"
+                                                            : how);
+    write_down(s, &e);
+}
+
+static void note_leader(const struct step *s)
+{
+    const struct node *self = store_node(s->seen->store, &s->seen->self);
+    struct event e = { NOTICE_LEADER, NOTICE_LEADER, .at = s->seen->now };
+    const struct notice *last = history_newest(s->o->history, e.code, &e.subject);
+
+    errmsg_set(&e.message, 0, "manager %.256s is the leader",
+               self == NULL ? s->seen->self.text : node_name(self));
+    if (last == NULL || strcmp(last->message, e.message.text) != 0)
+        write_down(s, &e);
+}
+
+/* A full history drops its oldest notices, so only the time of its newer half is safe from repeats. */
+static wall_ns horizon_of(const struct history *h, wall_ns now)
+{
+    return MAX(now - 24 * HOUR_NS,
+               h->notices.count < NOTICES_MAX
+                   ? 0
+                   : MIN((wall_ns)h->notices.items[NOTICES_MAX / 2].order, now));
+}
+
+void observer_step(struct observer *o, const struct observation *seen)
+{
+    const struct step s = { o, seen, horizon_of(o->history, seen->now) };
+    struct store_iter it;
+
+    if (seen->leads) {
+        note_leader(&s);
+        STORE_EACH (&it, seen->store, OBJECT_NODE, struct node, n)
+            note_node(&s, n);
+        STORE_EACH (&it, seen->store, OBJECT_SERVICE, struct service, service)
+            note_tasks(&s, service);
+        for (size_t i = 0; i < seen->operations.count; i++)
+            note_operation(&s, &seen->operations.items[i]);
+    }
+    note_beginnings(&s);
+    if (seen->health->findings_left_out == 0 ||
+        seen->health->findings.items[seen->health->findings.count - 1].severity == SEVERITY_NOTE)
+        note_ends(&s);
+    forget_waits(&s);
+    history_expire(o->history, seen->now);
+}
+
+void observer_deinit(struct observer *o)
+{
+    omap_free_records(&o->waiting);
+}

@@ -1,0 +1,24 @@
+/* node/manager/history/outbox.h - Decides when a receiver gets which notices. Pure.
+ *
+ * One cause has several findings, some seconds apart, so they are gathered into one message. A failed message is
+ * repeated as it was, and later notices wait for it. */
+#ifndef NODE_MANAGER_HISTORY_OUTBOX_H
+#define NODE_MANAGER_HISTORY_OUTBOX_H
+
+#include "node/manager/history/history.h"
+
+#define MESSAGE_NOTICES_MAX 128
+
+struct outbox {   /* of one receiver; starts as zeros */
+    size_t count; /* notices of the next message */
+    mono_ns first_at, due_at;
+    unsigned failures;
+};
+
+/* Returns how many notices to send now; they borrow from `h`. */
+size_t outbox_take(struct outbox *o, const struct history *h, uint64_t receiver,
+                   const struct id *self, bool leads, mono_ns now,
+                   const struct notice *out[MESSAGE_NOTICES_MAX]);
+void outbox_sent(struct outbox *o, bool has_succeeded, mono_ns now);
+
+#endif /* NODE_MANAGER_HISTORY_OUTBOX_H */

@@ -57,6 +57,7 @@ struct copy {
 
     /* A mirrored copy */
     struct process_child server, mounter;
+    mono_ns restart_at; /* of its process, after an error of the disk */
     bool may_serve;
     int wake; /* an eventfd on which its job waits, if above 0 */
 

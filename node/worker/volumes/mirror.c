@@ -38,7 +38,7 @@ struct watch {
     int control, wake;
     struct mirror_status status;
     struct errmsg error, room_error;
-    mono_ns retry_at, restart_at, fetch_at;
+    mono_ns retry_at, fetch_at;
 };
 
 static const struct mirror_copy *own_copy(const struct watch *w)
@@ -150,6 +150,8 @@ static int ask(struct watch *w)
     struct errmsg *why = &w->copy->job.errmsg;
     int rc;
 
+    if (clock_mono() < w->copy->restart_at)
+        return errmsg_set(why, -EIO, "%s", str_or(w->error.text, "its disk has failed"));
     if (w->control < 0 && (w->control = mirror_connect(w->copy)) < 0)
         return w->control;
     rc = exchange(w);
@@ -161,7 +163,7 @@ static int ask(struct watch *w)
     if (w->status.disk_error == 0)
         return 0;
     IGNORE(mirror_control_tell(w->dir.text, MIRROR_EXIT, -1)); /* else the next round does */
-    w->restart_at = clock_mono() + DISK_RETRY_NS;
+    w->copy->restart_at = clock_mono() + DISK_RETRY_NS;
     return errmsg_system(why, -EIO, "its disk has failed (%s)", err_text(w->status.disk_error));
 }
 
@@ -229,7 +231,7 @@ static void note_error(struct watch *w, int err)
 /* A holder without a process that answers resigns. One that is only slow keeps its mount. */
 static void refresh(struct watch *w)
 {
-    int rc = clock_mono() < w->restart_at ? -ECANCELED : ask(w);
+    int rc = ask(w);
 
     if (rc < 0 && rc != -ECANCELED) {
         note_error(w, rc);

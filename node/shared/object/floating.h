@@ -25,7 +25,8 @@ FIELDS_STRUCT(floating_address, FLOATING_ADDRESS_FIELDS);
     X(S, 2, U64, ANY, epoch, NULL, OPTIONAL) /* in which it holds it; 0: it does not */ \
     X(S, 3, STR, LEN(FLOATING_TEXT_MAX), obstacle, NULL, OPTIONAL) /* why it cannot */  \
     X(S, 4, STR, LEN(32), rival, NULL,                                                  \
-      OPTIONAL) /* the MAC address of another machine that has it */
+      OPTIONAL) /* the MAC address of another machine that has it */                    \
+    X(S, 5, BOOL, ANY, hook_fails, NULL, OPTIONAL) /* though it holds it */
 FIELDS_STRUCT(floating_status, FLOATING_STATUS_FIELDS);
 
 #endif /* NODE_SHARED_OBJECT_FLOATING_H */

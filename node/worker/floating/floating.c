@@ -21,6 +21,7 @@ struct description {
     uint64_t epoch;
     const char *obstacle;
     char rival[18];
+    bool hook_fails;
 };
 
 struct entry {
@@ -105,7 +106,8 @@ static bool describe(struct entry *e, const char *obstacle, mono_ns now)
     const struct description before = e->told;
     const uint8_t *mac = e->rival;
 
-    e->told = (struct description){ .obstacle = obstacle };
+    e->told = (struct description){ .obstacle = obstacle,
+                                    .hook_fails = e->hook.failures >= HOOK_FAILURES_MAX };
     if (now < e->hook.unfit_until)
         e->told.obstacle = "its hook fails; its log has the output";
     if (now < e->refused_until)
@@ -116,7 +118,7 @@ static bool describe(struct entry *e, const char *obstacle, mono_ns now)
         (void)snprintf(e->told.rival, sizeof(e->told.rival), "%02x:%02x:%02x:%02x:%02x:%02x",
                        mac[0], mac[1], mac[2], mac[3], mac[4], mac[5]);
     return before.epoch != e->told.epoch || before.obstacle != e->told.obstacle ||
-           before.rival[0] != e->told.rival[0];
+           before.rival[0] != e->told.rival[0] || before.hook_fails != e->told.hook_fails;
 }
 
 static bool step_entry(struct floating *f, struct entry *e, bool has_leader, mono_ns now)
@@ -232,6 +234,7 @@ int floating_describe(const struct floating *f, struct floating_status_list *out
             str_set(&s->obstacle, e->told.obstacle) < 0 || str_set(&s->rival, e->told.rival) < 0)
             return -ENOMEM;
         s->epoch = e->told.epoch;
+        s->hook_fails = e->told.hook_fails;
     }
     return 0;
 }

@@ -6,18 +6,18 @@
 
 #include "base/log.h"
 
-#define LIMIT_NS     (30 * NS_PER_S)
-#define REPEAT_NS    (60 * NS_PER_S)
-#define RETRY_NS     NS_PER_S
-#define UNFIT_NS     (300 * NS_PER_S)
-#define FAILURES_MAX 3
+#define LIMIT_NS  (30 * NS_PER_S)
+#define REPEAT_NS (60 * NS_PER_S)
+#define RETRY_NS  NS_PER_S
+#define UNFIT_NS  (300 * NS_PER_S)
 
 static void note_result(struct address_hook *h, const char *address, const char *error, mono_ns now)
 {
     h->failures = error == NULL ? 0 : h->failures + 1;
     h->due_at = now + (error == NULL ? REPEAT_NS : MIN(h->failures * RETRY_NS, REPEAT_NS));
     /* If only a repeat fails, the provider still routes to this node. */
-    h->unfit_until = h->failures < FAILURES_MAX || h->acquired == h->epoch ? 0 : now + UNFIT_NS;
+    h->unfit_until =
+        h->failures < HOOK_FAILURES_MAX || h->acquired == h->epoch ? 0 : now + UNFIT_NS;
     if (error == NULL)
         h->acquired = h->epoch;
     else /* only here: its output may have a token */

@@ -8,6 +8,8 @@
 #include "base/sys/process.h"
 #include "base/units.h"
 
+#define HOOK_FAILURES_MAX 3 /* in a row */
+
 struct address_hook { /* starts as zeros */
     struct process_child child;
     uint64_t epoch, acquired; /* of the last run, and of the last that has succeeded */

@@ -59,6 +59,9 @@ expect_prints '' shoal 1 address ls -q
 say "-- a hook that fails passes the address to another node"
 expect_exit 0 shoal 1 address create --hook cloud 192.0.2.50
 expect_success "^h$(holders 192.0.2.50) acquire 192.0.2.50 [0-9]+\$" cat "$WORK/routed"
+say "-- a hook that fails later is reported"
+printf '#!/bin/sh\nexit 1\n' >"$WORK/hook"
+expect_match_within 120 'address cloud .* hook now fails' shoal 1 doctor
 expect_exit 0 shoal 1 address rm cloud
 expect_within 10 prints_no . holders 192.0.2.50
 

@@ -245,7 +245,7 @@
       "No node holds a floating address, or another machine has it too.", \
       "mend that, or choose another address after `shoal address rm {ADDRESS}`") \
     F(FINDING_ADDRESS_STUCK, "floating_address", SEVERITY_WARNING, \
-      "A floating address would be lost with its holder.", "give it a second node on its subnet") \
+      "A floating address would be lost with its holder.", "give it a second node on its subnet, or repair its hook") \
     F(FINDING_MIRROR_BEHIND, "volume_mirror", SEVERITY_WARNING, \
       "A mirrored volume has only one current copy, or cannot fail over.", \
       "mend that, or name another node with `shoal volume mirror {VOLUME} NODE`") \

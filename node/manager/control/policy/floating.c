@@ -91,9 +91,17 @@ void floating_reconcile(struct plan *p, const struct liveness *l)
 
 bool floating_has_spare(const struct store *s, const struct floating_address *a, struct errmsg *why)
 {
+    const struct node *holder = store_node(s, &a->node_id);
+    const struct floating_status *held = status_of(holder, a);
     bool has_reason = false;
     struct store_iter it;
 
+    /* Only the holder runs the hook, and the cause, such as an expired token, is probably shared. */
+    if (held != NULL && held->epoch == a->epoch && held->hook_fails) {
+        errmsg_set(why, 0, "its hook now fails on node %s, whose log has the output",
+                   node_name(holder));
+        return false;
+    }
     errmsg_set(why, 0, "the cluster has no other node");
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
         const char *obstacle = obstacle_of(n, a);

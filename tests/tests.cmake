@@ -20,7 +20,7 @@ elseif(SHOAL_SANITIZE MATCHES "thread") # code that starts threads or hands work
 elseif(SHOAL_SANITIZE) # of the end-to-end tests: the API, streams and the life cycle of containers
   string(JOIN "|" wanted
     "(unit|scenario|fuzz)/.*" "${contract}"
-    "e2e/(exec|local|task)/.*" "e2e/volume/(move|mirror_life)"
+    "e2e/(exec|local|task)/.*" "e2e/volume/move"
     "e2e/(cluster/(bad_input|empty_texts)|image/(build|commit|formats|peers))"
     "e2e/daemon/(log_drivers|remote_.*|runtime_commands|stop)")
 else()

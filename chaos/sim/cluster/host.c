@@ -84,6 +84,10 @@ void peer_serve(UNUSED struct peer_server *server, UNUSED struct links *links)
 {
 }
 
+void peer_reply(UNUSED struct peer_reply *reply, UNUSED int err, UNUSED const void *answer)
+{
+}
+
 int member_report(UNUSED void *member, UNUSED struct node_report *out)
 {
     return ERR_UNSUPPORTED;

@@ -138,7 +138,7 @@ static int run_history(struct invocation *in)
         char time[24], message[1024];
 
         (void)snprintf(time, sizeof(time), "%.19sZ", text_at(n.value, "Time"));
-        (void)snprintf(message, sizeof(message), "%s (%d times, last at %.19sZ)",
+        (void)snprintf(message, sizeof(message), "%s (the last of %d, at %.19sZ)",
                        text_at(n.value, "Message"), (int)number_at(n.value, "Count"),
                        text_at(n.value, "LastTime"));
         listing_add(&t, time);

@@ -285,7 +285,7 @@ static void note_tasks(const struct step *s, const struct service *service)
     const struct notice *last;
     const struct node *n;
     struct store_iter it;
-    char how[40] = "could not start";
+    char how[40] = "could not start or failed a check";
 
     STORE_EACH_OF_SERVICE (&it, s->seen->store, &service->id, t) {
         if ((t->status.state != TASK_FAILED && t->status.state != TASK_REJECTED) ||
@@ -301,7 +301,8 @@ static void note_tasks(const struct step *s, const struct service *service)
         return;
     e.at = e.mark = newest->status.timestamp;
     n = store_node(s->seen->store, &newest->node_id);
-    if (newest->status.state == TASK_FAILED && newest->status.container != NULL)
+    if (newest->status.state == TASK_FAILED && newest->status.container != NULL &&
+        newest->status.container->exit_code != 0)
         (void)snprintf(how, sizeof(how), "exited with %" PRId64,
                        newest->status.container->exit_code);
     errmsg_set(&e.message, 0, "a task of service %.256s on %.256s %s", service->spec.name,

@@ -34,7 +34,7 @@ Controller(Mail(), hostname="10.99.0.100", port=25, server_hostname="mail", read
 socketserver.ThreadingTCPServer(("10.99.0.100", 80), Web).serve_forever()
 P
 mkdir "$WORK/got"
-DAEMON_OPTIONS+=(--metrics-addr 127.0.0.1:9323)
+DAEMON_OPTIONS+=(--metrics-listen 127.0.0.1:9323)
 cluster_up 3
 ip netns exec "$CLUSTER-client" /usr/bin/python3 "$WORK/receive.py" "$WORK/got" 2>/dev/null &
 disown
@@ -60,10 +60,12 @@ expect_exit 22 host 1 curl -sf http://127.0.0.1:9323/history
 say "-- a failed task is counted and remembered"
 expect_exit 0 shoal 1 image import "$WORK/image.tar" web:1
 expect_exit 0 shoal 1 service create -d --name once --restart-delay 10ms --restart-max-attempts 1 web:1 sh -c 'exit 7'
-expect_match_within 60 'service once on h. exited with 7 \(2 times' shoal 3 history
+expect_match_within 60 'service once on h. exited with 7 \(the last of 2' shoal 3 history
 expect_match_within 10 '^shoal_task_failures_total 2' api 2 GET /metrics
 expect_match_within 10 '^shoal_task_restarts_total 1' api 2 GET /metrics
-expect_exit 0 shoal 1 service rm once
+expect_exit 0 shoal 1 service create -d --name never --restart-condition none web:1 /missing
+expect_match_within 60 'service never on h. could not start' shoal 3 history
+expect_exit 0 shoal 1 service rm once never
 
 say "-- the leader is lost while the webhook is down"
 lost=$(leader 1) && other=$((lost % 3 + 1)) last=$(((lost + 1) % 3 + 1))

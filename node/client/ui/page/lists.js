@@ -46,7 +46,7 @@ export function notices(all) {
   const found = all.filter(n => matches(n.Kind, n.Message)), local = time => new Date(time).toLocaleString();
   const tone = n => ({ error: 'bad', warning: 'warn' })[n.Severity] ?? (n.Kind === 'ended' ? 'good' : 'idle');
   return list('History', String(found.length), found.map(n => [badge([tone(n), n.Kind]), h('p', withCode(n.Message)),
-    h('p.soft', joined(local(n.Time), n.Count > 1 && `${n.Count} times, last at ${local(n.LastTime)}`))]));
+    h('p.soft', joined(local(n.Time), n.Count > 1 && `the last of ${n.Count}, at ${local(n.LastTime)}`))]));
 }
 
 export function operations(all, max = Infinity) {

@@ -234,7 +234,7 @@ shoal_library(runtime DIR runtime
 shoal_library(chaos_scenario DIR chaos/scenario ROOMS search sites PURE USES base overlaynet_address)
 shoal_library(chaos_lab DIR chaos/lab ROOMS sites
   USES base base_sys chaos_scenario overlaynet_address overlaynet_rules overlaynet_kernel
-  LIBS PkgConfig::CURL Threads::Threads)
+  LIBS PkgConfig::CURL PkgConfig::MHD Threads::Threads)
 # Loaded into the daemons of a lab; a part of the program itself, so it is not installed.
 add_library(chaos_preload MODULE chaos/lab/preload/preload.c)
 target_compile_definitions(chaos_preload PRIVATE _GNU_SOURCE)

@@ -227,7 +227,10 @@ static int make(struct lab *lab, struct errmsg *why)
     lab->record->ready_in = clock_mono() - lab->record->began;
     lab_progress(lab, "%u managers and %u workers are ready", lab->scenario->managers,
                  lab->scenario->workers);
-    rc = services_make(lab, why);
+    if (lab->scenario->has_owner)
+        rc = owner_start(lab, why);
+    if (rc == 0)
+        rc = services_make(lab, why);
     if (rc == 0)
         rc = wait_for_services(lab, why);
     if (rc == 0 && (lab->scenario->service_count > 0 || lab->options->stack != NULL))
@@ -442,6 +445,8 @@ static int run(struct lab *lab, struct errmsg *why)
                         "'expect elections=' needs daemons with the log level info");
     if (rc == 0)
         rc = run_phases(lab, why);
+    if (rc == 0 && lab->scenario->has_owner)
+        rc = owner_wait(lab, why);
     r->ended = clock_mono();
     end_threads(lab);
     for (size_t i = 0; i < ARRAY_LEN(lab->steps); i++)
@@ -457,6 +462,7 @@ static int run(struct lab *lab, struct errmsg *why)
     judge_requests(r);
     judge_runs(r);
     judge_health(r);
+    judge_owner(r);
     note_checks(lab);
     judge_count(r, "elections", count_elections(lab) - elections, lab->scenario->elections);
     judge_count(r, "nodes reported as down", lab->downs, lab->scenario->down);

@@ -128,6 +128,10 @@ void assigned_check(struct lab *lab, const json_t *cluster, const json_t *nodes,
 /* --- opinion.c */
 NODISCARD int opinions_start(struct lab *lab);
 
+/* --- owner.c: notifications */
+NODISCARD int owner_start(struct lab *lab, struct errmsg *why);
+NODISCARD int owner_wait(struct lab *lab, struct errmsg *why); /* until the last one is due */
+
 /* --- data.c: the user's own data */
 NODISCARD int data_clients_make(struct lab *lab, struct errmsg *why);
 NODISCARD int data_start(struct lab *lab, struct errmsg *why); /* returns once the commands work */

@@ -22,6 +22,10 @@ void judge_runs(struct record *r);
 enum { FAILING_LONG_S = 20 };
 void judge_health(struct record *r);
 
+/* The owner must be told of each outage of that length, this soon after its start. */
+enum { TOLD_WITHIN_S = 60 };
+void judge_owner(struct record *r);
+
 /* Lost requests and outages against what the scenario allows. */
 void judge_requests(struct record *r);
 

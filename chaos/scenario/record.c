@@ -55,6 +55,9 @@ static const struct {
                       "no requests failed for 20 s" },
     [RULE_FSCK] = { "fsck", "the file systems of mirrored volumes have no errors",
                     "needs 'fsck NODES'" },
+    [RULE_OWNER] = { "owner",
+                     "the owner is told of each long outage, and of nothing in a quiet run",
+                     "needs 'owner', and an outage of 20 s or no fault" },
 };
 
 const char *rule_needs(enum rule r)
@@ -81,6 +84,7 @@ void record_deinit(struct record *r)
     free(r->replicas);
     free(r->runs);
     free(r->opinions);
+    free(r->notices);
     free(r->harms);
     *r = (struct record){ 0 };
 }
@@ -174,6 +178,14 @@ void record_opinion(struct record *r, const struct record_opinion *o)
 
     if (added != NULL)
         *added = *o;
+}
+
+void record_notice(struct record *r, const struct record_notice *n)
+{
+    struct record_notice *added = EXTEND(r, notice);
+
+    if (added != NULL)
+        *added = *n;
 }
 
 void record_harm(struct record *r, const struct record_harm *h)

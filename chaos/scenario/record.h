@@ -80,6 +80,7 @@ enum rule {
     RULE_VOLUME_EMPTY,  /* no successor starts without the volume's data */
     RULE_HEALTH,        /* doctor and /health notice when requests fail for long */
     RULE_FSCK,          /* the images of mirrored volumes have no errors */
+    RULE_OWNER,         /* is told of each long outage, and of nothing in a quiet run */
     RULE_COUNT
 };
 const char *rule_name(enum rule r);
@@ -126,6 +127,14 @@ struct record_opinion { /* of the cluster about itself; content: no warning, no 
     bool doctor_is_content, health_is_content;
 };
 
+struct record_notice { /* that the owner has got */
+    mono_ns at;
+    char code[SCENARIO_NAME_MAX], subject[SCENARIO_NAME_MAX];
+    size_t node;   /* that is its subject; the number of nodes = none */
+    bool is_end;   /* of the problem with this code and subject */
+    bool is_event; /* no end will follow */
+};
+
 struct record_harm { /* a value of the user that is lost, resurrected or duplicated */
     size_t probe;
     mono_ns written;
@@ -159,6 +168,8 @@ struct record {
     struct record_opinion *opinions;
     struct record_harm *harms;
     size_t run_count, opinion_count, harm_count, run_cap, opinion_cap, harm_cap;
+    struct record_notice *notices;
+    size_t notice_count, notice_cap;
     struct record_values values[SCENARIO_PROBES_MAX]; /* by probe */
     struct record_phase phases[SCENARIO_PHASES_MAX];
     size_t phase_count;
@@ -179,6 +190,7 @@ void record_finding(struct record *r, enum rule rule, mono_ns at, const char *fo
 
 bool record_run(struct record *r, const struct record_run *run); /* false: no memory */
 void record_opinion(struct record *r, const struct record_opinion *o);
+void record_notice(struct record *r, const struct record_notice *n);
 void record_harm(struct record *r, const struct record_harm *h);
 
 /* The rule had something to check; the text says what, and is added to earlier ones. */

@@ -110,6 +110,12 @@ static int parse_probe(struct scenario *s, struct words *w, struct errmsg *why)
                       line[0] == 'p' ? "http, tcp or dns" : "writes or register", word);
 }
 
+static int parse_owner(struct scenario *s, struct words *w, struct errmsg *why)
+{
+    s->has_owner = true;
+    return w->count == 1 ? 0 : errmsg_set(why, ERR_INVALID, "nothing may follow 'owner'");
+}
+
 /* --- Commands and their options */
 
 static int take_options(struct arguments *options, const struct words *w, struct errmsg *why)
@@ -175,6 +181,8 @@ const char *scenario_needs_lab(const struct scenario *s)
 {
     if (s->data_count > 0)
         return "data";
+    if (s->has_owner)
+        return "owner";
     if (s->topology.is_given)
         return "internet, site or network";
     if (s->elections >= 0 || s->down >= 0)
@@ -294,7 +302,7 @@ static int parse_line(struct scenario *s, struct words *w, struct errmsg *why)
         { "daemon", parse_daemon },   { "setup", parse_setup },
         { "options", parse_options }, { "internet", internet_line_parse },
         { "site", site_line_parse },  { "network", network_line_parse },
-        { "data", data_line_parse },
+        { "data", data_line_parse },  { "owner", parse_owner },
     };
     const char *word = w->items[0];
 
@@ -307,7 +315,7 @@ static int parse_line(struct scenario *s, struct words *w, struct errmsg *why)
     return errmsg_set(why, ERR_INVALID,
                       "a line must begin with cluster, internet, site, network, "
                       "daemon, setup, service, options, probe, "
-                      "load, data, at, then, random, expect or a weight, not '%s'",
+                      "load, data, owner, at, then, random, expect or a weight, not '%s'",
                       word);
 }
 

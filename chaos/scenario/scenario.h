@@ -192,6 +192,7 @@ struct scenario {
     size_t data_count;
     size_t service_count, probe_count, fault_count, setup_count, expectation_count;
     size_t phase_count; /* >= 1 */
+    bool has_owner;     /* who gets notifications */
 
     /* What is accepted; the rules about lost writes, stale reads and doubled tasks have no option. */
     mono_ns recovery;     /* after the last fault of a phase */

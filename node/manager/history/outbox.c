@@ -13,6 +13,7 @@ size_t outbox_take(struct outbox *o, const struct history *h, uint64_t receiver,
                    const struct id *self, bool leads, mono_ns now,
                    const struct notice *out[MESSAGE_NOTICES_MAX])
 {
+    bool inherits = leads && o->follows;
     size_t count = 0;
 
     for (size_t i = 0;
@@ -23,8 +24,9 @@ size_t outbox_take(struct outbox *o, const struct history *h, uint64_t receiver,
     if (count == 0 || o->count == 0)
         *o = (struct outbox){ .first_at = now };
     if (count > o->count)
-        o->due_at = MIN(now + QUIET_NS, o->first_at + GATHER_NS);
+        o->due_at = inherits ? now : MIN(now + QUIET_NS, o->first_at + GATHER_NS);
     o->count = count;
+    o->follows = !leads;
     return now >= o->due_at ? count : 0;
 }
 

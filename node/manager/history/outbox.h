@@ -1,7 +1,8 @@
 /* node/manager/history/outbox.h - Decides when a receiver gets which notices. Pure.
  *
  * One cause has several findings, some seconds apart, so they are gathered into one message. A failed message is
- * repeated as it was, and later notices wait for it. */
+ * repeated as it was, and later notices wait for it. A new leader sends at once what it inherits: if each
+ * gathered anew, a series of short terms would send nothing. */
 #ifndef NODE_MANAGER_HISTORY_OUTBOX_H
 #define NODE_MANAGER_HISTORY_OUTBOX_H
 
@@ -13,6 +14,7 @@ struct outbox {   /* of one receiver; starts as zeros */
     size_t count; /* notices of the next message */
     mono_ns first_at, due_at;
     unsigned failures;
+    bool follows; /* this manager did not lead at the last call */
 };
 
 /* Returns how many notices to send now; they borrow from `h`. */

@@ -95,6 +95,23 @@ static void test_changes_of_leader_and_failed_deliveries_lose_no_notice(UNUSED v
     }
 }
 
+static void test_a_new_leader_gathers_only_new_notices(UNUSED void **state)
+{
+    const struct notice *batch[MESSAGE_NOTICES_MAX];
+    const struct id self = { "" };
+    struct history h = { 0 };
+    struct outbox o = { 0 };
+
+    add(&h, 1, NOTICE_BEGAN);
+    assert_int_equal(outbox_take(&o, &h, RECEIVER, &self, false, NS_PER_S, batch), 0);
+    assert_int_equal(outbox_take(&o, &h, RECEIVER, &self, true, 2 * NS_PER_S, batch), 1);
+    history_delivered(&h, &batch[0]->id, RECEIVER);
+    outbox_sent(&o, true, 2 * NS_PER_S);
+    add(&h, 2, NOTICE_BEGAN);
+    assert_int_equal(outbox_take(&o, &h, RECEIVER, &self, true, 3 * NS_PER_S, batch), 0);
+    fields_deinit(&history_type, &h);
+}
+
 static void test_the_history_is_bounded_and_keeps_what_is_open(UNUSED void **state)
 {
     struct notice late = notice_of(NOTICES_MAX + 10, NOTICE_TASK, "");
@@ -155,6 +172,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_changes_of_leader_and_failed_deliveries_lose_no_notice),
+        cmocka_unit_test(test_a_new_leader_gathers_only_new_notices),
         cmocka_unit_test(test_the_history_is_bounded_and_keeps_what_is_open),
         cmocka_unit_test(test_a_users_text_becomes_no_markup_mention_or_header),
     };

@@ -7,11 +7,11 @@ cd "$(dirname "$0")"
 . ../lib_machines.sh
 . ../lib_maintenance.sh
 
-NEW=8${VERSION:1} BROKEN=9${VERSION:1}
+NEW=8${VERSION:1} BROKEN=9${VERSION:1} FLOATING=10.99.0.50
 version_on() { shoal "$1" node inspect "h$2" | jq -r '.[0].Description.Engine.EngineVersion'; } # MANAGER HOST
 daemons() { for i; do machine "$i" systemctl show -p MainPID --value shoal.service; done; }    # HOST..
 all_containers() { for i in 1 2 3 4; do containers "$i"; done; }
-ask_all() { host client curl -sf --fail-early -m 20 "http://$(address "[1-4]"):8080/"; }
+ask_all() { host client curl -sf --fail-early -m 20 "http://$(address "[1-4]"):8080/" "http://$FLOATING:8080/"; }
 
 packaged_cluster_up 5
 make_package "$NEW"
@@ -21,6 +21,7 @@ ip -n "$CLUSTER-5" link set eth0 down
 expect_within 60 node_is 1 5 down
 expect_exit 0 shoal 1 service create --detach --name web --replicas 4 --publish 8080:80 web:1 sh -c "$(web_server hello)"
 expect_running 1 web 4
+expect_success 'held by' shoal 1 address create public $FLOATING
 expect_within 60 ask_all
 before=$(all_containers) managers=$(daemons 1 2 3)
 

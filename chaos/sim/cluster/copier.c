@@ -397,3 +397,8 @@ void copies_deinit(struct computer *c)
     omap_free_records(&c->copies);
     omap_free_records(&c->kept);
 }
+
+bool copier_holds_mirrored(UNUSED struct copier *c)
+{
+    return false; /* mirrors have their own simulator */
+}

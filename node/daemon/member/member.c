@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "node/daemon/member/member_impl.h"
 #include "node/worker/peer/images.h"
+#include "node/worker/volumes/copier.h"
 
 void member_serve(struct member *m)
 {
@@ -172,6 +173,11 @@ void member_tick(struct member *m)
 
 void member_shut_down(struct member *m)
 {
+    /* Also if nothing was drained: else its goodbye starts a failover before the last flush. */
+    if (m->peer_server.copier != NULL && copier_holds_mirrored(m->peer_server.copier)) {
+        m->description.is_departing = true;
+        traffic_describe(m);
+    }
     if (m->agent != NULL)
         agent_driver_shut_down(m->agent);
 }

@@ -132,6 +132,19 @@ void copier_report(struct copier *c)
     free(all.copies.items);
 }
 
+bool copier_holds_mirrored(struct copier *c)
+{
+    EACH_COPY(c, copy)
+    {
+        const struct mirror_command *m = copy->is_wanted ? copy->wanted.mirror : NULL;
+
+        if (m != NULL && id_equal(&m->set.holder.id, &copy->id) &&
+            mirror_copy_is_made(&m->set.mirror))
+            return true;
+    }
+    return false;
+}
+
 /* --- Background jobs */
 
 int copy_start(struct copy *c, int (*run)(struct background_job *bg),

@@ -34,6 +34,9 @@ void copier_command(struct copier *c, const struct copy_command_list *commands);
 /* To the process of a mirrored copy, if this node has a command for it. Borrows `fd`. */
 void copier_pass_connection(struct copier *c, const struct id *copy, int fd);
 
+/* Whether this node holds a volume that its mirror could take over. */
+bool copier_holds_mirrored(struct copier *c);
+
 /* When the machine shuts down, and no container runs: unmounts the mirrored volumes, and ends the
  * processes of all copies. Blocks. */
 void mirrors_shut_down(const char *state_dir, const char *run_dir);

@@ -69,6 +69,7 @@ expect_all_rows_on 2
 
 say "-- a holder that shuts down first flushes what was never synced"
 for i in 2 3; do
+    expect_exit 0 shoal "$i" run -d --stop-timeout 4 "$(shoal "$i" image ls -q)" sleep 999 # prolongs the shutdown
     seq "$i" 999999 >"$(mounted_on "$i")/.late"
     expect_exit 0 shut_down "$i"
     expect_all_rows_on $((5 - i))

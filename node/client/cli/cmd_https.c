@@ -44,7 +44,7 @@ static bool find_proxy(struct stack_api *api, json_t **out)
 {
     if (!stack_api_find(api, "services", HTTPS_PROXY, out))
         return false;
-    if (*out == NULL || *stack_label(at(*out, "Spec"), HTTPS_ACME_LABEL) != '\0')
+    if (*out == NULL || *stack_label(at(*out, "Spec"), LABEL_HTTPS_ACME) != '\0')
         return true;
     json_decref(*out);
     *out = NULL;
@@ -138,7 +138,7 @@ static int run_enable(struct invocation *in)
 
 static json_t *published_services(struct stack_api *api)
 {
-    return stack_api_filter(api, "services", json_pack("{s:[s]}", "label", HTTPS_HOSTS_LABEL));
+    return stack_api_filter(api, "services", json_pack("{s:[s]}", "label", LABEL_HTTPS_HOSTS));
 }
 
 static int run_disable(struct invocation *in)
@@ -169,7 +169,7 @@ static int run_list(struct invocation *in)
         health = get_json(in, "/health/cluster"); /* without it, the certificates are unknown */
     listing_init(&t, titles);
     EACH_ITEM (s, services) {
-        const char *label = stack_label(at(s.value, "Spec"), HTTPS_HOSTS_LABEL);
+        const char *label = stack_label(at(s.value, "Spec"), LABEL_HTTPS_HOSTS);
         struct https_host host;
         struct errmsg why;
         int rc;
@@ -181,7 +181,7 @@ static int run_list(struct invocation *in)
             certificates_add_worst(&t, at(health, "NodeReports"), host.name);
         }
         if (rc < 0)
-            (void)stack_report("warning: %s: label " HTTPS_HOSTS_LABEL ": %s",
+            (void)stack_report("warning: %s: label " LABEL_HTTPS_HOSTS ": %s",
                                text_at(s.value, "Spec.Name"), why.text);
     }
     return print_listing(in, &t);

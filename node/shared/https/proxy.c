@@ -31,7 +31,7 @@
 bool https_is_proxy(const struct service_spec *spec)
 {
     return strcmp(spec->name, HTTPS_PROXY) == 0 && spec->task.container != NULL &&
-           str_map_get(&spec->labels, HTTPS_ACME_LABEL) != NULL;
+           str_map_get(&spec->labels, LABEL_HTTPS_ACME) != NULL;
 }
 
 /* --- The service */
@@ -70,7 +70,7 @@ json_t *https_proxy_spec(void)
                                     "Monitor", SECONDS(1));
 
     json_put_text(&b, "Name", HTTPS_PROXY);
-    json_put(&b, "Labels", json_pack("{s:s}", HTTPS_ACME_LABEL, ACME_DEFAULT));
+    json_put(&b, "Labels", json_pack("{s:s}", LABEL_HTTPS_ACME, ACME_DEFAULT));
     json_put(&b, "TaskTemplate.ContainerSpec", container_spec());
     json_put(&b, "TaskTemplate.Networks", json_pack("[{s:s}]", "Target", HTTPS_PROXY));
     json_put(&b, "TaskTemplate.Placement.Constraints", json_pack("[s]", "node.role==manager"));
@@ -304,7 +304,7 @@ static json_t *peer_server(const struct service_spec *proxy, bool uses_acme)
     json_t *list = json_pack("[o,o]", route("path", "/health", status(200)), handshake_route());
 
     if (uses_acme && !str_is_empty(key))
-        list = append(list, certificates_route(str_map_get(&proxy->labels, HTTPS_ACME_LABEL), key));
+        list = append(list, certificates_route(str_map_get(&proxy->labels, LABEL_HTTPS_ACME), key));
     return json_pack("{s:[s], s:o}", "listen", ":" PEER_PORT, "routes",
                      append(list, json_pack("{s:[o]}", "handle", hang_up)));
 }
@@ -328,8 +328,8 @@ static json_t *issuer(const struct service_spec *proxy)
     for (size_t i = 0; i < configs->count; i++)
         roots = append(roots, path_of("/", configs->items[i].file));
     json_put_text(&b, "module", "acme");
-    json_put_text(&b, "ca", str_map_get(&proxy->labels, HTTPS_ACME_LABEL));
-    json_put_optional_text(&b, "email", str_map_get(&proxy->labels, HTTPS_EMAIL_LABEL));
+    json_put_text(&b, "ca", str_map_get(&proxy->labels, LABEL_HTTPS_ACME));
+    json_put_optional_text(&b, "email", str_map_get(&proxy->labels, LABEL_HTTPS_EMAIL));
     json_put(&b, "trusted_roots_pem_files", roots);
     json_put_bool(&b, "challenges.tls-alpn.disabled", true);
     return json_built(&b);
@@ -353,7 +353,7 @@ static bool is_private(const char *host)
 /* Caddy signs private names itself unless a policy lists them. Let's Encrypt would refuse them. */
 static json_t *acme_policies(const struct service_spec *proxy, const struct str_map *routes)
 {
-    bool is_default = strcmp(str_map_get(&proxy->labels, HTTPS_ACME_LABEL), ACME_DEFAULT) == 0;
+    bool is_default = strcmp(str_map_get(&proxy->labels, LABEL_HTTPS_ACME), ACME_DEFAULT) == 0;
     json_t *subjects = json_array(), *others = json_pack("{s:[o]}", "issuers", issuer(proxy));
 
     for (size_t i = 0; i < routes->count && !is_default; i++)
@@ -384,7 +384,7 @@ static json_t *tls_app(const struct service_spec *proxy, const struct str_map *r
 
 static json_t *caddy_config(const struct service_spec *proxy, const struct str_map *routes)
 {
-    bool uses_acme = strcmp(str_map_get(&proxy->labels, HTTPS_ACME_LABEL), "off") != 0;
+    bool uses_acme = strcmp(str_map_get(&proxy->labels, LABEL_HTTPS_ACME), "off") != 0;
     struct json_builder b = { 0 };
 
     json_put_bool(&b, "admin.disabled", true);

@@ -94,10 +94,10 @@ bool allow_resolve(struct allow_rule *r, const struct str_map *labels)
 
 enum allow_mode allow_mode_of(const struct str_map *labels)
 {
-    const char *text = str_map_get(labels, ALLOW_MODE_LABEL);
+    const char *text = str_map_get(labels, LABEL_ALLOW_MODE);
 
     if (text == NULL)
-        return str_map_get(labels, ALLOW_LABEL) == NULL ? ALLOW_OFF : ALLOW_ENFORCE;
+        return str_map_get(labels, LABEL_ALLOW) == NULL ? ALLOW_OFF : ALLOW_ENFORCE;
     for (enum allow_mode m = 0; m < ARRAY_LEN(modes); m++)
         if (strcmp(text, modes[m]) == 0)
             return m;
@@ -111,17 +111,17 @@ const char *allow_mode_text(enum allow_mode mode)
 
 bool allow_isolates(const struct str_map *labels)
 {
-    return label_is_true(labels, ALLOW_ISOLATE_LABEL);
+    return label_is_true(labels, LABEL_HTTPS_ISOLATE);
 }
 
 bool allow_is_used(const struct str_map *labels)
 {
-    return allow_mode_of(labels) != ALLOW_OFF || str_map_get(labels, ALLOW_ONLY_LABEL) != NULL;
+    return allow_mode_of(labels) != ALLOW_OFF || str_map_get(labels, LABEL_ALLOW_ONLY) != NULL;
 }
 
 bool allow_concerns(const struct str_map *labels)
 {
-    return str_map_get(labels, ALLOW_MODE_LABEL) != NULL || allow_is_used(labels);
+    return str_map_get(labels, LABEL_ALLOW_MODE) != NULL || allow_is_used(labels);
 }
 
 static bool has_same(const struct str_map *a, const struct str_map *b, const char *key)
@@ -131,13 +131,13 @@ static bool has_same(const struct str_map *a, const struct str_map *b, const cha
 
 bool allow_equal(const struct str_map *a, const struct str_map *b)
 {
-    return allow_mode_of(a) == allow_mode_of(b) && has_same(a, b, ALLOW_LABEL) &&
-           has_same(a, b, ALLOW_ONLY_LABEL);
+    return allow_mode_of(a) == allow_mode_of(b) && has_same(a, b, LABEL_ALLOW) &&
+           has_same(a, b, LABEL_ALLOW_ONLY);
 }
 
 static int check_list(const struct str_map *labels, struct errmsg *err)
 {
-    const char *at = str_map_get(labels, ALLOW_LABEL);
+    const char *at = str_map_get(labels, LABEL_ALLOW);
     struct allow_rule r;
     int rc;
 
@@ -159,5 +159,5 @@ int allow_check(const struct str_map *labels, struct errmsg *err)
 {
     int rc = check_list(labels, err);
 
-    return rc < 0 ? errmsg_prefix(err, rc, "label " ALLOW_LABEL " (--allow)") : 0;
+    return rc < 0 ? errmsg_prefix(err, rc, "label " LABEL_ALLOW " (--allow)") : 0;
 }

@@ -6,7 +6,7 @@
 bool api_access_is_used(const struct task_spec *spec)
 {
     return spec->container != NULL &&
-           strcmp(str_or_empty(str_map_get(&spec->container->labels, API_ACCESS_LABEL)),
+           strcmp(str_or_empty(str_map_get(&spec->container->labels, LABEL_API_ACCESS)),
                   API_ACCESS_DISCOVER) == 0;
 }
 

@@ -16,7 +16,7 @@
 
 bool host_access_is_privileged(const struct task_container *c)
 {
-    return label_is_true(&c->labels, PRIVILEGED_LABEL);
+    return label_is_true(&c->labels, LABEL_PRIVILEGED);
 }
 
 static struct slice take_until(const char **at, const char *ends)
@@ -60,7 +60,7 @@ static bool is_device_name(struct slice name)
 
 int host_access_check(const struct task_container *c, struct errmsg *err)
 {
-    const char *at = str_map_get(&c->labels, DEVICES_LABEL);
+    const char *at = str_map_get(&c->labels, LABEL_DEVICES);
     struct device_text d;
 
     while (host_access_next_device(&at, &d))
@@ -75,7 +75,7 @@ int host_access_check(const struct task_container *c, struct errmsg *err)
 const char *host_access_port_label(uint32_t published, const char *protocol,
                                    char out[PUBLISH_LABEL_MAX])
 {
-    (void)snprintf(out, PUBLISH_LABEL_MAX, PUBLISH_LABEL_PREFIX "%u.%.4s", published, protocol);
+    (void)snprintf(out, PUBLISH_LABEL_MAX, LABEL_PUBLISH_PREFIX "%u.%.4s", published, protocol);
     return out;
 }
 
@@ -96,10 +96,10 @@ const char *host_access_port_address(const struct task_spec *spec, const struct 
  * owns the list. */
 static struct sidecar_list sidecars_with_access(const struct task_spec *spec)
 {
-    const char *text = str_or_empty(str_map_get(&spec->container->labels, SIDECARS_LABEL));
+    const char *text = str_or_empty(str_map_get(&spec->container->labels, LABEL_SIDECARS));
     struct sidecar_list list = { 0 };
 
-    if (strstr(text, PRIVILEGED_LABEL) != NULL || strstr(text, DEVICES_LABEL) != NULL ||
+    if (strstr(text, LABEL_PRIVILEGED) != NULL || strstr(text, LABEL_DEVICES) != NULL ||
         strstr(text, "eccomp") != NULL || strstr(text, "\\u") != NULL)
         IGNORE(
             sidecars_read(spec, &list, &(struct errmsg){ "" })); /* then no node starts the task */
@@ -175,7 +175,7 @@ static bool allows(const struct node_description *node, struct slice name)
 static bool is_denied(const struct task_container *c, const struct node_description *node,
                       char out[ALLOW_OPTION_MAX])
 {
-    const char *at = str_map_get(&c->labels, DEVICES_LABEL);
+    const char *at = str_map_get(&c->labels, LABEL_DEVICES);
     struct device_text d;
 
     if ((!host_access_is_privileged(c) && str_is_empty(at)) ||

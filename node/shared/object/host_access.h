@@ -25,7 +25,7 @@ struct device_text {
     bool is_cdi;
 };
 
-/* Reads one of DEVICES_LABEL and advances *at, which may be NULL. False: there are no more. */
+/* Reads one of LABEL_DEVICES and advances *at, which may be NULL. False: there are no more. */
 bool host_access_next_device(const char **at, struct device_text *out);
 
 const char *host_access_port_label(uint32_t published, const char *protocol,

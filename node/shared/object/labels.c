@@ -160,23 +160,23 @@ static const struct {
       "unknown setting; docs/guides/updates.md lists them" },
     { LABEL_ON_SERVICE,
       true,
-      { ALLOW_LABEL },
-      "unknown setting; there are " ALLOW_LABEL " and " ALLOW_MODE_LABEL },
+      { LABEL_ALLOW },
+      "unknown setting; there are " LABEL_ALLOW " and " LABEL_ALLOW_MODE },
     { LABEL_ON_CONTAINER,
       true,
-      { READINESS_LABEL_PREFIX },
+      { LABEL_READINESS_PREFIX },
       "unknown setting; must be cmd, interval, timeout or retries" },
     { LABEL_ON_CONTAINER | LABEL_ON_SIDECAR,
       true,
-      { ALLOW_LABEL },
+      { LABEL_ALLOW },
       "must be a label of the service: " FOR_SERVICE },
     { NOT_MAIN,
       true,
-      { READINESS_LABEL_PREFIX, PUBLISH_LABEL_PREFIX },
+      { LABEL_READINESS_PREFIX, LABEL_PUBLISH_PREFIX },
       "must be a label of the main container: " FOR_CONTAINER },
     { NOT_MAIN,
       false,
-      { SIDECARS_LABEL, PRIVILEGED_LABEL, DEVICES_LABEL, API_ACCESS_LABEL, PRIMARY_CMD_LABEL },
+      { LABEL_SIDECARS, LABEL_PRIVILEGED, LABEL_DEVICES, LABEL_API_ACCESS, LABEL_PRIMARY_CMD },
       "must be a label of the main container: " FOR_CONTAINER },
 };
 
@@ -193,7 +193,7 @@ static const char *refusal_of(const char *key, unsigned places)
 /* Versions up to 0.5 accept any value of this label, so a wrong one gets a warning. */
 static bool is_lenient(const char *key)
 {
-    return strcmp(key, TAKE_PORTS_LABEL) == 0;
+    return strcmp(key, LABEL_TAKE_PORTS) == 0;
 }
 
 int labels_check_values(const struct str_map *labels, unsigned places, const char *prefix,
@@ -206,7 +206,7 @@ int labels_check_values(const struct str_map *labels, unsigned places, const cha
         if (d == NULL || is_lenient(key) || label_accepts(d, str_or_empty(labels->items[i].value)))
             continue;
         /* Released versions take an empty value of this one for "false". */
-        if (str_is_empty(labels->items[i].value) && strcmp(key, PRIVILEGED_LABEL) == 0)
+        if (str_is_empty(labels->items[i].value) && strcmp(key, LABEL_PRIVILEGED) == 0)
             continue;
         if (d->names_option)
             return errmsg_set(why, ERR_INVALID, "label %s (--%s): must be %s", key, d->option,

@@ -13,47 +13,48 @@
 
 struct service_spec;
 
-#define ALLOW_LABEL                 "shoal.allow"
-#define ALLOW_MODE_LABEL            "shoal.allow.mode"
-#define ALLOW_ONLY_LABEL            "shoal.allow.only"
-#define API_ACCESS_LABEL            "shoal.api-access"
-#define CONTAINER_LABEL_AUTO_REMOVE "shoal.auto-remove"
-#define LABEL_AUTOSCALE             "shoal.autoscale" /* only a prefix */
-#define LABEL_AUTOSCALE_CPU         "shoal.autoscale.cpu"
-#define LABEL_AUTOSCALE_DELAY       "shoal.autoscale.down-delay"
-#define LABEL_AUTOSCALE_MAX         "shoal.autoscale.max"
-#define LABEL_AUTOSCALE_MIN         "shoal.autoscale.min"
-#define LABEL_AUTOSCALE_REQUESTS    "shoal.autoscale.requests"
-#define LABEL_AUTOSCALE_WARM_UP     "shoal.autoscale.warm-up"
-#define LABEL_CANARY                "shoal.canary"
-#define LABEL_CANARY_CHECK          "shoal.canary.check"
-#define DEVICES_LABEL               "shoal.devices"
-#define HTTPS_ACME_LABEL            "shoal.https.acme"
-#define HTTPS_EMAIL_LABEL           "shoal.https.email"
-#define HTTPS_HOSTS_LABEL           "shoal.https.hosts"
-#define ALLOW_ISOLATE_LABEL         "shoal.https.isolate"
-#define PRIMARY_CMD_LABEL           "shoal.primary.cmd"
-#define PRIVILEGED_LABEL            "shoal.privileged"
-#define PUBLISH_LABEL_PREFIX        "shoal.publish."
-#define READINESS_LABEL_PREFIX      "shoal.readiness."
-#define READINESS_CMD_LABEL         "shoal.readiness.cmd"
-#define READINESS_INTERVAL_LABEL    "shoal.readiness.interval"
-#define READINESS_RETRIES_LABEL     "shoal.readiness.retries"
-#define READINESS_TIMEOUT_LABEL     "shoal.readiness.timeout"
-#define LABEL_REBALANCE             "shoal.rebalance"
-#define LABEL_REBALANCE_DELAY       "shoal.rebalance.delay"
-#define LABEL_SCHEDULE              "shoal.schedule"
-#define LABEL_TIME_ZONE             "shoal.schedule.timezone"
-#define SIDECAR_NAME_LABEL          "shoal.sidecar"
-#define SIDECARS_LABEL              "shoal.sidecars"
-#define STACK_RECORD_LABEL          "shoal.stack.record"
-#define STACK_VERSION_LABEL         "shoal.stack.version-of"
-#define TAKE_PORTS_LABEL            "shoal.take-ports"
-#define LABEL_VOLUME_CACHE          "shoal.volume.cache"
-#define LABEL_VOLUME_MIRROR         "shoal.volume.mirror"
-#define LABEL_EXPIRES               "shoal.volume.expires"
-#define LABEL_TWO_WRITERS           "shoal.volume.two-writers"
-#define LABEL_MAX_PAUSE             "shoal.volume.max-pause"
+/* A name is LABEL_ and the key. */
+#define LABEL_ALLOW                "shoal.allow"
+#define LABEL_ALLOW_MODE           "shoal.allow.mode"
+#define LABEL_ALLOW_ONLY           "shoal.allow.only"
+#define LABEL_API_ACCESS           "shoal.api-access"
+#define LABEL_AUTO_REMOVE          "shoal.auto-remove"
+#define LABEL_AUTOSCALE            "shoal.autoscale" /* only a prefix */
+#define LABEL_AUTOSCALE_CPU        "shoal.autoscale.cpu"
+#define LABEL_AUTOSCALE_DOWN_DELAY "shoal.autoscale.down-delay"
+#define LABEL_AUTOSCALE_MAX        "shoal.autoscale.max"
+#define LABEL_AUTOSCALE_MIN        "shoal.autoscale.min"
+#define LABEL_AUTOSCALE_REQUESTS   "shoal.autoscale.requests"
+#define LABEL_AUTOSCALE_WARM_UP    "shoal.autoscale.warm-up"
+#define LABEL_CANARY               "shoal.canary"
+#define LABEL_CANARY_CHECK         "shoal.canary.check"
+#define LABEL_DEVICES              "shoal.devices"
+#define LABEL_HTTPS_ACME           "shoal.https.acme"
+#define LABEL_HTTPS_EMAIL          "shoal.https.email"
+#define LABEL_HTTPS_HOSTS          "shoal.https.hosts"
+#define LABEL_HTTPS_ISOLATE        "shoal.https.isolate"
+#define LABEL_PRIMARY_CMD          "shoal.primary.cmd"
+#define LABEL_PRIVILEGED           "shoal.privileged"
+#define LABEL_PUBLISH_PREFIX       "shoal.publish."
+#define LABEL_READINESS_PREFIX     "shoal.readiness."
+#define LABEL_READINESS_CMD        "shoal.readiness.cmd"
+#define LABEL_READINESS_INTERVAL   "shoal.readiness.interval"
+#define LABEL_READINESS_RETRIES    "shoal.readiness.retries"
+#define LABEL_READINESS_TIMEOUT    "shoal.readiness.timeout"
+#define LABEL_REBALANCE            "shoal.rebalance"
+#define LABEL_REBALANCE_DELAY      "shoal.rebalance.delay"
+#define LABEL_SCHEDULE             "shoal.schedule"
+#define LABEL_SCHEDULE_TIMEZONE    "shoal.schedule.timezone"
+#define LABEL_SIDECAR              "shoal.sidecar"
+#define LABEL_SIDECARS             "shoal.sidecars"
+#define LABEL_STACK_RECORD         "shoal.stack.record"
+#define LABEL_STACK_VERSION_OF     "shoal.stack.version-of"
+#define LABEL_TAKE_PORTS           "shoal.take-ports"
+#define LABEL_VOLUME_CACHE         "shoal.volume.cache"
+#define LABEL_VOLUME_MIRROR        "shoal.volume.mirror"
+#define LABEL_VOLUME_EXPIRES       "shoal.volume.expires"
+#define LABEL_VOLUME_TWO_WRITERS   "shoal.volume.two-writers"
+#define LABEL_VOLUME_MAX_PAUSE     "shoal.volume.max-pause"
 
 #define HTTPS_PROXY "shoal-https" /* the name of the proxy's service, network and volume */
 
@@ -90,7 +91,7 @@ enum label_place {
       "run as a job at these times, such as \"0 3 * * *\" or \"@every 10m\"", \
       LABEL_IS_TEXT("five fields as in crontab(5), @hourly, @daily, @weekly, @monthly, @yearly or @every TIME"), \
       LABEL_NEEDS(POLICIES)) \
-    X(LABEL_TIME_ZONE, LABEL_ON_SERVICE, "UTC", "schedule-timezone", "ZONE", \
+    X(LABEL_SCHEDULE_TIMEZONE, LABEL_ON_SERVICE, "UTC", "schedule-timezone", "ZONE", \
       "time zone of the schedule, such as Europe/Berlin", LABEL_IS_TEXT("a zone of tzdata")) \
     X(LABEL_AUTOSCALE_MIN, LABEL_ON_SERVICE, "1", "autoscale-min", "N", \
       "minimum number of replicas when autoscaling", LABEL_IS_REPLICAS) \
@@ -102,7 +103,7 @@ enum label_place {
     X(LABEL_AUTOSCALE_REQUESTS, LABEL_ON_SERVICE, "", "autoscale-requests", "N", \
       "scale so that each task gets this many new TCP connections per second", \
       LABEL_IS_NUMBER(LABEL_AMOUNT, 0.001, 1000000)) \
-    X(LABEL_AUTOSCALE_DELAY, LABEL_ON_SERVICE, "5m", "autoscale-down-delay", "TIME", \
+    X(LABEL_AUTOSCALE_DOWN_DELAY, LABEL_ON_SERVICE, "5m", "autoscale-down-delay", "TIME", \
       "time that the load must stay low before replicas are removed", LABEL_IS_DELAY) \
     X(LABEL_AUTOSCALE_WARM_UP, LABEL_ON_SERVICE, "30s", "autoscale-warm-up", "TIME", \
       "time after a task's start in which its CPU use does not count", LABEL_IS_DELAY) \
@@ -112,54 +113,54 @@ enum label_place {
     X(LABEL_CANARY_CHECK, LABEL_ON_SERVICE, "", "canary-check", "COMMAND", \
       "shell command whose exit status promotes the canaries or rolls them back (empty = none)", \
       LABEL_IS_TEXT("a shell command"), .is_sensitive = true) \
-    X(ALLOW_LABEL, LABEL_ON_SERVICE | LABEL_ON_TASK, "", "", "", \
+    X(LABEL_ALLOW, LABEL_ON_SERVICE | LABEL_ON_TASK, "", "", "", \
       "let these services connect, and refuse all others", \
       LABEL_IS_TEXT("SERVICE[:PORT[/udp]], with commas"), .own_option = "allow") \
-    X(ALLOW_MODE_LABEL, LABEL_ON_SERVICE | LABEL_ON_TASK, "", "allow-mode", "MODE", \
+    X(LABEL_ALLOW_MODE, LABEL_ON_SERVICE | LABEL_ON_TASK, "", "allow-mode", "MODE", \
       "for connections that no rule allows: enforce (refuse), audit (only count) or off", \
       LABEL_IS_CHOICE("enforce, audit or off", "enforce", "audit", "off"), .names_option = true) \
-    X(HTTPS_HOSTS_LABEL, LABEL_ON_SERVICE, "", "", "", \
+    X(LABEL_HTTPS_HOSTS, LABEL_ON_SERVICE, "", "", "", \
       "serve https://HOST on every node from the tasks' HTTP port, by default 80", \
       LABEL_IS_TEXT("HOST[:PORT], with commas"), .own_option = "publish-host") \
-    X(LABEL_TWO_WRITERS, LABEL_ON_SERVICE, "false", "", "", \
+    X(LABEL_VOLUME_TWO_WRITERS, LABEL_ON_SERVICE, "false", "", "", \
       "two tasks may safely write to its volumes at once, so start-first causes no warning", \
       LABEL_IS_FLAG) \
-    X(LABEL_MAX_PAUSE, LABEL_ON_SERVICE, "30s", "", "", \
+    X(LABEL_VOLUME_MAX_PAUSE, LABEL_ON_SERVICE, "30s", "", "", \
       "longest time for which the tasks may be stopped or frozen to move or copy their volumes", \
       LABEL_IS_DELAY) \
     \
-    X(READINESS_CMD_LABEL, LABEL_ON_CONTAINER, "", "ready-cmd", "COMMAND", \
+    X(LABEL_READINESS_CMD, LABEL_ON_CONTAINER, "", "ready-cmd", "COMMAND", \
       "readiness check: while it fails, the task runs but receives no connections (empty = none)", \
       LABEL_IS_TEXT("a shell command, or a JSON array of strings"), LABEL_NEEDS(READINESS), \
-      .family = READINESS_LABEL_PREFIX, .is_sensitive = true) \
-    X(READINESS_INTERVAL_LABEL, LABEL_ON_CONTAINER, "2s", "ready-interval", "TIME", \
+      .family = LABEL_READINESS_PREFIX, .is_sensitive = true) \
+    X(LABEL_READINESS_INTERVAL, LABEL_ON_CONTAINER, "2s", "ready-interval", "TIME", \
       "time between readiness checks", LABEL_IS_PERIOD) \
-    X(READINESS_TIMEOUT_LABEL, LABEL_ON_CONTAINER, "2s", "ready-timeout", "TIME", \
+    X(LABEL_READINESS_TIMEOUT, LABEL_ON_CONTAINER, "2s", "ready-timeout", "TIME", \
       "time after which a readiness check has failed", LABEL_IS_PERIOD) \
-    X(READINESS_RETRIES_LABEL, LABEL_ON_CONTAINER, "2", "ready-retries", "N", \
+    X(LABEL_READINESS_RETRIES, LABEL_ON_CONTAINER, "2", "ready-retries", "N", \
       "consecutive failures until the task is not ready", LABEL_IS_NUMBER(LABEL_INTEGER, 1, 1000)) \
-    X(PRIMARY_CMD_LABEL, LABEL_ON_CONTAINER, "", "primary-cmd", "COMMAND", \
+    X(LABEL_PRIMARY_CMD, LABEL_ON_CONTAINER, "", "primary-cmd", "COMMAND", \
       "the service's name and ports lead only to the one task in which this succeeds (empty = none)", \
       LABEL_IS_TEXT("a shell command, or a JSON array of strings"), LABEL_NEEDS(PRIMARY), \
-      .family = PRIMARY_CMD_LABEL, .is_sensitive = true) \
-    X(SIDECARS_LABEL, LABEL_ON_CONTAINER, "", "", "", \
+      .family = LABEL_PRIMARY_CMD, .is_sensitive = true) \
+    X(LABEL_SIDECARS, LABEL_ON_CONTAINER, "", "", "", \
       "run further containers in each task", LABEL_IS_TEXT("a JSON array"), LABEL_NEEDS(SIDECARS), \
       .own_option = "sidecar", .is_sensitive = true) \
-    X(PRIVILEGED_LABEL, LABEL_ON_CONTAINER | LABEL_ON_SIDECAR, "false", "", "", \
+    X(LABEL_PRIVILEGED, LABEL_ON_CONTAINER | LABEL_ON_SIDECAR, "false", "", "", \
       "grant all capabilities and devices; a node needs --allow-privileged", LABEL_IS_FLAG, \
       LABEL_NEEDS(HOST_ACCESS), .own_option = "privileged") \
-    X(DEVICES_LABEL, LABEL_ON_CONTAINER | LABEL_ON_SIDECAR, "", "", "", \
+    X(LABEL_DEVICES, LABEL_ON_CONTAINER | LABEL_ON_SIDECAR, "", "", "", \
       "add devices of the node; a node needs --allow-device", \
       LABEL_IS_TEXT("PATH[:TARGET][:rwm] or a CDI name, with commas"), LABEL_NEEDS(HOST_ACCESS), \
       .own_option = "device") \
-    X(PUBLISH_LABEL_PREFIX "PORT.PROTOCOL", LABEL_ON_CONTAINER, "", "", "", \
+    X(LABEL_PUBLISH_PREFIX "PORT.PROTOCOL", LABEL_ON_CONTAINER, "", "", "", \
       "open that published port, such as 8080.tcp, only there", \
       LABEL_IS_TEXT("an IP address or an interface"), LABEL_NEEDS(HOST_ACCESS), \
-      .own_option = "publish", .prefix = PUBLISH_LABEL_PREFIX) \
+      .own_option = "publish", .prefix = LABEL_PUBLISH_PREFIX) \
     /* It is a label of the container so that a change replaces the tasks, which hold ports in host mode. */ \
-    X(TAKE_PORTS_LABEL, LABEL_ON_CONTAINER, "false", "", "", \
+    X(LABEL_TAKE_PORTS, LABEL_ON_CONTAINER, "false", "", "", \
       "take the published ports even where a program of a node listens on them", LABEL_IS_FLAG) \
-    X(API_ACCESS_LABEL, LABEL_ON_CONTAINER, "", "api-access", "ROLE", \
+    X(LABEL_API_ACCESS, LABEL_ON_CONTAINER, "", "api-access", "ROLE", \
       "discover: each task gets a socket at /var/run/docker.sock that lists the cluster (--api-access none: no socket)", \
       LABEL_IS_CHOICE("discover", "discover"), LABEL_NEEDS(API_ACCESS), .off = "none") \
     \
@@ -169,30 +170,30 @@ enum label_place {
       "the volume has this size, and a mirror on another node that takes over by itself", \
       .type = LABEL_SIZE, .values = "a size from 32M to 8T", .min = 0x1p25, .max = 0x1p43) \
     \
-    X(HTTPS_EMAIL_LABEL, LABEL_ON_PROXY, "", "email", "ADDRESS", \
+    X(LABEL_HTTPS_EMAIL, LABEL_ON_PROXY, "", "email", "ADDRESS", \
       "contact address for the certificate authority", LABEL_IS_TEXT("an e-mail address")) \
-    X(HTTPS_ACME_LABEL, LABEL_ON_PROXY, "Let's Encrypt", "acme", "URL", \
+    X(LABEL_HTTPS_ACME, LABEL_ON_PROXY, "Let's Encrypt", "acme", "URL", \
       "directory of the ACME server, whose terms you accept, or off", \
       LABEL_IS_TEXT("an https:// URL, or off")) \
-    X(ALLOW_ISOLATE_LABEL, LABEL_ON_PROXY, "", "isolate", "", \
+    X(LABEL_HTTPS_ISOLATE, LABEL_ON_PROXY, "", "isolate", "", \
       "let only the proxy connect on its network; --isolate=false ends that", LABEL_IS_FLAG) \
     \
-    X(ALLOW_ONLY_LABEL, LABEL_ON_TASK, "", "", "", \
+    X(LABEL_ALLOW_ONLY, LABEL_ON_TASK, "", "", "", \
       "on that network only this service may connect", LABEL_IS_TEXT("NETWORK-ID:SERVICE"), \
       .is_written_by_shoal = true) \
-    X(SIDECAR_NAME_LABEL, LABEL_ON_LOCAL, "", "", "", \
+    X(LABEL_SIDECAR, LABEL_ON_LOCAL, "", "", "", \
       "the container is this sidecar of its task", LABEL_IS_TEXT("a name"), \
       .is_written_by_shoal = true) \
-    X(CONTAINER_LABEL_AUTO_REMOVE, LABEL_ON_LOCAL, "", "", "", \
+    X(LABEL_AUTO_REMOVE, LABEL_ON_LOCAL, "", "", "", \
       "the container was run with --rm; the API hides this label", LABEL_IS_TEXT("true"), \
       .is_written_by_shoal = true) \
-    X(STACK_VERSION_LABEL, LABEL_ON_SECRET, "", "", "", \
+    X(LABEL_STACK_VERSION_OF, LABEL_ON_SECRET, "", "", "", \
       "a deploy made this object as a later version of that one", LABEL_IS_TEXT("a name"), \
       .is_written_by_shoal = true) \
-    X(STACK_RECORD_LABEL, LABEL_ON_SECRET, "", "", "", \
+    X(LABEL_STACK_RECORD, LABEL_ON_SECRET, "", "", "", \
       "the config is a client's record of a stack, for a rollback", LABEL_IS_TEXT("a counter"), \
       .is_written_by_shoal = true) \
-    X(LABEL_EXPIRES, LABEL_ON_VOLUME, "", "", "", \
+    X(LABEL_VOLUME_EXPIRES, LABEL_ON_VOLUME, "", "", "", \
       "time at which the node removes this retired volume", LABEL_IS_TEXT("seconds since 1970"), \
       .is_written_by_shoal = true)
 /* clang-format on */

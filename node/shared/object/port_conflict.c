@@ -10,7 +10,7 @@ FIELDS_DEFINE(port_question, PORT_QUESTION_FIELDS);
 
 bool port_conflict_is_overridden(const struct task_spec *spec)
 {
-    return spec->container != NULL && label_is_true(&spec->container->labels, TAKE_PORTS_LABEL);
+    return spec->container != NULL && label_is_true(&spec->container->labels, LABEL_TAKE_PORTS);
 }
 
 bool port_conflict_is_served(const struct port_conflict *c)
@@ -49,16 +49,16 @@ const char *port_conflict_remedy(const struct port_conflict *c, char out[PORT_CO
     else if (c->use == PORT_HIDING)
         (void)snprintf(out, PORT_CONFLICT_TEXT_MAX,
                        "publish another port, or this one on one address; if it is intended, set "
-                       "the container label " TAKE_PORTS_LABEL "=true");
+                       "the container label " LABEL_TAKE_PORTS "=true");
     else if (c->use == PORT_LEFT_ON_LOOPBACK)
         (void)snprintf(out, PORT_CONFLICT_TEXT_MAX,
                        "reach the service at another address of the node, or take loopback too "
-                       "with the container label " TAKE_PORTS_LABEL "=true");
+                       "with the container label " LABEL_TAKE_PORTS "=true");
     else
         (void)snprintf(out, PORT_CONFLICT_TEXT_MAX,
                        "publish another port; or move the program, and the service gets the port "
                        "%d minutes later; or take it at once, on all nodes, with the container "
-                       "label " TAKE_PORTS_LABEL "=true",
+                       "label " LABEL_TAKE_PORTS "=true",
                        PORT_RELEASE_MINUTES);
     return out;
 }

@@ -50,42 +50,42 @@ static int read_command(const char *text, struct str_list *test, struct errmsg *
 
 int readiness_read(const struct str_map *labels, struct health_config *out, struct errmsg *err)
 {
-    const char *command = str_map_get(labels, READINESS_CMD_LABEL);
-    int rc = labels_check_values(labels, LABEL_ON_CONTAINER, READINESS_LABEL_PREFIX, err);
+    const char *command = str_map_get(labels, LABEL_READINESS_CMD);
+    int rc = labels_check_values(labels, LABEL_ON_CONTAINER, LABEL_READINESS_PREFIX, err);
 
-    *out = (struct health_config){ .interval = label_number(labels, READINESS_INTERVAL_LABEL),
-                                   .timeout = label_number(labels, READINESS_TIMEOUT_LABEL),
-                                   .retries = label_number(labels, READINESS_RETRIES_LABEL),
+    *out = (struct health_config){ .interval = label_number(labels, LABEL_READINESS_INTERVAL),
+                                   .timeout = label_number(labels, LABEL_READINESS_TIMEOUT),
+                                   .retries = label_number(labels, LABEL_READINESS_RETRIES),
                                    .start_period = START_PERIOD_NS,
                                    .start_interval = START_INTERVAL_NS };
     if (rc < 0)
         return rc;
     if (command == NULL) {
-        const char *key = labels_first_of(labels, READINESS_LABEL_PREFIX);
+        const char *key = labels_first_of(labels, LABEL_READINESS_PREFIX);
 
         return key == NULL
                    ? 0
                    : errmsg_set(err, ERR_INVALID,
-                                "label %.100s: needs " READINESS_CMD_LABEL " (--ready-cmd)", key);
+                                "label %.100s: needs " LABEL_READINESS_CMD " (--ready-cmd)", key);
     }
     rc = read_command(command, &out->test, err);
-    return rc == ERR_INVALID ? errmsg_prefix(err, rc, "label " READINESS_CMD_LABEL) : rc;
+    return rc == ERR_INVALID ? errmsg_prefix(err, rc, "label " LABEL_READINESS_CMD) : rc;
 }
 
 int primary_check_read(const struct str_map *labels, struct health_config *out, struct errmsg *err)
 {
-    const char *command = str_map_get(labels, PRIMARY_CMD_LABEL);
+    const char *command = str_map_get(labels, LABEL_PRIMARY_CMD);
     int rc;
 
     *out = (struct health_config){ .interval = PRIMARY_INTERVAL_NS,
                                    .timeout = PRIMARY_TIMEOUT_NS,
                                    .retries = PRIMARY_RETRIES };
     rc = command == NULL ? 0 : read_command(command, &out->test, err);
-    return rc == ERR_INVALID ? errmsg_prefix(err, rc, "label " PRIMARY_CMD_LABEL) : rc;
+    return rc == ERR_INVALID ? errmsg_prefix(err, rc, "label " LABEL_PRIMARY_CMD) : rc;
 }
 
 bool primary_check_is_used(const struct task_spec *spec)
 {
     return spec->container != NULL &&
-           str_map_get(&spec->container->labels, PRIMARY_CMD_LABEL) != NULL;
+           str_map_get(&spec->container->labels, LABEL_PRIMARY_CMD) != NULL;
 }

@@ -60,7 +60,7 @@ static int read_all(const char *text, struct sidecar_list *out, struct errmsg *e
 int sidecars_read(const struct task_spec *spec, struct sidecar_list *out, struct errmsg *err)
 {
     const char *text =
-        spec->container == NULL ? NULL : str_map_get(&spec->container->labels, SIDECARS_LABEL);
+        spec->container == NULL ? NULL : str_map_get(&spec->container->labels, LABEL_SIDECARS);
     int rc;
 
     *out = (struct sidecar_list){ 0 };
@@ -68,8 +68,8 @@ int sidecars_read(const struct task_spec *spec, struct sidecar_list *out, struct
     if (rc == 0)
         return 0;
     sidecars_clear(out);
-    return rc == ERR_INVALID ? errmsg_prefix(err, rc, "label " SIDECARS_LABEL)
-                             : errmsg_system(err, rc, "label " SIDECARS_LABEL);
+    return rc == ERR_INVALID ? errmsg_prefix(err, rc, "label " LABEL_SIDECARS)
+                             : errmsg_system(err, rc, "label " LABEL_SIDECARS);
 }
 
 int sidecars_write(const struct sidecar_list *list, struct task_spec *spec)
@@ -86,7 +86,7 @@ int sidecars_write(const struct sidecar_list *list, struct task_spec *spec)
             rc = json_array_append_new(array, one);
     }
     text = rc < 0 ? NULL : json_dumps(array, JSON_COMPACT);
-    rc = text == NULL ? -ENOMEM : str_map_set(&spec->container->labels, SIDECARS_LABEL, text);
+    rc = text == NULL ? -ENOMEM : str_map_set(&spec->container->labels, LABEL_SIDECARS, text);
     free(text);
     json_decref(array);
     return rc;
@@ -136,8 +136,8 @@ bool task_images_may_differ(const struct task_spec *a, const struct task_spec *b
 
     return x != NULL && y != NULL &&
            (strcmp(str_or_empty(x->image), str_or_empty(y->image)) != 0 ||
-            strcmp(str_or_empty(str_map_get(&x->labels, SIDECARS_LABEL)),
-                   str_or_empty(str_map_get(&y->labels, SIDECARS_LABEL))) != 0);
+            strcmp(str_or_empty(str_map_get(&x->labels, LABEL_SIDECARS)),
+                   str_or_empty(str_map_get(&y->labels, LABEL_SIDECARS))) != 0);
 }
 
 struct id task_container_id(const struct id *task, unsigned number)

@@ -404,7 +404,7 @@ static int translate_sidecar(const struct translate_input *in, const struct side
         return rc;
     (void)snprintf(name, sizeof(name), "%s.%s", out->name, s->name);
     rc = str_set(&out->name, name);
-    return rc < 0 ? rc : str_map_set(&out->labels, SIDECAR_NAME_LABEL, s->name);
+    return rc < 0 ? rc : str_map_set(&out->labels, LABEL_SIDECAR, s->name);
 }
 
 int translate_task(const struct translate_input *in, struct container_spec *out, struct errmsg *err)

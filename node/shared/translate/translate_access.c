@@ -60,7 +60,7 @@ static int translate_seccomp(const struct seccomp_options *o, struct container_s
 
 int translate_access(const struct task_container *c, struct container_spec *out)
 {
-    const char *at = str_map_get(&c->labels, DEVICES_LABEL);
+    const char *at = str_map_get(&c->labels, LABEL_DEVICES);
     struct device_text d;
     int rc = c->privileges == NULL ? 0 : translate_seccomp(&c->privileges->seccomp, out);
 

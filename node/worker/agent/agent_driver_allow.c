@@ -19,7 +19,7 @@ struct task_allow {
 /* `out` NULL: it only counts them. A wrong rule allows nothing. */
 static size_t read_rules(const struct str_map *labels, struct overlay_rule *out)
 {
-    const char *at = str_map_get(labels, ALLOW_LABEL);
+    const char *at = str_map_get(labels, LABEL_ALLOW);
     struct errmsg ignored;
     struct allow_rule r;
     size_t count = 0;
@@ -40,7 +40,7 @@ static size_t read_rules(const struct str_map *labels, struct overlay_rule *out)
 
 static void read_isolation(const struct str_map *labels, struct overlay_allow *out)
 {
-    const char *text = str_or_empty(str_map_get(labels, ALLOW_ONLY_LABEL));
+    const char *text = str_or_empty(str_map_get(labels, LABEL_ALLOW_ONLY));
     const char *colon = strchr(text, ':');
 
     if (colon != NULL && id_parse(slice_of(text, (size_t)(colon - text)), &out->isolated) == 0)

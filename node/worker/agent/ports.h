@@ -45,7 +45,7 @@ struct port_wish {
     const char *service;
     const struct port *port;
     const char *address; /* or interface; instead of the port's own */
-    bool is_overridden;  /* by TAKE_PORTS_LABEL */
+    bool is_overridden;  /* by LABEL_TAKE_PORTS */
 };
 
 /* The daemon opens these only after it has received its first rows. 0: none. */

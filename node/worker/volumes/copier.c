@@ -52,7 +52,7 @@ int copy_labels(const struct str_map *of_volume, struct str_map *out)
     int rc = 0;
 
     for (size_t i = 0; i < of_volume->count && rc == 0; i++)
-        if (strcmp(of_volume->items[i].key, LABEL_EXPIRES) != 0)
+        if (strcmp(of_volume->items[i].key, LABEL_VOLUME_EXPIRES) != 0)
             rc = str_map_set(out, of_volume->items[i].key, of_volume->items[i].value);
     return rc;
 }
@@ -350,7 +350,7 @@ static void remove_left(struct copier *c, const struct deletion *d)
 
 static void note_if_expired(void *owner, const struct volume_info *v)
 {
-    const char *text = v->labels == NULL ? NULL : str_map_get(v->labels, LABEL_EXPIRES);
+    const char *text = v->labels == NULL ? NULL : str_map_get(v->labels, LABEL_VOLUME_EXPIRES);
     uint64_t expires = text == NULL ? 0 : leading_uint(text);
     bool is_due = expires != 0 && expires <= (uint64_t)clock_wall_exact() / NS_PER_S;
     struct copier *c = owner;

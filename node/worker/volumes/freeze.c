@@ -156,7 +156,7 @@ static void end(UNUSED struct background_job *bg, void *arg)
     if (z->is_late)
         z->err = errmsg_set(&z->errmsg, ERR_TIMEOUT,
                             "the final sync took longer than the %.1fs for which the tasks may be "
-                            "frozen; raise the label " LABEL_MAX_PAUSE " of their service",
+                            "frozen; raise the label " LABEL_VOLUME_MAX_PAUSE " of their service",
                             (double)z->request->limit / NS_PER_S);
     else if (z->err == 0)
         runtime_container_list(z->request->runtime, note_runner, z);

@@ -119,7 +119,7 @@ int names_set_aside(struct background_job *bg, const char *data_dir, enum copy_a
     const struct copy *c = copy_of(bg);
     const struct path aside = aside_name(c, how);
     const char *name = aside.text;
-    char key[] = LABEL_EXPIRES, expires[24];
+    char key[] = LABEL_VOLUME_EXPIRES, expires[24];
     struct str_map_item label = { key, expires };
     struct str_map labels = { &label, how == COPY_RETIRE ? 1 : 0 };
     int rc = data_dir_recover(bg, data_dir);

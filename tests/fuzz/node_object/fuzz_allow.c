@@ -42,7 +42,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
         *stack = '\0';
         CHECK(str_map_set(&labels, STACK_LABEL, stack + 1) == 0);
     }
-    CHECK(str_map_set(&labels, ALLOW_LABEL, text) == 0);
+    CHECK(str_map_set(&labels, LABEL_ALLOW, text) == 0);
     is_admitted = allow_check(&labels, &why) == 0;
     while ((rc = allow_next(&at, &r, &why)) != 0) {
         CHECK(rc > 0 || !is_admitted);

@@ -16,7 +16,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     CHECK(text != NULL);
     if (len > 0)
         memcpy(text, data, len);
-    CHECK(str_map_set(&c.labels, DEVICES_LABEL, text) == 0);
+    CHECK(str_map_set(&c.labels, LABEL_DEVICES, text) == 0);
     IGNORE(host_access_check(&c, &(struct errmsg){ "" }));
     CHECK(host_access_is_denied(&spec, &(struct node_description){ 0 }, option) == (*text != '\0'));
     str_map_clear(&c.labels);

@@ -23,7 +23,7 @@ static void check_sidecars(struct task_spec *spec)
     CHECK(seen == (1u << TASK_CONTAINERS_MAX) - 1);
     CHECK(sidecars_write(&first, spec) == 0);
     if (sidecars_read(spec, &second, &err) < 0)
-        CHECK(strlen(str_map_get(&spec->container->labels, SIDECARS_LABEL)) > SIDECARS_LEN_MAX);
+        CHECK(strlen(str_map_get(&spec->container->labels, LABEL_SIDECARS)) > SIDECARS_LEN_MAX);
     for (size_t i = 0; i < second.count; i++)
         CHECK(fields_equal(&sidecar_type, &first.items[i], &second.items[i]));
     sidecars_clear(&first);

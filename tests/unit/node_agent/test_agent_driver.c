@@ -498,7 +498,7 @@ TEST(test_no_container_is_created_if_the_sidecars_cannot_be_read)
     struct task *t = frame_task(&f, 1, TASK_READY);
     struct driver_world w;
 
-    assert_int_equal(str_map_set(&t->spec.container->labels, SIDECARS_LABEL,
+    assert_int_equal(str_map_set(&t->spec.container->labels, LABEL_SIDECARS,
                                  "[{\"Name\":\"a\",\"ContainerSpec\":{\"Image\":\"web:1\"}}]"),
                      0);
     driver_world_open(&w);

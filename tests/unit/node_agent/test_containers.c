@@ -20,7 +20,7 @@ static void assign(struct bench *b, enum task_state desired, enum task_state rep
     t->status.state = reported;
     if (reported == TASK_RUNNING)
         t->status.cause = TASK_CAUSE_READINESS; /* for a new daemon: it was not ready */
-    assert_int_equal(str_map_set(&t->spec.container->labels, SIDECARS_LABEL, sidecars), 0);
+    assert_int_equal(str_map_set(&t->spec.container->labels, LABEL_SIDECARS, sidecars), 0);
     assert_int_equal(bench_assign_all(b, &f), 0);
 }
 
@@ -249,7 +249,7 @@ TEST(test_a_new_daemon_reports_no_role_before_its_own_check)
     struct bench b;
 
     t->status.state = TASK_RUNNING;
-    assert_int_equal(str_map_set(&t->spec.container->labels, PRIMARY_CMD_LABEL, "true"), 0);
+    assert_int_equal(str_map_set(&t->spec.container->labels, LABEL_PRIMARY_CMD, "true"), 0);
     bench_open_stopped(&b);
     assert_int_equal(bench_assign_all(&b, &f), 0);
     assert_int_equal(agent_observe(b.agent, &runs, b.wall), 0);

@@ -30,7 +30,7 @@ static struct id enable(struct world *w)
 
 static int publish(struct world *w, const char *name, const char *hosts)
 {
-    struct str_map_item label = { .key = (char[]){ HTTPS_HOSTS_LABEL }, .value = unconst(hosts) };
+    struct str_map_item label = { .key = (char[]){ LABEL_HTTPS_HOSTS }, .value = unconst(hosts) };
     struct task_container container = { .image = (char[]){ "web:1" } };
     const struct service_spec spec = { .name = unconst(name),
                                        .labels = { &label, 1 },

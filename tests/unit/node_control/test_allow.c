@@ -122,15 +122,15 @@ TEST(test_running_tasks_follow_the_rules_with_full_names)
                 "'Labels':{'com.docker.stack.namespace':'shop','shoal.https.hosts':'a.test:81'}");
     world_agents(&w);
     task = world_task(&w, &db, 1)->id;
-    assert_string_equal(label(&w, &db, ALLOW_MODE_LABEL), "none");
+    assert_string_equal(label(&w, &db, LABEL_ALLOW_MODE), "none");
     assert_int_equal(update_from(&w, &db, "'Labels':{'shoal.allow':'web:5432 /dns:53/udp,db'}"), 0);
-    assert_string_equal(label(&w, &db, ALLOW_LABEL),
+    assert_string_equal(label(&w, &db, LABEL_ALLOW),
                         "/shop_web:5432/tcp,/dns:53/udp,/shop_db,/shoal-https:81/tcp");
-    assert_string_equal(label(&w, &db, ALLOW_MODE_LABEL), "enforce");
+    assert_string_equal(label(&w, &db, LABEL_ALLOW_MODE), "enforce");
     assert_true(why_says(&w, &db, "the service shop_web does not exist"));
     assert_int_equal(change_roll_back(&w, &db, 0), 0);
-    assert_string_equal(label(&w, &db, ALLOW_LABEL), "none");
-    assert_string_equal(label(&w, &db, ALLOW_MODE_LABEL), "off");
+    assert_string_equal(label(&w, &db, LABEL_ALLOW), "none");
+    assert_string_equal(label(&w, &db, LABEL_ALLOW_MODE), "off");
     assert_string_equal(world_task(&w, &db, 1)->id.text, task.text);
     world_deinit(&w);
 }
@@ -145,10 +145,10 @@ TEST(test_isolation_reaches_the_tasks_of_other_services)
     app = create(&w, "'Labels':{'shoal.https.hosts':'a.test'}");
     other = create(&w, ON_BACK);
     assert_int_equal(update_from(&w, &proxy, "'Labels':{'shoal.https.isolate':'true'}"), 0);
-    assert_non_null(strstr(label(&w, &app, ALLOW_ONLY_LABEL), ":" HTTPS_PROXY));
-    assert_string_equal(label(&w, &other, ALLOW_ONLY_LABEL), "none");
+    assert_non_null(strstr(label(&w, &app, LABEL_ALLOW_ONLY), ":" HTTPS_PROXY));
+    assert_string_equal(label(&w, &other, LABEL_ALLOW_ONLY), "none");
     assert_int_equal(update_from(&w, &proxy, "'Labels':{'shoal.https.isolate':'false'}"), 0);
-    assert_string_equal(label(&w, &app, ALLOW_ONLY_LABEL), "none");
+    assert_string_equal(label(&w, &app, LABEL_ALLOW_ONLY), "none");
     world_deinit(&w);
 }
 

@@ -269,7 +269,7 @@ TEST(test_a_check_gets_no_secret_of_a_sidecar)
     assert_int_equal(
         world_apply(&t.w, admit_data_create(world_admit(&t.w), OBJECT_SECRET, &key, &id)), 0);
     spec = canary_spec(&t, "endless", "true");
-    assert_int_equal(str_map_set(&spec.task.container->labels, SIDECARS_LABEL,
+    assert_int_equal(str_map_set(&spec.task.container->labels, LABEL_SIDECARS,
                                  "[{\"Name\":\"proxy\",\"ContainerSpec\":{\"Image\":\"p\"}}]"),
                      0);
     for (size_t i = 0; i < ARRAY_LEN(targets); i++) {

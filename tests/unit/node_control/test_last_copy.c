@@ -296,7 +296,8 @@ TEST(test_start_first_on_a_written_volume_is_warned_of_until_a_label_allows_it)
     assert_true(warns_of_writers("'RollbackConfig':{'Order':'start-first'},", ""));
     assert_false(warns_of_writers("", ""));
     assert_false(warns_of_writers(START_FIRST, "'ReadOnly':true,"));
-    assert_false(warns_of_writers(START_FIRST "'Labels':{'" LABEL_TWO_WRITERS "':'true'},", ""));
+    assert_false(
+        warns_of_writers(START_FIRST "'Labels':{'" LABEL_VOLUME_TWO_WRITERS "':'true'},", ""));
 }
 
 TEST(test_a_task_from_a_backup_counts_once_its_node_has_reported)

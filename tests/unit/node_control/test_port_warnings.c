@@ -56,7 +56,7 @@ TEST(test_the_same_conflict_on_many_nodes_is_one_warning)
         strstr(warnings.items[0],
                "service git on nodes h, h, h, h and 2 more: port 22/tcp is left to sshd"));
     assert_non_null(strstr(warnings.items[1], "on node h: port 80/tcp is left to a program"));
-    assert_non_null(strstr(warnings.items[1], TAKE_PORTS_LABEL "=true"));
+    assert_non_null(strstr(warnings.items[1], LABEL_TAKE_PORTS "=true"));
     str_list_clear(&warnings);
 }
 

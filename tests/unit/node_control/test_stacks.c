@@ -87,7 +87,7 @@ static json_t *service_json(const struct release *r, int which, const char *secr
             json_object_set_new(
                 json_object_get(json_object_get(spec, "TaskTemplate"), "ContainerSpec"), "Labels",
                 json_pack("{s:s}", "shoal.publish.8081.tcp", "127.0.0.1"));
-        json_object_set_new(json_object_get(spec, "Labels"), HTTPS_HOSTS_LABEL,
+        json_object_set_new(json_object_get(spec, "Labels"), LABEL_HTTPS_HOSTS,
                             json_sprintf("side%d.test", side));
     }
     return json_pack("{s:s, s:o, s:o}", "Name", names[which], "Spec", spec, "After",
@@ -99,7 +99,7 @@ static json_t *service_json(const struct release *r, int which, const char *secr
 static struct stack_request prepare(struct world *w, const struct release *r)
 {
     struct str_map_item labels[] = { { (char[]){ STACK_LABEL }, (char[]){ "s" } },
-                                     { (char[]){ STACK_VERSION_LABEL }, (char[]){ "word" } } };
+                                     { (char[]){ LABEL_STACK_VERSION_OF }, (char[]){ "word" } } };
     char name[16];
     struct secret_spec secret = { .name = name,
                                   .labels = { labels, 2 },
@@ -230,7 +230,7 @@ static void assert_runs(struct world *w, int version)
 
         assert_int_equal(s->endpoint.ports.count, 1);
         assert_int_equal(s->endpoint.ports.items[0].published_port, 8080 + side);
-        assert_int_equal(str_map_get(&s->spec.labels, HTTPS_HOSTS_LABEL)[4], '0' + side);
+        assert_int_equal(str_map_get(&s->spec.labels, LABEL_HTTPS_HOSTS)[4], '0' + side);
         assert_int_equal(world_count(w, &s->id, TASK_RUNNING), 1);
     }
 }

@@ -291,7 +291,7 @@ TEST(test_access_to_the_api_is_for_a_capable_node_while_its_task_should_run)
 
     world_init(&w, 2);
     upgrade(&w, 0, NOTHING);
-    assert_int_equal(create_labelled(&w, API_ACCESS_LABEL, "discover", &id), 0);
+    assert_int_equal(create_labelled(&w, LABEL_API_ACCESS, "discover", &id), 0);
     assert_int_equal(world_count(&w, &id, TASK_ASSIGNED), 1);
     t = (struct task){ .node_id = w.nodes[0],
                        .spec = store_service(w.store, &id)->spec.task,
@@ -324,7 +324,7 @@ TEST(test_a_mount_in_the_place_of_the_task_s_socket_is_refused)
 
     world_init(&w, 1);
     upgrade(&w, 0, NOTHING);
-    assert_int_equal(str_map_set(&c.labels, API_ACCESS_LABEL, "discover"), 0);
+    assert_int_equal(str_map_set(&c.labels, LABEL_API_ACCESS, "discover"), 0);
     for (size_t i = 0; i < ARRAY_LEN(targets); i++) {
         m.target = targets[i];
         assert_error(world_apply(&w, admit_service_create(world_admit(&w), &spec, &id)),

@@ -34,13 +34,13 @@ TEST(test_an_absent_or_wrong_value_reads_as_the_default)
 {
     struct str_map labels = { 0 };
 
-    assert_int_equal(label_number(&labels, LABEL_MAX_PAUSE), 30000000000);
-    assert_int_equal(str_map_set(&labels, LABEL_MAX_PAUSE, "1m"), 0);
-    assert_int_equal(label_number(&labels, LABEL_MAX_PAUSE), 60000000000);
-    assert_int_equal(str_map_set(&labels, LABEL_MAX_PAUSE, "25h"), 0);
-    assert_int_equal(label_number(&labels, LABEL_MAX_PAUSE), 30000000000);
-    assert_int_equal(str_map_set(&labels, ALLOW_ISOLATE_LABEL, "yes"), 0);
-    assert_false(label_is_true(&labels, ALLOW_ISOLATE_LABEL));
+    assert_int_equal(label_number(&labels, LABEL_VOLUME_MAX_PAUSE), 30000000000);
+    assert_int_equal(str_map_set(&labels, LABEL_VOLUME_MAX_PAUSE, "1m"), 0);
+    assert_int_equal(label_number(&labels, LABEL_VOLUME_MAX_PAUSE), 60000000000);
+    assert_int_equal(str_map_set(&labels, LABEL_VOLUME_MAX_PAUSE, "25h"), 0);
+    assert_int_equal(label_number(&labels, LABEL_VOLUME_MAX_PAUSE), 30000000000);
+    assert_int_equal(str_map_set(&labels, LABEL_HTTPS_ISOLATE, "yes"), 0);
+    assert_false(label_is_true(&labels, LABEL_HTTPS_ISOLATE));
     assert_int_equal(labels_need(&labels, LABEL_ANYWHERE), 0);
     assert_int_equal(str_map_set(&labels, LABEL_CANARY, "0"), 0);
     assert_int_equal(label_number(&labels, LABEL_CANARY), 0);
@@ -142,22 +142,22 @@ TEST(test_all_labels_of_a_service_are_read_and_the_warnings_are_bounded)
     struct service_spec spec = { .name = proxy, .task.container = &c };
     struct str_list texts = { 0 };
 
-    assert_int_equal(str_map_set(&spec.labels, HTTPS_ACME_LABEL, "off"), 0);
+    assert_int_equal(str_map_set(&spec.labels, LABEL_HTTPS_ACME, "off"), 0);
     assert_int_equal(labels_warn_of_service(&spec, &texts), 0);
     assert_int_equal(texts.count, 0);
     spec.name = name;
     assert_int_equal(str_map_set(&c.labels, LABEL_SCHEDULE, "@daily"), 0);
     assert_int_equal(str_map_set(&options.labels, "shoal.volume.cash", "true"), 0);
-    assert_int_equal(str_map_set(&c.labels, SIDECARS_LABEL,
+    assert_int_equal(str_map_set(&c.labels, LABEL_SIDECARS,
                                  "[{\"Name\":\"a\",\"ContainerSpec\":{\"Image\":\"a\",\"Labels\":{"
                                  "\"shoal.device\":\"\"}}}]"),
                      0);
     assert_int_equal(labels_warn_of_service(&spec, &texts), 0);
     assert_int_equal(texts.count, 4);
-    assert_has(texts.items[0], HTTPS_ACME_LABEL);
+    assert_has(texts.items[0], LABEL_HTTPS_ACME);
     assert_has(texts.items[1], LABEL_SCHEDULE);
     assert_has(texts.items[2], LABEL_VOLUME_CACHE);
-    assert_has(texts.items[3], DEVICES_LABEL);
+    assert_has(texts.items[3], LABEL_DEVICES);
     for (int i = 0; i < LABEL_WARNINGS_MAX; i++) {
         (void)snprintf(key, sizeof(key), "shoal.%d", i);
         assert_int_equal(str_map_set(&spec.labels, key, ""), 0);
@@ -246,7 +246,7 @@ TEST(test_a_wrong_label_for_taking_ports_gets_only_a_warning)
         struct str_map labels = { 0 };
         struct str_list texts = { 0 };
 
-        assert_int_equal(str_map_set(&labels, TAKE_PORTS_LABEL, rows[i].value), 0);
+        assert_int_equal(str_map_set(&labels, LABEL_TAKE_PORTS, rows[i].value), 0);
         assert_int_equal(labels_check(&labels, rows[i].place, &(struct errmsg){ "" }), 0);
         assert_int_equal(labels_warn(&labels, rows[i].place, &texts), 0);
         assert_int_equal(texts.count, rows[i].warning != NULL);

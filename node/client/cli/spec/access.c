@@ -72,17 +72,17 @@ void spec_access_fold_container(json_t *container)
     const json_t *privileged = json_object_get(container, "Privileged");
 
     if (privileged != NULL)
-        remove_label(container, PRIVILEGED_LABEL);
+        remove_label(container, LABEL_PRIVILEGED);
     if (json_is_true(privileged))
-        set_label(container, PRIVILEGED_LABEL, json_string("true"));
+        set_label(container, LABEL_PRIVILEGED, json_string("true"));
     if (devices != NULL)
-        remove_label(container, DEVICES_LABEL);
+        remove_label(container, LABEL_DEVICES);
     for (size_t i = 0; i < json_array_size(devices); i++) {
         const char *before =
-            text_of(json_object_get(json_object_get(container, "Labels"), DEVICES_LABEL));
+            text_of(json_object_get(json_object_get(container, "Labels"), LABEL_DEVICES));
 
         set_label(
-            container, DEVICES_LABEL,
+            container, LABEL_DEVICES,
             json_sprintf("%s%s%s", before, i == 0 ? "" : ",", text_of(json_array_get(devices, i))));
     }
     spec_put(container, "Privileged", NULL);
@@ -114,7 +114,7 @@ void spec_access_fold_ports(json_t *spec)
 void spec_access_unfold(const struct args *a, json_t *spec)
 {
     json_t *container = spec_at(spec, CONTAINER), *labels = json_object_get(container, "Labels");
-    const json_t *ports = spec_at(spec, PORTS), *devices = json_object_get(labels, DEVICES_LABEL);
+    const json_t *ports = spec_at(spec, PORTS), *devices = json_object_get(labels, LABEL_DEVICES);
     char key[PUBLISH_LABEL_MAX];
 
     if (devices != NULL && (args_given(a, "device-add") || args_given(a, "device-rm")))

@@ -24,19 +24,19 @@ static int change_rules(const char *option, enum option_form form, const char *t
         else if (json_object_del(rules, allow_format(&r, key)) < 0)
             return spec_refuse(option, text,
                                "must be one of the service's rules, which `shoal service inspect` "
-                               "shows in the label " ALLOW_LABEL);
+                               "shows in the label " LABEL_ALLOW);
     }
     return rc < 0 ? spec_refuse(option, text, why.text) : 0;
 }
 
 static void put_rules(const json_t *rules, json_t *labels)
 {
-    (void)json_object_set_new(labels, ALLOW_LABEL, json_string(""));
+    (void)json_object_set_new(labels, LABEL_ALLOW, json_string(""));
     EACH_FIELD (rule, rules) {
-        const char *others = str_or_empty(json_string_value(json_object_get(labels, ALLOW_LABEL)));
+        const char *others = str_or_empty(json_string_value(json_object_get(labels, LABEL_ALLOW)));
 
         (void)json_object_set_new(
-            labels, ALLOW_LABEL,
+            labels, LABEL_ALLOW,
             json_sprintf("%s%s%s", others, *others == '\0' ? "" : ",", rule.key));
     }
 }
@@ -60,11 +60,11 @@ static int change_hosts(const char *option, enum option_form form, const char *t
 
 static void put_hosts(const json_t *hosts, json_t *labels)
 {
-    (void)json_object_del(labels, HTTPS_HOSTS_LABEL);
+    (void)json_object_del(labels, LABEL_HTTPS_HOSTS);
     EACH_FIELD (host, hosts) {
-        const char *others = json_string_value(json_object_get(labels, HTTPS_HOSTS_LABEL));
+        const char *others = json_string_value(json_object_get(labels, LABEL_HTTPS_HOSTS));
 
-        (void)json_object_set_new(labels, HTTPS_HOSTS_LABEL,
+        (void)json_object_set_new(labels, LABEL_HTTPS_HOSTS,
                                   json_sprintf("%s%s%s:%d", str_or_empty(others),
                                                others == NULL ? "" : ",", host.key,
                                                (int)json_integer_value(host.value)));
@@ -114,11 +114,11 @@ static int apply(const struct list_label *l, const struct args *a, json_t *spec)
 int spec_list_labels_apply(const struct args *a, json_t *spec)
 {
     static const struct list_label hosts = {
-        "publish-host",        HTTPS_HOSTS_LABEL, "label " HTTPS_HOSTS_LABEL,
+        "publish-host",        LABEL_HTTPS_HOSTS, "label " LABEL_HTTPS_HOSTS,
         "must be a host name", change_hosts,      put_hosts
     };
     static const struct list_label rules = {
-        "allow", ALLOW_LABEL, "label " ALLOW_LABEL, "must name a service", change_rules, put_rules
+        "allow", LABEL_ALLOW, "label " LABEL_ALLOW, "must name a service", change_rules, put_rules
     };
     int rc = apply(&hosts, a, spec);
 

@@ -58,11 +58,11 @@ static int set_label(json_t *labels, const json_t *list)
     int rc;
 
     if (json_array_size(list) == 0) {
-        (void)json_object_del(labels, SIDECARS_LABEL); /* it may be gone already */
+        (void)json_object_del(labels, LABEL_SIDECARS); /* it may be gone already */
         return 0;
     }
     text = json_dumps(list, JSON_COMPACT);
-    rc = json_object_set_new(labels, SIDECARS_LABEL, json_string(text));
+    rc = json_object_set_new(labels, LABEL_SIDECARS, json_string(text));
     free(text);
     return rc < 0 ? -ENOMEM : 0;
 }
@@ -73,7 +73,7 @@ int spec_sidecars_apply(const struct args *a, const char *add, const char *remov
     static const struct str_list none;
     const struct str_list *added = args_list(a, add);
     const struct str_list *removed = remove == NULL ? &none : args_list(a, remove);
-    const char *text = json_string_value(json_object_get(spec_at(spec, LABELS), SIDECARS_LABEL));
+    const char *text = json_string_value(json_object_get(spec_at(spec, LABELS), LABEL_SIDECARS));
     json_t *holder;
     int rc = 0;
 
@@ -81,7 +81,7 @@ int spec_sidecars_apply(const struct args *a, const char *add, const char *remov
         return 0;
     holder = json_pack("{s:o}", "List", json_loads(text == NULL ? "[]" : text, 0, NULL));
     if (!json_is_array(json_object_get(holder, "List")))
-        rc = spec_refuse("container-label", SIDECARS_LABEL, "must be a JSON array");
+        rc = spec_refuse("container-label", LABEL_SIDECARS, "must be a JSON array");
     for (size_t i = 0; i < removed->count && rc == 0; i++) {
         json_t *name = json_string(removed->items[i]);
 

@@ -47,7 +47,7 @@ void stack_drop_autoscaled(json_t *spec)
 
 json_t *stack_get_sidecars(const json_t *spec)
 {
-    return json_loads(stack_label(at(spec, STACK_CONTAINER), SIDECARS_LABEL), 0, NULL);
+    return json_loads(stack_label(at(spec, STACK_CONTAINER), LABEL_SIDECARS), 0, NULL);
 }
 
 void stack_put_sidecars(json_t *spec, json_t *sidecars)
@@ -55,7 +55,7 @@ void stack_put_sidecars(json_t *spec, json_t *sidecars)
     char *text = json_dumps(sidecars, JSON_COMPACT);
 
     if (text != NULL)
-        (void)json_object_set_new(spec_object(spec, STACK_CONTAINER ".Labels"), SIDECARS_LABEL,
+        (void)json_object_set_new(spec_object(spec, STACK_CONTAINER ".Labels"), LABEL_SIDECARS,
                                   json_string(text));
     free(text);
     json_decref(sidecars);

@@ -248,7 +248,7 @@ bool stack_apply(struct stack_api *api, const struct stack_plan *plan,
 
 static bool is_obsolete(const struct stack_plan *plan, const char *collection, const json_t *spec)
 {
-    if (*stack_label(spec, STACK_RECORD_LABEL) != '\0')
+    if (*stack_label(spec, LABEL_STACK_RECORD) != '\0')
         return true;
     if (stack_get(plan->wanted, collection, text_at(spec, "Name")) != NULL)
         return false;

@@ -95,7 +95,7 @@ static json_t *lines_of(const json_t *original)
         (void)json_array_append(spec_array(spec, "SidecarOrder"), spec_at(sidecar.value, "Name"));
         (void)json_object_set(spec_object(spec, "Sidecars"), text_at(sidecar.value, "Name"),
                               sidecar.value);
-        (void)json_object_del(labels, SIDECARS_LABEL);
+        (void)json_object_del(labels, LABEL_SIDECARS);
     }
     for (size_t i = 0; i < STACK_DATA_KINDS; i++)
         EACH_ITEM (ref, at(spec, stack_data_kinds[i].references))

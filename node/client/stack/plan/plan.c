@@ -32,7 +32,7 @@ static bool check_free(struct stack_api *api, const char *collection, const char
 
 const char *stack_plan_base_name(const json_t *spec)
 {
-    const char *base = stack_label(spec, STACK_VERSION_LABEL);
+    const char *base = stack_label(spec, LABEL_STACK_VERSION_OF);
 
     return *base != '\0' ? base : text_at(spec, "Name");
 }
@@ -87,7 +87,7 @@ static void rename_data(json_t *stack, const struct stack_data_kind *kind, const
         }
     }
     spec_put(spec, "Name", json_string(name));
-    (void)json_object_set_new(spec_at(spec, "Labels"), STACK_VERSION_LABEL, json_string(base));
+    (void)json_object_set_new(spec_at(spec, "Labels"), LABEL_STACK_VERSION_OF, json_string(base));
     (void)json_object_set(spec_at(stack, kind->collection), name, spec);
     (void)json_object_del(spec_at(stack, kind->collection), base);
 }
@@ -248,7 +248,7 @@ static void carry_over(struct stack_api *api, json_t *held, json_t *spec)
     json_t *sidecars = stack_get_sidecars(spec), *held_sidecars = stack_get_sidecars(held);
 
     spec_put(spec, FORCE, json_integer(number_at(held, FORCE)));
-    if (stack_get(spec, "Labels", HTTPS_HOSTS_LABEL) != NULL)
+    if (stack_get(spec, "Labels", LABEL_HTTPS_HOSTS) != NULL)
         keep_proxy_network(held, spec);
     if (keep_image(api, at(held, "TaskTemplate"), spec_at(spec, "TaskTemplate")))
         spec_put(spec, PLATFORMS, json_incref(spec_at(held, PLATFORMS)));

@@ -22,7 +22,7 @@ bool stack_plan_is_empty(const struct stack_plan *plan);
 void stack_plan_print(const struct stack_plan *plan);
 
 /* The name in the file of a secret or config. Their data never changes: new data becomes a new object
- * with STACK_VERSION_LABEL, and the previous one stays for a rollback. */
+ * with LABEL_STACK_VERSION_OF, and the previous one stays for a rollback. */
 const char *stack_plan_base_name(const json_t *spec);
 /* What the services of a stack refer to, as an owned object: collection -> name -> a service. */
 json_t *stack_plan_references(const json_t *stack);

@@ -11,7 +11,7 @@
 
 static unsigned long long number_of(const json_t *config)
 {
-    return leading_uint(stack_label(config, STACK_RECORD_LABEL));
+    return leading_uint(stack_label(config, LABEL_STACK_RECORD));
 }
 
 static json_t *newest(const json_t *current)
@@ -59,7 +59,7 @@ static bool store(struct stack_api *api, const json_t *current, const char *text
     name = stack_api_free_name(api, "configs", base);
     if (name == NULL)
         return false;
-    labels = json_pack("{s:s, s:o}", STACK_LABEL, stack, STACK_RECORD_LABEL,
+    labels = json_pack("{s:s, s:o}", STACK_LABEL, stack, LABEL_STACK_RECORD,
                        json_sprintf("%llu", number_of(newest(current)) + 1));
     spec = json_pack("{s:o, s:o, s:o}", "Name", name, "Labels", labels, "Data",
                      base64_of(slice_of_str(text)));

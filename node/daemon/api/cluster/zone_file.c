@@ -13,7 +13,7 @@
 
 int zone_file_attach(struct service_spec *spec)
 {
-    const char *name = str_map_get(&spec->labels, LABEL_TIME_ZONE);
+    const char *name = str_map_get(&spec->labels, LABEL_SCHEDULE_TIMEZONE);
     struct slice inline_zone = cron_zone(str_or_empty(str_map_get(&spec->labels, LABEL_SCHEDULE)));
     char inline_name[NAME_LEN_MAX + 2];
     char path[sizeof(ZONE_DIR) + NAME_LEN_MAX];

@@ -51,7 +51,7 @@ json_t *container_labels_json(const struct container_spec *spec)
 {
     json_t *labels = map_json(&spec->labels);
 
-    (void)json_object_del(labels, CONTAINER_LABEL_AUTO_REMOVE); /* most have none */
+    (void)json_object_del(labels, LABEL_AUTO_REMOVE); /* most have none */
     return labels;
 }
 
@@ -188,7 +188,7 @@ static json_t *carried_json(const struct container_spec *s)
             h.cpu_quota_us = -1;
         if (h.shm_bytes == 0)
             h.shm_bytes = CONTAINER_SHM_BYTES;
-        h.auto_remove = str_map_get(&s->labels, CONTAINER_LABEL_AUTO_REMOVE) != NULL;
+        h.auto_remove = str_map_get(&s->labels, LABEL_AUTO_REMOVE) != NULL;
         json = table_json(&create_host_type, &h);
     }
     fields_deinit(&create_host_type, &h);

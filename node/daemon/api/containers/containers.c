@@ -374,7 +374,7 @@ static void on_dropped(UNUSED void *owner, UNUSED int err, UNUSED const char *me
 
 static bool has_auto_remove(const struct container_info *info)
 {
-    return str_map_get(&info->spec->labels, CONTAINER_LABEL_AUTO_REMOVE) != NULL;
+    return str_map_get(&info->spec->labels, LABEL_AUTO_REMOVE) != NULL;
 }
 
 static void remove_if_over(struct api *api, const struct container_info *info)

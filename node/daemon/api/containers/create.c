@@ -243,8 +243,7 @@ static int take_process(const struct container_create *msg, struct container_spe
             return -ENOMEM;
         *out->stop_grace = (int64_t)*msg->stop_seconds * (int64_t)NS_PER_S;
     }
-    return msg->host.auto_remove ? str_map_set(&out->labels, CONTAINER_LABEL_AUTO_REMOVE, "true")
-                                 : 0;
+    return msg->host.auto_remove ? str_map_set(&out->labels, LABEL_AUTO_REMOVE, "true") : 0;
 }
 
 int container_create_spec(const struct container_create *msg, const char *id, const char *name,

@@ -367,7 +367,7 @@ static void publish_container(struct api *api, const char *action,
     const struct str_map *labels = &info->spec->labels;
 
     for (size_t i = 0; i < labels->count; i++) {
-        if (strcmp(labels->items[i].key, CONTAINER_LABEL_AUTO_REMOVE) != 0)
+        if (strcmp(labels->items[i].key, LABEL_AUTO_REMOVE) != 0)
             add_text(attributes, labels->items[i].key, labels->items[i].value);
     }
     add_text(attributes, "name", str_or(info->spec->name, NULL));

@@ -42,14 +42,14 @@ int check_rules(struct admit *a, const struct service_spec *spec, const struct i
         return rc;
     if (isolates && !https_is_proxy(spec))
         return refuse(a, ERR_INVALID,
-                      "label " ALLOW_ISOLATE_LABEL
+                      "label " LABEL_HTTPS_ISOLATE
                       ": is only for the proxy; run `shoal https enable --isolate`");
     for (size_t i = 0; i < spec->networks.count && spec->task.networks.count == 0; i++)
         if (strcmp(str_or_empty(spec->networks.items[i].target), "host") == 0)
             rc = ERR_INVALID;
     if (rc < 0 || service_uses_host_network(spec))
         return refuse(a, ERR_INVALID,
-                      "label " ALLOW_LABEL
+                      "label " LABEL_ALLOW
                       " (--allow): cannot be combined with the network `host`");
     rc = check_managers_have(a, CAPABILITY_NETWORK_RULES, "network rules");
     return rc < 0 ? rc

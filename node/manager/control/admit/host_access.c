@@ -81,19 +81,19 @@ int check_port_addresses(struct admit *a, const struct service_spec *spec)
         if (!str_is_empty(spec->endpoint->ports.items[i].address))
             return refuse(a, ERR_INVALID,
                           "EndpointSpec.Ports[%zu].HostIP: is set by the managers; use the "
-                          "container label " PUBLISH_LABEL_PREFIX "PORT.PROTOCOL",
+                          "container label " LABEL_PUBLISH_PREFIX "PORT.PROTOCOL",
                           i);
     for (size_t i = 0; i < labels->count; i++) {
         const char *key = labels->items[i].key, *text = str_or_empty(labels->items[i].value);
         const struct port *p;
 
-        if (strncmp(key, PUBLISH_LABEL_PREFIX, strlen(PUBLISH_LABEL_PREFIX)) != 0)
+        if (strncmp(key, LABEL_PUBLISH_PREFIX, strlen(LABEL_PUBLISH_PREFIX)) != 0)
             continue;
         p = port_of_label(spec->endpoint, key);
         if (p == NULL)
             return refuse(a, ERR_INVALID,
                           "label %.100s: must name a published port of the service, as "
-                          "in " PUBLISH_LABEL_PREFIX "8080.tcp; change or remove it",
+                          "in " LABEL_PUBLISH_PREFIX "8080.tcp; change or remove it",
                           key);
         if (address_problem(p, text) != NULL)
             return refuse(a, ERR_INVALID, "address '%.100s' of port %u: %s", text,

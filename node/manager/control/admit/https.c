@@ -20,7 +20,7 @@ static const struct service *find_proxy(const struct store *store)
 
 static const char *hosts_of(const struct service_spec *spec)
 {
-    return spec == NULL ? NULL : str_map_get(&spec->labels, HTTPS_HOSTS_LABEL);
+    return spec == NULL ? NULL : str_map_get(&spec->labels, LABEL_HTTPS_HOSTS);
 }
 
 /* --- Routes: host name -> "SERVICE:PORT" */
@@ -117,7 +117,7 @@ static int publish(struct admit *a, struct service *s)
         rc = attach(a, &s->spec);
     str_map_clear(&routes);
     return rc == ERR_INVALID
-               ? errmsg_prefix(a->err, rc, "label " HTTPS_HOSTS_LABEL " (--publish-host)")
+               ? errmsg_prefix(a->err, rc, "label " LABEL_HTTPS_HOSTS " (--publish-host)")
                : rc;
 }
 
@@ -134,11 +134,11 @@ int admit_https_certificate(struct admit *a, const char *secret, struct slice da
 static int check_proxy(struct admit *a, const struct service_spec *spec)
 {
     const struct secret_ref_list *refs = &spec->task.container->secrets;
-    const char *acme = str_map_get(&spec->labels, HTTPS_ACME_LABEL);
+    const char *acme = str_map_get(&spec->labels, LABEL_HTTPS_ACME);
 
     if (strcmp(acme, "off") != 0 && strncmp(acme, "https://", 8) != 0)
         return refuse(a, ERR_INVALID,
-                      "label " HTTPS_ACME_LABEL " (--acme): must be an https:// URL, or off");
+                      "label " LABEL_HTTPS_ACME " (--acme): must be an https:// URL, or off");
     for (size_t i = 0; i < refs->count; i++) {
         const struct object *o;
         const struct secret_spec *secret;

@@ -89,9 +89,9 @@ static int admit_schedule(struct admit *a, struct service *s)
     int rc;
 
     if (str_map_get(&s->spec.labels, LABEL_SCHEDULE) == NULL)
-        return str_map_get(&s->spec.labels, LABEL_TIME_ZONE) == NULL
+        return str_map_get(&s->spec.labels, LABEL_SCHEDULE_TIMEZONE) == NULL
                    ? 0
-                   : refuse(a, ERR_INVALID, "label " LABEL_TIME_ZONE ": needs a schedule");
+                   : refuse(a, ERR_INVALID, "label " LABEL_SCHEDULE_TIMEZONE ": needs a schedule");
     if (!service_is_job(&s->spec))
         return refuse(a, ERR_INVALID, "a schedule needs the mode replicated-job or global-job");
     rc = periodic_read(&s->spec, &when, a->err);

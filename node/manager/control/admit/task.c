@@ -92,7 +92,7 @@ static int check_primary(struct admit *a, const struct service_spec *spec)
         return rc;
     if (spec->endpoint != NULL && spec->endpoint->mode == ENDPOINT_DNSRR)
         return refuse(a, ERR_INVALID,
-                      "label " PRIMARY_CMD_LABEL " (--primary-cmd): needs the endpoint mode vip, "
+                      "label " LABEL_PRIMARY_CMD " (--primary-cmd): needs the endpoint mode vip, "
                       "because with dnsrr clients would stay with a former primary");
     if (old != NULL && (stored == NULL ||
                         !primary_check_is_used(&store_service(a->store, &stored->id)->spec.task)))

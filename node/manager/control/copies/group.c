@@ -82,9 +82,10 @@ int64_t group_max_pause(const struct plan *p, const struct group *g)
     for (size_t i = 0; i < g->service_count; i++) {
         const struct service *s = store_service(p->store, &g->services[i]);
 
-        least = MIN(least, label_number(&s->spec.labels, LABEL_MAX_PAUSE));
+        least = MIN(least, label_number(&s->spec.labels, LABEL_VOLUME_MAX_PAUSE));
     }
-    return least == INT64_MAX ? label_number(&(struct str_map){ 0 }, LABEL_MAX_PAUSE) : least;
+    return least == INT64_MAX ? label_number(&(struct str_map){ 0 }, LABEL_VOLUME_MAX_PAUSE)
+                              : least;
 }
 
 int check_copies(const struct node *n, struct errmsg *why)

@@ -9,7 +9,7 @@
 void explain_rules(struct explainer *e)
 {
     const struct str_map *labels = &e->s->spec.labels;
-    const char *at = allow_mode_of(labels) == ALLOW_OFF ? NULL : str_map_get(labels, ALLOW_LABEL);
+    const char *at = allow_mode_of(labels) == ALLOW_OFF ? NULL : str_map_get(labels, LABEL_ALLOW);
     size_t count_max = e->out->reasons.count + NOTES_MAX;
     struct errmsg ignored;
     struct allow_rule rule;

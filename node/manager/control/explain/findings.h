@@ -24,8 +24,9 @@
     "mend the cause and update the service; `shoal service history` lists its changes"
 #define TO_TELL_NAMES_APART "use the full name of the service, or take one off the shared network"
 #define TO_UNBIND           ", or give it up: `shoal volume unbind {VOLUME}`{}"
-#define TO_STOP_FIRST                                                                           \
-    "use the order stop-first, or set the label " LABEL_TWO_WRITERS "=true if two writers are " \
+#define TO_STOP_FIRST                                                      \
+    "use the order stop-first, or set the label " LABEL_VOLUME_TWO_WRITERS \
+    "=true if two writers are "                                            \
     "safe"
 #define TO_BACK_UP    "`shoal volume backup {VOLUME}` makes one now"
 #define TO_RESTORE    "`shoal volume restore {}{VOLUME}` brings it back"

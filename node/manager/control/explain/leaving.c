@@ -88,7 +88,8 @@ static void explain_tied(struct explainer *e, const struct task *t, const struct
     if (waits)
         errmsg_set(&why, 0,
                    "the move of volume %.100s would pause it for %.1fs, more than the %.0fs of "
-                   "label " LABEL_MAX_PAUSE "; `shoal volume move %.100s %.64s` accepts that",
+                   "label " LABEL_VOLUME_MAX_PAUSE
+                   "; `shoal volume move %.100s %.64s` accepts that",
                    v->name, (double)v->move->progress.pause / NS_PER_S,
                    (double)v->move->copy.max_pause / NS_PER_S, v->name, explain_node_name(to));
     else if (to != NULL)

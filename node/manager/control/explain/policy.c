@@ -76,7 +76,8 @@ static void explain_schedule(struct explainer *e, const struct schedule_status *
         return;
     r = explain_service_reason(e, WHY_SCHEDULED);
     if (zone.len == 0)
-        zone = slice_of_str(str_or(str_map_get(&e->s->spec.labels, LABEL_TIME_ZONE), "UTC"));
+        zone =
+            slice_of_str(str_or(str_map_get(&e->s->spec.labels, LABEL_SCHEDULE_TIMEZONE), "UTC"));
     r->until = status->next_run;
     explain_duration(r->until - e->p.now.wall, left);
     time_format(r->until + time_zone_offset(&when.zone, r->until / second) * second, local);

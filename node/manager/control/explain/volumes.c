@@ -190,7 +190,7 @@ static int describe_writers(const struct store *s, const struct service_spec *sp
 
     *out = (struct errmsg){ "" };
     if (!starts_first(spec) || service_is_job(spec) ||
-        label_is_true(&spec->labels, LABEL_TWO_WRITERS))
+        label_is_true(&spec->labels, LABEL_VOLUME_TWO_WRITERS))
         return 0;
     plan_init(&p, s, (struct control_time){ 0 }, NULL);
     all = volumes_of_slot(&p, &(struct service){ .spec = *spec }, 1);

@@ -66,7 +66,7 @@ static bool needs_consent(const struct service_spec *spec)
 {
     return primary_check_is_used(&spec->task) ||
            (spec->task.container != NULL &&
-            str_map_get(&spec->task.container->labels, SIDECARS_LABEL) != NULL) ||
+            str_map_get(&spec->task.container->labels, LABEL_SIDECARS) != NULL) ||
            (spec->update != NULL && spec->update->order == ORDER_STOP_FIRST) ||
            (spec->endpoint != NULL && spec->endpoint->mode == ENDPOINT_DNSRR) ||
            (spec->task.restart != NULL && spec->task.restart->condition == RESTART_NONE);

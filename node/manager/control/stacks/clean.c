@@ -74,7 +74,7 @@ int clean_created(struct admit *a, const struct stack *st)
 
 static const char *first_name(unsigned kind, const struct object *o)
 {
-    return str_or(str_map_get(part_labels(kind, o), STACK_VERSION_LABEL), object_name(kind, o));
+    return str_or(str_map_get(part_labels(kind, o), LABEL_STACK_VERSION_OF), object_name(kind, o));
 }
 
 static bool has_successor(const struct store *s, const struct stack_content *wanted, unsigned kind,
@@ -94,7 +94,7 @@ static bool has_successor(const struct store *s, const struct stack_content *wan
 static bool is_obsolete(const struct store *s, const struct stack *st,
                         const struct stack_content *wanted, unsigned kind, const struct object *o)
 {
-    if (str_map_get(part_labels(kind, o), STACK_RECORD_LABEL) != NULL)
+    if (str_map_get(part_labels(kind, o), LABEL_STACK_RECORD) != NULL)
         return true;
     return !parts_have(&wanted->parts, kind, object_name(kind, o)) &&
            (st->deploy.settings.prunes || has_successor(s, wanted, kind, o));

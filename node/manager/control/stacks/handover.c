@@ -34,7 +34,7 @@ static bool has_host(const struct service_spec *spec, const char *name)
 {
     struct https_host host;
 
-    for (const char *at = str_map_get(&spec->labels, HTTPS_HOSTS_LABEL); next_host(&at, &host);)
+    for (const char *at = str_map_get(&spec->labels, LABEL_HTTPS_HOSTS); next_host(&at, &host);)
         if (strcmp(host.name, name) == 0)
             return true;
     return false;
@@ -47,7 +47,7 @@ static bool collide(const struct service_spec *a, const struct service_spec *b)
     for (size_t i = 0; a->endpoint != NULL && i < a->endpoint->ports.count; i++)
         if (has_port(b->endpoint, &a->endpoint->ports.items[i]))
             return true;
-    for (const char *at = str_map_get(&a->labels, HTTPS_HOSTS_LABEL); next_host(&at, &host);)
+    for (const char *at = str_map_get(&a->labels, LABEL_HTTPS_HOSTS); next_host(&at, &host);)
         if (has_host(b, host.name))
             return true;
     return false;
@@ -104,7 +104,7 @@ static void drop_ports(struct service_spec *spec, const struct endpoint_spec *ta
 /* The label stays, even if it is empty: without it the tasks would leave the proxy's network. */
 static int drop_hosts(struct service_spec *spec, const struct service_spec *taker)
 {
-    const char *at = str_map_get(&spec->labels, HTTPS_HOSTS_LABEL);
+    const char *at = str_map_get(&spec->labels, LABEL_HTTPS_HOSTS);
     struct https_host host;
     struct buf kept;
     int rc;
@@ -118,7 +118,7 @@ static int drop_hosts(struct service_spec *spec, const struct service_spec *take
     buf_put_byte(&kept, '\0');
     rc = buf_error(&kept);
     if (rc == 0)
-        rc = str_map_set(&spec->labels, HTTPS_HOSTS_LABEL, (const char *)kept.ptr);
+        rc = str_map_set(&spec->labels, LABEL_HTTPS_HOSTS, (const char *)kept.ptr);
     buf_deinit(&kept);
     return rc;
 }

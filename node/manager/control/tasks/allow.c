@@ -56,7 +56,7 @@ static void put_rule(const struct allow_rule *r, struct buf *out)
 /* A wrong rule, which only an older manager can have stored, allows nothing. */
 static void put_own_rules(const struct str_map *labels, struct buf *out)
 {
-    const char *at = str_map_get(labels, ALLOW_LABEL);
+    const char *at = str_map_get(labels, LABEL_ALLOW);
     struct errmsg ignored;
     struct allow_rule r;
     int rc;
@@ -70,7 +70,7 @@ static void put_implied_rules(const struct plan *p, const struct service *s, str
 {
     const struct service *check =
         s->canary == NULL ? NULL : plan_get_service(p, &s->canary->check_id);
-    const char *at = str_map_get(&s->spec.labels, HTTPS_HOSTS_LABEL);
+    const char *at = str_map_get(&s->spec.labels, LABEL_HTTPS_HOSTS);
     struct allow_rule r = { .source = HTTPS_PROXY, .is_full_name = true };
     struct https_host host;
     struct errmsg ignored;
@@ -123,16 +123,16 @@ static bool has_label(const struct task *t, const char *key, const char *value)
 
 static bool has_wanted(const struct wanted *w, const struct task *t)
 {
-    return allow_mode_of(&t->labels) == w->mode && has_label(t, ALLOW_LABEL, rules_of(w)) &&
-           has_label(t, ALLOW_ONLY_LABEL, only_of(w, t));
+    return allow_mode_of(&t->labels) == w->mode && has_label(t, LABEL_ALLOW, rules_of(w)) &&
+           has_label(t, LABEL_ALLOW_ONLY, only_of(w, t));
 }
 
 /* The others are a copy of the service's, which may have had as many as fit. */
 static void make_room(struct str_map *labels)
 {
-    str_map_remove(labels, ALLOW_LABEL);
-    str_map_remove(labels, ALLOW_MODE_LABEL);
-    str_map_remove(labels, ALLOW_ONLY_LABEL);
+    str_map_remove(labels, LABEL_ALLOW);
+    str_map_remove(labels, LABEL_ALLOW_MODE);
+    str_map_remove(labels, LABEL_ALLOW_ONLY);
     while (labels->count > OBJECT_LABELS_MAX - TASK_LABELS)
         str_map_remove(labels, labels->items[labels->count - 1].key);
 }
@@ -141,9 +141,9 @@ static void make_room(struct str_map *labels)
 static void set_wanted(struct plan *p, const struct wanted *w, struct task *t)
 {
     make_room(&t->labels);
-    if (str_map_set(&t->labels, ALLOW_MODE_LABEL, allow_mode_text(w->mode)) < 0 ||
-        (rules_of(w) != NULL && str_map_set(&t->labels, ALLOW_LABEL, rules_of(w)) < 0) ||
-        (only_of(w, t) != NULL && str_map_set(&t->labels, ALLOW_ONLY_LABEL, only_of(w, t)) < 0))
+    if (str_map_set(&t->labels, LABEL_ALLOW_MODE, allow_mode_text(w->mode)) < 0 ||
+        (rules_of(w) != NULL && str_map_set(&t->labels, LABEL_ALLOW, rules_of(w)) < 0) ||
+        (only_of(w, t) != NULL && str_map_set(&t->labels, LABEL_ALLOW_ONLY, only_of(w, t)) < 0))
         p->err = -ENOMEM;
 }
 

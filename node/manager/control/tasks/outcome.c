@@ -111,7 +111,7 @@ static bool check_stands_for_monitor(const struct service_spec *spec)
 
     if (c == NULL || (spec->update != NULL && spec->update->monitor != NULL))
         return false;
-    return !str_is_empty(str_map_get(&c->labels, READINESS_CMD_LABEL)) ||
+    return !str_is_empty(str_map_get(&c->labels, LABEL_READINESS_CMD)) ||
            (c->health != NULL && c->health->test.count > 1 &&
             strcmp(str_or_empty(c->health->test.items[0]), "NONE") != 0);
 }

@@ -24,9 +24,9 @@ int periodic_read(const struct service_spec *spec, struct periodic *out, struct 
     if (cron_parse(str_map_get(&spec->labels, LABEL_SCHEDULE), &out->cron, &cause) < 0)
         return errmsg_set(why, ERR_INVALID, "label " LABEL_SCHEDULE ": %s", cause.text);
     if (cron_zone(str_map_get(&spec->labels, LABEL_SCHEDULE)).len > 0) {
-        if (str_map_get(&spec->labels, LABEL_TIME_ZONE) != NULL)
+        if (str_map_get(&spec->labels, LABEL_SCHEDULE_TIMEZONE) != NULL)
             return errmsg_set(why, ERR_INVALID,
-                              "label " LABEL_TIME_ZONE
+                              "label " LABEL_SCHEDULE_TIMEZONE
                               ": the schedule names a zone too; remove one");
         if (time_zone_parse(bytes_slice(&spec->time_zone), &out->zone) < 0)
             return errmsg_set(why, ERR_INVALID,
@@ -34,10 +34,11 @@ int periodic_read(const struct service_spec *spec, struct periodic *out, struct 
                               ": CRON_TZ must be a time zone such as Europe/Berlin, from the "
                               "manager's package tzdata");
     }
-    if (str_map_get(&spec->labels, LABEL_TIME_ZONE) != NULL &&
+    if (str_map_get(&spec->labels, LABEL_SCHEDULE_TIMEZONE) != NULL &&
         time_zone_parse(bytes_slice(&spec->time_zone), &out->zone) < 0)
         return errmsg_set(why, ERR_INVALID,
-                          "label " LABEL_TIME_ZONE ": must be a time zone such as Europe/Berlin, "
+                          "label " LABEL_SCHEDULE_TIMEZONE
+                          ": must be a time zone such as Europe/Berlin, "
                           "from the manager's package tzdata");
     return 0;
 }

@@ -21,7 +21,7 @@ int autoscale_read(const struct service_spec *spec, struct autoscale_rule *out, 
         .max = (uint64_t)label_number(labels, LABEL_AUTOSCALE_MAX),
         .target[LOAD_CPU] = label_amount(labels, LABEL_AUTOSCALE_CPU),
         .target[LOAD_REQUESTS] = label_amount(labels, LABEL_AUTOSCALE_REQUESTS),
-        .down_delay = (mono_ns)label_number(labels, LABEL_AUTOSCALE_DELAY),
+        .down_delay = (mono_ns)label_number(labels, LABEL_AUTOSCALE_DOWN_DELAY),
         .warm_up = (mono_ns)label_number(labels, LABEL_AUTOSCALE_WARM_UP),
     };
     if (labels_check_values(labels, LABEL_ON_SERVICE, LABEL_AUTOSCALE, why) < 0)

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Moves of volumes against plain rsync between the same two hosts, and the freeze of a task with two volumes.
-# MEGABYTES and FILES set the sizes. With the argument `mirror` or `postgres`, it runs that script instead.
+# Moves of volumes against plain rsync between the same two hosts, the freeze of a task with two volumes, and a restore.
+# MEGABYTES and FILES set the sizes. With the argument `mirror`, `postgres` or `restore`, it runs that script instead.
 set -eu
 cd "$(dirname "$0")"
 [ $# = 0 ] || exec "./$1.sh"
@@ -106,3 +106,6 @@ for _ in 1 2 3 4 5; do
 done
 say "two volumes of $MEGABYTES MB with 10 MB changing in each (freeze under 2 s): freezes$freezes s;" \
     "peak memory $(peak_kb 1) / $(peak_kb 2) kB"
+
+expect_exit 0 shoal 1 service rm pair
+./restore.sh

@@ -12,6 +12,16 @@ standby() { expect_success 'has a standby copy on h1' shoal 1 volume standby --e
 
 is_frozen() { shoal 2 ps -a | grep -qi paused; }
 
+look_at() { # VOLUME HOST MOUNT_OPTION
+    expect_match_within 30 "^$1 +h$2 +local" shoal 1 volume ls --cluster
+    expect_exit 0 shoal 1 service create --name look --constraint "node.hostname==h$2" --stop-signal KILL \
+        --mount "source=$1,target=/old,$3" web:1 sleep 1h
+}
+stop_looking() { # HOST
+    expect_exit 0 shoal 1 service rm look
+    expect_within 30 prints_no 'look\.1' shoal "$1" ps -a
+}
+
 rsync_holds_if "ls $WORK/2/run/frozen 2>/dev/null | grep -q ."
 cluster_up 2
 make_image
@@ -89,6 +99,30 @@ expect_match_within 30 '^data.diverged-' shoal 2 volume ls
 expect_match_within 60 'was taken' shoal 1 volume status data
 expect_prints later cat "$(volumes_of 2)"/data.diverged-*/_data/rows
 expect_prints new cat "$(volumes_of 2)"/.copies/*/copy-*/rows
+
+say "-- the diverged copy is read through another node, and not adopted meanwhile"
+diverged=$(basename "$(volumes_of 2)"/data.diverged-*)
+look_at "$diverged" 2 readonly
+expect_prints later shoal 1 exec look.1 cat /old/rows
+expect_error 'Read-only' shoal 1 exec look.1 sh -c 'echo >/old/rows'
+expect_error 'service look uses it on h2' shoal 1 volume adopt "$diverged"
+stop_looking 2
+
+say "-- it becomes the current one"
+expect_success 'volume data is on h2' shoal 1 volume adopt "$diverged"
+expect_match_within 60 '^later$' shoal 1 exec db.1 cat /data/rows
+
+say "-- the way back, after a writable mount has claimed the replaced data"
+expect_match_within 30 '^data.diverged-.* h1' shoal 1 volume ls --cluster
+diverged=$(basename "$(volumes_of 1)"/data.diverged-*)
+look_at "$diverged" 1 readonly=false
+stop_looking 1
+expect_error "shoal volume unbind $diverged" shoal 1 volume adopt "$diverged"
+expect_exit 0 shoal 1 volume unbind "$diverged"
+expect_success 'volume data is on h1' shoal 1 volume adopt "$diverged"
+expect_match_within 60 '^new$' shoal 1 exec db.1 cat /data/rows
+expect_exit 0 shoal 2 volume rm "$(basename "$(volumes_of 2)"/data.copied-*)"
+expect_match_within 60 'has a standby copy on h2' shoal 1 volume standby --every 1h data h2
 
 say "-- new managers, which know nothing of the copy, do not cost it"
 expect_success 'keeps copies of volumes: data;' shoal 2 leave --force

@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "node/manager/control/copies/impl.h"
 #include "node/manager/control/volumes/claim.h"
+#include "node/shared/object/deletion.h"
 
 #define ERROR_KEPT_NS (15 * (int64_t)NS_PER_S) /* for the command to read it from the claim */
 
@@ -32,11 +33,36 @@ static const struct node *find_keeper(const struct plan *p, const char *source,
         }
         found = n;
     }
-    if (found == NULL)
+    if (found == NULL && claim != NULL && !id_is_none(&claim->node_id) &&
+        kept_name_of(source).how != KEPT_NOT)
+        errmsg_set(why, 0,
+                   "it is claimed on %s; remove the services that write to it, and run `shoal "
+                   "volume unbind %s`",
+                   claim->node_name, source);
+    else if (found == NULL)
         errmsg_set(why, 0,
                    "no node that is up has it without a claim; `shoal volume ls --cluster` lists "
                    "all volumes");
     return found;
+}
+
+/* The node would refuse too, but only after the tasks of the claim have stopped. */
+static int check_unused(struct plan *p, const char *source, const struct node *n,
+                        struct errmsg *why)
+{
+    struct store_iter it;
+
+    STORE_EACH_OF_NODE (&it, p->store, &n->id, t) {
+        const struct wanted_volumes mounted = volumes_of_task(p, t);
+
+        if (task_is_live(t) && !task_state_is_terminal(t->status.state) &&
+            store_service(p->store, &t->service_id) != NULL &&
+            wanted_find(&mounted, source) != NULL)
+            return errmsg_set(why, ERR_CONFLICT,
+                              "service %s uses it on %s; remove that service or scale it to 0",
+                              t->service_name, node_name(n));
+    }
+    return 0;
 }
 
 static int check_adoption(struct plan *p, const char *name, const struct node *n,
@@ -71,7 +97,7 @@ int adopt_request(struct plan *p, const char *source, const struct node *on, con
     const struct volume *seen = volume_named(p, name);
     struct volume *v;
 
-    if (n == NULL || check_adoption(p, name, n, why) < 0)
+    if (n == NULL || check_adoption(p, name, n, why) < 0 || check_unused(p, source, n, why) < 0)
         return ERR_CONFLICT;
     v = seen == NULL ? volume_create(p, name, n) : plan_edit_volume(p, &seen->id);
     if (v == NULL)

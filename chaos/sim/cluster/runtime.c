@@ -150,7 +150,7 @@ static bool is_bad(const struct agent_driver *agent, const struct task_container
     struct id id;
 
     if (c->secrets.count > 0 && id_parse(slice_of_str(c->secrets.items[0].secret_id), &id) == 0)
-        secret = agent_driver_secret(agent, &id);
+        secret = object_secret(agent_driver_data(agent, OBJECT_SECRET, id.text));
     return strncmp(c->image, "bad", 3) == 0 ||
            (secret != NULL && slice_equal(bytes_slice(&secret->spec.data), slice_of_str("bad"))) ||
            (c->command.count > 0 && strcmp(c->command.items[c->command.count - 1], "false") == 0);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/text/parse.h"
+#include "base/time/time_text.h"
 #include "node/client/cli/client/operation_wait.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/output/printable.h"
@@ -39,6 +40,16 @@ static const struct option_def backup_options[] = {
     KEEP_OPTION("keep-daily", "keep the last backup of each of N days"),
     KEEP_OPTION("keep-weekly", "keep the last backup of each of N weeks"),
     KEEP_OPTION("keep-monthly", "keep the last backup of each of N months"),
+    { .name = "trial-schedule",
+      .placeholder = "CRON",
+      .help = "times at which the newest backup is restored on another node, and the service "
+              "started on it" },
+    { .name = "trial-cmd",
+      .placeholder = "COMMAND",
+      .help = "shell command that must succeed there (default: the health check)" },
+    { .name = "trial-timeout",
+      .placeholder = "TIME",
+      .help = "time after the start within which it must succeed (default: 10m)" },
     { .name = "off",
       .kind = OPTION_FLAG,
       .help = "forget the settings and cancel what runs; the repository stays" },
@@ -58,25 +69,46 @@ static const struct option_def restore_options[] = {
     { .name = "node", .placeholder = "NODE", .help = "node that gets the volume" },
     { .name = "replace",
       .kind = OPTION_FLAG,
-      .help = "restore although the volume has data, which is kept under another name" },
+      .help = "restore although the volume has data, which is kept under another name for a day" },
+    { .name = "as",
+      .placeholder = "NAME",
+      .help = "restore into this new volume, and leave the original and its tasks alone" },
     OPTIONS_END,
 };
+
+/* Both return NULL for an invalid text. */
+static json_t *read_count(const char *text)
+{
+    return text[0] == '\0' || text[strspn(text, "0123456789")] != '\0'
+               ? NULL
+               : json_integer((json_int_t)leading_uint(text));
+}
+
+static json_t *read_time(const char *text)
+{
+    int64_t ns;
+
+    return duration_parse(slice_of_str(text), &ns) < 0 || ns <= 0 ? NULL : json_integer(ns);
+}
 
 /* Those of repository_options come first. */
 static const struct {
     const char *option, *field;
-    bool is_count;
+    json_t *(*read)(const char *text);
 } settings[] = {
-    { "repository", "Repository", false },
-    { "password-secret", "PasswordSecret", false },
-    { "credentials-secret", "CredentialsSecret", false },
-    { "host-key", "HostKey", false },
-    { "schedule", "Schedule", false },
-    { "hook", "Hook", false },
-    { "keep-last", "KeepLast", true },
-    { "keep-daily", "KeepDaily", true },
-    { "keep-weekly", "KeepWeekly", true },
-    { "keep-monthly", "KeepMonthly", true },
+    { "repository", "Repository", json_string },
+    { "password-secret", "PasswordSecret", json_string },
+    { "credentials-secret", "CredentialsSecret", json_string },
+    { "host-key", "HostKey", json_string },
+    { "schedule", "Schedule", json_string },
+    { "hook", "Hook", json_string },
+    { "keep-last", "KeepLast", read_count },
+    { "keep-daily", "KeepDaily", read_count },
+    { "keep-weekly", "KeepWeekly", read_count },
+    { "keep-monthly", "KeepMonthly", read_count },
+    { "trial-schedule", "TrialSchedule", json_string },
+    { "trial-cmd", "TrialCommand", json_string },
+    { "trial-timeout", "TrialTimeout", read_time },
 };
 #define REPOSITORY_SETTINGS 4
 
@@ -90,11 +122,7 @@ static bool add_settings(const struct invocation *in, size_t count, json_t *body
 
         if (text == NULL)
             continue;
-        if ((settings[i].is_count &&
-             (text[0] == '\0' || text[strspn(text, "0123456789")] != '\0')) ||
-            json_object_set_new(all, settings[i].field,
-                                settings[i].is_count ? json_integer((json_int_t)leading_uint(text))
-                                                     : json_string(text)) < 0) {
+        if (json_object_set_new(all, settings[i].field, settings[i].read(text)) < 0) {
             (void)fprintf(stderr, "shoal: --%s: invalid value\n", settings[i].option);
             return false;
         }
@@ -134,15 +162,47 @@ static int run_backup(struct invocation *in)
     return result != EXIT_OK || is_off ? result : await_job(in, "backup", begun);
 }
 
+static void add_trial(struct listing *t, const json_t *trial, const char *backup)
+{
+    char age[64];
+
+    if (text_is(trial, "Backup", backup) && text_at(trial, "Error")[0] != '\0')
+        listing_addf(t, "failed, %s", ago(text_at(trial, "EndedAt"), age, sizeof(age)));
+    else if (text_is(trial, "PassedBackup", backup))
+        listing_addf(t, "restored and started, %s",
+                     ago(text_at(trial, "PassedAt"), age, sizeof(age)));
+    else
+        listing_add(t, "");
+}
+
+static int print_backups(struct invocation *in, const json_t *v)
+{
+    const json_t *trial = at(v, "Backup.Trial");
+    bool has_trials = at(trial, "EndedAt") != NULL;
+    const char *const titles[] = { "ID", "TIME", "AGE", has_trials ? "TRIAL" : NULL, NULL };
+    struct listing t;
+    char age[64];
+
+    if (text_at(trial, "Error")[0] != '\0')
+        printable_printf(stderr, "shoal: the last trial restore failed: %s\n",
+                         text_at(trial, "Error"));
+    listing_init(&t, titles);
+    EACH_ITEM (s, at(v, "Backup.Snapshots")) {
+        listing_addf(&t, "%.8s", text_at(s.value, "ID"));
+        listing_addf(&t, "%.19sZ", text_at(s.value, "Time"));
+        listing_add(&t, ago(text_at(s.value, "Time"), age, sizeof(age)));
+        if (has_trials)
+            add_trial(&t, trial, text_at(s.value, "Time"));
+    }
+    return print_listing(in, &t);
+}
+
 static int run_backups(struct invocation *in)
 {
-    static const char *const titles[] = { "ID", "TIME", "AGE", NULL };
     json_auto_t *body = json_pack("{s:s}", "Node", args_text(&in->args, "node", ""));
     json_auto_t *begun = NULL, *v = NULL;
     int result = begin(in, "backups", REPOSITORY_SETTINGS, body, &begun);
     const char *name = in->args.positional[0], *id = text_at(begun, "ID");
-    struct listing t;
-    char age[64];
 
     if (result != EXIT_OK)
         return result;
@@ -159,22 +219,20 @@ static int run_backups(struct invocation *in)
     if (id[0] == '\0')
         (void)fputs("shoal: a backup or restore is in progress; this list is from before\n",
                     stderr);
-    listing_init(&t, titles);
-    EACH_ITEM (s, at(v, "Backup.Snapshots")) {
-        listing_addf(&t, "%.8s", text_at(s.value, "ID"));
-        listing_addf(&t, "%.19sZ", text_at(s.value, "Time"));
-        listing_add(&t, ago(text_at(s.value, "Time"), age, sizeof(age)));
-    }
-    return print_listing(in, &t);
+    return print_backups(in, v);
 }
 
 static int run_restore(struct invocation *in)
 {
-    json_auto_t *body = json_pack("{s:s,s:s,s:b}", "Node", args_text(&in->args, "node", ""),
-                                  "Snapshot", in->args.count > 1 ? in->args.positional[1] : "",
-                                  "Replace", args_flag(&in->args, "replace"));
+    const char *as = args_text(&in->args, "as", NULL);
+    json_auto_t *body =
+        json_pack("{s:s*,s:b,s:s,s:s,s:b}", "As", as, "ExpireReplaced",
+                  args_flag(&in->args, "replace"), "Node", args_text(&in->args, "node", ""),
+                  "Snapshot", in->args.count > 1 ? in->args.positional[1] : "", "Replace",
+                  args_flag(&in->args, "replace"));
     json_auto_t *begun = NULL;
-    int result = begin(in, "restore", REPOSITORY_SETTINGS, body, &begun);
+    int result =
+        begin(in, as != NULL ? "restore-as" : "restore", REPOSITORY_SETTINGS, body, &begun);
 
     return result != EXIT_OK ? result : await_job(in, "restore", begun);
 }

@@ -173,6 +173,7 @@ void handle_volume_adopt(struct request *r);
 void handle_volume_backup(struct request *r);
 void handle_volume_backups(struct request *r);
 void handle_volume_restore(struct request *r);
+void handle_volume_restore_as(struct request *r);
 void handle_cluster_volume_inspect(struct request *r);
 void handle_volume_list(struct request *r);
 void handle_volume_create(struct request *r);

@@ -130,11 +130,11 @@ static void report_answers(const struct member *m)
         m->cfg.on_answers(m->cfg.ctx);
 }
 
-static const struct secret *find_secret(void *ctx, const struct id *id)
+static const struct object *find_data(void *ctx, unsigned kind, const char *id)
 {
     const struct member *m = ctx;
 
-    return m->agent == NULL ? NULL : agent_driver_secret(m->agent, id);
+    return m->agent == NULL ? NULL : agent_driver_data(m->agent, kind, id);
 }
 
 void member_set_history(struct member *m, const struct history *history)
@@ -449,7 +449,9 @@ int member_activate(struct member *m)
                                               .min_free = m->cfg.options->disk,
                                               .ctx = m,
                                               .images = m->images,
-                                              .secret = find_secret,
+                                              .node_id = m->identity.cert.node,
+                                              .description = &m->description,
+                                              .find_data = find_data,
                                               .send = traffic_send },
                      &m->peer_server.copier);
     if (rc < 0)

@@ -236,7 +236,8 @@ static void note_operation(const struct step *s, const struct operation *op)
     e.mark = (int64_t)(hash_bytes(&(struct hash_seed){ 0 }, slice_of_str(op->id)) >> 1) ^
              op->ended_at ^ op->state;
     if (op->state == OUTCOME_IN_PROGRESS || op->kind == OPERATION_STANDBY ||
-        op->kind == OPERATION_MIRROR || op->kind == OPERATION_KEY_ROTATION || !is_news(s, &e))
+        op->kind == OPERATION_MIRROR || op->kind == OPERATION_TRIAL ||
+        op->kind == OPERATION_KEY_ROTATION || !is_news(s, &e))
         return;
     e.is_told =
         has_failed && find_problem(s,

@@ -92,6 +92,7 @@ static const struct {
     [CAPABILITY_FLOATING] = { .name = "floating-addresses" },
     [CAPABILITY_MIRRORS] = { .name = "mirrors", .is_needed = uses_mirrors },
     [CAPABILITY_PRIMARY] = { .name = "primary" },
+    [CAPABILITY_PROTECTION] = { .name = "protection" },
     [CAPABILITY_PREPULL] = { .name = "fetch-ahead" },
 };
 

@@ -53,6 +53,9 @@ enum capability {
     CAPABILITY_FLOATING, /* floating.h */
     CAPABILITY_PRIMARY,  /* it runs primary checks, and routes by their results */
 
+    /* Since 0.9.0 */
+    CAPABILITY_PROTECTION, /* backups and copies by labels, trials, restores under another name */
+
     CAPABILITY_COUNT
 };
 

@@ -61,6 +61,9 @@ static const char *refusal_of_volume(const struct deletion *d)
         return "a service mounts it";
     if (need.has_mirror || need.has_standby || need.has_backups)
         return "it is protected";
+    if (need.is_superseded && d->cause == DELETION_PRUNED &&
+        kept_name_of(d->volume).how == KEPT_DIVERGED)
+        return "it is the way back from a restore";
     return need.may_be_last || (needs_newer && !need.is_superseded)
                ? "it may be the last copy of its data"
                : NULL;

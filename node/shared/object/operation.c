@@ -271,12 +271,31 @@ static int describe_backup(struct operation *op, const struct volume *v)
     return operation_say(op, OUTCOME_DONE, "volume %s is backed up as of %s", v->name, time);
 }
 
+static int describe_copy(struct operation *op, const struct volume *v)
+{
+    const struct restored_copy *copy = &v->backup.restored_as;
+    char time[TIME_TEXT_MAX] = "";
+
+    if (copy->backup != 0)
+        time_format(copy->backup, time);
+    return operation_say(op, OUTCOME_DONE, "volume %s is restored as %s on %s%s%s", v->name,
+                         copy->name, copy->node_name, copy->backup == 0 ? "" : ", as of ", time);
+}
+
 static int describe_restore(struct operation *op, const struct volume *v)
 {
     char time[TIME_TEXT_MAX];
 
+    if (!str_is_empty(v->backup.restored_as.name))
+        return describe_copy(op, v);
     time_format(v->backup.restored_from, time);
     if (add_detail(op, "any data that it had is kept as volume %s.diverged-*", v->name) < 0)
+        return -ENOMEM;
+    if (!id_is_none(&v->backup.expiring) &&
+        add_detail(op,
+                   "it is removed after a day; until then `shoal volume adopt "
+                   "%.200s.diverged-%.8s` goes back to it",
+                   v->name, v->backup.expiring.text) < 0)
         return -ENOMEM;
     if (!str_is_empty(v->backup.restored_with) &&
         add_detail(op, "these volumes are restored to the same moment: %s",
@@ -318,7 +337,7 @@ int operation_of_backup(struct operation *op, const struct volume *v)
     const struct volume_backup *b = &v->backup;
     bool is_restore = op->kind == OPERATION_RESTORE, is_known = asks_for(op, &b->last_job);
 
-    if (b->job != NULL && asks_for(op, &b->job->id) &&
+    if (b->job != NULL && !volume_is_tried(v) && asks_for(op, &b->job->id) &&
         (!str_is_empty(op->instance) ||
          (is_restore ? b->job->step >= BACKUP_FETCHING : b->job->step == BACKUP_SAVING)))
         return operation_rename(op, op->target, b->job->id.text) < 0 ||
@@ -339,6 +358,24 @@ int operation_of_backup(struct operation *op, const struct volume *v)
     return b->good_at != 0
                ? describe_backup(op, v)
                : operation_say(op, OUTCOME_DONE, "the backups of volume %s are listed", v->name);
+}
+
+int operation_of_trial(struct operation *op, const struct volume *v)
+{
+    const struct trial_record *t = &v->backup.trial;
+
+    if (volume_is_tried(v))
+        return proceed(op, "trying");
+    if (!volume_has_trials(v) || v->backup.good_at == 0)
+        return 0;
+    if (t->next_at == 0 || t->ended_at == 0)
+        return proceed(op, "due");
+    op->ended_at = t->ended_at;
+    return str_is_empty(t->error)
+               ? operation_say(op, OUTCOME_DONE, "a backup of volume %s was restored and started",
+                               v->name)
+               : operation_say(op, OUTCOME_FAILED, "the trial restore of volume %s failed: %s",
+                               v->name, t->error);
 }
 
 /* --- Upgrades and reboots */

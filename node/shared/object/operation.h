@@ -11,7 +11,7 @@
  *   deploy                      stack                  its revision
  *   move, failover              volume                 "ID" in the answer to the request
  *   backup, restore             volume                 the same; a listing of backups is a "backup"
- *   standby, mirror             volume                 none
+ *   standby, mirror, trial      volume                 none
  *   drain                       node, name or id       none
  *   upgrade, reboot             "cluster"              "Run" in the answer to the request
  *   address                     "cluster"              the name of a floating address
@@ -46,7 +46,8 @@
     E(OPERATION_CA_ROTATION, 11, "ca-rotation")                        \
     E(OPERATION_KEY_ROTATION, 12, "key-rotation") /* the gossip key */ \
     E(OPERATION_MIRROR, 13, "mirror")                                  \
-    E(OPERATION_ADDRESS, 14, "address")
+    E(OPERATION_ADDRESS, 14, "address")                                \
+    E(OPERATION_TRIAL, 15, "trial")
 FIELDS_ENUM(operation_kind, OPERATION_KIND_LIST);
 
 /* `message` is a line for people: the progress, the result, or the cause of a failure. That of an update
@@ -107,6 +108,7 @@ NODISCARD int operation_of_deploy(struct operation *op, const struct stack *st);
 NODISCARD int operation_of_move(struct operation *op, const struct volume *v);
 NODISCARD int operation_of_mirror(struct operation *op, const struct volume *v);
 NODISCARD int operation_of_standby(struct operation *op, const struct volume *v);
+NODISCARD int operation_of_trial(struct operation *op, const struct volume *v);
 NODISCARD int operation_of_backup(struct operation *op, const struct volume *v);
 
 /* An upgrade or a reboot, from GET /maintenance. */

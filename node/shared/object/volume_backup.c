@@ -12,6 +12,9 @@ FIELDS_ENUM_DEFINE(backup_step, BACKUP_STEP_LIST);
 FIELDS_DEFINE(volume_set, VOLUME_SET_FIELDS);
 FIELDS_DEFINE(backup_settings, BACKUP_SETTINGS_FIELDS);
 FIELDS_DEFINE(backup_snapshot, BACKUP_SNAPSHOT_FIELDS);
+FIELDS_DEFINE(trial_task, TRIAL_TASK_FIELDS);
+FIELDS_DEFINE(trial_record, TRIAL_RECORD_FIELDS);
+FIELDS_DEFINE(restored_copy, RESTORED_COPY_FIELDS);
 FIELDS_DEFINE(backup_command, BACKUP_COMMAND_FIELDS);
 FIELDS_DEFINE(backup_job, BACKUP_JOB_FIELDS);
 FIELDS_DEFINE(volume_backup, VOLUME_BACKUP_FIELDS);
@@ -26,6 +29,11 @@ static const char *after(const char *text, const char *prefix)
 static const struct {
     const char *mark, *outline;
 } causes[] = {
+    { "the service exited on", "the service exited on the restored data" },
+    { "the check did not pass on", "the check did not pass on the restored data" },
+    { "the service has no health check",
+      "the service has no health check, and trials have no command" },
+    { "the service cannot be started", "the service cannot be started" },
     { "old ones were not removed", "it is saved, but old ones were not removed" },
     { "the hook ", "the hook has failed" },
     { "earlier backups are not found", "its earlier backups are not found" },

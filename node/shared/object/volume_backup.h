@@ -5,10 +5,13 @@
 #ifndef NODE_SHARED_OBJECT_VOLUME_BACKUP_H
 #define NODE_SHARED_OBJECT_VOLUME_BACKUP_H
 
-#include "node/shared/object/common.h"
+#include "node/shared/object/task_spec.h"
 
 #define BACKUP_SNAPSHOTS_MAX 256 /* the newest are listed */
 #define BACKUP_ERROR_MAX     1024
+
+#define TRIAL_TIMEOUT_NS     (600 * (int64_t)NS_PER_S) /* by default */
+#define TRIAL_TIMEOUT_NS_MAX (86400 * (int64_t)NS_PER_S)
 
 /* One refresh, backup or restore of several volumes: docs/decisions/volume-sets.md. Zeros: of one volume. */
 #define VOLUME_SET_FIELDS(X, S)          \
@@ -28,7 +31,10 @@ FIELDS_STRUCT(volume_set, VOLUME_SET_FIELDS);
     X(S, 7, U32, RANGE(0, 100000), keep_last, "KeepLast", OPTIONAL)           \
     X(S, 8, U32, RANGE(0, 100000), keep_daily, "KeepDaily", OPTIONAL)         \
     X(S, 9, U32, RANGE(0, 100000), keep_weekly, "KeepWeekly", OPTIONAL)       \
-    X(S, 10, U32, RANGE(0, 100000), keep_monthly, "KeepMonthly", OPTIONAL)
+    X(S, 10, U32, RANGE(0, 100000), keep_monthly, "KeepMonthly", OPTIONAL)    \
+    X(S, 11, STR, LEN(256), trial, "TrialSchedule", OPTIONAL)                 \
+    X(S, 12, STR, LEN(4096), trial_cmd, "TrialCommand", SENSITIVE(OPTIONAL))  \
+    X(S, 13, DURATION, RANGE(0, TRIAL_TIMEOUT_NS_MAX), trial_timeout, "TrialTimeout", OPTIONAL)
 FIELDS_STRUCT(backup_settings, BACKUP_SETTINGS_FIELDS);
 
 /* The names in JSON are also restic's, but for their case. */
@@ -37,22 +43,38 @@ FIELDS_STRUCT(backup_settings, BACKUP_SETTINGS_FIELDS);
     X(S, 2, TIME, ANY, time, "Time", ALWAYS)
 FIELDS_STRUCT(backup_snapshot, BACKUP_SNAPSHOT_FIELDS);
 
-#define BACKUP_COMMAND_FIELDS(X, S)                                                     \
-    X(S, 1, STRUCT, backup_settings, settings, NULL, REQUIRED)                          \
-    X(S, 2, ID, ANY, password_id, NULL, REQUIRED)                                       \
-    X(S, 3, ID, ANY, credentials_id, NULL, OPTIONAL)                                    \
-    X(S, 4, STR, LEN(64), snapshot, NULL, OPTIONAL) /* to restore; "": the newest */    \
-    X(S, 5, ID, ANY, cluster_id, NULL, OPTIONAL)                                        \
-    X(S, 6, BOOL, ANY, must_exist, NULL, OPTIONAL)   /* the node makes no repository */ \
-    X(S, 7, BOOL, ANY, is_companion, NULL, OPTIONAL) /* asked for another volume of its set */
+/* The task that a trial imitates. */
+#define TRIAL_TASK_FIELDS(X, S)                                                             \
+    X(S, 1, STRUCT, task_spec, spec, NULL, REQUIRED)                                        \
+    X(S, 2, ID, ANY, service_id, NULL, REQUIRED)                                            \
+    X(S, 3, STR, LEN(OBJECT_NAME_LEN_MAX), service_name, NULL, OPTIONAL)                    \
+    X(S, 4, MAP_STR, COUNT(OBJECT_LABELS_MAX), labels, NULL, OPTIONAL) /* of the service */ \
+    X(S, 5, U64, ANY, slot, NULL, OPTIONAL)
+FIELDS_STRUCT(trial_task, TRIAL_TASK_FIELDS);
+
+/* Tags from 8, and the settings of trials, go only to a node with CAPABILITY_PROTECTION. */
+#define BACKUP_COMMAND_FIELDS(X, S)                                                              \
+    X(S, 1, STRUCT, backup_settings, settings, NULL, REQUIRED)                                   \
+    X(S, 2, ID, ANY, password_id, NULL, REQUIRED)                                                \
+    X(S, 3, ID, ANY, credentials_id, NULL, OPTIONAL)                                             \
+    X(S, 4, STR, LEN(64), snapshot, NULL, OPTIONAL) /* to restore; "": the newest */             \
+    X(S, 5, ID, ANY, cluster_id, NULL, OPTIONAL)                                                 \
+    X(S, 6, BOOL, ANY, must_exist, NULL, OPTIONAL)   /* the node makes no repository */          \
+    X(S, 7, BOOL, ANY, is_companion, NULL, OPTIONAL) /* asked for another volume of its set */   \
+    X(S, 8, OPT, trial_task, trial, NULL, OPTIONAL)  /* run it on what is fetched */             \
+    X(S, 9, TIME, ANY, proven, NULL, OPTIONAL)   /* the retention spares the snapshot of then */ \
+    X(S, 10, STR, LEN(253), as, NULL, OPTIONAL)  /* the volume to make of what is fetched */     \
+    X(S, 11, BOOL, ANY, expires, NULL, OPTIONAL) /* the data that it replaces, after a day */
 FIELDS_STRUCT(backup_command, BACKUP_COMMAND_FIELDS);
 
-#define BACKUP_STEP_LIST(E)                                                    \
-    E(BACKUP_SAVING, 0, "saving")                                              \
-    E(BACKUP_LISTING, 1, "listing")                                            \
-    E(BACKUP_FETCHING, 2, "fetching") /* this and the rest are of a restore */ \
-    E(BACKUP_STOPPING, 3, "stopping")                                          \
-    E(BACKUP_INSTALLING, 4, "installing")
+#define BACKUP_STEP_LIST(E)                                                           \
+    E(BACKUP_SAVING, 0, "saving")                                                     \
+    E(BACKUP_LISTING, 1, "listing")                                                   \
+    E(BACKUP_FETCHING, 2, "fetching") /* this and the next two: a restore in place */ \
+    E(BACKUP_STOPPING, 3, "stopping")                                                 \
+    E(BACKUP_INSTALLING, 4, "installing")                                             \
+    E(BACKUP_COPYING, 5, "copying") /* into another volume */                         \
+    E(BACKUP_TRYING, 6, "trying")
 FIELDS_ENUM(backup_step, BACKUP_STEP_LIST);
 
 #define BACKUP_JOB_FIELDS(X, S)                                                            \
@@ -69,6 +91,25 @@ FIELDS_ENUM(backup_step, BACKUP_STEP_LIST);
     X(S, 15, STR, LEN(BACKUP_ERROR_MAX), obstacle, NULL, OPTIONAL) /* to installing */
 FIELDS_STRUCT(backup_job, BACKUP_JOB_FIELDS);
 
+/* The last trial, and the last one that has passed. A backup is named by its time. */
+#define TRIAL_RECORD_FIELDS(X, S)                                                          \
+    X(S, 1, TIME, ANY, ended_at, "EndedAt", OPTIONAL)                                      \
+    X(S, 2, TIME, ANY, backup, "Backup", OPTIONAL) /* 0: it failed before it chose one */  \
+    X(S, 3, ID, ANY, node_id, "NodeID", OPTIONAL)                                          \
+    X(S, 4, STR, LEN(BACKUP_ERROR_MAX), error, "Error", OPTIONAL)                          \
+    X(S, 5, TIME, ANY, passed_at, "PassedAt", OPTIONAL)                                    \
+    X(S, 6, TIME, ANY, proven, "PassedBackup", OPTIONAL)                                   \
+    X(S, 7, TIME, ANY, next_at, "NextAt", OPTIONAL)  /* 0: as soon as there is a backup */ \
+    X(S, 8, U32, ANY, interruptions, NULL, OPTIONAL) /* in a row */
+FIELDS_STRUCT(trial_record, TRIAL_RECORD_FIELDS);
+
+/* The last restore under another name. */
+#define RESTORED_COPY_FIELDS(X, S)                                                           \
+    X(S, 1, STR, LEN(253), name, "Name", OPTIONAL) /* "": a restore in place has followed */ \
+    X(S, 2, STR, LEN(256), node_name, "Node", OPTIONAL)                                      \
+    X(S, 3, TIME, ANY, backup, "Backup", OPTIONAL) /* 0: not known */
+FIELDS_STRUCT(restored_copy, RESTORED_COPY_FIELDS);
+
 #define VOLUME_BACKUP_FIELDS(X, S)                                                                 \
     X(S, 1, OPT, backup_settings, settings, "Settings", OPTIONAL)                                  \
     X(S, 2, OPT, backup_job, job, "Job", OPTIONAL)                                                 \
@@ -83,7 +124,10 @@ FIELDS_STRUCT(backup_job, BACKUP_JOB_FIELDS);
     X(S, 11, BOOL, ANY, was_missing, NULL, OPTIONAL) /* since a user's last backup or restore */   \
     X(S, 12, TIME, ANY, drop_at, NULL, OPTIONAL)     /* of a claim that was made only for a job */ \
     X(S, 13, ID, ANY, last_restore, NULL, OPTIONAL)  /* it is `last_job`, or has succeeded */      \
-    X(S, 14, STR, LEN(BACKUP_ERROR_MAX), restored_with, "RestoredWith", OPTIONAL) /* names */
+    X(S, 14, STR, LEN(BACKUP_ERROR_MAX), restored_with, "RestoredWith", OPTIONAL) /* names */      \
+    X(S, 15, STRUCT, trial_record, trial, "Trial", OPTIONAL)                                       \
+    X(S, 16, STRUCT, restored_copy, restored_as, "RestoredAs", OPTIONAL)                           \
+    X(S, 17, ID, ANY, expiring, NULL, OPTIONAL) /* the restore whose replaced data may go */
 FIELDS_STRUCT(volume_backup, VOLUME_BACKUP_FIELDS);
 
 /* The body of the API's requests. */
@@ -92,7 +136,9 @@ FIELDS_STRUCT(volume_backup, VOLUME_BACKUP_FIELDS);
     X(S, 2, STR, LEN(256), node, "Node", OPTIONAL)                \
     X(S, 3, STR, LEN(64), snapshot, "Snapshot", OPTIONAL)         \
     X(S, 4, BOOL, ANY, replaces, "Replace", OPTIONAL)             \
-    X(S, 5, BOOL, ANY, is_off, "Off", OPTIONAL)
+    X(S, 5, BOOL, ANY, is_off, "Off", OPTIONAL)                   \
+    X(S, 6, STR, LEN(253), as, "As", OPTIONAL)                    \
+    X(S, 7, BOOL, ANY, expires, "ExpireReplaced", OPTIONAL)
 FIELDS_STRUCT(backup_request, BACKUP_REQUEST_FIELDS);
 
 /* What every role may see of `error` or `last_job_error`: the node, and the cause in fixed words. A node's

@@ -56,7 +56,8 @@ static void visit_job(const struct visit *at, struct backup_job *job)
     static const enum copy_action actions[] = {
         [BACKUP_SAVING] = COPY_SAVE,        [BACKUP_LISTING] = COPY_LIST,
         [BACKUP_FETCHING] = COPY_FETCH,     [BACKUP_STOPPING] = COPY_KEEP,
-        [BACKUP_INSTALLING] = COPY_INSTALL,
+        [BACKUP_INSTALLING] = COPY_INSTALL, [BACKUP_COPYING] = COPY_FETCH,
+        [BACKUP_TRYING] = COPY_FETCH,
     };
 
     at->each(at->ctx, &job->node_id,
@@ -155,6 +156,7 @@ bool volume_has_standby_copy(const struct volume *v, const struct id *copy_id)
 void volume_keep_leftovers(struct volume *v)
 {
     str_list_clear(&v->ancestors);
+    v->backup.expiring = (struct id){ "" };
     for (size_t i = 0; i < v->leftovers.count; i++) {
         struct volume_leftover *l = &v->leftovers.items[i];
 
@@ -194,7 +196,18 @@ bool volume_is_adopting(const struct volume *v)
 
 bool volume_is_restored(const struct volume *v)
 {
-    return v->backup.job != NULL && v->backup.job->step >= BACKUP_FETCHING;
+    return v->backup.job != NULL && v->backup.job->step >= BACKUP_FETCHING &&
+           v->backup.job->step <= BACKUP_INSTALLING;
+}
+
+bool volume_has_trials(const struct volume *v)
+{
+    return v->backup.settings != NULL && !str_is_empty(v->backup.settings->trial);
+}
+
+bool volume_is_tried(const struct volume *v)
+{
+    return v->backup.job != NULL && v->backup.job->step == BACKUP_TRYING;
 }
 
 bool volume_standby_works(const struct volume *v)
@@ -211,10 +224,9 @@ bool volume_backups_work(const struct volume *v)
 
 bool volume_is_paused(const struct volume *v)
 {
-    const struct backup_job *job = v->backup.job;
-
     /* Without a holder, a task would start empty while the backup is fetched. */
-    if (job != NULL && job->step >= (id_is_none(&v->node_id) ? BACKUP_FETCHING : BACKUP_STOPPING))
+    if (volume_is_restored(v) &&
+        (id_is_none(&v->node_id) || v->backup.job->step >= BACKUP_STOPPING))
         return true;
     if (v->backup.drop_at != 0 && id_is_none(&v->node_id))
         return true; /* it would not look for a node with a copy */

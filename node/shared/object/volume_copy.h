@@ -168,7 +168,9 @@ bool volume_is_unmounted(
 bool volume_swaps(const struct volume *v); /* it moves by exchanging roles with its mirror */
 
 bool volume_is_adopting(const struct volume *v);
-bool volume_is_restored(const struct volume *v); /* right now */
+bool volume_is_restored(const struct volume *v); /* in place, right now */
+bool volume_has_trials(const struct volume *v);  /* by its settings */
+bool volume_is_tried(const struct volume *v);    /* its job is a trial */
 
 /* There is a mirror that can take over, or a complete standby copy or a good backup whose last attempt has
  * not failed. All accept NULL. */

@@ -17,6 +17,7 @@
 #include "node/shared/object/capability.h"
 #include "node/shared/object/work.h"
 #include "node/worker/agent/agent_driver_impl.h"
+#include "node/worker/agent/data.h"
 
 static void wake(struct agent_driver *d)
 {
@@ -284,14 +285,9 @@ const struct task *agent_driver_task(const struct agent_driver *d, const char *t
     return row == NULL ? NULL : row->task;
 }
 
-const struct secret *agent_driver_secret(const struct agent_driver *d, const struct id *secret)
+const struct object *agent_driver_data(const struct agent_driver *d, unsigned kind, const char *id)
 {
-    const struct assigned *row;
-    char key[64];
-
-    (void)snprintf(key, sizeof(key), "secret/%s", secret->text);
-    row = agent_row(d->agent, key);
-    return row == NULL ? NULL : row->secret;
+    return agent_find_data(d->agent, kind, id);
 }
 
 const struct network *agent_driver_network(const struct agent_driver *d, const struct id *network)

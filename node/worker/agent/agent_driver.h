@@ -76,7 +76,8 @@ void agent_driver_reachable(struct agent_driver *d, const struct id *node, bool 
 
 /* The task's row; NULL if this node does not have it. */
 const struct task *agent_driver_task(const struct agent_driver *d, const char *task_id);
-const struct secret *agent_driver_secret(const struct agent_driver *d, const struct id *secret);
+const struct object *agent_driver_data(const struct agent_driver *d, unsigned kind,
+                                       const char *id); /* a secret or config */
 const struct network *agent_driver_network(const struct agent_driver *d, const struct id *network);
 
 /* Calls `on_image` for each image that an update has this node pre-pull. */

@@ -34,7 +34,7 @@ static void copy_secret(struct background_job *bg, void *arg)
 {
     const struct copier_config *cfg = &copy_of(bg)->copier->cfg;
     const struct secret_call *call = arg;
-    const struct secret *s = cfg->secret(cfg->ctx, call->id);
+    const struct secret *s = object_secret(cfg->find_data(cfg->ctx, OBJECT_SECRET, call->id->text));
 
     background_job_return(bg, s == NULL ? ERR_NOT_FOUND : fields_copy(&secret_type, s, call->out));
 }
@@ -260,14 +260,17 @@ static int complete_fetched(struct copy *c)
 
 static int fetch_snapshot(struct copy *c, const struct restic *r, const struct snapshot_record *s)
 {
+    const struct backup_command *command = c->report.command.backup;
     int rc = restic_restore(r, s->id, &c->copier->cfg.min_free);
 
     c->taken_at = MAX(s->time, 1);
     if (rc == -ENOSPC)
         return errmsg_set(&c->job.errmsg, rc, "no space left on its disk; make room there");
-    if (rc == 0)
-        rc = data_dir_check_exchange(&c->job, path_of("%s/data", c->dir.text).text,
-                                     copy_data_dir(c, c->report.command.volume).text);
+    if (rc < 0 || command->trial != NULL)
+        return rc;
+    rc = data_dir_check_exchange(
+        &c->job, path_of("%s/data", c->dir.text).text,
+        copy_data_dir(c, str_or(command->as, c->report.command.volume)).text);
     if (rc == 0 && copy_is_in_set(c)) /* it could not give up later */
         rc = copy_refuse_standalone(c);
     return rc < 0 ? rc : complete_fetched(c);
@@ -314,14 +317,13 @@ static int use_repository(struct copy *c, const struct secret *password,
     return rc;
 }
 
-int run_backup(struct background_job *bg)
+static int use_secrets(struct background_job *bg)
 {
     struct copy *c = copy_of(bg);
     const struct backup_command *command = c->report.command.backup;
     struct secret password = { 0 }, credentials = { 0 };
-    int rc = command == NULL ? ERR_MALFORMED : await_secret(bg, &command->password_id, &password);
+    int rc = await_secret(bg, &command->password_id, &password);
 
-    c->taken_at = 0;
     baseline_clear(&c->baseline);
     btrfs_snapshot_remove(c->dir.text);
     if (rc == 0)
@@ -335,4 +337,22 @@ int run_backup(struct background_job *bg)
     fields_deinit(&secret_type, &password);
     fields_deinit(&secret_type, &credentials);
     return rc;
+}
+
+int run_backup(struct background_job *bg)
+{
+    struct copy *c = copy_of(bg);
+    const struct backup_command *command = c->report.command.backup;
+    int rc = command == NULL ? ERR_MALFORMED : trial_clear(c);
+
+    c->taken_at = 0;
+    if (rc < 0)
+        return rc;
+    if (!str_is_empty(command->as) &&
+        staging_describe(c->dir.text, NULL, &(struct errmsg){ "" }) == 0)
+        return 0; /* the last daemon has done it */
+    rc = use_secrets(bg);
+    if (rc == 0 && !str_is_empty(command->as))
+        rc = names_install_as(bg);
+    return rc == 0 && command->trial != NULL ? trial_run(c) : rc;
 }

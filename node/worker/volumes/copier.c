@@ -220,6 +220,8 @@ static int run_sweep(struct background_job *bg)
     int rc = mirror_extract(copy_of(bg), /*is_orphan=*/true);
 
     if (rc == 0)
+        rc = trial_clear(copy_of(bg));
+    if (rc == 0)
         rc = keep_without_command(bg);
     if (rc < 0)
         return rc;
@@ -342,7 +344,8 @@ static void remove_left(struct copier *c, const struct deletion *d)
 {
     if (c->on_closed != NULL || deletion_refusal(d) != NULL)
         return;
-    log_info("volumes", "removing volume %s: a move has left it, and nothing has used it since",
+    log_info("volumes",
+             "removing volume %s: a move or restore has left it, and nothing has used it since",
              d->volume);
     c->calls++;
     runtime_volume_remove(c->cfg.runtime, d->volume, on_call_done, c);

@@ -7,6 +7,7 @@
 #include "base/errmsg.h"
 #include "node/shared/object/deletion.h"
 #include "node/shared/object/dispatch.h"
+#include "node/shared/translate/translate.h"
 #include "node/worker/peer/requests.h"
 #include "node/worker/space/space_rules.h"
 
@@ -18,9 +19,11 @@ struct copier_config {
     struct images *images;
     const char *state_dir, *run_dir; /* the daemon's */
     struct disk_limit min_free; /* with less, the node would refuse the task of a moved volume */
+    struct id node_id;
+    const struct node_description *description;
     void *ctx;
-    const struct secret *(*secret)(void *ctx, const struct id *id); /* NULL: not assigned */
-    void (*send)(void *ctx, const struct dispatch *frame);          /* to the leader; may be lost */
+    translate_find find_data;                              /* what is assigned to this node */
+    void (*send)(void *ctx, const struct dispatch *frame); /* to the leader; may be lost */
     void (*find_needs)(void *ctx, volume_needs_found done, void *owner);
 };
 

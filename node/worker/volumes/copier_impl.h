@@ -87,7 +87,13 @@ void copier_report(struct copier *c);
 NODISCARD int names_create(struct background_job *bg, const char *volume);
 NODISCARD int names_set_aside(struct background_job *bg, const char *data_dir,
                               enum copy_action how);
+NODISCARD int names_install_as(struct background_job *bg); /* what is fetched, as a new volume */
 NODISCARD int names_while_unused(struct background_job *bg, int (*pass)(void *job));
+
+/* trial.c */
+NODISCARD int trial_run(struct copy *c); /* once all of its set are fetched */
+NODISCARD int
+trial_clear(struct copy *c); /* removes its container, before the copy's directory goes */
 
 /* retention.c: removes old snapshots, also from `h` */
 NODISCARD int retention_apply(struct copy *c, const struct restic *r, struct backup_history *h);

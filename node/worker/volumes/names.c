@@ -121,7 +121,9 @@ int names_set_aside(struct background_job *bg, const char *data_dir, enum copy_a
     const char *name = aside.text;
     char key[] = LABEL_VOLUME_EXPIRES, expires[24];
     struct str_map_item label = { key, expires };
-    struct str_map labels = { &label, how == COPY_RETIRE ? 1 : 0 };
+    const struct backup_command *restore = c->report.command.backup;
+    bool does_expire = how == COPY_RETIRE || (restore != NULL && restore->expires);
+    struct str_map labels = { &label, does_expire ? 1 : 0 };
     int rc = data_dir_recover(bg, data_dir);
 
     if (rc < 0)
@@ -139,7 +141,7 @@ int names_set_aside(struct background_job *bg, const char *data_dir, enum copy_a
     rc = data_dir_vacate(bg, data_dir, copy_data_dir(c, name).text);
     if (rc < 0)
         return errmsg_system(&bg->errmsg, rc, "cannot move %s to volume %s", data_dir, name);
-    if (how == COPY_RETIRE)
+    if (does_expire)
         IGNORE(retired_set(copy_data_dir(c, name).text)); /* without the mark it is kept */
     log_info("volumes", "volume %s: this node's data is kept as %s", c->report.command.volume,
              name);
@@ -239,6 +241,31 @@ static int try_install(struct background_job *bg, bool *has_volume)
         return rc;
     *has_volume = true;
     return names_while_unused(bg, install);
+}
+
+static int install_as(void *job)
+{
+    struct background_job *bg = job;
+    const struct copy *c = copy_of(bg);
+
+    return staging_install(c->dir.text, copy_data_dir(c, c->report.command.backup->as).text, bg);
+}
+
+/* It gets no labels: they would make it part of the original's stack. */
+int names_install_as(struct background_job *bg)
+{
+    const struct copy *c = copy_of(bg);
+    const char *name = c->report.command.backup->as;
+    int rc = names_create(bg, name);
+
+    if (rc == 0)
+        rc = freeze_during(bg, &(struct freeze_request){ .runtime = c->copier->cfg.runtime,
+                                                         .volume = name,
+                                                         .pass = install_as,
+                                                         .arg = bg });
+    return rc != -ENOTEMPTY
+               ? rc
+               : errmsg_set(&bg->errmsg, rc, "volume %s has data; choose another name", name);
 }
 
 struct source {

@@ -108,7 +108,8 @@ static bool has_expired(const struct backup_history *h)
     return false;
 }
 
-/* Only the snapshot that this job has made is evidence, whatever the clocks of other nodes said. */
+/* Only the snapshot that this job has made is evidence, whatever the clocks of other nodes said. It does
+ * not replace the one that has passed a trial. */
 static void spare_unreplaced(const struct copy *c, struct backup_history *h)
 {
     struct deletion d = { .cause = DELETION_REPLACED };
@@ -119,7 +120,7 @@ static void spare_unreplaced(const struct copy *c, struct backup_history *h)
         d.own = (uint64_t)s->time;
         if (strcmp(snapshot_tag(s, TAG_JOB), c->id.text) == 0)
             d.other = MAX(d.other, d.own);
-        if (deletion_refusal(&d) != NULL)
+        if (deletion_refusal(&d) != NULL || s->time == c->report.command.backup->proven)
             s->is_expired = false;
     }
 }

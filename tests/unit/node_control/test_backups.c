@@ -6,6 +6,7 @@
 #include "base/unconst.h"
 #include "node/manager/control/copies/copies.h"
 #include "node/manager/control/explain/volumes.h"
+#include "node/manager/control/volumes/needs.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_dispatch.h"
 #include "tests/unit/node_control/support_volume.h"
@@ -485,6 +486,137 @@ static void test_a_node_gets_no_more_jobs_than_its_assignment_holds(UNUSED void 
     world_deinit(&w);
 }
 
+/* --- Trials, and restores under another name */
+
+#define TRIED                                                                        \
+    SETTINGS("/b", .schedule = unconst("@every 1h"), .trial = unconst("@every 24h"), \
+             .trial_cmd = unconst("true"), .keep_last = 1)
+
+static void begin_trial(struct world *w)
+{
+    (void)begin(w);
+    assert_int_equal(save(w, TRIED), 0);
+    assert_true(
+        str_is_empty(backup(w)->job->command.settings.trial_cmd)); /* an older node would drop it */
+    answer(w, COPY_SAVE, "");
+    assert_true(volume_is_tried(claim_of(w, "data")));
+}
+
+static void test_a_trial_runs_beside_the_task_and_its_backup_is_spared(UNUSED void **state)
+{
+    struct world w;
+
+    begin_trial(&w);
+    assert_true(id_equal(&backup(&w)->job->node_id, &w.nodes[0]));
+    assert_false(volume_is_paused(claim_of(&w, "data")));
+    answer_with(&w, "data", COPY_FETCH, "", 77);
+    wait_minutes(&w, 61);
+    assert_int_equal(backup(&w)->job->command.proven, 77);
+    answer(&w, COPY_SAVE, "");
+    assert_null(backup(&w)->job);
+    wait_minutes(&w, 1440);
+    answer(&w, COPY_SAVE, ""); /* both are due */
+    answer_with(&w, "data", COPY_FETCH, "damaged", 99);
+    assert_string_equal(backup(&w)->trial.error, "node h1: damaged");
+    assert_true(volume_backups_work(claim_of(&w, "data")));
+    wait_minutes(&w, 61);
+    assert_int_equal(backup(&w)->job->command.proven, 77);
+    answer(&w, COPY_SAVE, "");
+    assert_true(volume_is_tried(claim_of(&w, "data")));
+    world_deinit(&w);
+}
+
+static void test_a_trial_gives_way_to_a_user_and_stays_due(UNUSED void **state)
+{
+    struct world w;
+
+    begin_trial(&w);
+    assert_int_equal(save(&w, NULL), 0);
+    answer(&w, COPY_SAVE, "");
+    assert_true(volume_is_tried(claim_of(&w, "data")));
+    assert_int_equal(ask(&w, BACKUP_FETCHING, "data", (struct backup_request){ .replaces = true }),
+                     0);
+    assert_true(volume_is_restored(claim_of(&w, "data")));
+    assert_int_equal(backup(&w)->trial.ended_at, 0);
+    world_deinit(&w);
+}
+
+static void test_a_drained_trial_is_repeated_on_the_holder_for_lack_of_others(UNUSED void **state)
+{
+    struct world w;
+
+    begin_trial(&w);
+    set_node(&w, 0, AVAILABILITY_DRAIN);
+    wait_minutes(&w, 0);
+    wait_minutes(&w, 2);
+    assert_true(id_equal(&backup(&w)->job->node_id, &w.nodes[1]));
+    assert_int_equal(backup(&w)->trial.ended_at, 0);
+    world_deinit(&w);
+}
+
+static void test_a_trial_that_never_ends_lets_backups_pass_and_fails(UNUSED void **state)
+{
+    struct world w;
+
+    begin_trial(&w);
+    for (int i = 0; i < 3; i++) {
+        assert_int_equal(backup(&w)->trial.ended_at, 0);
+        wait_minutes(&w, 121);
+        answer(&w, COPY_SAVE, "");
+        wait_minutes(&w, 2);
+    }
+    assert_non_null(strstr(backup(&w)->trial.error, "held up the next backup"));
+    world_deinit(&w);
+}
+
+static void test_a_restore_under_another_name_leaves_the_claim_alone(UNUSED void **state)
+{
+    struct world w;
+
+    (void)begin(&w);
+    assert_int_equal(
+        ask(&w, BACKUP_COPYING, "data", (struct backup_request){ .as = unconst("data") }),
+        ERR_CONFLICT);
+    assert_int_equal(
+        ask(&w, BACKUP_COPYING, "data", (struct backup_request){ .as = unconst("../x") }),
+        ERR_INVALID);
+    assert_int_equal(
+        ask(&w, BACKUP_FETCHING, "data", (struct backup_request){ .as = unconst("old") }),
+        ERR_INVALID);
+    assert_int_equal(
+        ask(&w, BACKUP_COPYING, "data", (struct backup_request){ .as = unconst("old") }), 0);
+    assert_false(volume_is_paused(claim_of(&w, "data")));
+    answer(&w, COPY_FETCH, "");
+    assert_string_equal(backup(&w)->restored_as.name, "old");
+    assert_int_equal(claim_of(&w, "data")->epoch, 1);
+    world_deinit(&w);
+}
+
+static void
+test_replaced_data_expires_only_on_request_and_while_the_holder_is_up(UNUSED void **state)
+{
+    for (int expires = 0; expires < 2; expires++) {
+        char name[32];
+        struct world w;
+
+        (void)begin(&w);
+        assert_int_equal(ask(&w, BACKUP_FETCHING, "data",
+                             (struct backup_request){ .replaces = true, .expires = expires }),
+                         0);
+        (void)snprintf(name, sizeof(name), "data.diverged-%.8s", backup(&w)->job->id.text);
+        answer(&w, COPY_FETCH, "");
+        pass(&w, 3);
+        answer(&w, COPY_INSTALL, "");
+        assert_int_equal(volume_is_superseded(w.store, &(struct node_volume){ .name = name }),
+                         expires);
+        assert_false(volume_is_superseded(
+            w.store, &(struct node_volume){ .name = unconst("data.diverged-zzzzzzzz") }));
+        lose_h2(&w);
+        assert_false(volume_is_superseded(w.store, &(struct node_volume){ .name = name }));
+        world_deinit(&w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -507,6 +639,12 @@ int main(void)
         cmocka_unit_test(test_the_secrets_of_the_settings_and_of_the_job_stay),
         cmocka_unit_test(test_an_unbound_volume_is_restored_on_its_former_holder),
         cmocka_unit_test(test_a_node_gets_no_more_jobs_than_its_assignment_holds),
+        cmocka_unit_test(test_a_trial_runs_beside_the_task_and_its_backup_is_spared),
+        cmocka_unit_test(test_a_trial_gives_way_to_a_user_and_stays_due),
+        cmocka_unit_test(test_a_drained_trial_is_repeated_on_the_holder_for_lack_of_others),
+        cmocka_unit_test(test_a_trial_that_never_ends_lets_backups_pass_and_fails),
+        cmocka_unit_test(test_a_restore_under_another_name_leaves_the_claim_alone),
+        cmocka_unit_test(test_replaced_data_expires_only_on_request_and_while_the_holder_is_up),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -181,10 +181,13 @@ export function addresses(network) {
   ], 'No service is on this network.'));
 }
 
+const backup = ({ BackedUpAt, Trial }) => h('', h('.soft', BackedUpAt && `taken ${ago(BackedUpAt)}`),
+  Trial && badge([Trial.Passed ? 'good' : 'bad', `${Trial.Passed ? 'restored and started' : 'trial failed'}, ${ago(Trial.EndedAt)}`]));
+
 export function volumes(all) {
   const found = all.filter(v => matches(v.Name, v.Node, v.State, v.services.map(s => s.Name)));
-  return section('Volumes', found.length, table(['Name', 'State', 'Node', 'Size', 'Services'], found, v => [
+  return section('Volumes', found.length, table(['Name', 'State', 'Node', 'Size', 'Services', 'Backup'], found, v => [
     h('.mono.cut', v.Name), badge(v.state), v.node ? linkTo(v.node, v.Node, 'a') : v.Node,
-    h('.soft', v.Size > 0 && size(v.Size)), links(v.services),
+    h('.soft', v.Size > 0 && size(v.Size)), links(v.services), backup(v),
   ], 'No named volumes.'));
 }

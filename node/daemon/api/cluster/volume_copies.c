@@ -95,12 +95,14 @@ void handle_volume_adopt(struct request *r)
 
 static void reply_volume(struct request *r, const struct volume *v)
 {
-    char error[BACKUP_ERROR_MAX + 1], job_error[BACKUP_ERROR_MAX + 1];
+    char error[BACKUP_ERROR_MAX + 1], job_error[BACKUP_ERROR_MAX + 1],
+        trial_error[BACKUP_ERROR_MAX + 1];
     struct volume shown = *v; /* borrows */
 
     if (!role_includes(r->role, ACCESS_ADMIN)) {
         shown.backup.error = backup_error_outline(v->backup.error, error);
         shown.backup.last_job_error = backup_error_outline(v->backup.last_job_error, job_error);
+        shown.backup.trial.error = backup_error_outline(v->backup.trial.error, trial_error);
     }
     reply_object(r, &volume_type, &shown);
 }

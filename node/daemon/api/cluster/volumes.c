@@ -2,6 +2,7 @@
 #include "node/daemon/api/cluster/volumes.h"
 
 #include "base/fields/json_builder.h"
+#include "base/time/time_text.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/json/list.h"
 #include "node/manager/control/plan/nodes.h"
@@ -30,6 +31,25 @@ static json_t *claim_row(const struct store *s, const struct volume *v)
                n == NULL ? "orphaned" : state, v->size);
 }
 
+/* Takes `claim`, and returns it; NULL: out of memory. */
+static json_t *with_backups(json_t *claim, const struct volume_backup *b)
+{
+    char time[TIME_TEXT_MAX];
+    int rc = 0;
+
+    time_format(b->good_at, time);
+    if (b->good_at != 0)
+        rc |= json_object_set_new(claim, "BackedUpAt", json_string(time));
+    time_format(b->trial.ended_at, time);
+    if (b->trial.ended_at != 0)
+        rc |= json_object_set_new(
+            claim, "Trial",
+            json_pack("{s:s,s:b}", "EndedAt", time, "Passed", str_is_empty(b->trial.error)));
+    if (rc != 0)
+        json_decref(claim);
+    return rc == 0 ? claim : NULL;
+}
+
 static void add_unclaimed(const struct store *s, const struct node *n, size_t max, json_t **list)
 {
     const struct node_volume_list *all = &n->description.volumes.list;
@@ -51,7 +71,7 @@ json_t *cluster_volumes_json(const struct store *s, size_t max)
 
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
         if (json_array_size(list) < max)
-            list_json_add(&list, claim_row(s, v));
+            list_json_add(&list, with_backups(claim_row(s, v), &v->backup));
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
         add_unclaimed(s, n, max, &list);
     return list;

@@ -186,6 +186,7 @@ static const struct route routes[] = {
     { "POST", "volumes/*/backup", ROUTE_MANAGER, handle_volume_backup, ACCESS_ADMIN },
     { "POST", "volumes/*/backups", ROUTE_MANAGER, handle_volume_backups, ACCESS_ADMIN },
     { "POST", "volumes/*/restore", ROUTE_MANAGER, handle_volume_restore, ACCESS_ADMIN },
+    { "POST", "volumes/*/restore-as", ROUTE_MANAGER, handle_volume_restore_as, ACCESS_ADMIN },
     { "GET", "cluster/volumes/*", ROUTE_MANAGER, handle_cluster_volume_inspect, ACCESS_READ },
     { "GET", "cluster/volumes", ROUTE_MANAGER, handle_cluster_volume_list, ACCESS_READ },
     { "GET", "system/df", ROUTE_LOCAL, handle_df, ACCESS_READ },

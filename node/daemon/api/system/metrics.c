@@ -273,6 +273,21 @@ static void print_backups(struct metrics *m, const struct store *s)
     }
 }
 
+static void print_trials(struct metrics *m, const struct store *s)
+{
+    static const char name[] = "shoal_volume_trial_timestamp_seconds";
+    struct store_iter it;
+
+    describe(m, name, "gauge", "When a backup of a volume last passed a trial restore; 0: never.");
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v) {
+        if (!volume_has_trials(v))
+            continue;
+        PRINT(m, "%s{volume=", name);
+        quote(m, v->name);
+        PRINT(m, "} %" PRIu64 "\n", (uint64_t)v->backup.trial.passed_at / NS_PER_S);
+    }
+}
+
 static void print_protected(struct metrics *m, const struct volume *v, const char *by, bool works)
 {
     PRINT(m, "%s{volume=", "shoal_volume_protected");
@@ -366,6 +381,7 @@ void handle_metrics(struct request *r)
         if (store != NULL) {
             print_cluster(&m, store, &health);
             print_backups(&m, store);
+            print_trials(&m, store);
             print_protection(&m, store);
             print_counts(&m, &r->api->events, request_history(r));
             rc = print_operations(&m, store);

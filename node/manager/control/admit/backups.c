@@ -29,8 +29,12 @@ int check_backups_spare(struct admit *a, const struct id *secret, const char *na
 
 static bool has_foreign_members(enum backup_step step, const struct backup_request *r)
 {
-    bool is_of_restore = r->replaces || !str_is_empty(r->snapshot);
+    bool is_of_restore = r->replaces || r->expires || !str_is_empty(r->snapshot);
 
+    if (step == BACKUP_COPYING)
+        return r->is_off || r->replaces || r->expires;
+    if (!str_is_empty(r->as))
+        return true;
     if (step == BACKUP_FETCHING)
         return r->is_off;
     if (step == BACKUP_LISTING)
@@ -51,6 +55,8 @@ static int ask(struct plan *p, enum backup_step step, const char *name, const st
                                                 : "`shoal volume ls --cluster` lists all volumes");
     if (step == BACKUP_FETCHING)
         return backup_request_restore(p, name, on, r, why);
+    if (step == BACKUP_COPYING)
+        return backup_request_copy(p, name, on, r, why);
     return step == BACKUP_SAVING ? backup_request_save(p, v, r, why)
                                  : backup_request_list(p, name, on, r, why);
 }
@@ -63,6 +69,8 @@ int admit_volume_backup(struct admit *a, enum backup_step step, const char *name
     const struct volume *v;
     struct plan p;
 
+    if (rc == 0 && step == BACKUP_COPYING)
+        rc = check_name_up_to(a, "volume", str_or_empty(r->as), VOLUME_NAME_LEN_MAX);
     if (rc == 0 && !str_is_empty(r->node))
         rc = admit_resolve(a->store, OBJECT_NODE, r->node, &n, a->err);
     if (rc < 0)

@@ -37,11 +37,42 @@ static int check_s3_credentials(const struct plan *p, const char *name, struct e
                       name);
 }
 
-static int check_settings(const struct plan *p, const struct backup_settings *s, struct errmsg *why)
+static int check_schedule(const struct plan *p, const char *schedule, struct errmsg *why)
+{
+    struct cron cron = { 0 };
+
+    if (str_is_empty(schedule))
+        return 0;
+    if (cron_parse(schedule, &cron, why) < 0)
+        return errmsg_prefix(why, ERR_INVALID, "the schedule");
+    if (cron_zone(schedule).len > 0)
+        return errmsg_set(why, ERR_INVALID,
+                          "the schedule of a backup is in UTC; remove the time zone");
+    if (cron.is_extended && manager_lacking(p->store, CAPABILITY_SCHEDULE_FORMS) != NULL)
+        return errmsg_set(
+            why, ERR_INVALID,
+            "a manager cannot read this form of a schedule; upgrade all managers first");
+    if (backup_next_time(schedule, p->now.wall) == 0)
+        return errmsg_set(why, ERR_INVALID, "the schedule names a day that never comes");
+    return 0;
+}
+
+static int check_trial(const struct plan *p, const struct backup_settings *s, struct errmsg *why)
+{
+    if (str_is_empty(s->trial))
+        return str_is_empty(s->trial_cmd) && s->trial_timeout == 0
+                   ? 0
+                   : errmsg_set(why, ERR_INVALID,
+                                "trials have a command or a timeout, but no schedule; give one");
+    if (check_protection(p, NULL, why) < 0 || check_schedule(p, s->trial, why) < 0)
+        return errmsg_prefix(why, ERR_INVALID, "trials");
+    return 0;
+}
+
+int backup_check_settings(const struct plan *p, const struct backup_settings *s, struct errmsg *why)
 {
     enum repository_kind kind;
     struct slice server;
-    struct cron cron = { 0 };
 
     if (s == NULL)
         return errmsg_set(why, ERR_INVALID,
@@ -53,17 +84,8 @@ static int check_settings(const struct plan *p, const struct backup_settings *s,
                           "SFTP and S3 need --credentials-secret, and a directory takes none");
     if ((kind == REPOSITORY_SFTP) == str_is_empty(s->host_key))
         return errmsg_set(why, ERR_INVALID, "SFTP needs --host-key, and nothing else takes it");
-    if (!str_is_empty(s->schedule) && cron_parse(s->schedule, &cron, why) < 0)
-        return errmsg_prefix(why, ERR_INVALID, "the schedule");
-    if (cron_zone(str_or_empty(s->schedule)).len > 0)
-        return errmsg_set(why, ERR_INVALID,
-                          "the schedule of a backup is in UTC; remove the time zone");
-    if (cron.is_extended && manager_lacking(p->store, CAPABILITY_SCHEDULE_FORMS) != NULL)
-        return errmsg_set(
-            why, ERR_INVALID,
-            "a manager cannot read this form of a schedule; upgrade all managers first");
-    if (!str_is_empty(s->schedule) && cron_next(&cron, &(struct time_zone){ 0 }, p->now.wall) == 0)
-        return errmsg_set(why, ERR_INVALID, "the schedule names a day that never comes");
+    if (check_schedule(p, s->schedule, why) < 0 || check_trial(p, s, why) < 0)
+        return ERR_INVALID;
     return kind == REPOSITORY_S3 ? check_s3_credentials(p, s->credentials, why) : 0;
 }
 
@@ -81,26 +103,55 @@ static int check_idle(const struct volume *v, struct errmsg *why)
     return v->move == NULL ? 0 : errmsg_set(why, ERR_CONFLICT, "it is being moved; try again");
 }
 
-static int set_settings(struct volume_backup *b, const struct backup_settings *s)
+static bool is_same_text(const char *a, const char *b)
 {
-    if (b->settings == NULL || strcmp(b->settings->repository, s->repository) != 0) {
-        fields_deinit(&volume_backup_type, b); /* what is known is of another repository */
-        b->settings = calloc(1, sizeof(*s));
-    }
-    if (b->settings == NULL)
-        return -ENOMEM;
-    fields_deinit(&backup_settings_type, b->settings);
-    return fields_copy(&backup_settings_type, s, b->settings);
+    return strcmp(str_or_empty(a), str_or_empty(b)) == 0;
 }
 
-static int turn_off(struct volume *v, struct errmsg *why)
+/* Only the node knows how far a restore has come, so its job stays. */
+static void forget_repository(struct volume *v)
 {
-    wall_ns drop_at = v->backup.drop_at;
+    struct volume_backup kept = { .drop_at = v->backup.drop_at, .expiring = v->backup.expiring };
 
+    if (volume_is_restored(v)) {
+        kept.job = v->backup.job;
+        v->backup.job = NULL;
+    }
+    fields_deinit(&volume_backup_type, &v->backup);
+    v->backup = kept;
+}
+
+void backup_configure(struct plan *p, struct volume *v, const struct backup_settings *s)
+{
+    struct volume_backup *b = &v->backup;
+
+    trial_cancel(p, v);
+    if (s == NULL || b->settings == NULL || !is_same_text(b->settings->repository, s->repository))
+        forget_repository(v);
+    if (s == NULL)
+        return;
+    if (b->settings == NULL && (b->settings = calloc(1, sizeof(*s))) == NULL) {
+        p->err = -ENOMEM;
+        return;
+    }
+    if (!is_same_text(b->settings->schedule, s->schedule))
+        b->next_at = backup_next_time(s->schedule, p->now.wall);
+    if (!is_same_text(b->settings->trial, s->trial) ||
+        !is_same_text(b->settings->trial_cmd, s->trial_cmd) ||
+        b->settings->trial_timeout != s->trial_timeout)
+        b->trial.next_at = 0;
+    fields_deinit(&backup_settings_type, b->settings);
+    if (fields_copy(&backup_settings_type, s, b->settings) < 0)
+        p->err = -ENOMEM;
+}
+
+static int turn_off(struct plan *p, struct volume *v, struct errmsg *why)
+{
     if (v->backup.job != NULL && v->backup.job->step == BACKUP_INSTALLING)
         return errmsg_set(why, ERR_CONFLICT, "its restore is being installed; try again");
-    fields_deinit(&volume_backup_type, &v->backup);
-    v->backup.drop_at = drop_at;
+    if (volume_is_restored(v))
+        backup_drop_job(v);
+    backup_configure(p, v, NULL);
     return 0;
 }
 
@@ -112,15 +163,18 @@ int backup_request_save(struct plan *p, const struct volume *seen, const struct 
     if (v == NULL)
         return -ENOMEM;
     if (r->is_off)
-        return turn_off(v, why);
-    if (check_settings(p, settings_of(v, r), why) < 0)
+        return turn_off(p, v, why);
+    if (backup_check_settings(p, settings_of(v, r), why) < 0)
         return ERR_INVALID;
+    trial_cancel(p, v);
     if (v->backup.job != NULL && v->backup.job->command.is_companion && !volume_is_restored(v))
         backup_drop_job(v);
     if (check_idle(v, why) < 0 || backup_check_source(p, v, why) < 0)
         return ERR_CONFLICT;
-    if (r->settings != NULL && set_settings(&v->backup, r->settings) < 0)
-        return -ENOMEM;
+    if (r->settings != NULL)
+        backup_configure(p, v, r->settings);
+    if (p->err < 0)
+        return p->err;
     v->backup.unbound_at = v->unbound_at;
     v->backup.was_missing = false;
     return backup_begin_saving(p, v, why);
@@ -175,6 +229,21 @@ static int claim_for_job(struct plan *p, const char *name, struct volume **out, 
     return 0;
 }
 
+/* Only the holder's own data expires: what another node has under that name is unrelated. */
+static int begin(struct plan *p, const struct volume *v, enum backup_step step,
+                 const struct node *on, const struct backup_request *r, struct errmsg *why)
+{
+    bool expires = r->expires && id_equal(&on->id, &v->node_id) &&
+                   check_protection(p, on, &(struct errmsg){ "" }) == 0;
+
+    return backup_begin(p, &v->id, step, &on->id,
+                        &(struct backup_command){ .settings = *settings_of(v, r),
+                                                  .snapshot = r->snapshot,
+                                                  .as = r->as,
+                                                  .expires = expires },
+                        why);
+}
+
 int backup_request_list(struct plan *p, const char *name, const struct node *on,
                         const struct backup_request *r, struct errmsg *why)
 {
@@ -183,14 +252,14 @@ int backup_request_list(struct plan *p, const char *name, const struct node *on,
 
     if (rc < 0)
         return rc;
-    if (check_settings(p, settings_of(v, r), why) < 0)
+    if (backup_check_settings(p, settings_of(v, r), why) < 0)
         return ERR_INVALID;
+    if (r->settings != NULL)
+        trial_cancel(p, v);
     if (v->backup.job != NULL) /* the last list has to do, but not for another repository */
         return r->settings == NULL ? 0 : check_idle(v, why);
     on = choose_node(p, v, NULL, on, why);
-    return on == NULL
-               ? ERR_CONFLICT
-               : backup_begin(p, &v->id, settings_of(v, r), BACKUP_LISTING, &on->id, "", why);
+    return on == NULL ? ERR_CONFLICT : begin(p, v, BACKUP_LISTING, on, r, why);
 }
 
 /* Returns a node whose data a restore would replace, or NULL. */
@@ -215,11 +284,11 @@ static int check_restore(const struct plan *p, const struct volume *v,
 
     if (snapshot[len] != '\0' || (len > 0 && len < SNAPSHOT_ID_LEN_MIN))
         return errmsg_set(why, ERR_INVALID, "name a backup by its id from `shoal volume backups`");
-    if (check_settings(p, settings_of(v, r), why) < 0)
+    if (backup_check_settings(p, settings_of(v, r), why) < 0)
         return ERR_INVALID;
     if (check_idle(v, why) < 0)
         return ERR_CONFLICT;
-    if (!r->replaces && with_data != NULL)
+    if (!r->replaces && str_is_empty(r->as) && with_data != NULL)
         return errmsg_set(why, ERR_CONFLICT,
                           "%s has its data; --replace stops its tasks, and keeps that data under "
                           "another name",
@@ -229,6 +298,7 @@ static int check_restore(const struct plan *p, const struct volume *v,
 
 static void cancel_saving(struct plan *p, struct volume *v)
 {
+    trial_cancel(p, v);
     if (v->backup.job != NULL && v->backup.job->step == BACKUP_SAVING)
         backup_machine.fail(p, v, "it was cancelled by a restore");
 }
@@ -255,8 +325,7 @@ static int add_companions(struct plan *p, const struct volume *v, const struct n
         if (check_restore(p, other, &same, why) < 0 ||
             check_node(p, other, &(struct group){ .volumes = &other->id, .count = 1 }, on, why) <
                 0 ||
-            backup_begin(p, &other->id, settings_of(other, &same), BACKUP_FETCHING, &on->id,
-                         r->snapshot, why) < 0)
+            begin(p, other, BACKUP_FETCHING, on, &same, why) < 0)
             return errmsg_prefix(why, ERR_CONFLICT,
                                  "volume %s of the same task is restored with it", other->name);
         other->backup.job->command.is_companion = true;
@@ -283,8 +352,41 @@ int backup_request_restore(struct plan *p, const char *name, const struct node *
     on = choose_node(p, v, &g, on, why);
     if (on == NULL)
         return ERR_CONFLICT;
-    rc = backup_begin(p, &v->id, settings_of(v, r), BACKUP_FETCHING, &on->id, r->snapshot, why);
+    rc = begin(p, v, BACKUP_FETCHING, on, r, why);
     return rc < 0 || g.count == 0 || !node_takes_sets(p, &on->id)
                ? rc
                : add_companions(p, v, on, r, why);
+}
+
+static int check_name_is_free(struct plan *p, const char *name, struct errmsg *why)
+{
+    bool is_taken = volume_named(p, name) != NULL;
+    struct store_iter it;
+
+    STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n)
+        is_taken = is_taken || node_copy(n, name) != NULL;
+    STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, v)
+        is_taken =
+            is_taken || (v->backup.job != NULL && is_same_text(v->backup.job->command.as, name));
+    return is_taken ? errmsg_set(why, ERR_CONFLICT,
+                                 "volume %s exists; remove it, or choose another name", name)
+                    : 0;
+}
+
+int backup_request_copy(struct plan *p, const char *name, const struct node *on,
+                        const struct backup_request *r, struct errmsg *why)
+{
+    struct volume *v;
+    int rc = claim_for_job(p, name, &v, why);
+
+    if (rc < 0)
+        return rc;
+    trial_cancel(p, v);
+    rc = check_restore(p, v, r, why);
+    if (rc < 0)
+        return rc;
+    on = choose_node(p, v, NULL, on, why);
+    if (on == NULL || check_protection(p, on, why) < 0 || check_name_is_free(p, r->as, why) < 0)
+        return ERR_CONFLICT;
+    return begin(p, v, BACKUP_COPYING, on, r, why);
 }

@@ -3,6 +3,7 @@
  *     backup    saving -> ended
  *     listing   listing -> ended
  *     restore   fetching -> stopping -> installing -> handed over, in a new epoch
+ *               copying -> ended, under another name
  *
  * Invariants:
  *   - A volume has one job at a time.
@@ -21,7 +22,6 @@
 
 #include "base/err.h"
 #include "base/time/cron.h"
-#include "base/unconst.h"
 #include "node/manager/control/copies/impl.h"
 #include "node/manager/control/volumes/claim.h"
 
@@ -34,20 +34,23 @@
 
 /* The most that ids, numbers and tags take when they are encoded. */
 #define COPY_COMMAND_FIXED_LEN   80
-#define BACKUP_COMMAND_FIXED_LEN 144
+#define BACKUP_COMMAND_FIXED_LEN 176
 #define SET_LEN                  40
 
-#define BACKUP_ENDED (BACKUP_INSTALLING + 1) /* a last step that is never stored */
+#define BACKUP_ENDED (BACKUP_TRYING + 1) /* a last step that is never stored */
 
-/* Returns when the schedule asks for the next backup, or 0 for never. */
-static wall_ns next_time(const struct backup_settings *s, wall_ns now)
+wall_ns backup_next_time(const char *schedule, wall_ns now)
 {
     struct cron cron;
 
-    if (s == NULL || str_is_empty(s->schedule) ||
-        cron_parse(s->schedule, &cron, &(struct errmsg){ "" }) < 0)
+    if (str_is_empty(schedule) || cron_parse(schedule, &cron, &(struct errmsg){ "" }) < 0)
         return 0;
     return cron_next(&cron, &(struct time_zone){ 0 }, now);
+}
+
+static wall_ns next_time(const struct backup_settings *s, wall_ns now)
+{
+    return s == NULL ? 0 : backup_next_time(s->schedule, now);
 }
 
 static int find_secret(const struct plan *p, const char *name, struct id *out, struct errmsg *why)
@@ -60,16 +63,28 @@ static int find_secret(const struct plan *p, const char *name, struct id *out, s
     return 0;
 }
 
+static size_t length_of_trial(const struct trial_task *task)
+{
+    struct buf bytes;
+    size_t len;
+
+    buf_init(&bytes, COMMANDS_LEN_MAX);
+    len = fields_encode(&trial_task_type, task, &bytes, NULL) < 0 ? COMMANDS_LEN_MAX : bytes.len;
+    buf_deinit(&bytes);
+    return len;
+}
+
 static size_t length_of_backup(const struct backup_command *command)
 {
     const struct backup_settings *s = &command->settings;
-    const char *const texts[] = { s->repository, s->password, s->credentials,   s->host_key,
-                                  s->schedule,   s->hook,     command->snapshot };
+    const char *const texts[] = { s->repository, s->password,       s->credentials,
+                                  s->host_key,   s->schedule,       s->hook,
+                                  s->trial_cmd,  command->snapshot, command->as };
     size_t len = BACKUP_COMMAND_FIXED_LEN;
 
     for (size_t i = 0; i < ARRAY_LEN(texts); i++)
         len += strlen(str_or_empty(texts[i]));
-    return len;
+    return len + (command->trial == NULL ? 0 : length_of_trial(command->trial));
 }
 
 struct commands_length {
@@ -107,21 +122,37 @@ static int check_room(const struct plan *p, const struct id *node,
         node_name(plan_get_node(p, node)));
 }
 
-int backup_begin(struct plan *p, const struct id *volume, const struct backup_settings *settings,
-                 enum backup_step step, const struct id *node, const char *snapshot,
-                 struct errmsg *why)
+/* An older node cannot spare the backup that has passed a trial, so it removes none. */
+static void spare_proven(const struct plan *p, const struct volume *v, struct backup_command *c)
+{
+    struct backup_settings *s = &c->settings;
+
+    if (check_protection(p, plan_get_node(p, &v->node_id), &(struct errmsg){ "" }) == 0)
+        c->proven = v->backup.trial.proven;
+    else if (v->backup.trial.proven != 0)
+        s->keep_last = s->keep_daily = s->keep_weekly = s->keep_monthly = 0;
+}
+
+int backup_begin(struct plan *p, const struct id *volume, enum backup_step step,
+                 const struct id *node, const struct backup_command *like, struct errmsg *why)
 {
     struct group g =
         step == BACKUP_SAVING ? group_by_tasks(p, plan_get_volume(p, volume)) : (struct group){ 0 };
     struct volume *v = plan_edit_volume(p, volume);
-    struct backup_job job = { .id = fresh_id(p), .node_id = *node, .step = step }; /* borrows */
+    struct backup_job job = { .id = fresh_id(p), .node_id = *node, .step = step, .command = *like };
+    struct backup_settings *settings = &job.command.settings; /* all of the job is borrowed */
 
     if (find_secret(p, settings->password, &job.command.password_id, why) < 0 ||
         (!str_is_empty(settings->credentials) &&
          find_secret(p, settings->credentials, &job.command.credentials_id, why) < 0))
         return ERR_NOT_FOUND;
-    job.command.settings = *settings;
-    job.command.snapshot = unconst(snapshot);
+    settings->trial = NULL;
+    if (step != BACKUP_TRYING) {
+        settings->trial_cmd = NULL;
+        settings->trial_timeout = 0;
+    }
+    if (v != NULL && step == BACKUP_SAVING)
+        spare_proven(p, v, &job.command);
     if (check_room(p, node, &job.command, why) < 0)
         return ERR_CONFLICT;
     job.command.cluster_id = store_the_cluster(p->store)->id;
@@ -159,8 +190,7 @@ static bool has_other_data(const struct volume *v)
     return v->unbound_at != v->backup.unbound_at || v->backup.was_missing;
 }
 
-/* The volumes of its tasks that can be backed up; `v` comes first. */
-static struct group group_by_backups(struct plan *p, const struct volume *v)
+struct group group_by_backups(struct plan *p, const struct volume *v)
 {
     struct group g = group_by_tasks(p, v);
     size_t all = g.count;
@@ -185,6 +215,7 @@ int backup_begin_saving(struct plan *p, const struct volume *v, struct errmsg *w
     for (size_t i = 0; rc == 0 && (each = group_edit(p, &g, i)) != NULL; i++) {
         struct volume_backup *b = &each->backup;
 
+        trial_cancel(p, each);
         if (b->job != NULL && b->job->step != BACKUP_SAVING)
             return errmsg_set(
                 why, ERR_CONFLICT,
@@ -192,7 +223,8 @@ int backup_begin_saving(struct plan *p, const struct volume *v, struct errmsg *w
                 each->name, enum_text(&backup_step_names, (int)b->job->step));
         if (b->job != NULL)
             continue;
-        rc = backup_begin(p, &each->id, b->settings, BACKUP_SAVING, &each->node_id, "", why);
+        rc = backup_begin(p, &each->id, BACKUP_SAVING, &each->node_id,
+                          &(struct backup_command){ .settings = *b->settings }, why);
         if (i == 0 || (b->next_at != 0 && b->next_at <= p->now.wall))
             b->next_at = next_time(b->settings, p->now.wall);
         else if (b->job != NULL)
@@ -272,6 +304,19 @@ static void hand_over(struct plan *p, struct volume *v)
     v->backup.unbound_at = v->unbound_at;
     v->backup.was_missing = false;
     v->backup.restored_from = job->taken_at;
+    fields_deinit(&restored_copy_type, &v->backup.restored_as);
+    if (job->command.expires)
+        v->backup.expiring = job->id;
+}
+
+static void note_copy(struct plan *p, struct volume_backup *b)
+{
+    const struct node *n = plan_get_node(p, &b->job->node_id);
+
+    b->restored_as.backup = b->job->taken_at;
+    if (str_set(&b->restored_as.name, b->job->command.as) < 0 ||
+        str_set(&b->restored_as.node_name, n == NULL ? b->job->node_id.text : node_name(n)) < 0)
+        p->err = -ENOMEM;
 }
 
 static void take_listing(struct plan *p, struct volume_backup *b, const struct copy_report *r)
@@ -294,7 +339,7 @@ static void reported(struct plan *p, struct volume *v, const struct copy_report 
     copy_set_error(p, &job->error, error);
     if (job->step != BACKUP_INSTALLING)
         job->taken_at = r->taken_at;
-    if (str_is_empty(error) && !volume_is_restored(v))
+    if (str_is_empty(error) && job->step < BACKUP_FETCHING)
         take_listing(p, &v->backup, r);
 }
 
@@ -304,11 +349,15 @@ static void finish(struct plan *p, struct volume *v)
 
     if (job.step == BACKUP_INSTALLING)
         hand_over(p, v);
+    if (job.step == BACKUP_COPYING && str_is_empty(job.error))
+        note_copy(p, &v->backup);
     end(p, v, str_or_empty(job.error));
     if (job.step != BACKUP_SAVING || job.taken_at <= 0)
         return;
     /* It is saved also if the retention has failed, and a retry would only add snapshots. */
     v->backup.good_at = MIN(job.taken_at, p->now.wall);
+    if (!str_is_empty(v->backup.trial.error))
+        v->backup.trial.next_at = 0; /* this one may pass */
     if (!job.command.is_companion)
         v->backup.next_at = next_time(v->backup.settings, p->now.wall);
 }
@@ -329,7 +378,10 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
         return job->is_done ? BACKUP_ENDED : STAY;
     if (check_copies(n, why) < 0 || check_set(p, v, &job->set, &job->node_id, why) < 0)
         return ERR_CONFLICT;
-    if (job->step == BACKUP_LISTING)
+    if ((job->step == BACKUP_COPYING || job->command.proven != 0 || job->command.expires) &&
+        check_protection(p, n, why) < 0)
+        return ERR_CONFLICT;
+    if (job->step == BACKUP_LISTING || job->step == BACKUP_COPYING)
         return STAY;
     if (v->epoch != job->epoch || (job->step != BACKUP_SAVING && v->move != NULL))
         return errmsg_set(why, ERR_CONFLICT, "the volume was moved or unbound meanwhile");

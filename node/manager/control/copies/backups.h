@@ -5,16 +5,25 @@
 
 #include "node/manager/control/plan/plan.h"
 
+NODISCARD int backup_check_settings(const struct plan *p, const struct backup_settings *s,
+                                    struct errmsg *why);
+/* Copies settings that are checked; NULL turns backups off. With another repository, all that is known of
+ * the last one is forgotten, and any job but a restore in place ends. It begins no backup. */
+void backup_configure(struct plan *p, struct volume *v, const struct backup_settings *s);
+
 /* --- Requests. An error is explained in `why`; the plan is then to be dropped. `on` NULL: the holder if
  * it is up, else any node that suits. The job is in the volume. */
 
 NODISCARD int backup_request_save(struct plan *p, const struct volume *v,
                                   const struct backup_request *r, struct errmsg *why);
-/* These two make a claim if there is none. That claim ends soon after the job, unless it has a holder. */
+/* These three make a claim if there is none. That claim ends soon after the job, unless it has a holder. */
 NODISCARD int backup_request_list(struct plan *p, const char *name, const struct node *on,
                                   const struct backup_request *r, struct errmsg *why);
 NODISCARD int backup_request_restore(struct plan *p, const char *name, const struct node *on,
                                      const struct backup_request *r, struct errmsg *why);
+/* A restore into the new volume r->as, which gets no claim. */
+NODISCARD int backup_request_copy(struct plan *p, const char *name, const struct node *on,
+                                  const struct backup_request *r, struct errmsg *why);
 
 /* Call it before anything else changes the holder. The node that installs a restore may have exchanged the
  * data already, and would put it aside when it returns.  ERR_CONFLICT */

@@ -1,5 +1,5 @@
-/* Steps moves (move.c), standby copies (standby.c) and backups (backups.c), each a struct machine
- * that holds only its decisions. In each pass a machine says whether its volumes stay in their phase,
+/* Steps moves (move.c), standby copies (standby.c), backups (backups.c) and trials (trial.c), each a struct
+ * machine that holds only its decisions. In each pass a machine says whether its volumes stay in their phase,
  * enter another or fail, and this file edits them. Entering a phase is what issues its commands.
  *
  * Invariants:
@@ -54,6 +54,11 @@ static int step(struct plan *p, const struct machine *m, const struct group *g)
     return next;
 }
 
+static const struct machine *machine_of_job(const struct volume *v)
+{
+    return volume_is_tried(v) ? &trial_machine : &backup_machine;
+}
+
 /* --- Reports */
 
 struct match {
@@ -71,6 +76,8 @@ static void match_command(void *ctx, const struct id *node, const struct copy_co
     as_read.epoch = m->command->epoch == 0 ? 0 : command->epoch;  /* and before 0.7, this */
     if (command->action == COPY_INSTALL) /* it has to end also on a node that has gone back */
         as_read.set = m->command->set;
+    if (command->action == COPY_INSTALL && command->backup != NULL && m->command->backup != NULL)
+        as_read.backup = m->command->backup;
     if (id_equal(node, m->node) && fields_equal(&copy_command_type, &as_read, m->command))
         m->is_found = true;
 }
@@ -108,7 +115,7 @@ static bool is_awaited(const struct volume_copy *c, const struct copy_report *r)
 static const struct machine *machine_awaiting(const struct volume *v, const struct copy_report *r)
 {
     if (r->command.backup != NULL)
-        return r->has_ended && r->command.action != COPY_KEEP ? &backup_machine : NULL;
+        return r->has_ended && r->command.action != COPY_KEEP ? machine_of_job(v) : NULL;
     if (v->move != NULL && is_awaited(&v->move->copy, r))
         return &move_machine;
     if (v->standby != NULL && r->has_ended && r->command.action != COPY_INSTALL &&
@@ -241,14 +248,17 @@ static bool reconcile_volume(struct plan *p, struct id id)
     follow_leftovers(p, plan_get_volume(p, &id));
     v = plan_get_volume(p, &id);
     restores = volume_is_restored(v);
-    if (v->backup.job != NULL && step_set(p, &backup_machine, v, &v->backup.job->set) != STAY &&
+    if (v->backup.job != NULL && step_set(p, machine_of_job(v), v, &v->backup.job->set) != STAY &&
         restores)
         concerns_tasks = true;
     mirror_reconcile(p, &id);
     if (volume_is_unmounted(plan_get_volume(p, &id)) !=
         volume_is_unmounted(store_volume(p->store, &id)))
         concerns_tasks = true;
-    return backup_follow_schedule(p, plan_get_volume(p, &id)) || concerns_tasks;
+    if (backup_follow_schedule(p, plan_get_volume(p, &id)))
+        return true;
+    trial_follow_schedule(p, plan_get_volume(p, &id));
+    return concerns_tasks;
 }
 
 bool copies_reconcile(struct plan *p)

@@ -111,6 +111,18 @@ int check_mirrors(const struct node *n, struct errmsg *why)
                      node_name(n));
 }
 
+int check_protection(const struct plan *p, const struct node *n, struct errmsg *why)
+{
+    if (n == NULL || node_has(&n->description, CAPABILITY_PROTECTION))
+        n = manager_lacking(p->store, CAPABILITY_PROTECTION);
+    return n == NULL
+               ? 0
+               : errmsg_set(
+                     why, ERR_CONFLICT,
+                     "the version of Shoal on %s is too old for this; upgrade that node first",
+                     node_name(n));
+}
+
 static void reserve(struct resources *sum, const struct task_spec *spec)
 {
     const struct resources *r = spec->resources == NULL ? NULL : spec->resources->reservations;

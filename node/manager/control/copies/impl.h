@@ -1,5 +1,5 @@
 /* node/manager/control/copies/impl.h - Declares what the files of this folder share: groups of volumes,
- * and the interface between the three machines and the code that steps them. */
+ * and the interface between the machines and the code that steps them. */
 #ifndef NODE_MANAGER_CONTROL_COPIES_IMPL_H
 #define NODE_MANAGER_CONTROL_COPIES_IMPL_H
 
@@ -29,7 +29,7 @@ struct machine {
                      const char *error);
 };
 
-extern const struct machine move_machine, standby_machine, backup_machine;
+extern const struct machine move_machine, standby_machine, backup_machine, trial_machine;
 
 /* copies.c */
 void copy_enter(struct plan *p, struct volume_copy *c, enum copy_phase phase);
@@ -52,7 +52,9 @@ int64_t group_max_pause(const struct plan *p, const struct group *g);
 NODISCARD int check_copies(const struct node *n, struct errmsg *why);
 NODISCARD int check_mirrors(const struct node *n,
                             struct errmsg *why); /* its version; NULL passes */
-/* Also fails unless the node can take the group and its tasks. */
+/* Fails unless all managers, and `n` if it is not NULL, have CAPABILITY_PROTECTION. */
+NODISCARD int check_protection(const struct plan *p, const struct node *n, struct errmsg *why);
+/* As check_copies(), and fails unless the node can take the group and its tasks. */
 NODISCARD int check_target(struct plan *p, const struct group *g, const struct node *n,
                            struct errmsg *why);
 
@@ -76,10 +78,13 @@ void standby_leave_holder(struct plan *p, struct volume *v, const struct id *for
 void standby_follow_holder(struct plan *p, struct volume *v, const struct id *former);
 
 /* backups.c */
-/* Copies its arguments. */
-NODISCARD int backup_begin(struct plan *p, const struct id *volume,
-                           const struct backup_settings *settings, enum backup_step step,
-                           const struct id *node, const char *snapshot, struct errmsg *why);
+wall_ns backup_next_time(const char *schedule, wall_ns now); /* 0: never */
+/* The volumes of its tasks that can be backed up; `v` comes first. */
+struct group group_by_backups(struct plan *p, const struct volume *v);
+/* Copies `like`, and adds the ids of the secrets and what the volume knows. */
+NODISCARD int backup_begin(struct plan *p, const struct id *volume, enum backup_step step,
+                           const struct id *node, const struct backup_command *like,
+                           struct errmsg *why);
 /* Also of the other volumes of its tasks that have backups. */
 NODISCARD int backup_begin_saving(struct plan *p, const struct volume *v, struct errmsg *why);
 /* Makes one set of the jobs that the volumes have. */
@@ -88,5 +93,9 @@ void backup_drop_job(struct volume *v); /* without a result */
 NODISCARD int backup_check_source(const struct plan *p, const struct volume *v, struct errmsg *why);
 /* Begins a backup that is due, or ends a claim that was made only for a job. True: the claim is removed. */
 bool backup_follow_schedule(struct plan *p, const struct volume *v);
+
+/* trial.c */
+void trial_follow_schedule(struct plan *p, const struct volume *v);
+void trial_cancel(struct plan *p, const struct volume *v); /* if one runs; it stays due */
 
 #endif /* NODE_MANAGER_CONTROL_COPIES_IMPL_H */

@@ -242,7 +242,7 @@ static bool is_replaced(const struct volume *v)
 
     if (v->move != NULL && !volume_swaps(v))
         target = &v->move->copy.node_id;
-    if (v->backup.job != NULL && v->backup.job->step >= BACKUP_STOPPING)
+    if (volume_is_restored(v) && v->backup.job->step >= BACKUP_STOPPING)
         target = &v->backup.job->node_id;
     return !id_equal(&v->node_id, &v->mirror->set.holder.node_id) ||
            (target != NULL && (v->state == VOLUME_MISSING || !id_equal(target, &v->node_id)));

@@ -77,19 +77,6 @@ static void offer_secret(const struct derivation *d, const char *id_text)
         offer(d, &(struct assigned){ .key = key, .secret = secret_borrowed(secret) });
 }
 
-/* A node has them only while it works with the repository. */
-static void offer_backup_secrets(const struct derivation *d)
-{
-    struct store_iter it;
-
-    STORE_EACH (&it, d->store, OBJECT_VOLUME, struct volume, v) {
-        if (v->backup.job != NULL && id_equal(&v->backup.job->node_id, d->node)) {
-            offer_secret(d, v->backup.job->command.password_id.text);
-            offer_secret(d, v->backup.job->command.credentials_id.text);
-        }
-    }
-}
-
 static void offer_config(const struct derivation *d, const char *id_text)
 {
     char key[DISPATCHER_KEY_MAX];
@@ -112,6 +99,28 @@ static void offer_references(const struct derivation *d, const struct task *t)
         offer_secret(d, c->secrets.items[i].secret_id);
     for (size_t i = 0; c != NULL && i < c->configs.count; i++)
         offer_config(d, c->configs.items[i].config_id);
+}
+
+/* A node has them only while it works with the repository, or tries a backup. */
+static void offer_backup_secrets(const struct derivation *d)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, d->store, OBJECT_VOLUME, struct volume, v) {
+        const struct backup_job *job = v->backup.job;
+
+        if (job == NULL || !id_equal(&job->node_id, d->node))
+            continue;
+        if (job->command.trial != NULL) {
+            const struct task t = { .spec = job->command.trial->spec,
+                                    .service_id = job->command.trial->service_id };
+
+            offer_references(d, &t);
+            offer_image_login(d, &t);
+        }
+        offer_secret(d, job->command.password_id.text);
+        offer_secret(d, job->command.credentials_id.text);
+    }
 }
 
 /* --- Of networks: itself, every endpoint, every service on it */
@@ -677,8 +686,8 @@ static void complete_each(const struct derivation *d, const char *kind, const st
 void dispatcher_changed_rows(const struct derivation *d, const struct omap *tasks)
 {
     offer_tasks(d, tasks);
-    d->on_complete(d->ctx, "config/");
     offer_backup_secrets(d);
+    d->on_complete(d->ctx, "config/");
     d->on_complete(d->ctx, "secret/");
     complete_each(d, "port", tasks);
     complete_each(d, "task", tasks);

@@ -1,4 +1,5 @@
-/* Reports for each volume with backups how old its last good one is, and whether later ones fail. */
+/* Reports for each volume with backups how old its last good one is, whether later ones fail, and how its
+ * last trial has ended. */
 #include <stdio.h>
 #include <string.h>
 
@@ -6,7 +7,8 @@
 #include "node/manager/control/explain/health.h"
 #include "node/manager/control/volumes/recovery.h"
 
-#define LATE_NS (600 * (int64_t)NS_PER_S) /* after the time of the next one */
+#define LATE_NS       (600 * (int64_t)NS_PER_S) /* after the time of the next one */
+#define TRIAL_LATE_NS (86400 * (int64_t)NS_PER_S)
 
 static void check_backup(const struct store *s, const struct volume *v, wall_ns now,
                          struct cluster_health *out)
@@ -34,12 +36,34 @@ static void check_backup(const struct store *s, const struct volume *v, wall_ns 
         "volume %s has %s%s%.640s", v->name, good, fails ? "; its backups fail: " : "", trouble);
 }
 
+static void check_trial(const struct volume *v, wall_ns now, struct cluster_health *out)
+{
+    const struct trial_record *t = &v->backup.trial;
+    wall_ns due = t->next_at != 0 ? t->next_at : MAX(v->backup.good_at, v->updated_at);
+    char outline[BACKUP_ERROR_MAX + 1], age[DURATION_TEXT_MAX];
+
+    duration_format(MAX(now - t->passed_at, 0) / (int64_t)NS_PER_S * (int64_t)NS_PER_S, age);
+    if (!str_is_empty(t->error))
+        finding_add_with(out, FINDING_TRIAL_FAILED, &v->id, PARTICULARS(v->name, v->name),
+                         "the trial restore of volume %s failed: %.640s", v->name,
+                         backup_error_outline(t->error, outline));
+    else if (now > due + TRIAL_LATE_NS)
+        finding_add(out, FINDING_TRIAL_LATE, &v->id, "the trial restore of volume %s is overdue",
+                    v->name);
+    else if (t->passed_at != 0)
+        finding_add_with(out, FINDING_TRIAL_PASSED, &v->id, PARTICULARS(v->name),
+                         "a backup of volume %s was restored and started, %s ago", v->name, age);
+}
+
 int health_check_backups(const struct store *s, wall_ns now, struct cluster_health *out)
 {
     struct store_iter it;
 
-    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v) {
         if (v->backup.settings != NULL)
             check_backup(s, v, now, out);
+        if (volume_has_trials(v) && v->backup.good_at != 0)
+            check_trial(v, now, out);
+    }
     return out->err;
 }

@@ -279,7 +279,15 @@
     F(FINDING_NO_BACKUP, "volume_backup", SEVERITY_NOTE, "A lost volume has no backup.", \
       TO_AWAIT_DATA) \
     F(FINDING_NO_BACKUP_LATE, "volume_backup", SEVERITY_WARNING, \
-      "A lost volume has no backup, and the attempts fail.", TO_AWAIT_DATA)
+      "A lost volume has no backup, and the attempts fail.", TO_AWAIT_DATA)                    \
+    F(FINDING_TRIAL_PASSED, "volume_trial", SEVERITY_NOTE,                                       \
+      "Gives the age of the last trial restore.", "`shoal volume backups {VOLUME}` shows it")    \
+    F(FINDING_TRIAL_LATE, "volume_trial", SEVERITY_WARNING, "A trial restore is a day overdue.", \
+      "`shoal operation ls` shows the trial or backup that it waits for")                        \
+    F(FINDING_TRIAL_FAILED, "volume_trial", SEVERITY_WARNING,                                    \
+      "A backup has failed its trial restore.",                                                  \
+      "`shoal volume backups {VOLUME}` shows the whole error, and the last backup that passed; " \
+      "mend the cause, and `shoal volume backup {VOLUME}` makes and tries a new one")
 /* clang-format on */
 
 #define FINDING_CONSTANT(constant, code, severity, sentence, remedy) constant,

@@ -164,6 +164,16 @@ static int derive_backup(struct walk *w, const struct object *o, struct operatio
     return operation_of_backup(op, &shown);
 }
 
+static int derive_trial(struct walk *w, const struct object *o, struct operation *op)
+{
+    char error[BACKUP_ERROR_MAX + 1];
+    struct volume shown = *object_volume(o); /* borrows */
+
+    if (!w->may_quote)
+        shown.backup.trial.error = backup_error_outline(shown.backup.trial.error, error);
+    return operation_of_trial(op, &shown);
+}
+
 static int derive_restore(struct walk *w, const struct object *o, struct operation *op)
 {
     int rc = derive_backup(w, o, op);
@@ -342,6 +352,7 @@ static const struct kind {
     [OPERATION_FAILOVER] = { OBJECT_VOLUME, ACCESS_READ, derive_move },
     [OPERATION_STANDBY] = { OBJECT_VOLUME, ACCESS_READ, derive_standby },
     [OPERATION_MIRROR] = { OBJECT_VOLUME, ACCESS_READ, derive_mirror },
+    [OPERATION_TRIAL] = { OBJECT_VOLUME, ACCESS_READ, derive_trial },
     [OPERATION_BACKUP] = { OBJECT_VOLUME, ACCESS_READ, derive_backup },
     [OPERATION_RESTORE] = { OBJECT_VOLUME, ACCESS_READ, derive_restore },
     [OPERATION_DRAIN] = { OBJECT_NODE, ACCESS_READ, derive_drain },

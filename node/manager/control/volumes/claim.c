@@ -44,6 +44,7 @@ void volume_hand_over(struct plan *p, struct volume *v, const struct node *n)
     v->size = 0;
     v->made_at = 0;
     str_list_clear(&v->ancestors);
+    v->backup.expiring = (struct id){ "" };
     if (str_set(&v->node_name, node_name(n)) < 0)
         p->err = -ENOMEM;
 }

@@ -12,20 +12,22 @@
 bool volume_is_superseded(const struct store *s, const struct node_volume *kept)
 {
     const struct kept_name name = kept_name_of(kept->name);
-    const struct volume *v =
-        name.how == KEPT_MOVED ? object_volume(store_find_name(s, OBJECT_VOLUME, name.of)) : NULL;
+    const struct volume *v = name.how == KEPT_MOVED || name.how == KEPT_DIVERGED
+                                 ? object_volume(store_find_name(s, OBJECT_VOLUME, name.of))
+                                 : NULL;
     const struct node *holder = v == NULL ? NULL : store_node(s, &v->node_id);
+    const char *id;
 
     if (holder == NULL || holder->status.state != NODE_READY || node_disk_fails(holder) ||
         holder->description.volumes.is_stale || v->state != VOLUME_BOUND ||
         node_copy(holder, v->name) == NULL || v->move != NULL || volume_is_restored(v))
         return false;
-    for (size_t i = 0; i < v->ancestors.count; i++) {
-        const char *id = strrchr(kept->name, '-') + 1;
-
+    id = strrchr(kept->name, '-') + 1;
+    if (name.how == KEPT_DIVERGED)
+        return strncmp(v->backup.expiring.text, id, strlen(id)) == 0;
+    for (size_t i = 0; i < v->ancestors.count; i++)
         if (strncmp(v->ancestors.items[i], id, strlen(id)) == 0)
             return true;
-    }
     return false;
 }
 

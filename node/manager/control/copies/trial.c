@@ -1,0 +1,234 @@
+/* Begins the trial restores that a volume's schedule asks for, and records their results.
+ *
+ *     due -> trying -> passed or failed
+ *      ^-------'       interrupted, or cancelled by a user's request
+ *
+ * Invariants:
+ *   - A trial is the volume's one job, so no retention runs between its fetch and its result.
+ *   - The cluster runs one trial at a time. It covers the volumes of one task, as a set.
+ *   - A lost node says nothing about a backup, but no trial is interrupted for ever in silence. */
+#include "base/err.h"
+#include "node/manager/control/copies/impl.h"
+#include "node/manager/control/volumes/wanted.h"
+
+#define INTERRUPTIONS_MAX 3
+#define BACKUP_WAITS_NS   (3600 * (int64_t)NS_PER_S)
+
+#define TRIAL_ENDED 1
+
+/* --- Results */
+
+static void record(struct plan *p, struct volume *v, wall_ns backup, const char *error)
+{
+    struct trial_record *t = &v->backup.trial;
+
+    t->ended_at = p->now.wall;
+    t->backup = backup;
+    t->next_at = backup_next_time(v->backup.settings->trial, p->now.wall);
+    t->interruptions = 0;
+    copy_set_error(p, &t->error, error);
+    if (str_is_empty(error)) {
+        t->passed_at = p->now.wall;
+        t->proven = backup;
+    }
+}
+
+static void interrupt(struct plan *p, struct volume *v, const char *error)
+{
+    v->backup.trial.next_at = p->now.wall + COPY_RETRY_NS;
+    if (++v->backup.trial.interruptions >= INTERRUPTIONS_MAX)
+        record(p, v, 0, error);
+    backup_drop_job(v);
+}
+
+/* A companion without a time had no part in the backup. */
+static void finish(struct plan *p, struct volume *v, UNUSED int step)
+{
+    const struct backup_job *job = v->backup.job;
+
+    if (job->taken_at != 0 || !job->command.is_companion)
+        record(p, v, job->taken_at, str_or_empty(job->error));
+    backup_drop_job(v);
+}
+
+static void reported(struct plan *p, struct volume *v, const struct copy_report *r,
+                     const char *error)
+{
+    backup_machine.reported(p, v, r, error);
+}
+
+static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
+{
+    const struct backup_job *job = v->backup.job;
+    const struct node *n = plan_get_node(p, &job->node_id);
+
+    if (check_set(p, v, &job->set, &job->node_id, why) < 0)
+        return ERR_CONFLICT;
+    if (job->is_done)
+        return TRIAL_ENDED;
+    if (check_copies(n, why) < 0 || check_protection(p, n, why) < 0)
+        return ERR_CONFLICT;
+    if (n->spec.availability == AVAILABILITY_DRAIN)
+        return errmsg_set(why, ERR_CONFLICT, "node %s was drained", node_name(n));
+    if (v->backup.next_at != 0 && plan_is_due(p, v->backup.next_at + BACKUP_WAITS_NS))
+        return errmsg_set(
+            why, ERR_CONFLICT,
+            "it held up the next backup for an hour; leave it more time between two backups");
+    return STAY;
+}
+
+const struct machine trial_machine = { decide, NULL, finish, interrupt, reported };
+
+void trial_cancel(struct plan *p, const struct volume *v)
+{
+    const struct group g =
+        volume_is_tried(v) ? group_by_set(p, v, &v->backup.job->set) : (struct group){ 0 };
+    struct volume *each;
+
+    for (size_t i = 0; (each = group_edit(p, &g, i)) != NULL; i++)
+        backup_drop_job(each);
+}
+
+/* --- Beginning */
+
+struct user {
+    const struct service *service; /* NULL: none mounts the volume */
+    uint64_t slot;
+    struct wanted_volumes volumes;
+};
+
+static struct user user_in(struct plan *p, const struct id *service, const struct volume *v)
+{
+    const struct tasks_view tasks = plan_tasks_of_service(p, service);
+    struct user u = { .service = store_service(p->store, service), .slot = 1 };
+
+    u.volumes = volumes_of_slot(p, u.service, u.slot);
+    for (size_t i = 0; i < tasks.count && wanted_find(&u.volumes, v->name) == NULL; i++) {
+        if (task_volume_find(&tasks.items[i]->volumes, v->name) == NULL)
+            continue;
+        u.slot = tasks.items[i]->slot;
+        u.volumes = volumes_of_slot(p, u.service, u.slot);
+    }
+    return u;
+}
+
+/* The service that keeps running, and writes to the volume, is most likely its owner. 0: it does not mount it. */
+static int rank(const struct user *u, const struct volume *v)
+{
+    const struct wanted_volume *mount = wanted_find(&u->volumes, v->name);
+
+    if (mount == NULL)
+        return 0;
+    return 1 + !mount->is_read_only + 2 * (u->service->spec.mode.replicated != NULL);
+}
+
+static struct user choose_user(struct plan *p, const struct volume *v, const struct group *g)
+{
+    struct user best = { 0 };
+
+    for (size_t i = 0; i < g->service_count; i++) {
+        const struct user u = user_in(p, &g->services[i], v);
+
+        if (rank(&u, v) > rank(&best, v))
+            best = u;
+    }
+    return best;
+}
+
+/* A node on which the service may run: not the holder if possible, nor that of the last trial. */
+static const struct node *choose_node(struct plan *p, const struct volume *v, struct id service,
+                                      struct errmsg *why)
+{
+    const struct group g = { .services = &service, .service_count = 1 };
+    const struct node *best = NULL;
+    struct store_iter it;
+
+    STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n) {
+        bool is_better =
+            best == NULL || id_equal(&best->id, &v->node_id) ||
+            (id_equal(&best->id, &v->backup.trial.node_id) && !id_equal(&n->id, &v->node_id));
+
+        if (is_better && check_protection(p, n, why) == 0 && check_target(p, &g, n, why) == 0)
+            best = n;
+    }
+    return best;
+}
+
+static int begin(struct plan *p, const struct volume *v, struct group *g, struct errmsg *why)
+{
+    const struct user u = choose_user(p, v, g);
+    const struct node *on;
+    struct trial_task task; /* borrows */
+    struct volume *each;
+    size_t count = 0;
+    int rc = 0;
+
+    if (u.service == NULL)
+        return errmsg_set(why, ERR_NOT_FOUND, "no service mounts the volume");
+    on = choose_node(p, v, u.service->id, why);
+    if (on == NULL)
+        return errmsg_prefix(why, ERR_CONFLICT, "no node can run it");
+    task = (struct trial_task){ .spec = u.service->spec.task,
+                                .service_id = u.service->id,
+                                .service_name = u.service->spec.name,
+                                .labels = u.service->spec.labels,
+                                .slot = u.slot };
+    for (size_t i = 0; rc == 0 && (each = group_edit(p, g, i)) != NULL; i++) {
+        if (wanted_find(&u.volumes, each->name) == NULL)
+            continue;
+        each->backup.trial.node_id = on->id;
+        rc = backup_begin(p, &each->id, BACKUP_TRYING, &on->id,
+                          &(struct backup_command){ .settings = *each->backup.settings,
+                                                    .is_companion = i > 0,
+                                                    .trial = &task },
+                          why);
+        g->volumes[count++] = each->id;
+    }
+    g->count = count;
+    backup_join(p, g);
+    return rc;
+}
+
+static bool is_any_tried(const struct plan *p)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
+        const struct volume *v = plan_get_volume(p, &stored->id);
+
+        if (v != NULL && volume_is_tried(v))
+            return true;
+    }
+    return false;
+}
+
+/* A backup that is due goes first. */
+static bool is_busy(struct plan *p, const struct group *g)
+{
+    for (size_t i = 0; i < g->count; i++) {
+        const struct volume_backup *b = &plan_get_volume(p, &g->volumes[i])->backup;
+
+        if (b->job != NULL || (b->next_at != 0 && b->next_at <= p->now.wall))
+            return true;
+    }
+    return false;
+}
+
+void trial_follow_schedule(struct plan *p, const struct volume *seen)
+{
+    const struct volume_backup *b = &seen->backup;
+    struct errmsg why = { "" };
+    struct volume *v;
+    struct group g;
+
+    if (!volume_has_trials(seen) || b->good_at == 0 || b->job != NULL ||
+        !plan_is_due(p, b->trial.next_at) || is_any_tried(p))
+        return;
+    g = group_by_backups(p, seen);
+    if (is_busy(p, &g) || (v = group_edit(p, &g, 0)) == NULL || begin(p, v, &g, &why) == 0)
+        return;
+    trial_cancel(p, v);
+    record(p, v, 0, why.text);
+    v->backup.trial.next_at = MIN(v->backup.trial.next_at, p->now.wall + GIVE_WAY_NS);
+    plan_wake_at(p, v->backup.trial.next_at);
+}

@@ -282,10 +282,10 @@ shoal_library(node_control_admit DIR node/manager/control/admit PURE
        node_identity overlaynet_names runtime_spec node_translate node_control_copies)
 shoal_library(node_control_stacks DIR node/manager/control/stacks PURE
   USES base node_object node_store node_https node_control_plan node_control_tasks node_control_policy
-       node_control_admit)
+       node_control_admit node_control_copies)
 shoal_library(node_control_explain DIR node/manager/control/explain PURE
   USES base node_object node_https node_report node_release node_store node_control_stacks node_control_plan node_control_schedule node_control_tasks
-       node_control_policy node_control_volumes node_control_allocate node_control_maintenance overlaynet_address)
+       node_control_policy node_control_volumes node_control_copies node_control_allocate node_control_maintenance overlaynet_address)
 shoal_library(node_control_maintenance DIR node/manager/control/maintenance PURE
   USES base node_object node_store node_release node_control_plan node_control_admit)
 shoal_library(node_control_operations DIR node/manager/control/operations PURE

@@ -213,6 +213,34 @@ static int run_failover(struct invocation *in)
                                                          : wait_for_move(in, "failover", begun);
 }
 
+/* --- Protection by labels */
+
+static int run_protect(struct invocation *in)
+{
+    return post(in, "protect", NULL, NULL);
+}
+
+static void print_protection(const char *name, const json_t *p)
+{
+    static const char *const parts[][2] = { { "Backups", "backups" },
+                                            { "Standby", "standby copy" },
+                                            { "Mirror", "mirror" } };
+
+    for (size_t i = 0; i < ARRAY_LEN(parts); i++)
+        if (text_is(p, parts[i][0], "labels"))
+            (void)printf("the labels of its service set its %s\n", parts[i][1]);
+        else if (text_is(p, parts[i][0], "command"))
+            printable_printf(stdout,
+                             "a command overrides the labels for its %s; `shoal volume protect %s` "
+                             "returns to them\n",
+                             parts[i][1], name);
+    if (at(p, "AwaitsRestore") != NULL)
+        (void)puts("its repository has backups of earlier data, so it waits for `shoal volume "
+                   "restore --replace` or `shoal volume backup`");
+    if (text_at(p, "Problem")[0] != '\0')
+        printable_printf(stdout, "the labels cannot be applied: %s\n", text_at(p, "Problem"));
+}
+
 /* --- Status */
 
 static void print_node(struct invocation *in, const char *what, const char *id)
@@ -285,6 +313,7 @@ static int run_status(struct invocation *in)
                      "accepts it\n",
                      seconds_at(v, "Move.Progress.ExpectedPause"),
                      seconds_at(v, "Move.Copy.MaxPause"));
+    print_protection(text_at(v, "Name"), at(v, "Protection"));
     print_mirror(in, at(v, "Mirror"));
     if (text_at(v, "Backup.Error")[0] != '\0')
         printable_printf(stdout, "its last backup failed: %s\n", text_at(v, "Backup.Error"));
@@ -340,6 +369,12 @@ const struct command volume_copy_commands[] = {
       .min_args = 1,
       .max_args = 1,
       .run = run_adopt },
+    { .name = "volume protect",
+      .usage = "VOLUME",
+      .help = "return to the backups and the standby copy that its service's labels ask for",
+      .min_args = 1,
+      .max_args = 1,
+      .run = run_protect },
     { .name = "volume status",
       .usage = "VOLUME",
       .help = "show the holder, the move and the copies of a volume",

@@ -166,6 +166,7 @@ void handle_stack_remove(struct request *r);
 void handle_cluster_volume_list(struct request *r);
 void handle_volume_unbind(struct request *r);
 void handle_volume_move(struct request *r);
+void handle_volume_protect(struct request *r);
 void handle_volume_standby(struct request *r);
 void handle_volume_mirror(struct request *r);
 void handle_volume_failover(struct request *r);

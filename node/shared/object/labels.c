@@ -12,7 +12,6 @@
 #include "node/shared/object/service.h"
 #include "node/shared/object/sidecar.h"
 
-#define OURS        "shoal."
 #define KEY_LEN_MAX 100 /* that is shown and compared */
 
 _Static_assert(SERVICE_TASKS_MAX == 65536, "LABEL_IS_REPLICAS spells the number out");
@@ -43,13 +42,18 @@ static bool is_in_family(const char *key, const char *family)
 
 const struct label_def *label_find(const char *key, unsigned places)
 {
-    if (!begins(key, OURS))
+    if (!begins(key, LABEL_PREFIX))
         return NULL;
     for (const struct label_def *d = label_defs; d->key != NULL; d++)
         if ((d->places & places) != 0 &&
             (d->prefix != NULL ? begins(key, d->prefix) : strcmp(key, d->key) == 0))
             return d;
     return NULL;
+}
+
+bool label_protects(const struct label_def *def)
+{
+    return (def->needs >> CAPABILITY_PROTECTION & 1) != 0;
 }
 
 /* --- Values */
@@ -203,7 +207,8 @@ int labels_check_values(const struct str_map *labels, unsigned places, const cha
         const char *key = labels->items[i].key;
         const struct label_def *d = begins(key, prefix) ? label_find(key, places) : NULL;
 
-        if (d == NULL || is_lenient(key) || label_accepts(d, str_or_empty(labels->items[i].value)))
+        if (d == NULL || is_lenient(key) || label_protects(d) ||
+            label_accepts(d, str_or_empty(labels->items[i].value)))
             continue;
         /* Released versions take an empty value of this one for "false". */
         if (str_is_empty(labels->items[i].value) && strcmp(key, LABEL_PRIVILEGED) == 0)
@@ -224,7 +229,7 @@ int labels_check(const struct str_map *labels, unsigned places, struct errmsg *w
         if (refusal != NULL && label_find(key, places) == NULL)
             return errmsg_set(why, ERR_INVALID, "label %.*s: %s", KEY_LEN_MAX, key, refusal);
     }
-    return labels_check_values(labels, places, OURS, why);
+    return labels_check_values(labels, places, LABEL_PREFIX, why);
 }
 
 /* --- Warnings */
@@ -251,8 +256,7 @@ static size_t distance(const char *key, const struct label_def *d)
     return row[len];
 }
 
-/* Of two rows that are equally near, the one for these places wins. */
-static const struct label_def *nearest(const char *key, unsigned places)
+const struct label_def *label_nearest(const char *key, unsigned places)
 {
     const struct label_def *best = label_defs;
     size_t least = SIZE_MAX;
@@ -286,13 +290,13 @@ bool label_warning(const char *key, unsigned places, struct errmsg *out)
 {
     const struct label_def *d = label_find(key, LABEL_ANYWHERE);
 
-    if (!begins(key, OURS) || label_find(key, places) != NULL)
+    if (!begins(key, LABEL_PREFIX) || label_find(key, places) != NULL)
         return false;
     if (d != NULL && !d->is_written_by_shoal) {
         (void)errmsg_set(out, 0, "label %.*s has no effect here: it is a label of %s", KEY_LEN_MAX,
                          key, place_of(d));
     } else {
-        bool is_here = ((d = nearest(key, places))->places & places) != 0;
+        bool is_here = ((d = label_nearest(key, places))->places & places) != 0;
 
         (void)errmsg_set(out, 0, "label %.*s has no effect: no such setting; the nearest is %s%s%s",
                          KEY_LEN_MAX, key, d->key, is_here ? "" : ", a label of ",

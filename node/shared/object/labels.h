@@ -2,7 +2,7 @@
  *
  * Settings that Docker lacks are labels, because Docker's clients keep labels but drop fields that they
  * do not know, and because stack files can set them. The checks of values, the warnings, the options with
- * their --help, and docs/reference/labels.md all follow from the table.
+ * their --help, the keys of `x-shoal` and docs/reference/labels.md all follow from the table.
  *
  * To add a label, give it a name and a row here, read it where it has its effect, and rewrite the page:
  * REWRITE=1 ./dev test -R unit/node_object/labels. */
@@ -14,47 +14,63 @@
 struct service_spec;
 
 /* A name is LABEL_ and the key. */
-#define LABEL_ALLOW                "shoal.allow"
-#define LABEL_ALLOW_MODE           "shoal.allow.mode"
-#define LABEL_ALLOW_ONLY           "shoal.allow.only"
-#define LABEL_API_ACCESS           "shoal.api-access"
-#define LABEL_AUTO_REMOVE          "shoal.auto-remove"
-#define LABEL_AUTOSCALE            "shoal.autoscale" /* only a prefix */
-#define LABEL_AUTOSCALE_CPU        "shoal.autoscale.cpu"
-#define LABEL_AUTOSCALE_DOWN_DELAY "shoal.autoscale.down-delay"
-#define LABEL_AUTOSCALE_MAX        "shoal.autoscale.max"
-#define LABEL_AUTOSCALE_MIN        "shoal.autoscale.min"
-#define LABEL_AUTOSCALE_REQUESTS   "shoal.autoscale.requests"
-#define LABEL_AUTOSCALE_WARM_UP    "shoal.autoscale.warm-up"
-#define LABEL_CANARY               "shoal.canary"
-#define LABEL_CANARY_CHECK         "shoal.canary.check"
-#define LABEL_DEVICES              "shoal.devices"
-#define LABEL_HTTPS_ACME           "shoal.https.acme"
-#define LABEL_HTTPS_EMAIL          "shoal.https.email"
-#define LABEL_HTTPS_HOSTS          "shoal.https.hosts"
-#define LABEL_HTTPS_ISOLATE        "shoal.https.isolate"
-#define LABEL_PRIMARY_CMD          "shoal.primary.cmd"
-#define LABEL_PRIVILEGED           "shoal.privileged"
-#define LABEL_PUBLISH_PREFIX       "shoal.publish."
-#define LABEL_READINESS_PREFIX     "shoal.readiness."
-#define LABEL_READINESS_CMD        "shoal.readiness.cmd"
-#define LABEL_READINESS_INTERVAL   "shoal.readiness.interval"
-#define LABEL_READINESS_RETRIES    "shoal.readiness.retries"
-#define LABEL_READINESS_TIMEOUT    "shoal.readiness.timeout"
-#define LABEL_REBALANCE            "shoal.rebalance"
-#define LABEL_REBALANCE_DELAY      "shoal.rebalance.delay"
-#define LABEL_SCHEDULE             "shoal.schedule"
-#define LABEL_SCHEDULE_TIMEZONE    "shoal.schedule.timezone"
-#define LABEL_SIDECAR              "shoal.sidecar"
-#define LABEL_SIDECARS             "shoal.sidecars"
-#define LABEL_STACK_RECORD         "shoal.stack.record"
-#define LABEL_STACK_VERSION_OF     "shoal.stack.version-of"
-#define LABEL_TAKE_PORTS           "shoal.take-ports"
-#define LABEL_VOLUME_CACHE         "shoal.volume.cache"
-#define LABEL_VOLUME_MIRROR        "shoal.volume.mirror"
-#define LABEL_VOLUME_EXPIRES       "shoal.volume.expires"
-#define LABEL_VOLUME_TWO_WRITERS   "shoal.volume.two-writers"
-#define LABEL_VOLUME_MAX_PAUSE     "shoal.volume.max-pause"
+#define LABEL_PREFIX                    "shoal."
+#define LABEL_ALLOW                     "shoal.allow"
+#define LABEL_ALLOW_MODE                "shoal.allow.mode"
+#define LABEL_ALLOW_ONLY                "shoal.allow.only"
+#define LABEL_API_ACCESS                "shoal.api-access"
+#define LABEL_AUTO_REMOVE               "shoal.auto-remove"
+#define LABEL_AUTOSCALE                 "shoal.autoscale" /* only a prefix */
+#define LABEL_AUTOSCALE_CPU             "shoal.autoscale.cpu"
+#define LABEL_AUTOSCALE_DOWN_DELAY      "shoal.autoscale.down-delay"
+#define LABEL_AUTOSCALE_MAX             "shoal.autoscale.max"
+#define LABEL_AUTOSCALE_MIN             "shoal.autoscale.min"
+#define LABEL_AUTOSCALE_REQUESTS        "shoal.autoscale.requests"
+#define LABEL_AUTOSCALE_WARM_UP         "shoal.autoscale.warm-up"
+#define LABEL_BACKUP_PREFIX             "shoal.backup."
+#define LABEL_BACKUP_CREDENTIALS_SECRET "shoal.backup.credentials-secret"
+#define LABEL_BACKUP_HOOK               "shoal.backup.hook"
+#define LABEL_BACKUP_HOST_KEY           "shoal.backup.host-key"
+#define LABEL_BACKUP_KEEP_DAILY         "shoal.backup.keep-daily"
+#define LABEL_BACKUP_KEEP_LAST          "shoal.backup.keep-last"
+#define LABEL_BACKUP_KEEP_MONTHLY       "shoal.backup.keep-monthly"
+#define LABEL_BACKUP_KEEP_WEEKLY        "shoal.backup.keep-weekly"
+#define LABEL_BACKUP_PASSWORD_SECRET    "shoal.backup.password-secret"
+#define LABEL_BACKUP_REPOSITORY         "shoal.backup.repository"
+#define LABEL_BACKUP_SCHEDULE           "shoal.backup.schedule"
+#define LABEL_BACKUP_TRIAL_CMD          "shoal.backup.trial.cmd"
+#define LABEL_BACKUP_TRIAL_SCHEDULE     "shoal.backup.trial.schedule"
+#define LABEL_BACKUP_TRIAL_TIMEOUT      "shoal.backup.trial.timeout"
+#define LABEL_CANARY                    "shoal.canary"
+#define LABEL_CANARY_CHECK              "shoal.canary.check"
+#define LABEL_DEVICES                   "shoal.devices"
+#define LABEL_HTTPS_ACME                "shoal.https.acme"
+#define LABEL_HTTPS_EMAIL               "shoal.https.email"
+#define LABEL_HTTPS_HOSTS               "shoal.https.hosts"
+#define LABEL_HTTPS_ISOLATE             "shoal.https.isolate"
+#define LABEL_PRIMARY_CMD               "shoal.primary.cmd"
+#define LABEL_PRIVILEGED                "shoal.privileged"
+#define LABEL_PUBLISH_PREFIX            "shoal.publish."
+#define LABEL_READINESS_PREFIX          "shoal.readiness."
+#define LABEL_READINESS_CMD             "shoal.readiness.cmd"
+#define LABEL_READINESS_INTERVAL        "shoal.readiness.interval"
+#define LABEL_READINESS_RETRIES         "shoal.readiness.retries"
+#define LABEL_READINESS_TIMEOUT         "shoal.readiness.timeout"
+#define LABEL_REBALANCE                 "shoal.rebalance"
+#define LABEL_REBALANCE_DELAY           "shoal.rebalance.delay"
+#define LABEL_SCHEDULE                  "shoal.schedule"
+#define LABEL_SCHEDULE_TIMEZONE         "shoal.schedule.timezone"
+#define LABEL_SIDECAR                   "shoal.sidecar"
+#define LABEL_SIDECARS                  "shoal.sidecars"
+#define LABEL_STACK_RECORD              "shoal.stack.record"
+#define LABEL_STACK_VERSION_OF          "shoal.stack.version-of"
+#define LABEL_STANDBY_EVERY             "shoal.standby.every"
+#define LABEL_TAKE_PORTS                "shoal.take-ports"
+#define LABEL_VOLUME_CACHE              "shoal.volume.cache"
+#define LABEL_VOLUME_MIRROR             "shoal.volume.mirror"
+#define LABEL_VOLUME_EXPIRES            "shoal.volume.expires"
+#define LABEL_VOLUME_TWO_WRITERS        "shoal.volume.two-writers"
+#define LABEL_VOLUME_MAX_PAUSE          "shoal.volume.max-pause"
 
 #define HTTPS_PROXY "shoal-https" /* the name of the proxy's service, network and volume */
 
@@ -115,23 +131,69 @@ enum label_place {
       LABEL_IS_TEXT("a shell command"), .is_sensitive = true) \
     X(LABEL_ALLOW, LABEL_ON_SERVICE | LABEL_ON_TASK, "", "", "", \
       "let these services connect, and refuse all others", \
-      LABEL_IS_TEXT("SERVICE[:PORT[/udp]], with commas"), .own_option = "allow") \
+      LABEL_IS_LIST("SERVICE[:PORT[/udp]]"), .own_option = "allow") \
     X(LABEL_ALLOW_MODE, LABEL_ON_SERVICE | LABEL_ON_TASK, "", "allow-mode", "MODE", \
       "for connections that no rule allows: enforce (refuse), audit (only count) or off", \
       LABEL_IS_CHOICE("enforce, audit or off", "enforce", "audit", "off"), .names_option = true) \
     X(LABEL_HTTPS_HOSTS, LABEL_ON_SERVICE, "", "", "", \
       "serve https://HOST on every node from the tasks' HTTP port, by default 80", \
-      LABEL_IS_TEXT("HOST[:PORT], with commas"), .own_option = "publish-host") \
+      LABEL_IS_LIST("HOST[:PORT]"), .own_option = "publish-host") \
     X(LABEL_VOLUME_TWO_WRITERS, LABEL_ON_SERVICE, "false", "", "", \
       "two tasks may safely write to its volumes at once, so start-first causes no warning", \
       LABEL_IS_FLAG) \
     X(LABEL_VOLUME_MAX_PAUSE, LABEL_ON_SERVICE, "30s", "", "", \
       "longest time for which the tasks may be stopped or frozen to move or copy their volumes", \
       LABEL_IS_DELAY) \
+    X(LABEL_BACKUP_REPOSITORY, LABEL_ON_SERVICE, "", "backup-repository", "PLACE", \
+      "back up its volumes to this place (empty = no backups)", \
+      LABEL_IS_TEXT("/DIRECTORY, sftp://USER@HOST[:PORT]//DIRECTORY or s3:https://HOST/BUCKET"), \
+      .family = LABEL_BACKUP_PREFIX, .is_sensitive = true, LABEL_NEEDS(PROTECTION)) \
+    X(LABEL_BACKUP_PASSWORD_SECRET, LABEL_ON_SERVICE, "", "backup-password-secret", "SECRET", \
+      "secret with the password that encrypts the backups", \
+      LABEL_IS_TEXT("a name"), .names_secret = true, LABEL_NEEDS(PROTECTION)) \
+    X(LABEL_BACKUP_CREDENTIALS_SECRET, LABEL_ON_SERVICE, "", "backup-credentials-secret", "SECRET", \
+      "secret with the private key for SFTP, or the credentials file for S3", \
+      LABEL_IS_TEXT("a name"), .names_secret = true, LABEL_NEEDS(PROTECTION)) \
+    X(LABEL_BACKUP_HOST_KEY, LABEL_ON_SERVICE, "", "backup-host-key", "KEY", \
+      "public key of the SFTP server", \
+      LABEL_IS_TEXT("a public key of SSH"), LABEL_NEEDS(PROTECTION)) \
+    X(LABEL_BACKUP_SCHEDULE, LABEL_ON_SERVICE, "", "backup-schedule", "CRON", \
+      "times of the backups; without it, only `volume backup` makes one", \
+      LABEL_IS_TEXT("as " LABEL_SCHEDULE ", in UTC"), LABEL_NEEDS(PROTECTION)) \
+    X(LABEL_BACKUP_HOOK, LABEL_ON_SERVICE, "", "backup-hook", "COMMAND", \
+      "runs before a backup, in a container that mounts the volume", \
+      LABEL_IS_TEXT("a shell command"), .is_sensitive = true, LABEL_NEEDS(PROTECTION)) \
+    X(LABEL_BACKUP_KEEP_LAST, LABEL_ON_SERVICE, "", "backup-keep-last", "N", \
+      "keep the last N backups; without any such rule, all are kept", \
+      LABEL_IS_NUMBER(LABEL_COUNT, 0, 100000), LABEL_NEEDS(PROTECTION)) \
+    X(LABEL_BACKUP_KEEP_DAILY, LABEL_ON_SERVICE, "", "backup-keep-daily", "N", \
+      "keep the last backup of each of N days", \
+      LABEL_IS_NUMBER(LABEL_COUNT, 0, 100000), LABEL_NEEDS(PROTECTION)) \
+    X(LABEL_BACKUP_KEEP_WEEKLY, LABEL_ON_SERVICE, "", "backup-keep-weekly", "N", \
+      "keep the last backup of each of N weeks", \
+      LABEL_IS_NUMBER(LABEL_COUNT, 0, 100000), LABEL_NEEDS(PROTECTION)) \
+    X(LABEL_BACKUP_KEEP_MONTHLY, LABEL_ON_SERVICE, "", "backup-keep-monthly", "N", \
+      "keep the last backup of each of N months", \
+      LABEL_IS_NUMBER(LABEL_COUNT, 0, 100000), LABEL_NEEDS(PROTECTION)) \
+    X(LABEL_BACKUP_TRIAL_SCHEDULE, LABEL_ON_SERVICE, "", "backup-trial-schedule", "CRON", \
+      "times at which the newest backup is restored and started as a trial", \
+      LABEL_IS_TEXT("as " LABEL_SCHEDULE ", in UTC"), LABEL_NEEDS(PROTECTION)) \
+    X(LABEL_BACKUP_TRIAL_CMD, LABEL_ON_SERVICE, "", "backup-trial-cmd", "COMMAND", \
+      "a trial has passed when this succeeds, in place of the health check", \
+      LABEL_IS_TEXT("a shell command"), .is_sensitive = true, LABEL_NEEDS(PROTECTION)) \
+    X(LABEL_BACKUP_TRIAL_TIMEOUT, LABEL_ON_SERVICE, "10m", "backup-trial-timeout", "TIME", \
+      "time after which a trial has failed", \
+      LABEL_IS_DELAY, LABEL_NEEDS(PROTECTION)) \
+    X(LABEL_STANDBY_EVERY, LABEL_ON_SERVICE, "", "standby-every", "TIME", \
+      "keep copies of its volumes on another node, refreshed at this interval", \
+      LABEL_IS_TIME("a time from 1s to 720h", 1e9, 720 * 3600e9), LABEL_NEEDS(PROTECTION)) \
+    X(LABEL_VOLUME_MIRROR, LABEL_ON_SERVICE, "", "volume-mirror", "SIZE", \
+      "each of its volumes has this size, and a mirror that takes over by itself", \
+      LABEL_IS_MIRROR, LABEL_NEEDS(PROTECTION)) \
     \
     X(LABEL_READINESS_CMD, LABEL_ON_CONTAINER, "", "ready-cmd", "COMMAND", \
       "readiness check: while it fails, the task runs but receives no connections (empty = none)", \
-      LABEL_IS_TEXT("a shell command, or a JSON array of strings"), LABEL_NEEDS(READINESS), \
+      LABEL_IS_COMMAND, LABEL_NEEDS(READINESS), \
       .family = LABEL_READINESS_PREFIX, .is_sensitive = true) \
     X(LABEL_READINESS_INTERVAL, LABEL_ON_CONTAINER, "2s", "ready-interval", "TIME", \
       "time between readiness checks", LABEL_IS_PERIOD) \
@@ -141,7 +203,7 @@ enum label_place {
       "consecutive failures until the task is not ready", LABEL_IS_NUMBER(LABEL_INTEGER, 1, 1000)) \
     X(LABEL_PRIMARY_CMD, LABEL_ON_CONTAINER, "", "primary-cmd", "COMMAND", \
       "the service's name and ports lead only to the one task in which this succeeds (empty = none)", \
-      LABEL_IS_TEXT("a shell command, or a JSON array of strings"), LABEL_NEEDS(PRIMARY), \
+      LABEL_IS_COMMAND, LABEL_NEEDS(PRIMARY), \
       .family = LABEL_PRIMARY_CMD, .is_sensitive = true) \
     X(LABEL_SIDECARS, LABEL_ON_CONTAINER, "", "", "", \
       "run further containers in each task", LABEL_IS_TEXT("a JSON array"), LABEL_NEEDS(SIDECARS), \
@@ -151,7 +213,7 @@ enum label_place {
       LABEL_NEEDS(HOST_ACCESS), .own_option = "privileged") \
     X(LABEL_DEVICES, LABEL_ON_CONTAINER | LABEL_ON_SIDECAR, "", "", "", \
       "add devices of the node; a node needs --allow-device", \
-      LABEL_IS_TEXT("PATH[:TARGET][:rwm] or a CDI name, with commas"), LABEL_NEEDS(HOST_ACCESS), \
+      LABEL_IS_LIST("PATH[:TARGET][:rwm] or a CDI name"), LABEL_NEEDS(HOST_ACCESS), \
       .own_option = "device") \
     X(LABEL_PUBLISH_PREFIX "PORT.PROTOCOL", LABEL_ON_CONTAINER, "", "", "", \
       "open that published port, such as 8080.tcp, only there", \
@@ -168,7 +230,7 @@ enum label_place {
       "the volume is a cache: its task may move to another node without the data", LABEL_IS_FLAG) \
     X(LABEL_VOLUME_MIRROR, LABEL_ON_MOUNT, "", "", "", \
       "the volume has this size, and a mirror on another node that takes over by itself", \
-      .type = LABEL_SIZE, .values = "a size from 32M to 8T", .min = 0x1p25, .max = 0x1p43) \
+      LABEL_IS_MIRROR) \
     \
     X(LABEL_HTTPS_EMAIL, LABEL_ON_PROXY, "", "email", "ADDRESS", \
       "contact address for the certificate authority", LABEL_IS_TEXT("an e-mail address")) \
@@ -209,15 +271,20 @@ enum label_type {
 };
 
 #define LABEL_IS_TEXT(text)        .type = LABEL_TEXT, .values = (text)
+#define LABEL_IS_LIST(item)        LABEL_IS_TEXT(item ", with commas"), .is_list = true
 #define LABEL_IS_CHOICE(text, ...) .type = LABEL_CHOICE, .values = (text), .words = { __VA_ARGS__ }
 #define LABEL_IS_NUMBER(t, lo, hi) \
     .type = (t), .values = "a number from " #lo " to " #hi, .min = (lo), .max = (hi)
 #define LABEL_IS_TIME(text, lo, hi) .type = LABEL_TIME, .values = (text), .min = (lo), .max = (hi)
 
-#define LABEL_IS_FLAG     LABEL_IS_CHOICE("true or false", "true", "false")
+#define LABEL_IS_FLAG LABEL_IS_CHOICE("true or false", "true", "false")
+#define LABEL_IS_COMMAND \
+    LABEL_IS_TEXT("a shell command, or a JSON array of strings"), .takes_words = true
 #define LABEL_IS_REPLICAS LABEL_IS_NUMBER(LABEL_COUNT, 1, 65536)
 #define LABEL_IS_DELAY    LABEL_IS_TIME("a time from 1s to 24h", 1e9, 24 * 3600e9)
-#define LABEL_IS_PERIOD   LABEL_IS_TIME("a time of at least 10ms, such as 5s", 1e7, 1e19)
+#define LABEL_IS_MIRROR \
+    .type = LABEL_SIZE, .values = "a size from 32M to 8T", .min = 0x1p25, .max = 0x1p43
+#define LABEL_IS_PERIOD LABEL_IS_TIME("a time of at least 10ms, such as 5s", 1e7, 1e19)
 
 /* While the label is set, all managers must have this capability (capability.h); for a label of the
  * container, so must the task's node. Whether network rules need theirs depends on values: allow.h. */
@@ -240,6 +307,8 @@ struct label_def {
     const char *family;     /* that value also removes the other options' labels that begin so */
     const char *own_option; /* one with code of its own in cli/spec, such as for a list */
 
+    bool is_list, takes_words; /* `x-shoal` may have a list: for commas, or for a JSON array */
+    bool names_secret;
     bool names_option; /* in the message about a wrong value */
     bool is_sensitive; /* the value may hold a password, so only an admin sees it */
     bool is_written_by_shoal;
@@ -250,6 +319,12 @@ extern const struct label_def label_defs[]; /* ends with a NULL key */
 /* The first row of a key on any of these places; NULL: there is none. */
 const struct label_def *label_find(const char *key, unsigned places);
 #define LABEL_ANYWHERE (~0u)
+/* The row that a misspelt key may mean. Of two that are equally near, the one for these places wins. */
+const struct label_def *label_nearest(const char *key, unsigned places);
+
+/* It is about backups, standby copies or mirrors. Versions up to 0.8 have stored any value of such a label,
+ * so the checks below leave it to protection_check(), which runs only when one of them changes. */
+bool label_protects(const struct label_def *def);
 
 /* --- Values */
 

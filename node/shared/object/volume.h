@@ -21,6 +21,27 @@
     E(VOLUME_UNBOUND, 3, "abandoned") /* no holder: the next task that is placed decides */
 FIELDS_ENUM(volume_state, VOLUME_STATE_LIST);
 
+#define PROTECTION_ORIGIN_LIST(E)                        \
+    E(ORIGIN_NONE, 0, "none") /* no label asks for it */ \
+    E(ORIGIN_LABELS, 1, "labels")                        \
+    E(ORIGIN_COMMAND, 2, "command") /* it overrides the labels */
+FIELDS_ENUM(protection_origin, PROTECTION_ORIGIN_LIST);
+
+/* What the labels of its services have done to a volume: docs/formats/volume-protection.md. */
+#define VOLUME_PROTECTION_FIELDS(X, S)                                                  \
+    X(S, 1, ENUM, protection_origin, backups, "Backups", OPTIONAL)                      \
+    X(S, 2, ENUM, protection_origin, standby, "Standby", OPTIONAL)                      \
+    X(S, 3, ENUM, protection_origin, mirror, "Mirror", OPTIONAL)                        \
+    X(S, 4, STR, LEN(BACKUP_ERROR_MAX), problem, "Problem", OPTIONAL)                   \
+    X(S, 5, BOOL, ANY, awaits_restore, "AwaitsRestore", OPTIONAL)                       \
+    X(S, 6, ID, ANY, look, NULL, OPTIONAL) /* the job that looks for earlier backups */ \
+    X(S, 7, TIME, ANY, looked_at, NULL, OPTIONAL)                                       \
+    X(S, 8, STR, LEN(BACKUP_ERROR_MAX), look_error, NULL, OPTIONAL)                     \
+    /* the data of that epoch was saved to this repository, or restored */              \
+    X(S, 9, STR, LEN(1024), own_repository, NULL, SENSITIVE(OPTIONAL))                  \
+    X(S, 10, U64, ANY, own_epoch, NULL, OPTIONAL)
+FIELDS_STRUCT(volume_protection, VOLUME_PROTECTION_FIELDS);
+
 #define VOLUME_FIELDS(X, S)                                                                       \
     OBJECT_HEAD_FIELDS(X, S)                                                                      \
     X(S, 5, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, "Name", REQUIRED)                             \
@@ -40,7 +61,8 @@ FIELDS_ENUM(volume_state, VOLUME_STATE_LIST);
     X(S, 24, OPT, volume_mirror, mirror, "Mirror", OPTIONAL)                                      \
     /* the ids of the copies by which the present data has moved here */                          \
     X(S, 28, LIST_STR, COUNT(VOLUME_ANCESTORS_MAX), ancestors, NULL, OPTIONAL)                    \
-    X(S, 40, STRUCT, volume_backup, backup, "Backup", OPTIONAL)
+    X(S, 40, STRUCT, volume_backup, backup, "Backup", OPTIONAL)                                   \
+    X(S, 50, STRUCT, volume_protection, protection, "Protection", OPTIONAL)
 FIELDS_STRUCT(volume, VOLUME_FIELDS);
 
 /* A named volume on a node's disk. */

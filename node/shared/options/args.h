@@ -66,7 +66,7 @@ struct option {
     struct str_list values; /* as given; but for repeatable ones the last alone */
 };
 
-#define ARGS_OPTIONS_MAX 128
+#define ARGS_OPTIONS_MAX 160
 
 struct options {
     struct option items[ARGS_OPTIONS_MAX];

@@ -21,8 +21,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
         CHECK(str_map_set(&labels, d->key, text) == 0);
         value = d->type == LABEL_AMOUNT ? label_amount(&labels, d->key)
                                         : (double)label_number(&labels, d->key);
-        if (d->max > 0 && labels_check(&labels, d->places, &warning) == 0)
-            CHECK(value >= d->min && value <= d->max && value > 0);
+        if (d->max > 0 && (label_protects(d) ? label_accepts(d, text)
+                                             : labels_check(&labels, d->places, &warning) == 0))
+            CHECK(value >= d->min && value <= d->max && (value > 0 || d->min <= 0));
         str_map_clear(&labels);
     }
     if (label_warning(text, LABEL_ON_SERVICE, &warning))

@@ -33,7 +33,8 @@ static void handle(struct request *r, enum copy_request what)
     struct admit a = { 0 };
     int rc;
 
-    if (what != REQUEST_FAILOVER && !request_parse(r, &copy_body_type, &body))
+    if ((what == REQUEST_MOVE || what == REQUEST_STANDBY) &&
+        !request_parse(r, &copy_body_type, &body))
         return;
     request_admit(r, &a);
     rc = admit_volume_copy(&a, what, r->args[0], body.node, body.interval, &move);
@@ -51,6 +52,11 @@ void handle_volume_move(struct request *r)
 void handle_volume_standby(struct request *r)
 {
     handle(r, REQUEST_STANDBY);
+}
+
+void handle_volume_protect(struct request *r)
+{
+    handle(r, REQUEST_PROTECT);
 }
 
 void handle_volume_failover(struct request *r)

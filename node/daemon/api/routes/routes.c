@@ -179,6 +179,7 @@ static const struct route routes[] = {
     { "DELETE", "volumes/*", ROUTE_LOCAL, handle_volume_remove, ACCESS_ADMIN },
     { "POST", "volumes/*/abandon", ROUTE_MANAGER, handle_volume_unbind, ACCESS_ADMIN },
     { "POST", "volumes/*/move", ROUTE_MANAGER, handle_volume_move, ACCESS_ADMIN },
+    { "POST", "volumes/*/protect", ROUTE_MANAGER, handle_volume_protect, ACCESS_ADMIN },
     { "POST", "volumes/*/standby", ROUTE_MANAGER, handle_volume_standby, ACCESS_ADMIN },
     { "POST", "volumes/*/mirror", ROUTE_MANAGER, handle_volume_mirror, ACCESS_ADMIN },
     { "POST", "volumes/*/failover", ROUTE_MANAGER, handle_volume_failover, ACCESS_ADMIN },

@@ -100,7 +100,7 @@ NODISCARD int admit_volume_unbind(struct admit *a, const char *name);
 
 /* --- Copies of a volume: node/manager/control/copies/copies.h. `node` may be empty for a failover, and to end a
  * standby copy. *out_move is set if a move is in progress. */
-enum copy_request { REQUEST_MOVE, REQUEST_STANDBY, REQUEST_FAILOVER };
+enum copy_request { REQUEST_MOVE, REQUEST_STANDBY, REQUEST_FAILOVER, REQUEST_PROTECT };
 NODISCARD int admit_volume_copy(struct admit *a, enum copy_request what, const char *name,
                                 const char *node, int64_t interval, struct id *out_move);
 struct mirror_request;

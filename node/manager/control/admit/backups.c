@@ -4,11 +4,17 @@
 #include "base/err.h"
 #include "node/manager/control/admit/impl.h"
 #include "node/manager/control/copies/backups.h"
+#include "node/manager/control/copies/protection.h"
 #include "node/manager/control/volumes/claim.h"
 
-/* Settings name their secrets; a job has looked them up, and may have other settings. */
-static bool uses_secret(const struct volume_backup *b, const struct id *id, const char *name)
+/* Settings name their secrets; a job has looked them up, and may have other settings. Those from labels
+ * end with their service, whose secrets `stack rm` removes in the same moment. */
+static bool uses_secret(const struct volume *v, const struct id *id, const char *name)
 {
+    const struct volume_backup *b = &v->backup;
+
+    if (v->protection.backups == ORIGIN_LABELS && !volume_is_restored(v))
+        return false;
     if (b->settings != NULL &&
         (strcmp(b->settings->password, name) == 0 || strcmp(b->settings->credentials, name) == 0))
         return true;
@@ -20,8 +26,12 @@ int check_backups_spare(struct admit *a, const struct id *secret, const char *na
 {
     struct store_iter it;
 
+    STORE_EACH (&it, a->store, OBJECT_SERVICE, struct service, s)
+        if (protection_uses_secret(a->store, &s->spec, name))
+            return refuse(a, ERR_INVALID, "secret '%s' is in use by the backups of service %s",
+                          name, s->spec.name);
     STORE_EACH (&it, a->store, OBJECT_VOLUME, struct volume, v)
-        if (uses_secret(&v->backup, secret, name))
+        if (uses_secret(v, secret, name))
             return refuse(a, ERR_INVALID, "secret '%s' is in use by the backups of volume %s", name,
                           v->name);
     return 0;
@@ -76,6 +86,8 @@ int admit_volume_backup(struct admit *a, enum backup_step step, const char *name
     if (rc < 0)
         return rc;
     plan_init(&p, a->store, (struct control_time){ .wall = a->wall }, a->ids);
+    if (stored != NULL)
+        protection_before_backup(&p, object_volume(stored), step, r);
     rc = ask(&p, step, name, object_node(n), r, a->err);
     v = volume_named(&p, name);
     *out_job = (struct id){ "" };

@@ -2,6 +2,7 @@
 #include "node/manager/control/copies/copies.h"
 #include "base/err.h"
 #include "node/manager/control/admit/impl.h"
+#include "node/manager/control/copies/protection.h"
 #include "node/shared/object/volume_mirror.h"
 
 #define INTERVAL_MIN_NS ((int64_t)NS_PER_S)
@@ -18,6 +19,8 @@ static int ask(struct plan *p, struct wish w, const struct volume *v, const stru
 {
     if (w.mirror != NULL)
         return mirror_request(p, v, n, w.mirror, why);
+    if (w.what == REQUEST_PROTECT)
+        return protection_request(p, v, why);
     if (w.what == REQUEST_FAILOVER)
         return failover_request(p, v, out_move, why);
     if (w.what == REQUEST_MOVE)
@@ -25,6 +28,7 @@ static int ask(struct plan *p, struct wish w, const struct volume *v, const stru
                          : move_request(p, v, n, out_move, why);
     if (n != NULL && (w.interval < INTERVAL_MIN_NS || w.interval > INTERVAL_MAX_NS))
         return errmsg_set(why, ERR_INVALID, "the interval must be between 1s and 720h");
+    protection_before_standby(p, v);
     return standby_request(p, v, n, w.interval, why);
 }
 

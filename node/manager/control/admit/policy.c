@@ -4,6 +4,7 @@
 
 #include "base/err.h"
 #include "node/manager/control/admit/impl.h"
+#include "node/manager/control/copies/protection.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/policy/rebalance.h"
 #include "node/manager/control/tasks/periodic.h"
@@ -129,16 +130,34 @@ static int admit_autoscale(struct admit *a, const struct service_spec *asked, st
     return check_managers_have(a, CAPABILITY_POLICIES, "autoscaling");
 }
 
+/* A service whose labels an older version has stored unchecked can still be scaled and updated. */
+static int admit_protection(struct admit *a, const struct service *s)
+{
+    struct plan p;
+    int rc;
+
+    if (!protection_is_asked(&s->spec) ||
+        (s->previous_spec != NULL && !protection_differs(s->previous_spec, &s->spec)))
+        return 0;
+    plan_init(&p, a->store, (struct control_time){ .wall = a->wall }, NULL);
+    rc = protection_check(&p, s, a->err);
+    rc = p.err < 0 ? p.err : rc;
+    plan_deinit(&p);
+    return rc;
+}
+
 int admit_policies(struct admit *a, const struct service_spec *asked, struct service *s)
 {
     int rc = check_rebalance(a, &s->spec);
 
     if (rc == 0)
         rc = admit_schedule(a, s);
+    if (rc == 0)
+        rc = admit_protection(a, s);
     if (rc == 0 && autoscale_is_wanted(&s->spec))
         rc = admit_autoscale(a, asked, s);
     for (enum capability c = 0; c < CAPABILITY_COUNT && rc == 0; c++)
-        if (labels_ask_for(s, c))
+        if (c != CAPABILITY_PROTECTION && labels_ask_for(s, c))
             rc = check_managers_have(a, c, capability_name(c));
     return rc;
 }

@@ -12,6 +12,7 @@
 
 #include "base/err.h"
 #include "node/manager/control/copies/mirror.h"
+#include "node/manager/control/copies/protection.h"
 #include "node/manager/control/volumes/claim.h"
 
 /* --- Steps */
@@ -266,6 +267,7 @@ bool copies_reconcile(struct plan *p)
     bool concerns_tasks = false;
     struct store_iter it;
 
+    protection_reconcile(p);
     STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, v)
         if (p->err == 0 && plan_get_volume(p, &v->id) != NULL && reconcile_volume(p, v->id))
             concerns_tasks = true;

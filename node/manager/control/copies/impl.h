@@ -70,12 +70,19 @@ int adoption_decide(const struct plan *p, const struct volume *v, struct errmsg 
 void adoption_failed(const struct plan *p, struct volume *v);
 
 /* drain.c, standby.c */
+const struct node *standby_choose_node(struct plan *p,
+                                       const struct volume *v); /* NULL: none suits */
 void standby_replace_lost(struct plan *p, const struct volume *v);
 void standby_forget_copy(struct plan *p, struct volume *v, const struct id *copy_id);
 void drain_volume(struct plan *p, const struct volume *v);
 void standby_return_to_former(struct plan *p, struct volume *v); /* `v` must have a former copy */
 void standby_leave_holder(struct plan *p, struct volume *v, const struct id *former);
 void standby_follow_holder(struct plan *p, struct volume *v, const struct id *former);
+
+/* earlier_backups.c. `v` is being edited in `p`, and has its backups from labels. */
+void earlier_backups_configure(struct plan *p, struct volume *v, const struct backup_settings *s);
+void earlier_backups_look(struct plan *p, struct volume *v);
+void earlier_backups_drop_look(struct volume *v);
 
 /* backups.c */
 wall_ns backup_next_time(const char *schedule, wall_ns now); /* 0: never */

@@ -142,8 +142,8 @@ static int request_end(struct plan *p, const struct group *g, struct volume *v, 
                 return errmsg_set(
                     why, ERR_CONFLICT,
                     "service %s asks for the mirror; remove the label " LABEL_VOLUME_MIRROR
-                    " from its volume first",
-                    s->spec.name);
+                    " from %s first",
+                    s->spec.name, all.items[k].is_mirrored_by_service ? "it" : "its volume");
     }
     if (!volume_is_mirrored(v) || !mirror_copy_is_made(&v->mirror->set.holder)) {
         volume_end_mirror(p, v);

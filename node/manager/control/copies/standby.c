@@ -183,7 +183,7 @@ static size_t rank_of(const struct plan *p, const struct group *g, const struct 
     return copies + 1;
 }
 
-static const struct node *choose_node(struct plan *p, const struct volume *v)
+const struct node *standby_choose_node(struct plan *p, const struct volume *v)
 {
     const struct group g = group_by_tasks(p, v);
     const struct node *best = NULL;
@@ -211,7 +211,7 @@ void standby_replace_lost(struct plan *p, const struct volume *seen)
     n = plan_get_node(p, &seen->standby->copy.node_id);
     if (n != NULL && !(node_is_down(n) && plan_is_due(p, n->status.since + LOST_AFTER_NS)))
         return;
-    n = choose_node(p, seen);
+    n = standby_choose_node(p, seen);
     if (n == NULL || (v = plan_edit_volume(p, &seen->id)) == NULL)
         return;
     change_node_of_set(p, v, &n->id);

@@ -55,12 +55,13 @@ static void check_trial(const struct volume *v, wall_ns now, struct cluster_heal
                          "a backup of volume %s was restored and started, %s ago", v->name, age);
 }
 
+/* For a volume that awaits a restore, the advice to back it up would be wrong. */
 int health_check_backups(const struct store *s, wall_ns now, struct cluster_health *out)
 {
     struct store_iter it;
 
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v) {
-        if (v->backup.settings != NULL)
+        if (v->backup.settings != NULL && !v->protection.awaits_restore)
             check_backup(s, v, now, out);
         if (volume_has_trials(v) && v->backup.good_at != 0)
             check_trial(v, now, out);

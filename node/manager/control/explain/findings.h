@@ -262,6 +262,16 @@
       "check the disks and the memory of both nodes, and let the application verify its data") \
     F(FINDING_STANDBY_APART, "volume_standby", SEVERITY_WARNING, \
       "A standby node lacks one of a task's volumes.", "run `shoal volume standby {ARGUMENTS}`") \
+    F(FINDING_PROTECTION_LABELS, "volume_protection", SEVERITY_WARNING, \
+      "A service's labels for backups, standby copies or mirrors cannot be applied.", \
+      "mend that, or change the labels and deploy again") \
+    F(FINDING_PROTECTION_OVERRIDDEN, "volume_override", SEVERITY_WARNING, \
+      "A command has overridden the labels that protect a volume.", \
+      "`shoal volume protect {VOLUME}` returns to the labels; or make them say the same") \
+    F(FINDING_AWAITS_RESTORE, "volume_awaits_restore", SEVERITY_WARNING, \
+      "The repository of a volume has backups of earlier data.", \
+      "`shoal volume restore --replace {VOLUME}` brings that data back; `shoal volume backup " \
+      "{VOLUME}` continues with the present data") \
     F(FINDING_TWO_WRITERS, "volume_writers", SEVERITY_WARNING, \
       "An update would run two tasks on one volume.", TO_STOP_FIRST) \
     F(FINDING_BACKUP_AGE, "volume_backup", SEVERITY_NOTE, "Gives the age of a backup.", \

@@ -395,6 +395,7 @@ int health_check(const struct store *s, const struct health_view *view, wall_ns 
         if (!service->pending_delete && id_is_none(&service->checks))
             check_service(&c, service);
     health_check_labels(s, &health);
+    health_check_protection(s, now, &health);
     health_check_names(s, &health);
     health_check_floating(s, &health);
     if (health_check_volumes(s, now, &health) == 0 && health_check_backups(s, now, &health) == 0 &&

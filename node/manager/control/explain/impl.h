@@ -54,6 +54,9 @@ void health_check_full_socket(const struct service *s, struct cluster_health *ou
 /* labels.c: adds a finding for each label without effect. */
 void health_check_labels(const struct store *s, struct cluster_health *out);
 
+/* protection.c: adds a finding wherever labels for backups, standby copies or mirrors are not in force. */
+void health_check_protection(const struct store *s, wall_ns now, struct cluster_health *out);
+
 /* names.c: adds a finding for each name on which services collide. */
 void health_check_names(const struct store *s, struct cluster_health *out);
 void health_check_floating(const struct store *s, struct cluster_health *out);

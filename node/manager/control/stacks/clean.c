@@ -2,12 +2,14 @@
 #include <errno.h>
 #include <string.h>
 
+#include "node/manager/control/copies/protection.h"
 #include "node/manager/control/policy/data_versions.h"
 #include "node/manager/control/stacks/impl.h"
 
 #define REMOVALS_MAX 1024 /* in one transaction */
 
-static bool spec_uses(const struct service_spec *spec, unsigned kind, const char *name)
+static bool spec_uses(const struct store *s, const struct service_spec *spec, unsigned kind,
+                      const char *name)
 {
     struct data_reference ref;
 
@@ -20,13 +22,15 @@ static bool spec_uses(const struct service_spec *spec, unsigned kind, const char
     for (size_t i = 0; data_reference_at(&spec->task, kind, i, &ref); i++)
         if (strcmp(*ref.name, name) == 0)
             return true;
-    return false;
+    return kind == OBJECT_SECRET && protection_uses_secret(s, spec, name);
 }
 
-static bool content_uses(const struct stack_content *c, unsigned kind, const char *name)
+static bool content_uses(const struct store *s, const struct stack_content *c, unsigned kind,
+                         const char *name)
 {
     for (size_t i = 0; i < c->services.count; i++)
-        if (c->services.items[i].spec != NULL && spec_uses(c->services.items[i].spec, kind, name))
+        if (c->services.items[i].spec != NULL &&
+            spec_uses(s, c->services.items[i].spec, kind, name))
             return true;
     return false;
 }
@@ -38,7 +42,7 @@ static bool history_uses(const struct store *s, const struct stack *st, unsigned
         const struct stack_revision *r = &st->revisions.items[i];
 
         if (r->state == OUTCOME_DONE &&
-            content_uses(stack_content_of(s, st, r->number), kind, name))
+            content_uses(s, stack_content_of(s, st, r->number), kind, name))
             return true;
     }
     return false;

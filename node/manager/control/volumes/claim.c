@@ -226,8 +226,11 @@ void volume_follow_label(struct plan *p, const struct wanted_volume *w, const st
     if (seen != NULL && seen->move == NULL &&
         (seen->mirror == NULL || (seen->mirror->size < w->mirror_size &&
                                   seen->mirror->refused_size != whole_extents(w->mirror_size))) &&
-        (v = plan_edit_volume(p, &seen->id)) != NULL)
+        (v = plan_edit_volume(p, &seen->id)) != NULL) {
+        if (w->is_mirrored_by_service && (!volume_is_mirrored(v) || v->mirror->size == 0))
+            v->protection.mirror = ORIGIN_LABELS;
         (void)volume_want_mirror(p, v, w->mirror_size); /* p->err says if it failed */
+    }
 }
 
 static bool lists_service(const struct volume *v, const char *service_name)

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "node/manager/control/plan/nodes.h"
 #include "node/shared/object/sidecar.h"
 #include "node/shared/object/text/template.h"
 
@@ -124,6 +125,21 @@ static const struct task_container *container_of(const struct task *t,
     return i == MAIN_CONTAINER ? t->spec.container : &sidecars->items[i - 1].container;
 }
 
+static void add_mirrors(const struct plan *p, const struct service *s, struct wanted_volumes *all)
+{
+    if (str_map_get(&s->spec.labels, LABEL_VOLUME_MIRROR) == NULL ||
+        manager_lacking(p->store, CAPABILITY_PROTECTION) != NULL)
+        return;
+    for (size_t i = 0; i < all->count; i++) {
+        struct wanted_volume *w = &all->items[i];
+
+        if (w->mirror_size != 0 || w->is_cache || w->is_shared)
+            continue;
+        w->mirror_size = (uint64_t)label_number(&s->spec.labels, LABEL_VOLUME_MIRROR);
+        w->is_mirrored_by_service = w->mirror_size != 0;
+    }
+}
+
 static struct wanted_volumes collect(struct plan *p, const struct service *s, const struct task *t)
 {
     struct wanted_volumes all = { 0 };
@@ -148,6 +164,7 @@ static struct wanted_volumes collect(struct plan *p, const struct service *s, co
                 add_mount(p, s, t, &mounts->items[k], &all);
     }
     sidecars_clear(&sidecars);
+    add_mirrors(p, s, &all);
     return all;
 }
 

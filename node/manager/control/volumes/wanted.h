@@ -9,7 +9,8 @@
 
 struct wanted_volume {
     const char *name;     /* with its placeholders replaced */
-    uint64_t mirror_size; /* by its label; 0: none */
+    uint64_t mirror_size; /* by its label, or else its service's; 0: none */
+    bool is_mirrored_by_service;
     bool is_cache;
     bool is_read_only; /* in all its mounts */
     bool is_shared;    /* other slots of the service have that name, each on its own node */

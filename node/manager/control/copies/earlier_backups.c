@@ -1,0 +1,114 @@
+/* Keeps labels from backing up new data on top of the backups of lost data.
+ *
+ * A stack that is deployed on a new cluster starts with empty volumes, whose first backup would be the one
+ * that a restore takes. So until a volume has been saved or restored, its holder looks into the repository:
+ * at once, and again before each scheduled attempt, since a disk may have been mounted meanwhile. If there
+ * are backups, the volume counts as one whose data was missing, until a user restores it or backs it up. */
+#include <errno.h>
+#include <string.h>
+
+#include "node/manager/control/copies/backups.h"
+#include "node/manager/control/copies/impl.h"
+
+static bool is_looking(const struct volume *v)
+{
+    return v->backup.job != NULL && id_equal(&v->backup.job->id, &v->protection.look);
+}
+
+void earlier_backups_drop_look(struct volume *v)
+{
+    if (is_looking(v))
+        backup_drop_job(v);
+}
+
+static bool was_saved_or_restored(const struct volume_backup *b)
+{
+    return b->good_at != 0 || b->restored_from != 0;
+}
+
+/* This outlasts the settings, so that a stack which is removed and deployed again continues its backups. */
+static void note_owner(struct plan *p, struct volume *v, const char *repository)
+{
+    if (v->backup.was_missing) {
+        v->protection.own_epoch = 0;
+    } else if (was_saved_or_restored(&v->backup) && v->backup.unbound_at == v->unbound_at) {
+        v->protection.own_epoch = v->epoch;
+        if (str_set(&v->protection.own_repository, repository) < 0)
+            p->err = -ENOMEM;
+    }
+}
+
+void earlier_backups_configure(struct plan *p, struct volume *v, const struct backup_settings *s)
+{
+    const struct backup_settings *old = v->backup.settings;
+    bool is_elsewhere = old == NULL || s == NULL || strcmp(old->repository, s->repository) != 0;
+
+    if (old != NULL || s != NULL)
+        note_owner(p, v, old != NULL ? old->repository : s->repository);
+    earlier_backups_drop_look(v);
+    backup_configure(p, v, s);
+    v->protection.looked_at = 0;
+    str_clear(&v->protection.look_error);
+    if (is_elsewhere) {
+        v->backup.unbound_at = v->unbound_at;
+        v->backup.was_missing = v->protection.awaits_restore = false;
+    }
+}
+
+/* The words are restic's. It also says so of some places that it cannot reach; the backup then fails too. */
+static bool says_no_repository(const char *error)
+{
+    return strstr(error, "unable to open config file") != NULL ||
+           strstr(error, "Is there a repository") != NULL;
+}
+
+static void take_result(struct plan *p, struct volume *v)
+{
+    struct volume_backup *b = &v->backup;
+    const char *error = str_or_empty(b->job->error);
+    bool has_failed = error[0] != '\0' && !says_no_repository(error);
+    char outline[BACKUP_ERROR_MAX + 1];
+
+    v->protection.looked_at = p->now.wall;
+    copy_set_error(p, &v->protection.look_error,
+                   has_failed ? backup_error_outline(error, outline) : "");
+    if (has_failed && b->next_at != 0)
+        b->next_at = MAX(b->next_at, p->now.wall + COPY_RETRY_NS);
+    if (error[0] == '\0' && b->snapshots.count > 0)
+        b->was_missing = v->protection.awaits_restore = true;
+    backup_drop_job(v);
+}
+
+static bool is_look_due(struct plan *p, const struct volume *v)
+{
+    const struct volume_protection *own = &v->protection;
+
+    return own->looked_at == 0 ||
+           (v->backup.next_at > own->looked_at && plan_is_due(p, v->backup.next_at)) ||
+           (!str_is_empty(own->look_error) && plan_is_due(p, own->looked_at + COPY_RETRY_NS));
+}
+
+void earlier_backups_look(struct plan *p, struct volume *v)
+{
+    struct volume_protection *own = &v->protection;
+    struct volume_backup *b = &v->backup;
+    struct errmsg why;
+
+    if (is_looking(v) && b->job->is_done)
+        take_result(p, v);
+    note_owner(p, v, b->settings->repository);
+    if (own->awaits_restore) {
+        own->awaits_restore = b->was_missing;
+        b->next_at = b->was_missing ? 0 : backup_next_time(b->settings->schedule, p->now.wall);
+    } else if (was_saved_or_restored(b) ||
+               (own->own_epoch == v->epoch &&
+                strcmp(own->own_repository, b->settings->repository) == 0)) {
+        str_clear(&own->look_error);
+    } else if (b->job == NULL && is_look_due(p, v) &&
+               check_copies(plan_get_node(p, &v->node_id), &why) == 0 &&
+               backup_begin(p, &v->id, BACKUP_LISTING, &v->node_id,
+                            &(struct backup_command){ .settings = *b->settings }, &why) == 0 &&
+               b->job != NULL) {
+        own->look = b->job->id;
+    }
+}

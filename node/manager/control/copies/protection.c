@@ -1,0 +1,304 @@
+/* Keeps the backups, the standby copy and the mirror of each volume equal to the labels of its services.
+ *
+ * Invariants:
+ *   - What a command has set stays. It overrides the labels for as long as it differs from them.
+ *   - Labels that are wrong, or that contradict those of another service, change nothing.
+ *   - A label that is removed ends what it began, but no copy goes while the holder's data is out of reach.
+ *   - A service that is removed takes only its backups' settings along, because their secrets go with it. */
+#include "node/manager/control/copies/protection.h"
+
+#include <errno.h>
+
+#include "base/err.h"
+#include "node/manager/control/copies/impl.h"
+#include "node/shared/object/volume_mirror.h"
+
+/* --- What the labels ask for */
+
+struct asker {
+    const struct service *service; /* NULL: none asks */
+    bool is_unclear;
+};
+
+struct wish {
+    bool is_mounted;
+    struct asker backups, standby;
+    struct backup_settings settings; /* borrows */
+    int64_t interval;
+    bool has_mirror_label;
+    struct wanted_volume mirror; /* the largest */
+    struct errmsg problem;
+};
+
+static const struct wanted_volume *mount_in_slot(struct plan *p, const struct service *s,
+                                                 uint64_t slot, const char *name)
+{
+    const struct wanted_volumes all = volumes_of_slot(p, s, slot);
+
+    return wanted_find(&all, name);
+}
+
+/* A slot that was scaled away has no task, but still its data. Its number is among the digits of the name. */
+static const struct wanted_volume *mount_of(struct plan *p, const struct service *s,
+                                            const struct volume *v)
+{
+    const struct wanted_volume *w;
+
+    if (!id_is_none(&s->checks) || (v->state != VOLUME_UNBOUND && !volume_serves(v, s->spec.name)))
+        return NULL;
+    w = mount_in_slot(p, s, 1, v->name);
+    for (const char *from = v->name; w == NULL && *from != '\0'; from++) {
+        uint64_t slot = 0;
+
+        for (const char *c = from; w == NULL && *c >= '0' && *c <= '9' && slot <= SERVICE_TASKS_MAX;
+             c++) {
+            slot = slot * 10 + (uint64_t)(*c - '0');
+            w = mount_in_slot(p, s, slot, v->name);
+        }
+    }
+    return w;
+}
+
+/* A wrong label is no problem of the volume: `doctor` reports it with the service. */
+static void add_asker(struct wish *w, struct asker *a, const struct service *s, bool is_valid,
+                      bool is_same)
+{
+    a->is_unclear = a->is_unclear || !is_valid;
+    if (a->service != NULL && !a->is_unclear && !is_same) {
+        a->is_unclear = true;
+        errmsg_set(
+            &w->problem, 0, "services %s and %s ask for different %s; keep the labels of one",
+            a->service->spec.name, s->spec.name, a == &w->backups ? "backups" : "standby copies");
+    }
+    a->service = s;
+}
+
+static void add_service(struct plan *p, struct wish *w, const struct service *s,
+                        const struct wanted_volume *mount)
+{
+    const struct str_map *labels = &s->spec.labels;
+
+    if (protection_is_asked(&s->spec) && labels_first_of(labels, LABEL_BACKUP_PREFIX) != NULL) {
+        const struct backup_settings others = w->settings;
+        int rc = protection_read_backups(p, s, &w->settings, &(struct errmsg){ "" });
+
+        add_asker(w, &w->backups, s, rc == 0,
+                  fields_equal(&backup_settings_type, &others, &w->settings));
+    }
+    if (str_map_get(labels, LABEL_STANDBY_EVERY) != NULL) {
+        int64_t interval = label_number(labels, LABEL_STANDBY_EVERY);
+
+        add_asker(w, &w->standby, s, interval != 0, interval == w->interval);
+        w->interval = interval;
+    }
+    if (str_map_get(labels, LABEL_VOLUME_MIRROR) != NULL)
+        w->has_mirror_label = true;
+    if (mount->mirror_size > w->mirror.mirror_size)
+        w->mirror = *mount;
+}
+
+static struct wish wish_for(struct plan *p, const struct volume *v)
+{
+    struct wish w = { 0 };
+    struct store_iter it;
+
+    STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s) {
+        const struct wanted_volume *mount = mount_of(p, s, v);
+
+        w.is_mounted = w.is_mounted || mount != NULL;
+        if (mount != NULL && !mount->is_cache)
+            add_service(p, &w, s, mount);
+    }
+    return w;
+}
+
+/* --- Following them */
+
+/* True: the labels, or their absence, are in force and differ from what the volume has. */
+static bool must_change(enum protection_origin *origin, const struct asker *a, bool is_set,
+                        bool is_same)
+{
+    if (a->is_unclear)
+        return false;
+    if (a->service == NULL)
+        *origin = *origin == ORIGIN_LABELS && is_set ? ORIGIN_LABELS : ORIGIN_NONE;
+    else if (is_same)
+        *origin = ORIGIN_LABELS;
+    else if (*origin == ORIGIN_NONE)
+        *origin = is_set ? ORIGIN_COMMAND : ORIGIN_LABELS;
+    return *origin == ORIGIN_LABELS && !is_same;
+}
+
+static void follow_backups(struct plan *p, struct volume *v, const struct wish *w)
+{
+    struct volume_protection *own = &v->protection;
+    const struct volume_backup *b = &v->backup;
+    bool changes = must_change(&own->backups, &w->backups, b->settings != NULL,
+                               b->settings != NULL &&
+                                   fields_equal(&backup_settings_type, b->settings, &w->settings));
+
+    if (own->backups != ORIGIN_LABELS) {
+        own->awaits_restore = false;
+        str_clear(&own->look_error);
+        return;
+    }
+    if (changes)
+        earlier_backups_configure(p, v, w->backups.service != NULL ? &w->settings : NULL);
+    if (b->settings != NULL && p->err == 0)
+        earlier_backups_look(p, v);
+}
+
+static bool is_at_rest(const struct plan *p, const struct volume *v)
+{
+    return v->state == VOLUME_BOUND && volume_has_source(p, v) && v->move == NULL &&
+           !volume_is_restored(v);
+}
+
+/* A copy from before a restore is not refreshed until a user agrees, so none is made of data that may go. */
+static bool may_get_restored(const struct volume *v)
+{
+    return v->protection.awaits_restore ||
+           (v->backup.job != NULL && id_equal(&v->backup.job->id, &v->protection.look));
+}
+
+static void follow_standby(struct plan *p, struct volume *v, struct wish *w)
+{
+    const struct node *n;
+
+    if (!w->is_mounted || !must_change(&v->protection.standby, &w->standby, v->standby != NULL,
+                                       v->standby != NULL && v->standby->interval == w->interval))
+        return;
+    if (v->standby != NULL && w->standby.service != NULL) {
+        v->standby->interval = w->interval;
+    } else if (v->standby != NULL && is_at_rest(p, v)) {
+        if (v->standby->copy.epoch == v->epoch) /* one of other data becomes a volume of its node */
+            volume_discard_standby(p, v);
+        volume_end_standby(v);
+    } else if (is_at_rest(p, v) && !may_get_restored(v)) {
+        if ((n = standby_choose_node(p, v)) == NULL)
+            errmsg_set(&w->problem, 0,
+                       "no other node can take its standby copy; add one that can run its tasks");
+        else
+            IGNORE(standby_request(p, v, n, w->interval, &w->problem));
+    }
+}
+
+/* A label of the service restarts no task, so the scheduler does not see it change. */
+static void follow_mirror(struct plan *p, struct volume *v, struct wish *w)
+{
+    const struct node *holder = plan_get_node(p, &v->node_id);
+
+    if (!w->is_mounted || !is_at_rest(p, v))
+        return;
+    if (w->mirror.is_mirrored_by_service) {
+        bool is_ending = volume_is_mirrored(v) && v->mirror->size == 0;
+
+        if (!is_ending && check_mirrors(holder, &w->problem) == 0)
+            volume_follow_label(p, &w->mirror, holder);
+    } else if (v->protection.mirror == ORIGIN_LABELS && !w->has_mirror_label) {
+        if (w->mirror.mirror_size != 0 ||
+            mirror_request(p, v, NULL, &(struct mirror_request){ .is_off = true }, &w->problem) ==
+                0)
+            v->protection.mirror = ORIGIN_NONE;
+        else
+            errmsg_prefix(&w->problem, 0, "its mirror cannot end");
+    }
+}
+
+static bool is_concerned(struct plan *p, const struct volume *v, const struct group *asking)
+{
+    const struct volume_protection *own = &v->protection;
+    bool is = own->backups != ORIGIN_NONE || own->standby != ORIGIN_NONE ||
+              own->mirror != ORIGIN_NONE || !str_is_empty(own->problem);
+
+    for (size_t i = 0; i < asking->service_count && !is; i++)
+        is = mount_of(p, store_service(p->store, &asking->services[i]), v) != NULL;
+    return is && v->backup.drop_at == 0;
+}
+
+void protection_reconcile(struct plan *p)
+{
+    struct group asking;
+    struct store_iter it;
+
+    if (store_count(p->store, OBJECT_VOLUME) == 0)
+        return;
+    asking = group_new(p);
+    STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s)
+        if (asking.services != NULL && protection_is_asked(&s->spec))
+            asking.services[asking.service_count++] = s->id;
+    if (asking.service_count > 0 && manager_lacking(p->store, CAPABILITY_PROTECTION) != NULL)
+        return;
+    STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
+        struct volume *v =
+            plan_get_volume(p, &stored->id) != NULL && is_concerned(p, stored, &asking)
+                ? plan_edit_volume(p, &stored->id)
+                : NULL;
+        struct wish w;
+
+        if (v == NULL)
+            continue;
+        w = wish_for(p, v);
+        follow_backups(p, v, &w);
+        follow_standby(p, v, &w);
+        follow_mirror(p, v, &w);
+        if (!str_is_empty(v->protection.look_error)) /* of several problems, the gravest */
+            errmsg_set(
+                &w.problem, 0,
+                "its repository cannot be read (%.200s); `shoal volume backups %s` shows why",
+                v->protection.look_error, v->name);
+        copy_set_error(p, &v->protection.problem, w.problem.text);
+    }
+}
+
+/* --- Requests */
+
+void protection_before_backup(struct plan *p, const struct volume *seen, enum backup_step step,
+                              const struct backup_request *r)
+{
+    const struct group g = group_by_tasks_anywhere(p, seen);
+    struct volume *v;
+
+    for (size_t i = 0; (v = group_edit(p, &g, i)) != NULL; i++) {
+        earlier_backups_drop_look(v);
+        if (step != BACKUP_SAVING || v->protection.backups == ORIGIN_NONE)
+            continue;
+        if (r->settings == NULL && !r->is_off) {
+            if (v->protection.awaits_restore) /* the user keeps the new data of the whole task */
+                v->backup.was_missing = false;
+        } else if (i == 0) {
+            v->protection.backups = ORIGIN_COMMAND;
+        }
+    }
+}
+
+void protection_before_standby(struct plan *p, const struct volume *seen)
+{
+    struct volume *v =
+        seen->protection.standby == ORIGIN_NONE ? NULL : plan_edit_volume(p, &seen->id);
+
+    if (v != NULL)
+        v->protection.standby = ORIGIN_COMMAND;
+}
+
+int protection_request(struct plan *p, const struct volume *seen, struct errmsg *why)
+{
+    const struct wish w = wish_for(p, seen);
+    struct volume *v;
+
+    if (w.backups.service == NULL && w.standby.service == NULL)
+        return errmsg_set(why, ERR_CONFLICT,
+                          "no service that mounts it has the label " LABEL_BACKUP_REPOSITORY
+                          " or " LABEL_STANDBY_EVERY "; deploy one first");
+    if (w.backups.is_unclear || w.standby.is_unclear ||
+        manager_lacking(p->store, CAPABILITY_PROTECTION) != NULL)
+        return errmsg_set(why, ERR_CONFLICT,
+                          "the labels cannot be applied; `shoal doctor` says why");
+    if ((v = plan_edit_volume(p, &seen->id)) == NULL)
+        return -ENOMEM;
+    if (w.backups.service != NULL)
+        v->protection.backups = ORIGIN_LABELS;
+    if (w.standby.service != NULL)
+        v->protection.standby = ORIGIN_LABELS;
+    return 0;
+}

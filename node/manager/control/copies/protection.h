@@ -1,0 +1,33 @@
+/* node/manager/control/copies/protection.h - Gives the volumes of a service the backups, standby copies and
+ * mirrors that its labels ask for: docs/guides/volume-protection.md. Pure. */
+#ifndef NODE_MANAGER_CONTROL_COPIES_PROTECTION_H
+#define NODE_MANAGER_CONTROL_COPIES_PROTECTION_H
+
+#include "node/manager/control/plan/plan.h"
+
+/* --- The labels: protection_labels.c. No error quotes a sensitive value. */
+
+bool protection_is_asked(const struct service_spec *spec);
+bool protection_differs(const struct service_spec *a, const struct service_spec *b);
+bool protection_uses_secret(const struct store *s, const struct service_spec *spec,
+                            const char *name);
+
+/* Fails unless the labels can be applied to all named volumes of the service.  ERR_INVALID */
+NODISCARD int protection_check(struct plan *p, const struct service *s, struct errmsg *why);
+/* *out borrows from the service and the store.  ERR_INVALID */
+NODISCARD int protection_read_backups(struct plan *p, const struct service *s,
+                                      struct backup_settings *out, struct errmsg *why);
+
+/* --- Requests */
+
+/* Call it before a user's request about the backups of `v`, whose first step is `step`. */
+void protection_before_backup(struct plan *p, const struct volume *v, enum backup_step step,
+                              const struct backup_request *r);
+void protection_before_standby(struct plan *p, const struct volume *v);
+/* Ends what commands have overridden.  ERR_CONFLICT: no label is about `v` */
+NODISCARD int protection_request(struct plan *p, const struct volume *v, struct errmsg *why);
+
+/* --- Reconcile passes. Call it after the reports, and before the jobs take their steps. */
+void protection_reconcile(struct plan *p);
+
+#endif /* NODE_MANAGER_CONTROL_COPIES_PROTECTION_H */

@@ -1,0 +1,144 @@
+/* Reads and checks the labels by which a service asks for backups, standby copies and mirrors. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/unconst.h"
+#include "node/manager/control/copies/backups.h"
+#include "node/manager/control/copies/impl.h"
+#include "node/manager/control/copies/protection.h"
+#include "node/shared/object/stack.h"
+
+static char *text_of(const struct service_spec *spec, const char *key)
+{
+    return unconst(str_or_empty(str_map_get(&spec->labels, key)));
+}
+
+bool protection_is_asked(const struct service_spec *spec)
+{
+    return (labels_need(&spec->labels, LABEL_ON_SERVICE) >> CAPABILITY_PROTECTION & 1) != 0;
+}
+
+bool protection_differs(const struct service_spec *a, const struct service_spec *b)
+{
+    for (const struct label_def *d = label_defs; d->key != NULL; d++)
+        if (label_protects(d) && ((str_map_get(&a->labels, d->key) == NULL) !=
+                                      (str_map_get(&b->labels, d->key) == NULL) ||
+                                  strcmp(text_of(a, d->key), text_of(b, d->key)) != 0))
+            return true;
+    return false;
+}
+
+/* `docker stack deploy` puts the stack's name before that of a secret, but leaves labels as they are. */
+static char *secret_of(const struct store *s, const struct service_spec *spec, const char *key)
+{
+    char scoped[2 * OBJECT_NAME_LEN_MAX];
+    const struct secret *of_stack;
+
+    (void)snprintf(scoped, sizeof(scoped), "%s_%s", text_of(spec, STACK_LABEL), text_of(spec, key));
+    of_stack = object_secret(store_find_name(s, OBJECT_SECRET, scoped));
+    return of_stack != NULL ? of_stack->spec.name : text_of(spec, key);
+}
+
+bool protection_uses_secret(const struct store *s, const struct service_spec *spec,
+                            const char *name)
+{
+    for (const struct label_def *d = label_defs; d->key != NULL; d++)
+        if (d->names_secret && strcmp(secret_of(s, spec, d->key), name) == 0)
+            return true;
+    return false;
+}
+
+static int check_values(const struct store *s, const struct service_spec *spec, const char *prefix,
+                        struct errmsg *why)
+{
+    for (const struct label_def *d = label_defs; d->key != NULL; d++) {
+        const char *text = label_protects(d) ? str_map_get(&spec->labels, d->key) : NULL;
+
+        if (text == NULL || strncmp(d->key, prefix, strlen(prefix)) != 0)
+            continue;
+        if (!label_accepts(d, text))
+            return errmsg_set(why, ERR_INVALID, "label %s: must be %s", d->key, d->values);
+        if (d->names_secret && text[0] != '\0' &&
+            store_find_name(s, OBJECT_SECRET, secret_of(s, spec, d->key)) == NULL)
+            return errmsg_set(why, ERR_INVALID, "label %s: secret %.64s not found; create it",
+                              d->key, text);
+    }
+    return 0;
+}
+
+int protection_read_backups(struct plan *p, const struct service *s, struct backup_settings *out,
+                            struct errmsg *why)
+{
+    const struct service_spec *spec = &s->spec;
+
+    *out = (struct backup_settings){
+        .repository = text_of(spec, LABEL_BACKUP_REPOSITORY),
+        .password = secret_of(p->store, spec, LABEL_BACKUP_PASSWORD_SECRET),
+        .credentials = secret_of(p->store, spec, LABEL_BACKUP_CREDENTIALS_SECRET),
+        .host_key = text_of(spec, LABEL_BACKUP_HOST_KEY),
+        .schedule = text_of(spec, LABEL_BACKUP_SCHEDULE),
+        .hook = text_of(spec, LABEL_BACKUP_HOOK),
+        .keep_last = (uint32_t)label_number(&spec->labels, LABEL_BACKUP_KEEP_LAST),
+        .keep_daily = (uint32_t)label_number(&spec->labels, LABEL_BACKUP_KEEP_DAILY),
+        .keep_weekly = (uint32_t)label_number(&spec->labels, LABEL_BACKUP_KEEP_WEEKLY),
+        .keep_monthly = (uint32_t)label_number(&spec->labels, LABEL_BACKUP_KEEP_MONTHLY),
+        .trial = text_of(spec, LABEL_BACKUP_TRIAL_SCHEDULE),
+        .trial_cmd = text_of(spec, LABEL_BACKUP_TRIAL_CMD),
+    };
+    if (str_map_get(&spec->labels, LABEL_BACKUP_TRIAL_TIMEOUT) != NULL)
+        out->trial_timeout = label_number(&spec->labels, LABEL_BACKUP_TRIAL_TIMEOUT);
+    if (check_values(p->store, spec, LABEL_BACKUP_PREFIX, why) < 0)
+        return ERR_INVALID;
+    if (str_is_empty(out->repository) || str_is_empty(out->password))
+        return errmsg_set(why, ERR_INVALID,
+                          "backups need the labels " LABEL_BACKUP_REPOSITORY
+                          " and " LABEL_BACKUP_PASSWORD_SECRET);
+    if (fields_validate(&backup_settings_type, out, why) < 0 ||
+        backup_check_settings(p, out, why) < 0)
+        return errmsg_prefix(why, ERR_INVALID, "labels " LABEL_BACKUP_PREFIX "*");
+    return 0;
+}
+
+static int check_volumes(struct plan *p, const struct service *s, struct errmsg *why)
+{
+    const struct wanted_volumes all = volumes_of_slot(p, s, 1);
+    bool has_one = false;
+
+    for (size_t i = 0; i < all.count; i++) {
+        const struct wanted_volume *w = &all.items[i];
+
+        if (w->is_cache || (w->is_shared && w->is_read_only))
+            continue;
+        if (w->is_shared)
+            return errmsg_set(
+                why, ERR_INVALID,
+                "labels cannot protect volume %s, because several replicas use that name; "
+                "put {{.Task.Slot}} into it",
+                w->name);
+        has_one = has_one || volume_may_be_claimed(p, w->name);
+    }
+    return has_one ? 0
+                   : errmsg_set(why, ERR_INVALID,
+                                "labels for backups, standby copies and mirrors need a service "
+                                "that is not global, with a "
+                                "named volume that is not a cache and has no mount options; mount "
+                                "one, or remove them");
+}
+
+int protection_check(struct plan *p, const struct service *s, struct errmsg *why)
+{
+    const struct node *old = manager_lacking(p->store, CAPABILITY_PROTECTION);
+
+    if (old != NULL)
+        return errmsg_set(
+            why, ERR_INVALID,
+            "manager %s runs a version that does not support labels for backups, standby "
+            "copies and mirrors; upgrade all managers first",
+            node_name(old));
+    if (check_values(p->store, &s->spec, LABEL_PREFIX, why) < 0 ||
+        (labels_first_of(&s->spec.labels, LABEL_BACKUP_PREFIX) != NULL &&
+         protection_read_backups(p, s, &(struct backup_settings){ 0 }, why) < 0))
+        return ERR_INVALID;
+    return check_volumes(p, s, why);
+}

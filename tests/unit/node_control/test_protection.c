@@ -1,0 +1,322 @@
+/* Labels of a service set the backups, standby copies and mirrors of its volumes. */
+#include <string.h>
+
+#include "base/err.h"
+#include "base/unconst.h"
+#include "node/manager/control/explain/impl.h"
+#include "node/shared/object/volume_mirror.h"
+#include "tests/support/unit.h"
+#include "tests/unit/node_control/support_volume.h"
+
+#define PLACE   "'shoal.backup.repository':'/b','shoal.backup.password-secret':'word'"
+#define HOURLY  PLACE ",'shoal.backup.schedule':'@every 1h'"
+#define STANDBY "'shoal.standby.every':'5m'"
+#define MIRROR  "'shoal.volume.mirror':'64M'"
+#define SERVICE(name, volume, labels)                                                 \
+    "'Name':'" name "','Labels':{" labels                                             \
+    "},'TaskTemplate':{'ContainerSpec':{'Mounts':[{'Type':'volume','Source':'" volume \
+    "','Target':'/d'}]}}"
+#define DB(labels)    SERVICE("db", "data", labels)
+#define REPLICAS(n)   "'Mode':{'Replicated':{'Replicas':" #n "}}"
+#define NO_REPOSITORY "repository /b/data: Fatal: unable to open config file"
+
+static struct world w;
+static struct id db, word;
+
+static const struct volume *data(void)
+{
+    return claim_of(&w, "data");
+}
+
+static void create_secret(const char *name)
+{
+    struct secret_spec spec = { .name = unconst(name), .data = { unconst("x"), 1 } };
+
+    assert_int_equal(
+        world_apply(&w, admit_data_create(world_admit(&w), OBJECT_SECRET, &spec, &word)), 0);
+}
+
+static void deploy(const char *json)
+{
+    assert_int_equal(create_from(&w, json, &db), 0);
+    pass(&w, 2);
+}
+
+static int set_up(UNUSED void **state)
+{
+    world_init_current(&w, 2);
+    create_secret("word");
+    return 0;
+}
+
+static int tear_down(UNUSED void **state)
+{
+    world_deinit(&w);
+    return 0;
+}
+
+/* Stores the service with only this label, or none, unchecked as by an older version. */
+static void store_label(const char *key, const char *value)
+{
+    struct service s = *store_service(w.store, &db); /* borrows */
+
+    s.spec.labels = (struct str_map){ 0 };
+    assert_true(key == NULL || str_map_set(&s.spec.labels, key, value) == 0);
+    assert_int_equal(world_apply(&w, transaction_update(world_admit(&w)->out, OBJECT_SERVICE,
+                                                        service_object(&s))),
+                     0);
+    str_map_clear(&s.spec.labels);
+    pass(&w, 1);
+}
+
+static void note_job(void *report, UNUSED const struct id *node, const struct copy_command *command)
+{
+    if (command->backup != NULL || command->action == COPY_INSTALL)
+        ((struct copy_report *)report)->command = *command;
+}
+
+static void answer(enum copy_action action, const char *error)
+{
+    struct backup_snapshot one = { .id = unconst("abcdef01"), .time = 1 };
+    struct copy_report r = { .has_ended = true,
+                             .error = unconst(error),
+                             .snapshots = { &one, 1 },
+                             .taken_at = error[0] == '\0' ? w.now.wall : 0 };
+
+    volume_each_command(data(), note_job, &r);
+    assert_int_equal(r.command.action, action);
+    assert_int_equal(control_reported(w.control, &data()->node_id,
+                                      &(struct report){ .copies = { &r, 1 } }, w.now),
+                     0);
+    pass(&w, 3);
+}
+
+static void ask(enum backup_step step, struct backup_request r)
+{
+    assert_int_equal(
+        world_apply(&w, admit_volume_backup(world_admit(&w), step, "data", &r, &(struct id){ "" })),
+        0);
+    pass(&w, 1);
+}
+
+static int ask_copy(enum copy_request what, struct id node, int64_t minutes)
+{
+    int rc = world_apply(&w, admit_volume_copy(world_admit(&w), what, "data", node.text,
+                                               minutes * 60 * SECOND, &(struct id){ "" }));
+
+    pass(&w, 1);
+    return rc;
+}
+
+static void wait_an_hour(void)
+{
+    world_advance(&w, 3600 * SECOND);
+    (void)world_settle(&w);
+}
+
+/* NULL: there is none. */
+static void assert_finding(const char *text)
+{
+    struct cluster_health health = { 0 };
+
+    health_check_protection(w.store, w.now.wall, &health);
+    assert_int_equal(health.findings.count, text != NULL);
+    if (text != NULL && strstr(health.findings.items[0].message, text) == NULL)
+        fail_msg("%s", health.findings.items[0].message);
+    fields_deinit(&cluster_health_type, &health);
+}
+
+TEST(test_labels_that_cannot_work_are_refused)
+{
+    static const char *const cases[][2] = {
+        { DB("'shoal.backup.schedule':'@daily'"), "need the labels" },
+        { DB(PLACE ",'shoal.backup.schedule':'often'"), "the schedule" },
+        { DB(PLACE ",'shoal.backup.keep-last':'-1'"), "keep-last: must be a number" },
+        { DB(PLACE ",'shoal.backup.credentials-secret':'key'"), "secret key not found" },
+        { DB(PLACE ",'shoal.backup.trial.cmd':'true'"), "no schedule" },
+        { DB("'shoal.standby.every':'0s'"), "from 1s" },
+        { DB("'shoal.volume.mirror':'1M'"), "from 32M" },
+        { DB(STANDBY) "," REPLICAS(2), "several replicas" },
+        { SERVICE("db", "", STANDBY), "named volume" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++)
+        if (create_from(&w, cases[i][0], &db) != ERR_INVALID ||
+            strstr(world_error.text, cases[i][1]) == NULL)
+            fail_msg("%s: %s", cases[i][1], world_error.text);
+    world_deinit(&w);
+    world_init(&w, 1);
+    assert_int_equal(create_from(&w, DB(STANDBY), &db), ERR_INVALID);
+    assert_non_null(strstr(world_error.text, "upgrade all managers"));
+}
+
+TEST(test_a_stored_wrong_label_is_a_finding_that_changes_and_blocks_nothing)
+{
+    deploy(DB(STANDBY));
+    store_label(LABEL_STANDBY_EVERY, "often");
+    assert_finding("service db: label shoal.standby.every");
+    assert_int_equal(data()->standby->interval, 300 * SECOND);
+    assert_int_equal(update_from(&w, &db, REPLICAS(0)), 0);
+}
+
+TEST(test_each_slot_follows_the_labels_also_a_new_one_and_one_scaled_away)
+{
+    deploy(SERVICE("db", "pg15{{.Task.Slot}}", HOURLY));
+    assert_int_equal(update_from(&w, &db, REPLICAS(2)), 0);
+    pass(&w, 2);
+    assert_int_equal(update_from(&w, &db, REPLICAS(1) ",'Labels':{'shoal.backup.keep-daily':'7'}"),
+                     0);
+    pass(&w, 2);
+    assert_int_equal(claim_of(&w, "pg151")->backup.settings->keep_daily, 7);
+    assert_int_equal(claim_of(&w, "pg152")->backup.settings->keep_daily, 7);
+}
+
+TEST(test_the_secret_of_the_stack_comes_first_and_goes_with_the_service)
+{
+    create_secret("app_word");
+    deploy(DB(HOURLY ",'com.docker.stack.namespace':'app'"));
+    answer(COPY_LIST, NO_REPOSITORY);
+    assert_string_equal(data()->backup.settings->password, "app_word");
+    assert_int_equal(world_apply(&w, admit_data_remove(world_admit(&w), OBJECT_SECRET, &word)),
+                     ERR_INVALID);
+    assert_int_equal(world_apply(&w, admit_service_remove(world_admit(&w), &db)), 0);
+    assert_int_equal(world_apply(&w, admit_data_remove(world_admit(&w), OBJECT_SECRET, &word)), 0);
+}
+
+TEST(test_new_data_is_not_saved_over_earlier_backups_until_a_restore)
+{
+    deploy(DB(HOURLY "," STANDBY));
+    answer(COPY_LIST, "");
+    change_leader(&w);
+    wait_an_hour();
+    assert_null(data()->backup.job);
+    assert_null(data()->standby);
+    assert_finding("backups of earlier data");
+    ask(BACKUP_FETCHING, (struct backup_request){ .replaces = true });
+    answer(COPY_FETCH, "");
+    answer(COPY_INSTALL, "");
+    assert_finding(NULL);
+    assert_int_equal(data()->standby->copy.epoch, data()->epoch);
+    wait_an_hour();
+    answer(COPY_SAVE, "");
+}
+
+TEST(test_a_repository_is_looked_at_before_each_attempt_at_a_first_backup)
+{
+    deploy(DB(HOURLY));
+    answer(COPY_LIST, NO_REPOSITORY);
+    wait_an_hour();
+    answer(COPY_LIST, "wrong password for repository /b/data");
+    assert_null(data()->backup.job);
+    assert_finding("wrong password for its repository)");
+    wait_an_hour();
+    answer(COPY_LIST, NO_REPOSITORY);
+    answer(COPY_SAVE, "no space left");
+    wait_an_hour();
+    answer(COPY_LIST, "");
+    assert_finding("backups of earlier data");
+    ask(BACKUP_SAVING, (struct backup_request){ 0 });
+    assert_finding(NULL);
+}
+
+TEST(test_a_service_that_returns_to_its_data_continues_its_backups)
+{
+    deploy(DB(HOURLY "," STANDBY));
+    ask(BACKUP_SAVING, (struct backup_request){ 0 });
+    answer(COPY_SAVE, "");
+    assert_int_equal(world_apply(&w, admit_service_remove(world_admit(&w), &db)), 0);
+    pass(&w, 2);
+    assert_null(data()->backup.settings);
+    assert_non_null(data()->standby);
+    deploy(DB(HOURLY));
+    wait_an_hour();
+    answer(COPY_SAVE, "");
+}
+
+TEST(test_a_command_overrides_the_labels_while_it_differs)
+{
+    deploy(DB(HOURLY "," STANDBY));
+    answer(COPY_LIST, NO_REPOSITORY);
+    assert_int_equal(ask_copy(REQUEST_STANDBY, data()->standby->copy.node_id, 5), 0);
+    assert_finding(NULL);
+    assert_int_equal(ask_copy(REQUEST_STANDBY, data()->standby->copy.node_id, 1), 0);
+    ask(BACKUP_SAVING, (struct backup_request){ .is_off = true });
+    assert_null(data()->backup.settings);
+    assert_finding("overrides the labels for its backups and standby copy");
+    assert_int_equal(ask_copy(REQUEST_PROTECT, (struct id){ "" }, 0), 0);
+    assert_non_null(data()->backup.settings);
+    assert_int_equal(data()->standby->interval, 300 * SECOND);
+    assert_finding(NULL);
+}
+
+TEST(test_removing_a_label_ends_only_what_it_began)
+{
+    deploy(DB(HOURLY "," STANDBY));
+    answer(COPY_LIST, NO_REPOSITORY);
+    assert_int_equal(ask_copy(REQUEST_STANDBY, data()->standby->copy.node_id, 1), 0);
+    store_label(NULL, NULL);
+    assert_null(data()->backup.settings);
+    assert_finding(NULL);
+    assert_int_equal(ask_copy(REQUEST_PROTECT, (struct id){ "" }, 0), ERR_CONFLICT);
+    store_label(LABEL_STANDBY_EVERY, "5m");
+    assert_int_equal(data()->standby->interval, 60 * SECOND);
+    store_label(LABEL_STANDBY_EVERY, "1m");
+    store_label(NULL, NULL);
+    assert_null(data()->standby);
+}
+
+TEST(test_the_copy_of_a_lost_volume_outlasts_its_label)
+{
+    set_node(&w, 0, AVAILABILITY_PAUSE);
+    deploy(DB(STANDBY));
+    assert_finding("no other node can take its standby copy");
+    set_node(&w, 0, AVAILABILITY_ACTIVE);
+    assert_finding(NULL);
+    control_heard(w.control, &w.nodes[1], CONTROL_UNREACHABLE, w.now);
+    pass(&w, 60);
+    store_label(NULL, NULL);
+    assert_non_null(data()->standby);
+}
+
+TEST(test_services_that_disagree_change_nothing)
+{
+    deploy(DB(STANDBY));
+    deploy(SERVICE("other", "data", "'shoal.standby.every':'1m'"));
+    assert_finding("ask for different standby copies");
+    assert_int_equal(data()->standby->interval, 300 * SECOND);
+}
+
+TEST(test_a_mirror_begins_and_ends_with_the_label_of_the_service)
+{
+    deploy(DB(MIRROR));
+    assert_int_equal(data()->mirror->size, 64 * MIB);
+    assert_int_equal(world_count(&w, &db, TASK_RUNNING), 0);
+    store_label(NULL, NULL);
+    assert_null(data()->mirror);
+    pass(&w, 2);
+    assert_int_equal(world_count(&w, &db, TASK_RUNNING), 1);
+    store_label(LABEL_VOLUME_MIRROR, "128M");
+    assert_int_equal(data()->mirror->size, 128 * MIB);
+}
+
+#define IN_WORLD(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        IN_WORLD(test_labels_that_cannot_work_are_refused),
+        IN_WORLD(test_a_stored_wrong_label_is_a_finding_that_changes_and_blocks_nothing),
+        IN_WORLD(test_each_slot_follows_the_labels_also_a_new_one_and_one_scaled_away),
+        IN_WORLD(test_the_secret_of_the_stack_comes_first_and_goes_with_the_service),
+        IN_WORLD(test_new_data_is_not_saved_over_earlier_backups_until_a_restore),
+        IN_WORLD(test_a_repository_is_looked_at_before_each_attempt_at_a_first_backup),
+        IN_WORLD(test_a_service_that_returns_to_its_data_continues_its_backups),
+        IN_WORLD(test_a_command_overrides_the_labels_while_it_differs),
+        IN_WORLD(test_removing_a_label_ends_only_what_it_began),
+        IN_WORLD(test_the_copy_of_a_lost_volume_outlasts_its_label),
+        IN_WORLD(test_services_that_disagree_change_nothing),
+        IN_WORLD(test_a_mirror_begins_and_ends_with_the_label_of_the_service),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

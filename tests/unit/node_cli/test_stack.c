@@ -124,6 +124,39 @@ TEST(test_variables_come_from_the_environment_then_from_files)
     check(rows, ARRAY_LEN(rows));
 }
 
+TEST(test_x_shoal_spells_the_table_of_labels)
+{
+#define OF_STACK     "'com.docker.stack.namespace':'s'}"
+#define LABELS(json) .path = SPEC "Labels", "{" json ",'com.docker.stack.image':'web'," OF_STACK
+#define WORD         WEB("x-shoal: {backup: {password-secret: k}}")
+    static const struct row rows[] = {
+        { WEB("x-shoal: {backup: {hook: $SET, host-key: $EMPTY}}"),
+          WEB("x-shoal: {backup: {trial: {cmd: t}}}"),
+          LABELS("'shoal.backup.hook':'shell','shoal.backup.trial.cmd':'t'") },
+        { WEB("x-shoal: {allow: [a, b], allow.mode: audit}"),
+          LABELS("'shoal.allow':'a,b','shoal.allow.mode':'audit'") },
+        { WEB("x-shoal: {readiness: {cmd: [a]}}"), .path = CONTAINER "Labels",
+          "{'shoal.readiness.cmd':'[\\'a\\']'," OF_STACK },
+        { WORD "secrets: {k: {content: x}}", LABELS("'shoal.backup.password-secret':'s_k'") },
+        { WORD "secrets: {k: {external: true, name: n}}",
+          LABELS("'shoal.backup.password-secret':'n'") },
+        { WORD "secrets: {k: {file: no}}", .message = "its backups need the secret k" },
+        { WORD, .message = "a:4: password-secret: 'k' must be defined" },
+        { WEB("x-shoal:\n      backup:\n        keep_daily: 7"),
+          .message = "a:6: keep_daily: x-shoal has no setting backup.keep_daily; the nearest is "
+                     "backup.keep-daily" },
+        { WEB("x-shoal: {standby: {every: often}}"), .message = "a:4: every: must be a time" },
+        { WEB("x-shoal: {schedule: [a]}"), .message = "a:4: schedule: must be" },
+        { WEB("x-shoal: {canary: 1}\n    deploy: {labels: [shoal.canary=2]}"),
+          .message = "also sets the label shoal.canary" },
+        { WEB("") "  side: {image: a, network_mode: 'service:web', x-shoal: {canary: 1}}",
+          .message = "canary is not a setting of a sidecar" },
+        { WEB("deploy: {x-shoal: {canary: 1}}"), .path = "Name", "'s'", "only in a service" },
+    };
+
+    check(rows, ARRAY_LEN(rows));
+}
+
 TEST(test_files_combine_as_in_compose)
 {
     static const struct row rows[] = {
@@ -423,6 +456,7 @@ int main(void)
         cmocka_unit_test(test_build_is_read_in_both_forms),
         cmocka_unit_test(test_no_build_next_to_an_image_makes_a_file_invalid),
         cmocka_unit_test(test_a_key_is_served_or_named_with_file_and_line),
+        cmocka_unit_test(test_x_shoal_spells_the_table_of_labels),
         cmocka_unit_test(test_aliases_of_a_long_text_count_each_time),
         cmocka_unit_test(test_aliases_cannot_exhaust_memory),
         cmocka_unit_test(test_a_service_in_the_network_of_another_is_its_sidecar),

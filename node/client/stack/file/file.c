@@ -272,6 +272,7 @@ static void add_sidecar(struct stack_reader *r, struct compose_value *service, b
     if (has_volumes)
         volumes->is_used = true;
     stack_file_container(r, service, own);
+    stack_file_settings(r, service, LABEL_ON_SIDECAR, own);
     move_to_main(service->key, own, spec);
     container = spec_at(own, STACK_CONTAINER);
     limits = spec_object(own, "TaskTemplate.Resources.Limits");

@@ -65,5 +65,8 @@ void stack_file_build(struct stack_reader *r, struct compose_value *service, jso
 void stack_file_container(struct stack_reader *r, struct compose_value *service, json_t *spec);
 void stack_file_mounts(struct stack_reader *r, struct compose_value *service, json_t *spec);
 void stack_file_service(struct stack_reader *r, struct compose_value *service, json_t *spec);
+/* Call it after `labels` are read. `places` is a mask of enum label_place. */
+void stack_file_settings(struct stack_reader *r, struct compose_value *service, unsigned places,
+                         json_t *spec);
 
 #endif /* NODE_CLIENT_STACK_FILE_READER_H */

@@ -252,6 +252,7 @@ static void read_long_port(struct stack_reader *r, struct compose_value *v, json
 void stack_file_service(struct stack_reader *r, struct compose_value *service, json_t *spec)
 {
     reader_rows(r, service, service_rows, spec);
+    stack_file_settings(r, service, LABEL_ON_SERVICE | LABEL_ON_CONTAINER, spec);
     (void)spec_object(spec, STACK_CONTAINER ".Privileges"); /* Docker's client always sends it */
     read_mode(r, service, spec);
     read_restart(r, service, spec);

@@ -85,6 +85,11 @@ static void rename_data(json_t *stack, const struct stack_data_kind *kind, const
             if (text_is(ref.value, kind->name, base))
                 spec_put(ref.value, kind->name, json_string(name));
         }
+        for (const struct label_def *d = label_defs; d->key != NULL; d++)
+            if (d->names_secret && strcmp(kind->noun, "secret") == 0 &&
+                strcmp(stack_label(service.value, d->key), base) == 0)
+                (void)json_object_set_new(spec_at(service.value, "Labels"), d->key,
+                                          json_string(name));
     }
     spec_put(spec, "Name", json_string(name));
     (void)json_object_set_new(spec_at(spec, "Labels"), LABEL_STACK_VERSION_OF, json_string(base));

@@ -1,0 +1,114 @@
+/* Reads `x-shoal` of a compose service. Its nested keys spell the labels of the table in labels.h. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "node/client/stack/file/reader.h"
+#include "node/shared/object/labels.h"
+
+struct settings {
+    struct stack_reader *r;
+    unsigned places;
+    json_t *spec;
+};
+
+static const char *short_key(const char *key)
+{
+    return key + strlen(LABEL_PREFIX);
+}
+
+static void refuse_key(const struct settings *s, const struct compose_value *v, const char *key)
+{
+    const struct label_def *d = label_nearest(key, s->places);
+
+    if (strcmp(d->key, key) == 0)
+        READER_REFUSE(s->r, v,
+                      "%s is not a setting of a %s; docs/reference/labels.md says where it belongs",
+                      short_key(key), s->places == LABEL_ON_SIDECAR ? "sidecar" : "service");
+    else
+        READER_REFUSE(s->r, v, "x-shoal has no setting %.100s; the nearest is %s", short_key(key),
+                      short_key(d->key));
+}
+
+/* Returns the label's value, owned. */
+static json_t *text_of_list(struct stack_reader *r, const struct label_def *d,
+                            const struct compose_value *list)
+{
+    json_auto_t *words = json_array();
+    struct buf joined;
+    json_t *value;
+    char *array;
+
+    buf_init(&joined, COMPOSE_TEXT_MAX);
+    COMPOSE_EACH (v, list) {
+        (void)reader_check(r, compose_expect(r->c, v, COMPOSE_TEXT));
+        (void)json_array_append_new(words, json_string(v->text));
+        buf_putf(&joined, "%s%s", v == list->first ? "" : ",", v->text);
+    }
+    buf_put_byte(&joined, 0);
+    if (buf_error(&joined) < 0)
+        READER_REFUSE(r, list, "is too long");
+    array = json_dumps(words, JSON_COMPACT);
+    value =
+        json_string(d->takes_words || buf_error(&joined) < 0 ? array : (const char *)joined.ptr);
+    free(array);
+    buf_deinit(&joined);
+    return value;
+}
+
+static void read_value(const struct settings *s, const struct compose_value *v, const char *key,
+                       const struct label_def *d)
+{
+    json_t *labels = spec_object(
+        s->spec, (d->places & LABEL_ON_SERVICE) != 0 ? "Labels" : STACK_CONTAINER ".Labels");
+
+    if (json_object_get(labels, key) != NULL)
+        READER_REFUSE(s->r, v, "another key also sets the label %.100s; remove one of them", key);
+    else if (v->kind == COMPOSE_LIST && (d->is_list || d->takes_words))
+        (void)json_object_set_new(labels, key, text_of_list(s->r, d, v));
+    else if (v->kind == COMPOSE_LIST || !label_accepts(d, v->text))
+        READER_REFUSE(s->r, v, "must be %s", d->values);
+    else if (!d->names_secret || reader_defined(s->r, v, "secrets", v->text) != NULL)
+        (void)json_object_set_new(labels, key, json_string(v->text));
+}
+
+static void read_map(const struct settings *s, const struct compose_value *map, const char *prefix)
+{
+    COMPOSE_EACH (v, map) {
+        json_auto_t *owned =
+            json_sprintf("%s%s%s", prefix, v->key, v->kind == COMPOSE_MAP ? "." : "");
+        const char *key = str_or(text_at(owned, ""), LABEL_PREFIX);
+        const struct label_def *d = label_find(key, s->places);
+
+        v->is_used = true;
+        if (v->kind == COMPOSE_MAP)
+            read_map(s, v, key);
+        else if (d == NULL)
+            refuse_key(s, v, key);
+        else if (v->kind == COMPOSE_LIST || v->text[0] != '\0')
+            read_value(s, v, key, d);
+    }
+}
+
+/* A label names a secret by its key in the file; the managers need its name. */
+static void name_secrets(struct stack_reader *r, const struct compose_value *service, json_t *spec)
+{
+    for (const struct label_def *d = label_defs; d->key != NULL; d++) {
+        const char *key = stack_label(spec, d->key);
+        json_t *secret =
+            d->names_secret && key[0] != '\0' ? stack_get(r->defined, "secrets", key) : NULL;
+
+        if (at(secret, "Labels") != NULL && at(secret, "Data") == NULL)
+            READER_REFUSE(r, service, "its backups need the secret %.100s; provide its file", key);
+        else if (secret != NULL)
+            (void)json_object_set_new(spec_at(spec, "Labels"), d->key,
+                                      json_string(text_at(secret, "Name")));
+    }
+}
+
+void stack_file_settings(struct stack_reader *r, struct compose_value *service, unsigned places,
+                         json_t *spec)
+{
+    read_map(&(struct settings){ r, places, spec }, reader_take(r, service, "x-shoal", COMPOSE_MAP),
+             LABEL_PREFIX);
+    name_secrets(r, service, spec);
+}

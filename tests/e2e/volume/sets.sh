@@ -65,13 +65,13 @@ expect_error 'volume data of the same task' shoal 1 volume restore --replace wal
 mv "$WORK/unmounted" "$WORK/repository/data"
 expect_prints "$task" rows 1 db
 
-say "-- either volume restores both, and what they had does not expire"
+say "-- either volume restores both, and what they had is marked to expire"
 expect_success 'same moment: (data, wal|wal, data)' shoal 1 volume restore --replace wal
 is_of_one_moment
 expect_exit 0 shoal 1 volume restore --replace data "$rare"
 is_of_one_moment
 expect_prints 4 grep -c diverged <<<"$(ls "$(volumes_of 1)")"
-expect_absent retired ls "$(volumes_of 1)"/*.diverged-*
+expect_prints 4 grep -c retired <<<"$(ls "$(volumes_of 1)"/*.diverged-*)"
 
 say "-- a volume that comes back alone is warned of, also without its service"
 kept=$(find "$(volumes_of 1)" -maxdepth 1 -name 'wal.diverged-*' -printf %f -quit)

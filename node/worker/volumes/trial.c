@@ -1,6 +1,7 @@
 /* Runs a service's container on the backups that the jobs of a trial have fetched, until it is healthy.
  * The container is named after the job, by which the next daemon finds it after a crash. */
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <sodium.h>
 #include <stdlib.h>
@@ -9,11 +10,13 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/sys/file.h"
 #include "base/time/time_text.h"
 #include "node/shared/translate/translate_trial.h"
 #include "node/worker/agent/login.h"
 #include "node/worker/peer/images.h"
 #include "node/worker/volumes/set.h"
+#include "runtime/copy/walk.h"
 
 #define POLL_US    100000
 #define LAST_LINES 4
@@ -243,13 +246,32 @@ static int find_data(struct copy *c, const struct set_members *all, const struct
     return 0;
 }
 
-/* A socket lets its client write although it is mounted read-only, and a directory may have one. */
-static bool is_harmless(const struct container_mount *m)
+/* A socket, FIFO or device can be written to although it is mounted read-only. */
+static int check_file(void *job, const struct walk_entry *entry)
 {
-    struct stat st;
+    const struct background_job *bg = job;
+    mode_t mode = entry->st.st_mode;
 
-    return m->kind != CONTAINER_MOUNT_BIND ||
-           (m->read_only && stat(m->source, &st) == 0 && S_ISREG(st.st_mode));
+    if (bg->is_cancelled)
+        return -ECANCELED;
+    if (S_ISDIR(mode))
+        return walk_is_kernel_file(entry->fd) ? -EPERM : 0; /* the walk would not look inside */
+    return S_ISREG(mode) || S_ISLNK(mode) ? 0 : -EPERM;
+}
+
+/* False: the trial must do without the mount. */
+static bool make_harmless(struct copy *c, struct container_mount *m)
+{
+    int fd, rc;
+
+    if (m->kind != CONTAINER_MOUNT_BIND)
+        return true;
+    if (!m->read_only || (fd = open(m->source, O_PATH | O_CLOEXEC)) < 0)
+        return false;
+    m->non_recursive = true; /* mounts below it may stay writable */
+    rc = walk_tree(fd, check_file, &c->job, &(struct errmsg){ "" });
+    fd_close(fd);
+    return rc == 0;
 }
 
 /* Without a source, it becomes an anonymous volume. */
@@ -274,11 +296,13 @@ static int replace_mounts(struct copy *c, struct container_mount_list *mounts)
     int rc = set_find_all(c, &all);
 
     for (size_t i = 0; i < mounts->count; i++)
-        if (is_harmless(&mounts->items[i]))
+        if (make_harmless(c, &mounts->items[i]))
             mounts->items[kept++] = mounts->items[i];
         else
             fields_deinit(&container_mount_type, &mounts->items[i]);
     mounts->count = kept;
+    if (c->job.is_cancelled)
+        rc = -ECANCELED;
     for (size_t i = 0; rc == 0 && i < mounts->count; i++) {
         char source[PATH_MAX];
 

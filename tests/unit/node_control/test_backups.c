@@ -526,6 +526,21 @@ static void test_a_trial_runs_beside_the_task_and_its_backup_is_spared(UNUSED vo
     world_deinit(&w);
 }
 
+static void test_a_backup_that_has_failed_its_trial_is_not_called_good(UNUSED void **state)
+{
+    struct cluster_health health = { 0 };
+    struct world w;
+
+    begin_trial(&w);
+    answer_with(&w, "data", COPY_FETCH, "damaged", 99);
+    assert_int_equal(health_check_backups(w.store, w.now.wall, &health), 0);
+    assert_int_equal(health.findings.count, 2);
+    for (size_t i = 0; i < health.findings.count; i++)
+        assert_null(strstr(health.findings.items[i].message, "good"));
+    fields_deinit(&cluster_health_type, &health);
+    world_deinit(&w);
+}
+
 static void test_a_trial_gives_way_to_a_user_and_stays_due(UNUSED void **state)
 {
     struct world w;
@@ -640,6 +655,7 @@ int main(void)
         cmocka_unit_test(test_an_unbound_volume_is_restored_on_its_former_holder),
         cmocka_unit_test(test_a_node_gets_no_more_jobs_than_its_assignment_holds),
         cmocka_unit_test(test_a_trial_runs_beside_the_task_and_its_backup_is_spared),
+        cmocka_unit_test(test_a_backup_that_has_failed_its_trial_is_not_called_good),
         cmocka_unit_test(test_a_trial_gives_way_to_a_user_and_stays_due),
         cmocka_unit_test(test_a_drained_trial_is_repeated_on_the_holder_for_lack_of_others),
         cmocka_unit_test(test_a_trial_that_never_ends_lets_backups_pass_and_fails),

@@ -24,7 +24,8 @@ static void check_backup(const struct store *s, const struct volume *v, wall_ns 
 
     duration_format(MAX(now - b->good_at, 0) / (int64_t)NS_PER_S * (int64_t)NS_PER_S, age);
     if (b->good_at != 0)
-        (void)snprintf(good, sizeof(good), "a good backup that is %s old", age);
+        (void)snprintf(good, sizeof(good), "a %sbackup that is %s old",
+                       volume_has_trials(v) && !str_is_empty(b->trial.error) ? "" : "good ", age);
     if (is_lost && b->good_at != 0)
         kind = fails ? FINDING_RESTORABLE_LATE : FINDING_RESTORABLE;
     else if (is_lost)

@@ -368,7 +368,7 @@ int operation_of_trial(struct operation *op, const struct volume *v)
         return proceed(op, "trying");
     if (!volume_has_trials(v) || v->backup.good_at == 0)
         return 0;
-    if (t->next_at == 0 || t->ended_at == 0)
+    if (t->next_at == 0 || t->ended_at == 0 || t->interruptions > 0)
         return proceed(op, "due");
     op->ended_at = t->ended_at;
     return str_is_empty(t->error)

@@ -4,6 +4,7 @@
 #include "base/err.h"
 #include "base/unconst.h"
 #include "node/manager/control/explain/impl.h"
+#include "node/shared/object/operation.h"
 #include "node/shared/object/volume_mirror.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_volume.h"
@@ -85,7 +86,7 @@ static void answer(enum copy_action action, const char *error)
 
     volume_each_command(data(), note_job, &r);
     assert_int_equal(r.command.action, action);
-    assert_int_equal(control_reported(w.control, &data()->node_id,
+    assert_int_equal(control_reported(w.control, &data()->backup.job->node_id,
                                       &(struct report){ .copies = { &r, 1 } }, w.now),
                      0);
     pass(&w, 3);
@@ -301,6 +302,112 @@ TEST(test_a_mirror_begins_and_ends_with_the_label_of_the_service)
 
 #define IN_WORLD(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 
+/* --- Trials */
+
+#define TRIED PLACE ",'shoal.backup.trial.schedule':'@every 1h'"
+
+static void begin_trial(void)
+{
+    deploy(DB(TRIED));
+    ask(BACKUP_SAVING, (struct backup_request){ 0 });
+    answer(COPY_SAVE, "");
+    assert_true(volume_is_tried(data()));
+}
+
+TEST(test_the_service_that_asks_for_trials_is_tried)
+{
+    deploy(SERVICE("writer", "data", ""));
+    deploy("'Name':'db','Labels':{" TRIED "},'TaskTemplate':{'ContainerSpec':{'Mounts':[{"
+           "'Type':'volume','Source':'data','Target':'/d','ReadOnly':true}]}}");
+    ask(BACKUP_SAVING, (struct backup_request){ 0 });
+    answer(COPY_SAVE, "");
+    assert_string_equal(data()->backup.job->command.trial->service_name, "db");
+}
+
+TEST(test_a_trial_begins_again_only_for_a_setting_that_it_uses)
+{
+    struct id job;
+
+    begin_trial();
+    job = data()->backup.job->id;
+    assert_int_equal(update_from(&w, &db, "'Labels':{'shoal.backup.keep-last':'2'," STANDBY "}"),
+                     0);
+    pass(&w, 2);
+    assert_int_equal(data()->backup.settings->keep_last, 2);
+    assert_non_null(data()->standby);
+    assert_string_equal(data()->backup.job->id.text, job.text);
+    assert_int_equal(update_from(&w, &db, "'Labels':{'shoal.backup.trial.cmd':'true'}"), 0);
+    pass(&w, 2);
+    assert_string_equal(data()->backup.job->command.settings.trial_cmd, "true");
+}
+
+static void adopt_kept(void)
+{
+    list_volume(&w, &w.nodes[id_equal(&data()->node_id, &w.nodes[0])],
+                &(struct node_volume){ .name = unconst("kept"), .size = 1 });
+    assert_int_equal(world_apply(&w, admit_volume_adopt(world_admit(&w), "data", "kept", "",
+                                                        &(struct id){ "" })),
+                     0);
+}
+
+TEST(test_a_trial_gives_way_to_an_adoption)
+{
+    begin_trial();
+    adopt_kept();
+    pass(&w, 1);
+    assert_null(data()->backup.job);
+}
+
+TEST(test_going_back_with_one_volume_keeps_the_way_back_of_the_others)
+{
+    struct volume wal; /* borrows */
+
+    deploy("'Name':'db','TaskTemplate':{'ContainerSpec':{'Mounts':["
+           "{'Type':'volume','Source':'data','Target':'/d'},"
+           "{'Type':'volume','Source':'wal','Target':'/w'}]}}");
+    wal = *claim_of(&w, "wal");
+    wal.backup.expiring = db;
+    assert_int_equal(world_apply(&w, transaction_update(world_admit(&w)->out, OBJECT_VOLUME,
+                                                        volume_object(&wal))),
+                     0);
+    adopt_kept();
+    assert_true(id_is_none(&claim_of(&w, "wal")->backup.expiring));
+}
+
+TEST(test_an_interrupted_trial_does_not_show_the_result_of_the_last)
+{
+    struct operation op = { 0 };
+
+    begin_trial();
+    answer(COPY_FETCH, "");
+    wait_an_hour();
+    set_node(&w, id_equal(&data()->backup.job->node_id, &w.nodes[1]), AVAILABILITY_DRAIN);
+    pass(&w, 1);
+    assert_null(data()->backup.job);
+    assert_true(operation_of_trial(&op, data()) >= 0);
+    assert_int_equal(op.state, OUTCOME_IN_PROGRESS);
+    fields_deinit(&operation_type, &op);
+}
+
+TEST(test_a_trial_that_cannot_begin_fails_once_and_begins_when_it_can)
+{
+    struct backup_settings s = { .repository = unconst("/b"),
+                                 .password = unconst("word"),
+                                 .trial = unconst("@daily") };
+    wall_ns written;
+
+    deploy(DB(""));
+    ask(BACKUP_SAVING, (struct backup_request){ .settings = &s });
+    assert_int_equal(world_apply(&w, admit_service_remove(world_admit(&w), &db)), 0);
+    answer(COPY_SAVE, "");
+    assert_string_equal(data()->backup.trial.error, "no service mounts the volume");
+    written = data()->updated_at;
+    wait_an_hour();
+    assert_int_equal(data()->updated_at, written);
+    deploy(DB(""));
+    assert_true(volume_is_tried(data()));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -316,6 +423,12 @@ int main(void)
         IN_WORLD(test_the_copy_of_a_lost_volume_outlasts_its_label),
         IN_WORLD(test_services_that_disagree_change_nothing),
         IN_WORLD(test_a_mirror_begins_and_ends_with_the_label_of_the_service),
+        IN_WORLD(test_the_service_that_asks_for_trials_is_tried),
+        IN_WORLD(test_a_trial_begins_again_only_for_a_setting_that_it_uses),
+        IN_WORLD(test_a_trial_gives_way_to_an_adoption),
+        IN_WORLD(test_going_back_with_one_volume_keeps_the_way_back_of_the_others),
+        IN_WORLD(test_an_interrupted_trial_does_not_show_the_result_of_the_last),
+        IN_WORLD(test_a_trial_that_cannot_begin_fails_once_and_begins_when_it_can),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -83,11 +83,22 @@ static int check_adoption(struct plan *p, const char *name, const struct node *n
         return errmsg_set(
             why, ERR_CONFLICT,
             "a node has a volume %s with mount options; choose another name with --as", name);
-    if (v != NULL && (v->move != NULL || v->backup.job != NULL || v->backup.drop_at != 0))
+    if (v != NULL && (v->move != NULL || (v->backup.job != NULL && !volume_is_tried(v)) ||
+                      v->backup.drop_at != 0))
         return errmsg_set(why, ERR_CONFLICT,
                           "volume %s is being moved, backed up or restored; try again afterwards",
                           name);
     return check_target(p, &g, n, why);
+}
+
+/* Data from before a restore may be useless without what the task's other volumes had then. */
+static void keep_replaced(struct plan *p, const struct volume *v)
+{
+    const struct group g = group_by_tasks(p, v);
+    struct volume *each;
+
+    for (size_t i = 0; (each = group_edit(p, &g, i)) != NULL; i++)
+        each->backup.expiring = (struct id){ "" };
 }
 
 int adopt_request(struct plan *p, const char *source, const struct node *on, const char *name,
@@ -102,6 +113,9 @@ int adopt_request(struct plan *p, const char *source, const struct node *on, con
     v = seen == NULL ? volume_create(p, name, n) : plan_edit_volume(p, &seen->id);
     if (v == NULL)
         return -ENOMEM;
+    trial_cancel(p, v);
+    if (seen != NULL)
+        keep_replaced(p, v);
     *out_id = move_begin(p, &(struct group){ .volumes = &v->id, .count = 1 },
                          &(struct volume_move){ .copy.node_id = n->id });
     if (v->move == NULL)

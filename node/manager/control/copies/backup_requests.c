@@ -121,11 +121,25 @@ static void forget_repository(struct volume *v)
     v->backup = kept;
 }
 
+static bool is_same_for_trial(const struct backup_settings *a, const struct backup_settings *b)
+{
+    struct backup_settings rest = *a; /* borrows */
+
+    rest.schedule = b->schedule;
+    rest.hook = b->hook;
+    rest.keep_last = b->keep_last;
+    rest.keep_daily = b->keep_daily;
+    rest.keep_weekly = b->keep_weekly;
+    rest.keep_monthly = b->keep_monthly;
+    return fields_equal(&backup_settings_type, &rest, b);
+}
+
 void backup_configure(struct plan *p, struct volume *v, const struct backup_settings *s)
 {
     struct volume_backup *b = &v->backup;
 
-    trial_cancel(p, v);
+    if (s == NULL || b->settings == NULL || !is_same_for_trial(b->settings, s))
+        trial_cancel(p, v);
     if (s == NULL || b->settings == NULL || !is_same_text(b->settings->repository, s->repository))
         forget_repository(v);
     if (s == NULL)

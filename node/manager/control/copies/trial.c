@@ -7,6 +7,8 @@
  *   - A trial is the volume's one job, so no retention runs between its fetch and its result.
  *   - The cluster runs one trial at a time. It covers the volumes of one task, as a set.
  *   - A lost node says nothing about a backup, but no trial is interrupted for ever in silence. */
+#include <string.h>
+
 #include "base/err.h"
 #include "node/manager/control/copies/impl.h"
 #include "node/manager/control/volumes/wanted.h"
@@ -112,14 +114,16 @@ static struct user user_in(struct plan *p, const struct id *service, const struc
     return u;
 }
 
-/* The service that keeps running, and writes to the volume, is most likely its owner. 0: it does not mount it. */
+/* Unless one asks for trials, the service that keeps running and writes to the volume is most likely its owner.
+ * 0: it does not mount it. */
 static int rank(const struct user *u, const struct volume *v)
 {
     const struct wanted_volume *mount = wanted_find(&u->volumes, v->name);
 
     if (mount == NULL)
         return 0;
-    return 1 + !mount->is_read_only + 2 * (u->service->spec.mode.replicated != NULL);
+    return 1 + !mount->is_read_only + 2 * (u->service->spec.mode.replicated != NULL) +
+           4 * !str_is_empty(str_map_get(&u->service->spec.labels, LABEL_BACKUP_TRIAL_SCHEDULE));
 }
 
 static struct user choose_user(struct plan *p, const struct volume *v, const struct group *g)
@@ -176,7 +180,6 @@ static int begin(struct plan *p, const struct volume *v, struct group *g, struct
     for (size_t i = 0; rc == 0 && (each = group_edit(p, g, i)) != NULL; i++) {
         if (wanted_find(&u.volumes, each->name) == NULL)
             continue;
-        each->backup.trial.node_id = on->id;
         rc = backup_begin(p, &each->id, BACKUP_TRYING, &on->id,
                           &(struct backup_command){ .settings = *each->backup.settings,
                                                     .is_companion = i > 0,
@@ -186,6 +189,8 @@ static int begin(struct plan *p, const struct volume *v, struct group *g, struct
     }
     g->count = count;
     backup_join(p, g);
+    for (size_t i = 0; rc == 0 && (each = group_edit(p, g, i)) != NULL; i++)
+        each->backup.trial.node_id = on->id;
     return rc;
 }
 
@@ -202,13 +207,15 @@ static bool is_any_tried(const struct plan *p)
     return false;
 }
 
-/* A backup that is due goes first. */
+/* An adoption, or a backup that is due, goes first. */
 static bool is_busy(struct plan *p, const struct group *g)
 {
     for (size_t i = 0; i < g->count; i++) {
-        const struct volume_backup *b = &plan_get_volume(p, &g->volumes[i])->backup;
+        const struct volume *v = plan_get_volume(p, &g->volumes[i]);
+        const struct volume_backup *b = &v->backup;
 
-        if (b->job != NULL || (b->next_at != 0 && b->next_at <= p->now.wall))
+        if (volume_is_adopting(v) || b->job != NULL ||
+            (b->next_at != 0 && b->next_at <= p->now.wall))
             return true;
     }
     return false;
@@ -228,6 +235,9 @@ void trial_follow_schedule(struct plan *p, const struct volume *seen)
     if (is_busy(p, &g) || (v = group_edit(p, &g, 0)) == NULL || begin(p, v, &g, &why) == 0)
         return;
     trial_cancel(p, v);
+    if (b->trial.next_at != 0 && b->trial.interruptions == 0 &&
+        strcmp(str_or_empty(b->trial.error), why.text) == 0)
+        return; /* it stays due, without another entry in the log */
     record(p, v, 0, why.text);
     v->backup.trial.next_at = MIN(v->backup.trial.next_at, p->now.wall + GIVE_WAY_NS);
     plan_wake_at(p, v->backup.trial.next_at);

@@ -3,7 +3,7 @@
 set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
-need jq ss chromium
+need jq ss chromium restic rsync
 cluster_up 4
 cluster_join 3
 make_image
@@ -31,6 +31,10 @@ volumes: {data: {}}
 FILE
 shoal 1 image import "$WORK/image.tar" shop:2 >/dev/null
 for tag in 1 2; do TAG=$tag expect_exit 0 shoal 1 stack deploy -c "$WORK/compose.yaml"; done
+mkdir "$WORK/backups"
+expect_match_within 30 '^blog_data .* held' shoal 1 volume ls --cluster
+expect_exit 0 shoal 1 volume backup --repository "$WORK/backups" --password-secret password \
+    --trial-schedule @yearly --trial-cmd 'echo hunter22' blog_data
 expect_running 1 web 4
 expect_running 1 agent 4
 expect_exit 0 shoal 1 service update --detach --force web
@@ -123,6 +127,7 @@ expect_all 'certificate valid until' '>agent.h1<' 'class="plot"' 'class="spark '
 say "-- stacks, networks, volumes and the search"
 page stack /stacks/blog light
 expect_all '>Revision 2 <' 'blog_db: [^<]*shop:1 → [^<]*shop:2<' '>blog_db added<' '>blog_default<' '>blog_data<'
+expect_all '>Backup<' '>taken [^<]+<' '>restored and started, [^<]+<'
 page operations /operations light
 expect_all '>failed<.*>mailer<.*>in progress<.*>web<.*1 of 4 tasks updated.*>done<.*>blog<[^·]*>deploy · '
 page network "/networks/$(id_of blog_default)" dark

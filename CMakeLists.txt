@@ -211,10 +211,7 @@ shoal_library(runtime_host DIR runtime/host USES base base_sys runtime_spec
   LIBS PkgConfig::MNL PkgConfig::UV PkgConfig::SECCOMP PkgConfig::YAML PkgConfig::CRYPTO)
 shoal_library(runtime_image DIR runtime/image USES base base_sys runtime_spec runtime_host
   LIBS PkgConfig::CURL PkgConfig::SSL PkgConfig::ARCHIVE)
-shoal_library(runtime_dockerfile DIR runtime/dockerfile PURE USES base)
-shoal_library(runtime_build DIR runtime/build
-  USES base base_sys runtime_spec runtime_host runtime_image runtime_dockerfile
-  PURE_FILES build_args.c image_change.c rewrite.c stage.c)
+shoal_library(runtime_dockerfile DIR runtime/dockerfile PURE USES base runtime_spec)
 shoal_library(runtime_serve DIR runtime/serve USES base base_sys runtime_spec runtime_host runtime_image
   LIBS PkgConfig::MHD crypt PURE_FILES logins.c route.c)
 shoal_library(runtime_volume DIR runtime/volume USES base base_sys runtime_spec runtime_host)
@@ -224,6 +221,9 @@ shoal_library(runtime_copy DIR runtime/copy USES base base_sys runtime_spec runt
 shoal_library(runtime_container DIR runtime/container ROOMS bundle stream
   USES base base_sys runtime_spec runtime_host runtime_image runtime_volume runtime_log runtime_copy
   LIBS PkgConfig::UV PkgConfig::CURL)
+shoal_library(runtime_build DIR runtime/build
+  USES base base_sys runtime_spec runtime_host runtime_image runtime_copy runtime_container runtime_dockerfile
+  PURE_FILES proxies.c)
 shoal_library(runtime_calls DIR runtime/calls
   USES base base_sys runtime_spec runtime_host runtime_image runtime_build runtime_serve runtime_volume
        runtime_container)
@@ -332,7 +332,7 @@ shoal_library(node_api_http DIR node/daemon/api/http
        runtime_spec
   LIBS PkgConfig::UV PkgConfig::MHD PkgConfig::CRYPTO)
 shoal_library(node_api_images DIR node/daemon/api/images
-  USES base base_sys runtime_image runtime_build runtime node_object node_control_tasks node_agent
+  USES base base_sys runtime_image runtime_dockerfile runtime node_object node_control_tasks node_agent
        node_local node_api_json node_api_http node_peer)
 shoal_library(node_api_containers DIR node/daemon/api/containers
   USES base base_sys runtime_spec runtime runtime_volume node_object node_control_plan node_local node_api_json
@@ -413,12 +413,12 @@ shoal_library(node_maintenance DIR node/daemon/maintenance
        node_manager node_member LIBS PkgConfig::UV)
 shoal_embed(node/daemon/maintenance/machine.c GUARD_FILE ${CMAKE_SOURCE_DIR}/node/daemon/maintenance/guard.sh)
 shoal_library(node DIR node/daemon
-  USES base base_sys overlaynet_address overlaynet runtime runtime_host runtime_build node_object node_control_allocate
+  USES base base_sys overlaynet_address overlaynet runtime runtime_host node_object node_control_allocate
        node_control_admit node_backup node_manager node_agent node_local node_api node_options
        node_logs node_https_watch node_space node_host node_peer node_member node_volumes node_maintenance
        node_task_api node_report node_control_explain node_control_operations node_control_plan node_history node_notify
   LIBS PkgConfig::UV)
-shoal_library(node_main DIR node USES runtime_build node node_cli node_tools) # main.c
+shoal_library(node_main DIR node USES node node_cli node_tools) # main.c
 
 shoal_library(sim DIR chaos/sim USES base raft)
 shoal_library(sim_raft DIR chaos/sim/raft USES base raft chaos_scenario sim)

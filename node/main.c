@@ -6,11 +6,9 @@
 #include "node/client/cli/cli.h"
 #include "node/daemon/daemon.h"
 #include "node/tools/tools.h"
-#include "runtime/build/confine.h"
 
 int main(int argc, char **argv)
 {
-    confine_main(argc, argv);
     if (argc > 1 && strcmp(argv[1], "daemon") == 0)
         return daemon_main(argc - 1, argv + 1, SHOAL_COMMIT);
     return cli_main(argc, argv,

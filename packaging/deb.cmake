@@ -15,9 +15,8 @@ set(CPACK_DEBIAN_PACKAGE_SECTION admin)
 # Libraries are found by what the program is linked to. The rest is what shoal-daemon(8) names.
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PACKAGE_DEPENDS "crun | runc, conmon, tini, nftables, ca-certificates, tzdata")
-# The buildah of Debian 13 does not start without netavark, and only recommends it.
 set(CPACK_DEBIAN_PACKAGE_RECOMMENDS
-  "iproute2, buildah, buildah (<< 1.29) | netavark, e2fsprogs, rsync, restic, openssh-client")
+  "iproute2, e2fsprogs, rsync, restic, openssh-client")
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_LIST_DIR}/postinst
   ${CMAKE_CURRENT_LIST_DIR}/prerm ${CMAKE_CURRENT_LIST_DIR}/postrm)

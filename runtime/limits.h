@@ -35,6 +35,11 @@
 #define COPY_NOTES_BYTES_MAX (256 * MIB)  /* names of directories, whose times are set last */
 #define CHANGES_BYTES_MAX    (16 * MIB)   /* of the paths that a container has changed */
 
+#define BUILD_STAGES_AT_ONCE    8u /* of one build; each has a thread */
+#define BUILD_CACHE_BYTES_MAX   (20 * GIB)
+#define BUILD_CACHE_DISK_SHARE  10    /* it takes at most a tenth of its disk */
+#define BUILD_CACHE_ENTRIES_MAX 10000 /* all are in memory */
+
 #define HEALTH_OUTPUT_MAX    4096
 #define EXEC_COUNT_MAX       256       /* running at once, all containers */
 #define STREAM_QUEUE_MAX     (1 * MIB) /* input waiting for one exec or attach */

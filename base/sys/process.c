@@ -51,8 +51,9 @@ static int add_fds(posix_spawn_file_actions_t *actions, const struct process_fds
 }
 
 /* With NOTIFY_SOCKET in its environment crun would wait for the container to report readiness. */
-int process_spawn(const char *const argv[], const char *dir, const char *const *variables,
-                  const struct process_fds *fds, size_t fd_count, pid_t *out)
+static int spawn(short flags, const char *const argv[], const char *dir,
+                 const char *const *variables, const struct process_fds *fds, size_t fd_count,
+                 pid_t *out)
 {
     char path[4096];
     const char *env[2 + PROCESS_VARIABLES_MAX + 1] = { path, "LC_ALL=C" };
@@ -76,7 +77,8 @@ int process_spawn(const char *const argv[], const char *dir, const char *const *
     sigfillset(&all);
     (void)posix_spawnattr_setsigmask(&attr, &none);
     (void)posix_spawnattr_setsigdefault(&attr, &all);
-    (void)posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
+    (void)posix_spawnattr_setflags(&attr,
+                                   (short)(flags | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF));
     for (; high_count < fd_count && rc == 0; high_count++) { /* out of the way of the lifting */
         high[high_count].child_fd = fds[high_count].child_fd;
         high[high_count].our_fd = fcntl(fds[high_count].our_fd, F_DUPFD_CLOEXEC, 64 + FDS_MAX);
@@ -96,6 +98,12 @@ int process_spawn(const char *const argv[], const char *dir, const char *const *
     posix_spawn_file_actions_destroy(&actions);
     posix_spawnattr_destroy(&attr);
     return rc;
+}
+
+int process_spawn(const char *const argv[], const char *dir, const char *const *variables,
+                  const struct process_fds *fds, size_t fd_count, pid_t *out)
+{
+    return spawn(0, argv, dir, variables, fds, fd_count, out);
 }
 
 static int reap(pid_t pid, int *out_status)
@@ -150,6 +158,55 @@ int process_wait(pid_t pid, uint64_t timeout_ms, int *out_status)
     reaped = reap(pid, out_status);
     close(pidfd);
     return rc < 0 ? rc : reaped;
+}
+
+static int pass_output(int fd, process_output on_output, void *arg)
+{
+    for (;;) {
+        char chunk[16 * KIB];
+        int rc = wait_readable(fd, mono_after(clock_mono(), NS_PER_S / 10));
+        ssize_t n = rc < 0 ? 0 : read(fd, chunk, sizeof(chunk));
+
+        if (n < 0 && errno != EINTR)
+            return -errno;
+        if (n == 0 && rc != -ETIMEDOUT)
+            return rc;
+        rc = on_output(arg, slice_of(chunk, (size_t)MAX(n, 0)));
+        if (rc < 0)
+            return rc;
+    }
+}
+
+int process_follow(const char *const argv[], const char *dir, process_output on_output, void *arg)
+{
+    int ends[2], status = 0, rc;
+    pid_t pid = 0;
+
+    if (pipe2(ends, O_CLOEXEC) < 0)
+        return -errno;
+    rc = spawn(POSIX_SPAWN_SETPGROUP, argv, dir, NULL,
+               (struct process_fds[]){ { STDOUT_FILENO, ends[1] }, { STDERR_FILENO, ends[1] } }, 2,
+               &pid);
+    close(ends[1]);
+    if (rc == 0) {
+        rc = pass_output(ends[0], on_output, arg);
+        if (rc < 0)
+            (void)kill(-pid, SIGKILL);
+        if (reap(pid, &status) < 0 && rc == 0)
+            rc = -ECHILD;
+    }
+    close(ends[0]);
+    return rc < 0 ? rc : WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+}
+
+void process_keep_tail(char *text, size_t cap, struct slice bytes)
+{
+    size_t added = MIN(bytes.len, cap - 1), had = strlen(text), kept = MIN(had, cap - 1 - added);
+
+    memmove(text, text + had - kept, kept);
+    for (size_t i = bytes.len - added; i < bytes.len; i++)
+        text[kept++] = (char)MAX(bytes.ptr[i], (uint8_t)' ');
+    text[kept] = '\0';
 }
 
 /* Keeps reading beyond the buffer's limit, so that the child never blocks on a full pipe. */

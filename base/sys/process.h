@@ -42,6 +42,17 @@ NODISCARD int process_run_until_idle(const char *const argv[], const char *const
                                      int input_fd, uint64_t idle_ms, struct buf *output,
                                      int *out_status);
 
+/* Gets stdout and stderr as they come, and no bytes ten times a second while there are none. */
+typedef int (*process_output)(void *arg, struct slice bytes);
+
+/* Runs it in `dir` until its output ends, and returns its exit code as a shell would. A negative result of
+ * on_output kills it and its process group, and is returned. */
+NODISCARD int process_follow(const char *const argv[], const char *dir, process_output on_output,
+                             void *arg);
+
+/* Keeps the end of a program's output in `text`, on one line, for a message. */
+void process_keep_tail(char *text, size_t cap, struct slice bytes);
+
 /* A child for which nobody blocks. It starts as zeros. */
 struct process_child {
     pid_t pid; /* 0: none */

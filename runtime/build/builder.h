@@ -1,36 +1,57 @@
-/* runtime/build/builder.h - Builds one image from a Dockerfile and its context. Call
- * builder_prepare(), then builder_run(). */
+/* runtime/build/builder.h - Carries out one build. Blocks, on a thread of the runtime. */
 #ifndef RUNTIME_BUILD_BUILDER_H
 #define RUNTIME_BUILD_BUILDER_H
 
-#include "runtime/build.h"
-#include "runtime/build/buildah.h"
-#include "runtime/dockerfile/bases.h"
-#include "runtime/host/cgroup.h"
-#include "runtime/image/image.h"
+#include "runtime/container/runtime_impl.h"
+#include "runtime/dockerfile/recipe.h"
 
-struct builder {
-    /* set by the caller, who also removes buildah.work afterwards */
-    struct build_options options; /* taken */
-    struct buildah buildah;
-    struct image_store *store;
-    const char *oci_runtime;
-    const struct cgroup_host *cgroups;
-    struct path cgroup;      /* of RUN instructions */
-    struct path netns;       /* of them too; "": the host's network */
-    const char *name_server; /* there */
-
-    /* zeroed by the caller, set by builder_prepare() */
-    struct buf dockerfile; /* ends with NUL */
-    struct str_map args;   /* those of the options, and about platforms */
-    struct bases bases;
-    unsigned buildah_minor;
+/* The copy of a build_answer. */
+struct build_reply {
+    struct buf bytes;  /* to be wiped */
+    struct path netns; /* "": the host's */
+    char name_server[64];
 };
 
-/* Unpacks the context and finds the images that the Dockerfile uses. */
-NODISCARD int builder_prepare(struct builder *b, int context_fd, struct errmsg *f);
-/* Those images are in the store, and no other build runs. */
-NODISCARD int builder_run(struct builder *b, struct digest *out_id, struct errmsg *f);
-void builder_deinit(struct builder *b);
+struct builder {
+    /* Set by the caller; the rest is zero. */
+    struct runtime *rt;
+    struct build_options options;
+    int archive_fd;
+    atomic_bool cancel; /* also set when a stage fails */
+    /* Both are called on any thread, and wait for the owner. `reply` may be NULL. */
+    int (*ask)(struct builder *b, const struct build_need *need, struct build_reply *reply,
+               struct errmsg *f);
+    void (*tell)(struct builder *b, const struct build_event *event);
+
+    /* The result */
+    struct image_meaning image;
+    char *config;
+    int exit_code;
+
+    /* Constant while the stages run */
+    struct buf dockerfile;
+    struct str_list ignore_rules; /* of the Dockerfile's own ignore file */
+    bool has_own_rules;
+    struct recipe recipe;
+    struct omap places; /* -> struct place */
+    struct stage_run *stages;
+    unsigned step_count;
+
+    uv_mutex_t mutex;
+    uv_cond_t stage_ended;
+    size_t next_stage;
+    struct holding *holdings; /* the latest first */
+    int err;
+    struct errmsg why;
+
+    uv_mutex_t network_mutex;
+    struct build_reply network;
+    bool has_network;
+    int network_err;
+};
+
+NODISCARD int builder_run(struct builder *b, struct errmsg *f);
+/* Afterwards, once the result is reported: removes the build's files, and frees all but the options. */
+void builder_clean_up(struct builder *b);
 
 #endif /* RUNTIME_BUILD_BUILDER_H */

@@ -123,6 +123,8 @@ static int put_file(struct pack *p, int fd, const struct stat *st)
 
     (void)snprintf(file, sizeof(file), "/proc/self/fd/%d%s", fd, S_ISDIR(st->st_mode) ? "/." : "");
     archive_entry_copy_stat(archive_entry_clear(p->entry), st);
+    archive_entry_unset_atime(p->entry); /* so that packing it again gives the same bytes */
+    archive_entry_unset_ctime(p->entry);
     archive_entry_copy_pathname(p->entry, p->path);
     rc = S_ISLNK(st->st_mode) ? add_link_target(p, fd) : add_xattrs(p, file);
     if (rc < 0)

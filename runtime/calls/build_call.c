@@ -1,303 +1,282 @@
 /* The calls of build.h about builds and their cache.
  *
- *     OPENING -> IDLE -> QUEUED -> USING_CACHE -> IDLE -> (closed) REMOVING
- *
- * A build waits for its turn on the loop, not on a thread. The queue is the runtime's list of open
- * calls. Pruning takes a turn like a build. */
+ * A thread of a build posts a message to the loop, and waits until the owner has dealt with it. So the
+ * owner borrows from that thread's stack, and a slow client slows its build down. */
 #include <errno.h>
-#include <fcntl.h>
 #include <stdlib.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "base/check.h"
 #include "base/err.h"
-#include "base/sys/file.h"
 #include "runtime/build/builder.h"
 #include "runtime/container/job.h"
 #include "runtime/host/tree.h"
 
-enum build_state { BUILD_OPENING, BUILD_IDLE, BUILD_QUEUED, BUILD_USING_CACHE, BUILD_REMOVING };
+/* With neither a need nor an event, it is the end. */
+struct message {
+    struct list link;
+    const struct build_need *need;
+    const struct build_event *event;
+    struct build_reply *reply;
+    int err;
+    struct errmsg *f;
+    bool is_done;
+};
 
 struct runtime_build {
     struct job job;
-    struct open_call open; /* not linked once the runtime closes */
-    enum build_state state;
-    bool is_closed; /* by its owner */
-    atomic_bool cancel;
-    int context_fd;
     struct builder builder;
-    struct digest id;
-    runtime_build_opened on_opened;
-    runtime_image_made on_made;
-    void *owner;
+
+    uv_async_t wake;
+    uv_mutex_t mutex; /* guards `messages` and their `is_done` */
+    uv_cond_t done;
+    struct list messages;
+
+    /* The loop's */
+    struct open_call open; /* linked until on_end, or until the runtime closes */
+    struct build_callbacks callbacks;
+    struct message *asking;
+    bool is_held, has_ended;
 };
 
-struct prune_job {
-    struct job job;
-    struct open_call open;
-    wall_ns until;
-    uint64_t keep_bytes, freed_bytes;
-    bool is_in_use;
-    void (*done)(void *owner, int err, const char *message, uint64_t freed_bytes);
-    void *owner;
-};
-
-static void abort_build(struct open_call *call);
-static void abort_prune(struct open_call *call);
-static void start_run(struct runtime_build *b);
-
-static struct path cache_path(const struct runtime *rt)
+/* Versions before 0.9 kept buildah's storage there. */
+static void remove_former_cache(struct runtime *rt)
 {
-    return path_of("%s/build-cache", rt->state_dir.text);
+    const struct path aside = blob_scratch_path(&rt->images.blobs);
+
+    if (file_rename(path_of("%s/build-cache", rt->state_dir.text).text, aside.text) == 0)
+        tree_remove_leftover(aside.text);
 }
 
-/* --- The queue */
+/* --- On the threads */
 
-struct queue {
-    size_t build_count;
-    bool cache_in_use;
-    struct runtime_build *next;
-};
-
-static struct queue read_queue(struct runtime *rt)
+static int post(struct builder *builder, struct message *m)
 {
-    struct queue q = { .next = NULL };
+    struct runtime_build *b = CONTAINER_OF(builder, struct runtime_build, builder);
 
-    LIST_EACH (it, &rt->open_calls) {
-        struct open_call *call = CONTAINER_OF(it, struct open_call, link);
-        struct runtime_build *b;
-
-        q.cache_in_use |= call->abort == abort_prune;
-        if (call->abort != abort_build)
-            continue;
-        b = CONTAINER_OF(call, struct runtime_build, open);
-        q.build_count++;
-        q.cache_in_use |= b->state == BUILD_USING_CACHE;
-        if (q.next == NULL && b->state == BUILD_QUEUED)
-            q.next = b;
-    }
-    return q;
+    uv_mutex_lock(&b->mutex);
+    list_push_back(&b->messages, &m->link);
+    CHECK(uv_async_send(&b->wake) == 0);
+    while (!m->is_done)
+        uv_cond_wait(&b->done, &b->mutex);
+    uv_mutex_unlock(&b->mutex);
+    return m->err;
 }
 
-static void run_next(struct runtime *rt)
+static int ask(struct builder *b, const struct build_need *need, struct build_reply *reply,
+               struct errmsg *f)
 {
-    struct queue q = read_queue(rt);
-
-    if (!q.cache_in_use && q.next != NULL)
-        start_run(q.next);
+    return post(b, &(struct message){ .need = need, .reply = reply, .f = f });
 }
 
-static void enqueue(struct runtime *rt, struct open_call *call,
-                    void (*on_abort)(struct open_call *))
+static void tell(struct builder *b, const struct build_event *event)
 {
-    call->abort = on_abort;
-    list_init(&call->link);
-    if (!atomic_load(&rt->closing))
-        list_push_back(&rt->open_calls, &call->link);
+    (void)post(b, &(struct message){ .event = event });
 }
 
-/* --- Closing */
-
-static int remove_files(struct job *job)
+static int run_build(struct job *job)
 {
-    const char *work = CONTAINER_OF(job, struct runtime_build, job)->builder.buildah.work.text;
+    struct builder *b = &CONTAINER_OF(job, struct runtime_build, job)->builder;
 
-    if (work[0] != '\0') /* a refused build has none */
-        tree_remove_leftover(work);
+    (void)post(b, &(struct message){ .err = builder_run(b, &job->errmsg) });
+    builder_clean_up(b);
+    remove_former_cache(job->rt);
     return 0;
 }
 
-static void free_build(struct job *job)
-{
-    struct runtime_build *b = CONTAINER_OF(job, struct runtime_build, job);
+/* --- On the loop */
 
+static void report_end(struct runtime_build *b, int err)
+{
+    const struct builder *made = &b->builder;
+
+    b->has_ended = true;
     list_remove(&b->open.link);
-    builder_deinit(&b->builder);
-    free(b);
+    fd_close(made->archive_fd);
+    b->callbacks.on_end(b->callbacks.owner, err,
+                        err == 0 ? "" : str_or(b->job.errmsg.text, err_text(err)),
+                        &(struct build_result){ .image_id = made->image.config.text,
+                                                .manifest_digest = made->image.manifest.text,
+                                                .config = str_or_empty(made->config),
+                                                .exit_code = made->exit_code });
 }
 
-static void become_idle(struct runtime_build *b)
+static void finish(struct runtime_build *b, struct message *m)
 {
-    b->state = BUILD_IDLE;
-    if (!b->is_closed)
+    uv_mutex_lock(&b->mutex);
+    m->is_done = true;
+    uv_cond_broadcast(&b->done);
+    uv_mutex_unlock(&b->mutex);
+    CHECK(uv_async_send(&b->wake) == 0);
+}
+
+/* Returns the first that the owner is ready for, or NULL. */
+static struct message *take_message(struct runtime_build *b)
+{
+    bool is_held = b->is_held && !atomic_load(&b->builder.cancel);
+    struct message *found = NULL;
+
+    uv_mutex_lock(&b->mutex);
+    LIST_EACH (link, &b->messages) {
+        struct message *m = CONTAINER_OF(link, struct message, link);
+
+        if (found == NULL && (m->need == NULL || b->asking == NULL) &&
+            (m->event == NULL || !is_held))
+            found = m;
+    }
+    if (found != NULL)
+        list_remove(&found->link);
+    uv_mutex_unlock(&b->mutex);
+    return found;
+}
+
+/* One message in each turn of the loop. */
+static void on_wake(uv_async_t *wake)
+{
+    struct runtime_build *b = CONTAINER_OF(wake, struct runtime_build, wake);
+    struct message *m = take_message(b);
+
+    if (m == NULL)
         return;
-    if (!list_is_linked(&b->open.link)) {
-        free_build(&b->job); /* the next runtime removes the files */
+    if (m->need != NULL && !atomic_load(&b->builder.cancel)) {
+        b->asking = m;
+        CHECK(uv_async_send(&b->wake) == 0);
+        b->callbacks.on_need(b->callbacks.owner, m->need);
         return;
     }
-    b->state = BUILD_REMOVING;
-    b->job = (struct job){ .rt = b->job.rt, .run = remove_files, .done = free_build };
-    job_start(&b->job, POOL_SLOW);
+    if (m->need != NULL) {
+        fd_close(m->need->kind == BUILD_NEEDS_AGENT ? m->need->fd : -1);
+        m->err = ERR_CLOSED;
+    } else if (m->event != NULL) {
+        b->callbacks.on_event(b->callbacks.owner, m->event);
+    } else {
+        report_end(b, m->err);
+    }
+    finish(b, m);
 }
 
-static void cancel(struct runtime_build *b)
+void runtime_build_answer(struct runtime_build *b, const struct build_answer *a)
 {
-    atomic_store(&b->cancel, true);
-    if (b->state == BUILD_QUEUED)
-        start_run(b); /* only reports */
+    struct message *m = b->asking;
+
+    CHECK(m != NULL);
+    b->asking = NULL;
+    if (a->err < 0) {
+        m->err = errmsg_set(m->f, a->err, "%s", str_or(a->message, err_text(a->err)));
+    } else if (m->need->kind == BUILD_NEEDS_NETWORK) {
+        m->reply->netns = path_of("%s", str_or_empty(a->netns));
+        (void)snprintf(m->reply->name_server, sizeof(m->reply->name_server), "%s",
+                       str_or_empty(a->name_server));
+    } else if (m->need->kind == BUILD_NEEDS_SECRET) {
+        buf_init(&m->reply->bytes, CONTAINER_FILE_BYTES_MAX);
+        m->err = buf_append_slice(&m->reply->bytes, a->bytes);
+    }
+    finish(b, m);
+}
+
+void runtime_build_hold(struct runtime_build *b, bool is_held)
+{
+    b->is_held = is_held;
+    CHECK(uv_async_send(&b->wake) == 0);
+}
+
+void runtime_build_cancel(struct runtime_build *b)
+{
+    atomic_store(&b->builder.cancel, true);
+    CHECK(uv_async_send(&b->wake) == 0);
 }
 
 static void abort_build(struct open_call *call)
 {
     list_remove(&call->link);
-    cancel(CONTAINER_OF(call, struct runtime_build, open));
+    runtime_build_cancel(CONTAINER_OF(call, struct runtime_build, open));
 }
 
-void runtime_build_close(struct runtime_build *b)
+static void free_build(uv_handle_t *wake)
 {
-    b->is_closed = true;
-    cancel(b);
-    if (b->state == BUILD_IDLE)
-        become_idle(b);
+    struct runtime_build *b = CONTAINER_OF((uv_async_t *)wake, struct runtime_build, wake);
+
+    fields_deinit(&build_options_type, &b->builder.options);
+    uv_cond_destroy(&b->done);
+    uv_mutex_destroy(&b->mutex);
+    free(b);
 }
 
-/* --- Opening */
-
-static int run_open(struct job *job)
-{
-    struct runtime_build *b = CONTAINER_OF(job, struct runtime_build, job);
-
-    b->builder.buildah.work = blob_scratch_path(&job->rt->images.blobs);
-    return builder_prepare(&b->builder, b->context_fd, &job->errmsg);
-}
-
-static void report_open(struct job *job)
+static void on_build_done(struct job *job)
 {
     struct runtime_build *b = CONTAINER_OF(job, struct runtime_build, job);
 
-    close(b->context_fd);
-    b->on_opened(b->owner, job->err, job_message(job), &b->builder.bases.images);
-    if (b->state == BUILD_OPENING) /* else the owner has called runtime_build_run() */
-        become_idle(b);
+    if (!b->has_ended) /* it never ran */
+        report_end(b, job->err);
+    uv_close((uv_handle_t *)&b->wake, free_build);
 }
 
-struct runtime_build *runtime_build_open(struct runtime *rt, const struct build_options *options,
-                                         int context_fd, runtime_build_opened done, void *owner)
+struct runtime_build *runtime_build_start(struct runtime *rt, const struct build_options *options,
+                                          int archive_fd, const struct build_callbacks *callbacks)
 {
-    struct runtime_build *b = job_new(rt, sizeof(*b), run_open, report_open);
+    struct runtime_build *b = job_new(rt, sizeof(*b), run_build, on_build_done);
+    size_t count = 0;
 
-    b->context_fd = context_fd;
-    b->on_opened = done;
-    b->owner = owner;
-    b->builder = (struct builder){
-        .buildah = { .storage = cache_path(rt), .cancel = &b->cancel, .output_fd = -1 },
-        .store = &rt->images,
-        .oci_runtime = rt->oci.runtime.path,
-        .cgroups = &rt->cgroup,
-        .cgroup = path_of("%s/image-build", rt->cgroup_parent),
-    };
-    if (read_queue(rt).build_count >= BUILD_COUNT_MAX)
+    b->builder = (struct builder){ .rt = rt, .archive_fd = archive_fd, .ask = ask, .tell = tell };
+    b->callbacks = *callbacks;
+    b->open.abort = abort_build;
+    list_init(&b->messages);
+    CHECK(uv_mutex_init(&b->mutex) == 0 && uv_cond_init(&b->done) == 0 &&
+          uv_async_init(rt->loop, &b->wake, on_wake) == 0);
+    LIST_EACH (link, &rt->open_calls)
+        count += CONTAINER_OF(link, struct open_call, link)->abort == abort_build;
+    list_push_back(&rt->open_calls, &b->open.link);
+    if (count >= BUILD_COUNT_MAX)
         b->job.err =
             errmsg_set(&b->job.errmsg, ERR_FULL,
                        "%d builds are in progress on this host; try again later", BUILD_COUNT_MAX);
-    else if (fields_copy(&build_options_type, options, &b->builder.options) < 0)
-        b->job.err = errmsg_system(&b->job.errmsg, -ENOMEM, "build");
-    enqueue(rt, &b->open, abort_build);
+    else if ((b->job.err = fields_validate(&build_options_type, options, &b->job.errmsg)) == 0)
+        b->job.err = fields_copy(&build_options_type, options, &b->builder.options);
     job_start(&b->job, POOL_SLOW);
     return b;
 }
 
-/* --- Running */
+/* --- The cache */
 
-static int run_build(struct job *job)
+struct cache_job {
+    struct job job;
+    struct build_prune prune;
+    bool prunes;
+    struct build_record_list records;
+    runtime_build_records done;
+    void *owner;
+};
+
+static int run_cache_job(struct job *job)
 {
-    struct runtime_build *b = CONTAINER_OF(job, struct runtime_build, job);
+    struct cache_job *j = CONTAINER_OF(job, struct cache_job, job);
+    int rc = build_cache_prune(&job->rt->build_cache, j->prunes ? &j->prune : NULL,
+                               &job->rt->closing, &j->records);
 
-    (void)utimensat(AT_FDCWD, b->builder.buildah.storage.text, NULL,
-                    0); /* its last use, if it exists */
-    return builder_run(&b->builder, &b->id, &job->errmsg);
+    if (j->prunes)
+        remove_former_cache(job->rt);
+    return rc < 0 ? errmsg_system(&job->errmsg, rc, "the build cache") : 0;
 }
 
-static void report_build(struct job *job)
+static void report_records(struct job *job)
 {
-    struct runtime_build *b = CONTAINER_OF(job, struct runtime_build, job);
-    struct runtime *rt = job->rt;
+    struct cache_job *j = CONTAINER_OF(job, struct cache_job, job);
 
-    close(b->builder.buildah.output_fd);
-    b->on_made(b->owner, job->err, job_message(job), b->id.text);
-    become_idle(b);
-    run_next(rt);
+    j->done(j->owner, job->err, job_message(job), &j->records);
+    for (size_t i = 0; i < j->records.count; i++)
+        fields_deinit(&build_record_type, &j->records.items[i]);
+    free(j->records.items);
+    free(j);
 }
 
-static void start_run(struct runtime_build *b)
+void runtime_build_cache(struct runtime *rt, const struct build_prune *prune,
+                         runtime_build_records done, void *owner)
 {
-    b->state = BUILD_USING_CACHE;
-    b->job = (struct job){ .rt = b->job.rt, .run = run_build, .done = report_build };
-    if (atomic_load(&b->cancel))
-        b->job.err = errmsg_set(&b->job.errmsg, ERR_CLOSED, "the build was cancelled");
-    job_start(&b->job, POOL_SLOW);
-}
+    struct cache_job *j = job_new(rt, sizeof(*j), run_cache_job, report_records);
 
-void runtime_build_set_network(struct runtime_build *b, const char *netns, const char *name_server)
-{
-    /* The runtime's threads have their own mounts, which lack this one. */
-    b->builder.netns = path_of("/proc/%d/root%s", (int)b->job.rt->daemon_pid, netns);
-    b->builder.name_server = name_server;
-}
-
-void runtime_build_run(struct runtime_build *b, int output_fd, runtime_image_made done)
-{
-    CHECK(b->on_made == NULL);
-    b->on_made = done;
-    b->builder.buildah.output_fd = output_fd;
-    if (atomic_load(&b->cancel) || !read_queue(b->job.rt).cache_in_use) {
-        start_run(b);
-        return;
-    }
-    b->state = BUILD_QUEUED;
-    /* Does not block: the socket is empty. */
-    buildah_print(&b->builder.buildah, slice_of_str("Waiting for another build on this host\n"));
-}
-
-/* --- Pruning */
-
-static void abort_prune(struct open_call *call)
-{
-    list_remove(&call->link); /* the job finishes by itself */
-}
-
-static int run_prune(struct job *job)
-{
-    struct prune_job *p = CONTAINER_OF(job, struct prune_job, job);
-    struct path cache = cache_path(job->rt), aside = blob_scratch_path(&job->rt->images.blobs);
-    struct stat st;
-    uint64_t size;
-    int rc;
-
-    if (p->is_in_use || stat(cache.text, &st) < 0 || st.st_mtime > p->until / (wall_ns)NS_PER_S)
-        return 0;
-    size = tree_size(cache.text, &job->rt->closing);
-    if (size <= p->keep_bytes)
-        return 0;
-    p->freed_bytes = size;
-    /* A crash must not leave half a cache. */
-    rc = file_rename(cache.text, aside.text) < 0 ? -errno : tree_remove(aside.text);
-    return rc < 0 ? errmsg_system(&job->errmsg, rc, "%s", cache.text) : 0;
-}
-
-static void report_prune(struct job *job)
-{
-    struct prune_job *p = CONTAINER_OF(job, struct prune_job, job);
-
-    list_remove(&p->open.link);
-    run_next(job->rt);
-    p->done(p->owner, job->err, job_message(job), p->freed_bytes);
-    free(p);
-}
-
-void runtime_build_prune(struct runtime *rt, wall_ns until, uint64_t keep_bytes,
-                         void (*done)(void *owner, int err, const char *message,
-                                      uint64_t freed_bytes),
-                         void *owner)
-{
-    struct prune_job *p = job_new(rt, sizeof(*p), run_prune, report_prune);
-
-    p->until = until;
-    p->keep_bytes = keep_bytes;
-    p->is_in_use = read_queue(rt).cache_in_use;
-    p->done = done;
-    p->owner = owner;
-    enqueue(rt, &p->open, abort_prune);
-    job_start(&p->job, POOL_SLOW);
+    j->prunes = prune != NULL;
+    if (j->prunes)
+        j->prune = *prune;
+    j->done = done;
+    j->owner = owner;
+    job_start(&j->job, POOL_SLOW);
 }

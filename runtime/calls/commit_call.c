@@ -15,7 +15,8 @@
 struct commit_job {
     struct job job;
     struct path dir; /* of the container */
-    struct digest manifest, id;
+    struct digest manifest;
+    struct image_meaning made;
     struct str_list names;
     json_t *members; /* replace those of the image's config */
     json_t *history; /* its new entry */
@@ -57,7 +58,7 @@ static int store_image(struct commit_job *j, json_t *config, const struct layer_
     if (text == NULL)
         return errmsg_system(&j->job.errmsg, -ENOMEM, "image config");
     image.config = slice_of_str(text);
-    rc = compose_image(&j->job.rt->images, &image, &j->id, &j->job.errmsg);
+    rc = compose_image(&j->job.rt->images, &image, &j->made, &j->job.errmsg);
     free(text);
     return rc;
 }
@@ -92,7 +93,7 @@ static void report_commit(struct job *job)
 {
     struct commit_job *j = CONTAINER_OF(job, struct commit_job, job);
 
-    j->done(j->owner, job->err, job_message(job), j->id.text);
+    j->done(j->owner, job->err, job_message(job), j->made.config.text);
     str_list_clear(&j->names);
     json_decref(j->members);
     json_decref(j->history);

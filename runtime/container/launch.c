@@ -45,7 +45,7 @@ static struct path exit_path(const struct container *c)
 
 /* --- Create */
 
-static int write_secrets(struct container *c, struct errmsg *f)
+int launch_write_secrets(struct container *c, struct errmsg *f)
 {
     struct container_file_list *secrets = &c->record.spec.secrets;
     struct path dir = launch_secrets_dir(c);
@@ -245,7 +245,7 @@ int launch_create(struct container *c, struct errmsg *f)
     if (rc == 0)
         rc = confinement_choose(c, f);
     if (rc == 0)
-        rc = write_secrets(c, f);
+        rc = launch_write_secrets(c, f);
     if (rc == 0)
         rc = attach_volumes(c, &attached, f);
     if (rc == 0)

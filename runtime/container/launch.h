@@ -7,6 +7,7 @@
 
 /* launch.c */
 struct path launch_secrets_dir(const struct container *c);
+NODISCARD int launch_write_secrets(struct container *c, struct errmsg *f);
 bool launch_is_mounted_over(const struct container_spec *spec, const char *target);
 void launch_mark_exited(struct container *c, uint32_t exit_code, const char *error);
 /*   -ENOENT: conmon has not written it */

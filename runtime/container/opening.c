@@ -97,8 +97,10 @@ static int open_host(struct opening *o)
         rc = image_store_init(&rt->images, rt->state_dir.text, f);
         o->images_open = rc == 0;
     }
-    if (rc == 0)
+    if (rc == 0) {
+        build_cache_init(&rt->build_cache, &rt->images.layers);
         rc = rootfs_make_lowest(rt, f);
+    }
     if (rc == 0) {
         rc = volume_store_init(&rt->volumes, rt->state_dir.text, f);
         o->volumes_open = rc == 0;

@@ -192,8 +192,10 @@ static void on_all_closed(struct runtime *rt)
         seccomp_cache_deinit(&rt->seccomp);
     if (rt->opening->volumes_open)
         volume_store_deinit(&rt->volumes);
-    if (rt->opening->images_open)
+    if (rt->opening->images_open) {
+        build_cache_deinit(&rt->build_cache);
         image_store_deinit(&rt->images);
+    }
     omap_deinit(&rt->by_id);
     omap_deinit(&rt->by_name);
     str_list_clear(&rt->opening->unreadable);

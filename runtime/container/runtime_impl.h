@@ -17,6 +17,7 @@
 #include "runtime/host/oci.h"
 #include "runtime/host/seccomp_bpf.h"
 #include "runtime/host/work.h"
+#include "runtime/image/build_cache.h"
 #include "runtime/image/image.h"
 #include "runtime/limits.h"
 #include "runtime/runtime.h"
@@ -62,6 +63,7 @@ struct runtime {
     struct conmon_cgroup monitors;
     struct mountns mountns;
     struct image_store images;
+    struct build_cache build_cache;
     struct volume_store volumes;
     void (*on_volumes)(void *owner); /* may be NULL */
     void *volumes_owner;
@@ -166,6 +168,7 @@ struct container {
     struct layer layers[LAYER_COUNT_MAX];
     struct digest manifest;
     size_t layer_count;
+    uint64_t upper_layer;    /* that it writes to (once.h); 0: a directory of its own */
     struct bytes more_hosts; /* changes between starts */
     /* The thread that creates the container has yet to write record.image_id and record.manifest. */
     atomic_bool is_resolving_image;

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <poll.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "base/err.h"
 #include "runtime/limits.h"
@@ -47,6 +48,8 @@ ssize_t channel_receive(struct channel *c, void *out, size_t cap)
     while (wait_for(c, POLLIN)) {
         ssize_t n = recv(c->socket, out, cap, MSG_DONTWAIT);
 
+        if (n < 0 && errno == ENOTSOCK)
+            n = read(c->socket, out, cap);
         if (n >= 0)
             return n;
         if (errno != EAGAIN)

@@ -10,7 +10,7 @@
 #include "base/slice.h"
 
 struct channel {
-    int socket;
+    int socket; /* to receive from, also a file */
     bool (*is_cancelled)(void *arg);
     void *arg;
     int err; /* the first: ERR_CLOSED (cancelled), ERR_TIMEOUT (COPY_STALL_MS), -EPIPE .. */

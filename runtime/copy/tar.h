@@ -28,6 +28,9 @@ struct tar_target {
 /*   ERR_MALFORMED, ERR_INVALID (keep_kinds), -EROFS, -ENOSPC .. */
 NODISCARD int tar_receive(const struct tar_target *target, struct channel *from, struct errmsg *f);
 
+struct archive;
+void tar_support_formats(struct archive *tar); /* those that tar_receive() reads */
+
 /* The others belong to the host or steer its file systems. */
 static inline bool tar_keeps_xattr(const char *name)
 {

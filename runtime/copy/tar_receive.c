@@ -316,16 +316,21 @@ static int put_entry(struct receiver *r, const char *name)
 
 /* --- The archive */
 
+void tar_support_formats(struct archive *tar)
+{
+    /* The system's libarchive may lack one of them; then opening such an archive fails. */
+    (void)archive_read_support_filter_gzip(tar);
+    (void)archive_read_support_filter_zstd(tar);
+    (void)archive_read_support_filter_xz(tar);
+    (void)archive_read_support_filter_bzip2(tar);
+    (void)archive_read_support_format_tar(tar);
+}
+
 static int put_entries(struct receiver *r)
 {
     int got;
 
-    /* The system's libarchive may lack one of them; then opening such an archive fails. */
-    (void)archive_read_support_filter_gzip(r->tar);
-    (void)archive_read_support_filter_zstd(r->tar);
-    (void)archive_read_support_filter_xz(r->tar);
-    (void)archive_read_support_filter_bzip2(r->tar);
-    (void)archive_read_support_format_tar(r->tar);
+    tar_support_formats(r->tar);
     (void)archive_read_support_format_empty(r->tar);
     if (archive_read_open(r->tar, r, NULL, on_input, NULL) != ARCHIVE_OK)
         return input_error(r);

@@ -14,6 +14,14 @@ void digest_update(struct digest_state *s, struct slice bytes)
     (void)SHA256_Update(&s->sha256, bytes.ptr, bytes.len);
 }
 
+void digest_add_part(struct digest_state *s, struct slice part)
+{
+    uint64_t len = part.len;
+
+    digest_update(s, slice_of(&len, sizeof(len)));
+    digest_update(s, part);
+}
+
 struct digest digest_end(struct digest_state *s)
 {
     unsigned char raw[SHA256_DIGEST_LENGTH];

@@ -22,6 +22,8 @@ struct digest_state {
 };
 void digest_begin(struct digest_state *s);
 void digest_update(struct digest_state *s, struct slice bytes);
+/* With its length, so that no other sequence of parts gives the same bytes. */
+void digest_add_part(struct digest_state *s, struct slice part);
 struct digest digest_end(struct digest_state *s);
 struct digest digest_of(struct slice bytes);
 

@@ -182,7 +182,7 @@ static int put_manifest(struct archive_members *all, const struct composition *c
     return rc;
 }
 
-int compose_image(struct image_store *store, const struct composition *c, struct digest *out_id,
+int compose_image(struct image_store *store, const struct composition *c, struct image_meaning *out,
                   struct errmsg *f)
 {
     const struct image_progress progress = { .cancel = c->cancel };
@@ -199,6 +199,6 @@ int compose_image(struct image_store *store, const struct composition *c, struct
     if (rc < 0)
         return rc;
     image_deinit(&image);
-    *out_id = meaning.config;
+    *out = meaning;
     return compose_set_names(store, c->names, &meaning, f);
 }

@@ -37,6 +37,6 @@ struct composition {
 };
 /* Stores config and manifest, unpacks and verifies the layers, and names the image. */
 NODISCARD int compose_image(struct image_store *store, const struct composition *c,
-                            struct digest *out_id, struct errmsg *f);
+                            struct image_meaning *out, struct errmsg *f);
 
 #endif /* RUNTIME_IMAGE_COMPOSE_H */

@@ -31,6 +31,16 @@ static struct path chain_path(const struct layer_store *store, const struct dige
     return path_of("%s/chain/%s", store->dir.text, digest_hex(chain));
 }
 
+struct path layer_record_path(const struct layer_store *store, uint64_t number)
+{
+    return path_of("%s/%" PRIu64 "/cached", store->dir.text, number);
+}
+
+static bool is_cached(const struct layer_store *store, uint64_t number)
+{
+    return access(layer_record_path(store, number).text, F_OK) == 0;
+}
+
 /* The number that a chain link points to; 0 = none. */
 static uint64_t read_number(const char *link)
 {
@@ -80,7 +90,8 @@ static int remove_unnamed(void *arg, UNUSED int dir_fd, const char *name)
     n->store->next_number = MAX(n->store->next_number, number + 1);
     if (n->count > 0 && bsearch(&number, n->numbers, n->count, sizeof(number), compare_u64) != NULL)
         return 0;
-    tree_remove_leftover(p.text);
+    if (!is_cached(n->store, number))
+        tree_remove_leftover(p.text);
     return 0;
 }
 
@@ -174,11 +185,8 @@ int layer_unpack(struct layer_store *store, struct unpack_source *blob, const at
 
     if (l.unpack == NULL)
         return errmsg_system(f, -ENOMEM, "layer");
-    uv_mutex_lock(&store->mutex);
-    l.number = store->next_number++;
-    uv_mutex_unlock(&store->mutex);
+    rc = layer_make(store, &l.number);
     root = layer_root(store, l.number);
-    rc = dir_make(root.text, 0755);
     l.unpack->cancel = cancel;
     l.unpack->root_fd = rc < 0 ? -1 : open(root.text, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (l.unpack->root_fd < 0)
@@ -224,18 +232,20 @@ static int inherit(struct layer_store *store, struct layer_unpack *l, const uint
     return rc;
 }
 
+static int write_size(struct layer_store *store, uint64_t number, uint64_t bytes)
+{
+    return file_write(path_of("%s/%" PRIu64 "/size", store->dir.text, number).text,
+                      slice_of_str(path_of("%" PRIu64 "\n", bytes).text), 0600);
+}
+
 int layer_finish(struct layer_store *store, struct layer_unpack *l, const uint64_t *parents,
                  size_t parent_count, struct errmsg *f)
 {
-    struct path size = path_of("%s/%" PRIu64 "/size", store->dir.text, l->number);
-    char text[32];
     int rc = inherit(store, l, parents, parent_count, f);
 
-    if (rc < 0)
-        return rc;
-    (void)snprintf(text, sizeof(text), "%" PRIu64 "\n", l->unpack->bytes);
-    rc = file_write(size.text, slice_of_str(text), 0600);
-    return rc < 0 ? errmsg_system(f, rc, "%s", size.text) : 0;
+    if (rc == 0 && (rc = write_size(store, l->number, l->unpack->bytes)) < 0)
+        errmsg_system(f, rc, "%s/size", number_path(store, l->number).text);
+    return rc;
 }
 
 /* Before a name is given: overlayfs would serve files of zeros after a power cut. */
@@ -282,6 +292,62 @@ int layer_publish(struct layer_store *store, struct layer_unpack *l, const struc
     return 0;
 }
 
+/* --- Layers that a build writes */
+
+int layer_make(struct layer_store *store, uint64_t *out_number)
+{
+    int rc;
+
+    uv_mutex_lock(&store->mutex);
+    *out_number = store->next_number++;
+    uv_mutex_unlock(&store->mutex);
+    rc = dir_make(layer_root(store, *out_number).text, 0755);
+    return rc == 0 && chmod(layer_root(store, *out_number).text, 0755) < 0 ? -errno : rc;
+}
+
+int layer_measure(struct layer_store *store, uint64_t number, uint64_t *out_bytes)
+{
+    tree_remove_leftover(path_of("%s/work", number_path(store, number).text).text);
+    *out_bytes = tree_size(layer_root(store, number).text, &(atomic_bool){ false });
+    return write_size(store, number, *out_bytes);
+}
+
+static struct path name_path(const struct layer_store *store, uint64_t number)
+{
+    return path_of("%s/%" PRIu64 "/named", store->dir.text, number);
+}
+
+bool layer_is_named(const struct layer_store *store, uint64_t number)
+{
+    char hex[DIGEST_TEXT_LEN] = "";
+
+    return readlink(name_path(store, number).text, hex, sizeof(hex) - 1) > 0 &&
+           read_number(path_of("%s/chain/%s", store->dir.text, hex).text) == number;
+}
+
+void layer_share(struct layer_store *store, uint64_t number, const struct digest *chain)
+{
+    const struct path name = name_path(store, number), link = chain_path(store, chain);
+
+    uv_mutex_lock(&store->mutex);
+    if (read_number(link.text) == 0 && !layer_is_named(store, number) &&
+        (unlink(name.text) == 0 || errno == ENOENT) && symlink(digest_hex(chain), name.text) == 0)
+        IGNORE(symlink(path_of("../%" PRIu64, number).text, link.text)); /* else it is unpacked */
+    uv_mutex_unlock(&store->mutex);
+}
+
+void layer_discard(struct layer_store *store, uint64_t number)
+{
+    bool stays;
+
+    uv_mutex_lock(&store->mutex);
+    stays = (unlink(layer_record_path(store, number).text) < 0 && errno != ENOENT) ||
+            layer_is_named(store, number);
+    uv_mutex_unlock(&store->mutex);
+    if (!stays)
+        tree_remove_leftover(number_path(store, number).text);
+}
+
 /* --- Pruning */
 
 struct prune {
@@ -317,11 +383,12 @@ static int prune_entry(void *arg, UNUSED int dir_fd, const char *name)
     (void)read_layer(p->store, number, &layer); /* size unknown: counts as 0 */
     removed = unlink(link.text) == 0;
     rc = removed ? 0 : -errno;
+    removed = removed && !is_cached(p->store, number);
     uv_mutex_unlock(&p->store->mutex);
     if (removed && number != 0)
         rc = tree_remove(dir.text);
     p->out->count += removed;
-    p->out->bytes += layer.bytes;
+    p->out->bytes += removed ? layer.bytes : 0;
     return rc;
 }
 

@@ -4,8 +4,10 @@
  *                      hundred of them fit into one mount's options
  *     N/size           bytes of file contents, as text
  *     chain/HEX -> ../N    made last: a layer complete when its chain id names it
+ *     N/cached         the record of the build cache (build_cache.h), which also keeps a layer
+ *     N/named -> HEX   of such a layer: the chain id under which an image may share it
  *
- * What a crash left without a name is removed when the store is opened. The chain id covers the
+ * What a crash left with neither is removed when the store is opened. The chain id covers the
  * layers below too, because directories that a layer does not describe have the attributes of
  * those. Functions may be called from any thread. */
 #ifndef RUNTIME_IMAGE_LAYER_H
@@ -64,6 +66,19 @@ NODISCARD int layer_publish(struct layer_store *store, struct layer_unpack *l,
                             const struct digest *chain, struct layer *out, struct errmsg *f);
 void layer_unpack_abort(struct layer_store *store,
                         struct layer_unpack *l); /* accepts a zeroed one */
+
+/* --- Layers that a build writes */
+
+NODISCARD int layer_make(struct layer_store *store, uint64_t *out_number); /* an empty one */
+NODISCARD int layer_measure(struct layer_store *store, uint64_t number,
+                            uint64_t *out_bytes); /* once it is written */
+struct path layer_record_path(const struct layer_store *store, uint64_t number);
+/* Gives a layer that is on the disk a chain id, unless it has one, or another layer has that one. */
+void layer_share(struct layer_store *store, uint64_t number, const struct digest *chain);
+bool layer_is_named(const struct layer_store *store, uint64_t number);
+void layer_discard(struct layer_store *store, uint64_t number); /* its files stay if it is named */
+
+/* --- Pruning */
 
 /* Removes those whose chain id `keep` denies, as blob_prune() does. */
 NODISCARD int layer_prune(struct layer_store *store,

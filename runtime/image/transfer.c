@@ -143,7 +143,7 @@ static int on_progress(void *arg, UNUSED curl_off_t total, curl_off_t count,
 /* --- One try */
 
 /* Neither files nor any other protocol, also after a redirect. */
-static void set_protocols(CURL *c, bool is_http)
+void transfer_set_protocols(CURL *c, bool is_http)
 {
 #if CURL_AT_LEAST_VERSION(7, 85, 0)
     const char *protocols = is_http ? "http,https" : "https";
@@ -201,7 +201,7 @@ void transfer_set_up(struct transfer *t, const char *url)
     (void)curl_easy_setopt(c, CURLOPT_NOSIGNAL, 1L);
     (void)curl_easy_setopt(c, CURLOPT_FOLLOWLOCATION, 1L);
     (void)curl_easy_setopt(c, CURLOPT_MAXREDIRS, (long)REDIRECTS_MAX);
-    set_protocols(c, is_http);
+    transfer_set_protocols(c, is_http);
     (void)curl_easy_setopt(c, CURLOPT_CONNECTTIMEOUT, 15L);
     (void)curl_easy_setopt(c, CURLOPT_HEADERFUNCTION, on_header);
     (void)curl_easy_setopt(c, CURLOPT_HEADERDATA, t);

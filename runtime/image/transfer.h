@@ -1,5 +1,4 @@
-/* runtime/image/transfer.h - Carries out one HTTP transfer from a registry, over libcurl. Private
- * to registry*.c.
+/* runtime/image/transfer.h - Carries out one HTTP transfer from a registry, over libcurl.
  *
  *     t.curl = curl_easy_init(), then for each try:
  *         transfer_set_up, further options, curl_easy_perform
@@ -41,6 +40,8 @@ struct transfer {
     long retry_after_s;
 };
 
+void transfer_set_protocols(CURL *c,
+                            bool is_http); /* HTTPS, and perhaps HTTP; also for redirects */
 /* Sets all options that every request has; callers may set more afterwards. */
 void transfer_set_up(struct transfer *t, const char *url);
 /* CURLE_HTTP_RETURNED_ERROR for a status of 400 or more. */

@@ -24,7 +24,7 @@ FIELDS_STRUCT(image_set_mark, IMAGE_SET_MARK_FIELDS);
     X(S, 12, LIST_STR, COUNT(4096), on_build, "OnBuild", SENSITIVE(OPTIONAL))      \
     X(S, 9, MAP, OF(image_set_mark, 1024), volumes, "Volumes", OPTIONAL)           \
     X(S, 10, MAP_STR, COUNT(65536), labels, "Labels", OPTIONAL)                    \
-    X(S, 11, MAP, OF(image_set_mark, 4096), exposed_ports, "ExposedPorts", OPTIONAL)
+    X(S, 11, MAP, OF(image_set_mark, 65536), exposed_ports, "ExposedPorts", OPTIONAL)
 FIELDS_STRUCT(image_run, IMAGE_RUN_FIELDS);
 
 #define IMAGE_ROOTFS_FIELDS(X, S)               \

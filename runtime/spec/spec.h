@@ -14,6 +14,8 @@
 #include "runtime/spec/image_config.h"
 #include "runtime/spec/userdb.h"
 
+#define SPEC_DEFAULT_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+
 /* A mount and the path of its source. */
 struct spec_source {
     const char *target;

@@ -7,8 +7,6 @@
 #include "base/slice.h"
 #include "runtime/spec/spec_builder.h"
 
-#define DEFAULT_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-
 /* systemd's defaults, and so Docker's: some programs allocate or loop by the soft limit. */
 #define OPEN_FILES_SOFT 1024
 #define OPEN_FILES_HARD 524288
@@ -101,7 +99,7 @@ json_t *spec_env(struct spec_builder *b, const struct user *user, bool tty)
     const char *assignment;
     char hostname[64];
 
-    spec_set_env(b, env, "PATH=" DEFAULT_PATH);
+    spec_set_env(b, env, "PATH=" SPEC_DEFAULT_PATH);
     set_env_pair(b, env, "HOSTNAME", spec_hostname(in->spec, hostname));
     if (tty)
         spec_set_env(b, env, "TERM=xterm");

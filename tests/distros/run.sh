@@ -72,7 +72,6 @@ release() {
     step root make_bare_root && step install install_release &&
         step tools install_tools "busybox-static curl jq iproute2 procps tcpdump binutils" || return
     for test in cluster/demo image/build; do
-        [ "$PART:$test" != debian11-archive:image/build ] || continue # its buildah is too old
         SHOAL_SOURCE=/root SHOAL_BUILD=$bin step "$test" without_sources bash "tests/e2e/$test.sh"
     done
 }

@@ -149,7 +149,7 @@ debian_start() { # NAME ADDRESS: the packages of Shoal are in /srv/shoal
 }
 
 expect_bare() { # NAME: it has nothing that the package needs or recommends
-    expect_prints '' on "$1" 'type -P shoal crun conmon nft buildah restic rsync || true'
+    expect_prints '' on "$1" 'type -P shoal crun conmon nft restic rsync || true'
     expect_absent libuv on "$1" 'ldconfig -p'
 }
 

@@ -18,6 +18,7 @@
 #include "base/log.h"
 #include "base/sys/clock.h"
 #include "node/worker/space/image_uses.h"
+#include "runtime/build.h"
 
 #define PASS_INTERVAL_MAX_NS (300 * NS_PER_S)
 #define QUESTIONS_MAX        3 /* about a new copy, one per pass: its source may not answer */
@@ -254,6 +255,20 @@ static void on_listed(void *owner, int err, const char *message)
 
 /* --- Calls */
 
+static void on_cache_pruned(void *owner, UNUSED int err, UNUSED const char *message,
+                            const struct build_record_list *records)
+{
+    struct image_gc *gc = owner;
+
+    if (records->count > 0)
+        log_info("images", "removed the build cache, because the disk is nearly full");
+    if (gc->is_closed)
+        end_pass(gc);
+    else
+        runtime_image_list(gc->cfg.runtime, on_image, on_listed, gc);
+}
+
+/* The build cache goes first: it would keep the layers of the images. */
 void image_gc_tick(struct image_gc *gc)
 {
     if (gc->cfg.disk->level > gc->level)
@@ -263,7 +278,11 @@ void image_gc_tick(struct image_gc *gc)
         return;
     gc->is_busy = true;
     gc->next_pass = uv_hrtime() + MIN(gc->cfg.limits.min_age, PASS_INTERVAL_MAX_NS);
-    runtime_image_list(gc->cfg.runtime, on_image, on_listed, gc);
+    if (gc->level != DISK_OK)
+        runtime_build_cache(gc->cfg.runtime, &(struct build_prune){ .until = INT64_MAX },
+                            on_cache_pruned, gc);
+    else
+        runtime_image_list(gc->cfg.runtime, on_image, on_listed, gc);
 }
 
 void image_gc_note_use(struct image_gc *gc, const char *image_id)

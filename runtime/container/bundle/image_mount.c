@@ -48,7 +48,7 @@ int image_mount(const struct container *c, size_t index, struct path *out, struc
     *out = path_of("%s/image.%zu", c->run_dir.text, index);
     rc = image_find_layers(&c->rt->images, &image, f);
     if (rc == 0)
-        rc = rootfs_mount_other(c, &image, out->text, f);
+        rc = rootfs_mount_layers(c->rt, image.layers, image.layer_count, 0, out->text, f);
     image_deinit(&image);
     return rc;
 }

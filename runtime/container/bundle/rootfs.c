@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <sys/mount.h>
 #include <unistd.h>
 
@@ -9,12 +10,13 @@
 
 #define LOWEST_LAYER 0ULL /* no layer of an image has this number */
 
-enum overlay_kind { WRITABLE, IMAGE_ONLY, OTHER_IMAGE };
-
 struct stack {
-    enum overlay_kind kind;
     const struct layer *layers; /* lowest first */
     size_t layer_count;
+    bool has_lowest;
+    const char *container; /* whose directory it writes to; or else */
+    uint64_t upper_layer;  /* or neither */
+    bool is_volatile;
 };
 
 /* Running containers may use the layer, so existing files are not changed. */
@@ -44,57 +46,69 @@ int rootfs_make_lowest(const struct runtime *rt, struct errmsg *f)
 }
 
 /* A ":" in a path would separate two lower directories, so layers are named by numbers and the state
- * directory by a descriptor. */
-static size_t write_options(const struct container *c, const struct stack *s, int state_fd,
-                            int layers_fd, char *out, size_t cap)
+ * directory by a descriptor. A layer must have all of its files, and no references to lower ones. */
+static void write_options(const struct stack *s, int state_fd, int layers_fd, struct buf *out)
 {
-    const char *id = c->record.spec.id;
-    size_t len = 0;
-
-    if (s->kind == WRITABLE)
-        len = (size_t)snprintf(out, cap,
-                               "upperdir=/proc/self/fd/%d/containers/%s/upper,"
-                               "workdir=/proc/self/fd/%d/containers/%s/work,",
-                               state_fd, id, state_fd, id);
-    len += (size_t)snprintf(out + len, cap - len, "lowerdir=");
-    for (size_t i = s->layer_count; i-- > 0 && len < cap;)
-        len += (size_t)snprintf(out + len, cap - len, "/proc/self/fd/%d/%llu/root:", layers_fd,
-                                (unsigned long long)s->layers[i].number);
-    /* A read-only overlay needs two layers. Below another image is an empty directory. */
-    if (len < cap)
-        len += (size_t)snprintf(out + len, cap - len, "/proc/self/fd/%d/%llu/root%s", layers_fd,
-                                LOWEST_LAYER, s->kind == OTHER_IMAGE ? "/proc" : "");
-    return len;
+    if (s->upper_layer != 0)
+        buf_putf(out,
+                 "%sredirect_dir=off,metacopy=off,index=off,upperdir=/proc/self/fd/%d/%" PRIu64
+                 "/root,workdir=/proc/self/fd/%d/%" PRIu64 "/work,",
+                 s->is_volatile ? "volatile," : "", layers_fd, s->upper_layer, layers_fd,
+                 s->upper_layer);
+    else if (s->container != NULL)
+        buf_putf(out,
+                 "upperdir=/proc/self/fd/%d/containers/%s/upper,workdir=/proc/self/fd/%d/"
+                 "containers/%s/work,",
+                 state_fd, s->container, state_fd, s->container);
+    buf_put_str(out, "lowerdir=");
+    for (size_t i = s->layer_count; i-- > 0;)
+        buf_putf(out, "/proc/self/fd/%d/%" PRIu64 "/root:", layers_fd, s->layers[i].number);
+    /* A read-only overlay needs two layers. The lowest layer has empty directories for that. */
+    if (s->layer_count == 0 && !s->has_lowest)
+        buf_putf(out, "/proc/self/fd/%d/%llu/root/sys:", layers_fd, LOWEST_LAYER);
+    buf_putf(out, "/proc/self/fd/%d/%llu/root%s", layers_fd, LOWEST_LAYER,
+             s->has_lowest ? "" : "/proc");
+    buf_put_byte(out, 0);
 }
 
-static int mount_at(const struct container *c, const struct stack *s, const char *target,
-                    int state_fd, int layers_fd, struct errmsg *f)
+static int mount_at(const struct stack *s, const char *target, int state_fd, int layers_fd,
+                    struct errmsg *f)
 {
-    char options[4096]; /* the kernel takes no more */
+    struct buf options;
+    int rc;
 
-    if (write_options(c, s, state_fd, layers_fd, options, sizeof(options)) >= sizeof(options))
-        return errmsg_set(f, ERR_TOO_LARGE,
-                          "the image has more layers than one overlay mount can have");
-    if (mount("overlay", target, "overlay", 0, options) < 0)
-        return errmsg_system(f, -errno, "cannot mount the image's %zu layers", s->layer_count);
-    return 0;
+    buf_init(&options, 4096); /* the kernel takes no more */
+    write_options(s, state_fd, layers_fd, &options);
+    rc = buf_error(&options);
+    if (rc == 0 && mount("overlay", target, "overlay", 0, options.ptr) < 0)
+        rc = -errno;
+    buf_deinit(&options);
+    if (rc == ERR_TOO_LARGE)
+        return errmsg_set(f, rc, "the image has more layers than one overlay mount can have");
+    return rc < 0 ? errmsg_system(f, rc, "cannot mount the image's %zu layers", s->layer_count) : 0;
 }
 
-static int mount_overlay(const struct container *c, const struct stack *s, const char *target,
+/* A build flushes its layers once, at its end. Linux before 5.10 does so at each unmount. */
+static int mount_overlay(const struct runtime *rt, struct stack s, const char *target,
                          struct errmsg *f)
 {
-    const char *state = c->rt->state_dir.text;
+    const char *state = rt->state_dir.text;
     int rc = dir_make(target, 0755);
     int state_fd, layers_fd;
 
+    s.is_volatile = s.upper_layer != 0;
+    if (rc == 0 && s.upper_layer != 0)
+        rc = dir_make(path_of("%s/layers/%" PRIu64 "/work", state, s.upper_layer).text, 0700);
     if (rc < 0)
         return errmsg_system(f, rc, "%s", target);
     state_fd = open(state, O_PATH | O_DIRECTORY | O_CLOEXEC);
     layers_fd = state_fd < 0 ? -1 : openat(state_fd, "layers", O_PATH | O_DIRECTORY | O_CLOEXEC);
-    if (layers_fd < 0)
-        rc = errmsg_system(f, -errno, "%s/layers", state);
-    else
-        rc = mount_at(c, s, target, state_fd, layers_fd, f);
+    rc = layers_fd < 0 ? errmsg_system(f, -errno, "%s/layers", state)
+                       : mount_at(&s, target, state_fd, layers_fd, f);
+    if (rc == -EINVAL && s.is_volatile) {
+        s.is_volatile = false;
+        rc = mount_at(&s, target, state_fd, layers_fd, f);
+    }
     fd_close(layers_fd);
     fd_close(state_fd);
     return rc;
@@ -102,22 +116,27 @@ static int mount_overlay(const struct container *c, const struct stack *s, const
 
 int rootfs_mount(const struct container *c, struct errmsg *f)
 {
-    const struct stack s = { WRITABLE, c->layers, c->layer_count };
+    const struct stack s = { .layers = c->layers,
+                             .layer_count = c->layer_count,
+                             .has_lowest = true,
+                             .container = c->record.spec.id,
+                             .upper_layer = c->upper_layer };
 
-    return mount_overlay(c, &s, path_of("%s/rootfs", c->run_dir.text).text, f);
+    return mount_overlay(c->rt, s, path_of("%s/rootfs", c->run_dir.text).text, f);
 }
 
 int rootfs_mount_image(const struct container *c, const char *target, struct errmsg *f)
 {
-    const struct stack s = { IMAGE_ONLY, c->layers, c->layer_count };
-
-    return mount_overlay(c, &s, target, f);
+    return mount_overlay(
+        c->rt,
+        (struct stack){ .layers = c->layers, .layer_count = c->layer_count, .has_lowest = true },
+        target, f);
 }
 
-int rootfs_mount_other(const struct container *c, const struct image *image, const char *target,
-                       struct errmsg *f)
+int rootfs_mount_layers(const struct runtime *rt, const struct layer *layers, size_t count,
+                        uint64_t upper, const char *target, struct errmsg *f)
 {
-    const struct stack s = { OTHER_IMAGE, image->layers, image->layer_count };
-
-    return mount_overlay(c, &s, target, f);
+    return mount_overlay(
+        rt, (struct stack){ .layers = layers, .layer_count = count, .upper_layer = upper }, target,
+        f);
 }

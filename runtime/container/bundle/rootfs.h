@@ -19,8 +19,9 @@ NODISCARD int rootfs_mount(const struct container *c, struct errmsg *f);
 /* The image alone, read-only, at `target`. It must have a layer. */
 NODISCARD int rootfs_mount_image(const struct container *c, const char *target, struct errmsg *f);
 
-/* The same with another image, and without the shared lowest layer. */
-NODISCARD int rootfs_mount_other(const struct container *c, const struct image *image,
-                                 const char *target, struct errmsg *f);
+/* Any layers, without the shared lowest one. What is written goes to the layer `upper`; 0: it is read-only. */
+NODISCARD int rootfs_mount_layers(const struct runtime *rt, const struct layer *layers,
+                                  size_t count, uint64_t upper, const char *target,
+                                  struct errmsg *f);
 
 #endif /* RUNTIME_CONTAINER_BUNDLE_ROOTFS_H */

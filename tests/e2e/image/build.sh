@@ -5,14 +5,18 @@ cd "$(dirname "$0")"
 . ../lib_cluster.sh
 . ../lib_image.sh
 
-need jq docker buildah
+need jq docker
 APP=$WORK/app STATE=$WORK/1/state/runtime
 run() { d run --rm --network none "$@"; }
 build_text() { printf '%b\n' "$1" | d build "${@:2}" -; } # DOCKERFILE [OPTION..]
 is_clean() {
-    nothing_arrives 1 && [ -z "$(group_dirs "/$GROUP/h1/image-build")" ] &&
-        cat "$STATE"/build-cache/overlay-containers/*containers.json | holds -s 'add == []' # newer: volatile-containers.json
+    local layer
+    for layer in "$STATE"/layers/[1-9]*; do
+        [ -e "$layer/cached" ] || readlink "$STATE"/layers/chain/* | grep -qx "../${layer##*/}" || return
+    done
+    nothing_arrives 1 && [ -z "$(ls "$STATE/containers")" ]
 }
+cache_holds() { api 1 GET '/system/df?type=build-cache' | holds ".BuildCache | $1"; }
 start_endless_build() {
     DOCKER_HOST="unix://$WORK/1/run/shoal.sock" docker build -t never - <<<$'FROM base:1\nRUN sleep 77777' >/dev/null 2>&1 &
     CLIENT=$!
@@ -45,7 +49,7 @@ END
 
 say "-- stages, arguments, labels, the ignore file"
 expect_exit 0 d build -t app:1 -t app:also --build-arg WORD='a, b' --build-arg UNSET --label team=x "$APP"
-expect_match 'STEP 3/3: RUN echo'
+expect_match '^Step 3/9 : RUN echo'
 expect_match '^Successfully tagged app:also$'
 expect_exit 0 run app:also sh -c 'cat /word; ls -A /app; stat -c %U /app/page'
 expect_output $'starting as web\na, b\npage\nstart.sh\nweb'
@@ -126,10 +130,10 @@ expect_error 'last words é' d build -t never - <<'END'
 FROM base:1
 RUN printf 'last words \303'; sleep 0.1; printf '\251 \377'; exit 3
 END
-grep -q 'RUN printf.*exit status 3' <<<"$ERR" || unexpected "did not name the step"
-expect_error 'Unknown instruction: "RUNN"$' build_text 'FROM base:1\nRUNN true' -t never
+grep -q 'line 2: .* printf.*non-zero code: 3' <<<"$ERR" || unexpected "did not name the step"
+expect_error 'line 2: unknown instruction: RUNN$' build_text 'FROM base:1\nRUNN true' -t never
 expect_error 'base image localhost:1/absent: .*localhost:1' build_text 'FROM localhost:1/absent' -t never
-expect_error 'buildah 1.[0-9]+ lacks an option' build_text 'FROM base:1\nCOPY --future a b' -t never
+expect_error 'line 2: unknown flag: --future' build_text 'FROM base:1\nCOPY --future a b' -t never
 expect_error 'squash.*not supported' curl -s --fail-with-body --unix-socket "$WORK/1/run/shoal.sock" -d x 'http://shoal/build?squash=1'
 expect_error 'build context: ' curl -s --fail-with-body --unix-socket "$WORK/1/run/shoal.sock" -d 'not a tar' http://shoal/build
 expect_error 'must be \[registry/\]name' shoal 1 image build -t Wrong "$APP"
@@ -137,16 +141,14 @@ mkdir "$WORK/linked"
 ln -s "$APP/Dockerfile" "$WORK/linked/Dockerfile"
 expect_error 'Dockerfile: not a file in the build context' shoal 1 image build "$WORK/linked"
 
-say "-- a cancelled build leaves nothing, and the next one starts"
+say "-- a cancelled build leaves nothing, and holds up no other"
 start_endless_build
-shoal 1 image build --target base "$APP" >"$WORK/second" 2>&1 &
-second=$!
-within 60 grep -q 'Waiting for another build' "$WORK/second" || fail "second build: $(cat "$WORK/second")"
+expect_exit 0 shoal 1 image build --target base "$APP"
 expect_exit 0 api 1 POST /build/prune
-expect_json '.SpaceReclaimed == 0'
+expect_exit 0 cache_holds 'map([.Description, .InUse]) == [["RUN sleep 77777", true]]'
+expect_exit 0 build_text 'FROM base:1\nRUN ls'
 kill "$CLIENT"
 within 60 runs_no_command 1 'sleep 77777' || fail "the cancelled build continues"
-wait "$second" || fail "second build: $(cat "$WORK/second")"
 within 30 is_clean || fail "the builds have left something"
 
 for signal in TERM KILL; do
@@ -159,18 +161,20 @@ for signal in TERM KILL; do
     daemon_start 1
     expect_store 1
 done
-expect_exit 0 build_text 'FROM base:1\nRUN ls'
+mkdir -p "$STATE/build-cache/overlay" # of an earlier version
+expect_success 'Using cache' build_text 'FROM base:1\nRUN ls'
+expect_within 30 test ! -e "$STATE/build-cache"
 within 30 is_clean || fail "the builds have left something"
 expect_error 'No such image' d image inspect never
 
 say "-- pruning removes the cache and no image"
 expect_exit 0 d builder prune -f --filter until=1h
-[ -d "$STATE/build-cache" ] || fail "a recent cache was removed"
+cache_holds 'length == 1' || fail "a recent cache was removed"
 for limit in keep-storage reserved-space max-used-space; do
     expect_exit 0 api 1 POST "/build/prune?$limit=1000000000"
     expect_json '.SpaceReclaimed == 0'
 done
 expect_exit 0 d builder prune -f
-[ ! -d "$STATE/build-cache" ] || fail "the cache is still there"
+cache_holds 'length == 0' || fail "the cache is still there"
 expect_exit 0 run app:1 cat /word
 say "ok"

@@ -5,7 +5,7 @@ cd "$(dirname "$0")"
 . ../lib_cluster.sh
 . ../lib_image.sh
 
-need jq docker buildah apt-get dpkg-scanpackages
+need jq docker apt-get dpkg-scanpackages
 ROOT=$WORK/root MIRROR=$WORK/mirror PACKAGE=$WORK/package
 cluster_up 1
 expect_store 1

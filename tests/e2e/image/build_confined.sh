@@ -5,30 +5,20 @@ cd "$(dirname "$0")"
 . ../lib_cluster.sh
 . ../lib_image.sh
 
-need jq docker buildah prlimit
+need jq docker
 CONTEXT=$WORK/context OUTSIDE=$WORK/outside
 build() { # INSTRUCTIONS [OPTION..]
     printf 'FROM base:1\n%b\n' "$1" >"$CONTEXT/Dockerfile"
     shoal 1 image build "${@:2}" "$CONTEXT"
 }
-expect_confined() { # INSTRUCTIONS MOUNT: whether the build succeeds depends on buildah's version
+expect_confined() { # INSTRUCTIONS MOUNT
     build "$1 --mount=$2,target=/m cat /m/file; echo >/m/written" >"$WORK/said" 2>&1 || true
-    grep -q 'STEP .*RUN --mount' "$WORK/said" || fail "the step was not reached: $(cat "$WORK/said")"
+    grep -q 'Step .*RUN --mount' "$WORK/said" || fail "the step was not reached: $(cat "$WORK/said")"
     if grep -qx marker "$WORK/said" || [ -e "$OUTSIDE/written" ]; then fail "$2 reaches the host"; fi
 }
 
 cluster_up 1
 expect_store 1
-
-# Each of these settings would break every build, whichever packages this machine has.
-mkdir "$WORK/settings"
-printf '[network]\nnetwork_backend = "netavark"\n[containers]\ndefault_ulimits = ["wrong"]\n' >"$WORK/settings/containers.conf"
-echo '{"default": [{"type": "reject"}]}' >"$WORK/settings/policy.json"
-for name in storage.conf registries.conf seccomp.json; do echo wrong >"$WORK/settings/$name"; done
-echo /etc/passwd:/from-host >"$WORK/settings/mounts.conf"
-for dir in /etc/containers /usr/share/containers; do
-    [ ! -d $dir ] || nsenter -t "$(cat "$WORK/1/mounts.pid")" -m mount --bind "$WORK/settings" $dir
-done
 
 shell_tar | d import - base:1 >/dev/null
 mkdir "$CONTEXT" "$OUTSIDE"
@@ -36,16 +26,10 @@ echo marker >"$OUTSIDE/file"
 echo page >"$CONTEXT/page"
 ln -s "$OUTSIDE" "$CONTEXT/link"
 
-say "-- the host's settings for containers do not steer a build"
-prlimit --pid "$(cat "$WORK/1/pid")" --nofile=3000:3000 --nproc=4000:4000
-expect_exit 0 build 'RUN [ ! -e /from-host ] && cat /proc/self/status /proc/self/limits'
-expect_match '^CapEff:\s+00000000800405fb$'
-expect_match '^Seccomp:\s+2$'
-expect_match '^Max open files +3000 +3000 '
-expect_match '^Max processes +4000 +4000 '
-
-# Nor does the network backend that buildah has noted in the cache steer the next builds.
-printf gone >"$WORK/1/state/runtime/build-cache/defaultNetworkBackend"
+say "-- a step is confined as a container is"
+rights="grep -E '^(Cap|Seccomp:|NoNewPrivs)' /proc/self/status"
+expect_success '^Seccomp:\s+2$' build "RUN $rights"
+expect_prints "$(grep -E '^(Cap|Seccomp:|NoNewPrivs)' <<<"$OUT")" d run --rm base:1 sh -c "$rights"
 
 say "-- mounts of the context, of a stage and of a cache work"
 expect_exit 0 build 'COPY page /\nFROM base:1\nRUN --mount=type=bind,target=/c --mount=type=bind,from=0,target=/s --mount=type=cache,target=/k --mount=type=tmpfs,target=/t cat /c/page >/k/page && ls /s/bin/sh && cat /k/page'
@@ -56,9 +40,12 @@ expect_confined RUN type=bind,source=link,rw
 expect_confined 'COPY . /c\nFROM base:1\nRUN' type=bind,from=0,source=/c/link,rw
 expect_confined RUN "type=cache,id=../../../../../../../../../../..$OUTSIDE"
 
-say "-- nor to the root that buildah itself has"
-ln -s /shoal "$CONTEXT/programs"
-if build 'RUN --mount=type=bind,source=programs,target=/m ls /m' 2>&1 | grep -x runtime; then fail "a step sees buildah's root"; fi
+say "-- nor do the sources and destinations of COPY and ADD"
+expect_error 'not found' build 'COPY link/file /'
+expect_error 'not found' build "COPY ../outside/file /"
+tar -C "$CONTEXT" -cf "$CONTEXT/through.tar" link --transform 's|^page|link/unpacked|' page
+expect_exit 0 build "COPY . /c\nCOPY page /c/link/\nWORKDIR /c/link/dir\nADD through.tar /t\nRUN cd $OUTSIDE; ls page dir unpacked"
+expect_prints file ls "$OUTSIDE"
 
 say "-- COPY --from reads no archive of the host"
 d save base:1 >"$OUTSIDE/image.tar"
@@ -68,9 +55,9 @@ say "-- ADD reaches the host's loopback address; RUN only on request"
 host 1 busybox httpd -f -p 127.0.0.1:8080 -h "$CONTEXT" </dev/null >/dev/null 2>&1 &
 within 20 host 1 curl -sf http://127.0.0.1:8080/page || fail "the web server does not start"
 fetch='RUN cat /etc/resolv.conf; wget -Y off -qO- 127.0.0.1:8080/page'
-expect_error 'exit status 1' build "$fetch"
+expect_error 'non-zero code: 1' build "$fetch"
 [ "$(grep '^nameserver' <<<"$OUT")" = 'nameserver 127.0.0.11' ] || fail "other name servers: $OUT"
-expect_error 'exit status 1' build "$fetch" --network none
+expect_error 'non-zero code: 1' build "$fetch" --network none
 for network in default none; do
     expect_exit 0 build 'ADD http://127.0.0.1:8080/page /\nRUN cat /page' --no-cache --network $network
     expect_match '^page$'
@@ -84,6 +71,6 @@ say "-- arguments reach RUN, and no command line"
 build 'ARG TOKEN\nARG HOME\nRUN echo "$TOKEN $HOME"; sleep 77776' --build-arg HOME=/home/web --build-arg "TOKEN=word-$CLUSTER" >"$WORK/said" 2>&1 &
 within 60 grep -qx "word-$CLUSTER /home/web" "$WORK/said" || fail "the step has not got them: $(cat "$WORK/said")"
 ps -eo args >"$WORK/processes"
-grep -q "^buildah --root $WORK/1/.* build " "$WORK/processes" || fail "buildah is not in the list"
-! grep "^buildah .*word-$CLUSTER" "$WORK/processes" || fail "every user can read the argument"
+grep -q "sleep 77776" "$WORK/processes" || fail "the step is not in the list"
+! grep -v 'image build' "$WORK/processes" | grep "word-$CLUSTER" || fail "every user can read the argument"
 say "ok"

@@ -5,7 +5,7 @@ cd "$(dirname "$0")"
 . ../lib_cluster.sh
 . ../lib_image.sh
 
-need jq docker buildah
+need jq docker
 APP=$WORK/app
 expect_everywhere() { expect_tasks_print web 3 "$1" wget -qO- 127.0.0.1; }
 large_blobs() { find "$WORK"/[123]/state/runtime/blobs/sha256 -size +100k -printf '%i %p\n' | sort; }

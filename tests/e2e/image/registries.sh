@@ -4,7 +4,7 @@ set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
 
-need jq docker docker-registry skopeo openssl perl socat python3 buildah
+need jq docker docker-registry skopeo openssl perl socat python3
 export DOCKER_CONFIG=$WORK/docker-config
 REGISTRY=$(address 100):5000 PRIVATE=$(address 100):5443 MIRROR=$(address 100):5001 BUSY=$(address 100):5002
 d() { docker_on 1 "$@"; }

@@ -5,7 +5,7 @@ set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
 . ../lib_machines.sh
-need openssl cpack dpkg-deb patchelf buildah rsync restic tini
+need openssl cpack dpkg-deb patchelf rsync restic tini
 
 installer() { machine "$1" sh -s "${@:2}" <"$SHOAL_SOURCE/packaging/shoal-install"; } # MACHINE ARGUMENT..
 send() { machine_put "$1" "$WORK/$2" "/tmp/$2"; }                                     # MACHINE FILE

@@ -5,7 +5,7 @@ cd "$(dirname "$0")"
 . ../lib_cluster.sh
 . ../lib_image.sh
 
-need jq buildah
+need jq
 cluster_up 3
 cluster_join 3
 shell_tar | shoal 3 image import - localhost/base:1 >/dev/null

@@ -3,7 +3,6 @@
 set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
-need buildah
 . ../lib_ssh.sh
 . ../lib_image.sh
 

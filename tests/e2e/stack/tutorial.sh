@@ -7,7 +7,7 @@ cd "$(dirname "$0")"
 . ../lib_acme.sh
 . ../lib_tutorial.sh
 
-need jq openssl pebble pebble-challtestsrv buildah rsync restic apt-get
+need jq openssl pebble pebble-challtestsrv rsync restic apt-get
 tutorial_blocks yaml 2 | diff - "$TUTORIAL/guestbook/compose.yaml" || fail "the page does not show the compose file"
 tutorial_images "$SHOAL_BUILD/tutorial-images"
 cluster_up 3

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "node/client/stack/build/ignore.h"
+#include "runtime/dockerfile/ignore.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

@@ -157,8 +157,6 @@ ssh-keygen -q -t ed25519 -N '' -f "$WORK/key"
 provide laptop 10.99.0.50
 for i in 1 2 3; do provide h$i "$(address $i)"; done
 furnish_laptop
-# Shoal installs nothing that its programs recommend. The machine that builds has that too, as if from earlier use.
-expect_exit 0 on h1 'apt-get update && apt-get install -y buildah && dpkg -s netavark'
 note_arguments
 
 types 'shoal init ssh://root@h1'
@@ -172,7 +170,7 @@ expect_absent "$TOKEN" cat "$WORK/printed"
 expect_success "$TOKEN" on h1 'shoal token worker -q'
 
 types 'shoal stack deploy'
-expect_success 'STEP 2/5: RUN pip install' cat "$WORK/printed"
+expect_success 'Step 2/5 : RUN pip install' cat "$WORK/printed"
 expect_exit 0 page 1 --data Hello
 for i in 1 2 3; do expect_prints $'Guestbook\nHello' page $i; done
 

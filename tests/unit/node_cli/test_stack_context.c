@@ -8,7 +8,7 @@
 
 #include "base/sys/file.h"
 #include "node/client/stack/build/context.h"
-#include "node/client/stack/build/ignore.h"
+#include "runtime/dockerfile/ignore.h"
 #include "tests/support/unit.h"
 
 TEST(test_the_last_rule_that_applies_decides)

@@ -21,9 +21,8 @@
 #include "base/fields/json_each.h"
 #include "base/sys/file.h"
 #include "base/units.h"
-#include "node/client/stack/build/ignore.h"
-#include "runtime/dockerfile/bases.h"
-#include "runtime/dockerfile/dockerfile.h"
+#include "runtime/dockerfile/ignore.h"
+#include "runtime/dockerfile/recipe.h"
 
 #define RULES_FILE ".dockerignore"
 #define OWN_RULES  RULES_FILE "\n" CONTEXT_DOCKERFILE "\n"
@@ -75,18 +74,51 @@ int context_open(struct context *c, const char *file, const char *text, struct e
     return read_rules(c, file, f);
 }
 
-static int find_bases(const char *text, const json_t *query, struct bases *out)
+struct use {
+    struct slice word;
+    const char *image;
+};
+
+struct uses {
+    struct recipe recipe;
+    struct use *items;
+    size_t count;
+};
+
+static int note_use(void *uses, const char *image, struct slice word, UNUSED const json_t **config,
+                    UNUSED struct errmsg *f)
 {
-    struct str_map args = { 0 };
-    struct errmsg ignored;
+    const struct use use = { word, image };
+    struct uses *all = uses;
+
+    if (word.len > 0)
+        READING_ADD(&all->recipe.reading, all, &use);
+    return 0;
+}
+
+static int compare_uses(const void *a, const void *b)
+{
+    return (int)(((const struct use *)a)->word.ptr - ((const struct use *)b)->word.ptr);
+}
+
+/* In the order of the text. */
+static int find_uses(const char *text, const json_t *query, struct uses *out)
+{
+    struct recipe_request request = { .name = "",
+                                      .text = text,
+                                      .target = json_string_value(json_object_get(query, "target")),
+                                      .architecture = "",
+                                      .find_image = note_use,
+                                      .arg = out };
     int rc = 0;
 
     EACH_FIELD (m, json_object_get(query, "buildargs"))
-        rc = rc < 0 ? rc : str_map_set(&args, m.key, json_string_value(m.value));
+        rc = rc < 0 ? rc : str_map_set(&request.args, m.key, json_string_value(m.value));
     if (rc == 0)
-        rc = bases_find(text, &args, json_string_value(json_object_get(query, "target")), out,
-                        &ignored);
-    str_map_clear(&args);
+        rc = recipe_plan(&request, &out->recipe, &(struct errmsg){ "" });
+    str_map_clear(&request.args);
+    if (out->count > 1)
+        qsort(out->items, out->count, sizeof(*out->items), compare_uses);
     return rc == -ENOMEM ? rc : 0;
 }
 
@@ -95,25 +127,22 @@ int context_rename_bases(struct context *c, const json_t *query,
                          struct errmsg *f)
 {
     const char *rest = (const char *)c->dockerfile.ptr;
-    struct bases *b = calloc(1, sizeof(*b));
+    struct uses all = { 0 };
     struct buf text;
 
-    if (b == NULL)
-        return errmsg_system(f, -ENOMEM, "the Dockerfile");
     buf_init(&text, c->dockerfile.limit);
-    text.error = find_bases(rest, query, b);
-    for (size_t i = 0; i < b->use_count; i++) {
-        const char *word = (const char *)b->uses[i].word.ptr;
-        const char *name = b->uses[i].is_stage ? NULL : new_name(arg, b->uses[i].name);
+    text.error = find_uses(rest, query, &all);
+    for (size_t i = 0; i < all.count; i++) {
+        const char *word = (const char *)all.items[i].word.ptr;
+        const char *name = word < rest ? NULL : new_name(arg, all.items[i].image);
 
         if (name == NULL)
             continue;
         buf_putf(&text, "%.*s%s", (int)(word - rest), rest, name);
-        rest = word + b->uses[i].word.len;
+        rest = word + all.items[i].word.len;
     }
     buf_put(&text, rest, strlen(rest) + 1);
-    bases_deinit(b);
-    free(b);
+    recipe_deinit(&all.recipe);
     buf_deinit(&c->dockerfile);
     c->dockerfile = text;
     return buf_error(&text) < 0 ? errmsg_system(f, buf_error(&text), "the Dockerfile") : 0;

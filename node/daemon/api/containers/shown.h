@@ -5,6 +5,7 @@
 
 #include "node/daemon/api/containers/create.h"
 #include "node/daemon/api/http/shown.h"
+#include "runtime/build.h"
 
 #define SHOWN_CHECK_FIELDS(X, S) X(S, 1, STR, ANY, output, "Output", DIAGNOSTIC(ALWAYS))
 FIELDS_STRUCT(shown_check, SHOWN_CHECK_FIELDS);
@@ -35,7 +36,8 @@ FIELDS_STRUCT(shown_volume, SHOWN_VOLUME_FIELDS);
 #define SHOWN_USAGE_FIELDS(X, S)                                              \
     X(S, 1, LIST, OF(shown_container, 0), containers, "Containers", OPTIONAL) \
     X(S, 2, LIST, OF(shown_image, 0), images, "Images", OPTIONAL)             \
-    X(S, 3, LIST, OF(shown_volume, 0), volumes, "Volumes", OPTIONAL)
+    X(S, 3, LIST, OF(shown_volume, 0), volumes, "Volumes", OPTIONAL)          \
+    X(S, 4, LIST, OF(build_record, 0), build_cache, "BuildCache", OPTIONAL)
 FIELDS_STRUCT(shown_usage, SHOWN_USAGE_FIELDS);
 
 #endif /* NODE_DAEMON_API_CONTAINERS_SHOWN_H */

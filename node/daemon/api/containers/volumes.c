@@ -189,19 +189,37 @@ static void use_volume(void *owner, const struct volume_info *v)
     list_json_add(&u->volumes, json);
 }
 
-static void on_used(void *owner, int err, const char *message)
+static void on_cache_used(void *owner, int err, const char *message,
+                          const struct build_record_list *records)
 {
+    json_t *cache = json_array();
     struct request *r = owner;
     struct usage *u = r->state;
     struct json_builder b = { 0 };
 
+    for (size_t i = 0; i < records->count; i++) {
+        json_t *record = NULL;
+
+        IGNORE(fields_to_json(&build_record_type, &records->items[i], FIELDS_JSON_PLAIN, &record));
+        list_json_add(&cache, record);
+    }
     json_put_int(&b, "LayersSize", u->layers_size);
     json_put(&b, "Images", u->images);
     json_put(&b, "Containers", u->containers);
     json_put(&b, "Volumes", u->volumes);
-    json_put(&b, "BuildCache", json_array());
+    json_put(&b, "BuildCache", cache);
     reply_result_json(r, err, message, MHD_HTTP_OK,
                       request_shown(r, &shown_usage_type, json_built(&b)));
+}
+
+static void on_used(void *owner, int err, const char *message)
+{
+    struct request *r = owner;
+
+    if (err < 0 || (((struct usage *)r->state)->kinds & USE_CACHE) == 0)
+        on_cache_used(r, err, message, &(struct build_record_list){ 0 });
+    else
+        runtime_build_cache(r->api->cfg.runtime, NULL, on_cache_used, r);
 }
 
 static enum MHD_Result add_kind(void *cls, UNUSED enum MHD_ValueKind kind, const char *name,

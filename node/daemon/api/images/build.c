@@ -1,55 +1,32 @@
 /* node/daemon/api/images/build.c - Serves POST /build, as the classic builder's clients send it, and
- * /build/prune. A build has these steps:
+ * /build/prune.
  *
- *     open     the body streams to the runtime; errors are plain answers, later ones end the stream
- *     pull     each image that the Dockerfile uses
- *     connect  to the default network, unless RUN is to have the host's or none
- *     run      the builder's output streams to the client; the result follows its last byte
- *
+ * Errors before the first image or step are plain answers; later ones end the stream.
  * A client that disconnects cancels the build. */
 #include <stdio.h>
-#include <unistd.h>
 
 #include "base/err.h"
-#include "base/sys/socket.h"
+#include "base/sys/file.h"
 #include "base/text/reference.h"
 #include "base/utf8.h"
 #include "node/daemon/api/images/pull.h"
 #include "node/daemon/api/images/query.h"
+#include "node/daemon/api/json/list.h"
 #include "node/worker/local/local_guest.h"
 #include "runtime/build.h"
-#include "runtime/build/build_args.h"
-
-#define OUTPUT_PIECE_BYTES (16 * KIB)
 
 struct build {
-    struct runtime_build *handle; /* NULL: closed */
+    struct runtime_build *handle; /* NULL: it has ended */
     struct build_options options;
-    const struct str_list *images; /* of the handle */
-    size_t pulled_count;
-    bool is_quiet;
+    bool is_quiet, is_streaming;
     struct local_guest *network; /* of RUN; NULL: the host's, or none */
-
-    bool is_running, has_output; /* the answer ends when both are false again */
-    uv_poll_t output;
-    int output_fd;
-    uint8_t piece[OUTPUT_PIECE_BYTES];
-    size_t piece_len; /* the start of a character whose rest has not arrived */
-
-    int err; /* its text is the request's `err` */
+    struct buf output;           /* the start of a character whose rest has not arrived */
     char id[80];
 };
 
 static void print(struct request *r, json_t *text)
 {
     (void)stream_json(r, json_pack("{s:o}", "stream", text)); /* a failure ends the stream */
-}
-
-static void close_handle(struct build *b)
-{
-    if (b->handle != NULL)
-        runtime_build_close(b->handle);
-    b->handle = NULL;
 }
 
 /* Clients look for these lines. */
@@ -72,7 +49,7 @@ static void release(struct request *r)
 {
     struct build *b = r->state;
 
-    close_handle(b);
+    buf_deinit(&b->output);
     local_guest_close(b->network);
     fields_deinit(&build_options_type, &b->options);
     request_release(r);
@@ -87,11 +64,14 @@ static void on_inspected(void *owner, int err, UNUSED const char *message,
     release(r);
 }
 
-static void end(struct request *r, int err, const char *message)
+static void on_end(void *owner, int err, const char *message, const struct build_result *result)
 {
-    const struct build *b = r->state;
+    struct request *r = owner;
+    struct build *b = r->state;
 
+    b->handle = NULL;
     if (err == 0) { /* events have the image's labels */
+        (void)snprintf(b->id, sizeof(b->id), "%s", result->image_id);
         runtime_image_inspect(r->api->cfg.runtime, b->id, on_inspected, r);
         return;
     }
@@ -101,26 +81,35 @@ static void end(struct request *r, int err, const char *message)
 
 /* --- Output */
 
-static void on_output_closed(uv_handle_t *handle)
+static void on_gone(struct request *r)
 {
-    struct request *r = handle->data;
+    const struct build *b = r->state;
+
+    if (b->handle != NULL)
+        runtime_build_cancel(b->handle);
+}
+
+static void on_hold(struct request *r, bool is_held)
+{
+    const struct build *b = r->state;
+
+    if (b->handle != NULL)
+        runtime_build_hold(b->handle, is_held);
+}
+
+/* False: the client is gone, and the build is cancelled. */
+static bool open_stream(struct request *r)
+{
     struct build *b = r->state;
 
-    (void)close(b->output_fd); /* was only read */
-    b->has_output = false;
-    if (!b->is_running)
-        end(r, b->err, r->err.text);
-}
-
-static bool is_output_open(const struct build *b)
-{
-    return b->has_output && !uv_is_closing((const uv_handle_t *)&b->output);
-}
-
-static void close_output(struct build *b)
-{
-    if (is_output_open(b))
-        uv_close((uv_handle_t *)&b->output, on_output_closed);
+    if (!b->is_streaming && !request_is_over(r) && stream_open(r, "application/json")) {
+        b->is_streaming = true;
+        r->stream.on_gone = on_gone;
+        r->stream.on_hold = on_hold;
+    }
+    if (!b->is_streaming)
+        on_gone(r);
+    return b->is_streaming;
 }
 
 /* How many bytes at the end may be the start of a longer character. */
@@ -132,108 +121,44 @@ static size_t unfinished_len(const uint8_t *bytes, size_t len)
     return 0;
 }
 
-static void on_output(uv_poll_t *poll, int status, UNUSED int events)
-{
-    struct request *r = poll->data;
-    struct build *b = r->state;
-    ssize_t n = read(b->output_fd, b->piece + b->piece_len, sizeof(b->piece) - b->piece_len);
-    size_t len = b->piece_len + (n > 0 ? (size_t)n : 0);
-
-    (void)status; /* shows at the read */
-    if (n < 0 && (errno == EAGAIN || errno == EINTR))
-        return;
-    b->piece_len = n > 0 ? unfinished_len(b->piece, len) : 0;
-    if (!b->is_quiet && len > b->piece_len)
-        print(r, text_json(slice_of(b->piece, len - b->piece_len)));
-    memmove(b->piece, b->piece + len - b->piece_len, b->piece_len);
-    if (n <= 0)
-        close_output(b);
-}
-
-static void hold_output(struct request *r, bool is_held)
-{
-    struct build *b = r->state;
-
-    if (is_output_open(b) && uv_poll_start(&b->output, is_held ? 0 : UV_READABLE, on_output) < 0)
-        close_output(b);
-}
-
-/* Returns the end that the builder writes to. */
-static int open_output(struct request *r)
-{
-    struct build *b = r->state;
-    int far = socket_pair_polled(r->api->cfg.loop, &b->output, &b->output_fd);
-
-    if (far < 0)
-        return far;
-    b->output.data = r;
-    b->has_output = true;
-    r->stream.on_hold = hold_output;
-    hold_output(r, r->stream.out.is_held);
-    return far;
-}
-
-/* --- Steps */
-
-static void on_built(void *owner, int err, const char *message, const char *image_id)
+static void on_event(void *owner, const struct build_event *e)
 {
     struct request *r = owner;
     struct build *b = r->state;
+    struct buf *out = &b->output;
+    size_t len;
 
-    b->is_running = false;
-    b->err = errmsg_set(&r->err, err, "%s", message);
-    (void)snprintf(b->id, sizeof(b->id), "%s", image_id);
-    if (!b->has_output)
-        end(r, err, message);
-}
-
-static void run(struct request *r)
-{
-    struct build *b = r->state;
-    int fd = open_output(r);
-
-    if (fd < 0) {
-        end(r, fd, NULL);
+    if (!open_stream(r) || b->is_quiet)
         return;
-    }
-    b->is_running = true;
-    runtime_build_run(b->handle, fd, on_built);
+    if (e->kind == BUILD_STEP_BEGINS)
+        buf_putf(out, "Step %u/%u : %.100000s\n", e->step, e->step_count, e->instruction);
+    else if (e->kind == BUILD_STEP_IS_CACHED)
+        buf_put_str(out, " ---> Using cache\n");
+    else if (e->kind == BUILD_STEP_PRINTS || e->kind == BUILD_WARNS)
+        buf_put(out, e->text.ptr, e->text.len);
+    if (e->kind == BUILD_WARNS)
+        buf_put_byte(out, '\n');
+    len = out->len - (e->kind == BUILD_STEP_PRINTS ? unfinished_len(out->ptr, out->len) : 0);
+    if (len > 0)
+        print(r, text_json(slice_of(out->ptr, len)));
+    buf_consume(out, len);
 }
+
+/* --- Needs */
 
 static void on_connected(void *owner, int err, const char *message)
 {
     struct request *r = owner;
     struct build *b = r->state;
 
-    if (b->handle == NULL) {
-        end(r, ERR_CLOSED, NULL);
-    } else if (err < 0) {
-        errmsg_set(&r->err, err, "%s; to build without a network of its own, use --network host",
-                   message);
-        end(r, err, r->err.text);
-    } else {
-        runtime_build_set_network(b->handle, local_guest_netns(b->network),
-                                  local_guest_name_server());
-        run(r);
-    }
+    errmsg_set(&r->err, err, "%s; to build without a network of its own, use --network host",
+               message);
+    runtime_build_answer(
+        b->handle, &(struct build_answer){ .err = err,
+                                           .message = r->err.text,
+                                           .netns = err < 0 ? NULL : local_guest_netns(b->network),
+                                           .name_server = local_guest_name_server() });
 }
-
-static void connect_network(struct request *r)
-{
-    struct build *b = r->state;
-    bool is_wanted = strcmp(str_or_empty(request_query(r, "networkmode")), "host") == 0;
-    bool is_needed = !b->options.no_network && build_args_need_host(&b->options.args);
-
-    if (is_needed && !is_wanted && !b->is_quiet)
-        print(r, json_string(
-                     "Using the host's network, because the proxy is on its loopback address\n"));
-    if (is_wanted || is_needed || b->options.no_network || r->api->cfg.local == NULL)
-        run(r);
-    else
-        local_guest_open(r->api->cfg.local, &b->network, on_connected, r);
-}
-
-static void pull_next(struct request *r);
 
 /* With `pull` only the registry's image will do. */
 static const char *advice_for(struct request *r, int err)
@@ -247,49 +172,30 @@ static const char *advice_for(struct request *r, int err)
 static void on_pulled(void *owner, int err, const char *message)
 {
     struct request *r = owner;
-    struct build *b = r->state;
+    struct errmsg why;
 
-    if (b->handle == NULL) {
-        end(r, ERR_CLOSED, NULL);
-    } else if (err < 0) {
-        errmsg_set(&r->err, err, "base image %.200s: %s%s", b->images->items[b->pulled_count],
-                   message, advice_for(r, err));
-        end(r, err, r->err.text);
-    } else {
-        b->pulled_count++;
-        pull_next(r);
-    }
+    errmsg_set(&why, err, "%s%s", str_or_empty(message), advice_for(r, err));
+    runtime_build_answer(((struct build *)r->state)->handle,
+                         &(struct build_answer){ .err = err, .message = why.text });
 }
 
-static void pull_next(struct request *r)
-{
-    const struct build *b = r->state;
-
-    if (b->pulled_count == b->images->count)
-        connect_network(r);
-    else
-        image_pull(r, b->images->items[b->pulled_count],
-                   request_flag(r, "pull") ? PULL_ALWAYS : PULL_IF_MISSING, on_pulled);
-}
-
-static void on_gone(struct request *r)
-{
-    close_handle(r->state);
-    close_output(r->state);
-}
-
-static void on_opened(void *owner, int err, const char *message, const struct str_list *images)
+/* These clients have no way to send secrets. */
+static void on_need(void *owner, const struct build_need *need)
 {
     struct request *r = owner;
     struct build *b = r->state;
 
-    if (err < 0 || request_is_over(r) || !stream_open(r, "application/json")) {
-        end(r, err < 0 ? err : ERR_CLOSED, message);
-        return;
-    }
-    r->stream.on_gone = on_gone;
-    b->images = images;
-    pull_next(r);
+    if (need->kind == BUILD_NEEDS_AGENT)
+        fd_close(need->fd);
+    if (need->kind == BUILD_NEEDS_IMAGE && open_stream(r))
+        image_pull(r, need->name, request_flag(r, "pull") ? PULL_ALWAYS : PULL_IF_MISSING,
+                   on_pulled);
+    else if (need->kind == BUILD_NEEDS_NETWORK && r->api->cfg.local != NULL)
+        local_guest_open(r->api->cfg.local, &b->network, on_connected, r);
+    else
+        runtime_build_answer(
+            b->handle,
+            &(struct build_answer){ .err = need->kind == BUILD_NEEDS_NETWORK ? 0 : ERR_NOT_FOUND });
 }
 
 /* --- Parameters. False: answered. */
@@ -315,21 +221,34 @@ static bool read_map(struct request *r, const char *parameter, struct str_map *o
     return rc == 0;
 }
 
+static bool read_limit(struct request *r, const char *parameter, int64_t *out)
+{
+    uint64_t value = 0;
+    bool is_read = query_number(r, parameter, &value);
+
+    *out = (int64_t)MIN(value, (uint64_t)INT64_MAX);
+    return is_read;
+}
+
 static bool read_options(struct request *r, struct build_options *o)
 {
     /* api_fields.c refuses names of networks */
-    const char *network = request_query(r, "networkmode");
+    const char *network = str_or_empty(request_query(r, "networkmode"));
     int rc;
 
     if (!query_values(r, "t", &o->names) || !query_values(r, "extrahosts", &o->hosts) ||
         !read_map(r, "buildargs", &o->args) || !read_map(r, "labels", &o->labels) ||
-        !query_number(r, "memory", &o->memory) || !query_number(r, "shmsize", &o->shm_bytes) ||
-        !query_number(r, "cpushares", &o->cpu_shares) ||
-        !query_number(r, "cpuperiod", &o->cpu_period_us) ||
-        !query_number(r, "cpuquota", &o->cpu_quota_us))
+        !read_limit(r, "memory", &o->limits.memory_bytes) ||
+        !query_number(r, "shmsize", &o->shm_bytes) ||
+        !query_number(r, "cpushares", &o->limits.cpu_shares) ||
+        !read_limit(r, "cpuperiod", &o->limits.cpu_period_us) ||
+        !read_limit(r, "cpuquota", &o->limits.cpu_quota_us))
         return false;
     o->no_cache = request_flag(r, "nocache");
-    o->no_network = network != NULL && strcmp(network, "none") == 0;
+    o->is_classic = true;
+    o->network = strcmp(network, "none") == 0   ? BUILD_NETWORK_NONE
+                 : strcmp(network, "host") == 0 ? BUILD_NETWORK_HOST
+                                                : BUILD_NETWORK_DEFAULT;
     rc = str_set(&o->dockerfile, request_query(r, "dockerfile"));
     if (rc == 0)
         rc = str_set(&o->target, request_query(r, "target"));
@@ -355,42 +274,56 @@ void handle_build(struct request *r)
     }
     b->is_quiet = request_flag(r, "q");
     request_hold(r);
-    b->handle = runtime_build_open(rt, &b->options, fd, on_opened, r);
+    buf_init(&b->output, MIB);
+    b->handle = runtime_build_start(rt, &b->options, fd,
+                                    &(struct build_callbacks){ r, on_need, on_event, on_end });
 }
 
 /* --- The cache */
 
-static void on_pruned(void *owner, int err, const char *message, uint64_t freed_bytes)
+static void on_pruned(void *owner, int err, const char *message,
+                      const struct build_record_list *records)
 {
+    json_t *ids = json_array();
+    uint64_t freed = 0;
+
+    for (size_t i = 0; i < records->count; i++) {
+        list_json_add(&ids, json_string(records->items[i].id));
+        freed += records->items[i].is_shared ? 0 : records->items[i].size;
+    }
     reply_result_json(
         owner, err, message, MHD_HTTP_OK,
-        json_pack("{s:[],s:I}", "CachesDeleted", "SpaceReclaimed", (json_int_t)freed_bytes));
+        json_pack("{s:o,s:I}", "CachesDeleted", ids, "SpaceReclaimed", (json_int_t)freed));
 }
 
 void handle_build_prune(struct request *r)
 {
-    static const char *const known[] = { "until", "label",  "label!",  "unused-for",
-                                         "id",    "parent", "type",    "description",
-                                         "inuse", "shared", "private", NULL };
+    static const char *const known[] = { "until",  "id",         "type",    "label",
+                                         "label!", "unused-for", "parent",  "description",
+                                         "inuse",  "shared",     "private", NULL };
     static const char *const limits[] = { "keep-storage", "reserved-space", "max-used-space" };
     struct runtime *rt = request_runtime(r);
-    uint64_t keep_bytes = 0, limit;
+    struct build_prune prune = { 0 };
+    uint64_t limit;
     struct filters filters;
-    wall_ns until;
 
     if (rt == NULL)
         return;
     for (size_t i = 0; i < ARRAY_LEN(limits); i++) {
         if (!query_number(r, limits[i], &limit))
             return;
-        keep_bytes = MAX(keep_bytes, limit);
+        prune.keep_bytes = MAX(prune.keep_bytes, limit);
     }
-    if (!request_filters(r, &filters, known) || !prune_until(r, &filters, &until))
+    if (!request_filters(r, &filters, known) || !prune_until(r, &filters, &prune.until))
         return;
-    for (size_t i = 1; known[i] != NULL; i++)
-        if (filters_has(&filters, known[i])) /* these select parts, and the cache has none */
-            keep_bytes = UINT64_MAX;
+    if (filters_has(&filters, "id"))
+        (void)snprintf(prune.id, sizeof(prune.id), "%s", filters_value(&filters, "id", 0));
+    if (filters_has(&filters, "type"))
+        (void)snprintf(prune.type, sizeof(prune.type), "%s", filters_value(&filters, "type", 0));
+    for (size_t i = 3; known[i] != NULL; i++)
+        if (filters_has(&filters, known[i])) /* no record matches these */
+            prune.keep_bytes = UINT64_MAX;
     filters_deinit(&filters);
     request_hold(r);
-    runtime_build_prune(rt, until, keep_bytes, on_pruned, r);
+    runtime_build_cache(rt, &prune, on_pruned, r);
 }

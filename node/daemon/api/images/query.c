@@ -6,7 +6,7 @@
 #include "base/err.h"
 #include "base/slice.h"
 #include "base/text/parse.h"
-#include "runtime/build/image_change.h"
+#include "runtime/dockerfile/settings.h"
 
 static const char *text_of(const struct request *r, const char *parameter)
 {

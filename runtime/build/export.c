@@ -1,0 +1,145 @@
+/* Makes the result of a build from its target stage: an image, or files for the client.
+ *
+ * An instruction has the time of the last step that has changed files. So a build that comes from the cache
+ * gives the same image again. */
+#include <errno.h>
+
+#include "base/text/parse.h"
+#include "base/time/time_text.h"
+#include "runtime/build/builder_impl.h"
+#include "runtime/build/layer_pack.h"
+
+struct export
+{
+    struct builder *b;
+    const struct stack *stack;
+    json_t *image;
+    struct layer_blobs blobs; /* so far */
+    struct errmsg *f;
+};
+
+static int set_time(struct export *e, wall_ns time)
+{
+    const char *fixed = str_map_get(&e->b->options.args, "SOURCE_DATE_EPOCH");
+    char text[TIME_TEXT_MAX];
+    uint64_t seconds;
+
+    if (fixed != NULL && parse_uint(fixed, 0, UINT32_MAX, &seconds))
+        time = MAX((wall_ns)(seconds * NS_PER_S), 1);
+    time_format(time, text);
+    return json_object_set_new(e->image, "created", json_string(text)) < 0 ? -ENOMEM : 0;
+}
+
+static int add_layer(struct export *e)
+{
+    struct runtime *rt = e->b->rt;
+    struct cache_entry *entry = e->stack->entries[e->blobs.count];
+    struct digest id = build_cache_diff_id(&rt->build_cache, entry);
+    uint64_t size;
+
+    if (id.text[0] == '\0' || blob_find(&rt->images.blobs, &id, &size) < 0) {
+        int rc = layer_pack(&rt->images.blobs, layer_root(&rt->images.layers, entry->number).text,
+                            &e->b->cancel, &id, e->f);
+
+        if (rc < 0)
+            return rc;
+        build_cache_set_diff_id(&rt->build_cache, entry, &id);
+    }
+    e->blobs.items[e->blobs.count++] = id;
+    if (json_array_append_new(json_object_get(json_object_get(e->image, "rootfs"), "diff_ids"),
+                              json_string(id.text)) < 0)
+        return -ENOMEM;
+    return set_time(e, entry->record.created);
+}
+
+/* A classic build names what it has copied by the contents. Call it after add_layer(). */
+static json_t *history_text(const struct export *e, const struct step *step)
+{
+    if (!e->b->options.is_classic || step->action.kind != STEP_COPIES ||
+        step->action.inputs.count == 0)
+        return json_string(step->history);
+    return json_sprintf("%.*s %s in %s", (int)strcspn(step->history, " "), step->history,
+                        e->blobs.items[e->blobs.count - 1].text, step->action.path);
+}
+
+static int add_step(struct export *e, const struct stage *s, const struct step *step)
+{
+    bool has_layer = step->action.kind != STEP_SETS;
+    int rc = has_layer                    ? add_layer(e)
+             : stage_is_uncached(e->b, s) ? set_time(e, clock_wall_exact())
+                                          : 0;
+    json_t *entry;
+
+    if (rc < 0)
+        return rc;
+    entry =
+        json_pack("{s:O*,s:o,s:o*}", "created", json_object_get(e->image, "created"), "created_by",
+                  history_text(e, step), "empty_layer", has_layer ? NULL : json_true());
+    return json_array_append_new(json_object_get(e->image, "history"), entry) < 0 ? -ENOMEM : 0;
+}
+
+static int add_stage(struct export *e, const struct stage *s)
+{
+    const char *parent = text_after(str_or_empty(s->base), PLACE_STAGE);
+    int rc = parent == NULL ? 0 : add_stage(e, &e->b->recipe.stages.items[leading_uint(parent)]);
+
+    for (size_t i = 0; rc == 0 && i < s->steps.count; i++)
+        if (s->steps.items[i].history != NULL)
+            rc = add_step(e, s, &s->steps.items[i]);
+    return rc;
+}
+
+/* A layer that cannot be shared is unpacked from its blob afterwards. */
+static void share_layers(const struct export *e)
+{
+    struct digest chain = { "" };
+
+    for (size_t i = 0; i < e->stack->count; i++) {
+        if (e->stack->entries[i] == NULL) {
+            chain = e->stack->base->image.chains[i];
+            continue;
+        }
+        chain = digest_chain(i == 0 ? NULL : &chain, &e->blobs.items[i]);
+        layer_share(&e->b->rt->images.layers, e->stack->layers[i].number, &chain);
+    }
+}
+
+static int export_image(struct builder *b, const struct stack *stack, struct errmsg *f)
+{
+    const struct stage *target = &b->recipe.stages.items[b->recipe.target];
+    struct export e = { .b = b, .stack = stack, .image = target->image, .f = f };
+    int rc;
+
+    if (stack->base != NULL)
+        e.blobs = stack->base->blobs;
+    rc = add_stage(&e, target);
+    if (rc == -ENOMEM || (b->config = json_dumps(e.image, JSON_COMPACT)) == NULL)
+        return errmsg_system(f, -ENOMEM, "image config");
+    if (rc == 0)
+        rc = build_cache_save(&b->rt->build_cache, f);
+    if (rc < 0)
+        return rc;
+    share_layers(&e);
+    rc = dir_sync(path_of("%s/chain", b->rt->images.layers.dir.text).text);
+    return rc < 0 ? errmsg_system(f, rc, "its layers")
+                  : compose_image(&b->rt->images,
+                                  &(struct composition){ .config = slice_of_str(b->config),
+                                                         .layers = &e.blobs,
+                                                         .names = &b->options.names,
+                                                         .cancel = &b->cancel },
+                                  &b->image, f);
+}
+
+int builder_export(struct builder *b, struct errmsg *f)
+{
+    const struct stack *stack = &b->stages[b->recipe.target].stack;
+    struct build_need need = { .kind = BUILD_NEEDS_EXPORT };
+    int rc;
+
+    if (b->options.output != BUILD_TO_FILES)
+        return b->options.output == BUILD_TO_IMAGE ? export_image(b, stack, f) : 0;
+    need.dir_fd = stack_open(b, stack, 0, f);
+    rc = need.dir_fd < 0 ? need.dir_fd : b->ask(b, &need, NULL, f);
+    fd_close(need.dir_fd);
+    return rc;
+}

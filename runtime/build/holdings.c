@@ -1,0 +1,113 @@
+/* Keeps the entries of the cache and the scratch directories of a build, and opens stacks of layers. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/mount.h>
+#include <unistd.h>
+
+#include "runtime/build/builder_impl.h"
+#include "runtime/container/bundle/rootfs.h"
+
+struct holding {
+    struct holding *next;
+    struct cache_entry *entry; /* or else */
+    struct stack *scratch;
+};
+
+static struct holding *add_holding(struct builder *b)
+{
+    struct holding *h = calloc(1, sizeof(*h));
+
+    if (h == NULL)
+        return NULL;
+    uv_mutex_lock(&b->mutex);
+    h->next = b->holdings;
+    b->holdings = h;
+    uv_mutex_unlock(&b->mutex);
+    return h;
+}
+
+int builder_take(struct builder *b, struct cache_request request, struct cache_entry **out,
+                 struct errmsg *f)
+{
+    struct holding *h = add_holding(b);
+    int rc;
+
+    request.cancel = &b->cancel;
+    rc = h == NULL ? -ENOMEM : build_cache_take(&b->rt->build_cache, &request, &h->entry);
+    if (rc < 0)
+        errmsg_system(f, rc, "the build cache");
+    else
+        *out = h->entry;
+    return rc;
+}
+
+struct stack stack_of_context(uint64_t layer)
+{
+    uint8_t random[16];
+
+    randombytes_buf(random, sizeof(random));
+    return (struct stack){ .identity = digest_of(slice_of(random, sizeof(random))),
+                           .layers[0].number = layer,
+                           .count = 1,
+                           .is_context = true };
+}
+
+int builder_scratch(struct builder *b, struct stack **out, struct errmsg *f)
+{
+    struct holding *h = add_holding(b);
+    struct stack *s = malloc(sizeof(*s));
+    uint64_t layer = 0;
+    int rc = h == NULL || s == NULL ? -ENOMEM : layer_make(&b->rt->images.layers, &layer);
+
+    if (rc < 0) {
+        free(s);
+        return errmsg_system(f, rc, "a directory for the build");
+    }
+    *s = stack_of_context(layer);
+    *out = h->scratch = s;
+    return 0;
+}
+
+/* The first steps count as used last. They stay longest, as the later ones are worthless without them. */
+void builder_release(struct builder *b)
+{
+    for (struct holding *h = b->holdings; h != NULL; h = h->next) {
+        if (h->entry != NULL && h->entry->record.kind == CACHE_CONTEXT)
+            build_cache_unlock(&b->rt->build_cache, h->entry);
+        if (h->entry != NULL)
+            build_cache_release(&b->rt->build_cache, h->entry);
+    }
+}
+
+void builder_remove_scratch(struct builder *b)
+{
+    for (struct holding *h; (h = b->holdings) != NULL; free(h)) {
+        b->holdings = h->next;
+        if (h->scratch != NULL)
+            layer_discard(&b->rt->images.layers, h->scratch->layers[0].number);
+        free(h->scratch);
+    }
+}
+
+struct path context_dir(const struct builder *b, const struct stack *context)
+{
+    return layer_root(&b->rt->images.layers, context->layers[0].number);
+}
+
+/* The overlay is detached at once, so it ends with its descriptor. */
+int stack_open(struct builder *b, const struct stack *s, uint64_t upper, struct errmsg *f)
+{
+    const struct path dir =
+        s->is_context ? context_dir(b, s) : blob_scratch_path(&b->rt->images.blobs);
+    int rc =
+        s->is_context ? 0 : rootfs_mount_layers(b->rt, s->layers, s->count, upper, dir.text, f);
+
+    if (rc == 0 && (rc = open(dir.text, O_RDONLY | O_DIRECTORY | O_CLOEXEC)) < 0)
+        rc = errmsg_system(f, -errno, "%s", dir.text);
+    if (!s->is_context) {
+        (void)umount2(dir.text, MNT_DETACH);
+        (void)rmdir(dir.text);
+    }
+    return rc;
+}

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # dockerd on a host of lib_cluster.sh, in place of Shoal's daemon and on its socket. Source it after need().
 
-. ./lib_peer.sh
+. "$(dirname "${BASH_SOURCE[0]}")/lib_peer.sh"
 
 # dockerd and containerd write to /etc, /opt, /run and /var/lib whatever their options say, and they look
 # for their interfaces in /sys. The host gets its own of each.

@@ -1,5 +1,7 @@
 #!/usr/bin/env bash
-# ./dev bench images [spread ..]: how fast one host takes in an image (intake.sh), or how it reaches eight (spread.sh).
+# ./dev bench images [intake|build|spread] [..]: how fast one host takes in an image, how fast it builds one, or how one
+# reaches eight hosts. By default the first two.
 set -eu
-[ "${1:-}" != spread ] || exec "$(dirname "$0")/spread.sh" "${@:2}"
-exec "$(dirname "$0")/intake.sh" "$@"
+case ${1:-} in intake | build | spread) exec "$(dirname "$0")/$1.sh" "${@:2}" ;; esac
+"$(dirname "$0")/intake.sh" "$@"
+[ "${1:-}" = 0 ] || "$(dirname "$0")/build.sh" "$@" || [ $? = 77 ]

@@ -124,17 +124,6 @@ static void start(struct background_job *bg, void *id)
     runtime_container_start(runtime_of(bg), id, background_job_on_done, bg);
 }
 
-static void keep_output(struct trial *t, struct slice text)
-{
-    size_t added = MIN(text.len, sizeof(t->output) - 1), had = strlen(t->output);
-    size_t kept = MIN(had, sizeof(t->output) - 1 - added);
-
-    memmove(t->output, t->output + had - kept, kept);
-    for (size_t i = text.len - added; i < text.len; i++)
-        t->output[kept++] = (char)MAX(text.ptr[i], (uint8_t)' ');
-    t->output[kept] = '\0';
-}
-
 /* backup_error_outline() knows the beginnings of these texts. */
 static int judge(struct trial *t, const struct container_info *info, struct errmsg *why)
 {
@@ -155,8 +144,9 @@ static int judge(struct trial *t, const struct container_info *info, struct errm
     if (uv_hrtime() < t->deadline)
         return WAITS;
     if (info->health_log_count > 0)
-        keep_output(
-            t, slice_of_str(str_or_empty(info->health_log[info->health_log_count - 1].output)));
+        process_keep_tail(
+            t->output, sizeof(t->output),
+            slice_of_str(str_or_empty(info->health_log[info->health_log_count - 1].output)));
     duration_format(trial_timeout_of(&t->c->report.command.backup->settings), limit);
     return errmsg_set(why, -ETIMEDOUT, "the check did not pass on the restored data within %s",
                       limit);
@@ -175,7 +165,9 @@ static void look_at_container(struct background_job *bg, void *trial)
 static void on_line(void *trial, UNUSED enum stream_source source, UNUSED wall_ns time,
                     struct slice text, UNUSED bool partial)
 {
-    keep_output(trial, text);
+    struct trial *t = trial;
+
+    process_keep_tail(t->output, sizeof(t->output), text);
 }
 
 static void on_log_read(void *trial, int err, UNUSED const char *message)

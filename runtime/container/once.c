@@ -45,7 +45,9 @@ int once_prepare(struct container *c, struct errmsg *f)
     if (rc < 0)
         return rc;
     rc = open(path_of("%s/rootfs", c->run_dir.text).text, O_PATH | O_DIRECTORY | O_CLOEXEC);
-    return rc < 0 ? errmsg_system(f, -errno, "root file system") : rc;
+    if (rc < 0)
+        return errmsg_system(f, -errno, "root file system");
+    return rc;
 }
 
 /* A shell that deletes the container if its input ends, as it does when this process is killed. Returns the

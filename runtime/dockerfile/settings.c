@@ -244,7 +244,8 @@ static void add_port(struct reading *r, json_t *set, const char *word)
             if (strcasecmp(str_or(at, "/tcp"), protocols[i]) == 0)
                 protocol = protocols[i];
     if (protocol == NULL)
-        reading_fail(r, "invalid port %.100s; it must be PORT[-PORT][/tcp|/udp|/sctp]", word);
+        reading_fail(r, "invalid port %.100s; it must be EXPOSE PORT[-PORT][/tcp|/udp|/sctp]",
+                     word);
     for (; protocol != NULL && first <= last && reading_spend(r, PORT_EFFORT); first++)
         put(r, set, reading_text(r, "%" PRIu64 "%s", first, protocol), json_object());
 }
@@ -335,5 +336,5 @@ int image_config_change(json_t *config, const char *text, struct errmsg *f)
     }
     settings_deinit(&s);
     reading_deinit(&r);
-    return r.err < 0 ? errmsg_set(f, r.err, "change %.100s: %s", text, r.why.text) : 0;
+    return r.err < 0 ? errmsg_set(f, r.err, "change \"%.100s\": %s", text, r.why.text) : 0;
 }

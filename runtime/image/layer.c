@@ -307,8 +307,10 @@ int layer_make(struct layer_store *store, uint64_t *out_number)
 
 int layer_measure(struct layer_store *store, uint64_t number, uint64_t *out_bytes)
 {
+    static const atomic_bool never;
+
     tree_remove_leftover(path_of("%s/work", number_path(store, number).text).text);
-    *out_bytes = tree_size(layer_root(store, number).text, &(atomic_bool){ false });
+    *out_bytes = tree_size(layer_root(store, number).text, &never);
     return write_size(store, number, *out_bytes);
 }
 

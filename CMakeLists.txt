@@ -94,7 +94,8 @@ find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
 foreach(pair UV=libuv SODIUM=libsodium MSGPACK=msgpack LMDB=lmdb CMOCKA=cmocka MHD=libmicrohttpd
     JANSSON=jansson CURL=libcurl ARCHIVE=libarchive ZSTD=libzstd MNL=libmnl BPF=libbpf
-    CARES=libcares SECCOMP=libseccomp YAML=yaml-0.1 CRYPTO=libcrypto SSL=libssl FUSE=fuse3)
+    CARES=libcares SECCOMP=libseccomp YAML=yaml-0.1 CRYPTO=libcrypto SSL=libssl FUSE=fuse3
+    NGHTTP2=libnghttp2 PROTOBUF=libprotobuf-c)
   string(REPLACE "=" ";" pair ${pair})
   list(GET pair 0 var)
   list(GET pair 1 module)
@@ -334,9 +335,32 @@ shoal_library(node_api_http DIR node/daemon/api/http
 shoal_library(node_api_images DIR node/daemon/api/images
   USES base base_sys runtime_image runtime_dockerfile runtime node_object node_control_tasks node_agent
        node_local node_api_json node_api_http node_peer)
+# Generated now and not during the build, because the lints read the header too.
+find_program(PROTOC NAMES protoc-c protoc REQUIRED)
+set(proto ${CMAKE_SOURCE_DIR}/node/daemon/api/buildkit/buildkit.proto)
+set(generated ${CMAKE_BINARY_DIR}/generated)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${proto})
+if(${proto} IS_NEWER_THAN ${generated}/buildkit.pb-c.c)
+  file(MAKE_DIRECTORY ${generated})
+  execute_process(COMMAND ${PROTOC} --c_out=${generated} buildkit.proto
+    WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}/node/daemon/api/buildkit RESULT_VARIABLE failure)
+  if(failure)
+    message(FATAL_ERROR "${PROTOC} cannot translate ${proto}")
+  endif()
+  file(READ ${generated}/buildkit.pb-c.h header) # clang's -Wcast-qual would object to its initialisers
+  string(REPLACE "(char *)protobuf" "(char *)(uintptr_t)protobuf" header "${header}")
+  file(WRITE ${generated}/buildkit.pb-c.h "${header}")
+endif()
+add_library(buildkit_messages STATIC ${generated}/buildkit.pb-c.c)
+target_compile_options(buildkit_messages PRIVATE -w)
+target_include_directories(buildkit_messages SYSTEM PUBLIC ${generated})
+target_link_libraries(buildkit_messages PUBLIC PkgConfig::PROTOBUF)
+shoal_library(node_api_buildkit DIR node/daemon/api/buildkit
+  USES base base_sys runtime_host runtime node_local node_api_http node_api_images
+  LIBS buildkit_messages PkgConfig::NGHTTP2)
 shoal_library(node_api_containers DIR node/daemon/api/containers
   USES base base_sys runtime_spec runtime runtime_volume node_object node_control_plan node_local node_api_json
-       node_api_http node_api_images node_peer PURE_FILES buildx.c)
+       node_api_http node_api_images node_peer)
 shoal_library(node_api_cluster DIR node/daemon/api/cluster
   USES base base_sys overlaynet_address node_object node_control_allocate node_control_tasks node_control_explain
        node_control_plan node_store node_identity node_backup node_link node_local node_api_json
@@ -346,7 +370,8 @@ shoal_library(node_api_system DIR node/daemon/api/system
   USES base base_sys node_control_tasks node_control_explain node_api_json node_api_http
        node_api_containers node_api_cluster node_control_stacks node_control_operations node_history node_notify)
 shoal_library(node_api_routes DIR node/daemon/api/routes
-  USES base node_object node_api_http node_api_images node_api_containers node_api_cluster node_api_system)
+  USES base node_object node_api_http node_api_images node_api_containers node_api_cluster node_api_system
+       node_api_buildkit)
 shoal_library(node_api DIR node/daemon/api
   USES runtime node_object node_api_json node_api_http node_api_images node_api_containers node_api_cluster
        node_api_system node_api_routes node_peer)

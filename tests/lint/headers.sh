@@ -23,6 +23,7 @@ cache=${XDG_CACHE_HOME:-${HOME:-/tmp}/.cache}/shoal-headers
 mkdir -p "$cache"
 find "$cache" -type f -mtime +30 -delete
 tool=$({ echo "$flags" && gcc --version && clang --version; } | sha256sum)
+flags+=" -isystem $SHOAL_BUILD/generated"
 
 sources '*.h' | xargs -d '\n' sha256sum >"$work/sums"
 sources '*.h' | xargs -d '\n' grep -H '^[[:space:]]*#[[:space:]]*include[[:space:]]*"' >"$work/includes" || true

@@ -15,13 +15,13 @@ elseif(SHOAL_SANITIZE MATCHES "thread") # code that starts threads or hands work
     "unit/(node|node_manager|overlaynet|overlaynet_datapath)/.*"
     "unit/runtime/(attach|container|crash|event|exec|exiting|files|image|logs|mounts|opening|outlive|volume)"
     "unit/[a-z_]*/(raft_driver|agent_driver|docker_containers)" "unit/runtime_image/intake"
-    "e2e/(recover/backup_files|container/files|exec/streams|image/(build|peers|serve)|local/networks)"
+    "e2e/(recover/backup_files|container/files|exec/streams|image/(build|build_version_2|peers|serve)|local/networks)"
     "e2e/(cluster/paths|daemon/log_drivers|overlay/(restart|two_hosts)|volume/failover)")
 elseif(SHOAL_SANITIZE) # of the end-to-end tests: the API, streams and the life cycle of containers
   string(JOIN "|" wanted
     "(unit|scenario|fuzz)/.*" "${contract}"
     "e2e/(exec|local|task)/.*" "e2e/volume/move"
-    "e2e/(cluster/(bad_input|empty_texts)|image/(build|commit|formats|peers))"
+    "e2e/(cluster/(bad_input|empty_texts)|image/(build|build_version_2|commit|formats|peers))"
     "e2e/daemon/(log_drivers|remote_.*|runtime_commands|stop)")
 else()
   set(wanted ".*")

@@ -1,60 +1,154 @@
 #!/usr/bin/env bash
-# Builds with the buildx plugin installed, as Docker's own packages have it.
+# Builds with the buildx plugin installed, as Docker's own packages have it, and no variable set.
 set -eu
 cd "$(dirname "$0")"
 . ../e2e/lib_local.sh
 . ./lib_clients.sh
 
 need_plugin buildx
-need buildah python3 socat
+need_compose
+need ssh-keygen docker-registry python3
 unset DOCKER_BUILDKIT {http,https,all}_proxy {HTTP,HTTPS,ALL}_PROXY
-local_up 1 socat
-# buildx asks the daemon to pull BuildKit: the host's name server is a closed port of its own.
-echo 'nameserver 127.0.0.1' >"$WORK/resolv.conf"
-nsenter -t "$(cat "$WORK/1/mounts.pid")" -m mount --bind "$WORK/resolv.conf" /etc/resolv.conf
-daemon_stop 1 TERM
-daemon_return 1
-build() { host 1 env DOCKER_CONFIG="$WORK/docker" DOCKER_HOST="unix://$WORK/1/run/shoal.sock" docker build "$@"; }
-mkdir "$WORK/good" "$WORK/bad"
-echo built >"$WORK/good/word"
-printf 'FROM web:1\nCOPY word /word\n' | tee "$WORK/good/Dockerfile" >"$WORK/bad/Dockerfile"
-expect_exit 0 docker buildx version
+local_up 1 ssh-add
+mkdir -p "$WORK"/{app/sub,other}
+cd "$WORK"
+export DOCKER_CONFIG=$WORK/docker
+client() { host 1 env -C "$WORK" DOCKER_HOST="unix://$WORK/1/run/shoal.sock" docker "$@"; }
+build() { client build -t built:1 "$@"; }
+steps() { printf '%s\n' 'FROM web:1' "$@" >app/Dockerfile; }
+in_image() { docker run --rm --network none "${IMAGE:-built:1}" "$@"; }
 
-say "-- DOCKER_BUILDKIT=0 builds, and reports a step that fails"
-DOCKER_BUILDKIT=0 expect_exit 0 build -t classic:1 "$WORK/good"
-expect_prints built docker run --rm --network none classic:1 cat /word
-DOCKER_BUILDKIT=0 expect_error word build -t bad:1 "$WORK/bad"
+say "-- progress, and the names of the result"
+echo one >app/word
+head -c 9000000 /dev/urandom >app/sub/large
+ln app/sub/large app/sub/twin
+touch app/{gone,ignoré}
+echo ignoré >app/.dockerignore
+steps 'COPY . /app' 'ARG A' 'RUN echo "said $A"; cat /etc/hosts; ulimit -n'
+expect_success '\[3/3\] RUN echo' build --build-arg A=this --label l=v --add-host h:host-gateway --ulimit nofile=777 \
+    --iidfile id --metadata-file facts app
+for text in 'said this' 'transferring: 9.00MB' '\.1\sh$' ' 777$'; do expect_match "$text"; done
+expect_prints "$(cat id) v" docker inspect -f '{{.Id}} {{.Config.Labels.l}}' built:1
+expect_prints "$(cat id)" jq -r '."containerimage.digest"' facts
 
-say "-- through buildx, without BuildKit's image: the way out is named"
-expect_error 'set DOCKER_BUILDKIT=0' build -t buildx:1 "$WORK/good"
+say "-- only changed files are sent again"
+echo two >app/word
+rm app/gone
+expect_success 'transferring: 4B' build app
+expect_prints $'two\nDockerfile\nsub\nword' in_image sh -c 'cat /app/word; ls /app'
+expect_success CACHED build --cache-from localhost:1/cache --iidfile id app
+expect_match 'cache-from .* not supported'
+expect_prints "$(cat id)" build -q app
 
-say "-- buildx starts its container; a build that would leave no image is stopped"
-printf '#!/bin/sh\n[ "$1" != dial-stdio ] || exec socat -t 5 - UNIX:/var/lib/buildkit/socket\n' >"$WORK/root/bin/buildctl"
-chmod +x "$WORK/root/bin/buildctl"
-tar -C "$WORK/root" -c . | docker import -c 'ENTRYPOINT ["sh", "-c", "exec sleep 1d"]' - moby/buildkit:buildx-stable-1 >/dev/null
-expect_exit 0 docker volume create buildx_buildkit_default_state
-STATE=$(docker volume inspect -f '{{.Mountpoint}}' buildx_buildkit_default_state)
-host 1 env -C "$STATE" python3 "$PWD/buildkit.py" socket </dev/null >"$WORK/buildkit.out" 2>&1 &
-expect_within 30 host 1 test -S "$STATE/socket"
-was_asked_for() { host 1 grep -qa "$1" "$STATE/socket.log"; }
-expect_error 'would leave no image.*--load.*DOCKER_BUILDKIT=0' build -t buildx:1 "$WORK/good"
+say "-- other outputs and contexts"
+echo other >other/word
+ln -s large app/sub/link
+steps 'FROM scratch AS files' 'COPY sub /sub' 'COPY --from=more word /' 'FROM web:1' 'RUN exit 7'
+expect_exit 0 client build --target files --build-context more=other -o out app
+expect_exit 0 diff -r --no-dereference app/sub out/sub
+expect_prints other cat out/word
+expect_error 'line 6: RUN exit 7' build -o type=cacheonly app
+expect_exit 0 build -f - other <<<$'FROM web:1\nCOPY word /'
+expect_prints other in_image cat /word
+steps 'COPY word /'
+expect_exit 0 build - < <(tar -C app -c .)
+expect_prints two in_image cat /word
+tar -C app -czf other/app.tgz Dockerfile word
+host 1 busybox httpd -f -p 127.0.0.1:8000 -h "$WORK/other" </dev/null >/dev/null 2>&1 &
+expect_within 30 host 1 curl -s http://127.0.0.1:8000/
+expect_success 'COPY word' build http://127.0.0.1:8000/app.tgz
 
-say "-- one that loads its image reaches BuildKit"
-expect_exit 0 build --load -t loaded:1 "$WORK/good"
-expect_exit 0 was_asked_for loaded:1
+say "-- secrets and SSH agents"
+ssh-keygen -q -t ed25519 -N '' -f key
+steps 'RUN --mount=type=secret,id=s,required --mount=type=secret,id=absent cat /run/secrets/s >/seen' \
+    'RUN --mount=type=ssh,required ssh-add -l && ssh-add -l'
+expect_error 'ERROR.*secret s\b' build app
+expect_error 'ERROR.*--ssh' build --secret id=s,src=other/word app
+expect_success ED25519 build --secret id=s,src=other/word --ssh default=key app
+expect_prints other in_image cat /seen
 
-say "-- Compose builds a service that is only another's context without an output"
-expect_exit 0 build --label com.docker.compose.project=linked --output type=cacheonly "$WORK/good"
-expect_exit 0 was_asked_for linked
+say "-- what is not supported is named"
+expect_error 'type=tar: is not supported' build -o type=tar,dest=out.tar app
+expect_error 'check.* is not supported' build --check app
+expect_error 'multi-platform=true: is not supported' build --build-arg BUILDKIT_MULTI_PLATFORM=1 app
+expect_error 'annotation.* is not supported' build --load --annotation a=b app
+expect_error 'security.insecure: is not supported' build --allow security.insecure app
+expect_error 'URL: is not supported' build -f http://localhost:1/Dockerfile app
+printf 'package docker\ndecision := {"allow": false}\n' >app/Dockerfile.rego
+expect_error 'policy: is not supported' build app
+rm app/Dockerfile.rego
+expect_error 'History: is not supported' client buildx history ls
 
-say "-- no build is stopped on a builder that loads; another context has a builder of its own"
-client() { host 1 env -u DOCKER_HOST DOCKER_CONFIG="$WORK/docker" docker "$@"; }
-expect_exit 0 client context create shoal --docker "host=unix://$WORK/1/run/shoal.sock"
-expect_exit 0 client context use shoal
-expect_exit 0 client buildx create --name loading --driver-opt default-load=true
-for name in shoal loading0; do
-    expect_exit 0 docker volume create -o type=none -o o=bind -o "device=$STATE" "buildx_buildkit_${name}_state"
+say "-- Compose and bake, with a target that is the context of another"
+printf 'FROM web:1 AS base\nCOPY word /\nENV E=inherited\nFROM linked AS top\nRUN echo $E >>/word\n' >app/Dockerfile
+cat >compose.yml <<'END'
+name: shop
+services:
+  base: {image: "base:1", build: {context: app, target: base}}
+  top: {image: "top:1", build: {context: app, additional_contexts: {linked: "service:base"}}}
+END
+expect_exit 0 client buildx bake top
+IMAGE=top:1 expect_prints $'two\ninherited' in_image cat /word
+# Compose refuses a buildx that does not know its version, such as conda-forge's.
+rm docker/cli-plugins/docker-buildx
+cat >docker/cli-plugins/docker-buildx <<'END'
+#!/bin/sh
+[ "$1" = docker-cli-plugin-metadata ] || exec docker-buildx "$@"
+docker-buildx "$@" | sed 's/v0\.0\.0+unknown/v0.34.0/'
+END
+chmod +x docker/cli-plugins/docker-buildx
+echo three >app/word
+expect_exit 0 client compose build
+IMAGE=top:1 expect_prints $'three\ninherited' in_image cat /word
+
+say "-- a registry that wants a login"
+python3 -W ignore -c 'import crypt; print("me:" + crypt.crypt("word", "$2b$04$" + "." * 22))' >logins
+cat >registry.yml <<END
+version: 0.1
+storage: {filesystem: {rootdirectory: $WORK/registry}}
+http: {addr: "127.0.0.1:5000"}
+auth: {htpasswd: {realm: test, path: $WORK/logins}}
+END
+host 1 docker-registry serve "$WORK/registry.yml" </dev/null >registry.log 2>&1 &
+expect_within 30 host 1 curl -s http://127.0.0.1:5000/v2/
+expect_exit 0 client login -u me -p word 127.0.0.1:5000
+expect_exit 0 client build --push -t 127.0.0.1:5000/private:1 -f - other <<<$'FROM scratch\nCOPY word /'
+expect_exit 0 docker rmi 127.0.0.1:5000/private:1
+steps 'COPY --from=127.0.0.1:5000/private:1 /word /'
+expect_success 'pull 127.0.0.1:5000/private' build app
+expect_exit 0 client logout 127.0.0.1:5000
+expect_error 'base image 127.0.0.1:5000/private' build --pull - <<<'FROM 127.0.0.1:5000/private:1'
+
+say "-- the cache"
+expect_success source.local client buildx du --verbose
+expect_error 'shared.* is not supported' client builder prune -f --filter shared=true
+expect_success 'Total:\s+0B' client builder prune -f --filter until=1h
+expect_success 'Total:.*MB' client builder prune -f
+expect_success 'Total:\s+0B' client buildx du
+
+say "-- a step ends with its client, and with the daemon"
+steps "RUN sleep 9$$"
+sleeps() { [ "$(pgrep -fcx "sleep 9$$")" = "$1" ]; }
+start_sleeping() {
+    DOCKER_HOST=unix://$WORK/1/run/shoal.sock docker-buildx build app >said 2>&1 &
+    expect_within 30 sleeps 1
+}
+for signal in TERM KILL; do
+    start_sleeping
+    kill -$signal $!
+    expect_within 30 sleeps 0
 done
-expect_error 'would leave no image' client build -t buildx:1 "$WORK/good"
-BUILDX_BUILDER=loading expect_exit 0 client build -t loaded:2 "$WORK/good"
-expect_exit 0 was_asked_for loaded:2
+start_sleeping
+daemon_stop 1 TERM
+! wait $! || fail "the client reports success: $(cat said)"
+expect_within 30 sleeps 0
+
+say "-- over TLS"
+expect_exit 0 shoal 1 access cert node --node "$(address 1)"
+expect_exit 0 shoal 1 access cert admin --no-grant
+daemon_start 1 --tls-listen "$(address 1):2376" --tls-dir "$WORK/node"
+expect_within 30 shoal 1 image ls
+remote() { DOCKER_CERT_PATH=$WORK/admin host client docker --tlsverify -H "tcp://$(address 1):2376" "$@"; }
+steps 'FROM scratch' 'COPY sub /'
+expect_exit 0 remote build -o "$WORK/back" "$WORK/app"
+expect_exit 0 cmp app/sub/large back/large

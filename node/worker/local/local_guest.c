@@ -76,6 +76,16 @@ const char *local_guest_name_server(void)
     return OVERLAY_RESOLVER_ADDRESS;
 }
 
+bool local_guest_gateway(struct local *l, char out[LOCAL_GATEWAY_TEXT_MAX])
+{
+    struct errmsg ignored; /* a build that needs the network reports it */
+
+    if (local_open_networks(l, &ignored) < 0 || local_default_network(l, &ignored) < 0)
+        return false;
+    (void)ip_format(&ipam_network_get(l->ipam, slice_of_str(LOCAL_DEFAULT_NETWORK))->gateway4, out);
+    return true;
+}
+
 void local_guest_close(struct local_guest *g)
 {
     if (g == NULL)

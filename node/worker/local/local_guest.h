@@ -7,12 +7,16 @@
 
 #include "node/worker/local/local.h"
 
+#define LOCAL_GATEWAY_TEXT_MAX 64
+
 struct local_guest;
 
 /* Sets *out, which is NULL without memory, and then calls `done`, perhaps before it returns. */
 void local_guest_open(struct local *l, struct local_guest **out, runtime_done done, void *owner);
 const char *local_guest_netns(const struct local_guest *g);
 const char *local_guest_name_server(void);
+/* The host's address on that network. False: there is no such network. */
+bool local_guest_gateway(struct local *l, char out[LOCAL_GATEWAY_TEXT_MAX]);
 /* After `done`, also if that had an error. Accepts NULL. */
 void local_guest_close(struct local_guest *g);
 

@@ -80,7 +80,6 @@ TEST(test_unsupported_paths_have_a_message)
     const struct {
         const char *method, *path, *part; /* NULL: no such path */
     } cases[] = {
-        { "POST", "session", "BuildKit is not supported" },
         { "GET", "images/search", "pull by name" },
         { "POST", "plugins/a/enable", "plugins are not supported" },
         { "GET", "build", NULL },

@@ -14,7 +14,6 @@
 #include "base/err.h"
 #include "base/fields/json_builder.h"
 #include "base/slice.h"
-#include "node/daemon/api/containers/buildx.h"
 #include "node/daemon/api/containers/target.h"
 #include "node/daemon/api/http/messages.h"
 #include "node/daemon/api/http/upgraded.h"
@@ -31,7 +30,6 @@ struct exec {
     char *container;
     struct id task, node; /* none: of this host */
     struct exec_create spec;
-    struct buildx_watch *buildx; /* or NULL */
     bool started, detached;
     bool is_reported;        /* a client has read its exit code */
     struct request *starter; /* with Detach: answered once the command runs, or cannot */
@@ -53,7 +51,6 @@ static void free_exec(struct api *api, struct exec *e)
     list_remove(&e->link);
     api->exec_count--;
     fields_deinit(&exec_create_type, &e->spec);
-    free(e->buildx);
     free(e->container);
     free(e);
 }
@@ -268,31 +265,15 @@ static bool make_room(struct api *api)
     return false;
 }
 
-static const char *check_build(struct upgraded *upgraded, struct slice bytes)
-{
-    return buildx_watch_input(CONTAINER_OF(upgraded, struct exec, upgraded)->buildx, bytes)
-               ? "shoal: stopped this build, because it would leave no image: BuildKit runs in a "
-                 "container here. Add --load or --push, or set DOCKER_BUILDKIT=0"
-               : NULL;
-}
-
 /* Takes the contents of `spec`. NULL: no memory. */
 static struct exec *new_exec(struct api *api, const struct target *at, struct exec_create *spec)
 {
     struct exec *e = calloc(1, sizeof(*e));
-    bool is_build =
-        at->local != NULL && buildx_is_implicit(str_or_empty(at->local->spec->name), &spec->argv);
     uint8_t random[EXEC_ID_LEN / 2];
 
     if (e != NULL)
         e->container = strdup(at->local != NULL ? at->local->spec->id : at->container.text);
-    if (e != NULL && is_build)
-        e->buildx = calloc(1, sizeof(*e->buildx));
-    if (e == NULL || e->container == NULL || (is_build && e->buildx == NULL)) {
-        if (e != NULL) {
-            free(e->container);
-            free(e->buildx);
-        }
+    if (e == NULL || e->container == NULL) {
         free(e);
         return NULL;
     }
@@ -309,7 +290,6 @@ static struct exec *new_exec(struct api *api, const struct target *at, struct ex
                                      .input = e->spec.attach_stdin,
                                      .outlives_detach = true,
                                      .on_detach = on_detach };
-    e->upgraded.check_input = is_build ? check_build : NULL;
     list_push_back(&api->execs, &e->link);
     api->exec_count++;
     return e;

@@ -61,6 +61,7 @@ struct api {
     struct list upgraded; /* struct upgraded, link */
     struct list execs;    /* struct exec of exec.c */
     size_t exec_count;
+    struct actors *actors; /* of builds; NULL: there is none */
     struct prng ids;
     struct events events;
     void (*on_closed)(void *ctx);

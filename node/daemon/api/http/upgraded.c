@@ -169,17 +169,6 @@ static void on_retry(uv_timer_t *timer)
     advance(timer->data);
 }
 
-static void check_input(struct upgraded *s, struct slice bytes)
-{
-    const char *refusal = s->process != NULL && s->input ? s->check_input(s, bytes) : NULL;
-
-    if (refusal == NULL)
-        return;
-    (void)snprintf(s->message, sizeof(s->message), "%s", refusal);
-    s->input = false;
-    s->ops->shut_input(s->process);
-}
-
 static int write_input(struct pump *p, struct slice bytes)
 {
     struct upgraded *s = CONTAINER_OF(p, struct upgraded_conn, in)->upgraded;
@@ -187,8 +176,6 @@ static int write_input(struct pump *p, struct slice bytes)
                    (s->process != NULL && s->input &&
                     (s->ops->write == NULL || s->ops->write(s->process, bytes) == ERR_FULL));
 
-    if (!is_full && s->check_input != NULL)
-        check_input(s, bytes);
     return is_full ? ERR_FULL : (int)bytes.len; /* also when its input is closed */
 }
 
@@ -332,7 +319,7 @@ void upgraded_on_output(void *owner, enum stream_source source, struct slice byt
     struct upgraded *s = owner;
     struct upgraded_conn *c = s->conn;
     uint8_t frame[WEBSOCKET_HEAD_MAX] = { (uint8_t)source };
-    size_t frame_len = s->tty ? 0 : 8;
+    size_t frame_len = s->tty || s->is_http2 ? 0 : 8;
 
     be_put(frame + 4, bytes.len, 4);
     if (s->is_websocket)
@@ -533,7 +520,7 @@ void upgraded_take(struct request *r, struct upgraded *s, void (*on_taken)(struc
     }
     r->upgraded = s;
     r->on_taken = on_taken;
-    reply_upgrade(r, on_upgrade, s->is_websocket ? "websocket" : "tcp");
+    reply_upgrade(r, on_upgrade, s->is_websocket ? "websocket" : s->is_http2 ? "h2c" : "tcp");
     if (!s->is_websocket)
         reply_header(r, "Content-Type", content_type);
     else if (accept_websocket(r, accept))

@@ -35,14 +35,13 @@ struct upgraded {
     bool input;           /* the client may send input */
     bool outlives_detach; /* the detach keys do not close the process */
     bool is_websocket;
+    bool is_http2; /* raw in both directions; the "process" speaks it */
     struct detach_keys keys;
     bool ended;
     int exit_code;
     char message[512];                     /* the error, until a client can read it */
     void (*on_detach)(struct upgraded *s); /* the client has typed the keys; may be NULL */
-    /* May be NULL. Sees what the process was given. A text ends the input, and follows the last output. */
-    const char *(*check_input)(struct upgraded *s, struct slice bytes);
-    void (*on_idle)(struct upgraded *s); /* no process and no connection is left; the last call */
+    void (*on_idle)(struct upgraded *s);   /* no process and no connection is left; the last call */
 };
 
 /* Of the runtime: struct runtime_stream, and struct runtime_logs. */

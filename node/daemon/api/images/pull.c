@@ -16,11 +16,8 @@
 
 /* What the name means, here and where it was looked up. */
 struct pull {
-    struct request *r;
+    struct pull_client client;
     enum pull_policy policy;
-    api_done done;
-    json_t *credentials;
-    struct registry_auth auth; /* borrows from them */
     char name[IMAGE_NAME_MAX];
     char pinned[IMAGE_NAME_MAX + 80]; /* the name with `digest` */
     char before[80], digest[80];      /* before: "" if the image was not here */
@@ -55,6 +52,8 @@ void progress_fail(struct request *r, int err, const char *message)
  * the client has gone, or wants a quiet build. */
 static bool begin_answer(struct request *r)
 {
+    if (r == NULL)
+        return false;
     if (r->stream.open)
         return !request_flag(r, "q");
     return !request_is_over(r) && stream_open(r, "application/json");
@@ -64,10 +63,13 @@ static void on_progress(void *owner, const struct pull_progress *p)
 {
     static const char *const texts[] = { "Resolving", "Downloading", "Verifying Checksum",
                                          "Extracting", "Pull complete" };
-    struct request *r = ((struct pull *)owner)->r;
+    const struct pull_client *client = &((struct pull *)owner)->client;
+    struct request *r = client->request;
     const char *digest = strncmp(p->digest, "sha256:", 7) == 0 ? p->digest + 7 : p->digest;
     struct json_builder b = { 0 };
 
+    if (r == NULL)
+        client->on_progress(client->owner, p);
     /* The client draws what arrives; when it is slow, it misses steps and not the end. */
     if (!begin_answer(r) || r->stream.out.is_held)
         return;
@@ -78,10 +80,15 @@ static void on_progress(void *owner, const struct pull_progress *p)
     (void)stream_json(r, json_built(&b));
 }
 
+static bool is_wanted(const struct pull *p)
+{
+    return p->client.request != NULL ? p->client.request->conn != NULL : !p->client.api->closing;
+}
+
 static void end(struct pull *p, int err, const char *message)
 {
-    p->done(p->r, err, message);
-    json_decref(p->credentials);
+    p->client.done(p->client.owner, err, message);
+    json_decref(p->client.credentials);
     free(p);
 }
 
@@ -92,11 +99,12 @@ static void on_stored(void *owner, int err, const char *message)
         strcmp(p->before, p->digest) != 0 ? "Downloaded newer image" : "Image is up to date";
 
     if (err == 0)
-        events_repository(p->r->api, "pull", p->name);
-    if (err == 0 && begin_answer(p->r)) {
-        (void)stream_json(p->r, json_pack("{s:s+}", "status", "Digest: ", p->digest));
+        events_repository(p->client.api, "pull", p->name);
+    if (err == 0 && begin_answer(p->client.request)) {
+        (void)stream_json(p->client.request, json_pack("{s:s+}", "status", "Digest: ", p->digest));
         (void)stream_json(
-            p->r, json_pack("{s:o}", "status", json_sprintf("Status: %s for %s", status, p->name)));
+            p->client.request,
+            json_pack("{s:o}", "status", json_sprintf("Status: %s for %s", status, p->name)));
     }
     end(p, err, message);
 }
@@ -108,7 +116,7 @@ static void on_fetched(void *owner, int err, const char *why)
     if (err < 0 || strchr(p->name, '@') != NULL)
         on_stored(p, err, why);
     else
-        runtime_image_tag(p->r->api->cfg.runtime, p->pinned, p->name, on_stored, p);
+        runtime_image_tag(p->client.api->cfg.runtime, p->pinned, p->name, on_stored, p);
 }
 
 /* By digest, so that the nodes that have it are asked first. */
@@ -117,23 +125,23 @@ static void on_pulled(void *owner, int err, const char *message, const struct im
 static void on_resolved(void *owner, int err, const char *why, const struct distribution_info *info)
 {
     struct pull *p = owner;
-    const struct api_backend *b = &p->r->api->cfg.backend;
+    const struct api_backend *b = &p->client.api->cfg.backend;
     bool has_digest = strchr(p->name, '@') != NULL;
 
-    if (err == -EREMOTEIO &&
-        p->r->conn != NULL) { /* unlike an inquiry, a pull waits and tries again */
-        runtime_image_pull(p->r->api->cfg.runtime, p->name, &p->auth, on_progress, on_pulled, p);
+    if (err == -EREMOTEIO && is_wanted(p)) { /* unlike an inquiry, a pull waits and tries again */
+        runtime_image_pull(p->client.api->cfg.runtime, p->name, &p->client.auth, on_progress,
+                           on_pulled, p);
         return;
     }
     /* A build that only lacks its base has not asked for the registry's present one. */
     if (info != NULL && p->policy == PULL_IF_MISSING)
         err = 0;
-    if (err < 0 || p->r->conn == NULL) {
+    if (err < 0 || !is_wanted(p)) {
         end(p, err < 0 ? err : ERR_CLOSED, why);
         return;
     }
-    if (why[0] != '\0' && begin_answer(p->r))
-        (void)stream_json(p->r, json_pack("{s:s+}", "status", "Warning: ", why));
+    if (why[0] != '\0' && begin_answer(p->client.request))
+        (void)stream_json(p->client.request, json_pack("{s:s+}", "status", "Warning: ", why));
     (void)snprintf(p->digest, sizeof(p->digest), "%s", info->digest);
     if (strcmp(p->before, p->digest) == 0) {
         on_stored(p, 0, "");
@@ -141,7 +149,7 @@ static void on_resolved(void *owner, int err, const char *why, const struct dist
     }
     (void)snprintf(p->pinned, sizeof(p->pinned), "%s%s%s", p->name, has_digest ? "" : "@",
                    has_digest ? "" : p->digest);
-    b->fetch_image(b->ctx, p->pinned, &p->auth, on_progress, on_fetched, p);
+    b->fetch_image(b->ctx, p->pinned, &p->client.auth, on_progress, on_fetched, p);
 }
 
 static const char *digest_of(const struct image_info *image)
@@ -162,40 +170,51 @@ static void on_inspected(void *owner, int err, UNUSED const char *message,
                          const struct image_info *image)
 {
     struct pull *p = owner;
-    const struct api_backend *b = &p->r->api->cfg.backend;
-    struct api_status st;
+    const struct api_backend *b = &p->client.api->cfg.backend;
+    struct api_status st = { 0 };
 
-    if (p->r->conn == NULL || (err == 0 && p->policy == PULL_IF_MISSING)) {
-        end(p, p->r->conn == NULL ? ERR_CLOSED : 0, "");
+    if (!is_wanted(p) || (err == 0 && p->policy == PULL_IF_MISSING)) {
+        end(p, !is_wanted(p) ? ERR_CLOSED : 0, "");
         return;
     }
     if (err == 0)
         (void)snprintf(p->before, sizeof(p->before), "%s", digest_of(image));
-    request_status(p->r, &st);
+    b->status(b->ctx, &st);
     if (b->resolve_image != NULL && b->fetch_image != NULL && st.membership == API_ACTIVE)
-        b->resolve_image(b->ctx, p->name, "", &p->auth, on_resolved, p);
+        b->resolve_image(b->ctx, p->name, "", &p->client.auth, on_resolved, p);
     else
-        runtime_image_pull(p->r->api->cfg.runtime, p->name, &p->auth, on_progress, on_pulled, p);
+        runtime_image_pull(p->client.api->cfg.runtime, p->name, &p->client.auth, on_progress,
+                           on_pulled, p);
 }
 
-void image_pull(struct request *r, const char *name, enum pull_policy policy, api_done done)
+void image_pull_for(const struct pull_client *client, const char *name, enum pull_policy policy)
+{
+    struct pull *p = malloc(sizeof(*p));
+
+    if (p == NULL) {
+        json_decref(client->credentials);
+        client->done(client->owner, -ENOMEM, "");
+        return;
+    }
+    *p = (struct pull){ .client = *client, .policy = policy };
+    if (snprintf(p->name, sizeof(p->name), "%s", name) >= IMAGE_NAME_MAX)
+        end(p, ERR_INVALID, "image name is longer than 512 bytes");
+    else
+        runtime_image_inspect(client->api->cfg.runtime, name, on_inspected, p);
+}
+
+json_t *pull_credentials(const struct request *r, const char *name, struct registry_auth *out)
 {
     const char *by_registry = request_header(r, "X-Registry-Config");
-    struct pull *p;
 
-    if (strlen(name) >= IMAGE_NAME_MAX) {
-        done(r, ERR_INVALID, "image name is longer than 512 bytes");
-        return;
-    }
-    p = malloc(sizeof(*p));
-    if (p == NULL) {
-        done(r, -ENOMEM, "");
-        return;
-    }
-    *p = (struct pull){ .r = r, .policy = policy, .done = done };
-    (void)snprintf(p->name, sizeof(p->name), "%s", name);
-    p->credentials = by_registry != NULL
-                         ? auth_parse_config(by_registry, name, &p->auth)
-                         : auth_parse(request_header(r, "X-Registry-Auth"), &p->auth);
-    runtime_image_inspect(r->api->cfg.runtime, name, on_inspected, p);
+    return by_registry != NULL ? auth_parse_config(by_registry, name, out)
+                               : auth_parse(request_header(r, "X-Registry-Auth"), out);
+}
+
+void image_pull(struct request *r, const char *name, api_done done)
+{
+    struct pull_client client = { .api = r->api, .request = r, .done = done, .owner = r };
+
+    client.credentials = pull_credentials(r, name, &client.auth);
+    image_pull_for(&client, name, PULL_ALWAYS);
 }

@@ -7,9 +7,22 @@
 
 enum pull_policy { PULL_ALWAYS, PULL_IF_MISSING };
 
-/* Looks the tag up again and fetches the image, with the request's credentials. The stream is opened by
- * the first progress. `done` gets `r`, which the caller holds until then. */
-void image_pull(struct request *r, const char *name, enum pull_policy policy, api_done done);
+struct pull_client {
+    struct api *api;
+    struct request *request; /* gets the progress, which opens its stream; held by the caller */
+    runtime_progress on_progress; /* if `request` is NULL */
+    json_t *credentials;          /* taken; may be NULL */
+    struct registry_auth auth;    /* borrows from them */
+    api_done done;
+    void *owner;
+};
+
+/* Looks the tag up again and fetches the image. */
+void image_pull_for(const struct pull_client *client, const char *name, enum pull_policy policy);
+/* The same with PULL_ALWAYS and the request's credentials. `done` gets `r`. */
+void image_pull(struct request *r, const char *name, api_done done);
+/* Those of a request for the image `name`, as auth_parse() returns them. */
+json_t *pull_credentials(const struct request *r, const char *name, struct registry_auth *out);
 
 /* Ends the answer with an error: a plain one, or the last line if the stream is open. */
 void progress_fail(struct request *r, int err, const char *message);

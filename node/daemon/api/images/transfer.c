@@ -114,16 +114,6 @@ static void on_pulled(void *owner, int err, const char *message)
     request_release(owner);
 }
 
-/* buildx shows no other answer of this daemon when it cannot get its builder. */
-static void on_buildkit_pulled(void *owner, int err, const char *message)
-{
-    struct errmsg why;
-
-    (void)errmsg_set(&why, err, "%.400s; to build without BuildKit, set DOCKER_BUILDKIT=0",
-                     str_or_empty(message));
-    on_pulled(owner, err, why.text);
-}
-
 static void pull(struct request *r)
 {
     char name[IMAGE_NAME_MAX];
@@ -131,11 +121,7 @@ static void pull(struct request *r)
     if (!query_image_name(r, "fromImage", name))
         return;
     request_hold(r);
-    image_pull(
-        r, name, PULL_ALWAYS,
-        slice_equal(reference_untagged(reference_familiar(name)), slice_of_str("moby/buildkit"))
-            ? on_buildkit_pulled
-            : on_pulled);
+    image_pull(r, name, on_pulled);
 }
 
 void handle_image_create(struct request *r)

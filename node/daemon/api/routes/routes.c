@@ -194,6 +194,9 @@ static const struct route routes[] = {
     { "POST", "commit", ROUTE_LOCAL, handle_commit, ACCESS_ADMIN },
     { "POST", "build", ROUTE_UPLOAD, handle_build, ACCESS_ADMIN },
     { "POST", "build/prune", ROUTE_LOCAL, handle_build_prune, ACCESS_ADMIN },
+    { "POST", "build/cancel", ROUTE_LOCAL, handle_build_cancel, ACCESS_ADMIN },
+    { "POST", "grpc", ROUTE_STREAM, handle_grpc, ACCESS_ADMIN },
+    { "POST", "session", ROUTE_STREAM, handle_session, ACCESS_ADMIN },
 };
 
 const struct route *route_at(size_t index)
@@ -303,14 +306,10 @@ const struct route *route_find(const char *method, char *path, char *args[ROUTE_
     return NULL;
 }
 
-#define NO_BUILD "BuildKit is not supported; set DOCKER_BUILDKIT=0"
-
 static const struct {
     const char *method; /* NULL: any */
     const char *pattern, *why;
 } unserved[] = {
-    { "POST", "session", NO_BUILD },
-    { "POST", "grpc", NO_BUILD },
     { "PUT", "volumes/*", "cluster volumes (CSI) are not supported" },
     { "GET", "images/search", "searching registries is not supported; pull by name" },
     { NULL, "plugins/**", "plugins are not supported" },

@@ -1,0 +1,173 @@
+/* node/daemon/api/buildkit/job.c - Starts a build, cancels it, and reports its image. */
+#include "node/daemon/api/buildkit/job.h"
+
+#include <stdio.h>
+
+#include "base/err.h"
+#include "base/sys/file.h"
+#include "node/worker/local/local_guest.h"
+
+void build_job_fail(struct build_job *j, int err)
+{
+    j->phase = JOB_ENDED;
+    j->err = err;
+}
+
+static void end(struct build_job *j)
+{
+    grpc_drop(&j->call);
+    tunnels_close(&j->tunnels);
+    local_guest_close(j->network);
+    j->network = NULL;
+    j->phase = JOB_ENDED;
+    actors_wake(j->actor->api);
+}
+
+/* Events have the image's labels. */
+static void on_inspected(void *owner, int err, UNUSED const char *message,
+                         const struct image_info *image)
+{
+    struct build_job *j = owner;
+    const struct str_list *names = &j->order.options.names;
+
+    progress_begin(&j->progress, "exporting to image", "");
+    progress_done(&j->progress, "writing image ", j->image_id.text, 0);
+    for (size_t i = 0; i < names->count; i++) {
+        progress_done(&j->progress, "naming to ", names->items[i], 0);
+        if (err == 0) /* else it has been removed already */
+            events_image_info(j->actor->api, "tag", image, names->items[i]);
+    }
+    progress_end(&j->progress, "");
+    end(j);
+}
+
+static void on_end(void *owner, int err, const char *message, const struct build_result *result)
+{
+    struct build_job *j = owner;
+
+    j->build = NULL;
+    j->actor->api->actors->build_count--;
+    j->err = errmsg_set(&j->why, err, "%s", str_or_empty(message));
+    j->exit_code = result->exit_code;
+    if (err < 0 || str_is_empty(result->image_id)) {
+        end(j);
+        return;
+    }
+    (void)snprintf(j->image_id.text, sizeof(j->image_id.text), "%s", result->image_id);
+    runtime_image_inspect(j->actor->api->cfg.runtime, j->image_id.text, on_inspected, j);
+}
+
+static void on_event(void *owner, const struct build_event *event)
+{
+    struct build_job *j = owner;
+
+    if (j->on_event != NULL)
+        j->on_event(j, event);
+    else
+        progress_event(&j->progress, event);
+}
+
+void build_job_start(struct build_job *j, struct actor *owner, int archive_fd)
+{
+    j->phase = JOB_WAITING;
+    j->actor = owner;
+    j->archive_fd = archive_fd;
+    j->is_held = false;
+    j->tunnels = (struct tunnels){ .api = owner->api, .session = j->order.session };
+    list_init(&j->tunnels.all);
+    actors_wake(owner->api);
+}
+
+/* buildx also offers a policy without rules. Only that one answers an empty question without an error. */
+static int refuse_policy(struct build_job *j)
+{
+    if (j->call == NULL)
+        return needs_ask(
+                   j, "/moby.buildkit.v1.sourcepolicy.policysession.PolicyVerifier/CheckPolicy", "")
+                   ? 0
+                   : ERR_CLOSED;
+    if (!j->call->is_over)
+        return 0;
+    if (j->call->err < 0)
+        return errmsg_set(&j->why, ERR_UNSUPPORTED, "a policy: " ORDER_WAY_OUT);
+    grpc_drop(&j->call);
+    j->order.may_have_policy = false;
+    actors_wake(j->actor->api);
+    return 0;
+}
+
+static int run_when_connected(struct build_job *j)
+{
+    const struct build_callbacks callbacks = { j, needs_begin, on_event, on_end };
+    const char *key = session_claim(j->actor->api, j->order.session);
+
+    if (j->is_cancelled)
+        return errmsg_set(&j->why, ERR_CLOSED, "the build was cancelled");
+    if (key == NULL && !str_is_empty(j->order.session))
+        return !actor_is_late(j->actor) ? 0
+                                        : errmsg_set(&j->why, ERR_NOT_FOUND,
+                                                     "session %.128s: is not connected; a proxy "
+                                                     "before this node must pass POST /session",
+                                                     j->order.session);
+    if (j->order.may_have_policy)
+        return refuse_policy(j);
+    if (j->request == NULL && j->actor->api->actors->build_count >= BUILD_COUNT_MAX)
+        return 0; /* a bake starts all its targets at once */
+    if (str_set(&j->order.options.client_key, key) < 0)
+        return -ENOMEM;
+    if (!str_is_empty(j->order.upload) &&
+        (j->archive_fd = tunnels_add_upload(&j->tunnels, j->order.upload)) < 0)
+        return errmsg_system(&j->why, j->archive_fd, "the context from standard input");
+    if (j->order.names_cache)
+        progress_warn(&j->progress, slice_of_str("--cache-from and --cache-to are not supported: "
+                                                 "this build uses only the cache of this node"));
+    j->phase = JOB_RUNNING;
+    j->actor->api->actors->build_count++;
+    j->build = runtime_build_start(j->actor->api->cfg.runtime, &j->order.options, j->archive_fd,
+                                   &callbacks);
+    return 0;
+}
+
+static void hold(struct build_job *j, bool is_held)
+{
+    if (j->is_held == (is_held && !j->is_cancelled))
+        return;
+    j->is_held = !j->is_held;
+    runtime_build_hold(j->build, j->is_held);
+}
+
+void build_job_turn(struct build_job *j, bool is_held)
+{
+    int rc = j->phase == JOB_WAITING ? run_when_connected(j) : 0;
+
+    if (rc < 0) {
+        j->err = rc;
+        fd_close(j->archive_fd);
+        end(j);
+    }
+    if (j->build == NULL)
+        return;
+    tunnels_turn(&j->tunnels);
+    needs_turn(j);
+    hold(j, is_held);
+}
+
+void build_job_cancel(struct build_job *j)
+{
+    if (j->build != NULL && !j->is_cancelled) {
+        runtime_build_cancel(j->build);
+        tunnels_close(&j->tunnels);
+    }
+    j->is_cancelled = true;
+}
+
+bool build_job_is_busy(const struct build_job *j)
+{
+    return j->phase == JOB_WAITING || j->phase == JOB_RUNNING;
+}
+
+void build_job_deinit(struct build_job *j)
+{
+    order_deinit(&j->order);
+    progress_deinit(&j->progress);
+}

@@ -52,9 +52,12 @@ static int put_whiteout(struct pack *p, size_t dir_len, const char *name)
     return check(p, archive_write_header(p->tar, p->entry));
 }
 
-static int add_xattrs(struct pack *p, const char *file)
+/* Most files have none, which an open one tells much sooner. */
+static int add_xattrs(struct pack *p, const char *file, int contents)
 {
-    ssize_t len = listxattr(file, p->xattr_names, sizeof(p->xattr_names));
+    ssize_t len = contents >= 0 && flistxattr(contents, NULL, 0) == 0
+                      ? 0
+                      : listxattr(file, p->xattr_names, sizeof(p->xattr_names));
 
     if (len < 0)
         return -errno;
@@ -86,17 +89,14 @@ static int add_link_target(struct pack *p, int fd)
 }
 
 /* A file that changes its size meanwhile is cut or padded. */
-static int put_contents(struct pack *p, const char *file)
+static int put_contents(struct pack *p, int fd)
 {
     la_int64_t left = archive_entry_size(p->entry);
-    int rc = 0, fd = open(file, O_RDONLY | O_CLOEXEC);
+    int rc = 0;
     ssize_t n;
 
-    if (fd < 0)
-        return -errno;
     for (; rc == 0 && left > 0 && (n = read(fd, p->bytes, sizeof(p->bytes))) != 0; left -= n)
         rc = n < 0 ? -errno : check(p, archive_write_data(p->tar, p->bytes, (size_t)n));
-    close(fd);
     return rc;
 }
 
@@ -119,21 +119,24 @@ static int put_file(struct pack *p, int fd, const struct stat *st)
 {
     struct archive_entry *unused;
     char file[40];
-    int rc;
+    int rc, contents = -1;
 
     (void)snprintf(file, sizeof(file), "/proc/self/fd/%d%s", fd, S_ISDIR(st->st_mode) ? "/." : "");
+    if (S_ISREG(st->st_mode) && (contents = open(file, O_RDONLY | O_NOATIME | O_CLOEXEC)) < 0)
+        return -errno;
     archive_entry_copy_stat(archive_entry_clear(p->entry), st);
     archive_entry_unset_atime(p->entry); /* so that packing it again gives the same bytes */
     archive_entry_unset_ctime(p->entry);
     archive_entry_copy_pathname(p->entry, p->path);
-    rc = S_ISLNK(st->st_mode) ? add_link_target(p, fd) : add_xattrs(p, file);
-    if (rc < 0)
-        return rc;
-    archive_entry_linkify(p->links, &p->entry, &unused);
-    rc = check(p, archive_write_header(p->tar, p->entry));
-    if (rc == 0 && S_ISDIR(st->st_mode))
-        return put_children(p, file);
-    return rc == 0 && S_ISREG(st->st_mode) ? put_contents(p, file) : rc;
+    rc = S_ISLNK(st->st_mode) ? add_link_target(p, fd) : add_xattrs(p, file, contents);
+    if (rc == 0) {
+        archive_entry_linkify(p->links, &p->entry, &unused);
+        rc = check(p, archive_write_header(p->tar, p->entry));
+    }
+    if (rc == 0 && contents >= 0)
+        rc = put_contents(p, contents);
+    fd_close(contents);
+    return rc == 0 && S_ISDIR(st->st_mode) ? put_children(p, file) : rc;
 }
 
 static int put_found(struct pack *p, int fd, const char *name)
@@ -176,6 +179,8 @@ static int write_tar(struct pack *p, const char *upper)
     p->links = archive_entry_linkresolver_new();
     if (p->tar != NULL && p->entry != NULL && p->links != NULL &&
         archive_write_set_format_pax_restricted(p->tar) == ARCHIVE_OK &&
+        archive_write_set_bytes_per_block(p->tar, 256 * KIB) == ARCHIVE_OK &&
+        archive_write_set_bytes_in_last_block(p->tar, 512) == ARCHIVE_OK &&
         archive_write_open(p->tar, p, NULL, on_write, NULL) == ARCHIVE_OK) {
         archive_entry_linkresolver_set_strategy(p->links, archive_format(p->tar));
         rc = dir_each(upper, put_name, p);

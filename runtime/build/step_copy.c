@@ -72,16 +72,21 @@ static int set_xattr(void *fd, const char *name, struct slice value)
 }
 
 /* `name` is of the same kind as the file, so no link is followed. The owner comes first, as a change of it
- * clears set-id bits and capabilities. */
+ * clears set-id bits and capabilities. Changes are dear on an overlay, and most files need none. */
 static int set_attributes(const struct copying *c, const struct stat *st, int dir, const char *name)
 {
+    uid_t uid = c->keeps_owners ? st->st_uid : c->uid;
+    gid_t gid = c->keeps_owners ? st->st_gid : c->gid;
     uint32_t mode = st->st_mode & 07777;
+    struct stat has;
 
     (void)mode_apply(str_or_empty(c->s->action->mode), S_ISDIR(st->st_mode),
                      &mode); /* it was checked */
-    if (fchownat(dir, name, c->keeps_owners ? st->st_uid : c->uid,
-                 c->keeps_owners ? st->st_gid : c->gid, AT_SYMLINK_NOFOLLOW) < 0 ||
-        (!S_ISLNK(st->st_mode) && fchmodat(dir, name, mode, 0) < 0) ||
+    if (fstatat(dir, name, &has, AT_SYMLINK_NOFOLLOW) < 0 ||
+        ((has.st_uid != uid || has.st_gid != gid) &&
+         fchownat(dir, name, uid, gid, AT_SYMLINK_NOFOLLOW) < 0) ||
+        (!S_ISLNK(st->st_mode) && (has.st_mode & 07777) != mode &&
+         fchmodat(dir, name, mode, 0) < 0) ||
         utimensat(dir, name, (struct timespec[]){ st->st_mtim, st->st_mtim }, AT_SYMLINK_NOFOLLOW) <
             0)
         return -errno;
@@ -128,7 +133,7 @@ static int create(const struct copying *c, const struct selected *file, const ch
     if (first != NULL)
         return link_to(c, first, dir, name);
     if (S_ISREG(file->st.st_mode)) {
-        fd = openat(dir, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+        fd = openat(dir, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, file->st.st_mode & 0777);
         rc = fd < 0 ? -errno : fill(c, file, dir, name, fd);
         fd_close(fd);
         return rc;
@@ -138,7 +143,7 @@ static int create(const struct copying *c, const struct selected *file, const ch
                  ? -1
                  : symlinkat(link, dir, name);
     else
-        rc = mknodat(dir, name, file->st.st_mode, file->st.st_rdev);
+        rc = mknodat(dir, name, file->st.st_mode & (S_IFMT | 0777), file->st.st_rdev);
     return rc < 0 ? -errno : set_attributes(c, &file->st, dir, name);
 }
 

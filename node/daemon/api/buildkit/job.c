@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "base/sys/file.h"
+#include "base/text/reference.h"
 #include "node/worker/local/local_guest.h"
 
 void build_job_fail(struct build_job *j, int err)
@@ -32,10 +33,17 @@ static void on_inspected(void *owner, int err, UNUSED const char *message,
 
     progress_begin(&j->progress, "exporting to image", "");
     progress_done(&j->progress, "writing image ", j->image_id.text, 0);
+    if (err == 0) /* else it has been removed already */
+        events_image_info(j->actor->api, "create", image, image->id);
     for (size_t i = 0; i < names->count; i++) {
-        progress_done(&j->progress, "naming to ", names->items[i], 0);
-        if (err == 0) /* else it has been removed already */
-            events_image_info(j->actor->api, "tag", image, names->items[i]);
+        const char *name = names->items[i];
+
+        progress_done(&j->progress, "naming to ", name, 0);
+        if (err == 0)
+            events_image_info(
+                j->actor->api, "tag", image,
+                path_of("%s%s", name, name[reference_untagged(name).len] == '\0' ? ":latest" : "")
+                    .text);
     }
     progress_end(&j->progress, "");
     end(j);

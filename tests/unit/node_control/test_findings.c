@@ -8,6 +8,7 @@
 #include "base/buf.h"
 #include "base/utf8.h"
 #include "node/manager/control/explain/health.h"
+#include "tests/support/generated.h"
 #include "tests/support/unit.h"
 
 #define PAGE SOURCE_DIR "/docs/reference/findings.md"
@@ -36,26 +37,12 @@ static void put_table(struct buf *page)
 
 TEST(test_the_manual_has_the_table)
 {
-    static char text[64 * 1024];
-    FILE *f = fopen(PAGE, "r");
     struct buf page;
 
-    assert_non_null(f);
-    assert_in_range(fread(text, 1, sizeof(text) - 1, f), 1, sizeof(text) - 2);
-    assert_int_equal(fclose(f), 0);
-    assert_non_null(strstr(text, MARK));
-    buf_init(&page, sizeof(text));
-    buf_put(&page, text, (size_t)(strstr(text, MARK) - text) + strlen(MARK));
+    buf_init(&page, MIB);
     put_table(&page);
     assert_int_equal(page.error, 0);
-    if (getenv("REWRITE") != NULL) { /* NOLINT(concurrency-mt-unsafe): there is one thread */
-        f = fopen(PAGE, "w");
-        assert_non_null(f);
-        assert_int_equal(fwrite(page.ptr, 1, page.len, f), page.len);
-        assert_int_equal(fclose(f), 0);
-    } else if (!slice_equal(slice_of(page.ptr, page.len), slice_of_str(text))) {
-        fail_msg("%s differs from the table; run this test with REWRITE=1", PAGE);
-    }
+    assert_generated(PAGE, MARK, buf_slice(&page));
     buf_deinit(&page);
 }
 

@@ -9,6 +9,7 @@
 #include "node/shared/object/capability.h"
 #include "node/shared/object/labels.h"
 #include "node/shared/object/service.h"
+#include "tests/support/generated.h"
 #include "tests/support/unit.h"
 
 #define PAGE SOURCE_DIR "/docs/reference/labels.md"
@@ -193,18 +194,9 @@ static void put_section(struct buf *page, const char *title, unsigned places, bo
 
 TEST(test_the_manual_has_the_table)
 {
-    static char text[64 * 1024];
-    FILE *file = fopen(PAGE, "r");
-    const char *mark;
     struct buf page;
 
-    assert_non_null(file);
-    assert_true(fread(text, 1, sizeof(text) - 1, file) > 0);
-    assert_int_equal(fclose(file), 0);
-    mark = strstr(text, MARK);
-    assert_non_null(mark);
-    buf_init(&page, sizeof(text));
-    buf_putf(&page, "%.*s" MARK, (int)(mark - text), text);
+    buf_init(&page, MIB);
     put_section(&page, "On a service", LABEL_ON_SERVICE, true);
     put_section(&page, "On a service's container", LABEL_ON_CONTAINER, true);
     put_section(&page, "On a sidecar", LABEL_ON_SIDECAR, true);
@@ -212,14 +204,7 @@ TEST(test_the_manual_has_the_table)
     put_section(&page, "On the HTTPS proxy", LABEL_ON_PROXY, true);
     put_section(&page, "On the cluster", LABEL_ON_CLUSTER, true);
     put_section(&page, "Written by Shoal", LABEL_ANYWHERE, false);
-    if (getenv("REWRITE") != NULL) { /* NOLINT(concurrency-mt-unsafe): there is one thread */
-        file = fopen(PAGE, "w");
-        assert_non_null(file);
-        assert_int_equal(fwrite(page.ptr, 1, page.len, file), page.len);
-        assert_int_equal(fclose(file), 0);
-    } else if (!slice_equal(slice_of(page.ptr, page.len), slice_of_str(text))) {
-        fail_msg("%s differs from the table; run this test with REWRITE=1", PAGE);
-    }
+    assert_generated(PAGE, MARK, buf_slice(&page));
     for (const struct label_def *d = label_defs; d->key != NULL; d++) {
         char cell[128];
 

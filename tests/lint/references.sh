@@ -1,0 +1,7 @@
+#!/usr/bin/env bash
+# The references of commands, settings, compose keys, metrics, reasons, events and exit statuses are current.
+# REWRITE=1 writes them.
+. "$(dirname "$0")/lib.sh"
+python3 tests/manual/references.py "$SHOAL_BUILD/shoal" >"$work/bad"
+verdict "$work/bad" "a reference that is out of date"
+echo "the references are current"

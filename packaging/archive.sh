@@ -12,6 +12,7 @@ doc=$prefix/share/doc/shoal
 DESTDIR=$stage cmake --install "$build" --prefix /usr/local --strip >/dev/null
 mkdir -p "$doc/libraries"
 cp "$source/LICENSE" "$doc"
+[ ! -d "$build/../docs" ] || cp -R "$build/../docs" "$doc/html" # the site, as `./dev package` leaves it
 cp -RL /usr/share/common-licenses "$doc/libraries" # the licences refer to these
 cat >"$doc/libraries/README" <<TEXT
 The libraries in lib/shoal are unchanged copies from $(. /etc/os-release && echo "$PRETTY_NAME").

@@ -6,3 +6,6 @@ file(MAKE_DIRECTORY ${usr}/share/zsh/vendor-completions ${usr}/share/doc/shoal)
 file(RENAME ${usr}/share/zsh/site-functions/_shoal ${usr}/share/zsh/vendor-completions/_shoal)
 file(REMOVE_RECURSE ${usr}/share/zsh/site-functions)
 file(COPY_FILE ${CMAKE_CURRENT_LIST_DIR}/copyright ${usr}/share/doc/shoal/copyright)
+if(CPACK_SHOAL_SITE) # what `./dev docs` has built
+  file(COPY ${CPACK_SHOAL_SITE}/ DESTINATION ${usr}/share/doc/shoal/html NO_SOURCE_PERMISSIONS)
+endif()

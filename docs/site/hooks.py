@@ -1,12 +1,15 @@
 """Fits the manual's Markdown, which is written to be read in the repository, to MkDocs."""
+import logging
 import os
 import re
+import shutil
 from pathlib import Path
 
 from mkdocs.structure.files import File, Files
 
 DOCS = Path(__file__).resolve().parent.parent
 ROOT = DOCS.parent
+THEME_LICENCE = Path("/usr/share/doc/mkdocs-material/copyright")
 LINK = re.compile(r"\[([^\]]*)\]\((?!\w+:)([^)#\s]+)(#[^)\s]*)?\)")
 # Pages outside docs/ that the site has too, with their names there.
 OUTSIDE = {
@@ -42,7 +45,7 @@ def on_config(config):
 
 
 def on_files(files, config):
-    files = Files([file for file in files if not file.src_uri.startswith("site/")])
+    files = Files([file for file in files if not file.src_uri.startswith("site/") or file.is_css()])
     for path, name in OUTSIDE.items():
         file = File(name, config["docs_dir"], config["site_dir"], config["use_directory_urls"])
         file.abs_src_path = str(path)
@@ -61,3 +64,17 @@ def on_page_markdown(markdown, page, **_):
         return f"[{link[1]}]({os.path.relpath(name, Path(page.file.src_uri).parent)}{link[3] or ''})"
 
     return LINK.sub(relink, markdown)
+
+
+def on_post_build(config):
+    site = Path(config["site_dir"]).resolve()
+    for unused in [*site.glob("assets/**/*.map"), *site.glob("assets/javascripts/lunr/**/*.js")]:
+        unused.unlink()  # for debuggers, and for a search in other languages
+    if THEME_LICENCE.exists():
+        shutil.copy(THEME_LICENCE, site / "assets")
+    # MkDocs checks no anchors, and spells some otherwise than a repository's viewer does.
+    pages = {path: path.read_text(encoding="utf-8") for path in site.rglob("*.html")}
+    for path, html in pages.items():
+        for target, anchor in set(re.findall(r'href="([^":#]*)#([^"]+)"', html)):
+            if f'id="{anchor}"' not in pages.get((path.parent / (target or path.name)).resolve(), ""):
+                logging.getLogger("mkdocs").warning("%s: no heading %s#%s", path.relative_to(site), target, anchor)

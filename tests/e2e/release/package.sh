@@ -6,12 +6,13 @@ set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
 
-need jq cpack dpkg dpkg-deb dpkg-shlibdeps pivot_root
+need jq mkdocs cpack dpkg dpkg-deb dpkg-shlibdeps pivot_root
 inside() { nsenter -t "$(cat "$WORK/1/mounts.pid")" -m -u -n "$@"; } # the host, with this machine's root
 debian() { nsenter -t "$(cat "$WORK/1/debian.pid")" -m -u -n "$@"; }   # the host, with the copy as its root
 
 make_packages() { # version 1 and, of the same files, version 2
-    (cd "$SHOAL_BUILD" && cpack -G DEB -B "$WORK" -D CPACK_DEBIAN_PACKAGE_VERSION=1) >"$WORK/cpack" 2>&1 ||
+    PYTHONDONTWRITEBYTECODE=1 expect_exit 0 mkdocs build -f ../../../docs/site/mkdocs.yml -d "$WORK/site"
+    (cd "$SHOAL_BUILD" && cpack -G DEB -B "$WORK" -D CPACK_SHOAL_SITE="$WORK/site" -D CPACK_DEBIAN_PACKAGE_VERSION=1) >"$WORK/cpack" 2>&1 ||
         fail "$(cat "$WORK/cpack")"
     mv "$WORK"/shoal_1_*.deb "$WORK/shoal_1.deb"
     dpkg-deb -R "$WORK/shoal_1.deb" "$WORK/unpacked"
@@ -67,7 +68,7 @@ say "-- install"
 expect_exit 0 debian dpkg --no-triggers -i /tmp/shoal_1.deb
 for file in /usr/bin/shoal /usr/share/man/man1/shoal.1.gz /usr/share/man/man8/shoal-daemon.8.gz \
     /usr/share/bash-completion/completions/shoal /usr/share/zsh/vendor-completions/_shoal \
-    /usr/share/fish/vendor_completions.d/shoal.fish; do
+    /usr/share/fish/vendor_completions.d/shoal.fish /usr/share/doc/shoal/html/{index.html,reference/openapi.json}; do
     debian test -s "$file" || fail "$file is not installed"
 done
 debian grep -q '^ExecStart=/usr/bin/shoal daemon$' /usr/lib/systemd/system/shoal.service || fail "the unit"

@@ -221,6 +221,13 @@ if("e2e/daemon/quarantine" MATCHES "^(${wanted})$")
     -Wl,--wrap=policies_reconcile,--wrap=runtime_container_create,--wrap=image_platforms_hide)
 endif()
 
+# The program's option parser alone, for lint/examples.
+if("lint/examples" MATCHES "^(${wanted})$")
+  add_executable(shoal_parse_only tests/unit/node_main/parse_only.c)
+  shoal_test_settings(shoal_parse_only node_main)
+  target_link_options(shoal_parse_only PRIVATE -Wl,--wrap=client_open)
+endif()
+
 # --- Scripts
 
 # A script's test is named by its path below tests/.
@@ -232,7 +239,7 @@ foreach(script ${scripts})
   string(REGEX REPLACE "\\.sh$" "" name ${name})
   if(name MATCHES "^(lint|machine)/")
     shoal_add_test(${name} 3000 bash ${script})
-  elseif(name STREQUAL "e2e/stack/tutorial") # the work of several tests
+  elseif(name MATCHES "^e2e/stack/(tutorial|guides)$") # the work of several tests
     shoal_add_test(${name} 1200 bash ${script})
   else()
     shoal_add_test(${name} 600 bash ${script})
@@ -247,7 +254,7 @@ shoal_add_test(mutation/gossip 3000 bash ${CMAKE_SOURCE_DIR}/tests/mutation/goss
 shoal_add_test(mutation/mirror 3000 bash ${CMAKE_SOURCE_DIR}/tests/mutation/mirror.sh)
 
 # The longest scripts start first, so that none runs alone at the end.
-foreach(name e2e/stack/tutorial e2e/overlay/migrate e2e/chaos/smoke e2e/overlay/firewalls e2e/overlay/reach
+foreach(name e2e/stack/tutorial e2e/stack/guides e2e/overlay/migrate e2e/chaos/smoke e2e/overlay/firewalls e2e/overlay/reach
     e2e/release/installer e2e/upgrade/cluster_47a59ab2 e2e/upgrade/cluster_b12904fa
     e2e/upgrade/command e2e/upgrade/reboot lint/tidy)
   if(TEST ${name})

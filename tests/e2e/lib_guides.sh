@@ -1,0 +1,41 @@
+# shellcheck shell=bash
+# Follows a guide: its `shoal` and `docker` commands and those after a `$` are read from the page, and run in their order
+# against host 1. A test must run or leave out each one, so a new command in a guide cannot go unnoticed.
+
+TREE=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../..")
+STEPS=() # what is left of the guide: a command, the output that the page shows, the next command ..
+
+guide_end() { [ ${#STEPS[@]} = 0 ] || fail "$GUIDE: neither run nor left out: ${STEPS[0]}"; }
+guide() { # NAME
+    guide_end
+    GUIDE=$TREE/docs/guides/$1.md
+    say "-- $1, after $SECONDS s"
+    mapfile -d '' STEPS < <(python3 "$TREE/tests/manual/examples.py" list "$GUIDE")
+}
+guide_yaml() { awk '/^```/ { if (open) exit; open = $0 == "```yaml"; next } open' "$GUIDE"; } # its first such block
+
+as_user() { # LINE: after the sed script $REPLACE
+    host client env PATH="$SHOAL_BUILD:$PATH" HOME="$WORK" SHOAL_HOST="$WORK/1/run/shoal.sock" \
+        DOCKER_HOST="unix://$WORK/1/run/shoal.sock" bash -eo pipefail -c "$(sed "${REPLACE:-}" <<<"$1")" </dev/null
+}
+
+# Ages, IDs and all other words with a digit differ between runs.
+general() {
+    sed -E 's/just now|[^ ]+ (second|minute)s? ago/0/g; s/diverged-[a-z0-9]+|[a-z0-9]{25}/0/g; s/[^ ]*[0-9][^ ]*/0/g
+        s/ +/ /g; s/^ | $//g; s/ times$/ time/'
+}
+
+# Of the output on the page, the heading of a table is compared, or else the last line: those before it are often progress.
+step_works() { # EXIT-CODE
+    local line
+    line=$(awk 'NR == 1 && /^[A-Z ]+$/ { last = $0; exit } NF && $0 != "..." { last = $0 } END { print last }' <<<"${STEPS[1]}")
+    run_command as_user "${STEPS[0]}"
+    [ "$CODE" = "$1" ] && [[ $(general <<<"$OUT"$'\n'"$ERR") == *"$(general <<<"$line")"* ]]
+}
+step_done() { say "$1: ${STEPS[0]}"; STEPS=("${STEPS[@]:2}"); }
+step_failed() { unexpected "is not as in $GUIDE, which shows '${STEPS[1]}'"; }
+
+run_with_exit() { step_works "$1" || step_failed; step_done run; }   # CODE
+run() { for _ in $(seq "$1"); do run_with_exit 0; done; }            # COUNT
+await() { within 90 step_works 0 || step_failed; step_done run; }    # a question whose answer takes a moment to become true
+leave_out() { for _ in $(seq "$1"); do step_done "left out, $2"; done; } # COUNT WHY

@@ -1,0 +1,194 @@
+#!/usr/bin/env bash
+# Runs the commands of the guides on one cluster. Between them stands what a guide assumes, or says in a sentence.
+# All images are busybox: e2e/stack/tutorial has the real guestbook.
+# shellcheck disable=SC2034 # the libraries read DAEMON_OPTIONS and REPLACE
+set -eu
+cd "$(dirname "$0")"
+. ../lib_cluster.sh
+. ../lib_guides.sh
+
+need jq python3 docker rsync restic ssh-keygen mkfs.ext4
+DAEMON_OPTIONS=(--node-generic-resource licence=5 --no-cluster-reboot --no-cluster-upgrade) # whatever a guide says
+cluster_up 3
+cluster_join
+cd "$WORK"
+mkdir -p root/{bin,www} site backups shop-backups
+echo 'version 1' | tee root/www/index.html >site/index.html
+printf '#!/bin/sh\n' | tee root/bin/{psql,pg_isready} >/dev/null
+cat >root/bin/python3 <<'SH'
+#!/bin/sh
+[ "$1" != ap.py ] || { echo "python3: can't open file '/app/$1': [Errno 2] No such file or directory"; exit 2; }
+SH
+chmod +x root/bin/*
+make_image
+given() { expect_exit 0 as_user "$*"; }
+given "docker import -c 'CMD [\"httpd\", \"-f\", \"-v\", \"-h\", \"/www\"]' -c 'STOPSIGNAL KILL' image.tar web:1"
+for image in web:3 solver:1 postgres:15; do given docker tag web:1 $image; done
+
+guide operations
+await
+run 1
+
+guide networks
+leave_out 1 "the cluster exists"
+run 1
+
+guide access
+ssh-keygen -q -t ed25519 -N '' -C alice@laptop -f alice
+leave_out 2 "needs SSH"
+run 2
+leave_out 3 "needs SSH or TLS"
+run 3
+
+guide standalone-containers
+run 3
+
+# --- Services
+
+given shoal network create back
+for name in shop blog; do given shoal service create -d --name $name --network back web:1; done
+given shoal service create --name web --network back --replicas 3 --update-monitor 1s --rollback-monitor 1s \
+    --update-parallelism 0 --rollback-parallelism 0 web:1
+
+guide build-images
+printf 'FROM web:1\nCOPY index.html /www/\n' >site/Dockerfile
+run 3
+
+guide updates
+run 1
+run_with_exit 1
+run 2
+
+guide canaries
+run 2
+given shoal service update --canary 0 web
+
+guide secrets
+run 5
+
+guide network-rules
+expect_running 1 shop 1
+expect_running 1 blog 1
+run 2
+run_with_exit 7
+expect_match_within 90 'has refused blog' shoal 1 doctor
+run 2
+
+guide logs
+run 1
+leave_out 1 "needs a collector"
+run 1
+given shoal log-level info
+leave_out 1 "does not end"
+
+guide readiness-checks
+run 2
+await
+given shoal exec web.1 busybox rm /tmp/busy
+
+guide rebalancing
+leave_out 1 "shows a passing moment"
+run 3
+
+guide autoscaling
+run 2
+given shoal service rm web shop blog
+
+guide scheduled-jobs
+run 1
+given shoal service update --force report
+await
+run 1
+
+guide sidecars
+run 2
+leave_out 1 "needs a proxy"
+
+guide gpus-and-devices
+leave_out 1 "needs a GPU"
+run 2
+leave_out 2 "needs other nodes"
+given shoal service rm report site solver
+
+# --- Stacks and data
+
+guide stacks
+cp -r "$TREE/docs/start/guestbook" .
+cd guestbook
+echo 'FROM web:1' >web/Dockerfile
+sed -i 's/^    build: .*/&\n    command: [httpd, -f, -h, \/www]/; s/interval: 5s/interval: 1s\n      start_interval: 200ms/
+    s/update_config:/rollback_config: {monitor: 1s}\n      &\n        monitor: 1s\n        parallelism: 0/' compose.yaml
+run 3
+given shoal stack deploy
+sed -i 's/command: .*/command: [python3, ap.py]/' compose.yaml
+run_with_exit 1
+run 5
+cd ..
+
+guide volumes
+guide_yaml >compose.yaml
+given shoal stack deploy guestbook
+run 1
+leave_out 4 "needs a lost volume"
+
+guide volume-moves
+[[ $(rows 1 guestbook_db) != *\ h3 ]] || given shoal volume move guestbook_data h1
+run 1
+expect_running 1 guestbook_db 1
+
+guide volume-protection
+head -c 24 /dev/urandom | base64 >backup-password.txt
+guide_yaml | sed "s|/mnt/backups|$WORK/shop-backups|" >protected.yaml
+given DB_PASSWORD=example shoal stack deploy -c protected.yaml shop
+expect_match_within 90 'standby copy .* was taken' shoal 1 volume status shop_data
+run 2
+expect_exit 0 shoal 1 operation wait trial:shop_data
+leave_out 2 "needs a lost cluster"
+
+guide volume-backups
+REPLACE="s|/mnt/backups|$WORK/backups|"
+run 8
+
+guide volume-restore
+run 1
+REPLACE="s/af42239d/$(awk 'NR == 2 { print $1 }' <<<"$OUT")/"
+run 3
+leave_out 5 "needs a lost cluster"
+
+guide drain
+run 2
+leave_out 6 "reboots or removes a machine"
+given shoal volume move guestbook_data h3
+
+if [ -c /dev/fuse ] && [ -c /dev/loop-control ]; then
+    guide volume-mirrors
+    REPLACE=s/20G/64M/
+    given shoal service create --name app --update-monitor 1s --mount source=app_data,target=/data web:1
+    run 1
+    await
+    leave_out 1 "needs a mirror that is behind"
+    given shoal volume mirror --off app_data
+else
+    say "skipped: the kernel lacks FUSE or loop devices"
+fi
+
+guide volume-standby
+run 2
+host_kill 3
+expect_within 90 node_is 1 3 down
+run_with_exit 1
+run 2
+leave_out 5 "needs a diverged copy"
+
+guide notifications
+leave_out 3 "needs the internet"
+run 1
+
+guide recovery
+run 3
+host_kill 2
+expect_match_within 90 no_leader shoal 1 doctor --format json
+run 1
+leave_out 1 "needs a new machine"
+guide_end
+say "the guides work, after $SECONDS s"

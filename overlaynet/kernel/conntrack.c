@@ -1,4 +1,4 @@
-/* Flows are collected from a dump first and deleted then, each by the tuple of its replies, which names
+/* Flows are collected first and deleted then, each by the tuple of its replies, which names
  * the backend. The original tuple would not do: meanwhile the client may have used the port of a closed
  * connection again, for one to a backend that stays. */
 #include "overlaynet/kernel/conntrack.h"
@@ -8,10 +8,13 @@
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/collections/array.h"
+#include "base/sys/tcp_diag.h"
 #include "overlaynet/kernel/nfnetlink.h"
 
 #define TUPLE_MAX 128 /* bytes of the attribute: two addresses and a protocol */
@@ -132,13 +135,64 @@ static int forget(const struct flow *f)
     return rc == -ENOENT ? 0 : rc; /* it expired meanwhile */
 }
 
-static int forget_stale(struct search s)
+static struct ip_addr address_of(uint8_t family, const uint32_t words[4])
+{
+    bool is_mapped =
+        family == AF_INET6 && words[0] == 0 && words[1] == 0 && words[2] == htonl(0xffff);
+    struct ip_addr addr = { .len = family == AF_INET || is_mapped ? IP4_LEN : IP6_LEN };
+
+    memcpy(addr.bytes, is_mapped ? &words[3] : words, addr.len);
+    return addr;
+}
+
+static int look_up_flow(void *search, const struct inet_diag_msg *m)
+{
+    const struct ip_addr from = address_of(m->idiag_family, m->id.idiag_src),
+                         to = address_of(m->idiag_family, m->id.idiag_dst);
+    bool is_ip4 = to.len == IP4_LEN;
+    struct nfnetlink_request r;
+    struct nlattr *tuple, *part;
+    int rc;
+
+    if (!vip_leads_have_gone(((struct search *)search)->leads, &to))
+        return 0;
+    nfnetlink_begin(&r, NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_GET, is_ip4 ? AF_INET : AF_INET6,
+                    NLM_F_ACK);
+    tuple = mnl_attr_nest_start(r.header, CTA_TUPLE_ORIG);
+    part = mnl_attr_nest_start(r.header, CTA_TUPLE_IP);
+    mnl_attr_put(r.header, is_ip4 ? CTA_IP_V4_SRC : CTA_IP_V6_SRC, from.len, from.bytes);
+    mnl_attr_put(r.header, is_ip4 ? CTA_IP_V4_DST : CTA_IP_V6_DST, to.len, to.bytes);
+    mnl_attr_nest_end(r.header, part);
+    part = mnl_attr_nest_start(r.header, CTA_TUPLE_PROTO);
+    mnl_attr_put_u8(r.header, CTA_PROTO_NUM, IPPROTO_TCP);
+    mnl_attr_put_u16(r.header, CTA_PROTO_SRC_PORT, m->id.idiag_sport);
+    mnl_attr_put_u16(r.header, CTA_PROTO_DST_PORT, m->id.idiag_dport);
+    mnl_attr_nest_end(r.header, part);
+    mnl_attr_nest_end(r.header, tuple);
+    rc = nfnetlink_exchange(&r, on_flow, search);
+    return rc == -ENOENT ? 0 : rc;
+}
+
+/* A new connection from the port of one that has closed gets a new flow anyway. */
+static int search_by_sockets(struct search *s)
+{
+    int rc, fd = tcp_diag_open();
+
+    if (fd < 0)
+        return fd;
+    rc = tcp_diag_each(fd, ~(1u << TCP_LISTEN | 1u << TCP_TIME_WAIT | 1u << TCP_CLOSE) & 0xfff,
+                       look_up_flow, s);
+    close(fd);
+    return rc;
+}
+
+static int forget_stale(struct search s, bool is_only_tcp)
 {
     struct nfnetlink_request r;
     int rc;
 
     nfnetlink_begin(&r, NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_GET, AF_UNSPEC, NLM_F_DUMP);
-    rc = nfnetlink_exchange(&r, on_flow, &s);
+    rc = is_only_tcp && search_by_sockets(&s) == 0 ? 0 : nfnetlink_exchange(&r, on_flow, &s);
     for (size_t i = 0; rc == 0 && i < s.count; i++)
         rc = forget(&s.flows[i]);
     free(s.flows);
@@ -149,12 +203,15 @@ int conntrack_forget_published(const struct ingress_target *was, size_t was_coun
                                const struct ingress_target *is, size_t is_count)
 {
     return forget_stale(
-        (struct search){ .was = was, .is = is, .was_count = was_count, .is_count = is_count });
+        (struct search){ .was = was, .is = is, .was_count = was_count, .is_count = is_count },
+        false);
 }
 
-int conntrack_forget_leads(const struct vip_leads *leads)
+int conntrack_forget_leads(const struct vip_leads *leads, bool is_only_tcp)
 {
-    return forget_stale((struct search){ .leads = leads });
+    if (is_only_tcp && !vip_leads_have_gone(leads, NULL))
+        return 0;
+    return forget_stale((struct search){ .leads = leads }, is_only_tcp);
 }
 
 static int on_count(const struct nlmsghdr *h, void *ctx)

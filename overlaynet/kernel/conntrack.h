@@ -21,8 +21,11 @@ NODISCARD int conntrack_forget_published(const struct ingress_target *was, size_
                                          const struct ingress_target *is, size_t is_count);
 
 /* Forgets the flows to virtual IPs that vip_leads_end() names. The next packet of such a TCP
- * connection goes to another backend or to the rule that refuses; both reset it.  Errors as above */
-NODISCARD int conntrack_forget_leads(const struct vip_leads *leads);
+ * connection goes to another backend or to the rule that refuses; both reset it.
+ *
+ * To list flows, the kernel walks those of all namespaces. With `is_only_tcp`, the flows of this
+ * namespace's sockets are looked up instead.  Errors as above */
+NODISCARD int conntrack_forget_leads(const struct vip_leads *leads, bool is_only_tcp);
 
 /* Of the namespace of a socket from nft_send_keeping(); true if that is not known. Reading the flows
  * costs 12 ms however few they are; counting them costs nothing. */

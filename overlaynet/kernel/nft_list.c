@@ -43,15 +43,46 @@ static int count_rule(UNUSED const struct nlmsghdr *h, void *ctx)
     return MNL_CB_OK;
 }
 
-int nft_count_rules(const char *table)
+static int each_rule(const char *table, mnl_cb_t each, void *ctx)
 {
     struct nfnetlink_request r;
-    int count = 0, rc;
 
     nfnetlink_begin(&r, NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETRULE, NFPROTO_INET, NLM_F_DUMP);
     mnl_attr_put_strz(r.header, NFTA_RULE_TABLE, table);
-    rc = nfnetlink_exchange(&r, count_rule, &count);
+    return nfnetlink_exchange(&r, each, ctx);
+}
+
+int nft_count_rules(const char *table)
+{
+    int count = 0, rc = each_rule(table, count_rule, &count);
+
     return rc < 0 ? rc : count;
+}
+
+static int need_zero(const struct nlattr *a, void *has_counter)
+{
+    struct nfnetlink_attributes e = nfnetlink_nested(a);
+    const struct nlattr *packets =
+        nfnetlink_nested(e.items[NFTA_EXPR_DATA]).items[NFTA_COUNTER_PACKETS];
+
+    if (!slice_is(text_of(e.items[NFTA_EXPR_NAME]), "counter"))
+        return MNL_CB_OK;
+    *(bool *)has_counter = true;
+    return packets != NULL && mnl_attr_get_u64(packets) == 0 ? MNL_CB_OK : nfnetlink_fail(-ERANGE);
+}
+
+static int need_zeros(const struct nlmsghdr *h, void *has_counter)
+{
+    const struct nlattr *list = nfnetlink_attributes(h).items[NFTA_RULE_EXPRESSIONS];
+
+    return list == NULL ? MNL_CB_OK : mnl_attr_parse_nested(list, need_zero, has_counter);
+}
+
+bool nft_has_counted_nothing(const char *table)
+{
+    bool has_counter = false;
+
+    return each_rule(table, need_zeros, &has_counter) == 0 && has_counter;
 }
 
 bool nft_has_lost_rules(const char *table, int count)

@@ -28,6 +28,9 @@ int nft_count_rules(const char *table);
  * was an error. False while it cannot be read. */
 bool nft_has_lost_rules(const char *table, int count);
 
+/* Whether the rules of that table have counters, and all are at zero. */
+bool nft_has_counted_nothing(const char *table);
+
 /* Calls `each` for the elements of a set that have a counter; `key` is borrowed.
  *   -ENOENT (no such set), -EINTR (as above), errors of the kernel and of `each` */
 typedef int (*nft_on_counted)(void *ctx, struct slice key, uint64_t packets);

@@ -390,12 +390,17 @@ static void hide_closed_resolver(struct nft_batch *b)
     nft_rule_end(b);
 }
 
-static void lead_to_backend(const struct family *f, unsigned slots, struct nft_batch *b)
+static void lead_to_backend(const struct family *f, unsigned slots, bool counts_udp,
+                            struct nft_batch *b)
 {
     nft_rule_begin(b, CHAIN_CONNECTING);
+    if (counts_udp)
+        need_meta(b, NFT_META_L4PROTO, PROTOCOL_UDP);
     load_daddr(f, b);
     nft_random(b, slots, f->after);
     nft_lookup(b, f->slots, NFT_REG_1, NFT_REG_1);
+    if (counts_udp)
+        nft_counter(b);
     nft_dnat(b, f->protocol, NFT_REG_1, 0);
     nft_rule_end(b);
 }
@@ -415,7 +420,8 @@ static void refuse(const struct family *f, struct nft_batch *b)
     nft_rule_end(b);
 }
 
-void vip_write_table(const struct vip_plan *p, const struct vip_ports *ports, struct nft_batch *b)
+void vip_write_table(const struct vip_plan *p, const struct vip_ports *ports, bool counts_udp,
+                     struct nft_batch *b)
 {
     nft_table_add(b);
     for (size_t i = 0; i < ARRAY_LEN(families); i++) {
@@ -427,8 +433,10 @@ void vip_write_table(const struct vip_plan *p, const struct vip_ports *ports, st
     lead_to_resolver(PROTOCOL_UDP, ports->udp, b);
     lead_to_resolver(PROTOCOL_TCP, ports->tcp, b);
     hide_closed_resolver(b);
+    for (size_t i = 0; counts_udp && i < ARRAY_LEN(families); i++)
+        lead_to_backend(&families[i], p->slots, true, b);
     for (size_t i = 0; i < ARRAY_LEN(families); i++)
-        lead_to_backend(&families[i], p->slots, b);
+        lead_to_backend(&families[i], p->slots, false, b);
     for (size_t i = 0; i < ARRAY_LEN(families); i++)
         refuse(&families[i], b);
 }

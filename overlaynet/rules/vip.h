@@ -48,8 +48,10 @@ struct vip_ports {
     uint16_t udp, tcp;
 };
 
-/* Writes the whole table, which must not exist: resolver and virtual IPs. */
-void vip_write_table(const struct vip_plan *p, const struct vip_ports *ports, struct nft_batch *b);
+/* Writes the whole table, which must not exist: resolver and virtual IPs. With `counts_udp` it has counters,
+ * of the UDP flows that it leads to backends. */
+void vip_write_table(const struct vip_plan *p, const struct vip_ports *ports, bool counts_udp,
+                     struct nft_batch *b);
 /* Writes new contents of the maps. The table in force has the same `slots`. */
 void vip_write_contents(const struct vip_plan *p, struct nft_batch *b);
 /* The same if the maps have exactly `before`. It may write nothing. */

@@ -136,6 +136,14 @@ uint64_t vip_leads_hash(const struct vip_leads *l, const struct hash_seed *seed)
     return sum;
 }
 
+bool vip_leads_have_gone(const struct vip_leads *l, const struct ip_addr *vip)
+{
+    for (size_t i = 0; i < l->count; i++)
+        if (l->items[i].state == VIP_LEAD_GONE && (vip == NULL || ip_equal(vip, &l->items[i].vip)))
+            return true;
+    return false;
+}
+
 bool vip_leads_end(const struct vip_leads *l, const struct ip_addr *vip, const struct ip_addr *to,
                    bool is_tcp)
 {

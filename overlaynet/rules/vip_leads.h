@@ -34,6 +34,9 @@ NODISCARD int vip_leads_make(const struct services_table *table, const struct id
 /* Of those that are not gone. */
 uint64_t vip_leads_hash(const struct vip_leads *l, const struct hash_seed *seed);
 
+/* Whether a backend of `vip` is gone; NULL: of any. */
+bool vip_leads_have_gone(const struct vip_leads *l, const struct ip_addr *vip);
+
 /* Whether a flow that was addressed to `vip` and led to `to` must end. */
 bool vip_leads_end(const struct vip_leads *l, const struct ip_addr *vip, const struct ip_addr *to,
                    bool is_tcp);

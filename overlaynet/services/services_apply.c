@@ -32,11 +32,13 @@ static void allow_marked_routes(const struct services_apply_sandbox *a)
     }
 }
 
-/* The kernel remembers a connection that the server has reset for 10 s, and leads a new one from the same
- * port to the same task, which may have stopped. Without this setting only those few fail. */
-static void remember_resets_for(const char *seconds)
+/* The kernel remembers a connection that the server has reset for 10 s, and one that got no answer for 120 s.
+ * It leads a new one from the same port to the same task, which may have stopped. Without these settings only
+ * those few fail. */
+static void forget_failures_soon(void)
 {
-    (void)netns_sysctl("netfilter/nf_conntrack_tcp_timeout_close", seconds);
+    (void)netns_sysctl("netfilter/nf_conntrack_tcp_timeout_close", "0");
+    (void)netns_sysctl("netfilter/nf_conntrack_tcp_timeout_syn_sent", "5");
 }
 
 static int make_marked_route(struct netlink *nl, const struct ingress_gateway *g)
@@ -83,9 +85,21 @@ static int make_marked_routes(const struct services_apply_sandbox *a)
     return rc;
 }
 
+/* Counters at zero say that the sandbox has never sent UDP to a virtual IP. So a new table gets none unless
+ * that is known. */
+static void write_table(const struct services_apply_sandbox *a, struct nft_batch *batch)
+{
+    const struct vip_ports ports = { .udp = a->sockets->udp_port, .tcp = a->sockets->tcp_port };
+    bool has_table = nft_has_table(VIP_TABLE);
+
+    if (has_table) /* deleting is slow: nft_send() */
+        nft_table_remove(batch, VIP_TABLE);
+    vip_write_table(a->plan, &ports,
+                    has_table ? nft_has_counted_nothing(VIP_TABLE) : a->counts->main == 0, batch);
+}
+
 static int send_rules(const struct services_apply_sandbox *a)
 {
-    struct vip_ports ports = { .udp = a->sockets->udp_port, .tcp = a->sockets->tcp_port };
     struct nft_batch batch;
     int rc;
 
@@ -94,10 +108,8 @@ static int send_rules(const struct services_apply_sandbox *a)
         *a->netlink = NULL;
     }
     nft_batch_begin(&batch, VIP_TABLE, SERVICES_RULES_MAX);
-    if (a->is_whole && nft_has_table(VIP_TABLE)) /* deleting is slow: nft_send() */
-        nft_table_remove(&batch, VIP_TABLE);
     if (a->is_whole)
-        vip_write_table(a->plan, &ports, &batch);
+        write_table(a, &batch);
     else
         vip_write_contents(a->plan, &batch);
     if (a->is_whole && a->clears_text && nft_has_table(SERVICES_MARKS_TABLE))
@@ -160,7 +172,7 @@ static int load(const struct services_apply_sandbox *a, struct errmsg *why)
         return rc;
     }
     if (a->plan->served_count > 0)
-        remember_resets_for("0");
+        forget_failures_soon();
     if (a->is_whole)
         a->counts->main = nft_count_rules(VIP_TABLE);
     if (a->clears_text)
@@ -199,7 +211,9 @@ static bool must_end_flows(const struct services_apply_sandbox *a)
 
 static int end_flows(const struct services_apply_sandbox *a, struct errmsg *why)
 {
-    int rc = must_end_flows(a) ? conntrack_forget_leads(a->leads) : 0;
+    int rc = must_end_flows(a)
+                 ? conntrack_forget_leads(a->leads, nft_has_counted_nothing(VIP_TABLE))
+                 : 0;
 
     if (rc < 0)
         (void)errmsg_system(why, rc, "flows to virtual IPs");
@@ -227,7 +241,7 @@ static int apply_inside(const struct services_apply_sandbox *a, struct errmsg *w
     return rc;
 }
 
-/* The first backend needs remember_resets_for() too. After a failed attach there may be no socket, and
+/* The first backend needs forget_failures_soon() too. After a failed attach there may be no socket, and
  * one must be opened inside. */
 static bool changes_only_elements(const struct services_apply_sandbox *a)
 {

@@ -2,8 +2,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <libmnl/libmnl.h>
-#include <linux/inet_diag.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sched.h>
@@ -11,7 +9,7 @@
 #include <unistd.h>
 
 #include "base/check.h"
-#include "base/err.h"
+#include "base/sys/tcp_diag.h"
 
 /* A socket stays in the namespace where it was opened. */
 static int open_socket_in(int netns)
@@ -22,8 +20,7 @@ static int open_socket_in(int netns)
         return -errno;
     fd = setns(netns, CLONE_NEWNET) < 0 ? -errno : 0;
     if (fd == 0) {
-        fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
-        fd = fd < 0 ? -errno : fd;
+        fd = tcp_diag_open();
         CHECK(setns(home, CLONE_NEWNET) == 0);
     }
     (void)close(home);
@@ -44,9 +41,8 @@ static int open_socket_of(pid_t pid)
     return fd;
 }
 
-static int on_socket(const struct nlmsghdr *h, void *ctx)
+static int on_socket(void *ctx, const struct inet_diag_msg *m)
 {
-    const struct inet_diag_msg *m = mnl_nlmsg_get_payload(h);
     uint16_t port = ntohs(m->id.idiag_sport);
     struct tcp_sockets *s = ctx;
 
@@ -56,39 +52,7 @@ static int on_socket(const struct nlmsghdr *h, void *ctx)
     }
     if (m->idiag_state == TCP_SYN_RECV || m->idiag_rqueue > 0)
         s->has_backlog = true;
-    return MNL_CB_OK;
-}
-
-/* Both messages that can end an answer begin with an error number. */
-static int on_end(const struct nlmsghdr *h, UNUSED void *ctx)
-{
-    errno = -*(const int *)mnl_nlmsg_get_payload(h);
-    return errno == 0 ? MNL_CB_STOP : MNL_CB_ERROR;
-}
-
-/* Of the two kinds of request, only the older one covers both address families. */
-static int list_sockets(int fd, uint32_t states, struct tcp_sockets *out)
-{
-    const struct {
-        struct nlmsghdr header;
-        struct inet_diag_req body;
-    } request = { .header = { .nlmsg_len = sizeof(request),
-                              .nlmsg_type = TCPDIAG_GETSOCK,
-                              .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP },
-                  .body = { .idiag_states = states } };
-    mnl_cb_t ends[] = { [NLMSG_ERROR] = on_end, [NLMSG_DONE] = on_end };
-    _Alignas(struct nlmsghdr) char answer[8192];
-    int rc = send(fd, &request, sizeof(request), 0) < 0 ? MNL_CB_ERROR : MNL_CB_OK;
-
-    while (rc == MNL_CB_OK) {
-        ssize_t n = recv(fd, answer, sizeof(answer), MSG_DONTWAIT);
-
-        rc = n < 0 ? MNL_CB_ERROR
-                   : mnl_cb_run2(answer, (size_t)n, 0, 0, on_socket, out, ends, ARRAY_LEN(ends));
-    }
-    if (rc == MNL_CB_STOP)
-        return 0;
-    return errno == ENOENT || errno == EOPNOTSUPP ? ERR_UNSUPPORTED : -errno;
+    return 0;
 }
 
 int tcp_sockets_read(pid_t pid, enum tcp_sockets_scope scope, struct tcp_sockets *out)
@@ -99,7 +63,7 @@ int tcp_sockets_read(pid_t pid, enum tcp_sockets_scope scope, struct tcp_sockets
     *out = (struct tcp_sockets){ .has_backlog = false };
     if (fd < 0)
         return fd;
-    rc = list_sockets(fd, states, out);
+    rc = tcp_diag_each(fd, states, on_socket, out);
     (void)close(fd);
     return rc;
 }

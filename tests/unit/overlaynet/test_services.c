@@ -270,7 +270,7 @@ static void send_plan(const struct vip_plan *before, const struct vip_plan *plan
     nft_batch_begin(&b, "plan", 1 << 20);
     if (before == NULL) {
         nft_table_remove(&b, "plan");
-        vip_write_table(plan, &(struct vip_ports){ 1, 1 }, &b);
+        vip_write_table(plan, &(struct vip_ports){ 1, 1 }, true, &b);
     } else {
         vip_write_changes(before, plan, &b);
     }

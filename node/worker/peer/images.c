@@ -9,8 +9,9 @@
 #include "base/collections/array.h"
 #include "node/worker/peer/images_impl.h"
 
-#define TICK_MS  200
-#define UNLINKED (MONO_NEVER - UINT32_MAX)
+#define TICK_MS    200
+#define RELAYED_NS (10 * NS_PER_S) /* farther than any direct link */
+#define UNLINKED   (MONO_NEVER - UINT32_MAX)
 
 static void on_tick(uv_timer_t *timer)
 {
@@ -44,13 +45,13 @@ static int by_distance(const void *a, const void *b)
 /* The round trip of a live link; nodes without one come last, because they may be down. Of these
  * the managers are first, where users load and build. The order of the others is random, so that the
  * nodes of a large cluster do not all ask the same ones. */
-static mono_ns distance_to(const struct images *im, const struct id *node)
+mono_ns images_distance(const struct images *im, const struct id *node)
 {
     struct link_info info;
 
     if (link_get_info(im->cfg.links, node, &info) < 0)
         return UNLINKED + (im->cfg.is_manager(im->cfg.ctx, node) ? 0 : randombytes_random());
-    return info.rtt == 0 ? UNLINKED - 1 : info.rtt;
+    return info.rtt == 0 ? UNLINKED - 1 : info.rtt + (info.is_relayed ? RELAYED_NS : 0);
 }
 
 int images_list_candidates(const struct images *im, struct image_search *out)
@@ -62,7 +63,7 @@ int images_list_candidates(const struct images *im, struct image_search *out)
 
     if (rc == 0) {
         for (size_t i = 0; i < im->peer_count; i++)
-            near[i] = (struct near_node){ im->peers[i], distance_to(im, &im->peers[i]) };
+            near[i] = (struct near_node){ im->peers[i], images_distance(im, &im->peers[i]) };
         qsort(near, im->peer_count, sizeof(*near), by_distance);
         for (size_t i = 0; i < im->peer_count; i++) {
             ids[i] = near[i].id;

@@ -20,6 +20,8 @@
 #include "node/worker/peer/image_search.h"
 #include "node/worker/peer/images_impl.h"
 
+#define FAR_NS        (50 * NS_PER_MS)
+#define FAR_FACTOR    4
 #define SOURCES_MAX   4               /* nodes that send blobs of one image at once */
 #define BLOB_STALL_NS (15 * NS_PER_S) /* without a byte of a blob */
 
@@ -303,24 +305,34 @@ static bool is_arriving(const struct fetch *f, const char *digest)
     return false;
 }
 
-static bool can_send(const struct fetch *f, const struct question *q)
+static bool is_sending(const struct fetch *f, const struct question *q)
 {
     for (size_t i = 0; i < SOURCES_MAX; i++)
         if (f->transfers[i].blob != NULL && f->transfers[i].source == q)
-            return false;
-    return !q->is_open && !q->has_failed && strcmp(q->digest, f->source->digest) == 0;
+            return true;
+    return false;
 }
 
-/* The nearest node that has the same image as the present source and is sending nothing; or NULL. */
+/* The nearest node that has the same image as the present source and is sending nothing; or NULL. A much
+ * nearer one is worth waiting for. */
 static struct question *idle_source(struct fetch *f)
 {
+    mono_ns of_idle = UINT64_MAX, of_busy = UINT64_MAX;
+    struct question *idle = NULL;
+
     LIST_EACH (link, &f->questions) {
         struct question *q = CONTAINER_OF(link, struct question, link);
+        mono_ns distance = images_distance(f->images, &q->node);
 
-        if (can_send(f, q))
-            return q;
+        if (is_sending(f, q)) {
+            of_busy = MIN(of_busy, distance);
+        } else if (distance < of_idle && !q->is_open && !q->has_failed &&
+                   strcmp(q->digest, f->source->digest) == 0) {
+            of_idle = distance;
+            idle = q;
+        }
     }
-    return NULL;
+    return of_idle > FAR_NS && of_idle / FAR_FACTOR > of_busy ? NULL : idle;
 }
 
 /* Does nothing while all sources are busy. */

@@ -30,6 +30,7 @@ struct images {
 };
 
 /* images.c */
+mono_ns images_distance(const struct images *im, const struct id *node);
 int images_list_candidates(const struct images *im, struct image_search *out);
 void images_run_timer(
     struct images *im); /* call when fetches or resolutions were added or removed */

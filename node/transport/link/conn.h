@@ -109,6 +109,7 @@ struct conn {
     mono_ns last_received, last_ping; /* a ping carries the time at which it was sent */
     mono_ns answered_ping;
     struct round_trip round_trip;
+    bool takes_more_credit; /* by its hello */
     mono_ns rekeyed;
     uint64_t sent_since_rekey;
     uint64_t bytes_in, bytes_out;

@@ -28,7 +28,9 @@ int offer_check(struct slice payload)
 int hello_encode(const struct identity *identity, enum link_purpose purpose, struct buf *out)
 {
     struct cert cert = identity->cert;
-    struct link_hello h = { .version = LINK_VERSION, .purpose = purpose, .knows_relays = true };
+    struct link_hello h = {
+        .version = LINK_VERSION, .purpose = purpose, .knows_relays = true, .takes_more_credit = true
+    };
     struct errmsg err;
     int rc;
 

@@ -49,13 +49,14 @@
 #include "node/shared/identity/cert.h"
 #include "node/shared/identity/identity.h"
 
-#define LINK_PORT             2377
-#define LINK_ADDRESS_LEN      64 /* "10.0.0.1:2377", "[fd00::1]:2377", and a NUL */
-#define LINK_ADDRESSES_MAX    8  /* hints kept per node */
-#define LINK_MESSAGE_LEN_MAX  (4 * MIB)
-#define LINK_DATAGRAM_LEN_MAX (10 * KIB)
-#define LINK_HEADER_LEN_MAX   (16 * KIB)  /* of a stream */
-#define LINK_STREAM_WINDOW    (256 * KIB) /* bytes that a stream may send ahead of its reader */
+#define LINK_PORT              2377
+#define LINK_ADDRESS_LEN       64 /* "10.0.0.1:2377", "[fd00::1]:2377", and a NUL */
+#define LINK_ADDRESSES_MAX     8  /* hints kept per node */
+#define LINK_MESSAGE_LEN_MAX   (4 * MIB)
+#define LINK_DATAGRAM_LEN_MAX  (10 * KIB)
+#define LINK_HEADER_LEN_MAX    (16 * KIB)  /* of a stream */
+#define LINK_STREAM_WINDOW     (256 * KIB) /* bytes that a stream may send ahead of its reader */
+#define LINK_STREAM_WINDOW_MAX (8 * MIB)   /* the same after link_stream_let_grow() */
 
 /* As on the wire: never renumbered. In order of urgency. */
 enum link_channel {
@@ -289,6 +290,9 @@ void link_stream_accept(struct link_stream *s, const struct link_stream_callback
  *   ERR_CLOSED     after link_stream_finish(),  -ENOMEM */
 NODISCARD int link_stream_write(struct link_stream *s, struct slice data);
 size_t link_stream_room(const struct link_stream *s);
+
+/* The owner can keep LINK_STREAM_WINDOW_MAX bytes. The window then grows as far as the distance needs. */
+void link_stream_let_grow(struct link_stream *s);
 
 /* Lets the peer send `len` bytes more; at most what on_data delivered. */
 void link_stream_consume(struct link_stream *s, size_t len);

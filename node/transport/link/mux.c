@@ -50,6 +50,7 @@ void link_mux_attach(struct link_mux *m, bool is_dialler)
     m->is_attached = true;
     m->next_id = is_dialler ? 1 : 2;
     m->last_id = 0;
+    m->round_trip = 0;
     if (link_mux_is_sendable(m))
         m->events.on_sendable(m->events.ctx);
 }
@@ -282,6 +283,13 @@ static int receive_open(struct link_mux *m, const struct frame *f)
 static bool is_past(const struct link_mux *m, uint32_t id)
 {
     return id % 2 == m->next_id % 2 ? id < m->next_id : id <= m->last_id;
+}
+
+void link_mux_set_time(struct link_mux *m, mono_ns now, mono_ns round_trip)
+{
+    m->now = now;
+    if (m->round_trip == 0 || round_trip < m->round_trip)
+        m->round_trip = round_trip;
 }
 
 int link_mux_receive(struct link_mux *m, const struct frame *f)

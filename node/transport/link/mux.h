@@ -57,9 +57,11 @@ struct link_mux {
     uint32_t last_id;   /* of the peer's latest stream; the other parity */
     size_t opened_here; /* streams alive, by who opened them: each <= STREAMS_MAX */
     size_t opened_there;
-    struct list streams; /* struct link_stream.all */
-    struct list urgent;  /* struct link_stream.urgent: credit or a reset to send */
-    struct map by_id;    /* streams that the peer knows or is about to */
+    struct list streams;     /* struct link_stream.all */
+    struct list urgent;      /* struct link_stream.urgent: credit or a reset to send */
+    struct map by_id;        /* streams that the peer knows or is about to */
+    mono_ns now, round_trip; /* the shortest of this link; 0: no window grows */
+    size_t growth;           /* of all windows */
     struct link_sched sched;
     struct link_mux_channel channels[LINK_CHANNEL_MAX + 1]; /* [0] is unused */
 };
@@ -76,6 +78,9 @@ NODISCARD int link_mux_send(struct link_mux *m, enum link_channel channel, struc
 NODISCARD int link_mux_open(struct link_mux *m, enum link_channel channel, struct slice header,
                             const struct link_stream_callbacks *callbacks, void *ctx,
                             struct link_stream **out);
+
+/* Before each frame of a peer that takes more credit than LINK_STREAM_WINDOW. */
+void link_mux_set_time(struct link_mux *m, mono_ns now, mono_ns round_trip);
 
 /* One frame from the peer. Any error closes the link. ERR_MALFORMED no honest peer sends that now
  * ERR_FULL more streams than STREAMS_MAX -ENOMEM, or what on_message returned */

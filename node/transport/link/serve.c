@@ -252,6 +252,8 @@ static int on_frame(void *ctx, struct conn *c, const struct frame *f)
     if (rc < 0)
         return rc;
     p->last_used = uv_hrtime();
+    if (c->takes_more_credit)
+        link_mux_set_time(&p->mux, p->last_used, round_trip_get(&c->round_trip));
     return link_mux_receive(&p->mux, f);
 }
 

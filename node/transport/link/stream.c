@@ -16,6 +16,7 @@
 #include "node/transport/link/mux.h"
 
 #define CREDIT_STEP (LINK_STREAM_WINDOW / 4)
+#define GROWTH_MAX  (2 * LINK_STREAM_WINDOW_MAX) /* of all streams of a link */
 
 struct link_stream *link_stream_new(struct link_mux *mux, enum link_channel channel,
                                     bool is_opened_here)
@@ -47,6 +48,7 @@ void link_stream_close(struct link_stream *s, int reason)
     if (s->id != 0)
         (void)map_remove_u64(&mux->by_id, s->id); /* absent when it could not be entered */
     *(s->is_opened_here ? &mux->opened_here : &mux->opened_there) -= 1;
+    mux->growth -= s->growth;
     link_queue_clear(&s->queue);
     if (!s->is_gone) {
         s->is_gone = true; /* whatever on_closed calls has no effect */
@@ -195,19 +197,43 @@ size_t link_stream_next_urgent(struct link_stream *s, uint8_t *out)
 
 /* --- Receiving --- */
 
+/* A window that passes in about one round trip is what limits the stream, and is doubled. One that takes longer
+ * is limited by the path or the reader. More of it would only wait in a queue, and heartbeats behind it. */
+static void grow_if_limiting(struct link_stream *s, uint32_t arrived)
+{
+    uint32_t size = LINK_STREAM_WINDOW + s->growth;
+    struct link_mux *m = s->mux;
+
+    if (s->measured == 0)
+        s->measured_since = m->now;
+    s->measured += arrived;
+    if (s->measured < size)
+        return;
+    s->measured = 0;
+    if (m->now - s->measured_since >= m->round_trip * 3 / 2 || s->lent > size / 2 ||
+        size >= LINK_STREAM_WINDOW_MAX || m->growth + size > GROWTH_MAX)
+        return;
+    s->growth += size;
+    m->growth += size;
+    s->owed += size;
+    update(s);
+}
+
 static int receive_data(struct link_stream *s, struct slice data)
 {
     if (s->is_finish_received || data.len > s->window)
         return ERR_MALFORMED;
     s->window -= (uint32_t)data.len;
     s->lent += (uint32_t)data.len;
+    if (s->may_grow)
+        grow_if_limiting(s, (uint32_t)data.len);
     s->callbacks.on_data(s->ctx, s, data);
     return 0;
 }
 
 static int receive_credit(struct link_stream *s, uint32_t credit)
 {
-    if (credit == 0 || credit > LINK_STREAM_WINDOW - s->credit)
+    if (credit == 0 || credit > UINT32_MAX - s->credit)
         return ERR_MALFORMED;
     s->credit += credit;
     update(s);
@@ -285,6 +311,11 @@ int link_stream_write(struct link_stream *s, struct slice data)
     if (rc == 0)
         update(s);
     return rc;
+}
+
+void link_stream_let_grow(struct link_stream *s)
+{
+    s->may_grow = true;
 }
 
 void link_stream_consume(struct link_stream *s, size_t len)

@@ -37,10 +37,14 @@ struct link_stream {
     bool wants_room; /* a write was refused */
     int32_t finish_status;
 
-    /* What we receive: window + lent + owed == LINK_STREAM_WINDOW */
+    /* What we receive: window + lent + owed == LINK_STREAM_WINDOW + growth */
     uint32_t window; /* the peer may still send */
     uint32_t lent;   /* delivered, not consumed */
     uint32_t owed;   /* consumed, credit not yet sent */
+    uint32_t growth;
+    uint32_t measured; /* bytes that have arrived since */
+    mono_ns measured_since;
+    bool may_grow;
     bool is_finish_received;
 
     bool is_reset_due; /* send the reset, then free the stream */

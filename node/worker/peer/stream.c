@@ -42,7 +42,8 @@ void peer_stream_abort(struct peer_stream *s, int err)
 static int take(struct pump *p, struct slice bytes)
 {
     struct peer_stream *s = CONTAINER_OF(p, struct peer_stream, in);
-    int n = s->ops->take == NULL ? (int)bytes.len : s->ops->take(s, bytes);
+    const struct slice piece = slice_of(bytes.ptr, MIN(bytes.len, (size_t)LINK_STREAM_WINDOW));
+    int n = s->ops->take == NULL ? (int)piece.len : s->ops->take(s, piece);
 
     if (n > 0 && s->link != NULL)
         link_stream_consume(s->link, (size_t)n);
@@ -158,16 +159,21 @@ static void init(struct peer_stream *s, const struct peer_stream_ops *ops)
     static const struct pump_ops out = { .write = write_link, .hold = hold_sender, .end = on_sent };
 
     *s = (struct peer_stream){ .ops = ops };
-    pump_init(&s->in, &in, LINK_STREAM_WINDOW, LINK_STREAM_WINDOW);
+    pump_init(&s->in, &in, LINK_STREAM_WINDOW_MAX, LINK_STREAM_WINDOW_MAX);
     pump_init(&s->out, &out, SEND_HIGH, MAX(ops->backlog_max, (size_t)PEER_BACKLOG_MAX));
 }
 
 int peer_stream_open(struct peer_stream *s, const struct peer_stream_ops *ops, struct links *links,
                      const struct id *node, enum link_channel channel, struct slice header)
 {
+    int rc;
+
     init(s, ops);
     s->is_asking = true;
-    return link_stream_open(links, node, channel, header, &callbacks, s, &s->link);
+    rc = link_stream_open(links, node, channel, header, &callbacks, s, &s->link);
+    if (rc == 0)
+        link_stream_let_grow(s->link);
+    return rc;
 }
 
 void peer_stream_accept(struct peer_stream *s, const struct peer_stream_ops *ops,
@@ -176,4 +182,5 @@ void peer_stream_accept(struct peer_stream *s, const struct peer_stream_ops *ops
     init(s, ops);
     s->link = link;
     link_stream_accept(link, &callbacks, s);
+    link_stream_let_grow(link);
 }

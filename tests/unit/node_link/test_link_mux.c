@@ -306,6 +306,45 @@ TEST(test_a_stream_carries_both_directions_and_ends)
     buf_deinit(&o.data);
 }
 
+/* Sends 8 MiB in pieces that are `pause` apart. Returns what then arrives although nothing is consumed. */
+static size_t window_after(mono_ns round_trip, mono_ns pause, bool may_grow)
+{
+    const size_t piece = LINK_STREAM_WINDOW / 4;
+    uint8_t *bytes = pattern(piece);
+    struct link_pair p;
+    struct owner o;
+    size_t window;
+
+    pair_init(&p);
+    open_stream(&p, LINK_LOGS, &o);
+    settle(&p);
+    if (may_grow)
+        link_stream_let_grow(p.b.incoming.stream);
+    for (size_t i = 0; link_stream_write(o.stream, slice_of(bytes, piece)) == 0; i++) {
+        if (i * piece == 8 * MIB) {
+            p.b.incoming.consumes = false;
+            buf_clear(&p.b.incoming.data);
+        }
+        link_mux_set_time(&p.b.mux, i * pause, round_trip);
+        settle(&p);
+    }
+    window = p.b.incoming.data.len;
+    pair_deinit(&p);
+    assert_int_equal(p.b.mux.growth, 0);
+    buf_deinit(&o.data);
+    free(bytes);
+    return window;
+}
+
+TEST(test_a_window_grows_only_while_it_is_the_limit)
+{
+    assert_int_equal(window_after(200, 0, true), LINK_STREAM_WINDOW_MAX);
+    assert_int_equal(window_after(200, 25, true), 4 * LINK_STREAM_WINDOW); /* the path holds 2 */
+    assert_int_equal(window_after(200, 100, true), LINK_STREAM_WINDOW);
+    assert_int_equal(window_after(0, 0, true), LINK_STREAM_WINDOW); /* an older peer */
+    assert_int_equal(window_after(200, 0, false), LINK_STREAM_WINDOW);
+}
+
 TEST(test_a_reader_that_does_not_consume_stops_its_writer_only)
 {
     uint8_t *bytes = pattern(LINK_STREAM_WINDOW);
@@ -495,8 +534,8 @@ TEST(test_frames_that_no_honest_peer_sends)
         { "data of a stream that we never opened", { FRAME_DATA, LINK_LOGS, 2, { big, 1 } } },
         { "data on another channel than its stream's", { FRAME_DATA, LINK_EXEC, 1, { big, 1 } } },
         { "credit of nothing", { FRAME_CREDIT, LINK_LOGS, 1, { big, 4 } } },
-        { "credit beyond the window",
-          { FRAME_CREDIT, LINK_LOGS, 1, { (const uint8_t *)"\0\0\0\1", 4 } } },
+        { "credit that overflows",
+          { FRAME_CREDIT, LINK_LOGS, 1, { (const uint8_t *)"\xff\xff\xff\xff", 4 } } },
         { "a reset that claims success",
           { FRAME_RESET, LINK_LOGS, 1, { (const uint8_t *)"\0\0\0\0", 4 } } },
         { "more of a message that never began", { FRAME_MORE, LINK_RAFT, 0, { big, 1 } } },
@@ -559,6 +598,7 @@ int main(void)
         cmocka_unit_test(test_what_is_queued_before_the_link_goes_when_it_comes),
         cmocka_unit_test(test_no_more_streams_than_the_limit),
         cmocka_unit_test(test_frames_that_no_honest_peer_sends),
+        cmocka_unit_test(test_a_window_grows_only_while_it_is_the_limit),
         cmocka_unit_test(test_data_beyond_the_window_is_malformed),
     };
 

@@ -11,7 +11,7 @@
 
 #define TICK_MS    200
 #define RELAYED_NS (10 * NS_PER_S) /* farther than any direct link */
-#define UNLINKED   (MONO_NEVER - UINT32_MAX)
+#define UNLINKED   (DISTANCE_UNKNOWN + 1)
 
 static void on_tick(uv_timer_t *timer)
 {
@@ -51,7 +51,7 @@ mono_ns images_distance(const struct images *im, const struct id *node)
 
     if (link_get_info(im->cfg.links, node, &info) < 0)
         return UNLINKED + (im->cfg.is_manager(im->cfg.ctx, node) ? 0 : randombytes_random());
-    return info.rtt == 0 ? UNLINKED - 1 : info.rtt + (info.is_relayed ? RELAYED_NS : 0);
+    return info.rtt == 0 ? DISTANCE_UNKNOWN : info.rtt + (info.is_relayed ? RELAYED_NS : 0);
 }
 
 int images_list_candidates(const struct images *im, struct image_search *out)

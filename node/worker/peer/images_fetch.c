@@ -332,7 +332,8 @@ static struct question *idle_source(struct fetch *f)
             idle = q;
         }
     }
-    return of_idle > FAR_NS && of_idle / FAR_FACTOR > of_busy ? NULL : idle;
+    return of_idle > FAR_NS && of_idle < DISTANCE_UNKNOWN && of_idle / FAR_FACTOR > of_busy ? NULL
+                                                                                            : idle;
 }
 
 /* Does nothing while all sources are busy. */

@@ -30,6 +30,7 @@ struct images {
 };
 
 /* images.c */
+#define DISTANCE_UNKNOWN (MONO_NEVER - UINT32_MAX - 1) /* or more */
 mono_ns images_distance(const struct images *im, const struct id *node);
 int images_list_candidates(const struct images *im, struct image_search *out);
 void images_run_timer(

@@ -1,12 +1,14 @@
 #!/usr/bin/env bash
-# ./dev bench cluster --peers [replicas|image|run|logs|writes|lost|memory]..: the same work through the same
-# docker client for Swarm and for Shoal, as one table; all parts unless some are named. Each measurement
+# ./dev bench cluster --peers [replicas|image|run|logs|writes|lost|memory|restart|join]..: the same work through the same
+# docker client for Swarm and for Shoal, as one table; all parts but the last two, unless some are named. Each measurement
 # gets new hosts, so no part changes the figures of another. docs/benchmarks/cluster.md has the method.
 #
 #   PEER     a folder with Docker's programs (lib_peer.sh); by default Debian's
 #   IMAGE    the archive that `image` loads; by default one of about 500 MB is made, and kept in the cache
 #   ROUNDS   how often each part runs (1); the table has the medians
-#   SYSTEMS  swarm or shoal, to measure only one
+#   SYSTEMS  one or two of swarm, shoal, aged (Shoal, with a first host as age.py leaves it) and former
+#   AGAINST  the commit that is `former`
+#   NODES    how many `join` (120)
 set -eu
 [ -z "${PEER:-}" ] || PEER=$(realpath "$PEER")
 [ -z "${IMAGE:-}" ] || IMAGE=$(realpath "$IMAGE")
@@ -19,7 +21,7 @@ need jq docker iptables
 . ./lib_dockerd.sh
 
 PARTS="replicas image run logs writes lost memory"
-SYSTEMS=${SYSTEMS:-swarm shoal} ROUNDS=${ROUNDS:-1}
+SYSTEMS=${SYSTEMS:-swarm shoal} ROUNDS=${ROUNDS:-1} NODES=${NODES:-120}
 SMALL=shoal.alt/small:1 # no registry has this domain, so Shoal asks none, as Swarm is told not to
 STEP_SECONDS_MAX=300
 LINES_COUNT=1000000
@@ -65,6 +67,30 @@ request() { # HOST PATH [OPTION OF CURL..]
     curl -sf -m "$STEP_SECONDS_MAX" --unix-socket "$WORK/$1/run/shoal.sock" "http://host/v1.41$2" "${@:3}"
 }
 
+start_daemon() { # HOST
+    case $SYSTEM in
+    swarm) dockerd_start "$1" ;;
+    former) SHOAL=$FORMER daemon_start "$1" ;;
+    *) daemon_start "$1" ;;
+    esac
+}
+
+# The objects take minutes to make, so their state is kept in the cache.
+age_host() {
+    local kept=$CACHE/shoal-bench-aged.tar
+    if [ -s "$kept" ]; then
+        tar -C "$WORK/1" -xf "$kept"
+    else
+        daemon_start 1
+        step dock 1 import "$WORK/image.tar" old
+        step host 1 python3 age.py objects "$WORK/1/run/shoal.sock" "$WORK/1/state" old
+        daemon_stop 1
+        tar -C "$WORK/1" -cf "$WORK/aged.tar" state
+        mv "$WORK/aged.tar" "$kept"
+    fi
+    step host 1 python3 age.py kernel
+}
+
 # The hosts have no route beyond their switch.
 hosts_up() { # COUNT
     local i
@@ -75,7 +101,8 @@ hosts_up() { # COUNT
         ip -n "$CLUSTER-$i" route del default
         mkdir -p "$WORK/$i/run"
         mount -t tmpfs none "$WORK/$i/run"
-        if [ "$SYSTEM" = swarm ]; then dockerd_start "$i"; else daemon_start "$i"; fi
+        [ "$SYSTEM$i" != aged1 ] || age_host
+        start_daemon "$i"
     done
     for i in $(seq "$HOSTS"); do
         expect_within 60 request "$i" /_ping
@@ -149,7 +176,7 @@ containers_run() { # COUNT
 }
 containers_are_gone() {
     local i
-    for i in 1 2 3; do [ "$(request "$i" '/containers/json?all=1&limit=1')" = '[]' ] || return 1; done
+    for i in 1 2 3; do [[ $(request "$i" '/containers/json?all=1&limit=1' || echo /many.) != */many.* ]] || return 1; done
 }
 
 # --- Parts
@@ -262,7 +289,46 @@ part_memory() {
     figure "memory of a manager with 33 tasks, without the tasks" "$(memory_of 3)" MB
 }
 
+lists_containers() { request 1 '/containers/json?limit=1' >/dev/null; }
+
+part_restart() {
+    [ "$SYSTEM" != swarm ] || fail "restart compares only Shoal with Shoal"
+    hosts_up 1
+    daemon_stop 1
+    start_clock
+    start_daemon 1
+    await lists_containers
+    note_time "start of the daemon"
+}
+
+nodes_are_ready() { [ "$(request 1 /nodes | grep -o '"State":"ready"' | wc -l)" = "$NODES" ]; }
+
+part_join() {
+    local i token
+    hosts_up "$NODES"
+    start_clock
+    step dock 1 swarm init --advertise-addr "$(address 1)"
+    token=$(dock 1 swarm join-token -q manager)
+    for i in $(seq 2 "$NODES"); do
+        [ "$i" != 4 ] || token=$(dock 1 swarm join-token -q worker)
+        step dock "$i" swarm join --token "$token" --advertise-addr "$(address "$i")" "$(address 1):2377"
+    done
+    await nodes_are_ready
+    note_time "$NODES nodes join one after the other"
+}
+
 # --- The run
+
+need_former() {
+    local dir
+    dir=$CACHE/shoal-bench-$(git rev-parse --verify "${AGAINST:?names the former commit}^{commit}")
+    FORMER=$dir/build/shoal
+    [ ! -x "$FORMER" ] || return 0
+    mkdir -p "$dir"
+    git -C ../../.. archive "$AGAINST" | tar -C "$dir" -x
+    expect_exit 0 cmake -G Ninja -S "$dir" -B "$dir/build" -DCMAKE_BUILD_TYPE=RelWithDebInfo
+    expect_exit 0 cmake --build "$dir/build" --target shoal
+}
 
 need_image() {
     if [ -z "${IMAGE:-}" ]; then
@@ -284,13 +350,14 @@ print_versions() {
     say "$(nproc) cores, Linux $(uname -r); rounds: $ROUNDS"
 }
 
-for part in "$@"; do [[ " $PARTS " == *" $part "* ]] || { say "parts: $PARTS" >&2; exit 2; }; done
-[[ $SYSTEMS =~ ^(swarm|shoal|swarm\ shoal|shoal\ swarm)$ ]] || { say "SYSTEMS: swarm, shoal or both" >&2; exit 2; }
+for part in "$@"; do [[ " $PARTS restart join " == *" $part "* ]] || { say "parts: $PARTS restart join" >&2; exit 2; }; done
+[[ "$SYSTEMS " =~ ^((swarm|shoal|aged|former) ){1,2}$ ]] || { say "SYSTEMS: one or two of swarm, shoal, aged, former" >&2; exit 2; }
 [[ $ROUNDS =~ ^[1-9][0-9]*$ ]] || { say "ROUNDS: 1 or more" >&2; exit 2; }
 parts=${*:-$PARTS}
 sweep
-echo "$GUARD $CLUSTER 3" >"$WORK/owner"
+echo "$GUARD $CLUSTER $NODES" >"$WORK/owner"
 [[ $SYSTEMS != *swarm* ]] || need_peer
+[[ $SYSTEMS != *former* ]] || need_former
 [[ $parts != *image* ]] || need_image
 make_image
 for part in $parts; do

@@ -1,6 +1,8 @@
 # Lines of ROW, SYSTEM, VALUE and UNIT, between tabs, to a Markdown table of the medians. The ratio says how
 # many times better Shoal is. A figure without a unit is a rate: more is better.
-BEGIN { FS = "\t" }
+BEGIN { FS = "\t"; other = "swarm" }
+
+$2 != "shoal" { other = $2 }
 
 !($1 in unit) { rows[++row_count] = $1; unit[$1] = $4 }
 
@@ -23,17 +25,17 @@ function cell(row, name) {
     return rounded(median(row, name)) (unit[row] == "" ? "" : " " unit[row])
 }
 
-function ratio(row,    swarm, shoal) {
-    swarm = median(row, "swarm")
+function ratio(row,    theirs, shoal) {
+    theirs = median(row, other)
     shoal = median(row, "shoal")
-    if (swarm == 0 || shoal == 0)
+    if (theirs == 0 || shoal == 0)
         return ""
-    swarm = unit[row] == "" ? shoal / swarm : swarm / shoal
-    return sprintf(swarm >= 10 ? "%.0f" : "%.1f", swarm)
+    theirs = unit[row] == "" ? shoal / theirs : theirs / shoal
+    return sprintf(theirs >= 10 ? "%.0f" : "%.1f", theirs)
 }
 
 END {
-    print "| | Swarm | Shoal | ratio |\n|---|---|---|---|"
+    print "| | " toupper(substr(other, 1, 1)) substr(other, 2) " | Shoal | ratio |\n|---|---|---|---|"
     for (r = 1; r <= row_count; r++)
-        printf "| %s | %s | %s | %s |\n", rows[r], cell(rows[r], "swarm"), cell(rows[r], "shoal"), ratio(rows[r])
+        printf "| %s | %s | %s | %s |\n", rows[r], cell(rows[r], other), cell(rows[r], "shoal"), ratio(rows[r])
 }

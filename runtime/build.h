@@ -30,28 +30,29 @@ FIELDS_ENUM(build_network, BUILD_NETWORK_LIST);
  *
  * A context's place is "local:NAME" (BUILD_NEEDS_FILES), "docker-image://NAME", or the URL of a Git
  * repository or an archive. */
-#define BUILD_OPTIONS_FIELDS(X, S)                                                               \
-    X(S, 1, STR, LEN(1024), dockerfile, "dockerfile", OPTIONAL) /* "": Dockerfile */             \
-    X(S, 2, STR, LEN(2048), context, "remote", OPTIONAL)        /* its place; "": the archive */ \
-    X(S, 3, STR, LEN(2048), dockerfile_context, "dockerfilekey", OPTIONAL) /* "": the same */    \
-    X(S, 4, MAP_STR, COUNT(256), contexts, "build-context", OPTIONAL)      /* name -> place */   \
-    X(S, 5, STR, LEN(1024), client_key, "session", OPTIONAL) /* names the client's directory */  \
-    X(S, 6, LIST_STR, COUNT(64), names, "t", OPTIONAL)                                           \
-    X(S, 7, ENUM, build_output, output, "outputs", OPTIONAL)                                     \
-    X(S, 8, MAP_STR, COUNT(1024), args, "buildargs", OPTIONAL)                                   \
-    X(S, 9, MAP_STR, COUNT(1024), labels, "labels", OPTIONAL)                                    \
-    X(S, 10, STR, LEN(256), target, "target", OPTIONAL)                                          \
-    X(S, 11, STR, LEN(256), platform, "platform", OPTIONAL) /* "": the host's */                 \
-    X(S, 12, BOOL, ANY, no_cache, "nocache", OPTIONAL)                                           \
-    X(S, 13, LIST_STR, COUNT(256), uncached_stages, "no-cache-filter", OPTIONAL)                 \
-    X(S, 14, BOOL, ANY, is_classic, NULL, OPTIONAL) /* see docs/reference/builds.md */           \
-    /* of RUN */                                                                                 \
-    X(S, 20, ENUM, build_network, network, "networkmode", OPTIONAL)                              \
-    X(S, 21, BOOL, ANY, allows_host_network, NULL, OPTIONAL)      /* RUN --network=host */       \
-    X(S, 22, LIST_STR, COUNT(256), hosts, "extrahosts", OPTIONAL) /* "NAME:IP" */                \
-    X(S, 23, STRUCT, container_limits, limits, "limits", OPTIONAL)                               \
-    X(S, 24, LIST, OF(container_ulimit, 64), ulimits, "ulimits", OPTIONAL)                       \
-    X(S, 25, U64, ANY, shm_bytes, "shmsize", OPTIONAL)                                           \
+#define BUILD_OPTIONS_FIELDS(X, S)                                                                 \
+    X(S, 1, STR, LEN(1024), dockerfile, "dockerfile", OPTIONAL) /* "": Dockerfile */               \
+    X(S, 2, STR, LEN(2048), context, "remote", OPTIONAL)        /* its place; "": the archive */   \
+    X(S, 3, STR, LEN(2048), dockerfile_context, "dockerfilekey", OPTIONAL) /* "": the same */      \
+    X(S, 4, MAP_STR, COUNT(256), contexts, "build-context", OPTIONAL)      /* name -> place */     \
+    X(S, 5, STR, LEN(1024), client_key, "session", OPTIONAL) /* names the client's directory */    \
+    X(S, 6, LIST_STR, COUNT(64), names, "t", OPTIONAL)                                             \
+    X(S, 7, ENUM, build_output, output, "outputs", OPTIONAL)                                       \
+    X(S, 8, MAP_STR, COUNT(1024), args, "buildargs", OPTIONAL)                                     \
+    X(S, 9, MAP_STR, COUNT(1024), labels, "labels", OPTIONAL)                                      \
+    X(S, 10, STR, LEN(256), target, "target", OPTIONAL)                                            \
+    X(S, 11, STR, LEN(256), platform, "platform", OPTIONAL) /* "": the host's */                   \
+    X(S, 12, BOOL, ANY, no_cache, "nocache", OPTIONAL)                                             \
+    X(S, 13, LIST_STR, COUNT(256), uncached_stages, "no-cache-filter", OPTIONAL)                   \
+    X(S, 14, BOOL, ANY, is_classic, NULL, OPTIONAL)             /* see docs/reference/builds.md */ \
+    X(S, 15, MAP_STR, COUNT(1024), directories, NULL, OPTIONAL) /* of each local:NAME, if known */ \
+    /* of RUN */                                                                                   \
+    X(S, 20, ENUM, build_network, network, "networkmode", OPTIONAL)                                \
+    X(S, 21, BOOL, ANY, allows_host_network, NULL, OPTIONAL)      /* RUN --network=host */         \
+    X(S, 22, LIST_STR, COUNT(256), hosts, "extrahosts", OPTIONAL) /* "NAME:IP" */                  \
+    X(S, 23, STRUCT, container_limits, limits, "limits", OPTIONAL)                                 \
+    X(S, 24, LIST, OF(container_ulimit, 64), ulimits, "ulimits", OPTIONAL)                         \
+    X(S, 25, U64, ANY, shm_bytes, "shmsize", OPTIONAL)                                             \
     X(S, 26, STR, LEN(100), cgroup_parent, "cgroupparent", OPTIONAL)
 FIELDS_STRUCT(build_options, BUILD_OPTIONS_FIELDS);
 

@@ -168,7 +168,8 @@ static int receive_few(struct builder *b, const char *name, struct str_list path
  * directory keep a copy each. */
 static int take_kept_context(struct builder *b, const char *name, struct place *p, struct errmsg *f)
 {
-    const struct path key = path_of("context %s %.1000s %s %s", b->rt->boot_id, name,
+    const struct path key = path_of("context %s %.1000s %.1000s %s %s", b->rt->boot_id, name,
+                                    str_or_empty(str_map_get(&b->options.directories, name)),
                                     b->options.client_key, b->options.dockerfile);
     struct cache_entry *e = NULL;
     int rc = builder_take(

@@ -7,7 +7,7 @@ cd "$(dirname "$0")"
 
 need_plugin buildx
 need_compose
-need ssh-keygen docker-registry python3
+need ssh-keygen docker-registry python3 git
 unset DOCKER_BUILDKIT {http,https,all}_proxy {HTTP,HTTPS,ALL}_PROXY
 local_up 1 ssh-add
 mkdir -p "$WORK"/{app/sub,other}
@@ -39,6 +39,18 @@ expect_prints $'two\nDockerfile\nsub\nword' in_image sh -c 'cat /app/word; ls /a
 expect_success CACHED build --cache-from localhost:1/cache --iidfile id app
 expect_match 'cache-from .* not supported'
 expect_prints "$(cat id)" build -q app
+
+say "-- files of the same size and time in another directory are other files"
+git init -q repo
+git -C repo -c user.name=n -c user.email=n@example.com commit -q --allow-empty -m first
+steps 'COPY word /first' 'COPY --from=more src/word /second'
+for name in a b; do
+    mkdir -p repo/$name/src
+    echo $name >repo/$name/src/word
+    touch -d 2020-01-01 repo/$name/src/word
+    expect_exit 0 build -f app/Dockerfile --build-context more=repo/$name repo/$name/src
+    expect_prints $name$'\n'$name in_image cat /first /second
+done
 
 say "-- other outputs and contexts"
 echo other >other/word

@@ -84,11 +84,10 @@ static int add_ulimit(void *list, char *item) /* NAME=SOFT:HARD */
 static bool is_harmless(const char *key)
 {
     static const char *const patterns[] = {
-        "vcs:*",         /* for attestations, which the client refuses for this builder */
-        "frontend.caps", /* announces other options */
-        "local-sessionid:*",
-        "sharedkey:*",      /* other ways to the same files */
-        "input-metadata:*", /* the image of the other target has it */
+        "vcs:*",             /* for attestations, which the client refuses for this builder */
+        "frontend.caps",     /* announces other options */
+        "local-sessionid:*", /* other ways to the same files */
+        "input-metadata:*",  /* the image of the other target has it */
         "cache-from",
         "cache-imports", /* repeat the caches of the request */
     };
@@ -144,6 +143,13 @@ static int set_option(struct order *order, const char *key, const char *value)
         return str_map_set(&o->labels, rest, value);
     if ((rest = after(key, "context:")) != NULL && after(value, "oci-layout:") == NULL)
         return str_map_set(&o->contexts, rest, value);
+    /* A directory's path in its repository says more than its last name. They come in any order. */
+    if (is(key, "vcs:localdir:context") && strchr(value, '/') != NULL)
+        return str_map_set(&o->directories, "context", value);
+    if ((rest = after(key, "sharedkey:localdir:")) != NULL)
+        return str_map_get(&o->directories, rest) != NULL
+                   ? 0
+                   : str_map_set(&o->directories, rest, value);
     if (is(key, "context")) {
         rest = after(value, "http://buildkit-session");
         return rest != NULL && rest[0] == '/' ? str_set(&order->upload, rest)

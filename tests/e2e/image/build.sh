@@ -69,7 +69,8 @@ outside busybox httpd -f -p 80 -h "$APP" </dev/null >/dev/null 2>&1 &
 within 20 host 1 curl -sf "http://$(address 100)/page" || fail "the web server does not start"
 download="FROM base:1\nRUN cat /etc/hosts /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes; wget -qO- $(address 100)/page"
 expect_error 'unreachable' build_text "$download" --network none
-expect_exit 0 build_text "$download" --add-host mirror:10.99.0.77 --memory 64m
+expect_exit 0 build_text "$download" --add-host mirror:10.99.0.77 --add-host node:host-gateway --memory 64m
+expect_match '^[0-9.]+\.1\s+node'
 expect_match '^page$'
 expect_match '^10.99.0.77\s+mirror'
 expect_match '^67108864$'

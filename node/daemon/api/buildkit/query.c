@@ -2,7 +2,9 @@
 #include "node/daemon/api/buildkit/query.h"
 
 #include "base/err.h"
+#include "base/sys/file.h"
 #include "node/daemon/api/images/query.h"
+#include "node/worker/local/local_guest.h"
 
 static bool says(const struct request *r, const char *parameter, const char *value)
 {
@@ -115,6 +117,25 @@ static int read_texts(struct request *r, struct order *order)
     return str_set(&order->session, request_query(r, "session"));
 }
 
+static int resolve_gateways(struct request *r, struct str_list *hosts)
+{
+    for (size_t i = 0; i < hosts->count; i++) {
+        size_t len = strcspn(hosts->items[i], ":=");
+        char gateway[LOCAL_GATEWAY_TEXT_MAX];
+
+        if (hosts->items[i][len] == '\0' || strcmp(hosts->items[i] + len + 1, "host-gateway") != 0)
+            continue;
+        if (r->api->cfg.local == NULL || !local_guest_gateway(r->api->cfg.local, gateway))
+            return errmsg_set(
+                &r->err, ERR_UNAVAILABLE,
+                "extrahosts: host-gateway needs the default network; give an address");
+        hosts->items[i][len] = '\0';
+        if (str_set(&hosts->items[i], path_of("%.300s:%s", hosts->items[i], gateway).text) < 0)
+            return -ENOMEM;
+    }
+    return 0;
+}
+
 static bool read_limit(struct request *r, const char *parameter, int64_t *out)
 {
     uint64_t value = 0;
@@ -151,6 +172,8 @@ int query_order(struct request *r, struct order *out)
     if (says(r, "networkmode", "none")) /* api_fields_build.c refuses names of networks */
         o->network = BUILD_NETWORK_NONE;
     rc = read_texts(r, out);
+    if (rc == 0)
+        rc = resolve_gateways(r, &o->hosts);
     if (rc == 0)
         rc = read_json(r, out);
     if (rc == 0)

@@ -187,6 +187,8 @@ static bool applies(struct match *m, const char *pattern)
     m->ends[0] = true;
     m->has_passed_all = false;
     while (*pattern != '\0') {
+        if (memchr(m->ends, 1, m->len + 1) == NULL)
+            return false;
         pattern = *pattern == '*' ? match_stars(m, pattern) : match_character(m, pattern);
         m->has_passed_all |= m->ends[m->len];
     }

@@ -338,7 +338,8 @@ static int describe(struct build_cache *c, const struct cache_entry *e,
 
 static bool is_selected(const struct build_prune *p, const struct cache_entry *e)
 {
-    return e->used <= p->until && (p->id[0] == '\0' || strcmp(p->id, e->record.id.text) == 0) &&
+    return e->users == 0 && e->used <= p->until &&
+           (p->id[0] == '\0' || strcmp(p->id, e->record.id.text) == 0) &&
            (p->type[0] == '\0' ||
             strcmp(p->type, enum_text(&cache_kind_names, (int)e->record.kind)) == 0);
 }
@@ -358,14 +359,20 @@ static int choose(struct build_cache *c, const struct build_prune *p, struct lis
 
     if (known == NULL)
         return -ENOMEM;
-    for (const struct omap_node *n = omap_first(&c->by_key); n != NULL; n = omap_next(n)) {
-        known[count] = omap_value(n);
-        bytes += known[count++]->record.bytes;
+    LIST_EACH (link, &c->entries) {
+        struct cache_entry *e = entry_at(link);
+
+        if (e->record.bytes >= p->keep_bytes && is_selected(p, e))
+            forget(c, e); /* first, or it would push out all older ones and still not fit */
+        if (!is_known(c, e))
+            continue;
+        known[count++] = e;
+        bytes += e->record.bytes;
     }
     qsort(known, count, sizeof(*known), compare_uses);
     for (size_t i = 0;
          i < count && (bytes >= p->keep_bytes || c->by_key.count > BUILD_CACHE_ENTRIES_MAX); i++) {
-        if (known[i]->users > 0 || !is_selected(p, known[i]))
+        if (!is_selected(p, known[i]))
             continue;
         bytes -= known[i]->record.bytes;
         forget(c, known[i]);

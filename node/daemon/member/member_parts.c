@@ -83,10 +83,13 @@ static int open_networks(struct member *m, struct errmsg *why)
 int member_networks(struct member *m, struct overlay **out_overlay,
                     struct overlay_services **out_services, struct errmsg *why)
 {
+    bool opens_late = m->overlay == NULL && m->is_runtime_ready;
     int rc = open_networks(m, why);
 
     if (rc < 0)
         return rc;
+    if (opens_late && m->state == MEMBER_NONE && !m->identity.is_member)
+        overlay_settle(m->overlay); /* as member_start() would have */
     *out_overlay = m->overlay;
     *out_services = m->services;
     return 0;

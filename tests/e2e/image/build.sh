@@ -178,4 +178,8 @@ done
 expect_exit 0 d builder prune -f
 cache_holds 'length == 0' || fail "the cache is still there"
 expect_exit 0 run app:1 cat /word
+
+say "-- the networks of the stopped builds are gone"
+expect_exit 0 build_text "$download"
+expect_within 30 prints_no '^e[a-z0-9]{14}' host 1 ip -brief link
 say "ok"

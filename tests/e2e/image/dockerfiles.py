@@ -6,7 +6,8 @@
     + OPTIONS     builds, with these options of `docker build`; implied at the end. The last build is compared.
                   --progress marks a case in which the classic API has another rule.
     > RESULT      "fails", or what differs from the base: files, then the configuration
-    ! RESULT      the same of Shoal, where it differs on purpose; docs/reference/builds.md must name the case
+    ! RESULT      the same of Shoal, where it differs on purpose; docs/reference/builds.md must name the case.
+                  After "! classic", it differs only in the classic API.
 
 A file is "PATH TYPE+MODE [UID:GID] [CONTENT] [@TIME, if before 2010]", "PATH -> TARGET", or "PATH = FIRST HARD LINK".
 The files of SERVED are at http://127.0.0.1:8000, so run it in a network namespace of its own.
@@ -202,6 +203,8 @@ class Case:
         self.source = [line for line in lines if not line.startswith("> ")]
         self.expected = [line[2:] for line in lines if line.startswith("> ")]
         self.own = [] if os.environ.get("PEER") else [line[2:] for line in lines if line.startswith("! ")]
+        if self.own[:1] == ["classic"]:
+            self.own = self.own[1:] if MODE == "classic" else []
         if self.own and f"`{self.name}`" in MANUAL:
             self.expected = self.own
         self.steps = [line for line in lines if re.match(r"[$+]( |$)", line)]

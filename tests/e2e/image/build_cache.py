@@ -8,7 +8,7 @@ import random
 
 import dockerfiles
 
-# The fresh build has a salt of its own in each stage, as --no-cache would replace the entries under test.
+# The fresh build has one more step in each stage, so that its --no-cache replaces no entry under test.
 DOCKERFILE = """FROM changing AS one
 {salt}
 ARG WORD
@@ -47,9 +47,9 @@ def main():
     changes = [*CHOICES, *EDITS]
     chance.shuffle(changes)
 
-    def build_as(tag, salt):
+    def build_as(tag, salt, *options):
         (context / "Dockerfile").write_text(DOCKERFILE.format(salt=salt, **values))
-        return build(context, "-t", tag, "--build-arg", "WORD=" + values["word"], "--add-host", "mirror:" + values["host"])
+        return build(context, "-t", tag, *options, "--build-arg", "WORD=" + values["word"], "--add-host", "mirror:" + values["host"])
 
     dockerfiles.prepare()
     dockerfiles.shell(parent, r"echo >version; printf 'FROM base:1\nCOPY version /\n' >Dockerfile")
@@ -63,7 +63,7 @@ def main():
             dockerfiles.shell(context / chance.choice(["mounted", "added", "copied"]), f"N={number}; {change}")
         build(parent, "-t", "changing")
         assert build_as("cached", "") == build_as("cached", ""), f"seed {seed}: another image without a change"
-        build_as("fresh", f"COPY absent{number}* /")
+        build_as("fresh", "COPY absent* /", "--no-cache")
         for fresh, cached in zip(dockerfiles.read_image("fresh"), dockerfiles.read_image("cached")):
             assert cached == fresh, f"seed {seed}, round {number}, after {change}: {dockerfiles.changes(fresh, cached)}"
 

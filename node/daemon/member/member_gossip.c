@@ -11,15 +11,19 @@
 #define EAGER_DETOURS_MAX  16               /* nodes; with more, only a suspicion begins a detour */
 #define DUPLICATE_SHOWN_NS (180 * NS_PER_S) /* gossip repeats its notice before that */
 
-/* A node that is not in the assignment yet has its certificate in its metadata. */
+/* A node that is not in the assignment yet has its certificate in its metadata. If only the
+ * assignment can admit it, gossip gets no answer, and so keeps its record until then. */
 static void judge_candidate(struct member *m, const struct gossip_notice *notice)
 {
     enum node_role role = ROLE_WORKER;
     struct cert cert;
+    int rc = ERR_MALFORMED;
 
-    if (cert_decode(notice->meta, &cert) == 0 && id_equal(&cert.node, &notice->id) &&
-        cert_check(&cert, &m->identity.trust, clock_wall(), 0) == 0 &&
-        role_admit(m, &cert, &role) == 0)
+    if (cert_decode(notice->meta, &cert) == 0 && id_equal(&cert.node, &notice->id))
+        rc = role_admit(m, &cert, &role);
+    if (rc == ERR_UNAVAILABLE)
+        return;
+    if (rc == 0 && cert_check(&cert, &m->identity.trust, clock_wall(), 0) == 0)
         gossip_driver_trust(m->gossip, &notice->id, cert.identity_key);
     else
         gossip_driver_forget(m->gossip, &notice->id);

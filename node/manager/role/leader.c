@@ -168,30 +168,36 @@ static void run_following(struct manager *m, mono_ns *deadline)
         *deadline = 0;
 }
 
+static mono_ns next_dispatch(const struct manager *m)
+{
+    return dispatcher_pace_next(&m->pace, dispatcher_is_pressing(m->dispatcher));
+}
+
 static void run_dispatcher(struct manager *m, mono_ns *deadline)
 {
     struct dispatcher_output out;
+    bool is_paused = uv_hrtime() < next_dispatch(m);
     size_t asked = 0;
+    int rc = is_paused ? dispatcher_welcome(m->dispatcher, m->store, &out)
+                       : dispatcher_pass(m->dispatcher, m->store, &out);
 
-    if (uv_hrtime() >= m->pace.next_pass) {
-        if (dispatcher_pass(m->dispatcher, m->store, &out) < 0) {
-            *deadline = MIN(*deadline, mono_after(uv_hrtime(), MEMORY_RETRY_NS));
-            return;
-        }
-        for (size_t i = 0; i < out.count; i++) {
-            asked += out.items[i].confirm;
-            m->cfg.send_encoded(m->cfg.ctx, &out.items[i].node, buf_slice(&out.items[i].frame));
-        }
-        if (out.refusal.text[0] != '\0')
-            log_error_limited("refusal", "dispatch", "cannot send nodes the row %s",
-                              out.refusal.text);
-        dispatcher_output_deinit(&out);
-        dispatcher_pace_sent(&m->pace, asked, uv_hrtime());
-    } else {
-        run_following(m, deadline);
+    if (rc < 0) {
+        *deadline = MIN(*deadline, mono_after(uv_hrtime(), MEMORY_RETRY_NS));
+        return;
     }
-    if (dispatcher_is_due(m->dispatcher))
-        *deadline = MIN(*deadline, m->pace.next_pass);
+    for (size_t i = 0; i < out.count; i++) {
+        asked += out.items[i].confirm;
+        m->cfg.send_encoded(m->cfg.ctx, &out.items[i].node, buf_slice(&out.items[i].frame));
+    }
+    if (out.refusal.text[0] != '\0')
+        log_error_limited("refusal", "dispatch", "cannot send nodes the row %s", out.refusal.text);
+    if (!is_paused)
+        dispatcher_pace_sent(&m->pace, asked, out.has_joins, uv_hrtime());
+    dispatcher_output_deinit(&out);
+    if (rc == 1)
+        *deadline = 0;
+    else if (dispatcher_is_due(m->dispatcher))
+        *deadline = MIN(*deadline, next_dispatch(m));
     else if (dispatcher_awaits_queues(m->dispatcher))
         *deadline = MIN(*deadline, mono_after(uv_hrtime(), QUEUES_POLL_NS));
 }

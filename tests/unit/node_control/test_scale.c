@@ -215,15 +215,90 @@ TEST(test_the_dispatcher_goes_at_the_pace_of_most_nodes)
 {
     struct dispatcher_pace pace = { 0 };
 
-    dispatcher_pace_sent(&pace, PACE_NODES_MIN - 1, NS_PER_S);
+    dispatcher_pace_sent(&pace, PACE_NODES_MIN - 1, /*has_joins=*/false, NS_PER_S);
     assert_int_equal(pace.next_pass, 0);
-    dispatcher_pace_sent(&pace, 100, NS_PER_S);
+    dispatcher_pace_sent(&pace, 100, /*has_joins=*/false, NS_PER_S);
     for (int i = 0; i < 74; i++)
         dispatcher_pace_confirmed(&pace, NS_PER_S + NS_PER_MS);
     assert_int_equal(pace.next_pass, NS_PER_S + PACE_WAIT_MAX_NS);
     dispatcher_pace_confirmed(&pace, NS_PER_S + 10 * NS_PER_MS);
     dispatcher_pace_confirmed(&pace, NS_PER_S + 30 * NS_PER_MS); /* a slow node changes nothing */
     assert_int_equal(pace.next_pass, NS_PER_S + 40 * NS_PER_MS);
+}
+
+TEST(test_only_joins_wait_longer_after_a_join)
+{
+    struct dispatcher_pace pace = { 0 };
+
+    dispatcher_pace_sent(&pace, PACE_NODES_MIN - 1, /*has_joins=*/true, NS_PER_S);
+    assert_int_equal(dispatcher_pace_next(&pace, /*is_pressing=*/false), 0);
+    dispatcher_pace_sent(&pace, 100, /*has_joins=*/true, NS_PER_S);
+    for (int i = 0; i < 100; i++)
+        dispatcher_pace_confirmed(&pace, NS_PER_S);
+    assert_int_equal(dispatcher_pace_next(&pace, /*is_pressing=*/true), NS_PER_S);
+    assert_int_equal(dispatcher_pace_next(&pace, /*is_pressing=*/false), NS_PER_S + PACE_JOINS_NS);
+}
+
+static void open_served(size_t nodes)
+{
+    world_init(&w, nodes);
+    assert_int_equal(dispatcher_new(&w.dispatcher), 0);
+    for (size_t i = 0; i < nodes; i++)
+        assert_int_equal(dispatcher_hello(w.dispatcher, &w.nodes[i], &(struct hello){ 0 }), 0);
+    assert_int_equal(dispatch(), nodes);
+}
+
+/* Returns how many frames go out before the next pass. */
+static size_t join(void)
+{
+    struct id *id = &w.nodes[w.node_count++];
+    struct node n = *store_node(w.store, &w.nodes[1]); /* borrows */
+    struct dispatcher_output out;
+    size_t count;
+
+    *id = id_from_random((uint8_t[ID_RANDOM_LEN]){ 1, (uint8_t)w.node_count });
+    n = (struct node){ .id = *id, .spec = n.spec, .description = n.description };
+    n.identity_key[1] = n.static_key[1] = (uint8_t)w.node_count;
+    assert_int_equal(world_apply(&w, admit_node_join(world_admit(&w), &n)), 0);
+    control_heard(w.control, id, CONTROL_ALIVE, w.now);
+    dispatcher_reachable(w.dispatcher, id, CONTROL_ALIVE);
+    (void)world_settle(&w);
+    assert_int_equal(dispatcher_hello(w.dispatcher, id, &(struct hello){ 0 }), 0);
+    assert_int_equal(dispatcher_welcome(w.dispatcher, w.store, &out), 0);
+    count = out.count;
+    assert_true(count == 0 || id_equal(&out.items[0].node, id));
+    dispatcher_output_deinit(&out);
+    return count;
+}
+
+TEST(test_joins_in_a_row_cost_one_frame_each_and_one_for_every_other_node)
+{
+    struct dispatcher_output out;
+
+    open_served(20);
+    for (int i = 0; i < 5; i++)
+        assert_int_equal(join(), 1);
+    assert_false(dispatcher_is_pressing(w.dispatcher));
+    assert_int_equal(dispatcher_pass(w.dispatcher, w.store, &out), 0);
+    assert_true(out.has_joins);
+    assert_int_equal(out.count, 24);
+    dispatcher_output_deinit(&out);
+    dispatcher_free(w.dispatcher);
+    world_deinit(&w);
+}
+
+TEST(test_failures_and_tasks_do_not_wait_for_further_joins)
+{
+    open_served(20);
+    dispatcher_reachable(w.dispatcher, &w.nodes[1], CONTROL_UNREACHABLE);
+    assert_true(dispatcher_is_pressing(w.dispatcher));
+    (void)world_create_global(&w, (struct task_spec){ 0 });
+    (void)dispatch();
+    assert_false(dispatcher_is_pressing(w.dispatcher));
+    assert_int_equal(join(), 0); /* it gets its task when the others hear of it */
+    assert_true(dispatcher_is_pressing(w.dispatcher));
+    dispatcher_free(w.dispatcher);
+    world_deinit(&w);
 }
 
 int main(void)
@@ -237,6 +312,9 @@ int main(void)
         cmocka_unit_test(test_a_waiting_task_gets_what_a_task_of_another_service_frees),
         cmocka_unit_test(test_nodes_that_connect_at_once_are_served_in_several_passes),
         cmocka_unit_test(test_the_dispatcher_goes_at_the_pace_of_most_nodes),
+        cmocka_unit_test(test_only_joins_wait_longer_after_a_join),
+        cmocka_unit_test(test_joins_in_a_row_cost_one_frame_each_and_one_for_every_other_node),
+        cmocka_unit_test(test_failures_and_tasks_do_not_wait_for_further_joins),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

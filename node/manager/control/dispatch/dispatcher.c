@@ -13,10 +13,11 @@
 #include "node/manager/control/dispatch/rows.h"
 
 #define AGENTS_MAX     16384
-#define PASS_ROWS_MAX  4096       /* that a pass derives: some 20 ms */
-#define PASS_BYTES_MAX (8 * MIB)  /* that it writes, and that links then encrypt */
-#define QUEUES_LEN     (48 * MIB) /* divided among the nodes that are behind, ... */
-#define QUEUE_LEN_MIN  (16 * KIB) /* ... but at least this for each */
+#define PASS_ROWS_MAX  4096                       /* that a pass derives: some 20 ms */
+#define PASS_BYTES_MAX (8 * MIB)                  /* that it writes, and that links then encrypt */
+#define QUEUES_LEN     (48 * MIB)                 /* divided among the nodes that are behind, ... */
+#define QUEUE_LEN_MIN  (16 * KIB)                 /* ... but at least this for each */
+#define JOINING_NS     ((wall_ns)(10 * NS_PER_S)) /* for a new node to describe itself */
 
 struct dispatcher {
     struct omap feeds; /* node id -> struct feed *, owned */
@@ -30,6 +31,9 @@ struct dispatcher {
     bool dirty;        /* any own row of any node may differ from what was sent */
     bool is_due;       /* some rows may */
     bool awaits_queues;
+    bool has_newcomers; /* perhaps */
+    bool has_joins;     /* since the last pass, a node was admitted */
+    bool is_pressing;   /* something else has happened, or that pass has left work */
 };
 
 int dispatcher_new(struct dispatcher **out)
@@ -79,6 +83,7 @@ void dispatcher_free(struct dispatcher *d)
 int dispatcher_hello(struct dispatcher *d, const struct id *node, const struct hello *h)
 {
     struct feed *f = omap_get(&d->feeds, id_slice(node));
+    bool was_connected;
 
     if (f == NULL) {
         if (d->feeds.count >= AGENTS_MAX)
@@ -88,7 +93,10 @@ int dispatcher_hello(struct dispatcher *d, const struct id *node, const struct h
             return -ENOMEM;
         feed_init(f, node);
     }
+    was_connected = f->connected;
     feed_hello(f, h);
+    d->is_pressing = d->is_pressing || (!was_connected && f->version != 0);
+    d->has_newcomers = d->has_newcomers || f->version == 0;
     d->is_due = true;
     return 0;
 }
@@ -239,10 +247,22 @@ static void note_change(struct dispatcher *d, const struct store_change *c)
     }
 }
 
+static bool is_part_of_join(const struct store_change *c)
+{
+    const struct node *n = c->kind == OBJECT_NODE ? object_node(c->after) : NULL;
+
+    return n != NULL && n->updated_at < n->created_at + JOINING_NS && n->spec.role == ROLE_WORKER &&
+           n->status.state != NODE_DOWN && !n->description.stopped && n->claims.count == 0;
+}
+
 void dispatcher_changed(struct dispatcher *d, const struct store_changes *changes)
 {
     d->is_due = d->is_due || changes->count > 0;
     for (size_t i = 0; i < changes->count; i++) {
+        if (!is_part_of_join(&changes->items[i]))
+            d->is_pressing = true;
+        else if (changes->items[i].before == NULL)
+            d->has_joins = true;
         shared_changed(&d->shared, &changes->items[i]);
         if (!d->dirty)
             note_change(d, &changes->items[i]);
@@ -257,7 +277,10 @@ void dispatcher_reset(struct dispatcher *d)
 
 void dispatcher_reachable(struct dispatcher *d, const struct id *node, enum control_hearing what)
 {
+    size_t before = d->shared.unreachable.count;
+
     shared_set_reachable(&d->shared, node, what == CONTROL_ALIVE);
+    d->is_pressing = d->is_pressing || d->shared.unreachable.count != before;
     d->is_due = d->is_due || !shared_is_current(&d->shared);
 }
 
@@ -266,6 +289,11 @@ void dispatcher_reachable(struct dispatcher *d, const struct id *node, enum cont
 bool dispatcher_is_due(const struct dispatcher *d)
 {
     return d->dirty || d->is_due || !shared_is_current(&d->shared);
+}
+
+bool dispatcher_is_pressing(const struct dispatcher *d)
+{
+    return d->dirty || d->is_pressing;
 }
 
 bool dispatcher_awaits_queues(const struct dispatcher *d)
@@ -346,39 +374,77 @@ static int serve_feeds(struct dispatcher *d, struct feed_pass *pass)
             rc = serve_feed(d, f, pass, queue_len);
         d->queued_len += f->queued;
     }
+    if (rc < 0)
+        return rc;
+    d->shared.has_late_readers = d->behind > 0;
+    pass->out->has_joins = d->has_joins;
+    d->dirty = d->has_joins = false;
+    d->is_pressing = d->behind > 0;
+    d->is_due = !id_is_none(&d->resume);
+    d->derived = store_applied(pass->store);
+    return 0;
+}
+
+/* A task may need an image or a volume from nodes that do not admit this one before the next pass. */
+static bool is_newcomer(const struct feed *f, const struct store *s)
+{
+    struct store_iter it;
+
+    return f->connected && f->version == 0 && f->parts == 0 &&
+           store_first_of_node(s, &f->node, &it) == NULL;
+}
+
+static int serve_newcomers(struct dispatcher *d, struct feed_pass *pass)
+{
+    int rc = 0;
+
+    for (const struct omap_node *n = omap_first(&d->feeds); n != NULL && rc == 0; n = omap_next(n))
+        if (d->queued_len + pass->bytes < QUEUES_LEN && is_newcomer(omap_value(n), pass->store))
+            rc = serve_feed(d, omap_value(n), pass, DISPATCHER_QUEUE_LEN_MAX);
+    d->queued_len += pass->bytes;
     return rc;
 }
 
-int dispatcher_pass(struct dispatcher *d, const struct store *s, struct dispatcher_output *out)
+static int run_pass(struct dispatcher *d, const struct store *s,
+                    int (*serve)(struct dispatcher *d, struct feed_pass *pass),
+                    struct dispatcher_output *out)
 {
     struct feed_pass pass = { .store = s, .shared = &d->shared, .out = out };
     size_t budget = PASS_ROWS_MAX;
-    int rc;
+    int rc = update_shared(d, s, &budget);
 
-    *out = (struct dispatcher_output){ 0 };
-    if (!dispatcher_is_due(d) && !d->awaits_queues)
-        return 0;
-    rc = update_shared(d, s, &budget);
     if (rc != 0)
-        return MIN(rc, 0);
+        return rc;
     out->refusal = d->shared.refusal;
     d->shared.refusal.text[0] = '\0';
     pass.rows = (PASS_ROWS_MAX - budget) / 2; /* feeds get their share of every pass */
     buf_init(&pass.frame, FRAME_LEN_MAX);
-    rc = serve_feeds(d, &pass);
+    rc = serve(d, &pass);
+    d->has_newcomers = false;
     buf_deinit(&pass.frame);
     if (rc < 0) { /* nothing is sent now: next time everything is */
         for (const struct omap_node *n = omap_first(&d->feeds); n != NULL; n = omap_next(n))
             feed_forget(omap_value(n));
         d->dirty = true;
         dispatcher_output_deinit(out);
-        return rc;
     }
-    d->shared.has_late_readers = d->behind > 0;
-    d->dirty = false;
-    d->is_due = !id_is_none(&d->resume);
-    d->derived = store_applied(s);
-    return 0;
+    return rc;
+}
+
+int dispatcher_pass(struct dispatcher *d, const struct store *s, struct dispatcher_output *out)
+{
+    int rc = 0;
+
+    *out = (struct dispatcher_output){ 0 };
+    if (dispatcher_is_due(d) || d->awaits_queues)
+        rc = run_pass(d, s, serve_feeds, out);
+    return MIN(rc, 0);
+}
+
+int dispatcher_welcome(struct dispatcher *d, const struct store *s, struct dispatcher_output *out)
+{
+    *out = (struct dispatcher_output){ 0 };
+    return d->has_newcomers ? run_pass(d, s, serve_newcomers, out) : dispatcher_follow(d, s);
 }
 
 void dispatcher_output_deinit(struct dispatcher_output *out)

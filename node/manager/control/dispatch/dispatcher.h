@@ -26,6 +26,7 @@ struct dispatcher_message {
 struct dispatcher_output {
     struct dispatcher_message *items;
     size_t count;
+    bool has_joins;        /* they tell of a new worker */
     struct errmsg refusal; /* a row that is left out because it cannot be encoded; "": none */
 };
 
@@ -66,6 +67,8 @@ uint64_t dispatcher_routed_by(const struct dispatcher *d, const struct id *node)
 /* Whether a pass has work to do now, and whether it will have when queues have become shorter. */
 bool dispatcher_is_due(const struct dispatcher *d);
 bool dispatcher_awaits_queues(const struct dispatcher *d);
+/* False: it would tell only of workers that are joining. */
+bool dispatcher_is_pressing(const struct dispatcher *d);
 
 /* The part of a pass that sends nothing, as short as a pass. 1: there is more to do.  -ENOMEM */
 NODISCARD int dispatcher_follow(struct dispatcher *d, const struct store *s);
@@ -75,6 +78,10 @@ NODISCARD int dispatcher_follow(struct dispatcher *d, const struct store *s);
  *   -ENOMEM: try again */
 NODISCARD int dispatcher_pass(struct dispatcher *d, const struct store *s,
                               struct dispatcher_output *out);
+/* Between two passes (pace.h): as dispatcher_follow(), but nodes that have neither an assignment nor
+ * tasks get their frames. So a join does not wait until all other nodes have heard of the last one. */
+NODISCARD int dispatcher_welcome(struct dispatcher *d, const struct store *s,
+                                 struct dispatcher_output *out);
 void dispatcher_output_deinit(struct dispatcher_output *out);
 
 #endif /* NODE_MANAGER_CONTROL_DISPATCH_DISPATCHER_H */

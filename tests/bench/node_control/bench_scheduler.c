@@ -1,8 +1,9 @@
-/* ./dev bench scheduler, or this program with NODES TASKS [network]:
+/* ./dev bench scheduler, or this program with NODES TASKS [network|one-service]:
  * the leader's work in large clusters. The real store, control and
  * dispatcher, with agents that report at once; no Raft, no network. Times are processor time. */
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/resource.h>
 #include <time.h>
 
@@ -15,6 +16,8 @@
 #define SERVICES_MAX   1000
 #define ZONES          10
 #define HELLOS_AT_ONCE 50 /* between two passes */
+
+enum shape { SEPARATE, ONE_NETWORK, ONE_SERVICE };
 
 static struct world w;
 static struct id services[SERVICES_MAX];
@@ -391,10 +394,15 @@ static void open_ends(void)
     holder_init(&witness, &w.nodes[w.node_count - 1]);
 }
 
-static void run(size_t nodes, size_t tasks, bool has_network)
+static void run(size_t nodes, size_t tasks, enum shape shape)
 {
-    printf("%zu nodes, %zu tasks%s\n", nodes, tasks, has_network ? " on one network" : "");
-    replicas = MIN(tasks, (size_t)REPLICAS_MAX);
+    bool has_network = shape == ONE_NETWORK;
+
+    printf("%zu nodes, %zu tasks%s\n", nodes, tasks,
+           has_network            ? " on one network"
+           : shape == ONE_SERVICE ? " of one service"
+                                  : "");
+    replicas = shape == ONE_SERVICE ? tasks : MIN(tasks, (size_t)REPLICAS_MAX);
     service_count = tasks / replicas;
     CHECK(nodes <= WORLD_NODES_MAX && service_count <= SERVICES_MAX);
     world_init(&w, nodes);
@@ -440,11 +448,15 @@ int main(int argc, char **argv)
     };
 
     if (argc >= 3) {
-        run(strtoul(argv[1], NULL, 10), strtoul(argv[2], NULL, 10), argc > 3);
+        run(strtoul(argv[1], NULL, 10), strtoul(argv[2], NULL, 10),
+            argc == 3                         ? SEPARATE
+            : strcmp(argv[3], "network") == 0 ? ONE_NETWORK
+                                              : ONE_SERVICE);
         return 0;
     }
     for (size_t i = 0; i < ARRAY_LEN(sizes); i++)
-        run(sizes[i][0], sizes[i][1], /*has_network=*/false);
-    run(2400, 100000, /*has_network=*/true);
+        run(sizes[i][0], sizes[i][1], SEPARATE);
+    run(2400, 100000, ONE_NETWORK);
+    run(1000, 20000, ONE_SERVICE);
     return 0;
 }

@@ -20,6 +20,7 @@ function draw(panel, left, top,    i, x, step, height) {
     }
 }
 
+/ of one service$/ { exit }
 /^[0-9]+ nodes/ { nodes = $1; tasks = $3 < 1000 ? $3 : $3 / 1000 "k" }
 /^  join / { add("Joining: CPU ms per node, by nodes", nodes, after("all daemons") / nodes) }
 /^  global service / { add("Global service: CPU ms per node, by nodes", nodes, after("all daemons") / nodes) }

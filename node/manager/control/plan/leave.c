@@ -119,14 +119,13 @@ void tasks_leave(struct plan *p, const struct id *service_id)
     struct tasks_view tasks = plan_tasks_of_service(p, service_id);
 
     for (size_t i = 0; i < tasks.count; i++) {
-        struct id id = tasks.items[i]->id;
-        const struct task *t = plan_get_task(p, &id);
+        const struct task *t = tasks.items[i];
 
-        if (t == NULL || t->leaving == 0)
+        if (t->leaving == 0)
             continue;
         if (p->now.wall >= t->leave_by || !has_clients(p, t) || is_routed(p, t)) {
             if (plan_step(p))
-                end_routing(p, &id);
+                end_routing(p, &t->id);
             continue;
         }
         plan_await_routing(p, service_id);

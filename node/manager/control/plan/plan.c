@@ -163,6 +163,24 @@ const struct object *plan_find_name(const struct plan *p, unsigned kind, const c
     return seen;
 }
 
+static int compare_with_task(const void *id, const void *task)
+{
+    return id_cmp(id, &(*(const struct task *const *)task)->id);
+}
+
+/* From now on lookups and lists have `object`; NULL: none. */
+static void show(struct plan *p, unsigned kind, const struct id *id, const struct object *object)
+{
+    const struct tasks_view *listed = &p->listed_tasks;
+    const struct task **at = NULL;
+
+    cache_set(p, kind, id, object);
+    if (kind == OBJECT_TASK && listed->count > 0)
+        at = bsearch(id, listed->items, listed->count, sizeof(*at), compare_with_task);
+    if (at != NULL)
+        p->listed_now[at - listed->items] = object;
+}
+
 /* Takes `object`. NULL and p->err: no memory. */
 static struct plan_entry *add(struct plan *p, unsigned kind, const struct id *id, enum change_op op,
                               struct object *object)
@@ -178,7 +196,7 @@ static struct plan_entry *add(struct plan *p, unsigned kind, const struct id *id
     e->object = object;
     p->effort += CHANGE_EFFORT;
     p->alters_stored[kind] |= op != CHANGE_CREATE;
-    cache_set(p, kind, id, object);
+    show(p, kind, id, object);
     return e;
 }
 
@@ -236,7 +254,7 @@ void plan_remove(struct plan *p, unsigned kind, const struct id *id)
         (void)add(p, kind, &copy, CHANGE_REMOVE, NULL); /* p->err says if it failed */
         return;
     }
-    cache_set(p, kind, &copy, NULL);
+    show(p, kind, &copy, NULL);
     object_free(kind, e->object);
     e->object = NULL;
     if (e->op == CHANGE_CREATE) {
@@ -327,44 +345,47 @@ struct objects_view plan_all(struct plan *p, unsigned kind)
     return list;
 }
 
-/* A service's reconcilers ask for its tasks ten times, and the store does not change meanwhile. */
-static struct tasks_view stored_tasks(struct plan *p, const struct id *service)
+/* A service's reconcilers ask for its tasks twenty times. So they are looked up once, and show() keeps
+ * them current. False: no memory. */
+static bool list_service(struct plan *p, const struct id *service)
 {
     struct tasks_view list = { 0 };
+    const struct object **now;
     struct store_iter it;
     size_t room = 0;
 
     if (id_equal(&p->listed_service, service))
-        return p->listed_tasks;
+        return true;
     STORE_EACH_OF_SERVICE (&it, p->store, service, t)
         room++;
     list.items = (const struct task **)(void *)list_memory(p, room);
-    if (list.items == NULL)
-        return list;
+    now = list_memory(p, room);
+    if (list.items == NULL || now == NULL)
+        return false;
     STORE_EACH_OF_SERVICE (&it, p->store, service, t)
         list.items[list.count++] = t;
-    p->listed_service = *service;
-    p->listed_tasks = list;
-    p->effort += list.count;
     if (list.count >= CACHE_FROM)
         cache_reserve(p, list.count + store_count(p->store, OBJECT_NODE) + PLAN_STEPS_MAX);
-    return list;
+    for (size_t i = 0; i < list.count; i++)
+        now[i] = plan_current(p, OBJECT_TASK, task_object(list.items[i]));
+    p->listed_service = *service;
+    p->listed_tasks = list;
+    p->listed_now = now;
+    p->effort += list.count;
+    return true;
 }
 
 struct tasks_view plan_tasks_of_service(struct plan *p, const struct id *service)
 {
-    struct tasks_view stored = stored_tasks(p, service);
-    size_t room = stored.count + p->changed[OBJECT_TASK].count;
-    struct objects_view list = { .items = list_memory(p, room) };
+    struct objects_view list = { 0 };
 
+    if (list_service(p, service))
+        list.items = list_memory(p, p->listed_tasks.count + p->changed[OBJECT_TASK].count);
     if (list.items == NULL)
         return (struct tasks_view){ 0 };
-    for (size_t i = 0; i < stored.count; i++) {
-        const struct object *seen = plan_current(p, OBJECT_TASK, task_object(stored.items[i]));
-
-        if (seen != NULL && of_service(seen, service))
-            list.items[list.count++] = seen;
-    }
+    for (size_t i = 0; i < p->listed_tasks.count; i++)
+        if (p->listed_now[i] != NULL)
+            list.items[list.count++] = p->listed_now[i];
     list.count = add_created(p, OBJECT_TASK, of_service, service, list.items, list.count);
     return (struct tasks_view){ (const struct task **)(void *)list.items, list.count };
 }

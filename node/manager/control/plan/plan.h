@@ -32,7 +32,8 @@ struct plan {
     struct prng *rng;
     struct plan_cache *cache;                 /* NULL: the plan is small */
     struct id listed_service;                 /* the last whose tasks were asked for .. */
-    struct tasks_view listed_tasks;           /* .. and those that the store has of it */
+    struct tasks_view listed_tasks;           /* .. those that the store has of it .. */
+    const struct object **listed_now;         /* .. and each as the plan has it; NULL: removed */
     struct arena arena;                       /* lists that live as long as the pass */
     struct omap changed[OBJECT_KIND_MAX + 1]; /* id -> struct plan_entry * */
     bool alters_stored[OBJECT_KIND_MAX + 1];  /* false: `changed` has only new objects */

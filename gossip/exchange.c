@@ -135,6 +135,7 @@ void exchange_open(struct gossip *g, const struct member *m, const struct id *id
     if (x == NULL)
         return;
     x->peer = m == NULL ? 0 : m->ref;
+    x->is_first = g->record_count <= 1;
     open_stream(g, x, &peer, addr);
 }
 
@@ -475,10 +476,11 @@ static bool on_end(struct gossip *g, struct exchange *x)
 }
 
 /* Only the first few new records are gossiped, among them the other side's own. If there are more,
- * other members notice the difference by the digest and open exchanges too. */
+ * other members notice the difference by the digest and open exchanges too. What a node learns at its
+ * start is new only to itself. */
 static void take_record(struct gossip *g, struct exchange *x, struct slice body)
 {
-    g->quiet = ++x->records > RECORDS_NEWS;
+    g->quiet = x->is_first || ++x->records > RECORDS_NEWS;
     (void)view_take_record(g, body, member_find(&g->members, x->peer));
     g->quiet = false;
 }

@@ -113,6 +113,7 @@ struct exchange {
     bool pull;       /* no comparison, only requests */
     bool idle;       /* may send: the last frame was sent */
     bool said_wants; /* responder: it has sent WANT */
+    bool is_first;   /* this node knew no other when it opened the stream */
     bool said_end;
     uint64_t stream;
     node_ref peer; /* 0 = not known yet */

@@ -1,4 +1,5 @@
 /* Whole groups in virtual time: the properties in gossip/README.md. */
+#include "chaos/sim/gossip/world_priv.h"
 #include "support_ledger.h"
 
 static struct gossip_stats stats_of(struct world *w, unsigned i)
@@ -158,6 +159,26 @@ TEST(test_an_isolated_node_rejoins)
     assert_int_equal(stats_of(w, 9).alive_count, 1);
     world_heal(w);
     assert_true(world_converge(w, 35 * NS_PER_S) != MONO_NEVER);
+    world_free(w);
+}
+
+TEST(test_a_node_that_starts_does_not_gossip_what_all_others_know)
+{
+    struct world *w = support_group(60, 13);
+
+    run_for(w, 5 * NS_PER_S);
+    world_crash(w, 9);
+    world_restart(w, 9);
+    for (unsigned i = 0; i < 60; i++) { /* as a daemon does, from its assignment */
+        struct gossip_event e = { .kind = GOSSIP_TRUST,
+                                  .id = w->ids[i],
+                                  .public_key = w->public_keys[i] };
+
+        assert_int_equal(world_feed(w, 9, &e), 0);
+    }
+    run_for(w, 2 * NS_PER_S);
+    assert_true(world_is_converged(w));
+    assert_in_range(stats_of(w, 9).bytes_out, 1, 56000); /* 67 000 if it does */
     world_free(w);
 }
 
@@ -475,6 +496,7 @@ int main(void)
         cmocka_unit_test(test_a_partition_heals_without_contacts),
         cmocka_unit_test(test_a_contact_is_retried_until_it_answers),
         cmocka_unit_test(test_an_isolated_node_rejoins),
+        cmocka_unit_test(test_a_node_that_starts_does_not_gossip_what_all_others_know),
         cmocka_unit_test(test_a_leaving_member_is_not_reported_as_failed),
         cmocka_unit_test(test_all_members_return_after_a_mass_restart),
         cmocka_unit_test(test_a_node_that_lost_its_epoch_takes_a_higher_one),

@@ -296,16 +296,46 @@ static int on_rule(const struct nlmsghdr *h, void *ctx)
     rc = firewall_add_chain(r.table, name, &chain);
     if (rc == 0)
         rc = firewall_add_rule(r.table, chain, &r.rule);
-    return rc < 0 ? nfnetlink_fail(rc) : MNL_CB_OK;
+    if (rc < 0)
+        return nfnetlink_fail(rc);
+    return r.table->chains[chain].extent == FIREWALL_BEGUN && r.rule.verdict != FIREWALL_CONTINUE &&
+                   r.rule.verdict != FIREWALL_JUMP
+               ? MNL_CB_STOP
+               : MNL_CB_OK;
+}
+
+/* Also those that it leads to. Of a chain behind a condition it only matters whether it decides anything. Such
+ * chains can be long, and the kernel's time for listing one grows with the square of its length. */
+static int read_chain(struct firewall_table *t, size_t chain, enum firewall_extent extent)
+{
+    struct nfnetlink_request r;
+    int rc;
+
+    if (t->chains[chain].extent >= extent)
+        return 0;
+    t->chains[chain].extent = extent;
+    t->chains[chain].rule_count = 0;
+    nfnetlink_begin(&r, NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETRULE, t->family, NLM_F_DUMP);
+    mnl_attr_put_strz(r.header, NFTA_RULE_TABLE, t->name);
+    mnl_attr_put_strz(r.header, NFTA_RULE_CHAIN, t->chains[chain].name);
+    rc = nfnetlink_exchange(&r, on_rule, t);
+    for (size_t i = 0; rc == 0 && i < t->chains[chain].rule_count; i++) {
+        const struct firewall_rule rule = t->chains[chain].rules[i];
+
+        if (rule.verdict == FIREWALL_JUMP || rule.verdict == FIREWALL_GOTO)
+            rc = read_chain(t, rule.target, rule.has_condition ? FIREWALL_BEGUN : extent);
+    }
+    return rc;
 }
 
 static int read_rules(struct firewall_table *t)
 {
-    struct nfnetlink_request r;
+    int rc = 0;
 
-    nfnetlink_begin(&r, NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETRULE, t->family, NLM_F_DUMP);
-    mnl_attr_put_strz(r.header, NFTA_RULE_TABLE, t->name);
-    return nfnetlink_exchange(&r, on_rule, t);
+    for (size_t i = 0; rc == 0 && i < t->chain_count; i++)
+        if (t->chains[i].filters_forwarded || strcmp(t->chains[i].name, FIREWALL_CHAIN) == 0)
+            rc = read_chain(t, i, FIREWALL_WHOLE);
+    return rc;
 }
 
 int nft_list_forwarding(struct nft_tables *out)

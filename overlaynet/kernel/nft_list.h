@@ -12,8 +12,8 @@ struct nft_tables {
     size_t count;
 };
 
-/* Reads all tables that have a base chain of type filter at the forward hook. The caller owns *out:
- * nft_tables_deinit(), also after an error.
+/* Reads all tables that have a base chain of type filter at the forward hook, with the rules that
+ * firewall.h needs. The caller owns *out: nft_tables_deinit(), also after an error.
  *   -EINTR (they changed meanwhile: try again), -ENOMEM, ERR_FULL, errors of the kernel */
 NODISCARD int nft_list_forwarding(struct nft_tables *out);
 void nft_tables_deinit(struct nft_tables *t);

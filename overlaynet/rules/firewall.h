@@ -43,6 +43,13 @@ struct firewall_rule {
     bool has_condition;
 };
 
+/* How much of a chain was read from the kernel. */
+enum firewall_extent {
+    FIREWALL_UNREAD,
+    FIREWALL_BEGUN, /* up to its first rule that decides something */
+    FIREWALL_WHOLE,
+};
+
 struct firewall_chain {
     char *name;
     bool filters_forwarded; /* a base chain of type filter at the forward hook */
@@ -50,6 +57,7 @@ struct firewall_chain {
     struct firewall_rule *rules;
     size_t rule_count, rule_cap;
     enum { FIREWALL_UNKNOWN, FIREWALL_NO, FIREWALL_YES } drops_all, is_passive; /* of firewall.c */
+    enum firewall_extent extent;
 };
 
 struct firewall_table {

@@ -146,19 +146,33 @@ void runtime_ready_if_settled(struct runtime *rt)
 }
 
 /* Oldest first, whatever the order of the directory. */
-static struct container *take_oldest(struct list *found)
+static int compare_ages(const void *a, const void *b)
 {
-    struct container *oldest = NULL;
+    const struct container *const *x = a, *const *y = b;
 
-    LIST_EACH (it, found) {
-        struct container *c = CONTAINER_OF(it, struct container, link);
+    return ((*x)->record.created > (*y)->record.created) -
+           ((*x)->record.created < (*y)->record.created);
+}
 
-        if (oldest == NULL || c->record.created < oldest->record.created)
-            oldest = c;
+static int sort_oldest_first(struct list *found)
+{
+    struct container **all;
+    size_t count = 0;
+
+    LIST_EACH (it, found)
+        count++;
+    all = calloc(count + 1, sizeof(*all));
+    if (all == NULL)
+        return -ENOMEM;
+    for (size_t i = 0; i < count; i++) {
+        all[i] = CONTAINER_OF(list_first(found), struct container, link);
+        list_remove(&all[i]->link);
     }
-    if (oldest != NULL)
-        list_remove(&oldest->link);
-    return oldest;
+    qsort(all, count, sizeof(*all), compare_ages);
+    for (size_t i = 0; i < count; i++)
+        list_push_back(found, &all[i]->link);
+    free(all);
+    return 0;
 }
 
 static void announce(struct runtime *rt, struct container *c)
@@ -192,10 +206,14 @@ static void on_loaded(struct work *w)
 {
     struct opening *o = CONTAINER_OF(w, struct opening, work);
     struct runtime *rt = o->rt;
-    struct container *c;
 
+    if (o->err == 0 && sort_oldest_first(&o->found) < 0)
+        o->err = errmsg_system(&o->errmsg, -ENOMEM, "containers");
     o->unsettled = 1; /* this function */
-    while ((c = take_oldest(&o->found)) != NULL) {
+    LIST_EACH_SAFE (it, &o->found) {
+        struct container *c = CONTAINER_OF(it, struct container, link);
+
+        list_remove(it);
         if (o->err < 0 || atomic_load(&rt->closing))
             container_release(c);
         else

@@ -57,6 +57,13 @@ static void place_monitor(const struct container *c)
         log_warn("runtime", "container %s: %s", id_of(c), f.text);
 }
 
+/* A start makes the first of these before all else, and a clean-up removes both last. */
+static bool has_traces(const struct container *c)
+{
+    return access(c->run_dir.text, F_OK) == 0 ||
+           access(path_of("%s/%s", c->rt->oci.root.text, id_of(c)).text, F_OK) == 0;
+}
+
 int launch_recover(struct container *c, enum recovered *out, struct errmsg *f)
 {
     bool same_boot = strcmp(str_or_empty(c->next.boot_id), c->rt->boot_id) == 0;
@@ -84,7 +91,7 @@ int launch_recover(struct container *c, enum recovered *out, struct errmsg *f)
         }
     }
     adopt_volume_refs(c, *out != RECOVERED_IDLE);
-    if (*out == RECOVERED_IDLE)
+    if (*out == RECOVERED_IDLE && has_traces(c))
         launch_clean_up(c);
     return 0;
 }

@@ -145,7 +145,6 @@ void runtime_ready_if_settled(struct runtime *rt)
         ready(rt, 0);
 }
 
-/* Oldest first, whatever the order of the directory. */
 static int compare_ages(const void *a, const void *b)
 {
     const struct container *const *x = a, *const *y = b;

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # ./dev bench cluster [memory|writes|replicas|failover|lost|backup]..: a whole cluster of three managers in
 # network namespaces of this machine; all parts unless some are named. ROUNDS (3) may be set.
-# With --peers, Shoal beside Swarm: see peers.sh.
+# With --peers, Shoal beside Swarm: see peers.sh. With --far, between distant nodes: see far.sh.
 set -eu
 [ "${1:-}" != --peers ] || exec "$(dirname "$0")/peers.sh" "${@:2}"
+[ "${1:-}" != --far ] || exec "$(dirname "$0")/far.sh" "${@:2}"
 cd "$(dirname "$0")"
 . ../../e2e/lib_cluster.sh
 

@@ -39,6 +39,7 @@ create each --mode global
 expect_running 1 web 3
 expect_absent '\<h3\>' shoal 1 service ps web
 within 30 explains each 'the disk is full on .*h3' || fail "$(shoal 1 service why each)"
+expect_match_within 60 'node h3 gets no new tasks: its disk' shoal 1 history
 
 say "-- No space for the log: the others continue"
 head -c 900000 /dev/urandom >"$WORK/large"

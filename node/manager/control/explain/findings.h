@@ -93,7 +93,7 @@
     F(FINDING_CLOCK_DIFFERS, "clock_differs", SEVERITY_WARNING, "A clock is more than 2 s off.", \
       "synchronize the clocks of all hosts: `timedatectl set-ntp true`") \
     F(FINDING_DISK_FULL, "disk_full", SEVERITY_ERROR, \
-      "A node has less than 256 MiB or 256 inodes free.", \
+      "A node has too little space for new tasks, or less than 256 MiB or 256 inodes.", \
       "free space there, for example with `shoal image prune --all`") \
     F(FINDING_CERTIFICATE_EXPIRES, "certificate_expires", SEVERITY_WARNING, \
       "A node's certificate is in the last eighth of its lifetime.", TO_RENEW_NODE) \

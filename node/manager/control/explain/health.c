@@ -152,6 +152,9 @@ static void check_node(struct checkup *c, const struct node *n)
         check_quarantined(c, n);
         check_paths(c, n);
         check_conditions(c, n);
+        if (n->description.problems.disk_full)
+            finding_add(c->out, FINDING_DISK_FULL, &n->id,
+                        "node %s gets no new tasks: its disk is nearly full", node_name(n));
     }
     if (is_manager) {
         is_reachable = c->view->reachability(c->view->ctx, &n->id) != REACHABILITY_UNREACHABLE;

@@ -4,13 +4,23 @@
 
 TREE=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../..")
 STEPS=() # what is left of the guide: a command, the output that the page shows, the next command ..
+GUIDES_SEEN=
 
 guide_end() { [ ${#STEPS[@]} = 0 ] || fail "$GUIDE: neither run nor left out: ${STEPS[0]}"; }
 guide() { # NAME
     guide_end
     GUIDE=$TREE/docs/guides/$1.md
+    GUIDES_SEEN+=" $1 "
     say "-- $1, after $SECONDS s"
     mapfile -d '' STEPS < <(python3 "$TREE/tests/manual/examples.py" list "$GUIDE")
+}
+leave_out_guide() { GUIDES_SEEN+=" $1 "; say "-- $1 is left out, $2"; } # NAME WHY
+guides_end() {
+    local page
+    guide_end
+    for page in "$TREE"/docs/guides/*.md; do
+        [[ $GUIDES_SEEN == *" $(basename "$page" .md) "* ]] || fail "$page: neither opened nor left out"
+    done
 }
 guide_yaml() { awk '/^```/ { if (open) exit; open = $0 == "```yaml"; next } open' "$GUIDE"; } # its first such block
 
@@ -19,18 +29,27 @@ as_user() { # LINE: after the sed script $REPLACE
         DOCKER_HOST="unix://$WORK/1/run/shoal.sock" bash -eo pipefail -c "$(sed "${REPLACE:-}" <<<"$1")" </dev/null
 }
 
-# Ages, IDs and all other words with a digit differ between runs.
+# Ages, IDs and most other words with a digit differ between runs. The lines of the first pattern do not.
 general() {
-    sed -E 's/just now|[^ ]+ (second|minute)s? ago/0/g; s/diverged-[a-z0-9]+|[a-z0-9]{25}/0/g; s/[^ ]*[0-9][^ ]*/0/g
+    sed -E '/^([0-9]+ of [0-9]+ tasks running|(version )?[0-9]+)$/b
+        s/just now|[^ ]+ (second|minute)s? ago/0/g; s/diverged-[a-z0-9]+|[a-z0-9]{25}/0/g; s/[^ ]*[0-9][^ ]*/0/g
         s/ +/ /g; s/^ | $//g; s/ times$/ time/'
 }
 
-# Of the output on the page, the heading of a table is compared, or else the last line: those before it are often progress.
+# A table must have the page's heading, and a row if the page has one. Of other output the page's last line must be there:
+# those before it are often progress.
+output_fits() { # SHOWN
+    local lines
+    mapfile -t lines < <(grep -vxF -e ... -e '' <<<"$1" | general)
+    if [ ${#lines[@]} -gt 1 ] && [[ ${lines[0]} =~ ^[[:upper:]\ ]+$ ]]; then
+        [ -n "$(general <<<"$OUT" | grep -xF -A1 -e "${lines[0]}" | sed -n 2p)" ]
+    elif [ ${#lines[@]} -gt 0 ]; then
+        grep -qxF -e "${lines[-1]}" <<<"$(general <<<"$OUT"$'\n'"$ERR")"
+    fi
+}
 step_works() { # EXIT-CODE
-    local line
-    line=$(awk 'NR == 1 && /^[A-Z ]+$/ { last = $0; exit } NF && $0 != "..." { last = $0 } END { print last }' <<<"${STEPS[1]}")
     run_command as_user "${STEPS[0]}"
-    [ "$CODE" = "$1" ] && [[ $(general <<<"$OUT"$'\n'"$ERR") == *"$(general <<<"$line")"* ]]
+    [ "$CODE" = "$1" ] && output_fits "${STEPS[1]}"
 }
 step_done() { say "$1: ${STEPS[0]}"; STEPS=("${STEPS[@]:2}"); }
 step_failed() { unexpected "is not as in $GUIDE, which shows '${STEPS[1]}'"; }

@@ -25,13 +25,21 @@ given() { expect_exit 0 as_user "$*"; }
 given "docker import -c 'CMD [\"httpd\", \"-f\", \"-v\", \"-h\", \"/www\"]' -c 'STOPSIGNAL KILL' image.tar web:1"
 for image in web:3 solver:1 postgres:15; do given docker tag web:1 $image; done
 
+leave_out_guide chaos "starts a cluster of its own"
+leave_out_guide https "needs a certificate authority"
+leave_out_guide registries "needs a registry and Docker's daemon"
+leave_out_guide survive "needs SSH"
+leave_out_guide tools "needs the images of other projects"
+leave_out_guide upgrades "needs a package"
+leave_out_guide web-page "does not end"
+
 guide operations
 await
-run 1
+leave_out 1 "runs below, when there are operations"
 
 guide networks
 leave_out 1 "the cluster exists"
-run 1
+await
 
 guide access
 ssh-keygen -q -t ed25519 -N '' -C alice@laptop -f alice
@@ -128,13 +136,17 @@ cd ..
 guide volumes
 guide_yaml >compose.yaml
 given shoal stack deploy guestbook
-run 1
+await
 leave_out 4 "needs a lost volume"
 
 guide volume-moves
 [[ $(rows 1 guestbook_db) != *\ h3 ]] || given shoal volume move guestbook_data h1
 run 1
 expect_running 1 guestbook_db 1
+
+guide operations
+leave_out 1 "ran above"
+run 1
 
 guide volume-protection
 head -c 24 /dev/urandom | base64 >backup-password.txt
@@ -169,7 +181,7 @@ if [ -c /dev/fuse ] && [ -c /dev/loop-control ]; then
     leave_out 1 "needs a mirror that is behind"
     given shoal volume mirror --off app_data
 else
-    say "skipped: the kernel lacks FUSE or loop devices"
+    leave_out_guide volume-mirrors "skipped: the kernel lacks FUSE or loop devices"
 fi
 
 guide volume-standby
@@ -190,5 +202,5 @@ host_kill 2
 expect_match_within 90 no_leader shoal 1 doctor --format json
 run 1
 leave_out 1 "needs a new machine"
-guide_end
+guides_end
 say "the guides work, after $SECONDS s"

@@ -106,8 +106,11 @@ out:
 
 int uplink_check(struct uplink *u, unsigned *changes, struct errmsg *why)
 {
-    int rc = uplink_load_rules(u, changes, why);
+    int rc;
 
+    /* If someone has deleted the record, the rules would take the host for a router. */
+    IGNORE(forwarding_begin(u->run_dir, FORWARDING_HOST_USED));
+    rc = uplink_load_rules(u, changes, why);
     if (rc < 0)
         return rc;
     IGNORE(uplink_set_gateways(u)); /* without the bridge, the checks of sandboxes report it */

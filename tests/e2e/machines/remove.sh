@@ -44,6 +44,7 @@ expect_serving() {
     expect_within 60 runs_command 2 'sleep 1d'
     expect_within 60 ask 2
 }
+crash() { machine 2 sh -ec ': >/run/units/shoal.service/stopping; kill -KILL "$(systemctl show -p MainPID --value shoal)"'; }
 has_chains() { machine 2 sh -c 'nft list chain inet wall SHOAL-FORWARD && iptables -S SHOAL-FORWARD && iptables-legacy -S SHOAL-FORWARD'; }
 
 machines_up 2
@@ -101,9 +102,10 @@ remove --remove
 say "-- a daemon that has crashed, after an upgrade from a version that kept no record"
 install_on 2
 expect_serving
+crash # a traffic process would be using the record
 machine 2 sh -ec 'systemctl stop shoal; rm -r /run/shoal/sysctl; systemctl start shoal'
 expect_within 30 machine 2 test -e /run/shoal/sysctl/ipv4:conf:all:forwarding
-machine 2 sh -ec ': >/run/units/shoal.service/stopping; kill -KILL "$(systemctl show -p MainPID --value shoal)"'
+crash
 machine 2 sh -ec 'mkdir -p /etc/firewalld/zones; : >/etc/firewalld/zones/shoal.xml'
 before=$(sed -E '/\/all\//!s/accept_ra:1$/accept_ra:2/' <<<"$before") # not known to be Shoal's
 # A bind mount has the device of the state directory, so only the table of mounts shows it.

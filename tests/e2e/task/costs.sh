@@ -27,7 +27,14 @@ trace() { # NAME REPLICAS
     kill "$tracer"
     wait "$tracer" || true
 }
-least() { grep -chE "$2" "$WORK/$1".* | sort -n | head -n 1; } # NAME PATTERN
+# A timer checks the host's rules after changes of interfaces, so a trace may hold any number of checks. Each lists the chains once.
+REQUESTS_OF_CHECK=15
+count() { # FILE PATTERN
+    local checks=0
+    [[ $2 != *NETLINK ]] || checks=$(grep -cE 'nlmsg_type=0xa04|NFT_MSG_GETCHAIN' "$1" || true)
+    echo $(($(grep -cE "$2" "$1" || true) - checks * REQUESTS_OF_CHECK))
+}
+least() { for file in "$WORK/$1".*; do count "$file" "$2"; done | sort -n | head -n 1; } # NAME PATTERN
 
 cluster_up 1
 cluster_join 1

@@ -70,7 +70,7 @@ expect_bare h1
 run 'apt-get update'
 apt_install "$VERSION~$SYSTEM"
 run 'systemctl is-enabled shoal && systemctl is-active shoal shoal-containers'
-expect_prints 'installed installed' on h1 'dpkg-query -W -f "\${db:Status-Status}\n" netavark restic | xargs'
+expect_prints 'installed installed' on h1 'dpkg-query -W -f "\${db:Status-Status}\n" rsync restic | xargs'
 
 step build an image, and run a stack with a volume
 run 'shoal init && shoal image import image.tar base:1'

@@ -132,6 +132,9 @@ struct runtime_config {
     void (*on_ready)(void *owner, int err, const char *message);
     void (*on_event)(void *owner, enum container_event_kind kind,
                      const struct container_info *info);
+    /* Whether an upgrade may still be undone: images are then stored as every release reads them.
+     * On threads that may block; NULL = no. */
+    bool (*may_go_back)(void *owner);
 };
 
 /* Copies `config`. After a success runtime_close() must be called.
@@ -508,11 +511,15 @@ void runtime_image_missing(struct runtime *rt, const char *digest,
 void runtime_image_register(struct runtime *rt, const char *reference, const char *digest,
                             runtime_progress on_progress, runtime_image_done done, void *owner);
 
-/* A descriptor open for reading, the caller's to close.  ERR_NOT_FOUND (-1 then) */
+/* A reader, the caller's to close; it may outlive the runtime.  ERR_NOT_FOUND (NULL then) */
+struct blob_reader;
 void runtime_blob_open(struct runtime *rt, const char *digest,
-                       void (*done)(void *owner, int err, const char *message, int fd,
-                                    uint64_t size),
+                       void (*done)(void *owner, int err, const char *message,
+                                    struct blob_reader *reader, uint64_t size),
                        void *owner);
+/* The next bytes: how many, 0 at the end, or an error, which is logged. Blocks; any thread. */
+NODISCARD ssize_t runtime_blob_read(struct blob_reader *reader, void *bytes, size_t len);
+void runtime_blob_close(struct blob_reader *reader); /* accepts NULL */
 
 /* Receiving one. It becomes visible by a commit, if its bytes have the digest. Blobs that were begun
  * are not pruned until the runtime closes. */

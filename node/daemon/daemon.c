@@ -21,6 +21,7 @@
 #include "node/daemon/backend.h"
 #include "node/daemon/daemon_config.h"
 #include "node/daemon/daemon_options.h"
+#include "node/daemon/maintenance/machine.h"
 #include "node/daemon/member/member.h"
 #include "node/daemon/periodic_tasks.h"
 #include "node/daemon/shutdown.h"
@@ -405,11 +406,20 @@ int daemon_open_runtime(const struct daemon_options *options, struct runtime_con
     return runtime_open(cfg, out);
 }
 
+static bool may_go_back(void *owner)
+{
+    const struct daemon *d = owner;
+
+    return machine_is_installing(&(struct machine){ .state_dir = d->options.state_dir });
+}
+
 static int open_runtime(struct daemon *d)
 {
-    struct runtime_config cfg = {
-        .loop = &d->loop, .owner = d, .on_ready = on_runtime_ready, .on_event = on_container
-    };
+    struct runtime_config cfg = { .loop = &d->loop,
+                                  .owner = d,
+                                  .on_ready = on_runtime_ready,
+                                  .on_event = on_container,
+                                  .may_go_back = may_go_back };
 
     return daemon_open_runtime(&d->options, &cfg, &d->runtime);
 }

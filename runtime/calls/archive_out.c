@@ -74,21 +74,18 @@ static int put_text(struct save_job *s, const char *name, const char *text)
     return rc;
 }
 
-static int copy_blob(struct save_job *s, int fd, uint64_t size)
+static int copy_blob(struct save_job *s, struct blob_reader *r)
 {
     uint8_t *chunk = malloc(256 * KIB);
     int rc = chunk == NULL ? errmsg_system(&s->job.errmsg, -ENOMEM, "save") : 0;
 
-    while (rc == 0 && size > 0) {
-        ssize_t n = read(fd, chunk, MIN(size, 256 * KIB));
+    while (rc == 0 && r->offset < r->end) {
+        ssize_t n = blob_next(r, chunk, 256 * KIB);
 
-        if (n <= 0)
-            rc = errmsg_set(&s->job.errmsg, n < 0 ? -errno : ERR_CORRUPT,
-                            "save: a blob is shorter than its size");
+        if (n < 0)
+            rc = errmsg_set(&s->job.errmsg, r->err, "save: %s", r->errmsg.text);
         else if (archive_write_data(s->out, chunk, (size_t)n) != n)
             rc = archive_error(s);
-        else
-            size -= (uint64_t)n;
         if (rc == 0 && atomic_load(&s->job.rt->closing))
             rc = errmsg_set(&s->job.errmsg, ERR_CLOSED, "the runtime is closing");
     }
@@ -100,20 +97,21 @@ static int put_blob(struct save_job *s, const char *digest_text)
 {
     struct path name = path_of("blobs/sha256/%s", digest_text + 7);
     struct digest digest = { "" };
-    uint64_t size;
-    int fd, rc;
+    struct blob_reader *reader;
+    int rc;
 
     if (omap_get(&s->written, slice_of_str(digest_text)) != NULL)
         return 0;
     IGNORE(digest_parse(slice_of_str(digest_text), &digest)); /* checked when it was parsed */
-    rc = blob_open(&s->job.rt->images.blobs, &digest, &fd, &size);
+    rc = blob_open(&s->job.rt->images.blobs, &digest, &reader);
     if (rc < 0)
         return errmsg_system(&s->job.errmsg, rc, "blob %s", digest_text);
     rc = omap_set(&s->written, slice_of_str(digest_text), s);
-    rc = rc < 0 ? errmsg_system(&s->job.errmsg, rc, "save") : put_header(s, name.text, size);
+    rc =
+        rc < 0 ? errmsg_system(&s->job.errmsg, rc, "save") : put_header(s, name.text, reader->size);
     if (rc == 0)
-        rc = copy_blob(s, fd, size);
-    close(fd);
+        rc = copy_blob(s, reader);
+    blob_close(reader);
     return rc;
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/log.h"
 #include "base/slice.h"
 #include "base/text/digest.h"
 #include "runtime/calls/arrival_call.h"
@@ -117,10 +118,10 @@ void runtime_image_missing(struct runtime *rt, const char *digest,
 struct open_job {
     struct job job;
     char digest_text[DIGEST_TEXT_LEN + 2];
-    void (*done)(void *owner, int err, const char *message, int fd, uint64_t size);
+    void (*done)(void *owner, int err, const char *message, struct blob_reader *reader,
+                 uint64_t size);
     void *owner;
-    int fd;
-    uint64_t size;
+    struct blob_reader *reader;
 };
 
 static int run_open(struct job *job)
@@ -130,7 +131,7 @@ static int run_open(struct job *job)
     int rc = parse(job, o->digest_text, &digest);
 
     if (rc == 0) {
-        rc = blob_open(&job->rt->images.blobs, &digest, &o->fd, &o->size);
+        rc = blob_open(&job->rt->images.blobs, &digest, &o->reader);
         if (rc < 0)
             errmsg_system(&job->errmsg, rc, "blob %s", digest.text);
     }
@@ -141,13 +142,13 @@ static void report_open(struct job *job)
 {
     struct open_job *o = CONTAINER_OF(job, struct open_job, job);
 
-    o->done(o->owner, job->err, job_message(job), job->err == 0 ? o->fd : -1, o->size);
+    o->done(o->owner, job->err, job_message(job), o->reader, job->err == 0 ? o->reader->size : 0);
     free(o);
 }
 
 void runtime_blob_open(struct runtime *rt, const char *digest,
-                       void (*done)(void *owner, int err, const char *message, int fd,
-                                    uint64_t size),
+                       void (*done)(void *owner, int err, const char *message,
+                                    struct blob_reader *reader, uint64_t size),
                        void *owner)
 {
     struct open_job *o = job_new(rt, sizeof(*o), run_open, report_open);
@@ -156,6 +157,20 @@ void runtime_blob_open(struct runtime *rt, const char *digest,
     o->done = done;
     o->owner = owner;
     job_start(&o->job, POOL_QUICK);
+}
+
+ssize_t runtime_blob_read(struct blob_reader *reader, void *bytes, size_t len)
+{
+    ssize_t n = blob_next(reader, bytes, len);
+
+    if (n < 0)
+        log_warn("runtime", "%s", reader->errmsg.text);
+    return n;
+}
+
+void runtime_blob_close(struct blob_reader *reader)
+{
+    blob_close(reader);
 }
 
 /* --- Receiving: one writer per ingest, opened by the first write */

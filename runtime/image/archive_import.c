@@ -69,15 +69,15 @@ static int unpack_layer(struct archive_members *all, const struct archive_member
 {
     struct layer_unpack unpacked = { 0 };
     struct layer published;
-    uint64_t size;
-    int fd, rc;
+    struct blob_reader *reader;
+    int rc;
 
-    rc = blob_open(&all->store->blobs, &layer->digest, &fd, &size);
+    rc = blob_open(&all->store->blobs, &layer->digest, &reader);
     if (rc < 0)
         return errmsg_system(all->f, rc, "import");
-    rc = layer_unpack(&all->store->layers, &(struct unpack_source){ .fd = fd },
-                      all->progress->cancel, &unpacked, all->f);
-    close(fd);
+    rc = layer_unpack(&all->store->layers, &reader->source, all->progress->cancel, &unpacked,
+                      all->f);
+    blob_close(reader);
     if (rc < 0)
         return errmsg_prefix(all->f, rc, "import");
     *diff_id = layer_unpack_diff_id(&unpacked);
@@ -85,7 +85,9 @@ static int unpack_layer(struct archive_members *all, const struct archive_member
     if (rc == 0)
         rc = layer_store_sync(&all->store->layers, all->f);
     if (rc == 0)
-        return layer_publish(&all->store->layers, &unpacked, diff_id, &published, all->f);
+        rc = layer_publish(&all->store->layers, &unpacked, diff_id, &published, all->f);
+    if (rc == 0 && (rc = blob_settle(&all->store->blobs, &layer->digest, diff_id)) < 0)
+        errmsg_system(all->f, rc, "import");
     layer_unpack_abort(&all->store->layers, &unpacked);
     return rc;
 }

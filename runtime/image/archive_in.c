@@ -171,17 +171,17 @@ static int verify_layer(struct loader *l, const char *name, const char *blob, co
 {
     const struct archive_member *member = archive_find_member(&l->members, name);
     struct digest actual = { "" };
-    uint64_t size;
-    int fd, rc;
+    struct blob_reader *reader;
+    int rc;
 
     if (member == NULL || strcmp(member->digest.text, blob) != 0 || strcmp(blob, diff_id) == 0)
         return 0; /* borrowed, or plain and right */
     if (l->members.progress->cancel != NULL && atomic_load(l->members.progress->cancel))
         return errmsg_set(l->members.f, ERR_CLOSED, "the runtime is closing");
-    rc = blob_open(&l->members.store->blobs, &member->digest, &fd, &size);
+    rc = blob_open(&l->members.store->blobs, &member->digest, &reader);
     if (rc == 0) {
-        rc = layer_read_diff_id(fd, &actual);
-        close(fd);
+        rc = layer_read_diff_id(&reader->source, &actual);
+        blob_close(reader);
     }
     if (rc < 0 && rc != ERR_MALFORMED)
         return errmsg_system(l->members.f, rc, "archive member %.200s", name);

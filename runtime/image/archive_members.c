@@ -303,13 +303,12 @@ int archive_require_member(struct archive_members *all, const char *name,
 const char *archive_layer_media_type(struct archive_members *all, const struct digest *layer)
 {
     uint8_t magic[4] = { 0 };
-    uint64_t size;
-    int fd;
+    struct blob_reader *r;
 
-    if (blob_open(&all->store->blobs, layer, &fd, &size) < 0)
+    if (blob_open(&all->store->blobs, layer, &r) < 0)
         return MEDIA_OCI_LAYER;
-    IGNORE(read(fd, magic, sizeof(magic))); /* an empty one has no magic */
-    close(fd);
+    IGNORE(blob_next(r, magic, sizeof(magic))); /* an empty one has no magic */
+    blob_close(r);
     if (magic[0] == 0x1f && magic[1] == 0x8b)
         return MEDIA_OCI_LAYER "+gzip";
     if (memcmp(magic, "\x28\xb5\x2f\xfd", 4) == 0)

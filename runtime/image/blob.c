@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -14,11 +15,24 @@
 #include "base/text/digest.h"
 #include "runtime/host/tree.h"
 
-#define WRITE_BACK_BYTES (8 * MIB)
+#define WRITE_BACK_BYTES   (8 * MIB)
+#define OUTLINED_BYTES_MIN (256 * KIB) /* a smaller layer is not worth two more flushes */
 
-struct path blob_path(const struct blob_store *store, const struct digest *digest)
+/* The folders of a blob's forms. It moves on in this order, so a search in this order finds it. */
+#define PENDING  "tmp"
+#define WHOLE    "sha256"
+#define OUTLINED "outlines"
+static const char *const forms[] = { PENDING, WHOLE, OUTLINED };
+
+static struct path blob_path(const struct blob_store *store, const char *form,
+                             const struct digest *digest)
 {
-    return path_of("%s/sha256/%s", store->dir.text, digest_hex(digest));
+    return path_of("%s/%s/%s", store->dir.text, form, digest_hex(digest));
+}
+
+static struct path chain_root(const struct blob_store *store, const struct digest *chain)
+{
+    return path_of("%s/../layers/chain/%s/root", store->dir.text, digest_hex(chain));
 }
 
 static struct path tmp_path(const struct blob_store *store, uint64_t number)
@@ -48,28 +62,25 @@ struct path blob_scratch_path(struct blob_store *store)
 
 int blob_store_init(struct blob_store *store, const char *state_dir, struct errmsg *f)
 {
-    struct path sub;
-    int rc;
-
-    store->dir = path_of("%s/blobs", state_dir);
-    store->next_tmp = 1;
+    *store = (struct blob_store){ .dir = path_of("%s/blobs", state_dir), .next_tmp = 1 };
     list_init(&store->uses);
-    sub = path_of("%s/tmp", store->dir.text);
-    tree_remove_leftover(sub.text);
-    rc = dir_make(sub.text, 0700);
-    if (rc < 0)
-        return errmsg_system(f, rc, "%s", sub.text);
-    sub = path_of("%s/sha256", store->dir.text);
-    rc = dir_make(sub.text, 0700);
-    if (rc < 0)
-        return errmsg_system(f, rc, "%s", sub.text);
-    rc = uv_mutex_init(&store->mutex);
-    return rc < 0 ? errmsg_system(f, rc, "blob store") : 0;
+    tree_remove_leftover(path_of("%s/tmp", store->dir.text).text);
+    for (size_t i = 0; i < ARRAY_LEN(forms); i++) {
+        struct path sub = path_of("%s/%s", store->dir.text, forms[i]);
+        int rc = dir_make(sub.text, 0700);
+
+        if (rc < 0)
+            return errmsg_system(f, rc, "%s", sub.text);
+    }
+    CHECK(uv_mutex_init(&store->mutex) == 0);
+    CHECK(uv_mutex_init(&store->settling) == 0);
+    return 0;
 }
 
 void blob_store_deinit(struct blob_store *store)
 {
     CHECK(list_is_empty(&store->uses));
+    uv_mutex_destroy(&store->settling);
     uv_mutex_destroy(&store->mutex);
 }
 
@@ -109,40 +120,164 @@ bool blob_use_covers(struct blob_store *store, const struct timespec *modified)
     return covered;
 }
 
-int blob_find(struct blob_store *store, const struct digest *digest, uint64_t *out_size)
-{
-    struct path p = blob_path(store, digest);
-    struct stat st;
-    int rc = 0;
+/* --- Reading */
 
-    uv_mutex_lock(&store->mutex);
-    if (stat(p.text, &st) < 0)
-        rc = errno == ENOENT ? ERR_NOT_FOUND : -errno;
-    else if (!list_is_empty(&store->uses) && utimensat(AT_FDCWD, p.text, NULL, 0) < 0)
-        rc = -errno;
-    uv_mutex_unlock(&store->mutex);
-    if (rc == 0)
-        *out_size = (uint64_t)st.st_size;
-    return rc;
-}
-
-int blob_open(struct blob_store *store, const struct digest *digest, int *out_fd,
-              uint64_t *out_size)
+static int open_form(const struct blob_store *store, const char *form, const struct digest *digest)
 {
-    struct path p = blob_path(store, digest);
-    struct stat st;
-    int fd = open(p.text, O_RDONLY | O_CLOEXEC);
+    int fd = open(blob_path(store, form, digest).text, O_RDONLY | O_CLOEXEC);
 
     if (fd < 0)
         return errno == ENOENT ? ERR_NOT_FOUND : -errno;
-    if (fstat(fd, &st) < 0) {
-        int rc = -errno;
+    return fd;
+}
 
-        close(fd);
+/* An outline without its head or its layer is no blob, so that it is fetched again.  -ESTALE: no layer */
+static int open_outline(const struct blob_store *store, const struct digest *digest,
+                        struct outline_reader *out)
+{
+    FILE *file = fopen(blob_path(store, OUTLINED, digest).text, "re");
+    struct outline_head head;
+    int fd = ERR_NOT_FOUND;
+
+    if (file == NULL)
+        return errno == ENOENT ? ERR_NOT_FOUND : -errno;
+    if (outline_read_head(file, &head) == 0 &&
+        (fd = open(chain_root(store, &head.chain).text, O_PATH | O_CLOEXEC)) < 0)
+        fd = errno == ENOENT ? -ESTALE : -errno;
+    if (fd < 0) {
+        (void)fclose(file);
+        return fd;
+    }
+    *out = (struct outline_reader){
+        .file = file, .root_fd = fd, .size = head.size, .digest = *digest
+    };
+    outline_rewind(out);
+    return 0;
+}
+
+static void close_outline(struct outline_reader *r)
+{
+    if (r->file == NULL)
+        return;
+    outline_rewind(r);
+    (void)fclose(r->file);
+    close(r->root_fd);
+}
+
+static int open_any_form(struct blob_store *store, const struct digest *digest,
+                         struct blob_reader *r)
+{
+    struct stat st;
+    int rc = open_form(store, PENDING, digest);
+
+    if (rc == ERR_NOT_FOUND)
+        rc = open_form(store, WHOLE, digest);
+    r->source.fd = rc;
+    if (rc >= 0) {
+        if (fstat(r->source.fd, &st) < 0)
+            return -errno;
+        r->size = (uint64_t)st.st_size;
+        return 0;
+    }
+    if (rc == ERR_NOT_FOUND)
+        rc = open_outline(store, digest, &r->outline);
+    if (rc == -ESTALE) { /* its layer may be about to be published */
+        uv_mutex_lock(&store->settling);
+        rc = open_outline(store, digest, &r->outline);
+        uv_mutex_unlock(&store->settling);
+    }
+    r->size = r->outline.size;
+    return rc == -ESTALE ? ERR_NOT_FOUND : rc;
+}
+
+static ssize_t read_source(struct unpack_source *source, void *bytes, size_t len)
+{
+    return blob_next(CONTAINER_OF(source, struct blob_reader, source), bytes, len);
+}
+
+int blob_open(struct blob_store *store, const struct digest *digest, struct blob_reader **out)
+{
+    struct blob_reader *r = calloc(1, sizeof(*r));
+    int rc = r == NULL ? -ENOMEM : open_any_form(store, digest, r);
+
+    if (rc < 0) {
+        blob_close(r);
         return rc;
     }
-    *out_fd = fd;
-    *out_size = (uint64_t)st.st_size;
+    r->end = r->size;
+    r->source.read = read_source;
+    *out = r;
+    return 0;
+}
+
+void blob_close(struct blob_reader *r)
+{
+    if (r == NULL)
+        return;
+    close_outline(&r->outline);
+    fd_close(r->source.fd);
+    free(r);
+}
+
+static int seek_outline(struct outline_reader *r, uint64_t offset)
+{
+    uint8_t skipped[32 * KIB];
+    int rc = 0;
+
+    if (offset < r->hash.len)
+        outline_rewind(r);
+    while (rc == 0 && r->hash.len < offset)
+        rc = outline_read(r, skipped, (size_t)MIN(offset - r->hash.len, sizeof(skipped)));
+    return rc;
+}
+
+static int read_outline(struct blob_reader *r, void *bytes, size_t len)
+{
+    int rc = seek_outline(&r->outline, r->offset);
+
+    if (rc == 0)
+        rc = outline_read(&r->outline, bytes, len);
+    if (rc == 0 && r->offset + len == r->end)
+        rc = seek_outline(&r->outline, r->size);
+    return rc;
+}
+
+ssize_t blob_next(struct blob_reader *r, void *bytes, size_t len)
+{
+    len = (size_t)MIN(len, r->end - r->offset);
+    if (r->err < 0 || len == 0)
+        return r->err;
+    if (r->outline.file != NULL)
+        r->err = read_outline(r, bytes, len);
+    else if (pread(r->source.fd, bytes, len, (off_t)r->offset) != (ssize_t)len)
+        r->err = -EIO;
+    if (r->err == ERR_CORRUPT)
+        return errmsg_set(&r->errmsg, r->err,
+                          "the unpacked files of layer %s are damaged or were removed; remove the "
+                          "images that have it, and pull or load them again",
+                          r->outline.digest.text);
+    if (r->err < 0)
+        return errmsg_system(&r->errmsg, r->err, "image store");
+    r->offset += len;
+    return (ssize_t)len;
+}
+
+int blob_find(struct blob_store *store, const struct digest *digest, uint64_t *out_size)
+{
+    struct blob_reader *r;
+    int rc = 0;
+
+    uv_mutex_lock(&store->mutex);
+    for (size_t i = 0; i < ARRAY_LEN(forms) && !list_is_empty(&store->uses); i++) {
+        if (utimensat(AT_FDCWD, blob_path(store, forms[i], digest).text, NULL, 0) < 0 &&
+            errno != ENOENT)
+            rc = -errno;
+    }
+    uv_mutex_unlock(&store->mutex);
+    if (rc != 0 || (rc = blob_open(store, digest, &r)) < 0)
+        return rc;
+    *out_size = r->size;
+    blob_close(r);
     return 0;
 }
 
@@ -151,14 +286,18 @@ int blob_read(struct blob_store *store, const struct digest *digest, struct buf 
 {
     struct digest actual;
     size_t before = out->len;
-    uint64_t size = 0;
-    int fd = -1;
-    int rc = blob_open(store, digest, &fd, &size);
+    struct blob_reader *r;
+    uint8_t *bytes;
+    int rc = blob_open(store, digest, &r);
 
     if (rc < 0)
         return errmsg_system(f, rc, "blob %s", digest->text);
-    rc = size > out->limit - out->len ? ERR_TOO_LARGE : file_read_fd(fd, out);
-    close(fd);
+    rc = r->size > out->limit - out->len ? ERR_TOO_LARGE : buf_extend(out, (size_t)r->size, &bytes);
+    if (rc == 0 && blob_next(r, bytes, (size_t)r->size) < 0) {
+        rc = r->err;
+        out->len = before;
+    }
+    blob_close(r);
     if (rc < 0)
         return errmsg_system(f, rc, "blob %s", digest->text);
     actual = digest_of(slice_of(out->ptr + before, out->len - before));
@@ -168,6 +307,8 @@ int blob_read(struct blob_store *store, const struct digest *digest, struct buf 
                           digest->text);
     return 0;
 }
+
+/* --- Writing */
 
 int blob_write_begin(struct blob_store *store, struct blob_writer *w)
 {
@@ -194,13 +335,26 @@ static void end_watcher(struct blob_writer *w, const struct digest *digest)
     w->watcher = NULL;
 }
 
+static bool is_worth_an_outline(int fd, uint64_t size)
+{
+    char magic[5];
+
+    return size >= OUTLINED_BYTES_MIN && pread(fd, magic, sizeof(magic), 257) == sizeof(magic) &&
+           memcmp(magic, "ustar", sizeof(magic)) == 0;
+}
+
+static bool will_be_pending(const struct blob_writer *w)
+{
+    return w->watcher != NULL && is_worth_an_outline(w->fd, w->hash.len);
+}
+
 /* The disk works while more arrives, so that little is left for the flush, which reports errors. */
-static void write_back(int fd, uint64_t len_before, uint64_t len)
+static void write_back(const struct blob_writer *w, uint64_t len_before, uint64_t len)
 {
     uint64_t from = len_before - len_before % WRITE_BACK_BYTES, to = len - len % WRITE_BACK_BYTES;
 
-    if (to > from)
-        (void)sync_file_range(fd, (off_t)from, (off_t)(to - from), SYNC_FILE_RANGE_WRITE);
+    if (to > from && !will_be_pending(w))
+        (void)sync_file_range(w->fd, (off_t)from, (off_t)(to - from), SYNC_FILE_RANGE_WRITE);
 }
 
 int blob_write(struct blob_writer *w, struct slice bytes)
@@ -216,7 +370,7 @@ int blob_write(struct blob_writer *w, struct slice bytes)
     if (w->watcher != NULL)
         w->watcher->on_written(w->watcher, before + bytes.len);
     digest_update(&w->hash, bytes);
-    write_back(w->fd, before, w->hash.len);
+    write_back(w, before, w->hash.len);
     return 0;
 }
 
@@ -243,39 +397,32 @@ void blob_write_abort(struct blob_store *store, struct blob_writer *w)
 }
 
 /* Under the mutex, so that a prune in progress does not remove the new one. */
-static int publish(struct blob_store *store, const char *from, const char *to)
+static int publish(struct blob_store *store, const char *from, const char *form,
+                   const struct digest *digest)
 {
     int rc;
 
     uv_mutex_lock(&store->mutex);
-    rc = file_rename(from, to);
+    rc = file_rename(from, blob_path(store, form, digest).text);
     uv_mutex_unlock(&store->mutex);
-    return rc;
+    return rc < 0 ? rc : dir_sync(path_of("%s/%s", store->dir.text, form).text);
 }
 
 int blob_write_commit(struct blob_store *store, struct blob_writer *w,
                       const struct digest *expected, struct digest *out)
 {
-    struct path tmp = tmp_path(store, w->number), final, parent;
+    struct path tmp = tmp_path(store, w->number);
     struct digest digest = digest_end(&w->hash);
-    int rc = 0;
+    int rc = expected == NULL || digest_equal(expected, &digest) ? 0 : ERR_CORRUPT;
+    /* A rename could replace a file between its flush and its publication. */
+    bool is_pending =
+        rc == 0 && will_be_pending(w) &&
+        (link(tmp.text, blob_path(store, PENDING, &digest).text) == 0 || errno == EEXIST);
 
-    if (expected != NULL && !digest_equal(expected, &digest))
-        rc = ERR_CORRUPT;
     end_watcher(w, rc == 0 ? &digest : NULL);
-    if (rc == 0 && fdatasync(w->fd) < 0)
-        rc = -errno;
-    if (rc < 0) {
-        blob_write_abort(store, w);
-        return rc;
-    }
-    close(w->fd);
-    w->fd = 0;
-    final = blob_path(store, &digest);
-    parent = path_of("%s/sha256", store->dir.text);
-    rc = publish(store, tmp.text, final.text);
-    if (rc == 0)
-        rc = dir_sync(parent.text);
+    if (rc == 0 && !is_pending)
+        rc = fdatasync(w->fd) < 0 ? -errno : publish(store, tmp.text, WHOLE, &digest);
+    blob_write_abort(store, w);
     if (rc == 0 && out != NULL)
         *out = digest;
     return rc;
@@ -293,6 +440,129 @@ int blob_put(struct blob_store *store, struct slice bytes, struct digest *out)
         return rc;
     }
     return blob_write_commit(store, &w, NULL, out);
+}
+
+/* --- Layers that are unpacked */
+
+static int write_draft(const char *path, const struct outline_head *head, int tar_fd,
+                       const char *root)
+{
+    int root_fd = open(root, O_PATH | O_CLOEXEC);
+    FILE *file = root_fd < 0 ? NULL : fopen(path, "we");
+    int rc = -EIO;
+
+    if (file != NULL) {
+        if (outline_write(file, head, tar_fd, root_fd) == 0 && fdatasync(fileno(file)) == 0)
+            rc = 0;
+        (void)fclose(file);
+    }
+    fd_close(root_fd);
+    return rc;
+}
+
+/* A failure only costs room: the blob stays whole. */
+static uint64_t draft_from(struct blob_store *store, const char *form, const struct digest *digest,
+                           const struct digest *chain, const char *root)
+{
+    int fd = open_form(store, form, digest);
+    uint64_t draft = 0;
+    struct stat st;
+
+    if (fd >= 0 && fstat(fd, &st) == 0 && is_worth_an_outline(fd, (uint64_t)st.st_size) &&
+        (store->may_go_back == NULL || !store->may_go_back(store->owner))) {
+        const struct outline_head head = { .size = (uint64_t)st.st_size, .chain = *chain };
+
+        draft = take_number(store);
+        if (write_draft(tmp_path(store, draft).text, &head, fd, root) < 0) {
+            blob_draft_end(store, draft);
+            draft = 0;
+        }
+    }
+    fd_close(fd);
+    return draft;
+}
+
+uint64_t blob_draft(struct blob_store *store, const struct digest *digest,
+                    const struct digest *chain, const char *root)
+{
+    return draft_from(store, PENDING, digest, chain, root);
+}
+
+/* Images may rely on an outline that is there, and the draft's layer may never be published. */
+void blob_draft_use(struct blob_store *store, const struct digest *digest, uint64_t draft)
+{
+    if (access(blob_path(store, OUTLINED, digest).text, F_OK) < 0 &&
+        publish(store, tmp_path(store, draft).text, OUTLINED, digest) == 0)
+        (void)unlink(blob_path(store, PENDING, digest).text);
+}
+
+void blob_draft_end(struct blob_store *store, uint64_t draft)
+{
+    if (draft != 0)
+        (void)unlink(tmp_path(store, draft).text);
+}
+
+int blob_flush(struct blob_store *store, const struct digest *digest)
+{
+    const struct path pending = blob_path(store, PENDING, digest);
+    int fd, rc;
+
+    if (access(pending.text, F_OK) < 0)
+        return 0;
+    uv_mutex_lock(&store->settling);
+    rc = fd = open_form(store, PENDING, digest);
+    if (fd >= 0)
+        rc = fdatasync(fd) < 0 ? -errno : publish(store, pending.text, WHOLE, digest);
+    if (fd >= 0 && rc < 0)
+        (void)unlink(pending.text); /* a second flush would not report the error */
+    uv_mutex_unlock(&store->settling);
+    fd_close(fd);
+    return rc == ERR_NOT_FOUND ? 0 : rc;
+}
+
+int blob_settle(struct blob_store *store, const struct digest *digest, const struct digest *chain)
+{
+    int rc = blob_flush(store, digest);
+    uint64_t draft = draft_from(store, WHOLE, digest, chain, chain_root(store, chain).text);
+
+    if (draft == 0)
+        return rc;
+    uv_mutex_lock(&store->settling);
+    if (publish(store, tmp_path(store, draft).text, OUTLINED, digest) == 0)
+        (void)unlink(blob_path(store, WHOLE, digest).text);
+    uv_mutex_unlock(&store->settling);
+    blob_draft_end(store, draft);
+    return rc;
+}
+
+/* --- Pruning */
+
+struct layer_walk {
+    struct path dir;
+    int (*each)(void *arg, const struct digest *chain);
+    void *arg;
+};
+
+static int tell_layer(void *arg, UNUSED int dir_fd, const char *name)
+{
+    const struct layer_walk *w = arg;
+    FILE *file = fopen(path_of("%s/%s", w->dir.text, name).text, "re");
+    struct outline_head head;
+    int rc;
+
+    if (file == NULL)
+        return errno == ENOENT ? 0 : -errno;
+    rc = outline_read_head(file, &head) < 0 ? 0 : w->each(w->arg, &head.chain);
+    (void)fclose(file);
+    return rc;
+}
+
+int blob_each_layer(struct blob_store *store, int (*each)(void *arg, const struct digest *chain),
+                    void *arg)
+{
+    struct layer_walk w = { path_of("%s/" OUTLINED, store->dir.text), each, arg };
+
+    return dir_each(w.dir.text, tell_layer, &w);
 }
 
 struct prune {
@@ -333,8 +603,8 @@ static int prune_entry(void *arg, int dir_fd, const char *name)
 int blob_prune(struct blob_store *store, bool (*keep)(void *arg, const struct digest *digest),
                void *arg, struct blob_prune *out)
 {
-    struct path dir = path_of("%s/sha256", store->dir.text);
     struct prune p = { .store = store, .keep = keep, .arg = arg, .out = out };
+    int rc = dir_each(path_of("%s/" WHOLE, store->dir.text).text, prune_entry, &p);
 
-    return dir_each(dir.text, prune_entry, &p);
+    return rc < 0 ? rc : dir_each(path_of("%s/" OUTLINED, store->dir.text).text, prune_entry, &p);
 }

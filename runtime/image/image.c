@@ -445,8 +445,10 @@ struct kept {
     size_t count, cap;
 };
 
-static int keep(struct kept *k, const struct digest *d)
+static int keep(void *arg, const struct digest *d)
 {
+    struct kept *k = arg;
+
     if (ARRAY_RESERVE(k->items, k->cap, k->count + 1) < 0)
         return -ENOMEM;
     k->items[k->count++] = *d;
@@ -548,12 +550,15 @@ int image_collect(struct image_store *store, const struct digest *also_kept, siz
     if (rc == 0) {
         if (blobs.count > 0)
             qsort(blobs.items, blobs.count, sizeof(*blobs.items), compare_digests);
+        rc = blob_prune(&store->blobs, is_kept, &blobs, &(struct blob_prune){ 0 });
+    }
+    if (rc == 0)
+        rc = blob_each_layer(&store->blobs, keep, &layers);
+    if (rc == 0) {
         if (layers.count > 0)
             qsort(layers.items, layers.count, sizeof(*layers.items), compare_digests);
         rc = layer_prune(&store->layers, is_kept, &layers, out);
     }
-    if (rc == 0)
-        rc = blob_prune(&store->blobs, is_kept, &blobs, &(struct blob_prune){ 0 });
     free(blobs.items);
     free(layers.items);
     return rc < 0 ? errmsg_system(f, rc, "image store") : 0;

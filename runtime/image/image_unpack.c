@@ -4,7 +4,6 @@
  * A layer that an intake has unpacked is taken from there, and checked like the others. */
 #include <errno.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 #include "base/attr.h"
 #include "base/check.h"
@@ -23,6 +22,7 @@ struct unpacking {
     int err;
     struct errmsg errmsg; /* of the first failure */
     struct layer_unpack unpacked[LAYER_COUNT_MAX];
+    uint64_t drafts[LAYER_COUNT_MAX]; /* of their outlines */
     bool present[LAYER_COUNT_MAX];
 };
 
@@ -58,21 +58,26 @@ static int check_diff_id(const struct unpacking *u, size_t i, struct errmsg *f)
 static int unpack_one(struct unpacking *u, size_t i, struct errmsg *f)
 {
     struct digest blob = layer_digest(u, i);
-    struct unpack_source source = { .fd = -1 };
+    struct blob_reader *r;
     uint64_t size;
-    int rc = blob_open(&u->store->blobs, &blob, &source.fd, &size);
+    int rc = blob_open(&u->store->blobs, &blob, &r);
 
     if (rc < 0)
         return errmsg_system(f, rc, "layer %s", blob.text);
     report(u, &blob, 0);
     rc = intake_take(u->progress->intake, &blob, &u->stop, &u->unpacked[i], f);
     if (rc == ERR_NOT_FOUND)
-        rc = layer_unpack(&u->store->layers, &source, &u->stop, &u->unpacked[i], f);
-    close(source.fd);
+        rc = layer_unpack(&u->store->layers, &r->source, &u->stop, &u->unpacked[i], f);
+    if (r->err < 0)
+        *f = r->errmsg;
+    size = r->size;
+    blob_close(r);
     if (rc == 0)
         rc = check_diff_id(u, i, f);
     if (rc < 0)
         return errmsg_prefix(f, rc, "layer %s", blob.text);
+    u->drafts[i] = blob_draft(&u->store->blobs, &blob, &u->image->chains[i],
+                              layer_root(&u->store->layers, u->unpacked[i].number).text);
     report(u, &blob, size);
     return 0;
 }
@@ -166,6 +171,39 @@ static int publish(struct unpacking *u, struct errmsg *f)
     return rc;
 }
 
+static int publish_with_outlines(struct unpacking *u, struct errmsg *f)
+{
+    struct blob_store *blobs = &u->store->blobs;
+    size_t count = 0;
+    int rc;
+
+    for (size_t i = 0; i < u->image->layer_count; i++) {
+        struct digest blob = layer_digest(u, i);
+
+        if (u->drafts[i] == 0)
+            continue;
+        if (count++ == 0)
+            uv_mutex_lock(&blobs->settling);
+        blob_draft_use(blobs, &blob, u->drafts[i]);
+    }
+    rc = publish(u, f);
+    if (count > 0)
+        uv_mutex_unlock(&blobs->settling);
+    return rc;
+}
+
+static int settle_blobs(struct unpacking *u, struct errmsg *f)
+{
+    for (size_t i = 0; i < u->image->layer_count; i++) {
+        struct digest blob = layer_digest(u, i);
+        int rc = blob_settle(&u->store->blobs, &blob, &u->image->chains[i]);
+
+        if (rc < 0)
+            return errmsg_system(f, rc, "layer %s", blob.text);
+    }
+    return 0;
+}
+
 static int unpack_missing(struct unpacking *u, struct errmsg *f)
 {
     size_t missing = 0;
@@ -189,7 +227,7 @@ static int unpack_missing(struct unpacking *u, struct errmsg *f)
         *f = u->errmsg;
         return u->err;
     }
-    return publish(u, f);
+    return publish_with_outlines(u, f);
 }
 
 int image_unpack(struct image_store *store, const struct digest *manifest,
@@ -216,8 +254,12 @@ int image_unpack(struct image_store *store, const struct digest *manifest,
         u->image = out;
         u->manifest = &m;
         rc = unpack_missing(u, f);
-        for (size_t i = 0; i < LAYER_COUNT_MAX; i++)
+        if (rc == 0)
+            rc = settle_blobs(u, f);
+        for (size_t i = 0; i < LAYER_COUNT_MAX; i++) {
             layer_unpack_abort(&store->layers, &u->unpacked[i]);
+            blob_draft_end(&store->blobs, u->drafts[i]);
+        }
         fields_deinit(&manifest_type, &m);
     }
     if (rc < 0)

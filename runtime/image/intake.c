@@ -278,6 +278,8 @@ void intake_free(struct intake *in)
         CHECK(uv_thread_join(&in->threads[i]) == 0);
     for (size_t i = 0; i < in->count; i++) {
         layer_unpack_abort(&in->store->layers, &in->arrivals[i]->layer);
+        if (in->arrivals[i]->digest.text[0] != '\0') /* no image of this host needs it yet */
+            IGNORE(blob_flush(&in->store->blobs, &in->arrivals[i]->digest));
         uv_cond_destroy(&in->arrivals[i]->grown);
         free(in->arrivals[i]);
     }

@@ -118,15 +118,14 @@ static int read_to_end(struct layer_reader *r, struct archive *errors)
     return n < 0 ? ERR_MALFORMED : 0;
 }
 
-int layer_read_diff_id(int fd, struct digest *out)
+int layer_read_diff_id(struct unpack_source *source, struct digest *out)
 {
-    struct unpack_source source = { .fd = fd };
     struct layer_reader *r = calloc(1, sizeof(*r));
     struct archive *errors = archive_read_new();
     int rc = -ENOMEM;
 
     if (r != NULL && errors != NULL) {
-        r->source = &source;
+        r->source = source;
         rc = read_to_end(r, errors);
         if (rc == 0)
             *out = layer_reader_diff_id(r);

@@ -33,8 +33,8 @@ la_ssize_t layer_reader_read(struct archive *a, void *arg, const void **out);
 
 struct digest layer_reader_diff_id(struct layer_reader *r); /* once, at the end */
 
-/* Reads the whole layer, and unpacks nothing. `fd` is borrowed.  ERR_MALFORMED, -ENOMEM */
-NODISCARD int layer_read_diff_id(int fd, struct digest *out);
+/* Reads the whole layer, and unpacks nothing.  ERR_MALFORMED, -ENOMEM */
+NODISCARD int layer_read_diff_id(struct unpack_source *source, struct digest *out);
 
 bool bytes_are_zero(const uint8_t *bytes, size_t len);
 

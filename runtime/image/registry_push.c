@@ -4,7 +4,6 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/err.h"
 #include "runtime/image/registry_request.h"
@@ -15,9 +14,7 @@ static int find_blob(struct registry *r, const struct digest *digest, struct err
 {
     char path[sizeof(r->reference.repository) + 100];
     struct buf text;
-    const struct registry_request q = {
-        .method = REGISTRY_HEAD, .path = path, .text = &text, .upload_fd = -1
-    };
+    const struct registry_request q = { .method = REGISTRY_HEAD, .path = path, .text = &text };
     int rc;
 
     buf_init(&text, 4096);
@@ -27,16 +24,15 @@ static int find_blob(struct registry *r, const struct digest *digest, struct err
     return rc;
 }
 
-static int upload(struct registry *r, const struct registry_blob *blob, int fd, struct errmsg *f)
+static int upload(struct registry *r, const struct registry_blob *blob, struct blob_reader *reader,
+                  struct errmsg *f)
 {
     char path[sizeof(r->reference.repository) + 100], location[REGISTRY_URL_MAX] = "";
     char target[REGISTRY_URL_MAX + 100];
     struct buf text;
-    const struct registry_request begin = { .method = REGISTRY_POST,
-                                            .path = path,
-                                            .text = &text,
-                                            .upload_fd = -1,
-                                            .out_location = location };
+    const struct registry_request begin = {
+        .method = REGISTRY_POST, .path = path, .text = &text, .out_location = location
+    };
     static const char *const headers[] = { "Content-Type: application/octet-stream",
                                            "Expect:", NULL };
     const struct registry_request put = { .method = REGISTRY_PUT,
@@ -44,7 +40,7 @@ static int upload(struct registry *r, const struct registry_blob *blob, int fd, 
                                           .headers = headers,
                                           .text = &text,
                                           .blob = blob,
-                                          .upload_fd = fd };
+                                          .upload = reader };
     int rc;
 
     buf_init(&text, 64 * KIB);
@@ -65,21 +61,21 @@ static int upload(struct registry *r, const struct registry_blob *blob, int fd, 
 int registry_push_blob(struct registry *r, struct blob_store *store,
                        const struct registry_blob *blob, bool *out_was_there, struct errmsg *f)
 {
-    uint64_t size;
-    int fd, rc = find_blob(r, &blob->digest, f);
+    struct blob_reader *reader;
+    int rc = find_blob(r, &blob->digest, f);
 
     *out_was_there = rc == 0;
     if (rc != ERR_NOT_FOUND)
         return rc;
-    rc = blob_open(store, &blob->digest, &fd, &size);
+    rc = blob_open(store, &blob->digest, &reader);
     if (rc < 0)
         return errmsg_system(f, rc, "blob %s", blob->digest.text);
     for (int i = 0; i < UPLOADS_MAX; i++) {
-        rc = upload(r, blob, fd, f);
+        rc = upload(r, blob, reader, f);
         if (rc != ERR_UNAVAILABLE && rc != ERR_NOT_FOUND)
             break;
     }
-    (void)close(fd); /* was only read */
+    blob_close(reader);
     return rc < 0 ? errmsg_prefix(f, rc, "blob %s", blob->digest.text) : 0;
 }
 
@@ -89,12 +85,9 @@ int registry_push_manifest(struct registry *r, const char *tag, const char *medi
     char path[sizeof(r->reference.repository) + 200], type[300];
     const char *const headers[] = { type, "Expect:", NULL };
     struct buf text;
-    const struct registry_request q = { .method = REGISTRY_PUT,
-                                        .path = path,
-                                        .headers = headers,
-                                        .text = &text,
-                                        .body = bytes,
-                                        .upload_fd = -1 };
+    const struct registry_request q = {
+        .method = REGISTRY_PUT, .path = path, .headers = headers, .text = &text, .body = bytes
+    };
     int rc;
 
     buf_init(&text, 64 * KIB);

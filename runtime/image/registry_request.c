@@ -80,16 +80,12 @@ static void write_url(struct registry *r, const char *path, char *out, size_t ca
 static size_t on_upload(char *out, size_t size, size_t count, void *arg)
 {
     struct transfer *t = arg;
-    ssize_t n;
+    ssize_t n = blob_next(t->upload, out, size * count);
 
-    do {
-        n = read(t->upload_fd, out, size * count);
-    } while (n < 0 && errno == EINTR);
     if (n < 0)
         return CURL_READFUNC_ABORT;
-    t->uploaded += (uint64_t)n;
     if (t->blob != NULL && t->blob->on_bytes != NULL)
-        t->blob->on_bytes(t->blob->arg, t->uploaded);
+        t->blob->on_bytes(t->blob->arg, t->upload->offset);
     return (size_t)n;
 }
 
@@ -97,11 +93,10 @@ static size_t on_upload(char *out, size_t size, size_t count, void *arg)
 static int on_rewind(void *arg, curl_off_t offset, int origin)
 {
     struct transfer *t = arg;
-    off_t at = lseek(t->upload_fd, offset, origin);
 
-    if (at < 0)
+    if (origin != SEEK_SET)
         return CURL_SEEKFUNC_FAIL;
-    t->uploaded = (uint64_t)at;
+    t->upload->offset = (uint64_t)offset;
     return CURL_SEEKFUNC_OK;
 }
 
@@ -112,7 +107,7 @@ static void set_method(struct transfer *t, const struct registry_request *q)
 
     if (q->method == REGISTRY_HEAD) {
         (void)curl_easy_setopt(c, CURLOPT_NOBODY, 1L);
-    } else if (q->method == REGISTRY_POST || (q->method == REGISTRY_PUT && q->upload_fd < 0)) {
+    } else if (q->method == REGISTRY_POST || (q->method == REGISTRY_PUT && q->upload == NULL)) {
         (void)curl_easy_setopt(c, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)q->body.len);
         (void)curl_easy_setopt(c, CURLOPT_POSTFIELDS,
                                q->body.len == 0 ? "" : (const char *)q->body.ptr);
@@ -120,9 +115,8 @@ static void set_method(struct transfer *t, const struct registry_request *q)
         if (q->method == REGISTRY_PUT)
             (void)curl_easy_setopt(c, CURLOPT_CUSTOMREQUEST, "PUT");
     } else if (q->method == REGISTRY_PUT) {
-        t->upload_fd = q->upload_fd;
-        t->uploaded = 0;
-        (void)lseek(q->upload_fd, 0, SEEK_SET); /* a regular file */
+        t->upload = q->upload;
+        t->upload->offset = 0;
         (void)curl_easy_setopt(c, CURLOPT_UPLOAD, 1L);
         (void)curl_easy_setopt(c, CURLOPT_INFILESIZE_LARGE, (curl_off_t)q->blob->size);
         (void)curl_easy_setopt(c, CURLOPT_READFUNCTION, on_upload);

@@ -19,9 +19,9 @@ struct registry_request {
     struct blob_writer *writer;
     const struct registry_blob *blob;
 
-    /* Of POST and PUT: `body`, or for PUT the file `upload_fd` (-1: none), which is `blob`. */
+    /* Of POST and PUT: `body`, or for PUT `upload` (or NULL), which reads `blob`. */
     struct slice body;
-    int upload_fd;
+    struct blob_reader *upload;
     char *out_location; /* REGISTRY_URL_MAX bytes for the header Location, or NULL */
 };
 

@@ -245,6 +245,8 @@ int transfer_judge(const struct transfer *t, CURLcode code, long status, struct 
 
     if (t->r->cancel != NULL && atomic_load(t->r->cancel))
         return errmsg_set(f, ERR_CLOSED, "the runtime is closing");
+    if (t->upload != NULL && t->upload->err < 0)
+        return errmsg_set(f, t->upload->err, "%s", t->upload->errmsg.text);
     if (t->write_err == ERR_TOO_LARGE)
         return errmsg_set(f, ERR_CORRUPT, "registry %s: sent more bytes than it announced",
                           registry_host(r));

@@ -31,8 +31,7 @@ struct transfer {
     const struct registry_blob *blob;
     int write_err;
 
-    int upload_fd;
-    uint64_t uploaded;
+    struct blob_reader *upload;
 
     char location[8192];          /* header Location */
     struct digest content_digest; /* header Docker-Content-Digest */

@@ -1,8 +1,8 @@
 /* Blobs belong to the store and not to a repository: every name reaches all of them. */
 #include <inttypes.h>
-#include <unistd.h>
 
 #include "base/err.h"
+#include "base/log.h"
 #include "base/text/parse.h"
 #include "runtime/serve/call.h"
 
@@ -16,27 +16,46 @@ static bool read_digest(struct call *c, const char *text, struct digest *out)
     return false;
 }
 
+static ssize_t on_read(void *arg, UNUSED uint64_t position, char *bytes, size_t len)
+{
+    struct blob_reader *r = arg;
+    ssize_t n = blob_next(r, bytes, len);
+
+    if (n < 0)
+        log_warn("registry", "%s", r->errmsg.text);
+    return n > 0 ? n : MHD_CONTENT_READER_END_WITH_ERROR;
+}
+
+static void on_sent(void *arg)
+{
+    blob_close(arg);
+}
+
 void serve_blob(struct call *c)
 {
     struct byte_range range;
     struct digest digest;
     uint64_t size;
     bool is_part;
-    int fd, rc;
+    struct blob_reader *r;
+    int rc;
 
     if (!read_digest(c, c->resource.item, &digest))
         return;
-    rc = blob_open(&c->store->blobs, &digest, &fd, &size);
+    rc = blob_open(&c->store->blobs, &digest, &r);
     if (rc < 0) {
         answer_errmsg(c, errmsg_system(&c->errmsg, rc, "blob %s", digest.text), "BLOB_UNKNOWN");
         return;
     }
+    size = r->size;
     range = (struct byte_range){ .len = size };
     is_part = byte_range_parse(call_header(c, "Range"), size, &range);
     c->status = is_part ? MHD_HTTP_PARTIAL_CONTENT : MHD_HTTP_OK;
-    c->response = MHD_create_response_from_fd_at_offset64(range.len, fd, range.offset);
+    r->offset = range.offset;
+    r->end = range.offset + range.len;
+    c->response = MHD_create_response_from_callback(range.len, 64 * KIB, on_read, r, on_sent);
     if (c->response == NULL)
-        close(fd);
+        blob_close(r);
     answer_header(c, "Content-Type", "application/octet-stream");
     answer_header(c, "Docker-Content-Digest", "%s", digest.text);
     if (is_part)

@@ -135,7 +135,7 @@ static bool job_read(const struct machine *m, const char *name, char *out, size_
     return rc >= 0;
 }
 
-static bool job_is_open(const struct machine *m)
+bool machine_is_installing(const struct machine *m)
 {
     char text[8];
 
@@ -229,7 +229,7 @@ enum command_outcome machine_describe(struct machine *m, enum maintenance_action
 
     if (allowed != COMMAND_DONE)
         return allowed;
-    if (job_is_open(m)) {
+    if (machine_is_installing(m)) {
         (void)guard_start(m, why); /* it may have been killed; a failure shows in the same way */
         return COMMAND_PENDING;
     }
@@ -249,7 +249,7 @@ enum command_outcome machine_install(struct machine *m, const struct maintenance
 
     if (is_ours && job_read(m, "result", why->text, sizeof(why->text)))
         return strcmp(why->text, INSTALLED) == 0 ? COMMAND_DONE : COMMAND_FAILED;
-    if (!is_ours && !job_is_open(m))
+    if (!is_ours && !machine_is_installing(m))
         return job_begin(m, command, why);
     if (is_ours && is_proven) /* the next command tries again */
         IGNORE(state_file_write(job_of(m).text, "confirmed", slice_of_str("")));

@@ -30,6 +30,8 @@ enum command_outcome machine_describe(struct machine *m, enum maintenance_action
  * new version stays. */
 enum command_outcome machine_install(struct machine *m, const struct maintenance_command *command,
                                      bool is_proven, struct errmsg *why);
+/* Whether an installation has begun and has no result yet. Any thread. */
+bool machine_is_installing(const struct machine *m);
 
 enum command_outcome machine_reboot(struct machine *m, const struct maintenance_command *command,
                                     struct errmsg *why);

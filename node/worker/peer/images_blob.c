@@ -153,7 +153,7 @@ static void advance(struct blob_flow *f)
 /* The sender's full disk must not be taken for this node's. */
 static int peer_error(int err)
 {
-    return err == ERR_NOT_FOUND ? err : ERR_UNAVAILABLE;
+    return err == ERR_NOT_FOUND || err == ERR_CORRUPT ? err : ERR_UNAVAILABLE;
 }
 
 static int take(struct peer_stream *s, struct slice bytes)

@@ -54,8 +54,10 @@ int images_serve_source(const struct peer_call *call)
 struct serve_flow {
     struct peer_stream stream;
     uv_loop_t *loop;
-    struct blob_follower blob; /* also of a blob that is complete */
-    uv_fs_t read;
+    struct blob_follower blob;  /* also of a blob that is complete */
+    struct blob_reader *stored; /* NULL for one that is arriving */
+    uv_work_t read;
+    ssize_t len; /* to read; then the result */
     uint64_t offset;
     bool busy; /* a call of the runtime or a read is under way */
     uint8_t piece[PIECE_LEN];
@@ -63,12 +65,21 @@ struct serve_flow {
 
 static void advance(struct serve_flow *f);
 
-static void on_read(uv_fs_t *req)
+static void read_on_worker(uv_work_t *req)
 {
     struct serve_flow *f = CONTAINER_OF(req, struct serve_flow, read);
-    ssize_t n = req->result;
 
-    uv_fs_req_cleanup(req);
+    if (f->stored != NULL)
+        f->len = runtime_blob_read(f->stored, f->piece, (size_t)f->len);
+    else if ((f->len = pread(f->blob.fd, f->piece, (size_t)f->len, (off_t)f->offset)) < 0)
+        f->len = -errno;
+}
+
+static void on_read(uv_work_t *req, UNUSED int status)
+{
+    struct serve_flow *f = CONTAINER_OF(req, struct serve_flow, read);
+    ssize_t n = f->len;
+
     if (n <= 0) {
         peer_stream_abort(&f->stream, n < 0 ? (int)n : ERR_CORRUPT);
     } else {
@@ -82,11 +93,11 @@ static void on_read(uv_fs_t *req)
 static void read_on(struct serve_flow *f)
 {
     uint64_t left = f->blob.available - f->offset;
-    uv_buf_t piece = uv_buf_init((char *)f->piece, (unsigned)MIN(left, PIECE_LEN));
     int rc = f->blob.err;
 
+    f->len = (ssize_t)MIN(left, PIECE_LEN);
     if (rc == 0 && left > 0)
-        rc = uv_fs_read(f->loop, &f->read, f->blob.fd, &piece, 1, (int64_t)f->offset, on_read);
+        rc = uv_queue_work(f->loop, &f->read, read_on_worker, on_read);
     if (rc < 0)
         peer_stream_abort(&f->stream, rc);
     else if (left > 0)
@@ -103,6 +114,7 @@ static void advance(struct serve_flow *f)
         list_remove(&f->blob.link);
         if (f->blob.fd >= 0)
             (void)close(f->blob.fd); /* read only */
+        runtime_blob_close(f->stored);
         free(f);
     } else if (!f->stream.out.is_held) {
         read_on(f);
@@ -114,12 +126,13 @@ static void on_blob_changed(struct blob_follower *follower)
     advance(CONTAINER_OF(follower, struct serve_flow, blob));
 }
 
-static void on_blob(void *owner, int err, UNUSED const char *message, int fd, uint64_t size)
+static void on_blob(void *owner, int err, UNUSED const char *message, struct blob_reader *reader,
+                    uint64_t size)
 {
     struct serve_flow *f = owner;
 
     f->busy = false;
-    f->blob.fd = err < 0 ? -1 : fd;
+    f->stored = reader;
     f->blob.err = err;
     f->blob.available = size;
     advance(f);

@@ -49,7 +49,7 @@ unpack_layers() { # plain|gzip
 remove_images() { # HOST
     shoal "$1" image ls -q | sort -u | xargs -r "$SHOAL" --socket "$WORK/$1/run/shoal.sock" image rm --force
     api "$1" POST /images/prune
-    prints_no . find "$WORK/$1/state/runtime/"{blobs/sha256,layers/chain} -mindepth 1
+    prints_no . find "$WORK/$1/state/runtime/"{blobs,layers/chain} ! -type d
 }
 fetch_and_remove() { # NAME: what host 1 has
     local digest i
@@ -62,9 +62,11 @@ round() {
     measure hash hash_layers
     for form in plain gzip; do
         measure "unpack-$form" unpack_layers "$form"
+        UNPACKED_KB=$(du -sk "$WORK/unpacked" | cut -f 1)
         rm -r "$WORK/unpacked"
     done
     measure load shoal 1 image load -i "$ARCHIVE"
+    STORED_KB=$(du -sk "$WORK/1/state/runtime" | cut -f 1)
     fetch_and_remove fetch-plain
     measure pull shoal 1 image pull "$PUSHED"
     fetch_and_remove fetch-gzip
@@ -101,3 +103,4 @@ row "load" load unpack-plain
 row "pull, gzip" pull unpack-gzip
 row "fetch from a peer, plain" fetch-plain unpack-plain
 row "fetch from a peer, gzip" fetch-gzip unpack-gzip
+awk -v s="$STORED_KB" -v u="$UNPACKED_KB" 'BEGIN { printf "%-32s %6.2f times the unpacked files\n", "disk used after a load", s / u }'

@@ -8,7 +8,7 @@ cd "$(dirname "$0")"
 need jq docker
 APP=$WORK/app
 expect_everywhere() { expect_tasks_print web 3 "$1" wget -qO- 127.0.0.1; }
-large_blobs() { find "$WORK"/[123]/state/runtime/blobs/sha256 -size +100k -printf '%i %p\n' | sort; }
+large_blobs() { find "$WORK"/[123]/state/runtime/blobs/outlines -type f -printf '%i %p\n' | sort; }
 
 cluster_up 3
 cluster_join 1

@@ -277,7 +277,8 @@ TEST(test_a_damaged_layer_is_refused_although_the_store_has_it_unpacked)
     assert_int_equal(load_edited("gzip $big && mv $big.gz $big", message), 0);
     assert_int_equal(load_edited(": >$big", message), 0); /* as buildpack tools write it */
     assert_int_equal(load_edited("true", message), 0);
-    assert_int_equal(run("find %s/blobs/sha256 -type f -size +100k -delete", fx.state_dir), 0);
+    assert_int_equal(
+        run("cd %s/blobs && rm outlines/* && find . -type f -size +100k -delete", fx.state_dir), 0);
     assert_int_equal(load_edited(": >$big", message), ERR_CORRUPT); /* no blob can stand in */
     (void)snprintf(path, sizeof(path), "%s/saved.tar", fx.dir);
     assert_int_equal(load(path, message), 0);
@@ -385,10 +386,10 @@ static void on_missing(void *owner, int err, const char *message, const struct b
     on_waited(owner, err, message);
 }
 
-static void on_blob(void *owner, int err, const char *message, int fd, uint64_t size)
+static void on_blob(void *owner, int err, const char *message, struct blob_reader *reader,
+                    uint64_t size)
 {
-    if (fd >= 0)
-        close(fd);
+    runtime_blob_close(reader);
     assert_true(err < 0 || size > 0);
     on_waited(owner, err, message);
 }

@@ -242,6 +242,13 @@ static int read_outline(struct blob_reader *r, void *bytes, size_t len)
     return rc;
 }
 
+static bool is_removed(FILE *file)
+{
+    struct stat st;
+
+    return fstat(fileno(file), &st) == 0 && st.st_nlink == 0;
+}
+
 ssize_t blob_next(struct blob_reader *r, void *bytes, size_t len)
 {
     len = (size_t)MIN(len, r->end - r->offset);
@@ -251,9 +258,13 @@ ssize_t blob_next(struct blob_reader *r, void *bytes, size_t len)
         r->err = read_outline(r, bytes, len);
     else if (pread(r->source.fd, bytes, len, (off_t)r->offset) != (ssize_t)len)
         r->err = -EIO;
+    if (r->err == ERR_CORRUPT && is_removed(r->outline.file))
+        return r->err =
+                   errmsg_set(&r->errmsg, ERR_NOT_FOUND, "layer %s was removed while it was read",
+                              r->outline.digest.text);
     if (r->err == ERR_CORRUPT)
         return errmsg_set(&r->errmsg, r->err,
-                          "the unpacked files of layer %s are damaged or were removed; remove the "
+                          "the unpacked files of layer %s are damaged; remove the "
                           "images that have it, and pull or load them again",
                           r->outline.digest.text);
     if (r->err < 0)
@@ -533,6 +544,11 @@ int blob_settle(struct blob_store *store, const struct digest *digest, const str
     uv_mutex_unlock(&store->settling);
     blob_draft_end(store, draft);
     return rc;
+}
+
+void blob_drop_outline(struct blob_store *store, const struct digest *digest)
+{
+    (void)unlink(blob_path(store, OUTLINED, digest).text);
 }
 
 /* --- Pruning */

@@ -75,6 +75,9 @@ NODISCARD int blob_open(struct blob_store *store, const struct digest *digest,
 NODISCARD ssize_t blob_next(struct blob_reader *r, void *bytes, size_t len);
 void blob_close(struct blob_reader *r); /* accepts NULL */
 
+/* For one that cannot be read back: the blob then counts as absent, and is fetched again. */
+void blob_drop_outline(struct blob_store *store, const struct digest *digest);
+
 /* Appends the whole blob; the buffer's limit bounds it; the digest is verified again, because
  * what is read whole is what decides (manifests, configs).
  *   ERR_NOT_FOUND, ERR_TOO_LARGE, ERR_CORRUPT */

@@ -68,8 +68,12 @@ static int unpack_one(struct unpacking *u, size_t i, struct errmsg *f)
     rc = intake_take(u->progress->intake, &blob, &u->stop, &u->unpacked[i], f);
     if (rc == ERR_NOT_FOUND)
         rc = layer_unpack(&u->store->layers, &r->source, &u->stop, &u->unpacked[i], f);
-    if (r->err < 0)
+    if (r->err == ERR_CORRUPT) {
+        blob_drop_outline(&u->store->blobs, &blob);
+        rc = errmsg_set(f, ERR_UNAVAILABLE, "damaged on this node; the next pull fetches it");
+    } else if (r->err < 0) {
         *f = r->errmsg;
+    }
     size = r->size;
     blob_close(r);
     if (rc == 0)
@@ -197,7 +201,14 @@ static int settle_blobs(struct unpacking *u, struct errmsg *f)
     for (size_t i = 0; i < u->image->layer_count; i++) {
         struct digest blob = layer_digest(u, i);
         int rc = blob_settle(&u->store->blobs, &blob, &u->image->chains[i]);
+        uint64_t size;
 
+        if (rc == 0)
+            rc = blob_find(&u->store->blobs, &blob, &size);
+        if (rc == ERR_NOT_FOUND)
+            return errmsg_set(
+                f, rc, "layer %s is incomplete; remove the images that have it, and try again",
+                blob.text);
         if (rc < 0)
             return errmsg_system(f, rc, "layer %s", blob.text);
     }

@@ -95,4 +95,17 @@ odd=$(
 )
 load_image 1 odd:1 "$(add_image "$ARCH" "$odd")"
 expect_saved 1 odd:1 "$odd"
+
+say "-- a damaged layer is fetched again for another image that has it"
+shared=$(random_layer shared "$MB")
+load_image 1 first:1 "$(add_image "$ARCH" "$shared")"
+set_tag second "$(add_image "$ARCH" "$base" "$shared")"
+rm "$(unpacks 1 shared)"
+expect_error 'damaged on this node' d pull "$REGISTRY/app:second"
+expect_exit 0 d pull "$REGISTRY/app:second"
+expect_saved 1 "$REGISTRY/app:second" "$shared"
+
+say "-- an image whose layer cannot be saved does not count as loaded"
+rm "$WORK/1/state/runtime/blobs/outlines/$(digest_of "$shared" | cut -d : -f 2)"
+expect_error 'remove the images' shoal 1 image send --input "$WORK/saved.tar"
 say "ok"

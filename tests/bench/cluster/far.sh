@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# ./dev bench cluster --far [MILLISECONDS [MEGABYTES]]: transfers between two nodes with that round trip (200), of so many
+# ./dev bench cluster --far [MILLISECONDS [MEGABYTES]]: transfers between two nodes with that round trip (200), of an image with so many
 # random bytes (300), as shares of the speed of plain TCP. Each time is that of the whole command.
 set -eu
 cd "$(dirname "$0")"
@@ -28,11 +28,14 @@ END
 cluster_join 1
 make_image
 db_create 1 'sleep 1d'
-head -c "${2:-300}MB" /dev/urandom | tee "$WORK/root/bytes" >"$(data_on 1)/bytes"
-tar -C "$WORK/root" -cf "$WORK/large.tar" .
-expect_exit 0 shoal 1 image import "$WORK/large.tar" shoal.alt/large
+head -c "${2:-300}MB" /dev/urandom >"$WORK/root/bytes"
+# The image also has programs, so every row transfers its archive.
+mkdir "$WORK/served"
+tar -C "$WORK/root" -c . | tee "$WORK/served/bytes" >"$(data_on 1)/bytes"
+say "$(($(stat -c %s "$WORK/served/bytes") / 1000000)) MB"
+expect_exit 0 shoal 1 image import "$WORK/served/bytes" shoal.alt/large
 expect_exit 0 shoal 2 image import "$WORK/image.tar" web:1
-host 1 busybox httpd -f -p 8000 -h "$WORK/root" &
+host 1 busybox httpd -f -p 8000 -h "$WORK/served" &
 expect_within 10 host 2 curl -sfI "$(address 1):8000/bytes"
 
 measure "plain TCP" host 2 curl -sf -o "$WORK/plain" "$(address 1):8000/bytes"

@@ -134,6 +134,7 @@ struct sender {
     struct copy *c;
     struct path dir;
     struct copy_progress progress;
+    bool has_caught_up; /* the last round found no changed file */
 };
 
 /* For a backup, the copy stays on this node. */
@@ -222,6 +223,7 @@ static int send_round(struct sender *s, enum changes_use use)
     rc = changes_find(s->dir.text, &s->c->baseline, use, &bg->is_cancelled, list, &found);
     if (rc < 0)
         errmsg_system(&bg->errmsg, rc, "cannot read %s", s->dir.text);
+    s->has_caught_up = !found.is_everything && found.count == 0;
     s->progress.round++;
     s->progress.total = found.bytes;
     (void)background_job_call(bg, set_progress, &s->progress);
@@ -234,7 +236,7 @@ static int send_round(struct sender *s, enum changes_use use)
     return rc > 0 ? -EIO : rc;
 }
 
-/* A round takes as long as the next would, once they get no shorter. */
+/* A round takes as long as the next would, once they get no shorter or have no file to send. */
 static int send_live(struct sender *s)
 {
     mono_ns before = MONO_NEVER;
@@ -246,7 +248,7 @@ static int send_live(struct sender *s)
         rc = send_round(s, CHANGES_WITH_BASELINE);
         took = clock_mono() - began;
         s->progress.pause = (int64_t)took;
-        if (took < SHORT_ROUND_NS || took > before / 4 * 3)
+        if (s->has_caught_up || took < SHORT_ROUND_NS || took > before / 4 * 3)
             break;
         before = took;
     }

@@ -35,6 +35,28 @@ static int mount_secrets(struct runtime *rt, struct errmsg *f)
     return file_write(path_of("%s/.mounted", dir.text).text, slice_of_str(""), 0600);
 }
 
+/* Many containers share few images, so each image is read once. */
+static int load_image(struct opening *o, struct container *c, struct errmsg *f)
+{
+    struct slice manifest = slice_of_str(c->record.manifest);
+    const struct container *first = omap_get(&o->by_manifest, manifest);
+    int rc;
+
+    if (first == NULL) {
+        rc = launch_load_image(c, f);
+        if (rc == 0)
+            IGNORE(omap_set(&o->by_manifest, manifest, c)); /* else it is read again */
+        return rc;
+    }
+    rc = fields_copy(&image_config_type, &first->image, &c->image);
+    if (rc < 0)
+        return errmsg_system(f, rc, "its image");
+    c->manifest = first->manifest;
+    c->layer_count = first->layer_count;
+    memcpy(c->layers, first->layers, c->layer_count * sizeof(*c->layers));
+    return 0;
+}
+
 static int load_container(struct opening *o, const char *id)
 {
     struct runtime *rt = o->rt;
@@ -55,7 +77,7 @@ static int load_container(struct opening *o, const char *id)
         log_error("runtime", "container %s: %s; ignoring it, its files stay in %s", id, f.text,
                   dir.text);
         container_release(c);
-        return str_list_append(&o->unreadable, id);
+        return omap_set(&o->ids, slice_of_str(id), o);
     }
     if (rc < 0) { /* half created or half removed */
         c->record.spec.id = strdup(id);
@@ -65,7 +87,7 @@ static int load_container(struct opening *o, const char *id)
         return 0;
     }
     container_set_paths(c, id); /* again: now the spec's cgroup parent is known */
-    if (launch_load_image(c, &f) < 0)
+    if (load_image(o, c, &f) < 0)
         log_warn("runtime", "container %s cannot be started again: %s", id, f.text);
     rc = launch_recover(c, &how, &f);
     if (rc < 0) {
@@ -76,7 +98,7 @@ static int load_container(struct opening *o, const char *id)
     c->next = (struct container_state_record){ 0 };
     c->found_ended = how == RECOVERED_ENDED;
     list_push_back(&o->found, &c->link);
-    return 0;
+    return omap_set(&o->ids, slice_of_str(id), o);
 }
 
 static int load_entry(void *arg, UNUSED int dir_fd, const char *name)
@@ -92,26 +114,14 @@ struct sweep {
     const char *parent;
 };
 
-static bool was_found(const struct opening *o, const char *id)
-{
-    for (size_t i = 0; i < o->unreadable.count; i++) {
-        if (strcmp(o->unreadable.items[i], id) == 0)
-            return true;
-    }
-    LIST_EACH (it, &o->found) {
-        if (strcmp(CONTAINER_OF(it, struct container, link)->record.spec.id, id) == 0)
-            return true;
-    }
-    return false;
-}
-
 static int sweep_entry(void *arg, UNUSED int dir_fd, const char *name)
 {
     struct sweep *s = arg;
     struct container *c;
     struct path p = path_of("%s/%s", s->parent, name);
 
-    if (name[0] == '.' || strlen(name) > CONTAINER_ID_LEN_MAX || was_found(s->opening, name))
+    if (name[0] == '.' || strlen(name) > CONTAINER_ID_LEN_MAX ||
+        omap_get(&s->opening->ids, slice_of_str(name)) != NULL)
         return 0;
     if (container_new(s->opening->rt, &c) < 0)
         return -ENOMEM;
@@ -149,9 +159,13 @@ void opening_find_containers(struct work *w)
     o->err = mount_secrets(o->rt, &o->errmsg);
     if (o->err < 0)
         return;
+    omap_init(&o->ids);
+    omap_init(&o->by_manifest);
     o->err = dir_each(dir.text, load_entry, o);
     if (o->err < 0)
         errmsg_system(&o->errmsg, o->err, "%s", dir.text);
     else
         o->err = sweep(o);
+    omap_deinit(&o->ids);
+    omap_deinit(&o->by_manifest);
 }

@@ -11,9 +11,10 @@ struct opening {
     uv_work_t request;
     struct work work;
     bool images_open, volumes_open, seccomp_open;
-    struct list found;          /* containers, not listed yet */
-    struct str_list unreadable; /* ids of those whose record cannot be read: left alone */
-    size_t unsettled;           /* whose end has still to be reported */
+    struct list found; /* containers, not listed yet */
+    struct omap ids;   /* found.c: a set of theirs, and of those whose record cannot be read */
+    struct omap by_manifest; /* found.c: the first container of each image */
+    size_t unsettled;        /* whose end has still to be reported */
     int err;
     struct errmsg errmsg;
 };

@@ -198,7 +198,6 @@ static void on_all_closed(struct runtime *rt)
     }
     omap_deinit(&rt->by_id);
     omap_deinit(&rt->by_name);
-    str_list_clear(&rt->opening->unreadable);
     free(rt->opening);
     free_config(rt);
     free(rt);

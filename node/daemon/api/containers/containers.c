@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/collections/array.h"
 #include "base/err.h"
 #include "base/fields/json_each.h"
 #include "base/log.h"
@@ -33,7 +34,10 @@ static const char *const healths[] = { "none", "starting", "healthy", "unhealthy
 struct listing {
     struct runtime *rt;
     const struct descendants *descendants; /* NULL: no filter by ancestor */
-    json_t *list, *link_names;
+    const struct container_info **wanted;  /* oldest first */
+    size_t count, cap;
+    int err;
+    json_t *link_names;
     struct filters filters;
     bool all;
     wall_ns now;
@@ -100,14 +104,21 @@ static bool is_wanted(const struct listing *l, const struct container_info *info
            filters_truth(f, "is-task", is_task) && filters_labels(f, "label", &s->labels);
 }
 
-static void add_container(void *owner, const struct container_info *info)
+static void note_wanted(void *owner, const struct container_info *info)
 {
     struct listing *l = owner;
-    json_t *summary;
 
-    if (l->list == NULL || !is_wanted(l, info))
+    if (l->err < 0 || !is_wanted(l, info))
         return;
-    summary = container_summary_json(info, l->now);
+    l->err = ARRAY_RESERVE(l->wanted, l->cap, l->count + 1);
+    if (l->err == 0)
+        l->wanted[l->count++] = info;
+}
+
+static int add_summary(const struct listing *l, const struct container_info *info, json_t *list)
+{
+    json_t *summary = container_summary_json(info, l->now);
+
     if (!str_is_empty(info->image_id) &&
         runtime_image_name_has_moved(l->rt, info->spec->image, info->image_id))
         (void)json_object_set_new(summary, "Image",
@@ -116,15 +127,28 @@ static void add_container(void *owner, const struct container_info *info)
     standalone_add_summary(summary, l->local, info, l->link_names);
     if (!networks_match(&l->filters, summary)) {
         json_decref(summary);
-        return;
+        return 0;
     }
     if (l->sizes != NULL)
         sizes_add(l->sizes, info, summary);
-    /* Newest first, as people expect it. */
-    if (json_array_insert_new(l->list, 0, summary) < 0) {
-        json_decref(l->list);
-        l->list = NULL;
-    }
+    return json_array_append_new(list, summary) < 0 ? -ENOMEM : 0;
+}
+
+/* Newest first, as people expect it. Returns owned; NULL: no memory. */
+static json_t *summaries(struct listing *l, size_t limit)
+{
+    json_t *list = json_array();
+
+    runtime_container_list(l->rt, note_wanted, l);
+    l->link_names = standalone_link_names(l->local);
+    while (l->err == 0 && l->count > 0 && json_array_size(list) < limit)
+        l->err = add_summary(l, l->wanted[--l->count], list);
+    json_decref(l->link_names);
+    free(l->wanted);
+    if (l->err == 0)
+        return list;
+    json_decref(list);
+    return NULL;
 }
 
 /* When the container that a filter names was created; `out` stays without the filter. False:
@@ -182,6 +206,7 @@ static void answer_list(struct request *r, const struct container_sizes *sizes)
                          .sizes = sizes };
     const char *text = request_query(r, "limit");
     long limit = text != NULL ? leading_int(text) : 0; /* no number: no limit */
+    json_t *list;
 
     if (!read_filters(r, &l.filters))
         return;
@@ -191,14 +216,9 @@ static void answer_list(struct request *r, const struct container_sizes *sizes)
         return;
     }
     l.all = l.all || limit > 0;
-    l.list = json_array();
-    l.link_names = standalone_link_names(l.local);
-    runtime_container_list(r->api->cfg.runtime, add_container, &l);
-    json_decref(l.link_names);
+    list = summaries(&l, limit > 0 ? (size_t)limit : SIZE_MAX);
     filters_deinit(&l.filters);
-    while (limit > 0 && json_array_size(l.list) > (size_t)limit)
-        (void)json_array_remove(l.list, json_array_size(l.list) - 1); /* it is there */
-    reply_json(r, MHD_HTTP_OK, request_shown(r, &shown_container_type, l.list));
+    reply_json(r, MHD_HTTP_OK, request_shown(r, &shown_container_type, list));
 }
 
 static void list(struct request *r)

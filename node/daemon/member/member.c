@@ -11,6 +11,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "node/daemon/member/member_impl.h"
+#include "node/worker/host/memory.h"
 #include "node/worker/peer/images.h"
 #include "node/worker/volumes/copier.h"
 
@@ -169,6 +170,8 @@ void member_tick(struct member *m)
     problems_tick(m);
     volumes_tick(m);
     restore_call_workers(m);
+    if (++m->active_ticks == 2) /* everything has been opened by now */
+        memory_drop_start_pages();
 }
 
 void member_shut_down(struct member *m)

@@ -131,6 +131,7 @@ struct member {
     uv_timer_t timer;        /* the finder's */
     uv_timer_t renew_timer;  /* of the certificate */
     uv_timer_t settle_timer; /* once, when the start is complete */
+    uint64_t active_ticks;
     struct renewal renewal;
     struct {
         struct enrolment *waiting; /* for the next read of Raft */

@@ -23,7 +23,6 @@
 #include "node/worker/floating/floating.h"
 #include "node/worker/host/description.h"
 #include "node/worker/host/host_networks.h"
-#include "node/worker/host/memory.h"
 #include "node/worker/host/priority.h"
 #include "node/worker/peer/images.h"
 #include "node/worker/volumes/copier.h"
@@ -367,7 +366,6 @@ static void add_known_managers(struct member *m)
 static void on_settle_timer(uv_timer_t *timer)
 {
     join_is_late(timer->data);
-    memory_drop_start_pages(); /* everything has been opened by now */
 }
 
 int member_describe(const struct member *m, struct node_description *out)

@@ -9,12 +9,10 @@
 #include <unistd.h>
 
 #include "base/err.h"
-#include "node/client/cli/client/cli_context.h"
+#include "node/client/cli/client/destination.h"
 #include "node/client/cli/commands.h"
 #include "node/shared/options/complete.h"
 #include "node/shared/options/help.h"
-
-#define SOCKET_DEFAULT "/run/shoal/shoal.sock"
 
 static struct command_groups groups; /* all commands, set by cli_main() */
 
@@ -63,36 +61,7 @@ static int check_count(const struct invocation *in)
     return ERR_INVALID;
 }
 
-/* These concern the machine that they run on, so the saved context is never their default. */
-static bool is_about_this_machine(const struct command *c)
-{
-    static const char *const words[] = { "init",    "join",    "leave", "unlock",
-                                         "recover", "restore", "chaos" };
-    size_t len = strcspn(c->name, " ");
-
-    for (size_t i = 0; i < ARRAY_LEN(words); i++)
-        if (strlen(words[i]) == len && strncmp(c->name, words[i], len) == 0)
-            return true;
-    return strcmp(c->name, "system dial-stdio") == 0;
-}
-
-/* `socket` is NULL if the user has named none. */
-static int open_client(struct invocation *in, const char *socket)
-{
-    int rc = client_open(socket == NULL ? SOCKET_DEFAULT : socket, &in->client);
-
-    if (rc < 0 || socket != NULL || is_about_this_machine(in->command))
-        return rc;
-    if (cli_context_exists())
-        client_set_chooser(in->client, cli_context_choose);
-    else
-        client_set_advice(in->client,
-                          "for a cluster on other machines, create one with `shoal init "
-                          "ssh://USER@HOST`, or name its manager with --host");
-    return 0;
-}
-
-static int run(const struct command *c, int argc, char **argv, const char *socket,
+static int run(const struct command *c, int argc, char **argv, struct destination to,
                const struct cli_program *program)
 {
     struct invocation in = { .command = c, .program = program };
@@ -105,20 +74,38 @@ static int run(const struct command *c, int argc, char **argv, const char *socke
         help_command(c, stdout);
         result = EXIT_OK;
     } else if (check_count(&in) == 0) {
-        result = open_client(&in, socket) < 0 ? EXIT_ERROR : c->run(&in);
+        result = destination_open(to, &in);
+        if (result == EXIT_OK)
+            result = c->run(&in);
     }
     client_close(in.client);
     args_deinit(&in.args);
     return result;
 }
 
-static const char *socket_of_environment(void)
+/* Reads one option before the command's name. Returns the number of its words; 0: it is none. */
+static int read_destination(int argc, char **argv, struct destination *to)
 {
-    const char *own = getenv("SHOAL_HOST"), *docker = getenv("DOCKER_HOST");
+    const struct {
+        const char *name, **value;
+    } options[] = { { "--host", &to->host },
+                    { "-H", &to->host },
+                    { "--socket", &to->host },
+                    { "--context", &to->context } };
 
-    if (own != NULL && own[0] != '\0')
-        return own;
-    return docker != NULL && docker[0] != '\0' ? docker : NULL;
+    for (size_t i = 0; argc > 0 && i < ARRAY_LEN(options); i++) {
+        size_t len = strlen(options[i].name);
+
+        if (strncmp(argv[0], options[i].name, len) == 0 && argv[0][len] == '=') {
+            *options[i].value = argv[0] + len + 1;
+            return 1;
+        }
+        if (strcmp(argv[0], options[i].name) == 0 && argc > 1) {
+            *options[i].value = argv[1];
+            return 2;
+        }
+    }
+    return 0;
 }
 
 /* `help`, `help --roff`, `help --complete WORD..`, `help service`, `help service create` */
@@ -159,21 +146,13 @@ static int without_command(int argc, char **argv)
 
 static int dispatch(int argc, char **argv, const struct cli_program *program)
 {
-    const char *socket = socket_of_environment();
+    struct destination to = { 0 };
     const struct command *c;
     size_t words;
 
-    argc--;
-    argv++;
-    if (argc >= 2 && (strcmp(argv[0], "--socket") == 0 || strcmp(argv[0], "--host") == 0 ||
-                      strcmp(argv[0], "-H") == 0)) {
-        socket = argv[1];
-        argc -= 2;
-        argv += 2;
-    } else if (argc >= 1 && strncmp(argv[0], "--host=", 7) == 0) {
-        socket = argv[0] + 7;
-        argc--;
-        argv++;
+    for (int used = 1; used > 0; used = read_destination(argc, argv, &to)) {
+        argc -= used;
+        argv += used;
     }
     if (argc == 0) {
         help_overview(&groups, stderr);
@@ -189,7 +168,7 @@ static int dispatch(int argc, char **argv, const struct cli_program *program)
     c = find(argc, argv, &words);
     if (c == NULL)
         return without_command(argc, argv);
-    return run(c, argc - (int)words, argv + words, socket, program);
+    return run(c, argc - (int)words, argv + words, to, program);
 }
 
 /* A socket would take the number of a closed stream, and get what is printed. */
@@ -216,13 +195,13 @@ static bool has_lost_output(void)
 int cli_main(int argc, char **argv, const struct cli_program *program)
 {
     const struct command *const tables[] = {
-        cluster_commands,        machine_commands,       node_commands,    reboot_commands,
-        service_commands,        stack_commands,         https_commands,   network_commands,
-        secret_commands,         image_commands,         run_commands,     exec_commands,
-        container_commands,      program->copy_commands, volume_commands,  volume_copy_commands,
-        volume_backup_commands,  address_commands,       notify_commands,  system_commands,
-        program->chaos_commands, backup_commands,        recover_commands, upgrade_commands,
-        access_commands,         operation_commands,
+        cluster_commands,     context_commands,        machine_commands,       node_commands,
+        reboot_commands,      service_commands,        stack_commands,         https_commands,
+        network_commands,     secret_commands,         image_commands,         run_commands,
+        exec_commands,        container_commands,      program->copy_commands, volume_commands,
+        volume_copy_commands, volume_backup_commands,  address_commands,       notify_commands,
+        system_commands,      program->chaos_commands, backup_commands,        recover_commands,
+        upgrade_commands,     access_commands,         operation_commands,
     };
     int status;
 

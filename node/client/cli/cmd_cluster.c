@@ -9,6 +9,7 @@
 #include "base/text/parse.h"
 #include "base/time/time_text.h"
 #include "node/client/cli/client/bound_volumes.h"
+#include "node/client/cli/client/destination.h"
 #include "node/client/cli/client/operation_wait.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/output/printable.h"
@@ -16,6 +17,9 @@
 #include "node/client/cli/spec/labels.h"
 
 static const struct option_def init_options[] = {
+    { .name = "name",
+      .placeholder = "NAME",
+      .help = "name under which this client remembers a cluster that it sets up over SSH" },
     { .name = "advertise-addr",
       .placeholder = "ADDR",
       .help = "address other nodes use to reach this one (required if the host has several)" },
@@ -171,14 +175,16 @@ static int run_init(struct invocation *in)
     json_put(&b, "Spec", json_object());
     body = entry_body(&b, a);
     if (a->count == 1) {
-        int status = init_over_ssh(in, body);
+        int status = destination_select_new(args_text(a, "name", NULL));
 
+        if (status == EXIT_OK)
+            status = init_over_ssh(in, body);
         return status == EXIT_OK && args_flag(a, "autolock") ? print_unlock_key(in, /*quiet=*/false)
                                                              : status;
     }
-    if (args_given(a, "package")) {
-        (void)fputs("shoal: init: --package needs a machine: `shoal init ssh://USER@HOST`\n",
-                    stderr);
+    if (args_given(a, "package") || args_given(a, "name")) {
+        (void)fprintf(stderr, "shoal: init: --%s needs a machine: `shoal init ssh://USER@HOST`\n",
+                      args_given(a, "name") ? "name" : "package");
         return EXIT_USAGE;
     }
     if (exit_of(call(in, "POST", body, &id, "/swarm/init")) != EXIT_OK)

@@ -1,4 +1,4 @@
-/* Implements `init ssh://..`, `node add`, `cluster show` and `cluster forget`. */
+/* Implements `init ssh://..` and `node add`. */
 #include <arpa/inet.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "base/text/endpoint.h"
 #include "base/text/parse.h"
+#include "node/client/cli/client/destination.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/output/printable.h"
 #include "node/client/setup/run.h"
@@ -35,21 +36,6 @@ static struct setup_request request_of(const struct args *a, enum setup_goal goa
                                    .advertise = args_text(a, "advertise-addr", "") };
 }
 
-/* The variable that takes priority over the saved context; NULL: none. */
-static const char *overriding_variable(void)
-{
-    if (!str_is_empty(getenv("SHOAL_HOST")))
-        return "SHOAL_HOST";
-    return str_is_empty(getenv("DOCKER_HOST")) ? NULL : "DOCKER_HOST";
-}
-
-static void warn_of_variable(void)
-{
-    if (overriding_variable() != NULL)
-        (void)fprintf(stderr, "shoal: %s is set, and takes priority over the saved context\n",
-                      overriding_variable());
-}
-
 int init_over_ssh(struct invocation *in, json_t *request)
 {
     struct setup_request setup = request_of(&in->args, SETUP_FIRST_MANAGER);
@@ -59,14 +45,14 @@ int init_over_ssh(struct invocation *in, json_t *request)
     setup.init = request;
     if (cli_context_load(&known) == 0)
         status = setup_run(&setup, in->client, &known);
-    if (status == EXIT_OK && cli_context_save(&known) < 0)
+    if (status == EXIT_OK && (cli_context_save(&known) < 0 || cli_context_use() < 0))
         status = EXIT_ERROR;
     if (status == EXIT_OK) {
         printable_printf(stdout,
                          "\nCommands now go to cluster %s. To add machines:\n\n"
                          "    shoal node add [--manager] ssh://USER@HOST..\n\n",
                          known.cluster);
-        warn_of_variable();
+        destination_warn_of_variable();
     }
     fields_deinit(&cli_context_type, &known);
     return status;
@@ -142,58 +128,7 @@ static int run_add(struct invocation *in)
     return status;
 }
 
-/* --- What the client remembers */
-
-static int run_show(struct invocation *in)
-{
-    static const char *const titles[] = { "MANAGER", "CLUSTER", NULL };
-    struct cli_context known;
-    struct listing t;
-    int rc = cli_context_load(&known);
-
-    listing_init(&t, titles);
-    for (size_t i = 0; rc == 0 && i < known.managers.count; i++) {
-        listing_add(&t, known.managers.items[i]);
-        listing_add(&t, known.cluster);
-    }
-    if (rc == 0)
-        listing_print(&t, format_of(in));
-    if (rc == 0 && known.managers.count > 0)
-        warn_of_variable();
-    listing_deinit(&t);
-    fields_deinit(&cli_context_type, &known);
-    return rc < 0 ? EXIT_ERROR : EXIT_OK;
-}
-
-static int run_forget(struct invocation *in)
-{
-    struct cli_context known = { 0 };
-    int rc = in->args.count == 0 ? 0 : cli_context_load(&known);
-
-    for (size_t i = 0; i < in->args.count && rc == 0; i++)
-        if (!cli_context_drop(&known, in->args.positional[i])) {
-            (void)fprintf(stderr, "shoal: %s: not a manager that `shoal cluster show` lists\n",
-                          in->args.positional[i]);
-            rc = ERR_NOT_FOUND;
-        }
-    if (rc == 0)
-        rc = cli_context_save(&known);
-    if (rc == 0 && known.managers.count == 0)
-        (void)puts("This client remembers no cluster. No machine was changed.");
-    fields_deinit(&cli_context_type, &known);
-    return rc < 0 ? EXIT_ERROR : EXIT_OK;
-}
-
 const struct command machine_commands[] = {
-    { .name = "cluster show",
-      .help = "list the managers that this client remembers, in the order it tries them",
-      .options = list_options,
-      .run = run_show },
-    { .name = "cluster forget",
-      .usage = "[MANAGER..]",
-      .help = "make this client forget its cluster, or some of the managers",
-      .max_args = ARGS_ANY,
-      .run = run_forget },
     { .name = "node add",
       .usage = "ssh://[USER@]HOST[:PORT]..",
       .help = "install Shoal on machines over SSH, and join them to the cluster",

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/sys/process.h"
+#include "node/client/cli/client/cli_context.h"
 #include "node/client/cli/image_archive.h"
 #include "node/client/cli/output/printable.h"
 
@@ -31,7 +32,7 @@ const struct option_def image_send_options[] = {
 
 /* --- From an engine */
 
-/* That variable may be how this command has found the cluster. */
+/* One of these variables may be how this command has found the cluster. */
 static void point_docker_at_this_machine(struct client *target)
 {
     const char *host = str_or_empty(getenv("DOCKER_HOST"));
@@ -39,6 +40,9 @@ static void point_docker_at_this_machine(struct client *target)
     if (strcmp(host, client_socket(target)) == 0 ||
         (strncmp(host, "unix://", 7) == 0 && strcmp(host + 7, client_socket(target)) == 0))
         (void)unsetenv("DOCKER_HOST"); /* the name is valid */
+    if (strcmp(str_or_empty(getenv("DOCKER_CONTEXT")), cli_context_name()) == 0 &&
+        strcmp(cli_context_name(), CLI_CONTEXT_DEFAULT) != 0)
+        (void)unsetenv("DOCKER_CONTEXT");
 }
 
 static void write_command(const char *engine, const struct args *a, const char **argv)

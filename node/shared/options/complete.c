@@ -46,6 +46,7 @@ static void put_first_words(const struct command_groups *groups, const char *sta
 {
     static const char *const others[][2] = { { "daemon", "run a node" },
                                              { "help", "show the commands" },
+                                             { "--context", "a cluster by its name" },
                                              { "--host", "a node on another machine" },
                                              { "--socket", "the daemon's socket" },
                                              { "--version", "show the version" } };
@@ -150,7 +151,7 @@ void complete_words(const struct command_groups *groups, size_t count, char *con
     size_t used = 0;
 
     if (count > 2 && (strcmp(words[0], "--socket") == 0 || strcmp(words[0], "--host") == 0 ||
-                      strcmp(words[0], "-H") == 0)) {
+                      strcmp(words[0], "-H") == 0 || strcmp(words[0], "--context") == 0)) {
         count -= 2;
         words += 2;
     }

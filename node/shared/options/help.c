@@ -13,7 +13,8 @@ static void print_line(const struct command *c, FILE *out)
 
 void help_overview(const struct command_groups *groups, FILE *out)
 {
-    (void)fputs("usage: shoal [--socket PATH | --host URL] COMMAND\n       shoal --version\n\n"
+    (void)fputs("usage: shoal [--socket PATH | --host URL | --context NAME] COMMAND\n"
+                "       shoal --version\n\n"
                 "  daemon                run a node\n",
                 out);
     for (size_t g = 0; g < groups->count; g++) {
@@ -145,6 +146,7 @@ void help_manual(const struct command_groups *groups, FILE *out)
         "Commands about services, networks,\nsecrets and configs need a manager; containers and "
         "images are those of this machine.\n"
         ".TP\n\\fB\\-\\-socket\\fR \\fIPATH\\fR\nthe daemon's socket\n"
+        ".TP\n\\fB\\-\\-context\\fR \\fINAME\\fR\na cluster that shoal cluster ls lists\n"
         ".TP\n\\fB\\-\\-version\\fR\nprint the version and the commit of this program\n"
         ".TP\n\\fB\\-H\\fR, \\fB\\-\\-host\\fR \\fIURL\\fR\na node on another machine: "
         "ssh://[USER@]HOST[:PORT], or tcp://HOST[:PORT] for TLS\n.SH COMMANDS\n",
@@ -155,6 +157,8 @@ void help_manual(const struct command_groups *groups, FILE *out)
     (void)fputs(
         ".SH ENVIRONMENT\n.TP\n.B SHOAL_HOST\nthe daemon's socket, or a node's URL\n"
         ".TP\n.B DOCKER_HOST\nthe same, where SHOAL_HOST is not set\n"
+        ".TP\n.B SHOAL_CONTEXT\nthe name of a cluster, where neither of those is set\n"
+        ".TP\n.B DOCKER_CONTEXT\nthe same, where SHOAL_CONTEXT is not set\n"
         ".TP\n.B SHOAL_CERT_PATH\ndirectory with ca.pem, cert.pem and key.pem for TLS "
         "(default: DOCKER_CERT_PATH, else ~/.docker)\n"
         ".TP\n.B SHOAL_ACCESS_TOKEN\na token from shoal access grant, sent with each request\n"

@@ -65,7 +65,7 @@ expect_error 'not a manager that' laptop shoal cluster forget ssh://h9
 expect_exit 0 laptop shoal cluster forget ssh://third 'ssh://admin@h2?sudo'
 expect_prints ssh://root@h1:2222 managers
 laptop sh -c 'echo damaged >.config/shoal/cluster.json'
-expect_error 'cluster.json: .*shoal cluster forget' laptop shoal node ls
+expect_error 'cluster.json: .*shoal --context default cluster forget' laptop shoal node ls
 expect_exit 0 laptop shoal cluster forget
 expect_error 'cannot connect to /run/shoal/shoal.sock' laptop shoal node ls
 say "three machines became a cluster"

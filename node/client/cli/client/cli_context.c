@@ -1,6 +1,7 @@
 /* Reads and writes the saved context: the managers that commands use when no node is named. */
 #include "node/client/cli/client/cli_context.h"
 
+#include <ctype.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
@@ -13,11 +14,15 @@
 #include "base/sys/file.h"
 #include "base/units.h"
 #include "node/client/cli/client/calls.h"
+#include "node/client/cli/output/printable.h"
 
 #define FILE_NAME     "cluster.json"
+#define NAME_LEN_MAX  128
 #define ANSWER_WAIT_S 10 /* while there are other managers to try */
 
 FIELDS_DEFINE(cli_context, CLI_CONTEXT_FIELDS);
+
+static char selected[NAME_LEN_MAX + 1] = CLI_CONTEXT_DEFAULT;
 
 /* "": the user has no home. */
 static struct path directory(void)
@@ -29,36 +34,123 @@ static struct path directory(void)
     return str_is_empty(home) ? (struct path){ "" } : path_of("%.*s/.config/shoal", PATH_MAX, home);
 }
 
-static struct path file(void)
+static struct path in_directory(const char *name)
 {
     struct path dir = directory();
 
-    return dir.text[0] == '\0' ? dir : path_of("%s/" FILE_NAME, dir.text);
+    return dir.text[0] == '\0' ? dir : path_of("%s/%s", dir.text, name);
+}
+
+static struct path file_of(const char *name)
+{
+    return in_directory(strcmp(name, CLI_CONTEXT_DEFAULT) == 0
+                            ? FILE_NAME
+                            : path_of("clusters/%s.json", name).text);
+}
+
+/* Every name that Docker permits for a context is one. */
+static bool is_name(const char *text)
+{
+    for (size_t i = 0; text[i] != '\0'; i++)
+        if (i == NAME_LEN_MAX ||
+            !(isalnum((unsigned char)text[i]) || (i > 0 && strchr("_.+-", text[i]) != NULL)))
+            return false;
+    return text[0] != '\0';
+}
+
+bool cli_context_select(const char *name)
+{
+    char current[NAME_LEN_MAX + 2] = "";
+
+    if (name == NULL) {
+        IGNORE(file_read_text(in_directory("current").text, current, sizeof(current)));
+        current[strcspn(current, "\r\n")] = '\0';
+        name = str_or(current, CLI_CONTEXT_DEFAULT);
+    }
+    if (is_name(name)) {
+        (void)snprintf(selected, sizeof(selected), "%.*s", NAME_LEN_MAX, name);
+        return true;
+    }
+    printable_printf(
+        stderr,
+        "shoal: '%s' cannot name a cluster: use up to %d letters, digits and _.+-, and begin "
+        "with a letter or digit\n",
+        name, NAME_LEN_MAX);
+    if (name == current)
+        printable_printf(stderr, "shoal: correct or remove %s\n", in_directory("current").text);
+    return false;
+}
+
+const char *cli_context_name(void)
+{
+    return selected;
 }
 
 bool cli_context_exists(void)
 {
-    return access(file().text, F_OK) == 0;
+    return access(file_of(selected).text, F_OK) == 0;
+}
+
+static int read_file(const char *name, struct cli_context *out, struct errmsg *why)
+{
+    struct buf text;
+    int rc;
+
+    buf_init(&text, MIB);
+    rc = file_read(AT_FDCWD, file_of(name).text, &text);
+    if (rc == 0)
+        rc = fields_from_json_text(&cli_context_type, buf_slice(&text), 0, out, why);
+    buf_deinit(&text);
+    return rc;
 }
 
 int cli_context_load(struct cli_context *out)
 {
     struct errmsg why = { "" };
-    struct buf text;
     int rc;
 
     *out = (struct cli_context){ 0 };
-    if (!cli_context_exists())
-        return 0;
-    buf_init(&text, MIB);
-    rc = file_read(AT_FDCWD, file().text, &text);
-    if (rc == 0)
-        rc = fields_from_json_text(&cli_context_type, buf_slice(&text), 0, out, &why);
-    buf_deinit(&text);
+    rc = cli_context_exists() ? read_file(selected, out, &why) : 0;
     if (rc < 0)
-        (void)fprintf(stderr, "shoal: %s: %s; `shoal cluster forget` removes the file\n",
-                      file().text, str_or(why.text, err_text(rc)));
+        (void)fprintf(stderr,
+                      "shoal: %s: %s; `shoal --context %s cluster forget` removes the file\n",
+                      file_of(selected).text, str_or(why.text, err_text(rc)), selected);
     return rc;
+}
+
+static int list_one(struct str_map *all, const char *name)
+{
+    struct cli_context r = { 0 };
+    int rc;
+
+    if (!is_name(name) || access(file_of(name).text, F_OK) < 0)
+        return 0;
+    rc = read_file(name, &r, &(struct errmsg){ "" });
+    rc = str_map_set(all, name, rc == 0 && r.managers.count > 0 ? r.managers.items[0] : "");
+    fields_deinit(&cli_context_type, &r);
+    return rc;
+}
+
+static int list_entry(void *all, UNUSED int dir_fd, const char *file)
+{
+    const char *dot = strrchr(file, '.');
+
+    return dot == NULL ? 0 : list_one(all, path_of("%.*s", (int)(dot - file), file).text);
+}
+
+int cli_context_list(struct str_map *out)
+{
+    struct path dir = in_directory("clusters");
+    int rc = list_one(out, CLI_CONTEXT_DEFAULT);
+
+    return rc < 0 || access(dir.text, F_OK) < 0 ? rc : dir_each(dir.text, list_entry, out);
+}
+
+static int replace(const char *path, struct slice text)
+{
+    int rc = path[0] == '\0' ? -ENOENT : dir_make(in_directory("clusters").text, 0700);
+
+    return rc < 0 ? rc : file_replace(path, text, 0600, FILE_SYNCED);
 }
 
 static int write_file(const struct cli_context *r)
@@ -67,26 +159,34 @@ static int write_file(const struct cli_context *r)
     int rc;
 
     if (r->managers.count == 0)
-        return unlink(file().text) < 0 && errno != ENOENT ? err_errno() : 0;
+        return unlink(file_of(selected).text) < 0 && errno != ENOENT ? err_errno() : 0;
     buf_init(&text, MIB);
-    rc = directory().text[0] == '\0' ? -ENOENT : dir_make(directory().text, 0700);
+    rc = fields_to_json_text(&cli_context_type, r, FIELDS_JSON_PLAIN, &text);
     if (rc == 0)
-        rc = fields_to_json_text(&cli_context_type, r, FIELDS_JSON_PLAIN, &text);
-    if (rc == 0)
-        rc = file_replace(file().text, buf_slice(&text), 0600, FILE_SYNCED);
+        rc = replace(file_of(selected).text, buf_slice(&text));
     buf_deinit(&text);
+    return rc;
+}
+
+static int report_write(int rc, const char *path)
+{
+    if (rc < 0)
+        (void)fprintf(stderr,
+                      "shoal: cannot write %s: %s; set XDG_CONFIG_HOME to a directory of yours\n",
+                      str_or(path, FILE_NAME), err_text(rc));
     return rc;
 }
 
 int cli_context_save(const struct cli_context *r)
 {
-    int rc = write_file(r);
+    return report_write(write_file(r), file_of(selected).text);
+}
 
-    if (rc < 0)
-        (void)fprintf(stderr,
-                      "shoal: cannot write %s: %s; set XDG_CONFIG_HOME to a directory of yours\n",
-                      str_or(file().text, FILE_NAME), err_text(rc));
-    return rc;
+int cli_context_use(void)
+{
+    struct path path = in_directory("current");
+
+    return report_write(replace(path.text, slice_of_str(selected)), path.text);
 }
 
 static size_t index_of(const struct cli_context *r, const char *url)
@@ -220,9 +320,11 @@ static bool choose_among(struct client *c, struct cli_context *r, bool is_quiet)
     if (await_slow(c, r, is_slow, is_quiet))
         return true;
     if (!is_quiet)
-        (void)fputs("shoal: no manager of the saved context can be used: name one with --host, or "
-                    "run `shoal cluster forget` if the cluster is gone\n",
-                    stderr);
+        (void)fprintf(
+            stderr,
+            "shoal: no manager of the saved context can be used: name one with --host, or "
+            "run `shoal --context %s cluster forget` if the cluster is gone\n",
+            selected);
     return false;
 }
 

@@ -1,13 +1,19 @@
-/* node/client/cli/client/cli_context.h - Keeps the cluster that commands go to when the user names no node.
+/* node/client/cli/client/cli_context.h - Keeps the saved contexts: the clusters that this client knows by name.
  *
- * `shoal init ssh://..` writes it to $XDG_CONFIG_HOME/shoal/cluster.json, by default in ~/.config.
- * It holds no secret. Functions that fail have printed why. */
+ * They are in $XDG_CONFIG_HOME/shoal, by default in ~/.config, and hold no secret:
+ *
+ *     cluster.json          the one named "default"
+ *     clusters/NAME.json    each other one
+ *     current               the name of the one in use; without the file, "default"
+ *
+ * Most functions concern the selected context. Functions that fail have printed why. */
 #ifndef NODE_CLIENT_CLI_CLIENT_CLI_CONTEXT_H
 #define NODE_CLIENT_CLI_CLIENT_CLI_CONTEXT_H
 
 #include "base/fields/fields.h"
 #include "node/client/cli/client/client.h"
 
+#define CLI_CONTEXT_DEFAULT      "default"
 #define CLI_CONTEXT_MANAGERS_MAX 64
 
 /* Managers are URLs, in the order in which they are tried. */
@@ -15,6 +21,16 @@
     X(S, 1, STR, LEN(64), cluster, "Cluster", REQUIRED) \
     X(S, 2, LIST_STR, COUNT(CLI_CONTEXT_MANAGERS_MAX), managers, "Managers", REQUIRED)
 FIELDS_STRUCT(cli_context, CLI_CONTEXT_FIELDS);
+
+/* For this process. Copies; NULL: the one in use. It need not exist. False: that cannot be a name. */
+bool cli_context_select(const char *name);
+const char *cli_context_name(void);
+
+/* Makes it the one in use. */
+NODISCARD int cli_context_use(void);
+
+/* Adds the name of each saved context, with its first manager; "" if its file is damaged. Prints nothing. */
+NODISCARD int cli_context_list(struct str_map *out);
 
 bool cli_context_exists(void);
 

@@ -32,6 +32,7 @@ struct client {
     const char *header, *advice;
     unsigned moves; /* by client_point_at() */
     client_chooser choose;
+    void (*announce)(void);
     CURLcode code;   /* of the last transfer */
     bool is_quiet;   /* during client_poll() */
     bool lacks_node; /* only with `choose` */
@@ -92,6 +93,11 @@ void client_set_advice(struct client *c, const char *text)
     c->advice = text;
 }
 
+void client_before_change(struct client *c, void (*announce)(void))
+{
+    c->announce = announce;
+}
+
 static void choose_node(struct client *c)
 {
     client_chooser choose = c->choose;
@@ -138,6 +144,11 @@ static void prepare(struct client *c, const char *method, const char *path)
     char url[8192];
 
     choose_node(c);
+    if (c->announce != NULL && !c->lacks_node && strcmp(method, "GET") != 0 &&
+        strcmp(method, "HEAD") != 0) {
+        c->announce();
+        c->announce = NULL;
+    }
     /* libcurl keeps connections by host and port, and one to an earlier node must not be used. */
     (void)snprintf(url, sizeof(url), HOST ":%u%s", HTTP_PORT + (c->moves - 1) % PORTS, path);
     curl_easy_reset(c->curl); /* options of curl_easy_setopt below cannot fail but for memory */

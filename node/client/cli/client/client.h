@@ -29,6 +29,9 @@ void client_set_chooser(struct client *c, client_chooser choose);
 /* A line that follows the error if no connection can be made. Borrows. */
 void client_set_advice(struct client *c, const char *text);
 
+/* `announce` is called once, before the first request that may change something. */
+void client_before_change(struct client *c, void (*announce)(void));
+
 /* One more header line for the following requests of client_call, client_try and client_upload. Borrows; NULL: none. */
 void client_set_header(struct client *c, const char *line);
 

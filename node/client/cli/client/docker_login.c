@@ -16,25 +16,27 @@
 #define LOGIN_LEN_MAX (20 * KIB)
 #define HUB_SERVER    "https://index.docker.io/v1/"
 
-static void find_config(char path[PATH_MAX_LEN])
+struct path docker_config_dir(void)
 {
-    const char *dir = getenv("DOCKER_CONFIG"), *home = getenv("HOME");
+    const char *dir = getenv("DOCKER_CONFIG");
 
-    if (!str_is_empty(dir))
-        (void)snprintf(path, PATH_MAX_LEN, "%s/config.json", dir);
-    else
-        (void)snprintf(path, PATH_MAX_LEN, "%s/.docker/config.json", str_or_empty(home));
+    return str_is_empty(dir) ? path_of("%.*s/.docker", PATH_MAX_LEN, str_or_empty(getenv("HOME")))
+                             : path_of("%.*s", PATH_MAX_LEN, dir);
+}
+
+static struct path config_file(void)
+{
+    return path_of("%s/config.json", docker_config_dir().text);
 }
 
 json_t *docker_login_read(struct errmsg *why)
 {
-    char path[PATH_MAX_LEN];
-    json_t *config;
+    json_t *config =
+        json_load_file(config_file().text, 0, NULL); /* its message could quote a password */
 
-    find_config(path);
-    config = json_load_file(path, 0, NULL); /* its message could quote a password */
     if (config == NULL)
-        (void)errmsg_set(why, 0, "cannot read %s as JSON; run `docker login` as this user", path);
+        (void)errmsg_set(why, 0, "cannot read %s as JSON; run `docker login` as this user",
+                         config_file().text);
     return config;
 }
 
@@ -136,12 +138,10 @@ static void warn(const struct errmsg *why)
 
 static json_t *read_if_present(void)
 {
-    char path[PATH_MAX_LEN];
     struct errmsg why;
     json_t *config = docker_login_read(&why);
 
-    find_config(path);
-    if (config == NULL && access(path, F_OK) == 0)
+    if (config == NULL && access(config_file().text, F_OK) == 0)
         warn(&why);
     return config;
 }

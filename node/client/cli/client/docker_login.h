@@ -6,7 +6,10 @@
 #include <jansson.h>
 
 #include "base/errmsg.h"
+#include "base/sys/file.h"
 #include "node/shared/options/command.h"
+
+struct path docker_config_dir(void); /* $DOCKER_CONFIG, or ~/.docker */
 
 /* That file, from $DOCKER_CONFIG or ~/.docker. Returns owned, or NULL. */
 json_t *docker_login_read(struct errmsg *why);

@@ -380,7 +380,7 @@ shoal_library(node_release DIR node/shared/release PURE USES base)
 shoal_embed(node/shared/release/installer.c INSTALLER_FILE ${CMAKE_SOURCE_DIR}/packaging/shoal-install)
 
 shoal_library(node_options DIR node/shared/options USES base)
-shoal_library(node_cli_output DIR node/client/cli/output USES base)
+shoal_library(node_cli_output DIR node/client/cli/output USES base base_sys)
 shoal_library(node_cli_client DIR node/client/cli/client
   USES base base_sys node_object node_remote node_options node_cli_output LIBS PkgConfig::CURL)
 shoal_library(node_cli_spec DIR node/client/cli/spec

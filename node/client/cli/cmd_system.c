@@ -113,7 +113,7 @@ static int run_events(struct invocation *in)
     (void)snprintf(path, sizeof(path), "/events?since=%.1024s&until=%.1024s",
                    in_url(in, args_text(&in->args, "since", "")).text,
                    in_url(in, args_text(&in->args, "until", "")).text);
-    return exit_of(client_stream(in->client, path, print_line, NULL));
+    return exit_of(client_follow(in->client, path, print_line, NULL));
 }
 
 static int run_log_level(struct invocation *in)

@@ -14,10 +14,12 @@
 #include "node/client/cli/client/raw.h"
 #include "node/client/cli/client/remote.h"
 #include "node/client/cli/output/printable.h"
+#include "node/client/cli/output/terminal.h"
 #include "node/shared/remote/api_url.h"
 #include "node/shared/remote/credential.h"
 
 #define ANSWER_LEN_MAX   (256 * MIB)
+#define MB               1000000
 #define HOST             "http://shoal"
 #define HTTP_PORT        80
 #define PORTS            60000
@@ -33,9 +35,11 @@ struct client {
     unsigned moves; /* by client_point_at() */
     client_chooser choose;
     void (*announce)(void);
-    CURLcode code;   /* of the last transfer */
-    bool is_quiet;   /* during client_poll() */
-    bool lacks_node; /* only with `choose` */
+    CURLcode code;    /* of the last transfer */
+    bool is_quiet;    /* during client_poll() */
+    bool is_printing; /* during client_follow() */
+    curl_off_t moved; /* bytes of this transfer, when they were last shown */
+    bool lacks_node;  /* only with `choose` */
 };
 
 int client_open(const char *socket, struct client **out)
@@ -165,9 +169,29 @@ static void prepare(struct client *c, const char *method, const char *path)
     }
 }
 
+static int on_tick(void *ctx, UNUSED curl_off_t to_receive, curl_off_t received,
+                   UNUSED curl_off_t to_send, curl_off_t sent)
+{
+    struct client *c = ctx;
+
+    if (MAX(sent, received) >= c->moved + MB) {
+        c->moved = MAX(sent, received);
+        terminal_status_set("%s %lld MB", sent > received ? "sent" : "received",
+                            (long long)(c->moved / MB));
+    }
+    terminal_status_tick();
+    return 0;
+}
+
 static CURLcode transfer(struct client *c)
 {
+    (void)curl_easy_setopt(c->curl, CURLOPT_XFERINFOFUNCTION, on_tick);
+    (void)curl_easy_setopt(c->curl, CURLOPT_XFERINFODATA, c);
+    (void)curl_easy_setopt(c->curl, CURLOPT_NOPROGRESS, (long)c->is_printing);
+    c->moved = 0;
+    terminal_status_reset();
     c->code = c->lacks_node ? CURLE_COULDNT_CONNECT : curl_easy_perform(c->curl);
+    terminal_status_reset();
     return c->code;
 }
 
@@ -333,13 +357,17 @@ static size_t on_read(char *bytes, size_t size, size_t count, void *ctx)
     return n < 0 ? CURL_READFUNC_ABORT : (size_t)n;
 }
 
-/* Such lines are for progress bars; a download has thousands. */
-static bool is_partial(const json_t *line)
+/* A download sends thousands of lines for progress bars. False: this is none of them. */
+static bool show_partial(const json_t *line, const char *status)
 {
     const json_t *detail = json_object_get(line, "progressDetail");
-    json_int_t current = json_integer_value(json_object_get(detail, "current"));
+    long long current = json_integer_value(json_object_get(detail, "current"));
+    long long total = json_integer_value(json_object_get(detail, "total"));
 
-    return current > 0 && current != json_integer_value(json_object_get(detail, "total"));
+    if (current <= 0 || current == total)
+        return false;
+    terminal_status_set("%.20s: %lld of %lld MB", status, current / MB, MAX(current, total) / MB);
+    return true;
 }
 
 /* One JSON object a line; returns false for an error among them. */
@@ -356,16 +384,19 @@ static bool print_progress(struct slice lines)
         const char *status = json_string_value(json_object_get(line, "status"));
         const char *error = json_string_value(json_object_get(line, "error"));
 
+        at += len + 1;
+        if (status != NULL && show_partial(line, status))
+            continue;
+        terminal_status_reset();
         if (stream != NULL)
             (void)fwrite(stream, 1, json_string_length(json_object_get(line, "stream")), stdout);
-        if (status != NULL && !is_partial(line))
+        if (status != NULL)
             printable_printf(stdout, "%s\n", status);
         (void)fflush(stdout);
         if (error != NULL) {
             printable_printf(stderr, "shoal: %s\n", error);
             good = false;
         }
-        at += len + 1;
     }
     return good;
 }
@@ -487,6 +518,17 @@ int client_stream(struct client *c, const char *path,
     if (code != CURLE_OK && code != CURLE_WRITE_ERROR)
         return report(c, code);
     return (int)status;
+}
+
+int client_follow(struct client *c, const char *path,
+                  bool (*on_data)(void *ctx, const uint8_t *bytes, size_t len), void *ctx)
+{
+    int status;
+
+    c->is_printing = true;
+    status = client_stream(c, path, on_data, ctx);
+    c->is_printing = false;
+    return status;
 }
 
 int client_poll(struct client *c, const char *path, json_t **out, char *why, size_t why_len)

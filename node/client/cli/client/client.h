@@ -66,6 +66,11 @@ NODISCARD int client_stream(struct client *c, const char *path,
                             bool (*on_data)(void *ctx, const uint8_t *bytes, size_t len),
                             void *ctx);
 
+/* As client_stream, for an answer that on_data prints: no status line is drawn. */
+NODISCARD int client_follow(struct client *c, const char *path,
+                            bool (*on_data)(void *ctx, const uint8_t *bytes, size_t len),
+                            void *ctx);
+
 /* A GET to a node that may be restarting: as client_try, but it gives up after CLIENT_POLL_S, and
  * puts a failure of the connection into `why` too. After status 503 the chooser is asked again. */
 #define CLIENT_POLL_S 20

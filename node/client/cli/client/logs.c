@@ -86,7 +86,7 @@ static int print_all(struct invocation *in, const char *path)
     int status;
 
     buf_init(&p.rest, 64 * MIB);
-    status = client_stream(in->client, path, on_data, &p);
+    status = client_follow(in->client, path, on_data, &p);
     buf_deinit(&p.rest);
     return exit_of(status);
 }

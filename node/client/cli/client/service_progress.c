@@ -3,13 +3,13 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <unistd.h>
 #include <uv.h>
 
 #include "node/client/cli/client/wait.h"
 #include "node/client/cli/output/printable.h"
 #include "node/client/cli/output/progress_display.h"
+#include "node/client/cli/output/terminal.h"
 
 #define QUIET_NS    NS_PER_S /* a shorter wait needs no explanation */
 #define REASONS_MAX 8        /* lines; `service why` has all */
@@ -85,16 +85,6 @@ json_t *service_progress_reasons(const json_t *why)
                                                        text_at(first, "Message")));
     }
     return lines;
-}
-
-/* 0: the output is not a terminal. */
-static size_t terminal_columns(void)
-{
-    struct winsize size;
-
-    if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) < 0)
-        return 0;
-    return size.ws_col > 0 ? size.ws_col : 80;
 }
 
 #define ONLY_OUTDATED "%2C%22_up-to-date%22%3A%7B%22false%22%3Atrue%7D"
@@ -235,7 +225,7 @@ static void show(struct change *c)
     else
         (void)snprintf(headline, sizeof(headline), "%zu of %zu tasks %s", p->done, p->wanted,
                        p->reached);
-    c->display.columns = terminal_columns();
+    c->display.columns = terminal_columns(STDOUT_FILENO);
     progress_display_show(&c->display, headline, reasons, now);
 }
 

@@ -9,7 +9,7 @@
 static const char *const titles[] = { "NAME", "ERROR", NULL };
 
 /* What is printed, as one text. */
-static void print(const struct listing *t, enum listing_format format, char *out, size_t len)
+static void print(struct listing *t, enum listing_format format, char *out, size_t len)
 {
     FILE *file = tmpfile();
     int shown = dup(STDOUT_FILENO);

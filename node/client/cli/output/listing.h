@@ -22,8 +22,9 @@ void listing_deinit(struct listing *t);
 void listing_add(struct listing *t, const char *text);
 void listing_addf(struct listing *t, const char *format, ...) PRINTF_LIKE(2, 3);
 
-/* Prints: "table" aligned, "json" one object a line, "quiet" the first column alone. */
+/* Prints: "table" aligned, "json" one object a line, "quiet" the first column alone. A table that is wider than
+ * its terminal gets short IDs and images, and then some cells stand below their rows; that changes the cells. */
 enum listing_format { LISTING_ALIGNED, LISTING_JSON, LISTING_QUIET };
-void listing_print(const struct listing *t, enum listing_format format);
+void listing_print(struct listing *t, enum listing_format format);
 
 #endif /* NODE_CLIENT_CLI_OUTPUT_LISTING_H */

@@ -11,8 +11,10 @@
 #include "base/err.h"
 #include "node/client/cli/client/destination.h"
 #include "node/client/cli/commands.h"
+#include "node/client/cli/output/printable.h"
 #include "node/shared/options/complete.h"
 #include "node/shared/options/help.h"
+#include "node/shared/options/suggest.h"
 
 static struct command_groups groups; /* all commands, set by cli_main() */
 
@@ -45,8 +47,20 @@ static const struct command *find(int argc, char **argv, size_t *words)
 
 static int unknown(int argc, char **argv)
 {
-    (void)fprintf(stderr, "shoal: unknown command '%s%s%s': `shoal help` lists them\n", argv[0],
-                  argc > 1 ? " " : "", argc > 1 ? argv[1] : "");
+    const char *second = argc > 1 ? argv[1] : "",
+               *meant = suggest_command(&groups, argv[0], second);
+
+    if (argv[0][0] == '-') {
+        printable_printf(
+            stderr,
+            "shoal: %s: only --host URL, --socket PATH or --context NAME may precede a command\n",
+            argv[0]);
+        return EXIT_USAGE;
+    }
+    printable_printf(stderr, "shoal: unknown command '%s%s%s': `shoal help` lists them\n", argv[0],
+                     argc > 1 ? " " : "", second);
+    if (meant != NULL)
+        (void)fprintf(stderr, "shoal: did you mean `shoal %s`?\n", meant);
     return EXIT_USAGE;
 }
 

@@ -87,7 +87,7 @@ static int run(const struct command *c, int argc, char **argv, struct destinatio
     } else if (in.args.help) {
         help_command(c, stdout);
         result = EXIT_OK;
-    } else if (check_count(&in) == 0) {
+    } else if (check_count(&in) == 0 && format_is_usable(&in)) {
         result = destination_open(to, &in);
         if (result == EXIT_OK)
             result = c->run(&in);

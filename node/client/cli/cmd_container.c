@@ -48,6 +48,8 @@ static int run_diff(struct invocation *in)
 
     if (changes == NULL)
         return EXIT_ERROR;
+    if (args_given(&in->args, "format"))
+        return print_inspected(changes);
     for (size_t i = 0; i < json_array_size(changes); i++) {
         const json_t *change = json_array_get(changes, i);
 
@@ -307,6 +309,7 @@ const struct command container_commands[] = {
     { .name = "container inspect",
       .usage = "CONTAINER..",
       .help = "show details of one or more containers",
+      .options = inspect_options,
       .min_args = 1,
       .max_args = ARGS_ANY,
       .run = run_inspect },
@@ -320,6 +323,7 @@ const struct command container_commands[] = {
     { .name = "container diff",
       .usage = "CONTAINER",
       .help = "list the files that a container has added, changed or deleted",
+      .options = inspect_options,
       .min_args = 1,
       .max_args = 1,
       .run = run_diff },

@@ -246,6 +246,7 @@ const struct command image_commands[] = {
     { .name = "image inspect",
       .usage = "IMAGE",
       .help = "show details of an image",
+      .options = inspect_options,
       .min_args = 1,
       .max_args = 1,
       .run = run_inspect },

@@ -202,6 +202,7 @@ const struct command network_commands[] = {
     { .name = "network inspect",
       .usage = "NETWORK..",
       .help = "show details of one or more networks",
+      .options = inspect_options,
       .min_args = 1,
       .max_args = ARGS_ANY,
       .run = run_inspect },

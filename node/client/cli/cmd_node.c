@@ -277,6 +277,7 @@ const struct command node_commands[] = {
     { .name = "node inspect",
       .usage = "NODE..",
       .help = "show details of one or more nodes",
+      .options = inspect_options,
       .min_args = 1,
       .max_args = ARGS_ANY,
       .run = run_inspect },

@@ -151,6 +151,7 @@ KIND_COMMANDS(config)
         { .name = #kind " inspect",                                                         \
           .usage = "NAME..",                                                                \
           .help = "show details of one or more " #kind "s",                                 \
+          .options = inspect_options,                                                       \
           .min_args = 1,                                                                    \
           .max_args = ARGS_ANY,                                                             \
           .run = run_##kind##_inspect },                                                    \

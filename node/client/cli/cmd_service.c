@@ -278,6 +278,7 @@ const struct command service_commands[] = {
     { .name = "service inspect",
       .usage = "SERVICE..",
       .help = "show details of one or more services",
+      .options = inspect_options,
       .min_args = 1,
       .max_args = ARGS_ANY,
       .run = run_inspect },

@@ -78,6 +78,8 @@ static int run_version(struct invocation *in)
     const char *commit = text_at(daemon, "GitCommit");
     int result = daemon == NULL ? EXIT_ERROR : EXIT_OK;
 
+    if (args_given(&in->args, "format"))
+        return print_inspected(daemon);
     if (daemon != NULL)
         printable_printf(stdout, "shoal %s (API %s)\n", text_at(daemon, "Version"),
                          text_at(daemon, "ApiVersion"));
@@ -176,9 +178,13 @@ const struct command system_commands[] = {
       .help = "serve a read-only web page of the cluster",
       .options = ui_options,
       .run = ui_run },
-    { .name = "info", .help = "show details of this node", .run = run_info },
+    { .name = "info",
+      .help = "show details of this node",
+      .options = inspect_options,
+      .run = run_info },
     { .name = "version",
       .help = "show the versions of the node, its API and this client",
+      .options = inspect_options,
       .run = run_version },
     COMMANDS_END,
 };

@@ -156,6 +156,7 @@ const struct command volume_commands[] = {
     { .name = "volume inspect",
       .usage = "VOLUME..",
       .help = "show details of one or more volumes",
+      .options = inspect_options,
       .min_args = 1,
       .max_args = ARGS_ANY,
       .run = run_inspect },

@@ -294,6 +294,8 @@ static int run_status(struct invocation *in)
 
     if (v == NULL)
         return EXIT_ERROR;
+    if (args_given(&in->args, "format"))
+        return print_inspected(v);
     printable_printf(stdout, "volume %s is %s on %s\n", text_at(v, "Name"), text_at(v, "State"),
                      text_at(v, "Node"));
     if (at(v, "Move") != NULL) {
@@ -378,6 +380,7 @@ const struct command volume_copy_commands[] = {
     { .name = "volume status",
       .usage = "VOLUME",
       .help = "show the holder, the move and the copies of a volume",
+      .options = inspect_options,
       .min_args = 1,
       .max_args = 1,
       .run = run_status },

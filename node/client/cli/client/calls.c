@@ -13,6 +13,11 @@
 #include "base/time/time_text.h"
 #include "node/client/cli/output/printable.h"
 
+const struct option_def inspect_options[] = {
+    { .name = "format", .placeholder = "FORMAT", .help = "output format: json" },
+    OPTIONS_END,
+};
+
 const struct option_def list_options[] = {
     { .name = "format",
       .placeholder = "FORMAT",
@@ -129,6 +134,25 @@ json_t *texts_of(const struct str_list *list)
     for (size_t i = 0; i < list->count; i++)
         (void)json_array_append_new(array, json_string(list->items[i]));
     return array;
+}
+
+bool format_is_usable(const struct invocation *in)
+{
+    for (size_t i = 0; i < in->args.options.count; i++) {
+        const struct option *o = &in->args.options.items[i];
+        const char *format = o->values.count > 0 ? o->values.items[0] : "json";
+
+        if (o->def == inspect_options && strcmp(format, "json") != 0) {
+            printable_printf(
+                stderr, "shoal: --format %s: must be json; for templates, use docker\n", format);
+            return false;
+        }
+        if (o->def == list_options && strcmp(format, "json") != 0 && strcmp(format, "table") != 0)
+            printable_printf(
+                stderr, "shoal: warning: --format %s is neither table nor json; printing a table\n",
+                format);
+    }
+    return true;
 }
 
 enum listing_format format_of(const struct invocation *in)

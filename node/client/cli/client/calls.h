@@ -43,7 +43,10 @@ json_t *texts_of(const struct str_list *list);
 json_t *base64_of(struct slice data);
 
 enum listing_format format_of(const struct invocation *in); /* needs list_options */
-extern const struct option_def list_options[];
+extern const struct option_def list_options[], inspect_options[];
+
+/* Checks the --format of those two tables. Lists only warn, because scripts may rely on their success. */
+bool format_is_usable(const struct invocation *in);
 
 /* Prints the rows in that format, frees them, and returns EXIT_OK. */
 int print_listing(const struct invocation *in, struct listing *t);

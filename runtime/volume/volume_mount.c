@@ -1,5 +1,6 @@
 #include "runtime/volume/volume_mount.h"
 
+#include <ctype.h>
 #include <netdb.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -96,12 +97,20 @@ static int add_address(const char *words, const char *device, struct path *out, 
 /* --- Mounting */
 
 /* After EACCES, mount(8) tries again read-only and reports only that. */
-static int explain(const char *output, struct errmsg *f)
+static int explain(char *output, struct errmsg *f)
 {
+    size_t len = 0;
+
     if (strstr(output, ": cannot mount ") != NULL && strstr(output, " read-only.") != NULL)
         return errmsg_set(f, ERR_INVALID,
                           "cannot mount it: permission denied; check the user name and password, "
                           "and that the server admits this host");
+    for (const char *c = output; *c != '\0'; c++) /* an error is one line */
+        if (!isspace((unsigned char)*c))
+            output[len++] = *c;
+        else if (c[1] != '\0' && !isspace((unsigned char)c[1]))
+            output[len++] = ' ';
+    output[len] = '\0';
     return errmsg_set(f, ERR_INVALID, "%.400s", output);
 }
 
@@ -118,7 +127,7 @@ static int run_mount(const char *const *argv, const char *variable, int input_fd
     if (rc < 0)
         errmsg_system(f, rc, "mount");
     else if (status != 0)
-        rc = explain((const char *)output.ptr, f);
+        rc = explain((char *)output.ptr, f);
     buf_deinit(&output);
     return rc;
 }

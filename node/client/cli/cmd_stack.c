@@ -7,6 +7,7 @@
 #include "base/sys/file.h"
 #include "base/text/parse.h"
 #include "base/time/time_text.h"
+#include "node/client/cli/client/logs.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/service_listing.h"
 #include "node/client/cli/spec/text_file.h"
@@ -530,6 +531,11 @@ static int run_tasks(struct invocation *in)
     return is_good ? EXIT_OK : EXIT_ERROR;
 }
 
+static int run_logs(struct invocation *in)
+{
+    return logs_run(in, "/stacks");
+}
+
 const struct command stack_commands[] = {
     { .name = "stack deploy",
       .usage = "[STACK]",
@@ -558,6 +564,13 @@ const struct command stack_commands[] = {
       .min_args = 1,
       .max_args = 1,
       .run = run_tasks },
+    { .name = "stack logs",
+      .usage = "STACK",
+      .help = "show the logs of all services of a stack",
+      .options = logs_options,
+      .min_args = 1,
+      .max_args = 1,
+      .run = run_logs },
     { .name = "stack history",
       .usage = "STACK",
       .help = "list the last revisions of a stack, and how they ended",

@@ -80,6 +80,7 @@ void handle_service_promote(struct request *r);
 void handle_task_list(struct request *r);
 void handle_task_inspect(struct request *r);
 /* logs.c */
+void handle_stack_logs(struct request *r);
 void handle_service_logs(struct request *r);
 void handle_task_logs(struct request *r);
 void handle_container_logs(struct request *r);

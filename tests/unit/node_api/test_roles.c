@@ -101,8 +101,8 @@ TEST(test_only_an_admin_changes_things_or_gets_files_and_keys)
         "distribution/**/json",
     };
     static const char *const for_readers[] = {
-        "services/*/logs",    "tasks/*/logs",   "containers/*/logs",
-        "containers/*/stats", "services/*/why", "metrics",
+        "stacks/*/logs",      "services/*/logs", "tasks/*/logs", "containers/*/logs",
+        "containers/*/stats", "services/*/why",  "metrics",
     };
     const struct route *route;
 

@@ -10,6 +10,7 @@
 
 #define FRAME_HEADER_LEN 8
 #define FRAME_STDERR     2
+#define HTTP_NOT_FOUND   404
 #define DAEMON_ERROR     "error from daemon: "
 
 const struct option_def logs_options[] = {
@@ -88,17 +89,24 @@ static int print_all(struct invocation *in, const char *path)
     buf_init(&p.rest, 64 * MIB);
     status = client_follow(in->client, path, on_data, &p);
     buf_deinit(&p.rest);
-    return exit_of(status);
+    return status;
 }
 
 int logs_run(struct invocation *in, const char *prefix)
 {
     char path[PATH_MAX_LEN];
+    int status;
 
     (void)snprintf(path, sizeof(path),
                    "%s/%s/logs?stdout=1&stderr=1&follow=%d&timestamps=%d&tail=%s&since=%s", prefix,
                    in_url(in, in->args.positional[0]).text, args_flag(&in->args, "follow"),
                    args_flag(&in->args, "timestamps"), args_text(&in->args, "tail", "all"),
                    args_text(&in->args, "since", ""));
-    return print_all(in, path);
+    status = print_all(in, path);
+    if (status == HTTP_NOT_FOUND)
+        (void)fputs(
+            "shoal: `shoal logs` is for a container, `shoal service logs` for a service, and "
+            "`shoal stack logs` for a stack (since Shoal 0.10)\n",
+            stderr);
+    return exit_of(status);
 }

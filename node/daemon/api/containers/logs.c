@@ -1,10 +1,10 @@
-/* node/daemon/api/containers/logs.c - Serves logs: GET /services/ID/logs, /tasks/ID/logs and
- * /containers/ID/logs.
+/* node/daemon/api/containers/logs.c - Serves logs: GET /stacks/NAME/logs, /services/ID/logs,
+ * /tasks/ID/logs and /containers/ID/logs.
  *
  * One stream to the client, fed by one source per task (the program brings them from whatever
  * node they run on) or by the runtime for a container of this host. When the client is slow all
  * sources are held. The stream ends with the last source, except when a
- * service is followed: then it waits for the next tasks. If a log is missing or cut, a line says so and the
+ * service or stack is followed: then it waits for the next tasks. If a log is missing or cut, a line says so and the
  * stream ends with an error. A service may have thousands of ended tasks: their logs wait in a queue. */
 #include "node/daemon/api/containers/logs.h"
 
@@ -20,10 +20,12 @@
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/http/upgraded.h"
 #include "node/shared/object/sidecar.h"
+#include "node/shared/object/stack.h"
 #include "runtime/log_lines.h"
 
 #define READS_AT_ONCE 128 /* logs that are read to their end; followed ones never wait */
 #define TIMESTAMP_MAX 40
+#define TASK_NAME_MAX 136
 
 struct source {
     struct list link;
@@ -34,7 +36,7 @@ struct source {
     void *handle; /* of the program or of the runtime; NULL once it has ended */
     const struct process_ops *ops;
     char details[LOG_DETAILS_MAX];
-    char prefix[SIDECAR_NAME_LEN_MAX + sizeof("[] ")]; /* of a sidecar's lines */
+    char prefix[TASK_NAME_MAX + SIDECAR_NAME_LEN_MAX + sizeof("[] ")]; /* "web.1 | [sidecar] " */
     bool is_optional; /* one of several containers: it is removed if it never starts */
     bool mid_line[STREAM_STDERR + 1]; /* the last record of the stream was only a piece */
     struct log_lines lines;           /* of a task */
@@ -49,6 +51,7 @@ struct log_request {
     size_t count, read_count; /* of `sources`; those that are not followed */
     int outcome;
     struct id service; /* none: not of a service */
+    const char *stack; /* NULL: not of a stack */
 };
 
 /* --- Records to bytes ----------------------------------------------------------------------- */
@@ -116,7 +119,7 @@ static void on_record(void *owner, enum stream_source stream, wall_ns time, stru
 
 static bool is_done(const struct log_request *l)
 {
-    return l->count == 0 && !(l->options.follow && !id_is_none(&l->service));
+    return l->count == 0 && !(l->options.follow && (l->stack != NULL || !id_is_none(&l->service)));
 }
 
 static void free_source(struct source *s)
@@ -274,6 +277,22 @@ static bool is_open(const struct log_request *l, const struct id *container)
     return false;
 }
 
+/* By its slot, or in a global service by its node. */
+static void name_task(const struct store *store, const struct task *t, char out[TASK_NAME_MAX])
+{
+    const struct service *service = store_service(store, &t->service_id);
+    const struct node *node = store_node(store, &t->node_id);
+
+    if (service == NULL || node == NULL)
+        return;
+    if (t->slot > 0)
+        (void)snprintf(out, TASK_NAME_MAX, "%.63s.%llu | ", service->spec.name,
+                       (unsigned long long)t->slot);
+    else
+        (void)snprintf(out, TASK_NAME_MAX, "%.63s.%.64s | ", service->spec.name,
+                       node->description.hostname);
+}
+
 static void open_container(struct request *r, const struct task *t,
                            const struct sidecar_list *sidecars, unsigned number)
 {
@@ -288,8 +307,11 @@ static void open_container(struct request *r, const struct task *t,
     s->node = t->node_id;
     s->is_followed = l->options.follow && !task_state_is_terminal(t->status.state);
     s->is_optional = sidecars->count > 0;
+    if (l->stack != NULL)
+        name_task(request_store(r), t, s->prefix);
     if (sidecar != NULL)
-        (void)snprintf(s->prefix, sizeof(s->prefix), "[%s] ", sidecar->name);
+        (void)snprintf(s->prefix + strlen(s->prefix), sizeof(s->prefix) - TASK_NAME_MAX, "[%s] ",
+                       sidecar->name);
     describe_task(s->r, t, s->details);
     if (s->is_followed)
         open_source(s);
@@ -408,21 +430,63 @@ static bool is_tty(const struct task_spec *spec)
     return spec->container != NULL && spec->container->tty;
 }
 
-void handle_service_logs(struct request *r)
+static void open_service(struct request *r, const struct service *s)
 {
-    const struct object *o = request_object(r, OBJECT_SERVICE);
-    const struct service *s = object_service(o);
-    struct log_request *l;
     struct store_iter it;
 
-    l = s != NULL ? begin(r, is_tty(&s->spec.task)) : NULL;
+    STORE_EACH_OF_SERVICE (&it, request_store(r), &s->id, t) {
+        if (has_logs(t) && !is_lost(request_store(r), t))
+            open_task(r, t);
+    }
+}
+
+void handle_service_logs(struct request *r)
+{
+    const struct service *s = object_service(request_object(r, OBJECT_SERVICE));
+    struct log_request *l = s != NULL ? begin(r, is_tty(&s->spec.task)) : NULL;
+
     if (l == NULL)
         return;
     l->service = s->id;
     request_hold(r); /* sources may end at once */
-    STORE_EACH_OF_SERVICE (&it, request_store(r), &l->service, t) {
-        if (has_logs(t) && !is_lost(request_store(r), t))
-            open_task(r, t);
+    open_service(r, s);
+    if (is_done(l))
+        stream_end(r, l->outcome);
+    request_release(r);
+}
+
+static bool is_of_stack(const struct service *s, const char *stack)
+{
+    const char *its = s == NULL ? NULL : str_map_get(&s->spec.labels, STACK_LABEL);
+
+    return its != NULL && stack != NULL && strcmp(its, stack) == 0;
+}
+
+/* False: answered. */
+static bool find_stack(struct request *r)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, request_store(r), OBJECT_SERVICE, struct service, s) {
+        if (is_of_stack(s, r->args[0]))
+            return true;
+    }
+    reply_status(r, MHD_HTTP_NOT_FOUND, "stack %s not found", r->args[0]);
+    return false;
+}
+
+void handle_stack_logs(struct request *r)
+{
+    struct log_request *l = find_stack(r) ? begin(r, /*tty=*/false) : NULL;
+    struct store_iter it;
+
+    if (l == NULL)
+        return;
+    l->stack = r->args[0];
+    request_hold(r); /* sources may end at once */
+    STORE_EACH (&it, request_store(r), OBJECT_SERVICE, struct service, s) {
+        if (is_of_stack(s, l->stack))
+            open_service(r, s);
     }
     if (is_done(l))
         stream_end(r, l->outcome);
@@ -459,10 +523,11 @@ void logs_on_task(struct api *api, const struct task *task)
         struct request *r = CONTAINER_OF(it, struct request, link);
         struct log_request *l = r->state;
 
-        if (r->route == NULL || r->route->handle != handle_service_logs || !r->stream.open ||
-            r->stream.ended || !l->options.follow || !id_equal(&l->service, &task->service_id))
+        if (r->stream.on_gone != let_go || !r->stream.open || r->stream.ended ||
+            !l->options.follow || request_store(r) == NULL || is_lost(request_store(r), task))
             continue;
-        if (request_store(r) != NULL && !is_lost(request_store(r), task))
+        if ((!id_is_none(&l->service) && id_equal(&l->service, &task->service_id)) ||
+            is_of_stack(store_service(request_store(r), &task->service_id), l->stack))
             open_task(r, task);
     }
 }

@@ -14,13 +14,11 @@
 #include "node/shared/remote/dial.h"
 
 #define OUTPUT_LEN_MAX MIB
-#define ERRORS_SHOWN   480
 #define EXIT_WAIT_MS   30000
 
 int login_start(struct login *l, const struct api_url *url, const char *command, bool may_ask)
 {
-    const char *const options[] = { "-oServerAliveInterval=15", may_ask ? NULL : "-oBatchMode=yes",
-                                    NULL };
+    const char *const options[] = { may_ask ? NULL : "-oBatchMode=yes", NULL };
     const char *argv[SSH_ARGUMENTS_MAX];
     int pair[2] = { -1, -1 }, rc;
 
@@ -87,26 +85,11 @@ bool login_advance(struct login *l, mono_ns now)
     return !l->has_ended && now < l->deadline;
 }
 
-static void read_errors(struct login *l)
-{
-    char *text = l->errors.text;
-    off_t size = lseek(l->errors_fd, 0, SEEK_END);
-    ssize_t len = pread(l->errors_fd, text, ERRORS_SHOWN, MAX(size - ERRORS_SHOWN, 0));
-    size_t kept = 0;
-
-    for (ssize_t i = 0; i < len; i++)
-        if (text[i] != '\r')
-            text[kept++] = (char)(text[i] == '\n' ? ' ' : text[i]);
-    while (kept > 0 && (text[kept - 1] == ' ' || text[kept - 1] == '.'))
-        kept--;
-    text[kept] = '\0';
-}
-
 int login_end(struct login *l)
 {
     int status = 0, rc = process_wait(l->pid, l->has_ended ? EXIT_WAIT_MS : 0, &status);
 
-    read_errors(l);
+    dial_read_errors(l->errors_fd, &l->errors);
     (void)close(l->socket); /* ssh has ended */
     (void)close(l->errors_fd);
     if (rc < 0)

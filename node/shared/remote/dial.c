@@ -17,10 +17,16 @@
 #include "base/slice.h"
 #include "base/sys/process.h"
 #include "base/sys/socket.h"
+#include "base/sys/temporary.h"
 #include "base/unconst.h"
+#include "base/units.h"
 #include "node/shared/remote/relay.h"
 #include "node/shared/remote/tcp.h"
 #include "node/shared/remote/tls.h"
+
+#define SSH_LOCAL_WAIT_MS 10000 /* for a call of ssh that does not log in */
+
+static int held_errors = -1;
 
 static int dial_unix(const struct api_url *url, struct errmsg *why)
 {
@@ -76,15 +82,21 @@ static int start_child(void (*run)(void *arg), void *arg, struct errmsg *why)
 
 /* --- SSH */
 
-void dial_ssh_arguments(const struct api_url *url, const char *const *options, const char *command,
-                        const char *argv[SSH_ARGUMENTS_MAX])
+static void put_arguments(const struct api_url *url, const char *control_path,
+                          const char *const *options, const char *command,
+                          const char *argv[SSH_ARGUMENTS_MAX])
 {
     size_t count = 0;
 
     argv[count++] = "ssh";
     argv[count++] = "-T";
-    argv[count++] = "-o";
-    argv[count++] = "ConnectTimeout=30";
+    argv[count++] = "-oConnectTimeout=30";
+    argv[count++] = "-oServerAliveInterval=15";
+    if (control_path != NULL) {
+        argv[count++] = "-oControlMaster=auto";
+        argv[count++] = "-oControlPersist=15m"; /* matters only if end_logins() is killed */
+        argv[count++] = control_path;
+    }
     for (size_t i = 0; options != NULL && options[i] != NULL; i++) {
         CHECK(i < SSH_OPTIONS_MAX);
         argv[count++] = options[i];
@@ -103,10 +115,124 @@ void dial_ssh_arguments(const struct api_url *url, const char *const *options, c
     argv[count] = NULL;
 }
 
-/* The PATH of sudo lacks /usr/local/bin on some systems. */
-static void run_ssh(void *arg)
+static int end_login(void *dir, int dir_fd, const char *name)
 {
-    const struct api_url *url = arg;
+    struct path path = path_of("%s/%s", (const char *)dir, name);
+    const char *const argv[] = { "ssh", "-F/dev/null", "-Oexit", "-S", path.text, "unused", NULL };
+    int status;
+    pid_t pid;
+
+    if (process_spawn(argv, NULL, process_inherit, NULL, 0, &pid) == 0)
+        IGNORE(process_wait(pid, SSH_LOCAL_WAIT_MS, &status));
+    (void)unlinkat(dir_fd, name, 0); /* ssh may have been first */
+    return 0;
+}
+
+/* Detaches as the logins do, so that it also works when the command is killed with its children. */
+static void end_logins(void *dir)
+{
+    char byte;
+
+    (void)signal(SIGTERM, SIG_IGN);
+    (void)setsid(); /* a new child leads no group */
+    if (fork() > 0)
+        return;
+    (void)dup2(STDOUT_FILENO, STDERR_FILENO); /* a reader of the command's errors must not wait */
+    process_close_from(STDERR_FILENO + 1);
+    while (read(STDIN_FILENO, &byte, 1) < 0 && errno == EINTR)
+        continue;
+    IGNORE(dir_each(dir, end_login, dir));
+    (void)rmdir(dir);
+}
+
+/* NULL: each connection must log in. The TMPDIR of macOS is too long for the path of a socket. */
+static const char *own_control_path(void)
+{
+    static char option[64];
+    char dir[] = "/tmp/shoal-ssh.XXXXXX";
+    struct errmsg why;
+
+    if (option[0] == '\0' && mkdtemp(dir) != NULL) {
+        if (start_child(end_logins, dir, &why) >= 0) /* the socket closes with this process */
+            (void)snprintf(option, sizeof(option), "-oControlPath=%s/%%C", dir);
+        else
+            (void)rmdir(dir);
+    }
+    return str_or(option, NULL);
+}
+
+static bool has_users_control_path(const struct api_url *url)
+{
+    static struct api_url asked;
+    static bool has_one;
+    const char *argv[SSH_ARGUMENTS_MAX];
+    struct buf settings;
+    int status;
+
+    if (strcmp(url->user, asked.user) == 0 && memcmp(&url->at, &asked.at, sizeof(url->at)) == 0)
+        return has_one;
+    asked = *url;
+    put_arguments(url, NULL, (const char *const[]){ "-G", NULL }, NULL, argv);
+    buf_init(&settings, MIB);
+    has_one = process_run(argv, process_inherit, -1, SSH_LOCAL_WAIT_MS, &settings, &status) == 0 &&
+              buf_append(&settings, "", 1) == 0 &&
+              strstr((const char *)settings.ptr, "\ncontrolpath ") != NULL;
+    buf_deinit(&settings);
+    return has_one;
+}
+
+void dial_ssh_arguments(const struct api_url *url, const char *const *options, const char *command,
+                        const char *argv[SSH_ARGUMENTS_MAX])
+{
+    put_arguments(url, has_users_control_path(url) ? NULL : own_control_path(), options, command,
+                  argv);
+}
+
+void dial_hold_errors(void)
+{
+    held_errors = temporary_open_memory("ssh", slice_of_str("")); /* or else they are printed */
+}
+
+void dial_take_errors(struct errmsg *out)
+{
+    dial_read_errors(held_errors, out);
+    fd_close(held_errors);
+    held_errors = -1;
+}
+
+void dial_read_errors(int fd, struct errmsg *out)
+{
+    enum { SHOWN = 480 };
+    char *text = out->text;
+    off_t size = lseek(fd, 0, SEEK_END);
+    ssize_t len = pread(fd, text, SHOWN, MAX(size - SHOWN, 0));
+    size_t kept = 0;
+
+    for (ssize_t i = 0; i < len; i++)
+        if (text[i] != '\r')
+            text[kept++] = (char)(text[i] == '\n' ? ' ' : text[i]);
+    while (kept > 0 && (text[kept - 1] == ' ' || text[kept - 1] == '.'))
+        kept--;
+    text[kept] = '\0';
+}
+
+static void run_ssh(void *argv)
+{
+    sigset_t interrupt;
+
+    /* An ssh that shares a login handles SIGINT even if it was ignored. None of these can fail. */
+    (void)sigemptyset(&interrupt);
+    (void)sigaddset(&interrupt, SIGINT);
+    (void)pthread_sigmask(SIG_BLOCK, &interrupt, NULL);
+    if (held_errors >= 0)
+        (void)dup2(held_errors, STDERR_FILENO);
+    (void)execvp("ssh", argv); /* returns only on failure */
+    (void)fprintf(stderr, "shoal: cannot run ssh: %s\n", err_text(err_errno()));
+}
+
+/* The PATH of sudo lacks /usr/local/bin on some systems. */
+static int dial_ssh(const struct api_url *url, struct errmsg *why)
+{
     const char *argv[SSH_ARGUMENTS_MAX];
     char command[sizeof(url->socket) + 128];
 
@@ -115,8 +241,7 @@ static void run_ssh(void *arg)
                    url->socket[0] == '\0' ? "" : " --socket ", url->socket,
                    url->uses_sudo ? "'" : "");
     dial_ssh_arguments(url, NULL, command, argv);
-    (void)execvp(argv[0], unconst(argv)); /* returns only on failure */
-    (void)fprintf(stderr, "shoal: cannot run ssh: %s\n", err_text(err_errno()));
+    return start_child(run_ssh, unconst(argv), why);
 }
 
 /* --- TLS */
@@ -206,7 +331,7 @@ int dial(const char *url, struct errmsg *why)
     if (rc < 0)
         return rc;
     if (parts.scheme == API_SSH)
-        rc = start_child(run_ssh, &parts, why);
+        rc = dial_ssh(&parts, why);
     else
         rc = parts.scheme == API_TLS ? dial_tls(&parts, why) : dial_unix(&parts, why);
     return rc < 0 ? errmsg_prefix(why, rc, "cannot connect to %s", url) : rc;

@@ -15,10 +15,18 @@
  * $DOCKER_CERT_PATH, else ~/.docker.  ERR_INVALID, ERR_UNAUTHENTICATED, errors of connect(2) */
 NODISCARD int dial(const char *url, struct errmsg *why);
 
-enum { SSH_OPTIONS_MAX = 4, SSH_ARGUMENTS_MAX = SSH_OPTIONS_MAX + 12 };
+/* An ssh that dial() starts between these two calls prints nothing; the second returns what it said. */
+void dial_hold_errors(void);
+void dial_take_errors(struct errmsg *out);
+
+/* The end of a file with the errors of ssh, as one line. */
+void dial_read_errors(int fd, struct errmsg *out);
+
+enum { SSH_OPTIONS_MAX = 4, SSH_ARGUMENTS_MAX = SSH_OPTIONS_MAX + 15 };
 
 /* The call of the system's ssh that runs `command` on the machine of an ssh:// URL. `options` is NULL,
- * or ends with NULL. `argv` borrows from all arguments. */
+ * or ends with NULL. `argv` borrows from all arguments. All calls of this process for one machine share
+ * one login, which ends with the process, unless the user has configured a ControlPath. */
 void dial_ssh_arguments(const struct api_url *url, const char *const *options, const char *command,
                         const char *argv[SSH_ARGUMENTS_MAX]);
 

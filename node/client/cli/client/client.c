@@ -17,6 +17,7 @@
 #include "node/client/cli/output/terminal.h"
 #include "node/shared/remote/api_url.h"
 #include "node/shared/remote/credential.h"
+#include "node/shared/remote/dial.h"
 
 #define ANSWER_LEN_MAX   (256 * MIB)
 #define MB               1000000
@@ -533,15 +534,18 @@ int client_follow(struct client *c, const char *path,
 
 int client_poll(struct client *c, const char *path, json_t **out, char *why, size_t why_len)
 {
+    struct errmsg of_ssh;
     int status;
 
     c->is_quiet = true;
+    dial_hold_errors();
     status = client_try(c, "GET", path, NULL, out, why, why_len);
+    dial_take_errors(&of_ssh);
     c->is_quiet = false;
     if (status < 0)
-        (void)snprintf(why, why_len, "no answer from %s: %s",
-                       str_or(c->socket, "the saved context"),
-                       str_or(c->remote.error.text, curl_easy_strerror(c->code)));
+        (void)snprintf(
+            why, why_len, "no answer from %s: %s", str_or(c->socket, "the saved context"),
+            str_or(c->remote.error.text, str_or(of_ssh.text, curl_easy_strerror(c->code))));
     else if (status == HTTP_UNAVAILABLE) /* it is cut off, locked, or no longer a manager */
         c->lacks_node = c->choose != NULL;
     return status;

@@ -106,6 +106,31 @@ static const struct object *find_hostname(const struct store *s, const char *nam
     return node_object(found);
 }
 
+static int list_candidates(const struct store *s, unsigned kind, const char *reference,
+                           struct errmsg *err)
+{
+    enum { LISTED_MAX = 5 };
+    struct store_iter it;
+    size_t count = 0;
+
+    (void)errmsg_set(err, 0, "%s %.64s is ambiguous; use one of these IDs:", object_kind_text(kind),
+                     reference);
+    for (const struct object *o = store_first(s, kind, &it); o != NULL; o = store_next(&it)) {
+        const struct node *n = kind == OBJECT_NODE ? store_node(s, &o->id) : NULL;
+        const struct errmsg so_far = *err;
+
+        if (strncmp(o->id.text, reference, strlen(reference)) != 0 &&
+            (n == NULL || strcmp(str_or_empty(n->description.hostname), reference) != 0))
+            continue;
+        if (count++ == LISTED_MAX)
+            return errmsg_set(err, ERR_CONFLICT, "%s and more", so_far.text);
+        (void)errmsg_set(err, 0, "%s%s %s%s%.64s", so_far.text, count > 1 ? "," : "", o->id.text,
+                         n == NULL ? "" : " at ",
+                         n == NULL ? "" : str_or(n->status.addr, "no address"));
+    }
+    return ERR_CONFLICT;
+}
+
 int admit_resolve(const struct store *s, unsigned kind, const char *reference,
                   const struct object **out, struct errmsg *err)
 {
@@ -123,11 +148,8 @@ int admit_resolve(const struct store *s, unsigned kind, const char *reference,
         o = find_prefix(s, kind, reference, &ambiguous);
     if (o != NULL && object_is_removed(kind, o))
         o = NULL; /* for users it is gone */
-    if (ambiguous) {
-        (void)snprintf(err->text, sizeof(err->text), "%s %.64s is ambiguous; use a longer ID",
-                       object_kind_text(kind), reference);
-        return ERR_CONFLICT;
-    }
+    if (ambiguous)
+        return list_candidates(s, kind, reference, err);
     if (o == NULL) {
         (void)snprintf(err->text, sizeof(err->text), "%s %.64s not found", object_kind_text(kind),
                        reference);

@@ -1,22 +1,14 @@
 /* An option fails only if memory runs out, and then the transfer fails. */
 #include "runtime/image/trust.h"
 
-#include <unistd.h>
+#include "base/sys/roots.h"
 
 void trust_system_roots(CURL *curl)
 {
-    static const char *const bundles[] = {
-        "/etc/ssl/certs/ca-certificates.crt",                /* Debian, Ubuntu, Arch, Alpine */
-        "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem", /* Fedora, RHEL */
-        "/etc/ssl/ca-bundle.pem",                            /* SUSE */
-    };
+    const char *roots = system_roots_file();
 
-    for (size_t i = 0; i < ARRAY_LEN(bundles); i++) {
-        if (access(bundles[i], R_OK) == 0) {
-            (void)curl_easy_setopt(curl, CURLOPT_CAINFO, bundles[i]);
-            return;
-        }
-    }
+    if (roots != NULL)
+        (void)curl_easy_setopt(curl, CURLOPT_CAINFO, roots);
 }
 
 #if CURL_AT_LEAST_VERSION(7, 77, 0)

@@ -395,7 +395,7 @@ shoal_library(node_stack_build DIR node/client/stack/build
   USES base base_sys runtime_dockerfile node_cli_client node_stack_file node_stack_plan
   LIBS PkgConfig::ARCHIVE PURE_FILES ignore.c)
 shoal_library(node_setup DIR node/client/setup
-  USES base base_sys node_release node_remote node_cli_output node_cli_client
+  USES base base_sys node_release node_remote node_cli_output node_cli_client LIBS PkgConfig::CURL
   PURE_FILES checks.c facts.c script.c setup.c)
 shoal_embed(node/client/setup/script.c MACHINE_FILE ${CMAKE_SOURCE_DIR}/node/client/setup/machine.sh)
 shoal_library(node_cli DIR node/client/cli

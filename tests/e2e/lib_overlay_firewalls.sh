@@ -62,12 +62,15 @@ ufw_install() { # HOST
     on_machine "$1" sh -c 'mkdir -p /etc/ufw/applications.d && cp /usr/share/ufw/iptables/* /usr/share/ufw/ufw.conf /etc/ufw'
 }
 
-firewalld_install() { # HOST
-    packages_install "$1" firewalld python3-firewall python3-nftables python3-cap-ng libnm0 gir1.2-nm-1.0
+firewalld_bus() { # HOST: writes /run/bus.conf
     on_machine "$1" sh -c 'mkdir -p /run/dbus && cat >/run/bus.conf' <<'EOF'
 <busconfig><type>system</type><listen>unix:path=/run/dbus/system_bus_socket</listen><auth>EXTERNAL</auth>
 <policy context="default"><allow send_destination="*" eavesdrop="true"/><allow eavesdrop="true"/><allow own="*"/></policy></busconfig>
 EOF
+}
+firewalld_install() { # HOST
+    packages_install "$1" firewalld python3-firewall python3-nftables python3-cap-ng libnm0 gir1.2-nm-1.0
+    firewalld_bus "$1"
     service_start "$1" bus dbus-daemon --config-file=/run/bus.conf --nofork --nopidfile
 }
 firewalld_start() { # HOST

@@ -18,4 +18,5 @@ setup_up() { # COUNT: the package is also in /tmp of the laptop
 machine_wrap() { machine_put "$1" <(printf '#!/bin/sh\n%s\n' "$3") "/usr/local/sbin/$2"; } # I NAME SCRIPT
 machine_unwrap() { machine "$1" rm "/usr/local/sbin/$2"; }
 
+logins() { local i; for i in "$@"; do machine "$i" grep -c Accepted /var/log/sshd.log; done | xargs; } # I..
 expect_bare() { machine "$1" test ! -e /usr/bin/shoal || fail "machine $1 was changed"; }

@@ -164,6 +164,7 @@ static json_t *entry_body(struct json_builder *b, const struct args *a)
 
 static int run_init(struct invocation *in)
 {
+    static const char *const only_over_ssh[] = { "name", "package", "keep-firewall" };
     const struct args *a = &in->args;
     struct json_builder b = { 0 };
     json_auto_t *body = NULL, *id = NULL, *swarm = NULL;
@@ -182,9 +183,11 @@ static int run_init(struct invocation *in)
         return status == EXIT_OK && args_flag(a, "autolock") ? print_unlock_key(in, /*quiet=*/false)
                                                              : status;
     }
-    if (args_given(a, "package") || args_given(a, "name")) {
+    for (size_t i = 0; i < ARRAY_LEN(only_over_ssh); i++) {
+        if (!args_given(a, only_over_ssh[i]))
+            continue;
         (void)fprintf(stderr, "shoal: init: --%s needs a machine: `shoal init ssh://USER@HOST`\n",
-                      args_given(a, "name") ? "name" : "package");
+                      only_over_ssh[i]);
         return EXIT_USAGE;
     }
     if (exit_of(call(in, "POST", body, &id, "/swarm/init")) != EXIT_OK)

@@ -13,8 +13,12 @@
 
 const struct option_def package_options[] = {
     { .name = "package",
-      .placeholder = "PATH",
-      .help = "release file to install over SSH, or a directory of them (default: this version)" },
+      .placeholder = "PATH|URL",
+      .help = "release file to install over SSH, or a folder or URL of them (default: "
+              "$SHOAL_RELEASES, or where this program came from)" },
+    { .name = "keep-firewall",
+      .kind = OPTION_FLAG,
+      .help = "do not open the cluster's port in a new manager's ufw or firewalld" },
     OPTIONS_END,
 };
 
@@ -33,6 +37,7 @@ static struct setup_request request_of(const struct args *a, enum setup_goal goa
                                    .urls = a->positional,
                                    .count = a->count,
                                    .package = args_text(a, "package", NULL),
+                                   .keeps_firewall = args_flag(a, "keep-firewall"),
                                    .advertise = args_text(a, "advertise-addr", "") };
 }
 
@@ -114,6 +119,7 @@ static int run_add(struct invocation *in)
         return EXIT_USAGE;
     }
     info = get_json(in, "/info");
+    setup.info = info;
     setup.manager = info == NULL ? NULL : entrance_of(info);
     if (setup.manager != NULL && cli_context_load(&known) == 0) {
         size_t before = known.managers.count;

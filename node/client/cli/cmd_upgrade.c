@@ -2,16 +2,19 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <sodium.h>
 
 #include "base/err.h"
+#include "base/sys/clock.h"
 #include "base/sys/file.h"
 #include "node/client/cli/client/operation_wait.h"
 #include "node/client/cli/commands.h"
+#include "node/client/cli/output/meter.h"
 #include "node/client/cli/output/printable.h"
-#include "node/shared/release/release.h"
+#include "node/client/setup/packages.h"
 
 #define SUMS_LEN_MAX (64 * KIB)
 
@@ -140,6 +143,11 @@ static bool read_file(const char *path, struct buf *out)
     return rc == 0;
 }
 
+static json_t *file_json(const char *name, const char *sum)
+{
+    return json_pack("{s:s,s:s+}", "Name", name, "Digest", "sha256:", sum);
+}
+
 /* `sums` may be empty. NULL: the error has been printed. */
 static json_t *describe_file(const char *path, struct slice sums)
 {
@@ -167,25 +175,32 @@ static json_t *describe_file(const char *path, struct slice sums)
                       path);
         return NULL;
     }
-    return json_pack("{s:s,s:s+}", "Name", name_of(path), "Digest", "sha256:", found);
+    return file_json(name_of(path), found);
+}
+
+static bool upload(struct invocation *in, int fd, const json_t *file)
+{
+    const char *name = text_at(file, "Name");
+    char url[PATH_MAX_LEN];
+    struct stat status;
+    struct meter meter;
+
+    meter_begin(&meter, clock_mono(), "sending %s", name);
+    meter.total = fstat(fd, &status) == 0 ? (uint64_t)status.st_size : 0;
+    (void)snprintf(url, sizeof(url), "/maintenance/files/%.400s?digest=%s", in_url(in, name).text,
+                   text_at(file, "Digest"));
+    return exit_of(client_upload_metered(in->client, url, fd, &meter)) == EXIT_OK;
 }
 
 static bool send_file(struct invocation *in, const char *path, const json_t *file)
 {
-    char url[PATH_MAX_LEN];
-    int status, fd = open(path, O_RDONLY | O_CLOEXEC);
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    bool is_sent = fd >= 0 && upload(in, fd, file);
 
-    if (fd < 0) {
+    if (fd < 0)
         (void)fprintf(stderr, "shoal: cannot read %s: %s\n", path, err_text(err_errno()));
-        return false;
-    }
-    (void)printf("sending %s\n", name_of(path));
-    (void)fflush(stdout); /* people watch it */
-    (void)snprintf(url, sizeof(url), "/maintenance/files/%.400s?digest=%s",
-                   in_url(in, name_of(path)).text, text_at(file, "Digest"));
-    status = client_upload(in->client, url, fd, "Content-Type: application/octet-stream");
-    (void)close(fd); /* was only read */
-    return exit_of(status) == EXIT_OK;
+    fd_close(fd);
+    return is_sent;
 }
 
 static bool is_sums(const char *path)
@@ -210,6 +225,70 @@ static bool describe_files(const struct args *a, json_t *files)
     return is_fine;
 }
 
+static bool send_named(struct invocation *in, json_t *files)
+{
+    bool is_fine = describe_files(&in->args, files) && can_begin(in);
+
+    for (size_t i = 0, sent = 0; i < in->args.count && is_fine; i++)
+        is_fine = is_sums(in->args.positional[i]) ||
+                  send_file(in, in->args.positional[i], json_array_get(files, sent++));
+    return is_fine;
+}
+
+/* A node tells its system only during the run. */
+static bool suits_a_processor(const char *name, const json_t *nodes)
+{
+    struct release_file file;
+
+    if (!release_file_parse(name, &file))
+        return false;
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        if (strcmp(text_at(json_array_get(nodes, i), "Description.Platform.Architecture"),
+                   file.arch) == 0)
+            return true;
+    return false;
+}
+
+static int fetch_suitable(struct packages *p, const char *place, const json_t *nodes,
+                          struct errmsg *why)
+{
+    int rc = packages_open(p, place, why);
+    bool has_one = false;
+
+    for (size_t i = 0; i < p->count && rc == 0; i++)
+        if (suits_a_processor(p->names[i], nodes)) {
+            has_one = true;
+            rc = packages_fetch(p, i, why);
+        }
+    if (rc < 0 || has_one)
+        return rc;
+    return errmsg_set(why, ERR_NOT_FOUND,
+                      "%s has Shoal %s only for other processors than the nodes'", place,
+                      p->version);
+}
+
+static bool send_folder(struct invocation *in, json_t *files)
+{
+    json_auto_t *nodes = can_begin(in) ? get_json(in, "/nodes") : NULL;
+    struct packages p = { 0 };
+    struct errmsg why;
+    bool is_fine;
+
+    if (nodes == NULL)
+        return false;
+    is_fine = fetch_suitable(&p, in->args.positional[0], nodes, &why) == 0;
+    if (!is_fine)
+        printable_printf(stderr, "shoal: %s\n", why.text);
+    for (size_t i = 0; i < p.count && is_fine; i++) {
+        json_auto_t *file = file_json(p.names[i], p.files[i].sum);
+
+        if (p.files[i].fd >= 0)
+            is_fine = json_array_append(files, file) == 0 && upload(in, p.files[i].fd, file);
+    }
+    packages_close(&p);
+    return is_fine;
+}
+
 static int refuse_stop_with_more(const struct invocation *in)
 {
     (void)fprintf(stderr, "shoal: %s: --stop takes no other arguments\n", in->command->name);
@@ -224,12 +303,10 @@ static int run_upgrade(struct invocation *in)
         return follow_last(in, "upgrade");
     if (args_flag(&in->args, "stop"))
         return refuse_stop_with_more(in);
-    if (!describe_files(&in->args, files) || !can_begin(in))
+    if (!(in->args.count == 1 && packages_is_folder(in->args.positional[0])
+              ? send_folder(in, files)
+              : send_named(in, files)))
         return EXIT_ERROR;
-    for (size_t i = 0, sent = 0; i < in->args.count; i++)
-        if (!is_sums(in->args.positional[i]) &&
-            !send_file(in, in->args.positional[i], json_array_get(files, sent++)))
-            return EXIT_ERROR;
     request = json_pack("{s:s,s:O}", "Action", "upgrade", "Files", files);
     return begin(in, request);
 }
@@ -258,7 +335,7 @@ static int run_reboot(struct invocation *in)
 
 const struct command upgrade_commands[] = {
     { .name = "upgrade",
-      .usage = "[FILE..]",
+      .usage = "[FILE.. | FOLDER | URL]",
       .help = "install a newer version on all nodes; without files, follow the last upgrade",
       .options = upgrade_options,
       .max_args = ARGS_ANY,

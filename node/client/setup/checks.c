@@ -42,7 +42,7 @@ int checks_of_newcomer(const struct facts *f, wall_ns began, wall_ns ended, cons
             why, ERR_UNSUPPORTED,
             "it belongs to a cluster, and is locked or has failed; `shoal info` there "
             "shows which, and `shoal leave --force` frees it");
-    if (f->daemon.state == DAEMON_SILENT && f->has_membership)
+    if (f->daemon.state == DAEMON_SILENT && f->has_membership && !checks_is_returning(f))
         return errmsg_set(why, ERR_UNSUPPORTED,
                           "/var/lib/shoal belongs to a cluster, and its daemon does not answer; "
                           "start the daemon, or remove that directory to give up its data");
@@ -56,7 +56,8 @@ int checks_of_newcomer(const struct facts *f, wall_ns began, wall_ns ended, cons
                           f->free_kib / KIB, CHECK_FREE_MIB);
     if (f->taken[0] != '\0')
         return errmsg_set(why, ERR_UNSUPPORTED,
-                          "port %s is in use; stop the program that `ss -lntup` shows there, or "
+                          "port %s is in use, as it is in a Docker swarm; stop the program that "
+                          "`ss -lntup` shows there, or "
                           "choose other ports in /etc/shoal/daemon.conf",
                           f->taken);
     if (f->is_cut_off)
@@ -65,6 +66,12 @@ int checks_of_newcomer(const struct facts *f, wall_ns began, wall_ns ended, cons
                           "between the machines",
                           manager);
     return check_clock(f, began, ended, why);
+}
+
+bool checks_is_returning(const struct facts *f)
+{
+    return f->daemon.state == DAEMON_SILENT && f->has_membership &&
+           (f->release.installed == RELEASE_NONE || f->is_unfinished);
 }
 
 bool checks_runs_version(const struct facts *f, const char *version)

@@ -15,6 +15,9 @@
 NODISCARD int checks_of_newcomer(const struct facts *f, wall_ns began, wall_ns ended,
                                  const char *manager, struct errmsg *why);
 
+/* Whether it has the data of a member, and lacks the program. */
+bool checks_is_returning(const struct facts *f);
+
 /* Whether that version is installed whole, and its daemon runs. */
 bool checks_runs_version(const struct facts *f, const char *version);
 

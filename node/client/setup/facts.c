@@ -57,10 +57,15 @@ bool facts_parse(struct slice output, struct facts *out)
     *out = (struct facts){ .daemon = facts_of_daemon(info),
                            .has_membership = has(output, "has_membership"),
                            .is_unfinished = has(output, "unfinished"),
+                           .enforces_selinux = has(output, "selinux"),
                            .is_cut_off = has(output, "cut_off") };
+    if (snprintf(out->name, FACT_CAP, "%s", json_field_text(info, "Name")) == 0)
+        (void)read_text(output, "name", out->name);
     json_decref(info);
-    (void)read_text(output, "address", out->address); /* these three may be absent */
+    (void)read_text(output, "address", out->address); /* these may be absent */
     (void)read_text(output, "taken", out->taken);
+    (void)read_text(output, "missing", out->missing);
+    (void)read_text(output, "firewall", out->firewall);
     (void)read_number(output, "addresses", &out->address_count);
     return release_machine_parse(output, &out->release) &&
            read_text(output, "kernel", out->kernel) && read_text(output, "machine", out->machine) &&

@@ -28,11 +28,15 @@ struct daemon_facts {
 struct facts {
     struct release_machine release;
     struct daemon_facts daemon;
-    char kernel[FACT_CAP];  /* "Linux 6.1.0-18-amd64" */
-    char machine[FACT_CAP]; /* the same under each of its names */
-    char address[FACT_CAP]; /* from which it reaches the manager, or at which ssh reached it */
-    char taken[FACT_CAP];   /* "2377/tcp": a port of Shoal that is in use */
+    char kernel[FACT_CAP];   /* "Linux 6.1.0-18-amd64" */
+    char machine[FACT_CAP];  /* the same under each of its names */
+    char address[FACT_CAP];  /* from which it reaches the manager, or at which ssh reached it */
+    char taken[FACT_CAP];    /* "2377/tcp": a port of Shoal that is in use */
+    char name[FACT_CAP];     /* that it has or would have as a node */
+    char missing[FACT_CAP];  /* " tar gzip": programs that an installation needs */
+    char firewall[FACT_CAP]; /* "ufw", "firewalld": it is active, without a rule for Shoal */
     uint64_t time_s, free_kib, address_count, login_uid;
+    bool enforces_selinux;
     bool has_membership; /* on its disk */
     bool is_unfinished;  /* an installation was interrupted */
     bool is_cut_off;     /* it cannot connect to the manager */

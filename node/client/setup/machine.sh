@@ -4,18 +4,25 @@
 # facts.h, and ends with the facts as they then are. On failure the cause is on standard error.
 #
 #   INSTALLER        the text of packaging/shoal-install
-#   MANAGER          HOST:PORT of the manager to join; empty for the first node
+#   MANAGER          HOST:PORT of the manager to join or to dial; empty for the first node
 #   FILE, SUM        install: name and SHA-256 of the file on standard input
-#   ADVERTISE        join: the address to advertise, or empty; the token is on standard input
+#   ADVERTISE        prepare, join: the address to advertise, or empty; the token is on standard input
+#   NEW_NAME         prepare: the name for the node, or empty
+#   FIREWALL         prepare: the one in which to open the cluster's port, or empty
 set -u
 export LC_ALL=C PATH="$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/sbin"
 LOGIN_UID=$1 SSH_ADDRESS=${4:-}
 UPLOADS=/var/cache/shoal-setup # a directory that begins so remains from an unfinished installation
+CONFIG=/etc/shoal/daemon.conf
 printf '\nstarted=yes\n'
 
+die() { echo "$*" >&2; exit 1; }
 has() { command -v "$1" >/dev/null 2>&1; }
 installer() { printf '%s' "$INSTALLER" | sh -s "$@"; }
 node() { shoal --socket /run/shoal/shoal.sock "$@"; }
+setting() { sed -n "s/^[[:space:]]*$1[[:space:]]*=[[:space:]\"]*\([^[:space:]\"#]*\).*/\1/p" $CONFIG 2>/dev/null; }
+own_port() { setting listen | sed -n 's/.*:\([0-9]*\)$/\1/p' | grep . || echo 2377; }
+manager_host() { echo "${MANAGER%:*}" | tr -d '[]'; }
 
 # Passes a command's output on as progress, and keeps its status.
 relay() {
@@ -33,20 +40,78 @@ print_taken_ports() {
     done
 }
 
+own_address() {
+    { [ -n "$MANAGER" ] && ip -o route get "$(manager_host)" 2>/dev/null | sed -n 's/.* src \([^ ]*\).*/\1/p' | grep .; } ||
+        echo "$SSH_ADDRESS"
+}
+
+can_dial() { has bash && has timeout; }
+dial() { timeout 10 bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$(manager_host)" "${MANAGER##*:}" 2>/dev/null || echo cut_off=yes; }
+
 print_network() {
-    host=$(echo "${MANAGER%:*}" | tr -d '[]')
-    address=$SSH_ADDRESS
-    [ -z "$MANAGER" ] || address=$(ip -o route get "$host" 2>/dev/null | sed -n 's/.* src \([^ ]*\).*/\1/p')
-    echo "address=${address:-$SSH_ADDRESS}"
+    echo "address=$(own_address)"
     echo "addresses=$(ip -o -4 address show scope global 2>/dev/null | grep -cvE '^[0-9]+: (shoal|docker)')"
-    [ -z "$MANAGER" ] || ! has bash || ! has timeout ||
-        timeout 10 bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$host" "${MANAGER##*:}" 2>/dev/null || echo cut_off=yes
+    [ -z "$MANAGER" ] || ! can_dial || dial
+}
+
+# One that is active and has no rule for the cluster's port: an administrator's rule is not widened.
+print_firewall() {
+    if rules=$(ufw status 2>/dev/null) && [ "${rules#*Status: active}" != "$rules" ]; then
+        firewall=ufw
+    elif rules=$(firewall-cmd --list-all-zones 2>/dev/null); then
+        firewall=firewalld
+    else
+        return 0
+    fi
+    echo "$rules" | grep -qw "$(own_port)" || echo firewall=$firewall
+}
+
+# What an installation needs, and cannot fetch.
+print_missing() {
+    tools="tar gzip sha256sum mktemp"
+    if ! has apt-get && ! has dnf; then
+        tools="$tools conmon nft"
+        has runc || tools="$tools crun"
+    fi
+    echo "missing=$(for tool in $tools; do has "$tool" || printf ' %s' "$tool"; done)"
+}
+
+# The one with the advertised address; behind NAT, the one that leads to the manager or the client.
+own_interface() {
+    advertised=${ADVERTISE:-$(setting advertise)}
+    for wanted in "$advertised" "$(echo "${advertised%:*}" | tr -d '[]')" "$(own_address)"; do
+        ip -o address show scope global | while read -r _ name _ address _; do
+            case $wanted in "$name" | "${address%/*}") echo "$name" ;; esac
+        done | grep -m 1 . && return
+    done
+    ip -o route show default | sed -n 's/.* dev \([^ ]*\).*/\1/p' | grep -m 1 .
+}
+
+# For any source: later nodes are not known yet, and one behind NAT does not know its own.
+open_firewall() {
+    port=$(own_port) interface=$(own_interface) || return
+    if [ "$FIREWALL" = ufw ]; then
+        place="on $interface"
+        ufw allow in on "$interface" to any port "$port" comment Shoal >&2 || return
+    else
+        zone=$(firewall-cmd --get-zone-of-interface="$interface" 2>/dev/null) || zone=$(firewall-cmd --get-default-zone)
+        place="in the zone $zone"
+        set -- --zone="$zone" --add-port="$port/tcp" --add-port="$port/udp"
+        firewall-cmd --permanent "$@" >&2 && firewall-cmd "$@" >&2 || return
+    fi
+    echo "say=$FIREWALL: opened port $port, TCP and UDP, $place"
+}
+
+name_node() {
+    mkdir -p "${CONFIG%/*}" && touch $CONFIG && sed -i '/^[[:space:]]*hostname[[:space:]]*=/d' $CONFIG &&
+        printf '\nhostname = %s\n' "$NEW_NAME" >>$CONFIG && systemctl restart shoal.service
 }
 
 print_facts() {
     installer system || exit
     echo "kernel=$(uname -s) $(uname -r)"
     echo "machine=$(cat /proc/sys/kernel/random/boot_id) $(uname -n)"
+    echo "name=$(setting hostname | grep . || uname -n)"
     echo "time=$(date +%s)"
     echo "uid=$LOGIN_UID"
     state=/var/lib/shoal
@@ -60,6 +125,9 @@ print_facts() {
 step_inspect() {
     print_taken_ports
     print_network
+    print_firewall
+    print_missing
+    [ "$(getenforce 2>/dev/null)" != Enforcing ] || echo selinux=yes
     print_facts
 }
 
@@ -69,11 +137,23 @@ step_install() {
     trap 'rm -f "$upload/$FILE"' EXIT
     trap 'exit 1' HUP PIPE TERM
     cat >"$upload/$FILE" || exit
-    [ "$(sha256sum <"$upload/$FILE")" = "$SUM  -" ] || { echo "$FILE did not arrive whole" >&2; exit 1; }
+    [ "$(sha256sum <"$upload/$FILE")" = "$SUM  -" ] || die "$FILE did not arrive whole"
     relay installer install "$upload/$FILE" || exit
     # shellcheck disable=SC2086 # a list
     rm -rf "$upload" $earlier
     step_inspect
+}
+
+step_prepare() {
+    [ -z "$NEW_NAME" ] || name_node || die "cannot set hostname in $CONFIG and restart the daemon; do so by hand"
+    [ -z "$FIREWALL" ] || open_firewall || die "cannot open port $(own_port) in $FIREWALL; open it by hand, TCP and UDP"
+    step_inspect
+}
+
+step_dial() {
+    can_dial || die "it lacks bash or timeout"
+    dial
+    print_facts
 }
 
 step_join() {

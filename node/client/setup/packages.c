@@ -14,108 +14,89 @@
 #include "base/sys/temporary.h"
 #include "base/unconst.h"
 #include "base/units.h"
-#include "base/version.h"
+#include "node/client/setup/download.h"
 #include "node/shared/release/installer.h"
 
 #define PACK_WAIT_MS 600000
 
-static int sum_of(int fd, char out[RELEASE_SUM_CAP])
-{
-    uint8_t bytes[64 * KIB], sum[crypto_hash_sha256_BYTES];
-    crypto_hash_sha256_state state;
-    ssize_t len;
-
-    (void)crypto_hash_sha256_init(&state); /* these three always return 0 */
-    while ((len = read(fd, bytes, sizeof(bytes))) > 0)
-        (void)crypto_hash_sha256_update(&state, bytes, (size_t)len);
-    if (len < 0)
-        return err_errno();
-    (void)crypto_hash_sha256_final(&state, sum);
-    (void)sodium_bin2hex(out, RELEASE_SUM_CAP, sum, sizeof(sum));
-    return 0;
-}
-
-static bool contradicts_sums(const char *dir, const char *name, const char *sum)
-{
-    char listed[RELEASE_SUM_CAP];
-    struct buf sums;
-    bool differs;
-
-    buf_init(&sums, MIB);
-    differs = file_read(AT_FDCWD, path_of("%s/" RELEASE_SUMS_NAME, dir).text, &sums) == 0 &&
-              release_sum(buf_slice(&sums), name, listed) && strcmp(listed, sum) != 0;
-    buf_deinit(&sums);
-    return differs;
-}
-
-static int add(struct packages *p, const char *dir, const char *name, struct errmsg *why)
-{
-    struct path path = path_of("%s/%s", dir, name);
-    size_t i = p->count;
-    int rc;
-
-    if (i == PACKAGES_MAX)
-        return errmsg_set(why, ERR_FULL, "%s: more than %d release files; name one", dir,
-                          PACKAGES_MAX);
-    p->files[i].fd = open(path.text, O_RDONLY | O_CLOEXEC);
-    if (p->files[i].fd < 0)
-        return errmsg_system(why, err_errno(), "%s", path.text);
-    p->count++;
-    p->names[i] = strdup(name);
-    rc = p->names[i] == NULL ? -ENOMEM : sum_of(p->files[i].fd, p->files[i].sum);
-    if (rc < 0)
-        return errmsg_system(why, rc, "%s", path.text);
-    if (contradicts_sums(dir, name, p->files[i].sum))
-        return errmsg_set(why, ERR_CORRUPT,
-                          "%s: its checksum is not the one in " RELEASE_SUMS_NAME
-                          "; get the file again",
-                          path.text);
-    return 0;
-}
-
-/* --- Directories */
+/* --- Listing */
 
 struct search {
     struct packages *packages;
-    const char *dir;
+    struct buf sums;
     struct errmsg *why;
-    char other[RELEASE_WORD_CAP]; /* a version that is not the wanted one */
-    bool has_several_others;
+    char newest[RELEASE_WORD_CAP];
 };
 
 static int add_if_wanted(void *arg, UNUSED int dir_fd, const char *name)
 {
     struct search *s = arg;
+    struct packages *p = s->packages;
     struct release_file file;
 
     if (!release_file_parse(name, &file))
         return 0;
-    if (strcmp(file.version, s->packages->version) == 0)
-        return add(s->packages, s->dir, name, s->why);
-    s->has_several_others |= s->other[0] != '\0' && strcmp(s->other, file.version) != 0;
-    memcpy(s->other, file.version, sizeof(s->other));
+    if (version_compare(file.version, s->newest) > 0)
+        memcpy(s->newest, file.version, sizeof(s->newest));
+    if (strcmp(file.version, p->version) != 0)
+        return 0;
+    if (p->count == PACKAGES_MAX)
+        return errmsg_set(s->why, ERR_FULL, "%s: more than %d release files; name one", p->folder,
+                          PACKAGES_MAX);
+    p->names[p->count] = strdup(name);
+    if (p->names[p->count] == NULL)
+        return -ENOMEM;
+    p->files[p->count].fd = -1;
+    if (!release_sum(buf_slice(&s->sums), name, p->files[p->count].sum))
+        p->files[p->count].sum[0] = '\0';
+    p->count++;
     return 0;
 }
 
 static int search(struct search *s)
 {
-    int rc = dir_each(s->dir, add_if_wanted, s);
+    char name[RELEASE_NAME_CAP], sum[RELEASE_SUM_CAP];
+    struct slice sums = buf_slice(&s->sums);
+    int rc = 0;
 
-    return rc < 0 && s->why->text[0] == '\0' ? errmsg_system(s->why, rc, "%s", s->dir) : rc;
+    if (!download_is_url(s->packages->folder))
+        return dir_each(s->packages->folder, add_if_wanted, s);
+    while (rc == 0 && release_sums_next(&sums, name, sum))
+        rc = add_if_wanted(s, -1, name);
+    return rc;
 }
 
-static int open_directory(struct packages *p, const char *dir, struct errmsg *why)
+static int read_file(const char *folder, const char *name, struct buf *out, struct errmsg *why)
 {
-    struct search s = { .packages = p, .dir = dir, .why = why };
-    int rc = search(&s);
+    int rc;
 
-    if (rc < 0 || p->count > 0)
-        return rc;
-    if (s.other[0] == '\0' || s.has_several_others)
-        return errmsg_set(why, ERR_INVALID, "%s has %s; name one file", dir,
-                          s.has_several_others ? "several versions of Shoal" : "no release files");
-    memcpy(p->version, s.other, sizeof(p->version));
-    return search(&s);
+    if (download_is_url(folder))
+        return download(folder, name, out, why);
+    rc = file_read(AT_FDCWD, path_of("%s/%s", folder, name).text, out);
+    return rc < 0 ? errmsg_system(why, rc, "%s/%s", folder, name) : 0;
+}
+
+/* `only` is the name of one file, or NULL. */
+static int list(struct packages *p, const char *folder, const char *only, struct errmsg *why)
+{
+    struct search s = { .packages = p, .why = why };
+    int rc;
+
+    if (strlen(folder) >= sizeof(p->folder))
+        return errmsg_system(why, -ENAMETOOLONG, "%.200s", folder);
+    memcpy(p->folder, folder, strlen(folder) + 1);
+    buf_init(&s.sums, MIB);
+    rc = read_file(folder, RELEASE_SUMS_NAME, &s.sums, why);
+    if (rc == 0 || rc == -ENOENT) {
+        why->text[0] = '\0';
+        rc = only == NULL ? search(&s) : add_if_wanted(&s, -1, only);
+    }
+    if (rc == 0 && p->count == 0 && !p->keeps_version && s.newest[0] != '\0') {
+        memcpy(p->version, s.newest, sizeof(p->version));
+        rc = search(&s);
+    }
+    buf_deinit(&s.sums);
+    return rc < 0 && why->text[0] == '\0' ? errmsg_system(why, rc, "%s", folder) : rc;
 }
 
 /* Cuts `path`, which has a slash, to its directory. */
@@ -127,41 +108,103 @@ static const char *cut_name(char *path)
     return slash + 1;
 }
 
-int packages_open(struct packages *p, const char *path, struct errmsg *why)
+bool packages_is_folder(const char *place)
 {
-    const char *named = path == NULL ? PROCESS_OWN_PROGRAM : path;
-    char dir[PATH_MAX + 2];
-    struct release_file file;
     struct stat status;
 
-    *p = (struct packages){ 0 };
-    *why = (struct errmsg){ "" };
-    (void)snprintf(p->version, sizeof(p->version), "%s", shoal_version);
-    if (realpath(named, dir) == NULL || stat(dir, &status) < 0)
-        return errmsg_system(why, err_errno(), "%s", named);
-    if (path == NULL) {
-        (void)cut_name(dir); /* the program's own */
-        return access(dir, R_OK) < 0
-                   ? 0
-                   : search(&(struct search){ .packages = p, .dir = dir, .why = why });
+    return download_is_url(place) || (stat(place, &status) == 0 && S_ISDIR(status.st_mode));
+}
+
+int packages_open(struct packages *p, const char *place, struct errmsg *why)
+{
+    struct release_file file;
+    struct path path;
+
+    if (packages_is_folder(place)) {
+        int rc = list(p, place, NULL, why);
+
+        return rc < 0 || p->count > 0
+                   ? rc
+                   : errmsg_set(why, ERR_INVALID, "%s has no release files", place);
     }
-    if (S_ISDIR(status.st_mode))
-        return open_directory(p, path, why);
-    if (!release_file_parse(path, &file))
+    if (access(place, R_OK) < 0)
+        return errmsg_system(why, err_errno(), "%s", place);
+    if (!release_file_parse(place, &file))
         return errmsg_set(why, ERR_INVALID,
                           "%s: a release file is named shoal_VERSION~SYSTEM_ARCH.deb or "
                           "shoal-VERSION-linux-ARCH.tar.gz",
-                          path);
+                          place);
     memcpy(p->version, file.version, sizeof(p->version));
-    (void)snprintf(dir, sizeof(dir), "%s%s", strchr(path, '/') == NULL ? "./" : "", path);
-    return add(p, dir, cut_name(dir), why);
+    p->is_one_file = true;
+    path = path_of("%s%s", strchr(place, '/') == NULL ? "./" : "", place);
+    return list(p, path.text, cut_name(path.text), why);
+}
+
+int packages_open_default(struct packages *p, struct errmsg *why)
+{
+    const char *place = getenv("SHOAL_RELEASES");
+    char dir[PATH_MAX], line[PACKAGES_PLACE_CAP];
+
+    if (!str_is_empty(place))
+        return list(p, place, NULL, why);
+    if (realpath(PROCESS_OWN_PROGRAM, dir) == NULL)
+        return errmsg_system(why, err_errno(), "cannot find this program's folder");
+    (void)cut_name(dir); /* the program's own */
+    IGNORE(file_read_text(path_of("%s/../share/shoal/releases", dir).text, line, sizeof(line)));
+    line[strcspn(line, "\r\n")] = '\0';
+    if (line[0] != '\0')
+        return list(p, line, NULL, why);
+    p->keeps_version = true; /* nobody has chosen what lies there */
+    return access(dir, R_OK) < 0 ? 0 : list(p, dir, NULL, why);
+}
+
+/* --- Fetching */
+
+static int keep(struct packages *p, size_t i, struct slice bytes, struct errmsg *why)
+{
+    uint8_t digest[crypto_hash_sha256_BYTES];
+    char sum[RELEASE_SUM_CAP];
+
+    (void)crypto_hash_sha256(digest, bytes.ptr, bytes.len); /* always 0 */
+    (void)sodium_bin2hex(sum, sizeof(sum), digest, sizeof(digest));
+    if (p->files[i].sum[0] != '\0' && strcmp(p->files[i].sum, sum) != 0)
+        return errmsg_set(why, ERR_CORRUPT,
+                          "%s: its checksum is not the one in " RELEASE_SUMS_NAME
+                          "; get the file again",
+                          p->names[i]);
+    memcpy(p->files[i].sum, sum, sizeof(sum));
+    p->files[i].size = bytes.len;
+    p->files[i].fd = temporary_open_memory("release", bytes);
+    return p->files[i].fd < 0 ? errmsg_system(why, p->files[i].fd, "%s", p->names[i]) : 0;
+}
+
+static int fetch_from(struct packages *p, const char *folder, size_t i, struct errmsg *why)
+{
+    struct buf bytes;
+    int rc;
+
+    buf_init(&bytes, RELEASE_FILE_MAX);
+    rc = read_file(folder, p->names[i], &bytes, why);
+    if (rc == 0)
+        rc = keep(p, i, buf_slice(&bytes), why);
+    buf_deinit(&bytes);
+    return rc;
+}
+
+int packages_fetch(struct packages *p, size_t index, struct errmsg *why)
+{
+    return p->files[index].fd >= 0 ? 0 : fetch_from(p, p->folder, index, why);
 }
 
 /* --- This computer's installation */
 
-static int repack(const char *dir, struct errmsg *why)
+static int repack(const char *dir, const char *version, const struct release_machine *m,
+                  struct errmsg *why)
 {
-    const char *const argv[] = { "sh", "-s", "repack", dir, NULL };
+    bool takes_package = m->installed == RELEASE_NONE || m->installed == RELEASE_DEB;
+    const char *const argv[] = { "sh",    "-s",    "pack-for",
+                                 dir,     version, takes_package ? m->system : "",
+                                 m->arch, NULL };
     int status = 0,
         input = temporary_open_memory("shoal-install", slice_of_str(release_installer()));
     int rc;
@@ -187,22 +230,22 @@ static int remove_file(UNUSED void *arg, int dir_fd, const char *name)
     return 0;
 }
 
-int packages_add_own(struct packages *p, struct errmsg *why)
+int packages_add_own(struct packages *p, const struct release_machine *m, struct errmsg *why)
 {
     struct path dir = path_of("%.*s/shoal.XXXXXX", PATH_MAX / 2, str_or(getenv("TMPDIR"), "/tmp"));
-    struct search s = { .packages = p, .dir = dir.text, .why = why };
+    struct search s = { .packages = p, .why = why };
+    size_t index = p->count;
     int rc;
 
     *why = (struct errmsg){ "" };
     if (mkdtemp(dir.text) == NULL)
         return errmsg_system(why, err_errno(), "cannot create %s", dir.text);
-    rc = repack(dir.text, why);
+    rc = repack(dir.text, p->version, m, why);
     if (rc == 0)
-        rc = search(&s);
-    if (rc == 0 && s.other[0] != '\0')
-        rc = errmsg_set(why, ERR_CONFLICT, "it is version %s, and version %s is installed here",
-                        p->version, s.other);
-    IGNORE(dir_each(dir.text, remove_file, NULL)); /* the open file remains readable */
+        rc = dir_each(dir.text, add_if_wanted, &s);
+    if (rc == 0 && p->count > index)
+        rc = fetch_from(p, dir.text, index, why);
+    IGNORE(dir_each(dir.text, remove_file, NULL));
     (void)rmdir(dir.text);
     return rc;
 }
@@ -210,7 +253,7 @@ int packages_add_own(struct packages *p, struct errmsg *why)
 void packages_close(struct packages *p)
 {
     for (size_t i = 0; i < p->count; i++) {
-        (void)close(p->files[i].fd); /* was only read */
+        fd_close(p->files[i].fd);
         free(unconst(p->names[i]));
     }
     p->count = 0;

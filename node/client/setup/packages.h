@@ -6,25 +6,41 @@
 #include "base/errmsg.h"
 #include "node/shared/release/release.h"
 
-#define PACKAGES_MAX 16
+#define PACKAGES_MAX       16
+#define PACKAGES_PLACE_CAP 2048
 
+/* It starts as zeros, and ends with packages_close(). */
 struct packages {
-    char version[RELEASE_WORD_CAP];
+    char version[RELEASE_WORD_CAP]; /* the caller sets the one that it prefers, or none */
+    bool keeps_version;             /* set by the caller: no other will do */
+
+    char folder[PACKAGES_PLACE_CAP]; /* a path or a URL */
+    bool is_one_file;
     size_t count;
     const char *names[PACKAGES_MAX]; /* owned */
     struct {
-        int fd;
+        int fd; /* these three are valid after packages_fetch() */
+        uint64_t size;
         char sum[RELEASE_SUM_CAP];
     } files[PACKAGES_MAX];
 };
 
-/* Opens the file or the files of the directory that `path` names; with NULL, those of this program's
- * version beside it, which may be none. Of several versions in a directory it takes this program's.
- * A SHA256SUMS beside a file must agree with it. packages_close() in any case. */
-NODISCARD int packages_open(struct packages *p, const char *path, struct errmsg *why);
+/* Lists a file, the files of a folder, or those in the SHA256SUMS below a URL. Without files of the
+ * preferred version it takes the newest. */
+NODISCARD int packages_open(struct packages *p, const char *place, struct errmsg *why);
 
-/* Adds a release file made from this computer's installation. */
-NODISCARD int packages_add_own(struct packages *p, struct errmsg *why);
+/* The same for $SHOAL_RELEASES, or else the line in ../share/shoal/releases from this program's
+ * folder, or else that folder. It may find none. */
+NODISCARD int packages_open_default(struct packages *p, struct errmsg *why);
+
+/* Opens or downloads a file, once. A SHA256SUMS beside it must agree. */
+NODISCARD int packages_fetch(struct packages *p, size_t index, struct errmsg *why);
+
+bool packages_is_folder(const char *place); /* or a URL */
+
+/* Adds a release file for the machine, made from this computer's installation. */
+NODISCARD int packages_add_own(struct packages *p, const struct release_machine *m,
+                               struct errmsg *why);
 
 void packages_close(struct packages *p);
 

@@ -11,9 +11,11 @@ struct setup_request {
     enum setup_goal goal;
     char *const *urls;
     size_t count;
-    const char *package;   /* a file or directory; NULL: this program's version */
+    bool keeps_firewall;
+    const char *package;   /* a file, folder or URL; NULL: see packages_open_default() */
     const char *advertise; /* "": chosen for each machine */
     const char *manager;   /* the address of the client's node, which the machines join */
+    const json_t *info;    /* that node's GET /info; NULL for the first manager */
     json_t *init;          /* SETUP_FIRST_MANAGER: the body of POST /swarm/init; it is changed */
 };
 

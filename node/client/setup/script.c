@@ -31,6 +31,8 @@ void script_write(const char *step, const struct script_variables *v, struct buf
     put_variable(out, "FILE", v->file);
     put_variable(out, "SUM", v->sum);
     put_variable(out, "ADVERTISE", v->advertise);
+    put_variable(out, "NEW_NAME", v->name);
+    put_variable(out, "FIREWALL", v->firewall);
     buf_put_str(out, machine_text);
     buf_putf(out, "step_%s\n", step);
 }

@@ -9,14 +9,14 @@
 
 /* See the head of machine.sh. NULL is empty. */
 struct script_variables {
-    const char *manager, *file, *sum, *advertise;
+    const char *manager, *file, *sum, *advertise, *name, *firewall;
 };
 
 struct script_command {
     char text[256];
 };
 
-/* Appends the text for the step "inspect", "install" or "join"; ask buf_error(). */
+/* Appends the text for a step, such as "inspect"; ask buf_error(). */
 void script_write(const char *step, const struct script_variables *v, struct buf *out);
 
 /* For the login shell: reads `len` bytes of standard input and runs them as root. */

@@ -2,8 +2,11 @@
  * has the phases. */
 #include "node/client/setup/setup.h"
 
+#include <stdio.h>
+
 #include "base/check.h"
 #include "base/err.h"
+#include "base/fields/json_each.h"
 #include "node/client/setup/checks.h"
 
 #define SSH_FAILED    255 /* ssh(1) */
@@ -48,13 +51,13 @@ static void judge_first(const struct setup *s, struct setup_machine *m)
              cluster[0] == '\0' ? "a worker of a cluster" : "a manager of another cluster",
              cluster[0] == '\0' ? ""
                                 : ", or `shoal cluster forget` here lets you use that cluster");
-    else if (!is_member(m) && s->cluster[0] != '\0')
+    else if (!is_member(m) && !checks_is_returning(&m->facts) && s->cluster[0] != '\0')
         FAIL(m,
              "it is not in the cluster that this client remembers; `shoal node add` adds it, and "
              "`shoal cluster forget` lets you create another");
 }
 
-static bool needs_file(const struct setup *s, const struct setup_machine *m)
+bool setup_needs_file(const struct setup *s, const struct setup_machine *m)
 {
     return m->phase == PHASE_SEEN && !is_member(m) && !checks_runs_version(&m->facts, s->version);
 }
@@ -69,31 +72,53 @@ static void judge(const struct setup *s, struct setup_machine *m)
     if (m->phase == PHASE_SEEN && !is_member(m) &&
         checks_of_newcomer(&m->facts, m->began, m->ended, s->manager, &m->problem) < 0)
         m->phase = PHASE_FAILED;
-    if (needs_file(s, m) && !m->facts.release.has_systemd)
+    if (setup_needs_file(s, m) && !m->facts.release.has_systemd)
         FAIL(m, "it does not run systemd; install Shoal %s and start `shoal daemon` there first",
              s->version);
+    if (setup_needs_file(s, m) && m->facts.missing[0] != '\0')
+        FAIL(m, "it lacks programs that the installation needs; install them there:%s",
+             m->facts.missing);
 }
 
-/* False: this program must be packed first. */
+/* False: files must be looked for first. */
 static bool choose_files(struct setup *s)
 {
     EACH_MACHINE (s, m) {
         char why[RELEASE_WHY_CAP];
         int file;
 
-        if (!needs_file(s, m))
+        if (!setup_needs_file(s, m))
             continue;
         file = release_choose(&m->facts.release, s->files, s->file_count, why);
         if (file >= 0)
             m->file = (size_t)file;
-        else if (s->may_pack)
+        else if (s->may_find)
             return false;
         else
-            FAIL(m, "%s; name that file with --package%s%s", why,
-                 s->pack_problem.text[0] == '\0' ? "" : ". This program cannot send itself: ",
-                 s->pack_problem.text);
+            FAIL(m, "%s, of %sversion %s; name that file, or its folder or URL, with --package%s%s",
+                 why,
+                 s->goal == SETUP_FIRST_MANAGER || s->find_problem.text[0] == '\0'
+                     ? ""
+                     : "the cluster's ",
+                 s->version, s->find_problem.text[0] == '\0' ? "" : ": ", s->find_problem.text);
     }
     return true;
+}
+
+/* A worker only dials out. */
+const char *setup_firewall(const struct setup *s, const struct setup_machine *m)
+{
+    return s->keeps_firewall || s->goal == SETUP_WORKERS ? "" : m->facts.firewall;
+}
+
+static void go_on_installed(const struct setup *s, struct setup_machine *m, mono_ns now)
+{
+    if (is_member(m) && s->goal != SETUP_FIRST_MANAGER)
+        await(m, now);
+    else if (!is_member(m) && (m->new_name[0] != '\0' || setup_firewall(s, m)[0] != '\0'))
+        m->phase = PHASE_TO_PREPARE;
+    else
+        m->phase = PHASE_TO_ENTER;
 }
 
 static void begin_changes(struct setup *s, mono_ns now)
@@ -103,12 +128,10 @@ static void begin_changes(struct setup *s, mono_ns now)
     if (s->is_refused)
         return;
     EACH_MACHINE (s, m) {
-        if (needs_file(s, m))
+        if (setup_needs_file(s, m))
             m->phase = PHASE_TO_INSTALL;
-        else if (is_member(m) && s->goal != SETUP_FIRST_MANAGER)
-            await(m, now);
         else
-            m->phase = PHASE_TO_ENTER;
+            go_on_installed(s, m, now);
     }
 }
 
@@ -120,10 +143,7 @@ static bool needs_look(const struct setup *s)
         return count_in(s, PHASE_AWAITED) > 0;
     if (s->has_looked || s->goal == SETUP_FIRST_MANAGER || count_in(s, PHASE_UNSEEN) > 0)
         return false;
-    EACH_MACHINE (s, m)
-        if (m->phase == PHASE_SEEN && is_member(m))
-            return true;
-    return false;
+    return count_in(s, PHASE_SEEN) > 0;
 }
 
 /* One machine at a time has the terminal. Managers enter one by one, as each changes the majority. */
@@ -132,12 +152,15 @@ static bool may_start(const struct setup *s, const struct setup_machine *m)
     size_t busy = 0;
 
     EACH_MACHINE (s, o) {
-        bool is_entering = o->phase == PHASE_AWAITED || (o->phase == PHASE_TO_ENTER && o->is_busy);
+        bool is_entering = o->phase == PHASE_AWAITED || o->phase == PHASE_TO_DIAL ||
+                           (o->phase == PHASE_TO_ENTER && o->is_busy);
 
         if (o->is_busy && o->may_ask && m->may_ask)
             return false;
         if (s->goal == SETUP_MANAGERS && m->phase == PHASE_TO_ENTER && is_entering)
             return false;
+        if (o->is_busy && o->phase == PHASE_TO_DIAL && m->phase == PHASE_TO_DIAL)
+            return false; /* both would log in to the same managers */
         busy += o->is_busy;
     }
     return busy < SETUP_AT_ONCE;
@@ -152,6 +175,10 @@ static bool next_of_machines(struct setup *s, mono_ns now, struct setup_action *
             step = STEP_INSPECT;
         else if (m->phase == PHASE_TO_INSTALL)
             step = STEP_INSTALL;
+        else if (m->phase == PHASE_TO_PREPARE)
+            step = STEP_PREPARE;
+        else if (m->phase == PHASE_TO_DIAL)
+            step = STEP_DIAL;
         else if (m->phase == PHASE_TO_ENTER)
             step = s->goal == SETUP_FIRST_MANAGER ? STEP_CREATE : STEP_JOIN;
         else
@@ -179,7 +206,9 @@ bool setup_next(struct setup *s, mono_ns now, struct setup_action *out)
         EACH_MACHINE (s, m)
             judge(s, m);
         if (!choose_files(s))
-            return start_shared(s, STEP_PACK, out);
+            return start_shared(s, STEP_FIND, out);
+        if (s->must_fetch && count_in(s, PHASE_FAILED) == 0)
+            return start_shared(s, STEP_FETCH, out);
         begin_changes(s, now);
     }
     if (next_of_machines(s, now, out))
@@ -219,12 +248,25 @@ static void on_no_start(const struct setup *s, struct setup_machine *m,
              r->errors);
 }
 
+static void on_returned(const struct setup *s, struct setup_machine *m, mono_ns now)
+{
+    if (!is_member(m))
+        FAIL(m, "Shoal is installed again, but the node is locked or has failed; see `shoal info` "
+                "there");
+    else if (s->goal == SETUP_FIRST_MANAGER)
+        judge_first(s, m);
+    if (m->phase != PHASE_FAILED)
+        go_on_installed(s, m, now);
+}
+
 /* A daemon goes on with a request whose client was interrupted. */
-static void on_inspected(struct setup_machine *m, mono_ns now)
+static void on_inspected(const struct setup *s, struct setup_machine *m, mono_ns now)
 {
     if (m->deadline == 0)
         m->deadline = mono_after(now, PATIENCE_NS);
-    if (m->facts.daemon.state != DAEMON_ENTERING)
+    if (m->facts.daemon.state != DAEMON_ENTERING && s->is_judged)
+        on_returned(s, m, now);
+    else if (m->facts.daemon.state != DAEMON_ENTERING)
         m->phase = PHASE_SEEN;
     else if (now < m->deadline)
         m->due = mono_after(now, RETRY_NS);
@@ -232,6 +274,12 @@ static void on_inspected(struct setup_machine *m, mono_ns now)
         FAIL(m,
              "its daemon is still entering a cluster after %d s; see `journalctl -u shoal` there",
              SETUP_PATIENCE_S);
+}
+
+static void inspect_again(struct setup_machine *m, mono_ns now)
+{
+    m->phase = PHASE_UNSEEN;
+    m->deadline = mono_after(now, PATIENCE_NS);
 }
 
 void setup_on_script(struct setup *s, struct setup_machine *m, const struct script_result *r,
@@ -252,8 +300,12 @@ void setup_on_script(struct setup *s, struct setup_machine *m, const struct scri
         FAIL(m, "it did not describe itself; it must be a Linux machine whose ssh key allows any "
                 "command");
     else if (m->phase == PHASE_UNSEEN)
-        on_inspected(m, now);
+        on_inspected(s, m, now);
     else if (m->phase == PHASE_TO_INSTALL && m->facts.daemon.state == DAEMON_ALONE)
+        go_on_installed(s, m, now);
+    else if (m->phase == PHASE_TO_INSTALL && m->facts.has_membership)
+        inspect_again(m, now);
+    else if (m->phase == PHASE_TO_PREPARE && m->facts.daemon.state == DAEMON_ALONE)
         m->phase = PHASE_TO_ENTER;
     else if (m->phase == PHASE_TO_ENTER && is_member(m))
         await(m, now);
@@ -277,17 +329,60 @@ void setup_on_failure(struct setup_machine *m, const char *why)
     FAIL(m, "%s", why);
 }
 
-void setup_on_packed(struct setup *s, const char *problem)
+void setup_on_found(struct setup *s, const char *problem)
 {
-    s->is_busy = s->may_pack = false;
-    (void)errmsg_set(&s->pack_problem, 0, "%s", problem);
+    s->is_busy = s->may_find = false;
+    (void)errmsg_set(&s->find_problem, 0, "%s", problem);
+}
+
+void setup_on_fetched(struct setup *s)
+{
+    s->is_busy = s->must_fetch = false;
+}
+
+void setup_on_dialed(struct setup_machine *m, const char *cut_off)
+{
+    m->is_busy = false;
+    m->phase = PHASE_READY;
+    if (cut_off != NULL)
+        FAIL(m,
+             "it is a manager, but %s cannot connect to it at %s, so the cluster may not survive "
+             "the loss of a manager; "
+             "open that port, TCP and UDP, in its firewall and its provider's, or run `shoal node "
+             "demote %s`",
+             cut_off, m->manager_address, m->facts.daemon.node);
+}
+
+/* --- The cluster's nodes */
+
+static const char *text_of(const json_t *node, const char *part, const char *name)
+{
+    return json_field_text(json_object_get(node, part), name);
 }
 
 static bool says(const json_t *node, const char *part, const char *name, const char *value)
 {
-    const char *text = json_string_value(json_object_get(json_object_get(node, part), name));
+    return value[0] != '\0' && strcmp(text_of(node, part, name), value) == 0;
+}
 
-    return strcmp(str_or_empty(text), value) == 0;
+static const json_t *node_named(const json_t *nodes, const char *name)
+{
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        if (says(json_array_get(nodes, i), "Description", "Hostname", name))
+            return json_array_get(nodes, i);
+    return NULL;
+}
+
+/* The node that this machine once was. One that is ready may have its address in another network. */
+static const json_t *former_node(const json_t *nodes, const struct facts *f)
+{
+    for (size_t i = 0; i < json_array_size(nodes); i++) {
+        const json_t *node = json_array_get(nodes, i);
+
+        if (says(node, "Status", "Addr", f->address) && !says(node, "Status", "State", "ready"))
+            return node;
+    }
+    return NULL;
 }
 
 static const json_t *find_node(const json_t *nodes, const char *id)
@@ -312,12 +407,59 @@ static void judge_member(const struct setup *s, struct setup_machine *m, const j
              m->facts.daemon.node);
 }
 
+static void refuse_as_known(struct setup_machine *m, const json_t *node)
+{
+    const char *id = json_field_text(node, "ID");
+    bool is_manager = says(node, "Spec", "Role", "manager");
+
+    FAIL(m,
+         "the cluster has a node %s at %s already, which is %s; if this machine replaces it, first "
+         "run `%s%s%sshoal node rm --force %s`",
+         text_of(node, "Description", "Hostname"), text_of(node, "Status", "Addr"),
+         text_of(node, "Status", "State"), is_manager ? "shoal node demote " : "",
+         is_manager ? id : "", is_manager ? "; " : "", id);
+}
+
+static bool shares_name(const struct setup *s, const struct setup_machine *m)
+{
+    EACH_MACHINE (s, o)
+        if (o != m && m->facts.name[0] != '\0' &&
+            (strcmp(o->facts.name, m->facts.name) == 0 || strcmp(o->name, m->facts.name) == 0))
+            return true;
+    return false;
+}
+
+/* A clone gets the name by which the user calls it. */
+static void judge_newcomer(const struct setup *s, struct setup_machine *m, const json_t *nodes)
+{
+    const json_t *known = former_node(nodes, &m->facts),
+                 *namesake = node_named(nodes, m->facts.name);
+
+    if (checks_is_returning(&m->facts) && known == NULL && namesake == NULL)
+        FAIL(m, "/var/lib/shoal belongs to a cluster, and this one has no such node; move that "
+                "directory away, which has its volumes");
+    if (m->facts.has_membership)
+        return;
+    if (known == NULL && (namesake != NULL || shares_name(s, m))) {
+        (void)snprintf(m->new_name, sizeof(m->new_name), "%.63s", m->name);
+        for (char *colon = m->new_name; (colon = strchr(colon, ':')) != NULL;)
+            *colon = '-';
+        known = node_named(nodes, m->new_name);
+    }
+    if (strcmp(m->new_name, m->facts.name) == 0)
+        m->new_name[0] = '\0';
+    if (known != NULL)
+        refuse_as_known(m, known);
+}
+
 static void see_awaited(struct setup_machine *m, const json_t *node, mono_ns now)
 {
     m->is_manager = says(node, "Spec", "Role", "manager");
+    (void)snprintf(m->manager_address, sizeof(m->manager_address), "%s",
+                   text_of(node, "ManagerStatus", "Addr"));
     if (says(node, "Status", "State", "ready") &&
         (!m->is_manager || says(node, "ManagerStatus", "Reachability", "reachable")))
-        m->phase = PHASE_READY;
+        m->phase = m->is_manager ? PHASE_TO_DIAL : PHASE_READY;
     else if (now >= m->deadline)
         FAIL(m, "it is a member, but not ready after %d s; `shoal doctor` shows why",
              SETUP_PATIENCE_S);
@@ -330,10 +472,12 @@ void setup_on_nodes(struct setup *s, const json_t *nodes, mono_ns now)
     s->looks_lost = nodes == NULL ? s->looks_lost + 1 : 0;
     s->look_due = mono_after(now, nodes == NULL ? RETRY_NS : LOOK_PAUSE_NS);
     EACH_MACHINE (s, m) {
-        if (m->phase != PHASE_AWAITED && !(m->phase == PHASE_SEEN && is_member(m)))
+        if (m->phase != PHASE_AWAITED && m->phase != PHASE_SEEN)
             continue;
         if (s->looks_lost >= SETUP_LOOKS_LOST_MAX)
-            FAIL(m, "it is a member, but the manager does not list its nodes; see `shoal node ls`");
+            FAIL(m, "the manager does not list its nodes; see `shoal node ls`");
+        else if (nodes != NULL && m->phase == PHASE_SEEN && !is_member(m))
+            judge_newcomer(s, m, nodes);
         else if (nodes != NULL && m->phase == PHASE_SEEN)
             judge_member(s, m, find_node(nodes, m->facts.daemon.node));
         else if (nodes != NULL)

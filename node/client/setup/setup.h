@@ -1,11 +1,13 @@
 /* node/client/setup/setup.h - Decides which step comes next on each machine that is being made a node, as
  * a state machine without I/O.
  *
- *     inspect all -> judge all -> on each: [install] -> create or join -> wait until ready
+ *     inspect all -> judge all -> on each: [install] -> [prepare] -> create or join -> wait -> [dial]
  *
  * So each machine goes through these phases, and can go to FAILED instead of the next one:
  *
- *     UNSEEN -> SEEN -> [TO_INSTALL] -> [TO_ENTER] -> AWAITED -> READY
+ *     UNSEEN -> SEEN -> [TO_INSTALL] -> [TO_PREPARE] -> [TO_ENTER] -> AWAITED -> [TO_DIAL] -> READY
+ *
+ * A member that only lacked the program is UNSEEN again after the installation.
  *
  * Nothing is changed unless every machine passes. From then on a failure stops only its machine. What
  * a machine needs follows from what it reports, never from a record of earlier runs: so a second run
@@ -27,11 +29,14 @@
 enum setup_goal { SETUP_FIRST_MANAGER, SETUP_MANAGERS, SETUP_WORKERS };
 
 enum setup_step {
-    STEP_INSPECT, /* these three run machine.sh, and end with setup_on_script() */
+    STEP_INSPECT, /* these four run machine.sh, and end with setup_on_script() */
     STEP_INSTALL,
+    STEP_PREPARE, /* names the node, opens the firewall */
     STEP_JOIN,
     STEP_CREATE, /* creates the cluster if the daemon is alone: setup_on_created() */
-    STEP_PACK,   /* of no machine: packs this program, for setup_on_packed() */
+    STEP_DIAL,   /* the other managers connect to it: setup_on_dialed() */
+    STEP_FIND,   /* of no machine: looks for release files, for setup_on_found() */
+    STEP_FETCH,  /* of no machine: gets the chosen files, for setup_on_fetched() */
     STEP_LOOK,   /* of no machine: GET /nodes, for setup_on_nodes() */
 };
 
@@ -39,8 +44,10 @@ enum setup_phase {
     PHASE_UNSEEN,
     PHASE_SEEN,
     PHASE_TO_INSTALL,
+    PHASE_TO_PREPARE,
     PHASE_TO_ENTER,
     PHASE_AWAITED,
+    PHASE_TO_DIAL,
     PHASE_READY,
     PHASE_FAILED,
 };
@@ -54,6 +61,8 @@ struct setup_machine {
     size_t file;           /* PHASE_TO_INSTALL: index of `files` */
     bool is_manager;       /* PHASE_READY */
     bool is_changed;
+    char new_name[FACT_CAP];        /* for a node whose host name is taken, or "" */
+    char manager_address[FACT_CAP]; /* PHASE_TO_DIAL */
 
     bool is_busy;
     bool may_ask;          /* its next login may use the terminal */
@@ -69,7 +78,8 @@ struct setup {
     const char *version;      /* that new nodes get */
     const char *const *files; /* release files of that version */
     size_t file_count;
-    bool may_pack;
+    bool may_find, must_fetch;
+    bool keeps_firewall;
     bool has_terminal;
     const char *manager; /* the address to join */
     const char *cluster; /* SETUP_FIRST_MANAGER: the one that the client remembers, or "" */
@@ -79,7 +89,7 @@ struct setup {
     bool has_looked;
     unsigned looks_lost;
     mono_ns look_due;
-    struct errmsg pack_problem;
+    struct errmsg find_problem;
 };
 
 struct setup_action {
@@ -98,13 +108,22 @@ bool setup_next(struct setup *s, mono_ns now, struct setup_action *out);
 mono_ns setup_deadline(const struct setup *s, mono_ns now);
 bool setup_is_over(const struct setup *s);
 
+/* For STEP_FIND and STEP_FETCH. */
+bool setup_needs_file(const struct setup *s, const struct setup_machine *m);
+/* For STEP_PREPARE: the one to open, or "". */
+const char *setup_firewall(const struct setup *s, const struct setup_machine *m);
+
 void setup_on_script(struct setup *s, struct setup_machine *m, const struct script_result *r,
                      mono_ns now);
 void setup_on_created(struct setup_machine *m, const json_t *info, mono_ns now);
 /* Ends any step of a machine. */
 void setup_on_failure(struct setup_machine *m, const char *why);
-/* The host has added the file, or `problem` says why not. */
-void setup_on_packed(struct setup *s, const char *problem);
+/* `cut_off` names a manager that could not connect; NULL: none. */
+void setup_on_dialed(struct setup_machine *m, const char *cut_off);
+/* The host has added the files, or `problem` says why not. */
+void setup_on_found(struct setup *s, const char *problem);
+/* After setup_on_failure() for each machine whose file is not to be had. */
+void setup_on_fetched(struct setup *s);
 /* `nodes` is NULL if the manager gave no list. */
 void setup_on_nodes(struct setup *s, const json_t *nodes, mono_ns now);
 

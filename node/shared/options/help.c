@@ -162,6 +162,7 @@ void help_manual(const struct command_groups *groups, FILE *out)
         ".TP\n.B SHOAL_CERT_PATH\ndirectory with ca.pem, cert.pem and key.pem for TLS "
         "(default: DOCKER_CERT_PATH, else ~/.docker)\n"
         ".TP\n.B SHOAL_ACCESS_TOKEN\na token from shoal access grant, sent with each request\n"
+        ".TP\n.B SHOAL_RELEASES\nfolder or URL of the release files for new machines\n"
         ".SH EXIT STATUS\n0: success. 1: failure; the reason is on standard error. "
         "2: wrong command line.\n"
         ".SH SEE ALSO\nshoal\\-daemon(8)\n",

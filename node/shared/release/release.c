@@ -172,8 +172,8 @@ int release_choose(const struct release_machine *m, const char *const *paths, si
                        debian_arch(m->arch));
     else if (m->installed == RELEASE_NONE)
         (void)snprintf(why, RELEASE_WHY_CAP,
-                       "it needs a package for %s, or shoal-VERSION-linux-%s.tar.gz", m->system,
-                       m->arch);
+                       "it needs a package for %s on %s, or shoal-VERSION-linux-%s.tar.gz",
+                       m->system, debian_arch(m->arch), m->arch);
     else
         (void)snprintf(why, RELEASE_WHY_CAP,
                        "it has Shoal in /usr/local, and needs shoal-VERSION-linux-%s.tar.gz",
@@ -181,23 +181,32 @@ int release_choose(const struct release_machine *m, const char *const *paths, si
     return ERR_NOT_FOUND;
 }
 
-bool release_sum(struct slice sums, const char *path, char out[RELEASE_SUM_CAP])
+bool release_sums_next(struct slice *sums, char name[RELEASE_NAME_CAP], char sum[RELEASE_SUM_CAP])
 {
     enum { SUM_LEN = RELEASE_SUM_CAP - 1 };
 
-    while (sums.len > 0) {
-        struct slice line = cut_line(&sums);
-        char sum[RELEASE_SUM_CAP] = { 0 };
+    while (sums->len > 0) {
+        struct slice line = cut_line(sums), digits = slice_cut(&line, ' ');
 
-        if (!cut_suffix(&line, last_part(path)) ||
-            !(cut_suffix(&line, "  ") || cut_suffix(&line, " *")) || line.len != SUM_LEN)
+        if (digits.len != SUM_LEN || !(slice_strip(&line, " ") || slice_strip(&line, "*")) ||
+            line.len >= RELEASE_NAME_CAP)
             continue;
-        memcpy(sum, line.ptr, SUM_LEN);
-        if (strspn(sum, DIGITS "abcdef") == SUM_LEN) {
-            memcpy(out, sum, sizeof(sum));
+        (void)snprintf(sum, RELEASE_SUM_CAP, "%.*s", SUM_LEN, (const char *)digits.ptr);
+        memcpy(name, line.ptr, line.len);
+        name[line.len] = '\0';
+        if (strspn(sum, DIGITS "abcdef") == SUM_LEN && strcspn(name, "/") == line.len)
             return true;
-        }
     }
+    return false;
+}
+
+bool release_sum(struct slice sums, const char *path, char out[RELEASE_SUM_CAP])
+{
+    char name[RELEASE_NAME_CAP];
+
+    while (release_sums_next(&sums, name, out))
+        if (strcmp(name, last_part(path)) == 0)
+            return true;
     return false;
 }
 

@@ -19,7 +19,7 @@
 #define RELEASE_SUMS_NAME "SHA256SUMS"
 #define RELEASE_FILE_MAX  (256 * MIB)
 
-enum { RELEASE_WORD_CAP = 64, RELEASE_SUM_CAP = 65, RELEASE_WHY_CAP = 320 };
+enum { RELEASE_WORD_CAP = 64, RELEASE_SUM_CAP = 65, RELEASE_NAME_CAP = 256, RELEASE_WHY_CAP = 320 };
 
 /* How Shoal is installed. A file is a DEB or an ARCHIVE. */
 enum release_kind { RELEASE_NONE, RELEASE_DEB, RELEASE_ARCHIVE, RELEASE_SOURCE };
@@ -51,6 +51,10 @@ NODISCARD bool release_machine_parse(struct slice text, struct release_machine *
  *   ERR_NOT_FOUND   `why` names the file that the machine needs */
 NODISCARD int release_choose(const struct release_machine *m, const char *const *paths,
                              size_t count, char why[RELEASE_WHY_CAP]);
+
+/* Takes the next file off the text of a SHA256SUMS; skips those of other folders. False: the end. */
+NODISCARD bool release_sums_next(struct slice *sums, char name[RELEASE_NAME_CAP],
+                                 char sum[RELEASE_SUM_CAP]);
 
 /* The checksum, in hexadecimal, that the text of a SHA256SUMS has for the last part of the path.
  * False: it has none. */

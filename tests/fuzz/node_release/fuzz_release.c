@@ -13,7 +13,7 @@ static void check_word(const char *word)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
-    char name[256] = "", sum[RELEASE_SUM_CAP];
+    char name[RELEASE_NAME_CAP] = "", sum[RELEASE_SUM_CAP];
     struct release_machine m;
     struct release_file f;
 
@@ -31,5 +31,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     }
     if (release_sum(slice_of(data, len), "a.deb", sum))
         check_word(sum);
+    for (struct slice sums = slice_of(data, len); release_sums_next(&sums, name, sum);)
+        if (release_file_parse(name, &f))
+            check_word(name);
     return 0;
 }

@@ -30,9 +30,16 @@ static void begin(enum setup_goal goal, size_t count)
                         .version = "0.4.0",
                         .files = files,
                         .file_count = 1,
+                        .has_looked = true,
                         .manager = "m:2377",
                         .cluster = "" };
     now = NS_PER_S;
+}
+
+static void begin_with_look(enum setup_goal goal, size_t count)
+{
+    begin(goal, count);
+    s.has_looked = false;
 }
 
 static void expect(enum setup_step step, const struct setup_machine *m)
@@ -77,8 +84,9 @@ static void inspect(size_t i, const char *facts)
 static void look(const char *id, const char *role, const char *status, const char *reachability)
 {
     json_t *nodes =
-        json_pack("[{s:s,s:{s:s},s:{s:s},s:{s:s}}]", "ID", id, "Spec", "Role", role, "Status",
-                  "State", status, "ManagerStatus", "Reachability", reachability);
+        json_pack("[{s:s,s:{s:s},s:{s:s},s:{s:s,s:s},s:{s:s}}]", "ID", id, "Description",
+                  "Hostname", "debian", "Spec", "Role", role, "Status", "State", status, "Addr",
+                  "10.0.0.1", "ManagerStatus", "Reachability", reachability);
 
     now += NS_PER_S;
     expect(STEP_LOOK, NULL);
@@ -110,7 +118,8 @@ TEST(test_one_unfit_machine_keeps_all_unchanged)
         { "free_kib=1048575\n", "1023 MiB free" },
         { "taken=2377/tcp\n", "port 2377/tcp" },
         { "cut_off=yes\n", "manager at m:2377" },
-        { "has_membership=yes\n", "belongs to a cluster" },
+        { "missing= tar\n", "install them there: tar" },
+        { "has_membership=yes\ninstalled=deb\n", "belongs to a cluster" },
         { DAEMON("\"LocalNodeState\":\"locked\""), "locked" },
         { "machine=0\n", "the same machine" },
     };
@@ -147,7 +156,7 @@ TEST(test_a_run_begins_where_an_earlier_one_stopped)
 
 TEST(test_a_join_under_way_is_awaited_and_a_member_is_left_alone)
 {
-    begin(SETUP_WORKERS, 1);
+    begin_with_look(SETUP_WORKERS, 1);
     inspect(0, ENTERING);
     expect_nothing();
     now = setup_deadline(&s, now);
@@ -161,7 +170,7 @@ TEST(test_a_join_under_way_is_awaited_and_a_member_is_left_alone)
 
 TEST(test_members_of_other_clusters_are_refused)
 {
-    begin(SETUP_WORKERS, 1);
+    begin_with_look(SETUP_WORKERS, 1);
     inspect(0, MEMBER);
     look("other", "worker", "ready", "");
     expect_failure(0, "another cluster");
@@ -202,12 +211,15 @@ TEST(test_a_manager_joins_when_the_one_before_takes_part)
     look("n", "manager", "ready", "unknown");
     expect_nothing();
     look("n", "manager", "ready", "reachable");
+    expect(STEP_DIAL, &machines[0]);
+    expect_nothing();
+    setup_on_dialed(&machines[0], NULL);
     expect(STEP_JOIN, &machines[1]);
 }
 
 TEST(test_every_wait_ends)
 {
-    begin(SETUP_WORKERS, 1);
+    begin_with_look(SETUP_WORKERS, 1);
     inspect(0, ENTERING);
     now += SETUP_PATIENCE_S * NS_PER_S;
     inspect(0, ENTERING);
@@ -221,7 +233,7 @@ TEST(test_every_wait_ends)
     look("n", "worker", "down", "");
     expect_failure(0, "not ready");
 
-    begin(SETUP_WORKERS, 1);
+    begin_with_look(SETUP_WORKERS, 1);
     inspect(0, MEMBER);
     for (int i = 0; i < SETUP_LOOKS_LOST_MAX; i++) {
         now = MAX(now, setup_deadline(&s, now));
@@ -231,20 +243,20 @@ TEST(test_every_wait_ends)
     expect_failure(0, "does not list");
 }
 
-TEST(test_the_program_is_packed_once_and_only_if_a_machine_needs_it)
+TEST(test_files_are_looked_for_once_and_only_if_a_machine_needs_one)
 {
     begin(SETUP_WORKERS, 1);
-    s.may_pack = true;
+    s.may_find = true;
     inspect(0, "");
     expect(STEP_INSTALL, &machines[0]);
 
     begin(SETUP_WORKERS, 1);
-    s.may_pack = true;
+    s.may_find = true;
     inspect(0, "system=debian13\n");
-    expect(STEP_PACK, NULL);
+    expect(STEP_FIND, NULL);
     expect_nothing();
-    setup_on_packed(&s, "not installed");
-    expect_failure(0, "cannot send itself: not installed");
+    setup_on_found(&s, "not installed");
+    expect_failure(0, "--package: not installed");
 }
 
 TEST(test_logins_that_need_the_terminal_get_it_one_by_one)
@@ -274,6 +286,115 @@ TEST(test_an_address_is_chosen_only_among_several_and_never_that_of_a_tunnel)
         checks_address(&(struct facts){ .address = "127.0.0.1", .address_count = 2 }), "");
 }
 
+TEST(test_a_manager_that_another_cannot_dial_is_not_ready)
+{
+    begin(SETUP_MANAGERS, 1);
+    inspect(0, MANAGER);
+    look("n", "manager", "ready", "reachable");
+    expect(STEP_DIAL, &machines[0]);
+    setup_on_dialed(&machines[0], "h1");
+    expect_failure(0, "h1 cannot connect");
+}
+
+TEST(test_only_the_firewall_of_a_new_manager_is_opened)
+{
+    static const struct {
+        const char *facts;
+        enum setup_goal goal;
+        bool keeps;
+        enum setup_step step;
+    } cases[] = {
+        { ALONE "firewall=ufw\n", SETUP_FIRST_MANAGER, false, STEP_PREPARE },
+        { ALONE "firewall=ufw\n", SETUP_MANAGERS, false, STEP_PREPARE },
+        { ALONE "firewall=ufw\n", SETUP_MANAGERS, true, STEP_JOIN },
+        { ALONE "firewall=ufw\n", SETUP_WORKERS, false, STEP_JOIN },
+        { MANAGER "firewall=ufw\n", SETUP_FIRST_MANAGER, false, STEP_CREATE },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        begin(cases[i].goal, 1);
+        s.keeps_firewall = cases[i].keeps;
+        inspect(0, cases[i].facts);
+        expect(cases[i].step, &machines[0]);
+    }
+}
+
+TEST(test_a_clone_is_named_after_its_url)
+{
+    static const struct {
+        const char *url, *facts, *name;
+    } cases[] = {
+        { "a:2222", "name=debian\n", "a-2222" },
+        { "b", "name=twin\n", "b" },
+        { "twin", "name=twin\n", "" },
+        { "d", "name=b\n", "d" },
+        { "e", "name=unique\naddress=10.0.0.1\n", "" },
+    };
+
+    begin_with_look(SETUP_WORKERS, ARRAY_LEN(cases));
+    for (size_t i = 0; i < s.count; i++) {
+        machines[i].name = cases[i].url;
+        inspect(i, cases[i].facts);
+    }
+    look("n", "manager", "ready", "reachable");
+    for (size_t i = 0; i < s.count; i++) {
+        assert_string_equal(machines[i].new_name, cases[i].name);
+        expect(STEP_INSTALL, &machines[i]);
+    }
+}
+
+TEST(test_a_wiped_machine_does_not_become_a_second_node)
+{
+    begin_with_look(SETUP_WORKERS, 1);
+    inspect(0, "name=new\naddress=10.0.0.1\n");
+    look("n", "manager", "down", "");
+    expect_failure(0, "`shoal node demote n; shoal node rm --force n`");
+
+    begin_with_look(SETUP_WORKERS, 1);
+    machines[0].name = "debian";
+    inspect(0, "name=debian\n");
+    look("n", "worker", "ready", "");
+    expect_failure(0, "`shoal node rm --force n`");
+}
+
+TEST(test_a_member_that_lacks_the_program_gets_it_and_does_not_join)
+{
+    begin_with_look(SETUP_WORKERS, 1);
+    inspect(0, "name=debian\nhas_membership=yes\n");
+    look("n", "worker", "down", "");
+    expect(STEP_INSTALL, &machines[0]);
+    report(0, ENTERING "has_membership=yes\n");
+    inspect(0, MEMBER);
+    look("n", "worker", "ready", "");
+    assert_int_equal(machines[0].phase, PHASE_READY);
+
+    begin_with_look(SETUP_WORKERS, 1);
+    inspect(0, "name=stranger\nhas_membership=yes\n");
+    look("n", "worker", "down", "");
+    expect_failure(0, "no such node");
+}
+
+TEST(test_each_machine_gets_its_own_file_and_all_are_fetched_before_a_change)
+{
+    static const char *const all[] = { "shoal_0.4.0~debian12_arm64.deb",
+                                       "shoal-0.4.0-linux-x86_64.tar.gz",
+                                       "shoal-0.4.0-linux-aarch64.tar.gz" };
+
+    begin(SETUP_WORKERS, 3);
+    s.files = all;
+    s.file_count = ARRAY_LEN(all);
+    s.must_fetch = true;
+    inspect(0, "arch=aarch64\n");
+    inspect(1, "system=ubuntu24.04\n");
+    inspect(2, "system=rocky9.4\narch=aarch64\n");
+    expect(STEP_FETCH, NULL);
+    for (size_t i = 0; i < s.count; i++)
+        assert_int_equal(machines[i].file, i);
+    setup_on_failure(&machines[2], "checksum");
+    setup_on_fetched(&s);
+    expect_failure(2, "checksum");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -284,9 +405,15 @@ int main(void)
         cmocka_unit_test(test_installations_run_side_by_side_and_a_failure_stops_only_its_machine),
         cmocka_unit_test(test_a_manager_joins_when_the_one_before_takes_part),
         cmocka_unit_test(test_every_wait_ends),
-        cmocka_unit_test(test_the_program_is_packed_once_and_only_if_a_machine_needs_it),
+        cmocka_unit_test(test_files_are_looked_for_once_and_only_if_a_machine_needs_one),
         cmocka_unit_test(test_logins_that_need_the_terminal_get_it_one_by_one),
         cmocka_unit_test(test_an_address_is_chosen_only_among_several_and_never_that_of_a_tunnel),
+        cmocka_unit_test(test_a_manager_that_another_cannot_dial_is_not_ready),
+        cmocka_unit_test(test_only_the_firewall_of_a_new_manager_is_opened),
+        cmocka_unit_test(test_a_clone_is_named_after_its_url),
+        cmocka_unit_test(test_a_wiped_machine_does_not_become_a_second_node),
+        cmocka_unit_test(test_a_member_that_lacks_the_program_gets_it_and_does_not_join),
+        cmocka_unit_test(test_each_machine_gets_its_own_file_and_all_are_fetched_before_a_change),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

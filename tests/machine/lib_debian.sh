@@ -7,6 +7,8 @@
 #   on NAME COMMAND           a line of bash, as root in /root of that machine
 #   root_of NAME              its files
 #
+# DEBIAN_EXTRAS lists more packages for their source, with commas. DEBIAN_HOSTNAME replaces NAME as the host name.
+#
 # A machine has Debian's minimum, systemd, an sshd and apt's default settings. It reaches only the switch, so its
 # package source is a folder, with what apt on this machine has downloaded for a machine like it. The release is
 # this machine's, because the package is for the system that it is built on.
@@ -72,7 +74,7 @@ download() { # DEPENDENCIES: with the recommended packages, and without, where a
 # Files are only added, so another run may be using the folder.
 make_package_source() {
     local needs made
-    needs=$(sed -n 's/^\(Depends\|Recommends\): //p' "$WORK/deb/DEBIAN/control" | paste -sd ,)
+    needs=$(sed -n 's/^\(Depends\|Recommends\): //p' "$WORK/deb/DEBIAN/control" | paste -sd ,)${DEBIAN_EXTRAS:+,$DEBIAN_EXTRAS}
     made=$DEBIAN/packages/$(sha256sum <<<"$needs" | cut -c -16).made
     [ ! "$made" -nt "$DEBIAN/root.made" ] || return 0
     mkdir -p "$DEBIAN/packages/partial"
@@ -110,7 +112,7 @@ debian_furnish() { # NAME
     root=$(root_of "$1")
     mkdir -p "$WORK/$1"
     cp -a --reflink=auto "$DEBIAN/root" "$root"
-    echo "$1" >"$root/etc/hostname"
+    echo "${DEBIAN_HOSTNAME:-$1}" >"$root/etc/hostname"
     echo "127.0.0.1 localhost" >"$root/etc/hosts"
     : >"$root/etc/resolv.conf"
     tr -d - </proc/sys/kernel/random/uuid >"$root/etc/machine-id"
@@ -157,7 +159,7 @@ expect_bare() { # NAME: it has nothing that the package needs or recommends
 
 kernel_state() { # NAME
     on "$1" 'ip -br link | sed "s,[@ ].*,,"; ip rule; ip -6 rule; ip route; sed -n "\|/srv/shoal|d; /shoal/p" /proc/mounts
-        cd /proc/sys/net && grep . ipv4/ip_forward ipv?/conf/{all,default,eth0}/forwarding' && host "$1" nft list ruleset
+        cd /proc/sys/net && grep . ipv4/ip_forward ipv?/conf/{all,default,eth0}/forwarding' && host "$1" nft --stateless list ruleset 2>&1
 }
 
 expect_nothing_runs() { # NAME

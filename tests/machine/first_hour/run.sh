@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# ./dev first-hour: from a laptop, three bare machines become the cluster of docs/start/tutorial.md, and are upgraded
-# and rebooted. All four reach only the switch, where the tutorial's images are served under the name of Docker Hub.
+# ./dev first-hour: from a laptop that has only the static client and ssh, three machines with ufw and equal host names
+# become the cluster of docs/start/tutorial.md, and are upgraded and rebooted. All four reach only the switch, where the
+# release files are served, and the tutorial's images under the name of Docker Hub.
 # shellcheck disable=SC2016 # the machines expand
 set -eu
 cd "$(dirname "$0")"
@@ -8,19 +9,24 @@ cd "$(dirname "$0")"
 . ../../e2e/lib_tutorial.sh
 . ../lib_debian.sh
 
-need gcc openssl docker-registry skopeo ssh-keygen
+need socat gcc openssl docker-registry skopeo ssh-keygen
 HUB=registry-1.docker.io HUB_ADDRESS=10.99.0.100 TOKEN='SHTKN-[0-9]+-[0-9a-z]{10}'
+RELEASES=https://$HUB:8443 LAPTOP=$WORK/laptop
+export DEBIAN_EXTRAS=ufw DEBIAN_HOSTNAME=debian
+[ -x "${SHOAL_CLIENT:-}" ] || fail "SHOAL_CLIENT must name the static client"
 
 # As the laptop's ordinary user, in the tutorial's folder. What it prints is also kept.
-laptop() { # COMMAND
-    on laptop "cd ~me/guestbook && exec setpriv --reuid me --regid me --init-groups env HOME=/home/me bash -ec ${1@Q}" 2>&1 |
+laptop() { # COMMAND: plain words, since there is no shell
+    # shellcheck disable=SC2086
+    host laptop env -i PATH=/usr/bin HOME=/home/me \
+        unshare -m --propagation private --mount-proc -R "$LAPTOP" -w /home/me/guestbook -S 61000 -G 61000 /usr/bin/$1 </dev/null 2>&1 |
         tee -a "$WORK/printed"
     return "${PIPESTATUS[0]}"
 }
 types() { step "$1" && expect_exit 0 laptop "$1"; }
 on_each() { local i; for i in 1 2 3; do on h$i "$1" || return; done; }
 words_of_each() { on_each "$1" | xargs; }
-release_file() { echo "/srv/shoal/$(package_file "$1~$SYSTEM")"; } # VERSION
+logins() { on_each 'journalctl -u ssh' | grep -c 'Accepted publickey'; }
 
 # --- What the test provides
 
@@ -50,26 +56,53 @@ CONFIG
     done
 }
 
+serve_releases() { # a folder for each version
+    local version
+    for version in "$VERSION" "$NEWER" "$BROKEN"; do
+        mkdir -p "$WORK/www/$version"
+        ln "$WORK/packages/$(package_file "$version~$SYSTEM")" "$WORK/www/$version"
+        (cd "$WORK/www/$version" && sha256sum shoal* >SHA256SUMS)
+    done
+    host client busybox httpd -f -p 127.0.0.1:8000 -h "$WORK/www" &
+    host client socat "OPENSSL-LISTEN:8443,fork,verify=0,cert=$WORK/hub.crt,key=$WORK/hub.key" TCP:127.0.0.1:8000 2>"$WORK/www.log" &
+    expect_within 60 host client curl -fk --noproxy '*' "https://$HUB_ADDRESS:8443/$VERSION/SHA256SUMS"
+}
+
+host_names() {
+    local i
+    for i in 1 2 3; do echo "$(address $i) h$i"; done
+    echo "$HUB_ADDRESS $HUB"
+}
+
 provide() { # NAME ADDRESS: a machine, as its provider hands it over
-    local root i
+    local root
     debian_start "$1" "$2"
     root=$(root_of "$1")
-    for i in 1 2 3; do echo "$(address $i) h$i"; done >>"$root/etc/hosts"
-    echo "$HUB_ADDRESS $HUB" >>"$root/etc/hosts"
+    host_names >>"$root/etc/hosts"
     install -D -m 600 "$WORK/key.pub" "$root/root/.ssh/authorized_keys"
     install -D -m 644 "$WORK/hub.crt" "$root/usr/local/share/ca-certificates/hub.crt"
     expect_exit 0 on "$1" 'systemctl is-active ssh'
     expect_bare "$1"
+    expect_exit 0 on "$1" 'apt-get update && apt-get install -y --no-install-recommends ufw && ufw allow ssh && ufw --force enable'
+    kernel_state "$1" >"$WORK/$1/bare"
 }
 
 furnish_laptop() {
-    local home
-    home=$(root_of laptop)/home/me
-    expect_exit 0 on laptop "useradd -m me && apt-get update && apt-get install -y --no-install-recommends $(release_file "$VERSION")"
+    local home=$LAPTOP/home/me file
+    wire laptop 10.99.0.50
+    mkdir -p "$home" "$LAPTOP"/{dev,etc,proc,usr/share/shoal}
+    mkdir -m 1777 "$LAPTOP/tmp"
+    cp -a /dev/{null,urandom} "$LAPTOP/dev"
+    for file in /usr/bin/ssh $(ldd /usr/bin/ssh | grep -o '/[^ ]*'); do install -D "$file" "$LAPTOP$file"; done
+    install "$SHOAL_CLIENT" "$LAPTOP/usr/bin/shoal"
+    echo "$RELEASES/$VERSION" >"$LAPTOP/usr/share/shoal/releases"
+    install -D -m 644 "$WORK/hub.crt" "$LAPTOP/etc/ssl/certs/ca-certificates.crt"
+    echo 'me:*:61000:61000::/home/me:/bin/sh' >"$LAPTOP/etc/passwd"
+    host_names >"$LAPTOP/etc/hosts"
     cp -r "$TUTORIAL/guestbook" "$home"
     install -D -m 600 "$WORK/key" "$home/.ssh/id_ed25519"
     echo "h1,h2,h3,10.99.0.* $(cat "$DEBIAN/root/etc/ssh/ssh_host_ed25519_key.pub")" >"$home/.ssh/known_hosts"
-    on laptop 'chown -R me: ~me'
+    chown -R 61000: "$home"
 }
 
 # A library that every program loads notes its arguments: looking at the list of processes would miss short ones.
@@ -95,6 +128,7 @@ C
 # --- Questions
 
 nodes() { laptop 'shoal node ls --format json' | jq -r '.STATUS + "/" + .AVAILABILITY + "/" + .["MANAGER STATUS"]' | sort | xargs; }
+names() { on_each 'shoal info' | jq -r .Name | xargs; }
 are_managers() { [ "$(nodes)" = "$(echo ready/active/{leader,reachable,reachable})" ]; }
 expect_managers() { within 120 are_managers || fail "$(laptop 'shoal node ls')"; }
 page() { host client curl -fsS -m 60 --noproxy '*' "${@:2}" "http://$(address "$1"):8080/"; } # MACHINE [OPTION..]
@@ -127,7 +161,8 @@ under_load() { # FUNCTION: while it runs no request fails and no container start
 
 upgrade() {
     on_each 'mkdir -p /etc/shoal && echo "# mine" >>/etc/shoal/daemon.conf'
-    types "shoal upgrade $(release_file "$NEWER")"
+    types "shoal upgrade $RELEASES/$NEWER"
+    expect_absent 'cannot connect' cat "$WORK/printed"
     expect_prints "$NEWER $NEWER $NEWER" installed
     expect_exit 0 on_each 'shoal info'
     [ "$(jq -r .ServerVersion <<<"$OUT" | xargs)" = "$NEWER $NEWER $NEWER" ] || unexpected "shows an old daemon"
@@ -140,7 +175,7 @@ undo() {
     before=$(daemons)
     step "a package whose daemon exits is undone on the first node"
     expect_exit 0 laptop 'shoal update --down-after 30s' # so the node keeps its tasks while it has no daemon
-    expect_error 'gone back' laptop "shoal upgrade $(release_file "$BROKEN")"
+    expect_error 'gone back' laptop "shoal upgrade $RELEASES/$BROKEN"
     expect_prints "$NEWER $NEWER $NEWER" installed
     [ "$(on_each "grep 'upgrade shoal.* $BROKEN~$SYSTEM\$' /var/log/dpkg.log || true" | grep -c .)" = 1 ] ||
         fail "the package has not reached exactly one machine"
@@ -153,15 +188,14 @@ step "a laptop with Shoal, a registry, and three machines without Shoal"
 debian_up
 make_later_packages
 serve_images
+serve_releases
 ssh-keygen -q -t ed25519 -N '' -f "$WORK/key"
-provide laptop 10.99.0.50
 for i in 1 2 3; do provide h$i "$(address $i)"; done
 furnish_laptop
 note_arguments
 
 types 'shoal init ssh://root@h1'
 types 'shoal node add --manager ssh://root@h2 ssh://root@h3'
-are_managers || fail "$(laptop 'shoal node ls')"
 
 step "no token in any program's arguments or any log"
 expect_exit 0 on_each 'rm /etc/ld.so.preload && grep -q "^dpkg .*--install" /var/tmp/started'
@@ -170,6 +204,10 @@ expect_absent "$TOKEN" cat "$WORK/printed"
 expect_success "$TOKEN" on h1 'shoal token worker -q'
 
 types 'shoal stack deploy'
+say "the three commands have logged in $(logins) times"
+[ "$(logins)" -le 6 ] || fail "that is more than six"
+are_managers || fail "$(laptop 'shoal node ls')"
+expect_prints 'debian h2 h3' names
 expect_success 'Step 2/5 : RUN pip install' cat "$WORK/printed"
 expect_exit 0 page 1 --data Hello
 for i in 1 2 3; do expect_prints $'Guestbook\nHello' page $i; done
@@ -188,6 +226,6 @@ for i in 1 2 3; do expect_within 120 shows_entry $i; done
 expect_no_token_in ''
 
 step "apt purge on a node that serves the guestbook"
-on h3 'rm -r /etc/shoal' # the test's own file, which a purge keeps
+quietly on h3 'rm -r /etc/shoal && ufw delete allow in on eth0 to any port 2377' # settings, which a purge keeps
 expect_purge h3
 step "the first hour works"

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/embed.h"
 
 /* The maps of egress.nft. */
 #define PORTS4 "ports4"
@@ -13,11 +14,7 @@
 #define DROPPED_SET \
     " { type iface_index . iface_index; size 64; flags dynamic, timeout; timeout 10m; }\n"
 
-__asm__(".pushsection .rodata\n"
-        "egress_nft: .incbin \"" RULES_FILE "\"\n"
-        ".byte 0\n"
-        ".popsection\n");
-extern const char egress_nft[] __attribute__((visibility("hidden")));
+EMBED_TEXT(egress_nft, RULES_FILE);
 
 static const char bound_maps[] =
     "  map bound4 { type ipv4_addr . inet_proto . inet_service : ipv4_addr . inet_service; }\n"

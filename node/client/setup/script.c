@@ -4,13 +4,10 @@
 
 #include <stdio.h>
 
+#include "base/embed.h"
 #include "node/shared/release/installer.h"
 
-__asm__(".pushsection .rodata\n"
-        "machine_text: .incbin \"" MACHINE_FILE "\"\n"
-        ".byte 0\n"
-        ".popsection\n");
-extern const char machine_text[] __attribute__((visibility("hidden")));
+EMBED_TEXT(machine_text, MACHINE_FILE);
 
 static void put_variable(struct buf *out, const char *name, const char *value)
 {

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/attr.h"
+#include "base/embed.h"
 
 #define SCRIPT "text/javascript"
 
@@ -20,11 +21,7 @@
     X(ui_pages, "pages.js", "pages.js", SCRIPT)          \
     X(ui_main, "main.js", "main.js", SCRIPT)
 
-#define EMBED(symbol, file, name, type)                                              \
-    __asm__(".pushsection .rodata\n" #symbol ": .incbin \"" PAGE_DIR "/" file "\"\n" \
-            ".byte 0\n"                                                              \
-            ".popsection\n");                                                        \
-    extern const char symbol[]; /* NOLINT(bugprone-macro-parentheses): a name is declared */
+#define EMBED(symbol, file, name, type) EMBED_TEXT(symbol, PAGE_DIR "/" file);
 FILES(EMBED)
 
 #define ROW(symbol, file, name, type) { name, type "; charset=utf-8", symbol },

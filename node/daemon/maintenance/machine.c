@@ -10,6 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/embed.h"
 #include "base/err.h"
 #include "base/log.h"
 #include "base/sys/clock.h"
@@ -27,11 +28,7 @@
 #define COMMAND_MS        20000
 #define INSTALLED         "installed" /* guard.sh's result on success */
 
-__asm__(".pushsection .rodata\n"
-        "guard_text: .incbin \"" GUARD_FILE "\"\n"
-        ".byte 0\n"
-        ".popsection\n");
-extern const char guard_text[] __attribute__((visibility("hidden")));
+EMBED_TEXT(guard_text, GUARD_FILE);
 
 static enum command_outcome fail(struct errmsg *why, const char *format, ...) PRINTF_LIKE(2, 3);
 static enum command_outcome fail(struct errmsg *why, const char *format, ...)

@@ -1,11 +1,9 @@
 /* node/shared/release/installer.c - Embeds the script packaging/shoal-install in the program. */
 #include "node/shared/release/installer.h"
 
-__asm__(".pushsection .rodata\n"
-        "installer_text: .incbin \"" INSTALLER_FILE "\"\n"
-        ".byte 0\n"
-        ".popsection\n");
-extern const char installer_text[] __attribute__((visibility("hidden")));
+#include "base/embed.h"
+
+EMBED_TEXT(installer_text, INSTALLER_FILE);
 
 const char *release_installer(void)
 {

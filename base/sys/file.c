@@ -4,12 +4,15 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/openat2.h>
+#include <sodium.h>
 #include <stdarg.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
+#ifdef __linux__
+#include <linux/openat2.h>
+#endif
 
 #include "base/check.h"
 #include "base/err.h"
@@ -43,7 +46,7 @@ int file_read_fd(int fd, struct buf *out)
     while (rc == 0 && (got = read(fd, chunk, sizeof(chunk))) != 0) {
         if (got > 0) {
             rc = buf_append(out, chunk, (size_t)got);
-            explicit_bzero(chunk, (size_t)got); /* it may contain keys */
+            sodium_memzero(chunk, (size_t)got); /* it may contain keys */
         } else if (errno != EINTR) {
             rc = -errno;
         }
@@ -231,6 +234,8 @@ int dir_check_empty(const char *path)
     return dir_each(path, refuse_entry, NULL);
 }
 
+#ifdef __linux__
+
 int file_open_in_root(int root_fd, const char *path, int flags, mode_t mode)
 {
     struct open_how how = { .flags = (uint64_t)(unsigned)(flags | O_CLOEXEC),
@@ -280,3 +285,5 @@ bool dir_is_mount_point(const char *path)
     return statx(AT_FDCWD, path, 0, 0, &st) == 0 &&
            (st.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
 }
+
+#endif

@@ -5,6 +5,7 @@
 #include "base/err.h"
 #include "base/sys/clock.h"
 #include "base/sys/file.h"
+#include "base/sys/system.h"
 #include "base/text/parse.h"
 
 #include <errno.h>
@@ -15,11 +16,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#ifdef __APPLE__
+#include <mach-o/dyld.h>
+extern char **environ;
+#endif
 
 #include "base/check.h"
 #include "base/units.h"
@@ -106,7 +109,7 @@ int process_spawn(const char *const argv[], const char *dir, const char *const *
     return spawn(0, argv, dir, variables, fds, fd_count, out);
 }
 
-static int reap(pid_t pid, int *out_status)
+int process_reap(pid_t pid, int *out_status)
 {
     while (waitpid(pid, out_status, 0) < 0) {
         if (errno != EINTR)
@@ -138,28 +141,6 @@ int process_wait_fd(int pidfd, uint64_t timeout_ms)
     return wait_readable(pidfd, mono_after(clock_mono(), timeout_ms * NS_PER_MS));
 }
 
-int process_open_child(pid_t pid)
-{
-    long fd = syscall(SYS_pidfd_open, pid, 0);
-
-    return fd < 0 ? -errno : (int)fd;
-}
-
-int process_wait(pid_t pid, uint64_t timeout_ms, int *out_status)
-{
-    int pidfd = process_open_child(pid);
-    int rc, reaped;
-
-    if (pidfd < 0)
-        return pidfd;
-    rc = process_wait_fd(pidfd, timeout_ms);
-    if (rc < 0)
-        (void)kill(pid, SIGKILL); /* our own child, not yet reaped: the pid is still its */
-    reaped = reap(pid, out_status);
-    close(pidfd);
-    return rc < 0 ? rc : reaped;
-}
-
 static int pass_output(int fd, process_output on_output, void *arg)
 {
     for (;;) {
@@ -182,7 +163,7 @@ int process_follow(const char *const argv[], const char *dir, process_output on_
     int ends[2], status = 0, rc;
     pid_t pid = 0;
 
-    if (pipe2(ends, O_CLOEXEC) < 0)
+    if (system_pipe(ends) < 0)
         return -errno;
     rc = spawn(POSIX_SPAWN_SETPGROUP, argv, dir, NULL,
                (struct process_fds[]){ { STDOUT_FILENO, ends[1] }, { STDERR_FILENO, ends[1] } }, 2,
@@ -192,7 +173,7 @@ int process_follow(const char *const argv[], const char *dir, process_output on_
         rc = pass_output(ends[0], on_output, arg);
         if (rc < 0)
             (void)kill(-pid, SIGKILL);
-        if (reap(pid, &status) < 0 && rc == 0)
+        if (process_reap(pid, &status) < 0 && rc == 0)
             rc = -ECHILD;
     }
     close(ends[0]);
@@ -240,7 +221,7 @@ static int run(const char *const argv[], const char *const *variables, int input
     pid_t pid;
     int rc, waited;
 
-    if (pipe2(fds, O_CLOEXEC) < 0)
+    if (system_pipe(fds) < 0)
         return -errno;
     rc = process_spawn(argv, NULL, variables,
                        (const struct process_fds[]){ { .child_fd = 1, .our_fd = fds[1] },
@@ -268,6 +249,15 @@ int process_run_until_idle(const char *const argv[], const char *const *variable
                            uint64_t idle_ms, struct buf *output, int *out_status)
 {
     return run(argv, variables, input_fd, LIMIT_IDLE, idle_ms, output, out_status);
+}
+
+#ifdef __linux__
+
+int process_open_child(pid_t pid)
+{
+    long fd = syscall(SYS_pidfd_open, pid, 0);
+
+    return fd < 0 ? -errno : (int)fd;
 }
 
 int process_start_ticks(pid_t pid, uint64_t *out)
@@ -307,15 +297,16 @@ int process_signal(int pidfd, int signal)
     return syscall(SYS_pidfd_send_signal, pidfd, signal, NULL, 0) < 0 ? -errno : 0;
 }
 
-int process_end_with_parent(void)
+#else
+
+const char *process_own_program(void)
 {
-    return prctl(PR_SET_PDEATHSIG, SIGTERM) < 0 ? err_errno() : 0;
+    static char path[PATH_TEXT_MAX];
+
+    return _NSGetExecutablePath(path, &(uint32_t){ sizeof(path) }) == 0 ? path : "shoal";
 }
 
-void process_close_from(int fd)
-{
-    (void)syscall(__NR_close_range, fd, ~0U, 0); /* glibc has it only since 2.34 */
-}
+#endif
 
 struct path process_companion(const char *name)
 {
@@ -342,7 +333,7 @@ void process_child_forget(struct process_child *child)
 int process_child_start(struct process_child *child, const char *const argv[],
                         const struct process_fds *fds, size_t fd_count, struct errmsg *why)
 {
-    struct process_fds all[4] = { { STDERR_FILENO, memfd_create("errors", MFD_CLOEXEC) } };
+    struct process_fds all[4] = { { STDERR_FILENO, system_unnamed_file("errors") } };
     int rc = all[0].our_fd < 0 ? -errno : 0;
     pid_t pid = 0;
 

@@ -69,7 +69,12 @@ NODISCARD int process_child_poll(struct process_child *child, struct errmsg *why
 void process_child_forget(struct process_child *child); /* it may continue to run */
 
 /* The path by which this process finds its own program. */
+#ifdef __APPLE__
+const char *process_own_program(void);
+#define PROCESS_OWN_PROGRAM process_own_program()
+#else
 #define PROCESS_OWN_PROGRAM "/proc/self/exe"
+#endif
 
 /* Another of Shoal's programs: beside this one, or else where the package has it. */
 struct path process_companion(const char *name);

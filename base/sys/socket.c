@@ -4,24 +4,9 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
-#include <uv.h>
 
 #include "base/err.h"
 #include "base/unconst.h"
-
-int socket_open(int family, int type)
-{
-    int fd = socket(family, type | SOCK_CLOEXEC, 0);
-
-    if (fd < 0)
-        return err_errno();
-    return fd;
-}
-
-int socket_pair(int fds[2])
-{
-    return socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) < 0 ? err_errno() : 0;
-}
 
 int socket_connect(const char *path)
 {
@@ -31,7 +16,7 @@ int socket_connect(const char *path)
     if (strlen(path) >= sizeof(to.sun_path))
         return -ENAMETOOLONG;
     memcpy(to.sun_path, path, strlen(path));
-    fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    fd = socket_open(AF_UNIX, SOCK_STREAM);
     if (fd >= 0 && connect(fd, (const struct sockaddr *)&to, sizeof(to)) == 0)
         return fd;
     rc = err_errno();
@@ -57,21 +42,7 @@ int socket_send(int fd, struct slice bytes)
     return n >= 0 ? (int)n : errno == EAGAIN || errno == EINTR ? ERR_FULL : err_errno();
 }
 
-int socket_pair_polled(uv_loop_t *loop, uv_poll_t *poll, int *near)
-{
-    int fds[2], rc = socket_pair(fds);
-
-    if (rc < 0)
-        return rc;
-    rc = uv_poll_init(loop, poll, fds[0]);
-    if (rc < 0) {
-        (void)close(fds[0]); /* nothing was written */
-        (void)close(fds[1]);
-        return rc;
-    }
-    *near = fds[0];
-    return fds[1];
-}
+#ifdef __linux__
 
 union one_descriptor {
     char bytes[CMSG_SPACE(sizeof(int))];
@@ -109,3 +80,5 @@ int socket_receive_fd(int socket, void *out, size_t cap, int *out_fd)
         memcpy(out_fd, control.bytes + CMSG_LEN(0), sizeof(*out_fd));
     return (int)len;
 }
+
+#endif

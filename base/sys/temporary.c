@@ -5,10 +5,10 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/sys/system.h"
 
 #define NAME_LEN_KEPT 128 /* some file systems allow less than NAME_MAX */
 
@@ -31,7 +31,7 @@ int temporary_open_beside(const char *path, struct path *out)
 
 int temporary_open_memory(const char *name, struct slice content)
 {
-    int fd = memfd_create(name, MFD_CLOEXEC);
+    int fd = system_unnamed_file(name);
     int rc = fd < 0 ? err_errno() : file_write_all(fd, content);
 
     if (rc == 0 && lseek(fd, 0, SEEK_SET) < 0)

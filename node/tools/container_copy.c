@@ -82,20 +82,6 @@ static struct side side_of(const char *text)
     return s;
 }
 
-static int choose_place(const struct side *from, const struct side *to, struct place *out)
-{
-    const char *path = to->path.text;
-
-    *out = to->is_dir ? (struct place){ .dir = to->path, .name = from->name } : split(path);
-    if (to->is_dir)
-        return EXIT_OK;
-    if (from->is_dir && to->exists)
-        return fail(path, "cannot copy a directory to a file");
-    if (out->name.text[0] == '\0' || (!from->is_dir && path[strlen(path) - 1] == '/'))
-        return fail(path, "no such directory");
-    return EXIT_OK;
-}
-
 /* --- Looking at a side */
 
 static struct path url_of(struct invocation *in, const struct side *s, const char *path)
@@ -109,7 +95,7 @@ static struct path url_of(struct invocation *in, const struct side *s, const cha
 
     if (len >=
         (int)sizeof(url.text)) /* the API refuses a missing path; a cut one is another file */
-        *strchrnul(url.text, '?') = '\0';
+        url.text[strcspn(url.text, "?")] = '\0';
     free(escaped);
     return url;
 }
@@ -179,6 +165,22 @@ static int look(struct invocation *in, struct side *s)
 
 /* --- Copying */
 
+#ifdef __linux__
+
+static int choose_place(const struct side *from, const struct side *to, struct place *out)
+{
+    const char *path = to->path.text;
+
+    *out = to->is_dir ? (struct place){ .dir = to->path, .name = from->name } : split(path);
+    if (to->is_dir)
+        return EXIT_OK;
+    if (from->is_dir && to->exists)
+        return fail(path, "cannot copy a directory to a file");
+    if (out->name.text[0] == '\0' || (!from->is_dir && path[strlen(path) - 1] == '/'))
+        return fail(path, "no such directory");
+    return EXIT_OK;
+}
+
 static int copy_in(struct invocation *in, const struct side *from, const struct side *to,
                    const struct place *p)
 {
@@ -213,11 +215,31 @@ static int copy_out(struct invocation *in, const struct side *from, const struct
     return result;
 }
 
+static int copy_tree(struct invocation *in, const struct side *from, const struct side *to)
+{
+    struct place place;
+
+    if (choose_place(from, to, &place) != EXIT_OK)
+        return EXIT_ERROR;
+    return to->container.text[0] != '\0' ? copy_in(in, from, to, &place)
+                                         : copy_out(in, from, &place);
+}
+
+#else /* without openat2(2), which keeps an archive's links inside the destination */
+
+static int copy_tree(UNUSED struct invocation *in, UNUSED const struct side *from,
+                     UNUSED const struct side *to)
+{
+    return fail("container cp", "on this system it copies only tar archives: "
+                                "give - as the local side, and pipe it from or to tar");
+}
+
+#endif
+
 static int copy(struct invocation *in, const char *source, const char *destination)
 {
     struct side from = side_of(source), to = side_of(destination);
     bool is_inward = to.container.text[0] != '\0';
-    struct place place;
 
     if (is_inward == (from.container.text[0] != '\0')) {
         (void)fputs("shoal: either the source or the destination must be CONTAINER:PATH\n", stderr);
@@ -233,9 +255,7 @@ static int copy(struct invocation *in, const char *source, const char *destinati
     if (strcmp(destination, "-") == 0)
         return container_tar_save(in->client, url_of(in, &from, from.path.text).text,
                                   STDOUT_FILENO);
-    if (look(in, &to) != EXIT_OK || choose_place(&from, &to, &place) != EXIT_OK)
-        return EXIT_ERROR;
-    return is_inward ? copy_in(in, &from, &to, &place) : copy_out(in, &from, &place);
+    return look(in, &to) != EXIT_OK ? EXIT_ERROR : copy_tree(in, &from, &to);
 }
 
 static int run_container_copy(struct invocation *in)

@@ -3,10 +3,10 @@
 
 #include <errno.h>
 #include <microhttpd.h>
-#include <poll.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/select.h>
 #include <unistd.h>
 
 #include "base/unconst.h"
@@ -104,7 +104,7 @@ int ui_open(const struct ui_config *cfg, struct ui_server **out, struct errmsg *
     s = sodium_init() < 0 ? NULL : calloc(1, sizeof(*s));
     if (s != NULL)
         s->daemon =
-            MHD_start_daemon(MHD_USE_EPOLL, 0, NULL, NULL, on_request, s, MHD_OPTION_LISTEN_SOCKET,
+            MHD_start_daemon(MHD_NO_FLAG, 0, NULL, NULL, on_request, s, MHD_OPTION_LISTEN_SOCKET,
                              fd, MHD_OPTION_CONNECTION_LIMIT, CONNECTIONS_MAX,
                              MHD_OPTION_CONNECTION_TIMEOUT, IDLE_TIMEOUT_S, MHD_OPTION_END);
     if (s == NULL || s->daemon == NULL) {
@@ -135,14 +135,19 @@ const char *ui_url(const struct ui_server *s)
 /* MHD_run_wait() does this since libmicrohttpd 0.9.73. */
 void ui_serve(struct ui_server *s)
 {
-    struct pollfd p = { .fd = MHD_get_daemon_info(s->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd,
-                        .events = POLLIN };
-
     while (MHD_run(s->daemon) == MHD_YES) {
-        MHD_UNSIGNED_LONG_LONG ms; /* IDLE_TIMEOUT_S at most */
+        fd_set reads, writes, errors;
+        MHD_UNSIGNED_LONG_LONG ms = 0; /* IDLE_TIMEOUT_S at most */
+        bool has_limit = MHD_get_timeout(s->daemon, &ms) == MHD_YES;
+        struct timeval limit = { (time_t)(ms / 1000), (suseconds_t)(ms % 1000 * 1000) };
+        int last = 0;
 
-        if (poll(&p, 1, MHD_get_timeout(s->daemon, &ms) == MHD_YES ? (int)ms : -1) < 0 &&
-            errno != EINTR)
+        FD_ZERO(&reads);
+        FD_ZERO(&writes);
+        FD_ZERO(&errors);
+        if (MHD_get_fdset(s->daemon, &reads, &writes, &errors, &last) != MHD_YES ||
+            (select(last + 1, &reads, &writes, &errors, has_limit ? &limit : NULL) < 0 &&
+             errno != EINTR))
             return;
     }
 }

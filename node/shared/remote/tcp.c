@@ -91,7 +91,11 @@ void tcp_set_interactive(int fd)
 {
     set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
     set_option(fd, SOL_SOCKET, SO_KEEPALIVE, 1);
+#ifdef __APPLE__
+    set_option(fd, IPPROTO_TCP, TCP_KEEPALIVE, 60);
+#else
     set_option(fd, IPPROTO_TCP, TCP_KEEPIDLE, 60);
+#endif
     set_option(fd, IPPROTO_TCP, TCP_KEEPINTVL, 10);
 }
 

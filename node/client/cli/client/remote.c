@@ -10,19 +10,21 @@
 
 #include "base/err.h"
 #include "base/sys/socket.h"
+#include "base/sys/system.h"
 #include "node/shared/remote/dial.h"
 
 #if CURL_AT_LEAST_VERSION(7, 80, 0)
 
 static curl_socket_t on_open_socket(void *ctx, curlsocktype purpose, struct curl_sockaddr *address)
 {
-    const struct sockaddr any_name = { .sa_family = AF_UNIX }; /* "autobind" in unix(7) */
+    struct sockaddr any = { 0 };
+    socklen_t len = system_any_local_address(&any);
     struct client_remote *r = ctx;
-    int fd = socket_open(AF_UNIX, SOCK_DGRAM);
+    int fd = socket_open(any.sa_family, SOCK_DGRAM);
 
     (void)purpose;
     address->addrlen = sizeof(address->addr);
-    if (fd >= 0 && bind(fd, &any_name, sizeof(sa_family_t)) == 0 &&
+    if (fd >= 0 && bind(fd, &any, len) == 0 &&
         getsockname(fd, &address->addr, &address->addrlen) == 0) {
         r->placeholder = fd;
         return fd;
@@ -48,7 +50,8 @@ static int on_request(void *ctx, char *peer, char *local, int peer_port, int loc
     fd = dial(r->url, &r->error);
     if (fd < 0)
         return CURL_PREREQFUNC_ABORT;
-    if (fcntl(fd, F_SETFL, O_NONBLOCK) < 0 || dup3(fd, r->placeholder, O_CLOEXEC) < 0)
+    if (fcntl(fd, F_SETFL, O_NONBLOCK) < 0 || dup2(fd, r->placeholder) < 0 ||
+        fcntl(r->placeholder, F_SETFD, FD_CLOEXEC) < 0)
         rc = errmsg_system(&r->error, err_errno(), "cannot connect to %s", r->url);
     (void)close(fd); /* nothing was written */
     r->placeholder = -1;

@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
-#include <uv.h>
 
+#include "base/sys/clock.h"
 #include "node/client/cli/client/wait.h"
 #include "node/client/cli/output/printable.h"
 #include "node/client/cli/output/progress_display.h"
@@ -214,7 +214,7 @@ static bool fetch_outcome(struct change *c)
 static void show(struct change *c)
 {
     const struct service_progress *p = &c->progress;
-    mono_ns now = uv_hrtime();
+    mono_ns now = clock_mono();
     bool explains = c->state == OUTCOME_IN_PROGRESS && now >= c->began + QUIET_NS;
     json_auto_t *why = explains ? wait_get(&c->wait, "/services/%s/why", c->id) : NULL;
     json_auto_t *reasons = service_progress_reasons(why);
@@ -274,7 +274,7 @@ int service_progress_wait(struct invocation *in, const char *name, json_int_t re
                                   .detaches = args_flag(&in->args, "detach") },
                         .name = in_url(in, name),
                         .revision = revision,
-                        .began = uv_hrtime(),
+                        .began = clock_mono(),
                         .display.out = stdout };
     int status =
         wait_for(&c.wait, "update:%s%s%.0lld", name, revision == 0 ? "" : ":", (long long)revision);

@@ -1,11 +1,11 @@
 /* This file has the one loop in which commands wait for an operation, and the policy of that loop. */
 #include "node/client/cli/client/wait.h"
 
+#include <poll.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <string.h>
 #include <unistd.h>
-#include <uv.h>
 
 #include "base/sys/clock.h"
 #include "node/client/cli/output/printable.h"
@@ -35,7 +35,7 @@ bool wait_to_repeat(int status, mono_ns began, bool may_reboot)
     mono_ns pause = wait_pause_after(status, clock_mono() - began, may_reboot);
 
     if (pause > 0)
-        uv_sleep((unsigned)(pause / NS_PER_MS));
+        (void)poll(NULL, 0, (int)(pause / NS_PER_MS));
     return pause > 0;
 }
 
@@ -88,7 +88,7 @@ int wait_without_id(struct wait *w)
 
     while ((status = w->look(w)) == WAIT_AGAIN && !w->is_lost) {
         (void)fflush(stdout); /* People watch the progress, and a signal would lose it. */
-        uv_sleep(WAIT_POLL_NS / NS_PER_MS);
+        (void)poll(NULL, 0, WAIT_POLL_NS / NS_PER_MS);
     }
     return status == WAIT_AGAIN ? EXIT_ERROR : status;
 }

@@ -65,11 +65,19 @@ const char *spec_port_settle(json_t *port)
                : NULL;
 }
 
+static const char *colon_before(const char *text, const char *end)
+{
+    while (end > text)
+        if (*--end == ':')
+            return end;
+    return NULL;
+}
+
 static int read_short(const char *option, const char *text, json_t *out)
 {
     struct range published = { 0, 0 }, target;
     const char *last = strrchr(text, ':');
-    const char *colon = last == NULL ? NULL : memrchr(text, ':', (size_t)(last - text));
+    const char *colon = last == NULL ? NULL : colon_before(text, last);
     const char *at = colon == NULL ? text : colon + 1;
     bool pair = last != NULL && (colon == NULL || at != last);
 

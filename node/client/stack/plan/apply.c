@@ -5,8 +5,8 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <uv.h>
 
+#include "base/sys/clock.h"
 #include "node/client/cli/client/service_progress.h"
 #include "node/client/cli/client/wait.h"
 #include "node/client/stack/plan/progress.h"
@@ -126,7 +126,7 @@ static bool act_on(const struct rollout *r, struct stack_step *s, const struct s
 {
     struct step_times *t = &r->times[s - r->deploy.steps.items];
     struct step_news news = { STEP_WAITING, v->obstacles, v->message };
-    mono_ns now = uv_hrtime();
+    mono_ns now = clock_mono();
     struct errmsg why;
 
     if (s->state == STEP_WAITING)
@@ -160,7 +160,7 @@ static bool poll_step(const struct rollout *r, struct stack_step *s)
 static bool start_step(const struct rollout *r, struct stack_step *s)
 {
     bool is_awaited = s->is_changed ? s->is_needed || !r->settings->detaches : !r->restores;
-    mono_ns now = uv_hrtime();
+    mono_ns now = clock_mono();
 
     step_start(s, is_awaited && stack_get(spec_of(r, s), "Labels", LABEL_SCHEDULE) == NULL,
                (wall_ns)now);

@@ -3,9 +3,9 @@
 
 #include <string.h>
 #include <unistd.h>
-#include <uv.h>
 
 #include "base/fields/json_builder.h"
+#include "base/sys/clock.h"
 #include "node/client/cli/client/wait.h"
 #include "node/client/stack/plan/progress.h"
 
@@ -203,7 +203,7 @@ json_int_t stack_submit(struct stack_api *api, const struct stack_plan *plan, co
 
     if (s->created == NULL) {
         (void)snprintf(s->token, sizeof(s->token), "%x-%llx", (unsigned)getpid(),
-                       (unsigned long long)uv_hrtime());
+                       (unsigned long long)clock_mono());
         s->created = json_array();
     }
     request = request_json(api, plan, status, s);
@@ -266,7 +266,7 @@ static void show_step(struct display *d, const json_t *step, bool explains)
 /* Returns whether all specs are sent. */
 static bool show(struct display *d, const json_t *deploy)
 {
-    mono_ns now = uv_hrtime();
+    mono_ns now = clock_mono();
     bool explains = now > d->explain_at, is_sent = at(deploy, "Removals") == NULL;
 
     if (json_is_true(at(deploy, "RollingBack")) && !d->is_undoing) {
@@ -345,7 +345,7 @@ static int look(struct wait *w)
 bool stack_follow(struct stack_api *api, const char *name, json_int_t number, bool detaches)
 {
     json_auto_t *seen = json_object();
-    struct display d = { api, name, number, detaches, seen, .started_at = uv_hrtime() };
+    struct display d = { api, name, number, detaches, seen, .started_at = clock_mono() };
 
     d.explain_at = d.started_at + STACK_EXPLAIN_NS;
     return wait_for(&(struct wait){ .look = look, .ctx = &d }, "deploy:%s:%lld", name,

@@ -85,7 +85,7 @@ endif()
 # Each test is a program of its own: gold links them three times as fast. Releases use the default linker.
 include(CheckLinkerFlag)
 check_linker_flag(C -fuse-ld=gold HAS_GOLD)
-if(HAS_GOLD AND NOT SHOAL_HARDEN)
+if(HAS_GOLD AND NOT SHOAL_HARDEN AND NOT APPLE)
   add_link_options(-fuse-ld=gold)
 endif()
 
@@ -99,13 +99,17 @@ foreach(pair UV=libuv SODIUM=libsodium MSGPACK=msgpack LMDB=lmdb CMOCKA=cmocka M
   string(REPLACE "=" ";" pair ${pair})
   list(GET pair 0 var)
   list(GET pair 1 module)
-  pkg_search_module(${var} REQUIRED IMPORTED_TARGET ${module} ${module}-c) # msgpack has either name
+  if(APPLE) # only the client is built, and packaging/client/client.cmake names its libraries
+    add_library(PkgConfig::${var} INTERFACE IMPORTED)
+  else()
+    pkg_search_module(${var} REQUIRED IMPORTED_TARGET ${module} ${module}-c) # msgpack has either name
+  endif()
 endforeach()
 # Debian 13 names a relative directory for it, which CMake refuses: the compiler finds the header anyway.
 get_target_property(dirs PkgConfig::MSGPACK INTERFACE_INCLUDE_DIRECTORIES)
 list(FILTER dirs INCLUDE REGEX "^/")
 set_target_properties(PkgConfig::MSGPACK PROPERTIES INTERFACE_INCLUDE_DIRECTORIES "${dirs}")
-if(MHD_VERSION VERSION_LESS 0.9.74) # as in RHEL 9: the former names of two constants
+if(MHD_FOUND AND MHD_VERSION VERSION_LESS 0.9.74) # as in RHEL 9: the former names of two constants
   target_compile_definitions(PkgConfig::MHD INTERFACE MHD_HTTP_CONTENT_TOO_LARGE=MHD_HTTP_PAYLOAD_TOO_LARGE
     MHD_RF_HTTP_1_0_COMPATIBLE_STRICT=MHD_RF_HTTP_VERSION_1_0_ONLY)
 endif()
@@ -128,7 +132,7 @@ function(shoal_library name)
   set(dirs ${L_ROOMS} ${L_DIR})
   list(TRANSFORM dirs APPEND /*.c OUTPUT_VARIABLE patterns)
   file(GLOB sources CONFIGURE_DEPENDS ${patterns})
-  list(FILTER sources EXCLUDE REGEX "/main\\.c$|\\.bpf\\.c$|/chaos/sim/cluster/")
+  list(FILTER sources EXCLUDE REGEX "/main(_client)?\\.c$|\\.bpf\\.c$|/chaos/sim/cluster/")
   set(uses "")
   foreach(u ${L_USES})
     list(APPEND uses shoal_${u})
@@ -183,6 +187,9 @@ shoal_library(base DIR base ROOMS collections fields text time PURE
   LIBS PkgConfig::MSGPACK PkgConfig::JANSSON PkgConfig::SODIUM m)
 set_source_files_properties(base/version.c PROPERTIES COMPILE_DEFINITIONS VERSION="${PROJECT_VERSION}")
 shoal_library(base_sys DIR base/sys USES base LIBS PkgConfig::UV)
+if(APPLE)
+  set_source_files_properties(base/sys/linux.c base/sys/state_file.c base/sys/tcp_diag.c PROPERTIES HEADER_FILE_ONLY ON)
+endif()
 shoal_library(raft DIR raft PURE USES base)
 shoal_library(gossip DIR gossip PURE USES base)
 
@@ -443,7 +450,7 @@ shoal_library(node DIR node/daemon
        node_logs node_https_watch node_space node_host node_peer node_member node_volumes node_maintenance
        node_task_api node_report node_control_explain node_control_operations node_control_plan node_history node_notify
   LIBS PkgConfig::UV)
-shoal_library(node_main DIR node USES node node_cli node_tools) # main.c
+shoal_library(node_main DIR node USES node node_cli node_tools) # main.c, main_client.c
 
 shoal_library(sim DIR chaos/sim USES base raft)
 shoal_library(sim_raft DIR chaos/sim/raft USES base raft chaos_scenario sim)
@@ -465,8 +472,7 @@ if(EXISTS ${CMAKE_SOURCE_DIR}/node/main.c)
   add_dependencies(shoal commit)
   target_include_directories(shoal PRIVATE ${CMAKE_BINARY_DIR}/generated)
   # The manual page is what the commands say of themselves.
-  add_custom_command(OUTPUT shoal.1 COMMAND sh -c "$<TARGET_FILE:shoal> help --roff >shoal.1"
-    DEPENDS shoal VERBATIM)
+  add_custom_command(OUTPUT shoal.1 COMMAND shoal help --roff > shoal.1 DEPENDS shoal)
   add_custom_target(manual ALL DEPENDS shoal.1)
   foreach(unit shoal.service shoal-containers.service)
     install(CODE "
@@ -487,6 +493,7 @@ if(EXISTS ${CMAKE_SOURCE_DIR}/node/main.c)
   install(FILES packaging/completion/_shoal DESTINATION share/zsh/site-functions)
   install(FILES packaging/completion/shoal.fish DESTINATION share/fish/vendor_completions.d)
   include(packaging/deb.cmake)
+  include(packaging/client/client.cmake)
 endif()
 
 # The simulator as a program; some of its seeds are tests.
@@ -516,4 +523,6 @@ if(NOT SHOAL_SANITIZE)
 endif()
 install(TARGETS sim_cluster RUNTIME DESTINATION lib/shoal OPTIONAL) # for `shoal chaos sim`
 
-include(tests/tests.cmake)
+if(NOT APPLE)
+  include(tests/tests.cmake)
+endif()

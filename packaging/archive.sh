@@ -22,9 +22,10 @@ LIBRARY PACKAGE SOURCE=VERSION
 TEXT
 for library in $(ldd "$prefix/bin/shoal" "$prefix/lib/shoal/shoal-mirror" | grep -v ':$' | grep -o '/[^ ]*' | sort -u); do
     file=$(realpath "$library")
-    package=$(dpkg-query -S "*${file#/usr}" | sed -n '1s/:.*//p')
-    cp "/usr/share/doc/$package/copyright" "$doc/libraries/$package.copyright"
-    dpkg-query -W -f "${library##*/} $package \${source:Package}=\${source:Version}\n" "$package:$(dpkg --print-architecture)"
+    owner=$(dpkg-query -S "*${file#/usr}" | sed -n '1s/: .*//p')
+    package=${owner%:*}
+    cp "${SYSROOT:-}/usr/share/doc/$package/copyright" "$doc/libraries/$package.copyright"
+    dpkg-query -W -f "${library##*/} $package \${source:Package}=\${source:Version}\n" "$owner"
 done >>"$doc/libraries/README"
 
 sh "$source/packaging/shoal-install" repack "$dir" "$prefix" "$version"

@@ -1,15 +1,19 @@
 # A file in the right folder is a test: there is nothing to register. CONTRIBUTING.md lists the places.
 # Labels are the kinds of tests, by which ./dev chooses: unit, scenario, fuzz, e2e, released, clients, machine,
-# lint, mutation.
+# portable, lint, mutation.
 enable_testing()
 
 # --- Which tests a build has, as a pattern of their names.
 # The tests of Docker's contract run a second time, with its current clients.
 set(contract "e2e/(docker/.*|container/.*|cluster/docker|stack/deploy)")
+# These run a second time with the portable client: each uses a library or a call that differs there.
+set(portable "e2e/(daemon/remote_(ssh|tls)|container/files|image/send)")
 # These need builds of the released commits, which only ./dev ci waits for.
 set(released "e2e/(upgrade/(cluster|state)_.*|stack/managed)")
 if(SHOAL_FUZZ)
   set(wanted "fuzz/.*")
+elseif(CMAKE_CROSSCOMPILING)
+  set(wanted "(unit|scenario)/.*")
 elseif(SHOAL_SANITIZE MATCHES "thread") # code that starts threads or hands work to them
   string(JOIN "|" wanted
     "unit/(node|node_manager|overlaynet|overlaynet_datapath)/.*"
@@ -34,7 +38,8 @@ function(shoal_add_test name timeout_s) # NAME TIMEOUT COMMAND..
     if(name MATCHES "^${released}$")
       set(label released)
     endif()
-    add_test(NAME ${SHOAL_TEST_PREFIX}${name} COMMAND bash ${CMAKE_SOURCE_DIR}/tests/gate/run_test.sh ${ARGN})
+    add_test(NAME ${SHOAL_TEST_PREFIX}${name} COMMAND bash ${CMAKE_SOURCE_DIR}/tests/gate/run_test.sh
+      ${CMAKE_CROSSCOMPILING_EMULATOR} ${ARGN})
     set_tests_properties(${SHOAL_TEST_PREFIX}${name} PROPERTIES LABELS ${label} TIMEOUT ${timeout_s}
       SKIP_RETURN_CODE 77 ENVIRONMENT "SHOAL_SOURCE=${CMAKE_SOURCE_DIR};SHOAL_BUILD=${CMAKE_BINARY_DIR}")
     if(label MATCHES "unit|scenario|fuzz") # first: they are quick, and say best what is wrong
@@ -69,8 +74,8 @@ function(shoal_test_settings target library)
   endif()
   target_compile_definitions(${target} PRIVATE _GNU_SOURCE)
   target_include_directories(${target} PRIVATE ${CMAKE_BINARY_DIR}/generated)
-  if(SHOAL_QUICK AND target MATCHES "^(unit|fixtures)_(node|runtime)") # they compute little themselves
-    target_compile_options(${target} PRIVATE -O0)
+  if((SHOAL_QUICK OR CMAKE_CROSSCOMPILING) AND target MATCHES "^(unit|fixtures)_(node|runtime)") # they compute little themselves
+    target_compile_options(${target} PRIVATE -O0 $<$<BOOL:${SHOAL_HARDEN}>:-Wp,-U_FORTIFY_SOURCE>)
   endif()
   target_link_libraries(${target} PRIVATE shoal_${library} PkgConfig::CMOCKA)
   if(library STREQUAL "raft") # for the simulator's disk
@@ -135,7 +140,7 @@ set(seeds ${CMAKE_SOURCE_DIR}/tests/scenario/sim)
 shoal_add_test(scenario/sim/raft 300 $<TARGET_FILE:sim_raft> --seed 1 --count 300)
 shoal_add_test(scenario/sim/mirror 300 $<TARGET_FILE:sim_mirror> --seed 1 --count 200)
 set(count 20)
-if(SHOAL_SANITIZE) # four times as slow
+if(SHOAL_SANITIZE OR CMAKE_CROSSCOMPILING) # four times as slow, or more
   set(count 5)
 endif()
 shoal_add_test(scenario/sim/cluster 300 ${sim} --seed 1 --count ${count})
@@ -200,7 +205,7 @@ endforeach()
 
 # tests/bench/<library>/bench_x.c, run by ./dev bench. Tests of the overlay use one of them as their node.
 file(GLOB benches CONFIGURE_DEPENDS tests/bench/*/bench_*.c)
-if(SHOAL_SANITIZE)
+if(SHOAL_SANITIZE OR CMAKE_CROSSCOMPILING)
   list(FILTER benches INCLUDE REGEX "/overlaynet/bench_node\\.c$")
 endif()
 foreach(source ${benches})
@@ -232,7 +237,7 @@ endif()
 
 # A script's test is named by its path below tests/.
 file(GLOB scripts CONFIGURE_DEPENDS tests/e2e/*.sh tests/e2e/*/*.sh tests/clients/*.sh tests/lint/*.sh
-  tests/machine/*.sh)
+  tests/machine/*.sh tests/portable/*.sh)
 list(FILTER scripts EXCLUDE REGEX "/lib[^/]*\\.sh$")
 foreach(script ${scripts})
   file(RELATIVE_PATH name ${CMAKE_SOURCE_DIR}/tests ${script})
@@ -243,6 +248,9 @@ foreach(script ${scripts})
     shoal_add_test(${name} 1200 bash ${script})
   else()
     shoal_add_test(${name} 600 bash ${script})
+  endif()
+  if(name MATCHES "^${portable}$")
+    shoal_add_test(portable/${name} 600 bash ${CMAKE_SOURCE_DIR}/tests/portable/lib_run.sh ${script})
   endif()
   if(name MATCHES "^${contract}$")
     shoal_add_test(clients/${name} 600 bash ${script})

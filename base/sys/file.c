@@ -8,10 +8,10 @@
 #include <stdarg.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 #ifdef __linux__
 #include <linux/openat2.h>
+#include <sys/syscall.h>
 #endif
 
 #include "base/check.h"

@@ -59,10 +59,10 @@ without_sources() { inside sh -ec 'cd /root && umount -R /src && exec "$@"' sh "
 
 install_release() {
     if [ "${PART#*-}" = deb ]; then
-        without_sources sh -ec "cd release; sha256sum -c SHA256SUMS; ../packaging/shoal-install install shoal_*~${PART%-*}_*.deb"
+        without_sources sh -ec "cd release; sha256sum -c SHA256SUMS; ../packaging/shoal-install install shoal_*~${PART%-*}_amd64.deb"
     else
-        without_sources sh -ec 'cd release; sha256sum -c SHA256SUMS; tar -xf shoal-*.tar.gz
-            shoal-*/lib/shoal/shoal-install install shoal-*.tar.gz; ! ldconfig -p | grep -E "libuv|libsodium|libmicrohttpd"'
+        without_sources sh -ec 'cd release; sha256sum -c SHA256SUMS; tar -xf shoal-[0-9]*-x86_64.tar.gz
+            shoal-*/lib/shoal/shoal-install install shoal-[0-9]*-x86_64.tar.gz; ! ldconfig -p | grep -E "libuv|libsodium|libmicrohttpd"'
     fi
 }
 
@@ -76,13 +76,9 @@ release() {
     done
 }
 
-# The C library's and the kernel's headers are the target's; those of other libraries are this machine's.
-compiles_with() { # COMPILER
-    cmake -S . -B "$DIR/$PART" -G Ninja -DCMAKE_EXPORT_COMPILE_COMMANDS=ON -DSHOAL_WERROR=ON -DIPSEC_MB= || return
-    cmake --build "$DIR/$PART" --target commit || return
-    jq -r '.[].command | select(test("CMakeFiles/shoal[._]")) | sub("^[^ ]*"; "")' "$DIR/$PART/compile_commands.json" |
-        sed "s| -isystem /usr/include/[^ /]*-linux-gnu||; s|^|$1 -fsyntax-only -idirafter /usr/include/$(gcc -print-multiarch)|" |
-        xargs -d '\n' -n 1 -P "$(nproc)" sh -c
+passes_under_qemu() {
+    ctest --test-dir build/arm64 -j $(($(nproc) * 2)) --output-on-failure --no-tests=error \
+        -E "^($(awk '!/^#/ { print $1 }' tests/distros/not-under-qemu.txt | paste -sd '|'))\$"
 }
 
 is_refused_with() { # COMPILER
@@ -94,7 +90,7 @@ mkdir -p "$DIR"
 for PART in "$@"; do
     case $PART in
     debian13 | debian11) debian ;;
-    arm64) step compile compiles_with aarch64-linux-gnu-gcc ;;
+    arm64) step build ./dev build arm64 && step tests passes_under_qemu ;;
     armhf) step refusal is_refused_with arm-linux-gnueabihf-gcc ;;
     release) for part in debian12-deb debian13-deb debian13-archive debian11-archive; do PART=$part release; done ;;
     debian1[23]-deb | debian1[123]-archive) release ;;

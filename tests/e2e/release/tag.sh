@@ -18,7 +18,9 @@ mkdir -p "build/distros/$1/build/package"
 echo "$SHOAL_COMMIT $*" >"build/distros/$1/build/package/shoal-$1-${2##*/}"
 ${MEANWHILE:-}
 ROOT
-printf '#!/bin/sh\necho install ok installed\n' | install /dev/stdin "$WORK/bin/dpkg-query" # so nothing is installed
+echo 'echo "$*" >"$1/index"' >packaging/index.sh
+sed -i 's|^cmd_client() {|& mkdir -p build/package; : >"build/package/shoal-$1"; return|' dev
+printf '#!/bin/sh\necho debootstrap install ok installed\n' | install /dev/stdin "$WORK/bin/dpkg-query" # so nothing is installed
 PATH=$WORK/bin:$PATH
 
 refuses() { # PATTERN
@@ -49,7 +51,9 @@ say "-- a clean tree"
 expect_success "^    git tag -a v1.2.3 $commit\$" ./dev release
 GIT_EDITOR='echo release >' sh -c "$(tail -n 1 <<<"$OUT")"
 expect_prints "$commit debian13 ./dev package 1.2.3" cat build/dist/shoal-debian13-dev
-expect_success 'has its tag, v1.2.3$' ./dev release
+expect_success 'archive.sh build/arm64 1.2.3' cat build/dist/shoal-debian12-as-target
+expect_success 'has its tag, v1.2.3$' ./dev release http://localhost/shoal
+expect_prints 'build/dist 1.2.3 http://localhost/shoal' cat build/dist/index
 
 say "-- a version that is released"
 rm -r build

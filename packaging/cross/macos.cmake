@@ -1,0 +1,15 @@
+# Builds the client for macOS on MACOS_PROCESSOR, with what macos.sh has fetched.
+set(CMAKE_SYSTEM_NAME Darwin)
+set(CMAKE_SYSTEM_PROCESSOR ${MACOS_PROCESSOR})
+set(CMAKE_TRY_COMPILE_PLATFORM_VARIABLES MACOS_PROCESSOR)
+get_filename_component(MACOS_ROOT ${CMAKE_CURRENT_LIST_DIR}/../../build/sysroots/macos-${MACOS_PROCESSOR} ABSOLUTE)
+set(CMAKE_C_COMPILER ${MACOS_ROOT}/tools/cc)
+set(CMAKE_AR ${MACOS_ROOT}/tools/ar CACHE FILEPATH "")
+set(CMAKE_RANLIB ${MACOS_ROOT}/tools/ranlib CACHE FILEPATH "")
+set(CMAKE_INSTALL_NAME_TOOL false CACHE FILEPATH "") # CMake demands one, and nothing is installed
+set(CMAKE_SKIP_RPATH ON)
+set(CMAKE_FIND_ROOT_PATH ${MACOS_ROOT})
+set(CMAKE_FIND_ROOT_PATH_MODE_PROGRAM NEVER)
+set(CMAKE_FIND_ROOT_PATH_MODE_LIBRARY ONLY)
+set(CMAKE_C_FLAGS_INIT "-O1 -g0 -fstack-protector-strong -isystem ${MACOS_ROOT}/include")
+set(CMAKE_EXE_LINKER_FLAGS_INIT -L${MACOS_ROOT}/lib)

@@ -187,9 +187,6 @@ shoal_library(base DIR base ROOMS collections fields text time PURE
   LIBS PkgConfig::MSGPACK PkgConfig::JANSSON PkgConfig::SODIUM m)
 set_source_files_properties(base/version.c PROPERTIES COMPILE_DEFINITIONS VERSION="${PROJECT_VERSION}")
 shoal_library(base_sys DIR base/sys USES base LIBS PkgConfig::UV)
-if(APPLE)
-  set_source_files_properties(base/sys/linux.c base/sys/state_file.c base/sys/tcp_diag.c PROPERTIES HEADER_FILE_ONLY ON)
-endif()
 shoal_library(raft DIR raft PURE USES base)
 shoal_library(gossip DIR gossip PURE USES base)
 

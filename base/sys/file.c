@@ -286,4 +286,14 @@ bool dir_is_mount_point(const char *path)
            (st.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
 }
 
+#else /* without bind mounts */
+
+bool dir_is_mount_point(const char *path)
+{
+    struct stat own, parent;
+
+    return stat(path, &own) == 0 && stat(path_of("%s/..", path).text, &parent) == 0 &&
+           own.st_dev != parent.st_dev;
+}
+
 #endif

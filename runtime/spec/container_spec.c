@@ -40,6 +40,11 @@ static int PRINTF_LIKE(2, 3) invalid(struct errmsg *err, const char *format, ...
 
 /* --- Signals: numbers of this architecture's kernel */
 
+#ifdef __APPLE__ /* where the client only checks the names */
+#define SIGPOLL 29
+#define SIGPWR  30
+#endif
+
 static const struct {
     const char *name;
     int number;

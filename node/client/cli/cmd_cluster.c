@@ -350,7 +350,7 @@ static size_t count_renewed(const json_t *swarm, const json_t *nodes, char *wait
     return renewed;
 }
 
-static int look_at_rotation(struct wait *w)
+static int look_at_rotation(struct waiter *w)
 {
     json_auto_t *swarm = wait_get(w, "/swarm");
     json_auto_t *nodes = swarm == NULL ? NULL : wait_get(w, "/nodes");
@@ -383,15 +383,15 @@ static int show_root(struct invocation *in)
     if (!json_is_true(at(swarm, "RootRotationInProgress")))
         return EXIT_OK;
     (void)puts("\nThe root is being rotated:");
-    return look_at_rotation(&(struct wait){ .client = in->client }) == EXIT_ERROR ? EXIT_ERROR
-                                                                                  : EXIT_OK;
+    return look_at_rotation(&(struct waiter){ .client = in->client }) == EXIT_ERROR ? EXIT_ERROR
+                                                                                    : EXIT_OK;
 }
 
 static int run_ca(struct invocation *in)
 {
-    struct wait w = { .client = in->client,
-                      .look = look_at_rotation,
-                      .detaches = args_flag(&in->args, "detach") };
+    struct waiter w = { .client = in->client,
+                        .look = look_at_rotation,
+                        .detaches = args_flag(&in->args, "detach") };
     int status;
 
     if (!args_flag(&in->args, "rotate"))

@@ -156,16 +156,16 @@ static bool is_replaceable(const char *file, mode_t *mode)
 {
     struct path copy = path_of("%.*s", PATH_MAX, file);
     mode_t mask = umask(0);
-    struct statx st;
+    struct stat st;
 
     (void)umask(mask);
     *mode = 0666 & ~mask;
-    if (statx(AT_FDCWD, file, AT_SYMLINK_NOFOLLOW, STATX_BASIC_STATS, &st) < 0)
+    if (lstat(file, &st) < 0)
         return errno == ENOENT;
-    *mode = st.stx_mode & 0777u;
-    return S_ISREG(st.stx_mode) && st.stx_nlink == 1 && st.stx_uid == geteuid() &&
-           st.stx_gid == getegid() && (st.stx_attributes & STATX_ATTR_MOUNT_ROOT) == 0 &&
-           access(file, W_OK) == 0 && access(dirname(copy.text), W_OK) == 0;
+    *mode = st.st_mode & 0777u;
+    return S_ISREG(st.st_mode) && st.st_nlink == 1 && st.st_uid == geteuid() &&
+           st.st_gid == getegid() && !dir_is_mount_point(file) && access(file, W_OK) == 0 &&
+           access(dirname(copy.text), W_OK) == 0;
 }
 
 static int save_in_place(struct invocation *in, const char *url, const char *file)

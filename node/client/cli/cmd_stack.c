@@ -17,6 +17,10 @@
 #include "node/client/stack/plan/deploy.h"
 #include "node/client/stack/plan/record.h"
 
+#ifdef __APPLE__
+extern char **environ;
+#endif
+
 #define EXIT_DIFFERENT 3
 #define ATTEMPTS_MAX   20 /* to begin a deploy while others change the stack */
 

@@ -413,7 +413,8 @@ static void wait_for_logins(struct run *r, mono_ns now)
         }
     show_meters(r, now);
     /* After a failure, one turn too many does no harm. */
-    (void)poll(wanted, count, deadline <= now ? 0 : (int)((deadline - now) / NS_PER_MS) + 1);
+    (void)poll(wanted, (nfds_t)count,
+               deadline <= now ? 0 : (int)((deadline - now) / NS_PER_MS) + 1);
     for (size_t i = 0; i < r->setup.count; i++)
         if (r->targets[i].is_logged_in)
             advance(r, &r->setup.machines[i]);

@@ -35,7 +35,9 @@ static int write_verified(int fd, struct slice bytes, const uint8_t key[BACKUP_K
         rc = err_errno();
     if (rc < 0)
         return errmsg_system(why, rc, "cannot write the backup");
+#ifdef POSIX_FADV_DONTNEED
     (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); /* a hint: read the disk, not the cache */
+#endif
     return backup_file_read(fd, key, out, why);
 }
 

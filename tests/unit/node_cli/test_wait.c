@@ -34,7 +34,7 @@ TEST(test_only_done_and_held_are_a_success)
         assert_int_equal(wait_exit_status(bad[i]), EXIT_ERROR);
 }
 
-static int lose_the_manager(struct wait *w)
+static int lose_the_manager(struct waiter *w)
 {
     ++*(int *)w->ctx;
     w->is_lost = true;
@@ -44,8 +44,8 @@ static int lose_the_manager(struct wait *w)
 TEST(test_an_unknown_outcome_is_a_failure_and_a_detached_wait_does_not_look)
 {
     int looks = 0;
-    struct wait lost = { .look = lose_the_manager, .ctx = &looks };
-    struct wait detached = { .look = lose_the_manager, .ctx = &looks, .detaches = true };
+    struct waiter lost = { .look = lose_the_manager, .ctx = &looks };
+    struct waiter detached = { .look = lose_the_manager, .ctx = &looks, .detaches = true };
 
     assert_int_equal(wait_for(&detached, "drain:h1"), EXIT_OK);
     assert_int_equal(looks, 0);

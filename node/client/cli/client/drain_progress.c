@@ -15,7 +15,7 @@ static bool may_run(const json_t *task)
            state >= TASK_ASSIGNED && state <= TASK_RUNNING;
 }
 
-static void note_blocked(struct wait *w, const json_t *task, struct str_list *blocked)
+static void note_blocked(struct waiter *w, const json_t *task, struct str_list *blocked)
 {
     json_auto_t *why = wait_get(w, "/services/%s/why", text_at(task, "ServiceID"));
     const char *name = text_at(why, "Name");
@@ -34,7 +34,7 @@ static void note_blocked(struct wait *w, const json_t *task, struct str_list *bl
 }
 
 /* Asks once for each service. A task that was told to stop is on its way; its service may be gone. */
-static bool read_tasks(struct wait *w, const char *node, struct drain_remains *left)
+static bool read_tasks(struct waiter *w, const char *node, struct drain_remains *left)
 {
     json_auto_t *asked = json_object();
     json_auto_t *tasks =
@@ -53,7 +53,7 @@ static bool read_tasks(struct wait *w, const char *node, struct drain_remains *l
     return tasks != NULL;
 }
 
-static bool read_volumes(struct wait *w, struct invocation *in, const char *node,
+static bool read_volumes(struct waiter *w, struct invocation *in, const char *node,
                          struct volume_list *out, struct errmsg *why)
 {
     json_auto_t *rows = NULL;
@@ -72,8 +72,8 @@ static bool read_volumes(struct wait *w, struct invocation *in, const char *node
     return status == 200 || status == 404;
 }
 
-bool drain_progress_read(struct wait *w, struct invocation *in, wall_ns *idle, struct operation *op,
-                         struct errmsg *why)
+bool drain_progress_read(struct waiter *w, struct invocation *in, wall_ns *idle,
+                         struct operation *op, struct errmsg *why)
 {
     json_auto_t *json = wait_get(w, "/nodes/%s", in_url(in, op->target).text);
     const struct node n = { .spec.availability = text_is(json, "Spec.Availability", "drain")

@@ -37,7 +37,7 @@ bool operation_from_volume(struct operation *op, json_t *json, struct errmsg *wh
     return rc == 0;
 }
 
-static bool derive(struct wait *w, struct followed *f, struct operation *op, struct errmsg *why)
+static bool derive(struct waiter *w, struct followed *f, struct operation *op, struct errmsg *why)
 {
     json_auto_t *json = NULL;
     struct maintenance m = { 0 };
@@ -57,7 +57,7 @@ static bool derive(struct wait *w, struct followed *f, struct operation *op, str
 }
 
 /* Returns the record, owned, or NULL after an error. */
-static json_t *ask_older_manager(struct wait *w, struct followed *f)
+static json_t *ask_older_manager(struct waiter *w, struct followed *f)
 {
     struct operation op = { 0 };
     struct errmsg why = { "" };
@@ -92,7 +92,7 @@ static void show_details(const struct followed *f, const json_t *record, FILE *o
     (void)fflush(stdout); /* An error may follow. */
 }
 
-static void show(struct wait *w, const struct followed *f, const json_t *record, int status)
+static void show(struct waiter *w, const struct followed *f, const json_t *record, int status)
 {
     char numbers[64], line[OPERATION_TEXT_MAX + 512] = "";
     const char *parts[] = { f->id, text_at(record, "State"), text_at(record, "Phase"),
@@ -119,7 +119,7 @@ static void show(struct wait *w, const struct followed *f, const json_t *record,
     show_details(f, record, status == EXIT_ERROR ? stderr : stdout);
 }
 
-static int look(struct wait *w)
+static int look(struct waiter *w)
 {
     struct followed *f = w->ctx;
     json_auto_t *record = NULL;
@@ -151,6 +151,6 @@ int operation_wait(struct invocation *in, enum operation_shown shown, bool detac
     (void)vsnprintf(f.id, sizeof(f.id), format, args);
     va_end(args);
     return wait_for(
-        &(struct wait){ in->client, look, &f, detaches, .may_reboot = is_maintenance(f.id) }, "%s",
-        f.id);
+        &(struct waiter){ in->client, look, &f, detaches, .may_reboot = is_maintenance(f.id) },
+        "%s", f.id);
 }

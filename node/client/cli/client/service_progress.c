@@ -89,7 +89,7 @@ json_t *service_progress_reasons(const json_t *why)
 
 #define ONLY_OUTDATED "%2C%22_up-to-date%22%3A%7B%22false%22%3Atrue%7D"
 
-static json_t *fetch_tasks(struct wait *w, const char *id, const char *filter)
+static json_t *fetch_tasks(struct waiter *w, const char *id, const char *filter)
 {
     return wait_get(w, "/tasks?filters=%%7B%%22service%%22%%3A%%7B%%22%s%%22%%3Atrue%%7D%s%%7D", id,
                     filter);
@@ -109,7 +109,7 @@ static bool takes_tasks(const json_t *nodes, const char *id)
 }
 
 /* Those that an update will replace. That of a global service skips nodes that take no tasks. */
-static json_t *fetch_outdated(struct wait *w, const json_t *service)
+static json_t *fetch_outdated(struct waiter *w, const json_t *service)
 {
     json_t *tasks = fetch_tasks(w, text_at(service, "ID"), ONLY_OUTDATED), *nodes;
 
@@ -140,7 +140,7 @@ static void discount(const json_t *service, const json_t *outdated, struct servi
 /* --- The wait */
 
 struct change {
-    struct wait wait;
+    struct waiter wait;
     struct url_part name;
     json_t *service; /* as the first look found it */
     const char *id;
@@ -250,7 +250,7 @@ static void report(const struct change *c, const char *name)
         printable_printf(out, "; see `shoal service why %s`\n", name);
 }
 
-static int look(struct wait *w)
+static int look(struct waiter *w)
 {
     struct change *c = w->ctx;
 

@@ -39,7 +39,7 @@ bool wait_to_repeat(int status, mono_ns began, bool may_reboot)
     return pause > 0;
 }
 
-int wait_try(struct wait *w, const char *path, int expected, json_t **out)
+int wait_try(struct waiter *w, const char *path, int expected, json_t **out)
 {
     const mono_ns began = clock_mono();
     char why[2048];
@@ -56,7 +56,7 @@ int wait_try(struct wait *w, const char *path, int expected, json_t **out)
     return status;
 }
 
-json_t *wait_get(struct wait *w, const char *format, ...)
+json_t *wait_get(struct waiter *w, const char *format, ...)
 {
     char path[PATH_MAX_LEN];
     json_t *out = NULL;
@@ -69,7 +69,7 @@ json_t *wait_get(struct wait *w, const char *format, ...)
     return out;
 }
 
-void wait_say(struct wait *w, const char *format, ...)
+void wait_say(struct waiter *w, const char *format, ...)
 {
     char line[sizeof(w->said)];
     va_list args;
@@ -82,7 +82,7 @@ void wait_say(struct wait *w, const char *format, ...)
     memcpy(w->said, line, sizeof(line));
 }
 
-int wait_without_id(struct wait *w)
+int wait_without_id(struct waiter *w)
 {
     int status;
 
@@ -104,7 +104,7 @@ static void on_interrupt(int number)
     (void)raise(number);
 }
 
-int wait_for(struct wait *w, const char *format, ...)
+int wait_for(struct waiter *w, const char *format, ...)
 {
     void (*before)(int);
     char id[384];

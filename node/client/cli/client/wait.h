@@ -16,9 +16,9 @@
 
 enum { WAIT_AGAIN = -1 };
 
-struct wait {
+struct waiter {
     struct client *client;
-    int (*look)(struct wait *w); /* returns the exit status, or WAIT_AGAIN */
+    int (*look)(struct waiter *w); /* returns the exit status, or WAIT_AGAIN */
     void *ctx;
     bool detaches;
     bool may_reboot; /* the operation may take the manager away for minutes */
@@ -30,18 +30,18 @@ struct wait {
 extern const struct option_def detach_options[];
 
 /* Looks until there is an exit status. The format spells the operation's ID (node/shared/object/operation.h). */
-int wait_for(struct wait *w, const char *format, ...) PRINTF_LIKE(2, 3);
+int wait_for(struct waiter *w, const char *format, ...) PRINTF_LIKE(2, 3);
 /* As wait_for(), for work that ends with this command and so has no ID. */
-int wait_without_id(struct wait *w);
+int wait_without_id(struct waiter *w);
 
 /* A look reads with this GET, which is repeated while no manager answers. It returns the HTTP status or a
  * negative code, and prints every error but that of the status `expected`. The caller owns *out. */
-int wait_try(struct wait *w, const char *path, int expected, json_t **out);
+int wait_try(struct waiter *w, const char *path, int expected, json_t **out);
 /* As wait_try(), but returns the answer, or NULL after an error. */
-json_t *wait_get(struct wait *w, const char *format, ...) PRINTF_LIKE(2, 3);
+json_t *wait_get(struct waiter *w, const char *format, ...) PRINTF_LIKE(2, 3);
 
 /* Prints a line of progress unless it equals the previous one. */
-void wait_say(struct wait *w, const char *format, ...) PRINTF_LIKE(2, 3);
+void wait_say(struct waiter *w, const char *format, ...) PRINTF_LIKE(2, 3);
 
 /* Sleeps and returns true if a request that was first sent at `began` (clock_mono) is to be sent again. */
 bool wait_to_repeat(int status, mono_ns began, bool may_reboot);

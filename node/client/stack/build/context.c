@@ -310,11 +310,23 @@ static int compare_names(const struct dirent **a, const struct dirent **b)
     return strcmp((*a)->d_name, (*b)->d_name);
 }
 
+static int list_directory(const struct walk *w, struct dirent ***out)
+{
+    char *path;
+    int count;
+
+    if (asprintf(&path, "%s/%s", w->c->dir, w->path) < 0)
+        return -1;
+    count = scandir(path, out, is_child, compare_names);
+    free(path);
+    return count;
+}
+
 static int put_directory(struct walk *w, int parent_fd, const char *name)
 {
     struct dirent **entries = NULL;
     int fd = openat(parent_fd, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int count = fd < 0 ? -1 : scandirat(fd, ".", &entries, is_child, compare_names);
+    int count = fd < 0 ? -1 : list_directory(w, &entries);
     int rc = count < 0 ? unreadable(w, err_errno()) : 0;
 
     for (int i = 0; i < count; i++) {

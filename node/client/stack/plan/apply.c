@@ -172,7 +172,7 @@ static bool start_step(const struct rollout *r, struct stack_step *s)
     return stack_api_put_service(r->api, spec_of(r, s));
 }
 
-static int roll_out(struct wait *w)
+static int roll_out(struct waiter *w)
 {
     const struct rollout *r = w->ctx;
     const struct stack_step_list *steps = &r->deploy.steps;
@@ -232,7 +232,8 @@ static bool apply(struct stack_api *api, const struct stack_plan *plan,
     }
     EACH_FIELD (m, plan->removed) /* first: a renamed service needs the ports */
         is_good = is_good && stack_api_remove(api, "services", m.key);
-    is_good = is_good && wait_without_id(&(struct wait){ .look = roll_out, .ctx = &r }) == EXIT_OK;
+    is_good =
+        is_good && wait_without_id(&(struct waiter){ .look = roll_out, .ctx = &r }) == EXIT_OK;
     fields_deinit(&stack_deploy_type, &r.deploy);
     free(r.times);
     return is_good;

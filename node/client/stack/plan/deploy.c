@@ -52,7 +52,7 @@ struct idle {
     json_t *status;
 };
 
-static int look_for_idle(struct wait *w)
+static int look_for_idle(struct waiter *w)
 {
     struct idle *i = w->ctx;
 
@@ -71,7 +71,7 @@ json_t *stack_status_when_idle(struct stack_api *api, const char *name)
 {
     struct idle i = { api, name, NULL };
 
-    (void)wait_without_id(&(struct wait){ .look = look_for_idle, .ctx = &i });
+    (void)wait_without_id(&(struct waiter){ .look = look_for_idle, .ctx = &i });
     return i.status;
 }
 
@@ -325,7 +325,7 @@ static const json_t *find_revision(const json_t *status, json_int_t number)
     return NULL;
 }
 
-static int look(struct wait *w)
+static int look(struct waiter *w)
 {
     struct display *d = w->ctx;
     json_auto_t *status = stack_status(d->api, d->name);
@@ -348,6 +348,6 @@ bool stack_follow(struct stack_api *api, const char *name, json_int_t number, bo
     struct display d = { api, name, number, detaches, seen, .started_at = clock_mono() };
 
     d.explain_at = d.started_at + STACK_EXPLAIN_NS;
-    return wait_for(&(struct wait){ .look = look, .ctx = &d }, "deploy:%s:%lld", name,
+    return wait_for(&(struct waiter){ .look = look, .ctx = &d }, "deploy:%s:%lld", name,
                     (long long)number) == EXIT_OK;
 }

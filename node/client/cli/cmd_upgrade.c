@@ -2,17 +2,14 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <sodium.h>
 
 #include "base/err.h"
-#include "base/sys/clock.h"
 #include "base/sys/file.h"
 #include "node/client/cli/client/operation_wait.h"
 #include "node/client/cli/commands.h"
-#include "node/client/cli/output/meter.h"
 #include "node/client/cli/output/printable.h"
 #include "node/client/setup/packages.h"
 
@@ -182,14 +179,13 @@ static bool upload(struct invocation *in, int fd, const json_t *file)
 {
     const char *name = text_at(file, "Name");
     char url[PATH_MAX_LEN];
-    struct stat status;
-    struct meter meter;
 
-    meter_begin(&meter, clock_mono(), "sending %s", name);
-    meter.total = fstat(fd, &status) == 0 ? (uint64_t)status.st_size : 0;
+    (void)printf("sending %s\n", name);
+    (void)fflush(stdout); /* people watch it */
     (void)snprintf(url, sizeof(url), "/maintenance/files/%.400s?digest=%s", in_url(in, name).text,
                    text_at(file, "Digest"));
-    return exit_of(client_upload_metered(in->client, url, fd, &meter)) == EXIT_OK;
+    return exit_of(client_upload(in->client, url, fd, "Content-Type: application/octet-stream")) ==
+           EXIT_OK;
 }
 
 static bool send_file(struct invocation *in, const char *path, const json_t *file)

@@ -10,11 +10,9 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "base/sys/clock.h"
 #include "base/units.h"
 #include "node/client/cli/client/raw.h"
 #include "node/client/cli/client/remote.h"
-#include "node/client/cli/output/meter.h"
 #include "node/client/cli/output/printable.h"
 #include "node/client/cli/output/terminal.h"
 #include "node/shared/remote/api_url.h"
@@ -426,15 +424,7 @@ static size_t on_progress(char *bytes, size_t size, size_t count, void *ctx)
     return taken;
 }
 
-static int on_sent(void *meter, UNUSED curl_off_t to_get, UNUSED curl_off_t got,
-                   UNUSED curl_off_t to_send, curl_off_t sent)
-{
-    meter_show(meter, clock_mono(), (uint64_t)sent);
-    return 0;
-}
-
-static int upload(struct client *c, const char *method, const char *path, int fd, const char *type,
-                  struct meter *meter)
+static int upload(struct client *c, const char *method, const char *path, int fd, const char *type)
 {
     struct curl_slist *headers = curl_slist_append(NULL, type);
     struct buf answer;
@@ -455,9 +445,6 @@ static int upload(struct client *c, const char *method, const char *path, int fd
     (void)curl_easy_setopt(c->curl, CURLOPT_HTTPHEADER, headers);
     (void)curl_easy_setopt(c->curl, CURLOPT_WRITEFUNCTION, on_progress);
     (void)curl_easy_setopt(c->curl, CURLOPT_WRITEDATA, &progress);
-    (void)curl_easy_setopt(c->curl, CURLOPT_XFERINFOFUNCTION, on_sent);
-    (void)curl_easy_setopt(c->curl, CURLOPT_XFERINFODATA, meter);
-    (void)curl_easy_setopt(c->curl, CURLOPT_NOPROGRESS, (long)(meter == NULL));
     rc = perform(c, &status);
     if (rc == 0 && status >= 400) {
         take_why(&answer, status, why, sizeof(why));
@@ -472,17 +459,12 @@ static int upload(struct client *c, const char *method, const char *path, int fd
 
 int client_upload(struct client *c, const char *path, int fd, const char *type)
 {
-    return upload(c, "POST", path, fd, type, NULL);
-}
-
-int client_upload_metered(struct client *c, const char *path, int fd, struct meter *meter)
-{
-    return upload(c, "POST", path, fd, "Content-Type: application/octet-stream", meter);
+    return upload(c, "POST", path, fd, type);
 }
 
 int client_put(struct client *c, const char *path, int fd, const char *type)
 {
-    return upload(c, "PUT", path, fd, type, NULL);
+    return upload(c, "PUT", path, fd, type);
 }
 
 /* --- Streams */

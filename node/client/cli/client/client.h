@@ -11,7 +11,6 @@
 
 struct buf;
 struct client;
-struct meter;
 
 /* `socket` is a URL of node/shared/remote/api_url.h.  ERR_UNSUPPORTED: it is not.  -ENOMEM */
 NODISCARD int client_open(const char *socket, struct client **out);
@@ -53,10 +52,6 @@ NODISCARD int client_upload(struct client *c, const char *path, int fd, const ch
 
 /* The same with PUT instead of POST. */
 NODISCARD int client_put(struct client *c, const char *path, int fd, const char *type);
-
-/* As client_upload, for plain bytes, and shows how many have been sent. */
-NODISCARD int client_upload_metered(struct client *c, const char *path, int fd,
-                                    struct meter *meter);
 
 /* Appends the value of a header of the answer to HEAD, if it is there, with the white space around it.
  * Prints only errors of the connection. */

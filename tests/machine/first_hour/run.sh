@@ -102,7 +102,7 @@ furnish_laptop() {
     cp -r "$TUTORIAL/guestbook" "$home"
     install -D -m 600 "$WORK/key" "$home/.ssh/id_ed25519"
     echo "h1,h2,h3,10.99.0.* $(cat "$DEBIAN/root/etc/ssh/ssh_host_ed25519_key.pub")" >"$home/.ssh/known_hosts"
-    chown -R 61000: "$home"
+    chown -R 61000 "$home"
 }
 
 # A library that every program loads notes its arguments: looking at the list of processes would miss short ones.

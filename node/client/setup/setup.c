@@ -54,7 +54,7 @@ static void judge_first(const struct setup *s, struct setup_machine *m)
     else if (!is_member(m) && !checks_is_returning(&m->facts) && s->cluster[0] != '\0')
         FAIL(m,
              "it is not in the cluster that this client remembers; `shoal node add` adds it, and "
-             "`shoal cluster forget` lets you create another");
+             "`shoal init --name NAME` creates another");
 }
 
 bool setup_needs_file(const struct setup *s, const struct setup_machine *m)

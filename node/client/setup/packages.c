@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <sodium.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -193,7 +194,13 @@ static int fetch_from(struct packages *p, const char *folder, size_t i, struct e
 
 int packages_fetch(struct packages *p, size_t index, struct errmsg *why)
 {
-    return p->files[index].fd >= 0 ? 0 : fetch_from(p, p->folder, index, why);
+    if (p->files[index].fd >= 0)
+        return 0;
+    if (p->files[index].sum[0] == '\0')
+        (void)fprintf(stderr,
+                      "shoal: %s is not checked: no " RELEASE_SUMS_NAME " beside it lists it\n",
+                      p->names[index]);
+    return fetch_from(p, p->folder, index, why);
 }
 
 /* --- This computer's installation */

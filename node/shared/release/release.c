@@ -191,6 +191,7 @@ bool release_sums_next(struct slice *sums, char name[RELEASE_NAME_CAP], char sum
         if (digits.len != SUM_LEN || !(slice_strip(&line, " ") || slice_strip(&line, "*")) ||
             line.len >= RELEASE_NAME_CAP)
             continue;
+        (void)slice_strip(&line, "./"); /* it may have none */
         (void)snprintf(sum, RELEASE_SUM_CAP, "%.*s", SUM_LEN, (const char *)digits.ptr);
         memcpy(name, line.ptr, line.len);
         name[line.len] = '\0';

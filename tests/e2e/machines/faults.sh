@@ -35,7 +35,7 @@ machine 3 ip route del prohibit "$(address 1)"
 laptop sh -c "mkdir other; cp /tmp/$PACKAGE other/shoal_$VERSION~debian9_amd64.deb"
 expect_error 'h3: it needs a package for .*--package' laptop shoal node add --package other ssh://root@h3
 laptop cp "/tmp/$PACKAGE" other
-laptop sh -c 'cd other; sha256sum ./* | sed s,[.]/,, >SHA256SUMS; truncate -s -1 ./*.deb'
+laptop sh -c 'cd other; sha256sum ./* >SHA256SUMS; truncate -s -1 ./*.deb'
 expect_error 'checksum is not the one in SHA256SUMS' laptop shoal node add --package other ssh://root@h3
 expect_bare 2
 expect_bare 3

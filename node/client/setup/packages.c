@@ -77,12 +77,18 @@ static int read_file(const char *folder, const char *name, struct buf *out, stru
     return rc < 0 ? errmsg_system(why, rc, "%s/%s", folder, name) : 0;
 }
 
+static const char *without_file_scheme(const char *place)
+{
+    return strncmp(place, "file:///", strlen("file:///")) == 0 ? place + strlen("file://") : place;
+}
+
 /* `only` is the name of one file, or NULL. */
 static int list(struct packages *p, const char *folder, const char *only, struct errmsg *why)
 {
     struct search s = { .packages = p, .why = why };
     int rc;
 
+    folder = without_file_scheme(folder);
     if (strlen(folder) >= sizeof(p->folder))
         return errmsg_system(why, -ENAMETOOLONG, "%.200s", folder);
     memcpy(p->folder, folder, strlen(folder) + 1);
@@ -113,7 +119,8 @@ bool packages_is_folder(const char *place)
 {
     struct stat status;
 
-    return download_is_url(place) || (stat(place, &status) == 0 && S_ISDIR(status.st_mode));
+    return download_is_url(place) ||
+           (stat(without_file_scheme(place), &status) == 0 && S_ISDIR(status.st_mode));
 }
 
 int packages_open(struct packages *p, const char *place, struct errmsg *why)

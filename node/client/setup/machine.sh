@@ -50,7 +50,7 @@ dial() { timeout 10 bash -c 'exec 3<>"/dev/tcp/$0/$1"' "$(manager_host)" "${MANA
 
 print_network() {
     echo "address=$(own_address)"
-    echo "addresses=$(ip -o -4 address show scope global 2>/dev/null | grep -cvE '^[0-9]+: (shoal|docker)')"
+    echo "addresses=$(ip -o -4 address show scope global 2>/dev/null | grep -cvE '^[0-9]+: shoal')"
     [ -z "$MANAGER" ] || ! can_dial || dial
 }
 

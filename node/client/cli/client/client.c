@@ -36,11 +36,12 @@ struct client {
     unsigned moves; /* by client_point_at() */
     client_chooser choose;
     void (*announce)(void);
-    CURLcode code;    /* of the last transfer */
-    bool is_quiet;    /* during client_poll() */
-    bool is_printing; /* during client_follow() */
-    curl_off_t moved; /* bytes of this transfer, when they were last shown */
-    bool lacks_node;  /* only with `choose` */
+    CURLcode code;     /* of the last transfer */
+    bool is_quiet;     /* during client_poll() */
+    bool is_printing;  /* during client_follow() */
+    bool has_answered; /* this node, in the last transfer */
+    curl_off_t moved;  /* bytes of this transfer, when they were last shown */
+    bool lacks_node;   /* only with `choose` */
 };
 
 int client_open(const char *socket, struct client **out)
@@ -83,6 +84,7 @@ int client_point_at(struct client *c, const char *socket)
     (void)snprintf(c->socket, sizeof(c->socket), "%s",
                    url.scheme == API_UNIX ? url.socket : socket);
     c->scheme = url.scheme;
+    c->has_answered = false;
     c->moves++;
     return 0;
 }
@@ -180,7 +182,9 @@ static int on_tick(void *ctx, UNUSED curl_off_t to_receive, curl_off_t received,
         terminal_status_set("%s %lld MB", sent > received ? "sent" : "received",
                             (long long)(c->moved / MB));
     }
-    terminal_status_tick();
+    /* Until then ssh may be asking a question, which the line would erase. */
+    if (c->scheme != API_SSH || c->has_answered || received > 0 || c->moved > 0)
+        terminal_status_tick();
     return 0;
 }
 
@@ -192,6 +196,7 @@ static CURLcode transfer(struct client *c)
     c->moved = 0;
     terminal_status_reset();
     c->code = c->lacks_node ? CURLE_COULDNT_CONNECT : curl_easy_perform(c->curl);
+    c->has_answered = c->code == CURLE_OK;
     terminal_status_reset();
     return c->code;
 }

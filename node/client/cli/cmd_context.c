@@ -50,7 +50,7 @@ static int run_use(struct invocation *in)
     if (!destination_is_known() || cli_context_use() < 0)
         return EXIT_ERROR;
     (void)printf("Commands now go to cluster %s.\n", name);
-    if (docker_context_host(name).text[0] != '\0' &&
+    if (!cli_context_exists() && docker_context_host(name).text[0] != '\0' &&
         strcmp(docker_context_current().text, name) != 0)
         (void)printf("`docker context use %s` sends those of docker there too.\n", name);
     destination_warn_of_variable();

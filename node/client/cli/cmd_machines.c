@@ -56,7 +56,7 @@ int init_over_ssh(struct invocation *in, json_t *request)
         printable_printf(stdout,
                          "\nCommands now go to cluster %s. To add machines:\n\n"
                          "    shoal node add [--manager] ssh://USER@HOST..\n\n",
-                         known.cluster);
+                         cli_context_name());
         destination_warn_of_variable();
     }
     fields_deinit(&cli_context_type, &known);
@@ -124,6 +124,7 @@ static int run_add(struct invocation *in)
     if (setup.manager != NULL && cli_context_load(&known) == 0) {
         size_t before = known.managers.count;
 
+        client_announce_change(in->client);
         status = setup_run(&setup, in->client, &known);
         if (before > 0 && known.managers.count > before &&
             strcmp(known.cluster, text_at(info, "Swarm.Cluster.ID")) == 0 &&

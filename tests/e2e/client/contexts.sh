@@ -59,6 +59,12 @@ says 'name it with --host'
 expect_exit 1 "$SHOAL" --context lab cluster forget
 reaches h2
 
+say "a context of Docker with the same name may lead elsewhere"
+expect_exit 0 docker context create staging --docker "host=$(url 3)"
+expect_absent 'docker context use' "$SHOAL" cluster use staging
+reaches h2
+expect_exit 0 docker context rm staging
+
 say "no other cluster takes the place of a forgotten one"
 expect_exit 0 "$SHOAL" cluster forget
 expect_exit 1 "$SHOAL" info

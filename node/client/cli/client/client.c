@@ -105,6 +105,13 @@ void client_before_change(struct client *c, void (*announce)(void))
     c->announce = announce;
 }
 
+void client_announce_change(struct client *c)
+{
+    if (c->announce != NULL)
+        c->announce();
+    c->announce = NULL;
+}
+
 static void choose_node(struct client *c)
 {
     client_chooser choose = c->choose;
@@ -151,11 +158,8 @@ static void prepare(struct client *c, const char *method, const char *path)
     char url[8192];
 
     choose_node(c);
-    if (c->announce != NULL && !c->lacks_node && strcmp(method, "GET") != 0 &&
-        strcmp(method, "HEAD") != 0) {
-        c->announce();
-        c->announce = NULL;
-    }
+    if (!c->lacks_node && strcmp(method, "GET") != 0 && strcmp(method, "HEAD") != 0)
+        client_announce_change(c);
     /* libcurl keeps connections by host and port, and one to an earlier node must not be used. */
     (void)snprintf(url, sizeof(url), HOST ":%u%s", HTTP_PORT + (c->moves - 1) % PORTS, path);
     curl_easy_reset(c->curl); /* options of curl_easy_setopt below cannot fail but for memory */

@@ -31,6 +31,7 @@ void client_set_advice(struct client *c, const char *text);
 
 /* `announce` is called once, before the first request that may change something. */
 void client_before_change(struct client *c, void (*announce)(void));
+void client_announce_change(struct client *c); /* now, for a change that is no request */
 
 /* One more header line for the following requests of client_call, client_try and client_upload. Borrows; NULL: none. */
 void client_set_header(struct client *c, const char *line);

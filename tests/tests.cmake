@@ -35,6 +35,9 @@ endif()
 function(shoal_add_test name timeout_s) # NAME TIMEOUT COMMAND..
   if(name MATCHES "^(${wanted})$")
     string(REGEX REPLACE "/.*" "" label ${name})
+    if(CMAKE_CROSSCOMPILING) # under an emulator
+      math(EXPR timeout_s "${timeout_s} * 10")
+    endif()
     if(name MATCHES "^${released}$")
       set(label released)
     endif()

@@ -76,9 +76,11 @@ release() {
     done
 }
 
-passes_under_qemu() {
-    ctest --test-dir build/arm64 -j $(($(nproc) * 2)) --output-on-failure --no-tests=error \
-        -E "^($(awk '!/^#/ { print $1 }' tests/distros/not-under-qemu.txt | paste -sd '|'))\$"
+passes_under_qemu() { # ctest's own patterns may have only nine groups
+    local tests
+    tests=$(ctest --test-dir build/arm64 -N | sed -n 's/.*Test *#[0-9]*: //p' |
+        grep -xE -f tests/distros/not-under-qemu.txt | paste -sd '|')
+    ctest --test-dir build/arm64 -j $(($(nproc) * 2)) --output-on-failure --no-tests=error -E "^($tests)\$"
 }
 
 is_refused_with() { # COMPILER

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/text/distance.h"
 #include "base/text/parse.h"
 #include "base/time/time_text.h"
 #include "base/utf8.h"
@@ -234,26 +235,13 @@ int labels_check(const struct str_map *labels, unsigned places, struct errmsg *w
 
 /* --- Warnings */
 
-/* Levenshtein's distance: the letters to add, remove or replace. Of a pattern, only the prefix counts. */
+/* Of a pattern, only the prefix counts. */
 static size_t distance(const char *key, const struct label_def *d)
 {
     const char *valid = str_or(d->prefix, d->key);
     size_t len = MIN(strlen(key), d->prefix != NULL ? strlen(valid) : KEY_LEN_MAX);
-    size_t row[KEY_LEN_MAX + 1];
 
-    for (size_t i = 0; i <= len; i++)
-        row[i] = i;
-    for (; *valid != '\0'; valid++) {
-        size_t diagonal = row[0]++;
-
-        for (size_t i = 1; i <= len; i++) {
-            size_t replaced = diagonal + (key[i - 1] != *valid);
-
-            diagonal = row[i];
-            row[i] = MIN(replaced, MIN(row[i], row[i - 1]) + 1);
-        }
-    }
-    return row[len];
+    return text_distance(slice_of(key, len), valid);
 }
 
 const struct label_def *label_nearest(const char *key, unsigned places)

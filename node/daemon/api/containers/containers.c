@@ -23,6 +23,7 @@
 #include "node/daemon/api/containers/sizes.h"
 #include "node/daemon/api/containers/standalone_json.h"
 #include "node/daemon/api/containers/target.h"
+#include "node/daemon/api/containers/task_json.h"
 #include "node/daemon/api/http/server.h"
 
 #define GRACE_UNLIMITED_NS (UINT64_MAX / 2)
@@ -293,6 +294,22 @@ static void add_id_to_aliases(json_t *details, const char *id)
     }
 }
 
+/* A task and its container have one ID, and `docker inspect` asks for a container first. So on a manager
+ * the answer has the members of both. Takes `container`. */
+static void reply_inspection(struct request *r, const char *id, json_t *container)
+{
+    const struct store *store = request_store(r);
+    struct id task_id;
+    const struct task *t = store == NULL || id_parse(slice_of_str(id), &task_id) < 0
+                               ? NULL
+                               : store_task(store, &task_id);
+    json_auto_t *task = t == NULL ? NULL : request_shown(r, &task_type, task_json(store, t));
+
+    container = request_shown(r, &shown_container_type, container);
+    (void)json_object_update_missing(container, task); /* if there is one */
+    reply_json(r, MHD_HTTP_OK, container);
+}
+
 static void on_image(void *owner, int err, UNUSED const char *message,
                      const struct image_info *image)
 {
@@ -316,7 +333,7 @@ static void on_image(void *owner, int err, UNUSED const char *message,
             (void)json_object_set_new(details, "SizeRw", json_integer(i->written));
         if (i->total >= 0)
             (void)json_object_set_new(details, "SizeRootFs", json_integer(i->total));
-        reply_json(r, MHD_HTTP_OK, request_shown(r, &shown_container_type, details));
+        reply_inspection(r, i->id, details);
     }
     request_release(r);
 }
@@ -348,7 +365,7 @@ void handle_container_inspect(struct request *r)
     if (!target_find(r, &at))
         return;
     if (at.local == NULL) {
-        reply_json(r, MHD_HTTP_OK, request_shown(r, &shown_container_type, target_task_json(&at)));
+        reply_inspection(r, at.container.text, target_task_json(&at));
         return;
     }
     i = request_state(r, sizeof(*i));

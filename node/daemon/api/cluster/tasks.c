@@ -42,9 +42,9 @@ static bool has_node(const struct filters *f, const struct store *store, const s
 
 static const char *desired_text(const struct task *t)
 {
-    return t->desired_state >= TASK_SHUTDOWN  ? "shutdown"
-           : t->desired_state >= TASK_RUNNING ? "running"
-                                              : "accepted";
+    return task_shown_desire(t) >= TASK_SHUTDOWN ? "shutdown"
+           : t->desired_state >= TASK_RUNNING    ? "running"
+                                                 : "accepted";
 }
 
 static bool is_wanted(const struct filters *f, const struct store *store, const struct task *t)

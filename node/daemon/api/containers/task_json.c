@@ -41,6 +41,13 @@ static int set_job_slot(json_t *json, const struct task *t)
     return json_object_set_new(json, "Slot", json_integer((json_int_t)t->slot - 1));
 }
 
+enum task_state task_shown_desire(const struct task *t)
+{
+    return t->desired_state <= TASK_RUNNING && task_state_is_terminal(t->status.state)
+               ? TASK_SHUTDOWN
+               : t->desired_state;
+}
+
 json_t *task_json(const struct store *store, const struct task *t)
 {
     struct json_builder b = { 0 };
@@ -52,6 +59,7 @@ json_t *task_json(const struct store *store, const struct task *t)
     if (t->status.state < TASK_STARTING)
         (void)json_object_del(json_object_get(b.root, "Status"), "ContainerStatus"); /* if any */
     b.has_failed = set_job_slot(b.root, t) < 0;
+    json_put_text(&b, "DesiredState", enum_text(&task_state_names, (int)task_shown_desire(t)));
     if (t->attachments.count > 0)
         json_put(&b, "NetworksAttachments", attachments_json(store, t));
     return json_built(&b);

@@ -502,6 +502,21 @@ void handle_container_stop(struct request *r)
     runtime_container_stop(r->api->cfg.runtime, info->spec->id, signal, grace_ns, on_stopped, r);
 }
 
+/* Only the node's agent starts such a container: a second owner would leave one without its network. */
+static bool is_of_task(const struct request *r, const struct container_info *info)
+{
+    return local_record(r->api->cfg.local, info->spec->id) == NULL &&
+           str_map_get(&info->spec->labels, "com.docker.swarm.task.id") != NULL;
+}
+
+static void refuse_for_task(struct request *r)
+{
+    reply_status(r, MHD_HTTP_CONFLICT,
+                 "container %s belongs to a task, which runs only once; `docker service update "
+                 "--force` starts new tasks",
+                 r->args[0]);
+}
+
 void handle_container_start(struct request *r)
 {
     const struct container_info *info = request_container(r);
@@ -514,6 +529,10 @@ void handle_container_start(struct request *r)
     }
     if (info->state == CONTAINER_PAUSED) {
         reply_status(r, MHD_HTTP_CONFLICT, "cannot start a paused container, try unpause instead");
+        return;
+    }
+    if (is_of_task(r, info)) {
+        refuse_for_task(r);
         return;
     }
     request_hold(r);
@@ -585,6 +604,17 @@ static bool restart(struct api *api, struct request *r, const struct container_i
     return true;
 }
 
+/* Whether a new task is sure to follow if it stops. */
+static bool is_replaced(const struct api_backend *b, const struct container_info *info)
+{
+    const struct task *t = b->local_task == NULL ? NULL : b->local_task(b->ctx, info->spec->id);
+    const struct restart_policy *policy = t == NULL ? NULL : t->spec.restart;
+
+    return t != NULL && t->desired_state == TASK_RUNNING && info->state == CONTAINER_RUNNING &&
+           (policy == NULL || (policy->condition == RESTART_ANY &&
+                               (policy->max_attempts == NULL || *policy->max_attempts == 0)));
+}
+
 void handle_container_restart(struct request *r)
 {
     const struct container_info *info = request_container(r);
@@ -593,6 +623,13 @@ void handle_container_restart(struct request *r)
 
     if (info == NULL || !parse_grace(r, &grace_ns) || !parse_signal(r, &signal))
         return;
+    if (is_of_task(r, info)) {
+        if (is_replaced(&r->api->cfg.backend, info))
+            handle_container_stop(r);
+        else
+            refuse_for_task(r);
+        return;
+    }
     request_hold(r);
     if (!restart(r->api, r, info, signal, grace_ns))
         on_done(r, -ENOMEM, NULL);

@@ -24,7 +24,7 @@ expect_match "$WORK/1/run/shoal.sock"
 say "-- with a daemon"
 cluster_up 1
 cluster_join 1
-expect_exit 0 api 1 GET /version
+expect_exit 0 curl -sf --unix-socket "$WORK/1/run/shoal.sock" http://shoal/version
 expect_json "[., .Components[0] + .Components[0].Details] | all(.Version == \"$version\" and .GitCommit == \"$commit\")"
 api_version=$(jq -r .ApiVersion <<<"$OUT")
 expect_exit 0 shoal 1 version

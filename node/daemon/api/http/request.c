@@ -73,6 +73,7 @@ static void find_route(struct request *r, const char *method)
         refuse(r, MHD_HTTP_BAD_REQUEST, "malformed path");
         return;
     }
+    r->names_version = path != r->path;
     len = strlen(++path);
     while (len > 0 && path[len - 1] == '/')
         len--;

@@ -14,6 +14,8 @@
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/json/list.h"
 
+#define DOCKER_VERSION "27.5.1" /* the last with API_VERSION */
+
 static const char *membership_text(enum api_membership m)
 {
     static const char *const texts[] = { "inactive", "pending", "active", "locked", "error" };
@@ -38,10 +40,13 @@ void handle_ping(struct request *r)
     reply_header(r, "Pragma", "no-cache");
 }
 
+/* Platforms refuse an engine by its version, so Docker's clients get that of the Docker whose API this is.
+ * They name an API version in the path, which Shoal's own clients never do. */
 void handle_version(struct request *r)
 {
     struct json_builder b = { 0 }, engine = { 0 };
-    const char *version = shoal_version, *commit = r->api->cfg.commit;
+    const char *version = r->names_version ? DOCKER_VERSION : shoal_version,
+               *commit = r->api->cfg.commit;
     struct utsname u;
     const char *arch;
 
@@ -61,7 +66,9 @@ void handle_version(struct request *r)
     json_put_text(&engine, "Details.KernelVersion", u.release);
 
     json_put_text(&b, "Platform.Name", "Shoal");
-    json_put(&b, "Components", json_pack("[o]", json_built(&engine)));
+    json_put(&b, "Components",
+             json_pack("[o, {s:s, s:s}]", json_built(&engine), "Name", "Shoal", "Version",
+                       shoal_version));
     json_put_text(&b, "Version", version);
     json_put_text(&b, "ApiVersion", API_VERSION);
     json_put_text(&b, "MinAPIVersion", API_VERSION_MIN);

@@ -132,8 +132,8 @@ if command -v docker >/dev/null; then
     within 10 prints_no . docker ps -aq || fail "--rm leaves a container"
     expect_exit 125 docker run -d -p 80:80/sctp web:1 echo
     expect_match "tcp or udp"
-    expect_exit 125 docker run -d --blkio-weight 100 web:1 echo
-    expect_match BlkioWeight
+    expect_exit 125 docker run -d --cpu-rt-period 100 web:1 echo
+    expect_match CpuRealtimePeriod
 else
     say "skipped: docker is not installed"
 fi

@@ -264,7 +264,7 @@ TEST(test_values_that_mean_the_default_are_not_refused)
         "[]",
     };
     static const char *const refused[] = {
-        "{\"hostconfig\":{\"OOMKILLDISABLE\":true}}",
+        "{\"hostconfig\":{\"CPUREALTIMEPERIOD\":1}}",
         "{\"HostConfig\":{\"Mounts\":[{},{\"TmpfsOptions\":{\"Options\":[[\"a\"]]}}]}}",
         ("{\"NetworkingConfig\":{\"EndpointsConfig\":{\"a.b\":{\"IPAMConfig\":{\"LinkLocalIPs\":["
          "\"c\"]}}}}}"),

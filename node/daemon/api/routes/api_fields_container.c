@@ -62,19 +62,23 @@ const struct api_field api_fields_remove_query[] = {
 };
 const struct api_field api_fields_create_query[] = { SERVED("name"), SERVED("platform"), END };
 
+/* dockerd too only warns of the limits that its kernel lacks, so tools send them unasked. */
 static const struct api_field resource_rows[] = {
-    REFUSED("BlkioWeight", NO_BLOCK_LIMITS),
-    REFUSED("BlkioWeightDevice", NO_BLOCK_LIMITS),
-    REFUSED("BlkioDeviceReadBps", NO_BLOCK_LIMITS),
-    REFUSED("BlkioDeviceWriteBps", NO_BLOCK_LIMITS),
-    REFUSED("BlkioDeviceReadIOps", NO_BLOCK_LIMITS),
-    REFUSED("BlkioDeviceWriteIOps", NO_BLOCK_LIMITS),
+    WARNED("BlkioWeight", NO_BLOCK_LIMITS),
+    WARNED("BlkioWeightDevice", NO_BLOCK_LIMITS),
+    WARNED("BlkioDeviceReadBps", NO_BLOCK_LIMITS),
+    WARNED("BlkioDeviceWriteBps", NO_BLOCK_LIMITS),
+    WARNED("BlkioDeviceReadIOps", NO_BLOCK_LIMITS),
+    WARNED("BlkioDeviceWriteIOps", NO_BLOCK_LIMITS),
     REFUSED("CpuRealtimePeriod", USE_CPUS),
     REFUSED("CpuRealtimeRuntime", USE_CPUS),
-    REFUSED("KernelMemory", "is not supported; limit all memory with Memory"),
-    REFUSED("KernelMemoryTCP", "is not supported; limit all memory with Memory"),
-    REFUSED_UNLESS("MemorySwappiness", "-1", "is not supported; limit swap with MemorySwap"),
-    REFUSED("OomKillDisable", "is not supported; lower OomScoreAdj instead"),
+    WARNED("KernelMemory", "is not supported; limit all memory with Memory"),
+    WARNED("KernelMemoryTCP", "is not supported; limit all memory with Memory"),
+    { .path = "MemorySwappiness",
+      .class = API_FIELD_WARNED,
+      .defaults = "-1",
+      .text = "is not supported; limit swap with MemorySwap" },
+    WARNED("OomKillDisable", "is not supported; lower OomScoreAdj instead"),
     HARMLESS("CpuCount", "Windows only"),
     HARMLESS("CpuPercent", "Windows only"),
     HARMLESS("IOMaximumIOps", "Windows only"),

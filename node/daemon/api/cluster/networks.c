@@ -29,6 +29,9 @@ static json_t *subnets_json(const struct network *n)
     for (size_t i = 0; i < list->count; i++) {
         json_t *one = NULL;
 
+        if (strcmp(list->items[i].subnet, "-") ==
+            0) /* "none", as versions up to 0.9 have stored it */
+            continue;
         IGNORE(fields_to_json(&subnet_config_type, &list->items[i], FIELDS_JSON_PLAIN, &one));
         list_json_add(&json, one); /* NULL: no memory */
     }

@@ -376,7 +376,7 @@ static void allocate_network(struct allocator *a, struct plan *p, const struct i
                             prefix.addr.len == IP4_LEN ? &want.gateway4 : &want.gateway6) < 0)
             continue;
     }
-    if (ip_is_none(&want.subnet4.addr) && ip_is_none(&want.subnet6.addr))
+    if (ip_is_none(&want.subnet4.addr))
         want.subnet4 = choose_subnet(a, p, n);
     rc = ipam_network_create(a->ipam, id_slice(id), &want, n->spec.enable_ipv6, &got, &why);
     if (rc < 0)

@@ -142,7 +142,7 @@ static bool is_routed(const struct ip_prefix *subnet, const struct ip_prefix *ro
     return false;
 }
 
-/* With the first IPv4 subnet of the pools that is free. */
+/* With the first IPv4 subnet of the pools that is free. Later ones are smaller, so that there are hundreds. */
 static int create_automatic(struct ipam *ipam, const struct network_spec *s,
                             struct ipam_network want, const struct ip_prefix *routes,
                             size_t route_count, struct ipam_network *out, struct errmsg *why)
@@ -150,7 +150,7 @@ static int create_automatic(struct ipam *ipam, const struct network_spec *s,
     static const struct {
         uint32_t first, count;
         uint8_t bits;
-    } pools[] = { { 0xac110000, 14, 16 }, { 0xc0a80000, 16, 20 } };
+    } pools[] = { { 0xac110000, 10, 16 }, { 0xac1b0000, 256, 22 }, { 0xc0a80000, 256, 24 } };
 
     for (size_t i = 0; i < ARRAY_LEN(pools); i++) {
         for (uint32_t piece = 0; piece < pools[i].count; piece++) {

@@ -131,7 +131,7 @@ TEST(test_automatic_subnets_avoid_routes_and_each_other)
     assert_int_equal(ipam_new(&(struct ipam_config){ 0 }, &ipam), 0);
     assert_subnet(ipam, "a", "172.17.5.0/24", "172.18.0.0/16");
     assert_subnet(ipam, "b", "172.17.5.0/24", "172.19.0.0/16");
-    assert_subnet(ipam, "c", "172.16.0.0/12", "192.168.0.0/20");
+    assert_subnet(ipam, "c", "172.16.0.0/12", "192.168.0.0/24");
     assert_subnet(ipam, "d", "128.0.0.0/1", "172.17.0.0/16");
     ipam_free(ipam);
 }

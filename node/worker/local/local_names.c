@@ -181,6 +181,27 @@ static const struct local_record *network_owner(const struct local *l, const cha
     return r;
 }
 
+/* The connected containers that have the link's name as an alias on this network. */
+static int add_link_to_alias(const struct local *l, const struct local_endpoint *e,
+                             const struct link *link, struct buf *out)
+{
+    struct map_iter it = { 0 };
+    int rc = 0;
+
+    if (strcasecmp(link->name, link->alias) == 0) /* the DNS has it */
+        return 0;
+    while (map_next(&l->containers, &it)) {
+        const struct standalone *c = it.value;
+        const struct local_endpoint *theirs =
+            c->record.is_connected ? record_endpoint(&c->record, e->network) : NULL;
+
+        for (size_t i = 0; rc == 0 && theirs != NULL && i < theirs->aliases.count; i++)
+            if (strcasecmp(theirs->aliases.items[i], link->name) == 0)
+                rc = add_lines(out, &theirs->leased, link->alias);
+    }
+    return rc;
+}
+
 /* As in Docker, the other container must run only on the default network. */
 static int add_link(const struct local *l, const struct local_endpoint *e, const char *text,
                     struct buf *out, struct errmsg *why)
@@ -189,6 +210,7 @@ static int add_link(const struct local *l, const struct local_endpoint *e, const
     const struct local_record *other = NULL;
     struct local_names names;
     struct link link;
+    char buffer[64];
     int rc = 0;
 
     find_link(l, text, &link);
@@ -201,12 +223,14 @@ static int add_link(const struct local *l, const struct local_endpoint *e, const
                           "Cannot link to a non running container: start %s on network %s first",
                           link.name, e->network);
     if (theirs == NULL)
-        return 0;
+        return add_link_to_alias(l, e, &link, out);
     local_names(link.info->spec, theirs, &names);
     if (!has_name(&names, link.alias))
         rc = add_lines(out, &theirs->leased, link.alias);
     if (rc == 0 && is_default(e) && strcmp(link.name, link.alias) != 0)
         rc = add_lines(out, &theirs->leased, link.name);
+    if (rc == 0 && is_default(e) && names_is_word(spec_hostname(link.info->spec, buffer)))
+        rc = add_lines(out, &theirs->leased, spec_hostname(link.info->spec, buffer));
     return rc;
 }
 

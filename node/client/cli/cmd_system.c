@@ -28,6 +28,9 @@ static void add_ports(struct listing *t, const json_t *ports)
 
         if (number_at(p, "PublicPort") == 0)
             continue;
+        if (i > 0 && text_is(p, "IP", "::") && /* the twin of 0.0.0.0 */
+            number_at(p, "PublicPort") == number_at(json_array_get(ports, i - 1), "PublicPort"))
+            continue;
         if (len > SHOWN_LEN) {
             listing_addf(t, "%s, ..", text);
             return;

@@ -126,6 +126,7 @@ const struct local_record *local_record(const struct local *l, const char *id);
 bool local_is_restarting(const struct local *l, const char *id);
 /* Why its last start failed; NULL = it did not. */
 const char *local_start_error(const struct local *l, const char *id);
+bool local_publishes_ip6(void); /* a port without an address also answers at [::] */
 /* Whether it has external connectivity, which its ports need: one of its networks is not internal. */
 bool local_is_external(const struct local *l, const struct local_record *r);
 

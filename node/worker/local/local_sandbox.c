@@ -254,3 +254,8 @@ void sandbox_release(struct standalone *c)
     c->record.is_connected = false;
     local_changed(l);
 }
+
+bool local_publishes_ip6(void)
+{
+    return overlay_services_ip6();
+}

@@ -12,8 +12,8 @@ serve web -p 8080:80
 expect_exit 0 host_reaches client "$HERE:8080" web
 expect_exit 0 host_reaches 1 localhost:8080 web
 expect_exit 0 host_reaches 1 172.17.0.1:8080 web # where Testcontainers looks
-expect_prints '80/tcp -> 0.0.0.0:8080' docker port web
-expect_prints '0.0.0.0:8080->80/tcp' docker ps -f publish=8080 --format '{{.Ports}}'
+expect_prints $'80/tcp -> 0.0.0.0:8080\n80/tcp -> [::]:8080' docker port web
+expect_success '^0.0.0.0:8080->80/tcp, \[?::]?:8080->80/tcp$' docker ps -f publish=8080 --format '{{.Ports}}'
 serve private -p 127.0.0.1:8081:80
 expect_exit 0 host_reaches 1 127.0.0.1:8081 private
 blocked "$HERE:8081" host client
@@ -36,10 +36,10 @@ done
 
 say "-- ranges and automatic ports"
 serve range -p 8080-8085:80 -p 9000-9001:79-80
-expect_prints $'0.0.0.0:8082\n0.0.0.0:9001' docker port range 80
+expect_prints $'0.0.0.0:8082\n0.0.0.0:9001\n[::]:8082\n[::]:9001' env LC_ALL=C sort <(docker port range 80)
 expect_exit 0 host_reaches client "$HERE:9001" range
 serve all -P --expose 80
-port=$(docker port all 80 | cut -d: -f2)
+port=$(docker port all 80 | sed -n 's/^0.0.0.0://p')
 expect_exit 0 docker restart all
 expect_within 30 host_reaches client "$HERE:$port" all
 

@@ -181,6 +181,11 @@ static const char *addr_of(const struct local_port *p)
     return str_or(p->host_addr, "0.0.0.0");
 }
 
+static bool is_also_ip6(const struct local_port *p)
+{
+    return p->chosen != 0 && str_is_empty(p->host_addr) && local_publishes_ip6();
+}
+
 static void add_binding(json_t *map, const char *key, const char *addr, uint32_t first,
                         uint32_t last)
 {
@@ -208,6 +213,10 @@ static json_t *port_list_json(const struct local *l, const struct local_record *
             put(json, "IP", json_string(addr_of(p)));
             put(json, "PublicPort", json_integer(p->chosen));
         }
+        if (is_external && is_also_ip6(p)) {
+            list_json_add(&list, json_copy(json));
+            put(json, "IP", json_string("::"));
+        }
         list_json_add(&list, json);
     }
     return list;
@@ -229,6 +238,8 @@ static void put_ports(json_t *container, const struct local *l, const struct loc
             add_binding(actual, key, addr_of(p), p->chosen, p->chosen);
         else if (r->is_connected)
             put(actual, key, json_null());
+        if (r->is_connected && is_external && is_also_ip6(p))
+            add_binding(actual, key, "::", p->chosen, p->chosen);
     }
     put(json_object_get(container, "Config"), "ExposedPorts", exposed);
     put(json_object_get(container, "HostConfig"), "PortBindings", requested);

@@ -48,6 +48,7 @@ struct service_spec;
 #define LABEL_HTTPS_EMAIL               "shoal.https.email"
 #define LABEL_HTTPS_HOSTS               "shoal.https.hosts"
 #define LABEL_HTTPS_ISOLATE             "shoal.https.isolate"
+#define LABEL_JOB_ON_ROLLBACK           "shoal.job.on-rollback"
 #define LABEL_PRIMARY_CMD               "shoal.primary.cmd"
 #define LABEL_PRIVILEGED                "shoal.privileged"
 #define LABEL_PUBLISH_PREFIX            "shoal.publish."
@@ -109,6 +110,9 @@ enum label_place {
       LABEL_NEEDS(POLICIES)) \
     X(LABEL_SCHEDULE_TIMEZONE, LABEL_ON_SERVICE, "UTC", "schedule-timezone", "ZONE", \
       "time zone of the schedule, such as Europe/Berlin", LABEL_IS_TEXT("a zone of tzdata")) \
+    X(LABEL_JOB_ON_ROLLBACK, LABEL_ON_SERVICE, "skip", "", "",          \
+      "whether the rollback of a stack runs this job again when it restores its spec",\
+      LABEL_IS_CHOICE("skip or run", "skip", "run"))                    \
     X(LABEL_AUTOSCALE_MIN, LABEL_ON_SERVICE, "1", "autoscale-min", "N", \
       "minimum number of replicas when autoscaling", LABEL_IS_REPLICAS) \
     X(LABEL_AUTOSCALE_MAX, LABEL_ON_SERVICE, "", "autoscale-max", "N", \

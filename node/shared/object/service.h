@@ -144,7 +144,9 @@ FIELDS_STRUCT(canary_status, CANARY_STATUS_FIELDS);
     X(S, 46, TIME, ANY, move_failed_at, NULL, OPTIONAL) /* pauses rebalancing */               \
     X(S, 50, LIST, OF(revision, OBJECT_LIST_MAX), revisions, NULL, OPTIONAL)                   \
     X(S, 51, OPT, canary_status, canary, NULL, OPTIONAL)                                       \
-    X(S, 52, ID, ANY, checks, NULL, OPTIONAL) /* a job: the canaries of that service */
+    X(S, 52, ID, ANY, checks, NULL, OPTIONAL) /* a job: the canaries of that service */        \
+    X(S, 53, BOOL, ANY, skips_run, NULL,                                                       \
+      OPTIONAL) /* a stack's rollback has restored it: no task starts */
 FIELDS_STRUCT(service, SERVICE_FIELDS);
 
 static inline bool service_is_job(const struct service_spec *spec)

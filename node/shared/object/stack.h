@@ -82,7 +82,8 @@ FIELDS_ENUM(step_state, STEP_STATE_LIST);
     X(S, 9, U64, ANY, fewest, NULL, OPTIONAL)                           /* and the low after it */ \
     X(S, 10, TIME, ANY, progressed_at, NULL, OPTIONAL)                                             \
     X(S, 11, U64, ANY, revision, NULL, OPTIONAL)    /* of the service, as it was sent */           \
-    X(S, 12, BOOL, ANY, is_checked, NULL, OPTIONAL) /* awaited even without a change */
+    X(S, 12, BOOL, ANY, is_checked, NULL, OPTIONAL) /* awaited even without a change */            \
+    X(S, 13, BOOL, ANY, skips_run, "NotRun", OPTIONAL)
 FIELDS_STRUCT(stack_step, STACK_STEP_FIELDS);
 
 #define STACK_DEPLOY_FIELDS(X, S)                                             \

@@ -256,7 +256,9 @@ static void show_step(struct display *d, const json_t *step, bool explains)
     if (said == SAID_NOTHING && json_is_true(at(step, "Changed")))
         stack_say_started(name, json_is_true(at(step, "New")));
     said = text_is(step, "State", "done") ? SAID_END : SAID_START;
-    if (said == SAID_END)
+    if (said == SAID_END && json_is_true(at(step, "NotRun")))
+        stack_say(name, "restored, and not run again");
+    else if (said == SAID_END)
         stack_say_ready(name, json_is_true(at(step, "Job")));
     else if (explains && text_is(step, "State", "waiting"))
         explain(d, name);

@@ -29,6 +29,7 @@ struct admit {
     enum admit_voter (*voter)(void *ctx, const struct id *node); /* NULL: no node votes */
     void *voter_ctx;
     bool sees_removed; /* specs may use what is kept for a rollback: policy/removed.h */
+    bool skips_run;    /* a service gets its spec, and starts no task until its next change */
 };
 
 /* By id, by name, or by an id's unambiguous prefix, as Docker accepts them.

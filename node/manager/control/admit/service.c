@@ -351,13 +351,14 @@ int service_begin_iteration(struct admit *a, struct service *s)
     if (s->schedule != NULL && periodic_is_wanted(&s->spec))
         return periodic_admit(s, a->wall);
     if (s->job_status != NULL) {
-        s->job_status->iteration.index++;
+        s->job_status->iteration.index += !a->skips_run;
     } else {
         s->job_status = calloc(1, sizeof(*s->job_status));
         if (s->job_status == NULL)
             return -ENOMEM;
     }
-    s->job_status->last_execution = a->wall;
+    if (!a->skips_run)
+        s->job_status->last_execution = a->wall;
     return periodic_admit(s, a->wall);
 }
 
@@ -367,6 +368,7 @@ int service_take_spec(struct admit *a, const struct service_spec *spec, struct s
 
     if (rc < 0)
         return rc;
+    s->skips_run = a->skips_run;
     move_networks(&s->spec);
     rc = complete_mode(&s->spec.mode);
     if (rc == 0)

@@ -83,6 +83,7 @@ static int begin(struct admit *a, struct change_of *c, enum revision_cause cause
         return -ENOMEM;
     *s->previous_spec = s->spec;
     s->spec = (struct service_spec){ 0 };
+    s->skips_run = s->skips_run && is_automatic;
     if (!is_automatic || !keeps_pause(c->old, cause))
         forget_update(s);
     if (s->canary != NULL) {

@@ -450,7 +450,7 @@ static void explain_slot(struct explainer *e, struct why_reason *r, const struct
 
 static bool has_converged(const struct explainer *e, const struct slot *slot, const struct task *t)
 {
-    if (slot->is_done)
+    if (slot->is_done || (e->s->skips_run && slot->live_is_dead))
         return true;
     return !slot->live_is_dead && t->status.state == TASK_RUNNING && t->status.healthy &&
            !node_is_unconfirmed(plan_get_node(&e->p, &t->node_id)) &&
@@ -567,7 +567,7 @@ static void explain_no_slots(struct explainer *e, const struct slots *slots)
                           .labels = e->s->spec.labels,
                           .ports = e->s->endpoint.ports };
 
-    if (service_is_global(&e->s->spec) && slots_count_live(slots) == 0 &&
+    if (service_is_global(&e->s->spec) && slots_count_live(slots) == 0 && !e->s->skips_run &&
         !periodic_is_waiting(&e->p, e->s))
         explain_placement(e, explain_service_reason(e, WHY_NO_SUITABLE_NODE), &probe);
 }

@@ -18,6 +18,7 @@
  *   - A change of a service and the stack's note of it are one transaction, so none is sent twice.
  *   - Undoing runs the same steps towards the last revision that was done. There, and in a rollback that a
  *     user has asked for, a service that fails does not hold up the others.
+ *   - Restoring a spec does not repeat an action: an old migration must not meet newer data.
  *   - Time without a leader does not count towards a timeout. */
 #include <errno.h>
 #include <stdio.h>
@@ -28,6 +29,7 @@
 #include "node/manager/control/tasks/outcome.h"
 #include "node/manager/control/tasks/periodic.h"
 #include "node/manager/control/tasks/revisions.h"
+#include "node/shared/object/labels.h"
 
 #define HANDOVER_NS (30 * (int64_t)NS_PER_S) /* for a port to become free; then admission decides */
 
@@ -238,12 +240,40 @@ static const struct service_spec *spec_of(const struct run *r, const struct stac
                                                   : NULL;
 }
 
+/* A service that is not restarted may also be a server, which must return even if its new version has exited
+ * with 0. So it counts as a job only if all tasks of its history have ended so by themselves. */
+static bool has_completed(const struct store *store, const struct service *s)
+{
+    struct store_iter it;
+    bool has_earlier = false;
+
+    STORE_EACH_OF_SERVICE (&it, store, &s->id, t) {
+        if (t->status.state != TASK_COMPLETE)
+            return false;
+        has_earlier = has_earlier || t->desired_state > TASK_RUNNING;
+    }
+    return has_earlier;
+}
+
+static bool skips_run(struct run *r, const struct service *live, const struct service_spec *spec)
+{
+    if (!restores(r) || periodic_is_wanted(spec) ||
+        strcmp(str_or_empty(str_map_get(&spec->labels, LABEL_JOB_ON_ROLLBACK)), "run") == 0)
+        return false;
+    return service_is_job(spec) ||
+           (live != NULL && spec->task.restart != NULL &&
+            spec->task.restart->condition != RESTART_ANY && has_completed(r->a->store, live));
+}
+
 static int start(struct run *r, struct stack_step *s, const struct service_spec *spec)
 {
     const struct service *live = service_named(r->a->store, s->name);
     bool is_awaited = s->is_changed || s->is_checked || !restores(r);
-    int rc = s->is_changed ? put_service(r, live, spec) : 0;
+    int rc;
 
+    r->a->skips_run = s->skips_run = s->is_changed && skips_run(r, live, spec);
+    rc = s->is_changed ? put_service(r, live, spec) : 0;
+    r->a->skips_run = false;
     if (rc < 0)
         return fail_refused(r, s, rc);
     if (s->is_changed) {

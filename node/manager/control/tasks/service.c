@@ -384,6 +384,8 @@ static struct slots reconcile_tasks(struct plan *p, const struct service *s)
         canary_finish(p, s);
     jobs_retire(p, s);
     slots = slots_of(p, s);
+    if (s->skips_run)
+        return slots;
     replace_advance(p, s, &slots);
     if (!periodic_is_waiting(p, s))
         reconcile_slots(p, s, &slots);

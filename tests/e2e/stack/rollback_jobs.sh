@@ -1,0 +1,56 @@
+#!/usr/bin/env bash
+# A rollback restores the specs of jobs, and runs only those that ask for it. A server always returns.
+set -eu
+cd "$(dirname "$0")"
+. ../lib_cluster.sh
+
+need jq
+
+service() { # NAME SCRIPT [MORE OF deploy]
+    echo "  $1: { image: 'web:1', restart: 'no', stop_grace_period: 0s, volumes: ['$WORK/runs:/runs'],"
+    echo "    command: [sh, -c, 'echo $VERSION >>/runs/$1; $2'], deploy: { ${3:-} } }"
+}
+deploy() { # VERSION
+    VERSION=$1
+    {
+        echo services:
+        service migrate "[ $1 != bad ]" 'mode: replicated-job'
+        service wanted true 'mode: replicated-job, labels: [shoal.job.on-rollback=run]'
+        [ "$1" = 2 ] || VERSION=1 service dropped true 'mode: global-job'
+        service once true 'update_config: { monitor: 100ms }'
+        service server 'exec sleep 1d' 'update_config: { monitor: 100ms }'
+    } >"$WORK/compose.yml"
+    shoal 1 stack deploy --prune -c "$WORK/compose.yml" shop
+}
+expect_runs() { expect_match_within 30 "^$2\$" xargs -a "$WORK/runs/$1"; } # SERVICE VERSIONS
+once_has_completed() { [ "$(shoal 1 service ps shop_once | grep -c ' complete')" = "$1" ]; }
+
+cluster_up 1
+cluster_join 1
+make_image
+mkdir "$WORK/runs"
+expect_exit 0 shoal 1 image import "$WORK/image.tar" web:1
+for version in 1 2; do
+    expect_exit 0 deploy $version
+    expect_within 30 once_has_completed $version
+done
+
+say "-- asked for"
+expect_success 'shop_migrate.*not run again' shoal 1 stack rollback shop
+expect_success 'echo 1 ' shoal 1 service inspect shop_migrate
+expect_success 'no changes' deploy 1
+expect_exit 0 shoal 1 doctor
+expect_runs wanted '1 2 1'
+expect_runs server '1 2 1'
+expect_runs migrate '1 2'
+expect_runs once '1 2'
+expect_runs dropped 1
+
+say "-- after a failed deploy"
+expect_error 'was rolled back' deploy bad
+expect_runs migrate '1 2 bad'
+expect_absent 'service shop_migrate' shoal 1 doctor
+
+say "-- the next change runs it"
+expect_exit 0 shoal 1 service update --force shop_migrate
+expect_runs migrate '1 2 bad 1'

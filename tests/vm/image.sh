@@ -5,10 +5,14 @@
 #
 # The part without Shoal is made once and kept in DIR/base: it comes from the Debian mirror that this
 # machine is set up with. KERNEL (linux-image-cloud-amd64) is the package with the kernel.
+#
+# image.sh DIR PACKAGE: the same for the architecture of that package, with only its dependencies. Run
+# it in a mount namespace of its own.
 set -euo pipefail
-dir=$1
+dir=$1 package=${2:-} arch=amd64
+[ -z "$package" ] || arch=$(dpkg-deb -f "$package" Architecture)
 base=$dir/base
-KERNEL=${KERNEL:-linux-image-cloud-amd64}
+KERNEL=${KERNEL:-linux-image-cloud-$arch}
 SYSTEM_PACKAGES="apparmor systemd-sysv dbus udev kmod iproute2 procps"
 TEST_PACKAGES="man-db busybox-static curl nfs-kernel-server samba"
 
@@ -32,7 +36,7 @@ make_base() { # PACKAGES
     [ -n "$site" ] || { echo "vm: apt has no mirror of Debian 12 (bookworm)" >&2; exit 1; }
     rm -rf --one-file-system "$base" "$base.list"
     echo "vm: making a Debian 12 from $site; this is done once" >&2
-    unshare -m debootstrap --variant=minbase --include="${SYSTEM_PACKAGES// /,},initramfs-tools" bookworm \
+    unshare -m debootstrap --arch="$arch" --variant=minbase --include="${SYSTEM_PACKAGES// /,},initramfs-tools" bookworm \
         "$base" "$site" >"$dir/debootstrap.log" 2>&1 || { tail -n 20 "$dir/debootstrap.log" >&2; exit 1; }
     mkdir -p "$base/etc/initramfs-tools/conf.d"
     echo MODULES=list >"$base/etc/initramfs-tools/conf.d/vm"
@@ -106,20 +110,32 @@ make_web() {
 install_shoal() {
     echo '127.0.0.1 localhost h1 h2 h3' >"$base/etc/hosts"
     chroot "$base" systemctl disable -q nfs-server nfs-client.target rpcbind.{service,socket} smbd nmbd samba-ad-dc # cases start them
-    make_web
     rm -rf "$base"/usr/local/{bin/shoal,lib/systemd,share/man}
     DESTDIR=$base cmake --install "$SHOAL_BUILD" --prefix /usr/local >"$dir/install.log" ||
         { cat "$dir/install.log" >&2; exit 1; }
 }
 
+# With systemd, the package qemu-user-static has done that.
+emulate_arm64() {
+    local formats=/proc/sys/fs/binfmt_misc
+    [ -e $formats/register ] || mount -t binfmt_misc none $formats
+    [ -e $formats/qemu-aarch64 ] || cat /usr/lib/binfmt.d/qemu-aarch64.conf >$formats/register
+}
+
 mkdir -p "$dir"
-needed="$TEST_PACKAGES ${RUN_PACKAGES:?} $(libraries "${SHOAL_BUILD:?}/shoal" | tr '\n' ' ')"
+[ "$arch" = amd64 ] || emulate_arm64
+if [ -n "$package" ]; then
+    needed="busybox-static $(dpkg-deb -f "$package" Depends | tr , '\n' | awk '{ print $1 }' | xargs)"
+else
+    needed="$TEST_PACKAGES ${RUN_PACKAGES:?} $(libraries "${SHOAL_BUILD:?}/shoal" | tr '\n' ' ')"
+fi
 if [ "$(cat "$base.list" 2>/dev/null)" != "$KERNEL $SYSTEM_PACKAGES $needed" ]; then
     make_base "$needed"
     echo "$KERNEL $SYSTEM_PACKAGES $needed" >"$base.list"
 fi
 configure
-install_shoal
+make_web
+[ -n "$package" ] || install_shoal
 cp "$(ls "$base"/boot/vmlinuz-*)" "$dir/vmlinuz"
 cp "$(ls "$base"/boot/initrd.img-*)" "$dir/initrd"
 rm -f "$dir/disk"

@@ -39,12 +39,14 @@ vms_up() {
     ip -n "$SWITCH" link add br0 type bridge
     ip -n "$SWITCH" addr add 10.99.0.254/24 dev br0
     ip -n "$SWITCH" link set br0 up
+    ip -n "$SWITCH" link set lo up
 }
 
 vm_start() { # I [KERNEL ARGUMENT..]
-    local i=$1 kernel
+    local i=$1 kernel console=ttyS0 qemu=(qemu-system-x86_64 -machine q35 "${ACCELERATE[@]}")
     shift
-    kernel="root=/dev/vda rw console=ttyS0 quiet mitigations=off systemd.show_status=0 systemd.hostname=h$i"
+    [[ $IMAGE != *-arm64 ]] || console=ttyAMA0 SLOW=$((SLOW > 6 ? SLOW : 6)) qemu=(qemu-system-aarch64 -machine virt -cpu cortex-a72)
+    kernel="root=/dev/vda rw console=$console quiet mitigations=off systemd.show_status=0 systemd.hostname=h$i"
     kernel+=" systemd.default_timeout_start_sec=$((60 + 30 * SLOW)) $*"
     [ -e "$WORK/$i.disk" ] || cp --sparse=always "$IMAGE/disk" "$WORK/$i.disk"
     rm -f "$WORK/$i.in" "$WORK/$i.out"
@@ -52,12 +54,12 @@ vm_start() { # I [KERNEL ARGUMENT..]
     eval "exec $((20 + i))<>$WORK/$i.in $((30 + i))<>$WORK/$i.out"
     ip netns exec "$SWITCH" sh -c "ip link del t$i 2>/dev/null; ip tuntap add t$i mode tap && ip link set t$i master br0 up"
     # The host's page cache is the machine's disk: what was written is there after a power cut.
-    setsid ip netns exec "$SWITCH" qemu-system-x86_64 -name "shoal-vm-$i" -nodefaults -no-user-config \
-        -machine q35 "${ACCELERATE[@]}" -smp "${CPUS:-2}" -m "$MEMORY" -display none \
+    setsid ip netns exec "$SWITCH" "${qemu[@]}" -name "shoal-vm-$i" -nodefaults -no-user-config \
+        -smp "${CPUS:-2}" -m "$MEMORY" -display none \
         -kernel "$IMAGE/vmlinuz" -initrd "$IMAGE/initrd" -append "$kernel" \
         -drive "file=$WORK/$i.disk,if=none,id=disk,format=raw,cache=unsafe" -device virtio-blk-pci,drive=disk \
         -netdev "tap,id=net,ifname=t$i,script=no,downscript=no" \
-        -device "virtio-net-pci,netdev=net,mac=52:54:00:99:00:0$i" -device virtio-rng-pci \
+        -device "virtio-net-pci,romfile=,netdev=net,mac=52:54:00:99:00:0$i" -device virtio-rng-pci \
         -serial "file:$WORK/$i.console" -chardev "pipe,id=shell,path=$WORK/$i" \
         -device virtio-serial-pci -device virtserialport,chardev=shell,name=shell \
         >"$WORK/$i.qemu" 2>&1 &

@@ -93,6 +93,7 @@ static const struct {
     [CAPABILITY_MIRRORS] = { .name = "mirrors", .is_needed = uses_mirrors },
     [CAPABILITY_PRIMARY] = { .name = "primary" },
     [CAPABILITY_PROTECTION] = { .name = "protection" },
+    [CAPABILITY_SKIPPED_RUNS] = { .name = "skipped-runs" },
     [CAPABILITY_PREPULL] = { .name = "fetch-ahead" },
 };
 

@@ -56,6 +56,9 @@ enum capability {
     /* Since 0.9.0 */
     CAPABILITY_PROTECTION, /* backups and copies by labels, trials, restores under another name */
 
+    /* Since 0.11.0 */
+    CAPABILITY_SKIPPED_RUNS, /* it stores a service's `skips_run`, and obeys it as the leader */
+
     CAPABILITY_COUNT
 };
 

@@ -14,10 +14,10 @@ deploy() { # VERSION
     VERSION=$1
     {
         echo services:
-        service migrate "[ $1 != bad ]" 'mode: replicated-job'
+        service migrate "[ $1 != bad ] || exec sleep 1d" 'mode: replicated-job'
         service wanted true 'mode: replicated-job, labels: [shoal.job.on-rollback=run]'
         [ "$1" = 2 ] || VERSION=1 service dropped true 'mode: global-job'
-        service once true 'update_config: { monitor: 100ms }'
+        service once "[ $1 != bad ] || { until grep -q bad /runs/migrate; do sleep 0.1; done; exit 1; }"
         service server 'exec sleep 1d' 'update_config: { monitor: 100ms }'
     } >"$WORK/compose.yml"
     shoal 1 stack deploy --prune -c "$WORK/compose.yml" shop
@@ -46,10 +46,13 @@ expect_runs migrate '1 2'
 expect_runs once '1 2'
 expect_runs dropped 1
 
-say "-- after a failed deploy"
+say "-- after a failed deploy, whose job hangs"
 expect_error 'was rolled back' deploy bad
 expect_runs migrate '1 2 bad'
 expect_absent 'service shop_migrate' shoal 1 doctor
+expect_runs once '1 2 bad'
+has_stopped() { ! shoal 1 ps | grep -q shop_migrate; }
+expect_within 30 has_stopped
 
 say "-- the next change runs it"
 expect_exit 0 shoal 1 service update --force shop_migrate

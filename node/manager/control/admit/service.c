@@ -351,7 +351,7 @@ int service_begin_iteration(struct admit *a, struct service *s)
     if (s->schedule != NULL && periodic_is_wanted(&s->spec))
         return periodic_admit(s, a->wall);
     if (s->job_status != NULL) {
-        s->job_status->iteration.index += !a->skips_run;
+        s->job_status->iteration.index++;
     } else {
         s->job_status = calloc(1, sizeof(*s->job_status));
         if (s->job_status == NULL)

@@ -450,7 +450,7 @@ static void explain_slot(struct explainer *e, struct why_reason *r, const struct
 
 static bool has_converged(const struct explainer *e, const struct slot *slot, const struct task *t)
 {
-    if (slot->is_done || (e->s->skips_run && slot->live_is_dead))
+    if (slot->is_done)
         return true;
     return !slot->live_is_dead && t->status.state == TASK_RUNNING && t->status.healthy &&
            !node_is_unconfirmed(plan_get_node(&e->p, &t->node_id)) &&
@@ -547,7 +547,7 @@ static void explain_replicas(struct explainer *e, const struct slots *slots)
     uint64_t wanted = mode == NULL || mode->replicas == NULL ? 1 : *mode->replicas;
     uint64_t live = slots_count_live(slots);
 
-    if (service_is_global(&e->s->spec) || service_is_job(&e->s->spec))
+    if (service_is_global(&e->s->spec) || service_is_job(&e->s->spec) || e->s->skips_run)
         return;
     if (wanted == 0)
         explain_reason(e, WHY_SCALED_TO_ZERO, "the service is scaled to 0 tasks");

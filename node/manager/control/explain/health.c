@@ -77,7 +77,7 @@ void health_count_tasks(const struct store *s, const struct service *service,
         out->desired =
             m->replicated != NULL && m->replicated->replicas != NULL ? *m->replicated->replicas : 1;
     }
-    if (!service_is_job(&service->spec))
+    if (!service_is_job(&service->spec) && !service->skips_run)
         out->due = out->desired - MIN(ended, out->desired);
 }
 

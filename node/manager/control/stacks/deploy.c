@@ -24,6 +24,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
+#include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/plan/plan.h"
 #include "node/manager/control/stacks/impl.h"
 #include "node/manager/control/tasks/outcome.h"
@@ -208,6 +209,34 @@ static int remove_services(struct run *r)
     return rc;
 }
 
+/* A service that is not restarted may also be a server, which must return. So it counts as a job only if the
+ * last task with that container has completed by itself. */
+static bool has_completed(const struct store *store, const struct service *s,
+                          const struct service_spec *spec)
+{
+    const struct task *last = NULL;
+    struct store_iter it;
+
+    STORE_EACH_OF_SERVICE (&it, store, &s->id, t) {
+        if (t->spec.container != NULL && spec->task.container != NULL &&
+            fields_equal(&task_container_type, t->spec.container, spec->task.container) &&
+            (last == NULL || t->status.timestamp > last->status.timestamp))
+            last = t;
+    }
+    return last != NULL && last->status.state == TASK_COMPLETE;
+}
+
+static bool skips_run(struct run *r, const struct service *live, const struct service_spec *spec)
+{
+    if (!restores(r) || periodic_is_wanted(spec) ||
+        manager_lacking(r->a->store, CAPABILITY_SKIPPED_RUNS) != NULL ||
+        strcmp(str_or_empty(str_map_get(&spec->labels, LABEL_JOB_ON_ROLLBACK)), "run") == 0)
+        return false;
+    return service_is_job(spec) ||
+           (live != NULL && spec->task.restart != NULL &&
+            spec->task.restart->condition != RESTART_ANY && has_completed(r->a->store, live, spec));
+}
+
 /* A service keeps its credentials unless it gets others, as with a request without any. */
 static int put_service(struct run *r, const struct service *live, const struct service_spec *wanted)
 {
@@ -218,6 +247,7 @@ static int put_service(struct run *r, const struct service *live, const struct s
     r->a->sees_removed = restores(r);
     if (rc == 0 && (live == NULL || wanted != &live->spec))
         rc = spec_find_data(r->a, &spec);
+    r->a->skips_run = rc == 0 && skips_run(r, live, &spec);
     if (rc == 0 && live != NULL && spec.image_login.len == 0 && !r->st.deploy.is_undoing)
         rc = bytes_set(&spec.image_login, bytes_slice(&live->spec.image_login));
     if (rc == 0 && live != NULL && is_of_stack(&live->spec.labels, r->st.name))
@@ -240,39 +270,13 @@ static const struct service_spec *spec_of(const struct run *r, const struct stac
                                                   : NULL;
 }
 
-/* A service that is not restarted may also be a server, which must return even if its new version has exited
- * with 0. So it counts as a job only if all tasks of its history have ended so by themselves. */
-static bool has_completed(const struct store *store, const struct service *s)
-{
-    struct store_iter it;
-    bool has_earlier = false;
-
-    STORE_EACH_OF_SERVICE (&it, store, &s->id, t) {
-        if (t->status.state != TASK_COMPLETE)
-            return false;
-        has_earlier = has_earlier || t->desired_state > TASK_RUNNING;
-    }
-    return has_earlier;
-}
-
-static bool skips_run(struct run *r, const struct service *live, const struct service_spec *spec)
-{
-    if (!restores(r) || periodic_is_wanted(spec) ||
-        strcmp(str_or_empty(str_map_get(&spec->labels, LABEL_JOB_ON_ROLLBACK)), "run") == 0)
-        return false;
-    return service_is_job(spec) ||
-           (live != NULL && spec->task.restart != NULL &&
-            spec->task.restart->condition != RESTART_ANY && has_completed(r->a->store, live));
-}
-
 static int start(struct run *r, struct stack_step *s, const struct service_spec *spec)
 {
     const struct service *live = service_named(r->a->store, s->name);
     bool is_awaited = s->is_changed || s->is_checked || !restores(r);
-    int rc;
+    int rc = s->is_changed ? put_service(r, live, spec) : 0;
 
-    r->a->skips_run = s->skips_run = s->is_changed && skips_run(r, live, spec);
-    rc = s->is_changed ? put_service(r, live, spec) : 0;
+    s->skips_run = r->a->skips_run;
     r->a->skips_run = false;
     if (rc < 0)
         return fail_refused(r, s, rc);

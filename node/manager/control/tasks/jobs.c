@@ -34,7 +34,7 @@ void jobs_retire(struct plan *p, const struct service *s)
 {
     struct tasks_view tasks;
 
-    if (!service_is_job(&s->spec))
+    if (!service_is_job(&s->spec) && !s->skips_run)
         return;
     tasks = plan_tasks_of_service(p, &s->id);
     for (size_t i = 0; i < tasks.count; i++) {

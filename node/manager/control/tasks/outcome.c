@@ -395,15 +395,14 @@ struct change_outcome service_outcome(struct plan *p, const struct service *s)
     if ((now != NULL && now->outcome == OUTCOME_DONE) || periodic_is_wanted(&s->spec)) {
         conclude(&v, OUTCOME_DONE, "%s", now == NULL ? "" : str_or_empty(now->reason));
     } else if (s->skips_run) {
-        conclude(&v, c.working > 0 ? OUTCOME_IN_PROGRESS : OUTCOME_DONE, "%s",
-                 c.working > 0 ? "its last run has not ended" : "");
+        v.state = OUTCOME_DONE;
     } else {
         judge_update(p, &c, &v);
         if (v.state == OUTCOME_DONE && now != NULL && !allow_is_in_force(p, s))
             conclude(&v, OUTCOME_IN_PROGRESS, "%s", "the nodes are applying its network rules");
     }
     if (s->skips_run)
-        v.wanted = v.done + c.working;
+        v.wanted = v.done;
     if (v.state == OUTCOME_DONE && is_revert(s))
         conclude_reverted(s, s->spec_version, &v);
     return v;

@@ -78,6 +78,7 @@ crosses_overlay() {
 
 upgrades_both() {
     local i before
+    [ "$NEXT" != "$VERSION" ]
     before=$(vm 1 'shoal ps -q' && vm 2 'shoal ps -q')
     vm 1 "busybox wget -qO- http://$(address 254)/next.tar | tar -x && shoal upgrade next/*.deb"
     for i in 1 2; do vm $i "shoal version | grep '^shoal $NEXT '"; done

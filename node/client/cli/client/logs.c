@@ -106,7 +106,7 @@ int logs_run(struct invocation *in, const char *prefix)
     if (status == HTTP_NOT_FOUND)
         (void)fputs(
             "shoal: `shoal logs` is for a container, `shoal service logs` for a service, and "
-            "`shoal stack logs` for a stack (since Shoal 0.10)\n",
+            "`shoal stack logs` for a stack (since Shoal 0.11)\n",
             stderr);
     return exit_of(status);
 }

@@ -6,13 +6,14 @@ cd "$(dirname "$0")"
 
 local_up 1 socat
 HERE=$(address 1)
+ports() { docker port "$@" | tr -d '[]' | LC_ALL=C sort; } # clients differ in brackets and order
 
 say "-- all addresses, or one"
 serve web -p 8080:80
 expect_exit 0 host_reaches client "$HERE:8080" web
 expect_exit 0 host_reaches 1 localhost:8080 web
 expect_exit 0 host_reaches 1 172.17.0.1:8080 web # where Testcontainers looks
-expect_prints $'80/tcp -> 0.0.0.0:8080\n80/tcp -> [::]:8080' docker port web
+expect_prints $'80/tcp -> 0.0.0.0:8080\n80/tcp -> :::8080' ports web
 expect_success '^0.0.0.0:8080->80/tcp, \[?::]?:8080->80/tcp$' docker ps -f publish=8080 --format '{{.Ports}}'
 serve private -p 127.0.0.1:8081:80
 expect_exit 0 host_reaches 1 127.0.0.1:8081 private
@@ -36,7 +37,7 @@ done
 
 say "-- ranges and automatic ports"
 serve range -p 8080-8085:80 -p 9000-9001:79-80
-expect_prints $'0.0.0.0:8082\n0.0.0.0:9001\n[::]:8082\n[::]:9001' env LC_ALL=C sort <(docker port range 80)
+expect_prints $'0.0.0.0:8082\n0.0.0.0:9001\n:::8082\n:::9001' ports range 80
 expect_exit 0 host_reaches client "$HERE:9001" range
 serve all -P --expose 80
 port=$(docker port all 80 | sed -n 's/^0.0.0.0://p')

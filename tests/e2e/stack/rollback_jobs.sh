@@ -57,3 +57,13 @@ expect_within 30 has_stopped
 say "-- the next change runs it"
 expect_exit 0 shoal 1 service update --force shop_migrate
 expect_runs migrate '1 2 bad 1'
+
+say "-- a server returns whose new version has the same container, and has exited with 0"
+deploy_server() { # MEMORY
+    VERSION=run
+    { echo services:; service lone 'grep -c run /runs/lone | grep -qx 2 || exec sleep 1d' "resources: { limits: { memory: $1 } }"; } >"$WORK/compose.yml"
+    shoal 1 stack deploy -c "$WORK/compose.yml" other
+}
+expect_exit 0 deploy_server 64m
+expect_error 'was rolled back' deploy_server 128m
+expect_runs lone 'run run run'

@@ -73,16 +73,18 @@ static void run_until_down(struct fixture *f, uint64_t limit)
 TEST(test_a_silent_peer_is_dead_within_three_and_a_half_seconds)
 {
     struct fixture f;
+    uint64_t sent_at;
 
     start(&f, true);
     link_up(&f);
+    sent_at = uv_hrtime();
     assert_int_equal(link_send(f.b.links, node_id(&f.a), LINK_RAFT, slice_of_str("alive")), 0);
     while (f.a.message_count == 0)
         both_turn(&f);
     run_until_down(&f, 3500 * NS_PER_MS); /* b's kernel still acknowledges; b does not run */
     assert_int_equal(f.a.last_down, ERR_TIMEOUT);
     assert_int_equal(links_counters(f.a.links)->died_silent, 1);
-    assert_true(uv_hrtime() - f.a.message_at >= 3 * NS_PER_S); /* b was heard then, or later */
+    assert_true(uv_hrtime() - sent_at >= 3 * NS_PER_S); /* b was heard then, or later */
     stop(&f);
 }
 

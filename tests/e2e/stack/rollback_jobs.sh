@@ -67,3 +67,16 @@ deploy_server() { # MEMORY
 expect_exit 0 deploy_server 64m
 expect_error 'was rolled back' deploy_server 128m
 expect_runs lone 'run run run'
+
+say "-- a server keeps its replicas although one of them has exited with 0"
+deploy_pair() { # LABEL
+    VERSION=run
+    { echo services:; service pair 'until rmdir /runs/quit; do sleep 0.1; done' "replicas: 2, labels: [v=$1]"; } >"$WORK/compose.yml"
+    shoal 1 stack deploy -c "$WORK/compose.yml" third
+}
+expect_exit 0 deploy_pair 1
+expect_exit 0 deploy_pair 2
+mkdir "$WORK/runs/quit"
+expect_match_within 30 ' complete' shoal 1 service ps third_pair
+expect_absent 'not run again' shoal 1 stack rollback third
+expect_running 1 third_pair 1

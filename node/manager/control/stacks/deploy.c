@@ -210,7 +210,7 @@ static int remove_services(struct run *r)
 }
 
 /* A service that is not restarted may also be a server, which must return. So it counts as a job only if the
- * last earlier task with that container has completed by itself. */
+ * last earlier task with that container has completed by itself, and no other is left. */
 static bool has_completed(const struct store *store, const struct service *s,
                           const struct service_spec *spec)
 {
@@ -218,10 +218,13 @@ static bool has_completed(const struct store *store, const struct service *s,
     struct store_iter it;
 
     STORE_EACH_OF_SERVICE (&it, store, &s->id, t) {
-        if (t->spec_version < s->spec_version && t->spec.container != NULL &&
-            spec->task.container != NULL &&
-            fields_equal(&task_container_type, t->spec.container, spec->task.container) &&
-            (last == NULL || t->status.timestamp > last->status.timestamp))
+        if (t->spec_version >= s->spec_version || t->spec.container == NULL ||
+            spec->task.container == NULL ||
+            !fields_equal(&task_container_type, t->spec.container, spec->task.container))
+            continue;
+        if (!task_state_is_terminal(t->status.state))
+            return false;
+        if (last == NULL || t->status.timestamp > last->status.timestamp)
             last = t;
     }
     return last != NULL && last->status.state == TASK_COMPLETE;

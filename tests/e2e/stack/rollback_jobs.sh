@@ -7,14 +7,14 @@ cd "$(dirname "$0")"
 need jq
 
 service() { # NAME SCRIPT [MORE OF deploy]
-    echo "  $1: { image: 'web:1', restart: 'no', stop_grace_period: 0s, volumes: ['$WORK/runs:/runs'],"
+    echo "  $1: { image: 'web:1', restart: 'no', stop_grace_period: ${GRACE:-0s}, volumes: ['$WORK/runs:/runs'],"
     echo "    command: [sh, -c, 'echo $VERSION >>/runs/$1; $2'], deploy: { ${3:-} } }"
 }
 deploy() { # VERSION
     VERSION=$1
     {
         echo services:
-        service migrate "[ $1 != bad ] || exec sleep 1d" 'mode: replicated-job'
+        GRACE=8s service migrate "[ $1 != bad ] || exec sleep 1d" 'mode: replicated-job'
         service wanted true 'mode: replicated-job, labels: [shoal.job.on-rollback=run]'
         [ "$1" = 2 ] || VERSION=1 service dropped true 'mode: global-job'
         service once "[ $1 != bad ] || { until grep -q bad /runs/migrate; do sleep 0.1; done; exit 1; }"
@@ -48,11 +48,10 @@ expect_runs dropped 1
 
 say "-- after a failed deploy, whose job hangs"
 expect_error 'was rolled back' deploy bad
+expect_absent shop_migrate shoal 1 ps
 expect_runs migrate '1 2 bad'
 expect_absent 'service shop_migrate' shoal 1 doctor
 expect_runs once '1 2 bad'
-has_stopped() { ! shoal 1 ps | grep -q shop_migrate; }
-expect_within 30 has_stopped
 
 say "-- the next change runs it"
 expect_exit 0 shoal 1 service update --force shop_migrate

@@ -386,6 +386,16 @@ static void judge_update(struct plan *p, const struct census *c, struct change_o
     }
 }
 
+static void judge_skipped_run(struct plan *p, const struct service *s, struct change_outcome *v)
+{
+    struct tasks_view tasks = plan_tasks_of_service(p, &s->id);
+
+    v->state = OUTCOME_DONE;
+    for (size_t i = 0; i < tasks.count; i++)
+        if (tasks.items[i]->status.state >= TASK_ASSIGNED && !task_is_dead(p, tasks.items[i]))
+            conclude(v, OUTCOME_IN_PROGRESS, "%s", "its last run is being stopped");
+}
+
 struct change_outcome service_outcome(struct plan *p, const struct service *s)
 {
     const struct revision *now = revision_present(s);
@@ -395,7 +405,7 @@ struct change_outcome service_outcome(struct plan *p, const struct service *s)
     if ((now != NULL && now->outcome == OUTCOME_DONE) || periodic_is_wanted(&s->spec)) {
         conclude(&v, OUTCOME_DONE, "%s", now == NULL ? "" : str_or_empty(now->reason));
     } else if (s->skips_run) {
-        v.state = OUTCOME_DONE;
+        judge_skipped_run(p, s, &v);
     } else {
         judge_update(p, &c, &v);
         if (v.state == OUTCOME_DONE && now != NULL && !allow_is_in_force(p, s))

@@ -12,6 +12,7 @@
 
 #include "base/sys/process.h"
 #include "node/client/cli/client/cli_context.h"
+#include "node/client/cli/client/docker_context.h"
 #include "node/client/cli/image_archive.h"
 #include "node/client/cli/output/printable.h"
 
@@ -32,17 +33,27 @@ const struct option_def image_send_options[] = {
 
 /* --- From an engine */
 
-/* One of these variables may be how this command has found the cluster. */
+static bool leads_to(const char *host, struct client *target)
+{
+    return strcmp(host, client_socket(target)) == 0 ||
+           (strncmp(host, "unix://", 7) == 0 && strcmp(host + 7, client_socket(target)) == 0);
+}
+
+static bool context_leads_to(const char *name, struct client *target)
+{
+    return (strcmp(name, cli_context_name()) == 0 && strcmp(name, CLI_CONTEXT_DEFAULT) != 0) ||
+           leads_to(docker_context_host(name).text, target);
+}
+
+/* Docker may be set to the cluster too, and would then read the image that is to be replaced. */
 static void point_docker_at_this_machine(struct client *target)
 {
-    const char *host = str_or_empty(getenv("DOCKER_HOST"));
-
-    if (strcmp(host, client_socket(target)) == 0 ||
-        (strncmp(host, "unix://", 7) == 0 && strcmp(host + 7, client_socket(target)) == 0))
+    if (leads_to(str_or_empty(getenv("DOCKER_HOST")), target))
         (void)unsetenv("DOCKER_HOST"); /* the name is valid */
-    if (strcmp(str_or_empty(getenv("DOCKER_CONTEXT")), cli_context_name()) == 0 &&
-        strcmp(cli_context_name(), CLI_CONTEXT_DEFAULT) != 0)
+    if (context_leads_to(str_or_empty(getenv("DOCKER_CONTEXT")), target))
         (void)unsetenv("DOCKER_CONTEXT");
+    if (context_leads_to(docker_context_current().text, target))
+        (void)setenv("DOCKER_CONTEXT", str_or(getenv("DOCKER_CONTEXT"), "default"), 1);
 }
 
 static void write_command(const char *engine, const struct args *a, const char **argv)

@@ -24,7 +24,13 @@ expect_sent '2 of 2' 1 shoal 1 image send --from "$ENGINE" app:1
 DOCKER_HOST=$ENGINE expect_sent '1 of 2' 2 shoal 1 image send app:2
 expect_match '^read from docker'
 expect_match ', 0\.0 MB$'
+export DOCKER_CONFIG=$WORK/docker
+expect_exit 0 docker context create node --docker "host=unix://$WORK/1/run/shoal.sock"
+expect_exit 0 docker context use node
 mkdir "$WORK/bin"
+printf '#!/bin/sh\necho "asked $DOCKER_CONTEXT" >&2; exit 1\n' | install /dev/stdin "$WORK/bin/docker"
+PATH=$WORK/bin:$PATH expect_error 'asked default' shoal 1 image send --from docker app:2 # not the node itself
+unset DOCKER_CONFIG
 printf '#!/bin/sh\nexit 1\n' >"$WORK/bin/docker"
 printf '#!/bin/sh\nexec "%s" --host "%s" "$@"\n' "$SHOAL" "$ENGINE" >"$WORK/bin/podman"
 chmod +x "$WORK"/bin/*

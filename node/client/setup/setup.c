@@ -250,6 +250,7 @@ static void on_no_start(const struct setup *s, struct setup_machine *m,
 
 static void on_returned(const struct setup *s, struct setup_machine *m, mono_ns now)
 {
+    m->has_returned = true;
     if (!is_member(m))
         FAIL(m, "Shoal is installed again, but the node is locked or has failed; see `shoal info` "
                 "there");
@@ -472,6 +473,8 @@ void setup_on_nodes(struct setup *s, const json_t *nodes, mono_ns now)
     s->looks_lost = nodes == NULL ? s->looks_lost + 1 : 0;
     s->look_due = mono_after(now, nodes == NULL ? RETRY_NS : LOOK_PAUSE_NS);
     EACH_MACHINE (s, m) {
+        if (nodes != NULL && m->phase == PHASE_AWAITED && m->has_returned)
+            judge_member(s, m, find_node(nodes, m->facts.daemon.node));
         if (m->phase != PHASE_AWAITED && m->phase != PHASE_SEEN)
             continue;
         if (s->looks_lost >= SETUP_LOOKS_LOST_MAX)

@@ -65,6 +65,7 @@ struct setup_machine {
     char manager_address[FACT_CAP]; /* PHASE_TO_DIAL */
 
     bool is_busy;
+    bool has_returned;     /* a member that lacked the program */
     bool may_ask;          /* its next login may use the terminal */
     wall_ns began, ended;  /* of its inspection */
     mono_ns due, deadline; /* of the next inspection; of waiting, or 0 */

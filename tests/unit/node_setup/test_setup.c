@@ -368,6 +368,17 @@ TEST(test_a_member_that_lacks_the_program_gets_it_and_does_not_join)
     look("n", "worker", "ready", "");
     assert_int_equal(machines[0].phase, PHASE_READY);
 
+    for (int is_listed = 0; is_listed <= 1; is_listed++) {
+        begin_with_look(SETUP_MANAGERS, 1);
+        inspect(0, "name=debian\nhas_membership=yes\n");
+        look("n", "worker", "down", "");
+        expect(STEP_INSTALL, &machines[0]);
+        report(0, ENTERING "has_membership=yes\n");
+        inspect(0, MEMBER);
+        look(is_listed ? "n" : "other", "worker", "ready", "");
+        expect_failure(0, is_listed ? "node promote" : "another cluster");
+    }
+
     begin_with_look(SETUP_WORKERS, 1);
     inspect(0, "name=stranger\nhas_membership=yes\n");
     look("n", "worker", "down", "");

@@ -49,8 +49,7 @@ static void judge_first(const struct setup *s, struct setup_machine *m)
         (cluster[0] == '\0' || (s->cluster[0] != '\0' && strcmp(cluster, s->cluster) != 0)))
         FAIL(m, "it is %s; `shoal leave` there frees it%s",
              cluster[0] == '\0' ? "a worker of a cluster" : "a manager of another cluster",
-             cluster[0] == '\0' ? ""
-                                : ", or `shoal cluster forget` here lets you use that cluster");
+             cluster[0] == '\0' ? "" : ", or --name with a new name lets you use that cluster");
     else if (!is_member(m) && !checks_is_returning(&m->facts) && s->cluster[0] != '\0')
         FAIL(m,
              "it is not in the cluster that this client remembers; `shoal node add` adds it, and "

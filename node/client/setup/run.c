@@ -182,7 +182,8 @@ static void dial_next(struct run *r, struct setup_machine *m)
         }
         t->answered++;
     }
-    if (t->answered == 0 && m->is_changed && r->setup.goal == SETUP_MANAGERS)
+    if (t->answered == 0 && (number_at(r->request->info, "Swarm.Managers") > 1 ||
+                             (m->is_changed && r->setup.goal == SETUP_MANAGERS)))
         say(stderr, t, "no manager could be asked over SSH to connect to %s; run `shoal doctor`",
             m->manager_address);
     setup_on_dialed(m, NULL);

@@ -34,6 +34,8 @@ git init -q
 git add .
 git commit -qm first
 commit=$(git rev-parse HEAD)
+expect_error 'is no URL' ./dev release localhost/shoal
+[ ! -e build ] || unexpected "has begun to build"
 git config status.showUntrackedFiles no
 touch new.c
 refuses '^\?\? new.c$'

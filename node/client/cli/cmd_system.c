@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/version.h"
 #include "node/client/cli/client/dial_stdio.h"
 #include "node/client/cli/client/logs.h"
 #include "node/client/cli/commands.h"
@@ -81,8 +82,13 @@ static int run_version(struct invocation *in)
     const char *commit = text_at(daemon, "GitCommit");
     int result = daemon == NULL ? EXIT_ERROR : EXIT_OK;
 
-    if (args_given(&in->args, "format"))
-        return print_inspected(daemon);
+    if (args_given(&in->args, "format")) {
+        json_auto_t *both = json_pack("{s:{s:s, s:s}}", "Client", "Version", shoal_version,
+                                      "GitCommit", str_or_empty(in->program->commit));
+
+        (void)json_object_update(both, daemon); /* if it has answered */
+        return print_inspected(both) == EXIT_OK ? result : EXIT_ERROR;
+    }
     if (daemon != NULL)
         printable_printf(stdout, "shoal %s (API %s)\n", text_at(daemon, "Version"),
                          text_at(daemon, "ApiVersion"));

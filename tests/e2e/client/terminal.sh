@@ -37,6 +37,7 @@ expect_match_within 30 'volume v: mount' shoal 1 service ps broken
 [[ $(shoal 1 service ps broken) != *'\n'* ]] || fail "the error of a mount has line ends"
 for command in 'node ls' 'service ls' 'service ps broken' 'stack ps shop' ps 'network ls' history 'operation ls'; do
     on_terminal "$command" | tee "$WORK/table"
+    head -n 1 "$WORK/table" | grep -qE '^[A-Z ]+$' || fail "$command prints no table"
     [ "$(grep '[^ ] ' "$WORK/table" | wc -L)" -le 80 ] || fail "$command is too wide"
 done
 for cell in "$IMAGE" 8443 replicated; do expect_success "$cell" on_terminal service ls; done
@@ -55,6 +56,8 @@ for command in 'node inspect h1' 'service inspect broken' 'container diff deaf' 
     expect_exit 0 shoal 1 $command --format json
     jq -e type <<<"$OUT" >/dev/null || fail "$command prints no JSON"
 done
+expect_exit 0 shoal 1 version --format json
+expect_json '.Client.Version == .Version'
 expect_exit 2 shoal 1 node inspect --format '{{.ID}}' h1
 while IFS=: read -r typed meant; do
     # shellcheck disable=SC2086 # a list of words

@@ -457,9 +457,7 @@ void handle_service_logs(struct request *r)
 
 static bool is_of_stack(const struct service *s, const char *stack)
 {
-    const char *its = s == NULL ? NULL : str_map_get(&s->spec.labels, STACK_LABEL);
-
-    return its != NULL && stack != NULL && strcmp(its, stack) == 0;
+    return s != NULL && !str_is_empty(stack) && strcmp(stack_of(&s->spec), stack) == 0;
 }
 
 /* False: answered. */

@@ -378,6 +378,8 @@ static void allocate_network(struct allocator *a, struct plan *p, const struct i
     }
     if (ip_is_none(&want.subnet4.addr))
         want.subnet4 = choose_subnet(a, p, n);
+    if (ip_is_none(&want.subnet4.addr) && !ip_is_none(&want.subnet6.addr))
+        return; /* IPAM would accept IPv6 alone, with which no task can start */
     rc = ipam_network_create(a->ipam, id_slice(id), &want, n->spec.enable_ipv6, &got, &why);
     if (rc < 0)
         return; /* the tasks of the network report it: it has no subnet */

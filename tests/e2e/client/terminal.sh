@@ -27,6 +27,9 @@ expect_exit 0 shoal 1 stack deploy -c "$WORK/compose.yml" shop
 expect_match_within 30 '^shop_db.1 . from-db' cat "$WORK/followed"
 expect_exit 0 shoal 1 stack logs shop
 [ "$(wc -l <<<"$OUT") $(wc -l <"$WORK/followed")" = '3 3' ] || fail "other lines: $OUT $(cat "$WORK/followed")"
+expect_exit 0 shoal 1 service create --name cut --label com.docker.stack.namespace=cut --mode replicated-job --replicas 2 $IMAGE echo -n half
+expect_exit 0 shoal 1 stack logs cut
+[ "$(sort <<<"$OUT")" = $'cut.1 | half\ncut.2 | half' ] || unexpected "joins unfinished lines"
 expect_error 'stack sho not found' shoal 1 stack logs sho
 expect_error 'shoal service logs' shoal 1 logs shop_web
 

@@ -96,7 +96,12 @@ static void send_text(struct source *s, enum stream_source stream, wall_ns time,
 /* Docker's client expects the details of the task at the start of each frame and prints its name there. */
 static void on_line(void *owner, enum stream_source stream, wall_ns time, struct slice text)
 {
-    send_text(owner, stream, time, text, /*line_start=*/true);
+    struct source *s = owner;
+    const struct log_request *l = s->r->state;
+
+    send_text(s, stream, time, text, /*line_start=*/true);
+    if (l->stack != NULL && (text.len == 0 || text.ptr[text.len - 1] != '\n'))
+        send_text(s, stream, time, slice_of_str("\n"), /*line_start=*/false);
 }
 
 static void on_record(void *owner, enum stream_source stream, wall_ns time, struct slice text,

@@ -4,6 +4,7 @@
 #include "node/client/cli/client/destination.h"
 #include "node/client/cli/client/docker_context.h"
 #include "node/client/cli/commands.h"
+#include "node/client/cli/output/printable.h"
 
 static void add_cluster(struct listing *t, const char *name, const char *source, const char *url)
 {
@@ -89,6 +90,16 @@ static int run_show(struct invocation *in)
     return rc < 0 ? EXIT_ERROR : EXIT_OK;
 }
 
+static void report_forgotten(const char *name)
+{
+    struct path dockers = docker_context_host(name);
+
+    (void)printf("This client has forgotten the cluster %s. No machine was changed.\n", name);
+    if (dockers.text[0] != '\0')
+        printable_printf(stderr, "shoal: %s is also a context of Docker, and now leads to %s\n",
+                         name, dockers.text);
+}
+
 static int run_forget(struct invocation *in)
 {
     struct cli_context known = { 0 };
@@ -103,8 +114,7 @@ static int run_forget(struct invocation *in)
     if (rc == 0)
         rc = cli_context_save(&known);
     if (rc == 0 && known.managers.count == 0)
-        (void)printf("This client remembers no cluster named %s. No machine was changed.\n",
-                     cli_context_name());
+        report_forgotten(cli_context_name());
     fields_deinit(&cli_context_type, &known);
     return rc < 0 ? EXIT_ERROR : EXIT_OK;
 }

@@ -63,6 +63,9 @@ say "a context of Docker with the same name may lead elsewhere"
 expect_exit 0 docker context create staging --docker "host=$(url 3)"
 expect_absent 'docker context use' "$SHOAL" cluster use staging
 reaches h2
+expect_exit 0 "$SHOAL" cluster forget
+says "now leads to $(url 3)"
+remember 2 clusters/staging.json
 expect_exit 0 docker context rm staging
 
 say "no other cluster takes the place of a forgotten one"

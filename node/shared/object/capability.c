@@ -94,6 +94,7 @@ static const struct {
     [CAPABILITY_PRIMARY] = { .name = "primary" },
     [CAPABILITY_PROTECTION] = { .name = "protection" },
     [CAPABILITY_SKIPPED_RUNS] = { .name = "skipped-runs" },
+    [CAPABILITY_IDENTITY] = { .name = "identity" },
     [CAPABILITY_PREPULL] = { .name = "fetch-ahead" },
 };
 

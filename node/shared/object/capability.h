@@ -59,6 +59,9 @@ enum capability {
     /* Since 0.11.0 */
     CAPABILITY_SKIPPED_RUNS, /* it stores a service's `skips_run`, and obeys it as the leader */
 
+    /* Since 0.12.0 */
+    CAPABILITY_IDENTITY, /* it stores the cluster's `issuer`, and signs and fetches tokens */
+
     CAPABILITY_COUNT
 };
 

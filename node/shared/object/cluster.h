@@ -78,6 +78,21 @@ FIELDS_STRUCT(gossip_secret, GOSSIP_SECRET_FIELDS);
     X(S, 2, BYTES, LEN(16), manager, NULL, SECRET(OPTIONAL))
 FIELDS_STRUCT(join_secrets, JOIN_SECRETS_FIELDS);
 
+/* These sign the tokens of tasks: docs/formats/task-identity.md. */
+#define ISSUER_KEYS_MAX    8
+#define ISSUER_MODULUS_LEN 256 /* RSA-2048 */
+#define ISSUER_KEY_FIELDS(X, S)                                                             \
+    X(S, 1, FIXED, SIZE(ISSUER_MODULUS_LEN), modulus, NULL, REQUIRED)                       \
+    X(S, 2, BYTES, LEN(4096), secret_key, NULL, SECRET(OPTIONAL)) /* until it is retired */ \
+    X(S, 3, TIME, ANY, retired_at, NULL, OPTIONAL)
+FIELDS_STRUCT(issuer_key, ISSUER_KEY_FIELDS);
+
+#define ISSUER_FIELDS(X, S)                                                                 \
+    X(S, 1, STR, LEN(1, 255), url, "Issuer", REQUIRED)                                      \
+    X(S, 2, DURATION, RANGE(0, INT64_MAX), lifetime, "Lifetime", OPTIONAL) /* of a token */ \
+    X(S, 3, LIST, OF(issuer_key, ISSUER_KEYS_MAX), keys, NULL, OPTIONAL)   /* oldest first */
+FIELDS_STRUCT(issuer, ISSUER_FIELDS);
+
 #define CLUSTER_FIELDS(X, S)                                                                 \
     OBJECT_HEAD_FIELDS(X, S)                                                                 \
     X(S, 5, STRUCT, cluster_spec, spec, "Spec", ALWAYS)                                      \
@@ -96,7 +111,8 @@ FIELDS_STRUCT(join_secrets, JOIN_SECRETS_FIELDS);
     X(S, 16, DURATION, RANGE(0, INT64_MAX), gossip_key_period, NULL, OPTIONAL) /* 0: 12 h */ \
     X(S, 17, BYTES, LEN(32), backup_key, NULL, SECRET(OPTIONAL)) /* absent: derived */       \
     X(S, 24, LIST, OF(floating_address, FLOATING_MAX), floating, NULL, OPTIONAL)             \
-    X(S, 25, LIST, OF(receiver, RECEIVERS_MAX), receivers, NULL, OPTIONAL)
+    X(S, 25, LIST, OF(receiver, RECEIVERS_MAX), receivers, NULL, OPTIONAL)                   \
+    X(S, 26, OPT, issuer, issuer, NULL, OPTIONAL)
 FIELDS_STRUCT(cluster, CLUSTER_FIELDS);
 
 /* A node that was removed: rejected until its certificate has expired. Its id is the node's. */

@@ -48,6 +48,7 @@ struct service_spec;
 #define LABEL_HTTPS_EMAIL               "shoal.https.email"
 #define LABEL_HTTPS_HOSTS               "shoal.https.hosts"
 #define LABEL_HTTPS_ISOLATE             "shoal.https.isolate"
+#define LABEL_IDENTITY                  "shoal.identity"
 #define LABEL_JOB_ON_ROLLBACK           "shoal.job.on-rollback"
 #define LABEL_PRIMARY_CMD               "shoal.primary.cmd"
 #define LABEL_PRIVILEGED                "shoal.privileged"

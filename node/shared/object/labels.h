@@ -92,6 +92,109 @@ enum label_place {
     LABEL_ON_LOCAL = 1 << 11, /* a container as its node lists it */
 };
 
+enum label_type {
+    LABEL_TEXT, /* the code that reads the label also checks it */
+    LABEL_CHOICE,
+    LABEL_COUNT,   /* only digits */
+    LABEL_INTEGER, /* blanks and a sign may come first */
+    LABEL_AMOUNT,  /* it may have a fraction */
+    LABEL_SIZE,    /* "20G" */
+    LABEL_TIME,    /* "1m30s"; its limits and its value are in nanoseconds */
+};
+
+#define LABEL_IS_TEXT(text)        .type = LABEL_TEXT, .values = (text)
+#define LABEL_IS_LIST(item)        LABEL_IS_TEXT(item ", with commas"), .is_list = true
+#define LABEL_IS_CHOICE(text, ...) .type = LABEL_CHOICE, .values = (text), .words = { __VA_ARGS__ }
+#define LABEL_IS_NUMBER(t, lo, hi) \
+    .type = (t), .values = "a number from " #lo " to " #hi, .min = (lo), .max = (hi)
+#define LABEL_IS_TIME(text, lo, hi) .type = LABEL_TIME, .values = (text), .min = (lo), .max = (hi)
+
+#define LABEL_IS_FLAG LABEL_IS_CHOICE("true or false", "true", "false")
+#define LABEL_IS_COMMAND \
+    LABEL_IS_TEXT("a shell command, or a JSON array of strings"), .takes_words = true
+#define LABEL_IS_REPLICAS LABEL_IS_NUMBER(LABEL_COUNT, 1, 65536)
+#define LABEL_IS_DELAY    LABEL_IS_TIME("a time from 1s to 24h", 1e9, 24 * 3600e9)
+#define LABEL_IS_MIRROR \
+    .type = LABEL_SIZE, .values = "a size from 32M to 8T", .min = 0x1p25, .max = 0x1p43
+#define LABEL_IS_PERIOD LABEL_IS_TIME("a time of at least 10ms, such as 5s", 1e7, 1e19)
+
+/* While the label is set, all managers must have this capability (capability.h); for a label of the
+ * container, so must the task's node. Whether network rules need theirs depends on values: allow.h. */
+#define LABEL_NEEDS(name) .needs = UINT64_C(1) << CAPABILITY_##name
+
+struct label_def {
+    const char *key;
+    const char *prefix; /* if set, `key` is a pattern for all keys that begin so */
+    const char *fallback, *sentence;
+    unsigned places;
+
+    enum label_type type;
+    const char *values;   /* continues "must be" */
+    const char *words[4]; /* of a choice, up to a NULL */
+    double min, max;
+    uint64_t needs;
+
+    const char *option, *placeholder;
+    const char *off;        /* the option's value that removes the label; for most it is "" */
+    const char *family;     /* that value also removes the other options' labels that begin so */
+    const char *own_option; /* one with code of its own in cli/spec, such as for a list */
+
+    bool is_list, takes_words; /* `x-shoal` may have a list: for commas, or for a JSON array */
+    bool names_secret;
+    bool names_option; /* in the message about a wrong value */
+    bool is_sensitive; /* the value may hold a password, so only an admin sees it */
+    bool is_written_by_shoal;
+};
+
+extern const struct label_def label_defs[]; /* ends with a NULL key */
+
+/* The first row of a key on any of these places; NULL: there is none. */
+const struct label_def *label_find(const char *key, unsigned places);
+#define LABEL_ANYWHERE (~0u)
+/* The row that a misspelt key may mean. Of two that are equally near, the one for these places wins. */
+const struct label_def *label_nearest(const char *key, unsigned places);
+
+/* It is about backups, standby copies or mirrors. Versions up to 0.8 have stored any value of such a label,
+ * so the checks below leave it to protection_check(), which runs only when one of them changes. */
+bool label_protects(const struct label_def *def);
+
+/* --- Values */
+
+bool label_accepts(const struct label_def *def, const char *text);
+
+/* The label's value; the default of its first row if it is absent or wrong; without a default, 0 or false. */
+int64_t label_number(const struct str_map *labels, const char *key);
+double label_amount(const struct str_map *labels, const char *key);
+bool label_is_true(const struct str_map *labels, const char *key);
+
+/* The first key that is `family` or lies below it. Borrowed; NULL: there is none. */
+const char *labels_first_of(const struct str_map *labels, const char *family);
+/* The capabilities that the labels need: bit N is enum capability N. */
+uint64_t labels_need(const struct str_map *labels, unsigned places);
+
+/* --- Checks. ERR_INVALID: `why` names the label */
+
+/* Checks the values of the keys that begin with `prefix`. */
+NODISCARD int labels_check_values(const struct str_map *labels, unsigned places, const char *prefix,
+                                  struct errmsg *why);
+/* Checks all values, and refuses the few unknown or misplaced keys that are not merely warned of. */
+NODISCARD int labels_check(const struct str_map *labels, unsigned places, struct errmsg *why);
+
+/* --- Warnings about labels below "shoal." that have no effect where they are
+ *
+ * Each is a sentence in valid UTF-8 that names the label, and the nearest valid key or the right place. */
+
+/* False: the key deserves none. */
+bool label_warning(const char *key, unsigned places, struct errmsg *out);
+
+/* Both append to `out`, until it has LABEL_WARNINGS_MAX texts. The second also reads the labels of the
+ * service's containers and mounts.  -ENOMEM */
+#define LABEL_WARNINGS_MAX 32
+NODISCARD int labels_warn(const struct str_map *labels, unsigned places, struct str_list *out);
+NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str_list *out);
+
+/* --- The table. It comes last, so that a new row leaves the cached objects of most sources valid. */
+
 /* X(key, places, default, option, the option's placeholder, sentence, type, further fields of label_def)
  *
  * "" means none; an option without a placeholder is a flag. The sentence is also the option's help. A key
@@ -264,106 +367,5 @@ enum label_place {
       "time at which the node removes this retired volume", LABEL_IS_TEXT("seconds since 1970"), \
       .is_written_by_shoal = true)
 /* clang-format on */
-
-enum label_type {
-    LABEL_TEXT, /* the code that reads the label also checks it */
-    LABEL_CHOICE,
-    LABEL_COUNT,   /* only digits */
-    LABEL_INTEGER, /* blanks and a sign may come first */
-    LABEL_AMOUNT,  /* it may have a fraction */
-    LABEL_SIZE,    /* "20G" */
-    LABEL_TIME,    /* "1m30s"; its limits and its value are in nanoseconds */
-};
-
-#define LABEL_IS_TEXT(text)        .type = LABEL_TEXT, .values = (text)
-#define LABEL_IS_LIST(item)        LABEL_IS_TEXT(item ", with commas"), .is_list = true
-#define LABEL_IS_CHOICE(text, ...) .type = LABEL_CHOICE, .values = (text), .words = { __VA_ARGS__ }
-#define LABEL_IS_NUMBER(t, lo, hi) \
-    .type = (t), .values = "a number from " #lo " to " #hi, .min = (lo), .max = (hi)
-#define LABEL_IS_TIME(text, lo, hi) .type = LABEL_TIME, .values = (text), .min = (lo), .max = (hi)
-
-#define LABEL_IS_FLAG LABEL_IS_CHOICE("true or false", "true", "false")
-#define LABEL_IS_COMMAND \
-    LABEL_IS_TEXT("a shell command, or a JSON array of strings"), .takes_words = true
-#define LABEL_IS_REPLICAS LABEL_IS_NUMBER(LABEL_COUNT, 1, 65536)
-#define LABEL_IS_DELAY    LABEL_IS_TIME("a time from 1s to 24h", 1e9, 24 * 3600e9)
-#define LABEL_IS_MIRROR \
-    .type = LABEL_SIZE, .values = "a size from 32M to 8T", .min = 0x1p25, .max = 0x1p43
-#define LABEL_IS_PERIOD LABEL_IS_TIME("a time of at least 10ms, such as 5s", 1e7, 1e19)
-
-/* While the label is set, all managers must have this capability (capability.h); for a label of the
- * container, so must the task's node. Whether network rules need theirs depends on values: allow.h. */
-#define LABEL_NEEDS(name) .needs = UINT64_C(1) << CAPABILITY_##name
-
-struct label_def {
-    const char *key;
-    const char *prefix; /* if set, `key` is a pattern for all keys that begin so */
-    const char *fallback, *sentence;
-    unsigned places;
-
-    enum label_type type;
-    const char *values;   /* continues "must be" */
-    const char *words[4]; /* of a choice, up to a NULL */
-    double min, max;
-    uint64_t needs;
-
-    const char *option, *placeholder;
-    const char *off;        /* the option's value that removes the label; for most it is "" */
-    const char *family;     /* that value also removes the other options' labels that begin so */
-    const char *own_option; /* one with code of its own in cli/spec, such as for a list */
-
-    bool is_list, takes_words; /* `x-shoal` may have a list: for commas, or for a JSON array */
-    bool names_secret;
-    bool names_option; /* in the message about a wrong value */
-    bool is_sensitive; /* the value may hold a password, so only an admin sees it */
-    bool is_written_by_shoal;
-};
-
-extern const struct label_def label_defs[]; /* ends with a NULL key */
-
-/* The first row of a key on any of these places; NULL: there is none. */
-const struct label_def *label_find(const char *key, unsigned places);
-#define LABEL_ANYWHERE (~0u)
-/* The row that a misspelt key may mean. Of two that are equally near, the one for these places wins. */
-const struct label_def *label_nearest(const char *key, unsigned places);
-
-/* It is about backups, standby copies or mirrors. Versions up to 0.8 have stored any value of such a label,
- * so the checks below leave it to protection_check(), which runs only when one of them changes. */
-bool label_protects(const struct label_def *def);
-
-/* --- Values */
-
-bool label_accepts(const struct label_def *def, const char *text);
-
-/* The label's value; the default of its first row if it is absent or wrong; without a default, 0 or false. */
-int64_t label_number(const struct str_map *labels, const char *key);
-double label_amount(const struct str_map *labels, const char *key);
-bool label_is_true(const struct str_map *labels, const char *key);
-
-/* The first key that is `family` or lies below it. Borrowed; NULL: there is none. */
-const char *labels_first_of(const struct str_map *labels, const char *family);
-/* The capabilities that the labels need: bit N is enum capability N. */
-uint64_t labels_need(const struct str_map *labels, unsigned places);
-
-/* --- Checks. ERR_INVALID: `why` names the label */
-
-/* Checks the values of the keys that begin with `prefix`. */
-NODISCARD int labels_check_values(const struct str_map *labels, unsigned places, const char *prefix,
-                                  struct errmsg *why);
-/* Checks all values, and refuses the few unknown or misplaced keys that are not merely warned of. */
-NODISCARD int labels_check(const struct str_map *labels, unsigned places, struct errmsg *why);
-
-/* --- Warnings about labels below "shoal." that have no effect where they are
- *
- * Each is a sentence in valid UTF-8 that names the label, and the nearest valid key or the right place. */
-
-/* False: the key deserves none. */
-bool label_warning(const char *key, unsigned places, struct errmsg *out);
-
-/* Both append to `out`, until it has LABEL_WARNINGS_MAX texts. The second also reads the labels of the
- * service's containers and mounts.  -ENOMEM */
-#define LABEL_WARNINGS_MAX 32
-NODISCARD int labels_warn(const struct str_map *labels, unsigned places, struct str_list *out);
-NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str_list *out);
 
 #endif /* NODE_SHARED_OBJECT_LABELS_H */

@@ -46,6 +46,8 @@ FIELDS_ENUM(build_network, BUILD_NETWORK_LIST);
     X(S, 13, LIST_STR, COUNT(256), uncached_stages, "no-cache-filter", OPTIONAL)                   \
     X(S, 14, BOOL, ANY, is_classic, NULL, OPTIONAL)             /* see docs/reference/builds.md */ \
     X(S, 15, MAP_STR, COUNT(1024), directories, NULL, OPTIONAL) /* of each local:NAME, if known */ \
+    /* A tenant has a cache of its own, and gets nothing through the host's network. "": none */   \
+    X(S, 16, STR, LEN(256), tenant, NULL, OPTIONAL)                                                \
     /* of RUN */                                                                                   \
     X(S, 20, ENUM, build_network, network, "networkmode", OPTIONAL)                                \
     X(S, 21, BOOL, ANY, allows_host_network, NULL, OPTIONAL)      /* RUN --network=host */         \

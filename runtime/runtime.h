@@ -449,6 +449,14 @@ void runtime_image_distribution(struct runtime *rt, const char *reference,
                                              const struct distribution_info *info),
                                 void *owner);
 
+/* The digest that a tag has in its registry, by a HEAD request. After an error, `retry_after_s` is how long
+ * the registry wants to be left alone; 0: it has not said. */
+void runtime_image_digest(struct runtime *rt, const char *reference,
+                          const struct registry_auth *auth,
+                          void (*done)(void *owner, int err, const char *message,
+                                       const char *digest, uint64_t retry_after_s),
+                          void *owner);
+
 /* An archive (plain, gzip, zstd, xz) of `docker save` or an OCI layout, or a directory with an
  * OCI layout. `fd` >= 0 is read instead of `path` and is closed; it may be a pipe. `each` is
  * called per image of the archive before `done`. */

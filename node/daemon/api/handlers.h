@@ -76,6 +76,7 @@ void handle_service_outcome(struct request *r);
 void handle_service_history(struct request *r);
 void handle_service_rollback(struct request *r);
 void handle_service_promote(struct request *r);
+void handle_service_refresh(struct request *r);
 /* tasks.c */
 void handle_task_list(struct request *r);
 void handle_task_inspect(struct request *r);

@@ -95,6 +95,8 @@ static const struct {
     [CAPABILITY_PROTECTION] = { .name = "protection" },
     [CAPABILITY_SKIPPED_RUNS] = { .name = "skipped-runs" },
     [CAPABILITY_IDENTITY] = { .name = "identity" },
+    [CAPABILITY_SCOPES] = { .name = "scoped-grants" },
+    [CAPABILITY_FOLLOW] = { .name = "followed-tags" },
     [CAPABILITY_PREPULL] = { .name = "fetch-ahead" },
 };
 

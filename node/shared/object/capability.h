@@ -61,6 +61,8 @@ enum capability {
 
     /* Since 0.12.0 */
     CAPABILITY_IDENTITY, /* it stores the cluster's `issuer`, and signs and fetches tokens */
+    CAPABILITY_SCOPES,   /* it stores grants that have a scope */
+    CAPABILITY_FOLLOW,   /* it stores a service's `follow`, and follows tags as the leader */
 
     CAPABILITY_COUNT
 };

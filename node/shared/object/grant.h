@@ -22,13 +22,33 @@ FIELDS_ENUM(credential_kind, CREDENTIAL_KIND_LIST);
     X(S, 2, FIXED, SIZE(32), digest, "Digest", SENSITIVE(OPTIONAL))
 FIELDS_STRUCT(credential, CREDENTIAL_FIELDS);
 
+/* What a grant is limited to: docs/reference/deploy-role.md. The role `refresh` has only `services`, and
+ * `deploy` all others. */
+#define SCOPE_NAMES_MAX 256 /* of each kind */
+#define SCOPE_FIELDS(X, S)                                                                \
+    X(S, 1, LIST_STR, COUNT(SCOPE_NAMES_MAX), services, "Services", OPTIONAL)             \
+    X(S, 2, LIST_STR, COUNT(SCOPE_NAMES_MAX), stacks, "Stacks", OPTIONAL)                 \
+    X(S, 3, LIST_STR, COUNT(SCOPE_NAMES_MAX), images, "Images", OPTIONAL)                 \
+    X(S, 4, LIST_STR, COUNT(SCOPE_NAMES_MAX), builds, "Builds", OPTIONAL)                 \
+    X(S, 5, LIST_STR, COUNT(SCOPE_NAMES_MAX), ports, "Ports", OPTIONAL)                   \
+    X(S, 6, LIST_STR, COUNT(SCOPE_NAMES_MAX), host_names, "HostNames", OPTIONAL)          \
+    X(S, 7, LIST_STR, COUNT(SCOPE_NAMES_MAX), networks, "Networks", OPTIONAL)             \
+    X(S, 8, LIST_STR, COUNT(SCOPE_NAMES_MAX), secrets, "Secrets", OPTIONAL)               \
+    X(S, 9, LIST_STR, COUNT(SCOPE_NAMES_MAX), configs, "Configs", OPTIONAL)               \
+    X(S, 10, LIST_STR, COUNT(SCOPE_NAMES_MAX), volumes, "Volumes", OPTIONAL)              \
+    X(S, 11, LIST_STR, COUNT(SCOPE_NAMES_MAX), backup_repositories, "BackupRepositories", \
+      OPTIONAL)                                                                           \
+    X(S, 12, LIST_STR, COUNT(SCOPE_NAMES_MAX), labels, "Labels", OPTIONAL)
+FIELDS_STRUCT(scope, SCOPE_FIELDS);
+
 #define GRANT_FIELDS(X, S)                                               \
     OBJECT_HEAD_FIELDS(X, S)                                             \
     X(S, 5, STR, LEN(1, OBJECT_NAME_LEN_MAX), name, "Name", REQUIRED)    \
     X(S, 6, ENUM, access_role, role, "Role", REQUIRED)                   \
     X(S, 7, STRUCT, credential, credential, "Credential", REQUIRED)      \
     X(S, 8, TIME, ANY, expires_at, "ExpiresAt", OPTIONAL) /* 0: never */ \
-    X(S, 9, STR, LEN(GRANT_AUTHOR_LEN_MAX), author, "Author", OPTIONAL)
+    X(S, 9, STR, LEN(GRANT_AUTHOR_LEN_MAX), author, "Author", OPTIONAL)  \
+    X(S, 10, STRUCT, scope, scope, "Scope", OPTIONAL)
 FIELDS_STRUCT(grant, GRANT_FIELDS);
 
 static inline bool grant_is_expired(const struct grant *g, wall_ns now)

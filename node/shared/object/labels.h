@@ -44,6 +44,8 @@ struct service_spec;
 #define LABEL_CANARY                    "shoal.canary"
 #define LABEL_CANARY_CHECK              "shoal.canary.check"
 #define LABEL_DEVICES                   "shoal.devices"
+#define LABEL_FOLLOW                    "shoal.follow"
+#define LABEL_FOLLOW_WINDOW             "shoal.follow.window"
 #define LABEL_HTTPS_ACME                "shoal.https.acme"
 #define LABEL_HTTPS_EMAIL               "shoal.https.email"
 #define LABEL_HTTPS_HOSTS               "shoal.https.hosts"

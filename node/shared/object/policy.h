@@ -1,6 +1,6 @@
-/* node/shared/object/policy.h - The leader runs scheduled jobs and autoscales by itself; these are its records.
+/* node/shared/object/policy.h - The leader runs scheduled jobs, autoscales and follows tags; these are its records.
  *
- * Users ask for both with the labels in labels.h. */
+ * Users ask for each with the labels in labels.h. */
 #ifndef NODE_SHARED_OBJECT_POLICY_H
 #define NODE_SHARED_OBJECT_POLICY_H
 
@@ -39,6 +39,18 @@ FIELDS_STRUCT(schedule_status, SCHEDULE_STATUS_FIELDS);
     X(S, 3, BOOL, ANY, limited, "Limited", OPTIONAL) /* the load needs more than the maximum */ \
     X(S, 4, BOOL, ANY, unmeasured, "Unmeasured", OPTIONAL) /* some tasks report no load */
 FIELDS_STRUCT(autoscale_status, AUTOSCALE_STATUS_FIELDS);
+
+/* Of a service that follows its tag: node/manager/control/follow/follow.h. */
+#define FOLLOW_REJECTED_MAX    16
+#define FOLLOW_MESSAGE_LEN_MAX 512
+#define FOLLOW_STATUS_FIELDS(X, S)                                                              \
+    X(S, 1, STR, LEN(160), tried, "Tried", OPTIONAL) /* the digest of its latest update */      \
+    X(S, 2, LIST_STR, COUNT(FOLLOW_REJECTED_MAX), rejected, "Rejected",                         \
+      OPTIONAL)                                           /* oldest first */                    \
+    X(S, 3, TIME, ANY, refresh_at, "RefreshAt", OPTIONAL) /* a webhook has asked for a check */ \
+    X(S, 4, STR, LEN(FOLLOW_MESSAGE_LEN_MAX), message, "Message", DIAGNOSTIC(OPTIONAL))         \
+    X(S, 5, BOOL, ANY, is_stuck, "Stuck", OPTIONAL) /* `message` is about a failure */
+FIELDS_STRUCT(follow_status, FOLLOW_STATUS_FIELDS);
 
 /* Counters since the start of a task. They are not stored. */
 #define TASK_LOAD_FIELDS(X, S)                                                   \

@@ -114,7 +114,7 @@ NODISCARD int admit_volume_adopt(struct admit *a, const char *name, const char *
 NODISCARD int admit_volume_backup(struct admit *a, enum backup_step step, const char *name,
                                   const struct backup_request *r, struct id *out_job);
 
-/* --- Grants. Of `grant` the name, role, credential and expiry count. */
+/* --- Grants. Of `grant` the name, role, scope, credential and expiry count. */
 NODISCARD int admit_grant_create(struct admit *a, const struct grant *grant, struct id *out_id);
 NODISCARD int admit_grant_revoke(struct admit *a, const char *name);
 

@@ -47,6 +47,8 @@ int admit_grant_create(struct admit *a, const struct grant *asked, struct id *ou
     (void)snprintf(author, sizeof(author), "%s", str_or_empty(a->author)); /* it is ASCII */
     if (rc == 0)
         rc = check_managers_have(a, CAPABILITY_GRANTS, "grants");
+    if (rc == 0 && role_has_scope(g.role))
+        rc = refuse(a, ERR_INVALID, "Role: must be discover, read or admin");
     if (rc == 0)
         rc = check_free_name(a, OBJECT_GRANT, g.name);
     if (rc == 0)

@@ -255,6 +255,8 @@ static void operation_succeeded(struct runner *tr, const struct agent_result *r,
     case AGENT_CONTAINER_START:
         take_container(tr, tr->current, r->container);
         c->started = true;
+        if (tr->status.state == TASK_STARTING) /* the error of an earlier attempt */
+            status_set_text(tr, &tr->status.err, NULL);
         c->awaits_health = r->awaits_health;
         if (r->awaits_readiness)
             tr->readiness = RUNNER_UNCHECKED;

@@ -258,6 +258,7 @@ shoal_library(node_ui DIR node/client/ui USES base node_remote LIBS PkgConfig::M
 file(GLOB page_files CONFIGURE_DEPENDS node/client/ui/page/*)
 shoal_embed(node/client/ui/files.c PAGE_DIR ${CMAKE_SOURCE_DIR}/node/client/ui/page ${page_files})
 shoal_library(node_store DIR node/shared/store USES base node_object LIBS PkgConfig::LMDB PURE_FILES store.c)
+shoal_library(node_oidc DIR node/shared/oidc USES base node_object node_store LIBS PkgConfig::CRYPTO PURE_FILES issuer.c)
 shoal_library(node_translate DIR node/shared/translate PURE USES base node_object runtime_spec)
 shoal_library(node_https DIR node/shared/https PURE USES base node_object LIBS PkgConfig::CRYPTO)
 shoal_embed(node/shared/https/scripts.c SCRIPTS_DIR ${CMAKE_SOURCE_DIR}/node/shared/https
@@ -284,7 +285,7 @@ shoal_library(node_control_keys DIR node/manager/control/keys PURE USES node_con
 shoal_library(node_control_admit DIR node/manager/control/admit PURE
   USES base overlaynet_address node_object node_store node_https node_control_plan node_control_allocate
        node_control_schedule node_control_tasks node_control_policy node_control_keys node_control_volumes
-       node_identity overlaynet_names runtime_spec node_translate node_control_copies)
+       node_identity overlaynet_names node_oidc runtime_spec node_translate node_control_copies)
 shoal_library(node_control_stacks DIR node/manager/control/stacks PURE
   USES base node_object node_store node_https node_control_plan node_control_tasks node_control_policy
        node_control_admit node_control_copies)
@@ -367,7 +368,7 @@ shoal_library(node_api_containers DIR node/daemon/api/containers
        node_api_http node_api_images node_peer)
 shoal_library(node_api_cluster DIR node/daemon/api/cluster
   USES base base_sys overlaynet_address node_object node_control_allocate node_control_tasks node_control_explain
-       node_control_plan node_store node_identity node_backup node_link node_local node_api_json
+       node_control_plan node_control_admit node_store node_identity node_oidc node_backup node_link node_local node_api_json
        node_api_http node_api_images node_api_containers node_control_stacks node_https
        node_control_maintenance node_control_policy node_package_cache)
 shoal_library(node_api_system DIR node/daemon/api/system
@@ -432,10 +433,12 @@ shoal_library(node_volumes DIR node/worker/volumes
   LIBS PkgConfig::UV PkgConfig::SECCOMP)
 shoal_library(node_task_api DIR node/worker/task_api
   USES base base_sys runtime node_object node_store node_host node_peer LIBS PkgConfig::UV)
+shoal_library(node_task_tokens DIR node/worker/task_tokens
+  USES base base_sys runtime_host runtime node_object node_peer LIBS PkgConfig::UV)
 shoal_library(node_member DIR node/daemon/member
   USES base base_sys node_volumes node_floating node_history gossip overlaynet overlaynet_address runtime runtime_volume node_object node_store
        node_control_explain node_control_volumes node_identity node_backup node_driver node_link node_manager node_agent
-       node_host node_peer
+       node_host node_peer node_oidc node_task_tokens
   LIBS PkgConfig::UV PURE_FILES member_list.c)
 shoal_library(node_maintenance DIR node/daemon/maintenance
   USES base base_sys runtime_host node_object node_release node_control_maintenance node_package_cache node_host node_peer
@@ -456,7 +459,8 @@ shoal_library(sim_mirror DIR chaos/sim/mirror USES base node_mirror_protocol sim
 shoal_library(sim_cluster DIR chaos/sim/cluster
   USES base base_sys raft gossip overlaynet runtime runtime_volume chaos_scenario node_object node_store node_identity
        node_driver node_link node_manager node_agent node_host node_peer node_member node_volumes
-       node_control_plan node_control_tasks node_control_dispatch node_control_stacks node_control_volumes node_backup sim)
+       node_control_plan node_control_tasks node_control_dispatch node_control_stacks node_control_volumes node_backup sim
+       node_task_tokens)
 file(WRITE ${CMAKE_BINARY_DIR}/include-table.txt "${SHOAL_INCLUDE_TABLE}")
 
 if(EXISTS ${CMAKE_SOURCE_DIR}/node/main.c)

@@ -156,7 +156,7 @@ static void remove_sockets(const struct daemon_options *o)
 
 int leftovers_remove(const struct daemon_options *options, struct errmsg *why)
 {
-    static const char *const parts[] = { "runtime", "task-api", "frozen" };
+    static const char *const parts[] = { "runtime", "task-api", "task-tokens", "frozen" };
     int rc = 0;
 
     remove_groups(options);

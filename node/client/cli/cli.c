@@ -215,7 +215,7 @@ int cli_main(int argc, char **argv, const struct cli_program *program)
         exec_commands,        container_commands,      program->copy_commands, volume_commands,
         volume_copy_commands, volume_backup_commands,  address_commands,       notify_commands,
         system_commands,      program->chaos_commands, backup_commands,        recover_commands,
-        upgrade_commands,     access_commands,         operation_commands,
+        upgrade_commands,     access_commands,         identity_commands,      operation_commands,
     };
     int status;
 

@@ -44,6 +44,12 @@ void handle_access_assume(struct request *r);
 void handle_swarm_backup(struct request *r);
 void handle_swarm_backup_key(struct request *r);
 void handle_swarm_backup_key_rotate(struct request *r);
+void handle_issuer_enable(struct request *r);
+void handle_issuer_disable(struct request *r);
+void handle_issuer_discovery(struct request *r);
+void handle_issuer_keys(struct request *r);
+void handle_issuer_rotate(struct request *r);
+void handle_issuer_finish(struct request *r);
 void handle_swarm_restore(struct request *r);
 /* swarm.c */
 void handle_swarm_init(struct request *r);

@@ -13,6 +13,7 @@
 #include "node/daemon/member/member_impl.h"
 #include "node/worker/host/memory.h"
 #include "node/worker/peer/images.h"
+#include "node/worker/task_tokens/task_tokens.h"
 #include "node/worker/volumes/copier.h"
 
 void member_serve(struct member *m)
@@ -167,6 +168,8 @@ void member_tick(struct member *m)
         role_follow(m);
     lock_follow(m);
     paths_tick(m);
+    if (m->serving)
+        task_tokens_tick(m->tokens);
     problems_tick(m);
     volumes_tick(m);
     restore_call_workers(m);

@@ -116,6 +116,7 @@ struct member {
     size_t gossip_key_count;         /* as last told */
     struct agent_driver *agent;
     struct images *images;
+    struct task_tokens *tokens;
     struct floating *floating; /* NULL until the cluster has such an address */
     struct peer_server peer_server;
     struct peer_upgrade_agent upgrade_agent;
@@ -221,6 +222,9 @@ void volumes_close(struct member *m);
 /* member_problems.c */
 bool problems_describe(struct member *m); /* updates m->description; true: it has changed */
 void problems_tick(struct member *m);
+
+/* member_tokens.c: the handler of PEER_TASK_TOKENS */
+NODISCARD int member_serve_tokens(const struct peer_call *call);
 
 /* member_backup.c */
 void restore_on_leading(struct member *m);

@@ -25,6 +25,7 @@
 #include "node/worker/host/host_networks.h"
 #include "node/worker/host/priority.h"
 #include "node/worker/peer/images.h"
+#include "node/worker/task_tokens/task_tokens.h"
 #include "node/worker/volumes/copier.h"
 
 #define SETTLE_MS (30 * 1000) /* then the start counts as complete */
@@ -209,6 +210,35 @@ static void on_cluster(void *ctx, const struct cluster_record *record)
     join_on_contact(ctx);
 }
 
+static struct id find_leader(void *ctx)
+{
+    return member_leader(ctx);
+}
+
+static const struct task *find_task(void *ctx, const char *id)
+{
+    const struct member *m = ctx;
+
+    return m->agent == NULL ? NULL : agent_driver_task(m->agent, id);
+}
+
+static void fetch_tokens(void *ctx, const struct id *task, agent_image_done done, void *owner)
+{
+    task_tokens_fetch(((struct member *)ctx)->tokens, task, done, owner);
+}
+
+static int open_tokens(struct member *m)
+{
+    const struct task_tokens_config cfg = { .links = m->links,
+                                            .runtime = m->cfg.runtime,
+                                            .self = m->identity.cert.node,
+                                            .ctx = m,
+                                            .leader = find_leader,
+                                            .find_task = find_task };
+
+    return task_tokens_open(&cfg, m->cfg.options->run_dir, &m->tokens);
+}
+
 static int open_agent(struct member *m)
 {
     char state[DAEMON_PATH_MAX + 64];
@@ -218,12 +248,14 @@ static int open_agent(struct member *m)
         .node_id = m->identity.cert.node,
         .description = &m->description,
         .api_socket_dir = m->cfg.task_api_dir,
+        .tokens_dir = task_tokens_dir(m->tokens),
         .runtime = m->cfg.runtime,
         .overlay = m->overlay,
         .services = m->services,
         .ctx = m,
         .send = traffic_send,
         .fetch_image = fetch_image,
+        .fetch_tokens = fetch_tokens,
         .on_cluster = on_cluster,
         .on_peer = traffic_on_peer,
     };
@@ -413,6 +445,8 @@ int member_activate(struct member *m)
     if (rc == 0)
         rc = traffic_open_links(m);
     if (rc == 0)
+        rc = open_tokens(m);
+    if (rc == 0)
         rc = open_agent(m);
     if (rc < 0)
         return rc;
@@ -437,6 +471,7 @@ int member_activate(struct member *m)
                                            .volume_needs = member_list_volume_needs,
                                            .read_grant = member_read_grant,
                                            .serve_history = serve_history,
+                                           .serve_tokens = member_serve_tokens,
                                            .serve_copy = copier_serve,
                                            .task_api = m->cfg.task_api,
                                            .serve_task_api = m->cfg.serve_task_api,
@@ -507,6 +542,10 @@ static bool close_one(struct member *m)
         agent_driver_close(agent, on_part_closed, m);
         return true;
     }
+    if (m->forgets && m->tokens != NULL)
+        task_tokens_delete(m->tokens);
+    task_tokens_free(m->tokens);
+    m->tokens = NULL;
     floating_close(m->floating);
     m->floating = NULL;
     if (m->gossip != NULL) {

@@ -11,6 +11,7 @@
 #include "node/shared/object/work.h"
 #include "node/worker/floating/floating.h"
 #include "node/worker/host/host_networks.h"
+#include "node/worker/task_tokens/task_tokens.h"
 
 #define LAG_CHECK_NS   (10 * NS_PER_S)
 #define HOST_CHECK_NS  (30 * NS_PER_S)
@@ -75,7 +76,8 @@ bool problems_describe(struct member *m)
 
     if (work_list_quarantined(&now.services) < 0 || paths_list_missing(m, &now.no_path) < 0 ||
         list_faults(m, &now.faults) < 0 || floating_describe(m->floating, &now.floating) < 0 ||
-        (m->agent != NULL && agent_driver_refusals(m->agent, &now.services) < 0)) {
+        (m->agent != NULL && agent_driver_refusals(m->agent, &now.services) < 0) ||
+        task_tokens_problems(m->tokens, &now.services) < 0) {
         fields_deinit(&node_problems_type, &now);
         return false; /* until the next tick */
     }

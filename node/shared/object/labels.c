@@ -153,7 +153,7 @@ uint64_t labels_need(const struct str_map *labels, unsigned places)
 static const struct {
     unsigned places;
     bool are_families;
-    const char *keys[6], *why;
+    const char *keys[7], *why;
 } refusals[] = {
     { LABEL_ON_SERVICE | LABEL_ON_CLUSTER,
       true,
@@ -181,7 +181,8 @@ static const struct {
       "must be a label of the main container: " FOR_CONTAINER },
     { NOT_MAIN,
       false,
-      { LABEL_SIDECARS, LABEL_PRIVILEGED, LABEL_DEVICES, LABEL_API_ACCESS, LABEL_PRIMARY_CMD },
+      { LABEL_SIDECARS, LABEL_PRIVILEGED, LABEL_DEVICES, LABEL_API_ACCESS, LABEL_PRIMARY_CMD,
+        LABEL_IDENTITY },
       "must be a label of the main container: " FOR_CONTAINER },
 };
 

@@ -335,6 +335,9 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
     X(LABEL_API_ACCESS, LABEL_ON_CONTAINER, "", "api-access", "ROLE", \
       "discover: each task gets a socket at /var/run/docker.sock that lists the cluster (--api-access none: no socket)", \
       LABEL_IS_CHOICE("discover", "discover"), LABEL_NEEDS(API_ACCESS), .off = "none") \
+    X(LABEL_IDENTITY, LABEL_ON_CONTAINER, "", "", "", \
+      "give each task an OIDC token in /run/shoal/identity/NAME", \
+      LABEL_IS_LIST("NAME=AUDIENCE"), LABEL_NEEDS(IDENTITY), .own_option = "identity") \
     \
     X(LABEL_VOLUME_CACHE, LABEL_ON_MOUNT, "false", "", "", \
       "the volume is a cache: its task may move to another node without the data", LABEL_IS_FLAG) \

@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "base/slice.h"
 #include "node/shared/object/api_access.h"
+#include "node/shared/object/audience.h"
 #include "node/shared/object/readiness.h"
 #include "node/shared/object/text/log_options.h"
 #include "node/shared/translate/translate_access.h"
@@ -249,20 +250,36 @@ static int translate_mounts(const struct translate_input *in, const struct task_
     return 0;
 }
 
-/* Sidecars get it with the other mounts of the main container. */
-static int mount_api_socket(const struct translate_input *in, struct container_spec *out)
+/* Binds what `dir` has under the task's id. NULL: no memory. */
+static struct container_mount *mount_own(const struct task *task, const char *dir,
+                                         const char *target, struct container_spec *out)
 {
     char source[CONTAINER_PATH_LEN_MAX + 1];
-    struct container_mount *m;
+    struct container_mount *m = LIST_ADD(&out->mounts);
 
-    if (in->api_socket_dir == NULL || !api_access_is_used(&in->context.task->spec))
-        return 0;
-    (void)snprintf(source, sizeof(source), "%s/%s", in->api_socket_dir, in->context.task->id.text);
-    m = LIST_ADD(&out->mounts);
-    if (m == NULL || str_set(&m->source, source) < 0)
-        return -ENOMEM;
+    (void)snprintf(source, sizeof(source), "%s/%s", dir, task->id.text);
+    if (m == NULL || str_set(&m->source, source) < 0 || str_set(&m->target, target) < 0)
+        return NULL;
     m->kind = CONTAINER_MOUNT_BIND;
-    return str_set(&m->target, API_ACCESS_TARGET);
+    return m;
+}
+
+/* Sidecars get them with the other mounts of the main container. */
+static int mount_socket_and_tokens(const struct translate_input *in, struct container_spec *out)
+{
+    const struct task *task = in->context.task;
+    struct container_mount *tokens;
+
+    if (in->api_socket_dir != NULL && api_access_is_used(&task->spec) &&
+        mount_own(task, in->api_socket_dir, API_ACCESS_TARGET, out) == NULL)
+        return -ENOMEM;
+    if (in->tokens_dir == NULL || !tokens_are_wanted(&task->spec))
+        return 0;
+    tokens = mount_own(task, in->tokens_dir, TOKENS_TARGET, out);
+    if (tokens == NULL)
+        return -ENOMEM;
+    tokens->read_only = true;
+    return 0;
 }
 
 static const struct limit *limits_of(const struct translate_input *in)
@@ -418,6 +435,6 @@ int translate_task(const struct translate_input *in, struct container_spec *out,
         return translate_sidecar(in, sidecar_of(in), out, err);
     rc = translate_container(in, task->spec.container, out, err);
     if (rc == 0)
-        rc = mount_api_socket(in, out);
+        rc = mount_socket_and_tokens(in, out);
     return rc < 0 ? rc : translate_generic(task, out, err);
 }

@@ -24,6 +24,7 @@ struct translate_input {
     const char *host_gateway;         /* the address for HOST_GATEWAY; may be NULL */
     /* Has the sockets of the API, named by the ids of their tasks. NULL: none is mounted. */
     const char *api_socket_dir;
+    const char *tokens_dir; /* the same for the directories with their tokens */
 
     struct sidecar_list sidecars; /* of the task; borrowed */
     unsigned container;           /* the number of the one to translate */

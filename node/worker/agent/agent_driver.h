@@ -36,6 +36,7 @@ struct agent_driver_config {
     uint8_t file_key[AGENT_FILE_KEY_LEN];       /* encrypts the assignment on disk */
     const struct node_description *description; /* borrowed; for templates and HELLO */
     const char *api_socket_dir; /* borrowed; as in node/shared/translate/translate.h */
+    const char *tokens_dir;     /* the same */
     struct runtime *runtime;
     struct overlay *overlay;
     struct overlay_services *services;
@@ -48,6 +49,8 @@ struct agent_driver_config {
      * exactly once. */
     void (*fetch_image)(void *ctx, const char *reference, const struct registry_auth *auth,
                         runtime_progress on_progress, agent_image_done done, void *owner);
+    /* Writes a task's tokens below `tokens_dir`. `done` exactly once. */
+    void (*fetch_tokens)(void *ctx, const struct id *task, agent_image_done done, void *owner);
     /* Rows for the program: keys, roots and role of this node; other nodes. `gone`: removed. */
     void (*on_cluster)(void *ctx, const struct cluster_record *cluster);
     void (*on_peer)(void *ctx, const struct peer *peer, bool gone);

@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "base/sys/clock.h"
+#include "node/shared/object/audience.h"
 #include "node/shared/object/host_access.h"
 #include "node/worker/agent/agent_driver_impl.h"
 #include "node/worker/agent/data.h"
@@ -158,6 +159,7 @@ static int translate(struct driver_operation *op, struct container_spec *spec, s
         .addresses = &addresses,
         .host_gateway = task_host_gateway(d, host_network, gateway),
         .api_socket_dir = d->cfg.api_socket_dir,
+        .tokens_dir = d->cfg.tokens_dir,
     };
     int rc = task_addresses(d, &op->task, host_network, &addresses);
 
@@ -201,6 +203,28 @@ static void create_container(struct driver_operation *op)
     else
         runtime_container_create(op->driver->cfg.runtime, &spec, operation_done, op);
     fields_deinit(&container_spec_type, &spec);
+}
+
+static void on_tokens(void *owner, int err, const char *message)
+{
+    struct driver_operation *op = owner;
+
+    if (err < 0)
+        operation_done(op, err, message);
+    else if (op->driver == NULL || op->driver->phase != AGENT_RUNNING)
+        operation_done(op, ERR_UNAVAILABLE, "the node is shutting down");
+    else
+        runtime_container_start(op->driver->cfg.runtime, op->container_id.text, operation_done, op);
+}
+
+static void start_container(struct driver_operation *op)
+{
+    const struct agent_driver_config *cfg = &op->driver->cfg;
+
+    if (tokens_are_wanted(&op->task.spec))
+        cfg->fetch_tokens(cfg->ctx, &op->task_id, on_tokens, op);
+    else
+        runtime_container_start(cfg->runtime, op->container_id.text, operation_done, op);
 }
 
 /* NULL: no memory. */
@@ -254,7 +278,7 @@ void operation_start(struct agent_driver *d, const struct agent_operation *reque
         create_container(op);
         return;
     case AGENT_CONTAINER_START:
-        runtime_container_start(d->cfg.runtime, op->container_id.text, operation_done, op);
+        start_container(op);
         return;
     case AGENT_CONTAINER_STOP:
         stop_begin(op, uv_hrtime());

@@ -24,6 +24,7 @@ FIELDS_DEFINE(peer_text, PEER_TEXT_FIELDS);
 FIELDS_DEFINE(volume_files, VOLUME_FILES_FIELDS);
 FIELDS_DEFINE(volume_sync, VOLUME_SYNC_FIELDS);
 FIELDS_DEFINE(task_api_request, TASK_API_REQUEST_FIELDS);
+FIELDS_DEFINE(issued_tokens, ISSUED_TOKENS_FIELDS);
 
 static int serve_copy(const struct peer_call *call)
 {
@@ -55,6 +56,11 @@ static int serve_history(const struct peer_call *call)
 {
     return call->server->serve_history == NULL ? ERR_UNAVAILABLE
                                                : call->server->serve_history(call);
+}
+
+static int serve_tokens(const struct peer_call *call)
+{
+    return call->server->serve_tokens == NULL ? ERR_UNAVAILABLE : call->server->serve_tokens(call);
 }
 
 static int serve_needs(const struct peer_call *call)
@@ -103,6 +109,8 @@ const struct peer_row peer_rows[PEER_REQUEST_COUNT] = {
     [PEER_GRANT] = { "grant", LINK_BLOBS, false, &credential_type, &grant_type, grants_serve },
     [PEER_TASK_API] = { "task-api", LINK_BLOBS, false, &task_api_request_type, NULL,
                         serve_task_api },
+    [PEER_TASK_TOKENS] = { "task-tokens", LINK_BLOBS, false, &task_api_request_type,
+                           &issued_tokens_type, serve_tokens },
 };
 
 /* --- Headers */

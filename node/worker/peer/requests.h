@@ -36,6 +36,7 @@ enum peer_request {
     PEER_PORTS,
     PEER_VOLUME_NEEDS,
     PEER_HISTORY,
+    PEER_TASK_TOKENS,
     PEER_REQUEST_COUNT
 };
 
@@ -60,6 +61,13 @@ FIELDS_STRUCT(volume_sync, VOLUME_SYNC_FIELDS);
 /* The stream carries one connection to the API, after the greeting of socket_stream.h. */
 #define TASK_API_REQUEST_FIELDS(X, S) X(S, 1, ID, ANY, task_id, NULL, REQUIRED)
 FIELDS_STRUCT(task_api_request, TASK_API_REQUEST_FIELDS);
+
+/* The answer to PEER_TASK_TOKENS, whose request is the same. */
+#define ISSUED_TOKENS_FIELDS(X, S)                                           \
+    X(S, 1, MAP_STR, COUNT(64), tokens, NULL, OPTIONAL) /* by their names */ \
+    X(S, 2, DURATION, RANGE(0, INT64_MAX), lifetime, NULL, OPTIONAL)         \
+    X(S, 3, STR, LEN(1024), refusal, NULL, OPTIONAL) /* why there are none */
+FIELDS_STRUCT(issued_tokens, ISSUED_TOKENS_FIELDS);
 
 /* --- Asking. `request` is borrowed. Errors: ERR_TOO_LARGE, and as link_stream_open(). */
 
@@ -112,6 +120,7 @@ struct peer_server {
     const struct node_usage *(*usage)(void *ctx); /* borrowed; may be NULL */
     struct copier *copier;                        /* node/worker/volumes/copier.h */
     int (*serve_history)(const struct peer_call *call);
+    int (*serve_tokens)(const struct peer_call *call);
     int (*serve_copy)(const struct peer_call *call);
     struct task_api *task_api; /* node/worker/task_api/task_api.h; NULL: none */
     int (*serve_task_api)(struct task_api *t, const struct peer_call *call);

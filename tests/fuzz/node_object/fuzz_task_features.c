@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "node/shared/object/audience.h"
 #include "node/shared/object/generic.h"
 #include "node/shared/object/readiness.h"
 #include "node/shared/object/sidecar.h"
@@ -28,6 +29,18 @@ static void check_sidecars(struct task_spec *spec)
         CHECK(fields_equal(&sidecar_type, &first.items[i], &second.items[i]));
     sidecars_clear(&first);
     sidecars_clear(&second);
+}
+
+/* A name stays inside the directory of the tokens. */
+static void check_audiences(const struct task_spec *spec)
+{
+    struct audiences all;
+
+    if (audiences_read(spec, &all, &(struct errmsg){ "" }) < 0)
+        return;
+    CHECK(tokens_are_wanted(spec) == (all.count > 0));
+    for (size_t i = 0; i < all.count; i++)
+        CHECK(all.items[i].name[0] != '\0' && strpbrk(all.items[i].name, "./") == NULL);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
@@ -61,6 +74,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     fields_deinit(&health_config_type, &check);
     if (primary_check_read(&c.labels, &check, &err) == 0)
         CHECK(check.test.count != 1);
+    check_audiences(&(struct task_spec){ .container = &c });
     check_sidecars(&(struct task_spec){ .container = &c });
     fields_deinit(&health_config_type, &check);
     fields_deinit(&resources_type, &offered);

@@ -17,7 +17,8 @@ extern const struct fields adopt_body_type, backup_request_type, cluster_health_
     copy_body_type, credential_type, floating_address_type, grant_request_type, grant_type,
     maintenance_request_type, maintenance_type, mirror_request_type, next_version_type, notice_type,
     operation_type, receiver_type, revision_type, rotated_type, service_spec_type, service_why_type,
-    stack_content_type, stack_request_type, stack_type, state_summary_type, volume_type;
+    issuer_type, stack_content_type, stack_request_type, stack_type, state_summary_type,
+    volume_type;
 /* NOLINTEND(readability-redundant-declaration) */
 
 struct body {
@@ -61,6 +62,12 @@ static const struct own_route {
       .in.type = &receiver_type, .out.more = "Secret" },
     { "POST /notify/receivers/{id}/test", "Send it a message; 502 if that fails", .out.more = "" },
     { "DELETE /notify/receivers/{id}", "Remove a receiver", .status = "204" },
+    { "POST /identity", "Enable task identity, or change its settings", "204", .in.type = &issuer_type },
+    { "DELETE /identity", "Disable it, and delete its keys", .status = "204" },
+    { "GET /identity/discovery", "Its discovery document; 404 if it is not enabled", .out.more = "issuer jwks_uri" },
+    { "GET /identity/keys", "Its public keys, as a JWK set", .out.more = "keys:array" },
+    { "POST /identity/rotate", "Add a key that does not sign yet", .status = "204" },
+    { "POST /identity/rotate/finish", "Sign with that key", .status = "204" },
     { "GET /addresses", "List the floating addresses",
       .out = { &floating_address_type, "NodeID State Message", .is_list = true } },
     { "POST /addresses", "Create a floating address", "201", .in.type = &floating_address_type, .out.more = "" },

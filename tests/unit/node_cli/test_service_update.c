@@ -46,6 +46,8 @@ static const struct row {
     { "--allow-mode audit", "\"b\":\"2\"", "\"b\":\"2\",\"shoal.allow.mode\":\"audit\"" },
     { "--container-label-add d=4", "\"c\":\"3\"", "\"c\":\"3\",\"d\":\"4\"" },
     { "--api-access discover", "\"c\":\"3\"", "\"c\":\"3\",\"shoal.api-access\":\"discover\"" },
+    { "--container-label-add shoal.identity=a=1,b=2,c=3 --identity-rm a --identity-add b=4",
+      "\"c\":\"3\"", "\"c\":\"3\",\"shoal.identity\":\"b=4,c=3\"" },
     { "--container-label-rm c", "\"c\":\"3\"", "" },
     { "--group-add audio --group-rm video", "[\"video\"]", "[\"audio\"]" },
     { "--host-rm db", "\"10.0.0.1 db\",\"10.0.0.2 db\",", "" },

@@ -1,5 +1,5 @@
-/* node/client/cli/spec/list_labels.c - Adds and removes the host names and network rules in a service's
- * labels. */
+/* node/client/cli/spec/list_labels.c - Adds and removes the host names, network rules and audiences in a
+ * service's labels. */
 #include "node/client/cli/spec/list_labels.h"
 
 #include <string.h>
@@ -8,6 +8,7 @@
 #include "base/slice.h"
 #include "node/shared/https/hosts.h"
 #include "node/shared/object/allow.h"
+#include "node/shared/object/audience.h"
 
 /* The keys of `rules` are their texts. A rule that is to go must be there: a slip would leave it. */
 static int change_rules(const char *option, enum option_form form, const char *text, json_t *rules)
@@ -71,6 +72,39 @@ static void put_hosts(const json_t *hosts, json_t *labels)
     }
 }
 
+/* `tokens` maps names to audiences. As with rules, one that is to go must be there. */
+static int change_tokens(const char *option, enum option_form form, const char *text,
+                         json_t *tokens)
+{
+    struct slice rest = slice_of_str(str_or_empty(text));
+    struct audience a;
+    struct errmsg why;
+
+    if (form == OPTION_REMOVE && json_object_del(tokens, text) < 0)
+        return spec_refuse(
+            option, text,
+            "must be a name that `shoal service inspect` shows in the label " LABEL_IDENTITY);
+    while (form != OPTION_REMOVE && rest.len > 0) {
+        if (audience_next(&rest, &a, &why) < 0)
+            return spec_refuse(option, text, why.text);
+        (void)json_object_set_new(tokens, a.name, json_string(a.text));
+    }
+    return 0;
+}
+
+static void put_tokens(const json_t *tokens, json_t *labels)
+{
+    (void)json_object_del(labels, LABEL_IDENTITY);
+    EACH_FIELD (token, tokens) {
+        const char *others = json_string_value(json_object_get(labels, LABEL_IDENTITY));
+
+        (void)json_object_set_new(labels, LABEL_IDENTITY,
+                                  json_sprintf("%s%s%s=%s", str_or_empty(others),
+                                               others == NULL ? "" : ",", token.key,
+                                               json_string_value(token.value)));
+    }
+}
+
 struct list_label {
     const char *option, *key;
     const char *origin;   /* stands for the option in an error about the label's old value */
@@ -120,7 +154,13 @@ int spec_list_labels_apply(const struct args *a, json_t *spec)
     static const struct list_label rules = {
         "allow", LABEL_ALLOW, "label " LABEL_ALLOW, "must name a service", change_rules, put_rules
     };
+    static const struct list_label tokens = {
+        "identity",          LABEL_IDENTITY, "label " LABEL_IDENTITY,
+        "must name a token", change_tokens,  put_tokens
+    };
     int rc = apply(&hosts, a, spec);
 
+    if (rc == 0)
+        rc = apply(&tokens, a, spec_object(spec, "TaskTemplate.ContainerSpec"));
     return rc != 0 ? rc : apply(&rules, a, spec);
 }

@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "node/manager/control/admit/impl.h"
+#include "node/manager/control/admit/issuer.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/shared/object/api_access.h"
 #include "node/shared/object/capability.h"
@@ -146,6 +147,8 @@ int check_task_features(struct admit *a, const struct service_spec *spec)
         rc = check_primary(a, spec);
     if (rc == 0)
         rc = check_api_access(a, &spec->task);
+    if (rc == 0)
+        rc = admit_audiences(a, spec);
     if (rc == 0)
         rc = check_sidecars(a, &spec->task);
     /* An older leader would place the tasks on any node. */

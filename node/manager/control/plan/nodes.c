@@ -190,6 +190,8 @@ const char *node_cannot_store(const struct store *s, const struct node *n)
             what = "floating addresses";
         else if (c->receivers.count > 0 && !node_has(&n->description, CAPABILITY_HISTORY))
             what = "the receivers of notifications";
+        else if (c->issuer != NULL && !node_has(&n->description, CAPABILITY_IDENTITY))
+            what = "the keys of task identity";
     return what;
 }
 

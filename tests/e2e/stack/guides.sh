@@ -59,6 +59,10 @@ for name in shop blog; do given shoal service create -d --name $name --network b
 given shoal service create --name web --network back --replicas 3 --update-monitor 1s --rollback-monitor 1s \
     --update-parallelism 0 --rollback-parallelism 0 web:1
 
+guide task-identity
+run 7
+given shoal service rm reports
+
 guide build-images
 printf 'FROM web:1\nCOPY index.html /www/\n' >site/Dockerfile
 run 3

@@ -18,6 +18,10 @@ void runtime_container_update(struct runtime *rt, const char *id,
                               const struct container_limits *change, runtime_done done,
                               void *owner);
 
+/* ERR_INVALID: a limit of a disk would have no effect on this host. It is stored all the same. */
+NODISCARD int runtime_check_throttles(const struct runtime *rt,
+                                      const struct container_limits *limits, struct errmsg *why);
+
 /* The network namespace that its next start joins.
  *   ERR_INVALID  the path is too long */
 void runtime_container_set_netns(struct runtime *rt, const char *id, const char *path,

@@ -9,6 +9,8 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "runtime/container/container.h"
+#include "runtime/container/launch.h"
+#include "runtime/host/throttle.h"
 #include "runtime/spec/names.h"
 #include "runtime/spec/resources.h"
 
@@ -214,6 +216,7 @@ static int apply_limits(const struct container *c, const struct container_limits
     rc = c->rt->oci.is_crun ? lift_for_crun(c, &before, to) : 0;
     if (rc < 0)
         return errmsg_system(f, rc, "cannot remove a limit");
+    launch_throttle(c, from, to);
     launch_spec_input(c, &in);
     buf_init(&text, RESOURCES_JSON_MAX);
     rc = spec_update_json(&in, &before, to, &text, f);
@@ -280,4 +283,10 @@ void runtime_container_update(struct runtime *rt, const char *id,
     u->done = done;
     u->owner = owner;
     container_enqueue_steps(rt, id, &u->op);
+}
+
+int runtime_check_throttles(const struct runtime *rt, const struct container_limits *limits,
+                            struct errmsg *why)
+{
+    return throttle_check(&rt->cgroup, limits, why);
 }

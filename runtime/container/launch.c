@@ -29,6 +29,7 @@
 #include "runtime/container/bundle/image_mount.h"
 #include "runtime/container/bundle/propagation.h"
 #include "runtime/container/launch.h"
+#include "runtime/host/throttle.h"
 #include "runtime/host/tree.h"
 #include "runtime/spec/names.h"
 #include "runtime/spec/refusal.h"
@@ -265,6 +266,15 @@ int launch_create(struct container *c, struct errmsg *f)
 
 /* --- Start */
 
+void launch_throttle(const struct container *c, const struct container_limits *from,
+                     const struct container_limits *to)
+{
+    struct errmsg f;
+
+    if (throttle_change(&c->rt->cgroup, c->cgroup_path, from, to, &f) < 0)
+        log_warn("runtime", "container %s: %s", id_of(c), f.text);
+}
+
 static int open_lock(const struct container *c)
 {
     struct path p = path_of("%s/lock", c->run_dir.text);
@@ -351,6 +361,7 @@ static int run_start(struct container *c, struct errmsg *f)
     if (rc == 0)
         rc = record_write_state(c->state_dir.text, &c->next, f);
     if (rc == 0) {
+        launch_throttle(c, NULL, &c->record.spec.limits);
         attach_created(c);
         rc = oci_start(&c->rt->oci, id_of(c), f);
     }

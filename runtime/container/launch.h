@@ -36,4 +36,8 @@ static inline const char *id_of(const struct container *c)
     return c->record.spec.id;
 }
 
+/* Changes its limits of disks; `from` may be NULL. A failure is only logged: 0.11 ran such containers. */
+void launch_throttle(const struct container *c, const struct container_limits *from,
+                     const struct container_limits *to);
+
 #endif /* RUNTIME_CONTAINER_LAUNCH_H */

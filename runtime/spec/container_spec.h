@@ -91,6 +91,18 @@ FIELDS_STRUCT(container_ulimit, CONTAINER_ULIMIT_FIELDS);
     X(S, 6, U32, RANGE(0, UINT32_MAX), retries, "Retries", OPTIONAL)
 FIELDS_STRUCT(container_health_check, CONTAINER_HEALTH_CHECK_FIELDS);
 
+#define CONTAINER_THROTTLE_FIELDS(X, S)                                                      \
+    X(S, 1, STR, LEN(CONTAINER_PATH_LEN_MAX), path, "Path", ALWAYS) /* a disk of the host */ \
+    X(S, 2, U64, ANY, rate, "Rate", ALWAYS)                         /* in a second; 0 = no limit */
+FIELDS_STRUCT(container_throttle, CONTAINER_THROTTLE_FIELDS);
+
+/* Requests have these rows too. */
+#define CONTAINER_THROTTLE_ROWS(X, S)                                                       \
+    X(S, 70, LIST, OF(container_throttle, 256), read_bps, "BlkioDeviceReadBps", OPTIONAL)   \
+    X(S, 71, LIST, OF(container_throttle, 256), write_bps, "BlkioDeviceWriteBps", OPTIONAL) \
+    X(S, 72, LIST, OF(container_throttle, 256), read_iops, "BlkioDeviceReadIOps", OPTIONAL) \
+    X(S, 73, LIST, OF(container_throttle, 256), write_iops, "BlkioDeviceWriteIOps", OPTIONAL)
+
 /* 0 = no limit. */
 #define CONTAINER_LIMITS_FIELDS(X, S)                                                             \
     X(S, 1, I64, RANGE(0, INT64_MAX), nano_cpus, "NanoCPUs", OPTIONAL) /* 10^9 = one processor */ \
@@ -105,7 +117,8 @@ FIELDS_STRUCT(container_health_check, CONTAINER_HEALTH_CHECK_FIELDS);
     X(S, 8, I64, RANGE(0, 1000000), cpu_period_us, "CpuPeriod", OPTIONAL)                         \
     X(S, 9, STR, LEN(4096), cpuset_cpus, "CpusetCpus", OPTIONAL) /* "0-3,8" */                    \
     X(S, 10, STR, LEN(4096), cpuset_mems, "CpusetMems", OPTIONAL)                                 \
-    X(S, 11, BOOL, ANY, is_quota_lifted, NULL, OPTIONAL) /* given as -1, for inspections */
+    X(S, 11, BOOL, ANY, is_quota_lifted, NULL, OPTIONAL) /* given as -1, for inspections */       \
+    CONTAINER_THROTTLE_ROWS(X, S)
 FIELDS_STRUCT(container_limits, CONTAINER_LIMITS_FIELDS);
 
 #define CONTAINER_SECCOMP_ENUM(X)                    \

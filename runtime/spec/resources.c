@@ -103,6 +103,10 @@ struct container_limits resources_merge(const struct container_limits *old,
         .memory_reservation_bytes =
             changed(old->memory_reservation_bytes, change->memory_reservation_bytes),
         .pids = change->pids < 0 ? 0 : changed(old->pids, change->pids),
+        .read_bps = (change->read_bps.count > 0 ? change : old)->read_bps,
+        .write_bps = (change->write_bps.count > 0 ? change : old)->write_bps,
+        .read_iops = (change->read_iops.count > 0 ? change : old)->read_iops,
+        .write_iops = (change->write_iops.count > 0 ? change : old)->write_iops,
     };
 
     if (l.nano_cpus == 0 && change->cpu_quota_us >= 0)

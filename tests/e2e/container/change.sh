@@ -52,6 +52,25 @@ expect_exit 0 docker rm -f first second
 expect_error 'CPUs are not available' docker create --cpuset-cpus 60000 web:1 echo
 with_each_runtime story
 
+say "-- rates of disks"
+start slow --device-read-bps /dev/null:1mb
+expect_match 'limit of /dev/null has no effect'
+disk=$(lsblk -dnpo NAME | sed -n 1p)
+rates() { docker exec slow sh -c 'cd /sys/fs/cgroup; cat io.max 2>/dev/null || cat blkio/*throttle.*s_device' | grep -oE '[0-9]{5,}' | xargs; }
+if [ -b "$disk" ]; then
+    rate() { echo "\"BlkioDevice$1\": [{\"Path\": \"${3:-$disk}\", \"Rate\": $2}]"; }
+    expect_exit 0 api 1 POST /containers/slow/update "{$(rate ReadBps 90000000), $(rate WriteIOps 80000)}"
+    expect_prints '90000000 80000' rates
+    expect_exit 0 api 1 POST /containers/slow/update "{$(rate ReadBps 1 /dev/none)}"
+    expect_json '.Warnings[0] | contains("not a block device")'
+    expect_prints 80000 rates
+    expect_exit 0 docker restart -t 0 slow
+    expect_prints 80000 rates
+    expect_has slow '.HostConfig.BlkioDeviceWriteIOps[0].Rate == 80000'
+else
+    say "skipped: the kernel lacks a disk"
+fi
+
 say "-- a host without the memory controller"
 if [ -e /sys/fs/cgroup/cgroup.controllers ]; then
     sed 's/memory *//' /sys/fs/cgroup/cgroup.controllers >"$WORK/controllers"

@@ -83,9 +83,12 @@ void handle_container_unlink(struct request *r)
 void container_warn_of_limits(struct request *r, const struct container_limits *limits)
 {
     const char *warning = runtime_host(r->api->cfg.runtime)->memory_warning;
+    struct errmsg why;
 
     if (warning != NULL && (limits->memory_bytes > 0 || limits->memory_reservation_bytes > 0))
         (void)json_array_append_new(r->warnings, json_string(warning)); /* the log has it too */
+    if (runtime_check_throttles(r->api->cfg.runtime, limits, &why) < 0)
+        (void)json_array_append_new(r->warnings, json_string(why.text));
 }
 
 static void on_updated(void *owner, int err, const char *message)
@@ -146,7 +149,11 @@ void handle_container_update(struct request *r)
                                         .cpu_period_us = msg.cpu_period_us,
                                         .cpu_quota_us = msg.cpu_quota_us,
                                         .cpuset_cpus = msg.cpuset_cpus,
-                                        .cpuset_mems = msg.cpuset_mems };
+                                        .cpuset_mems = msg.cpuset_mems,
+                                        .read_bps = msg.read_bps,
+                                        .write_bps = msg.write_bps,
+                                        .read_iops = msg.read_iops,
+                                        .write_iops = msg.write_iops };
     if (msg.pids != NULL)
         limits.pids = *msg.pids > 0 ? *msg.pids : -1;
     container_warn_of_limits(r, &limits);

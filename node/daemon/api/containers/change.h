@@ -24,7 +24,8 @@ FIELDS_STRUCT(update_restart, UPDATE_RESTART_FIELDS);
     X(S, 8, STR, LEN(4096), cpuset_cpus, "CpusetCpus", OPTIONAL)                            \
     X(S, 9, STR, LEN(4096), cpuset_mems, "CpusetMems", OPTIONAL)                            \
     X(S, 10, OPT_I64, RANGE(-1, INT64_MAX), pids, "PidsLimit", OPTIONAL) /* 0, -1 = none */ \
-    X(S, 11, STRUCT, update_restart, restart, "RestartPolicy", OPTIONAL)
+    X(S, 11, STRUCT, update_restart, restart, "RestartPolicy", OPTIONAL)                    \
+    CONTAINER_THROTTLE_ROWS(X, S)
 FIELDS_STRUCT(container_update, CONTAINER_UPDATE_FIELDS);
 
 /* Warns of limits that have no effect on this host. */

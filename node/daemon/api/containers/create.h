@@ -102,7 +102,8 @@ FIELDS_STRUCT(create_log, CREATE_LOG_FIELDS);
     X(S, 31, I64, RANGE(0, 1000000), cpu_period_us, "CpuPeriod", ALWAYS)                      \
     X(S, 32, I64, RANGE(-1, INT64_MAX / 1000000), cpu_quota_us, "CpuQuota", ALWAYS)           \
     X(S, 33, LIST_STR, COUNT(64), volumes_from, "VolumesFrom", ALWAYS)                        \
-    X(S, 34, STR, LEN(64), runtime, "Runtime", OPTIONAL)
+    X(S, 34, STR, LEN(64), runtime, "Runtime", OPTIONAL)                                      \
+    CONTAINER_THROTTLE_ROWS(X, S)
 FIELDS_STRUCT(create_host, CREATE_HOST_FIELDS);
 
 /* The value of a key of "Volumes": {} in JSON. */

@@ -3,7 +3,7 @@
 
 #define USE_CPUS          "is not supported; limit CPU time with NanoCpus, CpuQuota or CpuShares"
 #define FIXED_AT_CREATION "cannot be changed; create another container"
-#define NO_BLOCK_LIMITS   "limits of block devices are not supported"
+#define USE_RATES         "is not supported; limit the rate, such as with BlkioDeviceWriteBps"
 
 const struct api_field api_fields_mount[] = {
     HARMLESS("Consistency", "an option of Docker Desktop for macOS"),
@@ -64,12 +64,8 @@ const struct api_field api_fields_create_query[] = { SERVED("name"), SERVED("pla
 
 /* dockerd too only warns of the limits that its kernel lacks, so tools send them unasked. */
 static const struct api_field resource_rows[] = {
-    WARNED("BlkioWeight", NO_BLOCK_LIMITS),
-    WARNED("BlkioWeightDevice", NO_BLOCK_LIMITS),
-    WARNED("BlkioDeviceReadBps", NO_BLOCK_LIMITS),
-    WARNED("BlkioDeviceWriteBps", NO_BLOCK_LIMITS),
-    WARNED("BlkioDeviceReadIOps", NO_BLOCK_LIMITS),
-    WARNED("BlkioDeviceWriteIOps", NO_BLOCK_LIMITS),
+    WARNED("BlkioWeight", USE_RATES),
+    WARNED("BlkioWeightDevice", USE_RATES),
     REFUSED("CpuRealtimePeriod", USE_CPUS),
     REFUSED("CpuRealtimeRuntime", USE_CPUS),
     WARNED("KernelMemory", "is not supported; limit all memory with Memory"),

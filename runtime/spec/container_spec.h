@@ -213,6 +213,7 @@ FIELDS_STRUCT(container_paths, CONTAINER_PATHS_FIELDS);
     X(S, 81, STRUCT, container_access, access, "Access", OPTIONAL)                                 \
     X(S, 87, OPT, container_paths, masked, NULL, OPTIONAL) /* absent = Docker's */                 \
     X(S, 88, OPT, container_paths, frozen, NULL, OPTIONAL) /* read-only; the same */               \
+    X(S, 89, BOOL, ANY, writable_cgroups, NULL, OPTIONAL)                                          \
     X(S, 58, I64, RANGE(-1000, 1000), oom_score_adj, "OomScoreAdj", OPTIONAL)                      \
     X(S, 59, STR, LEN(100), cgroup_parent, "CgroupParent", OPTIONAL) /* below the runtime's */     \
     /* logs; 0 = the runtime's */                                                                  \

@@ -44,8 +44,9 @@ static void add_system_mounts(struct spec_builder *b, json_t *mounts)
         OPTIONS("nosuid", "noexec", "newinstance", "ptmxmode=0666", "mode=0620", "gid=5"));
     add_fixed_mount(b, mounts, "/sys", "sysfs", "sysfs",
                     OPTIONS("nosuid", "noexec", "nodev", sys_mode));
-    add_fixed_mount(b, mounts, "/sys/fs/cgroup", "cgroup", "cgroup",
-                    OPTIONS(sys_mode, "nosuid", "noexec", "nodev"));
+    add_fixed_mount(
+        b, mounts, "/sys/fs/cgroup", "cgroup", "cgroup",
+        OPTIONS(b->in->spec->writable_cgroups ? "rw" : sys_mode, "nosuid", "noexec", "nodev"));
     add_fixed_mount(b, mounts, "/dev/mqueue", "mqueue", "mqueue",
                     OPTIONS("nosuid", "noexec", "nodev"));
     if (b->in->shm_path != NULL)

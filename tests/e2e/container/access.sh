@@ -43,6 +43,12 @@ story() {
     expect_error 'not permitted' docker exec device sh -c ': >/dev/own'
     expect_has device '.HostConfig.Devices[0] | .PathInContainer == "/dev/own" and .CgroupPermissions == "r"'
 
+    say "-- its own control group"
+    divide='cd /sys/fs/cgroup; [ ! -d pids ] || cd pids; busybox mkdir part'
+    expect_error Read-only once --security-opt writable-cgroups=false web:1 sh -c "$divide"
+    expect_exit 0 once --security-opt writable-cgroups=true web:1 sh -c "$divide"
+    expect_error 'invalid --security-opt' once --security-opt writable-cgroups=some web:1 echo
+
     say "-- CDI"
     rm -f "$WORK/hook"
     start gpu --gpus '"device=0,all"' # --device with a name: tests/clients/containers.sh

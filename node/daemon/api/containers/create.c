@@ -133,11 +133,26 @@ static const char *value_of(const char *option, const char *name)
                                                                              : "";
 }
 
+/* False: it is another option, or has no such value. */
+static bool take_switch(const char *option, const char *name, bool *out)
+{
+    const char *value = strcmp(option, name) == 0 ? "true" : value_of(option, name);
+    bool is_on = strcmp(value, "true") == 0;
+
+    if (!is_on && strcmp(value, "false") != 0)
+        return false;
+    *out = is_on;
+    return true;
+}
+
 static int take_security_option(const char *option, struct container_spec *spec, struct errmsg *err)
 {
     const char *seccomp = value_of(option, "seccomp"), *apparmor = value_of(option, "apparmor");
-    const char *no_new = value_of(option, "no-new-privileges");
+    const char *label = value_of(option, "label");
 
+    if (take_switch(option, "no-new-privileges", &spec->no_new_privileges) ||
+        take_switch(option, "writable-cgroups", &spec->writable_cgroups))
+        return 0;
     if (apparmor[0] != '\0')
         return str_set(&spec->apparmor, apparmor);
     if (seccomp[0] == '{') {
@@ -148,14 +163,13 @@ static int take_security_option(const char *option, struct container_spec *spec,
         spec->seccomp = CONTAINER_SECCOMP_UNCONFINED;
     else if (strcmp(seccomp, "builtin") == 0)
         spec->seccomp = CONTAINER_SECCOMP_DEFAULT;
-    else if (strcmp(option, "no-new-privileges") == 0 || strcmp(no_new, "true") == 0)
-        spec->no_new_privileges = true;
-    else if (strcmp(no_new, "false") == 0)
-        spec->no_new_privileges = false;
-    else if (strcmp(value_of(option, "label"), "disable") != 0) /* there are no SELinux labels */
+    else if (label[0] == '\0') /* clients compare the whole phrase */
+        return errmsg_set(err, ERR_INVALID, "invalid --security-opt %d: \"%.64s\"",
+                          strpbrk(option, "=:") == NULL ? 1 : 2, option);
+    else if (strcmp(label, "disable") != 0)
         return errmsg_set(
             err, ERR_UNSUPPORTED,
-            "HostConfig.SecurityOpt: '%.64s': must be no-new-privileges, seccomp or apparmor",
+            "HostConfig.SecurityOpt: '%.64s': containers have no SELinux labels; leave it out",
             option);
     return 0;
 }

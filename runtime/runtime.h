@@ -318,7 +318,7 @@ void runtime_stream_resize(struct runtime_stream *s, uint16_t rows, uint16_t col
 /* Back-pressure: no on_output until resumed; the process blocks when its pipe is full. */
 void runtime_stream_hold(struct runtime_stream *s);
 void runtime_stream_resume(struct runtime_stream *s);
-int runtime_stream_pid(const struct runtime_stream *s); /* of exec, on the host; 0: not running */
+int runtime_stream_pid(const struct runtime_stream *s); /* of exec, on the host; 0: not begun */
 /* Closes it: an exec'd command is killed with all processes that it started; on_end follows. */
 void runtime_stream_close(struct runtime_stream *s);
 

@@ -128,7 +128,7 @@ int runtime_stream_pid(const struct runtime_stream *s)
 {
     uint64_t pid = 0;
 
-    if (s->kind != KIND_EXEC || s->state != STREAM_OPEN || s->exited)
+    if (s->kind != KIND_EXEC || s->state != STREAM_OPEN)
         return 0;
     return file_read_number(s->pid_path.text, &pid) < 0 ? 0 : (int)pid;
 }

@@ -31,6 +31,7 @@ struct exec {
     struct id task, node; /* none: of this host */
     struct exec_create spec;
     bool started, detached;
+    int pid;                 /* with Detach: shown also after its end */
     bool is_reported;        /* a client has read its exit code */
     struct request *starter; /* with Detach: answered once the command runs, or cannot */
 };
@@ -103,9 +104,20 @@ static void answer_starter(struct exec *e, int err, const char *message)
         reply_result_empty(r, err, message, MHD_HTTP_OK);
 }
 
+/* 0: it does not run on this host. */
+static int pid_of(const struct exec *e)
+{
+    return e->pid == 0 && id_is_none(&e->task) && e->upgraded.process != NULL
+               ? runtime_stream_pid(e->upgraded.process)
+               : e->pid;
+}
+
 static void on_started(void *owner)
 {
-    answer_starter(CONTAINER_OF(owner, struct exec, upgraded), 0, NULL);
+    struct exec *e = CONTAINER_OF(owner, struct exec, upgraded);
+
+    e->pid = pid_of(e);
+    answer_starter(e, 0, NULL);
 }
 
 static void on_output(void *owner, enum stream_source source, struct slice bytes)
@@ -140,14 +152,6 @@ static void on_end(void *owner, int err, const char *message, int exit_code)
         e->upgraded.api, "exec_die", e->container,
         json_pack("{s:s,s:o}", "execID", e->id, "exitCode", json_sprintf("%d", exit_code)));
     upgraded_on_end(owner, err, message, exit_code);
-}
-
-/* 0: it does not run on this host. */
-static int pid_of(const struct exec *e)
-{
-    return id_is_none(&e->task) && e->upgraded.process != NULL
-               ? runtime_stream_pid(e->upgraded.process)
-               : 0;
 }
 
 static int open_process(struct exec *e, const struct exec_spec *spec, void **out)

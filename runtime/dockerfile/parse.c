@@ -303,14 +303,26 @@ static void add_option(struct reading *r, struct instruction *in, const char *op
     reading_add_text(r, &in->options, option);
 }
 
+/* By the first word. If it is none, *out stays. */
+static bool find_keyword(const char *text, enum keyword *out)
+{
+    size_t len = strcspn(text, BLANKS);
+
+    for (enum keyword k = 0; k < KEYWORD_COUNT; k++) {
+        if (strlen(keyword_name(k)) == len && strncasecmp(text, keyword_name(k), len) == 0) {
+            *out = k;
+            return true;
+        }
+    }
+    return false;
+}
+
 static struct instruction split(struct reading *r, const char *text)
 {
     struct instruction in = { .line = r->line, .text = text };
     const char *word = reading_copy(r, text, strcspn(text, BLANKS));
 
-    while (in.keyword + 1 < KEYWORD_COUNT && strcasecmp(word, keyword_name(in.keyword)) != 0)
-        in.keyword++;
-    if (strcasecmp(word, keyword_name(in.keyword)) != 0)
+    if (!find_keyword(text, &in.keyword))
         reading_fail(r, "unknown instruction: %.100s", word);
     for (in.rest = skip_blanks(text + strlen(word));
          r->err == 0 && text_after(in.rest, "--") != NULL;) {
@@ -336,10 +348,12 @@ static struct instruction take_instruction(struct reading *r, struct lines *l)
 {
     const char *start = l->at;
     struct instruction in = split(r, take_continued_line(r, l));
-    const struct instruction inner = in.keyword == KEYWORD_ONBUILD ? split(r, in.rest) : in;
+    bool has_trigger = in.keyword == KEYWORD_ONBUILD &&
+                       (!r->defers_triggers || find_keyword(in.rest, &(enum keyword){ 0 }));
+    const struct instruction inner = has_trigger ? split(r, in.rest) : in;
 
     in.source = slice_of(start, (size_t)(l->at - start));
-    if (in.keyword == KEYWORD_ONBUILD)
+    if (has_trigger)
         check_trigger(r, inner.keyword);
     if ((inner.keyword == KEYWORD_RUN || inner.keyword == KEYWORD_COPY ||
          inner.keyword == KEYWORD_ADD) &&

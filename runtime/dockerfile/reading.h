@@ -19,7 +19,8 @@ struct reading {
     struct arena arena;
     uint64_t effort;
     char escape;
-    unsigned line; /* that is being read */
+    bool defers_triggers; /* an unknown one fails only in the build that runs it */
+    unsigned line;        /* that is being read */
 
     int err;             /* ERR_INVALID, ERR_TOO_LARGE, -ENOMEM */
     unsigned error_line; /* 0: it concerns no line */

@@ -325,6 +325,7 @@ int image_config_change(json_t *config, const char *text, struct errmsg *f)
 
     reading_init(&r);
     settings_init(&r, &s, config);
+    r.defers_triggers = true;
     all = dockerfile_parse(&r, text);
     for (size_t i = 0; i < all.count && r.err == 0; i++) {
         if (all.items[i].rest[0] == '\0')

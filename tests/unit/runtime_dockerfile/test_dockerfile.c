@@ -107,6 +107,8 @@ TEST(test_changes_mean_what_they_do_in_a_dockerfile)
           "{'Healthcheck':{'Timeout':1000000,'Retries':2,'Test':['CMD','a']}}" },
         { "HEALTHCHECK NONE", "{'Healthcheck':{'Test':['NONE']}}" },
         { "HEALTHCHECK --often CMD a", NULL },
+        { "ONBUILD make all", "{'OnBuild':['make all']}" },
+        { "ONBUILD FROM a", NULL },
         { "RUN a", NULL },
         { "CMD", NULL },
         { "ENV A", NULL },

@@ -465,7 +465,8 @@ void runtime_image_load(struct runtime *rt, const char *path, int fd, runtime_pr
                         runtime_done done, void *owner);
 
 /* A tar of a root file system becomes an image of one layer. `config` is JSON text of an image
- * config's "config" object, with "architecture" if that is not the host's, or NULL; `name` may be NULL. */
+ * config's "config" object, with "architecture" if that is not the host's, or NULL; `name` may be NULL.
+ * A `path` with "://" is a URL. */
 void runtime_image_import(struct runtime *rt, const char *path, int fd, const char *name,
                           const char *config, runtime_image_done done, void *owner);
 

@@ -16,6 +16,7 @@ struct place {
     struct base_image image;
     struct str_list paths; /* that the steps read */
     bool is_wanted_whole, is_here;
+    bool is_dockerfile; /* a download that is no archive */
 };
 
 static struct slice key_of(const struct builder *b, const char *place)
@@ -224,17 +225,17 @@ static int unpack_context(struct builder *b, int fd, const struct stack *into, s
 }
 
 /* What is not an archive is the Dockerfile. */
-static int download_context(struct builder *b, const char *url, const struct stack *into,
-                            struct errmsg *f)
+static int download_context(struct builder *b, const char *url, struct place *p, struct errmsg *f)
 {
-    const struct path dir = context_dir(b, into), file = path_of("%s/Dockerfile", dir.text);
+    const struct path dir = context_dir(b, &p->stack), file = path_of("%s/Dockerfile", dir.text);
     int rc = remote_download(
         b, &(struct step_input){ .place = unconst(url), .path = unconst("/Dockerfile") }, dir.text,
         f);
     int fd = rc < 0 ? -1 : open(file.text, O_RDONLY | O_CLOEXEC);
 
-    if (fd >= 0 && file_is_archive(fd) && unlink(file.text) == 0)
-        rc = unpack_context(b, fd, into, f);
+    p->is_dockerfile = fd < 0 || !file_is_archive(fd);
+    if (!p->is_dockerfile && unlink(file.text) == 0)
+        rc = unpack_context(b, fd, &p->stack, f);
     fd_close(fd);
     return rc;
 }
@@ -262,7 +263,7 @@ static int fetch_context(struct builder *b, const char *place, struct errmsg *f)
         rc = remote_clone(b, &(struct step_input){ .place = unconst(source) },
                           context_dir(b, dir).text, &(struct digest){ "" }, f);
     else if (place_is_web(source))
-        rc = download_context(b, source, dir, f);
+        rc = download_context(b, source, p, f);
     else
         rc = errmsg_set(f, ERR_UNSUPPORTED,
                         "%.200s is not supported; use a directory, an image or a URL", source);
@@ -286,6 +287,9 @@ static int read_dockerfile(struct builder *b, const char *name, struct errmsg *f
     if (rc < 0)
         return rc;
     dir = local != NULL ? few : places_find(b, place);
+    if (local == NULL &&
+        ((const struct place *)omap_get(&b->places, key_of(b, place)))->is_dockerfile)
+        name = "Dockerfile";
     rc = read_text(b, dir, name, &b->dockerfile, f);
     if (rc == -ENOENT && strcmp(name, "Dockerfile") == 0)
         rc = read_text(b, dir, lower, &b->dockerfile, f);

@@ -1,5 +1,7 @@
 /* The calls of runtime.h that add images from archives, root file systems and blobs of peers. All
  * are slow work, done by archive_in.c and image_unpack.c. */
+#include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -7,6 +9,7 @@
 #include "base/err.h"
 #include "runtime/calls/image_job.h"
 #include "runtime/image/archive_in.h"
+#include "runtime/image/web.h"
 
 /* --- Load and import */
 
@@ -82,6 +85,22 @@ void runtime_image_load(struct runtime *rt, const char *path, int fd, runtime_pr
     job_start(&l->image.job, POOL_SLOW);
 }
 
+/* Into a file without a name, so that a crash leaves nothing. */
+static int download_source(struct image_job *j)
+{
+    struct runtime *rt = j->job.rt;
+    struct errmsg *f = &j->job.errmsg;
+    int rc;
+
+    j->fd = open(rt->images.blobs.dir.text, O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+    if (j->fd < 0)
+        return errmsg_system(f, -errno, "cannot store the download");
+    rc = web_download(j->path, j->fd, &rt->closing, &(struct digest){ "" }, f);
+    if (rc == 0 && lseek(j->fd, 0, SEEK_SET) < 0)
+        return errmsg_system(f, -errno, "cannot read the download");
+    return rc;
+}
+
 static int run_import(struct job *job)
 {
     struct image_job *j = CONTAINER_OF(job, struct image_job, job);
@@ -97,6 +116,8 @@ static int run_import(struct job *job)
         if (rc == 0)
             reference_format(&ref, full);
     }
+    if (rc == 0 && j->fd < 0 && strstr(str_or_empty(j->path), "://") != NULL)
+        rc = download_source(j);
     if (rc == 0)
         rc = image_job_open_source(j, &is_dir);
     if (rc == 0 && is_dir)

@@ -5,7 +5,7 @@ cd "$(dirname "$0")"
 . ../lib_cluster.sh
 . ../lib_image.sh
 
-need jq docker
+need jq docker busybox
 cluster_up 1
 expect_store 1
 
@@ -48,3 +48,18 @@ expect_output running
 expect_error 'No such image' d image inspect never
 expect_exit 0 nothing_arrives 1
 say "ok"
+
+say "-- an archive or a Dockerfile at a URL"
+mkdir "$WORK/served"
+cp "$WORK/shell.tar" "$WORK/served"
+printf 'FROM fetched\nRUN echo built\n' >"$WORK/served/recipe"
+host 1 busybox httpd -f -p 127.0.0.1:8000 -h "$WORK/served" &
+within 20 host 1 curl -sf 127.0.0.1:8000/recipe || fail "the web server does not start"
+expect_error 'status 404' d import http://127.0.0.1:8000/none fetched
+expect_exit 0 d import http://127.0.0.1:8000/shell.tar fetched
+for source in "$WORK/shell.tar" "file://$WORK/shell.tar"; do
+    run_command api 1 POST "/images/create?fromSrc=$source"
+    expect_json '.message | contains("URL")'
+done
+expect_exit 0 api 1 POST '/build?t=made&networkmode=none&dockerfile=other&remote=http://127.0.0.1:8000/recipe'
+expect_match 'Successfully built'

@@ -3,6 +3,7 @@
  *
  * Archives stream through a socket pair between the connection and the runtime's own threads:
  * upload.c on the way in, download.c on the way out. */
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/attr.h"
@@ -12,6 +13,8 @@
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/images/pull.h"
 #include "node/daemon/api/images/query.h"
+
+#define URL_LEN_MAX 8192
 
 /* --- Load ----------------------------------------------------------------------------------- */
 
@@ -83,23 +86,25 @@ static json_t *config_for(const char *platform)
 
 static void import(struct request *r, struct runtime *rt, const char *source)
 {
-    char name[IMAGE_NAME_MAX], *config;
+    bool is_sent = strcmp(source, "-") == 0;
+    char name[IMAGE_NAME_MAX], url[URL_LEN_MAX + sizeof("http://")], *config;
     int fd;
 
-    if (strcmp(source, "-") != 0) {
-        reply_status(r, MHD_HTTP_NOT_IMPLEMENTED,
-                     "import from %.200s: importing from a URL is not supported; download the "
-                     "archive and use fromSrc=-",
-                     source);
+    if (source[0] == '/' || strlen(source) > URL_LEN_MAX) {
+        reply_status(r, MHD_HTTP_BAD_REQUEST,
+                     "fromSrc %.200s: must be - or a URL of at most %d bytes", source, URL_LEN_MAX);
         return;
     }
+    (void)snprintf(url, sizeof(url), "%s%s", strstr(source, "://") == NULL ? "http://" : "",
+                   source);
     if (!query_image_name(r, "repo", name))
         return;
     config = query_changed_config(r, config_for(request_query(r, "platform")));
-    fd = config != NULL ? upload_open(r) : -1;
-    if (fd >= 0) {
+    fd = config != NULL && is_sent ? upload_open(r) : -1;
+    if (is_sent ? fd >= 0 : config != NULL) {
         request_hold(r);
-        runtime_image_import(rt, NULL, fd, name[0] != '\0' ? name : NULL, config, on_imported, r);
+        runtime_image_import(rt, is_sent ? NULL : url, fd, name[0] != '\0' ? name : NULL, config,
+                             on_imported, r);
     }
     free(config);
 }

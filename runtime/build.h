@@ -90,6 +90,8 @@ struct build_answer {
 
 enum build_event_kind {
     BUILD_STEP_BEGINS,
+    BUILD_STEP_HAS_CONTAINER, /* of a RUN; the text of this and the next is its id */
+    BUILD_STEP_DROPS_CONTAINER,
     BUILD_STEP_PRINTS,
     BUILD_STEP_IS_CACHED, /* this and the next two end a step */
     BUILD_STEP_IS_DONE,

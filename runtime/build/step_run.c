@@ -379,15 +379,21 @@ static int describe(struct running *r)
     return rc < 0 ? rc : str_list_append(&r->spec->hosts, "127.0.0.1 buildkitsandbox");
 }
 
+static void tell(const struct step_run *s, enum build_event_kind kind, struct slice text)
+{
+    struct build_event event = s->event;
+
+    event.kind = kind;
+    event.text = text;
+    if (text.len > 0)
+        s->b->tell(s->b, &event);
+}
+
 static int on_output(void *step, struct slice bytes)
 {
     const struct step_run *s = step;
-    struct build_event event = s->event;
 
-    event.kind = BUILD_STEP_PRINTS;
-    event.text = bytes;
-    if (bytes.len > 0)
-        s->b->tell(s->b, &event);
+    tell(s, BUILD_STEP_PRINTS, bytes);
     return atomic_load(&s->b->cancel) ? ERR_CLOSED : 0;
 }
 
@@ -432,14 +438,19 @@ static int prepare_and_run(struct running *r)
 int step_run(struct step_run *s)
 {
     struct running r = { .s = s, .caches = calloc(s->action->inputs.count + 1, sizeof(*r.caches)) };
+    char id[CONTAINER_ID_LEN_MAX + 1] = "";
     int rc;
 
     if (r.caches == NULL)
         return -ENOMEM;
     rc = once_open(s->b->rt, &r.c, s->f);
-    if (rc == 0)
+    if (rc == 0) {
+        (void)snprintf(id, sizeof(id), "%s", r.c->record.spec.id);
+        tell(s, BUILD_STEP_HAS_CONTAINER, slice_of_str(id));
         rc = prepare_and_run(&r);
+    }
     once_close(r.c);
+    tell(s, BUILD_STEP_DROPS_CONTAINER, slice_of_str(id));
     for (size_t i = 0; i < r.cache_count; i++)
         if (r.caches[i].locked != NULL)
             build_cache_unlock(&s->b->rt->build_cache, r.caches[i].locked);

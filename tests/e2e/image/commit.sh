@@ -63,3 +63,4 @@ for source in "$WORK/shell.tar" "file://$WORK/shell.tar"; do
 done
 expect_exit 0 api 1 POST '/build?t=made&networkmode=none&dockerfile=other&remote=http://127.0.0.1:8000/recipe'
 expect_match 'Successfully built'
+for line in 'Running in ' 'Removed intermediate container ' '> Done' 'tagged made:latest'; do expect_match "$line"; done

@@ -110,7 +110,8 @@ void progress_event(struct progress *p, const struct build_event *event)
         progress_warn(p, event->text);
     else if (event->kind == BUILD_STEP_PRINTS)
         send_log(p, event->step, event->text);
-    else if (event->number > 0)
+    else if (event->number > 0 && event->kind != BUILD_STEP_HAS_CONTAINER &&
+             event->kind != BUILD_STEP_DROPS_CONTAINER)
         send_instruction(p, event);
 }
 

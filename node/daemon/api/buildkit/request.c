@@ -76,6 +76,12 @@ static void print_event(struct build_job *j, const struct build_event *e)
         buf_putf(out, "Step %u/%u : %.100000s\n", e->step, e->step_count, e->instruction);
     else if (e->kind == BUILD_STEP_IS_CACHED)
         buf_put_str(out, " ---> Using cache\n");
+    else if (e->kind == BUILD_STEP_IS_DONE)
+        buf_put_str(out, " ---> Done\n"); /* dockerd names the step's image; there is none */
+    else if (e->kind == BUILD_STEP_HAS_CONTAINER)
+        buf_putf(out, " ---> Running in %.12s\n", (const char *)e->text.ptr);
+    else if (e->kind == BUILD_STEP_DROPS_CONTAINER)
+        buf_putf(out, " ---> Removed intermediate container %.12s\n", (const char *)e->text.ptr);
     else if (e->kind == BUILD_STEP_PRINTS || e->kind == BUILD_WARNS)
         buf_put(out, e->text.ptr, e->text.len);
     if (e->kind == BUILD_WARNS)
@@ -96,8 +102,12 @@ static void print_image(struct build *b)
     if (b->is_quiet)
         return;
     print(b, json_sprintf("Successfully built %.12s\n", digest_hex(id)));
-    for (size_t i = 0; i < names->count; i++)
-        print(b, json_sprintf("Successfully tagged %s\n", reference_familiar(names->items[i])));
+    for (size_t i = 0; i < names->count; i++) {
+        const char *name = reference_familiar(names->items[i]);
+
+        print(b, json_sprintf("Successfully tagged %s%s\n", name,
+                              reference_untagged(name).len == strlen(name) ? ":latest" : ""));
+    }
 }
 
 /* --- Version 2 */

@@ -155,6 +155,10 @@ struct runtime_host {
 /* Borrows until runtime_close(). Valid after on_ready. */
 const struct runtime_host *runtime_host(const struct runtime *rt);
 
+/* The names of the host's CDI devices, such as "nvidia.com/gpu=0". */
+void runtime_device_list(struct runtime *rt, void (*each)(void *owner, const char *name),
+                         runtime_done done, void *owner);
+
 /* --- Container operations -------------------------------------------------------------- */
 
 /* The image must be in the store. Named volumes are created as needed and get a reference.

@@ -9,7 +9,11 @@
 
 #define FILE_BYTES_MAX (4 * MIB)
 
+static const char *const dirs[] = { "/var/run/cdi", "/etc/cdi" }; /* by precedence */
+
 struct search {
+    int (*visit)(struct search *s, const struct cdi_file *file);
+    struct str_map *all;
     const char *name;
     struct device_edits *out;
     unsigned found;
@@ -49,15 +53,14 @@ static int search_file(void *arg, int dir_fd, const char *name)
     if (rc < 0)
         return errmsg_set(&s->unreadable, 0, "cannot read %s: %s", name,
                           f.text[0] != '\0' ? f.text : err_text(rc));
-    rc = search_devices(s, &file);
+    rc = s->visit(s, &file);
     fields_deinit(&cdi_file_type, &file);
     return rc;
 }
 
 static int find_one(const char *name, struct device_edits *out, struct errmsg *f)
 {
-    static const char *const dirs[] = { "/var/run/cdi", "/etc/cdi" }; /* by precedence */
-    struct search s = { .name = name, .out = out };
+    struct search s = { .visit = search_devices, .name = name, .out = out };
 
     for (size_t i = 0; i < ARRAY_LEN(dirs); i++) {
         int rc = dir_each(dirs[i], search_file, &s);
@@ -85,4 +88,21 @@ int cdi_find(const struct str_list *names, struct device_edits *out, struct errm
     for (size_t i = 0; rc == 0 && i < names->count; i++)
         rc = find_one(names->items[i], out, f);
     return rc;
+}
+
+static int note_devices(struct search *s, const struct cdi_file *file)
+{
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < file->devices.count; i++)
+        rc =
+            str_map_set(s->all, path_of("%s=%s", file->kind, file->devices.items[i].name).text, "");
+    return rc;
+}
+
+void cdi_list(struct str_map *out)
+{
+    for (size_t i = 0; i < ARRAY_LEN(dirs); i++)
+        IGNORE(
+            dir_each(dirs[i], search_file, &(struct search){ .visit = note_devices, .all = out }));
 }

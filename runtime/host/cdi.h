@@ -10,4 +10,7 @@
 /* Adds what the devices ("nvidia.com/gpu=0") need to `out`.  ERR_INVALID: no file describes one */
 NODISCARD int cdi_find(const struct str_list *names, struct device_edits *out, struct errmsg *f);
 
+/* Adds the names of all devices as keys. What cannot be read is left out. */
+void cdi_list(struct str_map *out);
+
 #endif /* RUNTIME_HOST_CDI_H */

@@ -97,6 +97,8 @@ expect_prints '7 8' shoal 1 container run --rm --network none --device nvidia.co
 expect_exit 0 shoal 1 container run --rm --network none --device /dev/zero:/dev/own:r --device nvidia.com/gpu=0 web:1 sh -c ': </dev/own </dev/gpu0'
 expect_error 'adding custom device "/dev/none"' once --device /dev/none web:1 echo
 expect_error 'not a device node' once --device "$WORK/library" web:1 echo
+expect_exit 0 api 1 GET /info
+expect_json 'any(.DiscoveredDevices[]; . == {Source: "cdi", ID: "nvidia.com/gpu=0"})'
 expect_error 'unresolvable CDI device nvidia.com/gpu=none' once --gpus device=none web:1 echo
 expect_error 'No such container' once --pid container:none web:1 echo
 expect_error 'invalid IPC mode: odd' shoal 1 container run --ipc odd web:1 echo

@@ -201,9 +201,10 @@ static json_t *warnings_json(const struct request *r)
     return json_null();
 }
 
-/* An answer under way that still needs the number of images. */
+/* An answer under way that still needs the number of images, and the devices. */
 struct info {
     json_int_t images;
+    json_t *devices;
 };
 
 static void count_image(void *owner, const struct image_info *image)
@@ -214,7 +215,7 @@ static void count_image(void *owner, const struct image_info *image)
     ((struct info *)r->state)->images++;
 }
 
-static json_t *info_json(struct request *r, json_int_t images)
+static json_t *info_json(struct request *r, const struct info *i)
 {
     struct json_builder b = { 0 };
     const struct api_config *cfg = &r->api->cfg;
@@ -242,7 +243,9 @@ static json_t *info_json(struct request *r, json_int_t images)
     json_put_int(&b, "ContainersRunning", (json_int_t)c.running);
     json_put_int(&b, "ContainersPaused", (json_int_t)c.paused);
     json_put_int(&b, "ContainersStopped", (json_int_t)(c.all - c.running - c.paused));
-    json_put_int(&b, "Images", images);
+    json_put_int(&b, "Images", i->images);
+    if (json_array_size(i->devices) > 0)
+        json_put(&b, "DiscoveredDevices", json_incref(i->devices));
     json_put_text(&b, "Driver", "overlayfs");
     json_put(&b, "DriverStatus", json_pack("[[s,s]]", "OCI Runtime", oci));
     json_put(&b, "Plugins.Volume", json_pack("[s]", "local"));
@@ -290,21 +293,38 @@ static json_t *info_json(struct request *r, json_int_t images)
     return json_built(&b);
 }
 
-static void on_images(void *owner, int err, const char *message)
+static void add_device(void *owner, const char *name)
+{
+    const struct request *r = owner;
+
+    list_json_add(&((struct info *)r->state)->devices,
+                  json_pack("{s:s,s:s}", "Source", "cdi", "ID", name));
+}
+
+/* After an error, here or below, the rest of the answer is still useful. */
+static void on_devices(void *owner, UNUSED int err, UNUSED const char *message)
 {
     struct request *r = owner;
     const struct info *i = r->state;
 
-    (void)message; /* the rest of the answer is still useful */
     if (!request_is_over(r))
-        reply_json(r, MHD_HTTP_OK, info_json(r, err < 0 ? 0 : i->images));
+        reply_json(r, MHD_HTTP_OK, info_json(r, i));
+    json_decref(i->devices);
     request_release(r);
+}
+
+static void on_images(void *owner, UNUSED int err, UNUSED const char *message)
+{
+    struct request *r = owner;
+
+    ((struct info *)r->state)->devices = json_array();
+    runtime_device_list(r->api->cfg.runtime, add_device, on_devices, r);
 }
 
 void handle_info(struct request *r)
 {
     if (r->api->cfg.runtime == NULL) {
-        reply_json(r, MHD_HTTP_OK, info_json(r, 0));
+        reply_json(r, MHD_HTTP_OK, info_json(r, &(struct info){ 0 }));
         return;
     }
     if (request_state(r, sizeof(struct info)) == NULL)

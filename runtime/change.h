@@ -22,10 +22,10 @@ void runtime_container_update(struct runtime *rt, const char *id,
 NODISCARD int runtime_check_throttles(const struct runtime *rt,
                                       const struct container_limits *limits, struct errmsg *why);
 
-/* The network namespace that its next start joins.
- *   ERR_INVALID  the path is too long */
-void runtime_container_set_netns(struct runtime *rt, const char *id, const char *path,
-                                 runtime_done done, void *owner);
+/* Gives container spec->id the network namespace, host name and name servers of `spec`, from its next start on.
+ *   ERR_INVALID  one of them is too long */
+void runtime_container_set_network(struct runtime *rt, const struct container_spec *spec,
+                                   runtime_done done, void *owner);
 
 /* Changes nothing: done when the operations that were called before it are, such as a start. */
 void runtime_container_settle(struct runtime *rt, const char *id, runtime_done done, void *owner);

@@ -79,66 +79,74 @@ void runtime_container_rename(struct runtime *rt, const char *id, const char *na
     container_enqueue_steps(rt, id, &r->op);
 }
 
-/* --- The network namespace */
+/* --- The network */
 
 struct move {
     struct op op;
-    char wanted[CONTAINER_PATH_LEN_MAX + 2]; /* one that is too long stays too long */
-    char *path;                              /* owned from begin to finish */
+    struct container_spec with; /* owned */
+    runtime_done done;
+    void *owner;
 };
 
-static int begin_move(struct op *op)
+static void assign_network(const struct container_spec *from, struct container_spec *to)
 {
-    struct move *m = CONTAINER_OF(op, struct move, op);
-
-    if (strlen(m->wanted) > CONTAINER_PATH_LEN_MAX)
-        return errmsg_set(&op->errmsg, ERR_INVALID, "network namespace: must be at most %d bytes",
-                          CONTAINER_PATH_LEN_MAX);
-    return str_set(&m->path, m->wanted) < 0
-               ? errmsg_system(&op->errmsg, -ENOMEM, "network namespace")
-               : 0;
+    to->netns_path = from->netns_path;
+    to->hostname = from->hostname;
+    to->dns_servers = from->dns_servers;
 }
 
 static int run_move(struct op *op)
 {
     struct container_record record = op->container->record; /* borrows */
 
-    record.spec.netns_path = CONTAINER_OF(op, struct move, op)->path;
+    assign_network(&CONTAINER_OF(op, struct move, op)->with, &record.spec);
+    if (fields_validate(&container_spec_type, &record.spec, &op->errmsg) < 0)
+        return ERR_INVALID;
     return record_write(op->container->state_dir.text, &record, &op->errmsg);
 }
 
 static void finish_move(struct op *op)
 {
     struct move *m = CONTAINER_OF(op, struct move, op);
-    struct container_spec *spec = &op->container->record.spec;
-    char *unused = op->err == 0 ? spec->netns_path : m->path;
+    const struct container_spec old = op->container->record.spec;
 
-    if (op->err == 0)
-        spec->netns_path = m->path;
-    str_clear(&unused);
-}
-
-void runtime_container_set_netns(struct runtime *rt, const char *id, const char *path,
-                                 runtime_done done, void *owner)
-{
-    static const struct op_steps steps = { begin_move, run_move, finish_move };
-    struct move *m = calloc(1, sizeof(*m));
-
-    if (m == NULL) {
-        runtime_fail_later(rt, done, owner, -ENOMEM, &(struct errmsg){ "out of memory" });
+    if (op->err < 0)
         return;
-    }
-    m->op = (struct op){ .steps = &steps, .done = done, .owner = owner };
-    (void)snprintf(m->wanted, sizeof(m->wanted), "%s", path);
-    container_enqueue_steps(rt, id, &m->op);
+    assign_network(&m->with, &op->container->record.spec);
+    assign_network(&old, &m->with);
 }
 
-/* --- Waiting for its turn */
+static void report_move(void *owner, int err, const char *message)
+{
+    struct move *m = owner;
+
+    fields_deinit(&container_spec_type, &m->with);
+    m->done(m->owner, err, message);
+}
 
 static int no_step(UNUSED struct op *op)
 {
     return 0;
 }
+
+void runtime_container_set_network(struct runtime *rt, const struct container_spec *spec,
+                                   runtime_done done, void *owner)
+{
+    static const struct op_steps steps = { no_step, run_move, finish_move };
+    struct move *m = calloc(1, sizeof(*m));
+
+    if (m == NULL || fields_copy(&container_spec_type, spec, &m->with) < 0) {
+        free(m);
+        runtime_fail_later(rt, done, owner, -ENOMEM, &(struct errmsg){ "out of memory" });
+        return;
+    }
+    m->op = (struct op){ .steps = &steps, .done = report_move, .owner = m };
+    m->done = done;
+    m->owner = owner;
+    container_enqueue_steps(rt, spec->id, &m->op);
+}
+
+/* --- Waiting for its turn */
 
 static void no_finish(UNUSED struct op *op)
 {

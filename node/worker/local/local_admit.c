@@ -1,5 +1,5 @@
 /* node/worker/local/local_admit.c - Checks the networks of a standalone container, so that a request is
- * refused before anything is created. An unknown network or container is ERR_INVALID in a creation:
+ * refused before anything is created. An unknown network is ERR_INVALID in a creation:
  * clients take ERR_NOT_FOUND for a missing image, and pull it. */
 #include <stdio.h>
 #include <string.h>
@@ -9,6 +9,7 @@
 #include "node/worker/local/interface.h"
 #include "node/worker/local/local_impl.h"
 #include "node/worker/local/policy.h"
+#include "runtime/spec/names.h"
 #include "runtime/spec/spec.h"
 
 static int check_aliases(const struct local_endpoint *e, struct errmsg *why)
@@ -167,34 +168,46 @@ static int use_host(struct container_spec *spec)
     return rc < 0 || gethostname(name, sizeof(name) - 1) < 0 ? rc : share_hostname(spec, name);
 }
 
+int local_share_network(const struct container_spec *other, struct container_spec *spec,
+                        struct errmsg *why)
+{
+    char hostname[64];
+    int rc;
+
+    if (str_is_empty(other->netns_path))
+        return errmsg_set(why, ERR_INVALID,
+                          "container %s has no network to share; give it an internal one",
+                          str_or(other->name, other->id));
+    rc = str_set(&spec->netns_path, other->netns_path);
+    if (rc == 0)
+        rc = share_hostname(spec, spec_hostname(other, hostname));
+    for (size_t i = 0; rc == 0 && i < other->dns_servers.count; i++)
+        rc = str_list_append(&spec->dns_servers, other->dns_servers.items[i]);
+    return rc;
+}
+
+/* One that does not exist yet is looked up at the start. */
 static int use_container(const struct local *l, struct container_spec *spec, struct local_record *r,
                          struct errmsg *why)
 {
     const char *key = record_shared_container(r);
     const struct container_info *other = runtime_container_inspect(l->cfg.runtime, key);
-    char mode[CONTAINER_ID_LEN_MAX + 16], hostname[64];
     int rc;
 
     if (other == NULL && strcmp(key, str_or_empty(spec->name)) == 0)
         return errmsg_set(
             why, ERR_INVALID,
             "network mode: cannot join own network namespace; name another container");
-    if (other == NULL)
-        return errmsg_set(why, ERR_INVALID, "network mode: No such container: %s", key);
-    if (str_is_empty(other->spec->netns_path))
-        return errmsg_set(why, ERR_INVALID,
-                          "container %s has no network to share; give it an internal one", key);
     if (ports_published_count(r) > 0)
         return errmsg_set(why, ERR_INVALID, LOCAL_CONFLICT("port publishing"), key);
     if (spec->dns_servers.count > 0 || r->gateway_names.count > 0)
         return errmsg_set(why, ERR_INVALID, LOCAL_CONFLICT("dns or host-gateway"), key);
-    rc = str_set(&spec->netns_path, other->spec->netns_path);
-    if (rc == 0)
-        rc = share_hostname(spec, spec_hostname(other->spec, hostname));
-    for (size_t i = 0; rc == 0 && i < other->spec->dns_servers.count; i++)
-        rc = str_list_append(&spec->dns_servers, other->spec->dns_servers.items[i]);
-    (void)snprintf(mode, sizeof(mode), "container:%s", other->spec->id);
-    return rc < 0 ? rc : str_set(&r->mode, mode);
+    if (other == NULL)
+        return name_is_valid(key)
+                   ? 0
+                   : errmsg_set(why, ERR_INVALID, "network mode: No such container: %s", key);
+    rc = local_share_network(other->spec, spec, why);
+    return rc < 0 ? rc : record_share_container(r, other->spec->id);
 }
 
 static int use_mode(struct local *l, struct container_spec *spec, struct local_record *r,

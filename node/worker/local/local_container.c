@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "base/log.h"
+#include "base/unconst.h"
 #include "node/worker/local/local_impl.h"
 #include "runtime/change.h"
 
@@ -125,18 +126,39 @@ static int reset_policy(struct call *call)
     return 0;
 }
 
+/* The other container did not exist at the creation. */
+static int join_late(struct call *call, const struct container_spec *own,
+                     const struct container_spec *other)
+{
+    struct container_spec spec = { 0 };
+    int rc = fields_copy(&container_spec_type, own, &spec);
+
+    if (rc == 0)
+        rc = local_share_network(other, &spec, &call->why);
+    if (rc == 0)
+        rc = record_share_container(&call->container->record, other->id);
+    if (rc == 0)
+        runtime_container_set_network(call->container->local->cfg.runtime, &spec, call_continue,
+                                      call);
+    fields_deinit(&container_spec_type, &spec);
+    return rc < 0 ? rc : STEP_WAITS;
+}
+
 static int check_shared_network(struct call *call)
 {
     const char *id = record_shared_container(&call->container->record);
-    const struct container_info *other;
+    const struct container_info *own = standalone_info(call->container), *other;
 
     if (id == NULL)
         return 0;
     other = runtime_container_inspect(call->container->local->cfg.runtime, id);
-    if (other != NULL && other->pid != 0)
-        return 0;
-    return errmsg_set(&call->why, ERR_CONFLICT,
-                      "cannot join network namespace of a non running container: %.12s", id);
+    if (other == NULL || other->pid == 0)
+        return errmsg_set(&call->why, ERR_CONFLICT,
+                          "cannot join network namespace of a non running container: %s%s",
+                          other == NULL ? "No such container: " : "", id);
+    if (own == NULL || !str_is_empty(own->spec->netns_path))
+        return record_share_container(&call->container->record, other->spec->id);
+    return join_late(call, own->spec, other->spec);
 }
 
 static int take_ports(struct call *call)
@@ -166,6 +188,7 @@ static int follow_namespace(struct call *call)
     const struct container_info *other =
         shared == NULL ? NULL : runtime_container_inspect(runtime, shared);
     char sandbox[OVERLAY_PATH_MAX];
+    struct container_spec moved; /* borrows */
 
     if (other != NULL) {
         path = other->spec->netns_path;
@@ -175,7 +198,9 @@ static int follow_namespace(struct call *call)
     }
     if (own == NULL || path == NULL || strcmp(path, own->spec->netns_path) == 0)
         return 0;
-    runtime_container_set_netns(runtime, c->record.id, path, call_continue, call);
+    moved = *own->spec;
+    moved.netns_path = unconst(path);
+    runtime_container_set_network(runtime, &moved, call_continue, call);
     return STEP_WAITS;
 }
 

@@ -159,4 +159,8 @@ void standalone_restart(struct standalone *c);
 /* --- local_restart.c: draws the consequences of exits and removals, between calls */
 void standalone_reconcile(struct standalone *c);
 
+/* Gives `spec` the namespace, host name and name servers of `other`.  ERR_INVALID: it has no network */
+NODISCARD int local_share_network(const struct container_spec *other, struct container_spec *spec,
+                                  struct errmsg *why);
+
 #endif /* NODE_WORKER_LOCAL_LOCAL_IMPL_H */

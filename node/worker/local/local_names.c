@@ -171,7 +171,7 @@ static int add_lines(struct buf *out, const struct local_addrs *addrs, const cha
     return rc < 0 || str_is_empty(addrs->ip6) ? rc : buf_printf(out, "%s\t%s\n", addrs->ip6, name);
 }
 
-/* The record that has the endpoints of a container; NULL = none. Each joins one that is older. */
+/* The record that has the endpoints of a container; NULL = none. Each joins one that had a network before it. */
 static const struct local_record *network_owner(const struct local *l, const char *id)
 {
     const struct local_record *r = local_record(l, id);

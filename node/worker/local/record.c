@@ -2,6 +2,7 @@
  * containers. */
 #include "node/worker/local/record.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"
@@ -19,6 +20,14 @@ const char *record_shared_container(const struct local_record *r)
     static const char prefix[] = "container:";
 
     return strncmp(r->mode, prefix, strlen(prefix)) == 0 ? r->mode + strlen(prefix) : NULL;
+}
+
+int record_share_container(struct local_record *r, const char *id)
+{
+    char mode[80];
+
+    (void)snprintf(mode, sizeof(mode), "container:%s", id);
+    return str_set(&r->mode, mode);
 }
 
 bool record_has_networks(const struct local_record *r)

@@ -84,6 +84,7 @@ bool record_has_networks(const struct local_record *r); /* its mode is a network
 
 /* The container whose network it uses, borrowed; NULL = none. */
 const char *record_shared_container(const struct local_record *r);
+NODISCARD int record_share_container(struct local_record *r, const char *id); /* -ENOMEM */
 
 /* The format of the message for what such a container cannot have; its argument is the other one. */
 #define LOCAL_CONFLICT(what)                                                                  \

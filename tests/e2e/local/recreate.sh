@@ -67,6 +67,12 @@ expect_exit 0 docker create --network container:db -P web:1 echo
 expect_error 'cannot join own network' docker create --name me --network container:me web:1 echo
 expect_error 'sharing network namespace' docker network connect back guest
 
+expect_exit 0 docker create --name early --network container:late web:1 cat /etc/hostname /etc/resolv.conf
+expect_error 'No such container: late' docker start early
+idle late
+expect_prints "$(docker exec late cat /etc/hostname /etc/resolv.conf)" docker start -a early
+expect_has early ".HostConfig.NetworkMode == \"container:$(docker inspect -f '{{.Id}}' late)\""
+
 say "-- links"
 idle base
 idle inner --network container:base

@@ -69,8 +69,10 @@ int resources_check(const struct container_limits *l, struct errmsg *f)
 {
     int rc;
 
-    if (l->memory_bytes > 0 && l->memory_bytes < MEMORY_BYTES_MIN)
-        return errmsg_set(f, ERR_INVALID, "Limits.MemoryBytes: %lld: must be at least 4 MiB",
+    if (l->memory_bytes > 0 &&
+        l->memory_bytes < MEMORY_BYTES_MIN) /* Docker's phrase; 4 MiB have always passed */
+        return errmsg_set(f, ERR_INVALID,
+                          "Limits.MemoryBytes: %lld: Minimum memory limit allowed is 6MB",
                           (long long)l->memory_bytes);
     if (l->memory_swap_bytes > 0 && l->memory_bytes == 0)
         return errmsg_set(f, ERR_INVALID, "MemorySwap: %lld: needs a memory limit; set both",

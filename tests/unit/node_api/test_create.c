@@ -295,7 +295,7 @@ TEST(test_refusals_have_the_phrases_that_clients_know)
         { HOST("'Memory':9000000,'MemorySwap':8000000"), "Minimum memoryswap limit" },
         { HOST("'Tmpfs':{'a':''}"), "mount path must be absolute" },
         { HOST("'Tmpfs':{'//':''}"), "destination can't be '/'" },
-        { HOST("'Memory':9000"), "9000: must be at least 4 MiB" },
+        { HOST("'Memory':9000"), "9000: Minimum memory limit" },
         { HOST("'RestartPolicy':{'Name':'odd'}"), "unknown policy 'odd'" },
         { HOST("'RestartPolicy':{'MaximumRetryCount':-1}"), "retry count cannot be negative" },
         { HOST("'PortBindings':{'8o':[]}"), "invalid port '8o'" },

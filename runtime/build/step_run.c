@@ -403,6 +403,8 @@ static int run_container(struct running *r)
     struct str_list missing = { 0 };
     int root = once_prepare(r->c, s->f), rc = MIN(root, 0);
 
+    for (size_t i = 0; rc == 0 && i < s->action->volumes.count; i++)
+        IGNORE(dir_make_in_root(root, s->action->volumes.items[i], 0755)); /* a file stays */
     for (size_t i = 0; rc == 0 && i < s->action->inputs.count; i++)
         rc = note_missing(root, s->action->inputs.items[i].target, &missing);
     if (rc == 0)

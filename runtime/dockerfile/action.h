@@ -67,7 +67,8 @@ FIELDS_ENUM(step_kind, STEP_KINDS);
     /* of RUN */                                                                                \
     X(S, 10, LIST_STR, COUNT(4096), argv, NULL, OPTIONAL)                                       \
     X(S, 11, LIST_STR, COUNT(65536), env, NULL, OPTIONAL)                                       \
-    X(S, 12, STR, ANY, network, NULL, OPTIONAL) /* "none" or "host" */                          \
+    X(S, 12, STR, ANY, network, NULL, OPTIONAL)              /* "none" or "host" */             \
+    X(S, 13, LIST_STR, COUNT(4096), volumes, NULL, OPTIONAL) /* directories that it needs */    \
     /* of COPY */                                                                               \
     X(S, 20, STR, ANY, mode, NULL, OPTIONAL) /* see mode.h */                                   \
     X(S, 21, LIST_STR, COUNT(4096), excludes, NULL, OPTIONAL)

@@ -17,7 +17,7 @@ struct recipe_request {
     const char *platform;     /* that is wanted; NULL or "": the host's */
     struct str_map args, labels;
     struct str_map contexts; /* name -> place */
-    bool is_classic;         /* an ARG never overrides an ENV */
+    bool is_classic;         /* an ARG never overrides an ENV; a VOLUME exists in a RUN */
 
     /* Called for each use of an image. `word` names it in `text`, or is empty. *out borrows its config. */
     int (*find_image)(void *arg, const char *name, struct slice word, const json_t **out,

@@ -216,6 +216,16 @@ static void read_options(struct planning *p)
             add_mount(p, p->in->options.items[i] + strlen("mount="));
 }
 
+static void note_volumes(struct planning *p)
+{
+    json_t *all = json_object_get(p->stage->settings.config, "Volumes");
+
+    for (void *it = json_object_iter(all); it != NULL && p->r->err == 0;
+         it = json_object_iter_next(all, it))
+        reading_add_text(p->r, &p->step.action.volumes,
+                         reading_path(p->r, "/", json_object_iter_key(it)));
+}
+
 void recipe_run(struct planning *p)
 {
     const struct settings *s = &p->stage->settings;
@@ -227,6 +237,8 @@ void recipe_run(struct planning *p)
     a->path = reading_path(p->r, "/", settings_text(p->r, s, "WorkingDir"));
     a->env = assignments(p, s->variables);
     read_options(p);
+    if (p->recipe->request.is_classic)
+        note_volumes(p);
     if (!array_parse(p->r, p->in->rest, &a->argv))
         a->argv = settings_in_shell(p->r, s, script_of(p));
     if (a->argv.count == 0)

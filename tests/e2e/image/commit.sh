@@ -52,7 +52,7 @@ say "ok"
 say "-- an archive or a Dockerfile at a URL"
 mkdir "$WORK/served"
 cp "$WORK/shell.tar" "$WORK/served"
-printf 'FROM fetched\nRUN echo built\n' >"$WORK/served/recipe"
+printf 'FROM fetched\nVOLUME /new/dir\nRUN cd /new/dir\n' >"$WORK/served/recipe"
 host 1 busybox httpd -f -p 127.0.0.1:8000 -h "$WORK/served" &
 within 20 host 1 curl -sf 127.0.0.1:8000/recipe || fail "the web server does not start"
 expect_error 'status 404' d import http://127.0.0.1:8000/none fetched

@@ -46,25 +46,33 @@ int mount_tree_copy(const char *path, unsigned flags)
 struct visit {
     int namespace_fd; /* or a pidfd */
     const char *path;
+    const char *shm_options; /* not NULL: shared memory is first mounted there */
     unsigned flags;
     int result;
 };
+
+static long mount_shm(const struct visit *v)
+{
+    return v->shm_options == NULL
+               ? 0
+               : syscall(SYS_mount, "shm", v->path, "tmpfs",
+                         (unsigned long)(MS_NOSUID | MS_NODEV | MS_NOEXEC), v->shm_options);
+}
 
 /* This thread's "/" becomes the container's, so it must do nothing that could load a library. */
 static void visit_main(void *arg)
 {
     struct visit *v = arg;
 
-    if (unshare(CLONE_FS) < 0 || setns(v->namespace_fd, CLONE_NEWNS) < 0)
+    if (unshare(CLONE_FS) < 0 || setns(v->namespace_fd, CLONE_NEWNS) < 0 || mount_shm(v) < 0)
         v->result = -errno;
     else
         v->result = mount_tree_copy(v->path, v->flags);
 }
 
 /* The kernel copies only mounts of the caller's own namespace. */
-static int copy_in(int namespace_fd, const char *path, unsigned flags)
+static int copy_in(struct visit v)
 {
-    struct visit v = { .namespace_fd = namespace_fd, .path = path, .flags = flags };
     uv_thread_t thread;
     int rc = uv_thread_create(&thread, visit_main, &v);
 
@@ -76,10 +84,11 @@ static int copy_in(int namespace_fd, const char *path, unsigned flags)
 
 int mount_tree_of_process(int pidfd)
 {
-    return copy_in(pidfd, "/", MOUNT_TREE_RECURSIVE);
+    return copy_in(
+        (struct visit){ .namespace_fd = pidfd, .path = "/", .flags = MOUNT_TREE_RECURSIVE });
 }
 
-int mount_tree_of_host(pid_t daemon, const char *path, unsigned flags)
+static int copy_on_host(pid_t daemon, struct visit v)
 {
     char name[64];
     int fd, rc;
@@ -88,9 +97,20 @@ int mount_tree_of_host(pid_t daemon, const char *path, unsigned flags)
     fd = open(name, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return -errno;
-    rc = copy_in(fd, path, flags);
+    v.namespace_fd = fd;
+    rc = copy_in(v);
     close(fd);
     return rc;
+}
+
+int mount_tree_of_host(pid_t daemon, const char *path, unsigned flags)
+{
+    return copy_on_host(daemon, (struct visit){ .path = path, .flags = flags });
+}
+
+int mount_tree_of_new_shm(pid_t daemon, const char *path, const char *options)
+{
+    return copy_on_host(daemon, (struct visit){ .path = path, .shm_options = options });
 }
 
 int mount_tree_attach(int tree_fd, int target_fd)

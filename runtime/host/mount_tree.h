@@ -23,6 +23,8 @@ NODISCARD int mount_tree_copy(const char *path, unsigned flags);
 NODISCARD int mount_tree_of_process(int pidfd); /* its whole mount namespace.  -ESRCH */
 /* `path` in the mount namespace of the main thread of that process. */
 NODISCARD int mount_tree_of_host(pid_t daemon, const char *path, unsigned flags);
+/* The same, after mounting a tmpfs for shared memory there. */
+NODISCARD int mount_tree_of_new_shm(pid_t daemon, const char *path, const char *options);
 
 /* Mounts the tree on the file or directory `target_fd`. Borrows both. */
 NODISCARD int mount_tree_attach(int tree_fd, int target_fd);

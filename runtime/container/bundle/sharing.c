@@ -2,12 +2,13 @@
 #include "runtime/container/bundle/sharing.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
-#include <sys/mount.h>
 
 #include "base/err.h"
 #include "base/sys/process.h"
 #include "runtime/host/devices.h"
+#include "runtime/host/mount_tree.h"
 #include "runtime/spec/access.h"
 
 /* "" = its /dev/shm exists only inside it. */
@@ -49,14 +50,22 @@ static int find_other(const struct runtime *rt, const char *id, const char *kind
     return rc;
 }
 
-static int mount_shm(const char *dir, uint64_t bytes, struct errmsg *f)
+/* On the host, also if the runtime has its own mounts. Removing the directory unmounts it there. */
+static int mount_shm(const struct runtime *rt, const char *dir, uint64_t bytes, struct errmsg *f)
 {
     struct path options = path_of("mode=1777,size=%llu",
                                   (unsigned long long)(bytes > 0 ? bytes : CONTAINER_SHM_BYTES));
     int rc = dir_make(dir, 0700);
+    int tree = rc < 0 ? rc : mount_tree_of_new_shm(rt->daemon_pid, dir, options.text);
 
-    if (rc == 0 && mount("shm", dir, "tmpfs", MS_NOSUID | MS_NODEV | MS_NOEXEC, options.text) < 0)
-        rc = -errno;
+    rc = MIN(tree, 0);
+    if (rc == 0 && !dir_is_mount_point(dir)) { /* the host's mounts do not propagate to here */
+        int target = open(dir, O_PATH | O_CLOEXEC);
+
+        rc = target < 0 ? -errno : mount_tree_attach(tree, target);
+        fd_close(target);
+    }
+    fd_close(tree);
     return rc < 0 ? errmsg_system(f, rc, "%s", dir) : 0;
 }
 
@@ -68,7 +77,7 @@ static int prepare_ipc(const struct container *c, struct sharing *s, struct errm
 
     s->shm = shm_of(c->rt, spec);
     if (access_mode_is(spec->access.ipc_mode, "shareable"))
-        return mount_shm(s->shm.text, spec->shm_bytes, f);
+        return mount_shm(c->rt, s->shm.text, spec->shm_bytes, f);
     if (other == NULL)
         return 0;
     rc = find_other(c->rt, other, "ipc", &s->ipcns, &s->shm, f);

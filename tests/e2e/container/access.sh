@@ -80,6 +80,7 @@ story() {
     say "-- namespaces of another container"
     start donor --ipc shareable
     docker exec donor sh -c 'echo donor >/dev/shm/note'
+    expect_prints donor on_host cat "$WORK/1/run/runtime/containers/$(docker inspect -f '{{.Id}}' donor)/shm/note"
     start guest --pid container:donor --ipc container:donor
     look='cat /dev/shm/note; busybox readlink /proc/self/ns/pid; busybox readlink /proc/self/ns/ipc'
     expect_prints "$(docker exec donor sh -c "$look")" docker exec guest sh -c "$look"

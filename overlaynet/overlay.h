@@ -52,7 +52,7 @@
 #define OVERLAY_NAME_MAX        64
 #define OVERLAY_PEER_ADDRS_MAX  4
 #define OVERLAY_ATTACHMENTS_MAX 64
-#define OVERLAY_PUBLISH_MAX     1024
+#define OVERLAY_PUBLISH_MAX     1024 /* unless the sandbox is local */
 #define OVERLAY_SERVERS_MAX     16
 #define OVERLAY_THREADS_MAX     7
 #define OVERLAY_NETWORKS_MAX    4096

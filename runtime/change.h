@@ -33,4 +33,7 @@ void runtime_container_settle(struct runtime *rt, const char *id, runtime_done d
 /* Its process may run and write already, though its state does not say so yet. */
 bool runtime_container_is_starting(struct runtime *rt, const char *id);
 
+/* What runtime_config.may_go_back says. */
+bool runtime_may_go_back(const struct runtime *rt);
+
 #endif /* RUNTIME_CHANGE_H */

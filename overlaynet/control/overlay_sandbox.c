@@ -105,7 +105,7 @@ static int fill_ports(const struct overlay_sandbox *s, struct plumb_sandbox *out
     if (s->publish_count > 0 && !s->egress)
         return errmsg_set(why, ERR_INVALID,
                           "published ports need a sandbox with external connectivity");
-    if (s->publish_count > OVERLAY_PUBLISH_MAX)
+    if (!s->local && s->publish_count > OVERLAY_PUBLISH_MAX)
         return errmsg_set(why, ERR_INVALID, "%zu published ports: must be at most %d",
                           s->publish_count, OVERLAY_PUBLISH_MAX);
     for (size_t i = 0; i < s->publish_count; i++) {

@@ -8,6 +8,7 @@
 #include "overlaynet/kernel/conntrack.h"
 #include "overlaynet/kernel/nft.h"
 #include "overlaynet/kernel/uplink_impl.h"
+#include "overlaynet/publish_set.h"
 
 #define BATCH_MAX (64u << 20)
 
@@ -62,10 +63,12 @@ enum port_change { PORTS_OPENED, PORTS_CLOSED };
 /* UDP flows keep their destination: conntrack.h. Those that cannot be deleted expire. */
 static void forget_flows(const struct uplink *u, const struct published *p, enum port_change change)
 {
-    struct ingress_target targets[2 * OVERLAY_PUBLISH_MAX];
+    struct ingress_target *targets = calloc(2 * p->count + 1, sizeof(*targets));
     struct ip_addr addr4 = uplink_addr4(u, &p->sandbox_id);
     size_t count = 0;
 
+    if (targets == NULL)
+        return;
     for (size_t i = 0; i < p->count; i++) {
         uint16_t port = p->ports[i].host_port;
 
@@ -74,13 +77,12 @@ static void forget_flows(const struct uplink *u, const struct published *p, enum
         targets[count++] = (struct ingress_target){ .port = port, .addr = addr4 };
         targets[count++] = (struct ingress_target){ .port = port, .addr = uplink_addr6(u, &addr4) };
     }
-    if (count == 0)
-        return;
     qsort(targets, count, sizeof(*targets), ingress_target_cmp);
-    if (change == PORTS_OPENED)
+    if (count > 0 && change == PORTS_OPENED)
         IGNORE(conntrack_forget_published(NULL, 0, targets, count));
-    else
+    else if (count > 0)
         IGNORE(conntrack_forget_published(targets, count, NULL, 0));
+    free(targets);
 }
 
 static struct published *find_published(const struct uplink *u, const struct id *sandbox_id)
@@ -124,22 +126,37 @@ static bool overlaps(const struct overlay_publish *port, const struct overlay_pu
     return false;
 }
 
+static bool is_taken(const struct uplink *u, const struct published *wanted, size_t index)
+{
+    const struct overlay_publish *port = &wanted->ports[index];
+
+    LIST_EACH (it, &u->published) {
+        const struct published *p = CONTAINER_OF(it, struct published, link);
+
+        if (!id_equal(&p->sandbox_id, &wanted->sandbox_id) && overlaps(port, p->ports, p->count))
+            return true;
+    }
+    return overlaps(port, wanted->ports, index);
+}
+
 static int check_conflicts(const struct uplink *u, const struct published *wanted,
                            struct errmsg *why)
 {
+    struct publish_set seen = { 0 };
+
+    LIST_EACH (it, &u->published) {
+        const struct published *p = CONTAINER_OF(it, struct published, link);
+
+        for (size_t i = 0; i < p->count && !id_equal(&p->sandbox_id, &wanted->sandbox_id); i++)
+            publish_set_add(&seen, &p->ports[i]);
+    }
     for (size_t i = 0; i < wanted->count; i++) {
         const struct overlay_publish *port = &wanted->ports[i];
-        bool is_taken = overlaps(port, wanted->ports, i);
 
-        LIST_EACH (it, &u->published) {
-            const struct published *p = CONTAINER_OF(it, struct published, link);
-
-            if (!id_equal(&p->sandbox_id, &wanted->sandbox_id))
-                is_taken = is_taken || overlaps(port, p->ports, p->count);
-        }
-        if (is_taken)
+        if (publish_set_has(&seen, port) && is_taken(u, wanted, i))
             return errmsg_set(why, ERR_CONFLICT, "port %u of this host leads to another sandbox",
                               port->host_port);
+        publish_set_add(&seen, port);
     }
     return 0;
 }

@@ -112,7 +112,6 @@ int local_open(const struct local_config *cfg, struct local **out, struct errmsg
     randombytes_buf(&seed, sizeof(seed));
     randombytes_buf(site, sizeof(site));
     l->cfg = *cfg;
-    l->ports = (struct ports_host){ .check = sandbox_check_port, .ctx = l };
     map_init(&l->containers, &seed, LOCAL_CONTAINERS_MAX);
     list_init(&l->writer.current);
     list_init(&l->writer.next);

@@ -173,7 +173,7 @@ static int take_ports(struct call *call)
     if (rc == 0 && record_endpoint(r, LOCAL_DEFAULT_NETWORK) != NULL)
         rc = local_default_network(l, &call->why);
     if (rc == 0)
-        rc = ports_choose(r, &l->ports, &call->why);
+        rc = sandbox_choose_ports(call->container, &call->why);
     r->is_connected = rc == 0;
     return rc;
 }

@@ -36,7 +36,7 @@ struct local {
     struct network_list networks;
     struct map containers; /* struct standalone, by id, in the order of creation */
     struct ipam *ipam;
-    struct ports_host ports;
+    uint32_t next_port;  /* as in struct ports_host */
     uint64_t generation; /* of the last claim */
     struct local_writer writer;
     uv_timer_t timer; /* of the next restart or deadline */
@@ -90,7 +90,7 @@ NODISCARD int local_admit_endpoint(const struct local *l, struct local_record *r
                                    struct errmsg *why);
 
 /* --- local_sandbox.c */
-int sandbox_check_port(void *local, const struct overlay_publish *port, struct errmsg *why);
+NODISCARD int sandbox_choose_ports(struct standalone *c, struct errmsg *why);
 NODISCARD int sandbox_lease(struct standalone *c, struct errmsg *why);
 NODISCARD int sandbox_set_names(struct standalone *c, struct errmsg *why);
 void sandbox_create(struct standalone *c, overlay_done done, void *ctx);

@@ -1,6 +1,7 @@
 /* node/worker/local/local_sandbox.c - Acquires and releases what a standalone container holds while it
  * runs: addresses, ports, names, and the overlay's sandbox. */
 #include <netinet/in.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -9,6 +10,7 @@
 #include "base/log.h"
 #include "node/worker/local/interface.h"
 #include "node/worker/local/local_impl.h"
+#include "overlaynet/publish_set.h"
 
 /* --- Ports */
 
@@ -38,16 +40,22 @@ static int try_bind(const struct overlay_publish *port)
     return rc;
 }
 
-int sandbox_check_port(void *local, const struct overlay_publish *port, struct errmsg *why)
+struct port_search {
+    const struct local *local;
+    struct publish_set held; /* by containers */
+};
+
+static int check_port(void *search, const struct overlay_publish *port, struct errmsg *why)
 {
-    const struct local *l = local;
+    const struct port_search *s = search;
+    const struct local *l = s->local;
     const char *service = overlay_services_publisher(l->services, port->protocol, port->host_port);
     struct map_iter it = { 0 };
     int rc;
 
     if (service != NULL)
         return errmsg_set(why, -EADDRINUSE, "port is already allocated by service %s", service);
-    while (map_next(&l->containers, &it)) {
+    while (publish_set_has(&s->held, port) && map_next(&l->containers, &it)) {
         const struct standalone *c = it.value;
         const struct container_info *info;
 
@@ -66,6 +74,27 @@ int sandbox_check_port(void *local, const struct overlay_publish *port, struct e
         return errmsg_set(why, rc,
                           "cannot assign requested address: it must be one of this host's");
     return rc < 0 ? errmsg_system(why, rc, "bind") : 0;
+}
+
+int sandbox_choose_ports(struct standalone *c, struct errmsg *why)
+{
+    struct port_search s = { .local = c->local };
+    struct ports_host host = { .next = c->local->next_port, .check = check_port, .ctx = &s };
+    struct map_iter it = { 0 };
+    int rc;
+
+    while (c->record.ports.count > 0 && map_next(&c->local->containers, &it)) {
+        const struct local_record *r = &((const struct standalone *)it.value)->record;
+
+        for (size_t i = 0; r->is_connected && i < r->ports.count; i++) {
+            const struct overlay_publish port = ports_publish_of(&r->ports.items[i]);
+
+            publish_set_add(&s.held, &port);
+        }
+    }
+    rc = ports_choose(&c->record, &host, why);
+    c->local->next_port = host.next;
+    return rc;
 }
 
 /* --- Addresses and names */
@@ -167,11 +196,10 @@ bool local_is_external(const struct local *l, const struct local_record *r)
     return false;
 }
 
-/* With the arrays that it points to. */
+/* With the arrays that it points to, but without ports. */
 struct described {
     struct overlay_sandbox sandbox;
     struct overlay_attachment attachments[LOCAL_ENDPOINTS_MAX];
-    struct overlay_publish publish[OVERLAY_PUBLISH_MAX];
     struct ip_addr name_servers[OVERLAY_SERVERS_MAX];
 };
 
@@ -184,7 +212,6 @@ static void describe(const struct standalone *c, struct described *out)
                                    .local = true,
                                    .egress = local_is_external(c->local, r),
                                    .attachments = out->attachments,
-                                   .publish = out->publish,
                                    .name_servers = out->name_servers };
     for (size_t i = 0; i < r->endpoints.count; i++) {
         const struct local_endpoint *e = &r->endpoints.items[i];
@@ -193,19 +220,27 @@ static void describe(const struct standalone *c, struct described *out)
         if (n != NULL)
             out->attachments[s->attachment_count++] = local_attachment(r, e, n);
     }
-    for (size_t i = 0; s->egress && i < MIN(r->ports.count, ARRAY_LEN(out->publish)); i++)
-        if (r->ports.items[i].chosen != 0) /* published ones come first */
-            out->publish[s->publish_count++] = ports_publish_of(&r->ports.items[i]);
     for (size_t i = 0; i < r->name_servers.count; i++)
         out->name_servers[s->name_server_count++] = subnets_addr(r->name_servers.items[i]);
 }
 
 void sandbox_create(struct standalone *c, overlay_done done, void *ctx)
 {
+    const struct local_port_list *ports = &c->record.ports;
+    struct overlay_publish *publish = calloc(ports->count + 1, sizeof(*publish));
     struct described d;
 
+    if (publish == NULL) {
+        done(ctx, -ENOMEM, "out of memory");
+        return;
+    }
     describe(c, &d);
+    d.sandbox.publish = publish;
+    for (size_t i = 0; d.sandbox.egress && i < ports->count; i++)
+        if (ports->items[i].chosen != 0)
+            publish[d.sandbox.publish_count++] = ports_publish_of(&ports->items[i]);
     overlay_sandbox_create(c->local->overlay, &d.sandbox, done, ctx);
+    free(publish);
 }
 
 void sandbox_attach(struct standalone *c, overlay_done done, void *ctx)

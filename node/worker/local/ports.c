@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/text/parse.h"
 #include "node/worker/local/subnets.h"
+#include "overlaynet/publish_set.h"
 
 /* --- Text */
 
@@ -73,10 +74,10 @@ int ports_bind(struct local_record *r, const char *target, const char *host_addr
                           host_addr);
     if (ip_equal(&addr, &loopback6))
         return errmsg_set(why, ERR_INVALID, "publishing at ::1 is not supported; use 127.0.0.1");
-    if (r->ports.count >= OVERLAY_PUBLISH_MAX)
+    if (r->ports.count >= LOCAL_PORTS_MAX)
         return errmsg_set(why, ERR_INVALID,
                           "published ports: must be at most %d; use the host network for more",
-                          OVERLAY_PUBLISH_MAX);
+                          LOCAL_PORTS_MAX);
     return add_port(r, &p, host_addr);
 }
 
@@ -149,7 +150,12 @@ static bool is_fixed_later(const struct local_record *r, size_t index,
     return false;
 }
 
-static int choose(struct local_record *r, size_t index, struct ports_host *host, struct errmsg *why)
+struct own_ports {
+    struct publish_set chosen, fixed;
+};
+
+static int choose(struct local_record *r, size_t index, struct own_ports *own,
+                  struct ports_host *host, struct errmsg *why)
 {
     struct local_port *p = &r->ports.items[index];
     struct overlay_publish port = ports_publish_of(p);
@@ -161,7 +167,8 @@ static int choose(struct local_record *r, size_t index, struct ports_host *host,
 
     for (uint32_t i = 0; i < count && rc == -EADDRINUSE; i++) {
         port.host_port = (uint16_t)(first + (start + i) % count);
-        if (ports_overlap(r, index, &port) || (count > 1 && is_fixed_later(r, index, &port)))
+        if ((publish_set_has(&own->chosen, &port) && ports_overlap(r, index, &port)) ||
+            (count > 1 && publish_set_has(&own->fixed, &port) && is_fixed_later(r, index, &port)))
             (void)errmsg_set(why, rc,
                              "port is already allocated: this container publishes it twice");
         else
@@ -175,15 +182,23 @@ static int choose(struct local_record *r, size_t index, struct ports_host *host,
     if (p->first == 0 && p->chosen == 0)
         host->next = port.host_port - first + 1;
     p->chosen = port.host_port;
+    publish_set_add(&own->chosen, &port);
     return 0;
 }
 
 int ports_choose(struct local_record *r, struct ports_host *host, struct errmsg *why)
 {
+    struct own_ports own = { 0 };
     int rc = 0;
 
+    for (size_t i = 0; i < r->ports.count; i++) {
+        struct overlay_publish port = ports_publish_of(&r->ports.items[i]);
+
+        port.host_port = (uint16_t)r->ports.items[i].first;
+        publish_set_add(&own.fixed, &port);
+    }
     for (size_t i = 0; rc == 0 && i < r->ports.count; i++)
         if (is_published(r, &r->ports.items[i]))
-            rc = choose(r, i, host, why);
+            rc = choose(r, i, &own, host, why);
     return rc;
 }

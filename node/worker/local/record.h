@@ -12,8 +12,8 @@
 #define LOCAL_CONTAINERS_MAX  4096
 #define LOCAL_ENDPOINTS_MAX   64                  /* of one container, as the following */
 #define LOCAL_UNNUMBERED      LOCAL_ENDPOINTS_MAX /* an interface whose name is not ethN */
-#define LOCAL_PORTS_MAX       32768 /* exposed; OVERLAY_PUBLISH_MAX of them can be published */
-#define LOCAL_ALIASES_MAX     60    /* on one network */
+#define LOCAL_PORTS_MAX       65535               /* exposed or published */
+#define LOCAL_ALIASES_MAX     60                  /* on one network */
 #define LOCAL_LINKS_MAX       256
 
 #define LOCAL_POLICY_ENUM(X)                     \

@@ -35,6 +35,12 @@ for from in private web; do
     expect_exit 0 reaches $from "$HERE:8080" web
 done
 
+say "-- thousands of ports"
+serve wide -p 20001-23000:1-3000
+expect_exit 0 host_reaches client "$HERE:20080" wide
+expect_error 'allocated by container wide' docker run --rm -p 23000:80 web:1 echo
+expect_exit 0 docker rm -f wide
+
 say "-- ranges and automatic ports"
 serve range -p 8080-8085:80 -p 9000-9001:79-80
 expect_prints $'0.0.0.0:8082\n0.0.0.0:9001\n:::8082\n:::9001' ports range 80

@@ -46,9 +46,10 @@ static int take_bindings(const struct port_bindings_map *map, struct local_recor
     return rc;
 }
 
-static int take_exposed(const struct create_empty_map *own, const char *image_config,
+static int take_exposed(const struct standalone_create *msg, const char *image_config,
                         struct local_record *out)
 {
+    const struct create_empty_map *own = &msg->exposed;
     json_t *image = json_loads(str_or_empty(image_config), 0, NULL);
     json_t *ports = json_object_get(json_object_get(image, "config"), "ExposedPorts");
     int rc = 0;
@@ -57,7 +58,8 @@ static int take_exposed(const struct create_empty_map *own, const char *image_co
          it = json_object_iter_next(ports, it))
         rc = ports_expose(out, json_object_iter_key(it));
     for (size_t i = 0; rc == 0 && i < own->count; i++)
-        if (json_object_get(ports, own->items[i].key) == NULL)
+        if (json_object_get(ports, own->items[i].key) == NULL && /* the second saves a search: */
+            fields_map_get(&port_bindings_type, &msg->host.bindings, own->items[i].key) == NULL)
             rc = ports_expose(out, own->items[i].key);
     json_decref(image);
     return rc;
@@ -175,7 +177,7 @@ int standalone_record(json_t *body, struct create_host *host, const char *image_
     if (rc == 0)
         rc = take_bindings(&msg.host.bindings, out, err);
     if (rc == 0)
-        rc = take_exposed(&msg.exposed, image_config, out);
+        rc = take_exposed(&msg, image_config, out);
     fields_deinit(&standalone_create_type, &msg);
     if (rc < 0)
         fields_deinit(&local_record_type, out);

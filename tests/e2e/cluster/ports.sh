@@ -58,6 +58,8 @@ for protocol in tcp udp; do
     sees "$protocol" client "$(address 3):8081" "$CLIENT4"
     sees "${protocol}6" client "[fd99::3]:8081" "$CLIENT6"
     answers "${protocol}4" 3 127.0.0.1:8081
+    expect_exit 0 api 3 GET /containers/json
+    expect_json "[.[].Ports[] | select(.PublicPort == 8081 and .Type == \"$protocol\").IP] == [\"0.0.0.0\", \"::\"]"
     silent "$protocol" "$(address 1):8081" || fail "host mode answers where no task is"
 done
 

@@ -128,6 +128,14 @@ static uint32_t host_port(const struct task *task, const struct port *p)
     return p->publish_mode == PUBLISH_HOST ? p->published_port : 0;
 }
 
+/* The n-th address at which it is published; NULL = no more. */
+static const char *host_address(const struct port *p, size_t n)
+{
+    if (n == 0)
+        return str_or(p->address, "0.0.0.0");
+    return n == 1 && str_is_empty(p->address) && local_publishes_ip6() ? "::" : NULL;
+}
+
 static json_t *port_list_json(const struct task *task)
 {
     json_t *list = json_array();
@@ -136,13 +144,13 @@ static json_t *port_list_json(const struct task *task)
         const struct port *p = &task->ports.items[i];
         uint32_t published = host_port(task, p);
 
-        list_json_add(
-            &list,
-            published == 0
-                ? json_pack("{s:i,s:s}", "PrivatePort", (int)p->target_port, "Type", protocol_of(p))
-                : json_pack("{s:s,s:i,s:i,s:s}", "IP", str_or(p->address, "0.0.0.0"), "PrivatePort",
-                            (int)p->target_port, "PublicPort", (int)published, "Type",
-                            protocol_of(p)));
+        if (published == 0)
+            list_json_add(&list, json_pack("{s:i,s:s}", "PrivatePort", (int)p->target_port, "Type",
+                                           protocol_of(p)));
+        for (size_t n = 0; published != 0 && host_address(p, n) != NULL; n++)
+            list_json_add(&list, json_pack("{s:s,s:i,s:i,s:s}", "IP", host_address(p, n),
+                                           "PrivatePort", (int)p->target_port, "PublicPort",
+                                           (int)published, "Type", protocol_of(p)));
     }
     return list;
 }
@@ -154,15 +162,15 @@ static json_t *port_map_json(const struct task *task)
     for (size_t i = 0; task != NULL && i < task->ports.count; i++) {
         const struct port *p = &task->ports.items[i];
         uint32_t published = host_port(task, p);
+        json_t *bindings = published == 0 ? json_null() : json_array();
         char key[32], number[16];
 
         (void)snprintf(key, sizeof(key), "%u/%s", p->target_port, protocol_of(p));
         (void)snprintf(number, sizeof(number), "%u", published);
-        (void)json_object_set_new(map, key,
-                                  published == 0 ? json_null()
-                                                 : json_pack("[{s:s,s:s}]", "HostIp",
-                                                             str_or(p->address, "0.0.0.0"),
-                                                             "HostPort", number));
+        for (size_t n = 0; published != 0 && host_address(p, n) != NULL; n++)
+            list_json_add(&bindings,
+                          json_pack("{s:s,s:s}", "HostIp", host_address(p, n), "HostPort", number));
+        (void)json_object_set_new(map, key, bindings);
     }
     return map;
 }

@@ -282,10 +282,12 @@ shoal_library(node_control_policy DIR node/manager/control/policy PURE
 shoal_library(node_control_copies DIR node/manager/control/copies PURE
   USES base node_object node_control_plan node_control_volumes node_control_schedule)
 shoal_library(node_control_keys DIR node/manager/control/keys PURE USES node_control_plan)
+shoal_library(node_control_scope DIR node/manager/control/scope PURE
+  USES base node_object node_store node_https node_control_policy runtime_spec)
 shoal_library(node_control_admit DIR node/manager/control/admit PURE
   USES base overlaynet_address node_object node_store node_https node_control_plan node_control_allocate
        node_control_schedule node_control_tasks node_control_policy node_control_keys node_control_volumes
-       node_identity overlaynet_names node_oidc runtime_spec node_translate node_control_copies)
+       node_identity overlaynet_names node_oidc runtime_spec node_translate node_control_copies node_control_scope)
 shoal_library(node_control_stacks DIR node/manager/control/stacks PURE
   USES base node_object node_store node_https node_control_plan node_control_tasks node_control_policy
        node_control_admit node_control_copies)
@@ -334,7 +336,7 @@ shoal_library(node_notify DIR node/daemon/notify USES base runtime_image node_hi
 
 shoal_library(node_api_json DIR node/daemon/api/json USES base runtime LIBS PkgConfig::UV)
 shoal_library(node_api_http DIR node/daemon/api/http
-  USES base base_sys node_object node_remote node_store node_control_admit node_backup node_api_json node_history
+  USES base base_sys node_object node_remote node_store node_control_admit node_control_scope node_backup node_api_json node_history
        runtime_spec
   LIBS PkgConfig::UV PkgConfig::MHD PkgConfig::CRYPTO)
 shoal_library(node_api_images DIR node/daemon/api/images

@@ -6,4 +6,11 @@
 /* No host has this name (RFC 9476) and none is asked, so only nodes can have such an image. */
 #define CLUSTER_REGISTRY "shoal.alt"
 
+struct cluster_repository {
+    char text[256];
+};
+
+/* "shoal.alt/shop-web" for "Shop_web", which is the name of a service or of an image. */
+struct cluster_repository cluster_repository_of(const char *name);
+
 #endif /* BASE_TEXT_CLUSTER_REGISTRY_H */

@@ -33,6 +33,11 @@ int builder_take(struct builder *b, struct cache_request request, struct cache_e
     struct holding *h = add_holding(b);
     int rc;
 
+    if (!str_is_empty(b->options.tenant)) {
+        const struct digest tenant = digest_of(slice_of_str(b->options.tenant));
+
+        request.key = digest_chain(&tenant, &request.key);
+    }
     request.cancel = &b->cancel;
     rc = h == NULL ? -ENOMEM : build_cache_take(&b->rt->build_cache, &request, &h->entry);
     if (rc < 0)

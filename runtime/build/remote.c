@@ -13,15 +13,25 @@
 
 #define URL_LEN_MAX 4096
 
+static int refuse_tenant(struct errmsg *f)
+{
+    return errmsg_set(
+        f, ERR_FORBIDDEN,
+        "this build may not fetch a URL through the host's network; download it with RUN");
+}
+
 /* --- HTTP */
 
 int remote_download(struct builder *b, const struct step_input *in, const char *dir,
                     struct errmsg *f)
 {
-    int rc, fd = open(path_of("%s%.300s", dir, in->path).text,
-                      O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    int rc, fd;
     struct digest sum;
 
+    if (!str_is_empty(b->options.tenant))
+        return refuse_tenant(f);
+    fd = open(path_of("%s%.300s", dir, in->path).text, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
+              0600);
     if (fd < 0)
         return errmsg_system(f, -errno, "%.300s", in->path);
     rc = web_download(in->place, fd, &b->cancel, &sum, f);
@@ -146,6 +156,8 @@ int remote_clone(struct builder *b, const struct step_input *in, const char *dir
 
     if (rc < 0)
         return rc;
+    if (!str_is_empty(b->options.tenant))
+        return refuse_tenant(f);
     work = context_dir(b, scratch);
     if (text_after(in->place, "ssh:") != NULL || text_after(in->place, "git@") != NULL)
         rc = remote_agent(b, "default", path_of("%s/agent", work.text).text, f);

@@ -10,6 +10,7 @@
 #include "base/sys/file.h"
 #include "base/time/time_text.h"
 #include "node/client/cli/commands.h"
+#include "node/client/cli/spec/value.h"
 #include "node/shared/object/grant.h"
 #include "node/shared/remote/issue.h"
 
@@ -19,6 +20,41 @@
 #define SSH_KEY_TEXT_MAX (16 * KIB)
 #define NAME_LETTERS     "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_."
 #define GRANTS_PATH      "/access/grants"
+#define ROLES            "discover, read, admin, deploy or refresh"
+
+#define SCOPE_OPTION(option, value, member, text)                                               \
+    {                                                                                           \
+        .name = (option), .kind = OPTION_LIST, .placeholder = (value), .path = "Scope." member, \
+        .help = (text)                                                                          \
+    }
+static const struct option_def scope_options[] = {
+    SCOPE_OPTION("stack", "STACK", "Stacks", "role deploy: a stack that it may deploy"),
+    SCOPE_OPTION(
+        "image", "NAME", "Images",
+        "role deploy: an image that it may run or build on, without a tag; one * is any text"),
+    SCOPE_OPTION("build", "NAME", "Builds",
+                 "role deploy: an image that it may build, besides those of its stacks"),
+    SCOPE_OPTION(
+        "port", "PORT", "Ports",
+        "role deploy: a port or range that it may publish; 0: one that the cluster chooses"),
+    SCOPE_OPTION("host-name", "HOST", "HostNames",
+                 "role deploy: a name that it may serve by HTTPS, or have on a shared network"),
+    SCOPE_OPTION("network", "NAME", "Networks",
+                 "role deploy: a network outside its stacks that it may use"),
+    SCOPE_OPTION("secret", "NAME", "Secrets",
+                 "role deploy: a secret outside its stacks that it may use"),
+    SCOPE_OPTION("config", "NAME", "Configs",
+                 "role deploy: a config outside its stacks that it may use"),
+    SCOPE_OPTION("volume", "NAME", "Volumes",
+                 "role deploy: a volume outside its stacks that it may use"),
+    SCOPE_OPTION("backup-repository", "PLACE", "BackupRepositories",
+                 "role deploy: a place that it may back its volumes up to"),
+    SCOPE_OPTION("label", "KEY", "Labels",
+                 "role deploy: a label of Traefik or Caddy that it may set, such as 'traefik.*'"),
+    SCOPE_OPTION("service", "SERVICE", "Services",
+                 "role refresh: a service whose tag it may have checked"),
+    OPTIONS_END,
+};
 
 static int usage(const char *text)
 {
@@ -37,7 +73,7 @@ static int check_role(const struct invocation *in)
     int role;
 
     if (enum_parse(&access_role_names, args_text(&in->args, "role", ""), &role) < 0)
-        return usage("--role must be discover, read or admin");
+        return usage("--role must be " ROLES);
     return EXIT_OK;
 }
 
@@ -69,6 +105,13 @@ static int send_grant(struct invocation *in, const struct credential *c, wall_ns
                          until);
     if (body == NULL)
         return usage("the name must be UTF-8");
+    for (const struct option_def *o = scope_options; o->name != NULL; o++) {
+        const struct str_list *names = args_list(&in->args, o->name);
+
+        for (size_t i = 0; i < names->count; i++)
+            if (json_array_append_new(spec_array(body, o->path), json_string(names->items[i])) < 0)
+                return usage("names must be UTF-8");
+    }
     return exit_of(call(in, "POST", body, NULL, GRANTS_PATH));
 }
 
@@ -141,7 +184,7 @@ static int grant_certificate(struct invocation *in, const char *path, wall_ns ex
 }
 
 static const struct option_def grant_options[] = {
-    { .name = "role", .placeholder = "ROLE", .help = "what it may do: discover, read or admin" },
+    { .name = "role", .placeholder = "ROLE", .help = "what it may do: " ROLES },
     { .name = "token", .kind = OPTION_FLAG, .help = "make a token, and print it once" },
     { .name = "ssh-key",
       .placeholder = "FILE",
@@ -150,6 +193,7 @@ static const struct option_def grant_options[] = {
     { .name = "expires",
       .placeholder = "DURATION",
       .help = "time until the grant ends, such as 12h (default for a token: " TOKEN_LIFE ")" },
+    { .name = "", .include = scope_options },
     OPTIONS_END,
 };
 
@@ -176,7 +220,7 @@ static int run_grant(struct invocation *in)
 static const struct option_def cert_options[] = {
     { .name = "role",
       .placeholder = "ROLE",
-      .help = "for a client, with a grant of this role: discover, read or admin" },
+      .help = "for a client, with a grant of this role: " ROLES },
     { .name = "no-grant",
       .kind = OPTION_FLAG,
       .help = "for an admin who needs no grant and no leader, and cannot be revoked" },
@@ -190,6 +234,7 @@ static const struct option_def cert_options[] = {
     { .name = "expires",
       .placeholder = "DURATION",
       .help = "time until the certificate ends (default " CERTIFICATE_LIFE ")" },
+    { .name = "", .include = scope_options },
     OPTIONS_END,
 };
 
@@ -218,6 +263,9 @@ static int read_order(const struct invocation *in, struct issue_order *out)
     for (size_t i = 0; i < out->hosts->count; i++)
         if (!consists_of(out->hosts->items[i], NAME_LETTERS ":*", 253))
             return usage("--node must be one host name or IP address; repeat it for more");
+    for (const struct option_def *o = scope_options; o->name != NULL; o++)
+        if (!has_role && args_given(&in->args, o->name))
+            return usage("only a grant can be limited; give --role deploy or --role refresh");
     if (has_role && check_role(in) != EXIT_OK)
         return EXIT_USAGE;
     return read_expiry(in, CERTIFICATE_LIFE, &out->until);
@@ -274,16 +322,33 @@ static void add_expiry(struct listing *t, const char *text)
         listing_addf(t, "%.19sZ", text);
 }
 
+/* As the options that would grant it again. */
+static void add_scope(struct listing *t, const json_t *grant)
+{
+    struct buf text;
+
+    buf_init(&text, 1 * MIB); /* holds the largest scope */
+    for (const struct option_def *o = scope_options; o->name != NULL; o++)
+        EACH_ITEM (name, at(grant, o->path))
+            buf_putf(&text, "%s--%s %s", text.len > 0 ? " " : "", o->name, text_at(name.value, ""));
+    buf_put_byte(&text, '\0');
+    listing_add(t, buf_error(&text) == 0 ? (const char *)text.ptr : "(out of memory)");
+    buf_deinit(&text);
+}
+
 static int run_ls(struct invocation *in)
 {
-    static const char *const titles[] = {
-        "NAME", "ROLE", "KIND", "EXPIRES", "CREATED", "BY", NULL
-    };
+    const char *titles[] = { "NAME", "ROLE", "KIND", "EXPIRES", "CREATED", "BY", NULL, NULL };
+    const char **scope_title = &titles[ARRAY_LEN(titles) - 2];
     json_auto_t *all = get_json(in, GRANTS_PATH);
     struct listing t;
 
     if (all == NULL)
         return EXIT_ERROR;
+    EACH_ITEM (g, all) {
+        if (at(g.value, "Scope") != NULL)
+            *scope_title = "SCOPE";
+    }
     listing_init(&t, titles);
     EACH_ITEM (g, all) {
         char when[64];
@@ -294,6 +359,8 @@ static int run_ls(struct invocation *in)
         add_expiry(&t, text_at(g.value, "ExpiresAt"));
         listing_add(&t, ago(text_at(g.value, "CreatedAt"), when, sizeof(when)));
         listing_add(&t, text_at(g.value, "Author"));
+        if (*scope_title != NULL)
+            add_scope(&t, g.value);
     }
     return print_listing(in, &t);
 }

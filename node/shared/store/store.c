@@ -356,7 +356,8 @@ static int check_grant(const struct store *s, const struct transaction *t, struc
     const struct grant *g = store_grant(s, &t->grant);
 
     if (id_is_none(&t->grant) ||
-        (g != NULL && role_includes(g->role, ACCESS_ADMIN) && !grant_is_expired(g, t->at)))
+        (g != NULL && (g->role == ACCESS_ADMIN || role_has_scope(g->role)) &&
+         !grant_is_expired(g, t->at)))
         return 0;
     if (culprit != NULL)
         (void)snprintf(culprit->text, sizeof(culprit->text),

@@ -4,6 +4,7 @@
 
 #include "base/buf.h"
 #include "node/daemon/api/api.h"
+#include "node/daemon/api/http/scoped.h"
 #include "node/daemon/api/routes/routes.h"
 #include "node/shared/object/labels.h"
 #include "tests/support/generated.h"
@@ -325,7 +326,9 @@ TEST(test_the_manual_describes_each_route_that_docker_lacks)
             method[c] = (char)(route->method[c] - 'A' + 'a');
         put(child(child(api, "paths"), strchr(own->name, '/')), method,
             operation_of(child(child(api, "components"), "schemas"), own, role));
-        buf_putf(&page, "| `%s` | %s | %s |\n", own->name, role, own->summary);
+        buf_putf(&page, "| `%s` | %s%s%s | %s |\n", own->name, role,
+                 role_has_route(ACCESS_DEPLOY, route) ? ", or deploy" : "",
+                 role_has_route(ACCESS_REFRESH, route) ? ", or refresh" : "", own->summary);
         count++;
     }
     assert_int_equal(count, ARRAY_LEN(own_routes));

@@ -2,14 +2,11 @@
  *
  * Next to `image` it may never be used, and files with any `build` there have always been deployed.
  * So what is wrong with it is kept as its "Problem", and becomes an error only if it has to be built. */
-#include <ctype.h>
 #include <string.h>
 
 #include "base/text/cluster_registry.h"
 #include "base/text/reference.h"
 #include "node/client/stack/file/reader.h"
-
-#define REPOSITORY_LEN_MAX 200
 
 /* Each reads a value into the field `path` of the build.  Errors: see r->c->why */
 typedef int (*key_reader)(struct stack_reader *r, const struct compose_value *v, const char *path,
@@ -187,23 +184,6 @@ static int read_keys(struct stack_reader *r, const struct compose_value *map, js
     return 0;
 }
 
-/* Words of lower-case letters and digits, with '-' between them: valid whatever `name` is. */
-static json_t *repository_for(const char *name)
-{
-    char words[REPOSITORY_LEN_MAX + 2];
-    size_t len = 0;
-
-    for (const char *c = name; *c != '\0' && len < REPOSITORY_LEN_MAX; c++) {
-        if (!isalnum((unsigned char)*c))
-            continue;
-        if (len > 0 && !isalnum((unsigned char)c[-1]))
-            words[len++] = '-';
-        words[len++] = (char)tolower((unsigned char)*c);
-    }
-    words[len] = '\0';
-    return json_sprintf(CLUSTER_REGISTRY "/%s", words);
-}
-
 void stack_file_build(struct stack_reader *r, struct compose_value *service, json_t *container)
 {
     struct compose_value *v = reader_any(r, service, "build");
@@ -215,9 +195,9 @@ void stack_file_build(struct stack_reader *r, struct compose_value *service, jso
     if (v == NULL)
         return;
     name = reader_scoped(r, service->key);
-    build =
-        json_pack("{s:o, s:{}}", "Repository",
-                  repository_for(str_or(reference_familiar(image), text_at(name, ""))), "Query");
+    build = json_pack(
+        "{s:s, s:{}}", "Repository",
+        cluster_repository_of(str_or(reference_familiar(image), text_at(name, ""))).text, "Query");
     rc = read_keys(r, v, build);
     v->first = NULL; /* no key is left to report */
     if (*image == '\0') {

@@ -5,6 +5,7 @@
 #include "base/sys/file.h"
 #include "base/text/reference.h"
 #include "node/daemon/api/buildkit/job.h"
+#include "node/daemon/api/http/scoped.h"
 #include "node/daemon/api/images/pull.h"
 #include "node/worker/local/local_guest.h"
 
@@ -258,7 +259,10 @@ void needs_begin(void *job, const struct build_need *need)
     case BUILD_NEEDS_IMAGE:
         if (j->on_image != NULL)
             j->on_image(j);
-        runtime_image_inspect(cfg->runtime, need->name, on_inspected, j);
+        if (j->request != NULL && scoped_check_image(j->request, need->name, IMAGE_TO_RUN) < 0)
+            answer_with(j, ERR_FORBIDDEN, j->request->err.text);
+        else
+            runtime_image_inspect(cfg->runtime, need->name, on_inspected, j);
         break;
     case BUILD_NEEDS_FILES:
         receive_files(j);

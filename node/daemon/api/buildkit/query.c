@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "base/sys/file.h"
+#include "node/daemon/api/http/scoped.h"
 #include "node/daemon/api/images/query.h"
 #include "node/worker/local/local_guest.h"
 
@@ -155,6 +156,35 @@ static bool read_limits(struct request *r, struct container_limits *l)
            read_limit(r, "cpuquota", &l->cpu_quota_us);
 }
 
+/* Options are refused unless they are copied here. Limits only take away. */
+static int confine(struct request *r, struct build_options *o)
+{
+    bool is_nofile = o->ulimits.count == 1 && strcmp(o->ulimits.items[0].name, "nofile") == 0;
+    const struct build_options allowed = {
+        .is_classic = true,
+        .dockerfile = o->dockerfile,
+        .names = o->names,
+        .args = o->args,
+        .labels = o->labels,
+        .target = o->target,
+        .no_cache = o->no_cache,
+        .hosts = o->hosts,
+        .limits = o->limits,
+        .shm_bytes = o->shm_bytes,
+        .network = o->network == BUILD_NETWORK_NONE ? o->network : BUILD_NETWORK_DEFAULT,
+        .ulimits = { o->ulimits.items, is_nofile },
+    };
+    int rc = 0;
+
+    if (!fields_equal(&build_options_type, o, &allowed))
+        return errmsg_set(&r->err, ERR_FORBIDDEN,
+                          "a build needs the role admin for BuildKit, the host's network, a remote "
+                          "context, a cgroup parent, and ulimits other than nofile");
+    for (size_t i = 0; rc == 0 && i < o->names.count; i++)
+        rc = scoped_check_image(r, o->names.items[i], IMAGE_TO_BUILD);
+    return rc < 0 ? rc : str_set(&o->tenant, r->grant.text);
+}
+
 int query_order(struct request *r, struct order *out)
 {
     struct build_options *o = &out->options;
@@ -178,5 +208,7 @@ int query_order(struct request *r, struct order *out)
         rc = read_json(r, out);
     if (rc == 0)
         rc = read_output(r, out);
+    if (rc == 0 && role_has_scope(r->role))
+        rc = confine(r, o);
     return rc < 0 ? rc : fields_validate(&build_options_type, o, &r->err);
 }

@@ -266,6 +266,10 @@ void handle_build(struct request *r)
 
     if (request_runtime(r) == NULL)
         return;
+    if (role_has_scope(r->role) && id[0] != '\0') { /* it could be that of another client's build */
+        reply_status(r, MHD_HTTP_FORBIDDEN, "buildid: needs the role admin; set DOCKER_BUILDKIT=0");
+        return;
+    }
     if (strncmp(id, QUERY_UPLOAD ":", strlen(QUERY_UPLOAD ":")) == 0) {
         offer_context(r, id + strlen(QUERY_UPLOAD ":"));
         return;

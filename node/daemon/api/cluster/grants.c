@@ -7,7 +7,8 @@
     X(S, 1, STR, LEN(1, OBJECT_NAME_LEN_MAX), name, "Name", REQUIRED) \
     X(S, 2, ENUM, access_role, role, "Role", REQUIRED)                \
     X(S, 3, STRUCT, credential, credential, "Credential", REQUIRED)   \
-    X(S, 4, TIME, ANY, expires_at, "ExpiresAt", OPTIONAL)
+    X(S, 4, TIME, ANY, expires_at, "ExpiresAt", OPTIONAL)             \
+    X(S, 5, STRUCT, scope, scope, "Scope", OPTIONAL)
 FIELDS_STRUCT(grant_request, GRANT_REQUEST_FIELDS);
 FIELDS_DEFINE(grant_request, GRANT_REQUEST_FIELDS);
 
@@ -38,6 +39,7 @@ void handle_grant_create(struct request *r)
         rc = admit_grant_create(&a,
                                 &(struct grant){ .name = asked.name,
                                                  .role = asked.role,
+                                                 .scope = asked.scope,
                                                  .credential = asked.credential,
                                                  .expires_at = asked.expires_at },
                                 &id);

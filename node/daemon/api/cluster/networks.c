@@ -10,6 +10,7 @@
 #include "node/daemon/api/cluster/networks_local.h"
 #include "node/daemon/api/cluster/networks_tasks.h"
 #include "node/daemon/api/containers/standalone_json.h"
+#include "node/daemon/api/http/scoped.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/http/warnings.h"
 #include "node/daemon/api/json/list.h"
@@ -214,10 +215,10 @@ void handle_network_list(struct request *r)
          o != NULL; o = store_next(&it)) {
         const struct network *n = object_network(o);
 
-        if (is_wanted(&f, store, n))
+        if (is_wanted(&f, store, n) && scoped_sees(r, OBJECT_NETWORK, o))
             list_json_add(&list, network_json(n));
     }
-    for (size_t i = 0; i < locals->count; i++) {
+    for (size_t i = 0; i < locals->count && !role_has_scope(r->role); i++) {
         if (is_local_wanted(&f, r->api->cfg.local, &locals->items[i]))
             list_json_add(&list, network_json(&locals->items[i]));
     }
@@ -246,8 +247,11 @@ static void create_for_host(struct request *r, const struct network_spec *spec)
 {
     const struct store *store = request_store(r);
 
-    if (builtin_driver(spec->name) != NULL || strcmp(spec->name, LOCAL_DEFAULT_NETWORK) == 0 ||
-        strcmp(spec->name, "default") == 0)
+    if (role_has_scope(r->role))
+        reply_status(r, MHD_HTTP_FORBIDDEN,
+                     "a local network needs the role admin; use the driver overlay");
+    else if (builtin_driver(spec->name) != NULL || strcmp(spec->name, LOCAL_DEFAULT_NETWORK) == 0 ||
+             strcmp(spec->name, "default") == 0)
         reply_status(r, MHD_HTTP_FORBIDDEN, "operation is not permitted on predefined %s network",
                      spec->name);
     else if (store != NULL && store_find_name(store, OBJECT_NETWORK, spec->name) != NULL)
@@ -297,7 +301,7 @@ void handle_network_create(struct request *r)
 
 static const struct network *find_local(const struct request *r)
 {
-    return local_network(r->api->cfg.local, r->args[0]);
+    return role_has_scope(r->role) ? NULL : local_network(r->api->cfg.local, r->args[0]);
 }
 
 static const struct network *find_network(struct request *r)

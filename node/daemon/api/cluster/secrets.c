@@ -7,6 +7,7 @@
 #include "base/slice.h"
 #include "node/daemon/api/cluster/certificates.h"
 #include "node/daemon/api/http/object_stream.h"
+#include "node/daemon/api/http/scoped.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/http/warnings.h"
 #include "node/daemon/api/json/list.h"
@@ -34,7 +35,7 @@ static void list(struct request *r, unsigned kind)
 
         if (object_is_removed(kind, o) || !filters_prefix(&f, "id", o->id.text) ||
             !filters_prefix(&f, "name", name) || !filters_exact(&f, "names", name) ||
-            !filters_labels(&f, "label", labels_of(kind, o)))
+            !filters_labels(&f, "label", labels_of(kind, o)) || !scoped_sees(r, kind, o))
             continue;
         list_json_add(&ids, json_string(o->id.text));
     }

@@ -5,6 +5,7 @@
 #include "node/daemon/api/cluster/defaults.h"
 #include "node/daemon/api/cluster/port_warnings.h"
 #include "node/daemon/api/cluster/zone_file.h"
+#include "node/daemon/api/http/scoped.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/http/warnings.h"
 #include "node/daemon/api/images/pin.h"
@@ -95,7 +96,7 @@ void handle_service_list(struct request *r)
         return;
     list = json_array();
     STORE_EACH (&it, store, OBJECT_SERVICE, struct service, s)
-        if (is_wanted(&f, s))
+        if (is_wanted(&f, s) && scoped_sees(r, OBJECT_SERVICE, service_object(s)))
             list_json_add(&list, listed_json(store, s, with_status));
     filters_deinit(&f);
     reply_json(r, MHD_HTTP_OK, request_shown(r, &service_type, list));

@@ -10,6 +10,7 @@
 #include "base/text/parse.h"
 #include "node/daemon/api/cluster/port_warnings.h"
 #include "node/daemon/api/cluster/zone_file.h"
+#include "node/daemon/api/http/scoped.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/http/warnings.h"
 #include "node/daemon/api/images/pin.h"
@@ -117,6 +118,8 @@ void handle_stack_resolve(struct request *r)
     if (!request_parse(r, &service_spec_type, &spec))
         return;
     now = object_service(store_find_name(request_store(r), OBJECT_SERVICE, spec.name));
+    if (now != NULL && !scoped_sees(r, OBJECT_SERVICE, service_object(now)))
+        now = NULL; /* its login and its digest are not for this client */
     if (!images_keep_login(r, now, &spec) || !images_pin(r, now, &spec))
         return;
     if (fields_to_json(&service_spec_type, &spec, FIELDS_JSON_PLAIN, &json) == 0)

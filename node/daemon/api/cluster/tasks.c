@@ -3,6 +3,7 @@
 
 #include "base/slice.h"
 #include "node/daemon/api/containers/task_json.h"
+#include "node/daemon/api/http/scoped.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/json/list.h"
 #include "node/manager/control/tasks/update.h"
@@ -75,10 +76,12 @@ static const struct service *only_service(const struct filters *f, const struct 
     return store_service(store, &id);
 }
 
-static void append(json_t **list, const struct filters *f, const struct store *store,
+static void append(json_t **list, const struct filters *f, const struct request *r,
                    const struct task *t)
 {
-    if (is_wanted(f, store, t))
+    const struct store *store = request_store(r);
+
+    if (is_wanted(f, store, t) && scoped_sees(r, OBJECT_TASK, task_object(t)))
         list_json_add(list, task_json(store, t));
 }
 
@@ -99,10 +102,10 @@ void handle_task_list(struct request *r)
     only = only_service(&f, store);
     if (only != NULL) {
         STORE_EACH_OF_SERVICE (&it, store, &only->id, t)
-            append(&list, &f, store, t);
+            append(&list, &f, r, t);
     } else {
         STORE_EACH (&it, store, OBJECT_TASK, struct task, t)
-            append(&list, &f, store, t);
+            append(&list, &f, r, t);
     }
     filters_deinit(&f);
     reply_json(r, MHD_HTTP_OK, request_shown(r, &task_type, list));

@@ -15,6 +15,7 @@
 #include "node/daemon/api/http/audit.h"
 #include "node/daemon/api/http/identity.h"
 #include "node/daemon/api/http/platform.h"
+#include "node/daemon/api/http/scoped.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/http/upgraded.h"
 #include "node/shared/backup/backup.h"
@@ -113,7 +114,7 @@ void request_authorize(struct request *r, unsigned refusal, const char *message)
         ; /* it is refused already */
     else if (audit_begin(r) < 0)
         refuse(r, MHD_HTTP_INTERNAL_SERVER_ERROR, err_text(-ENOMEM));
-    else if (!role_includes(r->role, r->route->role))
+    else if (!role_has_route(r->role, r->route))
         refuse_role(r);
 }
 
@@ -254,6 +255,16 @@ bool request_refuse_without_manager(struct request *r)
     return text != NULL;
 }
 
+static void handle(struct request *r)
+{
+    int rc = scoped_check_path(r);
+
+    if (rc < 0)
+        reply_error(r, rc, r->err.text);
+    else
+        r->route->handle(r);
+}
+
 static void on_read(void *owner, int err, const struct errmsg *why)
 {
     struct request *r = owner;
@@ -265,7 +276,7 @@ static void on_read(void *owner, int err, const struct errmsg *why)
     else if (request_store(r) == NULL)
         (void)request_refuse_without_manager(r); /* demoted meanwhile */
     else
-        r->route->handle(r);
+        handle(r);
     request_release(r);
 }
 
@@ -332,7 +343,7 @@ void request_ready(struct request *r)
         b->read(b->ctx, on_read, r);
         return;
     }
-    r->route->handle(r);
+    handle(r);
 }
 
 bool request_refresh(struct request *r)
@@ -351,7 +362,7 @@ bool request_refresh(struct request *r)
 
 json_t *request_shown(const struct request *r, const struct fields *type, json_t *json)
 {
-    role_hide(r->role, type, json);
+    role_hide(scoped_view(r, type), type, json);
     return json;
 }
 
@@ -577,6 +588,8 @@ const struct object *request_object(struct request *r, unsigned kind)
     const struct object *found = NULL;
     int rc = admit_resolve(request_store(r), kind, r->args[0], &found, &r->err);
 
+    if (rc == 0)
+        rc = scoped_check_object(r, kind, found);
     if (rc < 0)
         reply_error(r, rc, r->err.text);
     return rc < 0 ? NULL : found;
@@ -620,6 +633,8 @@ void request_commit(struct request *r, int rc, unsigned status, json_t *body)
 {
     const struct api_backend *b = &r->api->cfg.backend;
 
+    if (rc >= 0)
+        rc = scoped_check_changes(r);
     if (rc < 0) {
         json_decref(body);
         reply_error(r, rc, r->err.text);

@@ -9,6 +9,7 @@
 #include "base/attr.h"
 #include "base/err.h"
 #include "base/text/reference.h"
+#include "node/daemon/api/http/scoped.h"
 #include "node/daemon/api/images/auth.h"
 #include "node/daemon/api/images/platforms.h"
 #include "node/manager/control/tasks/update.h"
@@ -261,7 +262,9 @@ static bool advance(struct request *r, struct pin *p, const struct service *now,
     bool keeps_tasks = now != NULL && !update_specs_differ(&now->spec.task, &spec->task);
     const char *image = rc < 0 || keeps_tasks ? NULL : next_image(p, &spec->task, &sidecars);
 
-    if (image != NULL) {
+    if (image != NULL && (rc = scoped_check_image(r, image, IMAGE_TO_RUN)) < 0) {
+        why = r->err;
+    } else if (image != NULL) {
         note_present(p, now, image);
         resolve(r, spec, image, p->present);
     } else if (rc == 0 && !keeps_tasks) {

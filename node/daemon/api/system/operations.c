@@ -5,6 +5,7 @@
 #include "node/daemon/api/system/operations.h"
 
 #include "base/sys/clock.h"
+#include "node/daemon/api/http/scoped.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/json/list.h"
 #include "node/manager/control/operations/operations.h"
@@ -35,7 +36,8 @@ void handle_operation_list(struct request *r)
 void handle_operation_inspect(struct request *r)
 {
     struct operation op = { 0 };
-    int rc = operations_get(request_store(r), clock_wall(), r->role, r->args[0], &op, &r->err);
+    int rc = operations_get(request_store(r), clock_wall(), scoped_view(r, &operation_type),
+                            r->args[0], &op, &r->err);
 
     if (rc < 0)
         reply_error(r, rc, r->err.text);

@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "node/manager/control/admit/impl.h"
+#include "node/manager/control/scope/scope.h"
 
 static int check_credential(struct admit *a, const struct grant *g)
 {
@@ -39,6 +40,7 @@ int admit_grant_create(struct admit *a, const struct grant *asked, struct id *ou
     struct grant g = { .id = id_of(&asked->credential),
                        .name = asked->name,
                        .role = asked->role,
+                       .scope = asked->scope,
                        .credential = asked->credential,
                        .expires_at = asked->expires_at,
                        .author = author };
@@ -48,7 +50,9 @@ int admit_grant_create(struct admit *a, const struct grant *asked, struct id *ou
     if (rc == 0)
         rc = check_managers_have(a, CAPABILITY_GRANTS, "grants");
     if (rc == 0 && role_has_scope(g.role))
-        rc = refuse(a, ERR_INVALID, "Role: must be discover, read or admin");
+        rc = check_managers_have(a, CAPABILITY_SCOPES, "the roles deploy and refresh");
+    if (rc == 0)
+        rc = scope_check_grant(&g, a->err);
     if (rc == 0)
         rc = check_free_name(a, OBJECT_GRANT, g.name);
     if (rc == 0)

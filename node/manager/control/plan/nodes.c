@@ -175,6 +175,9 @@ const char *node_cannot_store(const struct store *s, const struct node *n)
 
     if (store_count(s, OBJECT_GRANT) > 0 && !node_has(&n->description, CAPABILITY_GRANTS))
         what = "grants";
+    STORE_EACH (&it, s, OBJECT_GRANT, struct grant, g)
+        if (role_has_scope(g->role) && !node_has(&n->description, CAPABILITY_SCOPES))
+            what = "grants with the role deploy or refresh";
     if (store_count(s, OBJECT_STACK) > 0 && !node_has(&n->description, CAPABILITY_STACKS))
         what = "the history of stacks";
     if (store_count(s, OBJECT_MAINTENANCE) > 0 &&

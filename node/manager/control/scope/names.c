@@ -1,0 +1,301 @@
+/* Tells which names a grant has: those that it lists, and those of its stacks.
+ *
+ * The stack shop has the names shop_*, and the images shoal.alt/shop-*. Stacks may have '_' and '-' in
+ * their own names, so a name belongs to the longest stack that it begins with; in a tie, to none. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/err.h"
+#include "base/text/cluster_registry.h"
+#include "base/text/parse.h"
+#include "base/text/reference.h"
+#include "node/manager/control/scope/impl.h"
+#include "node/shared/object/sidecar.h"
+
+#define SLOT "{{.Task.Slot}}"
+
+int judge_lacks(const struct judge *j, const char *option, const char *name)
+{
+    return errmsg_set(j->why, ERR_FORBIDDEN,
+                      "grant %s does not have `--%s %.200s`; ask an admin for one that has",
+                      j->grant->name, option, name);
+}
+
+int judge_forbids(const struct judge *j, const char *what, const char *name)
+{
+    return errmsg_set(
+        j->why, ERR_FORBIDDEN,
+        "%s %.200s needs the role admin; remove it, or have an admin deploy it in another stack",
+        what, name);
+}
+
+/* --- Names that the grant lists */
+
+static bool matches(const char *pattern, const char *name)
+{
+    size_t head = strcspn(pattern, "*"), len = strlen(name), tail;
+
+    if (pattern[head] == '\0')
+        return strcmp(pattern, name) == 0;
+    tail = strlen(pattern + head + 1);
+    return len >= head + tail && strncmp(pattern, name, head) == 0 &&
+           strcmp(pattern + head + 1, name + len - tail) == 0;
+}
+
+bool scope_lists(const struct str_list *patterns, const char *name)
+{
+    for (size_t i = 0; i < patterns->count; i++)
+        if (matches(patterns->items[i], name))
+            return true;
+    return false;
+}
+
+static bool read_ports(const char *text, uint64_t *first, uint64_t *last)
+{
+    return take_range(&text, UINT16_MAX, first, last) && *text == '\0';
+}
+
+bool scope_lists_port(const struct scope *scope, uint32_t port)
+{
+    uint64_t first, last;
+
+    for (size_t i = 0; i < scope->ports.count; i++)
+        if (read_ports(scope->ports.items[i], &first, &last) && port >= first && port <= last)
+            return true;
+    return false;
+}
+
+bool scope_has_stack(const struct grant *g, const char *stack)
+{
+    return scope_lists(&g->scope.stacks, stack);
+}
+
+static bool is_plain(const char *name)
+{
+    return name[strspn(name, SCOPE_LETTERS "_.")] == '\0';
+}
+
+/* Continues "must"; NULL: it is valid. */
+static const char *fault_of(const struct scope *s, const struct str_list *list, const char *name)
+{
+    const char *last_part = str_or(strrchr(name, '/'), name);
+    uint64_t first, last;
+
+    if (name[0] == '\0' || strlen(name) > UINT8_MAX || strchr(name, '*') != strrchr(name, '*') ||
+        strpbrk(name, ", \t\r\n") != NULL)
+        return "be one name of up to 255 bytes, with at most one '*'";
+    if (list == &s->stacks && (!is_plain(name) || strlen(name) > OBJECT_NAME_LEN_MAX))
+        return "be the whole name of a stack";
+    if (list == &s->ports && !read_ports(name, &first, &last))
+        return "be a published port or a range, such as 8080 or 8000-8099";
+    if ((list == &s->images || list == &s->builds) && strpbrk(last_part, ":@") != NULL)
+        return "have no tag or digest";
+    if (list == &s->host_names && strpbrk(name, ":/ABCDEFGHIJKLMNOPQRSTUVWXYZ") != NULL)
+        return "be a host name in lower case, without a port";
+    if (list == &s->backup_repositories && strchr(name, '*') != NULL)
+        return "be a whole repository"; /* ".." would lead out of a pattern */
+    if (list == &s->networks && strcmp(name, "host") == 0)
+        return "be an overlay network";
+    return NULL;
+}
+
+int scope_check_grant(const struct grant *g, struct errmsg *why)
+{
+    const struct scope *s = &g->scope;
+
+    if (g->role == ACCESS_DEPLOY && s->stacks.count == 0)
+        return errmsg_set(why, ERR_INVALID, "Scope.Stacks: the role deploy needs a --stack");
+    if (g->role == ACCESS_REFRESH && s->services.count == 0)
+        return errmsg_set(why, ERR_INVALID, "Scope.Services: the role refresh needs a --service");
+    for (const struct field *f = scope_type.rows; f < scope_type.rows + scope_type.count; f++) {
+        const struct str_list *list = (const void *)((const char *)s + f->offset); /* all are */
+        enum access_role role = list == &s->services ? ACCESS_REFRESH : ACCESS_DEPLOY;
+
+        if (list->count > 0 && g->role != role)
+            return errmsg_set(why, ERR_INVALID, "Scope.%s: only the role %s can be limited to them",
+                              f->json, enum_text(&access_role_names, (int)role));
+        for (size_t i = 0; i < list->count; i++)
+            if (fault_of(s, list, list->items[i]) != NULL)
+                return errmsg_set(why, ERR_INVALID, "Scope.%s: '%.100s' must %s", f->json,
+                                  list->items[i], fault_of(s, list, list->items[i]));
+    }
+    return 0;
+}
+
+/* --- Names of its stacks. A claim is the length of the part of a name that is the stack's; 0: none. */
+
+typedef size_t (*name_claim)(const char *stack, const char *name);
+
+/* In any case, as DNS compares them. */
+static size_t claim_to_object(const char *stack, const char *name)
+{
+    size_t len = strlen(stack);
+
+    return strncasecmp(stack, name, len) == 0 && name[len] == '_' ? len : 0;
+}
+
+static size_t claim_to_image(const char *stack, const char *repository)
+{
+    const struct cluster_repository own = cluster_repository_of(stack);
+    size_t len = strlen(own.text);
+
+    return strncmp(own.text, repository, len) == 0 &&
+                   (repository[len] == '-' || repository[len] == '\0')
+               ? len
+               : 0;
+}
+
+static size_t own_claim(const struct judge *j, name_claim claim, const char *name)
+{
+    size_t longest = 0;
+
+    for (size_t i = 0; i < j->grant->scope.stacks.count; i++)
+        longest = MAX(longest, claim(j->grant->scope.stacks.items[i], name));
+    return longest;
+}
+
+static bool owns(const struct judge *j, name_claim claim, const char *name)
+{
+    size_t own = own_claim(j, claim, name);
+
+    for (size_t i = 0; i < j->rivals.count; i++)
+        if (claim(j->rivals.items[i].key, name) >= own)
+            return false;
+    return own > 0;
+}
+
+bool judge_owns_name(const struct judge *j, const char *name)
+{
+    return is_plain(name) && owns(j, claim_to_object, name);
+}
+
+static int read_repository(const char *image, char out[REFERENCE_TEXT_MAX], struct errmsg *why)
+{
+    struct reference r;
+    int rc = reference_parse(str_or_empty(image), &r, why);
+
+    if (rc == 0)
+        reference_format_repository(&r, out);
+    return rc;
+}
+
+static bool lists_image(const struct str_list *patterns, const char *repository)
+{
+    for (size_t i = 0; i < patterns->count; i++)
+        if (matches(patterns->items[i], repository) ||
+            (strchr(patterns->items[i], '*') == NULL &&
+             strcmp(reference_familiar(patterns->items[i]), reference_familiar(repository)) == 0))
+            return true;
+    return scope_lists(patterns, reference_familiar(repository));
+}
+
+int judge_image(const struct judge *j, const char *image, enum image_use use)
+{
+    const struct scope *s = &j->grant->scope;
+    char name[REFERENCE_TEXT_MAX];
+
+    if (read_repository(image, name, j->why) != 0)
+        return ERR_FORBIDDEN;
+    if (lists_image(&s->builds, name) || (use == IMAGE_TO_RUN && lists_image(&s->images, name)) ||
+        (owns(j, claim_to_image, name) && str_map_get(&j->taken, name) == NULL))
+        return 0;
+    if (slice_equal(reference_registry(name), slice_of_str(CLUSTER_REGISTRY)))
+        use = IMAGE_TO_BUILD;
+    return judge_lacks(j, use == IMAGE_TO_RUN ? "image" : "build", reference_familiar(name));
+}
+
+/* Any template but a final slot could give another stack's name. */
+int judge_volume(const struct judge *j, const char *source)
+{
+    char name[OBJECT_TEXT_LEN_MAX + 1];
+    size_t len = strcspn(source, "{");
+    bool has_slot = strcmp(source + len, SLOT) == 0, is_own;
+
+    if (scope_lists(&j->grant->scope.volumes, source))
+        return 0;
+    (void)snprintf(name, sizeof(name), "%.*s", (int)(has_slot ? len : strlen(source)), source);
+    is_own = judge_owns_name(j, name);
+    for (size_t i = 0; is_own && i < j->taken.count; i++) {
+        const char *other = j->taken.items[i].key;
+        size_t fixed = strchr(other, '{') != NULL ? strcspn(other, "{") : sizeof(name);
+
+        is_own = strncmp(name, other, has_slot ? MIN(len, fixed) : fixed) != 0;
+    }
+    return is_own ? 0 : judge_lacks(j, "volume", source);
+}
+
+/* --- What others have */
+
+static int note_stack(struct judge *j, const char *stack)
+{
+    if (scope_has_stack(j->grant, stack) ||
+        own_claim(j, claim_to_image, cluster_repository_of(stack).text) == 0)
+        return 0;
+    return str_map_set(&j->rivals, stack, "");
+}
+
+static int note_container(struct judge *j, const struct task_container *c)
+{
+    char image[REFERENCE_TEXT_MAX];
+    int rc = 0;
+
+    if (read_repository(c->image, image, &(struct errmsg){ "" }) == 0 &&
+        own_claim(j, claim_to_image, image) > 0)
+        rc = str_map_set(&j->taken, image, "");
+    for (size_t i = 0; rc == 0 && i < c->mounts.count; i++)
+        if (own_claim(j, claim_to_object, c->mounts.items[i].source) > 0)
+            rc = str_map_set(&j->taken, c->mounts.items[i].source, "");
+    return rc;
+}
+
+static int note_service(struct judge *j, const struct service_spec *spec)
+{
+    struct sidecar_list sidecars;
+    int rc = sidecars_read(&spec->task, &sidecars, &(struct errmsg){ "" });
+
+    if (rc != -ENOMEM) /* invalid ones do not run */
+        rc = note_stack(j, stack_of(spec));
+    if (rc == 0 && spec->task.container != NULL)
+        rc = note_container(j, spec->task.container);
+    for (size_t i = 0; rc == 0 && i < sidecars.count; i++)
+        rc = note_container(j, &sidecars.items[i].container);
+    sidecars_clear(&sidecars);
+    return rc;
+}
+
+int judge_init(struct judge *j)
+{
+    struct store_iter it;
+    int rc = 0;
+
+    STORE_EACH (&it, j->store, OBJECT_SERVICE, struct service, s)
+        if (rc == 0 && !scope_sees(j->store, j->grant, OBJECT_SERVICE, service_object(s)))
+            rc = note_service(j, &s->spec);
+    STORE_EACH (&it, j->store, OBJECT_STACK, struct stack, st)
+        if (rc == 0)
+            rc = note_stack(j, st->name);
+    STORE_EACH (&it, j->store, OBJECT_GRANT, struct grant, g)
+        for (size_t i = 0; rc == 0 && i < g->scope.stacks.count; i++)
+            rc = note_stack(j, g->scope.stacks.items[i]);
+    return rc;
+}
+
+void judge_deinit(struct judge *j)
+{
+    str_map_clear(&j->rivals);
+    str_map_clear(&j->taken);
+}
+
+int scope_check_image(const struct store *s, const struct grant *g, const char *image,
+                      enum image_use use, struct errmsg *why)
+{
+    struct judge j = { .store = s, .grant = g, .why = why };
+    int rc = judge_init(&j);
+
+    if (rc == 0)
+        rc = judge_image(&j, image, use);
+    judge_deinit(&j);
+    return rc;
+}

@@ -1,0 +1,94 @@
+/* Tells which objects a grant has. It sees and uses those with the label of one of its stacks, and those that
+ * it lists. It owns, and so may change, those that have both that label and a name of its stacks. */
+#include <string.h>
+
+#include "node/manager/control/policy/data_versions.h"
+#include "node/manager/control/policy/removed.h"
+#include "node/manager/control/scope/impl.h"
+
+/* "": none. The job that checks canaries is in the stack of their service. */
+static const char *stack_with(const struct store *s, unsigned kind, const struct object *o)
+{
+    switch (o == NULL ? 0 : kind) {
+    case OBJECT_STACK:
+        return object_name(kind, o);
+    case OBJECT_TASK:
+        return stack_with(s, OBJECT_SERVICE,
+                          store_get(s, OBJECT_SERVICE, &object_task(o)->service_id));
+    case OBJECT_SERVICE: {
+        const struct service *checked = store_service(s, &object_service(o)->checks);
+
+        return stack_of(checked != NULL ? &checked->spec : &object_service(o)->spec);
+    }
+    case OBJECT_NETWORK:
+        return str_or_empty(str_map_get(&object_network(o)->spec.labels, STACK_LABEL));
+    case OBJECT_SECRET:
+        return str_or_empty(str_map_get(&object_secret(o)->spec.labels, STACK_LABEL));
+    case OBJECT_CONFIG:
+        return str_or_empty(str_map_get(&object_config(o)->spec.labels, STACK_LABEL));
+    default:
+        return "";
+    }
+}
+
+/* The one that it had before it was rotated or removed. */
+static const char *name_of(unsigned kind, const struct object *o)
+{
+    const char *former = NULL;
+
+    if (kind == OBJECT_NETWORK)
+        former = object_network(o)->former_name;
+    if (kind == OBJECT_SECRET || kind == OBJECT_CONFIG)
+        former = rotation_of(kind, o)->replaced_by;
+    return str_or(former, str_or_empty(object_name(kind, o)));
+}
+
+static bool is_listed(const struct scope *s, unsigned kind, const char *name)
+{
+    return (kind == OBJECT_SERVICE && scope_lists(&s->services, name)) ||
+           (kind == OBJECT_NETWORK && scope_lists(&s->networks, name)) ||
+           (kind == OBJECT_SECRET && scope_lists(&s->secrets, name)) ||
+           (kind == OBJECT_CONFIG && scope_lists(&s->configs, name));
+}
+
+/* It sees the proxy's network so that it can compare specs, which name that by its id. */
+bool scope_sees(const struct store *s, const struct grant *g, unsigned kind, const struct object *o)
+{
+    return kind == OBJECT_NODE || scope_has_stack(g, stack_with(s, kind, o)) ||
+           is_listed(&g->scope, kind, name_of(kind, o)) ||
+           (kind == OBJECT_NETWORK && strcmp(name_of(kind, o), HTTPS_PROXY) == 0);
+}
+
+bool judge_owns(const struct judge *j, unsigned kind, const struct object *o)
+{
+    return scope_has_stack(j->grant, stack_with(j->store, kind, o)) &&
+           (kind == OBJECT_STACK ||
+            (kind == OBJECT_SERVICE && !id_is_none(&object_service(o)->checks)) ||
+            judge_owns_name(j, name_of(kind, o)));
+}
+
+/* As the leader will: resolve_targets() and spec_find_data(). */
+const struct object *judge_find(const struct judge *j, unsigned kind, const char *reference)
+{
+    const struct object *o = NULL;
+    struct id id;
+
+    if ((!j->is_by_name || kind == OBJECT_NETWORK) && id_parse(slice_of_str(reference), &id) == 0)
+        o = store_get(j->store, kind, &id);
+    if (o == NULL)
+        o = store_find_name(j->store, kind, reference);
+    return o != NULL ? o : removed_find_name(j->store, kind, reference);
+}
+
+/* An id that is gone never returns, but a name may. */
+int judge_reference(const struct judge *j, unsigned kind, const char *reference)
+{
+    const struct object *o = judge_find(j, kind, reference);
+    const char *name = o == NULL ? reference : name_of(kind, o);
+
+    if (is_listed(&j->grant->scope, kind, name) ||
+        (o != NULL ? scope_has_stack(j->grant, stack_with(j->store, kind, o))
+                   : !j->is_by_name || judge_owns_name(j, name)))
+        return 0;
+    return judge_lacks(j, object_kind_text(kind), name);
+}

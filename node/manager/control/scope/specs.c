@@ -1,0 +1,359 @@
+/* Holds the allow-list of the role `deploy`: the members of specs and the labels that it may set, and the checks
+ * of their values. Before you add one, ask whether any value of it reaches the node or another stack. */
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/err.h"
+#include "base/fields/walk.h"
+#include "base/text/scan.h"
+#include "node/manager/control/scope/impl.h"
+#include "node/shared/https/hosts.h"
+#include "node/shared/object/sidecar.h"
+#include "runtime/spec/caps.h"
+
+static bool is_among(const char *words, const char *word)
+{
+    for (struct slice rest = slice_of_str(words); rest.len > 0;)
+        if (slice_is(slice_cut(&rest, ' '), str_or_empty(word)))
+            return true;
+    return false;
+}
+
+static bool begins_with(const char *text, const char *prefix)
+{
+    return strncasecmp(text, prefix, strlen(prefix)) == 0;
+}
+
+/* --- Labels */
+
+/* clang-format off */
+static const char *const allowed_labels[] = {
+    LABEL_ALLOW, LABEL_ALLOW_MODE,
+    LABEL_AUTOSCALE_CPU, LABEL_AUTOSCALE_DOWN_DELAY, LABEL_AUTOSCALE_MAX, LABEL_AUTOSCALE_MIN,
+    LABEL_AUTOSCALE_REQUESTS, LABEL_AUTOSCALE_WARM_UP,
+    LABEL_BACKUP_CREDENTIALS_SECRET, LABEL_BACKUP_HOOK, LABEL_BACKUP_HOST_KEY, LABEL_BACKUP_KEEP_DAILY,
+    LABEL_BACKUP_KEEP_LAST, LABEL_BACKUP_KEEP_MONTHLY, LABEL_BACKUP_KEEP_WEEKLY,
+    LABEL_BACKUP_PASSWORD_SECRET, LABEL_BACKUP_REPOSITORY, LABEL_BACKUP_SCHEDULE,
+    LABEL_BACKUP_TRIAL_CMD, LABEL_BACKUP_TRIAL_SCHEDULE, LABEL_BACKUP_TRIAL_TIMEOUT,
+    LABEL_CANARY, LABEL_CANARY_CHECK, LABEL_FOLLOW, LABEL_FOLLOW_WINDOW, LABEL_HTTPS_HOSTS,
+    LABEL_IDENTITY, LABEL_JOB_ON_ROLLBACK, LABEL_PRIMARY_CMD, LABEL_PUBLISH_PREFIX,
+    LABEL_READINESS_CMD, LABEL_READINESS_INTERVAL, LABEL_READINESS_RETRIES, LABEL_READINESS_TIMEOUT,
+    LABEL_REBALANCE, LABEL_SCHEDULE, LABEL_SCHEDULE_TIMEZONE, LABEL_SIDECARS, LABEL_STACK_VERSION_OF,
+    LABEL_STANDBY_EVERY, LABEL_VOLUME_CACHE, LABEL_VOLUME_MAX_PAUSE, LABEL_VOLUME_MIRROR,
+    LABEL_VOLUME_TWO_WRITERS,
+};
+/* clang-format on */
+
+static int check_label(const struct judge *j, const char *key, const char *value)
+{
+    const struct label_def *d = label_find(key, LABEL_ANYWHERE);
+
+    for (size_t i = 0; d != NULL && i < ARRAY_LEN(allowed_labels); i++)
+        if (strcmp(str_or(d->prefix, d->key), allowed_labels[i]) == 0)
+            return 0;
+    if (begins_with(key, LABEL_PREFIX) || begins_with(key, "com.docker.swarm."))
+        return judge_forbids(j, "the label", key);
+    if (strcmp(key, STACK_LABEL) == 0 && !scope_has_stack(j->grant, value))
+        return judge_lacks(j, "stack", value);
+    /* These proxies give any host name to whoever has a label for it. */
+    if ((begins_with(key, "traefik") || begins_with(key, "caddy")) &&
+        !scope_lists(&j->grant->scope.labels, key))
+        return judge_lacks(j, "label", key);
+    return 0;
+}
+
+static int check_labels(const struct judge *j, const struct str_map *labels)
+{
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < labels->count; i++)
+        rc = check_label(j, labels->items[i].key, labels->items[i].value);
+    return rc;
+}
+
+/* --- Services */
+
+static int check_hosts(const struct judge *j, const char *list)
+{
+    struct https_host host;
+    int rc;
+
+    while ((rc = https_hosts_next(&list, &host, j->why)) > 0)
+        if (!scope_lists(&j->grant->scope.host_names, host.name))
+            return judge_lacks(j, "host-name", host.name);
+    return rc;
+}
+
+/* The label means STACK_NAME while that secret exists, and otherwise NAME. */
+static int check_backup_secret(const struct judge *j, const char *name)
+{
+    struct judge by_name = *j; /* borrows */
+    char of_stack[2 * OBJECT_NAME_LEN_MAX];
+    int rc;
+
+    by_name.is_by_name = true;
+    (void)snprintf(of_stack, sizeof(of_stack), "%s_%s", stack_of(j->service), name);
+    rc = judge_reference(&by_name, OBJECT_SECRET, of_stack);
+    if (rc == 0 && judge_find(&by_name, OBJECT_SECRET, name) != NULL)
+        rc = judge_reference(&by_name, OBJECT_SECRET, name);
+    return rc;
+}
+
+static int check_service(struct judge *j, const void *obj)
+{
+    const struct service_spec *s = obj;
+    const char *repository = str_map_get(&s->labels, LABEL_BACKUP_REPOSITORY);
+    int rc = 0;
+
+    if (!judge_owns_name(j, str_or_empty(s->name)))
+        return errmsg_set(j->why, ERR_FORBIDDEN,
+                          "that name is not one of the stacks of grant %s; choose another",
+                          j->grant->name);
+    if (!str_is_empty(repository) && !scope_lists(&j->grant->scope.backup_repositories, repository))
+        return judge_lacks(j, "backup-repository", repository);
+    for (const struct label_def *d = label_defs; rc == 0 && d->key != NULL; d++)
+        if (d->names_secret && str_map_get(&s->labels, d->key) != NULL)
+            rc = check_backup_secret(j, str_map_get(&s->labels, d->key));
+    return rc < 0 ? rc : check_hosts(j, str_map_get(&s->labels, LABEL_HTTPS_HOSTS));
+}
+
+static int check_port(struct judge *j, const void *obj)
+{
+    const struct port *p = obj;
+    char text[16];
+
+    (void)snprintf(text, sizeof(text), "%u", p->published_port);
+    return scope_lists_port(&j->grant->scope, p->published_port) ? 0 : judge_lacks(j, "port", text);
+}
+
+/* --- Networks. On one that other stacks use, their tasks resolve this service's aliases and host name. */
+
+static int check_dns_name(const struct judge *j, const char *name)
+{
+    if (str_is_empty(name) || judge_owns_name(j, name) ||
+        scope_lists(&j->grant->scope.host_names, name))
+        return 0;
+    return judge_lacks(j, "host-name", name);
+}
+
+static const char *hostname_of(const struct service_spec *s)
+{
+    return s->task.container == NULL ? NULL : s->task.container->hostname;
+}
+
+/* Every client gives the service shop_web the alias web. */
+static bool is_short_name(const struct judge *j, const char *alias)
+{
+    const char *last = strrchr(j->service->name, '_');
+    struct store_iter it;
+
+    if (last == NULL || strcmp(last + 1, alias) != 0 || strchr(alias, '.') != NULL)
+        return false;
+    STORE_EACH (&it, j->store, OBJECT_SERVICE, struct service, s)
+        if (strcasecmp(s->spec.name, alias) == 0)
+            return false;
+    return true;
+}
+
+static int check_target(struct judge *j, const void *obj)
+{
+    const struct network_target *t = obj;
+    const char *target = str_or_empty(t->target);
+    const struct object *network = judge_find(j, OBJECT_NETWORK, target);
+    int rc;
+
+    if (strcmp(target, "host") == 0)
+        return judge_forbids(j, "the network", target);
+    if (network != NULL && strcmp(object_name(OBJECT_NETWORK, network), HTTPS_PROXY) == 0 &&
+        t->aliases.count == 0 && !str_is_empty(str_map_get(&j->service->labels, LABEL_HTTPS_HOSTS)))
+        return 0; /* admission has attached it */
+    rc = judge_reference(j, OBJECT_NETWORK, target);
+    if (rc < 0 || (network != NULL ? judge_owns(j, OBJECT_NETWORK, network)
+                                   : !scope_lists(&j->grant->scope.networks, target)))
+        return rc;
+    for (size_t i = 0; rc == 0 && i < t->aliases.count; i++)
+        if (!is_short_name(j, t->aliases.items[i]))
+            rc = check_dns_name(j, t->aliases.items[i]);
+    return rc < 0 ? rc : check_dns_name(j, hostname_of(j->service));
+}
+
+static int check_network(struct judge *j, const void *obj)
+{
+    const struct network_spec *n = obj;
+
+    for (size_t i = 0; i < n->options.count; i++)
+        if (!is_among("encrypted com.docker.network.driver.mtu", n->options.items[i].key))
+            return judge_forbids(j, "the network option", n->options.items[i].key);
+    return 0;
+}
+
+/* --- Tasks */
+
+/* The daemon itself connects to a collector, also to a socket of the node. */
+static int check_log(const struct judge *j, const struct driver *d)
+{
+    if (d == NULL || str_is_empty(d->name) || is_among("json-file local none", d->name))
+        return 0;
+    return judge_forbids(j, "the log driver", d->name);
+}
+
+static int check_task(struct judge *j, const void *obj)
+{
+    const struct task_spec *t = obj;
+    struct sidecar_list sidecars;
+    int rc = sidecars_read(t, &sidecars, j->why);
+
+    for (size_t i = 0; rc == 0 && i < sidecars.count; i++)
+        rc = judge_spec(j, &sidecar_type, &sidecars.items[i]);
+    sidecars_clear(&sidecars);
+    if (rc == 0 && str_map_get(&j->service->labels, LABEL_HTTPS_HOSTS) != NULL)
+        rc = check_dns_name(j, hostname_of(j->service));
+    return rc < 0 ? rc : check_log(j, t->log_driver);
+}
+
+/* Careful files drop all, and add some of the default ones again. */
+static bool is_default_capability(char *name)
+{
+    const struct str_list none = { 0 }, one = { &name, 1 };
+    cap_set without = 0, with = 0;
+    const char *unknown;
+
+    return cap_set_of(&none, &none, &without, &unknown) == 0 &&
+           cap_set_of(&one, &none, &with, &unknown) == 0 && with == without;
+}
+
+static bool is_own_sysctl(const char *key)
+{
+    return (begins_with(key, "net.ipv4.") || begins_with(key, "net.ipv6.") ||
+            strcmp(key, "net.core.somaxconn") == 0) &&
+           key[strspn(key, SCOPE_LETTERS "_.")] == '\0';
+}
+
+static int check_container(struct judge *j, const void *obj)
+{
+    const struct task_container *c = obj;
+
+    for (size_t i = 0; i < c->capability_add.count; i++)
+        if (!is_default_capability(c->capability_add.items[i]))
+            return judge_forbids(j, "the capability", c->capability_add.items[i]);
+    for (size_t i = 0; i < c->sysctls.count; i++)
+        if (!is_own_sysctl(c->sysctls.items[i].key))
+            return judge_forbids(j, "the sysctl", c->sysctls.items[i].key);
+    for (size_t i = 0; i < c->ulimits.count; i++)
+        if (!is_among("core fsize memlock nofile nproc stack", c->ulimits.items[i].name))
+            return judge_forbids(j, "the ulimit", str_or_empty(c->ulimits.items[i].name));
+    if (c->oom_score_adj < 0)
+        return judge_forbids(j, "a negative", "OomScoreAdj");
+    return judge_image(j, c->image, IMAGE_TO_RUN);
+}
+
+/* The options of the driver `local` can mount any directory or device. */
+static int check_mount(struct judge *j, const void *obj)
+{
+    const struct mount *m = obj;
+    const struct driver *d = m->volume_options == NULL ? NULL : m->volume_options->driver_config;
+
+    if (m->type != MOUNT_VOLUME && m->type != MOUNT_TMPFS)
+        return judge_forbids(j, "the bind mount of", str_or_empty(m->source));
+    if (d != NULL && d->options.count > 0)
+        return judge_forbids(j, "the volume option", d->options.items[0].key);
+    return mount_is_named_volume(m) ? judge_volume(j, m->source) : 0;
+}
+
+static int check_secret(struct judge *j, const void *obj)
+{
+    const struct secret_ref *r = obj;
+
+    return judge_reference(j, OBJECT_SECRET,
+                           str_or_empty(j->is_by_name ? r->secret_name : r->secret_id));
+}
+
+static int check_config(struct judge *j, const void *obj)
+{
+    const struct config_ref *r = obj;
+
+    return judge_reference(j, OBJECT_CONFIG,
+                           str_or_empty(j->is_by_name ? r->config_name : r->config_id));
+}
+
+/* --- The list. Members that are called `labels` pass check_labels(). */
+
+static const struct rule {
+    const struct fields *type;
+    const char *members;
+    int (*check)(struct judge *j, const void *obj); /* NULL: any values */
+} rules[] = {
+    { &service_spec_type,
+      "name labels task mode update rollback networks endpoint image_login time_zone",
+      check_service },
+    { &service_mode_type, "replicated global replicated_job global_job", NULL },
+    { &replicated_type, "replicas", NULL },
+    { &replicated_job_type, "max_concurrent total_completions", NULL },
+    { &update_config_type,
+      "parallelism delay failure_action monitor max_failure_ratio order progress_deadline", NULL },
+    { &endpoint_spec_type, "mode ports", NULL },
+    { &port_type, "name protocol target_port published_port publish_mode", check_port },
+    { &network_target_type, "target aliases", check_target },
+
+    { &task_spec_type,
+      "container resources restart placement networks log_driver force_update runtime disconnect",
+      check_task },
+    { &resource_requirements_type, "limits reservations", NULL },
+    { &limit_type, "nano_cpus memory_bytes pids", NULL },
+    { &resources_type, "nano_cpus memory_bytes", NULL },
+    { &restart_policy_type, "condition delay max_attempts window", NULL },
+    { &placement_type, "constraints preferences max_replicas platforms", NULL },
+    { &placement_preference_type, "spread", NULL },
+    { &spread_type, "descriptor", NULL },
+    { &platform_type, "architecture os", NULL },
+    { &driver_type, "name options", NULL }, /* see check_log() and check_mount() */
+    { &disconnect_type, "stop_after", NULL },
+    { &sidecar_type, "name container limits start no_volumes", NULL },
+
+    { &task_container_type,
+      "image labels command args hostname env dir user groups privileges tty open_stdin read_only "
+      "mounts stop_signal stop_grace_period health hosts dns secrets configs oom_score_adj "
+      "isolation init sysctls capability_add capability_drop ulimits",
+      check_container },
+    { &privileges_type, "no_new_privileges", NULL },
+    { &mount_type, "type source target read_only volume_options tmpfs_options", check_mount },
+    { &volume_options_type, "no_copy labels driver_config subpath", NULL },
+    { &tmpfs_options_type, "size_bytes mode", NULL },
+    { &health_config_type, "test interval timeout retries start_period start_interval", NULL },
+    { &dns_config_type, "nameservers search options", NULL },
+    { &secret_ref_type, "file secret_id secret_name", check_secret },
+    { &config_ref_type, "file config_id config_name", check_config },
+    { &file_target_type, "name uid gid mode", NULL },
+    { &ulimit_type, "name soft hard", NULL },
+
+    { &network_spec_type,
+      "name labels driver options enable_ipv6 internal attachable ipam scope check_duplicate",
+      check_network },
+    { &ipam_options_type, "driver", NULL },
+    { &secret_spec_type, "name labels data templating", NULL },
+    { &config_spec_type, "name labels data templating", NULL },
+    { NULL, "", NULL }, /* all other types */
+};
+
+static int visit(void *judge, const struct fields *type, const void *obj)
+{
+    const struct rule *r = rules;
+    int rc;
+
+    while (r->type != NULL && r->type != type)
+        r++;
+    rc = r->check == NULL ? 0 : r->check(judge, obj);
+    for (const struct field *f = type->rows; rc == 0 && f < type->rows + type->count; f++) {
+        if (field_is_set(f, obj) && !is_among(r->members, f->name))
+            rc = judge_forbids(judge, "the setting", str_or(f->json, f->name));
+        else if (f->shape == FIELD_MAP && strcmp(f->name, "labels") == 0)
+            rc = check_labels(judge, (const void *)((const char *)obj + f->offset));
+    }
+    return rc;
+}
+
+int judge_spec(struct judge *j, const struct fields *type, const void *spec)
+{
+    return fields_walk(type, spec, visit, j);
+}

@@ -291,6 +291,8 @@ shoal_library(node_control_admit DIR node/manager/control/admit PURE
 shoal_library(node_control_stacks DIR node/manager/control/stacks PURE
   USES base node_object node_store node_https node_control_plan node_control_tasks node_control_policy
        node_control_admit node_control_copies)
+shoal_library(node_control_follow DIR node/manager/control/follow PURE
+  USES base node_control_tasks node_control_admit node_control_stacks)
 shoal_library(node_control_explain DIR node/manager/control/explain PURE
   USES base node_object node_https node_report node_release node_store node_control_stacks node_control_plan node_control_schedule node_control_tasks
        node_control_policy node_control_volumes node_control_copies node_control_allocate node_control_maintenance overlaynet_address)
@@ -308,7 +310,7 @@ shoal_library(node_control DIR node/manager/control PURE
   USES node_object node_store node_control_plan node_control_allocate node_control_schedule
        node_control_tasks node_control_policy node_control_keys node_control_admit node_control_explain
        node_control_dispatch node_control_reconcile node_control_volumes node_control_copies node_control_stacks
-       node_control_maintenance node_control_operations)
+       node_control_maintenance node_control_operations node_control_follow)
 
 shoal_library(node_history DIR node/manager/history PURE USES base node_object node_control_plan node_control_explain)
 
@@ -372,7 +374,7 @@ shoal_library(node_api_cluster DIR node/daemon/api/cluster
   USES base base_sys overlaynet_address node_object node_control_allocate node_control_tasks node_control_explain
        node_control_plan node_control_admit node_store node_identity node_oidc node_backup node_link node_local node_api_json
        node_api_http node_api_images node_api_containers node_control_stacks node_https
-       node_control_maintenance node_control_policy node_package_cache)
+       node_control_maintenance node_control_policy node_control_follow node_package_cache)
 shoal_library(node_api_system DIR node/daemon/api/system
   USES base base_sys node_control_tasks node_control_explain node_api_json node_api_http
        node_api_containers node_api_cluster node_control_stacks node_control_operations node_history node_notify)
@@ -448,7 +450,7 @@ shoal_library(node_maintenance DIR node/daemon/maintenance
 shoal_embed(node/daemon/maintenance/machine.c GUARD_FILE ${CMAKE_SOURCE_DIR}/node/daemon/maintenance/guard.sh)
 shoal_library(node DIR node/daemon
   USES base base_sys overlaynet_address overlaynet runtime runtime_host node_object node_control_allocate
-       node_control_admit node_backup node_manager node_agent node_local node_api node_options
+       node_control_admit node_control_follow node_backup node_manager node_agent node_local node_api node_options
        node_logs node_https_watch node_space node_host node_peer node_member node_volumes node_maintenance
        node_task_api node_report node_control_explain node_control_operations node_control_plan node_history node_notify
   LIBS PkgConfig::UV)

@@ -11,6 +11,7 @@
 #include "node/daemon/backup_timer.h"
 #include "node/daemon/maintenance/upgrade_agent.h"
 #include "node/daemon/notifier.h"
+#include "node/daemon/tag_watch.h"
 #include "node/daemon/usage_meter.h"
 #include "node/manager/control/admit/https.h"
 #include "node/manager/role/manager.h"
@@ -37,6 +38,7 @@ struct periodic_tasks {
     struct https_watch https;
     struct upgrade_agent *upgrade_agent; /* NULL: opening has failed */
     struct notifier *notifier;           /* the same */
+    struct tag_watch *tags;              /* the same */
     struct usage_meter meter;
     uv_timer_t tick;
     unsigned ticks;
@@ -172,6 +174,7 @@ static void on_tick(uv_timer_t *timer)
     image_gc_tick(p->images);
     upgrade_agent_tick(p->upgrade_agent);
     notifier_tick(p->notifier);
+    tag_watch_tick(p->tags);
     if (++p->ticks % TRIM_TICKS == 0)
         memory_trim();
 }
@@ -199,6 +202,8 @@ int periodic_tasks_open(uv_loop_t *loop, const struct daemon_options *options,
         rc = upgrade_agent_open(loop, options, member, &p->upgrade_agent);
     if (rc == 0)
         rc = notifier_open(loop, options->state_dir, member, &p->notifier);
+    if (rc == 0)
+        rc = tag_watch_open(member, runtime, &p->tags);
     return rc < 0 ? rc : uv_timer_start(&p->tick, on_tick, 0, TICK_MS);
 }
 
@@ -233,6 +238,7 @@ void periodic_tasks_close(struct periodic_tasks *p, void (*on_closed)(void *ctx)
     usage_meter_deinit(&p->meter);
     disk_probe_deinit(&p->probe);
     image_gc_close(p->images);
+    tag_watch_close(p->tags);
     p->open_parts = 1U + (p->backups != NULL) + (p->upgrade_agent != NULL) + (p->notifier != NULL);
     if (p->notifier != NULL)
         notifier_close(p->notifier, on_part_closed, p);

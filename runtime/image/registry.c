@@ -15,19 +15,20 @@
 
 #define ATTEMPTS 5
 
+static const char *const manifest_types[] = {
+    "Accept: " MEDIA_OCI_INDEX,
+    "Accept: " MEDIA_OCI_MANIFEST,
+    "Accept: " MEDIA_DOCKER_LIST,
+    "Accept: " MEDIA_DOCKER_MANIFEST,
+    NULL,
+};
+
 int registry_get_manifest(struct registry *r, const char *what, struct buf *out,
                           struct digest *out_digest, struct errmsg *f)
 {
-    static const char *const accept[] = {
-        "Accept: " MEDIA_OCI_INDEX,
-        "Accept: " MEDIA_OCI_MANIFEST,
-        "Accept: " MEDIA_DOCKER_LIST,
-        "Accept: " MEDIA_DOCKER_MANIFEST,
-        NULL,
-    };
     struct digest said = { "" }, wanted = { "" }, actual;
     char path[sizeof(r->reference.repository) + 300];
-    const struct registry_request q = { .path = path, .headers = accept, .text = out };
+    const struct registry_request q = { .path = path, .headers = manifest_types, .text = out };
     int rc;
 
     (void)snprintf(path, sizeof(path), "%s/manifests/%.200s", r->reference.repository, what);
@@ -42,6 +43,25 @@ int registry_get_manifest(struct registry *r, const char *what, struct buf *out,
                           registry_host(r), actual.text, wanted.text);
     *out_digest = actual;
     return 0;
+}
+
+int registry_get_digest(struct registry *r, struct digest *out, struct errmsg *f)
+{
+    char path[sizeof(r->reference.repository) + 300];
+    struct buf text;
+    const struct registry_request q = {
+        .method = REGISTRY_HEAD, .path = path, .headers = manifest_types, .text = &text
+    };
+    int rc;
+
+    buf_init(&text, MANIFEST_BYTES_MAX);
+    (void)snprintf(path, sizeof(path), "%s/manifests/%s", r->reference.repository,
+                   r->reference.tag);
+    rc = registry_perform(r, &q, out, f);
+    if (rc == 0 && out->text[0] == '\0')
+        rc = registry_get_manifest(r, r->reference.tag, &text, out, f);
+    buf_deinit(&text);
+    return rc;
 }
 
 int registry_get_blob(struct registry *r, struct blob_store *store,

@@ -38,8 +38,9 @@ struct registry {
     int attempts;   /* at most, of each request */
     char *username, *password, *identity_token; /* NULL = none */
     const atomic_bool *cancel;
-    atomic_long status; /* HTTP, of the last request; 0 = it got no answer */
-    uv_mutex_t mutex;   /* guards what follows */
+    atomic_long status;        /* HTTP, of the last request; 0 = it got no answer */
+    atomic_long retry_after_s; /* of that answer; a minute for a 429 that has none */
+    uv_mutex_t mutex;          /* guards what follows */
     enum { REGISTRY_UNKNOWN, REGISTRY_HTTPS, REGISTRY_HTTP } protocol;
     char authorization[REGISTRY_AUTHORIZATION_MAX]; /* header line, "" = none yet */
     uint64_t authorization_number; /* counts changes, so that one 401 renews it once */
@@ -69,6 +70,9 @@ NODISCARD int registry_check_login(struct registry *r, struct errmsg *f);
  *   ERR_NOT_FOUND, ERR_UNAUTHENTICATED, ERR_FORBIDDEN, ERR_UNAVAILABLE, ERR_CORRUPT */
 NODISCARD int registry_get_manifest(struct registry *r, const char *what, struct buf *out,
                                     struct digest *out_digest, struct errmsg *f);
+
+/* Of the reference's tag. It asks with HEAD, and with GET only if that answer names no digest. */
+NODISCARD int registry_get_digest(struct registry *r, struct digest *out, struct errmsg *f);
 
 /* Downloads a blob into the store. `size` bounds it; on_bytes hears how many are there.
  * on_begin is called before the first byte is written, also when the download starts anew. */

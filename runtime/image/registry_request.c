@@ -190,6 +190,8 @@ int registry_perform(struct registry *r, const struct registry_request *q,
 
         (void)curl_easy_getinfo(t.curl, CURLINFO_RESPONSE_CODE, &status);
         atomic_store(&r->status, status);
+        atomic_store(&r->retry_after_s,
+                     status == 429 && t.retry_after_s <= 0 ? 60 : t.retry_after_s);
         if (code == CURLE_OK)
             break;
         if (status == 401 && logins++ < 2) { /* the second: a token that expired meanwhile */
@@ -208,7 +210,9 @@ int registry_perform(struct registry *r, const struct registry_request *q,
         if (rc < 0)
             break;
         if (++attempt == r->attempts) {
-            rc = errmsg_prefix(f, ERR_UNAVAILABLE, "given up after %d tries", attempt);
+            rc = attempt == 1
+                     ? ERR_UNAVAILABLE
+                     : errmsg_prefix(f, ERR_UNAVAILABLE, "given up after %d tries", attempt);
             break;
         }
         transfer_back_off(r, attempt - 1, t.retry_after_s);

@@ -153,6 +153,13 @@ static int run_promote(struct invocation *in)
     return service == NULL ? EXIT_ERROR : change(in, service, NULL, "promote", "");
 }
 
+/* One request, because the role `refresh` has no other. */
+static int run_refresh(struct invocation *in)
+{
+    return exit_of(call(in, "POST", NULL, NULL, "/services/%s/refresh",
+                        in_url(in, in->args.positional[0]).text));
+}
+
 static int rollback_alone(struct invocation *in)
 {
     for (size_t i = 0; i < in->args.options.count; i++) {
@@ -310,6 +317,12 @@ const struct command service_commands[] = {
       .min_args = 1,
       .max_args = 1,
       .run = run_promote },
+    { .name = "service refresh",
+      .usage = "SERVICE",
+      .help = "have the tag that a service follows checked now; it does not wait",
+      .min_args = 1,
+      .max_args = 1,
+      .run = run_refresh },
     { .name = "service history",
       .usage = "SERVICE",
       .help = "list the last changes of a service, and how they ended",

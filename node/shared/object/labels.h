@@ -239,6 +239,12 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
     X(LABEL_CANARY_CHECK, LABEL_ON_SERVICE, "", "canary-check", "COMMAND", \
       "shell command whose exit status promotes the canaries or rolls them back (empty = none)", \
       LABEL_IS_TEXT("a shell command"), .is_sensitive = true) \
+    X(LABEL_FOLLOW, LABEL_ON_SERVICE, "", "follow", "TIME", \
+      "check the image's tag in its registry at this interval, and update the service when it has moved (empty = never)", \
+      LABEL_IS_DELAY, LABEL_NEEDS(FOLLOW), .family = LABEL_FOLLOW) \
+    X(LABEL_FOLLOW_WINDOW, LABEL_ON_SERVICE, "", "follow-window", "CRON", \
+      "minutes in which a moved tag may begin an update, such as \"* 2-4 * * mon-fri\"", \
+      LABEL_IS_TEXT("five fields as in crontab(5), in UTC or after CRON_TZ=ZONE")) \
     X(LABEL_ALLOW, LABEL_ON_SERVICE | LABEL_ON_TASK, "", "", "", \
       "let these services connect, and refuse all others", \
       LABEL_IS_LIST("SERVICE[:PORT[/udp]]"), .own_option = "allow") \

@@ -12,6 +12,7 @@ The repository's name selects a behaviour:
     busy     answers its first request with a rate limit that has a date, and refuses clients that return early
     scoped   takes pushes, with tokens that were asked for with "push"; refuses others with a Basic challenge
     basic    takes pushes, with a password of 4000 characters; its upload addresses have the port
+    followed answers HEAD with the digest, and wants the login ann:word; while LAYOUT/limit exists it has a rate limit
     movedNNN takes pushes, and first redirects each request with the status NNN
 """
 import base64
@@ -80,7 +81,17 @@ class Handler(http.server.BaseHTTPRequestHandler):
         status = {"HEAD": 404, "POST": 202, "PUT": 201}[self.command]
         return self.answer(status, b"", [("Location", f"http://{ADDRESS}:{PORT}/v2/{name}/blobs/uploads/1")])
 
-    do_HEAD = do_POST = do_PUT = take_push
+    do_POST = do_PUT = take_push
+
+    def do_HEAD(self):
+        if "/followed/" not in self.path:
+            return self.take_push()
+        if (LAYOUT / "limit").exists():
+            return self.answer(429, b"", [("Retry-After", 3600)])
+        if self.headers.get("Authorization") != "Basic " + base64.b64encode(b"ann:word").decode():
+            return self.answer(401, b"", [("WWW-Authenticate", "Basic")])
+        tag = LAYOUT / "tags" / self.path.rpartition("/")[2]
+        return self.answer(200, b"", [("Docker-Content-Digest", tag.read_text().strip())])
 
     def do_GET(self):
         path = urllib.parse.urlsplit(self.path).path

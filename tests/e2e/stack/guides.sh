@@ -28,6 +28,7 @@ for image in web:3 solver:1 postgres:15; do given docker tag web:1 $image; done
 leave_out_guide chaos "starts a cluster of its own"
 leave_out_guide clusters "needs several clusters"
 leave_out_guide deploy-from-ci "from_ci.sh follows it"
+leave_out_guide follow-a-tag "needs a registry"
 leave_out_guide https "needs a certificate authority"
 leave_out_guide registries "needs a registry and Docker's daemon"
 leave_out_guide survive "needs SSH"

@@ -87,6 +87,7 @@ static const struct own_route {
     { "GET /services/{id}/history", "List its revisions, and whether their specs are `Kept`",
       .out = { &revision_type, "Kept:boolean Image", .is_list = true } },
     { "POST /services/{id}/rollback", "Return to a revision", .query = "version! revision!", .out.more = "Revision:integer" },
+    { "POST /services/{id}/refresh", "Check the tag that it follows, within about 10 s", "202", .out.more = "RefreshAt" },
     { "POST /services/{id}/promote", "Continue after canaries; 409 unless they have run for the monitor time",
       .query = "version!", .out.more = "Revision:integer" },
     { "POST /stacks/resolve", "Add the digests and platforms of its images to a service's spec",

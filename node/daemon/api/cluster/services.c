@@ -1,6 +1,7 @@
 /* node/daemon/api/cluster/services.c - This file answers the requests below /services. */
 #include "base/err.h"
 #include "base/sys/clock.h"
+#include "base/time/time_text.h"
 #include "node/daemon/api/cluster/certificates.h"
 #include "node/daemon/api/cluster/defaults.h"
 #include "node/daemon/api/cluster/port_warnings.h"
@@ -15,6 +16,8 @@
 #include "node/manager/control/explain/health.h"
 #include "node/manager/control/explain/names.h"
 #include "node/manager/control/explain/volumes.h"
+#include "node/manager/control/follow/follow.h"
+#include "node/manager/control/tasks/followed.h"
 #include "node/shared/object/work.h"
 #include "node/worker/local/local.h"
 
@@ -146,6 +149,8 @@ static int warn_of_spec(struct request *r, const struct service_spec *spec)
     struct str_list texts = { 0 };
     int rc = warnings_add_all(r, two_writers_warn(request_store(r), spec, &texts), &texts, NULL);
 
+    if (rc == 0)
+        rc = warnings_add_all(r, follow_warn(request_store(r), spec, &texts), &texts, NULL);
     return rc < 0 ? rc : warnings_of_service(r, spec, NULL);
 }
 
@@ -271,4 +276,26 @@ void handle_service_why(struct request *r)
     }
     reply_object(r, &service_why_type, &why);
     fields_deinit(&service_why_type, &why);
+}
+
+/* Not in Docker. It ignores the body, so a webhook cannot choose the image. */
+void handle_service_refresh(struct request *r)
+{
+    const struct service *s = find_service(r);
+    char when[TIME_TEXT_MAX];
+    struct admit a = { 0 };
+    wall_ns at = 0;
+    json_t *answer;
+    int rc;
+
+    if (s == NULL)
+        return;
+    request_admit(r, &a);
+    rc = admit_follow_refresh(&a, s, &at);
+    time_format(at, when);
+    answer = json_pack("{s:s}", "RefreshAt", when);
+    if (rc == 0 && r->txn.changes.count == 0)
+        reply_json(r, MHD_HTTP_ACCEPTED, answer);
+    else
+        request_commit(r, rc, MHD_HTTP_ACCEPTED, answer);
 }

@@ -18,6 +18,7 @@
 #include "node/manager/control/explain/names.h"
 #include "node/manager/control/explain/volumes.h"
 #include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/tasks/followed.h"
 #include "node/shared/object/capability.h"
 
 static int put_status(const struct store *store, const struct stack *st, struct json_builder *b)
@@ -142,6 +143,8 @@ static int complete_spec(struct request *r, json_t *json, struct stack_service *
     if (rc == 0)
         rc = warnings_add_all(r, two_writers_warn(request_store(r), s->spec, &texts), &texts,
                               s->name);
+    if (rc == 0)
+        rc = warnings_add_all(r, follow_warn(request_store(r), s->spec, &texts), &texts, s->name);
     if (rc == 0 && login != NULL)
         rc = images_read_login(login, s->spec);
     if (rc == ERR_TOO_LARGE)

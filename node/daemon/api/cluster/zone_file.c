@@ -1,4 +1,4 @@
-/* Reads the rules of a scheduled job's time zone from this machine's tzdata. */
+/* Reads the rules of the time zone of a schedule or a window from this machine's tzdata. */
 #include "node/daemon/api/cluster/zone_file.h"
 
 #include <stdio.h>
@@ -14,7 +14,9 @@
 int zone_file_attach(struct service_spec *spec)
 {
     const char *name = str_map_get(&spec->labels, LABEL_SCHEDULE_TIMEZONE);
-    struct slice inline_zone = cron_zone(str_or_empty(str_map_get(&spec->labels, LABEL_SCHEDULE)));
+    struct slice inline_zone =
+        cron_zone(str_or(str_map_get(&spec->labels, LABEL_SCHEDULE),
+                         str_or_empty(str_map_get(&spec->labels, LABEL_FOLLOW_WINDOW))));
     char inline_name[NAME_LEN_MAX + 2];
     char path[sizeof(ZONE_DIR) + NAME_LEN_MAX];
     uint8_t bytes[TIME_ZONE_LEN_MAX];

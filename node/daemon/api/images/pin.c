@@ -12,6 +12,7 @@
 #include "node/daemon/api/http/scoped.h"
 #include "node/daemon/api/images/auth.h"
 #include "node/daemon/api/images/platforms.h"
+#include "node/manager/control/tasks/followed.h"
 #include "node/manager/control/tasks/update.h"
 #include "node/shared/object/sidecar.h"
 #include "node/worker/agent/login.h"
@@ -278,6 +279,15 @@ static bool advance(struct request *r, struct pin *p, const struct service *now,
     return rc == 0 && image == NULL;
 }
 
+/* Once it is pinned, "web@DIGEST" would no longer tell that :latest was meant. */
+static int spell_out_tag(char **image)
+{
+    char tagged[OBJECT_TEXT_LEN_MAX + sizeof(":latest")];
+
+    (void)snprintf(tagged, sizeof(tagged), "%s:latest", *image);
+    return reference_untagged(*image).len == strlen(*image) ? str_set(image, tagged) : 0;
+}
+
 bool images_pin(struct request *r, const struct service *now, struct service_spec *spec)
 {
     const char *image = spec->task.container == NULL ? NULL : spec->task.container->image;
@@ -286,7 +296,9 @@ bool images_pin(struct request *r, const struct service *now, struct service_spe
     if (str_is_empty(image) || r->api->cfg.backend.resolve_image == NULL)
         return true;
     p = r->state != NULL ? r->state : request_state(r, sizeof(*p));
-    if (p != NULL && advance(r, p, now, spec))
+    if (p != NULL && follow_is_wanted(spec) && spell_out_tag(&spec->task.container->image) < 0)
+        reply_error(r, -ENOMEM, NULL);
+    else if (p != NULL && advance(r, p, now, spec))
         return true;
     fields_deinit(&service_spec_type, spec);
     return false;

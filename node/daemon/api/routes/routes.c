@@ -93,6 +93,7 @@ static const struct route routes[] = {
     { "GET", "services/*/history", ROUTE_MANAGER, handle_service_history, ACCESS_READ },
     { "POST", "services/*/rollback", ROUTE_MANAGER, handle_service_rollback, ACCESS_ADMIN },
     { "POST", "services/*/promote", ROUTE_MANAGER, handle_service_promote, ACCESS_ADMIN },
+    { "POST", "services/*/refresh", ROUTE_MANAGER, handle_service_refresh, ACCESS_ADMIN },
     { "GET", "services/*/logs", ROUTE_MANAGER | ROUTE_STREAM, handle_service_logs, ACCESS_READ },
     { "GET", "tasks/*/logs", ROUTE_MANAGER | ROUTE_STREAM, handle_task_logs, ACCESS_READ },
     { "GET", "tasks", ROUTE_MANAGER, handle_task_list, ACCESS_DISCOVER },

@@ -1,4 +1,4 @@
-/* This file admits requests for rebalancing, schedules and autoscaling. */
+/* This file admits requests for rebalancing, schedules, autoscaling and following a tag. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -7,6 +7,7 @@
 #include "node/manager/control/copies/protection.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/policy/rebalance.h"
+#include "node/manager/control/tasks/followed.h"
 #include "node/manager/control/tasks/periodic.h"
 #include "node/manager/control/tasks/replica_count.h"
 #include "node/shared/https/proxy.h"
@@ -146,6 +147,24 @@ static int admit_protection(struct admit *a, const struct service *s)
     return rc;
 }
 
+static int check_follow(struct admit *a, const struct service_spec *spec)
+{
+    struct follow_rule rule;
+
+    if (!follow_is_wanted(spec))
+        return str_map_get(&spec->labels, LABEL_FOLLOW_WINDOW) == NULL
+                   ? 0
+                   : refuse(a, ERR_INVALID,
+                            "label " LABEL_FOLLOW_WINDOW ": needs " LABEL_FOLLOW " (--follow)");
+    if (follow_read(spec, &rule, a->err) < 0)
+        return ERR_INVALID;
+    if (follow_opens_at(&rule, a->wall) == 0)
+        return refuse(a, ERR_INVALID,
+                      "label " LABEL_FOLLOW_WINDOW
+                      ": no date matches; check the day and the month");
+    return 0;
+}
+
 int admit_policies(struct admit *a, const struct service_spec *asked, struct service *s)
 {
     int rc = check_rebalance(a, &s->spec);
@@ -154,6 +173,8 @@ int admit_policies(struct admit *a, const struct service_spec *asked, struct ser
         rc = admit_schedule(a, s);
     if (rc == 0)
         rc = admit_protection(a, s);
+    if (rc == 0)
+        rc = check_follow(a, &s->spec);
     if (rc == 0 && autoscale_is_wanted(&s->spec))
         rc = admit_autoscale(a, asked, s);
     for (enum capability c = 0; c < CAPABILITY_COUNT && rc == 0; c++)

@@ -10,6 +10,7 @@
 #include "node/manager/control/plan/names.h"
 #include "node/manager/control/policy/removed.h"
 #include "node/manager/control/schedule/constraint.h"
+#include "node/manager/control/tasks/followed.h"
 #include "node/manager/control/tasks/periodic.h"
 #include "node/manager/control/tasks/revisions.h"
 #include "node/shared/object/text/log_options.h"
@@ -415,6 +416,8 @@ int admit_service_create(struct admit *a, const struct service_spec *wanted, str
                                 .cause = REVISION_CREATE, .author = a->author, .at = a->wall });
     if (rc == 0)
         rc = service_take_spec(a, spec, &s);
+    if (rc == 0)
+        rc = follow_note(NULL, follow_digest_of(spec), &s);
     if (rc == 0)
         rc = transaction_create(a->out, OBJECT_SERVICE, service_object(&s));
     *out_id = s.id;

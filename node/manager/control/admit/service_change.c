@@ -9,6 +9,7 @@
 #include "node/manager/control/policy/data_versions.h"
 #include "node/manager/control/policy/removed.h"
 #include "node/manager/control/tasks/canary.h"
+#include "node/manager/control/tasks/followed.h"
 #include "node/manager/control/tasks/replica_count.h"
 #include "node/manager/control/tasks/revisions.h"
 #include "node/manager/control/tasks/update.h"
@@ -159,6 +160,8 @@ static int update(struct admit *a, const struct id *id, uint64_t version,
                    !service_is_job(spec) && !update_specs_differ(&c.old->spec.task, &spec->task));
     if (rc == 0)
         rc = service_take_spec(a, spec, &c.next);
+    if (rc == 0 && cause == REVISION_UPDATE)
+        rc = follow_note(c.old, follow_digest_of(spec), &c.next);
     if (rc == 0 &&
         (canary_is_active(c.old) || fields_equal(&service_spec_type, &c.old->spec, &c.next.spec)))
         rc = spare_target(a, &c); /* other canaries, or another attempt */

@@ -600,8 +600,8 @@ static bool is_note(enum why_code code)
 {
     return code == WHY_SCALED_TO_ZERO || code == WHY_ROLLED_BACK || code == WHY_REBALANCING ||
            code == WHY_SCHEDULED || code == WHY_RUN || code == WHY_AUTOSCALED ||
-           code == WHY_COMPLETED || code == WHY_UNUSED_RULE || code == WHY_NODE_CONDITION ||
-           code == WHY_PRIMARY;
+           code == WHY_FOLLOWING || code == WHY_COMPLETED || code == WHY_UNUSED_RULE ||
+           code == WHY_NODE_CONDITION || code == WHY_PRIMARY;
 }
 
 static void conclude(struct explainer *e, const struct slots *slots)

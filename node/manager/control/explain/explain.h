@@ -57,6 +57,7 @@
     E(WHY_SCHEDULED, 45, "scheduled") /* the next run is at Until */                             \
     E(WHY_RUN, 46, "run")             /* of a scheduled job */                                   \
     E(WHY_AUTOSCALED, 47, "autoscaled")                                                          \
+    E(WHY_FOLLOWING, 154, "following")                                                           \
     E(WHY_PRIMARY, 153, "primary")                                                               \
     E(WHY_NODE_CONDITION, 140, "node_condition") /* of a node that has one of its tasks */       \
     E(WHY_UNUSED_RULE, 130, "unused_rule")       /* its source is not there */

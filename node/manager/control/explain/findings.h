@@ -195,6 +195,10 @@
     F(FINDING_JOB_FAILED, "job_run", SEVERITY_WARNING, "The last scheduled run has failed.", \
       "see `shoal service ps` and `shoal service logs`; `shoal service update --force` runs it " \
       "now") \
+    F(FINDING_TAG_NOT_FOLLOWED, "tag_not_followed", SEVERITY_WARNING, \
+      "A service does not get the image of the tag that it follows.", \
+      "push a better image, or mend the registry or the login; `shoal service update --image` tries " \
+      "the tag again") \
     F(FINDING_FULL_SOCKET, "full_socket", SEVERITY_NOTE, "A service mounts the daemon's socket.", \
       "if it only looks for services, as a proxy does, replace the mount with `--api-access " \
       "discover`") \

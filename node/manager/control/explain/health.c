@@ -17,6 +17,7 @@
 #include "node/manager/control/plan/leave.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/policy/data_versions.h"
+#include "node/manager/control/tasks/followed.h"
 #include "node/manager/control/tasks/periodic.h"
 #include "node/manager/control/tasks/service.h"
 
@@ -371,6 +372,9 @@ static void check_service(struct checkup *c, const struct service *s)
     }
     if (s->schedule != NULL)
         check_runs(c, s);
+    if (follow_is_wanted(&s->spec) && s->follow != NULL && s->follow->is_stuck)
+        finding_add(c->out, FINDING_TAG_NOT_FOLLOWED, &s->id, "service %s: %s", s->spec.name,
+                    s->follow->message);
     health_check_full_socket(s, c->out);
     check_data_versions(c, s, OBJECT_SECRET);
     check_data_versions(c, s, OBJECT_CONFIG);

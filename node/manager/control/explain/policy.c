@@ -1,9 +1,10 @@
-/* Explains what the leader does to a service by itself: rebalancing, scheduled runs and autoscaling. */
+/* Explains what the leader does to a service by itself: rebalancing, scheduled runs, autoscaling and following a tag. */
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "node/manager/control/explain/impl.h"
 #include "node/manager/control/policy/rebalance.h"
+#include "node/manager/control/tasks/followed.h"
 #include "node/manager/control/tasks/periodic.h"
 #include "node/manager/control/tasks/replace.h"
 #include "node/manager/control/tasks/replica_count.h"
@@ -108,6 +109,20 @@ static void explain_autoscale(struct explainer *e, const struct autoscale_status
             : "");
 }
 
+static void explain_follow(struct explainer *e)
+{
+    const char *news = e->s->follow == NULL ? "" : str_or_empty(e->s->follow->message);
+    struct follow_rule rule;
+    struct errmsg why;
+
+    if (follow_read(&e->s->spec, &rule, &why) < 0)
+        explain_reason(e, WHY_OTHER, INVALID_LABELS, why.text);
+    else
+        explain_reason(e, WHY_FOLLOWING, "checking %s every %s%s%s", reference_familiar(rule.tag),
+                       str_map_get(&e->s->spec.labels, LABEL_FOLLOW), news[0] == '\0' ? "" : ": ",
+                       news);
+}
+
 void explain_policies(struct explainer *e, const struct slots *slots)
 {
     explain_moves(e, slots);
@@ -115,4 +130,6 @@ void explain_policies(struct explainer *e, const struct slots *slots)
         explain_schedule(e, e->s->schedule);
     if (e->s->autoscale != NULL && autoscale_is_wanted(&e->s->spec))
         explain_autoscale(e, e->s->autoscale);
+    if (follow_is_wanted(&e->s->spec))
+        explain_follow(e);
 }

@@ -1,10 +1,14 @@
 /* Admits requests about stacks. */
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
+#include "base/unconst.h"
 #include "node/manager/control/admit/impl.h"
 #include "node/manager/control/stacks/impl.h"
+
+#define TIMEOUT_DEFAULT_NS (600 * (int64_t)NS_PER_S) /* as that of `stack deploy` */
 
 FIELDS_DEFINE(stack_request, STACK_REQUEST_FIELDS);
 
@@ -169,6 +173,39 @@ int admit_stack_deploy(struct admit *a, const char *name, const struct stack_req
     if (rc == 0)
         *out_revision = history_last(&next)->number;
     fields_deinit(&stack_type, &next);
+    return rc;
+}
+
+static int set_image(struct stack_service *s, const char *image)
+{
+    if (image != NULL)
+        return str_set(&s->spec->task.container->image, image);
+    fields_deinit(&service_spec_type, s->spec);
+    free(s->spec);
+    s->spec = NULL;
+    return 0;
+}
+
+/* A stack from Docker's client has no history yet, and so no order. */
+int admit_stack_images(struct admit *a, const char *name, const struct str_map *images)
+{
+    const struct stack fresh = { .name = unconst(name),
+                                 .deploy.settings.timeout = TIMEOUT_DEFAULT_NS };
+    const struct stack *stored = stack_named(a->store, name),
+                       *st = stored != NULL ? stored : &fresh;
+    struct stack_request r = { .sequence = st->sequence,
+                               .settings.timeout = st->deploy.settings.timeout };
+    struct stack_content live;
+    uint64_t revision;
+    int rc =
+        content_capture(a->store, st, &stack_content_of(a->store, st, st->good)->services, &live);
+
+    r.services = live.services;
+    for (size_t i = 0; rc == 0 && i < r.services.count; i++)
+        rc = set_image(&r.services.items[i], str_map_get(images, r.services.items[i].name));
+    if (rc == 0)
+        rc = admit_stack_deploy(a, name, &r, &revision);
+    fields_deinit(&stack_content_type, &live);
     return rc;
 }
 

@@ -29,6 +29,9 @@ FIELDS_STRUCT(stack_request, STACK_REQUEST_FIELDS);
 NODISCARD int admit_stack_deploy(struct admit *a, const char *name, const struct stack_request *r,
                                  uint64_t *out_revision);
 
+/* Deploys the stack as it is, but for the images of some services: service -> image. */
+NODISCARD int admit_stack_images(struct admit *a, const char *name, const struct str_map *images);
+
 /* Ends its deploy and forgets its history. Its services and other parts stay. */
 NODISCARD int admit_stack_remove(struct admit *a, const char *name);
 

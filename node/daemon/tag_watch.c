@@ -1,0 +1,119 @@
+/* node/daemon/tag_watch.c - Drives the follower of tags. */
+#include "node/daemon/tag_watch.h"
+
+#include <sodium.h>
+#include <stdlib.h>
+
+#include "base/log.h"
+#include "base/sys/clock.h"
+#include "node/manager/control/follow/follow.h"
+#include "node/manager/role/manager.h"
+#include "node/worker/agent/login.h"
+
+struct tag_watch {
+    struct member *member; /* NULL: closed */
+    struct runtime *runtime;
+    struct follower follower;
+    struct question {
+        struct tag_watch *watch;
+        struct tag_check *check;
+    } questions[FOLLOW_CHECKS_MAX];
+    bool is_proposing;
+    unsigned calls;
+};
+
+static void end_call(struct tag_watch *w)
+{
+    if (--w->calls > 0 || w->member != NULL)
+        return;
+    follower_clear(&w->follower);
+    free(w);
+}
+
+static void on_answer(void *owner, int err, const char *message, const char *digest,
+                      uint64_t retry_after_s)
+{
+    const struct question *q = owner;
+    struct tag_watch *w = q->watch;
+
+    follower_end_check(&w->follower, q->check,
+                       (struct tag_answer){ digest, err < 0 ? message : NULL, retry_after_s },
+                       clock_mono());
+    tag_watch_tick(w);
+    end_call(w);
+}
+
+static void ask(struct tag_watch *w, struct tag_check *check)
+{
+    struct question *q = &w->questions[check - w->follower.checks];
+    struct image_login login = { 0 };
+    struct registry_auth auth;
+
+    if (check->login.len > 0) /* on an error the registry decides without a login */
+        IGNORE(fields_decode(&image_login_type, check->login, &login, NULL));
+    auth = login_auth(&login);
+    *q = (struct question){ w, check };
+    w->calls++;
+    runtime_image_digest(w->runtime, check->name, &auth, on_answer, q);
+    fields_deinit(&image_login_type, &login);
+}
+
+static void on_proposed(void *owner, int err, UNUSED const struct errmsg *why)
+{
+    struct tag_watch *w = owner;
+
+    w->is_proposing = false;
+    if (err == 0) /* otherwise the next tick decides again */
+        tag_watch_tick(w);
+    end_call(w);
+}
+
+void tag_watch_tick(struct tag_watch *w)
+{
+    struct manager *m = w->member == NULL ? NULL : member_manager(w->member);
+    struct transaction t = { 0 };
+    struct errmsg why = { "" };
+    struct admit a;
+
+    if (m == NULL || !manager_is_leader(m)) {
+        follower_clear(&w->follower);
+        return;
+    }
+    if (w->is_proposing)
+        return;
+    manager_admit(m, &a, &t, &why);
+    if (follower_pass(&w->follower, &a, clock_mono()) < 0) {
+        log_warn_limited("pass", "follow", "cannot follow tags: out of memory");
+    } else if (t.changes.count > 0) {
+        w->is_proposing = true;
+        w->calls++;
+        manager_propose(m, &t, on_proposed, w);
+    } else {
+        for (struct tag_check *c;
+             (c = follower_begin_check(&w->follower, a.store, clock_mono())) != NULL;)
+            ask(w, c);
+    }
+    fields_deinit(&transaction_type, &t);
+}
+
+int tag_watch_open(struct member *member, struct runtime *runtime, struct tag_watch **out)
+{
+    struct tag_watch *w = calloc(1, sizeof(*w));
+
+    if (w == NULL)
+        return -ENOMEM;
+    w->member = member;
+    w->runtime = runtime;
+    follower_init(&w->follower, randombytes_random());
+    *out = w;
+    return 0;
+}
+
+void tag_watch_close(struct tag_watch *w)
+{
+    if (w == NULL)
+        return;
+    w->member = NULL;
+    w->calls++;
+    end_call(w);
+}

@@ -1,0 +1,196 @@
+/* Decides when each tag is checked. */
+#include <errno.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "node/manager/control/follow/impl.h"
+
+#define BACK_OFF_FIRST_NS (60 * NS_PER_S) /* or the interval, if that is shorter */
+#define BACK_OFF_MAX_NS   (3600 * NS_PER_S)
+#define HOLD_MAX_S        (24U * 3600)
+
+#define EACH_TAG(n, f) \
+    for (const struct omap_node *n = omap_first(&(f)->tags); (n) != NULL; (n) = omap_next(n))
+
+void follower_init(struct follower *f, uint64_t seed)
+{
+    *f = (struct follower){ 0 };
+    omap_init(&f->tags);
+    prng_init(&f->jitter, seed);
+}
+
+static void forget_services(struct follower *f)
+{
+    EACH_TAG(n, f)
+    {
+        struct followed_tag *t = omap_value(n);
+
+        t->interval = 0;
+        t->is_awaited = false;
+    }
+}
+
+static void drop_unused(struct follower *f)
+{
+    for (const struct omap_node *n = omap_first(&f->tags), *next; n != NULL; n = next) {
+        const struct followed_tag *t = omap_value(n);
+
+        next = omap_next(n);
+        if (t->interval == 0 && !t->is_being_checked)
+            free(omap_remove(&f->tags, omap_key(n)));
+    }
+}
+
+void follower_clear(struct follower *f)
+{
+    forget_services(f);
+    drop_unused(f);
+}
+
+static bool share_registry(const struct followed_tag *a, const struct followed_tag *b)
+{
+    return slice_equal(reference_registry(a->name), reference_registry(b->name));
+}
+
+/* NULL: no memory. */
+static struct followed_tag *find_or_add(struct follower *f, const char *name, struct slice login)
+{
+    uint8_t bytes[crypto_generichash_BYTES + REFERENCE_TEXT_MAX];
+    const struct slice key = slice_of(bytes, crypto_generichash_BYTES + strlen(name));
+    struct followed_tag *t;
+
+    (void)crypto_generichash(bytes, crypto_generichash_BYTES, login.ptr, login.len, NULL, 0);
+    memcpy(bytes + crypto_generichash_BYTES, name, strlen(name) + 1);
+    t = omap_get(&f->tags, key);
+    if (t != NULL)
+        return t;
+    t = calloc(1, sizeof(*t));
+    if (t == NULL || omap_set(&f->tags, key, t) < 0) {
+        free(t);
+        return NULL;
+    }
+    memcpy(t->name, name, strlen(name) + 1);
+    return t;
+}
+
+static int visit(struct follower *f, struct admit *a, const struct service *s, mono_ns now)
+{
+    struct follow_rule rule;
+    struct followed_tag *t;
+
+    if (!follow_is_wanted(&s->spec) || follow_read(&s->spec, &rule, a->err) < 0)
+        return 0; /* an older manager has stored that; `service why` tells */
+    t = find_or_add(f, rule.tag, bytes_slice(&s->spec.image_login));
+    if (t == NULL)
+        return -ENOMEM;
+    t->login = bytes_slice(&s->spec.image_login);
+    if (t->interval == 0 || (mono_ns)rule.interval < t->interval)
+        t->interval = (mono_ns)rule.interval;
+    if (s->follow != NULL && s->follow->refresh_at <= a->wall)
+        t->refresh_at = MAX(t->refresh_at, s->follow->refresh_at);
+    if (a->out->changes.count > 0 || t->ended_at == 0 || t->is_being_checked)
+        return 0;
+    return follow_decide(a, s, t, now);
+}
+
+int follower_pass(struct follower *f, struct admit *a, mono_ns now)
+{
+    struct store_iter it;
+    int rc = 0;
+
+    a->author = FOLLOW_AUTHOR;
+    forget_services(f);
+    STORE_EACH (&it, a->store, OBJECT_SERVICE, struct service, s)
+        if (rc == 0)
+            rc = visit(f, a, s, now);
+    drop_unused(f);
+    return rc;
+}
+
+static mono_ns due_at(const struct followed_tag *t)
+{
+    mono_ns wait = t->interval;
+
+    if (t->ended_at == 0 || t->refresh_at != t->refreshed_for)
+        return MAX(t->ended_at, t->held_until);
+    if (t->failures > 0)
+        wait = MIN(MIN(wait, BACK_OFF_FIRST_NS) << MIN(t->failures - 1, 16U), BACK_OFF_MAX_NS);
+    else if (t->is_awaited)
+        wait = MIN(wait, FOLLOW_GAP_NS);
+    return MAX(t->ended_at + wait / 100 * t->percent, t->held_until);
+}
+
+static bool is_registry_busy(const struct follower *f, const struct followed_tag *t)
+{
+    for (size_t i = 0; i < FOLLOW_CHECKS_MAX; i++)
+        if (f->checks[i].tag != NULL && share_registry(f->checks[i].tag, t))
+            return true;
+    return false;
+}
+
+struct tag_check *follower_begin_check(struct follower *f, const struct store *s, mono_ns now)
+{
+    struct followed_tag *first = NULL;
+    struct tag_check *slot = NULL;
+
+    for (size_t i = 0; i < FOLLOW_CHECKS_MAX; i++)
+        if (f->checks[i].tag == NULL)
+            slot = &f->checks[i];
+    EACH_TAG(n, f)
+    {
+        struct followed_tag *t = omap_value(n);
+
+        if (due_at(t) <= (first == NULL ? now : due_at(first)) && !is_registry_busy(f, t))
+            first = t;
+    }
+    if (slot == NULL || first == NULL)
+        return NULL;
+    first->is_being_checked = true;
+    first->index = store_applied(s);
+    first->refreshed_for = first->refresh_at;
+    *slot = (struct tag_check){ first, first->name, first->login };
+    return slot;
+}
+
+void follower_end_check(struct follower *f, struct tag_check *check, struct tag_answer answer,
+                        mono_ns now)
+{
+    struct followed_tag *t = check->tag;
+    bool is_good = digest_parse(slice_of_str(str_or_empty(answer.digest)), &t->digest) == 0;
+
+    *check = (struct tag_check){ 0 };
+    t->is_being_checked = false;
+    t->ended_at = now;
+    t->percent = (unsigned)prng_range(&f->jitter, 100, 110);
+    t->failures = is_good ? 0 : t->failures + 1;
+    (void)snprintf(t->error, sizeof(t->error), "%s", str_or_empty(answer.error));
+    EACH_TAG(n, f)
+    {
+        struct followed_tag *other = omap_value(n);
+
+        if (answer.retry_after_s > 0 && share_registry(t, other))
+            other->held_until = now + MIN(answer.retry_after_s, HOLD_MAX_S) * NS_PER_S;
+    }
+}
+
+/* However often the webhook is called, it costs one log entry and one check in FOLLOW_GAP_NS. */
+int admit_follow_refresh(struct admit *a, const struct service *s, wall_ns *out_at)
+{
+    struct follow_status status = s->follow != NULL ? *s->follow : (struct follow_status){ 0 };
+    struct service next = *s; /* both borrow */
+    const int64_t gap = (int64_t)FOLLOW_GAP_NS;
+
+    if (!follow_is_wanted(&s->spec))
+        return errmsg_set(a->err, ERR_CONFLICT,
+                          "service %s does not follow its tag; update it with --follow",
+                          s->spec.name);
+    *out_at = status.refresh_at;
+    if (status.refresh_at > a->wall && status.refresh_at <= a->wall + gap)
+        return 0;
+    *out_at = status.refresh_at = MAX(a->wall, MIN(status.refresh_at, a->wall) + gap);
+    next.follow = &status;
+    return transaction_update(a->out, OBJECT_SERVICE, service_object(&next));
+}

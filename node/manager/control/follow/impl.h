@@ -1,0 +1,34 @@
+/* node/manager/control/follow/impl.h - Declares what the leader knows of a tag. */
+#ifndef NODE_MANAGER_CONTROL_FOLLOW_IMPL_H
+#define NODE_MANAGER_CONTROL_FOLLOW_IMPL_H
+
+#include "node/manager/control/follow/follow.h"
+#include "node/manager/control/tasks/followed.h"
+
+struct followed_tag {
+    char name[REFERENCE_TEXT_MAX];
+
+    /* From its services, in each pass */
+    mono_ns interval;   /* the shortest; 0: none follows it */
+    struct slice login; /* borrowed from the store */
+    bool is_awaited;    /* an update lacks only a fresh answer */
+    wall_ns refresh_at; /* the latest that is due */
+
+    /* Of the last check */
+    bool is_being_checked;
+    uint64_t index;        /* of the store, when it began */
+    wall_ns refreshed_for; /* `refresh_at` then */
+    mono_ns ended_at;      /* 0: there was none */
+    unsigned percent;      /* of the interval, until the next */
+    struct digest digest;
+    unsigned failures; /* in a row */
+    char error[400];
+    mono_ns held_until; /* by its registry */
+};
+
+/* update.c: appends the update that the last answer calls for, or a change of the service's status, or
+ * nothing.  -ENOMEM */
+NODISCARD int follow_decide(struct admit *a, const struct service *s, struct followed_tag *tag,
+                            mono_ns now);
+
+#endif /* NODE_MANAGER_CONTROL_FOLLOW_IMPL_H */

@@ -1,0 +1,161 @@
+/* Reads how a service follows its tag, and keeps the digests that it has rejected. */
+#include "node/manager/control/tasks/followed.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/text/cluster_registry.h"
+
+#define MINUTE_NS (60 * (int64_t)NS_PER_S)
+
+bool follow_is_wanted(const struct service_spec *spec)
+{
+    return str_map_get(&spec->labels, LABEL_FOLLOW) != NULL && spec->task.container != NULL;
+}
+
+static int read_window(const struct service_spec *spec, const char *text, struct follow_rule *out,
+                       struct errmsg *why)
+{
+    if (str_map_get(&spec->labels, LABEL_SCHEDULE) != NULL)
+        return errmsg_set(why, ERR_INVALID,
+                          "a scheduled job changes only between its runs; remove the window");
+    if (cron_parse(text, &out->window, why) < 0 || out->window.every_ns != 0)
+        return errmsg_set(why, ERR_INVALID,
+                          "must be minutes as in crontab(5), such as \"* 2-4 * * mon-fri\"");
+    if (cron_zone(text).len > 0 && time_zone_parse(bytes_slice(&spec->time_zone), &out->zone) < 0)
+        return errmsg_set(
+            why, ERR_INVALID,
+            "CRON_TZ must be a time zone such as Europe/Berlin, from the manager's package tzdata");
+    out->has_window = true;
+    return 0;
+}
+
+static int read_tag(const char *image, char out[REFERENCE_TEXT_MAX], struct errmsg *why)
+{
+    struct reference r;
+
+    if (reference_parse(image, &r, why) < 0)
+        return ERR_INVALID;
+    if (r.tag[0] == '\0' || strcmp(r.registry, CLUSTER_REGISTRY) == 0)
+        return errmsg_set(why, ERR_INVALID,
+                          "the image must be in a registry and name a tag, such as :latest");
+    r.digest = (struct digest){ "" };
+    reference_format(&r, out);
+    return 0;
+}
+
+int follow_read(const struct service_spec *spec, struct follow_rule *out, struct errmsg *why)
+{
+    const char *window = str_map_get(&spec->labels, LABEL_FOLLOW_WINDOW);
+
+    *out = (struct follow_rule){ .interval = label_number(&spec->labels, LABEL_FOLLOW) };
+    if (labels_check_values(&spec->labels, LABEL_ON_SERVICE, LABEL_FOLLOW, why) < 0)
+        return ERR_INVALID;
+    if (service_is_job(spec) && stack_of(spec)[0] == '\0' &&
+        str_map_get(&spec->labels, LABEL_SCHEDULE) == NULL)
+        return errmsg_set(why, ERR_INVALID,
+                          "label " LABEL_FOLLOW
+                          ": a job can follow its tag only in a stack, or with a schedule");
+    if (read_tag(spec->task.container->image, out->tag, why) < 0)
+        return errmsg_prefix(why, ERR_INVALID, "label " LABEL_FOLLOW);
+    if (window != NULL && read_window(spec, window, out, why) < 0)
+        return errmsg_prefix(why, ERR_INVALID, "label " LABEL_FOLLOW_WINDOW);
+    return 0;
+}
+
+wall_ns follow_opens_at(const struct follow_rule *rule, wall_ns now)
+{
+    wall_ns minute = now - now % MINUTE_NS;
+    wall_ns next = rule->has_window ? cron_next(&rule->window, &rule->zone, minute - 1) : now;
+
+    return next != 0 && next < minute + MINUTE_NS ? now : next;
+}
+
+/* --- Digests */
+
+const char *follow_digest_of(const struct service_spec *spec)
+{
+    const char *at = spec->task.container == NULL ? NULL : strchr(spec->task.container->image, '@');
+
+    return at == NULL ? "" : at + 1;
+}
+
+static size_t find(const struct str_list *list, const char *digest)
+{
+    size_t i = 0;
+
+    while (i < list->count && strcmp(list->items[i], digest) != 0)
+        i++;
+    return i;
+}
+
+static void drop(struct str_list *list, size_t i)
+{
+    if (i == list->count)
+        return;
+    str_clear(&list->items[i]);
+    list->count--;
+    memmove((void *)(list->items + i), (void *)(list->items + i + 1),
+            (list->count - i) * sizeof(*list->items));
+}
+
+bool follow_rejects(const struct service *s, const char *digest)
+{
+    const struct follow_status *f = s->follow;
+
+    return f != NULL && digest[0] != '\0' && strcmp(digest, follow_digest_of(&s->spec)) != 0 &&
+           (strcmp(digest, str_or_empty(f->tried)) == 0 ||
+            find(&f->rejected, digest) < f->rejected.count);
+}
+
+static bool has_paused_at_image(const struct service *s)
+{
+    return s->update_status != NULL && s->update_status->state == UPDATE_PAUSED &&
+           s->previous_spec != NULL &&
+           strcmp(follow_digest_of(s->previous_spec), follow_digest_of(&s->spec)) != 0;
+}
+
+int follow_note(const struct service *old, const char *digest, struct service *next)
+{
+    struct follow_status *f = next->follow != NULL ? next->follow : calloc(1, sizeof(*f));
+
+    next->follow = f;
+    if (f == NULL)
+        return -ENOMEM;
+    if (!follow_is_wanted(&next->spec)) {
+        fields_deinit(&follow_status_type, f);
+        free(f);
+        next->follow = NULL;
+        return 0;
+    }
+    if (strcmp(str_or_empty(f->tried), digest) == 0)
+        return 0;
+    drop(&f->rejected, find(&f->rejected, digest));
+    if (old != NULL && !str_is_empty(f->tried) &&
+        (follow_rejects(old, f->tried) || has_paused_at_image(old))) {
+        if (f->rejected.count == FOLLOW_REJECTED_MAX)
+            drop(&f->rejected, 0);
+        if (str_list_append(&f->rejected, f->tried) < 0)
+            return -ENOMEM;
+    }
+    return str_set(&f->tried, digest);
+}
+
+int follow_warn(const struct store *store, const struct service_spec *spec, struct str_list *out)
+{
+    const struct service *now =
+        object_service(store_find_name(store, OBJECT_SERVICE, str_or_empty(spec->name)));
+
+    if (!follow_is_wanted(spec))
+        return 0;
+    if (now != NULL && follow_rejects(now, follow_digest_of(spec)))
+        return str_list_append(out, "this image was rolled back before, and is now tried again");
+    if ((now == NULL || !follow_is_wanted(&now->spec)) && !service_is_job(spec) &&
+        stack_of(spec)[0] == '\0' &&
+        (spec->update == NULL || spec->update->failure_action != FAILURE_ROLLBACK))
+        return str_list_append(out, "if the tag moves to a bad image, the service is not rolled "
+                                    "back; give it --update-failure-action rollback");
+    return 0;
+}

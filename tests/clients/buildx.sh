@@ -101,14 +101,7 @@ services:
 END
 expect_exit 0 client buildx bake top
 IMAGE=top:1 expect_prints $'two\ninherited' in_image cat /word
-# Compose refuses a buildx that does not know its version, such as conda-forge's.
-rm docker/cli-plugins/docker-buildx
-cat >docker/cli-plugins/docker-buildx <<'END'
-#!/bin/sh
-[ "$1" = docker-cli-plugin-metadata ] || exec docker-buildx "$@"
-docker-buildx "$@" | sed 's/v0\.0\.0+unknown/v0.34.0/'
-END
-chmod +x docker/cli-plugins/docker-buildx
+number_buildx
 echo three >app/word
 expect_exit 0 client compose build
 IMAGE=top:1 expect_prints $'three\ninherited' in_image cat /word

@@ -21,4 +21,15 @@ need_compose() {
     docker compose --help 2>&1 | grep -qw watch || skip "$(type -P docker-compose) is too old: it has no watch"
 }
 
+# Compose refuses a buildx that does not know its version, such as conda-forge's.
+number_buildx() {
+    rm "$WORK/docker/cli-plugins/docker-buildx"
+    cat >"$WORK/docker/cli-plugins/docker-buildx" <<'END'
+#!/bin/sh
+[ "$1" = docker-cli-plugin-metadata ] || exec docker-buildx "$@"
+docker-buildx "$@" | sed 's/v0\.0\.0+unknown/v0.34.0/'
+END
+    chmod +x "$WORK/docker/cli-plugins/docker-buildx"
+}
+
 need_version docker 29 --version

@@ -7,7 +7,8 @@
 
 #include "overlaynet/overlay.h"
 
-#define OVERLAY_PROGRAM_MAX 32
+#define OVERLAY_PROGRAM_MAX       32
+#define OVERLAY_PROGRAM_CONTAINER "a standalone container" /* too long for a process's name */
 
 /* A bit for each number. */
 struct overlay_port_set {

@@ -22,7 +22,7 @@ static int add_container(const struct plumb_sandbox *s, const struct overlay_por
         *l = (struct overlay_listener){ .protocol = p->protocol,
                                         .port = p->host_port,
                                         .addr = p->host_addr,
-                                        .program = "a standalone container" };
+                                        .program = OVERLAY_PROGRAM_CONTAINER };
     }
     return 0;
 }

@@ -37,7 +37,8 @@ struct port_entry {
     bool is_elsewhere; /* another node has its address; it may move here */
     bool has_stopped;  /* the program did not listen at the last check, nor at any since ... */
     mono_ns stopped_at;
-    bool is_withheld; /* from the overlay, wholly or on loopback */
+    mono_ns handover_until; /* not saved: after a boot the container may start late */
+    bool is_withheld;       /* from the overlay, wholly or on loopback */
 };
 
 void ports_init(struct ports *p)
@@ -309,7 +310,9 @@ static bool check_port(struct port_entry *e, const struct overlay_listeners *fou
         e->has_stopped = false;
         return false;
     }
-    if (e->is_judged && e->use != PORT_RESERVED) {
+    if (!e->is_judged && e->is_host_mode && strcmp(program, OVERLAY_PROGRAM_CONTAINER) == 0)
+        e->handover_until = mono_after(now, PORT_HANDOVER_NS);
+    if (e->is_judged && e->use != PORT_RESERVED && now >= e->handover_until) {
         if (!e->has_stopped)
             e->stopped_at = now;
         e->has_stopped = true;
@@ -325,6 +328,11 @@ static bool is_open(const struct port_entry *e, bool is_overridden)
 {
     return e != NULL && e->is_judged && e->use != PORT_RESERVED &&
            (e->use != PORT_LEFT || is_overridden);
+}
+
+static mono_ns next_check(const struct port_entry *e, mono_ns now)
+{
+    return mono_after(now, now < e->handover_until ? PORT_HANDOVER_CHECK_NS : PORT_CHECK_NS);
 }
 
 bool ports_check(struct ports *p, const struct overlay_listeners *found,
@@ -343,7 +351,7 @@ bool ports_check(struct ports *p, const struct overlay_listeners *found,
             p->has_released = p->has_released || e->is_withheld;
         }
         if (is_watched(e))
-            p->check_at = mono_after(now, PORT_CHECK_NS);
+            p->check_at = MIN(p->check_at, next_check(e, now));
     }
     return has_changed;
 }

@@ -4,6 +4,8 @@
  * Whoever had a port first keeps it. So a port is judged once, when a service begins to publish it here,
  * and the result is saved with the assignment: after a boot it does not matter who starts first. A port
  * that was left goes to the service when nothing has listened on it for PORT_RELEASE_NS.
+ * Only a standalone container that ends within PORT_HANDOVER_NS passes a port in host mode on at once:
+ * it is an installer that has created its successor.
  *
  *     ports_begin, ports_want for each port of the rows, ports_end     when rows have changed
  *     ports_to_check, ports_check                                      then, and at `check_at`
@@ -20,6 +22,9 @@
 #define PORT_RELEASE_NS (PORT_RELEASE_MINUTES * 60 * NS_PER_S)
 #define PORT_KEEP_NS    (600 * NS_PER_S) /* a result outlasts the gap between two tasks */
 #define PORTS_SAVED_MAX (1u << 20)
+
+#define PORT_HANDOVER_NS       (10 * NS_PER_S)
+#define PORT_HANDOVER_CHECK_NS NS_PER_S
 
 #define SAVED_PORT_FIELDS(X, S)                                                        \
     X(S, 1, STR, LEN(1, 191), key, NULL, REQUIRED) /* SERVICE/PORT/PROTOCOL/ADDRESS */ \

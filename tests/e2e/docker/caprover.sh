@@ -43,6 +43,7 @@ say "-- its service wants a port that the installer holds until it ends"
 create captain-captain "$(port tcp 3000)" "$(bind "$DATA" /captain), $(bind "$SOCKET" /var/run/docker.sock)"
 expect_exit 0 docker stop installer
 enter captain-captain
+expect_match_within 30 stand-in ask 1 3000
 expect_get "$(tasks_of captain-captain)" ".[0].NodeID == \"$node\""
 
 say "-- it gives itself a network and a secret, and finds both after its restart"

@@ -214,6 +214,39 @@ TEST(test_a_port_goes_to_the_service_when_its_program_stays_away)
     assert_true(ports_admit(&ports, &wish));
 }
 
+TEST(test_only_a_container_that_ends_at_once_hands_its_port_over)
+{
+    static const struct {
+        mono_ns lasts;
+        bool is_container, is_host_mode, reboots, is_open;
+    } rows[] = {
+        { 0, true, true, false, true },
+        { PORT_HANDOVER_NS / 2, true, true, false, true },
+        { PORT_HANDOVER_NS, true, true, false, false },
+        { 0, false, true, false, false },
+        { 0, true, false, false, false },
+        { 0, true, true, true, false },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        start_over();
+        if (rows[i].is_container)
+            listener = (struct overlay_listener){ .protocol = IPPROTO_TCP,
+                                                  .port = 22,
+                                                  .program = OVERLAY_PROGRAM_CONTAINER };
+        if (rows[i].is_host_mode)
+            port.publish_mode = PUBLISH_HOST;
+        assert_false(publish());
+        pass(rows[i].lasts);
+        if (rows[i].reboots)
+            reboot();
+        found.all.count = 0;
+        assert_false(publish());
+        pass(PORT_CHECK_NS);
+        assert_int_equal(ports_is_released(&ports, &wish), rows[i].is_open);
+    }
+}
+
 TEST(test_loopback_is_spared_until_its_program_stays_away)
 {
     listener.addr = addr_of("127.0.0.53");
@@ -321,6 +354,7 @@ TEST(test_a_port_is_closed_until_the_listeners_can_be_read)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        ON_NODE(test_only_a_container_that_ends_at_once_hands_its_port_over),
         ON_NODE(test_a_port_is_left_where_it_would_take_a_programs_clients),
         ON_NODE(test_another_number_or_protocol_is_no_conflict_and_needs_no_timer),
         ON_NODE(test_of_a_range_only_the_programs_ports_are_left),

@@ -88,7 +88,7 @@ expect_post_twice 201 /images/img-captain-shop/tag '{"tag": "1", "repo": "img-ca
 update shop '.Mode.Replicated.Replicas |= . + 1 | .UpdateConfig.Order = "stop-first" |
     .EndpointSpec.Ports = [{Protocol: ("tcp", "udp"), TargetPort: 80, PublishedPort: 8080}] |
     .TaskTemplate.Networks = [{Target: "captain-overlay-network", Aliases: ["srv-captain--shop"]}] |
-    .TaskTemplate.ContainerSpec += {Image: "img-captain-shop:1", Env: [range(10) | "KEY\(.)=" + "k" * 33],
+    .TaskTemplate.ContainerSpec += {Image: "img-captain-shop:1", Env: [range(10) | "KEY\(.)=" + "k" * 3300],
         Mounts: [{Source: "files", Target: "/files", Type: "volume", ReadOnly: false}]}'
 expect_match_within 60 built docker exec "$proxy" curl -s -m 1 http://srv-captain--shop
 expect_status 200 POST /containers/prune

@@ -315,7 +315,7 @@ TEST(test_the_detach_keys_are_an_event)
     buf_init(&b, MIB);
     buf_put_str(&b, "POST /containers/c/attach?stream=1&stdin=1&detachKeys=q HTTP/1.1\r\n"
                     "Host: api\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n");
-    while (b.len < 40 * KIB) /* what is read together with the request is not looked at */
+    while (b.len < 136 * KIB) /* what is read together with the request is not looked at */
         buf_put_str(&b, "a line of input\n");
     buf_put_byte(&b, 'q');
     a = ask_raw(&w, (const char *)b.ptr, b.len);

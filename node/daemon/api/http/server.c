@@ -28,7 +28,8 @@
 #include "node/daemon/api/http/upgraded.h"
 
 #define SWEEP_INTERVAL_MS 1000
-#define CONNECTION_MEMORY (32 * KIB) /* libmicrohttpd's per connection: headers must fit */
+/* libmicrohttpd's per connection. Query and headers must fit, and dockerode repeats a whole spec there. */
+#define CONNECTION_MEMORY (128 * KIB)
 #define LISTEN_BACKLOG    256
 #define SOCKET_MODE       0660
 

@@ -94,6 +94,13 @@ expect_match_within 60 built docker exec "$proxy" curl -s -m 1 http://srv-captai
 expect_status 200 POST /containers/prune
 expect_match_within 30 "$STAMP built\$" log_of shop
 
+say "-- it pushes with the tag in the name"
+expect_post_twice 201 /images/img-captain-shop:1/tag '{"tag": "1", "repo": "127.0.0.1:5000/shop"}'
+expect_status 400 POST /images/127.0.0.1:5000/shop/push
+expect_status 400 POST "/images/127.0.0.1:5000/shop:1@sha256:$(printf %064d 0)/push"
+expect_status 200 POST /images/127.0.0.1:5000/shop:1/push -H "$(registry_auth '{"username":"captain","password":"word"}')"
+expect_success '"tags":\["1"\]' host 1 curl -s http://127.0.0.1:5000/v2/shop/tags/list
+
 say "-- monitoring is a container on the same network"
 expect_post_twice 404 /containers/netdata/stop '{"t": 2}'
 expect_post_twice 201 /containers/create '{"name": "netdata", "Image": "'"$IMAGE"'", "Env": ["A=1", "B=2"], "HostConfig": {

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/reference.h"
 #include "node/daemon/api/http/platform.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/images/auth.h"
@@ -57,14 +58,21 @@ static void on_pushed(void *owner, int err, const char *message, const char *dig
 void handle_image_push(struct request *r)
 {
     struct runtime *rt = request_runtime(r);
-    const char *tag = request_query(r, "tag");
+    const char *tag = request_query(r, "tag"), *name = r->args[0];
+    int len = (int)reference_untagged(name).len;
     struct registry_auth auth;
     struct push *p;
     json_t *held;
 
     if (rt == NULL)
         return;
-    if (tag == NULL || tag[0] == '\0') {
+    if (strchr(name, '@') != NULL) {
+        reply_status(r, MHD_HTTP_BAD_REQUEST, "cannot push a digest reference; name a tag");
+        return;
+    }
+    if (str_is_empty(tag) && name[len] == ':')
+        tag = name + len + 1;
+    if (str_is_empty(tag)) {
         reply_status(r, MHD_HTTP_BAD_REQUEST,
                      "tag: is required; pushing all tags at once is not supported");
         return;
@@ -76,15 +84,16 @@ void handle_image_push(struct request *r)
     p = request_state(r, sizeof(*p));
     if (p == NULL)
         return;
-    if (snprintf(p->name, sizeof(p->name), "%s:%s", r->args[0], tag) >= (int)sizeof(p->name)) {
+    if (snprintf(p->name, sizeof(p->name), "%.*s:%s", len, name, tag) >= (int)sizeof(p->name)) {
         reply_status(r, MHD_HTTP_BAD_REQUEST, "image name is longer than %d bytes", NAME_LEN_MAX);
         return;
     }
     p->tag = strrchr(p->name, ':') + 1;
     if (!stream_open(r, "application/json"))
         return;
-    (void)stream_json(r, json_pack("{s:o}", "status",
-                                   json_sprintf("The push refers to repository [%s]", r->args[0])));
+    (void)stream_json(r,
+                      json_pack("{s:o}", "status",
+                                json_sprintf("The push refers to repository [%.*s]", len, name)));
     held = auth_parse(request_header(r, "X-Registry-Auth"), &auth);
     request_hold(r);
     runtime_image_push(rt, p->name, &auth, on_progress, on_pushed, r);

@@ -32,6 +32,9 @@ for ON in 2 1; do
     node=$(answer .Swarm.NodeID)
     expect_get "/containers/$(inside hostname)/json" '.Config.Labels["com.docker.swarm.service.name"] == "agent"'
     own=$(answer .NetworkSettings.Networks.agents.IPAddress)
+    for network in $(answer '.NetworkSettings.Networks[].NetworkID'); do
+        expect_get "/networks/$network" '(.Scope == "swarm" and (.Ingress | not)) == (.Name == "agents")'
+    done
     for peer in "$own" "${other:=$own}"; do
         expect_match_within 30 " $peer\$" inside nslookup -type=a tasks.agent
         expect_match_within 30 stand-in inside curl -s -m 1 "http://$peer"
@@ -39,6 +42,8 @@ for ON in 2 1; do
     expect_get '/containers/json?all=1' '.[0] | .State == "running" and .Names[0] and .Labels and .Ports and .Mounts and .NetworkSettings.Networks'
     expect_get /images/json '.[0] | .Id and .Size > 0 and .Created > 0'
     expect_get /volumes '.Volumes == []'
+    expect_get /networks 'map(select(.Scope == "swarm").Name) | sort == ["agents", "ingress"]'
+    expect_get '/networks/agents?verbose=1' '.Driver == "overlay" and (.Containers | length == 1)'
 done
 expect_get "/nodes/$node" .ManagerStatus.Leader
 

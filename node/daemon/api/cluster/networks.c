@@ -173,6 +173,7 @@ static bool is_used(const struct store *store, const struct network *n)
     return n->spec.ingress || claims_holder(store, &n->id) != NULL;
 }
 
+/* `store` NULL: it is the network of a task on this worker. */
 static bool is_wanted(const struct filters *f, const struct store *store, const struct network *n)
 {
     const char *driver = str_or(n->spec.driver, "overlay");
@@ -183,7 +184,7 @@ static bool is_wanted(const struct filters *f, const struct store *store, const 
            filters_exact(f, "type", n->spec.ingress ? "builtin" : "custom") &&
            filters_labels(f, "label", &n->spec.labels) &&
            (!filters_has(f, "dangling") ||
-            filters_exact(f, "dangling", is_used(store, n) ? "false" : "true"));
+            filters_exact(f, "dangling", store == NULL || is_used(store, n) ? "false" : "true"));
 }
 
 static bool is_local_wanted(const struct filters *f, const struct local *l, const struct network *n)
@@ -196,6 +197,19 @@ static bool is_local_wanted(const struct filters *f, const struct local *l, cons
            filters_labels(f, "label", &n->spec.labels) &&
            filters_exact(f, "dangling",
                          is_default || local_network_user(l, n) != NULL ? "false" : "true");
+}
+
+struct worker_list {
+    const struct filters *filters;
+    json_t **list;
+};
+
+static void list_on_worker(void *ctx, const struct network *n)
+{
+    const struct worker_list *w = ctx;
+
+    if (is_wanted(w->filters, NULL, n))
+        list_json_add(w->list, network_json(n));
 }
 
 void handle_network_list(struct request *r)
@@ -218,6 +232,8 @@ void handle_network_list(struct request *r)
         if (is_wanted(&f, store, n) && scoped_sees(r, OBJECT_NETWORK, o))
             list_json_add(&list, network_json(n));
     }
+    if (store == NULL)
+        networks_of_tasks(r, list_on_worker, &(struct worker_list){ &f, &list });
     for (size_t i = 0; i < locals->count && !role_has_scope(r->role); i++) {
         if (is_local_wanted(&f, r->api->cfg.local, &locals->items[i]))
             list_json_add(&list, network_json(&locals->items[i]));
@@ -316,6 +332,31 @@ static const struct network *find_network(struct request *r)
     return object_network(request_object(r, OBJECT_NETWORK));
 }
 
+struct worker_search {
+    const char *key;
+    const struct network *found;
+};
+
+static void match_on_worker(void *ctx, const struct network *n)
+{
+    enum { LISTED_ID_LEN = 12 };
+    struct worker_search *s = ctx;
+    size_t len = strlen(s->key);
+
+    if ((len >= LISTED_ID_LEN && strncmp(n->id.text, s->key, len) == 0) ||
+        (s->found == NULL && strcmp(n->spec.name, s->key) == 0))
+        s->found = n;
+}
+
+static const struct network *find_on_worker(struct request *r, const char *scope)
+{
+    struct worker_search s = { .key = r->args[0] };
+
+    if (request_store(r) == NULL && strcmp(str_or(scope, "swarm"), "swarm") == 0)
+        networks_of_tasks(r, match_on_worker, &s);
+    return s.found;
+}
+
 void handle_network_inspect(struct request *r)
 {
     const char *scope = request_query(r, "scope");
@@ -330,6 +371,8 @@ void handle_network_inspect(struct request *r)
     }
     n = of_service ? NULL : find_local(r);
     if (n == NULL)
+        n = find_on_worker(r, scope);
+    if (n == NULL)
         n = find_network(r);
     if (n == NULL)
         return;
@@ -338,7 +381,7 @@ void handle_network_inspect(struct request *r)
     b.root = network_json(n);
     b.has_failed = b.root == NULL;
     json_put(&b, "Containers", containers);
-    if (request_flag(r, "verbose") && !is_bridge(&n->spec))
+    if (request_flag(r, "verbose") && !is_bridge(&n->spec) && request_store(r) != NULL)
         json_put(&b, "Services", networks_services_json(request_store(r), n));
     reply_json(r, MHD_HTTP_OK, json_built(&b));
 }

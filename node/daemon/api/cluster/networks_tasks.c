@@ -48,6 +48,39 @@ void networks_add_tasks(const struct request *r, const struct network *n, json_t
         runtime_container_list(r->api->cfg.runtime, add_container, &s);
 }
 
+struct visit {
+    const struct api_backend *backend;
+    void (*each)(void *ctx, const struct network *n);
+    void *ctx;
+    json_t *seen; /* by id */
+};
+
+static void visit_networks(void *owner, const struct container_info *info)
+{
+    const struct visit *v = owner;
+    const struct api_backend *b = v->backend;
+    const struct task *t = b->local_task(b->ctx, info->spec->id);
+
+    for (size_t i = 0; t != NULL && i < t->attachments.count; i++) {
+        const struct network *n = b->local_network(b->ctx, &t->attachments.items[i].network_id);
+
+        if (n != NULL && json_object_get(v->seen, n->id.text) == NULL &&
+            json_object_set_new(v->seen, n->id.text, json_true()) == 0)
+            v->each(v->ctx, n);
+    }
+}
+
+void networks_of_tasks(const struct request *r, void (*each)(void *ctx, const struct network *n),
+                       void *ctx)
+{
+    const struct api_backend *b = &r->api->cfg.backend;
+    struct visit v = { .backend = b, .each = each, .ctx = ctx, .seen = json_object() };
+
+    if (r->api->cfg.runtime != NULL && b->local_task != NULL && b->local_network != NULL)
+        runtime_container_list(r->api->cfg.runtime, visit_networks, &v);
+    json_decref(v.seen);
+}
+
 /* --- In the cluster */
 
 static json_t *address_json(const char *cidr)

@@ -7,6 +7,11 @@
 /* Adds this host's to the object `containers`. What memory lacks for is missing. */
 void networks_add_tasks(const struct request *r, const struct network *n, json_t *containers);
 
+/* Calls `each` once for each network of this host's tasks: a worker shows only those of the cluster.
+ * What memory lacks for is missing. */
+void networks_of_tasks(const struct request *r, void (*each)(void *ctx, const struct network *n),
+                       void *ctx);
+
 /* By name, each with its running tasks on all nodes. Returns owned; NULL: no memory. */
 json_t *networks_services_json(const struct store *store, const struct network *n);
 

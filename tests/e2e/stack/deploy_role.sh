@@ -63,7 +63,7 @@ grep -q 'audit: POST /stacks/shop/deploy user=grant:ci ' 1/log || fail "the audi
 say "-- nothing of the node"
 sed 's|data:/data|/:/data|' compose.yml >root.yml
 expect_error 'service shop_web: the bind mount of / needs the role admin' ci stack deploy -c root.yml shop
-expect_error 'does not have .--secret blog_key|outside grant' ci service update --secret-add blog_key shop_web
+expect_error 'does not have .--secret blog_key' ci service update --secret-add blog_key shop_web
 expect_error 'does not have .--image private' ci service update --image private:1 shop_web
 expect_error 'local network needs the role admin' ci_docker network create -d bridge shop_local
 expect_exit 0 docker_on 1 network create -d bridge blog_local

@@ -106,13 +106,13 @@ static int set_up(UNUSED void **state)
 
     world_init_current(&w, 1);
     ci = (struct grant){ .name = name, .role = ACCESS_DEPLOY };
-    read_as(
-        &scope_type,
-        parse("'Stacks':['shop'],'Images':['web','shop_x','r.test/acme/*'],'Ports':['1','80-89'],"
-              "'HostNames':['*.shop.test'],'Networks':['front'],'Secrets':['tls'],'Volumes':['"
-              "media'],"
-              "'BackupRepositories':['/backups/shop'],'Labels':['traefik.enable']"),
-        &ci.scope);
+    read_as(&scope_type,
+            parse("'Stacks':['shop'],'Images':['a*','web','shop_x','r.test/acme/"
+                  "*'],'Ports':['1','80-89'],"
+                  "'HostNames':['*.shop.test'],'Networks':['front'],'Secrets':['tls'],'Volumes':['"
+                  "media'],"
+                  "'BackupRepositories':['/backups/shop'],'Labels':['traefik.enable']"),
+            &ci.scope);
     assert_int_equal(create_from(&w, "'Name':'shop_admin_db'," OF("shop_admin"), &id), 0);
     assert_int_equal(create_from(&w, "'Name':'mail'," VOLUME("shop_mail"), &id), 0);
     assert_int_equal(create_from(&w, "'Name':'queue'," VOLUME("shop_q{{.Task.Slot}}"), &id), 0);
@@ -296,6 +296,11 @@ TEST(test_names_must_be_those_of_its_stacks_or_listed)
 
         { ON("shop_default", "mail"), NULL },
         { ON("front", "web"), NULL },
+        { "'Name':'shop_my_web'," ON("front", "my_web"), NULL },
+        { "'Name':'shop_shop_admin_x'," ON("front", "shop_admin_x"), "--host-name" },
+        { "'Labels':{'" LABEL_HTTPS_HOSTS
+          "':''}," TASK("'Networks':[{'Target':'" HTTPS_PROXY "'}]"),
+          NULL },
         { ON("front", "blog_web"), "--host-name blog_web" },
         { "'Name':'shop_mail'," ON("front", "mail"), "--host-name mail" },
         { ON("host", ""), "network host" },
@@ -314,6 +319,7 @@ TEST(test_names_must_be_those_of_its_stacks_or_listed)
         { BOX("'Image':'docker.io/library/web:2'"), NULL },
         { BOX("'Image':'r.test/acme/a/b'"), NULL },
         { BOX("'Image':'shoal.alt/shop-web:1'"), NULL },
+        { BOX("'Image':'a3f9'"), "image ID" },
         { BOX("'Image':'web:5000/blog'"), "--image web:5000/blog" },
         { BOX("'Image':'shoal.alt/shop-admin-db:1'"), "--build" },
         { BOX("'Image':'shoal.alt/shop-api:2'"), "--build" },
@@ -370,6 +376,30 @@ TEST(test_no_rollback_returns_to_what_only_an_admin_may_have)
         ERR_FORBIDDEN);
 }
 
+/* A stack's history keeps the name, and drops the id. */
+TEST(test_a_secret_must_be_its_own_both_by_id_and_by_name)
+{
+    const struct id own = add_secret("'Name':'shop_key'," OF("shop"));
+    const char *const ids[] = { own.text, own.text,
+                                store_find_name(w.store, OBJECT_SECRET, "blog_key")->id.text };
+
+    for (size_t i = 0; i < ARRAY_LEN(ids); i++) {
+        struct admit *a = world_admit(&w);
+        struct service_spec spec;
+        char text[512];
+        struct id id;
+
+        (void)snprintf(
+            text, sizeof(text),
+            "'Name':'shop_a'," OF("shop") "," BOX("'Image':'web','Secrets':[{'SecretID':'%s','"
+                                                  "SecretName':'%s','File':{'Name':'k'}}]"),
+            ids[i], i == 1 ? "blog_key" : "shop_key");
+        read_as(&service_spec_type, parse(text), &spec);
+        assert_int_equal(judge(a, admit_service_create(a, &spec, &id)), i == 0 ? 0 : ERR_FORBIDDEN);
+        fields_deinit(&service_spec_type, &spec);
+    }
+}
+
 static int try_grant(enum access_role role, const char *scope)
 {
     struct grant g = { .name = ci.name, .role = role, .credential = { CREDENTIAL_SSH_KEY, { 1 } } };
@@ -405,6 +435,7 @@ int main(void)
         WITH_CLUSTER(test_names_must_be_those_of_its_stacks_or_listed),
         WITH_CLUSTER(test_it_changes_only_objects_that_it_owns),
         WITH_CLUSTER(test_no_rollback_returns_to_what_only_an_admin_may_have),
+        WITH_CLUSTER(test_a_secret_must_be_its_own_both_by_id_and_by_name),
         WITH_CLUSTER(test_a_scope_is_refused_where_it_would_limit_nothing),
     };
 

@@ -376,6 +376,10 @@ void handle_network_inspect(struct request *r)
         n = find_network(r);
     if (n == NULL)
         return;
+    if (role_has_scope(r->role)) { /* other stacks may be on it */
+        reply_json(r, MHD_HTTP_OK, network_json(n));
+        return;
+    }
     containers = standalone_fields_json(r->api->cfg.local, r->api->cfg.runtime, n);
     networks_add_tasks(r, n, containers);
     b.root = network_json(n);

@@ -52,6 +52,9 @@ int scoped_check_object(struct request *r, unsigned kind, const struct object *o
 {
     if (o == NULL || scoped_sees(r, kind, o))
         return 0;
+    if (kind >= OBJECT_NETWORK && kind <= OBJECT_CONFIG && scoped_grant(r) != NULL)
+        return errmsg_set(&r->err, ERR_FORBIDDEN, SCOPE_LACKS, scoped_grant(r)->name,
+                          object_kind_text(kind), object_name(kind, o));
     return refuse_outside(r, object_kind_text(kind), str_or(object_name(kind, o), o->id.text));
 }
 

@@ -32,6 +32,7 @@ int judge_forbids(const struct judge *j, const char *what, const char *name);
 
 bool scope_lists(const struct str_list *patterns, const char *name);
 bool scope_lists_port(const struct scope *scope, uint32_t port);
+size_t claim_to_object(const char *stack, const char *name); /* not 0: it begins with STACK_ */
 bool judge_owns_name(const struct judge *j, const char *name);
 NODISCARD int judge_image(const struct judge *j, const char *image, enum image_use use);
 NODISCARD int judge_volume(const struct judge *j, const char *source);

@@ -18,9 +18,7 @@
 
 int judge_lacks(const struct judge *j, const char *option, const char *name)
 {
-    return errmsg_set(j->why, ERR_FORBIDDEN,
-                      "grant %s does not have `--%s %.200s`; ask an admin for one that has",
-                      j->grant->name, option, name);
+    return errmsg_set(j->why, ERR_FORBIDDEN, SCOPE_LACKS, j->grant->name, option, name);
 }
 
 int judge_forbids(const struct judge *j, const char *what, const char *name)
@@ -129,7 +127,7 @@ int scope_check_grant(const struct grant *g, struct errmsg *why)
 typedef size_t (*name_claim)(const char *stack, const char *name);
 
 /* In any case, as DNS compares them. */
-static size_t claim_to_object(const char *stack, const char *name)
+size_t claim_to_object(const char *stack, const char *name)
 {
     size_t len = strlen(stack);
 
@@ -191,6 +189,13 @@ static bool lists_image(const struct str_list *patterns, const char *repository)
     return scope_lists(patterns, reference_familiar(repository));
 }
 
+/* A node that lacks the name takes any image whose ID begins so. */
+static bool may_be_id(const char *image)
+{
+    return strncmp(image, "sha256:", strlen("sha256:")) == 0 ||
+           (strlen(image) >= 4 && image[strspn(image, "0123456789abcdef")] == '\0');
+}
+
 int judge_image(const struct judge *j, const char *image, enum image_use use)
 {
     const struct scope *s = &j->grant->scope;
@@ -198,6 +203,9 @@ int judge_image(const struct judge *j, const char *image, enum image_use use)
 
     if (read_repository(image, name, j->why) != 0)
         return ERR_FORBIDDEN;
+    if (may_be_id(image))
+        return errmsg_set(j->why, ERR_FORBIDDEN,
+                          "%.100s could be an image ID; give a name with its tag", image);
     if (lists_image(&s->builds, name) || (use == IMAGE_TO_RUN && lists_image(&s->images, name)) ||
         (owns(j, claim_to_image, name) && str_map_get(&j->taken, name) == NULL))
         return 0;

@@ -71,12 +71,19 @@ bool judge_owns(const struct judge *j, unsigned kind, const struct object *o)
 const struct object *judge_find(const struct judge *j, unsigned kind, const char *reference)
 {
     const struct object *o = NULL;
+    struct store_iter it;
     struct id id;
 
     if ((!j->is_by_name || kind == OBJECT_NETWORK) && id_parse(slice_of_str(reference), &id) == 0)
         o = store_get(j->store, kind, &id);
     if (o == NULL)
         o = store_find_name(j->store, kind, reference);
+    STORE_EACH (&it, j->store, OBJECT_NETWORK, struct object, n) {
+        if (o != NULL || kind != OBJECT_NETWORK)
+            break;
+        if (strncmp(n->id.text, reference, strlen(reference)) == 0)
+            o = n;
+    }
     return o != NULL ? o : removed_find_name(j->store, kind, reference);
 }
 

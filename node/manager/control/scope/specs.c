@@ -79,25 +79,34 @@ static int check_hosts(const struct judge *j, const char *list)
     struct https_host host;
     int rc;
 
+    if (list != NULL && j->grant->scope.host_names.count == 0 &&
+        list[strspn(list, ", \t\r\n")] == '\0')
+        return judge_lacks(j, "host-name",
+                           "HOST"); /* even an empty list joins the proxy's network */
     while ((rc = https_hosts_next(&list, &host, j->why)) > 0)
         if (!scope_lists(&j->grant->scope.host_names, host.name))
             return judge_lacks(j, "host-name", host.name);
     return rc;
 }
 
+static int check_name(const struct judge *j, unsigned kind, const char *name)
+{
+    struct judge by_name = *j; /* borrows */
+
+    by_name.is_by_name = true;
+    return judge_reference(&by_name, kind, name);
+}
+
 /* The label means STACK_NAME while that secret exists, and otherwise NAME. */
 static int check_backup_secret(const struct judge *j, const char *name)
 {
-    struct judge by_name = *j; /* borrows */
     char of_stack[2 * OBJECT_NAME_LEN_MAX];
-    int rc;
 
-    by_name.is_by_name = true;
     (void)snprintf(of_stack, sizeof(of_stack), "%s_%s", stack_of(j->service), name);
-    rc = judge_reference(&by_name, OBJECT_SECRET, of_stack);
-    if (rc == 0 && judge_find(&by_name, OBJECT_SECRET, name) != NULL)
-        rc = judge_reference(&by_name, OBJECT_SECRET, name);
-    return rc;
+    if (judge_find(j, OBJECT_SECRET, name) != NULL && check_name(j, OBJECT_SECRET, name) < 0)
+        return errmsg_prefix(j->why, ERR_FORBIDDEN,
+                             "if its backups need the secret %s, write that whole name", of_stack);
+    return check_name(j, OBJECT_SECRET, of_stack);
 }
 
 static int check_service(struct judge *j, const void *obj)
@@ -145,13 +154,14 @@ static const char *hostname_of(const struct service_spec *s)
 /* Every client gives the service shop_web the alias web. */
 static bool is_short_name(const struct judge *j, const char *alias)
 {
-    const char *last = strrchr(j->service->name, '_');
+    const char *own = stack_of(j->service);
     struct store_iter it;
 
-    if (last == NULL || strcmp(last + 1, alias) != 0 || strchr(alias, '.') != NULL)
+    if (claim_to_object(own, j->service->name) == 0 ||
+        strcmp(j->service->name + strlen(own) + 1, alias) != 0 || strchr(alias, '.') != NULL)
         return false;
     STORE_EACH (&it, j->store, OBJECT_SERVICE, struct service, s)
-        if (strcasecmp(s->spec.name, alias) == 0)
+        if (strcasecmp(s->spec.name, alias) == 0 || claim_to_object(stack_of(&s->spec), alias) > 0)
             return false;
     return true;
 }
@@ -166,7 +176,7 @@ static int check_target(struct judge *j, const void *obj)
     if (strcmp(target, "host") == 0)
         return judge_forbids(j, "the network", target);
     if (network != NULL && strcmp(object_name(OBJECT_NETWORK, network), HTTPS_PROXY) == 0 &&
-        t->aliases.count == 0 && !str_is_empty(str_map_get(&j->service->labels, LABEL_HTTPS_HOSTS)))
+        t->aliases.count == 0 && str_map_get(&j->service->labels, LABEL_HTTPS_HOSTS) != NULL)
         return 0; /* admission has attached it */
     rc = judge_reference(j, OBJECT_NETWORK, target);
     if (rc < 0 || (network != NULL ? judge_owns(j, OBJECT_NETWORK, network)
@@ -261,20 +271,28 @@ static int check_mount(struct judge *j, const void *obj)
     return mount_is_named_volume(m) ? judge_volume(j, m->source) : 0;
 }
 
+/* A task gets what the id means, but a stack's history keeps the name and looks that up. */
+static int check_data(const struct judge *j, unsigned kind, const char *id, const char *name)
+{
+    int rc = j->is_by_name ? 0 : judge_reference(j, kind, str_or_empty(id));
+
+    return rc < 0 || (!j->is_by_name && str_is_empty(name))
+               ? rc
+               : check_name(j, kind, str_or_empty(name));
+}
+
 static int check_secret(struct judge *j, const void *obj)
 {
     const struct secret_ref *r = obj;
 
-    return judge_reference(j, OBJECT_SECRET,
-                           str_or_empty(j->is_by_name ? r->secret_name : r->secret_id));
+    return check_data(j, OBJECT_SECRET, r->secret_id, r->secret_name);
 }
 
 static int check_config(struct judge *j, const void *obj)
 {
     const struct config_ref *r = obj;
 
-    return judge_reference(j, OBJECT_CONFIG,
-                           str_or_empty(j->is_by_name ? r->config_name : r->config_id));
+    return check_data(j, OBJECT_CONFIG, r->config_id, r->config_name);
 }
 
 /* --- The list. Members that are called `labels` pass check_labels(). */

@@ -30,6 +30,17 @@ static void end_call(struct tag_watch *w)
     free(w);
 }
 
+/* NULL: this node does not lead. */
+static struct manager *leader_of(const struct tag_watch *w)
+{
+    struct manager *m = w->member == NULL ? NULL : member_manager(w->member);
+
+    return m != NULL && manager_is_leader(m) ? m : NULL;
+}
+
+static void ask_all(struct tag_watch *w);
+
+/* The next tick decides, for all answers at once. */
 static void on_answer(void *owner, int err, const char *message, const char *digest,
                       uint64_t retry_after_s)
 {
@@ -39,7 +50,7 @@ static void on_answer(void *owner, int err, const char *message, const char *dig
     follower_end_check(&w->follower, q->check,
                        (struct tag_answer){ digest, err < 0 ? message : NULL, retry_after_s },
                        clock_mono());
-    tag_watch_tick(w);
+    ask_all(w);
     end_call(w);
 }
 
@@ -58,6 +69,16 @@ static void ask(struct tag_watch *w, struct tag_check *check)
     fields_deinit(&image_login_type, &login);
 }
 
+static void ask_all(struct tag_watch *w)
+{
+    const struct manager *m = leader_of(w);
+    struct tag_check *c;
+
+    while (m != NULL &&
+           (c = follower_begin_check(&w->follower, manager_store(m), clock_mono())) != NULL)
+        ask(w, c);
+}
+
 static void on_proposed(void *owner, int err, UNUSED const struct errmsg *why)
 {
     struct tag_watch *w = owner;
@@ -70,12 +91,12 @@ static void on_proposed(void *owner, int err, UNUSED const struct errmsg *why)
 
 void tag_watch_tick(struct tag_watch *w)
 {
-    struct manager *m = w->member == NULL ? NULL : member_manager(w->member);
+    struct manager *m = leader_of(w);
     struct transaction t = { 0 };
     struct errmsg why = { "" };
     struct admit a;
 
-    if (m == NULL || !manager_is_leader(m)) {
+    if (m == NULL) {
         follower_clear(&w->follower);
         return;
     }
@@ -89,9 +110,7 @@ void tag_watch_tick(struct tag_watch *w)
         w->calls++;
         manager_propose(m, &t, on_proposed, w);
     } else {
-        for (struct tag_check *c;
-             (c = follower_begin_check(&w->follower, a.store, clock_mono())) != NULL;)
-            ask(w, c);
+        ask_all(w);
     }
     fields_deinit(&transaction_type, &t);
 }

@@ -26,13 +26,15 @@ static int run_lookup(struct job *job)
                                                   .attempts = 1,
                                                   .is_inquiry = true };
     struct registry_set set;
+    struct registry *origin;
     int rc = registry_set_open(&set, &l->reference, &auth, &options, &job->errmsg);
 
     if (rc < 0)
         return rc;
-    rc = registry_set_get_digest(&set, &l->digest, &job->errmsg);
+    origin = &set.items[set.count - 1]; /* a mirror may know an older digest */
+    rc = registry_get_digest(origin, &l->digest, &job->errmsg);
     if (rc < 0)
-        l->retry_after_s = (uint64_t)MAX(atomic_load(&set.items[set.count - 1].retry_after_s), 0L);
+        l->retry_after_s = (uint64_t)MAX(atomic_load(&origin->retry_after_s), 0L);
     registry_set_close(&set);
     return rc;
 }

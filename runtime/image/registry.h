@@ -39,7 +39,7 @@ struct registry {
     char *username, *password, *identity_token; /* NULL = none */
     const atomic_bool *cancel;
     atomic_long status;        /* HTTP, of the last request; 0 = it got no answer */
-    atomic_long retry_after_s; /* of that answer; a minute for a 429 that has none */
+    atomic_long retry_after_s; /* of the last refusal; a minute for a 429 that has none */
     uv_mutex_t mutex;          /* guards what follows */
     enum { REGISTRY_UNKNOWN, REGISTRY_HTTPS, REGISTRY_HTTP } protocol;
     char authorization[REGISTRY_AUTHORIZATION_MAX]; /* header line, "" = none yet */

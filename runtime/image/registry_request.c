@@ -190,8 +190,6 @@ int registry_perform(struct registry *r, const struct registry_request *q,
 
         (void)curl_easy_getinfo(t.curl, CURLINFO_RESPONSE_CODE, &status);
         atomic_store(&r->status, status);
-        atomic_store(&r->retry_after_s,
-                     status == 429 && t.retry_after_s <= 0 ? 60 : t.retry_after_s);
         if (code == CURLE_OK)
             break;
         if (status == 401 && logins++ < 2) { /* the second: a token that expired meanwhile */

@@ -69,16 +69,6 @@ static bool is_final(const struct registry_set *set, size_t i, int rc)
     return rc == 0 || i + 1 == set->count || rc == ERR_CLOSED || rc == -ENOSPC || rc == -ENOMEM;
 }
 
-int registry_set_get_digest(struct registry_set *set, struct digest *out, struct errmsg *f)
-{
-    for (size_t i = 0;; i++) {
-        int rc = registry_get_digest(&set->items[i], out, f);
-
-        if (is_final(set, i, rc))
-            return rc;
-    }
-}
-
 int registry_set_get_manifest(struct registry_set *set, const char *what, struct buf *out,
                               struct digest *out_digest, struct errmsg *f)
 {

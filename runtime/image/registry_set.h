@@ -30,9 +30,7 @@ void registry_set_close(struct registry_set *set); /* accepts a zeroed one */
 /* Whether the registry itself has answered its last request, if only with an error. */
 bool registry_set_has_answered(const struct registry_set *set);
 
-/* As registry_get_digest(), registry_get_manifest() and registry_get_blob(). */
-NODISCARD int registry_set_get_digest(struct registry_set *set, struct digest *out,
-                                      struct errmsg *f);
+/* As registry_get_manifest() and registry_get_blob(). */
 NODISCARD int registry_set_get_manifest(struct registry_set *set, const char *what, struct buf *out,
                                         struct digest *out_digest, struct errmsg *f);
 NODISCARD int registry_set_get_blob(struct registry_set *set, struct blob_store *store,

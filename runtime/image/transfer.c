@@ -276,6 +276,8 @@ int transfer_judge(const struct transfer *t, CURLcode code, long status, struct 
                    curl_easy_strerror(code));
         return 0;
     }
+    atomic_store(&t->r->retry_after_s,
+                 status == 429 && t->retry_after_s <= 0 ? 60 : t->retry_after_s);
     switch (status) {
     case 401:
         return errmsg_set(f, ERR_UNAUTHENTICATED, "registry %s: %s", registry_host(r),

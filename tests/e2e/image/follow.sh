@@ -41,8 +41,10 @@ read -r good bad < <(load_stop web)
 say "$good requests, none lost"
 
 say "-- the next leader does not try it either"
-daemon_restart "$(leader 1)" TERM
-expect_within 60 has_checked $(($(checks latest) + 2))
+first=$(leader 1)
+daemon_stop "$first"
+expect_within 60 has_checked $(($(checks latest) + 3))
+daemon_start "$first"
 push latest three
 expect_history service web 'done,rolled_back,done'
 expect_prints 1 grep -c 'GET /v2/followed/manifests/latest' "$WORK/requests"

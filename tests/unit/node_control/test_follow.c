@@ -17,8 +17,7 @@
 #define EVERY(interval) "'" LABEL_FOLLOW "':'" interval "'"
 #define WINDOW(cron)    EVERY("24h") ",'" LABEL_FOLLOW_WINDOW "':'" cron "'"
 #define IN_STACK        ",'" STACK_LABEL "':'s'"
-#define FOLLOWS(labels) \
-    "'Labels':{" labels "},'UpdateConfig':{'FailureAction':'rollback'}," AT("01")
+#define FOLLOWS(labels) "'Labels':{" labels "}," AT("01")
 
 static struct {
     struct world w;
@@ -92,13 +91,15 @@ static void answer(struct tag_check *check)
     lab.checks++;
 }
 
-static void fail_a_bad_task(void)
+static void fail_bad_tasks(void)
 {
     struct store_iter it;
 
     STORE_EACH (&it, lab.w.store, OBJECT_TASK, struct task, t)
         if (t->status.state == TASK_RUNNING && version_in(&t->spec) % 3 == 0) {
             world_report(&lab.w, t, TASK_FAILED, 1);
+            (void)world_settle(&lab.w);
+            fail_bad_tasks();
             return;
         }
 }
@@ -106,7 +107,7 @@ static void fail_a_bad_task(void)
 static void run(int seconds)
 {
     while (seconds-- > 0) {
-        fail_a_bad_task();
+        fail_bad_tasks();
         pass(&lab.w, 1);
         for (struct tag_check *c; (c = decide()) != NULL;)
             answer(c);
@@ -124,7 +125,9 @@ static size_t refresh(const struct id *id)
 
 static void follow_at_random(uint64_t seed)
 {
-    const struct id ids[] = { create(FOLLOWS(EVERY("5s"))), create(FOLLOWS(EVERY("5s") IN_STACK)),
+    const struct id ids[] = { create(
+                                  FOLLOWS(EVERY("5s")) ",'UpdateConfig':{'FailureAction':'pause'}"),
+                              create(FOLLOWS(EVERY("5s"))), create(FOLLOWS(EVERY("5s") IN_STACK)),
                               create(FOLLOWS(EVERY("9s") IN_STACK)) };
     unsigned tries[ARRAY_LEN(ids)][VERSIONS + 1] = { 0 }, had[ARRAY_LEN(ids)] = { 0 }, bad = 0;
     struct prng p;
@@ -174,7 +177,7 @@ TEST(test_a_users_rollback_and_update_are_not_undone)
     assert_int_equal(update_from(&lab.w, &id, AT("02")), 0);
     pass(&lab.w, 20);
     answer(slow);
-    (void)decide();
+    assert_null(decide());
     assert_int_equal(version_of(&id), 2);
 
     lab.version = 2;
@@ -214,6 +217,8 @@ TEST(test_checks_are_shared_and_obey_the_registry)
         entries += refresh(&id);
         run(1);
     }
+    (void)create("'Labels':{" EVERY("1s") "}," IMAGE("r.test/later:1"));
+    assert_null(decide());
     assert_int_equal(lab.checks, 1);
     assert_in_range(entries, 10, 11);
     stop();
@@ -236,6 +241,53 @@ TEST(test_an_update_waits_for_its_window_and_takes_the_image_of_that_time)
     run(1);
     assert_int_equal(version_of(&id), 4);
     assert_int_equal(lab.checks, 3);
+    stop();
+}
+
+TEST(test_a_deploy_for_a_tag_and_its_rollback_change_only_images)
+{
+    for (unsigned version = 2; version <= 3; version++) {
+        struct id web, other, added;
+
+        start();
+        web = create(FOLLOWS(EVERY("5s") IN_STACK));
+        other = create(FOLLOWS("'a':''" IN_STACK));
+        run(20);
+        lab.version = version;
+        for (int i = 0; i < 20 && version_of(&web) == 1; i++)
+            run(1);
+        assert_int_equal(update_from(&lab.w, &web, "'TaskTemplate':{'ForceUpdate':7}"), 0);
+        assert_int_equal(update_from(&lab.w, &other, AT("04")), 0);
+        added = create(FOLLOWS("'a':''" IN_STACK));
+        run(100);
+        assert_non_null(service(&added));
+        assert_int_equal(version_of(&other), 4);
+        assert_int_equal(version_of(&web), version == 2 ? 2 : 1);
+        assert_true(version == 3 || service(&web)->spec.task.force_update == 7);
+        stop();
+    }
+}
+
+TEST(test_neither_many_webhooks_nor_an_old_answer_hold_a_service_up)
+{
+    struct id id;
+
+    start();
+    id = create(FOLLOWS(EVERY("24h")));
+    for (int i = 0; i < 100; i++) {
+        lab.version = i < 30 ? 1 : 3;
+        pass(&lab.w, 1);
+        (void)refresh(&id);
+        fail_bad_tasks();
+        for (struct tag_check *c; (c = decide()) != NULL;)
+            answer(c);
+    }
+    assert_true(service(&id)->follow->is_stuck);
+    run(30);
+    lab.version = 4;
+    assert_int_equal(update_from(&lab.w, &id, AT("04")), 0);
+    run(30);
+    assert_false(service(&id)->follow->is_stuck);
     stop();
 }
 
@@ -269,6 +321,8 @@ int main(void)
         cmocka_unit_test(test_a_users_rollback_and_update_are_not_undone),
         cmocka_unit_test(test_checks_are_shared_and_obey_the_registry),
         cmocka_unit_test(test_an_update_waits_for_its_window_and_takes_the_image_of_that_time),
+        cmocka_unit_test(test_a_deploy_for_a_tag_and_its_rollback_change_only_images),
+        cmocka_unit_test(test_neither_many_webhooks_nor_an_old_answer_hold_a_service_up),
         cmocka_unit_test(test_what_cannot_be_followed_is_refused),
     };
 

@@ -121,7 +121,7 @@ static int apply(const struct args *a, const struct spec_names *names, json_t *s
         rc = spec_labels_apply(a, LABEL_ON_SERVICE, spec);
     if (args_text(a, "follow", "")[0] != '\0' &&
         spec_at(spec, "UpdateConfig.FailureAction") == NULL &&
-        spec_at(spec, "Mode.ReplicatedJob") == NULL && spec_at(spec, "Mode.GlobalJob") == NULL)
+        spec_at(spec, "UpdateConfig") != NULL)
         spec_put(spec, "UpdateConfig.FailureAction", json_string("rollback")); /* nobody watches */
     complete_change(spec, "UpdateConfig");
     complete_change(spec, "RollbackConfig");

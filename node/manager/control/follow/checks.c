@@ -10,10 +10,8 @@
 
 #define BACK_OFF_FIRST_NS (60 * NS_PER_S) /* or the interval, if that is shorter */
 #define BACK_OFF_MAX_NS   (3600 * NS_PER_S)
+#define BATCH_LEN_MAX     (256 * KIB) /* of the statuses in one log entry */
 #define HOLD_MAX_S        (24U * 3600)
-
-#define EACH_TAG(n, f) \
-    for (const struct omap_node *n = omap_first(&(f)->tags); (n) != NULL; (n) = omap_next(n))
 
 void follower_init(struct follower *f, uint64_t seed)
 {
@@ -24,12 +22,11 @@ void follower_init(struct follower *f, uint64_t seed)
 
 static void forget_services(struct follower *f)
 {
-    EACH_TAG(n, f)
-    {
+    for (const struct omap_node *n = omap_first(&f->tags); n != NULL; n = omap_next(n)) {
         struct followed_tag *t = omap_value(n);
 
         t->interval = 0;
-        t->is_awaited = false;
+        t->is_awaited = t->is_news = false;
     }
 }
 
@@ -73,39 +70,60 @@ static struct followed_tag *find_or_add(struct follower *f, const char *name, st
         return NULL;
     }
     memcpy(t->name, name, strlen(name) + 1);
+    for (const struct omap_node *n = omap_first(&f->tags); n != NULL; n = omap_next(n)) {
+        const struct followed_tag *other = omap_value(n);
+
+        if (other->held_until > t->held_until && share_registry(t, other))
+            t->held_until = other->held_until;
+    }
     return t;
 }
 
-static int visit(struct follower *f, struct admit *a, const struct service *s, mono_ns now)
+/* A request for later has taken the place of one that was due, perhaps before any pass saw that. */
+static wall_ns last_refresh(const struct follow_status *status, wall_ns now)
 {
+    return status->refresh_at - (status->refresh_at > now ? (int64_t)FOLLOW_GAP_NS : 0);
+}
+
+/* *len counts the bytes in a->out. */
+static int visit(struct follower *f, struct admit *a, const struct service *s, mono_ns now,
+                 size_t *len)
+{
+    size_t count = a->out->changes.count;
     struct follow_rule rule;
     struct followed_tag *t;
+    int rc;
 
     if (!follow_is_wanted(&s->spec) || follow_read(&s->spec, &rule, a->err) < 0)
         return 0; /* an older manager has stored that; `service why` tells */
     t = find_or_add(f, rule.tag, bytes_slice(&s->spec.image_login));
     if (t == NULL)
         return -ENOMEM;
-    t->login = bytes_slice(&s->spec.image_login);
+    t->service = s->id;
+    t->spec_version = s->spec_version;
     if (t->interval == 0 || (mono_ns)rule.interval < t->interval)
         t->interval = (mono_ns)rule.interval;
-    if (s->follow != NULL && s->follow->refresh_at <= a->wall)
-        t->refresh_at = MAX(t->refresh_at, s->follow->refresh_at);
-    if (a->out->changes.count > 0 || t->ended_at == 0 || t->is_being_checked)
+    if (s->follow != NULL)
+        t->refresh_at = MAX(t->refresh_at, last_refresh(s->follow, a->wall));
+    if (*len >= BATCH_LEN_MAX || t->ended_at == 0 || t->is_being_checked)
         return 0;
-    return follow_decide(a, s, t, now);
+    rc = follow_decide(a, s, t, now);
+    if (a->out->changes.count > count)
+        *len += rc == 1 ? BATCH_LEN_MAX : a->out->changes.items[count].object.len;
+    return MIN(rc, 0);
 }
 
 int follower_pass(struct follower *f, struct admit *a, mono_ns now)
 {
     struct store_iter it;
+    size_t len = 0;
     int rc = 0;
 
     a->author = FOLLOW_AUTHOR;
     forget_services(f);
     STORE_EACH (&it, a->store, OBJECT_SERVICE, struct service, s)
         if (rc == 0)
-            rc = visit(f, a, s, now);
+            rc = visit(f, a, s, now, &len);
     drop_unused(f);
     return rc;
 }
@@ -131,6 +149,14 @@ static bool is_registry_busy(const struct follower *f, const struct followed_tag
     return false;
 }
 
+/* NULL: the service has changed since the pass, and its login may be for another registry. */
+static const struct bytes *login_of(const struct store *store, const struct followed_tag *t)
+{
+    const struct service *s = store_service(store, &t->service);
+
+    return s != NULL && s->spec_version == t->spec_version ? &s->spec.image_login : NULL;
+}
+
 struct tag_check *follower_begin_check(struct follower *f, const struct store *s, mono_ns now)
 {
     struct followed_tag *first = NULL;
@@ -139,11 +165,11 @@ struct tag_check *follower_begin_check(struct follower *f, const struct store *s
     for (size_t i = 0; i < FOLLOW_CHECKS_MAX; i++)
         if (f->checks[i].tag == NULL)
             slot = &f->checks[i];
-    EACH_TAG(n, f)
-    {
+    for (const struct omap_node *n = omap_first(&f->tags); n != NULL; n = omap_next(n)) {
         struct followed_tag *t = omap_value(n);
 
-        if (due_at(t) <= (first == NULL ? now : due_at(first)) && !is_registry_busy(f, t))
+        if (!t->is_news && (first == NULL ? due_at(t) <= now : due_at(t) < due_at(first)) &&
+            !is_registry_busy(f, t) && login_of(s, t) != NULL)
             first = t;
     }
     if (slot == NULL || first == NULL)
@@ -151,7 +177,7 @@ struct tag_check *follower_begin_check(struct follower *f, const struct store *s
     first->is_being_checked = true;
     first->index = store_applied(s);
     first->refreshed_for = first->refresh_at;
-    *slot = (struct tag_check){ first, first->name, first->login };
+    *slot = (struct tag_check){ first, first->name, bytes_slice(login_of(s, first)) };
     return slot;
 }
 
@@ -162,13 +188,13 @@ void follower_end_check(struct follower *f, struct tag_check *check, struct tag_
     bool is_good = digest_parse(slice_of_str(str_or_empty(answer.digest)), &t->digest) == 0;
 
     *check = (struct tag_check){ 0 };
-    t->is_being_checked = false;
+    t->is_being_checked = t->is_refused = false;
+    t->is_news = true;
     t->ended_at = now;
     t->percent = (unsigned)prng_range(&f->jitter, 100, 110);
     t->failures = is_good ? 0 : t->failures + 1;
     (void)snprintf(t->error, sizeof(t->error), "%s", str_or_empty(answer.error));
-    EACH_TAG(n, f)
-    {
+    for (const struct omap_node *n = omap_first(&f->tags); n != NULL; n = omap_next(n)) {
         struct followed_tag *other = omap_value(n);
 
         if (answer.retry_after_s > 0 && share_registry(t, other))

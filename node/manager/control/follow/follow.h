@@ -14,7 +14,6 @@
 #include "node/manager/control/admit/admit.h"
 
 #define FOLLOW_CHECKS_MAX 4               /* at once */
-#define FOLLOW_AUTHOR     "follow"        /* of its revisions */
 #define FOLLOW_GAP_NS     (10 * NS_PER_S) /* between checks that come before their interval */
 
 struct tag_check {
@@ -33,10 +32,10 @@ void follower_init(struct follower *f, uint64_t seed);
 /* Forgets all tags but those that are being checked. Without such, it holds no memory afterwards. */
 void follower_clear(struct follower *f);
 
-/* Appends the next change to a->out, which is empty, or nothing.  -ENOMEM */
+/* Appends the next changes to a->out, which is empty, or nothing.  -ENOMEM */
 NODISCARD int follower_pass(struct follower *f, struct admit *a, mono_ns now);
 
-/* Right after a pass: the next check to begin; NULL: none. Each must be ended. */
+/* The next check to begin; NULL: none. Each must be ended. */
 struct tag_check *follower_begin_check(struct follower *f, const struct store *s, mono_ns now);
 
 struct tag_answer {

@@ -9,13 +9,16 @@ struct followed_tag {
     char name[REFERENCE_TEXT_MAX];
 
     /* From its services, in each pass */
-    mono_ns interval;   /* the shortest; 0: none follows it */
-    struct slice login; /* borrowed from the store */
-    bool is_awaited;    /* an update lacks only a fresh answer */
-    wall_ns refresh_at; /* the latest that is due */
+    mono_ns interval;      /* the shortest; 0: none follows it */
+    struct id service;     /* one of them, which has the login .. */
+    uint64_t spec_version; /* .. in this spec */
+    bool is_awaited;       /* an update lacks only a fresh answer */
+    wall_ns refresh_at;    /* the latest that is due */
 
     /* Of the last check */
     bool is_being_checked;
+    bool is_news;          /* no pass has seen its answer */
+    bool is_refused;       /* by admission, so it is tried again only at the interval */
     uint64_t index;        /* of the store, when it began */
     wall_ns refreshed_for; /* `refresh_at` then */
     mono_ns ended_at;      /* 0: there was none */
@@ -27,7 +30,7 @@ struct followed_tag {
 };
 
 /* update.c: appends the update that the last answer calls for, or a change of the service's status, or
- * nothing.  -ENOMEM */
+ * nothing. 1: it is an update, which must stay alone in a->out.  -ENOMEM */
 NODISCARD int follow_decide(struct admit *a, const struct service *s, struct followed_tag *tag,
                             mono_ns now);
 

@@ -10,11 +10,12 @@
 #include "node/manager/control/follow/impl.h"
 #include "node/manager/control/stacks/stacks.h"
 #include "node/manager/control/tasks/outcome.h"
+#include "node/manager/control/tasks/revisions.h"
 
 #define FAILURES_UNTIL_STUCK 3
 
 /* What the functions below return besides -ENOMEM. a->err has the reason for the last two. */
-enum { GO, STALE /* the answer is too old */, WAITING, STUCK };
+enum { GO, UPDATED, STALE /* the answer is too old */, WAITING, STUCK };
 
 static int check_member(struct admit *a, const struct service *s, const struct follow_rule *rule,
                         const struct followed_tag *tag)
@@ -73,6 +74,15 @@ static const struct service *member_at(const struct admit *a, const struct str_m
     return object_service(store_find_name(a->store, OBJECT_SERVICE, images->items[i].key));
 }
 
+/* They may never be open at once. */
+static bool have_other_windows(const struct service *a, const struct service *b)
+{
+    const char *x = str_map_get(&a->spec.labels, LABEL_FOLLOW_WINDOW),
+               *y = str_map_get(&b->spec.labels, LABEL_FOLLOW_WINDOW);
+
+    return x != NULL && y != NULL && strcmp(x, y) != 0;
+}
+
 /* `images` gets the name of each member that lacks the digest, and its next image. */
 static int gather(struct admit *a, const struct service *s, const struct followed_tag *tag,
                   struct str_map *images)
@@ -81,13 +91,18 @@ static int gather(struct admit *a, const struct service *s, const struct followe
     struct store_iter it;
     int rc = check_stack(a, stack);
 
-    if (rc == GO)
-        rc = add_member(a, s, tag, images);
-    if (rc != GO || stack[0] == '\0')
+    if (stack[0] == '\0')
+        return add_member(a, s, tag, images);
+    if (rc != GO)
         return rc;
     STORE_EACH (&it, a->store, OBJECT_SERVICE, struct service, other)
-        if (rc == GO && other != s && strcmp(stack_of(&other->spec), stack) == 0)
+        if (rc == GO && strcmp(stack_of(&other->spec), stack) == 0) {
             rc = add_member(a, other, tag, images);
+            if (rc == WAITING && have_other_windows(s, other))
+                rc = errmsg_set(a->err, STUCK,
+                                "%s and %s have different windows; give them the same",
+                                s->spec.name, other->spec.name);
+        }
     return rc;
 }
 
@@ -101,26 +116,7 @@ static int update_service(struct admit *a, const struct service *s, char *image)
     return admit_service_update(a, &s->id, s->version.index, &spec);
 }
 
-/* All members note the digest now, because a deploy that fails may never reach them. */
-static int update_stack(struct admit *a, const char *stack, const struct str_map *images,
-                        const char *digest)
-{
-    int rc = admit_stack_images(a, stack, images);
-
-    for (size_t i = 0; rc == 0 && i < images->count; i++) {
-        struct service next = { 0 };
-
-        rc = fields_copy(&service_type, member_at(a, images, i), &next);
-        if (rc == 0)
-            rc = follow_note(member_at(a, images, i), digest, &next);
-        if (rc == 0)
-            rc = transaction_update(a->out, OBJECT_SERVICE, service_object(&next));
-        fields_deinit(&service_type, &next);
-    }
-    return rc;
-}
-
-static int try_update(struct admit *a, const struct service *s, const struct followed_tag *tag,
+static int try_update(struct admit *a, const struct service *s, struct followed_tag *tag,
                       mono_ns now)
 {
     struct str_map images = { 0 };
@@ -130,14 +126,16 @@ static int try_update(struct admit *a, const struct service *s, const struct fol
         if (member_at(a, &images, i)->version.index > tag->index ||
             now - tag->ended_at > FOLLOW_GAP_NS)
             rc = STALE;
-    if (rc == GO && images.count > 0)
-        rc = stack_of(&s->spec)[0] == '\0'
-                 ? update_service(a, s, images.items[0].value)
-                 : update_stack(a, stack_of(&s->spec), &images, tag->digest.text);
+    if (rc == GO && images.count > 0 && a->out->changes.count == 0) { /* else in the next pass */
+        rc = stack_of(&s->spec)[0] == '\0' ? update_service(a, s, images.items[0].value)
+                                           : admit_stack_images(a, stack_of(&s->spec), &images);
+        tag->is_refused |= rc < 0;
+        if (rc < 0)
+            fields_deinit(&transaction_type, a->out);
+        rc = rc == 0 ? UPDATED : rc == -ENOMEM ? rc : STUCK;
+    }
     str_map_clear(&images);
-    if (rc < 0)
-        fields_deinit(&transaction_type, a->out);
-    return rc < 0 && rc != -ENOMEM ? STUCK : rc;
+    return rc;
 }
 
 static int set_status(struct admit *a, const struct service *s, char *message, bool is_stuck)
@@ -156,6 +154,9 @@ static int set_status(struct admit *a, const struct service *s, char *message, b
 
 int follow_decide(struct admit *a, const struct service *s, struct followed_tag *tag, mono_ns now)
 {
+    const struct revision *present = revision_present(s);
+    bool may_be_mended =
+        present != NULL && a->wall - present->made_at < (int64_t)(now - tag->ended_at);
     bool was_stuck = s->follow != NULL && s->follow->is_stuck;
     char message[FOLLOW_MESSAGE_LEN_MAX] = "";
     int rc;
@@ -167,9 +168,9 @@ int follow_decide(struct admit *a, const struct service *s, struct followed_tag 
     if (strcmp(follow_digest_of(&s->spec), tag->digest.text) == 0)
         return set_status(a, s, message, false);
     rc = try_update(a, s, tag, now);
-    tag->is_awaited |= rc == STALE && !was_stuck; /* a refused update is tried at the interval */
+    tag->is_awaited |= (rc == STALE && !tag->is_refused) || (rc == STUCK && may_be_mended);
     if (rc < WAITING)
-        return MIN(rc, 0);
+        return rc == UPDATED ? 1 : MIN(rc, 0);
     (void)snprintf(message, sizeof(message), "the tag is at %.19s; %.400s", tag->digest.text,
                    a->err->text);
     return set_status(a, s, message, rc == STUCK);

@@ -47,11 +47,16 @@ static int check_owner(const struct judge *j, unsigned kind, const struct object
 
 static int check_result(struct judge *j, unsigned kind, const struct object *o)
 {
+    const struct service *stored;
     const struct stack_revision *good;
     int rc = check_owner(j, kind, o);
 
     switch (rc < 0 ? 0 : kind) {
     case OBJECT_SERVICE:
+        stored = store_service(j->store, &o->id);
+        if (stored != NULL && stored->spec_version == object_service(o)->spec_version &&
+            stored->canary == NULL)
+            return 0; /* only its status changes, and promotes nothing */
         rc = check_service(j, &object_service(o)->spec, SPEC_ASKED);
         return rc < 0 ? rc : check_service(j, object_service(o)->previous_spec, SPEC_EARLIER);
     case OBJECT_STACK:

@@ -19,6 +19,7 @@
  *   - Undoing runs the same steps towards the last revision that was done. There, and in a rollback that a
  *     user has asked for, a service that fails does not hold up the others.
  *   - Restoring a spec does not repeat an action: an old migration must not meet newer data.
+ *   - A deploy for a moved tag, which no user knows of, changes and restores nothing but images.
  *   - Time without a leader does not count towards a timeout. */
 #include <errno.h>
 #include <stdio.h>
@@ -27,6 +28,7 @@
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/plan/plan.h"
 #include "node/manager/control/stacks/impl.h"
+#include "node/manager/control/tasks/followed.h"
 #include "node/manager/control/tasks/outcome.h"
 #include "node/manager/control/tasks/periodic.h"
 #include "node/manager/control/tasks/revisions.h"
@@ -44,6 +46,11 @@ struct run {
 static bool restores(struct run *r)
 {
     return r->st.deploy.is_undoing || history_last(&r->st)->cause == STACK_ROLLBACK;
+}
+
+static bool follows_tag(const struct run *r)
+{
+    return strcmp(str_or_empty(stack_last(&r->st)->author), FOLLOW_AUTHOR) == 0;
 }
 
 /* --- Ends */
@@ -154,7 +161,11 @@ static int fail(struct run *r, struct stack_step *s, const char *text)
     history_last(&r->st)->state = OUTCOME_IN_PROGRESS;
     rc = set_text(&history_last(&r->st)->reason, d->failure, STACK_REASON_LEN_MAX);
     r->wanted = stack_content_of(r->a->store, &r->st, r->st.good);
-    return rc < 0 ? rc : deploy_prepare(r->a, &r->st, &r->wanted->services, AIM_RESTORE);
+    if (rc == 0)
+        rc = deploy_prepare(r->a, &r->st, &r->wanted->services, AIM_RESTORE);
+    if (follows_tag(r))
+        str_list_clear(&d->removals);
+    return rc;
 }
 
 static int fail_refused(struct run *r, struct stack_step *s, int err)
@@ -246,10 +257,13 @@ static int put_service(struct run *r, const struct service *live, const struct s
 {
     struct service_spec spec;
     struct id id;
-    int rc = fields_copy(&service_spec_type, wanted, &spec);
+    bool is_image = live != NULL && follows_tag(r);
+    int rc = fields_copy(&service_spec_type, is_image ? &live->spec : wanted, &spec);
 
     r->a->sees_removed = restores(r);
-    if (rc == 0 && (live == NULL || wanted != &live->spec))
+    if (rc == 0 && is_image)
+        rc = str_set(&spec.task.container->image, wanted->task.container->image);
+    else if (rc == 0 && (live == NULL || wanted != &live->spec))
         rc = spec_find_data(r->a, &spec);
     r->a->skips_run = rc == 0 && skips_run(r, live, &spec);
     if (rc == 0 && live != NULL && spec.image_login.len == 0 && !r->st.deploy.is_undoing)
@@ -272,6 +286,18 @@ static const struct service_spec *spec_of(const struct run *r, const struct stac
     return wanted != NULL && wanted->spec != NULL ? wanted->spec
            : live != NULL                         ? &live->spec
                                                   : NULL;
+}
+
+/* False for a service that does not follow the tag, or that a user has given another image meanwhile. */
+static bool has_image_to_replace(const struct run *r, const char *name)
+{
+    uint64_t from = r->st.deploy.is_undoing ? stack_last(&r->st)->number : r->st.good;
+    const struct stack_service *was =
+        content_find(stack_content_of(r->a->store, &r->st, from), name);
+    const struct service *live = service_named(r->a->store, name);
+
+    return live != NULL && was != NULL && was->spec != NULL &&
+           strcmp(was->spec->task.container->image, live->spec.task.container->image) == 0;
 }
 
 static int start(struct run *r, struct stack_step *s, const struct service_spec *spec)
@@ -316,7 +342,11 @@ static int start_next(struct run *r)
 
         if (spec == NULL)
             continue;
-        other = s->is_changed ? handover_holder(r->a->store, &r->st, r->wanted, spec) : NULL;
+        if (follows_tag(r) && !has_image_to_replace(r, s->name))
+            s->is_changed = false;
+        other = s->is_changed && !follows_tag(r)
+                    ? handover_holder(r->a->store, &r->st, r->wanted, spec)
+                    : NULL;
         if (other != NULL) {
             holder = other;
             taker = s;
@@ -393,6 +423,8 @@ static int read_outcome(const struct run *r, const struct stack_step *s, struct 
     struct change_outcome plain;
     struct plan p;
 
+    if (rc == 0 && v->state == OUTCOME_REPLACED && follows_tag(r))
+        rc = outcome_read(r->a->store, r->a->wall, service, 0, v);
     if (rc < 0 || v->state != OUTCOME_IN_PROGRESS || timeout_of(r) == 0 ||
         r->a->wall - s->progressed_at <= timeout_of(r))
         return rc;

@@ -7,6 +7,7 @@
 #include "base/unconst.h"
 #include "node/manager/control/admit/impl.h"
 #include "node/manager/control/stacks/impl.h"
+#include "node/manager/control/tasks/followed.h"
 
 #define TIMEOUT_DEFAULT_NS (600 * (int64_t)NS_PER_S) /* as that of `stack deploy` */
 
@@ -143,6 +144,24 @@ static int begin(struct admit *a, struct stack *st, const struct stack_request *
     return rc < 0 ? rc : deploy_prepare(a, st, &r->services, is_partial ? AIM_FINISH : AIM_CHANGE);
 }
 
+/* Now, because a deploy that fails may never reach the service, which would then follow its tag there. */
+static int note_digest(struct admit *a, const struct stack_service *wanted)
+{
+    const struct service *live = service_named(a->store, wanted->name);
+    struct service next = { 0 };
+    int rc;
+
+    if (live == NULL || wanted->spec == NULL || !follow_is_wanted(&live->spec))
+        return 0;
+    rc = fields_copy(&service_type, live, &next);
+    if (rc == 0)
+        rc = follow_note(live, follow_digest_of(wanted->spec), &next);
+    if (rc == 0)
+        rc = transaction_update(a->out, OBJECT_SERVICE, service_object(&next));
+    fields_deinit(&service_type, &next);
+    return rc;
+}
+
 static const struct stack_revision *find_token(const struct stack *st, const char *token)
 {
     for (size_t i = 0; st != NULL && !str_is_empty(token) && i < st->revisions.count; i++)
@@ -168,6 +187,8 @@ int admit_stack_deploy(struct admit *a, const char *name, const struct stack_req
         rc = stored == NULL ? str_set(&next.name, name) : fields_copy(&stack_type, stored, &next);
     if (rc == 0)
         rc = begin(a, &next, r);
+    for (size_t i = 0; rc == 0 && r->rollback_to == NULL && i < r->services.count; i++)
+        rc = note_digest(a, &r->services.items[i]);
     if (rc == 0)
         rc = history_write(a, stored, &next);
     if (rc == 0)

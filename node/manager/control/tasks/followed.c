@@ -20,7 +20,7 @@ static int read_window(const struct service_spec *spec, const char *text, struct
 {
     if (str_map_get(&spec->labels, LABEL_SCHEDULE) != NULL)
         return errmsg_set(why, ERR_INVALID,
-                          "a scheduled job changes only between its runs; remove the window");
+                          "a scheduled job has its times already; remove the window");
     if (cron_parse(text, &out->window, why) < 0 || out->window.every_ns != 0)
         return errmsg_set(why, ERR_INVALID,
                           "must be minutes as in crontab(5), such as \"* 2-4 * * mon-fri\"");
@@ -152,9 +152,8 @@ int follow_warn(const struct store *store, const struct service_spec *spec, stru
         return 0;
     if (now != NULL && follow_rejects(now, follow_digest_of(spec)))
         return str_list_append(out, "this image was rolled back before, and is now tried again");
-    if ((now == NULL || !follow_is_wanted(&now->spec)) && !service_is_job(spec) &&
-        stack_of(spec)[0] == '\0' &&
-        (spec->update == NULL || spec->update->failure_action != FAILURE_ROLLBACK))
+    if ((now == NULL || !follow_is_wanted(&now->spec)) && stack_of(spec)[0] == '\0' &&
+        spec->update != NULL && spec->update->failure_action != FAILURE_ROLLBACK)
         return str_list_append(out, "if the tag moves to a bad image, the service is not rolled "
                                     "back; give it --update-failure-action rollback");
     return 0;

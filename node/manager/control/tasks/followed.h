@@ -10,6 +10,8 @@
 #include "base/time/cron.h"
 #include "node/shared/store/store.h"
 
+#define FOLLOW_AUTHOR "follow" /* of revisions; those of clients have a colon */
+
 struct follow_rule {
     char tag[REFERENCE_TEXT_MAX]; /* "docker.io/library/web:1" */
     int64_t interval;

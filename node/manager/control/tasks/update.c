@@ -23,6 +23,7 @@
 #include "base/utf8.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/schedule/reason.h"
+#include "node/manager/control/tasks/followed.h"
 #include "node/manager/control/tasks/prepull.h"
 #include "node/manager/control/tasks/replace.h"
 #include "node/manager/control/tasks/replica_count.h"
@@ -35,6 +36,8 @@
 #define WAIT_MAX (INT64_C(100) * 365 * 24 * 3600 * 1000000000)
 
 static const struct update_config defaults = { .parallelism = 1 };
+static const struct update_config unattended = { .parallelism = 1,
+                                                 .failure_action = FAILURE_ROLLBACK };
 
 static bool is_rolling_back(const struct service *s)
 {
@@ -46,7 +49,7 @@ static const struct update_config *config_of(const struct service *s)
 {
     const struct update_config *c = is_rolling_back(s) ? s->spec.rollback : s->spec.update;
 
-    return c == NULL ? &defaults : c;
+    return c != NULL ? c : follow_is_wanted(&s->spec) ? &unattended : &defaults;
 }
 
 static int64_t monitor_of(const struct update_config *c)

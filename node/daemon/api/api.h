@@ -162,7 +162,7 @@ struct api_config {
     const char *tls_dir;        /* its certificates: node/shared/remote/tls.h */
     bool tls_allows_tokens;     /* there, a token may take the place of a certificate */
     const char *metrics_listen; /* /metrics and /health without authentication. NULL: none */
-    const char *state_dir;      /* DockerRootDir is in it */
+    const char *state_dir;      /* shown as DockerRootDir */
     const char *commit;         /* that the program was built from; "" if unknown */
     struct runtime *runtime;    /* borrowed until api_close's on_closed; ready. NULL: none */
     struct local *local;        /* the same. NULL, for tests: the host's network stays untouched */

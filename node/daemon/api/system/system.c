@@ -275,7 +275,7 @@ static json_t *info_json(struct request *r, const struct info *i)
     json_put_int(&b, "NCPU", (json_int_t)sysconf(_SC_NPROCESSORS_ONLN));
     json_put_int(&b, "MemTotal",
                  (json_int_t)sysconf(_SC_PHYS_PAGES) * (json_int_t)sysconf(_SC_PAGESIZE));
-    json_put(&b, "DockerRootDir", json_sprintf("%s/runtime", cfg->state_dir));
+    json_put_text(&b, "DockerRootDir", cfg->state_dir);
     json_put_text(&b, "Name", d != NULL && !str_is_empty(d->hostname) ? d->hostname : u.nodename);
     json_put(&b, "Labels", json_array());
     json_put_text(&b, "ServerVersion", shoal_version);

@@ -294,7 +294,7 @@ shoal_library(node_control_stacks DIR node/manager/control/stacks PURE
 shoal_library(node_control_follow DIR node/manager/control/follow PURE
   USES base node_control_tasks node_control_admit node_control_stacks)
 shoal_library(node_control_explain DIR node/manager/control/explain PURE
-  USES base node_object node_https node_report node_release node_store node_control_stacks node_control_plan node_control_schedule node_control_tasks
+  USES base node_object node_oidc node_https node_report node_release node_store node_control_stacks node_control_plan node_control_schedule node_control_tasks
        node_control_policy node_control_volumes node_control_copies node_control_allocate node_control_maintenance overlaynet_address)
 shoal_library(node_control_maintenance DIR node/manager/control/maintenance PURE
   USES base node_object node_store node_release node_control_plan node_control_admit)
@@ -438,7 +438,7 @@ shoal_library(node_volumes DIR node/worker/volumes
 shoal_library(node_task_api DIR node/worker/task_api
   USES base base_sys runtime node_object node_store node_host node_peer LIBS PkgConfig::UV)
 shoal_library(node_task_tokens DIR node/worker/task_tokens
-  USES base base_sys runtime_host runtime node_object node_peer LIBS PkgConfig::UV)
+  USES base base_sys runtime_host runtime node_object node_oidc node_peer LIBS PkgConfig::UV)
 shoal_library(node_member DIR node/daemon/member
   USES base base_sys node_volumes node_floating node_history gossip overlaynet overlaynet_address runtime runtime_volume node_object node_store
        node_control_explain node_control_volumes node_identity node_backup node_driver node_link node_manager node_agent

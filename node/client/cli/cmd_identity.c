@@ -1,5 +1,6 @@
 /* Implements the commands for the issuer of tasks' tokens. */
 #include <stdio.h>
+#include <string.h>
 
 #include "base/time/time_text.h"
 #include "node/client/cli/commands.h"
@@ -9,6 +10,7 @@ static const struct option_def enable_options[] = {
     { .name = "lifetime",
       .placeholder = "TIME",
       .help = "time until a token expires, from 10s to 1h (default: as before, at first 1h)" },
+    { .name = "force", .kind = OPTION_FLAG, .help = "change the URL of an existing issuer" },
     OPTIONS_END,
 };
 
@@ -19,16 +21,42 @@ static const struct option_def rotate_options[] = {
     OPTIONS_END,
 };
 
+/* Borrows from the arguments or from *discovery. NULL: the error is printed. */
+static const char *choose_url(struct invocation *in, json_t **discovery)
+{
+    char why[512];
+    int status =
+        client_try(in->client, "GET", "/identity/discovery", NULL, discovery, why, sizeof(why));
+    const char *present = text_at(*discovery, "issuer");
+    const char *url = in->args.count > 0 ? in->args.positional[0] : present;
+
+    if (status == 404 && in->args.count > 0)
+        return url;
+    if (status == 200 && (strcmp(url, present) == 0 || args_flag(&in->args, "force")))
+        return url;
+    if (status == 200)
+        printable_printf(stderr,
+                         "shoal: the issuer is %s, and providers would refuse the tokens of "
+                         "another; leave out the URL, or add --force\n",
+                         present);
+    else if (status >= 400)
+        printable_printf(stderr, "shoal: %s\n", why);
+    return NULL;
+}
+
 static int run_enable(struct invocation *in)
 {
-    const char *url = in->args.positional[0], *text = args_text(&in->args, "lifetime", NULL);
-    json_auto_t *body = NULL, *cluster = NULL;
+    const char *url, *text = args_text(&in->args, "lifetime", NULL);
+    json_auto_t *body = NULL, *cluster = NULL, *discovery = NULL;
     int64_t lifetime = 0;
 
     if (text != NULL && (duration_parse(slice_of_str(text), &lifetime) < 0 || lifetime <= 0)) {
         (void)fputs("shoal: --lifetime must be a duration, such as 15m\n", stderr);
         return EXIT_USAGE;
     }
+    url = choose_url(in, &discovery);
+    if (url == NULL)
+        return EXIT_ERROR;
     body = json_pack("{s:s,s:I}", "Issuer", url, "Lifetime", (json_int_t)lifetime);
     cluster = get_json(in, "/swarm");
     if (cluster == NULL || exit_of(call(in, "POST", body, NULL, "/identity")) != EXIT_OK)
@@ -79,10 +107,9 @@ static int run_rotate(struct invocation *in)
 
 const struct command identity_commands[] = {
     { .name = "identity enable",
-      .usage = "URL",
-      .help = "issue OIDC tokens to tasks, as the issuer with this URL",
+      .usage = "[URL]",
+      .help = "issue OIDC tokens to tasks, as the issuer with this URL (default: as before)",
       .options = enable_options,
-      .min_args = 1,
       .max_args = 1,
       .run = run_enable },
     { .name = "identity discovery",

@@ -14,6 +14,9 @@
 #define ISSUER_TOKEN_LEN_MAX   (4 * KIB)
 #define ISSUER_IS_OFF          "task identity is not enabled; run `shoal identity enable URL`"
 
+/* Begins the message of a service_problem. Managers know the problem by it, so it never changes. */
+#define ISSUER_CANNOT_RENEW "cannot renew the token"
+
 const struct issuer *issuer_of(const struct store *s);                /* NULL: it is not enabled */
 const struct issuer_key *issuer_signing_key(const struct issuer *is); /* NULL: none; accepts NULL */
 bool issuer_key_is_needed(const struct issuer_key *key, wall_ns now); /* by verifiers */

@@ -12,13 +12,14 @@
 #include "base/sys/clock.h"
 #include "base/sys/file.h"
 #include "node/shared/object/audience.h"
+#include "node/shared/oidc/issuer.h"
 #include "node/worker/peer/requests.h"
 #include "runtime/host/tree.h"
 #include "runtime/runtime.h"
 
 #define ANSWER_WAIT_NS (10 * NS_PER_S)
 #define RETRY_MAX_S    30u
-#define RENEWALS_MAX   32 /* that one tick begins */
+#define RENEWALS_MAX   32 /* in progress */
 #define FAILURES_QUIET 2u /* in a row; an election is no problem of a service */
 
 struct task_tokens {
@@ -33,6 +34,7 @@ struct holder {
     struct peer_stream *question; /* NULL: none */
     mono_ns due_at;               /* of the answer, or else of the next question */
     wall_ns due_by_wall;          /* the same: the other clock stops while a machine is suspended */
+    wall_ns usable_until;         /* a container may start with the present files */
     unsigned failures;
     struct errmsg why;     /* of the last one */
     task_tokens_done done; /* NULL: no start waits */
@@ -113,17 +115,19 @@ static const char *describe_failure(int err)
 
 static void note_failure(struct holder *h, const char *cause)
 {
-    errmsg_set(&h->why, ERR_UNAVAILABLE, "cannot %s the token for --identity: %.300s",
-               h->done != NULL ? "get" : "renew", cause);
+    const struct id leader = h->all->cfg.leader(h->all->cfg.ctx);
+
+    errmsg_set(&h->why, ERR_UNAVAILABLE, "%s for --identity: %.300s",
+               h->done != NULL ? "cannot get the token" : ISSUER_CANNOT_RENEW, cause);
     if (h->failures++ == FAILURES_QUIET)
         log_warn("tokens", "task %s: %s", h->task.text, h->why.text);
-    set_due(h, MIN(h->failures - 1, RETRY_MAX_S) * NS_PER_S);
+    set_due(h, (id_is_none(&leader) ? 1 : MIN(h->failures, RETRY_MAX_S)) * NS_PER_S);
 }
 
-static void on_answer(void *owner, UNUSED const struct id *node, int err, void *answer)
+static void renew_due(struct task_tokens *t);
+
+static void end_question(struct holder *h, int err, const struct issued_tokens *issued)
 {
-    const struct issued_tokens *issued = answer;
-    struct holder *h = owner;
     task_tokens_done done = h->done;
     struct errmsg why = { "" };
 
@@ -137,11 +141,21 @@ static void on_answer(void *owner, UNUSED const struct id *node, int err, void *
         h->failures = 0;
         h->why.text[0] = '\0';
         set_due(h, (mono_ns)issued->lifetime / 2);
+        h->usable_until = clock_wall() + MIN(issued->lifetime, ISSUER_LIFETIME_MAX_NS) / 4 * 3;
     }
     h->question = NULL;
     h->done = NULL;
     if (done != NULL)
         done(h->owner, h->failures > 0 ? ERR_UNAVAILABLE : 0, h->why.text);
+}
+
+static void on_answer(void *owner, UNUSED const struct id *node, int err, void *answer)
+{
+    struct holder *h = owner;
+
+    end_question(h, err, answer);
+    if (answer != NULL) /* else the leader is busy or gone, or this node has aborted */
+        renew_due(h->all);
 }
 
 static void ask(struct holder *h)
@@ -155,7 +169,7 @@ static void ask(struct holder *h)
         rc = peer_ask(cfg->links, &leader, PEER_TASK_TOKENS,
                       &(struct task_api_request){ .task_id = h->task }, on_answer, h, &h->question);
     if (rc < 0)
-        on_answer(h, &leader, rc, NULL);
+        end_question(h, rc, NULL);
 }
 
 void task_tokens_fetch(struct task_tokens *t, const struct id *task, task_tokens_done done,
@@ -168,6 +182,10 @@ void task_tokens_fetch(struct task_tokens *t, const struct id *task, task_tokens
         return;
     }
     CHECK(h->done == NULL);
+    if (clock_wall() < h->usable_until) {
+        done(owner, 0, "");
+        return;
+    }
     h->done = done;
     h->owner = owner;
     if (h->question == NULL)
@@ -183,6 +201,32 @@ static bool needs_tokens(const struct holder *h)
     return c != NULL && c->finished == 0 && tokens_are_granted(task_of(h), &h->all->cfg.self);
 }
 
+/* NULL: none is due, or there is no room. */
+static struct holder *next_to_renew(const struct task_tokens *t, mono_ns now)
+{
+    struct holder *first = NULL;
+    size_t asking = 0;
+
+    for (const struct omap_node *n = omap_first(&t->holders); n != NULL; n = omap_next(n)) {
+        struct holder *h = omap_value(n);
+
+        if (h->question != NULL)
+            asking++;
+        else if (h->due_at <= (first == NULL ? now : first->due_at) && needs_tokens(h))
+            first = h;
+    }
+    return asking < RENEWALS_MAX ? first : NULL;
+}
+
+static void renew_due(struct task_tokens *t)
+{
+    const mono_ns now = uv_hrtime();
+    struct holder *h;
+
+    while ((h = next_to_renew(t, now)) != NULL)
+        ask(h);
+}
+
 static void drop_holder(struct holder *h)
 {
     if (h->question != NULL)
@@ -193,13 +237,12 @@ static void drop_holder(struct holder *h)
 
 void task_tokens_tick(struct task_tokens *t)
 {
-    const struct id leader = t->cfg.leader(t->cfg.ctx);
-    size_t room = id_is_none(&leader) ? 0 : RENEWALS_MAX;
+    const mono_ns now = uv_hrtime();
     const struct omap_node *next;
 
     for (const struct omap_node *n = omap_first(&t->holders); n != NULL; n = next) {
         struct holder *h = omap_value(n);
-        bool is_due = uv_hrtime() >= h->due_at || clock_wall() >= h->due_by_wall;
+        bool is_due = now >= h->due_at || clock_wall() >= h->due_by_wall;
 
         next = omap_next(n);
         if (runtime_container_inspect(t->cfg.runtime, h->task.text) == NULL) {
@@ -207,22 +250,31 @@ void task_tokens_tick(struct task_tokens *t)
             drop_holder(h);
         } else if (is_due && h->question != NULL) {
             peer_stream_abort(h->question, ERR_TIMEOUT);
-        } else if (is_due && room > 0 && needs_tokens(h)) {
-            room--;
-            ask(h);
+        } else if (is_due) {
+            h->due_at = MIN(h->due_at, now);
         }
     }
+    renew_due(t);
+}
+
+static bool is_listed(const struct holder *h, const struct service_problem_list *list, size_t from)
+{
+    for (size_t i = from; i < list->count; i++)
+        if (id_equal(&list->items[i].service_id, &task_of(h)->service_id))
+            return true;
+    return false;
 }
 
 int task_tokens_problems(const struct task_tokens *t, struct service_problem_list *out)
 {
     const struct omap_node *n = t == NULL ? NULL : omap_first(&t->holders);
+    const size_t from = out->count;
 
     for (; n != NULL && out->count < SERVICE_PROBLEMS_MAX; n = omap_next(n)) {
         const struct holder *h = omap_value(n);
         struct service_problem *p;
 
-        if (h->failures <= FAILURES_QUIET || !needs_tokens(h))
+        if (h->failures <= FAILURES_QUIET || !needs_tokens(h) || is_listed(h, out, from))
             continue;
         p = LIST_ADD(out);
         if (p == NULL || str_set(&p->message, h->why.text) < 0)

@@ -30,7 +30,7 @@ void task_tokens_delete(const struct task_tokens *t); /* all files, when the nod
 /* Has a directory for each task, named by its id. Borrowed. */
 const char *task_tokens_dir(const struct task_tokens *t);
 
-/* Writes new tokens for a task whose main container exists. `done` is called once, perhaps within the call;
+/* Provides tokens for a task whose main container exists. `done` is called once, perhaps within the call;
  * until then, no second call may name this task. Its only errors are ERR_UNAVAILABLE and -ENOMEM. */
 void task_tokens_fetch(struct task_tokens *t, const struct id *task, task_tokens_done done,
                        void *owner);

@@ -33,7 +33,10 @@ is_accepted() { token >new && verify new "$@"; }
 say "-- any user of a task reads its tokens, on a worker"
 expect_error 'shoal identity enable' shoal 1 service create -d --identity aws=sts web:1
 expect_error 'shoal identity enable' shoal 1 identity keys
-expect_success "${SUBJECT%%:stack*}" shoal 2 identity enable --lifetime 10s $ISSUER
+expect_error 'identity enable URL' shoal 1 identity enable --lifetime 10s
+expect_exit 0 shoal 1 identity enable $ISSUER/typo
+expect_error 'add --force' shoal 1 identity enable $ISSUER
+expect_success "${SUBJECT%%:stack*}" shoal 2 identity enable --force --lifetime 10s $ISSUER
 shoal 1 identity discovery >discovery.json
 shoal 1 identity keys >keys.json
 expect_exit 0 holds ".jwks_uri == \"$ISSUER/keys.json\"" <discovery.json
@@ -61,6 +64,7 @@ say "-- tokens are renewed in place after a change of leader, and by a new daemo
 expect_exit 0 shoal 2 node demote h1
 expect_within 60 leads 2 2
 export ON=2
+expect_renewal
 daemon_restart 3 KILL
 expect_within 30 token
 expect_renewal
@@ -71,11 +75,13 @@ expect_within 10 mkdir "3/run/task-tokens/$APP/.next"
 expect_exit 0 shoal 2 service create -d --name other --constraint node.hostname==h1 --identity aws=sts --identity b=c \
     --container-label com.docker.stack.namespace=shop --sidecar 'name=side,image=web:1,args=sleep 1d' web:1 sleep 1d
 expect_match_within 60 'cannot get the token.*Not a directory' shoal 2 service why other
-expect_exit 0 shoal 2 identity enable --lifetime 1h $ISSUER
+expect_exit 0 shoal 2 identity enable --lifetime 1h
 expect_exit 0 shoal 2 identity rotate
 rm 1/run/task-tokens
-expect_running 2 other 1
+expect_within 60 running 2 other 1 # a start is tried again after up to 30 s
 expect_match_within 60 'cannot renew the token.*Is a directory' shoal 2 service why shop_app
+finds_renewal() { [[ $(shoal 2 doctor --format json) == *token_not_renewed* ]]; }
+expect_exit 0 finds_renewal
 
 say "-- a new key signs only when the rotation is finished, and the old one stays"
 shoal 1 exec "other.1.$(docker service ps -q --no-trunc other).side" cat /run/shoal/identity/aws >other

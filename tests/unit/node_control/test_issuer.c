@@ -171,6 +171,34 @@ TEST(test_neither_an_older_manager_nor_a_user_drops_keys_that_are_in_use)
     world_deinit(&w);
 }
 
+TEST(test_keys_outlast_an_update_and_no_rollback_needs_deleted_ones)
+{
+    struct service_spec spec;
+
+    begin();
+    assert_int_equal(create("", "a=b", NULL), 0);
+    world_agents(&w);
+    assert_int_equal(
+        fields_copy(&service_spec_type, &store_service(w.store, &service)->spec, &spec), 0);
+    str_map_clear(&spec.task.container->labels);
+    assert_int_equal(ADMIT(admit_service_update, &service,
+                           store_service(w.store, &service)->version.index, &spec),
+                     0);
+    fields_deinit(&service_spec_type, &spec);
+    do {
+        assert_refused(world_apply(&w, admit_issuer_disable(world_admit(&w))), "service app");
+        world_agents(&w);
+        w.now.wall += SECOND;
+        w.now.mono += SECOND;
+        (void)world_settle(&w);
+    } while (store_service(w.store, &service)->update_status->state == UPDATE_UPDATING);
+    assert_int_equal(world_apply(&w, admit_issuer_disable(world_admit(&w))), 0);
+    assert_refused(
+        ADMIT(admit_service_rollback, &service, store_service(w.store, &service)->version.index),
+        "shoal identity enable");
+    world_deinit(&w);
+}
+
 static bool has_key(const json_t *published, const char *id)
 {
     const json_t *keys = json_object_get(published, "keys");
@@ -236,6 +264,7 @@ int main(void)
         cmocka_unit_test(test_a_node_gets_tokens_only_for_its_own_tasks_that_ask_and_should_run),
         cmocka_unit_test(test_wrong_settings_and_labels_are_refused),
         cmocka_unit_test(test_neither_an_older_manager_nor_a_user_drops_keys_that_are_in_use),
+        cmocka_unit_test(test_keys_outlast_an_update_and_no_rollback_needs_deleted_ones),
         cmocka_unit_test(test_the_published_keys_verify_every_valid_token_and_old_keys_leave),
     };
 

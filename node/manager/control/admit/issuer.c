@@ -55,16 +55,34 @@ int admit_issuer_enable(struct admit *a, const struct issuer *asked, const struc
     return store_issuer(a, &changed);
 }
 
+/* An update may still roll back after its last old task has stopped. */
+static bool old_spec_needs_tokens(const struct store *store, const struct service *s)
+{
+    struct store_iter it;
+
+    STORE_EACH_OF_SERVICE (&it, store, &s->id, t)
+        if (tokens_are_granted(t, &t->node_id))
+            return true;
+    return s->update_status != NULL && s->update_status->state == UPDATE_UPDATING &&
+           s->previous_spec != NULL && tokens_are_wanted(&s->previous_spec->task);
+}
+
 int admit_issuer_disable(struct admit *a)
 {
     struct store_iter it;
 
-    STORE_EACH (&it, a->store, OBJECT_SERVICE, struct service, s)
+    STORE_EACH (&it, a->store, OBJECT_SERVICE, struct service, s) {
         if (tokens_are_wanted(&s->spec.task))
             return refuse(a, ERR_IN_USE,
                           "service %s uses task identity; first run `shoal service update "
                           "--identity-rm NAME %s`",
                           s->spec.name, s->spec.name);
+        if (old_spec_needs_tokens(a->store, s))
+            return refuse(a, ERR_IN_USE,
+                          "service %s uses task identity until its update is complete; see `shoal "
+                          "service why %s`",
+                          s->spec.name, s->spec.name);
+    }
     return store_issuer(a, NULL);
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/err.h"
 #include "node/manager/control/admit/impl.h"
+#include "node/manager/control/admit/issuer.h"
 #include "node/manager/control/policy/data_versions.h"
 #include "node/manager/control/policy/removed.h"
 #include "node/manager/control/tasks/canary.h"
@@ -217,7 +218,7 @@ static int check_previous(struct admit *a, const struct service *s)
                       "removed or replaced; update the service, secret or config instead, or name "
                       "a revision of `shoal service history` with --to",
                       s->spec.name);
-    return 0;
+    return admit_audiences(a, s->previous_spec);
 }
 
 /* What was rotated may have leaked, so it returns only if nothing else is to be undone. */

@@ -177,6 +177,9 @@
     F(FINDING_QUARANTINED, "service_set_aside", SEVERITY_ERROR, \
       "A service has crashed a daemon twice.", \
       "a changed service is tried again; report the crash, with that node's log") \
+    F(FINDING_TOKEN_NOT_RENEWED, "token_not_renewed", SEVERITY_WARNING, \
+      "A node cannot renew the OIDC token of a task.", \
+      "mend the cause before the token expires; the node keeps retrying") \
     F(FINDING_MOVE_BLOCKED, "move_blocked", SEVERITY_WARNING, "A task cannot leave its node.", \
       "`shoal service why` has the details; make room on another node, scale the service down, " \
       "or undo the change of the node") \

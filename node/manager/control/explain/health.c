@@ -10,6 +10,7 @@
 
 #include "base/fields/fields.h"
 #include "base/slice.h"
+#include "base/text/scan.h"
 #include "node/manager/control/allocate/host_networks.h"
 #include "node/manager/control/explain/explain.h"
 #include "node/manager/control/explain/impl.h"
@@ -20,6 +21,7 @@
 #include "node/manager/control/tasks/followed.h"
 #include "node/manager/control/tasks/periodic.h"
 #include "node/manager/control/tasks/service.h"
+#include "node/shared/oidc/issuer.h"
 
 FIELDS_DEFINE(cluster_health, CLUSTER_HEALTH_FIELDS);
 
@@ -84,15 +86,17 @@ void health_count_tasks(const struct store *s, const struct service *service,
 
 /* --- Findings */
 
-static void check_quarantined(struct checkup *c, const struct node *n)
+static void check_service_problems(struct checkup *c, const struct node *n)
 {
     for (size_t i = 0; i < n->description.problems.services.count; i++) {
         const struct service_problem *p = &n->description.problems.services.items[i];
         const struct service *s = store_service(c->s, &p->service_id);
+        struct slice message = slice_of_str(str_or_empty(p->message));
+        bool is_token = slice_strip(&message, ISSUER_CANNOT_RENEW);
 
-        if (p->is_quarantined && s != NULL && explain_problem_concerns(p, s))
-            finding_add(c->out, FINDING_QUARANTINED, &s->id, "service %s on %s: %s", s->spec.name,
-                        node_name(n), p->message);
+        if ((p->is_quarantined || is_token) && s != NULL && explain_problem_concerns(p, s))
+            finding_add(c->out, is_token ? FINDING_TOKEN_NOT_RENEWED : FINDING_QUARANTINED, &s->id,
+                        "service %s on %s: %s", s->spec.name, node_name(n), p->message);
     }
 }
 
@@ -150,7 +154,7 @@ static void check_node(struct checkup *c, const struct node *n)
     c->out->nodes++;
     c->out->nodes_ready += n->status.state == NODE_READY && !node_is_unconfirmed(n);
     if (n->status.state == NODE_READY) {
-        check_quarantined(c, n);
+        check_service_problems(c, n);
         check_paths(c, n);
         check_conditions(c, n);
         if (n->description.problems.disk_full)

@@ -120,7 +120,6 @@ struct runtime_config {
     const char *oci_runtime; /* path or name in PATH; NULL = crun, else runc */
     const char *conmon;      /* path or name in PATH; NULL = conmon */
     const char *init; /* for spec.init: a static program; NULL = docker-init, catatonit, tini */
-    const char *volumes_link;    /* leads to state_dir/volumes, and is shown instead; or NULL */
     const char *cgroup_parent;   /* NULL = "/shoal" */
     const char *registry_config; /* path of docs/guides/registries.md's file; NULL = none */
     uint64_t log_file_bytes_max; /* of one log file; 0 = 10 MiB */
@@ -155,8 +154,6 @@ struct runtime_host {
 };
 /* Borrows until runtime_close(). Valid after on_ready. */
 const struct runtime_host *runtime_host(const struct runtime *rt);
-
-const char *runtime_volumes_dir(const struct runtime *rt); /* as in container_info */
 
 /* The names of the host's CDI devices, such as "nvidia.com/gpu=0". */
 void runtime_device_list(struct runtime *rt, void (*each)(void *owner, const char *name),

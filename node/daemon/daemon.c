@@ -6,7 +6,6 @@
  * containers stop, then the daemon does. */
 #include "node/daemon/daemon.h"
 #include "base/sys/clock.h"
-#include "base/sys/file.h"
 #include "base/sys/state_file.h"
 
 #include <signal.h>
@@ -414,22 +413,10 @@ static bool may_go_back(void *owner)
     return machine_is_installing(&(struct machine){ .state_dir = d->options.state_dir });
 }
 
-/* Scripts for Docker look for volumes directly below DockerRootDir. False: the name is taken. */
-static bool link_volumes(const char *link)
-{
-    static const char target[] = "runtime/volumes";
-    char found[sizeof(target) + 1] = "";
-
-    return symlink(target, link) == 0 ||
-           (readlink(link, found, sizeof(target)) > 0 && strcmp(found, target) == 0);
-}
-
 static int open_runtime(struct daemon *d)
 {
-    const struct path link = path_of("%s/volumes", d->options.state_dir);
     struct runtime_config cfg = { .loop = &d->loop,
                                   .owner = d,
-                                  .volumes_link = link_volumes(link.text) ? link.text : NULL,
                                   .on_ready = on_runtime_ready,
                                   .on_event = on_container,
                                   .may_go_back = may_go_back };

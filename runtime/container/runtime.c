@@ -87,7 +87,6 @@ static int copy_config(struct runtime *rt, const struct runtime_config *config)
     rt->config.registry_config = NULL;
     rt->loop = config->loop;
     rt->state_dir = path_of("%s", config->state_dir);
-    rt->volumes_link = path_of("%s", str_or_empty(config->volumes_link));
     rt->run_dir = path_of("%s", config->run_dir);
     (void)snprintf(rt->cgroup_parent, sizeof(rt->cgroup_parent), "%s",
                    config->cgroup_parent == NULL ? "/shoal" : config->cgroup_parent);
@@ -286,9 +285,4 @@ void runtime_close(struct runtime *rt, void (*on_closed)(void *owner), void *own
     else if (rt->opening->request.loop == NULL)
         runtime_close_rest(rt);
     /* otherwise on_host_open() closes it */
-}
-
-const char *runtime_volumes_dir(const struct runtime *rt)
-{
-    return str_or(rt->volumes_link.text, rt->volumes.dir.text);
 }

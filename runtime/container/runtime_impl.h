@@ -52,7 +52,7 @@ struct shutdown {
 
 struct runtime {
     /* for threads too: never change after opening, or lock themselves */
-    struct path state_dir, run_dir, volumes_link;
+    struct path state_dir, run_dir;
     char boot_id[64];
     char cgroup_parent[256];
     char init_path[512]; /* "" = none was found */

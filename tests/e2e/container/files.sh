@@ -33,7 +33,7 @@ story() { # CONTAINER
         cmp tree/twin back/tree/twin || fail "the contents differ"
         rm -r back
     done
-    cmp tree/twin "$(docker info -f '{{.DockerRootDir}}')/volumes/$1/_data/tree/twin" || fail "not below DockerRootDir"
+    expect_prints "$WORK/1/state/runtime/volumes/$1/_data" docker volume inspect -f '{{.Mountpoint}}' "$1" # as in each release
     cmp tree/twin "$(docker volume inspect -f '{{.Mountpoint}}' "$1")/tree/twin" || fail "not in the volume"
     expect_exit 0 docker cp one "$1:/data/shared/$1"
     expect_prints one cat "shared/$1"

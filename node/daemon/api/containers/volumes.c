@@ -13,7 +13,7 @@
 #include "node/daemon/api/json/list.h"
 #include "node/daemon/api/json/map.h"
 
-static json_t *volume_json(const struct request *r, const struct volume_info *v)
+static json_t *volume_json(const struct volume_info *v)
 {
     struct json_builder b = { 0 };
     static const struct str_map none;
@@ -23,8 +23,7 @@ static json_t *volume_json(const struct request *r, const struct volume_info *v)
     json_put_text(&b, "CreatedAt", created);
     json_put_text(&b, "Driver", v->driver);
     json_put(&b, "Labels", map_json(v->labels == NULL ? &none : v->labels));
-    json_put(&b, "Mountpoint",
-             json_sprintf("%s/%s/_data", runtime_volumes_dir(r->api->cfg.runtime), v->name));
+    json_put_text(&b, "Mountpoint", v->mountpoint);
     json_put_text(&b, "Name", v->name);
     json_put(&b, "Options", map_json(v->options == NULL ? &none : v->options));
     json_put_text(&b, "Scope", "local");
@@ -50,7 +49,7 @@ static void add_volume(void *owner, const struct volume_info *v)
         !filters_truth(f, "dangling", v->container_count == 0) ||
         !filters_labels(f, "label", v->labels == NULL ? &none : v->labels))
         return;
-    list_json_add(&l->list, volume_json(owner, v));
+    list_json_add(&l->list, volume_json(v));
 }
 
 static void on_listed(void *owner, int err, const char *message)
@@ -86,14 +85,13 @@ static void on_created(void *owner, int err, const char *message, const struct v
 
     if (err == 0)
         events_volume(r->api, "create", v->name);
-    reply_result_json(r, err, message, MHD_HTTP_CREATED, err < 0 ? NULL : volume_json(owner, v));
+    reply_result_json(r, err, message, MHD_HTTP_CREATED, err < 0 ? NULL : volume_json(v));
 }
 
 static void on_inspected(void *owner, int err, const char *message, const struct volume_info *v)
 {
     reply_result_json(owner, err, message, MHD_HTTP_OK,
-                      err < 0 ? NULL
-                              : request_shown(owner, &shown_volume_type, volume_json(owner, v)));
+                      err < 0 ? NULL : request_shown(owner, &shown_volume_type, volume_json(v)));
 }
 
 void handle_volume_create(struct request *r)
@@ -183,7 +181,7 @@ static void use_volume(void *owner, const struct volume_info *v)
 {
     struct request *r = owner;
     struct usage *u = r->state;
-    json_t *json = volume_json(owner, v);
+    json_t *json = volume_json(v);
 
     /* -1: its size is not known without walking through it. */
     (void)json_object_set_new(

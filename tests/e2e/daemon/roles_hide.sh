@@ -41,6 +41,7 @@ create "/commit?container=solo&repo=made&tag=1&pause=0&comment=$HIDDEN" '{}'
 printf %s $HIDDEN | shoal 1 secret create key >/dev/null
 printf %s $HIDDEN | shoal 1 config create settings >/dev/null
 expect_exit 0 shoal 1 network create back
+expect_exit 0 shoal 1 identity enable https://id.example.com
 cat >"$WORK/stack.yml" <<END
 services:
   web:

@@ -47,6 +47,7 @@ story() {
     divide='cd /sys/fs/cgroup; [ ! -d pids ] || cd pids; busybox mkdir part'
     expect_error Read-only once --security-opt writable-cgroups=false web:1 sh -c "$divide"
     expect_exit 0 once --security-opt writable-cgroups=true web:1 sh -c "$divide"
+    expect_error 'leave one out' once --privileged --security-opt writable-cgroups=false web:1 echo
     expect_error 'invalid --security-opt' once --security-opt writable-cgroups=some web:1 echo
 
     say "-- CDI"

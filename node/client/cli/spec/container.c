@@ -120,7 +120,8 @@ const struct option_def container_run_options[] = {
       .placeholder = "OPTION",
       .path = "HostConfig.SecurityOpt",
       .entry = &spec_text_entry,
-      .help = "security option: no-new-privileges, seccomp=unconfined or apparmor=PROFILE" },
+      .help = "security option: no-new-privileges, writable-cgroups, seccomp=unconfined or "
+              "apparmor=PROFILE" },
     { .name = "log-opt",
       .kind = OPTION_PAIR,
       .placeholder = "KEY=VALUE",

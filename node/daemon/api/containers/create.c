@@ -179,8 +179,14 @@ static int take_security(const struct create_host *h, struct container_spec *spe
 {
     int rc = 0;
 
-    for (size_t i = 0; rc == 0 && i < h->security.count; i++)
-        rc = take_security_option(h->security.items[i], spec, err);
+    for (size_t i = 0; rc == 0 && i < h->security.count; i++) {
+        const char *option = h->security.items[i];
+
+        if (h->privileged && strcmp(value_of(option, "writable-cgroups"), "false") == 0)
+            return errmsg_set(err, ERR_INVALID,
+                              "writable-cgroups=false conflicts with --privileged; leave one out");
+        rc = take_security_option(option, spec, err);
+    }
     return rc;
 }
 

@@ -189,6 +189,13 @@ int local_share_network(const struct container_spec *other, struct container_spe
     return rc;
 }
 
+static bool joins_later(const struct local *l, const struct container_spec *spec)
+{
+    const struct local_record *r = local_record(l, spec->id);
+
+    return r != NULL && record_shared_container(r) != NULL && str_is_empty(spec->netns_path);
+}
+
 /* One that does not exist yet is looked up at the start. */
 static int use_container(const struct local *l, struct container_spec *spec, struct local_record *r,
                          struct errmsg *why)
@@ -209,6 +216,9 @@ static int use_container(const struct local *l, struct container_spec *spec, str
         return name_is_valid(key)
                    ? 0
                    : errmsg_set(why, ERR_INVALID, "network mode: No such container: %s", key);
+    if (joins_later(l, other->spec))
+        return errmsg_set(why, ERR_INVALID,
+                          "container %s has not joined its network yet; start it first", key);
     rc = local_share_network(other->spec, spec, why);
     return rc < 0 ? rc : record_share_container(r, other->spec->id);
 }

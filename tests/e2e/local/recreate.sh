@@ -69,6 +69,7 @@ expect_error 'sharing network namespace' docker network connect back guest
 
 expect_exit 0 docker create --name early --network container:late web:1 cat /etc/hostname /etc/resolv.conf
 expect_error 'No such container: late' docker start early
+expect_error 'early has not joined.*start it first' docker create --network container:early web:1 echo
 idle late
 expect_prints "$(docker exec late cat /etc/hostname /etc/resolv.conf)" docker start -a early
 expect_has early ".HostConfig.NetworkMode == \"container:$(docker inspect -f '{{.Id}}' late)\""

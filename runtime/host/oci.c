@@ -82,9 +82,10 @@ static void read_version_and_copy(struct oci *oci)
         (void)snprintf(oci->version, sizeof(oci->version), "%s",
                        strrchr(oci->runtime.path, '/') + 1);
     oci->is_crun = strncmp(oci->version, "crun", 4) == 0;
-    oci->can_read_only_deep = oci->is_crun ? strverscmp(oci->version, "crun 1.4") >= 0
-                                           : strncmp(oci->version, "runc", 4) == 0 &&
-                                                 strverscmp(oci->version, "runc 1.1") >= 0;
+    oci->is_runc = strncmp(oci->version, "runc", 4) == 0;
+    oci->can_read_only_deep = oci->is_crun
+                                  ? strverscmp(oci->version, "crun 1.4") >= 0
+                                  : oci->is_runc && strverscmp(oci->version, "runc 1.1") >= 0;
     if (!oci->can_read_only_deep)
         log_warn("runtime",
                  "with %s, mounts below a read-only bind mount stay writable; use crun 1.4, runc "
@@ -438,11 +439,42 @@ int oci_create(const struct oci *oci, const struct oci_create *args, struct oci_
     return rc;
 }
 
+/* runc sends a terminal only if it does not wait for the command, so conmon waits in its place. */
+static void monitored_exec_argv(const struct oci *oci, const struct oci_exec *exec,
+                                const char *argv[OCI_EXEC_ARGV_MAX])
+{
+    size_t n = 0;
+
+    argv[n++] = oci->conmon;
+    argv[n++] = "--exec";
+    argv[n++] = "--sync";
+    argv[n++] = "--log-path=passthrough"; /* the runtime's errors come to us */
+    argv[n++] = "--cid";
+    argv[n++] = exec->id;
+    argv[n++] = "--runtime";
+    argv[n++] = program_to_run(&oci->runtime);
+    argv[n++] = "--runtime-arg=--root";
+    argv[n++] = "--runtime-arg";
+    argv[n++] = oci->root.text;
+    argv[n++] = "--runtime-opt=--console-socket";
+    argv[n++] = "--runtime-opt";
+    argv[n++] = exec->console_socket;
+    argv[n++] = "--exec-process-spec";
+    argv[n++] = exec->process_path;
+    argv[n++] = "--container-pidfile";
+    argv[n++] = exec->pid_path;
+    argv[n] = NULL;
+}
+
 void oci_exec_argv(const struct oci *oci, const struct oci_exec *exec,
                    const char *argv[OCI_EXEC_ARGV_MAX])
 {
     size_t n = 0;
 
+    if (exec->console_socket != NULL && oci->is_runc) {
+        monitored_exec_argv(oci, exec, argv);
+        return;
+    }
     argv[n++] = program_to_run(&oci->runtime);
     argv[n++] = "--root";
     argv[n++] = oci->root.text;

@@ -18,7 +18,7 @@ struct oci {
     struct program runtime;
     char conmon[512]; /* absolute path */
     char version[64]; /* "crun 1.8.1" */
-    bool is_crun;
+    bool is_crun, is_runc;
     bool can_read_only_deep; /* it knows the mount option "rro" */
     bool can_bound_logs;     /* conmon counts the bytes of a log anew when it reopens it */
     struct path root;        /* the OCI runtime's own state: RUN/oci */
@@ -66,8 +66,9 @@ NODISCARD int oci_delete(const struct oci *oci, const char *id, struct errmsg *f
 enum oci_status { OCI_UNKNOWN, OCI_CREATED, OCI_RUNNING, OCI_PAUSED, OCI_STOPPED };
 enum oci_status oci_status(const struct oci *oci, const char *id);
 
-/* argv of an exec, whose streams the caller handles. Borrows from `oci` and the arguments. */
-#define OCI_EXEC_ARGV_MAX 14
+/* argv of an exec, whose streams the caller handles. Borrows from `oci` and the arguments.
+ * Run it in the bundle: it may be a conmon, which notes an OOM kill in its working directory. */
+#define OCI_EXEC_ARGV_MAX 19
 #define OCI_EXEC_REFUSED  255 /* its exit code when it could not run the command */
 struct oci_exec {
     const char *id;

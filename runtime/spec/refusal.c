@@ -1,7 +1,7 @@
 /* crun prints
  *     executable file `web` not found in $PATH: No such file or directory
  *     open executable: Permission denied
- * and runc
+ * and runc, with backslashes before the quotes if the line is in its log format
  *     exec: "web": executable file not found in $PATH
  *     exec: "/web": stat /web: no such file or directory
  *     exec: "/etc": is a directory, exec: "/etc/passwd": permission denied */
@@ -19,7 +19,7 @@ int refusal_exit_code(const char *words)
 {
     bool by_crun = has(words, "executable file `") || has(words, "open executable: ");
 
-    if (!by_crun && !has(words, "exec: \""))
+    if (!by_crun && !has(words, "exec: \"") && !has(words, "exec: \\\""))
         return REFUSAL_OTHER;
     if (has(words, "not found in $PATH") || has(words, ": no such file or directory"))
         return REFUSAL_NOT_FOUND;

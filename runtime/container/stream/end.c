@@ -32,8 +32,9 @@ static void free_stream(struct runtime_stream *s)
 static void explain_exit(struct runtime_stream *s)
 {
     int code = refusal_exit_code(s->words);
+    bool is_monitored = s->tty && s->rt->oci.is_runc; /* conmon has no exit code for a refusal */
 
-    if (s->exit_code == OCI_EXEC_REFUSED && code != REFUSAL_OTHER)
+    if ((is_monitored || s->exit_code == OCI_EXEC_REFUSED) && code != REFUSAL_OTHER)
         s->exit_code = code;
 }
 

@@ -65,6 +65,8 @@ static void deliver(struct runtime_stream *s, int index, struct slice bytes)
         keep_words(s, bytes);
         if (is_first)
             bytes = reword(s, bytes, &room);
+    } else if (s->tty && s->rt->oci.is_crun) { /* it reports on the command's terminal */
+        keep_words(s, bytes);
     }
     if (bytes.len > 0 && s->callbacks.on_output != NULL)
         s->callbacks.on_output(s->callbacks.owner, source, bytes);

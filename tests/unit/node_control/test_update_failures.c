@@ -186,6 +186,34 @@ TEST(test_updates_that_fit_nowhere_cost_one_replica_together)
     world_deinit(&w);
 }
 
+TEST(test_the_delay_of_an_update_follows_the_stop_of_the_old_task)
+{
+    start(1, "", "'Order':'start-first','Monitor':20000000000,'Delay':10000000000");
+    update(IMAGE("web:2"), 25);
+    assert_int_equal(change_running(&w, &web, "web:1"), 2);
+    assert_int_equal(change_running(&w, &web, "web:2"), 1);
+    change_run(&w, 10);
+    assert_int_equal(change_running(&w, &web, "web:2"), 2);
+    world_deinit(&w);
+}
+
+TEST(test_a_delay_may_be_longer_than_the_progress_deadline)
+{
+    static const char *const settings[] = {
+        "'Delay':900000000000",
+        "'Delay':900000000000,'Order':'start-first','Monitor':700000000000",
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(settings); i++) {
+        start(1, "", settings[i]);
+        update(IMAGE("web:2"), 1550);
+        assert_int_equal(change_outcome_of(&w, &web, 0).state, OUTCOME_IN_PROGRESS);
+        change_run(&w, 3400);
+        assert_outcome(&w, &web, "done");
+        world_deinit(&w);
+    }
+}
+
 /* --- Restart delays */
 
 #define DAY   (86400 * SECOND)
@@ -345,6 +373,8 @@ int main(void)
         cmocka_unit_test(test_a_slot_counts_once_against_the_ratio_and_gives_up_its_turn),
         cmocka_unit_test(test_a_slot_that_had_no_node_does_not_hold_up_the_others),
         cmocka_unit_test(test_updates_that_fit_nowhere_cost_one_replica_together),
+        cmocka_unit_test(test_the_delay_of_an_update_follows_the_stop_of_the_old_task),
+        cmocka_unit_test(test_a_delay_may_be_longer_than_the_progress_deadline),
         cmocka_unit_test(test_only_failures_lengthen_the_delay_and_nothing_shortens_it),
         cmocka_unit_test(test_a_daily_task_keeps_its_time_on_another_node),
         cmocka_unit_test(test_one_run_proves_a_daily_task_but_not_a_restart_loop),

@@ -131,6 +131,7 @@ struct update_progress {
     size_t failed;      /* slots in which a new task has failed */
     size_t total;       /* slots on available nodes */
     wall_ns settles_at; /* when the last new task has run for the monitor time; 0 = now */
+    wall_ns resumes_at; /* when the last delay ends; 0: there is none */
 };
 struct update_progress update_measure(struct plan *p, const struct service *s,
                                       const struct slots *slots);

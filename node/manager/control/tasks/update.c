@@ -333,6 +333,17 @@ static void note_stalled(struct plan *p, const struct service *s, const struct t
         out->overdue += plan_is_due(p, update_later(since, update_deadline(s)));
 }
 
+static void note_delay(struct plan *p, const struct service *s, wall_ns from,
+                       struct update_progress *out)
+{
+    wall_ns until = update_later(from, MIN(config_of(s)->delay, WAIT_MAX));
+
+    if (config_of(s)->delay == 0)
+        return;
+    out->busy += !plan_is_due(p, until);
+    out->resumes_at = MAX(out->resumes_at, until);
+}
+
 static void measure_slot(struct plan *p, const struct service *s, const struct slot *slot,
                          const struct record *r, struct update_progress *out,
                          struct stalled *stalled)
@@ -359,7 +370,7 @@ static void measure_slot(struct plan *p, const struct service *s, const struct s
     stalled->never_placed += !r->had_node && !r->ever_had_node;
     stalled->displaced += !r->had_node && r->ever_had_node;
     if (r->has_failed && (t->restart_count > 0 || slot->live_is_dead)) {
-        out->busy += !plan_is_due(p, update_later(r->failed_at, c->delay));
+        note_delay(p, s, r->failed_at, out);
         return;
     }
     if (r->has_succeeded && restart_is_interval(s) && id_is_none(&slot->older))
@@ -374,7 +385,8 @@ static void measure_slot(struct plan *p, const struct service *s, const struct s
     if (t->status.state != TASK_RUNNING)
         return;
     out->unrouted += !task_serves(p, t);
-    out->busy += !plan_is_due(p, t->running_since + MIN(c->delay, WAIT_MAX));
+    /* With start-first, the old task is kept for the monitor time. */
+    note_delay(p, s, t->running_since + (update_starts_first(s) ? monitor_of(c) : 0), out);
     out->settles_at = MAX(out->settles_at, t->running_since + monitor_of(c));
 }
 
@@ -581,11 +593,12 @@ bool update_awaits_nodes(struct plan *p, const struct service *s)
     return false;
 }
 
-/* True if the progress deadline has passed. Monitoring a new task counts as progress. */
+/* True if the progress deadline has passed. Monitoring a new task and the delay count as progress. */
 static bool is_stuck(struct plan *p, const struct service *s, const struct update_progress *now)
 {
     int64_t deadline = update_deadline(s);
-    wall_ns at = MAX(update_later(s->update_status->progressed_at, deadline), now->settles_at);
+    wall_ns waits_until = MAX(now->settles_at, now->resumes_at);
+    wall_ns at = MAX(update_later(s->update_status->progressed_at, deadline), waits_until);
 
     return deadline != 0 && plan_is_due(p, at);
 }

@@ -27,7 +27,7 @@
 #include "node/worker/peer/process.h"
 #include "runtime/runtime.h"
 
-#define API_VERSION     "1.47" /* offered, and ... */
+#define API_VERSION     "1.49" /* offered, and ... */
 #define API_VERSION_MIN "1.24" /* ... still understood */
 
 #define API_BODY_MAX       (4 * MIB) /* of a JSON request; images stream and have no such limit */

@@ -85,3 +85,14 @@ say "-- on a manager its networks are local too"
 expect_exit 0 shoal 1 init --advertise-addr "$(address 1)"
 expect_exit 0 compose up -d db
 expect_has shop_back '.Driver == "bridge"'
+
+[[ $("$COMPOSE" version) != "docker-compose version 1."* ]] || exit 0
+say "-- what Compose sends only to API 1.49"
+cat >"$WORK/compose.yml" <<'END'
+services:
+  tool:
+    image: web:1
+    networks: {default: {interface_name: lan}}
+    volumes: [{type: image, source: "web:1", target: /tools}]
+END
+expect_exit 0 compose run --rm -T tool sh -c 'test -e /sys/class/net/lan && test -e /tools/bin/busybox'

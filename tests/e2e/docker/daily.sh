@@ -198,7 +198,7 @@ events_of_commands() {
 }
 other_versions() {
     run_command curl -s --unix-socket "$WORK/1/run/shoal.sock" http://shoal/v1.99/containers/json
-    expect_match 'client version 1.99 is too new. Maximum supported API version is 1.47'
+    expect_match 'client version 1.99 is too new. Maximum supported API version is 1.49'
     run_command curl -s --unix-socket "$WORK/1/run/shoal.sock" http://shoal/v1.9/info
     expect_match 'client version 1.9 is too old. Minimum supported API version is 1.24'
 }

@@ -25,7 +25,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
         text[len] = '\0';
         if (route_version(&path, &minor) < 0)
             break;
-        CHECK(minor >= 24 && minor <= 47);
+        CHECK(minor >= 24 && minor <= 49);
         if (path[0] == '/' && route_find(methods[i], text + (path - text) + 1, args, &other)) {
             for (size_t k = 0; k < ROUTE_ARGS_MAX && args[k] != NULL; k++) {
                 CHECK(args[k] > text && args[k] + strlen(args[k]) <= text + len);

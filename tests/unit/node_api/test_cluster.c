@@ -46,7 +46,7 @@ TEST(test_paths_that_are_not_served)
     assert_refused(&w, "GET", "/nothing", NULL, 404, "page not found");
     assert_refused(&w, "DELETE", "/version", NULL, 405, "method not allowed");
     assert_refused(&w, "GET", "/v1.23/version", NULL, 400, "Minimum supported API version is 1.24");
-    assert_refused(&w, "GET", "/v1.99/version", NULL, 400, "Maximum supported API version is 1.47");
+    assert_refused(&w, "GET", "/v1.99/version", NULL, 400, "Maximum supported API version is 1.49");
     assert_refused(&w, "GET", "/v1.x/version", NULL, 400, "malformed path");
     assert_refused(&w, "GET", "/%ff", NULL, 400, "UTF-8");
     json_decref(ask_json(&w, "GET", "/v1.24/version", NULL, 200));

@@ -94,6 +94,14 @@ TEST(test_lists_of_images_have_only_what_was_asked_for)
                 "docker import --platform linux/s390x - far </dev/null; docker inspect -f "
                 "'{{.Architecture}}' far",
                 "s390x");
+    assert_says(&w,
+                "curl -s --unix-socket ${DOCKER_HOST#unix://} "
+                "http://x/images/far/json?platform=linux/s390x",
+                "\"RootFS\"");
+    assert_says(&w,
+                "curl -s --unix-socket ${DOCKER_HOST#unix://} "
+                "http://x/images/far/history?platform=linux/amd64",
+                "its platform (linux/s390x) does not match");
     assert_says(&w, "exec 2>&1; ! docker import --platform windows - </dev/null",
                 "is not supported");
     assert_says(&w, "curl -s --unix-socket ${DOCKER_HOST#unix://} http://x/images/old/json",

@@ -53,15 +53,15 @@ TEST(test_versions)
         int rc;
         unsigned minor;
     } cases[] = {
-        { "/info", "/info", 0, 47 },
+        { "/info", "/info", 0, 49 },
         { "/v1.41/info", "/info", 0, 41 },
         { "/v1.24/x", "/x", 0, 24 },
-        { "/v1.23/x", "/x", ERR_UNSUPPORTED, 47 },
-        { "/v1.48/x", "/x", ERR_UNSUPPORTED, 47 },
-        { "/v2.0/x", "/v2.0/x", ERR_UNSUPPORTED, 47 },
-        { "/v1.4x/x", "/v1.4x/x", ERR_MALFORMED, 47 },
-        { "/v1.99999999999999999999/x", "/v1.99999999999999999999/x", ERR_MALFORMED, 47 },
-        { "/volumes", "/volumes", 0, 47 },
+        { "/v1.23/x", "/x", ERR_UNSUPPORTED, 49 },
+        { "/v1.50/x", "/x", ERR_UNSUPPORTED, 49 },
+        { "/v2.0/x", "/v2.0/x", ERR_UNSUPPORTED, 49 },
+        { "/v1.4x/x", "/v1.4x/x", ERR_MALFORMED, 49 },
+        { "/v1.99999999999999999999/x", "/v1.99999999999999999999/x", ERR_MALFORMED, 49 },
+        { "/volumes", "/volumes", 0, 49 },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {

@@ -12,6 +12,8 @@
 #include "base/fields/json_each.h"
 #include "base/slice.h"
 
+#define PLATFORM_TEXT_MAX 64
+
 const char *platform_architecture(const char *machine)
 {
     return strcmp(machine, "x86_64") == 0    ? "amd64"
@@ -19,14 +21,18 @@ const char *platform_architecture(const char *machine)
                                              : machine;
 }
 
-/* {"os":"linux","architecture":"amd64"} to "linux/amd64". */
-static int read_json(const char *text, char *out, size_t len)
+/* {"os":"linux","architecture":"amd64"} becomes "linux/amd64". Other text is copied. */
+static int read_platform(const char *text, char out[PLATFORM_TEXT_MAX], struct errmsg *err)
 {
-    json_t *json = json_loads(text, 0, NULL);
+    json_t *json;
 
+    (void)snprintf(out, PLATFORM_TEXT_MAX, "%s", text);
+    if (text[0] != '{')
+        return 0;
+    json = json_loads(text, 0, NULL);
     if (json == NULL)
-        return ERR_INVALID;
-    (void)snprintf(out, len, "%.30s/%.30s", json_field_text(json, "os"),
+        return errmsg_set(err, ERR_INVALID, "platform: must be JSON or OS/ARCHITECTURE");
+    (void)snprintf(out, PLATFORM_TEXT_MAX, "%.30s/%.30s", json_field_text(json, "os"),
                    json_field_text(json, "architecture"));
     json_decref(json);
     return 0;
@@ -52,29 +58,58 @@ static const char *fault_of_first(const char *part)
     return "unknown operating system or architecture";
 }
 
-int platform_check(const char *text, struct errmsg *err)
+static bool matches(const char *platform, const char *architecture)
 {
-    char copy[64], *save = NULL;
-    struct utsname u;
-    const char *ours;
+    char copy[PLATFORM_TEXT_MAX], *save = NULL;
 
-    if (text == NULL || text[0] == '\0' || uname(&u) < 0)
-        return 0;
-    ours = platform_architecture(u.machine);
-    (void)snprintf(copy, sizeof(copy), "%s", text);
-    if (text[0] == '{' && read_json(text, copy, sizeof(copy)) < 0)
-        return errmsg_set(err, ERR_INVALID, "platform: must be JSON or OS/ARCHITECTURE");
+    (void)snprintf(copy, sizeof(copy), "%s", platform);
     for (char *part = strtok_r(copy, "/", &save); part != NULL; part = strtok_r(NULL, "/", &save)) {
         bool is_variant = part[0] == 'v' && part[1] >= '0' && part[1] <= '9';
-        const char *errmsg = part == copy && strcmp(part, ours) != 0 ? fault_of_first(part) : NULL;
 
-        if (errmsg != NULL)
-            return errmsg_set(err, ERR_INVALID,
-                              "platform \"%.64s\": %s; this host supports only linux/%s", text,
-                              errmsg, ours);
-        if (!is_variant && strcmp(part, "linux") != 0 && strcmp(part, ours) != 0)
-            return errmsg_set(err, ERR_UNSUPPORTED,
-                              "platform %.64s: this host supports only linux/%s", text, ours);
+        if (!is_variant && strcmp(part, "linux") != 0 &&
+            strcmp(platform_architecture(part), architecture) != 0)
+            return false;
     }
+    return true;
+}
+
+int platform_check(const char *text, struct errmsg *err)
+{
+    char wanted[PLATFORM_TEXT_MAX], first[PLATFORM_TEXT_MAX];
+    const char *ours, *fault;
+    struct utsname u;
+
+    if (str_is_empty(text) || uname(&u) < 0)
+        return 0;
+    if (read_platform(text, wanted, err) < 0)
+        return ERR_INVALID;
+    ours = platform_architecture(u.machine);
+    (void)snprintf(first, sizeof(first), "%.*s", (int)strcspn(wanted, "/"), wanted);
+    fault = first[0] != '\0' && strcmp(first, ours) != 0 ? fault_of_first(first) : NULL;
+    if (fault != NULL)
+        return errmsg_set(err, ERR_INVALID,
+                          "platform \"%.64s\": %s; this host supports only linux/%s", wanted, fault,
+                          ours);
+    if (!matches(wanted, ours))
+        return errmsg_set(err, ERR_UNSUPPORTED, "platform %.64s: this host supports only linux/%s",
+                          wanted, ours);
     return 0;
+}
+
+int platform_check_image(const char *text, const char *name, const char *architecture,
+                         struct errmsg *err)
+{
+    char wanted[PLATFORM_TEXT_MAX];
+
+    if (read_platform(str_or_empty(text), wanted, err) < 0)
+        return ERR_INVALID;
+    if (str_is_empty(architecture))
+        return platform_check(text, err); /* such an image runs on any host */
+    if (matches(wanted, platform_architecture(architecture)))
+        return 0;
+    return errmsg_set(
+        err, ERR_NOT_FOUND,
+        "image with reference %.200s was found but its platform (linux/%.30s) does not "
+        "match the specified platform (%s); omit the platform",
+        name, architecture, wanted);
 }

@@ -12,4 +12,8 @@ const char *platform_architecture(const char *machine);
  * ERR_UNSUPPORTED: another platform */
 NODISCARD int platform_check(const char *text, struct errmsg *err);
 
+/* The same for the image `name`.  ERR_INVALID, ERR_NOT_FOUND: it has another platform */
+NODISCARD int platform_check_image(const char *text, const char *name, const char *architecture,
+                                   struct errmsg *err);
+
 #endif /* NODE_DAEMON_API_HTTP_PLATFORM_H */

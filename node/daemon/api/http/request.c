@@ -302,6 +302,7 @@ static enum MHD_Result check_parameter(void *cls, UNUSED enum MHD_ValueKind kind
     c->rc = api_fields_check_text(c->r->api_fields->query, name, str_or_empty(value),
                                   c->r->warnings, &c->r->err);
     if (c->rc == 0 && strcmp(name, "platform") == 0 &&
+        (c->r->route->flags & ROUTE_ANY_PLATFORM) == 0 &&
         !is_platform_of_import(c->r, str_or_empty(value)))
         c->rc = platform_check(value, &c->r->err);
     if (c->rc < 0 && strcmp(c->r->route->pattern, "containers/create") == 0 &&

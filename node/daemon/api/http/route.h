@@ -23,7 +23,8 @@ enum route_flag {
     ROUTE_UNAUDITED = 32, /* a POST that changes nothing worth logging */
     ROUTE_PROGRESS = 64,  /* clients take the end of the stream for success, as with ROUTE_UPLOAD */
     ROUTE_STREAM = 128,   /* may keep its connection for ever: refused first when there are many */
-    ROUTE_TEXT_ERRORS = 256, /* as dockerd answers on a connection that it has taken over */
+    ROUTE_TEXT_ERRORS = 256,  /* as dockerd answers on a connection that it has taken over */
+    ROUTE_ANY_PLATFORM = 512, /* its parameter "platform" need not be this host's */
 };
 
 /* In a pattern "*" stands for one part of a path and "**" for one or more: images have

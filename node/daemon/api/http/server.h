@@ -99,12 +99,13 @@ struct request {
     char *args[ROUTE_ARGS_MAX]; /* what the pattern's wildcards stand for */
     unsigned minor;             /* of the version asked for: 1.<minor> */
     bool names_version;
-    bool is_anonymous;     /* it came to the metrics address */
-    enum access_role role; /* of its client; 0: none, or not known yet */
-    struct id grant;       /* that gives it the role; none: it needs no grant */
-    bool is_identified;    /* these two are settled */
-    bool has_begun;        /* it is past its headers */
-    struct audit *audit;   /* NULL: none, or it is logged */
+    const char *offered_version; /* static; NULL = API_VERSION */
+    bool is_anonymous;           /* it came to the metrics address */
+    enum access_role role;       /* of its client; 0: none, or not known yet */
+    struct id grant;             /* that gives it the role; none: it needs no grant */
+    bool is_identified;          /* these two are settled */
+    bool has_begun;              /* it is past its headers */
+    struct audit *audit;         /* NULL: none, or it is logged */
 
     const struct api_fields *api_fields; /* NULL: not a route of Docker's */
     bool is_checked;                     /* against them, without its body */

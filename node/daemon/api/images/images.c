@@ -8,6 +8,7 @@
 #include "base/fields/json_builder.h"
 #include "base/slice.h"
 #include "base/text/reference.h"
+#include "node/daemon/api/http/platform.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/http/shown.h"
 #include "node/daemon/api/images/auth.h"
@@ -196,6 +197,10 @@ static void on_inspected(struct request *r, int err, const char *message,
     if (err == ERR_NOT_FOUND) { /* clients match on this to offer a pull */
         (void)snprintf(absent, sizeof(absent), "No such image: %s", r->args[0]);
         message = absent;
+    } else if (err == 0 && !request_is_over(r)) {
+        err = platform_check_image(request_query(r, "platform"), r->args[0], image->architecture,
+                                   &r->err);
+        message = r->err.text;
     }
     reply_result_json(
         r, err, message, MHD_HTTP_OK,

@@ -13,7 +13,7 @@
 #include "node/daemon/api/images/pull.h"
 #include "node/daemon/api/routes/api_fields.h"
 
-#define MINOR_MAX 47 /* API_VERSION */
+#define MINOR_MAX 49 /* API_VERSION */
 #define MINOR_MIN 24 /* API_VERSION_MIN */
 
 /* The last column is the least role that may use the route. It is last, so that a row without it does
@@ -134,8 +134,8 @@ static const struct route routes[] = {
     { "POST", "images/load", ROUTE_UPLOAD, handle_image_load, ACCESS_ADMIN },
     { "POST", "images/create", ROUTE_UPLOAD, handle_image_create, ACCESS_ADMIN },
     { "POST", "images/prune", ROUTE_LOCAL, handle_image_prune, ACCESS_ADMIN },
-    { "GET", "images/**/json", ROUTE_LOCAL, handle_image_inspect, ACCESS_DISCOVER },
-    { "GET", "images/**/history", ROUTE_LOCAL, handle_image_history, ACCESS_ADMIN },
+    { "GET", "images/**/json", ROUTE_ANY_PLATFORM, handle_image_inspect, ACCESS_DISCOVER },
+    { "GET", "images/**/history", ROUTE_ANY_PLATFORM, handle_image_history, ACCESS_ADMIN },
     { "GET", "images/**/get", ROUTE_LOCAL, handle_image_save, ACCESS_ADMIN },
     { "POST", "images/**/tag", ROUTE_LOCAL, handle_image_tag, ACCESS_ADMIN },
     { "POST", "images/**/share", ROUTE_LOCAL, handle_image_share, ACCESS_ADMIN },

@@ -17,6 +17,7 @@
 #define EVERY(interval) "'" LABEL_FOLLOW "':'" interval "'"
 #define WINDOW(cron)    EVERY("24h") ",'" LABEL_FOLLOW_WINDOW "':'" cron "'"
 #define IN_STACK        ",'" STACK_LABEL "':'s'"
+#define SLOWLY          ",'UpdateConfig':{'Monitor':100000000000}"
 #define FOLLOWS(labels) "'Labels':{" labels "}," AT("01")
 
 static struct {
@@ -268,6 +269,45 @@ TEST(test_a_deploy_for_a_tag_and_its_rollback_change_only_images)
     }
 }
 
+TEST(test_a_tag_waits_for_the_change_before_it)
+{
+    static const char *const specs[] = { FOLLOWS(EVERY("5s")) SLOWLY,
+                                         FOLLOWS(EVERY("5s") IN_STACK) SLOWLY };
+    static const char *const reasons[] = { "waiting for the change", "is being deployed" };
+
+    for (size_t i = 0; i < ARRAY_LEN(specs); i++) {
+        struct id id;
+
+        start();
+        id = create(specs[i]);
+        run(120);
+        lab.version = 2;
+        run(30);
+        lab.version = 4;
+        run(30);
+        assert_int_equal(version_of(&id), 2);
+        assert_true(why_says(&lab.w, &id, reasons[i]));
+        run(120);
+        assert_int_equal(version_of(&id), 4);
+        stop();
+    }
+}
+
+TEST(test_different_windows_in_a_stack_are_reported)
+{
+    struct id a, b;
+
+    start();
+    world_advance(&lab.w, 3600 * SECOND - lab.w.now.wall % (3600 * SECOND));
+    lab.version = 2;
+    a = create(FOLLOWS(WINDOW("10 * * * *") IN_STACK));
+    b = create(FOLLOWS(WINDOW("20 * * * *") IN_STACK));
+    run(60);
+    assert_true(why_says(&lab.w, &a, "different windows") ||
+                why_says(&lab.w, &b, "different windows"));
+    stop();
+}
+
 TEST(test_neither_many_webhooks_nor_an_old_answer_hold_a_service_up)
 {
     struct id id;
@@ -322,6 +362,8 @@ int main(void)
         cmocka_unit_test(test_checks_are_shared_and_obey_the_registry),
         cmocka_unit_test(test_an_update_waits_for_its_window_and_takes_the_image_of_that_time),
         cmocka_unit_test(test_a_deploy_for_a_tag_and_its_rollback_change_only_images),
+        cmocka_unit_test(test_a_tag_waits_for_the_change_before_it),
+        cmocka_unit_test(test_different_windows_in_a_stack_are_reported),
         cmocka_unit_test(test_neither_many_webhooks_nor_an_old_answer_hold_a_service_up),
         cmocka_unit_test(test_what_cannot_be_followed_is_refused),
     };

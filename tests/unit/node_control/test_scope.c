@@ -352,12 +352,26 @@ TEST(test_it_changes_only_objects_that_it_owns)
         judge(a, admit_rotate(a, ROTATE_WORKER_TOKEN, slice_of_str("0123456789abcdef"))),
         ERR_FORBIDDEN);
     assert_int_equal(try_network("'Name':'shop_back','Internal':true," OF("shop"), false), 0);
+    assert_int_equal(try_network("'Name':'shop_back','Options':{'com.docker.network.driver.overlay."
+                                 "vxlanid_list':'4097'}," OF("shop"),
+                                 false),
+                     ERR_FORBIDDEN);
     assert_int_equal(try_network("'Name':'shop_back'", false), ERR_FORBIDDEN);
     assert_int_equal(try_network("'Name':'blog_back'," OF("shop"), false), ERR_FORBIDDEN);
     assert_int_equal(
         try_network("'Name':'shop_back','IPAM':{'Config':[{'Subnet':'10.9.0.0/16'}]}," OF("shop"),
                     false),
         ERR_FORBIDDEN);
+}
+
+TEST(test_an_empty_list_allows_nothing)
+{
+    str_list_clear(&ci.scope.host_names);
+    assert_int_equal(try_deploy(parse("'Labels':{'" LABEL_HTTPS_HOSTS "':' , '}")), ERR_FORBIDDEN);
+    assert_int_equal(try_deploy(parse("")), 0);
+    str_list_clear(&ci.scope.stacks);
+    assert_int_equal(try_deploy(parse("")), ERR_FORBIDDEN);
+    assert_non_null(strstr(world_error.text, "--stack NAME"));
 }
 
 TEST(test_no_rollback_returns_to_what_only_an_admin_may_have)
@@ -434,6 +448,7 @@ int main(void)
         WITH_CLUSTER(test_each_label_of_a_service_is_listed_or_refused),
         WITH_CLUSTER(test_names_must_be_those_of_its_stacks_or_listed),
         WITH_CLUSTER(test_it_changes_only_objects_that_it_owns),
+        WITH_CLUSTER(test_an_empty_list_allows_nothing),
         WITH_CLUSTER(test_no_rollback_returns_to_what_only_an_admin_may_have),
         WITH_CLUSTER(test_a_secret_must_be_its_own_both_by_id_and_by_name),
         WITH_CLUSTER(test_a_scope_is_refused_where_it_would_limit_nothing),

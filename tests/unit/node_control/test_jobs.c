@@ -1,9 +1,10 @@
 /* Jobs: tasks that run until they have ended well, once per iteration. */
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/err.h"
 #include "tests/support/unit.h"
-#include "tests/unit/node_control/support_cluster.h"
+#include "tests/unit/node_control/support_change.h"
 
 static struct id start_job(struct world *w, uint64_t total, uint64_t at_a_time,
                            struct restart_policy *restart)
@@ -195,11 +196,11 @@ TEST(test_an_update_runs_it_once_more)
     assert_null(store_service(w.store, &job)->update_status);
     STORE_EACH_OF_SERVICE (&it, w.store, &job, t)
         if (t->job_iteration->index == 0)
-            assert_int_equal(t->desired_state,
-                             t->status.state == TASK_COMPLETE ? TASK_SHUTDOWN : TASK_REMOVE);
+            assert_int_equal(t->desired_state, TASK_SHUTDOWN);
     for (int i = 0; i < 4; i++) /* the slot of the running one starts after it has stopped */
         world_agents(&w);
     assert_int_equal(world_count(&w, &job, TASK_COMPLETE), 3); /* one is history */
+    assert_int_equal(store_count(w.store, OBJECT_TASK), 4);    /* and so is the interrupted one */
     assert_int_equal(world_count(&w, &job, TASK_RUNNING), 0);
     assert_int_equal(world_settle(&w), 0);
     world_deinit(&w);
@@ -274,6 +275,23 @@ TEST(test_work_of_a_lost_node_is_done_elsewhere)
     (void)world_settle(&w);
     assert_int_equal(report_all(&w, &job, TASK_COMPLETE), 1);
     assert_int_equal(world_count(&w, &job, TASK_COMPLETE), 1);
+    world_deinit(&w);
+}
+
+TEST(test_a_job_that_fails_with_its_node_says_so)
+{
+    struct world w;
+    struct id job, lost = { "" };
+    struct store_iter it;
+
+    world_init(&w, 3);
+    job = start_job(&w, 1, 1, &(struct restart_policy){ .condition = RESTART_NONE });
+    (void)report_all(&w, &job, TASK_RUNNING);
+    STORE_EACH_OF_SERVICE (&it, w.store, &job, t)
+        lost = t->node_id;
+    control_heard(w.control, &lost, CONTROL_UNREACHABLE, w.now);
+    (void)world_settle(&w);
+    assert_non_null(strstr(change_outcome_of(&w, &job, 0).reason, "its node was lost"));
     world_deinit(&w);
 }
 
@@ -375,6 +393,7 @@ int main(void)
         cmocka_unit_test(test_a_rollback_is_an_iteration_too),
         cmocka_unit_test(test_a_global_job_runs_once_on_every_node),
         cmocka_unit_test(test_work_of_a_lost_node_is_done_elsewhere),
+        cmocka_unit_test(test_a_job_that_fails_with_its_node_says_so),
         cmocka_unit_test(test_a_drain_lets_work_that_is_under_way_finish),
         cmocka_unit_test(test_numbers_that_were_not_given_are_filled_in),
         cmocka_unit_test(test_what_no_job_can_be_is_refused),

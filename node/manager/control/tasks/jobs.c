@@ -42,10 +42,9 @@ void jobs_retire(struct plan *p, const struct service *s)
 
         if (is_current(s, tasks.items[i]))
             continue;
-        /* What has ended is history; what runs is of no use to anybody. */
+        /* One that may have begun stays in the history: its log says how far it came. */
         task_shut(p, &id,
-                  task_state_is_terminal(tasks.items[i]->status.state) ? TASK_SHUTDOWN
-                                                                       : TASK_REMOVE);
+                  tasks.items[i]->status.state >= TASK_ASSIGNED ? TASK_SHUTDOWN : TASK_REMOVE);
     }
 }
 

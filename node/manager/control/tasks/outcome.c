@@ -304,7 +304,8 @@ static void judge_tasks(struct plan *p, const struct census *c, struct change_ou
         v->state = OUTCOME_DONE;
     else if (c->given_up != NULL)
         conclude(v, OUTCOME_FAILED, "a task has ended and is not restarted: %s",
-                 error_of(c->given_up));
+                 task_state_is_terminal(c->given_up->status.state) ? error_of(c->given_up)
+                                                                   : "its node was lost");
     else if (c->crashed != NULL)
         conclude(v, OUTCOME_FAILED, "a task has failed %d times in a row: %s", CRASHES_MAX,
                  error_of(c->crashed));

@@ -60,7 +60,14 @@ expect_exit 0 ci service update --publish-add 8080:80 shop_web
 expect_exit 0 ci service why shop_web
 grep -q 'audit: POST /stacks/shop/deploy user=grant:ci ' 1/log || fail "the audit log does not name the grant"
 
+say "-- a deploy that needs task identity does not begin without it"
+sed 's|build: app|&\n    x-shoal: { identity: [a=b] }|' compose.yml >identity.yml
+expect_error 'shop_web: .*identity enable' ci stack deploy -c identity.yml shop
+expect_absent identity ci stack history shop
+
 say "-- nothing of the node"
+sed 's|^secrets: .*|secrets: { key: { external: true, name: blog_key } }|' compose.yml >other.yml
+expect_error 'needs .--secret blog_key' ci stack deploy -c other.yml shop
 sed 's|data:/data|/:/data|' compose.yml >root.yml
 expect_error 'service shop_web: the bind mount of / needs the role admin' ci stack deploy -c root.yml shop
 expect_error 'does not have .--secret blog_key' ci service update --secret-add blog_key shop_web

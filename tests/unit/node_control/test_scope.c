@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "base/fields/json_each.h"
+#include "node/manager/control/admit/issuer.h"
 #include "node/manager/control/scope/scope.h"
 #include "node/manager/control/stacks/stacks.h"
 #include "node/shared/object/sidecar.h"
@@ -243,7 +244,12 @@ TEST(test_each_label_of_a_service_is_listed_or_refused)
 {
     const unsigned places =
         LABEL_ON_SERVICE | LABEL_ON_CONTAINER | LABEL_ON_SIDECAR | LABEL_ON_MOUNT;
+    char url[] = "https://id.test";
 
+    assert_int_equal(
+        world_apply(&w, admit_issuer_enable(world_admit(&w), &(struct issuer){ .url = url },
+                                            &(struct issuer_key){ .modulus = { 1 } })),
+        0);
     for (const struct label_def *d = label_defs; d->key != NULL; d++) {
         bool is_refused = strstr(LABEL_PRIVILEGED LABEL_DEVICES LABEL_TAKE_PORTS LABEL_API_ACCESS,
                                  d->key) != NULL;
@@ -362,6 +368,10 @@ TEST(test_it_changes_only_objects_that_it_owns)
         try_network("'Name':'shop_back','IPAM':{'Config':[{'Subnet':'10.9.0.0/16'}]}," OF("shop"),
                     false),
         ERR_FORBIDDEN);
+    assert_non_null(strstr(world_error.text, "the subnet 10.9.0.0/16"));
+    assert_int_equal(str_list_append(&ci.scope.stacks, "trial"), 0);
+    assert_int_equal(try_network("'Name':'back'," OF("trial"), false), ERR_FORBIDDEN);
+    assert_non_null(strstr(world_error.text, "such as trial_NAME"));
 }
 
 TEST(test_an_empty_list_allows_nothing)

@@ -196,9 +196,10 @@ static bool check_references(struct stack_api *api, const struct stack_plan *pla
             if (!stack_api_find(api, names.key, m.key, &object))
                 is_good = false;
             else if (object == NULL)
-                is_good =
-                    stack_report("%s needs the %.*s %s, which does not exist; create it first",
-                                 text_at(m.value, ""), SINGULAR(names.key), m.key);
+                is_good = stack_report(
+                    "%s needs the %.*s %s, which does not exist; create it first. "
+                    "The role deploy also needs `--%.*s %s` to see it",
+                    text_at(m.value, ""), SINGULAR(names.key), m.key, SINGULAR(names.key), m.key);
         }
     }
     return is_good;

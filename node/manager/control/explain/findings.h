@@ -200,7 +200,7 @@
       "now") \
     F(FINDING_TAG_NOT_FOLLOWED, "tag_not_followed", SEVERITY_WARNING, \
       "A service does not get the image of the tag that it follows.", \
-      "push a better image, or mend the registry or the login; to try it again, deploy its stack, " \
+      "mend the registry or the login, or push a better image; to try it again, deploy its stack, " \
       "or without one use `shoal service update --image`") \
     F(FINDING_FULL_SOCKET, "full_socket", SEVERITY_NOTE, "A service mounts the daemon's socket.", \
       "if it only looks for services, as a proxy does, replace the mount with `--api-access " \

@@ -34,7 +34,7 @@ static int check_content(struct judge *j, const struct stack_content *c, enum sp
 
 static int check_owner(const struct judge *j, unsigned kind, const struct object *o)
 {
-    const char *stack = j->grant->scope.stacks.items[0];
+    const char *stack = judge_nearest_stack(j, kind, o);
 
     if (o == NULL || judge_owns(j, kind, o))
         return 0;

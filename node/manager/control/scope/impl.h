@@ -40,6 +40,8 @@ NODISCARD int judge_volume(const struct judge *j, const char *source);
 /* --- objects.c */
 
 bool judge_owns(const struct judge *j, unsigned kind, const struct object *o);
+/* For advice: the stack of `o` if the grant has it, or else its first. `o` may be NULL. */
+const char *judge_nearest_stack(const struct judge *j, unsigned kind, const struct object *o);
 /* Of a network, secret or config, by its id or name; NULL: there is none. */
 const struct object *judge_find(const struct judge *j, unsigned kind, const char *reference);
 NODISCARD int judge_reference(const struct judge *j, unsigned kind, const char *reference);

@@ -67,6 +67,13 @@ bool judge_owns(const struct judge *j, unsigned kind, const struct object *o)
             judge_owns_name(j, name_of(kind, o)));
 }
 
+const char *judge_nearest_stack(const struct judge *j, unsigned kind, const struct object *o)
+{
+    const char *stack = stack_with(j->store, kind, o);
+
+    return scope_has_stack(j->grant, stack) ? stack : j->grant->scope.stacks.items[0];
+}
+
 /* As the leader will: resolve_targets() and spec_find_data(). */
 const struct object *judge_find(const struct judge *j, unsigned kind, const char *reference)
 {

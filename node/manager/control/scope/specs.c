@@ -192,6 +192,8 @@ static int check_network(struct judge *j, const void *obj)
 {
     const struct network_spec *n = obj;
 
+    if (n->ipam != NULL && n->ipam->configs.count > 0)
+        return judge_forbids(j, "the subnet", str_or_empty(n->ipam->configs.items[0].subnet));
     for (size_t i = 0; i < n->options.count; i++)
         if (!is_among("encrypted com.docker.network.driver.mtu", n->options.items[i].key))
             return judge_forbids(j, "the network option", n->options.items[i].key);

@@ -8,6 +8,8 @@
 #include "node/manager/control/admit/impl.h"
 #include "node/manager/control/stacks/impl.h"
 #include "node/manager/control/tasks/followed.h"
+#include "node/shared/object/audience.h"
+#include "node/shared/oidc/issuer.h"
 
 #define TIMEOUT_DEFAULT_NS (600 * (int64_t)NS_PER_S) /* as that of `stack deploy` */
 
@@ -29,6 +31,9 @@ static int check_service(struct admit *a, const char *stack, const struct stack_
                       "Services: the Spec of %s must have that Name, and the label " STACK_LABEL
                       "=%s",
                       wanted->name, stack);
+    /* Its own step would find this only after the migrations have run. */
+    if (spec != NULL && tokens_are_wanted(&spec->task) && issuer_of(a->store) == NULL)
+        return refuse(a, ERR_INVALID, "service %s: " ISSUER_IS_OFF, wanted->name);
     return 0;
 }
 

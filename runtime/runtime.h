@@ -188,7 +188,7 @@ void runtime_container_stop(struct runtime *rt, const char *id, int signal, uint
 void runtime_container_stop_to_restart(struct runtime *rt, const char *id, int signal,
                                        uint64_t grace_ns, runtime_done done, void *owner);
 
-/* Sends one signal.  ERR_CONFLICT: not running */
+/* Sends one signal; just after a start, with a short delay.  ERR_CONFLICT: not running */
 void runtime_container_kill(struct runtime *rt, const char *id, int signal, runtime_done done,
                             void *owner);
 void runtime_container_pause(struct runtime *rt, const char *id, runtime_done done, void *owner);

@@ -92,6 +92,29 @@ void container_unlist(struct container *c)
     rt->container_count--;
 }
 
+int container_start_timer(struct container *c, struct container_timer *t, uv_timer_cb run,
+                          uint64_t ns)
+{
+    if (!t->is_open) {
+        int rc = uv_timer_init(c->rt->loop, &t->handle);
+
+        if (rc < 0)
+            return rc;
+        t->handle.data = c;
+        t->is_open = true;
+        c->open_handles++;
+        c->rt->open_handles++;
+    }
+    return uv_timer_start(&t->handle, run, ns / NS_PER_MS + (ns % NS_PER_MS != 0), 0);
+}
+
+static void close_timer(struct container_timer *t)
+{
+    if (t->is_open)
+        uv_close((uv_handle_t *)&t->handle, container_handle_closed);
+    t->is_open = false;
+}
+
 void container_free(struct container *c)
 {
     CHECK(list_is_empty(&c->ops) && !c->busy && !c->on_thread);
@@ -99,10 +122,8 @@ void container_free(struct container *c)
     container_unlist(c);
     c->freed = true;
     container_forget_process(c);
-    if (c->timer_open) {
-        c->timer_open = false;
-        uv_close((uv_handle_t *)&c->timer, container_handle_closed);
-    }
+    close_timer(&c->stop_timer);
+    close_timer(&c->signal_timer);
     if (c->open_handles == 0)
         container_release(c);
 }

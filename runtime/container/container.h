@@ -28,6 +28,9 @@ void container_unlist(struct container *c);         /* removes it from the lists
 void container_handle_closed(uv_handle_t *handle);  /* frees it if it was the last */
 void container_forget_process(struct container *c); /* its monitor and descriptors */
 
+int container_start_timer(struct container *c, struct container_timer *t, uv_timer_cb run,
+                          uint64_t ns);
+
 /* For its operations: volumes and bind mounts may be on a file server. */
 enum work_pool container_pool(const struct container *c);
 
@@ -41,5 +44,11 @@ bool container_has_exited(const struct container *c);
 
 /* Runs the next operation: call it whenever an operation or a collection has finished. */
 void container_pump(struct container *c);
+
+/* --- container_signal.c */
+
+void container_hold_signals(struct container *c);           /* at each start */
+uint64_t container_signal_delay(const struct container *c); /* in ns, of one that is sent now */
+NODISCARD int container_signal(struct container *c, int signal); /* -ESRCH */
 
 #endif /* RUNTIME_CONTAINER_CONTAINER_H */

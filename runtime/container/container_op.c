@@ -6,7 +6,6 @@
 
 #include "base/err.h"
 #include "base/slice.h"
-#include "base/sys/process.h"
 #include "runtime/container/container.h"
 
 static void fail(struct runtime *rt, runtime_done done, void *owner, int err, const char *id)
@@ -246,7 +245,7 @@ void runtime_container_kill(struct runtime *rt, const char *id, int signal, runt
     if (!container_is_running(c) || c->init_fd < 0)
         op->err = errmsg_set(&op->errmsg, ERR_CONFLICT, "container %s is not running", id);
     else
-        op->err = process_signal(c->init_fd, signal);
+        op->err = container_signal(c, signal);
     if (op->err == -ESRCH)
         op->err = errmsg_set(&op->errmsg, ERR_CONFLICT, "container %s is not running", id);
     else if (op->err < 0 && op->errmsg.text[0] == '\0')

@@ -138,6 +138,7 @@ static void after_start(struct op *op)
         return;
     }
     c->killed = false;
+    container_hold_signals(c);
     container_adopt_running(c); /* first: the event's receiver may send a signal */
     container_emit(c, CONTAINER_EVENT_STARTED);
     health_start(c);
@@ -218,17 +219,7 @@ static void on_stop_timer(uv_timer_t *timer);
 
 static int start_timer(struct container *c, uint64_t ns)
 {
-    if (!c->timer_open) {
-        int rc = uv_timer_init(c->rt->loop, &c->timer);
-
-        if (rc < 0)
-            return rc;
-        c->timer.data = c;
-        c->timer_open = true;
-        c->open_handles++;
-        c->rt->open_handles++;
-    }
-    return uv_timer_start(&c->timer, on_stop_timer, ns / NS_PER_MS + (ns % NS_PER_MS != 0), 0);
+    return container_start_timer(c, &c->stop_timer, on_stop_timer, ns);
 }
 
 void container_force(struct container *c)
@@ -273,9 +264,9 @@ static void begin_stop(struct op *op)
         return;
     }
     c->killed = false;
-    rc = c->init_fd < 0 ? -ESRCH : process_signal(c->init_fd, op->signal);
+    rc = container_signal(c, op->signal);
     if (rc == 0 || rc == -ESRCH)
-        rc = start_timer(c, op->grace_ns);
+        rc = start_timer(c, MIN(op->grace_ns, (uint64_t)INT64_MAX) + container_signal_delay(c));
     if (rc < 0)
         container_force(c);
 }
@@ -386,8 +377,8 @@ void container_pump(struct container *c)
         if (c->busy) { /* a stop or removal that waited for the exit */
             if (container_is_running(c))
                 return;
-            if (c->timer_open)
-                (void)uv_timer_stop(&c->timer); /* cannot fail */
+            if (c->stop_timer.is_open)
+                (void)uv_timer_stop(&c->stop_timer.handle); /* cannot fail */
             if (op->kind == OP_REMOVE) {
                 submit(op);
                 return;

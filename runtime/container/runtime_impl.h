@@ -195,8 +195,12 @@ struct container {
     int conmon_fd, init_fd; /* process descriptors while it runs, else -1 */
     uv_poll_t monitor;      /* of conmon_fd */
     bool monitoring;
-    uv_timer_t timer; /* of a stop in progress */
-    bool timer_open;
+    struct container_timer {
+        uv_timer_t handle;
+        bool is_open;
+    } stop_timer, signal_timer;
+    uint64_t held_signals; /* bit 0 is signal 1 */
+    mono_ns signals_due_at;
     bool killed;           /* that stop has sent SIGKILL */
     unsigned open_handles; /* and references */
     bool freed;            /* memory goes with the last handle */

@@ -1,10 +1,13 @@
 /* Real containers: every rule here is about what a process in one sees and how its end is told. */
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/sys/clock.h"
+#include "runtime/container/container.h"
 #include "support_group.h"
 #include "tests/support/unit.h"
 
@@ -179,6 +182,29 @@ TEST(test_kill_reaches_a_container_whose_stop_waits)
     kill = (struct waited){ .fixture = &fx };
     runtime_container_kill(fx.rt, "kill1", 9, on_waited, &kill);
     assert_int_equal(wait_call(&kill), ERR_CONFLICT);
+}
+
+TEST(test_a_signal_just_after_the_start_arrives_later)
+{
+    NEED_CONTAINERS();
+    for (int is_stop = 0; is_stop < 2; is_stop++) {
+        struct waited call = { .fixture = &fx };
+        mono_ns before = clock_mono();
+        struct container *c;
+
+        start_forever(&fx, "early");
+        c = runtime_find_id(fx.rt, "early");
+        assert_true(c->signals_due_at > before);
+        c->signals_due_at = clock_mono() + NS_PER_S; /* however long that start has taken */
+        if (is_stop)
+            runtime_container_stop(fx.rt, "early", 0, 60 * NS_PER_S, on_waited, &call);
+        else
+            runtime_container_kill(fx.rt, "early", SIGTERM, on_waited, &call);
+        assert_int_not_equal(c->held_signals, 0);
+        assert_int_equal(wait_call(&call), 0);
+        assert_int_equal(wait_exited(&fx, "early")->exit_code, 3);
+        remove_container(&fx, "early", REMOVE_FORCE);
+    }
 }
 
 TEST(test_an_exited_container_starts_again)
@@ -519,6 +545,7 @@ int main(int argc, char **argv)
         CASE(stop_sends_the_signal_and_waits),
         CASE(stop_kills_after_the_grace),
         CASE(kill_reaches_a_container_whose_stop_waits),
+        CASE(a_signal_just_after_the_start_arrives_later),
         CASE(an_exited_container_starts_again),
         CASE(memory_limit_ends_in_an_oom_kill),
         CASE(what_a_service_manager_tells_us_is_not_passed_on),

@@ -290,7 +290,7 @@ shoal_library(node_control_admit DIR node/manager/control/admit PURE
        node_identity overlaynet_names node_oidc runtime_spec node_translate node_control_copies node_control_scope)
 shoal_library(node_control_stacks DIR node/manager/control/stacks PURE
   USES base node_object node_store node_https node_control_plan node_control_tasks node_control_policy
-       node_control_admit node_control_copies)
+       node_control_admit node_control_copies node_oidc)
 shoal_library(node_control_follow DIR node/manager/control/follow PURE
   USES base node_control_tasks node_control_admit node_control_stacks)
 shoal_library(node_control_explain DIR node/manager/control/explain PURE
@@ -376,7 +376,7 @@ shoal_library(node_api_cluster DIR node/daemon/api/cluster
        node_api_http node_api_images node_api_containers node_control_stacks node_https
        node_control_maintenance node_control_policy node_control_follow node_package_cache)
 shoal_library(node_api_system DIR node/daemon/api/system
-  USES base base_sys node_control_tasks node_control_explain node_api_json node_api_http
+  USES base base_sys runtime node_control_tasks node_control_explain node_api_json node_api_http
        node_api_containers node_api_cluster node_control_stacks node_control_operations node_history node_notify)
 shoal_library(node_api_routes DIR node/daemon/api/routes
   USES base node_object node_api_http node_api_images node_api_containers node_api_cluster node_api_system

@@ -87,6 +87,13 @@ expect_exit 0 compose up -d db
 expect_has shop_back '.Driver == "bridge"'
 
 [[ $("$COMPOSE" version) != "docker-compose version 1."* ]] || exit 0
+say "-- a container from before API 1.49 is not created again"
+expect_exit 0 compose down -t 0
+DOCKER_API_VERSION=1.47 expect_exit 0 compose up -d db
+before=$(compose ps -q db)
+expect_exit 0 compose up -d db
+expect_prints "$before" compose ps -q db
+
 say "-- what Compose sends only to API 1.49"
 cat >"$WORK/compose.yml" <<'END'
 services:

@@ -100,8 +100,13 @@ TEST(test_lists_of_images_have_only_what_was_asked_for)
                 "\"RootFS\"");
     assert_says(&w,
                 "curl -s --unix-socket ${DOCKER_HOST#unix://} "
-                "http://x/images/far/history?platform=linux/amd64",
+                "http://x/v1.48/images/far/history?platform=linux/amd64",
                 "its platform (linux/s390x) does not match");
+    assert_says(&w,
+                "for v in '' v1.47/ v1.49/; do curl -so /dev/null -w '%{http_code} ' --unix-socket "
+                "${DOCKER_HOST#unix://} "
+                "http://x/${v}images/far/json?platform=linux/$(uname -m); done",
+                "200 200 404");
     assert_says(&w, "exec 2>&1; ! docker import --platform windows - </dev/null",
                 "is not supported");
     assert_says(&w, "curl -s --unix-socket ${DOCKER_HOST#unix://} http://x/images/old/json",

@@ -188,24 +188,40 @@ void handle_image_list(struct request *r)
 
 /* --- One image ------------------------------------------------------------------------------ */
 
+static bool asks_for_api_48(const struct request *r)
+{
+    return r->names_version && r->minor >= 48;
+}
+
+/* Before API 1.48, the host's platform suits any image. */
+static int check_platform(struct request *r, const struct image_info *image)
+{
+    const char *platform = request_query(r, "platform");
+
+    if (!asks_for_api_48(r) && platform_check(platform, &r->err) == 0)
+        return 0;
+    return platform_check_image(platform, r->args[0], image->architecture, &r->err);
+}
+
 static void on_inspected(struct request *r, int err, const char *message,
                          const struct image_info *image,
                          json_t *(*to_json)(const struct image_info *))
 {
     char absent[MESSAGE_MAX];
+    json_t *json;
 
     if (err == ERR_NOT_FOUND) { /* clients match on this to offer a pull */
         (void)snprintf(absent, sizeof(absent), "No such image: %s", r->args[0]);
         message = absent;
     } else if (err == 0 && !request_is_over(r)) {
-        err = platform_check_image(request_query(r, "platform"), r->args[0], image->architecture,
-                                   &r->err);
+        err = check_platform(r, image);
         message = r->err.text;
     }
-    reply_result_json(
-        r, err, message, MHD_HTTP_OK,
-        err < 0 ? NULL
-                : with_manifests(r, image, request_shown(r, &shown_image_type, to_json(image))));
+    json = err < 0 ? NULL : request_shown(r, &shown_image_type, to_json(image));
+    /* From API 1.48, Compose would take a manifest's id for the image's, and replace its older containers. */
+    if (err == 0 && !asks_for_api_48(r))
+        json = with_manifests(r, image, json);
+    reply_result_json(r, err, message, MHD_HTTP_OK, json);
 }
 
 /* API 1.45 dropped ContainerConfig. docker-compose 1 reads the image's volumes there, whatever the version. */

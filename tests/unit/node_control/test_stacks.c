@@ -447,6 +447,26 @@ static enum outcome_state shown_state(const struct world *w)
     return state;
 }
 
+TEST(test_the_delay_of_an_update_does_not_count_towards_the_timeout)
+{
+    static struct world w;
+    struct stack_request request;
+    struct update_config *update = calloc(1, sizeof(*update));
+
+    assert_non_null(update);
+    start_world(&w);
+    submit(&w, (struct release){ .number = 1 });
+    assert_int_equal(finish(&w), OUTCOME_DONE);
+    request = prepare(&w, &(struct release){ .number = 3 });
+    request.settings.timeout = 15 * SECOND;
+    *update = (struct update_config){ .order = ORDER_START_FIRST, .delay = 30 * SECOND };
+    request.services.items[DB].spec->update = update;
+    assert_int_equal(ask(&w, &request), 0);
+    assert_int_equal(finish(&w), OUTCOME_DONE);
+    fields_deinit(&stack_request_type, &request);
+    world_deinit(&w);
+}
+
 TEST(test_canaries_hold_the_deploy_until_they_are_promoted_or_reverted)
 {
     static struct world w;
@@ -592,6 +612,7 @@ int main(void)
         cmocka_unit_test(test_a_first_deploy_leaves_nothing_unless_its_failure_was_kept),
         cmocka_unit_test(test_history_is_bounded_and_keeps_the_secrets_of_its_revisions),
         cmocka_unit_test(test_a_stack_that_is_removed_during_a_deploy_does_not_come_back),
+        cmocka_unit_test(test_the_delay_of_an_update_does_not_count_towards_the_timeout),
         cmocka_unit_test(test_canaries_hold_the_deploy_until_they_are_promoted_or_reverted),
         cmocka_unit_test(test_the_encoding_of_a_stack_stays),
         cmocka_unit_test(test_requests_that_cannot_work_are_refused_or_end),

@@ -32,6 +32,7 @@
 #include "node/manager/control/tasks/outcome.h"
 #include "node/manager/control/tasks/periodic.h"
 #include "node/manager/control/tasks/revisions.h"
+#include "node/manager/control/tasks/update.h"
 #include "node/shared/object/labels.h"
 
 #define HANDOVER_NS (30 * (int64_t)NS_PER_S) /* for a port to become free; then admission decides */
@@ -407,11 +408,14 @@ static int note_hold(struct run *r)
 }
 
 /* Returns 0, for no timeout, until this leader has watched for that long: the service is not to blame for
- * the time without one. */
-static int64_t timeout_of(const struct run *r)
+ * the time without one, nor for the delay of its update. */
+static int64_t timeout_of(const struct run *r, const struct stack_step *s)
 {
+    const struct service *service = service_named(r->a->store, s->name);
     int64_t timeout = r->st.deploy.settings.timeout;
 
+    if (timeout > 0 && service != NULL && service->update_status != NULL)
+        timeout = update_later(timeout, update_delay(service));
     return r->a->wall - r->listens_since > timeout ? timeout : 0;
 }
 
@@ -425,8 +429,8 @@ static int read_outcome(const struct run *r, const struct stack_step *s, struct 
 
     if (rc == 0 && v->state == OUTCOME_REPLACED && follows_tag(r))
         rc = outcome_read(r->a->store, r->a->wall, service, 0, v);
-    if (rc < 0 || v->state != OUTCOME_IN_PROGRESS || timeout_of(r) == 0 ||
-        r->a->wall - s->progressed_at <= timeout_of(r))
+    if (rc < 0 || v->state != OUTCOME_IN_PROGRESS || timeout_of(r, s) == 0 ||
+        r->a->wall - s->progressed_at <= timeout_of(r, s))
         return rc;
     plain = *v;
     plan_init(&p, r->a->store, (struct control_time){ .wall = r->a->wall }, NULL);
@@ -452,7 +456,7 @@ static int watch(struct run *r)
         if (rc < 0)
             return rc;
         news = news_of(s, &v);
-        if (!step_observe(s, &news, timeout_of(r), r->a->wall, &why)) {
+        if (!step_observe(s, &news, timeout_of(r, s), r->a->wall, &why)) {
             rc = fail(r, s, why.text);
             return rc < 0 ? rc : 1;
         }

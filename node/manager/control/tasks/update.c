@@ -62,6 +62,11 @@ int64_t update_monitor(const struct service *s)
     return monitor_of(config_of(s));
 }
 
+int64_t update_delay(const struct service *s)
+{
+    return MIN(config_of(s)->delay, WAIT_MAX);
+}
+
 int64_t update_deadline(const struct service *s)
 {
     const int64_t *given = config_of(s)->progress_deadline;
@@ -336,7 +341,7 @@ static void note_stalled(struct plan *p, const struct service *s, const struct t
 static void note_delay(struct plan *p, const struct service *s, wall_ns from,
                        struct update_progress *out)
 {
-    wall_ns until = update_later(from, MIN(config_of(s)->delay, WAIT_MAX));
+    wall_ns until = update_later(from, update_delay(s));
 
     if (config_of(s)->delay == 0)
         return;

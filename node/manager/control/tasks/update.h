@@ -21,6 +21,7 @@ int64_t update_pause(const struct service *s);
 
 /* Of the service's updates, or of its rollback while that lasts. A deadline of 0 is none. */
 int64_t update_monitor(const struct service *s);
+int64_t update_delay(const struct service *s);
 int64_t update_deadline(const struct service *s);
 
 struct plan;

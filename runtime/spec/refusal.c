@@ -7,7 +7,6 @@
  *     exec: "/etc": is a directory, exec: "/etc/passwd": permission denied */
 #include "runtime/spec/refusal.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 static bool has(const char *words, const char *phrase)
@@ -15,11 +14,14 @@ static bool has(const char *words, const char *phrase)
     return strstr(words, phrase) != NULL;
 }
 
+bool refusal_is_from_crun(const char *words)
+{
+    return has(words, "executable file `") || has(words, "open executable: ");
+}
+
 int refusal_exit_code(const char *words)
 {
-    bool by_crun = has(words, "executable file `") || has(words, "open executable: ");
-
-    if (!by_crun && !has(words, "exec: \"") && !has(words, "exec: \\\""))
+    if (!refusal_is_from_crun(words) && !has(words, "exec: \"") && !has(words, "exec: \\\""))
         return REFUSAL_OTHER;
     if (has(words, "not found in $PATH") || has(words, ": no such file or directory"))
         return REFUSAL_NOT_FOUND;

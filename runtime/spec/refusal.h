@@ -6,6 +6,7 @@
 #ifndef RUNTIME_SPEC_REFUSAL_H
 #define RUNTIME_SPEC_REFUSAL_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "base/errmsg.h"
@@ -17,6 +18,8 @@ enum {
 };
 
 #define REFUSAL_WORDS_MAX 512 /* enough of the sentence to recognise it */
+
+bool refusal_is_from_crun(const char *words);
 
 /* The exit code for what the OCI runtime printed: one of the above. */
 int refusal_exit_code(const char *words);

@@ -34,6 +34,8 @@ static void explain_exit(struct runtime_stream *s)
     int code = refusal_exit_code(s->words);
     bool is_monitored = s->tty && s->rt->oci.is_runc; /* conmon has no exit code for a refusal */
 
+    if (s->tty && s->rt->oci.is_crun && !refusal_is_from_crun(s->words))
+        return; /* they are the command's own */
     if ((is_monitored || s->exit_code == OCI_EXEC_REFUSED) && code != REFUSAL_OTHER)
         s->exit_code = code;
 }

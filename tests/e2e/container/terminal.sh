@@ -12,6 +12,10 @@ type_line() { # LINE COMMAND
 }
 
 story() {
+    if [ "${2:-}" = runc ] && conmon --version | grep -qE 'version 2\.0\.([0-2]?[0-9]|30)$'; then
+        say "skipped: a terminal under runc needs conmon 2.0.31"
+        return
+    fi
     start box
     expect_exit 4 docker exec -t box sh -c 'echo one >/dev/tty; exit 4'
     expect_output $'one\r'
@@ -20,6 +24,7 @@ story() {
     expect_match 'got hello'
     expect_exit 127 docker exec -t box absent
     expect_match 'absent.*not found'
+    expect_exit 255 docker exec -t box sh -c 'echo "exec: \"own\": failed"; exit 255'
     expect_exit 127 docker exec box absent
     expect_exit 0 docker rm -f box
 }

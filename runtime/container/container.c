@@ -121,6 +121,7 @@ void container_free(struct container *c)
     health_stop(c);
     container_unlist(c);
     c->freed = true;
+    container_send_held_signals(c);
     container_forget_process(c);
     close_timer(&c->stop_timer);
     close_timer(&c->signal_timer);

@@ -50,5 +50,6 @@ void container_pump(struct container *c);
 void container_hold_signals(struct container *c);           /* at each start */
 uint64_t container_signal_delay(const struct container *c); /* in ns, of one that is sent now */
 NODISCARD int container_signal(struct container *c, int signal); /* -ESRCH */
+void container_send_held_signals(struct container *c);
 
 #endif /* RUNTIME_CONTAINER_CONTAINER_H */

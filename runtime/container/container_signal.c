@@ -24,13 +24,16 @@ uint64_t container_signal_delay(const struct container *c)
     return c->signals_due_at > now ? c->signals_due_at - now : 0;
 }
 
-static void send_held(uv_timer_t *timer)
+void container_send_held_signals(struct container *c)
 {
-    struct container *c = timer->data;
-
     for (int signal = 1; c->held_signals != 0; signal++, c->held_signals >>= 1)
         if ((c->held_signals & 1) != 0 && container_is_running(c) && c->init_fd >= 0)
             IGNORE(process_signal(c->init_fd, signal)); /* -ESRCH: it just ended */
+}
+
+static void on_due(uv_timer_t *timer)
+{
+    container_send_held_signals(timer->data);
 }
 
 static bool needs_handler(int signal)
@@ -45,8 +48,10 @@ int container_signal(struct container *c, int signal)
 
     if (c->init_fd < 0)
         return -ESRCH;
-    if (delay == 0 || !needs_handler(signal))
+    if (delay == 0 || !needs_handler(signal)) {
+        container_send_held_signals(c); /* they came first */
         return process_signal(c->init_fd, signal);
+    }
     c->held_signals |= UINT64_C(1) << (signal - 1);
-    return container_start_timer(c, &c->signal_timer, send_held, delay);
+    return container_start_timer(c, &c->signal_timer, on_due, delay);
 }

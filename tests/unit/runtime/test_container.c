@@ -207,6 +207,27 @@ TEST(test_a_signal_just_after_the_start_arrives_later)
     }
 }
 
+TEST(test_a_held_signal_is_neither_overtaken_nor_lost_with_the_daemon)
+{
+    NEED_CONTAINERS();
+    for (int closes = 0; closes < 2; closes++) {
+        struct container *c;
+
+        start_forever(&fx, "early");
+        c = runtime_find_id(fx.rt, "early");
+        c->signals_due_at = clock_mono() + 3600 * NS_PER_S;
+        assert_int_equal(container_signal(c, SIGTERM), 0);
+        if (closes) {
+            fixture_close(&fx);
+            fixture_open(&fx);
+        } else {
+            IGNORE(container_signal(c, SIGCONT)); /* -ESRCH: it has ended already */
+        }
+        assert_int_equal(wait_exited(&fx, "early")->exit_code, 3);
+        remove_container(&fx, "early", REMOVE_FORCE);
+    }
+}
+
 TEST(test_an_exited_container_starts_again)
 {
     struct waited w = { .fixture = &fx };
@@ -546,6 +567,7 @@ int main(int argc, char **argv)
         CASE(stop_kills_after_the_grace),
         CASE(kill_reaches_a_container_whose_stop_waits),
         CASE(a_signal_just_after_the_start_arrives_later),
+        CASE(a_held_signal_is_neither_overtaken_nor_lost_with_the_daemon),
         CASE(an_exited_container_starts_again),
         CASE(memory_limit_ends_in_an_oom_kill),
         CASE(what_a_service_manager_tells_us_is_not_passed_on),

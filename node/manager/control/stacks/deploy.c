@@ -420,7 +420,8 @@ static int64_t timeout_of(const struct run *r, const struct stack_step *s)
 }
 
 /* If the step is about to time out, the outcome also gets the error of a task that has one. */
-static int read_outcome(const struct run *r, const struct stack_step *s, struct change_outcome *v)
+static int read_outcome(const struct run *r, const struct stack_step *s, int64_t timeout,
+                        struct change_outcome *v)
 {
     const struct service *service = service_named(r->a->store, s->name);
     int rc = outcome_read(r->a->store, r->a->wall, service, s->revision, v);
@@ -429,8 +430,8 @@ static int read_outcome(const struct run *r, const struct stack_step *s, struct 
 
     if (rc == 0 && v->state == OUTCOME_REPLACED && follows_tag(r))
         rc = outcome_read(r->a->store, r->a->wall, service, 0, v);
-    if (rc < 0 || v->state != OUTCOME_IN_PROGRESS || timeout_of(r, s) == 0 ||
-        r->a->wall - s->progressed_at <= timeout_of(r, s))
+    if (rc < 0 || v->state != OUTCOME_IN_PROGRESS || timeout == 0 ||
+        r->a->wall - s->progressed_at <= timeout)
         return rc;
     plain = *v;
     plan_init(&p, r->a->store, (struct control_time){ .wall = r->a->wall }, NULL);
@@ -448,15 +449,17 @@ static int watch(struct run *r)
         struct change_outcome v;
         struct step_news news;
         struct errmsg why;
+        int64_t timeout;
         int rc;
 
         if (!step_is_watched(s))
             continue;
-        rc = read_outcome(r, s, &v);
+        timeout = timeout_of(r, s);
+        rc = read_outcome(r, s, timeout, &v);
         if (rc < 0)
             return rc;
         news = news_of(s, &v);
-        if (!step_observe(s, &news, timeout_of(r, s), r->a->wall, &why)) {
+        if (!step_observe(s, &news, timeout, r->a->wall, &why)) {
             rc = fail(r, s, why.text);
             return rc < 0 ? rc : 1;
         }

@@ -26,6 +26,8 @@ story() {
     expect_match 'absent.*not found'
     expect_exit 255 docker exec -t box sh -c 'echo "exec: \"own\": failed"; exit 255'
     expect_exit 127 docker exec box absent
+    expect_exit 126 docker exec -t box /etc/hosts
+    expect_exit 126 docker exec box /etc/hosts
     expect_exit 0 docker rm -f box
 }
 with_each_runtime story

@@ -86,7 +86,7 @@ expect_exit 0 shoal 1 init --advertise-addr "$(address 1)"
 expect_exit 0 compose up -d db
 expect_has shop_back '.Driver == "bridge"'
 
-[[ $("$COMPOSE" version) != "docker-compose version 1."* ]] || exit 0
+[[ $("$COMPOSE" version) != "docker-compose version 1."* ]] || { say "skipped: the rest needs Compose 2 or newer"; exit 0; }
 say "-- a container from before API 1.49 is not created again"
 expect_exit 0 compose down -t 0
 DOCKER_API_VERSION=1.47 expect_exit 0 compose up -d db

@@ -107,6 +107,11 @@ TEST(test_lists_of_images_have_only_what_was_asked_for)
                 "${DOCKER_HOST#unix://} "
                 "http://x/${v}images/far/json?platform=linux/$(uname -m); done",
                 "200 200 404");
+    assert_says(&w,
+                "for v in '' v1.47/ v1.48/; do curl -s --unix-socket ${DOCKER_HOST#unix://} "
+                "http://x/${v}images/far/json?manifests=1 | grep -oE 'RootFS|Manifests'; echo .; "
+                "done | xargs",
+                "RootFS Manifests . RootFS Manifests . RootFS .");
     assert_says(&w, "exec 2>&1; ! docker import --platform windows - </dev/null",
                 "is not supported");
     assert_says(&w, "curl -s --unix-socket ${DOCKER_HOST#unix://} http://x/images/old/json",

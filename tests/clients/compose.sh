@@ -47,3 +47,20 @@ tree_kill $watcher || true
 
 expect_exit 0 compose down
 expect_prints '' docker ps -aq
+
+say "-- a container from before API 1.49 is not created again"
+DOCKER_API_VERSION=1.47 expect_exit 0 compose up -d
+before=$(compose ps -q web)
+expect_exit 0 compose up -d
+expect_prints "$before" compose ps -q web
+expect_exit 0 compose down
+
+say "-- what Compose sends only to API 1.49"
+cat >"$WORK/compose.yml" <<'END'
+services:
+  tool:
+    image: web:1
+    networks: {default: {interface_name: lan}}
+    volumes: [{type: image, source: "web:1", target: /tools}]
+END
+expect_exit 0 compose run --rm -T tool sh -c 'test -e /sys/class/net/lan && test -e /tools/bin/busybox'

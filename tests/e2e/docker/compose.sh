@@ -85,21 +85,3 @@ say "-- on a manager its networks are local too"
 expect_exit 0 shoal 1 init --advertise-addr "$(address 1)"
 expect_exit 0 compose up -d db
 expect_has shop_back '.Driver == "bridge"'
-
-[[ $("$COMPOSE" version) != "docker-compose version 1."* ]] || { say "skipped: the rest needs Compose 2 or newer"; exit 0; }
-say "-- a container from before API 1.49 is not created again"
-expect_exit 0 compose down -t 0
-DOCKER_API_VERSION=1.47 expect_exit 0 compose up -d db
-before=$(compose ps -q db)
-expect_exit 0 compose up -d db
-expect_prints "$before" compose ps -q db
-
-say "-- what Compose sends only to API 1.49"
-cat >"$WORK/compose.yml" <<'END'
-services:
-  tool:
-    image: web:1
-    networks: {default: {interface_name: lan}}
-    volumes: [{type: image, source: "web:1", target: /tools}]
-END
-expect_exit 0 compose run --rm -T tool sh -c 'test -e /sys/class/net/lan && test -e /tools/bin/busybox'

@@ -12,11 +12,14 @@ type_line() { # LINE COMMAND
 }
 
 story() {
+    start box
+    expect_exit 127 docker exec box absent
+    expect_exit 126 docker exec box /etc/hosts
     if [ "${2:-}" = runc ] && conmon --version | grep -qE 'version 2\.0\.([0-2]?[0-9]|30)$'; then
         say "skipped: a terminal under runc needs conmon 2.0.31"
+        expect_exit 0 docker rm -f box
         return
     fi
-    start box
     expect_exit 4 docker exec -t box sh -c 'echo one >/dev/tty; exit 4'
     expect_output $'one\r'
     expect_exit 137 docker exec -t box sh -c 'kill -9 $$'
@@ -25,9 +28,7 @@ story() {
     expect_exit 127 docker exec -t box absent
     expect_match 'absent.*not found'
     expect_exit 255 docker exec -t box sh -c 'echo "exec: \"own\": failed"; exit 255'
-    expect_exit 127 docker exec box absent
     expect_exit 126 docker exec -t box /etc/hosts
-    expect_exit 126 docker exec box /etc/hosts
     expect_exit 0 docker rm -f box
 }
 with_each_runtime story

@@ -66,8 +66,8 @@ static const struct option_def pace_options[] = {
     { .name = "timeout",
       .kind = OPTION_DURATION,
       .placeholder = "TIME",
-      .help =
-          "time after which a service without progress has failed (default 10m; 0s = no limit)" },
+      .help = "time after which a service without progress has failed; its update delay is added "
+              "(default 10m; 0s = no limit)" },
     OPTIONS_END,
 };
 static const struct option_def deploy_options[] = {

@@ -115,17 +115,12 @@ static bool asks_for(const struct operation *op, const struct id *instance)
 
 static int count_steps(struct operation *op, const struct stack_deploy *d)
 {
-    int64_t timeout = d->settings.timeout;
     uint64_t done = 0;
 
     for (size_t i = 0; i < d->steps.count; i++) {
         const struct stack_step *s = &d->steps.items[i];
 
         done += s->state == STEP_DONE || s->state == STEP_SKIPPED;
-        if (op->state == OUTCOME_IN_PROGRESS && s->state == STEP_WAITING && timeout > 0 &&
-            s->progressed_at > 0 && timeout < INT64_MAX - s->progressed_at &&
-            (op->deadline == 0 || s->progressed_at + timeout < op->deadline))
-            op->deadline = s->progressed_at + timeout;
     }
     return operation_count(op,
                            op->state == OUTCOME_IN_PROGRESS && d->is_undoing ? "rolling back" : "",

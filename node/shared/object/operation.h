@@ -101,7 +101,7 @@ NODISCARD int operation_say(struct operation *op, enum outcome_state state, cons
  * Each function completes a record that operation_init() has named. The objects may come from
  * fields_from_json(). The other kinds need the store: node/manager/control/operations/operations.h. */
 
-/* A deploy, from GET /stacks/NAME. */
+/* A deploy, from GET /stacks/NAME, without its deadline. */
 NODISCARD int operation_of_deploy(struct operation *op, const struct stack *st);
 
 /* A move or a failover, a mirror, a standby copy, and a backup or a restore, from GET /cluster/volumes/NAME. */

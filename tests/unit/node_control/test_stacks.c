@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "node/manager/control/explain/health.h"
+#include "node/manager/control/operations/operations.h"
 #include "node/manager/control/stacks/stacks.h"
 #include "node/manager/control/tasks/outcome.h"
 #include "node/shared/https/hosts.h"
@@ -447,22 +448,93 @@ static enum outcome_state shown_state(const struct world *w)
     return state;
 }
 
+#define DELAY (1200 * SECOND)
+
+/* Begins an update of db, which waits DELAY after a task is replaced, and longer before a restart. */
+static void start_slow_update(struct world *w)
+{
+    struct update_config *update = calloc(1, sizeof(*update));
+    struct restart_policy restart = { .condition = RESTART_ANY, .delay = &(int64_t){ 2 * DELAY } };
+    struct stack_request request;
+
+    assert_non_null(update);
+    start_world(w);
+    assert_int_equal(deploy(w, (struct release){ .number = 1 }), OUTCOME_DONE);
+    request = prepare(w, &(struct release){ .number = 3 });
+    *update = (struct update_config){ .order = ORDER_START_FIRST, .delay = DELAY };
+    request.services.items[DB].spec->update = update;
+    request.services.items[DB].spec->task.restart = &restart;
+    assert_int_equal(ask(w, &request), 0);
+    request.services.items[DB].spec->task.restart = NULL;
+    fields_deinit(&stack_request_type, &request);
+}
+
+static void run_for(struct world *w, int64_t time)
+{
+    for (wall_ns until = w->now.wall + time; w->now.wall < until;)
+        step(w, NULL, 0);
+}
+
+/* From the last progress of db to the deploy's deadline; 0: there is none. */
+static void assert_deadline(const struct world *w, int64_t after_progress)
+{
+    struct operation op = { 0 };
+
+    assert_int_equal(
+        operations_get(w->store, w->now.wall, ACCESS_ADMIN, "deploy:s", &op, &world_error), 0);
+    assert_int_equal(op.deadline,
+                     after_progress == 0
+                         ? 0
+                         : the_stack(w)->deploy.steps.items[DB].progressed_at + after_progress);
+    fields_deinit(&operation_type, &op);
+}
+
 TEST(test_the_delay_of_an_update_does_not_count_towards_the_timeout)
 {
     static struct world w;
-    struct stack_request request;
-    struct update_config *update = calloc(1, sizeof(*update));
 
-    assert_non_null(update);
-    start_world(&w);
-    submit(&w, (struct release){ .number = 1 });
+    start_slow_update(&w);
+    run_for(&w, DELAY - 60 * SECOND);
+    assert_deadline(&w, DELAY + 60 * SECOND);
     assert_int_equal(finish(&w), OUTCOME_DONE);
-    request = prepare(&w, &(struct release){ .number = 3 });
-    request.settings.timeout = 15 * SECOND;
-    *update = (struct update_config){ .order = ORDER_START_FIRST, .delay = 30 * SECOND };
-    request.services.items[DB].spec->update = update;
+    assert_deadline(&w, 0);
+    world_deinit(&w);
+}
+
+TEST(test_a_deploy_is_stuck_only_after_the_delay)
+{
+    static struct world w;
+
+    start_slow_update(&w);
+    run_for(&w, DELAY - 60 * SECOND);
+    assert_int_equal(count_findings(&w, SEVERITY_WARNING), 0);
+    world_advance(&w, DELAY);
+    assert_int_equal(count_findings(&w, SEVERITY_WARNING), 1);
+    world_deinit(&w);
+}
+
+TEST(test_an_update_that_has_ended_adds_no_delay)
+{
+    static struct world w;
+    struct stack_request request;
+    struct store_iter it;
+
+    start_slow_update(&w);
+    assert_int_equal(finish(&w), OUTCOME_DONE);
+    STORE_EACH (&it, w.store, OBJECT_TASK, struct task, t)
+        if (id_equal(&t->service_id, &service(&w, DB)->id) && t->status.state == TASK_RUNNING)
+            world_report(&w, t, TASK_FAILED, 1);
+    run_for(&w, SECOND);
+    request = prepare(&w, &(struct release){ .number = 5, .settings.keeps_failure = true });
+    fields_deinit(&service_spec_type, request.services.items[DB].spec);
+    free(request.services.items[DB].spec);
+    request.services.items[DB].spec = NULL;
     assert_int_equal(ask(&w, &request), 0);
-    assert_int_equal(finish(&w), OUTCOME_DONE);
+    run_for(&w, 50 * SECOND);
+    assert_deadline(&w, 60 * SECOND);
+    run_for(&w, 20 * SECOND);
+    assert_int_equal(last(&w)->state, OUTCOME_FAILED);
+    assert_deadline(&w, 0);
     fields_deinit(&stack_request_type, &request);
     world_deinit(&w);
 }
@@ -613,6 +685,8 @@ int main(void)
         cmocka_unit_test(test_history_is_bounded_and_keeps_the_secrets_of_its_revisions),
         cmocka_unit_test(test_a_stack_that_is_removed_during_a_deploy_does_not_come_back),
         cmocka_unit_test(test_the_delay_of_an_update_does_not_count_towards_the_timeout),
+        cmocka_unit_test(test_a_deploy_is_stuck_only_after_the_delay),
+        cmocka_unit_test(test_an_update_that_has_ended_adds_no_delay),
         cmocka_unit_test(test_canaries_hold_the_deploy_until_they_are_promoted_or_reverted),
         cmocka_unit_test(test_the_encoding_of_a_stack_stays),
         cmocka_unit_test(test_requests_that_cannot_work_are_refused_or_end),

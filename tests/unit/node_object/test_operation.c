@@ -151,12 +151,7 @@ TEST(test_a_deploy_is_a_revision_of_its_stack)
         struct stack st;
 
         read_object(&stack_type, "'Name':'s'", rows[i].members, &st);
-        if (i == 0) {
-            st.deploy.settings.timeout = 5;
-            st.deploy.steps.items[1].progressed_at = 100;
-        }
         assert_int_equal(operation_of_deploy(&op, &st), 0);
-        assert_int_equal(op.deadline, i == 0 ? 105 : 0);
         expect(&op, rows[i].wanted);
         fields_deinit(&stack_type, &st);
     }

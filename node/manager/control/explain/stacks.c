@@ -5,6 +5,15 @@
 
 #define STUCK_NS (900 * (int64_t)NS_PER_S) /* longer than a deploy's default timeout */
 
+static bool is_stuck(const struct store *s, const struct stack *st, wall_ns now)
+{
+    int64_t delay = 0;
+
+    for (size_t i = 0; i < st->deploy.steps.count; i++)
+        delay = MAX(delay, stack_step_delay(s, &st->deploy.steps.items[i]));
+    return now - st->updated_at > STUCK_NS + delay;
+}
+
 static void check_stack(const struct store *s, const struct stack *st, wall_ns now,
                         struct cluster_health *out)
 {
@@ -21,7 +30,7 @@ static void check_stack(const struct store *s, const struct stack *st, wall_ns n
         what = "was rolled back";
     else if (last->state == OUTCOME_AWAITING_PROMOTION)
         what = "awaits promotion";
-    else if (last->state == OUTCOME_IN_PROGRESS && now - st->updated_at > STUCK_NS)
+    else if (last->state == OUTCOME_IN_PROGRESS && is_stuck(s, st, now))
         what = "has made no progress for more than 15 minutes";
     else
         return;

@@ -114,6 +114,21 @@ static int add_step(struct walk *w, const struct stack_step *step, struct operat
     return rc;
 }
 
+/* When the first step times out; 0: never. */
+static wall_ns deadline_of(const struct walk *w, const struct stack_deploy *d)
+{
+    wall_ns first = INT64_MAX;
+
+    for (size_t i = 0; d->settings.timeout > 0 && i < d->steps.count; i++) {
+        const struct stack_step *s = &d->steps.items[i];
+        int64_t timeout = update_later(d->settings.timeout, stack_step_delay(w->store, s));
+
+        if (s->state == STEP_WAITING && s->progressed_at > 0)
+            first = MIN(first, update_later(s->progressed_at, timeout));
+    }
+    return first == INT64_MAX ? 0 : first;
+}
+
 static int derive_deploy(struct walk *w, const struct object *o, struct operation *op)
 {
     struct stack st;
@@ -121,6 +136,8 @@ static int derive_deploy(struct walk *w, const struct object *o, struct operatio
 
     if (rc == 0)
         rc = operation_of_deploy(op, &st);
+    if (rc == 0 && op->state == OUTCOME_IN_PROGRESS)
+        op->deadline = deadline_of(w, &st.deploy);
     for (size_t i = 0; rc == 0 && op->state == OUTCOME_IN_PROGRESS && i < st.deploy.steps.count;
          i++)
         if (st.deploy.steps.items[i].state == STEP_WAITING ||

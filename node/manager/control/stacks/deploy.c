@@ -407,15 +407,24 @@ static int note_hold(struct run *r)
                     STACK_REASON_LEN_MAX);
 }
 
+int64_t stack_step_delay(const struct store *s, const struct stack_step *step)
+{
+    const struct service *service = step_is_watched(step) ? service_named(s, step->name) : NULL;
+    const struct update_status *u = service == NULL ? NULL : service->update_status;
+
+    if (u == NULL || (u->completed_at != 0 && u->completed_at <= step->progressed_at))
+        return 0;
+    return update_delay(service);
+}
+
 /* Returns 0, for no timeout, until this leader has watched for that long: the service is not to blame for
  * the time without one, nor for the delay of its update. */
 static int64_t timeout_of(const struct run *r, const struct stack_step *s)
 {
-    const struct service *service = service_named(r->a->store, s->name);
     int64_t timeout = r->st.deploy.settings.timeout;
 
-    if (timeout > 0 && service != NULL && service->update_status != NULL)
-        timeout = update_later(timeout, update_delay(service));
+    if (timeout > 0)
+        timeout = update_later(timeout, stack_step_delay(r->a->store, s));
     return r->a->wall - r->listens_since > timeout ? timeout : 0;
 }
 

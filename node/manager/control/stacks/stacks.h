@@ -42,6 +42,8 @@ const struct stack *stack_named(const struct store *s, const char *name);
 bool stack_is_busy(const struct stack *st);
 /* Of a rollback that names none; 0: there is none. */
 uint64_t stack_rollback_target(const struct stack *st, bool is_partial);
+/* The delay of the update that a step has waited for since its last progress; 0: there is none. */
+int64_t stack_step_delay(const struct store *s, const struct stack_step *step);
 
 /* Whether its services are in a state that no revision wanted: a deploy has not ended, or has failed
  * and was neither undone nor mended by other commands.  -ENOMEM */

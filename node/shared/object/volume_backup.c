@@ -38,6 +38,7 @@ static const struct {
     { "the hook ", "the hook has failed" },
     { "earlier backups are not found", "its earlier backups are not found" },
     { "create or mount it", "the directory of its repository is missing" },
+    { "S3 credentials are invalid", "its S3 credentials are invalid" },
     { "wrong password", "wrong password for its repository" },
     { "another key than --host-key", "the server of its repository has another key" },
     { "no space left", "no space left" },

@@ -16,6 +16,7 @@
 #include "base/err.h"
 #include "base/sys/clock.h"
 #include "base/sys/process.h"
+#include "node/shared/object/text/s3_credentials.h"
 #include "node/worker/volumes/data_dir.h"
 #include "node/worker/volumes/holes.h"
 #include "node/worker/volumes/reserve.h"
@@ -51,6 +52,23 @@ static struct path path_of_fd(int fd)
     return path_of("/proc/%d/fd/%d", (int)getpid(), fd);
 }
 
+/* Returns a descriptor. restic gets only the keys of the secret, which could also name a program. */
+static int s3_file(const char *name, struct slice secret, struct errmsg *why)
+{
+    struct s3_credentials keys;
+    struct buf text;
+    int rc = s3_credentials_parse(name, secret, &keys, why);
+
+    if (rc < 0)
+        return errmsg_prefix(why, rc, "its S3 credentials are invalid");
+    buf_init(&text, secret.len + KIB);
+    rc = s3_credentials_write(&keys, &text);
+    if (rc == 0)
+        rc = memory_file("", buf_slice(&text));
+    buf_wipe(&text);
+    return rc;
+}
+
 int restic_open(struct restic *r, struct background_job *bg, const struct backup_settings *s,
                 const char *volume, const char *dir, struct slice password,
                 struct slice credentials)
@@ -61,17 +79,24 @@ int restic_open(struct restic *r, struct background_job *bg, const struct backup
                           .dir = dir,
                           .repository = path_of("%s/%s", s->repository, volume),
                           .password_fd = memory_file("", password),
-                          .credentials_fd = memory_file("", credentials),
+                          .credentials_fd = -1,
                           .host_key_fd = memory_file("* ", slice_of_str(s->host_key)) };
+    rc = repository_parse(s->repository, &r->kind, &r->server, &bg->errmsg);
+    if (rc < 0)
+        return rc;
+    r->credentials_fd = r->kind == REPOSITORY_S3
+                            ? s3_file(str_or_empty(s->credentials), credentials, &bg->errmsg)
+                            : memory_file("", credentials);
     rc = MIN(r->password_fd, MIN(r->credentials_fd, r->host_key_fd));
     if (rc < 0)
-        return errmsg_system(&bg->errmsg, rc, "cannot pass the secrets to restic");
-    rc = repository_parse(s->repository, &r->kind, &r->server, &bg->errmsg);
+        return rc == ERR_INVALID
+                   ? rc
+                   : errmsg_system(&bg->errmsg, rc, "cannot pass the secrets to restic");
     /* restic would make it, also where a disk should have been mounted. */
-    if (rc == 0 && r->kind == REPOSITORY_DIRECTORY && access(s->repository, F_OK) < 0)
+    if (r->kind == REPOSITORY_DIRECTORY && access(s->repository, F_OK) < 0)
         return errmsg_set(&bg->errmsg, -ENOENT, "directory %.400s: %s; create or mount it",
                           s->repository, err_text(err_errno()));
-    return rc;
+    return 0;
 }
 
 void restic_close(struct restic *r)
@@ -252,14 +277,33 @@ int restic_list(const struct restic *r, struct backup_history *out)
     return rc;
 }
 
-/* Without a lock, so that a repository that is full or read-only will do. */
+/* A link in the place of an entry would lead rsync and containers to any directory of the node. */
+static int check_entry(const struct restic *r, const char *id, const char *name, mode_t type)
+{
+    struct stat entry;
+
+    if (lstat(path_of("%s/%s", r->dir, name).text, &entry) == 0 && (entry.st_mode & S_IFMT) == type)
+        return 0;
+    return errmsg_set(&r->job->errmsg, ERR_MALFORMED,
+                      "backup %.8s was not made by Shoal: /%s must be a %s; restore another one",
+                      id, name, type == S_IFDIR ? "directory" : "file");
+}
+
+/* Without a lock, so that a repository that is full or read-only will do. Any other entry of a snapshot would
+ * be taken for one of the node's own files in that directory, such as the name of a volume to empty. */
 int restic_restore(const struct restic *r, const char *id, const struct disk_limit *min_free)
 {
-    const char *const args[] = { "restore", "--no-lock", "--verify", "--target", r->dir, id, NULL };
+    const char *const args[] = { "restore", "--no-lock", "--verify", "--include",
+                                 "/data",   "--include", "/labels",  "--target",
+                                 r->dir,    id,          NULL };
     int rc;
 
     IGNORE(holes_forbid_preallocation()); /* without that, a sparse file needs its full size */
     rc = run(r, args, min_free, NULL);
+    if (rc == 0)
+        rc = check_entry(r, id, "data", S_IFDIR);
+    if (rc == 0)
+        rc = check_entry(r, id, "labels", S_IFREG);
     if (rc == 0 && (rc = holes_dig(r->dir, &r->job->is_cancelled)) < 0)
         errmsg_system(&r->job->errmsg, rc, "cannot make the holes of the restored files");
     return rc;

@@ -1,6 +1,7 @@
 /* node/worker/volumes/restic.h - Runs restic on the repository of one volume: docs/decisions/restic.md. Blocks.
  *
- * Secrets are files in memory, which restic and ssh open through /proc. */
+ * Secrets are files in memory, which restic and ssh open through /proc. The file with the keys for S3 is
+ * written here, and is never the user's. */
 #ifndef NODE_WORKER_VOLUMES_RESTIC_H
 #define NODE_WORKER_VOLUMES_RESTIC_H
 
@@ -42,7 +43,8 @@ NODISCARD int restic_json(const struct restic *r, const char *const *args, struc
 /* The snapshots of all clusters. *out is owned, also after an error. */
 NODISCARD int restic_list(const struct restic *r, struct backup_history *out);
 
-/* Into its directory, with holes for zeros.  -ENOSPC: it has reached `min_free` */
+/* Puts data/ and `labels` into its directory, with holes for zeros.
+ *   -ENOSPC: it has reached `min_free`; ERR_MALFORMED: the snapshot lacks one of the two */
 NODISCARD int restic_restore(const struct restic *r, const char *id,
                              const struct disk_limit *min_free);
 

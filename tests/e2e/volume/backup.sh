@@ -78,3 +78,10 @@ expect_exit 0 shoal 2 volume backup --repository "$WORK/repository" --password-s
 mv "$WORK/repository/data" "$WORK/repository/former"
 ids=$(shoal 2 volume backups --repository "$WORK/repository" --password-secret word former)
 expect_prints 2 grep -cE '^[0-9a-f]{8} ' <<<"$ids"
+
+say "-- a snapshot whose data is a link leads nowhere"
+mv "$WORK/repository/former" "$WORK/repository/data"
+mkdir "$WORK/linked"
+ln -s "$WORK/repository" "$WORK/linked/data"
+id=$(cd "$WORK/linked" && restic_on_data backup --json --host shoal data | jq -r '.snapshot_id // empty')
+expect_error '/data must be a directory' shoal 2 volume restore --as linked data "$id"

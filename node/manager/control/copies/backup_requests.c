@@ -9,32 +9,17 @@
 #include "node/manager/control/copies/impl.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/volumes/claim.h"
+#include "node/shared/object/text/s3_credentials.h"
 
 #define SNAPSHOT_ID_LEN_MIN 8
 
-static bool contains(const struct bytes *data, const char *word)
-{
-    size_t len = strlen(word);
-
-    for (size_t i = 0; i + len <= data->len; i++)
-        if (memcmp(data->ptr + i, word, len) == 0)
-            return true;
-    return false;
-}
-
-/* Without these lines in the secret, restic would look for credentials elsewhere on the node. */
+/* The node reads the secret again for each job, because it may have been replaced. */
 static int check_s3_credentials(const struct plan *p, const char *name, struct errmsg *why)
 {
     const struct secret *s = object_secret(store_find_name(p->store, OBJECT_SECRET, name));
+    struct s3_credentials keys;
 
-    if (s == NULL ||
-        (contains(&s->spec.data, "[default]") && contains(&s->spec.data, "aws_access_key_id") &&
-         contains(&s->spec.data, "aws_secret_access_key")))
-        return 0;
-    return errmsg_set(why, ERR_INVALID,
-                      "secret %s must have the lines [default], aws_access_key_id=ID and "
-                      "aws_secret_access_key=KEY",
-                      name);
+    return s == NULL ? 0 : s3_credentials_parse(name, bytes_slice(&s->spec.data), &keys, why);
 }
 
 static int check_schedule(const struct plan *p, const char *schedule, struct errmsg *why)

@@ -277,7 +277,7 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
       "times of the backups; without it, only `volume backup` makes one", \
       LABEL_IS_TEXT("as " LABEL_SCHEDULE ", in UTC"), LABEL_NEEDS(PROTECTION)) \
     X(LABEL_BACKUP_HOOK, LABEL_ON_SERVICE, "", "backup-hook", "COMMAND", \
-      "runs before a backup, in a container that mounts the volume", \
+      "runs before a backup, in a task of this service", \
       LABEL_IS_TEXT("a shell command"), .is_sensitive = true, LABEL_NEEDS(PROTECTION)) \
     X(LABEL_BACKUP_KEEP_LAST, LABEL_ON_SERVICE, "", "backup-keep-last", "N", \
       "keep the last N backups; without any such rule, all are kept", \

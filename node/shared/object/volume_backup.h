@@ -9,6 +9,7 @@
 
 #define BACKUP_SNAPSHOTS_MAX 256 /* the newest are listed */
 #define BACKUP_ERROR_MAX     1024
+#define HOOK_SERVICES_MAX    32
 
 #define TRIAL_TIMEOUT_NS     (600 * (int64_t)NS_PER_S) /* by default */
 #define TRIAL_TIMEOUT_NS_MAX (86400 * (int64_t)NS_PER_S)
@@ -52,7 +53,8 @@ FIELDS_STRUCT(backup_snapshot, BACKUP_SNAPSHOT_FIELDS);
     X(S, 5, U64, ANY, slot, NULL, OPTIONAL)
 FIELDS_STRUCT(trial_task, TRIAL_TASK_FIELDS);
 
-/* Tags from 8, and the settings of trials, go only to a node with CAPABILITY_PROTECTION. */
+/* Tags from 8, and the settings of trials, go only to a node with CAPABILITY_PROTECTION. A node before 0.14
+ * skips tag 12. */
 #define BACKUP_COMMAND_FIELDS(X, S)                                                              \
     X(S, 1, STRUCT, backup_settings, settings, NULL, REQUIRED)                                   \
     X(S, 2, ID, ANY, password_id, NULL, REQUIRED)                                                \
@@ -64,7 +66,9 @@ FIELDS_STRUCT(trial_task, TRIAL_TASK_FIELDS);
     X(S, 8, OPT, trial_task, trial, NULL, OPTIONAL)  /* run it on what is fetched */             \
     X(S, 9, TIME, ANY, proven, NULL, OPTIONAL)   /* the retention spares the snapshot of then */ \
     X(S, 10, STR, LEN(253), as, NULL, OPTIONAL)  /* the volume to make of what is fetched */     \
-    X(S, 11, BOOL, ANY, expires, NULL, OPTIONAL) /* the data that it replaces, after a day */
+    X(S, 11, BOOL, ANY, expires, NULL, OPTIONAL) /* the data that it replaces, after a day */    \
+    /* only their tasks may run the hook; none: any container, as for an admin's own hook */     \
+    X(S, 12, LIST_ID, COUNT(HOOK_SERVICES_MAX), hook_services, NULL, OPTIONAL)
 FIELDS_STRUCT(backup_command, BACKUP_COMMAND_FIELDS);
 
 #define BACKUP_STEP_LIST(E)                                                           \

@@ -1,4 +1,5 @@
-/* Runs the user's command before a backup, in the oldest running container that mounts the volume. */
+/* Runs the user's command before a backup, in the oldest running container that mounts the volume. The
+ * hook of a label runs only in a task of a service that has that label. */
 #include <errno.h>
 
 #include "base/check.h"
@@ -21,12 +22,23 @@ struct hook {
     int result;
 };
 
+static bool may_run_hook(const struct backup_command *command, const struct container_info *info)
+{
+    const char *service = str_map_get(&info->spec->labels, "com.docker.swarm.service.id");
+
+    for (size_t i = 0; i < command->hook_services.count; i++)
+        if (strcmp(command->hook_services.items[i].text, str_or_empty(service)) == 0)
+            return true;
+    return command->hook_services.count == 0;
+}
+
 static void note_container(void *owner, const struct container_info *info)
 {
     struct hook *h = owner;
 
     if (h->container == NULL && info->state == CONTAINER_RUNNING &&
-        container_mounts_volume(info, h->c->report.command.volume))
+        container_mounts_volume(info, h->c->report.command.volume) &&
+        may_run_hook(h->c->report.command.backup, info))
         h->container = info->spec->id;
 }
 
@@ -81,9 +93,12 @@ static void start(struct background_job *bg, void *arg)
 
     runtime_container_list(cfg->runtime, note_container, h);
     if (h->container == NULL) {
-        background_job_return(
-            bg, errmsg_set(&bg->errmsg, ERR_NOT_FOUND,
-                           "the hook cannot run: no running container mounts the volume"));
+        background_job_return(bg, errmsg_set(&bg->errmsg, ERR_NOT_FOUND,
+                                             "the hook cannot run: no running %s mounts the "
+                                             "volume; start it, or remove the hook",
+                                             h->c->report.command.backup->hook_services.count == 0
+                                                 ? "container"
+                                                 : "task of its service"));
         return;
     }
     CHECK(uv_timer_init(cfg->loop, &h->timer) == 0);

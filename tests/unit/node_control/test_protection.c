@@ -314,6 +314,69 @@ static void begin_trial(void)
     assert_true(volume_is_tried(data()));
 }
 
+#define HOOK ",'shoal.backup.hook':'dump'"
+
+TEST(test_the_hook_of_a_label_runs_only_in_the_services_that_have_it)
+{
+    struct backup_settings own = { .repository = unconst("/b"),
+                                   .password = unconst("word"),
+                                   .hook = unconst("dump") };
+    const struct id_list *services;
+
+    deploy(SERVICE("export", "data", ""));
+    deploy(DB(PLACE HOOK));
+    ask(BACKUP_SAVING, (struct backup_request){ 0 });
+    services = &data()->backup.job->command.hook_services;
+    assert_int_equal(services->count, 1);
+    assert_string_equal(services->items[0].text, db.text);
+    answer(COPY_SAVE, "");
+    own.keep_last = 1;
+    ask(BACKUP_SAVING, (struct backup_request){ .settings = &own });
+    assert_int_equal(data()->backup.job->command.hook_services.count, 0);
+}
+
+TEST(test_a_node_that_skips_the_services_of_a_hook_ends_its_backup)
+{
+    struct copy_report r = { .has_ended = true };
+    struct backup_command skipped;
+
+    deploy(DB(PLACE HOOK));
+    ask(BACKUP_SAVING, (struct backup_request){ 0 });
+    volume_each_command(data(), note_job, &r);
+    r.taken_at = w.now.wall;
+    skipped = *r.command.backup; /* borrows */
+    skipped.hook_services.count = 0;
+    r.command.backup = &skipped;
+    assert_int_equal(control_reported(w.control, &data()->backup.job->node_id,
+                                      &(struct report){ .copies = { &r, 1 } }, w.now),
+                     0);
+    pass(&w, 1);
+    assert_int_equal(data()->backup.good_at, r.taken_at);
+}
+
+/* Wrong labels change nothing, so the settings can outlast the label that they came from. */
+TEST(test_a_hook_that_no_service_has_any_more_runs_nowhere)
+{
+    deploy(SERVICE("export", "data", ""));
+    deploy(DB(PLACE HOOK));
+    store_label(LABEL_BACKUP_SCHEDULE, "often");
+    assert_int_equal(admit_volume_backup(world_admit(&w), BACKUP_SAVING, "data",
+                                         &(struct backup_request){ 0 }, &(struct id){ "" }),
+                     ERR_CONFLICT);
+    assert_non_null(strstr(world_error.text, "the hook cannot run"));
+}
+
+TEST(test_the_trial_command_of_a_label_runs_in_no_other_service)
+{
+    deploy(SERVICE("export", "data", ""));
+    deploy(DB(TRIED ",'shoal.backup.trial.cmd':'check'"));
+    store_label(LABEL_BACKUP_SCHEDULE, "often");
+    ask(BACKUP_SAVING, (struct backup_request){ 0 });
+    answer(COPY_SAVE, "");
+    assert_null(data()->backup.job);
+    assert_non_null(strstr(data()->backup.trial.error, "no service that asks for this trial"));
+}
+
 TEST(test_the_service_that_asks_for_trials_is_tried)
 {
     deploy(SERVICE("writer", "data", ""));
@@ -423,6 +486,10 @@ int main(void)
         IN_WORLD(test_the_copy_of_a_lost_volume_outlasts_its_label),
         IN_WORLD(test_services_that_disagree_change_nothing),
         IN_WORLD(test_a_mirror_begins_and_ends_with_the_label_of_the_service),
+        IN_WORLD(test_the_hook_of_a_label_runs_only_in_the_services_that_have_it),
+        IN_WORLD(test_a_node_that_skips_the_services_of_a_hook_ends_its_backup),
+        IN_WORLD(test_a_hook_that_no_service_has_any_more_runs_nowhere),
+        IN_WORLD(test_the_trial_command_of_a_label_runs_in_no_other_service),
         IN_WORLD(test_the_service_that_asks_for_trials_is_tried),
         IN_WORLD(test_a_trial_begins_again_only_for_a_setting_that_it_uses),
         IN_WORLD(test_a_trial_gives_way_to_an_adoption),

@@ -23,6 +23,7 @@
 #include "base/err.h"
 #include "base/time/cron.h"
 #include "node/manager/control/copies/impl.h"
+#include "node/manager/control/copies/protection.h"
 #include "node/manager/control/volumes/claim.h"
 
 #define RETRY_NS       (300 * (int64_t)NS_PER_S)
@@ -36,6 +37,7 @@
 #define COPY_COMMAND_FIXED_LEN   80
 #define BACKUP_COMMAND_FIXED_LEN 176
 #define SET_LEN                  40
+#define LISTED_ID_LEN            32
 
 #define BACKUP_ENDED (BACKUP_TRYING + 1) /* a last step that is never stored */
 
@@ -80,7 +82,7 @@ static size_t length_of_backup(const struct backup_command *command)
     const char *const texts[] = { s->repository, s->password,       s->credentials,
                                   s->host_key,   s->schedule,       s->hook,
                                   s->trial_cmd,  command->snapshot, command->as };
-    size_t len = BACKUP_COMMAND_FIXED_LEN;
+    size_t len = BACKUP_COMMAND_FIXED_LEN + command->hook_services.count * LISTED_ID_LEN;
 
     for (size_t i = 0; i < ARRAY_LEN(texts); i++)
         len += strlen(str_or_empty(texts[i]));
@@ -133,6 +135,24 @@ static void spare_proven(const struct plan *p, const struct volume *v, struct ba
         s->keep_last = s->keep_daily = s->keep_weekly = s->keep_monthly = 0;
 }
 
+/* `out` has room for HOOK_SERVICES_MAX. It stays empty for the hook of a command, which only an admin gives. */
+static int find_hook_services(const struct plan *p, const struct volume *v, const struct group *g,
+                              const char *hook, struct id_list *out, struct errmsg *why)
+{
+    if (v->protection.backups != ORIGIN_LABELS || str_is_empty(hook))
+        return 0;
+    for (size_t i = 0; i < g->service_count && out->count < HOOK_SERVICES_MAX; i++)
+        if (protection_may_run(v, LABEL_BACKUP_HOOK, hook,
+                               &store_service(p->store, &g->services[i])->spec))
+            out->items[out->count++] = g->services[i];
+    if (out->count > 0)
+        return 0;
+    return errmsg_set(why, ERR_CONFLICT,
+                      "the hook cannot run: no service that mounts the volume has it as its "
+                      "label " LABEL_BACKUP_HOOK
+                      " any more; correct the labels that `shoal doctor` names");
+}
+
 int backup_begin(struct plan *p, const struct id *volume, enum backup_step step,
                  const struct id *node, const struct backup_command *like, struct errmsg *why)
 {
@@ -141,6 +161,7 @@ int backup_begin(struct plan *p, const struct id *volume, enum backup_step step,
     struct volume *v = plan_edit_volume(p, volume);
     struct backup_job job = { .id = fresh_id(p), .node_id = *node, .step = step, .command = *like };
     struct backup_settings *settings = &job.command.settings; /* all of the job is borrowed */
+    struct id hook_services[HOOK_SERVICES_MAX];
 
     if (find_secret(p, settings->password, &job.command.password_id, why) < 0 ||
         (!str_is_empty(settings->credentials) &&
@@ -151,8 +172,12 @@ int backup_begin(struct plan *p, const struct id *volume, enum backup_step step,
         settings->trial_cmd = NULL;
         settings->trial_timeout = 0;
     }
-    if (v != NULL && step == BACKUP_SAVING)
+    if (v != NULL && step == BACKUP_SAVING) {
+        job.command.hook_services = (struct id_list){ .items = hook_services };
+        if (find_hook_services(p, v, &g, settings->hook, &job.command.hook_services, why) < 0)
+            return ERR_CONFLICT;
         spare_proven(p, v, &job.command);
+    }
     if (check_room(p, node, &job.command, why) < 0)
         return ERR_CONFLICT;
     job.command.cluster_id = store_the_cluster(p->store)->id;

@@ -72,7 +72,14 @@ static void match_command(void *ctx, const struct id *node, const struct copy_co
 {
     struct match *m = ctx;
     struct copy_command as_read = *command; /* borrows */
+    struct backup_command backup;
 
+    if (command->backup != NULL && m->command->backup != NULL &&
+        m->command->backup->hook_services.count == 0) { /* a node before 0.14 skips them */
+        backup = *command->backup;
+        backup.hook_services.count = 0;
+        as_read.backup = &backup;
+    }
     as_read.discards = command->discards && m->command->discards; /* a node before 0.6 skips it */
     as_read.epoch = m->command->epoch == 0 ? 0 : command->epoch;  /* and before 0.7, this */
     if (command->action == COPY_INSTALL) /* it has to end also on a node that has gone back */

@@ -12,6 +12,11 @@ bool protection_differs(const struct service_spec *a, const struct service_spec 
 bool protection_uses_secret(const struct store *s, const struct service_spec *spec,
                             const char *name);
 
+/* Whether the command of a hook or trial of `v` may run in a container of that service. One that came from the
+ * label `key` may run only in a service that has it, because another may have more rights than its author. */
+bool protection_may_run(const struct volume *v, const char *key, const char *command,
+                        const struct service_spec *spec);
+
 /* Fails unless the labels can be applied to all named volumes of the service.  ERR_INVALID */
 NODISCARD int protection_check(struct plan *p, const struct service *s, struct errmsg *why);
 /* *out borrows from the service and the store.  ERR_INVALID */

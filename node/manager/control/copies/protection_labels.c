@@ -49,6 +49,13 @@ bool protection_uses_secret(const struct store *s, const struct service_spec *sp
     return false;
 }
 
+bool protection_may_run(const struct volume *v, const char *key, const char *command,
+                        const struct service_spec *spec)
+{
+    return v->protection.backups != ORIGIN_LABELS || str_is_empty(command) ||
+           strcmp(text_of(spec, key), command) == 0;
+}
+
 static int check_values(const struct store *s, const struct service_spec *spec, const char *prefix,
                         struct errmsg *why)
 {

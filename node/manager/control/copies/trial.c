@@ -11,6 +11,7 @@
 
 #include "base/err.h"
 #include "node/manager/control/copies/impl.h"
+#include "node/manager/control/copies/protection.h"
 #include "node/manager/control/volumes/wanted.h"
 
 #define INTERRUPTIONS_MAX 3
@@ -115,12 +116,13 @@ static struct user user_in(struct plan *p, const struct id *service, const struc
 }
 
 /* Unless one asks for trials, the service that keeps running and writes to the volume is most likely its owner.
- * 0: it does not mount it. */
+ * 0: it does not mount it, or the trial's command is that of another service. */
 static int rank(const struct user *u, const struct volume *v)
 {
     const struct wanted_volume *mount = wanted_find(&u->volumes, v->name);
 
-    if (mount == NULL)
+    if (mount == NULL || !protection_may_run(v, LABEL_BACKUP_TRIAL_CMD,
+                                             v->backup.settings->trial_cmd, &u->service->spec))
         return 0;
     return 1 + !mount->is_read_only + 2 * (u->service->spec.mode.replicated != NULL) +
            4 * !str_is_empty(str_map_get(&u->service->spec.labels, LABEL_BACKUP_TRIAL_SCHEDULE));
@@ -168,7 +170,8 @@ static int begin(struct plan *p, const struct volume *v, struct group *g, struct
     int rc = 0;
 
     if (u.service == NULL)
-        return errmsg_set(why, ERR_NOT_FOUND, "no service mounts the volume");
+        return errmsg_set(why, ERR_NOT_FOUND, "no service%s mounts the volume",
+                          g->service_count == 0 ? "" : " that asks for this trial");
     on = choose_node(p, v, u.service->id, why);
     if (on == NULL)
         return errmsg_prefix(why, ERR_CONFLICT, "no node can run it");

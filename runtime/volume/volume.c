@@ -23,6 +23,7 @@
 #include "base/log.h"
 #include "runtime/limits.h"
 #include "runtime/spec/names.h"
+#include "runtime/volume/incomplete.h"
 #include "runtime/volume/mirrored.h"
 #include "runtime/volume/retired.h"
 #include "runtime/volume/volume_mount.h"
@@ -450,9 +451,12 @@ static int use(struct volume_store *store, struct volume *v, int image_fd, const
 int volume_use(struct volume_store *store, const char *name, int image_fd, const char *subpath,
                struct path *out, struct errmsg *f)
 {
-    int rc = mirrored_check(path_of("%s/%s/_data", store->dir.text, name).text, f);
+    const struct path data_dir = path_of("%s/%s/_data", store->dir.text, name);
+    int rc = mirrored_check(data_dir.text, f);
     struct volume *v;
 
+    if (rc == 0)
+        rc = incomplete_check(data_dir.text, f);
     if (rc < 0)
         return errmsg_prefix(f, rc, "volume %s", name);
     uv_mutex_lock(&store->mutex);

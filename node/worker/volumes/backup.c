@@ -16,6 +16,7 @@
 #include "node/worker/volumes/staging.h"
 #include "runtime/host/tree.h"
 #include "runtime/runtime.h"
+#include "runtime/volume/incomplete.h"
 #include "runtime/volume/mirrored.h"
 
 #define SECRET_POLL_US 100000
@@ -142,8 +143,10 @@ static int renew_snapshot(void *copy)
 static int make_consistent(struct copy *c)
 {
     const struct path data_dir = copy_data_dir(c, c->report.command.volume);
-    int rc;
+    int rc = incomplete_check(data_dir.text, &c->job.errmsg);
 
+    if (rc < 0)
+        return rc; /* it would be restored as the newest backup */
     c->taken_at = clock_wall_exact();
     if (mirrored_is_set(data_dir.text) || !btrfs_snapshot(data_dir.text, c->dir.text))
         return run_send(&c->job);

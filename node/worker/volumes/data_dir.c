@@ -2,7 +2,10 @@
  *
  * While a mount point may have only a part of the data, the file `whole` in the copy's directory names the
  * directory that has all of it. That directory appears and disappears by one rename. The mount point is
- * emptied only while it is there. */
+ * emptied only while it is there.
+ *
+ * That note stays on this node, so a restore or adoption also marks the volume's own directory as incomplete:
+ * from before its first file is deleted until the last new one is on disk. */
 #include "node/worker/volumes/data_dir.h"
 
 #include <errno.h>
@@ -18,6 +21,7 @@
 #include "node/worker/volumes/reserve.h"
 #include "node/worker/volumes/rsync.h"
 #include "runtime/host/tree.h"
+#include "runtime/volume/incomplete.h"
 
 #define ZFS_MAGIC 0x2fc12fc1
 
@@ -81,6 +85,17 @@ static const char *note_of(const struct copy *c, const char *data_dir)
                : "whole";
 }
 
+void data_dir_mark_if_replaced(struct background_job *bg, const char *data_dir)
+{
+    const struct copy *c = copy_of(bg);
+    const struct copy_command *command = &c->report.command;
+
+    if (command->action == COPY_INSTALL &&
+        (command->backup != NULL || !str_is_empty(command->source)) &&
+        strcmp(data_dir, copy_data_dir(c, command->volume).text) == 0)
+        incomplete_set(data_dir);
+}
+
 bool data_dir_needs_recovery(struct background_job *bg, const char *data_dir)
 {
     const struct copy *c = copy_of(bg);
@@ -100,8 +115,10 @@ int data_dir_recover(struct background_job *bg, const char *data_dir)
     if (!dir_is_mount_point(data_dir))
         return state_file_remove(dir, note); /* these files were hidden by the mount */
     partial.is_worthless = dir_check_empty(whole.text) == -ENOTEMPTY;
-    if (deletion_refusal(&partial) == NULL)
+    if (deletion_refusal(&partial) == NULL) {
+        data_dir_mark_if_replaced(bg, data_dir);
         rc = dir_clear(data_dir);
+    }
     if (rc == 0)
         rc = file_system_sync(data_dir);
     return rc < 0 ? rc : state_file_remove(dir, note);
@@ -134,6 +151,8 @@ static int move_by_copying(struct background_job *bg, const char *data_dir, cons
         rc = rsync_clone(bg, from, to, min_free);
     if (rc == 0)
         rc = file_system_sync(to);
+    if (rc == 0 && !incomplete_is_set(from))
+        rc = incomplete_clear(to);
     if (rc == 0)
         rc = fills ? data_dir_rename(other, passing.text) : data_dir_rename(passing.text, other);
     recovered = data_dir_recover(bg, data_dir);

@@ -21,6 +21,9 @@ NODISCARD int data_dir_fill(struct background_job *bg, const char *from, const c
 /* The reverse; it leaves an empty `data_dir`. */
 NODISCARD int data_dir_vacate(struct background_job *bg, const char *data_dir, const char *to);
 
+/* Marks `data_dir` as incomplete if the command restores or adopts that volume. To fill it ends the mark. */
+void data_dir_mark_if_replaced(struct background_job *bg, const char *data_dir);
+
 /* After a crash in either, empties a mount point that has only a part of the data. */
 bool data_dir_needs_recovery(struct background_job *bg, const char *data_dir);
 NODISCARD int data_dir_recover(struct background_job *bg, const char *data_dir);

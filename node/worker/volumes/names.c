@@ -13,6 +13,7 @@
 #include "node/worker/volumes/freeze.h"
 #include "node/worker/volumes/mirror.h"
 #include "node/worker/volumes/staging.h"
+#include "runtime/volume/incomplete.h"
 #include "runtime/volume/retired.h"
 
 #define RETIRED_KEPT_S (UINT64_C(24) * 3600)
@@ -223,7 +224,10 @@ static int install(void *job)
     struct path data_dir = copy_data_dir(c, c->report.command.volume);
     int rc = names_set_aside(bg, data_dir.text, COPY_DIVERGE);
 
-    return rc < 0 ? rc : staging_install(c->dir.text, data_dir.text, bg);
+    if (rc < 0)
+        return rc;
+    data_dir_mark_if_replaced(bg, data_dir.text);
+    return staging_install(c->dir.text, data_dir.text, bg);
 }
 
 static int try_install(struct background_job *bg, bool *has_volume)
@@ -306,6 +310,8 @@ static int take_source(void *job)
     if (data_dir_is_empty(from.text))
         return errmsg_set(&bg->errmsg, ERR_NOT_FOUND, "volume %s is empty or gone",
                           command->source);
+    if (incomplete_check(from.text, &bg->errmsg) < 0)
+        return errmsg_prefix(&bg->errmsg, ERR_UNAVAILABLE, "volume %s", command->source);
     rc = data_dir_check_local(from.text, &bg->errmsg);
     if (rc == 0)
         rc = background_job_call(bg, inspect_source, &source);

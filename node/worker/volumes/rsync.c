@@ -16,6 +16,7 @@
 #include "base/sys/file.h"
 #include "base/sys/process.h"
 #include "node/worker/volumes/reserve.h"
+#include "runtime/volume/incomplete.h"
 
 #define MOUNT_NOSYMFOLLOW 256 /* Linux 5.10; older kernels ignore it */
 #define EXIT_PARTIAL      23
@@ -214,17 +215,28 @@ int rsync_copy(struct background_job *bg, const char *dir, const struct rsync_pa
     return transfer(bg, dir, pass, -1, (struct target){ to, min_free });
 }
 
-/* It has to exit with the daemon, because the next one empties `to`. */
+/* It has to exit with the daemon, because the next one empties `to`. rsync itself would remove the mark of
+ * an incomplete `to` before it copies the first file. */
 int rsync_clone(struct background_job *bg, const char *dir, const char *to,
                 const struct disk_limit *min_free)
 {
     static const int causes[] = { -EROFS, -EDQUOT, -EOPNOTSUPP, -EPERM, -EACCES, -EFBIG };
-    const char *const argv[] = { "setpriv",  "--pdeathsig",  "USR1",
-                                 "rsync",    ALL_ATTRIBUTES, "--modify-window=-1",
-                                 "--sparse", "./",           to,
+    static const char spare_mark[] = "--filter=-x " INCOMPLETE_ATTRIBUTE;
+    const char *const argv[] = { "setpriv",
+                                 "--pdeathsig",
+                                 "USR1",
+                                 "rsync",
+                                 ALL_ATTRIBUTES,
+                                 "--modify-window=-1",
+                                 "--sparse",
+                                 spare_mark,
+                                 "./",
+                                 to,
                                  NULL };
     int rc = run(bg, argv, dir, (struct target){ to, min_free }, &(struct process_fds){ 0 }, 1);
 
+    if (rc == 0 && incomplete_is_set(dir))
+        incomplete_set(to);
     if (rc == 0 || rc == -ECANCELED)
         return rc;
     log_warn("volumes", "cannot copy to %s: %s", to, bg->errmsg.text);

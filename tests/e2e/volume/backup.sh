@@ -5,7 +5,7 @@ cd "$(dirname "$0")"
 . ../lib_cluster.sh
 . ../lib_volume.sh
 
-need jq restic rsync
+need jq restic rsync python3
 
 # No crash leaves z ahead of a.
 WRITER='cd /data; [ ! -e z ] || exec sleep 1d; echo kept >rows; i=0
@@ -72,6 +72,13 @@ expect_exit 0 shoal 2 volume prune --all
 expect_prints newer cat "$(volumes_of 2)"/data.diverged-*/_data/rows
 expect_match_within 60 '^kept$' shoal 2 exec db.1 cat /data/rows
 expect_within 30 has_no_copies 2
+
+say "-- data that a restore has left incomplete is not used until another one has finished"
+python3 -c 'import os, sys; os.setxattr(sys.argv[1], "trusted.shoal_incomplete", b"1")' "$(data_on 2)"
+expect_error 'may have only a part' shoal 2 container run --rm --volume data:/data web:1 sh -c :
+expect_error 'may have only a part' shoal 2 volume backup data
+expect_exit 0 shoal 2 volume restore --replace data
+expect_match_within 60 '^kept$' shoal 2 exec db.1 cat /data/rows
 
 say "-- the retention spares another cluster's snapshots; a repository is listed without a claim"
 expect_exit 0 shoal 2 volume backup --repository "$WORK/repository" --password-secret word --keep-last 1 data

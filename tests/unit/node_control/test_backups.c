@@ -632,6 +632,48 @@ test_replaced_data_expires_only_on_request_and_while_the_holder_is_up(UNUSED voi
     }
 }
 
+static void remove_h2(struct world *w)
+{
+    assert_int_equal(world_apply(w, admit_node_remove(world_admit(w), &w->nodes[1], ADMIT_FORCE)),
+                     0);
+    pass(w, 60);
+}
+
+static void test_a_machine_that_joins_again_does_not_inherit_half_a_restore(UNUSED void **state)
+{
+    struct world w;
+
+    (void)begin(&w);
+    assert_int_equal(ask(&w, BACKUP_FETCHING, "data", (struct backup_request){ .replaces = true }),
+                     0);
+    answer(&w, COPY_FETCH, "");
+    pass(&w, 15);
+    lose_h2(&w);
+    list_volume(&w, &w.nodes[0],
+                &(struct node_volume){ .name = unconst("data"), .made_at = 5, .size = 4 });
+    remove_h2(&w);
+    assert_int_equal(claim_of(&w, "data")->state, VOLUME_MISSING);
+    assert_string_equal(claim_of(&w, "data")->node_id.text, w.nodes[1].text);
+    assert_int_equal(world_apply(&w, admit_volume_unbind(world_admit(&w), "data")), 0);
+    world_deinit(&w);
+}
+
+static void test_a_claim_that_was_made_for_a_restore_outlasts_its_lost_node(UNUSED void **state)
+{
+    struct world w;
+
+    (void)begin(&w);
+    assert_int_equal(ask(&w, BACKUP_FETCHING, "new",
+                         (struct backup_request){ .settings = HOURLY, .node = unconst("h2") }),
+                     0);
+    answer_with(&w, "new", COPY_FETCH, "", w.now.wall);
+    pass(&w, 15);
+    remove_h2(&w);
+    assert_non_null(claim_of(&w, "new"));
+    assert_int_equal(claim_of(&w, "new")->state, VOLUME_MISSING);
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -661,6 +703,8 @@ int main(void)
         cmocka_unit_test(test_a_trial_that_never_ends_lets_backups_pass_and_fails),
         cmocka_unit_test(test_a_restore_under_another_name_leaves_the_claim_alone),
         cmocka_unit_test(test_replaced_data_expires_only_on_request_and_while_the_holder_is_up),
+        cmocka_unit_test(test_a_machine_that_joins_again_does_not_inherit_half_a_restore),
+        cmocka_unit_test(test_a_claim_that_was_made_for_a_restore_outlasts_its_lost_node),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

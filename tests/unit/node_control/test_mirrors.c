@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/unconst.h"
 #include "node/manager/control/explain/volumes.h"
 #include "node/shared/object/volume_mirror.h"
 #include "tests/support/unit.h"
@@ -15,6 +16,7 @@ static struct {
     struct lab l;
     size_t holder, mirror, third; /* at first */
     bool is_silent[NODES], is_cut[2];
+    bool never_installs;
     struct mirror_status
         says[NODES]; /* a wish or a newer set here takes the place of the usual one */
 } t;
@@ -40,7 +42,7 @@ static void answer(void *lab, const struct id *node, const struct copy_command *
     struct mirror_status s = t.says[number_of(lab, node)];
     struct copy_report r = { .command = *command, .mirror = &s };
 
-    if (c == NULL)
+    if (c == NULL && !(t.never_installs && command->action == COPY_INSTALL))
         obey(lab, node, command);
     if (c == NULL || !is_up(node) || t.is_silent[number_of(lab, node)])
         return;
@@ -84,7 +86,8 @@ static bool doctor_says(const char *text)
 
     assert_int_equal(health_check_volumes(t.l.w.store, t.l.w.now.wall, &health), 0);
     for (size_t i = 0; i < health.findings.count; i++)
-        is_found = is_found || strstr(health.findings.items[i].message, text) != NULL;
+        is_found = is_found || strstr(health.findings.items[i].message, text) != NULL ||
+                   strstr(str_or_empty(health.findings.items[i].remedy), text) != NULL;
     fields_deinit(&cluster_health_type, &health);
     return is_found;
 }
@@ -328,6 +331,104 @@ static void test_the_label_is_refused_where_it_could_have_no_effect(UNUSED void 
     assert_int_equal(mirror_of("c")->phase, MIRROR_FILLING);
 }
 
+static void restore_on(size_t node)
+{
+    struct backup_settings place = { .repository = unconst("/b"), .password = unconst("word") };
+    struct backup_request r = { .settings = &place,
+                                .node = t.l.w.nodes[node].text,
+                                .replaces = true };
+
+    assert_int_equal(world_apply(&t.l.w, admit_volume_backup(world_admit(&t.l.w), BACKUP_FETCHING,
+                                                             "a", &r, &(struct id){ "" })),
+                     0);
+    run(30);
+}
+
+static void adopt_on(size_t node)
+{
+    list_volume(&t.l.w, &t.l.w.nodes[node],
+                &(struct node_volume){ .name = unconst("kept"), .made_at = 5, .size = 9 });
+    assert_int_equal(world_apply(&t.l.w, admit_volume_adopt(world_admit(&t.l.w), "a", "kept", "",
+                                                            &(struct id){ "" })),
+                     0);
+    run(30);
+}
+
+static void begin_with_password(void)
+{
+    struct secret_spec word = { .name = unconst("word"), .data = { unconst("x"), 1 } };
+
+    begin(2);
+    assert_int_equal(world_apply(&t.l.w, admit_data_create(world_admit(&t.l.w), OBJECT_SECRET,
+                                                           &word, &(struct id){ "" })),
+                     0);
+}
+
+static void remove_node(size_t node)
+{
+    assert_int_equal(world_apply(&t.l.w, admit_node_remove(world_admit(&t.l.w), &t.l.w.nodes[node],
+                                                           ADMIT_FORCE)),
+                     0);
+}
+
+static size_t placed_tasks(void)
+{
+    struct store_iter it;
+    size_t count = 0;
+
+    STORE_EACH (&it, t.l.w.store, OBJECT_TASK, struct task, task)
+        count +=
+            task->desired_state == TASK_RUNNING && store_node(t.l.w.store, &task->node_id) != NULL;
+    return count;
+}
+
+static void test_a_holder_that_is_lost_while_it_installs_leaves_the_tasks_waiting(void **state)
+{
+    void (*const installs[])(size_t) = { restore_on, adopt_on };
+
+    for (size_t i = 0; i < ARRAY_LEN(installs); i++) {
+        if (i > 0)
+            end(state);
+        begin_with_password();
+        assert_int_equal(request(&t.l, REQUEST_MOVE, "a", 1),
+                         0); /* the manager cannot be removed */
+        assert_held_by(1);
+        t.never_installs = true;
+        installs[i](1);
+        set_down(&t.l, 1, true);
+        assert_held_by(1);
+        assert_int_equal(request(&t.l, REQUEST_FAILOVER, "a", 0), ERR_CONFLICT);
+        assert_non_null(strstr(world_error.text, "`shoal node rm h2`"));
+        assert_true(doctor_says("`shoal node rm h2`"));
+        remove_node(1);
+        assert_int_equal(request(&t.l, REQUEST_FAILOVER, "a", 0), ERR_CONFLICT);
+        run(30);
+        assert_int_equal(request(&t.l, REQUEST_FAILOVER, "a", 0), ERR_CONFLICT);
+        assert_int_equal(claim_of(&t.l.w, "a")->state, VOLUME_MISSING);
+        assert_int_equal(placed_tasks(), 0);
+        assert_true(doctor_says("volume a is incomplete"));
+        assert_true(doctor_says("`shoal volume restore"));
+        t.never_installs = false;
+        restore_on(2);
+        assert_false(doctor_says("incomplete"));
+        assert_int_equal(placed_tasks(), 1);
+    }
+}
+
+/* The restore ends the mirror, and the holder turns its image into a volume of another name. */
+static void test_a_restore_that_is_lost_on_another_node_leaves_no_empty_volume(UNUSED void **state)
+{
+    begin_with_password();
+    restore_on(t.holder);
+    t.never_installs = true;
+    restore_on(t.holder == 1 ? 2 : 1);
+    list_volume(&t.l.w, &t.l.w.nodes[t.holder], NULL);
+    remove_node(t.holder == 1 ? 2 : 1);
+    run(30);
+    assert_int_equal(claim_of(&t.l.w, "a")->state, VOLUME_MISSING);
+    assert_int_equal(placed_tasks(), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -351,6 +452,10 @@ int main(void)
                                   end),
         cmocka_unit_test_teardown(test_the_copies_are_compared_each_week, end),
         cmocka_unit_test_teardown(test_the_label_is_refused_where_it_could_have_no_effect, end),
+        cmocka_unit_test_teardown(
+            test_a_holder_that_is_lost_while_it_installs_leaves_the_tasks_waiting, end),
+        cmocka_unit_test_teardown(
+            test_a_restore_that_is_lost_on_another_node_leaves_no_empty_volume, end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -5,10 +5,12 @@
 #include <unistd.h>
 
 #include "base/sys/file.h"
+#include "base/unconst.h"
 #include "node/worker/volumes/copier.h"
 #include "node/worker/volumes/staging.h"
 #include "runtime/host/tree.h"
 #include "runtime/runtime.h"
+#include "runtime/volume/incomplete.h"
 #include "tests/support/loop.h"
 #include "tests/support/skip.h"
 
@@ -32,7 +34,8 @@ static void on_event(UNUSED void *owner, UNUSED enum container_event_kind kind,
 
 static void on_frame(UNUSED void *ctx, const struct dispatch *frame)
 {
-    has_ended = frame->report->copies.items[0].has_ended;
+    has_ended = frame->report->copies.items[0].has_ended ||
+                !str_is_empty(frame->report->copies.items[0].obstacle);
     lacks_copy = frame->report->copies.items[0].lacks_copy;
 }
 
@@ -286,6 +289,50 @@ TEST(test_an_adoption_takes_the_data_of_a_mount_point_and_its_labels)
     assert_int_equal(umount(data.text), 0);
 }
 
+static void adopt(const char *id, const char *source, const char *volume)
+{
+    struct copy_command command = { .volume = unconst(volume),
+                                    .source = unconst(source),
+                                    .action = COPY_INSTALL };
+
+    assert_int_equal(id_parse(slice_of_str(id), &command.copy_id), 0);
+    obey(&(struct copy_command_list){ &command, 1 }, NULL);
+}
+
+TEST(test_a_mount_point_is_marked_as_incomplete_until_it_has_all_new_files)
+{
+    const struct path data = mount_on("small"),
+                      from = path_of("%s/runtime/volumes/large/_data", dir);
+
+    assert_int_equal(mount(NULL, data.text, NULL, MS_REMOUNT, "size=4k"), 0);
+    write_rows(data.text, "1\n");
+    write_rows(from.text, "7\n");
+    write_rows(path_of("%s/more", from.text).text, "7\n");
+    adopt("i000000000000000000000000", "large", "small");
+    assert_true(incomplete_is_set(data.text));
+    assert_false(
+        incomplete_is_set(path_of("%s/runtime/volumes/small.diverged-i0000000/_data", dir).text));
+    assert_int_equal(mount(NULL, data.text, NULL, MS_REMOUNT, "size=1m"), 0);
+    adopt("i000000000000000000000000", "large", "small");
+    assert_int_equal(rows_of("small"), 7);
+    assert_false(incomplete_is_set(data.text));
+    assert_int_equal(umount(data.text), 0);
+}
+
+TEST(test_incomplete_data_keeps_its_mark_when_it_is_set_aside_and_is_not_adopted)
+{
+    const struct path data = mount_on("part");
+
+    write_rows(data.text, "1\n");
+    incomplete_set(data.text);
+    write_rows(path_of("%s/runtime/volumes/all/_data", dir).text, "7\n");
+    adopt("j000000000000000000000000", "all", "part");
+    adopt("k000000000000000000000000", "part.diverged-j0000000", "part");
+    assert_int_equal(rows_of("part"), 7);
+    assert_int_equal(rows_of("part.diverged-j0000000"), 1);
+    assert_int_equal(umount(data.text), 0);
+}
+
 TEST(test_a_volume_without_its_record_is_deleted_only_if_its_removal_had_begun)
 {
     if (opened < 0)
@@ -336,6 +383,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_command_of_an_earlier_epoch_neither_overwrites_nor_discards_a_copy),
         cmocka_unit_test(test_an_adoption_that_is_repeated_exchanges_the_data_once),
+        cmocka_unit_test(test_a_mount_point_is_marked_as_incomplete_until_it_has_all_new_files),
+        cmocka_unit_test(
+            test_incomplete_data_keeps_its_mark_when_it_is_set_aside_and_is_not_adopted),
         cmocka_unit_test(test_a_volume_without_its_record_is_deleted_only_if_its_removal_had_begun),
         cmocka_unit_test(test_a_complete_copy_that_was_never_installed_becomes_a_volume),
         cmocka_unit_test(test_a_complete_copy_without_a_command_becomes_a_volume),

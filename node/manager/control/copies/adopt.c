@@ -141,8 +141,9 @@ int adoption_decide(const struct plan *p, const struct volume *v, struct errmsg 
 }
 
 /* A claim that was made only for the adoption would tie tasks to a node without data. */
-void adoption_failed(const struct plan *p, struct volume *v)
+void adoption_failed(struct plan *p, struct volume *v)
 {
+    copies_note_lost_install(p, v, &v->move->copy.node_id);
     if (v->epoch > 1 || v->state != VOLUME_NEW || v->services.count > 0)
         return;
     v->node_id = (struct id){ "" };

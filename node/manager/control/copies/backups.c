@@ -458,7 +458,13 @@ static void enter(struct plan *p, struct volume *v, int step)
     }
 }
 
-const struct machine backup_machine = { decide, confirm, enter, end, reported };
+static void fail(struct plan *p, struct volume *v, const char *error)
+{
+    copies_note_lost_install(p, v, &v->backup.job->node_id);
+    end(p, v, error);
+}
+
+const struct machine backup_machine = { decide, confirm, enter, fail, reported };
 
 static bool is_set_busy(struct plan *p, const struct volume *v)
 {

@@ -6,7 +6,8 @@
  *   - A report counts only if it repeats a command that its node has now, so a late one changes nothing.
  *   - The volumes of a group change their phase together, and the failure of one fails all.
  *   - A node is told to delete a copy only if a user gave it up, or a newer whole one was seen. The
- *     command is withdrawn if that node is away while the holder's data is out of reach. */
+ *     command is withdrawn if that node is away while the holder's data is out of reach.
+ *   - No task gets a volume whose restore or adoption was cut off while it was installed. */
 #include <errno.h>
 #include <limits.h>
 
@@ -14,6 +15,7 @@
 #include "node/manager/control/copies/mirror.h"
 #include "node/manager/control/copies/protection.h"
 #include "node/manager/control/volumes/claim.h"
+#include "node/manager/control/volumes/recovery.h"
 
 /* --- Steps */
 
@@ -31,6 +33,26 @@ void copy_enter(struct plan *p, struct volume_copy *c, enum copy_phase phase)
     c->step++;
     if (phase == PHASE_IDLE)
         c->set = (struct volume_set){ 0 };
+}
+
+/* Nothing of this is new to an older manager. The removed node stays the holder, so the tasks wait; without
+ * `made_at`, its machine does not inherit the claim when it joins again. The mirror's node keeps its copy as a
+ * volume of another name, because it has all the former data if the install had not begun. */
+void copies_note_lost_install(struct plan *p, struct volume *v, const struct id *node)
+{
+    if (!volume_is_rewritten(v) || plan_get_node(p, node) != NULL)
+        return;
+    if (volume_is_mirrored(v)) {
+        v->mirror->size = 0; /* so a label asks for it again */
+        mirror_give_up(p, v, "its holder was removed during a restore or adoption");
+    }
+    if (id_is_none(&v->node_id) && str_set(&v->node_name, node->text) < 0)
+        p->err = -ENOMEM;
+    v->node_id = *node;
+    v->state = VOLUME_MISSING;
+    v->made_at = 0;
+    v->backup.was_missing = true;
+    volume_keep_leftovers(v);
 }
 
 /* Takes the group one step, and returns what was decided. */

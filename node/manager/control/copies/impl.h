@@ -33,6 +33,9 @@ extern const struct machine move_machine, standby_machine, backup_machine, trial
 
 /* copies.c */
 void copy_enter(struct plan *p, struct volume_copy *c, enum copy_phase phase);
+/* Call it before a restore or adoption fails, whose node is `node`. If that was removed while it rewrote the
+ * volume, the volume is missing from then on. */
+void copies_note_lost_install(struct plan *p, struct volume *v, const struct id *node);
 void copy_set_error(struct plan *p, char **error, const char *text);
 
 /* group.c */
@@ -67,7 +70,7 @@ struct id move_begin(struct plan *p, const struct group *g, const struct volume_
 
 /* adopt.c */
 int adoption_decide(const struct plan *p, const struct volume *v, struct errmsg *why);
-void adoption_failed(const struct plan *p, struct volume *v);
+void adoption_failed(struct plan *p, struct volume *v);
 
 /* drain.c, standby.c */
 const struct node *standby_choose_node(struct plan *p,

@@ -230,6 +230,8 @@ void mirror_give_up(struct plan *p, struct volume *v, const char *failure)
 
     if (!mirror_copy_is_made(&v->mirror->set.holder))
         volume_discard_mirror(p, v);
+    else if (id_equal(&v->node_id, &v->mirror->set.holder.node_id))
+        v->made_at = MAX(v->made_at, 1); /* so the holder makes no empty volume in its place */
     fields_deinit(&volume_mirror_type, v->mirror);
     *v->mirror = (struct volume_mirror){ .phase = MIRROR_OFF, .size = size };
     copy_set_error(p, &v->mirror->failure, failure);

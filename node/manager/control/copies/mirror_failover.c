@@ -13,6 +13,7 @@
 #include "base/err.h"
 #include "node/manager/control/copies/mirror.h"
 #include "node/manager/control/volumes/claim.h"
+#include "node/manager/control/volumes/recovery.h"
 
 #define SHUTDOWN_NS    (300 * (int64_t)NS_PER_S) /* as in shoal-containers.service */
 #define PROGRESS_STEPS 16                        /* each is a log entry */
@@ -176,6 +177,14 @@ int mirror_force_failover(struct plan *p, const struct volume *v, struct id *out
     for (size_t i = 0; i < g.count; i++) {
         const struct volume *each = plan_get_volume(p, &g.volumes[i]);
 
+        if (volume_is_rewritten(each))
+            return errmsg_set(
+                why, ERR_CONFLICT,
+                "%.64s was installing a restore or adoption of volume %.100s, so the mirror may "
+                "have "
+                "only a part of the files; bring that node back, or run `shoal node rm %.64s` and "
+                "restore a backup",
+                v->node_name, each->name, v->node_name);
         if (each->mirror->of_mirror.is_in_doubt ||
             !(each->mirror->of_mirror.is_whole || is_ready(each)))
             return errmsg_set(

@@ -55,7 +55,10 @@ void volume_kept_text(const struct store *s, const struct volume *v, char out[KE
     out[0] = '\0';
     if (!volume_is_lost(s, v))
         return;
-    add_kept(s, v, ".copied-", "a copy of it as the volume", ", which may be the newest", out);
+    add_kept(s, v, ".copied-", "a copy of it as the volume",
+             volume_is_incomplete(s, v) ? ", which may be only a part"
+                                        : ", which may be the newest",
+             out);
     add_kept(s, v, ".moved-", "the data from before a move as", "", out);
     add_kept(s, v, ".diverged-", "data that was set aside as", "", out);
 }
@@ -73,12 +76,15 @@ static void check_holder(const struct store *s, const struct volume *v, wall_ns 
     volume_kept_text(s, v, kept);
     if (is_down && ways[0] == '\0' && kept[0] == '\0')
         return; /* the node's finding says all */
-    finding_add_with(out, is_down ? FINDING_VOLUME_DOWN : FINDING_VOLUME_LOST, &v->node_id,
-                     PARTICULARS(ways, v->name, kept),
-                     is_removed ? "volume %s was on %s, which was removed from the cluster"
-                     : is_down  ? "volume %s is on %s, which is down"
-                                : "volume %s is missing on %s",
-                     v->name, v->node_name);
+    finding_add_with(
+        out, is_down ? FINDING_VOLUME_DOWN : FINDING_VOLUME_LOST, &v->node_id,
+        PARTICULARS(ways, v->name, kept),
+        volume_is_incomplete(s, v)
+            ? "volume %s is incomplete: %s was removed while it installed a restore or adoption"
+        : is_removed ? "volume %s was on %s, which was removed from the cluster"
+        : is_down    ? "volume %s is on %s, which is down"
+                     : "volume %s is missing on %s",
+        v->name, v->node_name);
 }
 
 static bool is_safe_on_holder(const struct store *s, const struct volume *v)

@@ -7,6 +7,7 @@
 #include "node/manager/control/plan/leave.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/volumes/claim.h"
+#include "node/manager/control/volumes/recovery.h"
 
 #define UNBOUND_KEPT_NS (INT64_C(24) * 3600 * 1000000000)
 
@@ -100,7 +101,7 @@ static const struct node *find_heir(const struct plan *p, const struct volume *v
     const struct node *heir = NULL;
     struct store_iter it;
 
-    if (v->state == VOLUME_UNBOUND || v->made_at == 0 ||
+    if (v->state == VOLUME_UNBOUND || v->made_at == 0 || volume_is_rewritten(v) ||
         (holder != NULL && holder->status.state != NODE_DOWN))
         return NULL;
     STORE_EACH (&it, p->store, OBJECT_NODE, struct node, stored) {

@@ -18,6 +18,24 @@ bool volume_is_lost(const struct store *s, const struct volume *v)
            (v->state == VOLUME_MISSING || holder == NULL || node_is_down(holder));
 }
 
+bool volume_is_rewritten(const struct volume *v)
+{
+    const struct id *node = NULL;
+
+    if (v->backup.job != NULL && v->backup.job->step == BACKUP_INSTALLING)
+        node = &v->backup.job->node_id;
+    else if (volume_is_adopting(v) && v->move->copy.phase == PHASE_INSTALLING)
+        node = &v->move->copy.node_id;
+    return node != NULL && (id_is_none(&v->node_id) || id_equal(node, &v->node_id));
+}
+
+/* Any other plain volume is missing only after its holder has listed it. */
+bool volume_is_incomplete(const struct store *s, const struct volume *v)
+{
+    return v->state == VOLUME_MISSING && v->made_at == 0 && !volume_is_mirrored(v) &&
+           store_node(s, &v->node_id) == NULL;
+}
+
 const char *volume_restore_option(const struct store *s, const struct volume *v)
 {
     return v->state != VOLUME_MISSING && store_node(s, &v->node_id) != NULL ? "--replace " : "";
@@ -104,6 +122,13 @@ void volume_recovery_text(const struct store *s, const struct volume *v, wall_ns
     out[0] = '\0';
     if (!volume_is_lost(s, v))
         return;
+    if (volume_is_rewritten(v)) {
+        (void)snprintf(out, RECOVERY_TEXT_MAX,
+                       "give up the restore or adoption that it was installing with `shoal node rm "
+                       "%.64s` and repeat that on another node, or ",
+                       v->node_name);
+        return;
+    }
     if (volume_prefers_mirror(s, v))
         len = (size_t)snprintf(
             out, RECOVERY_TEXT_MAX, "use its mirror%s%s: `shoal volume failover %.253s`, or ",
@@ -122,4 +147,9 @@ void volume_recovery_text(const struct store *s, const struct volume *v, wall_ns
         (void)snprintf(out + len, RECOVERY_TEXT_MAX - len,
                        "use the backup of %s: `shoal volume restore %s%.253s`, or ",
                        when(v->backup.good_at, now, text), volume_restore_option(s, v), v->name);
+    else if (volume_is_incomplete(s, v))
+        (void)snprintf(out + len, RECOVERY_TEXT_MAX - len,
+                       "use a backup: `shoal volume restore %.253s` with --repository and "
+                       "--password-secret, or ",
+                       v->name);
 }

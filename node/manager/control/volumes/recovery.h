@@ -10,6 +10,13 @@
 /* True if the holder is down or removed, or has lost the volume. */
 bool volume_is_lost(const struct store *s, const struct volume *v);
 
+/* True while a node installs a restore or an adoption as the volume's only data: on the holder, or without one.
+ * That data, and a mirror of it, may be empty or a part. */
+bool volume_is_rewritten(const struct volume *v);
+
+/* True if that node was removed before it had finished. */
+bool volume_is_incomplete(const struct store *s, const struct volume *v);
+
 /* "--replace " where a restore needs it: a holder that is only down still has the data. Else "". */
 const char *volume_restore_option(const struct store *s, const struct volume *v);
 

@@ -69,7 +69,10 @@ static const struct option_def restore_options[] = {
     { .name = "node", .placeholder = "NODE", .help = "node that gets the volume" },
     { .name = "replace",
       .kind = OPTION_FLAG,
-      .help = "restore although the volume has data, which is kept under another name for a day" },
+      .help = "restore although the volume has data, which is kept under another name" },
+    { .name = "expire-replaced",
+      .kind = OPTION_FLAG,
+      .help = "remove the data that --replace has kept after a day (default: it stays)" },
     { .name = "as",
       .placeholder = "NAME",
       .help = "restore into this new volume, and leave the original and its tasks alone" },
@@ -227,7 +230,7 @@ static int run_restore(struct invocation *in)
     const char *as = args_text(&in->args, "as", NULL);
     json_auto_t *body =
         json_pack("{s:s*,s:b,s:s,s:s,s:b}", "As", as, "ExpireReplaced",
-                  args_flag(&in->args, "replace"), "Node", args_text(&in->args, "node", ""),
+                  args_flag(&in->args, "expire-replaced"), "Node", args_text(&in->args, "node", ""),
                   "Snapshot", in->args.count > 1 ? in->args.positional[1] : "", "Replace",
                   args_flag(&in->args, "replace"));
     json_auto_t *begun = NULL;

@@ -66,9 +66,9 @@ mv "$WORK/unmounted" "$WORK/repository/data"
 expect_prints "$task" rows 1 db
 
 say "-- either volume restores both, and what they had is marked to expire"
-expect_success 'same moment: (data, wal|wal, data)' shoal 1 volume restore --replace wal
+expect_success 'same moment: (data, wal|wal, data)' shoal 1 volume restore --replace --expire-replaced wal
 is_of_one_moment
-expect_exit 0 shoal 1 volume restore --replace data "$rare"
+expect_exit 0 shoal 1 volume restore --replace --expire-replaced data "$rare"
 is_of_one_moment
 expect_prints 4 grep -c diverged <<<"$(ls "$(volumes_of 1)")"
 expect_prints 4 grep -c retired <<<"$(ls "$(volumes_of 1)"/*.diverged-*)"

@@ -1,5 +1,5 @@
-/* Children are started with posix_spawn, which does not copy the address space, and with default
- * signal handling. They do not exit with their parent: it kills those that must not stay. */
+/* Children are started without a copy of the address space, and with default signal handling. They
+ * do not exit with their parent: it kills those that must not stay. */
 #include "base/sys/process.h"
 #include "base/attr.h"
 #include "base/err.h"
@@ -28,44 +28,178 @@ extern char **environ;
 #include "base/check.h"
 #include "base/units.h"
 
-#define FDS_MAX 16
+#define FDS_MAX      16
+#define CHILD_FD_END 64 /* above every number that a descriptor gets in a child */
+#define HIGH_FD      (CHILD_FD_END + FDS_MAX)
 
 enum time_limit { LIMIT_TOTAL, LIMIT_IDLE };
 
 const char *const process_inherit[] = { NULL };
 
-/* Descriptors may stand in each other's way (ours 3 -> 4 and ours 4 -> 3), so all are first
- * lifted above every target. */
-static int add_fds(posix_spawn_file_actions_t *actions, const struct process_fds *fds, size_t count)
-{
-    int lifted_from = 64;
-    int rc = 0;
+struct launch {
+    char **argv, **env;
+    const char *dir, *search_path;
+    struct process_fds fds[FDS_MAX]; /* ours are copies from HIGH_FD up, which no target replaces */
+    size_t fd_count;
+    bool leads_group;
+    int oom_score;
+};
 
-    for (int fd = 0; fd <= 2 && rc == 0; fd++)
-        rc = posix_spawn_file_actions_addopen(actions, fd, "/dev/null", O_RDWR, 0);
-    for (size_t i = 0; i < count && rc == 0; i++) {
-        CHECK(fds[i].child_fd < lifted_from);
-        rc = posix_spawn_file_actions_adddup2(actions, fds[i].our_fd, lifted_from + (int)i);
+#ifdef __linux__
+
+/* posix_spawn() cannot set a child's OOM score, and setting it afterwards would miss what the child
+ * has started meanwhile. Until execve() the child of vfork() shares our memory, so the following
+ * three functions neither allocate nor lock. They return an errno. */
+
+static int exec_in_path(const struct launch *l)
+{
+    const char *name = l->argv[0], *dir = l->search_path;
+    size_t name_len = strlen(name);
+    int err = ENOENT;
+
+    if (strchr(name, '/') != NULL) {
+        (void)execve(name, l->argv, l->env); /* returns only on failure */
+        return errno;
     }
-    for (size_t i = 0; i < count && rc == 0; i++)
-        rc = posix_spawn_file_actions_adddup2(actions, lifted_from + (int)i, fds[i].child_fd);
-    for (size_t i = 0; i < count && rc == 0; i++)
-        rc = posix_spawn_file_actions_addclose(actions, lifted_from + (int)i);
-    return -rc;
+    do {
+        size_t len = strcspn(dir, ":");
+        char file[PATH_TEXT_MAX];
+
+        if (len + name_len + 2 <= sizeof(file)) {
+            memcpy(file, dir, len);
+            file[len] = '/';
+            memcpy(file + len + (len > 0), name, name_len + 1);
+            (void)execve(file, l->argv, l->env);
+            if (errno == EACCES)
+                err = EACCES;
+            else if (errno != ENOENT && errno != ENOTDIR)
+                return errno;
+        }
+        dir += len;
+    } while (*dir++ != '\0');
+    return err;
 }
 
-/* With NOTIFY_SOCKET in its environment crun would wait for the container to report readiness. */
-static int spawn(short flags, const char *const argv[], const char *dir,
-                 const char *const *variables, const struct process_fds *fds, size_t fd_count,
-                 pid_t *out)
+static int place_fds(const struct launch *l)
 {
-    char path[4096];
-    const char *env[2 + PROCESS_VARIABLES_MAX + 1] = { path, "LC_ALL=C" };
-    struct process_fds high[FDS_MAX];
+    int null = open("/dev/null", O_RDWR);
+
+    for (int fd = 0; fd <= STDERR_FILENO; fd++)
+        if (null < 0 || dup2(null, fd) < 0)
+            return errno;
+    if (null > STDERR_FILENO)
+        close(null);
+    for (size_t i = 0; i < l->fd_count; i++)
+        if (dup2(l->fds[i].our_fd, l->fds[i].child_fd) < 0)
+            return errno;
+    return 0;
+}
+
+/* The kernel may refuse the score, as it refuses a lower one to a user. The child runs anyway. */
+static int become_child(const struct launch *l, const char *score)
+{
+    int fd = l->oom_score == PROCESS_OOM_INHERIT ? -1 : open("/proc/self/oom_score_adj", O_WRONLY);
+    sigset_t none;
+    int err;
+
+    if (fd >= 0) {
+        IGNORE(write(fd, score, strlen(score)));
+        close(fd);
+    }
+    for (int number = 1; number < NSIG; number++)
+        (void)sigaction(number, &(struct sigaction){ .sa_handler = SIG_DFL }, NULL);
+    if ((l->leads_group && setpgid(0, 0) < 0) || (l->dir != NULL && chdir(l->dir) < 0))
+        return errno;
+    err = place_fds(l);
+    sigemptyset(&none);
+    (void)pthread_sigmask(SIG_SETMASK, &none, NULL);
+    return err != 0 ? err : exec_in_path(l);
+}
+
+/* Not inlined, so that the child changes no variable of the caller. */
+__attribute__((noinline)) static pid_t start_child(const struct launch *l, const char *score,
+                                                   int errors)
+{
+    /* NOLINTBEGIN(*vfork,*Vfork,*unsafe-functions,cert-msc24-c,cert-msc33-c): see above */
+    /* cppcheck-suppress vforkCalled */
+    pid_t pid = vfork();
+
+    if (pid == 0) {
+        int err = become_child(l, score);
+
+        IGNORE(write(errors, &err, sizeof(err)));
+        _exit(127);
+    }
+    /* NOLINTEND(*vfork,*Vfork,*unsafe-functions,cert-msc24-c,cert-msc33-c) */
+    return pid < 0 ? -errno : pid;
+}
+
+/* A failure comes back through a pipe, because ThreadSanitizer turns vfork() into fork(). */
+static int launch(const struct launch *l, pid_t *out)
+{
+    int ends[2], errors, status, err = 0;
+    sigset_t all, before;
+    char score[16];
+    pid_t pid;
+
+    if (system_pipe(ends) < 0)
+        return -errno;
+    (void)snprintf(score, sizeof(score), "%d", l->oom_score);
+    sigfillset(&all);
+    (void)pthread_sigmask(SIG_SETMASK, &all, &before); /* no handler of ours may run in the child */
+    errors = fcntl(ends[1], F_DUPFD_CLOEXEC, HIGH_FD);
+    pid = errors < 0 ? -errno : start_child(l, score, errors);
+    fd_close(errors);
+    close(ends[1]);
+    if (pid > 0 && read(ends[0], &err, sizeof(err)) > 0)
+        IGNORE(process_reap(pid, &status));
+    close(ends[0]);
+    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+    if (pid < 0 || err != 0)
+        return pid < 0 ? pid : -err;
+    *out = pid;
+    return 0;
+}
+
+#else
+
+static int launch(const struct launch *l, pid_t *out)
+{
     posix_spawn_file_actions_t actions;
     posix_spawnattr_t attr;
     sigset_t none, all;
-    size_t high_count = 0;
+    int rc = 0;
+
+    CHECK(posix_spawnattr_init(&attr) == 0);
+    CHECK(posix_spawn_file_actions_init(&actions) == 0);
+    sigemptyset(&none);
+    sigfillset(&all);
+    (void)posix_spawnattr_setsigmask(&attr, &none);
+    (void)posix_spawnattr_setsigdefault(&attr, &all);
+    (void)posix_spawnattr_setflags(&attr, (short)((l->leads_group ? POSIX_SPAWN_SETPGROUP : 0) |
+                                                  POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF));
+    for (int fd = 0; fd <= STDERR_FILENO && rc == 0; fd++)
+        rc = posix_spawn_file_actions_addopen(&actions, fd, "/dev/null", O_RDWR, 0);
+    for (size_t i = 0; i < l->fd_count && rc == 0; i++)
+        rc = posix_spawn_file_actions_adddup2(&actions, l->fds[i].our_fd, l->fds[i].child_fd);
+    if (rc == 0 && l->dir != NULL)
+        rc = posix_spawn_file_actions_addchdir_np(&actions, l->dir);
+    if (rc == 0)
+        rc = posix_spawnp(out, l->argv[0], &actions, &attr, l->argv, l->env);
+    posix_spawn_file_actions_destroy(&actions);
+    posix_spawnattr_destroy(&attr);
+    return -rc;
+}
+
+#endif
+
+/* With NOTIFY_SOCKET in its environment crun would wait for the container to report readiness. The
+ * casts are safe: execve() does not write to the lists, and its type is older than const. */
+static int spawn(struct launch l, const char *const argv[], const char *const *variables,
+                 const struct process_fds *fds, size_t fd_count, pid_t *out)
+{
+    char path[4096];
+    const char *env[2 + PROCESS_VARIABLES_MAX + 1] = { path, "LC_ALL=C" };
     int rc = 0;
 
     CHECK(fd_count <= FDS_MAX);
@@ -73,41 +207,41 @@ static int spawn(short flags, const char *const argv[], const char *dir,
         CHECK(i < PROCESS_VARIABLES_MAX);
         env[2 + i] = variables[i];
     }
-    (void)snprintf(path, sizeof(path), "PATH=%s",
-                   getenv("PATH") == NULL ? "/usr/sbin:/usr/bin:/sbin:/bin" : getenv("PATH"));
-    CHECK(posix_spawnattr_init(&attr) == 0);
-    CHECK(posix_spawn_file_actions_init(&actions) == 0);
-    sigemptyset(&none);
-    sigfillset(&all);
-    (void)posix_spawnattr_setsigmask(&attr, &none);
-    (void)posix_spawnattr_setsigdefault(&attr, &all);
-    (void)posix_spawnattr_setflags(&attr,
-                                   (short)(flags | POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF));
-    for (; high_count < fd_count && rc == 0; high_count++) { /* out of the way of the lifting */
-        high[high_count].child_fd = fds[high_count].child_fd;
-        high[high_count].our_fd = fcntl(fds[high_count].our_fd, F_DUPFD_CLOEXEC, 64 + FDS_MAX);
-        if (high[high_count].our_fd < 0)
+    l.search_path = getenv("PATH");
+    if (l.search_path == NULL)
+        l.search_path = "/usr/sbin:/usr/bin:/sbin:/bin";
+    (void)snprintf(path, sizeof(path), "PATH=%s", l.search_path);
+    l.argv = (char **)(uintptr_t)argv;
+    l.env = variables == process_inherit ? environ : (char **)(uintptr_t)env;
+    /* Descriptors may stand in each other's way: ours 3 -> 4 and ours 4 -> 3. */
+    for (; l.fd_count < fd_count && rc == 0; l.fd_count++) {
+        struct process_fds *high = &l.fds[l.fd_count];
+
+        CHECK(fds[l.fd_count].child_fd < CHILD_FD_END);
+        high->child_fd = fds[l.fd_count].child_fd;
+        high->our_fd = fcntl(fds[l.fd_count].our_fd, F_DUPFD_CLOEXEC, HIGH_FD);
+        if (high->our_fd < 0)
             rc = -errno;
     }
     if (rc == 0)
-        rc = add_fds(&actions, high, fd_count);
-    if (rc == 0 && dir != NULL)
-        rc = -posix_spawn_file_actions_addchdir_np(&actions, dir);
-    if (rc == 0) /* the casts: posix_spawn does not write to them, its type is older than const */
-        rc = -posix_spawnp(out, argv[0], &actions, &attr, (char **)(uintptr_t)argv,
-                           variables == process_inherit ? environ : (char **)(uintptr_t)env);
-    for (size_t i = 0; i < high_count; i++) {
-        fd_close(high[i].our_fd);
-    }
-    posix_spawn_file_actions_destroy(&actions);
-    posix_spawnattr_destroy(&attr);
+        rc = launch(&l, out);
+    for (size_t i = 0; i < l.fd_count; i++)
+        fd_close(l.fds[i].our_fd);
     return rc;
+}
+
+int process_spawn_scored(int oom_score, const char *const argv[], const char *dir,
+                         const char *const *variables, const struct process_fds *fds,
+                         size_t fd_count, pid_t *out)
+{
+    return spawn((struct launch){ .dir = dir, .oom_score = oom_score }, argv, variables, fds,
+                 fd_count, out);
 }
 
 int process_spawn(const char *const argv[], const char *dir, const char *const *variables,
                   const struct process_fds *fds, size_t fd_count, pid_t *out)
 {
-    return spawn(0, argv, dir, variables, fds, fd_count, out);
+    return process_spawn_scored(0, argv, dir, variables, fds, fd_count, out);
 }
 
 int process_reap(pid_t pid, int *out_status)
@@ -166,7 +300,7 @@ int process_follow(const char *const argv[], const char *dir, process_output on_
 
     if (system_pipe(ends) < 0)
         return -errno;
-    rc = spawn(POSIX_SPAWN_SETPGROUP, argv, dir, NULL,
+    rc = spawn((struct launch){ .dir = dir, .leads_group = true }, argv, NULL,
                (struct process_fds[]){ { STDOUT_FILENO, ends[1] }, { STDERR_FILENO, ends[1] } }, 2,
                &pid);
     close(ends[1]);

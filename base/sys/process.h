@@ -27,6 +27,13 @@ extern const char *const process_inherit[];
 NODISCARD int process_spawn(const char *const argv[], const char *dir, const char *const *variables,
                             const struct process_fds *fds, size_t fd_count, pid_t *out);
 
+/* Every function here gives its child the oom_score_adj 0, so that the child does not share the
+ * daemon's protection from the OOM killer. This one gives it `oom_score` instead. */
+#define PROCESS_OOM_INHERIT INT32_MIN
+NODISCARD int process_spawn_scored(int oom_score, const char *const argv[], const char *dir,
+                                   const char *const *variables, const struct process_fds *fds,
+                                   size_t fd_count, pid_t *out);
+
 /* Waits until our child exits and reaps it. After the time-out it is killed and -ETIMEDOUT
  * returned. *out_status is that of waitpid(2). */
 NODISCARD int process_wait(pid_t pid, uint64_t timeout_ms, int *out_status);

@@ -338,11 +338,13 @@ static int spawn_conmon(const struct oci *oci, const struct oci_create *a, int s
     conmon_argv(oci, a, argv, &texts);
     if (pipe2(start, O_CLOEXEC) < 0)
         return errmsg_system(f, -errno, "pipe");
-    /* Its directory is the bundle, where it creates the file "oom" when memory runs out. */
-    rc = process_spawn(argv, a->bundle, variables,
-                       (const struct process_fds[]){
-                           { SYNC_FD, sync_fd }, { LOCK_FD, a->lock_fd }, { START_FD, start[0] } },
-                       3, &pid);
+    /* Its directory is the bundle, where it creates the file "oom" when memory runs out. It
+     * keeps the daemon's OOM score, because its container ends with it. */
+    rc = process_spawn_scored(PROCESS_OOM_INHERIT, argv, a->bundle, variables,
+                              (const struct process_fds[]){ { SYNC_FD, sync_fd },
+                                                            { LOCK_FD, a->lock_fd },
+                                                            { START_FD, start[0] } },
+                              3, &pid);
     close(start[0]);
     if (rc == 0) {
         placed = place_conmon(a, pid, start[1], f);

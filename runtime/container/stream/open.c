@@ -168,8 +168,9 @@ static int spawn(struct runtime_stream *s, const char *console)
                                       .pid_path = s->pid_path.text,
                                       .console_socket = console },
                   argv);
-    if (rc == 0)
-        rc = process_spawn(argv, s->container->run_dir.text, NULL, fds, count, &s->pid);
+    if (rc == 0) /* `crun exec` ignores the OOM score in the process's file */
+        rc = process_spawn_scored((int)s->container->record.spec.oom_score_adj, argv,
+                                  s->container->run_dir.text, NULL, fds, count, &s->pid);
     for (int i = 0; i < 3; i++) {
         int theirs = ends[i][i == 0 ? 0 : 1];
 

@@ -8,6 +8,10 @@ cd "$(dirname "$0")"
 
 exec_up 2 1
 
+say "-- a command has the OOM score of its container"
+shoal 1 run -d --name scored --network none --oom-score-adj 300 web:1 sleep 1d >/dev/null
+expect_prints 300 shoal 1 container exec scored cat /proc/self/oom_score_adj
+
 say "-- input, and much of it in both directions"
 [ "$(echo through | execute -i "$task" cat)" = through ] || fail "a line"
 head -c 8000000 /dev/urandom >"$WORK/bytes"

@@ -94,7 +94,9 @@ expect_installed 1 deb 1
 
 machine 2 bash -c 'rm /usr/lib/*/lib{uv,sodium,lmdb,microhttpd,cares}.so*'
 machine 2 sh -c 'printf "%s: files\n" passwd group hosts >/etc/nsswitch.conf' # other modules are the system's
+printf '#!/bin/sh\n[ ! -x "$2/bin/shoal" ] || echo "$*" >>/tmp/labelled\n' | machine 2 sh -c 'cat >/usr/sbin/restorecon && chmod +x /usr/sbin/restorecon'
 comes_and_goes 2 archive
+expect_prints '-R /usr/local/lib/shoal/1' machine 2 head -n 1 /tmp/labelled
 expect_prints "shoal-1-linux-$(uname -m).tar.gz" machine 2 ls -A /tmp/saved
 expect_prints 1 machine 2 ls -A /usr/local/lib/shoal
 expect_error 'use the archive' installer 2 install /tmp/deb-1

@@ -31,6 +31,7 @@
 #include "node/worker/host/log_output.h"
 #include "node/worker/host/loop_check.h"
 #include "node/worker/host/sd_notify.h"
+#include "node/worker/host/start_guard.h"
 #include "node/worker/host/state_lock.h"
 #include "node/worker/host/watchdog.h"
 #include "node/worker/local/local.h"
@@ -156,6 +157,8 @@ static void stop(struct daemon *d, int exit_code)
     d->stopping = true;
     d->exit_code = exit_code;
     d->open_parts = 4; /* that close_parts() closes */
+    if (exit_code == 0)
+        starts_forget(d->options.run_dir);
     sd_notify_state("STOPPING=1");
     uv_update_time(&d->loop);
     if (!d->shutting_down && member_announce_stop(d->member, on_announced, d))
@@ -326,6 +329,29 @@ static void on_container(void *owner, enum container_event_kind kind,
 }
 
 /* --- Start */
+
+/* systemd starts the daemon again after each failure. The pause comes before anything is open and
+ * before signals are caught, so a stop ends it at once. */
+static int guard_start(const struct daemon_options *o)
+{
+    unsigned failures = starts_take_failures(o->run_dir, clock_mono());
+    unsigned pause_s = starts_pause_s(failures);
+    struct errmsg why;
+    int rc;
+
+    if (pause_s > 0) {
+        log_warn("daemon",
+                 "%u starts in a row have failed, so this one waits %u s; correct the error above, "
+                 "and run `systemctl restart shoal`",
+                 failures, pause_s);
+        uv_sleep(pause_s * 1000);
+    }
+    starts_note(o->run_dir, failures, clock_mono());
+    rc = start_check_mounts(o->state_dir, "/etc/fstab", "/proc/self/mounts", &why);
+    if (rc < 0)
+        (void)fprintf(stderr, "shoal: %s\n", why.text);
+    return rc;
+}
 
 /* The directory may be there already, with another owner or mode. */
 static int set_boundary(const char *dir, mode_t mode)
@@ -587,6 +613,8 @@ int daemon_main(int argc, char **argv, const char *commit)
     IGNORE(prctl(PR_SET_DUMPABLE, 0));
     if (d->options.shut_down)
         return shutdown_main(&d->options);
+    if (sd_notify_is_expected() && guard_start(&d->options) < 0)
+        return 1;
     if (lock_state(&d->options, &d->state_lock) < 0 || start(d) < 0)
         return 1;
     run_loop(d);

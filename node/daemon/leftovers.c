@@ -16,6 +16,7 @@
 #include "base/sys/file.h"
 #include "base/sys/socket.h"
 #include "node/worker/host/api_socket.h"
+#include "node/worker/host/start_guard.h"
 #include "runtime/host/cgroup.h"
 #include "runtime/host/conmon_cgroup.h"
 #include "runtime/host/tree.h"
@@ -161,6 +162,7 @@ int leftovers_remove(const struct daemon_options *options, struct errmsg *why)
 
     remove_groups(options);
     remove_sockets(options);
+    starts_forget(options->run_dir);
     if (api_socket_is_at(options->run_dir, options->state_dir))
         return 0; /* then "runtime" has the images and volumes too */
     for (size_t i = 0; rc == 0 && i < ARRAY_LEN(parts); i++)

@@ -8,6 +8,11 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+bool sd_notify_is_expected(void)
+{
+    return getenv("NOTIFY_SOCKET") != NULL;
+}
+
 void sd_notify_state(const char *state)
 {
     struct sockaddr_un to = { .sun_family = AF_UNIX };

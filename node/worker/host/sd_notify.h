@@ -3,6 +3,11 @@
 #ifndef NODE_WORKER_HOST_SD_NOTIFY_H
 #define NODE_WORKER_HOST_SD_NOTIFY_H
 
+#include <stdbool.h>
+
+/* Whether a service manager has started this process, and waits for its state. */
+bool sd_notify_is_expected(void);
+
 /* `state` is "READY=1", "STOPPING=1", "STATUS=..". Failures are not reported: a daemon that cannot
  * report that it is ready is still ready. */
 void sd_notify_state(const char *state);

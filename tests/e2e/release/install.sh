@@ -48,6 +48,16 @@ program=$(sed -n 's/^ExecStart=\([^ ]*\) daemon$/\1/p' "$work/usr/lib/systemd/sy
 grep -q '^WatchdogSec=' "$work/usr/lib/systemd/system/shoal.service" || fail "the unit has no watchdog"
 grep -qx 'StartLimitIntervalSec=0' "$work/usr/lib/systemd/system/shoal.service" ||
     fail "systemd gives up after a few quick failures"
+status=0
+"$work/usr/bin/shoal" daemon --config none --log-level wrong 2>/dev/null || status=$?
+grep -qx "RestartPreventExitStatus=$status" "$work/usr/lib/systemd/system/shoal.service" ||
+    fail "systemd restarts a daemon with wrong options for ever"
+for _ in 1 2 3 4 5; do # a file is no state directory
+    said=$(NOTIFY_SOCKET=$work/none "$work/usr/bin/shoal" daemon --config none --state-dir "$page" --run-dir "$work/run" 2>&1) || true
+done
+[[ $said == *'4 starts in a row have failed, so this one waits 1 s'* ]] || fail "failed starts get no pause: $said"
+grep -qx 'RequiresMountsFor=/var/lib/shoal' "$work/usr/lib/systemd/system/shoal.service" ||
+    fail "the daemon does not wait for the disk of its state"
 [ "$(grep -cxE 'Limit(NPROC|CORE)=infinity' "$work/usr/lib/systemd/system/shoal.service")" = 2 ] ||
     fail "containers inherit systemd's limits of processes and core dumps"
 program=$(sed -n 's/^ExecStop=\([^ ]*\) daemon --shut-down$/\1/p' "$work/usr/lib/systemd/system/shoal-containers.service")

@@ -89,10 +89,8 @@ static int resolve(struct pull *p)
 {
     const char *what =
         p->reference.digest.text[0] != '\0' ? p->reference.digest.text : p->reference.tag;
-    int rc;
+    int rc = fetch_manifest(p, what, &p->manifest, &p->top);
 
-    report(p, PULL_RESOLVING, "", 0, 0);
-    rc = fetch_manifest(p, what, &p->manifest, &p->top);
     p->manifest_digest = p->top;
     for (unsigned depth = 0; rc == 0 && manifest_is_index(&p->manifest); depth++) {
         struct digest next;
@@ -102,6 +100,8 @@ static int resolve(struct pull *p)
         if (rc == 0)
             rc = fetch_manifest(p, next.text, &p->manifest, &p->manifest_digest);
     }
+    if (rc == 0) /* not earlier: with the first progress, the API commits itself to status 200 */
+        report(p, PULL_RESOLVING, "", 0, 0);
     return rc;
 }
 

@@ -168,4 +168,14 @@ chmod +x "$WORK/busy"
 outside busybox nc -ll -p "${BUSY#*:}" -e "$WORK/busy" </dev/null >/dev/null 2>&1 &
 disown
 expect_error 'too many requests: You have reached your pull rate limit\.' d pull "$BUSY/web:1"
+
+say "-- in and outside a cluster, a pull or push that fails before its first layer has an error status"
+status_of() { curl -s -o /dev/null -w '%{http_code}' --unix-socket "$WORK/$1/run/shoal.sock" -X POST "http://d/images/$2"; }
+expect_exit 0 shoal 2 leave
+for i in 1 2; do
+    expect_prints 404 status_of $i "create?fromImage=$PRIVATE/team/web&tag=absent"
+    expect_success '^[45]..$' status_of $i "create?fromImage=$REGISTRY/team/pushed&tag=absent"
+    expect_prints 404 status_of $i "$REGISTRY/team/absent/push?tag=1"
+done
+expect_success '^[45]..$' status_of 1 "$REGISTRY/team/pushed/push?tag=2"
 say "ok"

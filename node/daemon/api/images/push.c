@@ -7,6 +7,7 @@
 #include "node/daemon/api/http/platform.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/images/auth.h"
+#include "node/daemon/api/images/pull.h"
 
 #define NAME_LEN_MAX 512
 
@@ -14,6 +15,17 @@ struct push {
     char name[NAME_LEN_MAX]; /* with the tag */
     const char *tag;
 };
+
+/* The answer begins with the first progress, so that a missing image or a refusal is a plain error. */
+static void begin_answer(struct request *r)
+{
+    const struct push *p = r->state;
+
+    if (!r->stream.open && !request_is_over(r) && stream_open(r, "application/json"))
+        (void)stream_json(r, json_pack("{s:o}", "status",
+                                       json_sprintf("The push refers to repository [%.*s]",
+                                                    (int)(p->tag - 1 - p->name), p->name)));
+}
 
 static void on_progress(void *owner, const struct pull_progress *p)
 {
@@ -26,6 +38,7 @@ static void on_progress(void *owner, const struct pull_progress *p)
                                           (json_int_t)p->total)
                               : json_object();
 
+    begin_answer(r);
     /* The client draws what arrives; when it is slow, it misses steps and not the end. Without a
      * terminal it prints only lines that have no numbers. */
     if (!r->stream.out.is_held)
@@ -39,11 +52,9 @@ static void on_pushed(void *owner, int err, const char *message, const char *dig
     const struct push *p = r->state;
 
     if (err < 0) {
-        const char *text = message[0] != '\0' ? message : err_text(err);
-
-        (void)stream_json(
-            r, json_pack("{s:{s:s},s:s}", "errorDetail", "message", text, "error", text));
+        progress_fail(r, err, message);
     } else {
+        begin_answer(r);
         events_repository(r->api, "push", p->name);
         (void)stream_json(r, json_pack("{s:o}", "status",
                                        json_sprintf("%s: digest: %s size: %llu", p->tag, digest,
@@ -89,11 +100,6 @@ void handle_image_push(struct request *r)
         return;
     }
     p->tag = strrchr(p->name, ':') + 1;
-    if (!stream_open(r, "application/json"))
-        return;
-    (void)stream_json(r,
-                      json_pack("{s:o}", "status",
-                                json_sprintf("The push refers to repository [%.*s]", len, name)));
     held = auth_parse(request_header(r, "X-Registry-Auth"), &auth);
     request_hold(r);
     runtime_image_push(rt, p->name, &auth, on_progress, on_pushed, r);

@@ -93,6 +93,35 @@ static int find_image(struct push *p, struct buf *manifest)
     return rc;
 }
 
+/* The image gets the name REPOSITORY@DIGEST, as from a pull. That name has the origin of the tag, so
+ * an image that was built here is still never collected. A tag that has moved meanwhile gets none. */
+static int note_digest(struct push *p)
+{
+    struct image_store *store = &p->job.rt->images;
+    char tag[REFERENCE_TEXT_MAX], repository[REFERENCE_TEXT_MAX];
+    struct image_meaning meaning = { .manifest = p->digest };
+    const struct image_reference *tagged;
+    struct image_references refs;
+    struct path name;
+    int rc = image_references_copy(store, &refs);
+
+    if (rc < 0)
+        return errmsg_system(&p->job.errmsg, rc, "push");
+    reference_format(&p->reference, tag);
+    reference_format_repository(&p->reference, repository);
+    name = path_of("%s@%s", repository, p->digest.text);
+    tagged = fields_map_get(&image_reference_type, &refs.names, tag);
+    if (tagged != NULL && strcmp(tagged->manifest, p->digest.text) == 0 &&
+        fields_map_get(&image_reference_type, &refs.names, name.text) == NULL &&
+        digest_parse(slice_of_str(tagged->config), &meaning.config) == 0) {
+        meaning.named_at = tagged->named_at;
+        meaning.origin = (enum image_origin)tagged->origin;
+        rc = image_set_name(store, name.text, &meaning, &p->job.errmsg);
+    }
+    fields_deinit(&image_references_type, &refs);
+    return rc;
+}
+
 static int run_push(struct job *job)
 {
     struct push *p = CONTAINER_OF(job, struct push, job);
@@ -121,6 +150,8 @@ static int run_push(struct job *job)
         rc = push_image(p, origin, buf_slice(&text));
         registry_set_close(&registries);
     }
+    if (rc == 0)
+        rc = note_digest(p);
     blob_use_end(&job->rt->images.blobs, &use);
     buf_deinit(&text);
     return rc;

@@ -70,6 +70,7 @@ say "-- a push needs the login, and sends a layer once"
 expect_exit 0 d tag "$PRIVATE/team/web:1" "$REGISTRY/team/pushed:2"
 expect_exit 0 d push "$REGISTRY/team/pushed:2"
 expect_match '^2: digest: sha256:[0-9a-f]{64} size: [0-9]+$'
+expect_success "$REGISTRY/team/pushed@$(grep -o 'sha256:[0-9a-f]*' <<<"$OUT")" d inspect -f '{{.RepoDigests}}' "$REGISTRY/team/pushed:2"
 expect_exit 0 outside skopeo --insecure-policy inspect --tls-verify=false --creds ann:secret "docker://$REGISTRY/team/pushed:2"
 expect_exit 0 d tag "$PRIVATE/team/web:1" "$REGISTRY/team/pushed:3"
 expect_exit 0 d push "$REGISTRY/team/pushed:3"

@@ -76,4 +76,9 @@ exec 9<&-
 if wait $reader; then fail "a part of the logs looks like all of them"; fi
 grep -q 'error from daemon.* on node h2' "$WORK/cut-errors" || fail "no cause is given: $(cat "$WORK/cut-errors")"
 grep -q 'the logs are incomplete' "$WORK/cut-errors" || fail "it looks like a crash: $(cat "$WORK/cut-errors")"
+
+say "-- other clients get a complete answer, whose last frame is an error"
+expect_exit 0 curl -sS -o "$WORK/frames" -A '' --unix-socket "$WORK/1/run/shoal.sock" 'http://localhost/services/web/logs?stdout=1&stderr=1&follow=0'
+grep -aq 'error from daemon.* on node h2' "$WORK/frames" || fail "the answer does not name the node"
+expect_error 'error from daemon in stream: the logs are incomplete' docker_on 1 service logs web
 say "nothing is lost on the way"

@@ -5,7 +5,7 @@
  * node they run on) or by the runtime for a container of this host. When the client is slow all
  * sources are held. The stream ends with the last source, except when a
  * service or stack is followed: then it waits for the next tasks. If a log is missing or cut, a line says so and the
- * stream ends with an error. A service may have thousands of ended tasks: their logs wait in a queue. */
+ * stream ends as finish() describes. A service may have thousands of ended tasks: their logs wait in a queue. */
 #include "node/daemon/api/containers/logs.h"
 
 #include <stdio.h>
@@ -26,6 +26,7 @@
 #define READS_AT_ONCE 128 /* logs that are read to their end; followed ones never wait */
 #define TIMESTAMP_MAX 40
 #define TASK_NAME_MAX 136
+#define FRAME_ERROR   3 /* the stream in which Docker sends an error of the daemon */
 
 struct source {
     struct list link;
@@ -127,6 +128,34 @@ static bool is_done(const struct log_request *l)
     return l->count == 0 && !(l->options.follow && (l->stack != NULL || !id_is_none(&l->service)));
 }
 
+/* Shoal's commands, of every version, take only a broken connection for a failure. They are known
+ * by the host name in their requests; the web page has the same, but no parameter `follow`. Docker's
+ * client has no other sign either in the log of a terminal, which has no frames. */
+static bool expects_cut(const struct request *r, const struct log_request *l)
+{
+    const char *agent = request_header(r, "User-Agent"), *host = request_header(r, "Host");
+
+    if (agent != NULL)
+        return !l->framed && strstr(agent, "Docker-Client/") == agent;
+    return host != NULL && slice_equal(slice_of(host, strcspn(host, ":")), slice_of_str("shoal")) &&
+           request_query(r, "follow") != NULL;
+}
+
+/* An incomplete log is still a complete answer, because some libraries wait for ever for the end of a
+ * broken one. Its last frame makes Docker's clients fail. */
+static void finish(struct request *r)
+{
+    static const char text[] = "the logs are incomplete: a node cannot be reached, or a log cannot "
+                               "be read; the lines on stderr name it\n";
+    static const uint8_t head[8] = { FRAME_ERROR, [7] = sizeof(text) - 1 };
+    const struct log_request *l = r->state;
+    bool is_cut = l->outcome < 0 && (l->closing || r->conn == NULL || expects_cut(r, l));
+
+    if (l->outcome < 0 && !is_cut && l->framed)
+        (void)stream_write(r, slice_of(head, sizeof(head)), slice_of_str(text));
+    stream_end(r, is_cut ? l->outcome : 0);
+}
+
 static void free_source(struct source *s)
 {
     log_lines_deinit(&s->lines);
@@ -183,7 +212,7 @@ static void on_end(void *owner, int err, const char *why)
     drop_source(s);
     open_waiting(r);
     if (is_done(l))
-        stream_end(r, l->outcome);
+        finish(r);
     request_release(r);
 }
 
@@ -456,7 +485,7 @@ void handle_service_logs(struct request *r)
     request_hold(r); /* sources may end at once */
     open_service(r, s);
     if (is_done(l))
-        stream_end(r, l->outcome);
+        finish(r);
     request_release(r);
 }
 
@@ -492,7 +521,7 @@ void handle_stack_logs(struct request *r)
             open_service(r, s);
     }
     if (is_done(l))
-        stream_end(r, l->outcome);
+        finish(r);
     request_release(r);
 }
 
@@ -508,7 +537,7 @@ void handle_task_logs(struct request *r)
     if (has_logs(t))
         open_task(r, t);
     if (is_done(l))
-        stream_end(r, l->outcome);
+        finish(r);
     request_release(r);
 }
 

@@ -128,6 +128,11 @@ say "-- stacks, networks, volumes and the search"
 page stack /stacks/blog light
 expect_all '>Revision 2 <' 'blog_db: [^<]*shop:1 → [^<]*shop:2<' '>blog_db added<' '>blog_default<' '>blog_data<'
 expect_all '>Backup<' '>taken [^<]+<' '>restored and started, [^<]+<'
+expect_success 'taken 2 days ago.*restored and started, 2 days ago' browser Runtime.evaluate "$(jq -nc --arg code '(async () => {
+    const { cluster } = await import("./model.js"), { volumes } = await import("./lists.js");
+    cluster.Now += 2.5 * 86400e3;
+    return [volumes(cluster.Volumes)].flat(3).map(part => part?.textContent).join();
+})()' '{expression: $code, awaitPromise: true}')"
 page operations /operations light
 expect_all '>failed<.*>mailer<.*>in progress<.*>web<.*1 of 4 tasks updated.*>done<.*>blog<[^·]*>deploy · '
 page network "/networks/$(id_of blog_default)" dark

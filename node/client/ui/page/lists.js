@@ -181,8 +181,8 @@ export function addresses(network) {
   ], 'No service is on this network.'));
 }
 
-const backup = ({ BackedUpAt, Trial }) => h('', h('.soft', BackedUpAt && `taken ${ago(BackedUpAt)}`),
-  Trial && badge([Trial.Passed ? 'good' : 'bad', `${Trial.Passed ? 'restored and started' : 'trial failed'}, ${ago(Trial.EndedAt)}`]));
+const backup = ({ BackedUpAt, Trial }) => h('', h('.soft', BackedUpAt && `taken ${ago(Date.parse(BackedUpAt))}`),
+  Trial && badge([Trial.Passed ? 'good' : 'bad', `${Trial.Passed ? 'restored and started' : 'trial failed'}, ${ago(Date.parse(Trial.EndedAt))}`]));
 
 export function volumes(all) {
   const found = all.filter(v => matches(v.Name, v.Node, v.State, v.services.map(s => s.Name)));

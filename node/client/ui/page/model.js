@@ -18,7 +18,9 @@ export const byName = (a, b) => collator.compare(a.Name, b.Name);
 const byTone = (a, b) => TONES.indexOf(a.state[0]) - TONES.indexOf(b.state[0]);
 const worstFirst = (a, b) => byTone(a, b) || byName(a, b);
 
+// `time` is in milliseconds since 1970, or absent.
 export function ago(time) {
+  if (time && typeof time !== 'number') throw new TypeError(`the time ${time} must be a number`);
   const seconds = (cluster.Now - time) / 1000;
   const unit = [[86400, 'day'], [3600, 'hour'], [60, 'minute']].find(([length]) => seconds >= length);
   return !time ? '' : unit ? `${plural(Math.floor(seconds / unit[0]), unit[1])} ago` : 'just now';

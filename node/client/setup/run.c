@@ -306,6 +306,11 @@ static void fetch(struct run *r)
         if (m->facts.enforces_selinux)
             say(stderr, &r->targets[i],
                 "SELinux is enforcing, with which Shoal is untested; containers get no labels");
+        if (setup_keeps_newer(&r->setup, m))
+            say(stderr, &r->targets[i],
+                "it keeps Shoal %s, which is newer than %s; to replace it, name one file with "
+                "--package",
+                m->facts.release.version, r->setup.version);
         if (setup_needs_file(&r->setup, m) && packages_fetch(&r->packages, m->file, &why) < 0) {
             setup_on_failure(m, why.text);
             break;
@@ -552,6 +557,7 @@ int setup_run(const struct setup_request *request, struct client *client, struct
         printable_printf(stderr, "shoal: %s\n", why.text);
     } else {
         r.setup.file_count = r.packages.count;
+        r.setup.may_downgrade = request->package != NULL && r.packages.is_one_file;
         loop(&r);
         status = conclude(&r, known);
     }

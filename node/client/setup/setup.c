@@ -56,9 +56,16 @@ static void judge_first(const struct setup *s, struct setup_machine *m)
              "`shoal init --name NAME` creates another");
 }
 
+bool setup_keeps_newer(const struct setup *s, const struct setup_machine *m)
+{
+    return !is_member(m) && !s->may_downgrade && m->facts.release.installed != RELEASE_NONE &&
+           version_compare(m->facts.release.version, s->version) > 0;
+}
+
 bool setup_needs_file(const struct setup *s, const struct setup_machine *m)
 {
-    return m->phase == PHASE_SEEN && !is_member(m) && !checks_runs_version(&m->facts, s->version);
+    return m->phase == PHASE_SEEN && !is_member(m) && !setup_keeps_newer(s, m) &&
+           !checks_runs_version(&m->facts, s->version);
 }
 
 static void judge(const struct setup *s, struct setup_machine *m)
@@ -71,6 +78,12 @@ static void judge(const struct setup *s, struct setup_machine *m)
     if (m->phase == PHASE_SEEN && !is_member(m) &&
         checks_of_newcomer(&m->facts, m->began, m->ended, s->manager, &m->problem) < 0)
         m->phase = PHASE_FAILED;
+    if (m->phase == PHASE_SEEN && setup_keeps_newer(s, m) &&
+        !checks_runs_version(&m->facts, m->facts.release.version))
+        FAIL(m,
+             "it has Shoal %s, which is newer than %s, but is not running; run `systemctl restart "
+             "shoal` there, or name the one file to install with --package",
+             m->facts.release.version, s->version);
     if (setup_needs_file(s, m) && !m->facts.release.has_systemd)
         FAIL(m, "it does not run systemd; install Shoal %s and start `shoal daemon` there first",
              s->version);

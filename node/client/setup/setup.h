@@ -80,6 +80,7 @@ struct setup {
     const char *const *files; /* release files of that version */
     size_t file_count;
     bool may_find, must_fetch;
+    bool may_downgrade; /* the user has named the one file to install */
     bool keeps_firewall;
     bool has_terminal;
     const char *manager; /* the address to join */
@@ -111,6 +112,8 @@ bool setup_is_over(const struct setup *s);
 
 /* For STEP_FIND and STEP_FETCH. */
 bool setup_needs_file(const struct setup *s, const struct setup_machine *m);
+/* Whether it is no member, and has a later version than `version`, which it keeps. */
+bool setup_keeps_newer(const struct setup *s, const struct setup_machine *m);
 /* For STEP_PREPARE: the one to open, or "". */
 const char *setup_firewall(const struct setup *s, const struct setup_machine *m);
 

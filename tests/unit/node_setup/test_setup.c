@@ -406,9 +406,35 @@ TEST(test_each_machine_gets_its_own_file_and_all_are_fetched_before_a_change)
     expect_failure(2, "checksum");
 }
 
+TEST(test_a_newer_version_is_replaced_only_on_request)
+{
+    static const char installed[] = "installed=deb\nversion=0.10.0\n",
+                      running[] =
+                          "installed=deb\nversion=0.10.0\ninfo={\"ServerVersion\":\"0.10.0\","
+                          "\"Swarm\":{\"LocalNodeState\":\"inactive\"}}\n";
+
+    begin(SETUP_FIRST_MANAGER, 1);
+    inspect(0, running);
+    expect(STEP_CREATE, &machines[0]);
+
+    begin(SETUP_WORKERS, 1);
+    inspect(0, running);
+    expect(STEP_JOIN, &machines[0]);
+
+    begin(SETUP_FIRST_MANAGER, 1);
+    inspect(0, installed);
+    expect_failure(0, "Shoal 0.10.0, which is newer than 0.4.0");
+
+    begin(SETUP_FIRST_MANAGER, 1);
+    s.may_downgrade = true;
+    inspect(0, running);
+    expect(STEP_INSTALL, &machines[0]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_newer_version_is_replaced_only_on_request),
         cmocka_unit_test(test_one_unfit_machine_keeps_all_unchanged),
         cmocka_unit_test(test_a_run_begins_where_an_earlier_one_stopped),
         cmocka_unit_test(test_a_join_under_way_is_awaited_and_a_member_is_left_alone),

@@ -13,6 +13,8 @@
 #include "runtime/container/once.h"
 #include "runtime/host/tree.h"
 
+#define STEP_OPEN_FILES_MAX 1048576 /* some programs close every possible descriptor */
+
 struct cache_mount {
     struct digest key;
     size_t input;
@@ -339,6 +341,21 @@ static int set_network(struct running *r)
     return rc < 0 ? rc : str_set(&r->spec->netns_path, str_or(b->network.netns.text, "host"));
 }
 
+/* Compilers and bundlers open many files without raising their limit, so a step gets the daemon's. */
+static int allow_many_files(struct container_ulimit_list *limits, int64_t count)
+{
+    struct container_ulimit *files;
+
+    for (size_t i = 0; i < limits->count; i++)
+        if (strcmp(limits->items[i].name, "nofile") == 0)
+            return 0;
+    files = LIST_ADD(limits);
+    if (files == NULL)
+        return -ENOMEM;
+    files->soft = files->hard = MIN(count, STEP_OPEN_FILES_MAX);
+    return str_set(&files->name, "nofile");
+}
+
 static int describe(struct running *r)
 {
     const struct build_options *o = &r->s->b->options;
@@ -364,6 +381,8 @@ static int describe(struct running *r)
     rc = has_variable(r->spec, "HOSTNAME")
              ? 0
              : str_list_append(&r->spec->env, "HOSTNAME"); /* unsets it */
+    if (rc == 0)
+        rc = allow_many_files(&r->spec->ulimits, r->s->b->rt->facts.open_files_max);
     for (size_t i = 0; rc == 0 && i < PROXY_NAMES; i++)
         if (proxy_value(&o->args, i) != NULL && !has_variable(r->spec, proxy_names[i]))
             rc = add_variable(r->spec, proxy_names[i], slice_of_str(proxy_value(&o->args, i)));

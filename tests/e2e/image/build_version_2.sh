@@ -23,6 +23,8 @@ expect_success 'must be h2c' post grpc
 
 say "-- version 1 has the same limits, and exits with the code of RUN"
 DOCKER_BUILDKIT=0 expect_exit 77 docker build --ulimit nofile=77 - <<<$'FROM web:1\nRUN exit $(ulimit -n)'
+files=$(ulimit -Hn)
+DOCKER_BUILDKIT=0 expect_success "^files: $((files < 1048576 ? files : 1048576))$" docker build - <<<$'FROM web:1\nRUN echo files: $(ulimit -n)'
 
 [[ $(docker --version) = *' 20.'* ]] || exit 0 # later clients leave this to buildx
 export DOCKER_BUILDKIT=1

@@ -1,5 +1,7 @@
 /* Saving images: an OCI layout in a tar, with the manifest.json that `docker load` of any age
  * reads. Blobs that images share are written once. */
+#include "runtime/image/archive_out.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,16 +12,15 @@
 #include <jansson.h>
 
 #include "base/attr.h"
+#include "base/collections/omap.h"
 #include "base/err.h"
-#include "runtime/container/job.h"
 
-struct save_job {
-    struct job job;
-    struct str_list names;
+struct saving {
+    struct image_store *store;
     int fd;
-    runtime_done done;
-    void *owner;
-    struct archive *out; /* the thread's: freeing it may write */
+    const atomic_bool *cancel;
+    struct errmsg *f;
+    struct archive *out;
     bool has_failed;     /* the end of the archive is not sent */
     struct omap written; /* digests */
     json_t *index, *saved;
@@ -27,7 +28,7 @@ struct save_job {
 
 static la_ssize_t on_output(struct archive *out, void *arg, const void *bytes, size_t len)
 {
-    const struct save_job *s = arg;
+    const struct saving *s = arg;
     ssize_t n;
 
     if (s->has_failed)
@@ -40,21 +41,21 @@ static la_ssize_t on_output(struct archive *out, void *arg, const void *bytes, s
     return n;
 }
 
-static int archive_error(struct save_job *s)
+static int archive_error(struct saving *s)
 {
     int err = archive_errno(s->out);
 
-    return errmsg_set(&s->job.errmsg, err > 0 && err < 4096 ? -err : -EIO, "save: %s",
+    return errmsg_set(s->f, err > 0 && err < 4096 ? -err : -EIO, "save: %s",
                       archive_error_string(s->out));
 }
 
-static int put_header(struct save_job *s, const char *name, uint64_t size)
+static int put_header(struct saving *s, const char *name, uint64_t size)
 {
     struct archive_entry *e = archive_entry_new();
     int rc;
 
     if (e == NULL)
-        return errmsg_system(&s->job.errmsg, -ENOMEM, "save");
+        return errmsg_system(s->f, -ENOMEM, "save");
     archive_entry_set_pathname(e, name);
     archive_entry_set_filetype(e, AE_IFREG);
     archive_entry_set_perm(e, 0644);
@@ -64,7 +65,7 @@ static int put_header(struct save_job *s, const char *name, uint64_t size)
     return rc;
 }
 
-static int put_text(struct save_job *s, const char *name, const char *text)
+static int put_text(struct saving *s, const char *name, const char *text)
 {
     size_t len = strlen(text);
     int rc = put_header(s, name, len);
@@ -74,26 +75,26 @@ static int put_text(struct save_job *s, const char *name, const char *text)
     return rc;
 }
 
-static int copy_blob(struct save_job *s, struct blob_reader *r)
+static int copy_blob(struct saving *s, struct blob_reader *r)
 {
     uint8_t *chunk = malloc(256 * KIB);
-    int rc = chunk == NULL ? errmsg_system(&s->job.errmsg, -ENOMEM, "save") : 0;
+    int rc = chunk == NULL ? errmsg_system(s->f, -ENOMEM, "save") : 0;
 
     while (rc == 0 && r->offset < r->end) {
         ssize_t n = blob_next(r, chunk, 256 * KIB);
 
         if (n < 0)
-            rc = errmsg_set(&s->job.errmsg, r->err, "save: %s", r->errmsg.text);
+            rc = errmsg_set(s->f, r->err, "save: %s", r->errmsg.text);
         else if (archive_write_data(s->out, chunk, (size_t)n) != n)
             rc = archive_error(s);
-        if (rc == 0 && atomic_load(&s->job.rt->closing))
-            rc = errmsg_set(&s->job.errmsg, ERR_CLOSED, "the runtime is closing");
+        if (rc == 0 && atomic_load(s->cancel))
+            rc = errmsg_set(s->f, ERR_CLOSED, "save: it was cancelled, or the daemon is stopping");
     }
     free(chunk);
     return rc;
 }
 
-static int put_blob(struct save_job *s, const char *digest_text)
+static int put_blob(struct saving *s, const char *digest_text)
 {
     struct path name = path_of("blobs/sha256/%s", digest_text + 7);
     struct digest digest = { "" };
@@ -103,12 +104,11 @@ static int put_blob(struct save_job *s, const char *digest_text)
     if (omap_get(&s->written, slice_of_str(digest_text)) != NULL)
         return 0;
     IGNORE(digest_parse(slice_of_str(digest_text), &digest)); /* checked when it was parsed */
-    rc = blob_open(&s->job.rt->images.blobs, &digest, &reader);
+    rc = blob_open(&s->store->blobs, &digest, &reader);
     if (rc < 0)
-        return errmsg_system(&s->job.errmsg, rc, "blob %s", digest_text);
+        return errmsg_system(s->f, rc, "blob %s", digest_text);
     rc = omap_set(&s->written, slice_of_str(digest_text), s);
-    rc =
-        rc < 0 ? errmsg_system(&s->job.errmsg, rc, "save") : put_header(s, name.text, reader->size);
+    rc = rc < 0 ? errmsg_system(s->f, rc, "save") : put_header(s, name.text, reader->size);
     if (rc == 0)
         rc = copy_blob(s, reader);
     blob_close(reader);
@@ -116,7 +116,7 @@ static int put_blob(struct save_job *s, const char *digest_text)
 }
 
 /* The image's entry in manifest.json, which has one for all its names. Borrowed; NULL: no memory. */
-static json_t *saved_entry(struct save_job *s, const struct image *image, const struct manifest *m)
+static json_t *saved_entry(struct saving *s, const struct image *image, const struct manifest *m)
 {
     struct path config = path_of("blobs/sha256/%s", digest_hex(&image->config_digest));
     json_t *entry, *layers;
@@ -138,7 +138,7 @@ static json_t *saved_entry(struct save_job *s, const struct image *image, const 
 }
 
 /* The image's entry in both indexes. `name` has a tag, or is NULL. */
-static int describe(struct save_job *s, const struct image *image, const struct manifest *m,
+static int describe(struct saving *s, const struct image *image, const struct manifest *m,
                     uint64_t manifest_size, const char *name)
 {
     json_t *annotations =
@@ -155,54 +155,65 @@ static int describe(struct save_job *s, const struct image *image, const struct 
     if (rc == 0 && name != NULL)
         rc = json_array_append_new(json_object_get(saved, "RepoTags"),
                                    json_string(reference_familiar(name)));
-    return rc < 0 || saved == NULL ? errmsg_system(&s->job.errmsg, -ENOMEM, "save") : 0;
+    return rc < 0 || saved == NULL ? errmsg_system(s->f, -ENOMEM, "save") : 0;
 }
 
-/* The name as it is in full, or NULL when the image was named by its id. */
+static bool is_id(const char *text)
+{
+    return strncmp(text, "sha256:", 7) == 0 || text[strspn(text, "0123456789abcdef")] == '\0';
+}
+
+/* The name as it is in full, or NULL if it has a digest. */
 static const char *full_name(const char *text, char out[REFERENCE_TEXT_MAX])
 {
     struct reference ref;
     struct errmsg ignored;
-    size_t hex = strspn(text, "0123456789abcdef");
 
-    if (strncmp(text, "sha256:", 7) == 0 || text[hex] == '\0' ||
-        reference_parse(text, &ref, &ignored) < 0 || ref.digest.text[0] != '\0')
+    if (reference_parse(text, &ref, &ignored) < 0 || ref.digest.text[0] != '\0')
         return NULL;
     reference_format(&ref, out);
     return out;
 }
 
-static int save_one(struct save_job *s, const char *text)
+/* `text` is a name for the image, or NULL. */
+static int save_image(struct saving *s, const struct image *image, const char *text)
 {
-    struct image_store *store = &s->job.rt->images;
     char name[REFERENCE_TEXT_MAX];
     struct manifest m = { 0 };
-    struct image image;
     struct buf bytes;
-    int rc = image_resolve(store, text, &image, &s->job.errmsg);
+    int rc;
 
-    if (rc < 0)
-        return rc;
     buf_init(&bytes, MANIFEST_BYTES_MAX);
-    rc = blob_read(&store->blobs, &image.manifest, &bytes, &s->job.errmsg);
+    rc = blob_read(&s->store->blobs, &image->manifest, &bytes, s->f);
     if (rc == 0)
-        rc = manifest_parse(buf_slice(&bytes), &m, &s->job.errmsg);
+        rc = manifest_parse(buf_slice(&bytes), &m, s->f);
     if (rc == 0)
-        rc = describe(s, &image, &m, bytes.len, full_name(text, name));
+        rc = describe(s, image, &m, bytes.len, text == NULL ? NULL : full_name(text, name));
     if (rc == 0)
-        rc = put_blob(s, image.manifest.text);
+        rc = put_blob(s, image->manifest.text);
     if (rc == 0)
-        rc = put_blob(s, image.config_digest.text);
+        rc = put_blob(s, image->config_digest.text);
     for (size_t i = 0; rc == 0 && i < m.layers.count; i++)
         rc = put_blob(s, m.layers.items[i].digest);
     buf_deinit(&bytes);
     fields_deinit(&manifest_type, &m);
+    return rc;
+}
+
+static int save_one(struct saving *s, const char *text)
+{
+    struct image image;
+    int rc = image_resolve(s->store, text, &image, s->f);
+
+    if (rc < 0)
+        return rc;
+    rc = save_image(s, &image, is_id(text) ? NULL : text);
     image_deinit(&image);
     return rc;
 }
 
 /* A name without a tag means all tags of the repository. */
-static int save_named(struct save_job *s, const char *text)
+static int save_named(struct saving *s, const char *text)
 {
     char repository[REFERENCE_TEXT_MAX];
     struct image_references refs;
@@ -214,9 +225,9 @@ static int save_named(struct save_job *s, const char *text)
     if (reference_untagged(text).len != strlen(text) || reference_parse(text, &ref, &ignored) < 0)
         return save_one(s, text);
     reference_format_repository(&ref, repository);
-    rc = image_references_copy(&s->job.rt->images, &refs);
+    rc = image_references_copy(s->store, &refs);
     if (rc < 0)
-        return errmsg_system(&s->job.errmsg, rc, "save");
+        return errmsg_system(s->f, rc, "save");
     for (size_t i = 0; rc == 0 && i < refs.names.count; i++) {
         const char *name = refs.names.items[i].key;
 
@@ -230,25 +241,20 @@ static int save_named(struct save_job *s, const char *text)
     return found == 0 ? save_one(s, text) : rc; /* an id, or nothing */
 }
 
-static int put_json(struct save_job *s, const char *name, const json_t *json)
+static int put_json(struct saving *s, const char *name, const json_t *json)
 {
     char *text = json_dumps(json, JSON_COMPACT);
-    int rc =
-        text == NULL ? errmsg_system(&s->job.errmsg, -ENOMEM, "save") : put_text(s, name, text);
+    int rc = text == NULL ? errmsg_system(s->f, -ENOMEM, "save") : put_text(s, name, text);
 
     free(text);
     return rc;
 }
 
-static int save_all(struct save_job *s)
+static int put_indexes(struct saving *s)
 {
     json_t *index;
-    int rc = 0;
+    int rc = put_text(s, "oci-layout", "{\"imageLayoutVersion\":\"1.0.0\"}");
 
-    for (size_t i = 0; rc == 0 && i < s->names.count; i++)
-        rc = save_named(s, s->names.items[i]);
-    if (rc == 0)
-        rc = put_text(s, "oci-layout", "{\"imageLayoutVersion\":\"1.0.0\"}");
     if (rc == 0)
         rc = put_json(s, "manifest.json", s->saved);
     if (rc < 0)
@@ -262,58 +268,60 @@ static int save_all(struct save_job *s)
     return rc;
 }
 
-static bool open_archive(struct save_job *s)
+static int begin(struct saving *s)
 {
+    omap_init(&s->written);
     s->out = archive_write_new();
     s->index = json_array();
     s->saved = json_array();
     return s->out != NULL && s->index != NULL && s->saved != NULL &&
-           archive_write_set_format_pax_restricted(s->out) == ARCHIVE_OK &&
-           archive_write_set_bytes_in_last_block(s->out, 1) == ARCHIVE_OK &&
-           archive_write_open(s->out, s, NULL, on_output, NULL) == ARCHIVE_OK;
+                   archive_write_set_format_pax_restricted(s->out) == ARCHIVE_OK &&
+                   archive_write_set_bytes_in_last_block(s->out, 1) == ARCHIVE_OK &&
+                   archive_write_open(s->out, s, NULL, on_output, NULL) == ARCHIVE_OK
+               ? 0
+               : errmsg_system(s->f, -ENOMEM, "save");
 }
 
-static int run_save(struct job *job)
+static int finish(struct saving *s, int rc)
 {
-    struct save_job *s = CONTAINER_OF(job, struct save_job, job);
-    struct blob_use use;
-    int rc;
-
-    blob_use_begin(&job->rt->images.blobs, &use);
-    rc = open_archive(s) ? save_all(s) : errmsg_system(&job->errmsg, -ENOMEM, "save");
-    blob_use_end(&job->rt->images.blobs, &use);
+    if (rc == 0)
+        rc = put_indexes(s);
     s->has_failed = rc < 0;
     if (s->out != NULL)
-        (void)archive_write_close(s->out); /* save_all() has, unless it failed */
+        (void)archive_write_close(s->out); /* put_indexes() has, unless it failed */
     archive_write_free(s->out);
-    return rc;
-}
-
-static void report_save(struct job *job)
-{
-    struct save_job *s = CONTAINER_OF(job, struct save_job, job);
-
     json_decref(s->index);
     json_decref(s->saved);
     omap_deinit(&s->written);
-    str_list_clear(&s->names);
-    close(s->fd);
-    s->done(s->owner, job->err, job_message(job));
-    free(s);
+    return rc;
 }
 
-void runtime_image_save(struct runtime *rt, const char *const *names, int fd, runtime_done done,
-                        void *owner)
+int archive_out_named(struct image_store *store, const struct str_list *names, int fd,
+                      const atomic_bool *cancel, struct errmsg *f)
 {
-    struct save_job *s = job_new(rt, sizeof(*s), run_save, report_save);
+    struct saving s = { .store = store, .fd = fd, .cancel = cancel, .f = f };
+    int rc = begin(&s);
 
-    omap_init(&s->written);
-    s->fd = fd;
-    s->done = done;
-    s->owner = owner;
-    for (size_t i = 0; names[i] != NULL && s->job.err == 0; i++) {
-        if (str_list_append(&s->names, names[i]) < 0)
-            s->job.err = errmsg_system(&s->job.errmsg, -ENOMEM, "save");
-    }
-    job_start(&s->job, POOL_SLOW);
+    for (size_t i = 0; rc == 0 && i < names->count; i++)
+        rc = save_named(&s, names->items[i]);
+    return finish(&s, rc);
+}
+
+int archive_out_manifest(struct image_store *store, const struct digest *manifest,
+                         const struct str_list *names, int fd, const atomic_bool *cancel,
+                         struct errmsg *f)
+{
+    struct saving s = { .store = store, .fd = fd, .cancel = cancel, .f = f };
+    struct image image;
+    int rc = image_open(store, manifest, &image, f);
+
+    if (rc < 0)
+        return rc;
+    rc = begin(&s);
+    if (rc == 0 && names->count == 0)
+        rc = save_image(&s, &image, NULL);
+    for (size_t i = 0; rc == 0 && i < names->count; i++)
+        rc = save_image(&s, &image, names->items[i]);
+    image_deinit(&image);
+    return finish(&s, rc);
 }

@@ -14,10 +14,12 @@
 
 #define BUILD_COUNT_MAX 32 /* at once */
 
-#define BUILD_OUTPUT_LIST(E)                                   \
-    E(BUILD_TO_IMAGE, 0, "image")                              \
-    E(BUILD_TO_FILES, 1, "files") /* see BUILD_NEEDS_EXPORT */ \
-    E(BUILD_TO_CACHE, 2, "cache")
+#define BUILD_OUTPUT_LIST(E)                                               \
+    E(BUILD_TO_IMAGE, 0, "image")                                          \
+    E(BUILD_TO_FILES, 1, "files") /* see BUILD_NEEDS_EXPORT */             \
+    E(BUILD_TO_CACHE, 2, "cache")                                          \
+    E(BUILD_TO_TAR, 3, "tar") /* of its files; see BUILD_NEEDS_DELIVERY */ \
+    E(BUILD_TO_OCI, 4, "oci") /* an archive of the image, which the store does not keep */
 FIELDS_ENUM(build_output, BUILD_OUTPUT_LIST);
 
 #define BUILD_NETWORK_LIST(E)              \
@@ -69,7 +71,8 @@ enum build_need_kind {
      * takes, and closes by on_end.  ERR_NOT_FOUND */
     BUILD_NEEDS_AGENT,
     BUILD_NEEDS_NETWORK, /* `netns` and `name_server`, until on_end; NULL: the host's. At most once */
-    BUILD_NEEDS_EXPORT, /* the result's files in `dir_fd`, at the client */
+    BUILD_NEEDS_EXPORT,   /* the result's files in `dir_fd`, at the client */
+    BUILD_NEEDS_DELIVERY, /* the contents of the regular file `fd`, at the client */
 };
 
 /* Borrowed until it is answered. */
@@ -109,7 +112,7 @@ struct build_event {
 };
 
 struct build_result {
-    const char *image_id, *manifest_digest; /* "" without an image */
+    const char *image_id, *manifest_digest; /* "" without an image or its archive */
     const char *config;                     /* the image's, as JSON */
     int exit_code;                          /* of a RUN that has failed */
 };

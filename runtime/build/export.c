@@ -1,13 +1,16 @@
-/* Makes the result of a build from its target stage: an image, or files for the client.
+/* Makes the result of a build from its target stage: an image, or files or an archive for the client.
  *
  * An instruction has the time of the last step that has changed files. So a build that comes from the cache
  * gives the same image again. */
 #include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
 
 #include "base/text/parse.h"
 #include "base/time/time_text.h"
 #include "runtime/build/builder_impl.h"
 #include "runtime/build/layer_pack.h"
+#include "runtime/image/archive_out.h"
 
 struct export
 {
@@ -108,6 +111,9 @@ static int export_image(struct builder *b, const struct stack *stack, struct err
 {
     const struct stage *target = &b->recipe.stages.items[b->recipe.target];
     struct export e = { .b = b, .stack = stack, .image = target->image, .f = f };
+    struct composition parts = { .layers = &e.blobs,
+                                 .names = &b->options.names,
+                                 .cancel = &b->cancel };
     int rc;
 
     if (stack->base != NULL)
@@ -119,27 +125,74 @@ static int export_image(struct builder *b, const struct stack *stack, struct err
         rc = build_cache_save(&b->rt->build_cache, f);
     if (rc < 0)
         return rc;
+    parts.config = slice_of_str(b->config);
+    if (b->options.output == BUILD_TO_OCI)
+        return compose_manifest(&b->rt->images, &parts, &b->image, f);
     share_layers(&e);
     rc = dir_sync(path_of("%s/chain", b->rt->images.layers.dir.text).text);
     return rc < 0 ? errmsg_system(f, rc, "its layers")
-                  : compose_image(&b->rt->images,
-                                  &(struct composition){ .config = slice_of_str(b->config),
-                                                         .layers = &e.blobs,
-                                                         .names = &b->options.names,
-                                                         .cancel = &b->cancel },
-                                  &b->image, f);
+                  : compose_image(&b->rt->images, &parts, &b->image, f);
+}
+
+static int export_files(struct builder *b, const struct stack *stack, struct errmsg *f)
+{
+    struct build_need need = { .kind = BUILD_NEEDS_EXPORT, .dir_fd = stack_open(b, stack, 0, f) };
+    int rc = need.dir_fd < 0 ? need.dir_fd : b->ask(b, &need, NULL, f);
+
+    fd_close(need.dir_fd);
+    return rc;
+}
+
+static int write_files(struct builder *b, const struct stack *stack, int fd, struct errmsg *f)
+{
+    int root = stack_open(b, stack, 0, f);
+    int rc = root < 0 ? root
+                      : layer_pack_to(fd, path_of("/proc/self/fd/%d/.", root).text, &b->cancel, f);
+
+    fd_close(root);
+    return rc;
+}
+
+static int write_image(struct builder *b, const struct stack *stack, int fd, struct errmsg *f)
+{
+    int rc = export_image(b, stack, f);
+
+    return rc < 0 ? rc
+                  : archive_out_manifest(&b->rt->images, &b->image.manifest, &b->options.names, fd,
+                                         &b->cancel, f);
+}
+
+/* The archive is whole before the client gets its first byte, so a failure leaves no part of it. */
+static int export_archive(struct builder *b, const struct stack *stack, struct errmsg *f)
+{
+    const struct path file = blob_scratch_path(&b->rt->images.blobs);
+    int rc, fd = open(file.text, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+
+    if (fd < 0)
+        return errmsg_system(f, -errno, "cannot create the archive %s", file.text);
+    (void)unlink(file.text); /* otherwise the next start removes it */
+    rc = b->options.output == BUILD_TO_TAR ? write_files(b, stack, fd, f)
+                                           : write_image(b, stack, fd, f);
+    if (rc == 0)
+        rc = b->ask(b, &(struct build_need){ .kind = BUILD_NEEDS_DELIVERY, .fd = fd }, NULL, f);
+    close(fd);
+    return rc;
 }
 
 int builder_export(struct builder *b, struct errmsg *f)
 {
     const struct stack *stack = &b->stages[b->recipe.target].stack;
-    struct build_need need = { .kind = BUILD_NEEDS_EXPORT };
-    int rc;
 
-    if (b->options.output != BUILD_TO_FILES)
-        return b->options.output == BUILD_TO_IMAGE ? export_image(b, stack, f) : 0;
-    need.dir_fd = stack_open(b, stack, 0, f);
-    rc = need.dir_fd < 0 ? need.dir_fd : b->ask(b, &need, NULL, f);
-    fd_close(need.dir_fd);
-    return rc;
+    switch ((enum build_output)b->options.output) {
+    case BUILD_TO_IMAGE:
+        return export_image(b, stack, f);
+    case BUILD_TO_FILES:
+        return export_files(b, stack, f);
+    case BUILD_TO_TAR:
+    case BUILD_TO_OCI:
+        return export_archive(b, stack, f);
+    case BUILD_TO_CACHE:
+        break;
+    }
+    return 0;
 }

@@ -18,6 +18,7 @@ struct pack {
     struct archive_entry *entry;
     struct archive_entry_linkresolver *links;
     struct blob_writer writer;
+    int fd; /* gets the tar instead of `writer`, or is -1 */
     int write_err;
     const atomic_bool *cancel;
     unsigned depth;
@@ -31,8 +32,9 @@ static la_ssize_t on_write(UNUSED struct archive *tar, void *arg, const void *by
     struct pack *p = arg;
 
     if (p->write_err == 0)
-        p->write_err =
-            atomic_load(p->cancel) ? ERR_CLOSED : blob_write(&p->writer, slice_of(bytes, len));
+        p->write_err = atomic_load(p->cancel) ? ERR_CLOSED
+                       : p->fd >= 0           ? file_write_all(p->fd, slice_of(bytes, len))
+                                              : blob_write(&p->writer, slice_of(bytes, len));
     return p->write_err < 0 ? -1 : (la_ssize_t)len;
 }
 
@@ -202,6 +204,7 @@ int layer_pack(struct blob_store *store, const char *upper, const atomic_bool *c
     if (p == NULL)
         return errmsg_system(f, -ENOMEM, "layer");
     p->cancel = cancel;
+    p->fd = -1;
     rc = blob_write_begin(store, &p->writer);
     if (rc == 0)
         rc = write_tar(p, upper);
@@ -215,6 +218,22 @@ int layer_pack(struct blob_store *store, const char *upper, const atomic_bool *c
     else if (rc < 0)
         errmsg_system(f, rc, "/%.300s", p->path);
     blob_write_abort(store, &p->writer);
+    free(p);
+    return rc;
+}
+
+int layer_pack_to(int fd, const char *dir, const atomic_bool *cancel, struct errmsg *f)
+{
+    struct pack *p = calloc(1, sizeof(*p));
+    int rc;
+
+    if (p == NULL)
+        return errmsg_system(f, -ENOMEM, "archive");
+    p->cancel = cancel;
+    p->fd = fd;
+    rc = write_tar(p, dir);
+    if (rc < 0)
+        errmsg_system(f, rc, "cannot write /%.300s to the archive", p->path);
     free(p);
     return rc;
 }

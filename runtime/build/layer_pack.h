@@ -14,4 +14,7 @@
 NODISCARD int layer_pack(struct blob_store *store, const char *upper, const atomic_bool *cancel,
                          struct digest *out, struct errmsg *f);
 
+/* Writes a tar of any directory to `fd`, in the same way. */
+NODISCARD int layer_pack_to(int fd, const char *dir, const atomic_bool *cancel, struct errmsg *f);
+
 #endif /* RUNTIME_BUILD_LAYER_PACK_H */

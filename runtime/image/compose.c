@@ -182,18 +182,27 @@ static int put_manifest(struct archive_members *all, const struct composition *c
     return rc;
 }
 
+int compose_manifest(struct image_store *store, const struct composition *c,
+                     struct image_meaning *out, struct errmsg *f)
+{
+    const struct image_progress progress = { .cancel = c->cancel };
+    struct archive_members members;
+    int rc;
+
+    archive_members_init(&members, store, &progress, f);
+    rc = put_manifest(&members, c, out);
+    archive_members_deinit(&members);
+    return rc;
+}
+
 int compose_image(struct image_store *store, const struct composition *c, struct image_meaning *out,
                   struct errmsg *f)
 {
     const struct image_progress progress = { .cancel = c->cancel };
     struct image_meaning meaning = { .named_at = clock_wall_exact() };
-    struct archive_members members;
     struct image image;
-    int rc;
+    int rc = compose_manifest(store, c, &meaning, f);
 
-    archive_members_init(&members, store, &progress, f);
-    rc = put_manifest(&members, c, &meaning);
-    archive_members_deinit(&members);
     if (rc == 0)
         rc = image_unpack(store, &meaning.manifest, &progress, &image, f);
     if (rc < 0)

@@ -35,6 +35,9 @@ struct composition {
     const struct str_list *names; /* checked; may be empty */
     const atomic_bool *cancel;
 };
+/* Stores only config and manifest, which the next collection removes. */
+NODISCARD int compose_manifest(struct image_store *store, const struct composition *c,
+                               struct image_meaning *out, struct errmsg *f);
 /* Stores config and manifest, unpacks and verifies the layers, and names the image. */
 NODISCARD int compose_image(struct image_store *store, const struct composition *c,
                             struct image_meaning *out, struct errmsg *f);

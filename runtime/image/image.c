@@ -368,7 +368,8 @@ static int find_by_id(const struct image_store *store, const char *name, struct 
     for (size_t i = 0; prefix != NULL && i < store->references.names.count; i++) {
         const struct image_reference *r = &store->references.names.items[i].value;
 
-        if (strncmp(r->config + 7, prefix, strlen(prefix)) != 0)
+        /* After a push, newer versions of buildx report the digest of the manifest as the ID. */
+        if (strncmp(r->config + 7, prefix, strlen(prefix)) != 0 && strcmp(r->manifest, name) != 0)
             continue;
         if (found != NULL && strcmp(found, r->config) != 0)
             return errmsg_set(f, ERR_CONFLICT,

@@ -59,6 +59,18 @@ steps 'FROM scratch AS files' 'COPY sub /sub' 'COPY --from=more word /' 'FROM we
 expect_exit 0 client build --target files --build-context more=other -o out app
 expect_exit 0 diff -r --no-dereference app/sub out/sub
 expect_prints other cat out/word
+archive() { client build --target files --build-context more=other "$@" app; }
+expect_exit 0 archive -o type=tar,dest=files.tar
+mkdir unpacked
+tar -C unpacked -xf files.tar
+expect_exit 0 diff -r --no-dereference out unpacked
+expect_exit 0 archive -t packed:1 -o type=oci,dest=oci.tar --metadata-file facts
+expect_error 'No such image' docker image inspect packed:1
+expect_prints "$(jq -r '."containerimage.digest"' facts)" jq -r '.manifests[0].digest' <(tar -xOf oci.tar index.json)
+expect_success 'Loaded image: packed:1' docker load -i "$WORK/oci.tar"
+expect_prints "$(jq -r '."containerimage.config.digest"' facts)" docker image inspect -f '{{.Id}}' packed:1
+expect_exit 0 archive -o type=docker,dest=docker.tar
+expect_exit 0 tar -tf docker.tar manifest.json
 expect_error 'line 6: RUN exit 7' build -o type=cacheonly app
 expect_exit 0 build -f - other <<<$'FROM web:1\nCOPY word /'
 expect_prints other in_image cat /word
@@ -80,7 +92,10 @@ expect_success ED25519 build --secret id=s,src=other/word --ssh default=key app
 expect_prints other in_image cat /seen
 
 say "-- what is not supported is named"
-expect_error 'type=tar: is not supported' build -o type=tar,dest=out.tar app
+expect_error 'compression=zstd: is not supported' build -o type=oci,dest=out.tar,compression=zstd app
+expect_error 'cache-to type=local: is not supported.*buildx create --use' build --cache-to type=local,dest=cache app
+expect_error 'platform=.*: is not supported.*buildx create --use' build --platform linux/amd64,linux/arm64 app
+expect_error 'Attestations are not supported' build --provenance=true app
 expect_error 'check.* is not supported' build --check app
 expect_error 'multi-platform=true: is not supported' build --build-arg BUILDKIT_MULTI_PLATFORM=1 app
 expect_error 'annotation.* is not supported' build --load --annotation a=b app
@@ -116,9 +131,15 @@ auth: {htpasswd: {realm: test, path: $WORK/logins}}
 END
 host 1 docker-registry serve "$WORK/registry.yml" </dev/null >registry.log 2>&1 &
 expect_within 30 host 1 curl -s http://127.0.0.1:5000/v2/
+expect_error 'cannot push 127.0.0.1:5000/private:1: .*login' client build --push -t 127.0.0.1:5000/private:1 -f - other <<<$'FROM scratch\nCOPY word /'
 expect_exit 0 client login -u me -p word 127.0.0.1:5000
-expect_exit 0 client build --push -t 127.0.0.1:5000/private:1 -f - other <<<$'FROM scratch\nCOPY word /'
-expect_exit 0 docker rmi 127.0.0.1:5000/private:1
+expect_exit 0 client build --push -t 127.0.0.1:5000/private:1 -t 127.0.0.1:5000/private --metadata-file facts -f - other <<<$'FROM scratch\nCOPY word /'
+for tag in 1 latest; do
+    expect_success "$(jq -r '."containerimage.digest"' facts)" host 1 curl -sI -u me:word \
+        -H 'Accept: application/vnd.oci.image.manifest.v1+json' http://127.0.0.1:5000/v2/private/manifests/$tag
+done
+expect_exit 0 docker image inspect "$(jq -r '."containerimage.digest"' facts)"
+expect_exit 0 docker rmi 127.0.0.1:5000/private:{1,latest}
 steps 'COPY --from=127.0.0.1:5000/private:1 /word /'
 expect_success 'pull 127.0.0.1:5000/private' build app
 expect_exit 0 client logout 127.0.0.1:5000

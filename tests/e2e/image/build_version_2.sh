@@ -37,7 +37,8 @@ expect_word two
 expect_prints "$(cat id)" docker build -q app
 expect_exit 0 docker build -o out -f - app <<<$'FROM scratch\nCOPY word /'
 expect_prints two cat out/word
-expect_error 'type=tar: is not supported' docker build -o type=tar,dest=out.tar app
+expect_exit 0 docker build -o "type=tar,dest=$WORK/out.tar" -f - app <<<$'FROM scratch\nCOPY Dockerfile /packed'
+expect_prints packed tar -tf "$WORK/out.tar"
 
 say "-- the context in a second request"
 echo three >app/word

@@ -30,11 +30,13 @@ static void serve_info(UNUSED struct api *api, struct grpc_call *call)
     grpc_answer(&call, &info);
 }
 
-/* Without a label for a snapshotter, buildx itself refuses attestations, several platforms and OCI archives. */
+/* buildx asks for an OCI archive only from a builder with a label for a snapshotter. It then also leaves
+ * the push to the builder, and the refusal of several platforms and of cache exports. */
 static void serve_workers(struct api *api, struct grpc_call *call)
 {
     char gateway[LOCAL_GATEWAY_TEXT_MAX];
     Bk__Pair label = message_pair("org.mobyproject.buildkit.worker.moby.host-gateway-ip", gateway);
+    Bk__Pair store = message_pair("org.mobyproject.buildkit.worker.snapshotter", "overlayfs");
     Bk__Platform platform = BK__PLATFORM__INIT;
     Bk__Workers workers = BK__WORKERS__INIT;
     Bk__Worker worker = BK__WORKER__INIT;
@@ -45,8 +47,9 @@ static void serve_workers(struct api *api, struct grpc_call *call)
     platform.os = unconst("linux");
     platform.architecture = unconst(platform_architecture(host.machine));
     worker.id = host.nodename;
-    worker.labels = (Bk__Pair *[]){ &label };
-    worker.n_labels = api->cfg.local != NULL && local_guest_gateway(api->cfg.local, gateway);
+    worker.labels = (Bk__Pair *[]){ &store, &label };
+    worker.n_labels =
+        api->cfg.local != NULL && local_guest_gateway(api->cfg.local, gateway) ? 2 : 1;
     worker.platform = &platform;
     worker.version = &version;
     workers.worker = &worker;

@@ -35,6 +35,8 @@ struct files {
  * same size, time and mode stays. No file is changed in place. NULL: no memory */
 struct files *files_receiver(int root_fd, bool reuses);
 struct files *files_sender(int root_fd);
+/* Sends the contents of one regular file, which it borrows, as plain messages of bytes. */
+struct files *files_archive_sender(int fd);
 NODISCARD int files_step(struct files *f, struct slice frames); /* none after an error */
 void files_free(struct files *f);                               /* accepts NULL */
 

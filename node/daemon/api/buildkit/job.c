@@ -1,4 +1,4 @@
-/* node/daemon/api/buildkit/job.c - Starts a build, cancels it, and reports its image. */
+/* node/daemon/api/buildkit/job.c - Starts a build, cancels it, and reports and pushes its image. */
 #include "node/daemon/api/buildkit/job.h"
 
 #include <stdio.h>
@@ -24,6 +24,85 @@ static void end(struct build_job *j)
     actors_wake(j->actor->api);
 }
 
+/* --- Pushing: for each name, the client is asked for its login, and then the image is sent */
+
+static struct path with_tag(const char *name)
+{
+    return path_of("%s%s", name, name[reference_untagged(name).len] == '\0' ? ":latest" : "");
+}
+
+static struct path name_to_push(const struct build_job *j)
+{
+    return with_tag(j->order.options.names.items[j->pushed_count]);
+}
+
+static void fail_push(struct build_job *j, int err, const char *message)
+{
+    j->err = errmsg_set(&j->why, err, "cannot push %.200s: %s", name_to_push(j).text,
+                        str_or(message, err_text(err)));
+    progress_end(&j->progress, j->why.text);
+    end(j);
+}
+
+static void push_or_end(struct build_job *j)
+{
+    if (!j->order.pushes || j->pushed_count == j->order.options.names.count) {
+        end(j);
+        return;
+    }
+    progress_begin(&j->progress, "pushing ", name_to_push(j).text);
+    if (j->is_cancelled || j->actor->api->closing || !needs_ask_login(j, name_to_push(j).text))
+        fail_push(j, ERR_CLOSED, "the build was cancelled, or the client's session has closed");
+}
+
+static void on_push_progress(void *owner, const struct pull_progress *p)
+{
+    struct build_job *j = owner;
+
+    if (p->phase != PUSH_SENDING)
+        progress_done(&j->progress, p->digest, "", p->total);
+    else if (!j->is_held)
+        progress_count(&j->progress, p->digest, p->current, p->total);
+}
+
+static void on_pushed(void *owner, int err, const char *message, const char *digest,
+                      UNUSED uint64_t size)
+{
+    struct build_job *j = owner;
+
+    if (err < 0) {
+        fail_push(j, err, message);
+        return;
+    }
+    (void)snprintf(j->manifest.text, sizeof(j->manifest.text), "%s", digest);
+    events_repository(j->actor->api, "push", name_to_push(j).text);
+    progress_done(&j->progress, "pushing manifest ", digest, 0);
+    progress_end(&j->progress, "");
+    j->pushed_count++;
+    push_or_end(j);
+}
+
+static void push_when_logged_in(struct build_job *j)
+{
+    struct registry_auth auth;
+    struct errmsg why = { "the build was cancelled" };
+    json_t *held = NULL;
+    int rc;
+
+    if (!j->is_cancelled && !j->call->is_over)
+        return;
+    rc = j->is_cancelled ? ERR_CLOSED
+                         : needs_take_login(j, name_to_push(j).text, &auth, &held, &why);
+    if (rc < 0)
+        fail_push(j, rc, why.text);
+    else
+        runtime_image_push(j->actor->api->cfg.runtime, name_to_push(j).text, &auth,
+                           on_push_progress, on_pushed, j);
+    json_decref(held);
+}
+
+/* --- The build */
+
 /* Events have the image's labels. */
 static void on_inspected(void *owner, int err, UNUSED const char *message,
                          const struct image_info *image)
@@ -40,13 +119,10 @@ static void on_inspected(void *owner, int err, UNUSED const char *message,
 
         progress_done(&j->progress, "naming to ", name, 0);
         if (err == 0)
-            events_image_info(
-                j->actor->api, "tag", image,
-                path_of("%s%s", name, name[reference_untagged(name).len] == '\0' ? ":latest" : "")
-                    .text);
+            events_image_info(j->actor->api, "tag", image, with_tag(name).text);
     }
     progress_end(&j->progress, "");
-    end(j);
+    push_or_end(j);
 }
 
 static void on_end(void *owner, int err, const char *message, const struct build_result *result)
@@ -61,7 +137,13 @@ static void on_end(void *owner, int err, const char *message, const struct build
         end(j);
         return;
     }
-    (void)snprintf(j->image_id.text, sizeof(j->image_id.text), "%s", result->image_id);
+    (void)snprintf(j->config.text, sizeof(j->config.text), "%s", result->image_id);
+    if (j->order.options.output == BUILD_TO_OCI) {
+        (void)snprintf(j->manifest.text, sizeof(j->manifest.text), "%s", result->manifest_digest);
+        end(j);
+        return;
+    }
+    j->image_id = j->config;
     runtime_image_inspect(j->actor->api->cfg.runtime, j->image_id.text, on_inspected, j);
 }
 
@@ -80,7 +162,6 @@ void build_job_start(struct build_job *j, struct actor *owner, int archive_fd)
     j->phase = JOB_WAITING;
     j->actor = owner;
     j->archive_fd = archive_fd;
-    j->is_held = false;
     j->tunnels = (struct tunnels){ .api = owner->api, .session = j->order.session };
     list_init(&j->tunnels.all);
     actors_wake(owner->api);
@@ -130,6 +211,7 @@ static int run_when_connected(struct build_job *j)
         progress_warn(&j->progress, slice_of_str("--cache-from and --cache-to are not supported: "
                                                  "this build uses only the cache of this node"));
     j->phase = JOB_RUNNING;
+    j->is_held = false;
     j->actor->api->actors->build_count++;
     j->build = runtime_build_start(j->actor->api->cfg.runtime, &j->order.options, j->archive_fd,
                                    &callbacks);
@@ -153,8 +235,12 @@ void build_job_turn(struct build_job *j, bool is_held)
         fd_close(j->archive_fd);
         end(j);
     }
-    if (j->build == NULL)
+    if (j->build == NULL) {
+        j->is_held = is_held;
+        if (j->phase == JOB_RUNNING && j->call != NULL)
+            push_when_logged_in(j);
         return;
+    }
     tunnels_turn(&j->tunnels);
     needs_turn(j);
     hold(j, is_held);

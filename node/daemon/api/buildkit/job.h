@@ -1,7 +1,7 @@
 /* node/daemon/api/buildkit/job.h - Runs one build for an actor, and gets what the builder needs: from this node, from
  * registries, and from the client's session.
  *
- *     new -> waiting for its session, and for room -> running -> ended */
+ *     new -> waiting for its session, and for room -> running, then pushing if asked -> ended */
 #ifndef NODE_DAEMON_API_BUILDKIT_JOB_H
 #define NODE_DAEMON_API_BUILDKIT_JOB_H
 
@@ -26,7 +26,9 @@ struct build_job { /* begins zeroed */
     enum build_job_phase phase;
     int err, exit_code;
     struct errmsg why;
-    struct digest image_id;
+    struct digest image_id; /* of an image in the store */
+    struct digest config;   /* of that, or of the image in an archive */
+    struct digest manifest; /* of an image that a registry or an archive has */
 
     /* private */
     struct actor *actor;
@@ -38,6 +40,7 @@ struct build_job { /* begins zeroed */
     struct transfer transfer;
     struct tunnels tunnels;
     struct local_guest *network;
+    size_t pushed_count; /* of the names */
 };
 
 void build_job_start(struct build_job *j, struct actor *owner,
@@ -51,7 +54,11 @@ void build_job_deinit(struct build_job *j); /* when it is not busy */
 /* --- needs.c */
 void needs_begin(void *job, const struct build_need *need);
 bool needs_ask(struct build_job *j, const char *method,
-               const char *name); /* sets `call`; false: no session */
+               const char *name);                             /* sets `call`; false: no session */
+bool needs_ask_login(struct build_job *j, const char *image); /* as needs_ask() */
+/* Drops the call when it is over. *out borrows from *out_held, which is the caller's. */
+NODISCARD int needs_take_login(struct build_job *j, const char *image, struct registry_auth *out,
+                               json_t **out_held, struct errmsg *why);
 void needs_turn(struct build_job *j);
 
 #endif /* NODE_DAEMON_API_BUILDKIT_JOB_H */

@@ -82,19 +82,20 @@ static void pull(struct build_job *j, json_t *credentials, struct registry_auth 
     image_pull_for(&client, j->need->name, j->order.pulls ? PULL_ALWAYS : PULL_IF_MISSING);
 }
 
-static void take_login(struct build_job *j)
+int needs_take_login(struct build_job *j, const char *image, struct registry_auth *out,
+                     json_t **out_held, struct errmsg *why)
 {
     Bk__Login *login;
     json_t *both;
     const char *user, *secret;
 
     if (j->call->err < 0 && j->call->err != ERR_UNSUPPORTED) {
-        struct errmsg why = j->call->why;
+        int rc = j->call->err;
 
-        answer_with(
-            j, errmsg_prefix(&why, j->call->err, "the client's login for %.200s", j->need->name),
-            why.text);
-        return;
+        *why = j->call->why;
+        errmsg_prefix(why, rc, "the client's login for %.200s", image);
+        grpc_drop(&j->call);
+        return rc;
     }
     login = MESSAGE_UNPACK(login, grpc_message(j->call));
     both = login != NULL ? json_pack("[ss]", login->user, login->secret) : NULL;
@@ -102,17 +103,31 @@ static void take_login(struct build_job *j)
     secret = str_or(json_string_value(json_array_get(both, 1)), NULL);
     message_free(login);
     grpc_drop(&j->call);
-    pull(j, both,
-         user != NULL ? (struct registry_auth){ .username = user, .password = secret }
-                      : (struct registry_auth){ .identity_token = secret });
+    *out_held = both;
+    *out = user != NULL ? (struct registry_auth){ .username = user, .password = secret }
+                        : (struct registry_auth){ .identity_token = secret };
+    return 0;
 }
 
-static bool ask_for_login(struct build_job *j)
+static void take_login(struct build_job *j)
+{
+    struct registry_auth auth;
+    struct errmsg why;
+    json_t *held;
+    int rc = needs_take_login(j, j->need->name, &auth, &held, &why);
+
+    if (rc < 0)
+        answer_with(j, rc, why.text);
+    else
+        pull(j, held, auth);
+}
+
+bool needs_ask_login(struct build_job *j, const char *image)
 {
     struct reference name;
-    struct errmsg ignored; /* the pull reports it */
+    struct errmsg ignored; /* the pull or push reports it */
 
-    return reference_parse(j->need->name, &name, &ignored) == 0 &&
+    return reference_parse(image, &name, &ignored) == 0 &&
            needs_ask(j, "/moby.filesync.v1.Auth/Credentials",
                      strcmp(name.registry, "docker.io") == 0 ? "registry-1.docker.io"
                                                              : name.registry);
@@ -133,7 +148,7 @@ static void on_inspected(void *owner, int err, UNUSED const char *message,
     if (j->request != NULL)
         credentials = pull_credentials(j->request, j->need->name, &auth);
     if (auth.password == NULL && auth.identity_token == NULL && auth.registry_token == NULL &&
-        ask_for_login(j))
+        needs_ask_login(j, j->need->name))
         json_decref(credentials);
     else
         pull(j, credentials, auth);
@@ -282,6 +297,11 @@ void needs_begin(void *job, const struct build_need *need)
     case BUILD_NEEDS_EXPORT:
         progress_begin(&j->progress, "exporting to client directory", "");
         begin_transfer(j, files_sender(need->dir_fd), "/moby.filesync.v1.FileSend/DiffCopy", NULL);
+        break;
+    case BUILD_NEEDS_DELIVERY:
+        progress_begin(&j->progress, "exporting to client tarball", "");
+        begin_transfer(j, files_archive_sender(need->fd), "/moby.filesync.v1.FileSend/DiffCopy",
+                       NULL);
         break;
     }
 }

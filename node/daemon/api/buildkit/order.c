@@ -3,6 +3,7 @@
 
 #include <fnmatch.h>
 #include <stdio.h>
+#include <strings.h>
 
 #include "base/err.h"
 #include "base/text/parse.h"
@@ -157,6 +158,8 @@ static int set_option(struct order *order, const char *key, const char *value)
     }
     if (is(key, "dockerfilekey") && is(value, "dockerfile"))
         return str_set(&o->dockerfile_context, "local:dockerfile");
+    if (is(key, "platform") && strchr(value, ',') != NULL)
+        return ERR_UNSUPPORTED;
     if (is(key, "add-hosts"))
         return each_item(value, add_host, &o->hosts);
     if (is(key, "ulimit"))
@@ -229,11 +232,33 @@ int order_set_output(struct order *o, const char *type, struct errmsg *why)
         o->options.output = BUILD_TO_IMAGE;
     else if (is(type, "local"))
         o->options.output = BUILD_TO_FILES;
+    else if (is(type, "tar"))
+        o->options.output = BUILD_TO_TAR;
+    else if (is(type, "oci") || is(type, "docker")) /* one archive serves both */
+        o->options.output = BUILD_TO_OCI;
     else if (is(type, "") || is(type, "cacheonly"))
         o->options.output = BUILD_TO_CACHE;
     else
         return refuse(why, "--output type=", type);
     return 0;
+}
+
+/* The spellings of Go's ParseBool(). BuildKit also takes an option without a value for true. */
+static bool is_true(const char *value)
+{
+    return value[0] == '\0' || is(value, "1") || strcasecmp(value, "t") == 0 ||
+           strcasecmp(value, "true") == 0;
+}
+
+/* Whether an option asks for what the output is anyway. */
+static bool is_usual(const char *key, const char *value)
+{
+    if (is(key, "tar") || is(key, "oci-mediatypes"))
+        return is_true(value);
+    if (is(key, "platform-split"))
+        return !is_true(value);
+    return is(key, "unpack") || is(key, "load") || /* every image is stored ready to run */
+           is(key, "prefer-image-digest");         /* concerns only the client */
 }
 
 int order_set_output_option(struct order *o, const char *key, const char *value, struct errmsg *why)
@@ -242,7 +267,7 @@ int order_set_output_option(struct order *o, const char *key, const char *value,
 
     if (is(key, "name"))
         rc = each_item(value, add_text, &o->options.names);
-    else if (is(key, "unpack") || is(key, "load")) /* every image is stored ready to run */
+    else if (is_usual(key, value))
         rc = 0;
     return explain(why, rc, "--output", key, value);
 }
@@ -263,9 +288,18 @@ static int read_solve(struct order *o, const Bk__Solve *s, struct errmsg *why)
     o->options.allows_host_network = s->n_entitlements > 0;
     o->may_have_policy = s->policy_session[0] != '\0';
     o->names_cache = s->caches != NULL && s->caches->n_exports + s->caches->n_imports > 0;
-    for (size_t i = 0; rc == 0 && i < count; i++)
-        if (!is(options[i]->key, "push")) /* buildx does that afterwards */
+    for (size_t i = 0; s->caches != NULL && i < s->caches->n_exports; i++)
+        if (!is(s->caches->exports[i]->type, "inline"))
+            return refuse(why, "--cache-to type=", s->caches->exports[i]->type);
+    for (size_t i = 0; rc == 0 && i < count; i++) {
+        if (is(options[i]->key, "push")) /* as in BuildKit, the other outputs ignore it */
+            o->pushes = o->options.output == BUILD_TO_IMAGE && is_true(options[i]->value);
+        else
             rc = order_set_output_option(o, options[i]->key, options[i]->value, why);
+    }
+    if (rc == 0 && o->pushes && o->options.names.count == 0)
+        return errmsg_set(why, ERR_INVALID,
+                          "--push: the image has no name; give it one with --tag");
     return rc;
 }
 

@@ -18,6 +18,7 @@ struct order { /* begins zeroed */
     char *session;        /* empty: none */
     char *upload;         /* the path of the context, if that is an archive on the session */
     bool pulls;           /* also the images that are here */
+    bool pushes;          /* the image, under each of its names */
     bool may_have_policy; /* only the session can tell */
     bool names_cache;     /* another than this node's; it gets a warning */
 };

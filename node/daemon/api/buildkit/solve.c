@@ -68,6 +68,8 @@ static void build_image(struct solve *s)
 {
     struct order *o = &s->job.order;
 
+    if (o->options.output == BUILD_TO_OCI)
+        str_list_clear(&o->options.names); /* they were for the archive */
     o->options.output = BUILD_TO_IMAGE;
     o->options.no_cache = o->pulls = o->names_cache = false;
     str_list_clear(&o->options.uncached_stages);
@@ -124,12 +126,14 @@ static void start(struct solve *s)
         build_job_start(&s->job, &s->actor, -1);
 }
 
-/* Both digests are the image's ID, as from a dockerd without containerd's store. */
+/* For an image that stays on this node, both digests are its ID, which is what commands take. */
 static void answer_control(struct solve *s)
 {
     const struct str_list *names = &s->job.order.options.names;
-    Bk__Pair config = message_pair("containerimage.config.digest", s->job.image_id.text);
-    Bk__Pair image = message_pair("containerimage.digest", s->job.image_id.text), name;
+    Bk__Pair config = message_pair("containerimage.config.digest", s->job.config.text);
+    Bk__Pair image = message_pair("containerimage.digest",
+                                  str_or(s->job.manifest.text, s->job.config.text)),
+             name;
     Bk__Solved solved = BK__SOLVED__INIT;
     struct buf joined;
 
@@ -140,7 +144,7 @@ static void answer_control(struct solve *s)
     }
     name = message_pair("image.name", (const char *)joined.ptr);
     solved.facts = (Bk__Pair *[]){ &config, &image, &name };
-    if (s->job.image_id.text[0] != '\0')
+    if (s->job.config.text[0] != '\0')
         solved.n_facts = names->count > 0 && buf_error(&joined) == 0 ? 3 : 2;
     grpc_answer(&s->calls[CONTROL], &solved);
     buf_deinit(&joined);

@@ -1,23 +1,43 @@
-/* Decides when this node takes a floating address, announces it, defends it and gives it up. */
+/* Decides when this node takes a floating address, announces it, defends it and releases it. The
+ * managers choose the holder (node/manager/control/policy/floating.c). This state machine follows
+ * their choice, also while the node cannot reach them, and floating.c carries out its output.
+ *
+ * Terms:
+ *   - The assignment is the last decision that this node has received from the managers. Its epoch
+ *     grows with each new holder, and is never 0.
+ *   - The lease is the address on this node's interface. The kernel deletes it after
+ *     HOLDING_LEASE_S unless it is renewed, so a crashed daemon does not leave the address behind.
+ *   - A probe asks the LAN which machine has the address. An announcement (gratuitous ARP, or an
+ *     unsolicited neighbour advertisement) tells the LAN to send the traffic to this node.
+ *   - A claim is any frame in which another machine uses or announces the address.
+ *
+ * The address does not expire when the leader is lost, because a loss of quorum would then cut off
+ * all clients. Two nodes may therefore have the address for a while, which endangers connections
+ * but not data. The invariants in holding.h settle such a conflict: only a node with a leader
+ * announces, and a node without a leader yields to any announcement. */
 #include "node/worker/floating/holding.h"
 
 #include "base/attr.h"
 
-#define CURRENT_NS  NS_PER_S /* with a leader for so long, the node has its last word */
-#define PROBING_NS  NS_PER_S
-#define DEFEND_NS   (500 * NS_PER_MS)
-#define BURST_NS    (2 * NS_PER_S) /* three announcements, a second apart: RFC 4861 7.2.6 */
-#define OVERLAP_NS  (HOLDING_LEASE_S * NS_PER_S) /* a former holder's kernel may still answer */
-#define PROBE_NS    (15 * NS_PER_S)
-#define ANNOUNCE_NS (60 * NS_PER_S)
+/* After this long with a leader, the node's assignment counts as current. */
+#define CURRENT_NS NS_PER_S
+#define PROBING_NS NS_PER_S          /* how long a new address is probed before it is taken */
+#define DEFEND_NS  (500 * NS_PER_MS) /* least time before an announcement answers a claim */
+#define BURST_NS   (2 * NS_PER_S)    /* three announcements, a second apart: RFC 4861 7.2.6 */
+/* For this long after a move, the former holder's lease may still be alive. */
+#define OVERLAP_NS  (HOLDING_LEASE_S * NS_PER_S)
+#define PROBE_NS    (15 * NS_PER_S) /* between probes for a conflict */
+#define ANNOUNCE_NS (60 * NS_PER_S) /* between routine announcements */
 
 static void enter(struct holding *h, enum holding_state state, mono_ns now)
 {
     h->state = state;
     h->since = h->renew_at = h->announce_at = now;
+    /* A new holder delays its probes, because the former holder could still answer them. */
     h->probe_at = state == HOLDING_HELD ? now + OVERLAP_NS : now;
 }
 
+/* Returns whether the time `*at` has come. If so, sets `*at` to the interval `then` from now. */
 static bool is_due(mono_ns *at, mono_ns now, mono_ns then)
 {
     bool is = now >= *at;
@@ -29,16 +49,33 @@ static bool is_due(mono_ns *at, mono_ns now, mono_ns then)
 
 static void change_state(struct holding *h, const struct holding_input *in, mono_ns now)
 {
+    /* An epoch that changes while the node has a leader is a fresh decision, and can be followed at
+     * once. Any other assignment may date from before a reboot or a partition, so the leader gets
+     * CURRENT_NS to correct it. h->epoch is 0 only in the first step after the daemon's start. */
     bool is_news = in->has_leader && h->epoch != 0 && in->epoch != h->epoch;
     bool is_current = is_news || (in->has_leader && now - h->led_since >= CURRENT_NS);
 
+    /* Give the address up in these cases:
+     *   - The managers have assigned it to another node.
+     *   - The carrier is lost. The managers may move the address meanwhile, so the node must not
+     *     simply resume when the carrier returns.
+     *   - The node has no leader and another machine announces the address. The managers have
+     *     probably moved it, and could not tell this node.
+     *   - The node has no leader while it probes. It sends no probes then, so silence would not
+     *     show that the address is free. */
     if (!in->is_assigned || !in->has_carrier ||
         (!in->has_leader && (in->was_announced || h->state == HOLDING_PROBING)))
         enter(h, HOLDING_IDLE, now);
+    /* The previous daemon's lease is still alive. Keep it, even without a leader, or each restart
+     * of the daemon would break the connections. */
     else if (h->epoch == 0 && in->is_leased)
         enter(h, HOLDING_HELD, now);
+    /* Take the address only on a current assignment, or a stale assignment would steal the traffic
+     * from the real holder. A new address is probed first, because a machine outside the cluster
+     * may be using it. */
     else if (is_news || (h->state == HOLDING_IDLE && is_current))
         enter(h, in->is_new && !in->is_leased ? HOLDING_PROBING : HOLDING_HELD, now);
+    /* Probing ends only when no other machine has claimed the address recently. */
     if (h->state == HOLDING_PROBING && now - h->since >= PROBING_NS && now >= h->rival_until)
         enter(h, HOLDING_HELD, now);
     h->epoch = in->epoch;
@@ -49,8 +86,11 @@ struct holding_output holding_step(struct holding *h, const struct holding_input
     struct holding_output out = { 0 };
     mono_ns age;
 
+    /* Restart the wait of CURRENT_NS whenever the node may be missing a new assignment. */
     if (!in->has_leader || !in->has_carrier || h->epoch == 0)
         h->led_since = now;
+    /* Record a conflict, unless the claim may come from the former holder's remaining lease. The
+     * record lasts for three probe intervals, so that a single lost answer does not clear it. */
     if (in->was_claimed &&
         (h->state == HOLDING_PROBING || (h->state == HOLDING_HELD && now - h->since >= OVERLAP_NS)))
         h->rival_until = now + 3 * PROBE_NS;
@@ -60,8 +100,13 @@ struct holding_output holding_step(struct holding *h, const struct holding_input
     out.renews = h->state == HOLDING_HELD && is_due(&h->renew_at, now, NS_PER_S);
     out.probes = h->state != HOLDING_IDLE && in->has_leader &&
                  is_due(&h->probe_at, now, age < PROBING_NS ? PROBING_NS / 4 : PROBE_NS);
+    /* Defend the address: a claim may have redirected the neighbours' caches, so announce early.
+     * DEFEND_NS keeps two machines that both defend from flooding the LAN. */
     if (in->was_claimed)
         h->announce_at = MIN(h->announce_at, h->announced_at + DEFEND_NS);
+    /* Announce in a burst at first, because frames get lost; again when the former holder's lease
+     * has expired; and then at long intervals. Without a leader the node stays silent, because its
+     * assignment may be stale. */
     out.announces = h->state == HOLDING_HELD && in->has_leader &&
                     is_due(&h->announce_at, now,
                            age < BURST_NS     ? NS_PER_S

@@ -1,14 +1,15 @@
-/* node/worker/floating/holding.h - Decides when this node takes a floating address, announces it, defends it
- * and gives it up. Pure.
+/* node/worker/floating/holding.h - Decides when this node takes a floating address, announces it,
+ * defends it and releases it. Pure. holding.c defines the terms.
  *
- *     idle -> probing -> holding -> idle      only a new address is probed first
+ *     idle -> probing -> held -> idle      only a new address is probed first
  *
  * Invariants:
- *   - Only the managers give a node the address. After a boot, a loss of carrier or yielding, it needs
- *     their word again.
- *   - Without a leader it keeps the address, says nothing, and yields to any announcement. So only a node
- *     that the managers still name announces.
- *   - With a leader it answers every claim of another machine, so it has the last word. */
+ *   - Only the managers give a node the address. After a boot, a loss of carrier or yielding to
+ *     another machine, the node needs a current assignment before it takes the address again.
+ *   - A node without a leader keeps the address, sends neither probes nor announcements, and yields
+ *     to any announcement. So only the node that the managers still assign announces.
+ *   - A holder with a leader answers every claim of another machine with an announcement, so the
+ *     neighbours' caches end up pointing to the assigned node. */
 #ifndef NODE_WORKER_FLOATING_HOLDING_H
 #define NODE_WORKER_FLOATING_HOLDING_H
 
@@ -23,16 +24,16 @@ enum holding_state { HOLDING_IDLE, HOLDING_PROBING, HOLDING_HELD };
 
 struct holding { /* starts as zeros */
     enum holding_state state;
-    uint64_t epoch; /* the last that it has seen */
+    uint64_t epoch; /* of the assignment in the previous step */
     mono_ns since, led_since, renew_at, announce_at, announced_at, probe_at;
-    mono_ns rival_until; /* until then, another machine counts as having it */
+    mono_ns rival_until; /* until then, another machine counts as using the address */
 };
 
 struct holding_input {
     uint64_t epoch;
-    bool is_assigned, is_new; /* by the managers' last word */
+    bool is_assigned, is_new; /* from the last assignment received */
     bool has_leader, has_carrier;
-    bool is_leased;                  /* the kernel has it, perhaps from the last daemon */
+    bool is_leased;                  /* the kernel has the address, perhaps from the last daemon */
     bool was_claimed, was_announced; /* by another machine, since the last step */
 };
 

@@ -1,4 +1,11 @@
-/* Runs the program that has a provider route a floating address to this node. */
+/* Runs the address hook: the user's program that asks a cloud provider to route a floating address
+ * to this node. Most clouds ignore ARP, so announcing the address is not enough there.
+ *
+ * Invariants:
+ *   - At most one run of the hook exists for an address.
+ *   - A run is killed when its epoch is over. A former holder's late call to the provider would
+ *     take the route from the new holder.
+ *   - Such a call may already be on its way, so the holder repeats the hook every REPEAT_NS. */
 #include "node/worker/floating/hook.h"
 
 #include <inttypes.h>
@@ -15,12 +22,14 @@ static void note_result(struct address_hook *h, const char *address, const char 
 {
     h->failures = error == NULL ? 0 : h->failures + 1;
     h->due_at = now + (error == NULL ? REPEAT_NS : MIN(h->failures * RETRY_NS, REPEAT_NS));
-    /* If only a repeat fails, the provider still routes to this node. */
+    /* After several failures, report the node as unfit, so that another node is tried. But if a run
+     * in this epoch has succeeded, the provider still routes to this node, and an outage of the
+     * provider's API must not take a working address down. */
     h->unfit_until =
         h->failures < HOOK_FAILURES_MAX || h->acquired == h->epoch ? 0 : now + UNFIT_NS;
     if (error == NULL)
         h->acquired = h->epoch;
-    else /* only here: its output may have a token */
+    else /* the output may contain an API token, so it goes only to this node's log */
         log_warn("floating", "the hook for %s has failed: %s", address, error);
 }
 
@@ -31,8 +40,10 @@ void address_hook_step(struct address_hook *h, const char *program, const char *
     int rc;
 
     if (h->child.pid != 0) {
+        /* Kill the whole process group. If setsid has not created the group yet, the next step
+         * tries again. */
         if (epoch != h->epoch || now >= h->due_at)
-            (void)kill(-h->child.pid, SIGKILL); /* with its children; else the next step does */
+            (void)kill(-h->child.pid, SIGKILL);
         rc = process_child_poll(&h->child, &why);
         if (rc <= 0 && epoch == h->epoch)
             note_result(h, address, rc == 0 ? NULL : why.text, now);

@@ -31,7 +31,9 @@ static int parse_address(struct admit *a, const char *text, char out[IP_TEXT_MAX
     return 0;
 }
 
-/* A node that is off would not answer the probe. */
+/* Refuses an address that exceeds the limit or that the cluster already uses. The nodes' own
+ * addresses are checked here because a node that is switched off would not answer the holder's
+ * probe. */
 static int check_free(struct admit *a, const struct cluster *c,
                       const struct floating_address *wanted)
 {
@@ -58,7 +60,8 @@ static int check_free(struct admit *a, const struct cluster *c,
     return 0;
 }
 
-/* The list borrows. `left_out` and `added` may be NULL. */
+/* Adds a change of the cluster to the transaction: its addresses without `left_out` and with
+ * `added`. Either may be NULL. The temporary list only borrows its items. */
 static int change_list(struct admit *a, const struct cluster *c,
                        const struct floating_address *left_out,
                        const struct floating_address *added)

@@ -3,12 +3,13 @@
 #include "node/manager/control/explain/impl.h"
 #include "overlaynet/address/ip.h"
 
-/* An address has no id, and the history tells findings apart by theirs. */
+/* The history identifies a finding by the ID of its subject. A floating address has no ID, so
+ * derive an ID from the IP address. */
 static struct id subject_of(const struct floating_address *a)
 {
     struct ip_addr address = { 0 };
 
-    IGNORE(ip_parse(slice_of_str(a->address), &address)); /* it was admitted */
+    IGNORE(ip_parse(slice_of_str(a->address), &address)); /* admission has validated the text */
     return id_from_random(address.bytes);
 }
 

@@ -1,4 +1,19 @@
-/* Gives each floating address to a node that can hold it. */
+/* Assigns each floating address to a node that can hold it, and reports the state of an address.
+ * The leader runs the assignment; node/worker/floating/holding.c is the node's side.
+ *
+ * Terms:
+ *   - The holder is the node to which the address is assigned.
+ *   - The epoch numbers the assignments of an address. A node reports the epoch in which it holds
+ *     the address, so a report about an earlier assignment is not mistaken for a current report.
+ *   - An obstacle is a reason why a node cannot hold the address, as text for the user.
+ *   - A spare is a node, other than the holder, that has no obstacle.
+ *
+ * Invariants:
+ *   - An address moves only if it has no holder or its holder has an obstacle. It never moves
+ *     merely because a better node exists, since each move breaks the open connections.
+ *   - An address is taken from its holder only to be given to another node. If no node qualifies,
+ *     the holder keeps the assignment, and can resume as soon as it recovers.
+ *   - Each move raises the epoch. */
 #include "node/manager/control/policy/floating.h"
 
 #include <string.h>
@@ -15,7 +30,8 @@ const struct floating_address *floating_named(const struct store *s, const char 
     return NULL;
 }
 
-/* NULL: the node has not reported on it. */
+/* Returns what node `n` has last reported about the address, or NULL if the node has reported
+ * nothing. `n` may be NULL. */
 static const struct floating_status *status_of(const struct node *n,
                                                const struct floating_address *a)
 {
@@ -32,24 +48,39 @@ static bool has_condition(const struct node *n, enum condition_kind kind)
     return c != NULL && !c->is_over;
 }
 
-/* NULL: none is known. A daemon that has just started has not reported yet, and keeps its address. */
+/* Returns why node `n` cannot hold the address, or NULL if no obstacle is known. `n` is NULL if the
+ * address has no holder yet, or if the holder has been removed from the cluster. */
 static const char *obstacle_of(const struct node *n, const struct floating_address *a)
 {
     const struct floating_status *s = status_of(n, a);
 
     if (n == NULL || n->status.state != NODE_READY)
         return "it is down";
+    /* An older daemon ignores the assignment, so no machine would answer for the address. */
     if (!node_has(&n->description, CAPABILITY_FLOATING))
         return "its version of Shoal is too old";
+    /* A node is drained before maintenance or as it shuts down. Moving the address now spares the
+     * clients the wait until the node counts as down. */
     if (node_is_drained(n))
         return "it is drained";
     if (!constraints_hold(&a->constraints, n))
         return "it does not meet the constraints";
+    /* All traffic enters through the holder. With a network fault, the holder would attract
+     * connections that it may be unable to forward to the tasks on other nodes. */
     if (has_condition(n, CONDITION_LINK) || has_condition(n, CONDITION_NETWORK))
         return "its network has a fault";
+    /* Only the node knows its local obstacles, such as a missing carrier. A missing report is not
+     * an obstacle: a daemon that has just restarted has not reported yet, and must keep its
+     * address. */
     return s == NULL ? NULL : str_or(s->obstacle, NULL);
 }
 
+/* Returns the best new holder for the address, or NULL if no node qualifies.
+ *
+ * A new holder must meet stricter conditions than the present holder. It must have reported on the
+ * address, or its local obstacles would be unknown. Its daemon must be running and alive, or the
+ * address would move to a node that cannot act on the assignment. Among such nodes, the node with
+ * the fewest conditions (recorded faults) wins. */
 static const struct node *choose(const struct plan *p, const struct liveness *l,
                                  const struct floating_address *a)
 {
@@ -79,12 +110,16 @@ void floating_reconcile(struct plan *p, const struct liveness *l)
         bool is_found_free = a->is_new && s != NULL && s->epoch == a->epoch;
         struct cluster *c = next == NULL && !is_found_free ? NULL : plan_edit_cluster(p, &seen->id);
 
+        /* The holder of a new address first probes whether another machine uses the address, and
+         * reports the epoch only afterwards. Later holders must skip the probe: it would delay a
+         * failover, and the former holder might answer it. */
         if (c != NULL && is_found_free)
             c->floating.items[i].is_new = false;
         if (c != NULL && next != NULL) {
             c->floating.items[i].node_id = next->id;
-            c->floating.items[i].epoch =
-                MAX(a->epoch + 1, store_applied(p->store)); /* also after a restore */
+            /* A restore from a backup takes the stored epoch back. The log index serves as a lower
+             * bound, so that the epochs used since the backup are not handed out again. */
+            c->floating.items[i].epoch = MAX(a->epoch + 1, store_applied(p->store));
         }
     }
 }
@@ -96,7 +131,8 @@ bool floating_has_spare(const struct store *s, const struct floating_address *a,
     bool has_reason = false;
     struct store_iter it;
 
-    /* Only the holder runs the hook, and the cause, such as an expired token, is probably shared. */
+    /* Only the holder runs the hook, so other nodes cannot report that it fails. The cause, such as
+     * an expired API token, probably affects them too, so none counts as a spare. */
     if (held != NULL && held->epoch == a->epoch && held->hook_fails) {
         errmsg_set(why, 0, "its hook now fails on node %s, whose log has the output",
                    node_name(holder));
@@ -110,6 +146,8 @@ bool floating_has_spare(const struct store *s, const struct floating_address *a,
             continue;
         if (obstacle == NULL)
             return true;
+        /* Prefer the obstacle of a node that meets the constraints: the user has excluded the other
+         * nodes on purpose. */
         if (!has_reason || constraints_hold(&a->constraints, n))
             errmsg_set(why, 0, "node %s: %.300s", node_name(n), obstacle);
         has_reason = true;
@@ -124,6 +162,8 @@ enum outcome_state floating_outcome(const struct store *s, const struct floating
     const struct floating_status *status = status_of(holder, a);
     const char *obstacle = obstacle_of(holder, a);
 
+    /* A conflict is checked first, because the holder may report both the epoch and a conflict. The
+     * report of a node that is not ready is stale, and proves neither. */
     if (status != NULL && holder->status.state == NODE_READY && !str_is_empty(status->rival)) {
         errmsg_set(out, 0, "another machine, %s, answers for it", status->rival);
         return OUTCOME_FAILED;
@@ -132,6 +172,7 @@ enum outcome_state floating_outcome(const struct store *s, const struct floating
         errmsg_set(out, 0, "held by %s", node_name(holder));
         return OUTCOME_DONE;
     }
+    /* Either the holder has yet to take the address, or the address is about to move to a spare. */
     if (obstacle == NULL || floating_has_spare(s, a, out)) {
         errmsg_set(out, 0, "waiting for %s", obstacle == NULL ? node_name(holder) : "a node");
         return OUTCOME_IN_PROGRESS;

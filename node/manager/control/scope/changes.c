@@ -1,10 +1,20 @@
-/* Checks each change of a transaction against a grant. The grant must own the object before and after it, and
- * be allowed its spec. That includes the specs that a rollback would return to, which the leader does unasked. */
+/* Checks each change of a transaction against a grant with a scope, such as a CI pipeline's. The
+ * first refusal rejects the whole transaction. names.c defines the terms.
+ *
+ * Invariants:
+ *   - The grant owns each object both before and after the change. Otherwise a client could take
+ *     over another stack's object, or move its own object into another stack.
+ *   - Each spec that the change can cause to run passes the allow-list in specs.c. This includes
+ *     the specs that a rollback would restore: the leader rolls back on its own authority, so a
+ *     client could otherwise start a forbidden spec by making a deploy fail.
+ *   - A kind of object that this file does not name cannot be changed. */
 #include <errno.h>
 
 #include "base/err.h"
 #include "node/manager/control/scope/impl.h"
 
+/* Whether a spec is what the client has asked for, or what a rollback would restore. The difference
+ * affects only the error message. */
 enum spec_age { SPEC_ASKED, SPEC_EARLIER };
 
 static int check_service(struct judge *j, const struct service_spec *spec, enum spec_age age)
@@ -21,6 +31,8 @@ static int check_service(struct judge *j, const struct service_spec *spec, enum 
                          age == SPEC_EARLIER ? ", as it was before this change" : "");
 }
 
+/* Checks the specs that a revision of a stack stores. They refer to networks, secrets and configs
+ * by name, and the leader resolves the names later. `c` may be NULL. */
 static int check_content(struct judge *j, const struct stack_content *c, enum spec_age age)
 {
     int rc = 0;
@@ -32,6 +44,7 @@ static int check_content(struct judge *j, const struct stack_content *c, enum sp
     return rc;
 }
 
+/* Refuses an object that the grant does not own. `o` is NULL if the object does not exist yet. */
 static int check_owner(const struct judge *j, unsigned kind, const struct object *o)
 {
     const char *stack = judge_nearest_stack(j, kind, o);
@@ -45,6 +58,7 @@ static int check_owner(const struct judge *j, unsigned kind, const struct object
                       stack, stack);
 }
 
+/* Checks an object as it will be after the change. */
 static int check_result(struct judge *j, unsigned kind, const struct object *o)
 {
     const struct service *stored;
@@ -54,12 +68,17 @@ static int check_result(struct judge *j, unsigned kind, const struct object *o)
     switch (rc < 0 ? 0 : kind) {
     case OBJECT_SERVICE:
         stored = store_service(j->store, &o->id);
+        /* A change that keeps the spec starts nothing new, so the spec needs no check. A service
+         * with canaries is the exception: promoting them keeps the spec's version, but rolls the
+         * spec out to all tasks. */
         if (stored != NULL && stored->spec_version == object_service(o)->spec_version &&
             stored->canary == NULL)
-            return 0; /* only its status changes, and promotes nothing */
+            return 0;
         rc = check_service(j, &object_service(o)->spec, SPEC_ASKED);
         return rc < 0 ? rc : check_service(j, object_service(o)->previous_spec, SPEC_EARLIER);
     case OBJECT_STACK:
+        /* A failed deploy returns to the last good revision, so the grant must allow that revision
+         * too. */
         good = stack_revision(object_stack(o), object_stack(o)->good);
         return good == NULL
                    ? 0
@@ -75,7 +94,11 @@ static int check_result(struct judge *j, unsigned kind, const struct object *o)
     }
 }
 
-/* A content has no owner, and comes and goes only with a change of its stack. The last one is what was asked. */
+/* Checks one change. The changes are visited from last to first.
+ *
+ * A stack content (the specs of one revision) has no owner to check. It is created and removed only
+ * together with a change of its stack, whose owner is checked. The last content in a transaction is
+ * what the client has asked for; any content before it records the stack's earlier state. */
 static int check_change(struct judge *j, const struct change *c, enum spec_age *age)
 {
     bool is_content = c->kind == OBJECT_STACK_CONTENT;

@@ -1,7 +1,21 @@
-/* Tells which names a grant has: those that it lists, and those of its stacks.
+/* Decides which names a grant may use: the names that its scope lists, and the names that belong to
+ * its stacks. Volumes and images have no owner on record, so only their names protect them.
  *
- * The stack shop has the names shop_*, and the images shoal.alt/shop-*. Stacks may have '_' and '-' in
- * their own names, so a name belongs to the longest stack that it begins with; in a tie, to none. */
+ * Terms:
+ *   - A grant gives a role to a credential. Its scope lists stacks, and further names that the
+ *     grant may use, such as images, ports and host names.
+ *   - `struct judge` is the context of one check against one grant.
+ *   - The stack `shop` claims the object names `shop_*` and the images `shoal.alt/shop-*`. The
+ *     length of a claim is the length of the prefix that matches.
+ *   - A rival is a stack outside the grant whose claims may overlap with the grant's. Rivals exist
+ *     because a stack's name may itself contain '_' or '-': both `shop` and `shop_eu` claim
+ *     `shop_eu_db`.
+ *
+ * Invariants:
+ *   - A name belongs to the stack with the longest claim. If a rival's claim is as long as the
+ *     grant's, the grant does not get the name.
+ *   - A volume or image that a service outside the grant uses does not belong to the grant,
+ *     whatever its name. The grant may use it only if the scope lists it. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -31,6 +45,7 @@ int judge_forbids(const struct judge *j, const char *what, const char *name)
 
 /* --- Names that the grant lists */
 
+/* A pattern has at most one '*', which stands for any text. */
 static bool matches(const char *pattern, const char *name)
 {
     size_t head = strcspn(pattern, "*"), len = strlen(name), tail;
@@ -75,7 +90,8 @@ static bool is_plain(const char *name)
     return name[strspn(name, SCOPE_LETTERS "_.")] == '\0';
 }
 
-/* Continues "must"; NULL: it is valid. */
+/* Validates one entry of `list`, which is one of the lists in `s`. Returns NULL if the entry is
+ * valid, or else the rest of a sentence that begins with "must". */
 static const char *fault_of(const struct scope *s, const struct str_list *list, const char *name)
 {
     const char *last_part = str_or(strrchr(name, '/'), name);
@@ -92,8 +108,11 @@ static const char *fault_of(const struct scope *s, const struct str_list *list, 
         return "have no tag or digest";
     if (list == &s->host_names && strpbrk(name, ":/ABCDEFGHIJKLMNOPQRSTUVWXYZ") != NULL)
         return "be a host name in lower case, without a port";
+    /* A repository is a path, so a name with ".." could match a pattern and still lead
+     * elsewhere. */
     if (list == &s->backup_repositories && strchr(name, '*') != NULL)
-        return "be a whole repository"; /* ".." would lead out of a pattern */
+        return "be a whole repository";
+    /* The host's network would give tasks access to the node itself. */
     if (list == &s->networks && strcmp(name, "host") == 0)
         return "be an overlay network";
     return NULL;
@@ -108,7 +127,8 @@ int scope_check_grant(const struct grant *g, struct errmsg *why)
     if (g->role == ACCESS_REFRESH && s->services.count == 0)
         return errmsg_set(why, ERR_INVALID, "Scope.Services: the role refresh needs a --service");
     for (const struct field *f = scope_type.rows; f < scope_type.rows + scope_type.count; f++) {
-        const struct str_list *list = (const void *)((const char *)s + f->offset); /* all are */
+        /* Every field of a scope is a list of strings. */
+        const struct str_list *list = (const void *)((const char *)s + f->offset);
         enum access_role role = list == &s->services ? ACCESS_REFRESH : ACCESS_DEPLOY;
 
         if (list->count > 0 && g->role != role)
@@ -122,11 +142,12 @@ int scope_check_grant(const struct grant *g, struct errmsg *why)
     return 0;
 }
 
-/* --- Names of its stacks. A claim is the length of the part of a name that is the stack's; 0: none. */
+/* --- Names that belong to the grant's stacks */
 
+/* Returns the length of the stack's claim to the name, or 0 if the stack has no claim. */
 typedef size_t (*name_claim)(const char *stack, const char *name);
 
-/* In any case, as DNS compares them. */
+/* The comparison ignores case, because services are resolved through DNS, which ignores case. */
 size_t claim_to_object(const char *stack, const char *name)
 {
     size_t len = strlen(stack);
@@ -166,6 +187,7 @@ static bool owns(const struct judge *j, name_claim claim, const char *name)
 
 bool judge_owns_name(const struct judge *j, const char *name)
 {
+    /* A name with other characters could be a template, which might expand to a rival's name. */
     return is_plain(name) && owns(j, claim_to_object, name);
 }
 
@@ -179,6 +201,8 @@ static int read_repository(const char *image, char out[REFERENCE_TEXT_MAX], stru
     return rc;
 }
 
+/* An image has a full name and a short name, such as docker.io/library/redis and redis. The scope
+ * may list either. */
 static bool lists_image(const struct str_list *patterns, const char *repository)
 {
     for (size_t i = 0; i < patterns->count; i++)
@@ -189,7 +213,8 @@ static bool lists_image(const struct str_list *patterns, const char *repository)
     return scope_lists(patterns, reference_familiar(repository));
 }
 
-/* A node that lacks the name takes any image whose ID begins so. */
+/* Returns whether a node could read `image` as an image ID. A node that has no image of that name
+ * uses any image whose ID begins with the text, which could be another stack's private image. */
 static bool may_be_id(const char *image)
 {
     return strncmp(image, "sha256:", strlen("sha256:")) == 0 ||
@@ -206,15 +231,20 @@ int judge_image(const struct judge *j, const char *image, enum image_use use)
     if (may_be_id(image))
         return errmsg_set(j->why, ERR_FORBIDDEN,
                           "%.100s could be an image ID; give a name with its tag", image);
+    /* Permission to build an image includes permission to run it, but not the reverse: a build
+     * replaces what the name means for every service that runs the image. */
     if (lists_image(&s->builds, name) || (use == IMAGE_TO_RUN && lists_image(&s->images, name)) ||
         (owns(j, claim_to_image, name) && str_map_get(&j->taken, name) == NULL))
         return 0;
+    /* The image is refused. For a name in the cluster's own registry, suggest the option
+     * --build. */
     if (slice_equal(reference_registry(name), slice_of_str(CLUSTER_REGISTRY)))
         use = IMAGE_TO_BUILD;
     return judge_lacks(j, use == IMAGE_TO_RUN ? "image" : "build", reference_familiar(name));
 }
 
-/* Any template but a final slot could give another stack's name. */
+/* Checks the source of a volume mount. The only template allowed is the task's slot at the end of
+ * the name, because any other template could expand to the name of another stack's volume. */
 int judge_volume(const struct judge *j, const char *source)
 {
     char name[OBJECT_TEXT_LEN_MAX + 1];
@@ -225,6 +255,8 @@ int judge_volume(const struct judge *j, const char *source)
         return 0;
     (void)snprintf(name, sizeof(name), "%.*s", (int)(has_slot ? len : strlen(source)), source);
     is_own = judge_owns_name(j, name);
+    /* Refuse a name that could be the same as a volume of a service outside the grant. If either
+     * name has a template, only the text before the template can be compared. */
     for (size_t i = 0; is_own && i < j->taken.count; i++) {
         const char *other = j->taken.items[i].key;
         size_t fixed = strchr(other, '{') != NULL ? strcspn(other, "{") : sizeof(name);
@@ -234,8 +266,10 @@ int judge_volume(const struct judge *j, const char *source)
     return is_own ? 0 : judge_lacks(j, "volume", source);
 }
 
-/* --- What others have */
+/* --- Collecting the rivals, and the volumes and images that services outside the grant use */
 
+/* Records `stack` as a rival if its claims may overlap with the grant's. Comparing the image names
+ * also finds the overlaps of object names, because an image name has '-' in place of '_'. */
 static int note_stack(struct judge *j, const char *stack)
 {
     if (scope_has_stack(j->grant, stack) ||
@@ -263,7 +297,9 @@ static int note_service(struct judge *j, const struct service_spec *spec)
     struct sidecar_list sidecars;
     int rc = sidecars_read(&spec->task, &sidecars, &(struct errmsg){ "" });
 
-    if (rc != -ENOMEM) /* invalid ones do not run */
+    /* Other errors mean that the sidecars are invalid. Such sidecars never run, so they use
+     * nothing. */
+    if (rc != -ENOMEM)
         rc = note_stack(j, stack_of(spec));
     if (rc == 0 && spec->task.container != NULL)
         rc = note_container(j, spec->task.container);
@@ -284,6 +320,8 @@ int judge_init(struct judge *j)
     STORE_EACH (&it, j->store, OBJECT_STACK, struct stack, st)
         if (rc == 0)
             rc = note_stack(j, st->name);
+    /* A stack that another grant names is a rival even before its first deploy. Otherwise this
+     * grant could occupy that stack's names in advance. */
     STORE_EACH (&it, j->store, OBJECT_GRANT, struct grant, g)
         for (size_t i = 0; rc == 0 && i < g->scope.stacks.count; i++)
             rc = note_stack(j, g->scope.stacks.items[i]);

@@ -1,12 +1,19 @@
-/* Tells which objects a grant has. It sees and uses those with the label of one of its stacks, and those that
- * it lists. It owns, and so may change, those that have both that label and a name of its stacks. */
+/* Decides which objects a grant may see, use and change.
+ *
+ *   - A grant sees and may use the objects that carry the label of one of its stacks, and the
+ *     objects that its scope lists by name. It also sees all nodes.
+ *   - A grant owns, and so may change, only the objects that have both such a label and a name that
+ *     belongs to its stacks (names.c). The label alone is not enough: a client chooses the labels
+ *     of what it creates, and could occupy a name that another stack uses. */
 #include <string.h>
 
 #include "node/manager/control/policy/data_versions.h"
 #include "node/manager/control/policy/removed.h"
 #include "node/manager/control/scope/impl.h"
 
-/* "": none. The job that checks canaries is in the stack of their service. */
+/* Returns the name of the stack that the object belongs to, or "" if there is none. A task belongs
+ * to the stack of its service. A job that checks canaries belongs to the stack of the service that
+ * it checks. `o` may be NULL. */
 static const char *stack_with(const struct store *s, unsigned kind, const struct object *o)
 {
     switch (o == NULL ? 0 : kind) {
@@ -31,7 +38,8 @@ static const char *stack_with(const struct store *s, unsigned kind, const struct
     }
 }
 
-/* The one that it had before it was rotated or removed. */
+/* Returns the name by which users know the object. A rotated or removed object is kept under
+ * another name for rollbacks, but access to it still depends on its original name. */
 static const char *name_of(unsigned kind, const struct object *o)
 {
     const char *former = NULL;
@@ -51,7 +59,8 @@ static bool is_listed(const struct scope *s, unsigned kind, const char *name)
            (kind == OBJECT_CONFIG && scope_lists(&s->configs, name));
 }
 
-/* It sees the proxy's network so that it can compare specs, which name that by its id. */
+/* Every grant sees the network of the HTTPS proxy. Stored specs refer to that network by ID, and a
+ * client must resolve the ID to compare the specs with its stack file. */
 bool scope_sees(const struct store *s, const struct grant *g, unsigned kind, const struct object *o)
 {
     return kind == OBJECT_NODE || scope_has_stack(g, stack_with(s, kind, o)) ||
@@ -59,6 +68,8 @@ bool scope_sees(const struct store *s, const struct grant *g, unsigned kind, con
            (kind == OBJECT_NETWORK && strcmp(name_of(kind, o), HTTPS_PROXY) == 0);
 }
 
+/* Two kinds of object need no name of the form STACK_NAME: a stack itself, and a job that checks
+ * canaries, whose name the managers choose. */
 bool judge_owns(const struct judge *j, unsigned kind, const struct object *o)
 {
     return scope_has_stack(j->grant, stack_with(j->store, kind, o)) &&
@@ -74,7 +85,9 @@ const char *judge_nearest_stack(const struct judge *j, unsigned kind, const stru
     return scope_has_stack(j->grant, stack) ? stack : j->grant->scope.stacks.items[0];
 }
 
-/* As the leader will: resolve_targets() and spec_find_data(). */
+/* This lookup must find the same object as the leader's will, in resolve_targets() and
+ * spec_find_data(). Otherwise one object would be checked and another used. The order is: ID, name,
+ * prefix of a network's ID, and name of a removed object that is kept for a rollback. */
 const struct object *judge_find(const struct judge *j, unsigned kind, const char *reference)
 {
     const struct object *o = NULL;
@@ -94,7 +107,11 @@ const struct object *judge_find(const struct judge *j, unsigned kind, const char
     return o != NULL ? o : removed_find_name(j->store, kind, reference);
 }
 
-/* An id that is gone never returns, but a name may. */
+/* Checks that a spec may refer to a network, secret or config.
+ *
+ * If the object does not exist, a reference by ID is harmless, because IDs are never reused. A
+ * reference by name must be a name of the grant's stacks or be listed in its scope, because another
+ * stack could create an object of that name before the leader resolves the reference. */
 int judge_reference(const struct judge *j, unsigned kind, const char *reference)
 {
     const struct object *o = judge_find(j, kind, reference);

@@ -1,5 +1,13 @@
-/* Holds the allow-list of the role `deploy`: the members of specs and the labels that it may set, and the checks
- * of their values. Before you add one, ask whether any value of it reaches the node or another stack. */
+/* Holds the allow-list of the role `deploy`: the fields of specs and the labels that the role may
+ * set, and the checks of their values. The role must give no access to a node, nor to the data or
+ * traffic of a stack outside the grant. names.c defines the terms.
+ *
+ * judge_spec() visits every struct inside a spec. For each struct, the table `rules` at the end of
+ * this file lists the fields that may be set, and may name a function that checks their values.
+ *
+ * Invariant: a field, or a label of Shoal's, that is not listed here is refused. A new feature is
+ * therefore closed to the role until it is added here. Before you add a field or a label, ask
+ * whether any value of it gives access to the node or to another stack. */
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -12,6 +20,7 @@
 #include "node/shared/object/sidecar.h"
 #include "runtime/spec/caps.h"
 
+/* Returns whether `word` is in the space-separated list `words`. */
 static bool is_among(const char *words, const char *word)
 {
     for (struct slice rest = slice_of_str(words); rest.len > 0;)
@@ -52,11 +61,14 @@ static int check_label(const struct judge *j, const char *key, const char *value
     for (size_t i = 0; d != NULL && i < ARRAY_LEN(allowed_labels); i++)
         if (strcmp(str_or(d->prefix, d->key), allowed_labels[i]) == 0)
             return 0;
+    /* Labels with these prefixes are settings of the cluster, so they are refused unless listed. */
     if (begins_with(key, LABEL_PREFIX) || begins_with(key, "com.docker.swarm."))
         return judge_forbids(j, "the label", key);
+    /* The stack label decides which stack an object belongs to. */
     if (strcmp(key, STACK_LABEL) == 0 && !scope_has_stack(j->grant, value))
         return judge_lacks(j, "stack", value);
-    /* These proxies give any host name to whoever has a label for it. */
+    /* Traefik and Caddy route a host name to any service whose labels ask for it, so such a label
+     * could divert another stack's traffic. */
     if ((begins_with(key, "traefik") || begins_with(key, "caddy")) &&
         !scope_lists(&j->grant->scope.labels, key))
         return judge_lacks(j, "label", key);
@@ -74,21 +86,24 @@ static int check_labels(const struct judge *j, const struct str_map *labels)
 
 /* --- Services */
 
+/* Checks the host names that a service asks the HTTPS proxy to route to it. `list` may be NULL. */
 static int check_hosts(const struct judge *j, const char *list)
 {
     struct https_host host;
     int rc;
 
+    /* Even an empty list attaches the service to the proxy's network, which other stacks share. So
+     * the grant must allow at least one host name. */
     if (list != NULL && j->grant->scope.host_names.count == 0 &&
         list[strspn(list, ", \t\r\n")] == '\0')
-        return judge_lacks(j, "host-name",
-                           "HOST"); /* even an empty list joins the proxy's network */
+        return judge_lacks(j, "host-name", "HOST");
     while ((rc = https_hosts_next(&list, &host, j->why)) > 0)
         if (!scope_lists(&j->grant->scope.host_names, host.name))
             return judge_lacks(j, "host-name", host.name);
     return rc;
 }
 
+/* Checks a reference that the leader will resolve by name. */
 static int check_name(const struct judge *j, unsigned kind, const char *name)
 {
     struct judge by_name = *j; /* borrows */
@@ -97,7 +112,9 @@ static int check_name(const struct judge *j, unsigned kind, const char *name)
     return judge_reference(&by_name, kind, name);
 }
 
-/* The label means STACK_NAME while that secret exists, and otherwise NAME. */
+/* Checks a secret that a backup label names. The label's value NAME means the secret STACK_NAME if
+ * that secret exists, and otherwise the secret NAME. The client can switch between the two by
+ * removing its own secret, so the grant must allow both. */
 static int check_backup_secret(const struct judge *j, const char *name)
 {
     char of_stack[2 * OBJECT_NAME_LEN_MAX];
@@ -119,6 +136,7 @@ static int check_service(struct judge *j, const void *obj)
         return errmsg_set(j->why, ERR_FORBIDDEN,
                           "that name is not one of the stacks of grant %s; choose another",
                           j->grant->name);
+    /* The node itself writes backups to the repository, which may be a directory of the node. */
     if (!str_is_empty(repository) && !scope_lists(&j->grant->scope.backup_repositories, repository))
         return judge_lacks(j, "backup-repository", repository);
     for (const struct label_def *d = label_defs; rc == 0 && d->key != NULL; d++)
@@ -136,8 +154,10 @@ static int check_port(struct judge *j, const void *obj)
     return scope_lists_port(&j->grant->scope, p->published_port) ? 0 : judge_lacks(j, "port", text);
 }
 
-/* --- Networks. On one that other stacks use, their tasks resolve this service's aliases and host name. */
+/* --- Networks */
 
+/* Checks an alias or host name on a network that other stacks share. Their tasks resolve the name
+ * too, so an arbitrary name could divert their connections to this service. */
 static int check_dns_name(const struct judge *j, const char *name)
 {
     if (str_is_empty(name) || judge_owns_name(j, name) ||
@@ -151,7 +171,10 @@ static const char *hostname_of(const struct service_spec *s)
     return s->task.container == NULL ? NULL : s->task.container->hostname;
 }
 
-/* Every client gives the service shop_web the alias web. */
+/* Returns whether `alias` is the service's name without the stack's prefix, and is safe on a shared
+ * network. Clients give the service `shop_web` the alias `web` on every network, so without this
+ * exception an ordinary stack file could not use a shared network. The alias is not safe if it
+ * could be a domain name, is the name of a service, or has the prefix of an existing stack. */
 static bool is_short_name(const struct judge *j, const char *alias)
 {
     const char *own = stack_of(j->service);
@@ -166,6 +189,7 @@ static bool is_short_name(const struct judge *j, const char *alias)
     return true;
 }
 
+/* Checks the attachment of a service to one network. */
 static int check_target(struct judge *j, const void *obj)
 {
     const struct network_target *t = obj;
@@ -175,10 +199,14 @@ static int check_target(struct judge *j, const void *obj)
 
     if (strcmp(target, "host") == 0)
         return judge_forbids(j, "the network", target);
+    /* Admission itself attaches a service with HTTPS host names to the proxy's network, without
+     * aliases. check_hosts() decides whether the service may have those host names. */
     if (network != NULL && strcmp(object_name(OBJECT_NETWORK, network), HTTPS_PROXY) == 0 &&
         t->aliases.count == 0 && str_map_get(&j->service->labels, LABEL_HTTPS_HOSTS) != NULL)
-        return 0; /* admission has attached it */
+        return 0;
     rc = judge_reference(j, OBJECT_NETWORK, target);
+    /* On a network that the grant owns, any alias is allowed. A network that does not exist yet
+     * counts as shared only if the scope lists it. */
     if (rc < 0 || (network != NULL ? judge_owns(j, OBJECT_NETWORK, network)
                                    : !scope_lists(&j->grant->scope.networks, target)))
         return rc;
@@ -202,7 +230,8 @@ static int check_network(struct judge *j, const void *obj)
 
 /* --- Tasks */
 
-/* The daemon itself connects to a collector, also to a socket of the node. */
+/* Allows only the log drivers that keep logs on the node. With any other driver the daemon itself
+ * connects to an address that the spec chooses, which could be a socket of the node. */
 static int check_log(const struct judge *j, const struct driver *d)
 {
     if (d == NULL || str_is_empty(d->name) || is_among("json-file local none", d->name))
@@ -216,15 +245,19 @@ static int check_task(struct judge *j, const void *obj)
     struct sidecar_list sidecars;
     int rc = sidecars_read(t, &sidecars, j->why);
 
+    /* Sidecars are stored as text in a label, so the walk over the spec does not reach them.
+     * Without this loop, a sidecar could have any mount or privilege. */
     for (size_t i = 0; rc == 0 && i < sidecars.count; i++)
         rc = judge_spec(j, &sidecar_type, &sidecars.items[i]);
     sidecars_clear(&sidecars);
+    /* The service joins the proxy's network, where other stacks can resolve its host name. */
     if (rc == 0 && str_map_get(&j->service->labels, LABEL_HTTPS_HOSTS) != NULL)
         rc = check_dns_name(j, hostname_of(j->service));
     return rc < 0 ? rc : check_log(j, t->log_driver);
 }
 
-/* Careful files drop all, and add some of the default ones again. */
+/* Returns whether containers have the capability by default. Hardened compose files have `cap_drop:
+ * [ALL]` and add some default capabilities back, so adding those is allowed. */
 static bool is_default_capability(char *name)
 {
     const struct str_list none = { 0 }, one = { &name, 1 };
@@ -235,6 +268,8 @@ static bool is_default_capability(char *name)
            cap_set_of(&one, &none, &with, &unknown) == 0 && with == without;
 }
 
+/* Returns whether the sysctl affects only the container's own network namespace. The key becomes a
+ * path below /proc/sys, so characters such as '/' are refused. */
 static bool is_own_sysctl(const char *key)
 {
     return (begins_with(key, "net.ipv4.") || begins_with(key, "net.ipv6.") ||
@@ -255,12 +290,14 @@ static int check_container(struct judge *j, const void *obj)
     for (size_t i = 0; i < c->ulimits.count; i++)
         if (!is_among("core fsize memlock nofile nproc stack", c->ulimits.items[i].name))
             return judge_forbids(j, "the ulimit", str_or_empty(c->ulimits.items[i].name));
+    /* A negative value would make the kernel kill other stacks' processes first. */
     if (c->oom_score_adj < 0)
         return judge_forbids(j, "a negative", "OomScoreAdj");
     return judge_image(j, c->image, IMAGE_TO_RUN);
 }
 
-/* The options of the driver `local` can mount any directory or device. */
+/* A bind mount exposes the node's files. Options of a volume's driver are refused for the same
+ * reason: with them, the driver `local` can mount any directory or device. */
 static int check_mount(struct judge *j, const void *obj)
 {
     const struct mount *m = obj;
@@ -273,7 +310,9 @@ static int check_mount(struct judge *j, const void *obj)
     return mount_is_named_volume(m) ? judge_volume(j, m->source) : 0;
 }
 
-/* A task gets what the id means, but a stack's history keeps the name and looks that up. */
+/* Checks a reference to a secret or config, which has both an ID and a name. A task gets the object
+ * with that ID, but a stack's history keeps only the name and resolves it again later. So both are
+ * checked, or a client could pair an ID of its own with the name of another stack's secret. */
 static int check_data(const struct judge *j, unsigned kind, const char *id, const char *name)
 {
     int rc = j->is_by_name ? 0 : judge_reference(j, kind, str_or_empty(id));
@@ -297,12 +336,12 @@ static int check_config(struct judge *j, const void *obj)
     return check_data(j, OBJECT_CONFIG, r->config_id, r->config_name);
 }
 
-/* --- The list. Members that are called `labels` pass check_labels(). */
+/* --- The allow-list. Every map that is called `labels` is also checked by check_labels(). */
 
 static const struct rule {
     const struct fields *type;
     const char *members;
-    int (*check)(struct judge *j, const void *obj); /* NULL: any values */
+    int (*check)(struct judge *j, const void *obj); /* NULL: the fields may have any value */
 } rules[] = {
     { &service_spec_type,
       "name labels task mode update rollback networks endpoint image_login time_zone",
@@ -353,7 +392,7 @@ static const struct rule {
     { &ipam_options_type, "driver", NULL },
     { &secret_spec_type, "name labels data templating", NULL },
     { &config_spec_type, "name labels data templating", NULL },
-    { NULL, "", NULL }, /* all other types */
+    { NULL, "", NULL }, /* any other type: none of its fields may be set */
 };
 
 static int visit(void *judge, const struct fields *type, const void *obj)

@@ -1,4 +1,24 @@
-/* Writes into the history what has changed in the cluster. */
+/* Records in the history what has changed in the cluster, and decides which of those records are
+ * sent to the receivers (webhooks, chat and mail). outbox.c decides when they are sent.
+ *
+ * Terms:
+ *   - A finding is a problem that `shoal doctor` would report now. Its code and its subject
+ *     identify it.
+ *   - A notice is one record of the history. It says that a finding began or ended, or records an
+ *     event: an operation ended, a task failed, a node went down or became ready, or the leader
+ *     changed.
+ *   - A notice is owed to a receiver until it has been delivered there.
+ *   - A notice's mark is a number that distinguishes its event from the next event of the same code
+ *     and subject.
+ *   - The horizon is the time before which events are ignored. The notice of an older event may
+ *     have been dropped from the history, and the event would then be recorded again.
+ *
+ * Invariants:
+ *   - Each step compares the present state with the newest notices. So repeating a step records
+ *     nothing twice, and a new leader records what its predecessor has missed.
+ *   - The beginning or end of a finding is recorded only after it has lasted for STANDS_NS, so that
+ *     a brief fault alerts no one.
+ *   - Only findings and failed operations are sent. All other notices are only recorded. */
 #include "node/manager/history/observer.h"
 
 #include <inttypes.h>
@@ -18,21 +38,23 @@
 struct step {
     struct observer *o;
     const struct observation *seen;
-    wall_ns horizon; /* what is older may have been noted and dropped */
+    wall_ns horizon; /* events before this time are ignored */
 };
 
+/* The data for one new notice. */
 struct event {
     const char *kind, *code, *remedy;
     struct id subject;
     enum finding_severity severity;
     wall_ns at;
     int64_t mark;
-    int64_t merges_ns; /* into a notice that is at most so old */
-    uint64_t count;    /* 0: one */
-    bool is_told;
+    int64_t merges_ns; /* merge into a notice of at most this age; 0: never */
+    uint64_t count;    /* occurrences; 0 counts as 1 */
+    bool is_told;      /* the notice is sent to the receivers */
     struct errmsg message;
 };
 
+/* Adds a notice for the event to the history, or merges the event into the previous notice. */
 static void write_down(const struct step *s, struct event *e)
 {
     const struct receiver_list *receivers = &store_the_cluster(s->seen->store)->receivers;
@@ -58,26 +80,32 @@ static void write_down(const struct step *s, struct event *e)
     utf8_repair(n.message);
     prng_bytes(&s->o->random, random, sizeof(random));
     n.id = id_from_random(random);
+    /* The new notice must sort after all known notices, even if this manager's clock is behind. */
     n.order = MAX((uint64_t)MAX(s->seen->now, 0),
                   h->notices.count == 0 ? 0 : h->notices.items[h->notices.count - 1].order + 1);
     for (size_t i = 0; e->is_told && i < receivers->count; i++)
         if (receivers->items[i].format != RECEIVER_HEARTBEAT)
             owed[n.owed.count++] = receivers->items[i].number;
+    /* Reusing the ID updates the previous notice. Otherwise a frequent event, such as a task that
+     * keeps crashing, would push everything else out of the history. */
     if (last != NULL && e->merges_ns != 0 && last->at > e->at - e->merges_ns &&
         strcmp(last->severity, n.severity) == 0) {
         n.id = last->id;
         n.count += last->count;
     }
-    IGNORE(history_merge(h, &n)); /* the next step finds it again */
+    IGNORE(history_merge(h, &n)); /* out of memory: the next step finds the event again */
 }
 
 /* --- Findings */
 
+/* A finding that has begun or ended, but not yet for long enough to be recorded. */
 struct wait {
     mono_ns since, seen_at;
 };
 
-/* Returns when the change began, once it has stood long enough; else 0. */
+/* Tracks how long the beginning or end of a finding has lasted. Returns the time of that change
+ * once it has lasted for STANDS_NS, and 0 until then. The caller must call this in every step in
+ * which the change persists, or forget_waits() discards the wait. */
 static wall_ns has_stood(const struct step *s, const char *code, const struct id *subject)
 {
     char key[128];
@@ -92,6 +120,7 @@ static wall_ns has_stood(const struct step *s, const char *code, const struct id
     return w->seen_at != 0 ? 0 : s->seen->now - (wall_ns)(s->seen->mono - w->since);
 }
 
+/* Discards the waits that this step has not renewed: their change was recorded or has reverted. */
 static void forget_waits(const struct step *s)
 {
     for (const struct omap_node *n = omap_first(&s->o->waiting); n != NULL;) {
@@ -111,7 +140,8 @@ static const char *code_of(const struct finding *f)
     return enum_text(&finding_kind_names, (int)f->kind);
 }
 
-/* Of several, the most severe. */
+/* Returns the most severe warning or error with this code and subject, or NULL if there is none.
+ * Findings that are mere notes are ignored. */
 static const struct finding *find_problem(const struct step *s, const char *code,
                                           const struct id *subject)
 {
@@ -137,7 +167,9 @@ static const struct operation *update_of(const struct step *s, const struct id *
     return NULL;
 }
 
-/* A service that is being created may lack all its tasks, and one that is being updated some. */
+/* Returns whether the finding is a normal effect of an update in progress, and so must not alert
+ * anyone. A service lacks some tasks during an update, and all tasks while it is being created
+ * (revision 1). An update that leaves an existing service without a ready task is a real outage. */
 static bool is_expected(const struct step *s, const struct finding *f)
 {
     const struct operation *op = update_of(s, &f->subject);
@@ -164,6 +196,9 @@ static void note_beginnings(const struct step *s)
                            f->severity,  .mark = f->severity, .is_told = true };
         const struct notice *last = history_newest(s->o->history, e.code, &f->subject);
 
+        /* Skip the finding if another finding stands for its code and subject, if it is expected,
+         * if it is already recorded, or if it is too recent. The mark is the severity, so a warning
+         * that turns into an error is recorded and sent again. */
         if (find_problem(s, e.code, &f->subject) != f || is_expected(s, f) ||
             (last != NULL && notice_is(last, NOTICE_BEGAN) && last->mark >= e.mark) ||
             (e.at = has_stood(s, e.code, &f->subject)) == 0)
@@ -173,7 +208,9 @@ static void note_beginnings(const struct step *s)
     }
 }
 
-/* A node that is no longer a manager cannot end its own finding. */
+/* Returns whether this manager may record the end of the finding in `n`. Normally the manager that
+ * sends a notice also ends it. But a node that has reported having no leader, and has since been
+ * demoted or removed, can no longer end that finding, so the leader does. */
 static bool may_end(const struct step *s, const struct notice *n)
 {
     const struct node *author = store_node(s->seen->store, &n->subject);
@@ -182,7 +219,8 @@ static bool may_end(const struct step *s, const struct notice *n)
            (s->seen->leads && (author == NULL || author->manager == NULL));
 }
 
-/* During an update, the findings of a service are hidden, not over. */
+/* Records the end of each open finding that has disappeared. No finding of a service ends while the
+ * service is being updated: an update can hide a problem without solving it. */
 static void note_ends(const struct step *s)
 {
     const struct history *h = s->o->history;
@@ -201,8 +239,9 @@ static void note_ends(const struct step *s)
     }
 }
 
-/* --- Events, which the state dates */
+/* --- Events. The cluster's state has the time of each, so they are recorded without a wait. */
 
+/* Returns whether the event is recent and differs from the last event recorded for its subject. */
 static bool is_news(const struct step *s, const struct event *e)
 {
     const struct notice *last =
@@ -211,7 +250,9 @@ static bool is_news(const struct step *s, const struct event *e)
     return e->at >= s->horizon && (last == NULL || last->mark != e->mark);
 }
 
-/* 0: it is not known. A restore has no time, but its end has changed the volume. */
+/* Returns when the operation ended or, failing that, began; 0 if neither is known. A restore
+ * records no time, but its end updates the volume, so the volume's time is used while the restore
+ * is the volume's last job. */
 static wall_ns time_of(const struct step *s, const struct operation *op)
 {
     const struct volume *v =
@@ -222,7 +263,8 @@ static wall_ns time_of(const struct step *s, const struct operation *op)
                : MAX(op->ended_at, op->started_at);
 }
 
-/* Standby copies and mirrors never end, and have findings. So have most failures. */
+/* Records an operation that has ended. Standby copies and mirrors are left out because they never
+ * end; findings report their problems. */
 static void note_operation(const struct step *s, const struct operation *op)
 {
     bool has_failed = op->state == OUTCOME_FAILED || op->state == OUTCOME_ROLLED_BACK ||
@@ -239,12 +281,14 @@ static void note_operation(const struct step *s, const struct operation *op)
         op->kind == OPERATION_MIRROR || op->kind == OPERATION_TRIAL ||
         op->kind == OPERATION_KEY_ROTATION || !is_news(s, &e))
         return;
+    /* Send a failure only if no finding reports it, or the receivers would get it twice. */
     e.is_told =
         has_failed && find_problem(s,
                                    enum_text(&finding_kind_names, op->kind == OPERATION_DEPLOY
                                                                       ? FINDING_STACK_DEPLOY
                                                                       : FINDING_CHANGE_FAILED),
                                    &op->target_id) == NULL;
+    /* Successful backups and failed moves recur, and would otherwise fill the history. */
     e.merges_ns = op->kind == OPERATION_BACKUP && !has_failed ? 24 * HOUR_NS
                   : op->kind == OPERATION_MOVE && has_failed  ? HOUR_NS
                                                               : 0;
@@ -277,7 +321,9 @@ bool task_was_out_of_memory(const struct task *t)
     return strstr(str_or_empty(t->status.err), "out of memory") != NULL;
 }
 
-/* A task's error may quote a secret, so only its exit code is noted. */
+/* Records, as one notice, the tasks of a service that have failed since its last such notice. The
+ * mark is the time of the newest failure. A task's error text may quote a secret, so the notice has
+ * only the exit code or the kind of failure. */
 static void note_tasks(const struct step *s, const struct service *service)
 {
     struct event e = { NOTICE_TASK, NOTICE_TASK, .subject = service->id,
@@ -326,7 +372,8 @@ static void note_leader(const struct step *s)
         write_down(s, &e);
 }
 
-/* A full history drops its oldest notices, so only the time of its newer half is safe from repeats. */
+/* The horizon is normally 24 hours ago. A full history drops its oldest notices, so the horizon
+ * then advances to the middle of the history, where notices are not about to be dropped. */
 static wall_ns horizon_of(const struct history *h, wall_ns now)
 {
     return MAX(now - 24 * HOUR_NS,
@@ -350,6 +397,9 @@ void observer_step(struct observer *o, const struct observation *seen)
             note_operation(&s, &seen->operations.items[i]);
     }
     note_beginnings(&s);
+    /* If the list of findings was cut short, a missing finding may still exist, and must not be
+     * recorded as ended. A full list drops less severe findings to make room, so a note at its end
+     * is taken as a sign that no warning or error is missing. */
     if (seen->health->findings_left_out == 0 ||
         seen->health->findings.items[seen->health->findings.count - 1].severity == SEVERITY_NOTE)
         note_ends(&s);

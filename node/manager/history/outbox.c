@@ -1,4 +1,12 @@
-/* Decides when a receiver gets which notices. */
+/* Decides when a receiver gets which notices. Each receiver has one outbox on each manager.
+ *
+ * The history records which notices a receiver has yet to get. The outbox holds only the timing, so
+ * nothing is lost when a daemon restarts or the leader changes.
+ *
+ * Invariants:
+ *   - Notices are gathered into one message until none has arrived for QUIET_NS, but for no longer
+ *     than GATHER_NS. One fault usually causes several findings, a few seconds apart.
+ *   - A message that has failed is retried with the same notices. Later notices wait for it. */
 #include "node/manager/history/outbox.h"
 
 #include "node/manager/history/observer.h"
@@ -16,13 +24,17 @@ size_t outbox_take(struct outbox *o, const struct history *h, uint64_t receiver,
     bool inherits = leads && o->follows;
     size_t count = 0;
 
+    /* After a failure, take no more notices than the failed message had. */
     for (size_t i = 0;
          i < h->notices.count && count < (o->failures > 0 ? o->count : MESSAGE_NOTICES_MAX); i++)
         if (notice_is_owed(&h->notices.items[i], receiver) &&
             notice_is_sent_by(&h->notices.items[i], self, leads))
             out[count++] = &h->notices.items[i];
+    /* Nothing is pending, or these are the first notices of a new message: gathering starts now. */
     if (count == 0 || o->count == 0)
         *o = (struct outbox){ .first_at = now };
+    /* Each further notice extends the wait. A manager that has just become the leader sends at
+     * once: if every leader gathered again, a series of short terms would send nothing. */
     if (count > o->count)
         o->due_at = inherits ? now : MIN(now + QUIET_NS, o->first_at + GATHER_NS);
     o->count = count;
@@ -30,6 +42,8 @@ size_t outbox_take(struct outbox *o, const struct history *h, uint64_t receiver,
     return now >= o->due_at ? count : 0;
 }
 
+/* After a success, `due_at` matters only to a heartbeat receiver, as the time of its next
+ * heartbeat. For other receivers, outbox_take() resets it. */
 void outbox_sent(struct outbox *o, bool has_succeeded, mono_ns now)
 {
     o->failures = has_succeeded ? 0 : o->failures + 1;

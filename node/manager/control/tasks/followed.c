@@ -1,4 +1,16 @@
-/* Reads how a service follows its tag, and keeps the digests that it has rejected. */
+/* Reads the settings of a service that follows its image's tag, and records which digests of that
+ * tag have failed. The folder follow/ decides when the registry is asked and starts the updates.
+ *
+ * Terms:
+ *   - A service follows its tag if it is updated whenever the tag moves to another digest.
+ *   - The window is the set of minutes in which such an update may begin.
+ *   - `tried` is the digest of the latest update. `rejected` lists earlier digests that failed.
+ *
+ * Invariants:
+ *   - A rejected digest is not deployed again automatically. Otherwise every check of the tag would
+ *     repeat the failed update and its rollback. A user may still deploy that digest.
+ *   - Rollbacks record nothing here. A service whose digest differs from `tried` has been rolled
+ *     back, so that digest counts as rejected, whichever kind of rollback it was. */
 #include "node/manager/control/tasks/followed.h"
 
 #include <errno.h>
@@ -21,6 +33,7 @@ static int read_window(const struct service_spec *spec, const char *text, struct
     if (str_map_get(&spec->labels, LABEL_SCHEDULE) != NULL)
         return errmsg_set(why, ERR_INVALID,
                           "a scheduled job has its times already; remove the window");
+    /* An interval such as "@every 1h" names no particular minutes, so it cannot be a window. */
     if (cron_parse(text, &out->window, why) < 0 || out->window.every_ns != 0)
         return errmsg_set(why, ERR_INVALID,
                           "must be minutes as in crontab(5), such as \"* 2-4 * * mon-fri\"");
@@ -32,6 +45,7 @@ static int read_window(const struct service_spec *spec, const char *text, struct
     return 0;
 }
 
+/* Writes the image's full name with its tag, but without the digest that it is pinned to. */
 static int read_tag(const char *image, char out[REFERENCE_TEXT_MAX], struct errmsg *why)
 {
     struct reference r;
@@ -53,6 +67,8 @@ int follow_read(const struct service_spec *spec, struct follow_rule *out, struct
     *out = (struct follow_rule){ .interval = label_number(&spec->labels, LABEL_FOLLOW) };
     if (labels_check_values(&spec->labels, LABEL_ON_SERVICE, LABEL_FOLLOW, why) < 0)
         return ERR_INVALID;
+    /* Updating a job runs it. A moved tag must not run a job on its own, but only as a part of its
+     * stack's deploy or at its scheduled times. */
     if (service_is_job(spec) && stack_of(spec)[0] == '\0' &&
         str_map_get(&spec->labels, LABEL_SCHEDULE) == NULL)
         return errmsg_set(why, ERR_INVALID,
@@ -67,6 +83,7 @@ int follow_read(const struct service_spec *spec, struct follow_rule *out, struct
 
 wall_ns follow_opens_at(const struct follow_rule *rule, wall_ns now)
 {
+    /* Search from just before the current minute, so that a window that is open now is found. */
     wall_ns minute = now - now % MINUTE_NS;
     wall_ns next = rule->has_window ? cron_next(&rule->window, &rule->zone, minute - 1) : now;
 
@@ -82,6 +99,7 @@ const char *follow_digest_of(const struct service_spec *spec)
     return at == NULL ? "" : at + 1;
 }
 
+/* Returns the index of `digest`, or list->count if the list does not have it. */
 static size_t find(const struct str_list *list, const char *digest)
 {
     size_t i = 0;
@@ -101,6 +119,8 @@ static void drop(struct str_list *list, size_t i)
             (list->count - i) * sizeof(*list->items));
 }
 
+/* The digest that the service has now is never rejected. Any other digest is rejected if the latest
+ * update tried it, or if it is on the list. */
 bool follow_rejects(const struct service *s, const char *digest)
 {
     const struct follow_status *f = s->follow;
@@ -110,6 +130,8 @@ bool follow_rejects(const struct service *s, const char *digest)
             find(&f->rejected, digest) < f->rejected.count);
 }
 
+/* Returns whether an update to a new digest has failed and paused. The service then keeps the bad
+ * digest, so follow_rejects() does not see the failure. */
 static bool has_paused_at_image(const struct service *s)
 {
     return s->update_status != NULL && s->update_status->state == UPDATE_PAUSED &&
@@ -132,7 +154,10 @@ int follow_note(const struct service *old, const char *digest, struct service *n
     }
     if (strcmp(str_or_empty(f->tried), digest) == 0)
         return 0;
+    /* The digest is being deployed on purpose, so it gets another chance. */
     drop(&f->rejected, find(&f->rejected, digest));
+    /* `tried` is about to be overwritten. If that digest has failed, keep it on the list, in case
+     * the tag moves back to it. */
     if (old != NULL && !str_is_empty(f->tried) &&
         (follow_rejects(old, f->tried) || has_paused_at_image(old))) {
         if (f->rejected.count == FOLLOW_REJECTED_MAX)

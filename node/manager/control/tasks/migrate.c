@@ -1,9 +1,14 @@
-/* Moves tasks off a node that does not suit them any more. With stop-first only as many move at a time as
- * an update replaces; a node that is about to leave or shut down cannot wait for that. */
+/* Moves tasks off nodes that no longer suit them, such as drained nodes. replace.c decides whether
+ * a task has to move and carries the move out; this file limits how many tasks move at once.
+ *
+ * A stop-first move takes a replica out of service, so only as many run at a time as the service's
+ * update parallelism allows. Start-first moves and jobs need no limit. Moves for a node that shuts
+ * down or has a bad condition, or for a volume, cannot wait and ignore the limit. */
 #include "node/manager/control/tasks/replace.h"
 
-/* True if the slot's new task does not serve yet. A task without a node, one that has failed before and
- * one that is overdue may stay like this for long, so they hold no other up. */
+/* Returns whether the slot counts against the limit, because its new task does not serve yet. A
+ * task that has no node, has failed before or is overdue does not count: it may never serve, and
+ * would block all other moves. */
 static bool is_moving(struct plan *p, const struct service *s, const struct slot *slot)
 {
     const struct task *t = plan_get_task(p, &slot->live);
@@ -16,6 +21,7 @@ static bool is_moving(struct plan *p, const struct service *s, const struct slot
     return deadline == 0 || !plan_is_due(p, deadline);
 }
 
+/* Returns how many more moves may begin now. */
 static size_t room_to_move(struct plan *p, const struct service *s, const struct slots *slots)
 {
     size_t room = s->spec.update == NULL ? 1 : (size_t)s->spec.update->parallelism;
@@ -62,6 +68,8 @@ void migrate_tasks(struct plan *p, const struct service *s, struct slots *slots)
             continue;
         if (!plan_step(p))
             return;
+        /* If a replacement is open, it is the new task whose node no longer suits. Only that task
+         * is replaced, while the old task keeps serving. */
         if (!id_is_none(&slot->older)) {
             replace_retry(p, s, slot, (struct restart){ 0 });
         } else {

@@ -1,15 +1,24 @@
-/* Replaces the task of a slot. While the old task runs beside the new one, the replacement is open, and
- * each pass judges it again. replace.h says for each cause how long that lasts.
+/* Replaces the task of a slot with a new task, for an update, a drain, a lost node or any other
+ * cause. The table in replace.h says for each cause how long the old task stays.
+ *
+ * Terms:
+ *   - With stop-first, the new task starts only after the old task has stopped. With start-first,
+ *     both run for a while.
+ *   - A replacement is open while the slot has both tasks: the old task as `older`, and the new
+ *     task as `live`. Each pass decides again whether an open replacement has an outcome.
+ *   - A new task is proven once it is ready and has run for the monitor time.
+ *   - The succession, stored in the new task, names the old task, the cause and the start time.
  *
  *     open -> done, overdue       the old task stops
- *         `-> undone, failed      the new task stops, and the old one continues
+ *         `-> undone, failed      the new task stops, and the old task continues
  *
  * Invariants:
  *   - A slot has at most two tasks that are meant to run.
- *   - Only an update may put both on one node.
- *   - A task that may keep data stops before its successor starts, unless the service asks for start-first
- *     or the task's node is lost.
- *   - What the old task's node demands now comes before the cause that began the replacement. */
+ *   - Only an update may put both tasks on one node.
+ *   - A task that may keep data stops before its successor starts, because two writers could
+ *     corrupt the data. The exceptions are a service that asks for start-first, and a lost node.
+ *   - If the old task's node now requires the task to leave, that cause overrides the cause that
+ *     began the replacement. */
 #include "node/manager/control/tasks/replace.h"
 
 #include <errno.h>
@@ -32,7 +41,9 @@ bool replace_is_stranded(struct plan *p, const struct service *s, const struct t
            !jobs_run_once(s, t) && !replace_keeps_data(p, &t->spec);
 }
 
-/* Such a node may be unable to stop a task, so only those leave that may run beside their successor. */
+/* Returns whether the task must leave its node because the node has a bad condition. Such a node
+ * may be unable to stop the task, so a task leaves only if it may safely run beside its
+ * successor. */
 static bool leaves_for_condition(struct plan *p, const struct service *s, const struct task *t,
                                  const struct node *n)
 {
@@ -49,6 +60,7 @@ enum replace_cause replace_cause_to_leave(struct plan *p, const struct service *
     const struct placement *placement = s->spec.task.placement;
     enum handover data;
 
+    /* A task of a global service belongs to its node, and cannot move. */
     if (n == NULL || service_is_global(&s->spec))
         return REPLACE_NO_CAUSE;
     if (n->description.is_departing)
@@ -58,6 +70,8 @@ enum replace_cause replace_cause_to_leave(struct plan *p, const struct service *
         return REPLACE_VOLUME;
     if (node_is_drained(n))
         return REPLACE_DRAIN;
+    /* A dirty task is left to the rolling update. Otherwise a change of the constraints would move
+     * the tasks without the update's delay and failure action. */
     if (placement != NULL && !constraints_hold(&placement->constraints, n) &&
         !update_is_dirty(s, t, n))
         return REPLACE_MISFIT;
@@ -69,8 +83,10 @@ enum replace_cause replace_cause_to_begin(struct plan *p, const struct service *
 {
     enum replace_cause cause = replace_cause_to_leave(p, s, t);
 
+    /* The volume has moved already. Even a job must stop, because whatever it writes now is
+     * lost. */
     if (cause == REPLACE_VOLUME && handover_of(p, t) == HANDOVER_DONE)
-        return cause; /* even a job: what it writes from now on is lost */
+        return cause;
     if (cause == REPLACE_CONDITION)
         return cause;
     if (cause == REPLACE_NO_CAUSE || jobs_may_finish(p, s, t) ||
@@ -79,7 +95,8 @@ enum replace_cause replace_cause_to_begin(struct plan *p, const struct service *
     return cause;
 }
 
-/* A manager of 0.1 stores no cause, and drops one that it finds. */
+/* Returns why `t` replaces `old`. A manager of version 0.1 stores no succession, and drops a stored
+ * succession when it rewrites the task, so the cause may have to be inferred. */
 static enum replace_cause stored_cause(struct plan *p, const struct service *s,
                                        const struct task *old, const struct task *t)
 {
@@ -105,7 +122,8 @@ static bool keeps_data(const struct task_container *c)
     return false;
 }
 
-/* A named volume or a writable host path may be storage that the nodes share. */
+/* A named volume or a writable host path may be storage that the nodes share, so even tasks on
+ * different nodes could write to the same files. */
 bool replace_keeps_data(struct plan *p, const struct task_spec *spec)
 {
     bool found = keeps_data(spec->container);
@@ -119,7 +137,8 @@ bool replace_keeps_data(struct plan *p, const struct task_spec *spec)
     return found;
 }
 
-/* A service without update settings and without data moves start-first, and so loses no request. */
+/* When a task moves to another node, the service's update order applies. A service without update
+ * settings moves start-first, so that it loses no request, unless it keeps data. */
 bool replace_starts_first(struct plan *p, const struct service *s, enum replace_cause cause)
 {
     if (cause == REPLACE_CONDITION)
@@ -141,7 +160,7 @@ static enum task_sharing sharing_for(enum replace_cause cause)
     return cause == REPLACE_UPDATE ? TASK_SHARING_BESIDE : TASK_SHARING_ALONE;
 }
 
-/* NULL: no memory. */
+/* Creates a task and makes it the slot's live task. Returns NULL if memory runs out. */
 static struct task *add_successor(struct plan *p, const struct service *s, struct slot *slot,
                                   enum task_state desired, struct restart when)
 {
@@ -155,7 +174,8 @@ static struct task *add_successor(struct plan *p, const struct service *s, struc
     return t;
 }
 
-/* Returns the task to replace. If the slot has two, the older has proved itself and the newer stops. */
+/* Returns the task to replace. If a replacement is already open, its new task is stopped, and its
+ * old task is replaced instead: the old task is the task that is known to work. */
 static const struct task *take_old(struct plan *p, struct slot *slot)
 {
     struct id old = slot->live;
@@ -168,7 +188,9 @@ static const struct task *take_old(struct plan *p, struct slot *slot)
     return plan_get_task(p, &old);
 }
 
-/* An old task that has not run is not kept: it serves nobody, and would take its replacement's room. */
+/* Returns whether the old task stays while its successor starts. An old task that has not started
+ * is normally stopped at once: it serves no requests, and would occupy resources that its successor
+ * needs. */
 static bool keeps_old(struct plan *p, const struct task *old, enum replace_cause cause,
                       bool starts_first)
 {
@@ -182,6 +204,7 @@ void replace_begin(struct plan *p, const struct service *s, struct slot *slot,
 {
     const struct task *old = take_old(p, slot);
     const struct succession succession = { old->id, cause, p->now.wall };
+    /* A task that moves keeps its pending restart delay. An update does not wait for that delay. */
     const struct restart when =
         cause == REPLACE_UPDATE ? (struct restart){ 0 } : restart_inherit(p, s, old);
     bool starts_first = when.at == 0 && !task_is_dead(p, old) && replace_starts_first(p, s, cause);
@@ -235,7 +258,9 @@ wall_ns replace_deadline(const struct service *s, wall_ns since)
                : update_later(update_later(since, update_deadline(s)), update_monitor(s));
 }
 
-/* `running_since` is by the node's clock; the managers' own times bound it. */
+/* `running_since` comes from the node's clock, which may be off. It is clamped to the times that
+ * the managers have recorded, so that a wrong clock can neither skip nor prolong the monitor
+ * time. */
 wall_ns replace_proven_at(const struct plan *p, const struct service *s, const struct task *t)
 {
     const struct task *stored = store_task(p->store, &t->id);
@@ -264,9 +289,10 @@ static bool is_on_down_node(struct plan *p, const struct task *t)
     return n != NULL && node_is_down(n);
 }
 
-/* A node that seems down may still run the old task, so that task is given up only once its replacement is
- * scheduled. If the node returns first, the old task continues, unless the new one works or may have
- * written to its data. */
+/* Decides the outcome if the old task's node was lost. A node that seems down may still be running
+ * the task, so the task is given up only once its replacement has a node. If the lost node returns
+ * before that, the old task continues. If it returns later, the old task continues only if it is
+ * ready, the new task is not proven, and the new task cannot have written to the service's data. */
 static enum replace_outcome judge_lost(struct plan *p, const struct task *old, const struct task *t,
                                        wall_ns proven_at)
 {
@@ -282,6 +308,7 @@ static enum replace_outcome judge_lost(struct plan *p, const struct task *old, c
     return REPLACE_UNDONE;
 }
 
+/* Rebalancing is optional, so any trouble with the new task ends it, and the old task continues. */
 static enum replace_outcome judge_rebalance(struct plan *p, const struct service *s,
                                             const struct task *t, wall_ns deadline)
 {
@@ -293,7 +320,9 @@ static enum replace_outcome judge_rebalance(struct plan *p, const struct service
     return n == NULL || !node_takes_tasks(n) || is_dirty(p, s, t) ? REPLACE_UNDONE : REPLACE_OPEN;
 }
 
-/* A node that shuts down cannot wait long, and does not wait for a replacement that has found no node. */
+/* A node that shuts down cannot wait long. The old task stops as soon as the new task is ready, has
+ * found no node, or has missed the deadline. A new task that is not in the store yet was created in
+ * this pass, and first gets its chance to be scheduled. */
 static enum replace_outcome judge_shutdown(const struct plan *p, const struct task *t,
                                            wall_ns deadline)
 {
@@ -306,6 +335,7 @@ static enum replace_outcome judge_shutdown(const struct plan *p, const struct ta
                : REPLACE_OPEN;
 }
 
+/* Decides the outcome of an open replacement. The first rule that applies wins. */
 static enum replace_outcome judge(struct plan *p, const struct service *s, const struct slot *slot,
                                   const struct replacement *r)
 {
@@ -313,14 +343,20 @@ static enum replace_outcome judge(struct plan *p, const struct service *s, const
 
     if (r->cause == REPLACE_LOST || is_on_down_node(p, old))
         return judge_lost(p, old, t, r->proven_at);
+    /* There is nothing to return to: the old task has ended, or must stop for its volume to
+     * move. */
     if (task_is_dead(p, old) || r->cause == REPLACE_VOLUME)
         return REPLACE_DONE;
+    /* The cause is gone, or a rollback has made the old task's spec the current spec again. */
     if (r->cause == REPLACE_NO_CAUSE || (is_dirty(p, s, t) && !is_dirty(p, s, old)))
-        return REPLACE_UNDONE; /* the cause is gone, or the service was rolled back */
+        return REPLACE_UNDONE;
+    /* The old task has never started, so any other node is an improvement. */
     if (r->cause == REPLACE_CONDITION && old->status.state < TASK_RUNNING)
         return t->status.state >= TASK_ASSIGNED ? REPLACE_DONE : REPLACE_OPEN;
     if (r->cause == REPLACE_SHUTDOWN)
         return judge_shutdown(p, t, r->deadline);
+    /* The new task is proven. If the old task is not ready, the monitor time would protect nothing,
+     * so it is enough that the new task is ready. */
     if (!task_is_dead(p, t) &&
         (has_passed(p, r->proven_at) || (task_is_ready(t) && !task_is_ready(old))))
         return REPLACE_DONE;
@@ -334,7 +370,9 @@ static bool is_by_choice(enum replace_cause cause)
     return cause == REPLACE_UPDATE || cause == REPLACE_REBALANCE;
 }
 
-/* What the old task's node demands now comes before what began the replacement. */
+/* Returns the succession with the cause that applies now. If the old task must leave its node, that
+ * overrides an update or a rebalance, and the deadline counts from now. If a node was the cause and
+ * no longer requires the move, the cause becomes REPLACE_NO_CAUSE, which undoes the replacement. */
 static struct succession present_succession(struct plan *p, const struct service *s,
                                             const struct slot *slot)
 {
@@ -374,7 +412,8 @@ static void stop_old(struct plan *p, struct slot *slot)
     slot->older = (struct id){ "" };
 }
 
-/* A task that has failed stays in the history, where it counts against its node. */
+/* Stops the new task, and makes the old task the slot's live task again. A new task that has failed
+ * is kept in the task history, where the scheduler counts it against its node. */
 static void resume_old(struct plan *p, const struct service *s, struct slot *slot,
                        const struct replacement *r)
 {
@@ -414,7 +453,8 @@ void replace_advance(struct plan *p, const struct service *s, struct slots *slot
         const struct task *old = plan_get_task(p, &slot->older);
         struct replacement r;
 
-        if (old == NULL || !task_is_live(old)) { /* the scheduler may have needed its room */
+        /* The scheduler may have stopped the old task, to make room for the new task. */
+        if (old == NULL || !task_is_live(old)) {
             slot->older = (struct id){ "" };
             continue;
         }

@@ -1,10 +1,22 @@
-/* Docker's restart policy with exponential back-off: a task that failed soon after its start doubles
- * the delay, up to five minutes; one that ran for a while or succeeded resets it. The wait is never
- * shorter than the user's delay. A task that was interrupted uses no attempt and causes no back-off. */
+/* Decides whether and when a slot gets a new task after its task has stopped. This is Docker's
+ * restart policy, with exponential back-off added.
+ *
+ * Terms:
+ *   - The restart count is the number of attempts that a slot has used. Each task passes the count
+ *     on to its replacement. It is compared with `max_attempts`, and determines the back-off.
+ *   - A task was interrupted if it was stopped from outside or by a fault of its machine.
+ *
+ * Invariants:
+ *   - A task that fails soon after its start doubles the delay, up to DELAY_MAX, so that a crash
+ *     loop does not load the cluster. After a task that succeeded or ran for RAN_WELL, the
+ *     configured delay applies.
+ *   - The back-off never shortens the configured delay.
+ *   - An interrupted task uses no attempt and causes no back-off, because its program is not at
+ *     fault. */
 #include "node/manager/control/tasks/service.h"
 
 #define DELAY_MAX    (INT64_C(300) * 1000000000)
-#define INTERVAL_MIN (INT64_C(60) * 1000000000)
+#define INTERVAL_MIN (INT64_C(60) * 1000000000) /* a delay this long makes a service periodic */
 #define RAN_WELL     (INT64_C(60) * 1000000000)
 
 static bool condition_holds(enum restart_condition condition, enum task_state state)
@@ -28,6 +40,7 @@ static int64_t delay_of(const struct service *s)
                                                    : MAX(*policy->delay, 0);
 }
 
+/* Returns the delay before attempt number `count`, where the first attempt is 1. */
 static int64_t back_off(int64_t delay, uint64_t count)
 {
     for (uint64_t i = 1; i < count && delay < DELAY_MAX; i++)
@@ -40,7 +53,9 @@ bool restart_is_interval(const struct service *s)
     return delay_of(s) >= INTERVAL_MIN;
 }
 
-/* The back-off is not passed on: another node may do better. */
+/* Task `t` is replaced while it still waits for its start. Its replacement inherits the rest of the
+ * configured delay, or moving a periodic task would make it run early. The back-off is not
+ * inherited, because the task may work on another node. */
 struct restart restart_inherit(const struct plan *p, const struct service *s, const struct task *t)
 {
     wall_ns at = MIN(t->start_after, update_later(t->created_at, delay_of(s)));
@@ -57,7 +72,10 @@ uint64_t restart_attempts_max(const struct service *s)
     return policy == NULL || policy->max_attempts == NULL ? 0 : *policy->max_attempts;
 }
 
-/* Attempts are counted within the window; without one all of them count, as far as they are limited. */
+/* Returns whether the restart count is reset after task `dead`. With a `window`, a task that has
+ * run for that long resets the count. If attempts are limited and there is no window, the count is
+ * never reset, or the limit might never be reached. If attempts are unlimited, the count only
+ * drives the back-off, so a success resets it, and without a window so does a run of RAN_WELL. */
 static bool starts_over(const struct service *s, const struct task *dead)
 {
     const struct restart_policy *policy = s->spec.task.restart;
@@ -80,13 +98,17 @@ struct restart restart_decide(struct plan *p, const struct service *s, const str
     uint64_t max = restart_attempts_max(s);
     struct restart r = { .count = (starts_over(s, dead) ? 0 : dead->restart_count) + counts };
 
-    if (!task_state_is_terminal(dead->status.state)) { /* its node is gone: it has not failed */
+    /* The task has not ended; its node is gone. It is replaced at once, whatever the policy, unless
+     * it may have begun a job that must not run twice. */
+    if (!task_state_is_terminal(dead->status.state)) {
         r.allowed = !jobs_run_once(s, dead);
         r.count = 0;
         return r;
     }
     r.allowed = condition_holds(condition, dead->status.state) && (max == 0 || r.count <= max);
-    if (dead->status.state == TASK_SHUTDOWN) /* stopped from outside: it has not failed */
+    /* A task that was stopped from outside has not failed, so its replacement waits only for what
+     * is left of the task's own start delay. */
+    if (dead->status.state == TASK_SHUTDOWN)
         r.at = MAX(p->now.wall, restart_inherit(p, s, dead).at);
     else
         r.at = update_later(dead->status.timestamp, back_off(delay_of(s), backs_off ? r.count : 1));

@@ -1,6 +1,15 @@
-/* Decides which tasks of a service go first: what does not run, then from the node that the scheduler
- * ranks last, then the highest slot. Slots with a claimed volume go last, the highest first,
- * so that the others keep their data. A primary goes after all of them. */
+/* Chooses which slots to remove when a service is scaled down. Slots are removed in the order of
+ * their rank, so that the service loses as little as possible:
+ *
+ *     0   the task has stopped, or its node is gone
+ *     1   the task is not ready
+ *     2   the task is ready
+ *     3   the slot is tied to a node by a volume (RANK_TIED)
+ *     4   the task is the primary (RANK_PRIMARY)
+ *
+ * Within a rank, a slot on the node that the scheduler would choose last is removed first, which
+ * keeps the tasks spread. The highest slot number breaks a tie. Among tied slots only the number
+ * counts, so that the slots that remain are the lowest, and keep their volumes. */
 #include <errno.h>
 
 #include "node/manager/control/schedule/reason.h"
@@ -11,9 +20,9 @@
 #define RANK_PRIMARY 4
 
 struct entry {
-    struct slot *slot; /* NULL: it is gone */
+    struct slot *slot; /* NULL: already removed */
     int rank;
-    struct candidate *node; /* NULL: it has none */
+    struct candidate *node; /* NULL: the task has no node */
 };
 
 static int rank_of(struct plan *p, const struct slot *slot, const struct task *t)
@@ -25,7 +34,7 @@ static int rank_of(struct plan *p, const struct slot *slot, const struct task *t
     if (t != NULL && (task_is_tied(p, t) || schedule_is_tied(t)))
         return RANK_TIED;
     if (older != NULL && task_is_ready(older) && !task_is_dead(p, older))
-        return 2; /* it serves while its successor starts, or fails */
+        return 2; /* the old task still serves, whatever the state of its successor */
     return t == NULL || slot->live_is_dead ? 0 : task_is_ready(t) ? 2 : 1;
 }
 

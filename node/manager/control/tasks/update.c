@@ -1,19 +1,30 @@
-/* Runs the rolling update of a service, computed from the store in each pass.
+/* Runs the rolling update of a service. Each pass computes the update's progress from the tasks in
+ * the store, so a new leader continues where its predecessor stopped.
  *
  *     none -> updating -> completed
  *                |-> paused
  *                `-> rollback started -> rollback completed, or rollback paused
  *
- * A slot is dirty while its task has to be replaced, busy while its new task is monitored, then done. A
- * dirty slot may wait for its images (prepull.h).
+ * Terms:
+ *   - A slot is one replica of the service. It is dirty while its task has to be replaced, busy
+ *     while its new task starts or the update's delay runs, and then done. A dirty slot may first
+ *     wait for its node to pre-pull the new images (prepull.h).
+ *   - A turn is one of the `parallelism` permits to replace a slot. Each busy slot holds a turn.
+ *   - The monitor time is how long a new task must run before its failure no longer counts against
+ *     the update.
+ *   - The progress deadline is how long the update may make no progress before it fails.
  *
  * Invariants:
  *   - No further slot is replaced while `parallelism` slots are busy.
- *   - A slot that has failed counts once against the failure ratio, and gives up its turn. So does, without
- *     counting, one that already had no node.
- *   - An update completes only when the new tasks have run for the monitor time, and nodes route to them.
- *   - A rollback that fails is paused, never rolled back. A pause lasts until a user changes the service.
- *   - A global service's slots whose node takes no tasks do not count: they are updated when it returns. */
+ *   - A slot whose new task has failed counts once against the failure ratio, and releases its
+ *     turn. A slot that had no node before the update and still finds none may also release its
+ *     turn, but does not count as failed.
+ *   - An update completes only when the new tasks have run for the monitor time, and the nodes
+ *     route connections to them.
+ *   - A rollback that fails is paused, never rolled back. A pause lasts until a user changes the
+ *     service.
+ *   - The slots of a global service on nodes that take no tasks are left out, so that one such node
+ *     does not block the update. They are updated when the node returns. */
 #include "node/manager/control/tasks/update.h"
 
 #include <errno.h>
@@ -32,7 +43,7 @@
 #define MONITOR_DEFAULT  (INT64_C(5) * 1000000000)
 #define DEADLINE_DEFAULT (INT64_C(600) * 1000000000)
 
-/* 100 years: a longer wait cannot be added to a time. */
+/* Longer waits are cut to 100 years, so that adding one to a timestamp cannot overflow. */
 #define WAIT_MAX (INT64_C(100) * 365 * 24 * 3600 * 1000000000)
 
 static const struct update_config defaults = { .parallelism = 1 };
@@ -45,6 +56,8 @@ static bool is_rolling_back(const struct service *s)
                                         s->update_status->state == UPDATE_ROLLBACK_PAUSED);
 }
 
+/* Returns the settings of the update, or of the rollback during a rollback. A service that follows
+ * its tag is updated while no user watches, so its default is to roll back on failure. */
 static const struct update_config *config_of(const struct service *s)
 {
     const struct update_config *c = is_rolling_back(s) ? s->spec.rollback : s->spec.update;
@@ -105,7 +118,8 @@ bool update_starts_first(const struct service *s)
 
 /* --- Slots */
 
-/* A task of a global service waits for its node; one of a replicated service is replaced elsewhere. */
+/* Returns whether the slot can be updated now. A global service's slot is tied to its node, and
+ * must wait until that node takes tasks. A replicated service's slot can move to another node. */
 static bool is_available(struct plan *p, const struct service *s, const struct slot *slot)
 {
     const struct node *n = plan_get_node(p, &slot->node_id);
@@ -121,7 +135,7 @@ static bool is_dirty(struct plan *p, const struct service *s, const struct slot 
            update_is_dirty(s, t, plan_get_node(p, &t->node_id));
 }
 
-/* True for a task that is not ready, but may still become so. */
+/* Returns whether the task is not ready, but may still become ready. `t` may be NULL. */
 static bool is_unready(const struct task *t)
 {
     return t != NULL && !task_state_is_terminal(t->status.state) && !task_is_ready(t);
@@ -129,7 +143,7 @@ static bool is_unready(const struct task *t)
 
 /* --- Progress */
 
-/* Where a change began. */
+/* The start of an update: the revision of the service that it introduced, and its time. */
 struct origin {
     uint64_t revision;
     wall_ns at; /* 0: no update */
@@ -141,7 +155,9 @@ static struct origin last_origin(const struct service *s)
                             s->update_status == NULL ? 0 : s->update_status->started_at };
 }
 
-/* Of the first in a row of changes that were not done: it may have ended all tasks that worked. */
+/* Returns the start of the earliest update in the current series of unfinished updates. That update
+ * may already have stopped all working tasks, so the state at the start of the latest update would
+ * not show how the service ran before. */
 static struct origin first_origin(const struct service *s)
 {
     struct origin o = last_origin(s);
@@ -157,6 +173,7 @@ static struct origin first_origin(const struct service *s)
     return o;
 }
 
+/* Returns whether `t` is a task of an earlier revision that occupied a node at origin `o`. */
 static bool was_there_at(struct plan *p, struct origin o, const struct task *t)
 {
     const struct task *stored;
@@ -165,7 +182,9 @@ static bool was_there_at(struct plan *p, struct origin o, const struct task *t)
         return false;
     if (!task_state_is_terminal(t->status.state))
         return !task_is_dead(p, t);
-    stored = store_task(p->store, &t->id); /* its time is by the managers' clocks */
+    /* The task has ended; find out whether it ended after the origin. Use the time at which the
+     * store was updated, because the status has a time from the node's clock, which may be off. */
+    stored = store_task(p->store, &t->id);
     return stored != NULL &&
            (!task_state_is_terminal(stored->status.state) || stored->updated_at >= o.at);
 }
@@ -176,7 +195,7 @@ bool update_began_with(struct plan *p, const struct service *s, const struct tas
            (was_there_at(p, last_origin(s), t) || was_there_at(p, first_origin(s), t));
 }
 
-/* Of the old tasks that ran at the origin, the one that started first; NULL: none. */
+/* Of the dirty tasks that ran at the origin, returns the task that started first, or NULL. */
 static const struct task *longest_running(struct plan *p, const struct service *s,
                                           struct origin origin, struct tasks_view tasks)
 {
@@ -194,7 +213,11 @@ static const struct task *longest_running(struct plan *p, const struct service *
     return found;
 }
 
-/* An update may catch a one-shot task at work. So no more is expected than the old tasks have shown. */
+/* Returns how long the old tasks are known to keep running, up to the monitor time; 0 if unknown.
+ *
+ * A new task that exits with status 0 at once is a failure for a server, but normal for a one-shot
+ * task. The spec does not say which kind a service is, and an update may begin while a one-shot
+ * task is running. So a new task is expected to run only as long as an old task has run. */
 static int64_t run_shown(struct plan *p, const struct service *s, struct origin origin)
 {
     struct tasks_view tasks;
@@ -210,6 +233,7 @@ static int64_t run_shown(struct plan *p, const struct service *s, struct origin 
     shown = origin.at - old->running_since;
     if (shown >= update_monitor(s))
         return update_monitor(s);
+    /* If a task of the same old spec has completed, then exiting is normal for this service. */
     for (size_t i = 0; i < tasks.count; i++)
         if (tasks.items[i]->spec_version == old->spec_version &&
             tasks.items[i]->status.state == TASK_COMPLETE)
@@ -217,7 +241,8 @@ static int64_t run_shown(struct plan *p, const struct service *s, struct origin 
     return MAX(shown, 0);
 }
 
-/* Nothing is expected of periodic tasks, nor in an automatic rollback, whose old tasks are the faulty ones. */
+/* No run time is expected of periodic tasks, which exit by design. None is expected in an automatic
+ * rollback either (it leaves no previous spec), because the tasks that it replaces are faulty. */
 int64_t update_run_expected(struct plan *p, const struct service *s)
 {
     const struct origin first = first_origin(s), last = last_origin(s);
@@ -230,7 +255,8 @@ int64_t update_run_expected(struct plan *p, const struct service *s)
     return shown > 0 || first.revision == last.revision ? shown : run_shown(p, s, last);
 }
 
-/* A new task fails the update when it ends within the monitor time. */
+/* A new task counts against the update if it fails within the monitor time, or if it exits with
+ * status 0 sooner than expected. */
 static bool has_failed(const struct task *t, int64_t monitor, int64_t run_expected)
 {
     if (task_has_failed(&t->status))
@@ -243,8 +269,8 @@ struct record {
     wall_ns failed_at; /* of the first new task that has failed */
     bool has_failed;
     bool has_succeeded; /* a new task has exited with 0, as it should */
-    bool had_node;      /* when the update began */
-    bool ever_had_node; /* with an earlier spec */
+    bool had_node;      /* an old task occupied a node when the update began */
+    bool ever_had_node; /* an old task was assigned to a node at any time */
 };
 
 static int compare_with_slot(const void *task, const void *slot)
@@ -257,7 +283,7 @@ static int compare_with_slot(const void *task, const void *slot)
     return t->slot != 0 ? 0 : id_cmp(&t->node_id, &at->node_id);
 }
 
-/* One for each slot, in the plan's arena. NULL: no memory. */
+/* Returns one record for each slot, allocated in the plan's arena, or NULL if memory runs out. */
 static struct record *read_records(struct plan *p, const struct service *s,
                                    const struct slots *slots)
 {
@@ -293,8 +319,9 @@ static struct record *read_records(struct plan *p, const struct service *s,
     return all;
 }
 
-/* Whether a task that asks the same of its node as the new ones has found one. If none has, a slot may
- * have lost its node to an earlier attempt at this update, and the next slot would lose it too. */
+/* Returns whether a ready task proves that some node meets the new spec's placement, resources and
+ * capabilities. Without that proof, a slot may lack a node only because an earlier attempt at this
+ * update stopped its task. Continuing would then stop the tasks of the other slots too. */
 static bool is_known_to_fit(struct plan *p, const struct service *s)
 {
     const struct task probe = { .spec = s->spec.task,
@@ -318,12 +345,13 @@ static bool is_known_to_fit(struct plan *p, const struct service *s)
     return false;
 }
 
-/* Slots that may give up their turn. Those without a node are only counted, because one may take the
- * node that another has left. */
+/* Counts the slots that may release their turn although their new task is not ready. Slots without
+ * a node are counted rather than identified, because one slot may take the node that another slot
+ * has left. */
 struct stalled {
     size_t unplaced;     /* no node suits the new task */
     size_t never_placed; /* the slot had no node when the update began, and none before */
-    size_t displaced;    /* the same, but it once had one */
+    size_t displaced;    /* it had no node when the update began, but had one earlier */
     size_t overdue;      /* the new task has a node, and is not ready by the progress deadline */
 };
 
@@ -338,6 +366,7 @@ static void note_stalled(struct plan *p, const struct service *s, const struct t
         out->overdue += plan_is_due(p, update_later(since, update_deadline(s)));
 }
 
+/* Keeps a slot busy until the update's delay, counted from `from`, has passed. */
 static void note_delay(struct plan *p, const struct service *s, wall_ns from,
                        struct update_progress *out)
 {
@@ -349,6 +378,7 @@ static void note_delay(struct plan *p, const struct service *s, wall_ns from,
     out->resumes_at = MAX(out->resumes_at, until);
 }
 
+/* Adds one slot to the counts in `out` and `stalled`. */
 static void measure_slot(struct plan *p, const struct service *s, const struct slot *slot,
                          const struct record *r, struct update_progress *out,
                          struct stalled *stalled)
@@ -365,7 +395,8 @@ static void measure_slot(struct plan *p, const struct service *s, const struct s
         return;
     }
     if (t->spec_version != s->spec_version) {
-        /* The task need not be replaced, but the previous update may have just started it. */
+        /* The task need not be replaced, but the previous update may have just started it. The slot
+         * is then busy until that replacement is over, or too many tasks could be down at once. */
         const struct task *old = plan_get_task(p, &slot->older);
 
         out->busy += (is_unready(t) && t->status.state >= TASK_ASSIGNED) ||
@@ -374,12 +405,16 @@ static void measure_slot(struct plan *p, const struct service *s, const struct s
     }
     stalled->never_placed += !r->had_node && !r->ever_had_node;
     stalled->displaced += !r->had_node && r->ever_had_node;
+    /* The failure has been counted. Release the turn after the delay, or a task that keeps crashing
+     * would block an update that tolerates failures. */
     if (r->has_failed && (t->restart_count > 0 || slot->live_is_dead)) {
         note_delay(p, s, r->failed_at, out);
         return;
     }
+    /* One successful run proves a periodic task. Its next run may be hours away. */
     if (r->has_succeeded && restart_is_interval(s) && id_is_none(&slot->older))
         return;
+    /* The new task is still starting, or the old task is still being replaced. */
     if (is_unready(t) || !id_is_none(&slot->older)) {
         out->busy++;
         out->settles_at = MAX(out->settles_at, replace_state(p, s, slot).proven_at);
@@ -390,7 +425,8 @@ static void measure_slot(struct plan *p, const struct service *s, const struct s
     if (t->status.state != TASK_RUNNING)
         return;
     out->unrouted += !task_serves(p, t);
-    /* With start-first, the old task is kept for the monitor time. */
+    /* With start-first, the old task is kept for the monitor time, and the delay begins
+     * afterwards. */
     note_delay(p, s, t->running_since + (update_starts_first(s) ? monitor_of(c) : 0), out);
     out->settles_at = MAX(out->settles_at, t->running_since + monitor_of(c));
 }
@@ -410,9 +446,14 @@ struct update_progress update_measure(struct plan *p, const struct service *s,
 
     for (size_t i = 0; records != NULL && i < slots->count; i++)
         measure_slot(p, s, &slots->items[i], &records[i], &out, &stalled);
+    /* A service with more replicas than fit into the cluster always has pending slots. They release
+     * their turns, or such a service could never be updated. If no slot at all finds a node, the
+     * new spec may be the cause, and the slots stay busy until the progress deadline. */
     if (stalled.unplaced > 0 && stalled.unplaced < out.total)
         out.busy -= MIN(stalled.unplaced,
                         stalled.never_placed + (is_known_to_fit(p, s) ? stalled.displaced : 0));
+    /* Overdue tasks count as failed, and release their turns, if the failure ratio tolerates them.
+     * Otherwise they stay busy, and the progress deadline fails the update. */
     if (is_within_ratio(s, out.failed + stalled.overdue, out.total)) {
         out.failed += stalled.overdue;
         out.busy -= stalled.overdue;
@@ -458,7 +499,8 @@ void update_set_status(struct plan *p, const struct id *service_id, enum update_
     s->update_status->state = state;
 }
 
-/* A rollback that fails is not rolled back. */
+/* Restores the previous spec, or pauses the update if there is none. The failed spec is discarded
+ * instead of becoming the previous spec, so that no later rollback returns to it. */
 static void roll_back(struct plan *p, const struct id *service_id, const char *why)
 {
     struct service *s = plan_edit_service(p, service_id);
@@ -496,7 +538,8 @@ static bool is_gone(struct plan *p, unsigned kind, const char *text)
     return id_parse(slice_of_str(text), &id) == 0 && plan_get(p, kind, &id) == NULL;
 }
 
-/* Managers of 0.6 and earlier do not keep what a rollback needs. Accepts NULL. */
+/* Returns whether the spec, which may be NULL, refers to a secret or config that no longer exists.
+ * Managers of version 0.6 and earlier delete them even if a rollback would need them. */
 static bool uses_deleted_data(struct plan *p, const struct service_spec *spec)
 {
     const struct task_container *c = spec == NULL ? NULL : spec->task.container;
@@ -517,6 +560,8 @@ void update_fail(struct plan *p, const struct service *s, enum failure_action ac
     const char *obstacle = "";
     char why[PREPULL_TEXT_MAX];
 
+    /* Such a rollback would replace running tasks with tasks that cannot start, so pause
+     * instead. */
     if (action == FAILURE_ROLLBACK && !is_rolling_back(s) &&
         uses_deleted_data(p, s->previous_spec)) {
         action = FAILURE_PAUSE;
@@ -548,9 +593,10 @@ static enum turn turn_of(struct plan *p, const struct slot *slot)
     return is_unready(t) ? TURN_UNREADY : task_is_primary(p, t) ? TURN_PRIMARY : TURN_READY;
 }
 
-/* Tasks that are not ready come first: the others are the ones that serve. A slot that waits for its images
- * keeps its turn. A primary waits until all others are done, so that one of them can take over.
- * Returns whether any was replaced. */
+/* Starts to replace dirty slots until `limit` slots are busy. Returns whether it started any.
+ *
+ * Tasks that are not ready are replaced first, because they serve no requests. A primary is
+ * replaced last, when no other slot is busy, so that an updated replica can take over its role. */
 static bool update_some(struct plan *p, const struct service *s, struct slots *slots,
                         const struct prepull *prepull, size_t busy, size_t limit)
 {
@@ -564,6 +610,8 @@ static bool update_some(struct plan *p, const struct service *s, struct slots *s
             if ((int)turn_of(p, slot) != turn || (turn == TURN_PRIMARY && busy > 0) ||
                 !is_dirty(p, s, slot))
                 continue;
+            /* A slot that waits for its images takes a turn too, so later slots do not overtake
+             * it. */
             busy++;
             if (prepull_holds(p, s, prepull, slot) || !plan_step(p))
                 continue;
@@ -598,7 +646,8 @@ bool update_awaits_nodes(struct plan *p, const struct service *s)
     return false;
 }
 
-/* True if the progress deadline has passed. Monitoring a new task and the delay count as progress. */
+/* Returns whether the progress deadline has passed. An update is never stuck while it waits for the
+ * monitor time or for its delay, even if those are longer than the deadline. */
 static bool is_stuck(struct plan *p, const struct service *s, const struct update_progress *now)
 {
     int64_t deadline = update_deadline(s);
@@ -613,7 +662,7 @@ static void complete(struct plan *p, const struct service *s, const struct updat
     struct id id = s->id;
 
     if (now->unrouted > 0)
-        return; /* a pass follows when the nodes route to it */
+        return; /* another pass follows when the nodes route to the new tasks */
     if (!plan_is_due(p, now->settles_at))
         return;
     if (is_rolling_back(s))
@@ -627,7 +676,9 @@ static size_t parallelism_of(const struct update_config *c)
     return c->parallelism == 0 ? SIZE_MAX : (size_t)c->parallelism;
 }
 
-/* A fetch that advances is progress. That is noted only now, so that not every report changes the service. */
+/* Fails an update whose progress deadline has passed, unless the pre-pull that it waits for has
+ * advanced. A pre-pull's progress is recorded only here, at the deadline, because recording every
+ * report would add a change of the service to the Raft log each time. */
 static void handle_deadline(struct plan *p, const struct service *s, const struct prepull *prepull,
                             const struct update_progress *now)
 {
@@ -655,6 +706,8 @@ static void advance(struct plan *p, const struct id *id, struct slots *slots,
     struct update_progress now = update_measure(p, s, slots);
     char cause[160];
 
+    /* After a restore or a start of the managers, the stored states of tasks may be stale. Acting
+     * on them could stop the last working task, or fail a healthy update. */
     if (update_awaits_nodes(p, s))
         return;
     now.failed += without_images;
@@ -683,8 +736,8 @@ static bool has_dirty(struct plan *p, const struct service *s, const struct slot
     return false;
 }
 
-/* Replaces the old tasks of nodes that were away during the update. If the new ones fail there, the
- * restart policy applies; the other nodes are not rolled back. */
+/* After an update has completed, replaces the old tasks on nodes that were unavailable during the
+ * update. If the new tasks fail there, the restart policy applies, and nothing is rolled back. */
 static void catch_up(struct plan *p, const struct service *s, struct slots *slots,
                      const struct prepull *prepull)
 {

@@ -1,5 +1,9 @@
-/* Specs are compared as views: shallow copies in which defaults are left out. Nothing is allocated, so
- * the answer does not depend on free memory. */
+/* Decides whether a task is dirty, that is, whether an update of its service must replace it.
+ * update.h states the rules.
+ *
+ * Clients differ in whether they write out default values, and such a difference must not restart
+ * any task. So specs are compared as views: shallow copies from which the defaults are removed.
+ * Nothing is allocated, so the answer does not depend on free memory. */
 #include <string.h>
 
 #include "node/manager/control/schedule/constraint.h"
@@ -15,7 +19,7 @@ struct view {
     struct restart_policy restart;
 };
 
-/* A member that has only zeros is the same as none. */
+/* A struct whose fields are all zero means the same as an absent struct. */
 #define DROP_EMPTY(type, member)                                                                 \
     do {                                                                                         \
         if ((member) != NULL && fields_equal(&type##_type, (member), &(const struct type){ 0 })) \
@@ -51,7 +55,7 @@ static void view_restart(struct restart_policy *r)
     DROP_VALUE(0, r->window);
 }
 
-/* `v` must stay where it is: its spec refers to its other members. */
+/* The view's spec points into the view itself, so `v` must not be moved or copied afterwards. */
 static void view_init(struct view *v, const struct task_spec *of)
 {
     v->spec = *of;
@@ -116,13 +120,16 @@ static bool placements_equal(const struct placement *a, const struct placement *
     return fields_equal(&placement_type, a == NULL ? &none : a, b == NULL ? &none : b);
 }
 
-/* Without a node the task waits for one that suits its old placement. */
+/* Returns whether a change of the placement requires replacing the task, which runs on node `n`. */
 static bool is_misplaced(const struct service *s, const struct task *t, const struct node *n)
 {
     const struct placement *now = s->spec.task.placement;
 
     if (placements_equal(now, t->spec.placement))
         return false;
+    /* A task without a node would keep waiting for a node that suits its old placement. A lower
+     * limit of replicas per node cannot be checked for one task alone, so all tasks are
+     * replaced. */
     if (n == NULL || max_replicas(now) < max_replicas(t->spec.placement))
         return true;
     return now != NULL && (!constraints_hold(&now->constraints, n) || !node_has_platform(n, now));

@@ -1,5 +1,11 @@
-/* node/manager/control/schedule/filter.c - Decides whether a node suits a task, and which filter excludes
- * it if not. */
+/* Decides whether a node can take a task and, if not, which filter excludes the node. schedule.c
+ * chooses among the nodes that pass.
+ *
+ * A candidate is a node together with the scheduler's running totals for it, which include the
+ * tasks placed earlier in the same pass. A filter is one condition that a candidate must meet.
+ *
+ * Only the first filter that fails is returned, and users see it as the reason why a task is
+ * pending. So the order of the filters affects the explanation, but not which nodes pass. */
 #include <stdio.h>
 #include <string.h>
 
@@ -7,7 +13,8 @@
 #include "node/manager/control/schedule/impl.h"
 #include "node/shared/object/host_access.h"
 
-/* Processors of 64 bits run programs of 32 bits. */
+/* Returns whether `architecture` is the 32-bit variant of the node's own: amd64 runs programs for
+ * 386, and arm64 runs programs for arm. */
 static bool runs_32_bit(const struct node *n, const char *architecture)
 {
     struct constraint c = { .key = "node.platform.arch", .equal = true };
@@ -43,14 +50,15 @@ static bool has_resources(const struct task *t, const struct candidate *c)
                          generic_pool_lacks(&c->generic, t) == NULL);
 }
 
-/* The port of `a` that conflicts with one of `b`; NULL: none. */
+/* Returns a port of `a` that `b` also binds on its node, or NULL if there is none. Only ports in
+ * host mode can conflict. Port 0 never does, because the node then chooses a free port. */
 static const struct port *clashing_port(const struct task *a, const struct task *b)
 {
     for (size_t i = 0; i < a->ports.count; i++)
         for (size_t j = 0; j < b->ports.count; j++)
             if (a->ports.items[i].publish_mode == PUBLISH_HOST &&
                 b->ports.items[j].publish_mode == PUBLISH_HOST &&
-                a->ports.items[i].published_port != 0 && /* else the node chooses a free one */
+                a->ports.items[i].published_port != 0 &&
                 a->ports.items[i].published_port == b->ports.items[j].published_port &&
                 a->ports.items[i].protocol == b->ports.items[j].protocol)
                 return &a->ports.items[i];
@@ -65,6 +73,9 @@ static bool wants_host_ports(const struct task *t)
     return false;
 }
 
+/* Returns a task on the candidate that occupies a host port that `t` needs, and sets *port to that
+ * port; returns NULL if there is no such task. A task that is stopping still has its ports. With
+ * AFTER_STOPS such tasks are ignored, to find out whether waiting for them would help. */
 static const struct task *port_holder(struct plan *p, const struct task *t,
                                       const struct candidate *c, enum moment when,
                                       const struct port **port)
@@ -91,6 +102,7 @@ const struct task *schedule_port_holder(struct plan *p, const struct task *t, co
     return port_holder(p, t, &(struct candidate){ .node = n }, NOW, port);
 }
 
+/* Returns whether the drain is the only reason why the node takes no tasks. */
 static bool is_only_drained(const struct node *n)
 {
     return n->spec.availability == AVAILABILITY_DRAIN && n->status.state == NODE_READY &&
@@ -104,10 +116,14 @@ enum filter filter_refusal(struct plan *p, const struct task *t, const struct ca
     const struct port *port;
     char option[ALLOW_OPTION_MAX];
 
+    /* A drain is ignored for a task whose volume could not be moved off the node. That task would
+     * otherwise run nowhere. */
     if (!node_takes_tasks(c->node) && !(c->ignores_drain && is_only_drained(c->node)))
         return FILTER_READY;
     if (!has_resources(t, c))
         return FILTER_RESOURCES;
+    /* Constraints and platform are the same for all tasks of a spec, and were checked in
+     * advance. */
     if (c->misfit != FILTER_COUNT)
         return c->misfit;
     if (port_holder(p, t, c, when, &port) != NULL)
@@ -115,12 +131,17 @@ enum filter filter_refusal(struct plan *p, const struct task *t, const struct ca
     if (placement != NULL && placement->max_replicas != 0 &&
         c->service_tasks >= placement->max_replicas)
         return FILTER_MAX_REPLICAS;
+    /* A node with a full disk or a serious fault is still ready, but new tasks would fail there. */
     if (c->node->description.problems.disk_full)
         return FILTER_DISK;
     if (node_has_effect(c->node, EFFECT_REFUSE))
         return FILTER_CONDITION;
+    /* An older daemon would skip the settings that it does not know, and run the task without
+     * them. */
     if (c->may_lack && task_capability_missing(t, &c->node->description) != NULL)
         return FILTER_VERSION;
+    /* The task needs access to the host that the node's daemon does not allow, so the node would
+     * reject the task. */
     if (c->may_lack && host_access_is_denied(&t->spec, &c->node->description, option))
         return FILTER_ACCESS;
     return FILTER_COUNT;

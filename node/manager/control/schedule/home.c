@@ -1,5 +1,14 @@
-/* node/manager/control/schedule/home.c - Finds the node on which a replacement task would like to stay:
- * that of its predecessor. */
+/* Finds the node on which each new task would like to stay, which is the node of its predecessor.
+ *
+ * Terms:
+ *   - The predecessor is the earlier task of the same slot that most probably ran last.
+ *   - The home is the predecessor's node, if the new task has a reason to stay there: the
+ *     predecessor's volumes are on that node, or an update replaces the task in place.
+ *   - A home is kept if it already counts the new task among the service's tasks. Otherwise other
+ *     slots would see the node as free, and take its place.
+ *
+ * A home is a preference. room.c decides whether the task fits there, and tie.c decides whether a
+ * volume binds the task to a node. */
 #include <stdlib.h>
 
 #include "node/manager/control/plan/leave.h"
@@ -7,7 +16,8 @@
 #include "node/shared/object/capability.h"
 #include "node/shared/object/sidecar.h"
 
-/* Of two tasks of a slot, whether `a` is the likelier to have written its data last. */
+/* Of two tasks of one slot, returns whether `a` is more likely than `b` to have written the slot's
+ * data last. */
 static bool is_later(struct plan *p, const struct task *a, const struct task *b)
 {
     if ((a->running_since != 0) != (b->running_since != 0))
@@ -39,6 +49,8 @@ static void settle_home(struct schedule *s, struct plan *p, struct home *h)
 
     h->predecessor_id = old->id;
     h->has_volume = mounts && old->running_since != 0;
+    /* The predecessor failed before it ran, so it left no data. Avoid its node, which may be the
+     * cause of the failure. */
     if (mounts && !h->has_volume && task_has_failed(&old->status))
         h->shunned = schedule_candidate(s, &old->node_id);
     else if (h->has_volume || old->spec_version != h->task->spec_version)
@@ -47,12 +59,14 @@ static void settle_home(struct schedule *s, struct plan *p, struct home *h)
                     task_images_may_differ(&old->spec, &h->task->spec) &&
                     node_has(&h->candidate->node->description, CAPABILITY_PREPULL);
     h->predecessor_stops = !task_is_live(old) && task_holds_resources(old);
+    /* A predecessor that still runs is counted already, and keeps the place by itself. */
     h->is_kept = h->candidate != NULL && !(task_is_live(old) && task_holds_resources(old));
     if (h->is_kept)
         h->candidate->service_tasks++;
 }
 
-/* Tasks of jobs continue nothing, and those of global services have their node. */
+/* Only tasks without a node get a home; a task of a global service has its node from the start. A
+ * task of a job gets none, because it does not continue the work of an earlier task. */
 void home_find_all(struct schedule *s, struct plan *p, const struct tasks_view *tasks)
 {
     for (size_t i = 0; i < tasks->count; i++) {

@@ -1,23 +1,33 @@
-/* node/manager/control/schedule/room.c - Decides whether a task gets room on the node where it wants to
- * stay, now or when tasks there have stopped. */
+/* Decides whether a new task fits on its home, the node of its predecessor (home.c). The room that
+ * the task needs is often still occupied by the task that it replaces. The possible answers are:
+ *
+ *     STAYS         the task fits now
+ *     WAITS         it will fit when tasks that are already stopping have ended
+ *     STOPS_FIRST   it will fit only if its predecessor stops too
+ *     MOVES         it does not fit, or has no reason to wait */
 #include "node/manager/control/schedule/impl.h"
 
-/* Whether `other` still needs its room after the stops, if `t` gets there by `how`. The room of another
- * slot is no reason to spare the predecessor: that slot's replacement may not have claimed it yet. */
+/* Returns whether task `other` still occupies resources on the node at the time when `t` starts
+ * there in the way `how`. */
 static bool keeps_room(const struct task *other, const struct task *t, const struct home *h,
                        enum homing how)
 {
-    if (id_is_none(&other->node_id)) /* it has claimed the room */
+    /* A task without a node is listed here because it has reserved room with claim_room(). */
+    if (id_is_none(&other->node_id))
         return task_is_live(other);
     if (!task_holds_resources(other))
         return false;
     if (task_is_live(other))
         return how == WAITS || !id_equal(&other->id, &h->predecessor_id);
+    /* `other` is stopping. If it belongs to another slot of the same service, that slot's
+     * replacement will need the room, though it may not have reserved the room yet. So `t` must not
+     * count on that room merely to keep its own predecessor running. */
     return how == WAITS && task_target(other) == TASK_SHUTDOWN && other->slot != t->slot &&
            id_equal(&other->service_id, &t->service_id);
 }
 
-/* Recounts `c` as it will be when its stopping tasks have ended; with STOPS_FIRST, the predecessor too. */
+/* Returns whether `t` fits once the stopping tasks have ended and, with STOPS_FIRST, its
+ * predecessor too. Overwrites the free resources in `c`, which must be a copy of the candidate. */
 static bool fits_after_stops(struct plan *p, const struct task *t, const struct home *h,
                              enum homing how, struct candidate *c)
 {
@@ -33,7 +43,8 @@ static bool fits_after_stops(struct plan *p, const struct task *t, const struct 
     return filter_refusal(p, t, c, AFTER_STOPS) == FILTER_COUNT;
 }
 
-/* Other tasks get only what `t` will leave over. */
+/* Reserves the resources that `t` is waiting for. Otherwise another task could take them, and `t`
+ * would have to run away from its volume or not at all. */
 static void claim_room(struct plan *p, struct candidate *c, const struct candidate *after,
                        const struct task *t)
 {
@@ -56,7 +67,7 @@ enum homing room_at_home(struct plan *p, const struct task *t, const struct home
 
     c.ignores_drain = h->move_has_failed;
     if (h->has_volume)
-        c.service_tasks -= c.replaced; /* with start-first, the two are one replica */
+        c.service_tasks -= c.replaced; /* the old and the new task count as one replica */
     *out_refusal = refusal(p, t, &c);
     if (*out_refusal == FILTER_COUNT)
         return STAYS;

@@ -1,4 +1,11 @@
-/* Networks, secrets and configs that a stack no longer needs. */
+/* Removes the networks, secrets and configs (the "parts") that a stack no longer needs: after a
+ * deploy was undone, the parts that it has created; after a deploy has succeeded, the obsolete
+ * parts.
+ *
+ * Invariants:
+ *   - Only parts with the stack's label are removed.
+ *   - A part stays while a service uses it, or while a successful revision in the stack's history
+ *     does. Otherwise a rollback to that revision would fail. */
 #include <errno.h>
 #include <string.h>
 
@@ -48,7 +55,8 @@ static bool history_uses(const struct store *s, const struct stack *st, unsigned
     return false;
 }
 
-/* Admission refuses to remove what a service uses. */
+/* Admission refuses to remove a part that a service uses. A refusal is not an error here: the part
+ * just stays. */
 static int remove_unused(struct admit *a, const struct stack *st, unsigned kind,
                          const struct object *o)
 {
@@ -76,11 +84,13 @@ int clean_created(struct admit *a, const struct stack *st)
     return rc;
 }
 
+/* Returns the name that all versions of a secret or config have in common. */
 static const char *first_name(unsigned kind, const struct object *o)
 {
     return str_or(str_map_get(part_labels(kind, o), LABEL_STACK_VERSION_OF), object_name(kind, o));
 }
 
+/* Returns whether the stack now uses another version of the same part. */
 static bool has_successor(const struct store *s, const struct stack_content *wanted, unsigned kind,
                           const struct object *o)
 {
@@ -94,7 +104,9 @@ static bool has_successor(const struct store *s, const struct stack_content *wan
     return false;
 }
 
-/* The history takes the place of a client's record. */
+/* A part that the stack no longer lists is obsolete if the deploy prunes, or if another version has
+ * replaced it. The record that a client keeps when it runs a deploy itself is always obsolete,
+ * because the stack's history now serves that purpose. */
 static bool is_obsolete(const struct store *s, const struct stack *st,
                         const struct stack_content *wanted, unsigned kind, const struct object *o)
 {

@@ -1,25 +1,39 @@
-/* Takes the deploy of a stack one step further. Its revision has these states, and stack_steps.h has those of
- * each service:
+/* Advances the deploy of a stack by one transaction. The whole state of a deploy is stored in the
+ * stack, so a new leader continues where its predecessor stopped.
+ *
+ * Terms:
+ *   - A revision is one deploy or rollback in the stack's history. Its content is the specs of its
+ *     services. The good revision is the last revision that succeeded.
+ *   - A step is the part of a deploy that concerns one service; stack_steps.h has its states. A
+ *     step starts when the service's spec is sent, that is, passed through admission.
+ *   - Undoing is the automatic return to the good revision after a failure. A deploy restores if it
+ *     is undoing, or if it is a rollback that a user has requested.
+ *   - A deploy follows a tag if the cluster has started it because an image's tag has moved.
+ *
+ * A revision has these states:
  *
  *     in progress <-> awaiting promotion, while only canaries wait
  *          |-> done
  *          |-> undoing -> rolled back, or failed
  *          `-> failed, if the failure is to be kept or cannot be undone
  *
- * The first of these steps that applies is done:
+ * Each call performs the first of these actions that applies:
  *
- *     remove services      first: a renamed service needs the ports
- *     send one spec        one, because admission does not see the rest of the transaction
- *     hand over            a port or a host name that blocks a service
- *     watch                the outcomes of the services
- *     end
+ *     remove services   first, because a renamed service needs the ports of the old service
+ *     send one spec     only one, because admission does not see the rest of the transaction
+ *     hand over         take a port or host name from one service, because another needs it
+ *     watch             read the outcomes of the services whose specs were sent
+ *     end               record the outcome of the revision
  *
  * Invariants:
- *   - A change of a service and the stack's note of it are one transaction, so none is sent twice.
- *   - Undoing runs the same steps towards the last revision that was done. There, and in a rollback that a
- *     user has asked for, a service that fails does not hold up the others.
- *   - Restoring a spec does not repeat an action: an old migration must not meet newer data.
- *   - A deploy for a moved tag, which no user knows of, changes and restores nothing but images.
+ *   - The change of a service and the stack's record of that change are one transaction, so no spec
+ *     is sent twice.
+ *   - Undoing runs the same actions, towards the good revision. While a deploy restores, a service
+ *     that fails does not keep the other services from being restored.
+ *   - Restoring a job's spec does not run the job, unless its label asks for that: an old database
+ *     migration must not run on newer data.
+ *   - A deploy that follows a tag changes and restores nothing but images. Users do not know that
+ *     it is running, and it must not revert what they change meanwhile.
  *   - Time without a leader does not count towards a timeout. */
 #include <errno.h>
 #include <stdio.h>
@@ -35,13 +49,14 @@
 #include "node/manager/control/tasks/update.h"
 #include "node/shared/object/labels.h"
 
-#define HANDOVER_NS (30 * (int64_t)NS_PER_S) /* for a port to become free; then admission decides */
+/* How long a step waits for a port to become free. Then its spec is sent, and may be refused. */
+#define HANDOVER_NS (30 * (int64_t)NS_PER_S)
 
 struct run {
     struct admit *a;
-    struct stack st; /* as it will be; owned */
-    const struct stack_content *wanted;
-    wall_ns listens_since;
+    struct stack st;                    /* an owned copy, which becomes the stack's next state */
+    const struct stack_content *wanted; /* the specs that the deploy works towards */
+    wall_ns listens_since;              /* timeouts count from this time at the earliest */
 };
 
 static bool restores(struct run *r)
@@ -56,6 +71,8 @@ static bool follows_tag(const struct run *r)
 
 /* --- Ends */
 
+/* Ends the deploy and leaves the services as they are. The hash of their specs shows later whether
+ * a user has changed them since the failure. */
 static int end_failed(struct run *r, const char *reason)
 {
     struct stack_content live;
@@ -74,7 +91,7 @@ static int end_undone(struct run *r)
     return rc < 0 ? rc : history_end(&r->st, OUTCOME_ROLLED_BACK, r->st.deploy.failure, r->a->wall);
 }
 
-/* Returns the warning of the first changed service that is done with one, or "". */
+/* Returns the warning of the first changed service whose update succeeded with a warning, or "". */
 static struct errmsg warning_of(const struct run *r)
 {
     struct errmsg warning = { "" };
@@ -90,7 +107,9 @@ static struct errmsg warning_of(const struct run *r)
     return warning;
 }
 
-/* A revision keeps what admission has made of its specs, and the services that it left alone. */
+/* Ends a successful deploy, and makes its revision the good revision. The requested content is
+ * replaced with the specs as they are in the store, so that a rollback also restores what admission
+ * has filled in, and the services that this deploy did not change. */
 static int end_done(struct run *r)
 {
     struct stack_revision *last = history_last(&r->st);
@@ -105,6 +124,8 @@ static int end_done(struct run *r)
     if (rc == 0)
         rc = content_store(r->a, &live, &last->content);
     fields_deinit(&stack_content_type, &live);
+    /* A rollback to the good revision itself only repairs a failed deploy. It keeps `previous`, so
+     * that a further rollback still reaches the revision before. */
     if (last->cause != STACK_ROLLBACK || last->source != r->st.good || r->st.good == 0)
         r->st.previous = r->st.good;
     r->st.good = last->number;
@@ -139,7 +160,9 @@ static int note_failure(struct run *r, const char *text)
     return set_text(&d->failure, both, STACK_REASON_LEN_MAX);
 }
 
-/* With --detach the user has been told that all is sent, and does not expect it to be taken back. */
+/* Returns whether the failure of a step starts undoing. With --detach, the command returns once all
+ * specs are sent, and the user does not expect them to be reverted later. So a detached deploy is
+ * undone only if a spec has not been sent yet or was refused. */
 static bool may_undo(const struct stack_deploy *d, const struct stack_step *failed)
 {
     return !d->settings.keeps_failure &&
@@ -147,13 +170,15 @@ static bool may_undo(const struct stack_deploy *d, const struct stack_step *fail
             (failed->is_changed && failed->revision == 0));
 }
 
-/* Beginning to undo replaces the list of steps, so `s` is invalid afterwards. */
+/* Marks step `s` as failed, and then continues, ends or undoes the deploy. Undoing replaces the
+ * list of steps, so the caller must not use `s` afterwards. */
 static int fail(struct run *r, struct stack_step *s, const char *text)
 {
     struct stack_deploy *d = &r->st.deploy;
     int rc = note_failure(r, text);
 
     s->state = STEP_FAILED;
+    /* A restore has nothing to fall back to, so it continues with the other services. */
     if (rc < 0 || restores(r))
         return rc;
     if (!may_undo(d, s))
@@ -164,11 +189,14 @@ static int fail(struct run *r, struct stack_step *s, const char *text)
     r->wanted = stack_content_of(r->a->store, &r->st, r->st.good);
     if (rc == 0)
         rc = deploy_prepare(r->a, &r->st, &r->wanted->services, AIM_RESTORE);
+    /* This deploy has created no service, so any additional service is a user's, and must stay. */
     if (follows_tag(r))
         str_list_clear(&d->removals);
     return rc;
 }
 
+/* Fails a step whose change admission has refused, and discards what admission has already added to
+ * the transaction. Running out of memory is not the step's fault, and fails only this call. */
 static int fail_refused(struct run *r, struct stack_step *s, int err)
 {
     struct errmsg why;
@@ -180,7 +208,9 @@ static int fail_refused(struct run *r, struct stack_step *s, int err)
     return fail(r, s, why.text);
 }
 
-/* Finds a step whose service is gone. A user is removing the stack then, and undoing would bring it back. */
+/* Returns a step whose service has been removed during the deploy, or NULL. A user is probably
+ * removing the stack, so the deploy must end without undoing, which would create the services
+ * again. */
 static const struct stack_step *find_vanished(const struct run *r)
 {
     for (size_t i = 0; i < r->st.deploy.steps.count; i++) {
@@ -221,8 +251,10 @@ static int remove_services(struct run *r)
     return rc;
 }
 
-/* A service that is not restarted may also be a server, which must return. So it counts as a job only if the
- * last earlier task with that container has completed by itself, and no other is left. */
+/* Returns whether a service that is not declared as a job has behaved like one with the container
+ * of `spec`. Its restart policy alone does not tell: a server may have the same policy, and a
+ * rollback must start that server again. So the last earlier task with that container must have
+ * completed by itself, and no such task may still be running. */
 static bool has_completed(const struct store *store, const struct service *s,
                           const struct service_spec *spec)
 {
@@ -242,6 +274,9 @@ static bool has_completed(const struct store *store, const struct service *s,
     return last != NULL && last->status.state == TASK_COMPLETE;
 }
 
+/* Returns whether the spec is to be restored without starting a task. A scheduled job needs no such
+ * care, because it runs only at its times. All managers must know the feature, or an older manager
+ * would start the task once it leads. */
 static bool skips_run(struct run *r, const struct service *live, const struct service_spec *spec)
 {
     if (!restores(r) || periodic_is_wanted(spec) ||
@@ -253,7 +288,7 @@ static bool skips_run(struct run *r, const struct service *live, const struct se
             spec->task.restart->condition != RESTART_ANY && has_completed(r->a->store, live, spec));
 }
 
-/* A service keeps its credentials unless it gets others, as with a request without any. */
+/* Creates the service, or updates the existing service `live`, through admission as for a user. */
 static int put_service(struct run *r, const struct service *live, const struct service_spec *wanted)
 {
     struct service_spec spec;
@@ -261,12 +296,15 @@ static int put_service(struct run *r, const struct service *live, const struct s
     bool is_image = live != NULL && follows_tag(r);
     int rc = fields_copy(&service_spec_type, is_image ? &live->spec : wanted, &spec);
 
+    /* An earlier spec may use objects that were removed since, and are kept only for a rollback. */
     r->a->sees_removed = restores(r);
     if (rc == 0 && is_image)
         rc = str_set(&spec.task.container->image, wanted->task.container->image);
     else if (rc == 0 && (live == NULL || wanted != &live->spec))
         rc = spec_find_data(r->a, &spec);
     r->a->skips_run = rc == 0 && skips_run(r, live, &spec);
+    /* A spec without registry credentials keeps the service's credentials, as in an update through
+     * the API. Undoing does not keep them, because they may have come with the failed deploy. */
     if (rc == 0 && live != NULL && spec.image_login.len == 0 && !r->st.deploy.is_undoing)
         rc = bytes_set(&spec.image_login, bytes_slice(&live->spec.image_login));
     if (rc == 0 && live != NULL && is_of_stack(&live->spec.labels, r->st.name))
@@ -278,7 +316,8 @@ static int put_service(struct run *r, const struct service *live, const struct s
     return rc;
 }
 
-/* Returns NULL only if the stored deploy is damaged. */
+/* Returns the spec that the step deploys, which is the service's current spec if the content has
+ * none. Returns NULL only if the stored deploy is damaged. */
 static const struct service_spec *spec_of(const struct run *r, const struct stack_step *s)
 {
     const struct stack_service *wanted = content_find(r->wanted, s->name);
@@ -289,7 +328,8 @@ static const struct service_spec *spec_of(const struct run *r, const struct stac
                                                   : NULL;
 }
 
-/* False for a service that does not follow the tag, or that a user has given another image meanwhile. */
+/* For a deploy that follows a tag: returns whether the service still has the image that the deploy,
+ * or its undoing, starts from. If a user has set another image meanwhile, that image must stay. */
 static bool has_image_to_replace(const struct run *r, const char *name)
 {
     uint64_t from = r->st.deploy.is_undoing ? stack_last(&r->st)->number : r->st.good;
@@ -301,6 +341,8 @@ static bool has_image_to_replace(const struct run *r, const char *name)
            strcmp(was->spec->task.container->image, live->spec.task.container->image) == 0;
 }
 
+/* Starts a step: sends its spec if the spec has changed, and decides whether to wait for the
+ * service. A scheduled job is never awaited, because its next run may be hours away. */
 static int start(struct run *r, struct stack_step *s, const struct service_spec *spec)
 {
     const struct service *live = service_named(r->a->store, s->name);
@@ -328,7 +370,9 @@ static bool waits_for_port(struct run *r, struct stack_step *s, const struct ser
     return r->a->wall - MAX(s->progressed_at, r->listens_since) < HANDOVER_NS;
 }
 
-/* Returns 1 if it has done something. */
+/* Starts the steps whose dependencies are ready, up to the first step that changes a service. If no
+ * spec can be sent and a step needs another service's port or host name, takes it from that
+ * service. Returns 1 if it has changed a service or failed a step, and otherwise 0 or an error. */
 static int start_next(struct run *r)
 {
     const struct stack_step_list *steps = &r->st.deploy.steps;
@@ -369,7 +413,7 @@ static int start_next(struct run *r)
 
 /* --- Watching */
 
-/* Tasks that are being restarted may recover, so only the deploy's timeout fails their step. */
+/* Translates the outcome of a service's change into the state of its step. */
 static struct step_news news_of(const struct stack_step *s, const struct change_outcome *v)
 {
     struct step_news news = { .state = STEP_WAITING,
@@ -381,13 +425,18 @@ static struct step_news news_of(const struct stack_step *s, const struct change_
         news.state = STEP_DONE;
     else if (v->state == OUTCOME_AWAITING_PROMOTION)
         news.state = STEP_AWAITING_PROMOTION;
+    /* Tasks that are still being restarted may recover, so only the timeout fails their step. */
     else if (!is_over && outcome_is_bad(v->state) && !v->may_recover)
         news.state = STEP_FAILED;
+    /* All tasks of a new service are ready. The services that depend on it may start while its
+     * monitor time runs. */
     else if (s->is_new && !s->is_job && v->wanted > 0 && news.obstacles == 0)
         news.state = STEP_READY;
     return news;
 }
 
+/* Sets the state of an unfinished revision. It awaits promotion only if canaries wait and no other
+ * step is still being watched. */
 static int note_hold(struct run *r)
 {
     const struct stack_step_list *steps = &r->st.deploy.steps;
@@ -417,8 +466,9 @@ int64_t stack_step_delay(const struct store *s, const struct stack_step *step)
     return update_delay(service);
 }
 
-/* Returns 0, for no timeout, until this leader has watched for that long: the service is not to blame for
- * the time without one, nor for the delay of its update. */
+/* Returns the step's timeout, extended by the delay of the service's update, or 0 for no timeout.
+ * No timeout applies until this leader has led for that long, because a service can make no
+ * progress while the cluster has no leader. */
 static int64_t timeout_of(const struct run *r, const struct stack_step *s)
 {
     int64_t timeout = r->st.deploy.settings.timeout;
@@ -428,7 +478,8 @@ static int64_t timeout_of(const struct run *r, const struct stack_step *s)
     return r->a->wall - r->listens_since > timeout ? timeout : 0;
 }
 
-/* If the step is about to time out, the outcome also gets the error of a task that has one. */
+/* Reads the outcome of the step's change. If the step is about to time out, adds the error of one
+ * of the service's tasks, so that the user sees the cause and not just the timeout. */
 static int read_outcome(const struct run *r, const struct stack_step *s, int64_t timeout,
                         struct change_outcome *v)
 {
@@ -437,6 +488,8 @@ static int read_outcome(const struct run *r, const struct stack_step *s, int64_t
     struct change_outcome plain;
     struct plan p;
 
+    /* A user's update has replaced the change. That must not fail a deploy that the user does not
+     * know about, so watch the service's latest change instead. */
     if (rc == 0 && v->state == OUTCOME_REPLACED && follows_tag(r))
         rc = outcome_read(r->a->store, r->a->wall, service, 0, v);
     if (rc < 0 || v->state != OUTCOME_IN_PROGRESS || timeout == 0 ||
@@ -450,7 +503,7 @@ static int read_outcome(const struct run *r, const struct stack_step *s, int64_t
     return rc;
 }
 
-/* Returns 1 after a failure. */
+/* Updates each started step from its service's outcome. Returns 1 if a step has failed. */
 static int watch(struct run *r)
 {
     for (size_t i = 0; i < r->st.deploy.steps.count; i++) {
@@ -476,7 +529,8 @@ static int watch(struct run *r)
     return 0;
 }
 
-/* Ends the deploy once no service is watched and none may start. One that is still blocked never will. */
+/* Ends the deploy once no step is watched and no step can start. A step that is still blocked at
+ * that point can never start. */
 static int conclude(struct run *r)
 {
     const struct stack_step_list *steps = &r->st.deploy.steps;

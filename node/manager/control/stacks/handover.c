@@ -1,6 +1,12 @@
-/* Hands ports and host names from one service of a stack to another during a deploy.
- * Admission gives a port or a host name to one service only. If the service that gives it up cannot have
- * its turn first, because of its dependencies or because two services swap, it loses only that in advance. */
+/* Hands published ports and HTTPS host names from one service of a stack to another during a
+ * deploy.
+ *
+ * Admission gives each port and host name to one service only. Normally the service that gives one
+ * up is updated first. That is impossible if it depends on the service that takes over, or if two
+ * services swap their ports. The deploy then updates the present holder in advance, and removes
+ * only the contested ports and host names from its spec.
+ *
+ * Invariant: a service loses in advance only what the same deploy would take from it anyway. */
 #include <errno.h>
 #include <string.h>
 
@@ -11,6 +17,8 @@
 
 #define LABEL_LEN_MAX (4 * MIB)
 
+/* Returns whether `e`, which may be NULL, publishes a port that conflicts with `p`. Two ports in
+ * host mode do not conflict here, because the scheduler can put their tasks on different nodes. */
 static bool has_port(const struct endpoint_spec *e, const struct port *p)
 {
     for (size_t i = 0; e != NULL && p->published_port != 0 && i < e->ports.count; i++) {
@@ -68,13 +76,16 @@ const struct service *handover_holder(const struct store *s, const struct stack 
         if (live == NULL || !collide(spec, &live->spec))
             continue;
         next = content_find(wanted, step->name);
+        /* If the holder's new spec conflicts too, the stack file is wrong. Take nothing away, and
+         * let admission refuse the spec. */
         if (next != NULL && next->spec != NULL && !collide(spec, next->spec))
             return live;
     }
     return NULL;
 }
 
-/* Admission refuses the address of a port that the service does not have. */
+/* Also removes the label that binds the port to an address, because admission refuses such a label
+ * for a port that the service does not publish. */
 static void drop_port(struct service_spec *spec, struct port *p)
 {
     const char *protocol = enum_text(&port_protocol_names, (int)p->protocol);
@@ -101,7 +112,8 @@ static void drop_ports(struct service_spec *spec, const struct endpoint_spec *ta
     e->ports.count = kept;
 }
 
-/* The label stays, even if it is empty: without it the tasks would leave the proxy's network. */
+/* Removes the host names that `taker` needs. The label stays even if it becomes empty: without the
+ * label the service would leave the proxy's network, which would replace all its tasks. */
 static int drop_hosts(struct service_spec *spec, const struct service_spec *taker)
 {
     const char *at = str_map_get(&spec->labels, LABEL_HTTPS_HOSTS);

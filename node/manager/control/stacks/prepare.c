@@ -1,4 +1,8 @@
-/* Works out what a deploy has to do: its steps, and the services that it removes. */
+/* Works out what a deploy has to do: one step for each wanted service, the order of the steps, and
+ * the services to remove. deploy.c defines the terms, and carries the steps out.
+ *
+ * A step takes part in the deploy if its service changes, if its service has to be checked although
+ * it does not change, or if such a step depends on it. */
 #include <errno.h>
 
 #include "base/err.h"
@@ -17,7 +21,8 @@ static int differs(struct admit *a, const struct service *live, const struct ser
     return rc;
 }
 
-/* What has stopped for good gets its spec again: a job runs once more, an update goes on. */
+/* Sets *out if the service's last change has failed or paused, and will not recover by itself. Such
+ * a service is sent its spec again, so that a job runs once more and an update resumes. */
 static int has_stopped(struct admit *a, const struct service *live, bool *out)
 {
     struct change_outcome v;
@@ -44,6 +49,8 @@ static int add_step(struct admit *a, struct stack *st, const struct stack_servic
     s->is_new = live == NULL;
     s->is_changed = wanted->spec != NULL;
     s->is_job = service_is_job(wanted->spec != NULL ? wanted->spec : &live->spec);
+    /* A restore has a spec for every service. Send only the specs that differ, so that the services
+     * that the failed deploy never reached are left alone. */
     if (live != NULL && s->is_changed && aim == AIM_RESTORE)
         return differs(a, live, wanted->spec, &s->is_changed);
     return !s->is_changed && aim == AIM_FINISH ? has_stopped(a, live, &s->is_changed) : 0;
@@ -62,7 +69,8 @@ static int list_removals(struct admit *a, struct stack *st)
     return rc;
 }
 
-/* A service that was changed may be rolling back by itself. */
+/* Returns whether the previous steps have changed the service. Such a service may be rolling back
+ * by itself. It then has the right spec already, but the restore must still wait for its tasks. */
 static bool was_sent(const struct stack_deploy *before, const char *name)
 {
     const struct stack_step *s = steps_find(&before->steps, name);
@@ -91,6 +99,8 @@ int deploy_prepare(struct admit *a, struct stack *st, const struct stack_service
         if (s->is_changed || s->is_checked)
             steps_include(steps, s);
     }
+    /* A restore always prunes, to remove the services that were added since the restored
+     * revision. */
     if (rc == 0 && (st->deploy.settings.prunes || aim == AIM_RESTORE))
         rc = list_removals(a, st);
     fields_deinit(&stack_deploy_type, &before);

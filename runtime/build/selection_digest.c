@@ -1,4 +1,13 @@
-/* Hashes selected files: names, kinds, modes, owners, links, attributes and contents. */
+/* Computes the digest of the files that a COPY or a mount selects, for the cache key of the step.
+ *
+ * The digest covers each file's path, type, mode, owner, link target, hard links, extended
+ * attributes and contents. If a copy preserved something that the digest omits, a change of it
+ * would not invalidate the cache. Times are omitted on purpose, so that a fresh checkout of the
+ * same files still hits the cache.
+ *
+ * Reading the contents is the expensive part. In a build context that is kept between builds, each
+ * regular file therefore stores its hash in an extended attribute, the memo. A memo is trusted only
+ * while the file's inode number, size and modification time match the memo's stamp. */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -10,18 +19,18 @@
 #include "runtime/build/selection.h"
 #include "runtime/copy/tar.h"
 
-/* With its value, it fits into an inode of ext4. */
+/* The name is short so that the attribute fits inside an ext4 inode, and needs no extra block. */
 #define MEMO_XATTR "trusted.shoal"
 
 struct memo {
-    uint64_t stamp; /* tells the file from a copy with its attributes */
+    uint64_t stamp; /* detects a changed file, and a copy that has inherited the attribute */
     uint8_t sum[SHA256_DIGEST_LENGTH];
 };
 
 struct hashing {
     struct digest_state all;
-    struct omap links;
-    bool remembers;
+    struct omap links; /* the first path of each file that has several hard links */
+    bool remembers;    /* read and write memos */
     const atomic_bool *cancel;
 };
 
@@ -75,6 +84,8 @@ static int add_xattr(void *state, const char *name, struct slice value)
     return 0;
 }
 
+/* Hashes the contents of a regular file, and the extended attributes of a file or directory.
+ * Returns ERR_CLOSED if the build is cancelled meanwhile. */
 static int read_sum(const struct hashing *h, int fd, const struct stat *st, struct memo *out)
 {
     uint8_t block[64 * KIB];
@@ -107,8 +118,9 @@ static int add_contents(struct hashing *h, const struct selected *file)
         memo.stamp != stamp) {
         memo.stamp = stamp;
         rc = read_sum(h, fd, st, &memo);
+        /* If the memo cannot be saved, the next build merely reads the file again. */
         if (rc == 0 && remembers)
-            (void)fsetxattr(fd, MEMO_XATTR, &memo, sizeof(memo), 0); /* else it is read again */
+            (void)fsetxattr(fd, MEMO_XATTR, &memo, sizeof(memo), 0);
     }
     close(fd);
     digest_update(&h->all, slice_of(memo.sum, sizeof(memo.sum)));
@@ -118,6 +130,8 @@ static int add_contents(struct hashing *h, const struct selected *file)
 static int add_file(void *hashing, struct selected *file)
 {
     const struct stat *st = &file->st;
+    /* Only a regular file's size counts. The size of a directory depends on the file system and on
+     * the directory's history. */
     const uint64_t facts[] = {
         file->parent == NULL, st->st_mode, st->st_uid,
         st->st_gid,           st->st_rdev, S_ISREG(st->st_mode) ? (uint64_t)st->st_size : 0

@@ -1,12 +1,22 @@
-/* Computes the cache key of a step, and has the step carried out if the cache lacks it. The key covers:
+/* Computes the cache key of a build step, and runs the step if the cache has no entry for the key.
  *
- *   - the action, whole but for where its files come from;
- *   - the files below it, by the id of the entry or the layers that it builds on;
- *   - the contents of what it copies or mounts;
+ * Terms:
+ *   - The action is what the step does: it runs a command or copies files.
+ *   - An input is something that the action copies or mounts. Its source is the build context, a
+ *     stage, an image, a URL, a Git repository, or text in the Dockerfile.
+ *   - A stack is a list of layers. Two stacks with the same identity have the same files. The
+ *     parent is the stack on which the step builds.
+ *
+ * Invariant: two steps have the same key only if one's result may stand for the other's. Anything
+ * that is missing from the key makes builds reuse stale layers without an error. The key covers:
+ *   - the whole action, except for the location of its sources;
+ *   - the identity of the parent;
+ *   - the contents of the files that the step copies or mounts;
  *   - the options of the build that a command can observe.
  *
- * It leaves out what the Dockerfile's rules say must not count: secrets, proxies, the contents of cache
- * mounts, the times of files, and what a command finds on the network. */
+ * The key leaves out what Docker's cache rules also ignore: the values of secrets, proxy settings,
+ * the contents of cache mounts, the times of files, and whatever a command fetches from the
+ * network. */
 #include <errno.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -16,7 +26,8 @@
 #include "runtime/build/builder_impl.h"
 #include "runtime/build/selection.h"
 
-#define KEY_VERSION "step 1" /* change it when the same step would give other files */
+/* Change this text whenever the same step would produce other files, to invalidate old entries. */
+#define KEY_VERSION "step 1"
 
 static int add_encoded(struct digest_state *key, const struct fields *type, const void *value,
                        struct errmsg *f)
@@ -31,6 +42,9 @@ static int add_encoded(struct digest_state *key, const struct fields *type, cons
     return rc;
 }
 
+/* Computes the digest of the files that input `index` selects from its source. The files of a
+ * source never change, so the digest is remembered under the source's identity and the selection. A
+ * later build from the same source then need not mount or read it. */
 static int hash_source(struct step_run *s, size_t index, struct digest *out)
 {
     const struct stack *source = s->sources[index];
@@ -58,7 +72,8 @@ static int hash_source(struct step_run *s, size_t index, struct digest *out)
     return rc;
 }
 
-/* Makes the files of a source that is in no place. *out is set for a repository. */
+/* Puts the files of a Git repository, a download or an inline text into a scratch directory, which
+ * becomes the source of input `index`. Sets *out only for a repository. */
 static int fetch_source(struct step_run *s, size_t index, struct digest *out)
 {
     const struct step_input *in = &s->action->inputs.items[index];
@@ -77,7 +92,7 @@ static int fetch_source(struct step_run *s, size_t index, struct digest *out)
     return file_write(path_of("%s%.300s", dir.text, in->path).text, bytes_slice(&in->text), 0644);
 }
 
-/* A checksum stands for the contents, so that source is fetched only if the step runs. */
+/* Adds input `index` to the key: the digest of its contents, and its settings. */
 static int add_input(struct step_run *s, size_t index, struct digest_state *key)
 {
     const struct step_input *in = &s->action->inputs.items[index];
@@ -87,12 +102,17 @@ static int add_input(struct step_run *s, size_t index, struct digest_state *key)
 
     if (input_reads_place(in) && (s->sources[index] = stages_await(s->b, in->place)) == NULL)
         return ERR_CLOSED;
+    /* The contents behind a URL can change, so they must be fetched to compute the key. If the
+     * Dockerfile gives a checksum, the checksum stands for the contents, and the fetch is put off
+     * until the step has to run. */
     if ((in->kind == INPUT_DOWNLOAD || in->kind == INPUT_GIT) && str_is_empty(in->checksum))
         rc = fetch_source(s, index, &contents);
     if (rc == 0 && s->sources[index] != NULL && in->kind != INPUT_GIT) {
+        /* The digest replaces the location, so that renaming a stage keeps the cache valid. The
+         * kind of source still counts: copies from a context belong to root, while copies from a
+         * stage keep their owners. */
         keyed.place = NULL;
-        keyed.path =
-            unconst(s->sources[index]->is_context ? "context" : "stage"); /* decides the owners */
+        keyed.path = unconst(s->sources[index]->is_context ? "context" : "stage");
         rc = hash_source(s, index, &contents);
     }
     digest_add_part(key, slice_of_str(contents.text));
@@ -118,6 +138,7 @@ static int compute_key(struct step_run *s, struct digest *out)
     rc = add_encoded(&key, &step_action_type, &rest, s->f);
     for (size_t i = 0; rc == 0 && i < s->action->inputs.count; i++)
         rc = add_input(s, i, &key);
+    /* Only a command can observe these options, so they must not invalidate a copy. */
     if (rc == 0 && s->action->kind == STEP_RUNS)
         rc = add_encoded(&key, &build_options_type, &observable, s->f);
     digest_add_part(&key, slice_of_str(s->parent->identity.text));
@@ -125,11 +146,14 @@ static int compute_key(struct step_run *s, struct digest *out)
     return rc;
 }
 
+/* Fills the new cache entry `s->result` by running the step. The entry is marked complete only on
+ * success, so a failed step is never reused. */
 static int carry_out(struct step_run *s)
 {
     struct build_cache *cache = &s->b->rt->build_cache;
     int rc = 0;
 
+    /* Fetch the sources that were not needed for the key. */
     for (size_t i = 0; rc == 0 && s->action->kind == STEP_COPIES && i < s->action->inputs.count;
          i++)
         if (s->sources[i] == NULL)
@@ -157,11 +181,14 @@ int step_take(struct step_run *s, struct stack *stack, bool is_uncached)
     rc = s->sources == NULL ? -ENOMEM : compute_key(s, &request.key);
     if (rc == 0)
         rc = builder_take(s->b, request, &s->result, s->f);
+    /* builder_take() returns 1 for a new, empty entry. This function returns 1 for a cache hit. */
     if (rc >= 0)
         rc = rc == 1 ? carry_out(s) : 1;
     free(s->sources);
     if (rc < 0)
         return rc;
+    /* The identity comes from the entry's ID, not from the key. Running a step again can produce
+     * other files under the same key, and the later steps must then run again too. */
     stack->identity = digest_of(id_slice(&s->result->record.id));
     stack->entries[stack->count] = s->result;
     stack->layers[stack->count++].number = s->result->number;

@@ -1,28 +1,41 @@
-/* Takes the writes and flushes of a mirrored volume, and brings its mirror up to date.
+/* Implements the holder of a mirrored volume: applies writes, decides when a flush has succeeded,
+ * and brings the mirror up to date. replica.c defines the terms.
  *
- *     alone -> greeted -> catching up -> caught up      the end of the connection leads to "alone"
+ *     alone -> greeted -> catching up -> caught up      a closed connection leads back to "alone"
  *
- * To catch up, the copies compare the extents that either has marked, and the holder sends the blocks that
- * differ. New writes travel in the same stream, so both hash the same moment.
+ * To catch up, the replicas compare the extents that either has marked, and the holder sends the
+ * blocks that differ. New writes travel in the same ordered stream as the hashes, so both replicas
+ * hash an extent after the same writes.
+ *
+ * Flushes are numbered, and a flush covers all earlier writes. These counters track them:
+ *
+ *     asked               the newest flush that was requested
+ *     synced              the newest flush that is on the holder's disk
+ *     session.answered    the newest flush that the mirror has confirmed
+ *     session.common      the lower of `synced` and `answered`
+ *     flushed             the newest flush that was acknowledged to the file system
+ *
+ * The mirror is whole once it has confirmed a flush that followed all the data that it lacked.
  *
  * Invariants:
- *   - A flush succeeds only when each copy that may be in the in-sync set has all earlier writes on disk.
- *     The holder waits for the mirror before it wishes to add it, and until it has seen a later version
- *     without it.
- *   - An extent's mark is on disk before a write to it is applied or sent. It is cleared only after both
- *     copies have flushed, on a connection that has caught up.
- *   - Time only decides when to wish for something. */
+ *   - A flush succeeds only when each replica that may be in the in-sync set has all earlier writes
+ *     on disk. The holder starts to wait for the mirror before it asks the managers to add the
+ *     mirror, and stops only when it has seen a later version of the set without the mirror.
+ *   - An extent's mark is on disk before a write to the extent is applied or sent. The mark is
+ *     cleared only after both replicas have flushed, on a connection that has caught up.
+ *   - No safety rule depends on a clock. Timeouts only close connections and trigger wishes. */
 #include <errno.h>
 #include <string.h>
 
 #include "node/worker/mirror/protocol/impl.h"
 
-/* How long one disk may keep a flush waiting that the other has done. */
+/* How long one disk may delay a flush that the other disk has finished. The mirror's limit must be
+ * the shorter: holder_wish() blames the holder's disk for any lag that lasts longer. */
 #define MIRROR_LAG_NS (5 * NS_PER_S)
 #define HOLDER_LAG_NS (8 * NS_PER_S)
 
-#define SWEEP_NS         (30 * NS_PER_S)  /* a mark stays for one or two of these */
-#define COMPARE_PAUSE_NS (40 * NS_PER_MS) /* between two extents, unless the mirror is behind */
+#define SWEEP_NS         (30 * NS_PER_S)  /* an idle extent stays marked for one or two sweeps */
+#define COMPARE_PAUSE_NS (40 * NS_PER_MS) /* between extents of a full comparison */
 
 static bool has_bit(const uint8_t *bits, uint64_t i)
 {
@@ -41,6 +54,8 @@ static bool is_connected(const struct replica *r)
 
 /* --- Flushes */
 
+/* Requests a flush of both replicas, and returns its number. The message also tells the mirror
+ * whether it has been sent all the data that it lacked. */
 static uint64_t ask_flush(struct replica *r)
 {
     r->has_written = false;
@@ -52,7 +67,9 @@ static uint64_t ask_flush(struct replica *r)
     return r->asked;
 }
 
-/* What it has received as the mirror is not marked here, and may not be on disk yet. */
+/* Starts to serve a new epoch, with a flush. Writes that this replica received as the mirror are
+ * not marked here, and may not be on disk yet. compare() waits for this flush before it lets the
+ * peer clear its marks, which are the only record of those writes. */
 void holder_begin(struct replica *r)
 {
     r->is_serving = true;
@@ -74,19 +91,26 @@ static bool is_mirror_whole(const struct replica *r)
     return r->session.stage == STAGE_CAUGHT_UP && r->session.answered >= r->session.first_whole;
 }
 
+/* Returns whether the managers may count the mirror as in sync. A wish to add the mirror may be
+ * granted at any time until the version changes, without the holder knowing yet. */
 static bool may_be_in_set(const struct replica *r)
 {
     return r->cfg.state.set.is_in_sync || r->offered_in == r->cfg.state.set.version;
 }
 
+/* Decides which flushes have succeeded. If neither branch applies, flushes wait. */
 static void acknowledge(struct replica *r)
 {
+    /* A whole mirror may be offered to the managers, so a flush now needs both disks. */
     if (is_mirror_whole(r)) {
         r->offered_in = r->cfg.state.set.version;
         r->whole_at = r->session.heard_at;
         r->flushed = MAX(r->flushed, r->session.common);
     } else if (!may_be_in_set(r) && r->session.stage != STAGE_CAUGHT_UP &&
                !r->cfg.state.set.needs_both) {
+        /* The holder's disk alone is enough only if the mirror cannot be promoted, and the user has
+         * not demanded two copies. The mirror must also not be about to become whole, or it would
+         * be offered without a write that was acknowledged here. */
         r->flushed = r->synced;
     }
 }
@@ -95,13 +119,19 @@ enum mirror_wish holder_wish(const struct replica *r)
 {
     if (!may_be_in_set(r))
         return WISH_NONE;
+    /* Flushes are waiting for a mirror that cannot confirm them. Allow it a moment to reconnect,
+     * and then ask the managers to drop it, so that the holder can continue alone. */
     if (!is_mirror_whole(r))
         return r->now - r->whole_at >= SILENCE_NS ? WISH_DROP : WISH_NONE;
     if (!r->cfg.state.set.is_in_sync)
         return WISH_ADD;
+    /* A slow mirror would have been disconnected by now, so this lag is the holder's own disk. The
+     * mirror is in sync, and can take over. */
     return r->now - r->session.even_at >= HOLDER_LAG_NS ? WISH_RESIGN : WISH_NONE;
 }
 
+/* Tracks for how long one disk has been behind the other, and disconnects a mirror whose disk
+ * hangs. Such a mirror still sends pings, so the connection would never time out. */
 static void watch_disks(struct replica *r)
 {
     struct session *s = &r->session;
@@ -111,6 +141,7 @@ static void watch_disks(struct replica *r)
         s->even_at = r->now;
     s->common = common;
     if (s->answered < r->synced && r->now - s->even_at >= MIRROR_LAG_NS) {
+        /* Count the lag as silence, so that the wish to drop the mirror follows at once. */
         r->whole_at = MIN(r->whole_at, s->even_at);
         replica_disconnect(r);
     }
@@ -124,7 +155,9 @@ bool replica_can_write(const struct replica *r)
            (!is_connected(r) || r->cfg.io->can_send(r->cfg.ctx));
 }
 
-/* Writers wait for the disks, so that no sync takes long enough to look like a disk that hangs. */
+/* Requests a flush after every `sync_every` bytes, and holds writers back until the previous such
+ * flush is on disk. Without this limit, a sync of a large backlog could take so long that a healthy
+ * disk would count as hanging. */
 static void pace(struct replica *r)
 {
     if (r->paced_len < r->cfg.sync_every ||
@@ -142,6 +175,9 @@ int replica_read(struct replica *r, uint64_t offset, uint8_t *out, size_t len)
                : -EIO;
 }
 
+/* Marks the extents `first` to `last`, and returns once the marks are on disk; false after a disk
+ * error. If a write came before its mark, a crash could leave a difference that is never
+ * compared. */
 static bool mark(struct replica *r, uint64_t first, uint64_t last)
 {
     bool is_marked = true;
@@ -176,7 +212,9 @@ int replica_write(struct replica *r, uint64_t offset, struct slice data)
     return 0;
 }
 
-/* Clears the marks of extents that were not written since the last sweep. */
+/* Clears the marks of the extents that were not written since the previous sweep, to keep the next
+ * catch-up short. `sweep_flush` covers all writes before that sweep, so those extents are equal on
+ * both disks once both replicas have finished that flush. */
 static void sweep(struct replica *r)
 {
     struct session *s = &r->session;
@@ -238,11 +276,16 @@ static void send_hashes(struct replica *r)
                              .at = s->extent,
                              .data = slice_of(hashes, r->cfg.extent_blocks * BLOCK_HASH_LEN) });
     s->awaits_differ = true;
-    if (s->comparison != 0) /* steps may be a tick apart, and then several extents are due */
+    /* Throttle a full comparison, which is only a check; catching up runs at full speed. Steps may
+     * be a whole tick apart, so the schedule may lag by one tick and then send several extents. */
+    if (s->comparison != 0)
         s->compare_at =
             MAX(s->compare_at + REPLICA_TICK_NS, r->now) - REPLICA_TICK_NS + COMPARE_PAUSE_NS;
 }
 
+/* Advances the comparison of the images, one extent at a time: sends the extent's hashes, waits for
+ * the mirror's list of differing blocks, and sends those blocks. The same procedure serves to catch
+ * up, and for the full comparison that the managers request periodically. */
 static void compare(struct replica *r)
 {
     struct session *s = &r->session;
@@ -253,9 +296,11 @@ static void compare(struct replica *r)
         if (s->differing == 0 && !s->awaits_differ && r->now >= s->compare_at)
             send_hashes(r);
     } else if (s->stage == STAGE_CATCHING_UP && r->synced >= r->first_flush) {
+        /* All differences have been sent. The mirror is whole once it confirms this flush. */
         s->stage = STAGE_CAUGHT_UP;
         s->first_whole = ask_flush(r);
     } else if (s->comparison != 0) {
+        /* A full comparison has ended. The flush makes the repaired blocks durable. */
         r->comparison_done = s->comparison;
         r->mended = s->mended;
         s->comparison = 0;
@@ -272,6 +317,7 @@ static void compare(struct replica *r)
 
 static bool receive_greeting(struct replica *r, const struct message *m)
 {
+    /* The peer knows a later epoch, so this replica has been replaced as the holder. */
     if (m->kind == MESSAGE_REFUSED && m->at > r->cfg.state.set.epoch)
         replica_stop_serving(r);
     if (m->kind == MESSAGE_MARKS && m->at < marks_used(r) && m->data.len <= marks_used(r) - m->at) {
@@ -280,10 +326,14 @@ static bool receive_greeting(struct replica *r, const struct message *m)
     }
     if (m->kind != MESSAGE_READY)
         return false;
+    /* Compare what either replica has marked. The peer's marks cover the writes that it made as the
+     * former holder, which may never have arrived here. */
     for (size_t i = 0; i < marks_used(r); i++)
         r->to_compare[i] |= r->cfg.marks[i];
     r->session.stage = STAGE_CATCHING_UP;
-    r->session.answered = r->asked; /* it was not asked for these */
+    /* Earlier flushes were not sent on this connection, so do not wait for their answers. This
+     * acknowledges nothing, because the mirror is not whole yet. */
+    r->session.answered = r->asked;
     begin_comparing(r);
     return true;
 }
@@ -298,6 +348,8 @@ bool holder_receive(struct replica *r, const struct message *m)
         s->answered = m->at;
         return true;
     }
+    /* The only other valid message answers the pending hashes, and names no block beyond the
+     * extent. */
     if (m->kind != MESSAGE_DIFFER || !s->awaits_differ || m->at != s->extent ||
         m->value >> (r->cfg.extent_blocks - 1) > 1)
         return false;

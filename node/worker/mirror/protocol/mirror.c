@@ -1,9 +1,15 @@
-/* Applies the holder's messages to the mirror's image, in their order.
+/* Implements the mirror of a mirrored volume: applies the holder's messages to the image in the
+ * order of their arrival, and confirms flushes. replica.c defines the terms.
  *
  * Invariants:
- *   - FLUSHED follows a sync that began after its FLUSH had come.
- *   - The image counts as partial from the start of a connection until it has everything on disk. Only
- *     then does it forget its own marks, which are from a time when it was the holder. */
+ *   - The mirror sends FLUSHED only after a sync that began after the FLUSH had arrived. A sync
+ *     that was already running might miss the writes just before the FLUSH.
+ *   - The image counts as partial from the start of a connection until all the data that it lacked
+ *     is on disk. Catching up copies blocks by position, not in the order in which they were
+ *     written, so a partial image may not be a consistent file system, unless the mirror is still
+ *     in the in-sync set.
+ *   - The mirror may have marks from a time when it was the holder. It clears them only when the
+ *     image stops being partial, so an interrupted catch-up compares those extents again. */
 #include <string.h>
 
 #include "node/worker/mirror/protocol/impl.h"
@@ -25,6 +31,8 @@ static bool compare(struct replica *r, const struct message *m)
 
 bool mirror_receive(struct replica *r, const struct message *m)
 {
+    /* The holder must wait for READY. The image is not yet recorded as partial, and must not
+     * change. */
     if (r->session.stage == STAGE_GREETED)
         return false;
     switch (m->kind) {
@@ -32,6 +40,7 @@ bool mirror_receive(struct replica *r, const struct message *m)
         return replica_covers(r, m->at, m->data.len) &&
                replica_check(r, r->cfg.io->write(r->cfg.ctx, m->at, m->data));
     case MESSAGE_FLUSH:
+        /* A newer flush covers the older ones, so only the newest is kept. */
         r->session.asked = (struct message){ .kind = m->kind, .at = m->at, .value = m->value };
         return true;
     case MESSAGE_COMPARE:
@@ -58,10 +67,12 @@ static void send_marks(struct replica *r)
     r->session.stage = STAGE_CATCHING_UP;
 }
 
+/* Confirms the flush whose sync has just finished. */
 static void answer_flush(struct replica *r)
 {
     struct session *s = &r->session;
 
+    /* The holder had sent all differences before this flush, so the image is now complete. */
     if (s->syncing.value != 0 && s->stage != STAGE_CAUGHT_UP) {
         memset(r->cfg.marks, 0, marks_used(r));
         if (!replica_save_marks(r, 0, marks_used(r)) || !set_partial(r, false))

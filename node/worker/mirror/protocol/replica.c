@@ -1,14 +1,30 @@
-/* Gives a replica the role that the managers' set has for it, and keeps its connection.
+/* Runs one of the two copies of a mirrored volume: gives it the role that the managers have
+ * assigned, and manages its connection to the other copy. holder.c and mirror.c implement the two
+ * roles.
+ *
+ * Terms:
+ *   - A replica is one copy: a block image with its saved state and its marks. The holder is the
+ *     replica that serves reads and writes. The mirror receives the holder's writes.
+ *   - The set (struct mirror_set) is the managers' record of which replica has which role, and of
+ *     whether the mirror is in the in-sync set, that is, has every acknowledged write. Only a
+ *     mirror in the in-sync set is promoted automatically.
+ *   - The set's version grows with every change. Its epoch grows whenever a holder begins to serve:
+ *     after a failover, and after a restart of the holder.
+ *   - A wish is a change of the set that the holder asks the managers for.
+ *   - An extent is a fixed range of the image. Its mark is a bit on disk that says that the two
+ *     images may differ in that extent.
  *
  * Invariants:
- *   - A set is on disk before it has any effect.
- *   - A replica serves only an epoch that has begun while it ran. After a crash it may have lost writes that
- *     the mirror has, so it needs a new one.
- *   - A connection belongs to one epoch. So once the mirror is promoted, the former holder can acknowledge
- *     nothing.
- *   - Each extent in which the two images may differ, also after a loss of power, is marked on the disk of
- *     at least one of them. A new image is all zeros apart from its marked extents.
- *   - After an error of the disk it does nothing more. A failed sync is never repeated. */
+ *   - A replica saves a set before it acts on the set, so a crash cannot take it back to an earlier
+ *     role.
+ *   - A holder serves only an epoch that began while its process was running. After a crash it may
+ *     have lost writes that the mirror has, so it needs a new epoch.
+ *   - A connection belongs to one epoch. So once the mirror is promoted, the former holder can get
+ *     no flush confirmed, and can acknowledge no further writes.
+ *   - Each extent in which the two images may differ, also after a loss of power, is marked on the
+ *     disk of at least one replica. A new image is all zeros apart from its marked extents.
+ *   - After a disk error the replica does nothing more. A failed sync is never retried: the kernel
+ *     may have dropped the unwritten pages, and would report success the second time. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -55,12 +71,14 @@ static int mark_all(struct replica *r)
     return r->cfg.io->save_marks(r->cfg.ctx, 0, slice_of(r->cfg.marks, marks_used(r)));
 }
 
+/* Takes the result of a disk operation, and returns whether the disk is still usable. The first
+ * error stops the replica for good. */
 bool replica_check(struct replica *r, int err)
 {
     if (err < 0 && r->disk_error == 0) {
         r->disk_error = err;
         replica_stop_serving(r);
-        (void)mark_all(r); /* a precaution: what was not flushed is marked already */
+        (void)mark_all(r); /* only a precaution: unflushed extents are marked already */
     }
     return r->disk_error == 0;
 }
@@ -84,7 +102,9 @@ bool replica_covers(const struct replica *r, uint64_t offset, size_t len)
     return len > 0 && len <= r->cfg.state.set.size && offset <= r->cfg.state.set.size - len;
 }
 
-/* The salt is secret, so an application cannot write two blocks that have one hash. */
+/* Writes the hash of each block of the extent to `out`. Returns false after a disk error. The
+ * hashes are keyed with the connection's secret salt, so an application cannot craft two different
+ * blocks with the same hash. */
 bool replica_hash_extent(struct replica *r, uint64_t extent, uint8_t *out)
 {
     const size_t len = r->cfg.block_len;
@@ -93,6 +113,7 @@ bool replica_hash_extent(struct replica *r, uint64_t extent, uint8_t *out)
         if (!replica_check(
                 r, r->cfg.io->read(r->cfg.ctx, extent * extent_len(r) + i * len, r->block, len)))
             return false;
+        /* A block of zeros, such as unused space, gets a hash of zeros without being hashed. */
         if (r->block[0] == 0 && memcmp(r->block, r->block + 1, len - 1) == 0)
             memset(out, 0, BLOCK_HASH_LEN);
         else
@@ -131,16 +152,23 @@ void replica_command(struct replica *r, const struct mirror_command *command)
     bool holds = is_own(r, &s->holder), is_new_epoch = s->epoch != r->cfg.state.set.epoch;
 
     r->comparison_due = command->comparison;
+    /* Ignore a set that is not newer, since a delayed command must not undo a failover. Also ignore
+     * a set that does not name this replica, or whose size exceeds what the marks can cover. */
     if (r->disk_error < 0 || s->version <= r->cfg.state.set.version ||
         !(holds || is_own(r, &s->mirror)) || s->size > 8 * r->cfg.marks_len * extent_len(r))
         return;
+    /* Stop before the new set is saved, so that no flush of the old epoch succeeds afterwards. */
     if (is_new_epoch)
         replica_stop_serving(r);
     if (memcmp(replica_peer(r)->key, peer_in(r, s)->key, MIRROR_KEY_LEN) != 0) {
         replica_disconnect(r);
+        /* The marks record differences from the previous peer, and say nothing about the new peer,
+         * so every extent must be compared. If the previous peer was never created, no mark has
+         * been cleared on its account, and the marks already cover all data. */
         if (mirror_copy_is_made(replica_peer(r)) && !replica_check(r, mark_all(r)))
             return;
     }
+    /* A holder's image is the reference for both copies, so it never counts as partial. */
     if (replica_save_state(r, (struct replica_state){ *s, r->cfg.state.is_partial && !holds }) &&
         holds && is_new_epoch)
         holder_begin(r);
@@ -152,6 +180,9 @@ static enum mirror_wish wish(const struct replica *r)
         return holder_wish(r);
     if (!is_own(r, &r->cfg.state.set.holder))
         return WISH_NONE;
+    /* The set names this replica as the holder, but it does not serve. With a failed disk it asks
+     * for a failover. Otherwise it has restarted or was refused by its peer, and needs a new
+     * epoch. */
     return r->disk_error < 0 ? WISH_RESIGN : WISH_RESTART;
 }
 
@@ -217,6 +248,8 @@ bool replica_accept(struct replica *r, const uint8_t hello[REPLICA_HELLO_LEN],
     const struct mirror_set *s = &r->cfg.state.set;
 
     put_head(out_refusal, &(struct message){ .kind = MESSAGE_REFUSED, .at = s->epoch });
+    /* This check fences a former holder: its epoch is older, so it gets no connection. The refusal
+     * carries this replica's epoch, which tells the former holder to stop serving. */
     if (r->disk_error < 0 || be_get(hello, 8) != s->epoch || !is_own(r, &s->mirror))
         return false;
     replica_disconnect(r);
@@ -248,6 +281,8 @@ void replica_step(struct replica *r, mono_ns now)
     if (s->was_heard)
         s->heard_at = now;
     s->was_heard = false;
+    /* A connection that has caught up or is catching up carries a ping at every tick, so silence
+     * means that the peer or the network has failed. */
     if (s->stage != STAGE_ALONE && now - s->heard_at >= SILENCE_NS)
         replica_disconnect(r);
     if (r->is_serving)

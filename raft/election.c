@@ -1,14 +1,32 @@
-/* raft/election.c - Terms, votes and leadership.
+/* raft/election.c - Decides about terms, votes and leadership.
  *
  *     FOLLOWER --timeout--> PRE_CANDIDATE --majority of pre-votes--> CANDIDATE --majority--> LEADER
  *        ^--- message of a leader or of a higher term ---+--------------+----------------------'
  *                                           leader: also when no majority answers any more
  *
- * Pre-vote and check-quorum need each other: with pre-vote alone, a leader without a majority
- * blocks elections for ever; with check-quorum alone, a returning node with a high term deposes a
- * good leader. Three rules prevent deadlocks: a pre-candidate forgets its leader; every request is
- * answered, and answers carry the higher term; a voter decides by the candidate's log alone,
- * whether or not its own configuration lists the candidate. [Diss] 6.2, 9.6 */
+ * Terms:
+ *   - A pre-vote asks whether a member would vote for this node, and changes no member's term. A
+ *     node starts a real election only after a majority has said yes. [Diss] 9.6
+ *   - Check-quorum makes a leader step down when no majority has answered it for an election
+ *     timeout. [Diss] 6.2
+ *   - A transfer is an election that the leader itself asks a successor to start.
+ *
+ * Pre-vote and check-quorum need each other. With pre-vote alone, a leader without a majority
+ * blocks elections for ever. With check-quorum alone, a returning node with a high term deposes a
+ * working leader.
+ *
+ * Invariants:
+ *   - A node's term never falls, and the node votes at most once in each term. So a term has at
+ *     most one leader. [Raft] 5.2
+ *   - A node votes only for a log that is at least as up to date as every entry that it has
+ *     acknowledged, even if its disk has lost the entry. So a leader has all committed entries.
+ *
+ * Three rules keep elections from deadlocking:
+ *   - A pre-candidate forgets its leader, and so grants the pre-votes of other nodes.
+ *   - Every request is answered, and the answer carries the higher term, so a node with an old term
+ *     catches up.
+ *   - A voter does not check whether its own configuration lists the candidate, because that
+ *     configuration may be out of date. */
 #include "base/check.h"
 #include "base/err.h"
 #include "raft/core.h"
@@ -38,7 +56,8 @@ static void reset_election_timer(struct raft *r)
     start_election_timer(r, r->now);
 }
 
-/* A timer that runs keeps its beginning. */
+/* Records a new round-trip time, which may change the election timeout. The running timer keeps its
+ * start time, or frequent measurements could postpone an election for ever. */
 void handle_distance(struct raft *r, const struct raft_distance *d)
 {
     mono_ns before = election_timeout(r);
@@ -74,7 +93,8 @@ void become_follower(struct raft *r, raft_term term, raft_node_id leader)
     reset_election_timer(r);
 }
 
-/* An append, heartbeat or offer came from the leader of our term: [Raft] 5.2. */
+/* Handles any append, heartbeat or snapshot offer from the leader of the current term: this node
+ * follows that leader, and postpones its next election. [Raft] 5.2 */
 void note_leader(struct raft *r, raft_node_id leader)
 {
     if (r->role != RAFT_FOLLOWER || r->leader != leader) {
@@ -85,9 +105,9 @@ void note_leader(struct raft *r, raft_node_id leader)
     r->election_deadline = mono_after(r->now, r->random_timeout);
 }
 
-/* A voter by the newest configuration, or by the one that is known to be committed: until the
- * newest one is committed, a node that it demotes or removes may be the only one with a log that
- * can win. [Diss] 4.2.2 */
+/* Returns whether this node is a voter in the newest configuration or in the last committed
+ * configuration. Until the newest is committed, a node that it demotes or removes may be the only
+ * node whose log can win an election. [Diss] 4.2.2 */
 static bool is_voter(const struct raft *r)
 {
     const struct raft_member *m = raft_conf_find(conf_at(r, r->commit_index), r->cfg.id);
@@ -96,17 +116,17 @@ static bool is_voter(const struct raft *r)
     return (flags & (RAFT_VOTER | RAFT_VOTER_OLD)) != 0;
 }
 
-/* Only voters with a complete log campaign: a node whose disk lost entries could win with a log
- * that lacks entries it acknowledged, and one that is installing a snapshot has two states at
- * once. */
+/* Only a voter with a complete log may campaign. A node whose disk has lost entries, or may have
+ * (recall.c), could win without entries that were committed with its help. A node that is
+ * installing a snapshot is about to replace its log. */
 bool may_campaign(const struct raft *r)
 {
     return r->started && !r->stopping && !is_recalling(r) && !is_behind_recall(r) &&
            !is_repairing(r) && !is_installing(r) && is_voter(r);
 }
 
-/* Also without a right to campaign: see ask_for_refusal(). While a node asks the others about its
- * disk, their answers are enough. */
+/* The timer also runs on a member that may not campaign, for ask_for_refusal(). It does not run
+ * during the recall after a start (recall.c), whose requests serve the same purpose. */
 bool has_election_timer(const struct raft *r)
 {
     const struct raft_conf *c = current_conf(r);
@@ -130,7 +150,9 @@ static void become_leader(struct raft *r)
     r->round_open = false;
     r->peer_count = 0;
     sync_peers(r);
-    append_own(r, &noop); /* older terms' entries commit only with one of this term: [Raft] 5.4.2 */
+    /* Entries of earlier terms are committed only together with an entry of this term. Without the
+     * no-op they would wait for the next proposal. [Raft] 5.4.2 */
+    append_own(r, &noop);
     broadcast_heartbeat(r);
 }
 
@@ -196,7 +218,8 @@ static void become_candidate(struct raft *r)
 static void become_pre_candidate(struct raft *r)
 {
     fail_reads(r);
-    change_role(r, RAFT_PRE_CANDIDATE, 0); /* a known leader would make us refuse the others */
+    /* Forget the leader. Nodes that kept it could refuse each other's pre-votes. */
+    change_role(r, RAFT_PRE_CANDIDATE, 0);
     r->ballot_count = 0;
     r->transfer_election = false;
     note_ballot(r, r->cfg.id, BALLOT_GRANTED);
@@ -227,9 +250,10 @@ void campaign(struct raft *r)
     become_pre_candidate(r);
 }
 
-/* A leader counts as alive for the shortest election timeout after its last message. Until then no
- * other node is elected, except when the leader transfers leadership. A leader counts itself as
- * alive until check-quorum ends that. */
+/* Returns whether this node believes that a leader is working. A follower believes so for the
+ * shortest election timeout after the leader's last message; a leader, until check-quorum makes it
+ * step down. Time is measured by `received_until`, not by `now`, so that a node that is slow to
+ * read its messages does not blame the leader. */
 static bool leader_is_live(const struct raft *r)
 {
     return r->role == RAFT_LEADER ||
@@ -237,7 +261,8 @@ static bool leader_is_live(const struct raft *r)
             r->received_until < mono_after(r->leader_contact_at, timeout_for(r, r->leader)));
 }
 
-/* The disk lost entries that were acknowledged, and no leader has sent them again yet. */
+/* Returns whether the disk has lost entries that this node had acknowledged, and no leader has sent
+ * them again yet. */
 bool is_repairing(const struct raft *r)
 {
     return raft_entry_id_cmp(log_last(&r->log), r->acknowledged) < 0;
@@ -250,24 +275,33 @@ static void answer_vote(struct raft *r, const struct raft_message *req, enum raf
     m->vote_res.pre = req->vote.pre;
     m->vote_res.granted = denial == RAFT_GRANTED;
     m->denial = denial;
+    /* A granted pre-vote carries the proposed term, so that the candidate can match it to its
+     * request. A refusal carries this node's term, so that a candidate that is behind catches
+     * up. */
     if (req->vote.pre && m->vote_res.granted)
         m->term = req->term;
 }
 
-/* Whether this node would enter the candidate's term. */
+/* Decides whether this node would enter the candidate's term. */
 static enum raft_denial judge_term(const struct raft *r, const struct raft_message *m)
 {
+    /* The request is out of date. A pre-vote proposes a new term, which must be above this
+     * node's. */
     if (m->term < r->term || (m->vote.pre && m->term == r->term))
         return RAFT_DENIED_TERM;
+    /* This node may have voted in that term and lost the record, so a vote could be its second. */
     if (m->term <= r->recall.floor)
         return RAFT_DENIED_FORGOTTEN;
+    /* A candidate that merely cannot reach the leader must not depose it. A transfer is exempt,
+     * because the leader has asked for the election. [Diss] 4.2.3 */
     if (m->term > r->term && leader_is_live(r) && !m->vote.transfer)
         return RAFT_DENIED_LEADER;
     return RAFT_GRANTED;
 }
 
-/* [Raft] 5.4.1. Acknowledged entries count even if the disk lost them: a leader may have committed
- * them because of this node's ack. */
+/* Decides whether the candidate's log, which ends with `last`, is up to date: [Raft] 5.4.1. Entries
+ * that this node has or may have acknowledged count even if its disk has lost them, because a
+ * leader may have committed them on the strength of that acknowledgement. */
 static enum raft_denial judge_log(const struct raft *r, struct raft_entry_id last)
 {
     if (raft_entry_id_cmp(last, log_last(&r->log)) < 0)
@@ -277,7 +311,8 @@ static enum raft_denial judge_log(const struct raft *r, struct raft_entry_id las
     return RAFT_GRANTED;
 }
 
-/* [Raft] 5.2: one vote per term. */
+/* Decides whether this node's one vote of the term is available: [Raft] 5.2. The same candidate
+ * gets the vote again, because the first answer may have been lost. */
 static enum raft_denial judge_candidate(const struct raft *r, raft_node_id candidate)
 {
     if (r->leader != 0)
@@ -289,17 +324,20 @@ void handle_vote_req(struct raft *r, const struct raft_message *m)
 {
     enum raft_denial denial = judge_term(r, m);
 
+    /* A real request moves this node to the higher term, even if the vote is then denied. */
     if (denial == RAFT_GRANTED && !m->vote.pre && m->term > r->term)
         become_follower(r, m->term, 0);
     if (denial == RAFT_GRANTED)
         denial = judge_log(r, m->vote.last);
-    if (m->vote.pre) { /* grants nothing and changes nothing */
+    if (m->vote.pre) { /* a pre-vote promises nothing, so no state changes */
         answer_vote(r, m, denial);
         return;
     }
     if (denial == RAFT_GRANTED)
         denial = judge_candidate(r, m->from);
     if (denial == RAFT_GRANTED) {
+        /* The answer is sent only when the vote is on disk. Only a granted vote resets the timer,
+         * or a candidate that cannot win could keep this node from campaigning. */
         enter_term(r, r->term, m->from);
         reset_election_timer(r);
     }
@@ -330,7 +368,8 @@ void handle_timeout_now(struct raft *r, const struct raft_message *m)
     r->transfer_election = false;
 }
 
-/* When a majority has been silent for one election timeout, unless more messages arrive. */
+/* Returns the time at which the leader will no longer have heard from a majority within an election
+ * timeout, unless more messages arrive. */
 mono_ns quorum_lapses_at(const struct raft *r)
 {
     const struct raft_conf *c = current_conf(r);
@@ -345,6 +384,8 @@ mono_ns quorum_lapses_at(const struct raft *r)
     return quorum_reached(c, lapses);
 }
 
+/* Returns the voter with the longest matching log among those that answer and can campaign, or NULL
+ * if there is none. That voter needs the fewest entries before it can take over. */
 static struct progress *best_successor(struct raft *r)
 {
     const struct raft_conf *c = current_conf(r);
@@ -378,21 +419,25 @@ int start_transfer(struct raft *r, raft_node_id to)
     if ((member->flags & RAFT_VOTER) == 0)
         return ERR_NOT_FOUND;
     if (r->transfer_to == p->id)
-        return 0; /* asking again does not extend the wait */
+        return 0; /* a repeated request must not extend the deadline */
     r->transfer_to = p->id;
     r->transfer_deadline = mono_after(r->now, timeout_for(r, 0));
     advance_transfer(r, p);
     return 0;
 }
 
-/* Lets the successor campaign once it has the whole log; no proposals are accepted until then. */
+/* Tells the successor to campaign once it has the whole log; with a shorter log it could lose the
+ * election. The leader accepts no proposals during a transfer, so the successor can catch up. */
 void advance_transfer(struct raft *r, const struct progress *p)
 {
     if (r->transfer_to != p->id || p->match != log_last(&r->log).index)
         return;
-    (void)out_message(r, p->id, RAFT_TIMEOUT_NOW); /* nothing but the envelope */
+    (void)out_message(r, p->id, RAFT_TIMEOUT_NOW); /* this message has no fields to fill in */
 }
 
+/* Abandons a transfer whose successor is no longer a voter or has missed the deadline, so that the
+ * leader accepts proposals again. A leader that is stopping starts a transfer by itself, to spare
+ * the cluster an election timeout. */
 static void run_transfer(struct raft *r)
 {
     const struct raft_conf *c = current_conf(r);
@@ -413,7 +458,9 @@ static void run_transfer(struct raft *r)
 
 static void run_leader_timers(struct raft *r)
 {
-    if (r->received_until >= quorum_lapses_at(r)) { /* it cannot commit, and blocks elections */
+    /* Check-quorum. A leader without a majority cannot commit, and its heartbeats would keep the
+     * followers that it still reaches from voting for another node. */
+    if (r->received_until >= quorum_lapses_at(r)) {
         become_follower(r, r->term, 0);
         return;
     }
@@ -425,9 +472,10 @@ static void run_leader_timers(struct raft *r)
         advance_transfer(r, find_peer(r, r->transfer_to));
 }
 
-/* A learner does not campaign, so no voter would reply that it was removed while it was away. A
- * pre-vote changes nothing at the voters, but they refuse one from a removed member. The answers
- * are ignored. */
+/* Lets a member that does not campaign, such as a learner, find out whether it was removed while it
+ * was away. The leader no longer contacts a removed member, so the member must send something. A
+ * pre-vote request changes nothing at the voters, and they refuse it if the sender was removed.
+ * Ordinary answers to the request are ignored. */
 static void ask_for_refusal(struct raft *r)
 {
     reset_election_timer(r);

@@ -1,8 +1,18 @@
-/* raft/log.c - The log in memory.
+/* raft/log.c - Keeps the Raft log in memory, and tracks how much of it is durable.
  *
- * A write may be reported durable after its entries were truncated and replaced. That report must
- * not mark the replacements as durable. So truncation lowers the last index of every write in
- * progress: a report then covers only entries that are still the same. */
+ * Terms:
+ *   - The base is the last entry that compaction or a snapshot has replaced. Only its index, its
+ *     term and its configuration are kept.
+ *   - `stable` is the last index that is durable on this node's disk.
+ *   - A staged entry has been copied, but is not in the log yet. Staging allocates all memory in
+ *     advance, so that an append cannot fail halfway.
+ *
+ * Invariants:
+ *   - Indexes are consecutive, and terms never fall along the log.
+ *   - base.last.index <= stable <= the last index.
+ *   - `stable` never covers an entry that is not on disk. The disk may report a write as durable
+ *     after its entries were truncated and replaced, and that report must not count for the
+ *     replacements. So truncation lowers the last index of every write in progress. */
 #include "raft/log.h"
 
 #include <errno.h>
@@ -74,7 +84,7 @@ struct raft_entry_id log_last_with_term(const struct raft_log *l, raft_index ind
         high = index;
     if (high < low)
         return l->base.last;
-    while (low < high) { /* terms never fall along a log, so halving finds the border */
+    while (low < high) { /* a binary search: terms never fall along a log */
         raft_index mid = low + (high - low + 1) / 2;
 
         if (log_at(l, mid)->id.term <= term)
@@ -92,6 +102,8 @@ static int reserve_entries(struct raft_log *l, size_t more)
 
     if (l->start + l->count + more <= l->cap)
         return 0;
+    /* Reuse the room that compaction has freed, but only if half of the array is then free.
+     * Otherwise a nearly full array would be moved on almost every append. */
     if (l->start > 0 && l->count + more <= l->cap / 2) {
         memmove(l->entries, l->entries + l->start, l->count * sizeof(*l->entries));
         l->start = 0;
@@ -212,14 +224,16 @@ void log_reset(struct raft_log *l, struct raft_base base)
     l->count = 0;
     l->write_count = 0;
     set_base(l, base.last, base.conf);
-    l->stable = base.last.index; /* the base is durable already: it is the state machine's */
+    l->stable = base.last.index; /* the installed snapshot has made the base durable */
 }
 
 void log_note_write(struct raft_log *l, raft_write seq)
 {
     struct log_write w = { .seq = seq, .last = log_last(l).index };
 
-    if (l->write_count == RAFT_PENDING_WRITES_MAX) /* merged: one later report covers both */
+    /* If the ring is full, replace its newest record. Writes become durable in order, so the report
+     * of this write also covers the replaced write; `stable` merely advances later. */
+    if (l->write_count == RAFT_PENDING_WRITES_MAX)
         l->write_count--;
     l->writes[(l->write_start + l->write_count) % RAFT_PENDING_WRITES_MAX] = w;
     l->write_count++;

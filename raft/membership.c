@@ -1,14 +1,23 @@
-/* raft/membership.c - Which configuration is current, and how the leader changes it.
+/* raft/membership.c - Tracks which configuration is current, and lets the leader change it.
  *
- * A configuration takes effect when its entry is in the log, committed or not ([Raft] 6), so
- * truncating the log reverts it. Configurations are therefore kept as a stack, one frame per entry
- * above the base, and truncation pops frames.
+ * Terms:
+ *   - A configuration lists the members. Voters count towards a majority; learners only receive the
+ *     log.
+ *   - A joint configuration has both the old and the new voters. Each election and each commit then
+ *     needs a majority of both groups. [Raft] 6
  *
- * A change has these steps: the leader appends a joint configuration; both halves commit it; the
- * leader of that time, perhaps a new one, appends the final configuration; a leader that is no
- * longer a voter hands over or steps down once that is committed. Only one change runs at a time,
- * and none before an entry of the leader's own term is committed: otherwise two successive leaders
- * could commit with disjoint majorities (Ongaro, raft-dev, July 2015). */
+ * A configuration takes effect as soon as its entry is in the log, committed or not, so truncating
+ * the log reverts it. Configurations are therefore kept as a stack: one frame for the log's base,
+ * and one for each configuration entry after the base. Truncation pops frames.
+ *
+ * A change of the voters has these steps:
+ *   - The leader appends a joint configuration, and majorities of both groups commit it.
+ *   - The leader, which may be another node by then, appends the final configuration.
+ *   - Once the final configuration is committed, a leader that is no longer a voter steps down.
+ *
+ * Invariant: only one change runs at a time, and no change starts before an entry of the leader's
+ * own term is committed. Otherwise two successive leaders could commit with disjoint majorities
+ * (Ongaro, raft-dev, July 2015). */
 #include <stdlib.h>
 #include <string.h>
 
@@ -42,6 +51,7 @@ uint32_t own_flags(const struct raft *r)
     return m == NULL ? 0 : m->flags;
 }
 
+/* Only a committed removal counts, because an uncommitted removal can still be reverted. */
 bool is_removed(const struct raft *r, raft_node_id id)
 {
     return raft_conf_is_removed(conf_at(r, r->commit_index), id);
@@ -80,15 +90,16 @@ void reset_confs(struct raft *r, raft_index base, struct raft_conf *conf)
     r->conf_count = 1;
 }
 
-/* Makes peers[i] belong to member i again. Members that stay keep their progress. */
+/* Restores the rule that peers[i] tracks member i of the current configuration. Members that remain
+ * keep their progress. */
 void sync_peers(struct raft *r)
 {
     const struct raft_conf *c = current_conf(r);
 
     if (r->role != RAFT_LEADER)
         return;
-    /* Both are ascending by id. First remove members that left, then insert new ones from the
-     * end. */
+    /* Both arrays are sorted by ID. First remove the peers that have left. Then fill the array from
+     * its end, so that no peer is overwritten before it has been moved. */
     size_t kept = 0;
 
     for (size_t i = 0; i < r->peer_count; i++)
@@ -125,15 +136,17 @@ static void append_conf(struct raft *r, const struct raft_conf *conf, uint64_t t
     push_conf(r, e.id.index, copy);
 }
 
-/* Another change may start: the newest configuration and an entry of this term are committed. */
+/* Returns whether another change may start: the newest configuration and an entry of this term are
+ * committed, and leadership is not being transferred. */
 static bool is_settled(const struct raft *r)
 {
     return current_conf_index(r) <= r->commit_index && has_committed_own_term(r) &&
            r->transfer_to == 0;
 }
 
-/* Whether a majority of the new voters has answered lately. Without one, the change could never be
- * committed and the cluster would stop. A new leader takes all for active, but knows no match yet. */
+/* Returns whether a majority of the voters of `c` has answered recently. Without such a majority,
+ * `c` could never be committed, and the cluster would stop. A new leader treats every peer as
+ * active at first, so a peer also needs a `match`, which proves that it has really answered. */
 static bool is_alive(const struct raft *r, const struct raft_conf *c)
 {
     enum ballot ballots[RAFT_MEMBERS_MAX];
@@ -165,6 +178,8 @@ int change_conf(struct raft *r, const struct raft_event *event)
         const struct raft_conf_op *op = &event->change.ops[i];
         const struct progress *p = find_peer(r, op->id);
 
+        /* A new voter that is far behind could stall commits until it has caught up.
+         * [Diss] 4.2.1 */
         if (op->type == RAFT_MAKE_VOTER && p != NULL && !p->caught_up && !event->change.force)
             return ERR_UNAVAILABLE;
     }
@@ -199,8 +214,10 @@ void run_membership(struct raft *r)
 {
     const struct raft_conf *c = current_conf(r);
 
+    /* A step reserves memory for only one configuration. If that is used up, a later step
+     * continues. */
     if (r->role != RAFT_LEADER || !is_settled(r) || r->spare_next > 0 || r->conf_bytes == NULL)
-        return; /* memory for one configuration was reserved per step */
+        return;
     if (c->joint) {
         struct raft_conf *next = r->spare_confs[r->spare_next];
 
@@ -209,7 +226,9 @@ void run_membership(struct raft *r)
         return;
     }
     if ((own_flags(r) & RAFT_VOTER) == 0) {
-        /* Removed or made a learner: [Raft] 6. The best successor starts without waiting. */
+        /* The leader was removed or demoted, and steps down: [Raft] 6. If the whole log is
+         * committed, it first tells the best successor to campaign, which saves an election
+         * timeout. */
         if (r->commit_index == log_last(&r->log).index && start_transfer(r, 0) == 0)
             r->out.role_changed = true;
         become_follower(r, r->term, 0);

@@ -1,8 +1,20 @@
-/* raft/replication.c - Appends, acknowledgements, commitment, application, compaction.
+/* raft/replication.c - Copies the leader's log to the other members, and decides which entries are
+ * committed and which may be compacted.
  *
- * The leader sends entries while its own disk is still writing them, and counts itself once they
- * are durable ([Diss] 10.2.1). A follower acks only entries that the request compared with the
- * leader's log, never others that it holds. */
+ * Terms:
+ *   - For each member, `match` is the last index up to which its log is known to equal the
+ *     leader's, and `next` is the next index to send. progress.h has the states of that record.
+ *   - An entry is stable once it is durable on this node's disk.
+ *   - The base is the last entry that compaction has dropped. A member that needs an entry up to
+ *     the base gets a snapshot instead.
+ *
+ * Invariants:
+ *   - Only durable entries count towards a commit. The leader sends entries while its own disk is
+ *     still writing them, but counts itself only for stable entries ([Diss] 10.2.1). A follower's
+ *     acknowledgement waits for its write.
+ *   - A follower acknowledges only entries that are committed, or that the request has shown to
+ *     equal the leader's. Any further entries that it holds may be from a deposed leader.
+ *   - A committed entry is never truncated, and the commit index never falls. */
 #include <string.h>
 
 #include "base/check.h"
@@ -37,7 +49,8 @@ bool has_committed_own_term(const struct raft *r)
 
 /* --- leader: sending */
 
-/* Entries from `first` on for one message: at least one, then up to the byte limit. */
+/* Returns how many entries from `first` on fit into one message. The first entry is included even
+ * if it exceeds the byte limit, or it could never be sent. */
 static size_t portion(const struct raft *r, raft_index first, size_t *out_bytes)
 {
     raft_index last = log_last(&r->log).index;
@@ -55,7 +68,8 @@ static size_t portion(const struct raft *r, raft_index first, size_t *out_bytes)
     return count;
 }
 
-/* One append: entries from p->next on, or none to compare logs. */
+/* Sends one append with the entries from p->next on. An append without entries still tests whether
+ * the member's log matches the leader's. */
 static void send_append(struct raft *r, struct progress *p)
 {
     struct raft_entry_id prev = { .index = p->next - 1 };
@@ -90,7 +104,9 @@ static void send_appends(struct raft *r, struct progress *p)
     }
 }
 
-/* The commit index sent is at most the member's match: its later entries may differ from ours. */
+/* A heartbeat does not compare logs, so its commit index is limited to the member's `match`. Beyond
+ * that index the member may hold other entries than the leader, and must not commit them. A quiet
+ * heartbeat only delivers the commit index, and is not answered. */
 static void send_heartbeat(struct raft *r, struct progress *p, bool quiet)
 {
     struct raft_message *m = out_message(r, p->id, RAFT_HEARTBEAT);
@@ -113,6 +129,8 @@ void broadcast_heartbeat(struct raft *r)
         send_heartbeat(r, p, /*quiet=*/false);
         if (p->flow == RAFT_SNAPSHOT)
             offer_snapshot(r, p);
+        /* Note whether an append is unanswered. If the member answers this heartbeat but not the
+         * earlier append, the append was lost, and handle_heartbeat_res() sends another. */
         p->stalled = p->flow == RAFT_PROBE ? p->paused : p->match + 1 < p->next;
     }
     r->heartbeat_at = mono_after(r->now, r->cfg.heartbeat_ns);
@@ -134,7 +152,8 @@ void replicate(struct raft *r)
 
 /* --- follower: receiving */
 
-/* Everything about an append that can be wrong, before anything changes. */
+/* Validates an append before any state changes, so that a malformed message cannot reach a
+ * CHECK. */
 int check_append(const struct raft *r, const struct raft_message *m)
 {
     const struct raft_append *a = &m->append;
@@ -150,7 +169,8 @@ int check_append(const struct raft *r, const struct raft_message *m)
         if (e->id.index != prev.index + 1 || e->id.term < prev.term || e->id.term > m->term ||
             e->id.term == 0 || e->data.len > RAFT_ENTRY_LEN_MAX)
             return ERR_MALFORMED;
-        /* What is committed is equal in every log: [Raft] 5.4.3. */
+        /* Every current leader has the committed entries ([Raft] 5.4.3), so a message that
+         * contradicts one is corrupt. A deposed leader's message may differ legitimately. */
         if (m->term >= r->term && e->id.index <= r->commit_index &&
             log_term(&r->log, e->id.index, &ours) && ours != e->id.term)
             return ERR_MALFORMED;
@@ -165,10 +185,13 @@ void respond_append(struct raft *r, raft_node_id to, raft_index match, uint64_t 
 
     m->append_res.match = match;
     m->append_res.read_round = read_round;
+    /* Hold the answer until the entries are durable, or a crash could lose a committed entry. */
     if (match > r->log.stable)
         m->after |= WAIT_LOG;
 }
 
+/* Rejects an append whose previous entry is not in this log. The hint names the last entry at which
+ * the logs may agree, so that the leader need not step back one entry at a time. */
 static void reject_append(struct raft *r, const struct raft_message *m)
 {
     struct raft_message *answer = out_message(r, m->from, RAFT_APPEND_RES);
@@ -181,8 +204,9 @@ static void reject_append(struct raft *r, const struct raft_message *m)
     answer->append_res.read_round = a->read_round;
 }
 
-/* How many of the entries are in the log already. Only a real difference truncates the log: a
- * delayed append must not remove entries that a newer one added. */
+/* Returns how many of the append's first entries are already in the log. They must not be truncated
+ * and appended again: a delayed append would then remove entries that a newer append has added, and
+ * that this node has acknowledged. */
 static size_t count_present(const struct raft *r, const struct raft_append *a)
 {
     size_t n = 0;
@@ -234,27 +258,33 @@ void handle_append(struct raft *r, const struct raft_message *m)
     note_leader(r, m->from);
     if (is_installing(r))
         return; /* the log is about to be replaced; the leader sends again */
+    /* The append has only entries that are committed here. Committed entries equal the leader's, so
+     * acknowledge all of them. */
     if (a->prev.index < r->commit_index && matched <= r->commit_index) {
-        respond_append(r, m->from, r->commit_index,
-                       a->read_round); /* committed entries are equal */
+        respond_append(r, m->from, r->commit_index, a->read_round);
         return;
     }
+    /* The consistency check: entries are accepted only after an entry that both logs share.
+     * [Raft] 5.3 */
     if (a->prev.index >= r->log.base.last.index && !log_matches(&r->log, a->prev)) {
         reject_append(r, m);
         return;
     }
     if (a->prev.index < r->log.base.last.index) {
-        /* Starts before our base: entries up to the base are committed, the rest is sent again. */
+        /* The previous entry was compacted, and cannot be compared. Acknowledge the committed
+         * entries; the leader then sends the rest again. */
         respond_append(r, m->from, r->commit_index, a->read_round);
         return;
     }
     append_missing(r, a);
+    /* Commit no further than this append has verified. Later entries may differ from the
+     * leader's. */
     commit_to(r, MAX(r->commit_index, MIN(a->commit, matched)));
     respond_append(r, m->from, matched, a->read_round);
 }
 
-/* Reports the end of a log that lost entries. The leader would not notice: it sends no append while
- * it has no new entries. */
+/* Tells the leader where this node's log ends after its disk has lost entries. An idle leader sends
+ * no appends, and so would not notice the loss by itself. */
 static void report_loss(struct raft *r, const struct raft_message *m)
 {
     struct raft_message *answer = out_message(r, m->from, RAFT_APPEND_RES);
@@ -272,9 +302,10 @@ void handle_heartbeat(struct raft *r, const struct raft_message *m)
     if (!is_installing(r) && m->heartbeat.commit <= log_last(&r->log).index) {
         commit_to(r, MAX(r->commit_index, m->heartbeat.commit));
     }
+    /* A heartbeat's commit index is never above what this node has acknowledged. If the log is
+     * shorter than that, the disk has lost entries. */
     if (!is_installing(r) && m->heartbeat.commit > log_last(&r->log).index) {
-        note_loss(r, m->term,
-                  m->heartbeat.commit); /* the leader has acks of this node up to there */
+        note_loss(r, m->term, m->heartbeat.commit);
         report_loss(r, m);
         return;
     }
@@ -294,8 +325,9 @@ static void note_round(struct progress *p, uint64_t read_round)
         p->read_round = read_round;
 }
 
-/* A learner has caught up once it replicates the new entries of one round faster than an election
- * would take. [Diss] 4.2.1 */
+/* Measures whether a member has caught up, in rounds. A round ends when the member has all entries
+ * that the leader had at the round's start. If that took less than an election timeout, the member
+ * can become a voter without stalling commits. [Diss] 4.2.1 */
 static void note_catch_up(struct raft *r, struct progress *p)
 {
     if (p->match < p->round_target)
@@ -370,8 +402,11 @@ void commit_to(struct raft *r, raft_index index)
     r->commit_index = index;
 }
 
-/* While a member is silent for this long, its disk may be replaced by an older copy. So its acks
- * commit nothing new until it answers again. Distance does not make that take longer. */
+/* Returns how far a member's acknowledgements count towards a commit. A member that has been silent
+ * for an election timeout may have been restarted from an older copy of its disk. Its earlier
+ * acknowledgements therefore commit nothing new until it answers again. The limit does not grow
+ * with the round trip, because replacing a disk takes no longer on a distant node.
+ * docs/decisions/restored-disk.md has the argument. */
 static raft_index counted_match(const struct raft *r, const struct progress *p)
 {
     bool silent = r->now - p->contact_at >= r->cfg.election_timeout_ns;
@@ -389,8 +424,9 @@ void advance_commit(struct raft *r)
     for (uint32_t i = 0; i < c->member_count; i++)
         match[i] = c->members[i].id == r->cfg.id ? r->log.stable : counted_match(r, &r->peers[i]);
     reached = quorum_reached(c, match);
-    /* Entries of older terms are committed only by one of the leader's own: [Raft] 5.4.2, Figure
-     * 8. */
+    /* Only an entry of the leader's own term is committed by counting its copies. An entry of an
+     * earlier term can still be overwritten although a majority has it, so it is committed only
+     * together with a later entry. [Raft] 5.4.2, Figure 8 */
     if (reached > r->commit_index && log_term(&r->log, reached, &term) && term == r->term)
         commit_to(r, reached);
 }
@@ -405,8 +441,10 @@ void handle_applied(struct raft *r, raft_index applied, raft_index durable)
         r->durable_index = durable;
 }
 
-/* The last entry that may be compacted. While the log is below half of its limit, the next entries
- * of live followers are kept. */
+/* Returns the last entry that may be compacted. An entry is needed until its effect is durable in
+ * the state machine. Beyond that, the log keeps `keep_count` entries and whatever active followers
+ * still need, to spare them a snapshot. Once the log has reached half of its size limit, it keeps
+ * no such extra entries, so that a slow follower cannot fill it. */
 static raft_index compaction_point(const struct raft *r)
 {
     raft_index point = MIN(r->durable_index, r->log.stable);
@@ -425,6 +463,8 @@ static raft_index compaction_point(const struct raft *r)
             if (p->flow != RAFT_SNAPSHOT)
                 point = MIN(point, p->match);
             else if (r->held.held)
+                /* The member is fetching this snapshot, and will need the entries that follow
+                 * it. */
                 point = MIN(point, r->held.snapshot.base.last.index);
         }
     }

@@ -7,6 +7,7 @@
 #include <sched.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -22,6 +23,7 @@
 /* Far from the numbers that people and other programs choose. */
 #define DEVICE_FIRST 7000
 #define DEVICE_COUNT 4096
+#define VANISHED_MAX 16
 
 static int run(const char *const argv[], int worst_exit, struct errmsg *why)
 {
@@ -66,26 +68,53 @@ static int take_device(int control, int number, int file, const char *name)
     fd = open(name, O_RDWR | O_CLOEXEC);
     if (fd >= 0 && ioctl(fd, LOOP_CONFIGURE, &config) == 0)
         return fd;
-    rc = errno == ENOENT || errno == ENXIO ? -EBUSY : -errno; /* another process has removed it */
+    rc = -errno;
     fd_close(fd);
     (void)ioctl(control, LOOP_CTL_REMOVE, number);
     return rc;
 }
 
-int ext4_open_device(int file, struct path *out_name, struct errmsg *why)
+static int take_any_device(int file, struct path *out_name, struct errmsg *why)
 {
-    int control = open("/dev/loop-control", O_RDWR | O_CLOEXEC), rc = control < 0 ? -errno : -EBUSY;
+    int control = open("/dev/loop-control", O_RDWR | O_CLOEXEC), rc = -EBUSY, vanished = 0;
 
+    if (control < 0)
+        return errmsg_system(why, -errno,
+                             "cannot open /dev/loop-control, of the kernel module loop");
     for (int i = DEVICE_FIRST; rc == -EBUSY && i < DEVICE_FIRST + DEVICE_COUNT; i++) {
         *out_name = path_of("/dev/loop%d", i);
         rc = take_device(control, i, file, out_name->text);
+        /* Another process may have removed the new device. But in some containers /dev shows none. */
+        if ((rc == -ENOENT || rc == -ENXIO) && ++vanished < VANISHED_MAX)
+            rc = -EBUSY;
         /* While its flushes wait, it must leave memory for the daemon that ends the wait. */
         if (rc >= 0)
             IGNORE(file_write(path_of("/sys/block/loop%d/bdi/max_ratio", i).text,
                               slice_of_str("10"), 0));
     }
-    fd_close(control);
-    return rc < 0 ? errmsg_system(why, rc, "cannot make a loop device") : rc;
+    close(control);
+    return rc < 0 ? errmsg_system(why, rc, "cannot make the loop device %s", out_name->text) : rc;
+}
+
+/* Before Linux 6.17 a loop device takes the size that the kernel has cached for its file. For a FUSE file
+ * that is 0 until something has asked for it, so the fstat() must come first. */
+int ext4_open_device(int file, struct path *out_name, struct errmsg *why)
+{
+    struct stat st;
+    off_t len;
+    int device;
+
+    if (fstat(file, &st) < 0)
+        return errmsg_system(why, -errno, "cannot read the size of its image");
+    device = take_any_device(file, out_name, why);
+    if (device < 0)
+        return device;
+    len = lseek(device, 0, SEEK_END);
+    if (len == st.st_size)
+        return device;
+    close(device);
+    return errmsg_set(why, -EIO, "the kernel has given %s %lld bytes, but the image has %lld",
+                      out_name->text, (long long)len, (long long)st.st_size);
 }
 
 static int mount_device(const char *name, const char *target, struct errmsg *why)

@@ -38,6 +38,7 @@
 #include "node/worker/logs/forwarder.h"
 #include "node/worker/task_api/task_api.h"
 #include "node/worker/volumes/freeze.h"
+#include "node/worker/volumes/mirror_support.h"
 #include "runtime/serve.h"
 
 #define ANNOUNCE_MS 500
@@ -50,6 +51,7 @@ struct daemon {
     struct runtime *runtime;
     struct member *member;
     struct periodic_tasks *periodic_tasks; /* NULL until the runtime is ready */
+    struct mirror_support mirror_support;
     struct local *local;
     struct api *api;
     struct task_api *task_api;
@@ -298,9 +300,11 @@ static void on_runtime_ready(void *owner, int err, const char *message)
     runtime_serve_registry(d->runtime);
     freeze_recover(d->runtime, d->options.run_dir);
     local_start(d->local); /* first: the member removes sandboxes that have no owner */
+    mirror_support_await(&d->mirror_support);
+    member_set_mirror_failure(d->member, d->mirror_support.failure.text);
     member_start(d->member);
-    if (!d->stopping &&
-        periodic_tasks_open(&d->loop, &d->options, d->runtime, d->member, &d->periodic_tasks) < 0)
+    if (!d->stopping && periodic_tasks_open(&d->loop, &d->options, d->runtime, d->member,
+                                            &d->mirror_support, &d->periodic_tasks) < 0)
         on_failed(d, "out of memory");
     if (!d->stopping) {
         api_resume_restarts(d->api);
@@ -541,6 +545,7 @@ static int start(struct daemon *d)
             "cannot write %s/crashes: %s; a service that crashes the daemon is not quarantined",
             d->options.state_dir, err_text(rc));
     watchdog_open(&d->watchdog, &d->loop);
+    mirror_support_begin(&d->mirror_support, d->options.run_dir);
     rc = open_runtime(d);
     if (rc == 0)
         rc = log_forwarder_open(&d->loop, d->runtime, d->options.state_dir, &d->logs);

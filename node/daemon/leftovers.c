@@ -17,6 +17,7 @@
 #include "base/sys/socket.h"
 #include "node/worker/host/api_socket.h"
 #include "node/worker/host/start_guard.h"
+#include "node/worker/volumes/mirror_support.h"
 #include "runtime/host/cgroup.h"
 #include "runtime/host/conmon_cgroup.h"
 #include "runtime/host/tree.h"
@@ -157,7 +158,8 @@ static void remove_sockets(const struct daemon_options *o)
 
 int leftovers_remove(const struct daemon_options *options, struct errmsg *why)
 {
-    static const char *const parts[] = { "runtime", "task-api", "task-tokens", "frozen" };
+    static const char *const parts[] = { "runtime", "task-api", "task-tokens", "frozen",
+                                         MIRROR_TEST_PASSED };
     int rc = 0;
 
     remove_groups(options);

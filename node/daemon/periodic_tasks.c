@@ -21,6 +21,7 @@
 #include "node/worker/peer/service_images.h"
 #include "node/worker/space/disk_probe.h"
 #include "node/worker/space/image_gc.h"
+#include "node/worker/volumes/mirror_support.h"
 #include "runtime/serve.h"
 
 #define TICK_MS    2000
@@ -32,6 +33,7 @@ struct periodic_tasks {
     struct runtime *runtime;
     struct disk_watch disk;
     struct disk_probe probe;
+    struct mirror_support *mirror_support;
     bool is_memory_low;
     struct image_gc *images;
     struct backup_timer *backups; /* NULL: none are scheduled */
@@ -157,6 +159,8 @@ static void check_machine(struct periodic_tasks *p)
     p->is_memory_low = memory != 0 && memory < (p->is_memory_low ? 2 * MEMORY_LOW : MEMORY_LOW);
     member_set_fault(p->member, CONDITION_MEMORY,
                      p->is_memory_low ? "less than 64 MiB were available" : "");
+    mirror_support_tick(p->mirror_support);
+    member_set_mirror_failure(p->member, p->mirror_support->failure.text);
 }
 
 static void on_tick(uv_timer_t *timer)
@@ -180,7 +184,8 @@ static void on_tick(uv_timer_t *timer)
 }
 
 int periodic_tasks_open(uv_loop_t *loop, const struct daemon_options *options,
-                        struct runtime *runtime, struct member *member, struct periodic_tasks **out)
+                        struct runtime *runtime, struct member *member,
+                        struct mirror_support *mirror_support, struct periodic_tasks **out)
 {
     struct periodic_tasks *p = calloc(1, sizeof(*p));
     int rc;
@@ -189,6 +194,7 @@ int periodic_tasks_open(uv_loop_t *loop, const struct daemon_options *options,
     if (p == NULL)
         return -ENOMEM;
     p->member = member;
+    p->mirror_support = mirror_support;
     p->disk = (struct disk_watch){ .dir = options->state_dir, .limit = options->disk };
     CHECK(uv_timer_init(loop, &p->tick) == 0);
     p->tick.data = p;

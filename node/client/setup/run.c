@@ -386,6 +386,9 @@ static void report_ends(struct run *r)
         t->is_reported = m->phase == PHASE_READY || m->phase == PHASE_FAILED;
         if (m->phase == PHASE_READY && m->is_manager)
             IGNORE(cli_context_add(&r->managers, api_url_of(t, m).text)); /* or it is not asked */
+        if (m->phase == PHASE_READY && m->missing_modules.text[0] != '\0')
+            say(stderr, t, "its kernel lacks these modules:%s; `shoal doctor` says what needs them",
+                m->missing_modules.text);
         if (m->phase == PHASE_FAILED)
             say(stderr, t, "%s", m->problem.text);
         else if (m->phase == PHASE_READY)

@@ -465,8 +465,24 @@ static void judge_newcomer(const struct setup *s, struct setup_machine *m, const
         refuse_as_known(m, known);
 }
 
+static void note_missing_modules(struct setup_machine *m, const json_t *node)
+{
+    const json_t *problems = json_object_get(json_object_get(node, "Description"), "Problems");
+    const json_t *names = json_object_get(problems, "MissingKernelModules");
+    struct errmsg all = { "" };
+
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        const struct errmsg before = all;
+
+        errmsg_set(&all, 0, "%s %s", before.text,
+                   str_or_empty(json_string_value(json_array_get(names, i))));
+    }
+    m->missing_modules = all;
+}
+
 static void see_awaited(struct setup_machine *m, const json_t *node, mono_ns now)
 {
+    note_missing_modules(m, node);
     m->is_manager = says(node, "Spec", "Role", "manager");
     (void)snprintf(m->manager_address, sizeof(m->manager_address), "%s",
                    text_of(node, "ManagerStatus", "Addr"));

@@ -73,8 +73,9 @@ struct problems {
     bool is_disk_full, lags;
     mono_ns next_lag_check; /* MONO_NEVER: one is in progress */
     mono_ns duplicate_until;
-    mono_ns next_host_check, next_hand_over, next_clock_check;
+    mono_ns next_host_check, next_hand_over, next_clock_check, next_module_check;
     char faults[CONDITION_KINDS][EVIDENCE_LEN_MAX + 1];
+    char mirror_failure[EVIDENCE_LEN_MAX + 1];
     wall_ns booted_at; /* by the clock at the last check: it moves when that is set */
 };
 

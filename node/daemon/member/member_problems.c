@@ -11,6 +11,7 @@
 #include "node/shared/object/work.h"
 #include "node/worker/floating/floating.h"
 #include "node/worker/host/host_networks.h"
+#include "node/worker/host/missing_modules.h"
 #include "node/worker/task_tokens/task_tokens.h"
 
 #define LAG_CHECK_NS   (10 * NS_PER_S)
@@ -55,6 +56,28 @@ void member_set_fault(struct member *m, enum condition_kind kind, const char *ev
         log_error("member", "%s: %s", name, known);
 }
 
+void member_set_mirror_failure(struct member *m, const char *failure)
+{
+    (void)snprintf(m->problems.mirror_failure, sizeof(m->problems.mirror_failure), "%.*s",
+                   EVIDENCE_LEN_MAX, failure);
+}
+
+/* The kernel's lists are long, so they are read at the start, and again only while a module is missing. */
+static int list_missing_modules(struct member *m, struct str_list *out)
+{
+    const struct str_list *known = &m->description.problems.missing_modules;
+    int rc = 0;
+
+    if (uv_hrtime() >= m->problems.next_module_check) {
+        rc = missing_modules_find(out);
+        m->problems.next_module_check = out->count == 0 ? MONO_NEVER : uv_hrtime() + HOST_CHECK_NS;
+        return rc;
+    }
+    for (size_t i = 0; i < known->count && rc == 0; i++)
+        rc = str_list_append(out, known->items[i]);
+    return rc;
+}
+
 static int list_faults(const struct member *m, struct condition_list *out)
 {
     for (enum condition_kind kind = 0; kind < CONDITION_KINDS; kind++)
@@ -77,7 +100,9 @@ bool problems_describe(struct member *m)
     if (work_list_quarantined(&now.services) < 0 || paths_list_missing(m, &now.no_path) < 0 ||
         list_faults(m, &now.faults) < 0 || floating_describe(m->floating, &now.floating) < 0 ||
         (m->agent != NULL && agent_driver_refusals(m->agent, &now.services) < 0) ||
-        task_tokens_problems(m->tokens, &now.services) < 0) {
+        task_tokens_problems(m->tokens, &now.services) < 0 ||
+        str_set(&now.mirror_failure, m->problems.mirror_failure) < 0 ||
+        list_missing_modules(m, &now.missing_modules) < 0) {
         fields_deinit(&node_problems_type, &now);
         return false; /* until the next tick */
     }

@@ -10,6 +10,7 @@
 
 #include "base/sys/file.h"
 #include "base/sys/socket.h"
+#include "node/worker/mirror/image.h"
 
 #define PACKET_LEN_MAX 4096
 #define BACKLOG        16
@@ -39,9 +40,21 @@ static int open_socket(const char *dir, bool listens)
     return rc;
 }
 
-int mirror_control_listen(const char *dir)
+int mirror_server_start(struct process_child *server, const char *verb, const char *dir,
+                        const struct mirror_image *image, struct errmsg *why)
 {
-    return open_socket(dir, /*listens=*/true);
+    int listener = open_socket(dir, /*listens=*/true), rc;
+    const struct process_fds fds[] = { { MIRROR_LISTENER_FD, listener },
+                                       { MIRROR_IMAGE_FD, image->image_fd },
+                                       { MIRROR_STATE_FD, image->state_fd } };
+
+    if (listener < 0)
+        return errmsg_system(why, listener, "%s/socket", dir);
+    rc = process_child_start(
+        server, (const char *[]){ process_companion(MIRROR_PROGRAM).text, verb, dir, NULL }, fds,
+        ARRAY_LEN(fds), why);
+    close(listener);
+    return rc;
 }
 
 int mirror_control_connect(const char *dir)

@@ -3,7 +3,10 @@
 #ifndef NODE_WORKER_MIRROR_CONTROL_H
 #define NODE_WORKER_MIRROR_CONTROL_H
 
+#include "base/sys/process.h"
 #include "node/shared/object/volume_mirror.h"
+
+struct mirror_image;
 
 #define MIRROR_PROGRAM "shoal-mirror"
 
@@ -26,9 +29,12 @@ FIELDS_ENUM(mirror_packet_kind, MIRROR_PACKET_KIND_LIST);
     X(S, 3, STRUCT, mirror_status, status, NULL, OPTIONAL)
 FIELDS_STRUCT(mirror_packet, MIRROR_PACKET_FIELDS);
 
-/* Both return a descriptor. Listen only while the image is open. */
-NODISCARD int mirror_control_listen(const char *dir);
-NODISCARD int mirror_control_connect(const char *dir); /* -ENOENT, -ECONNREFUSED: no process */
+/* Starts `shoal-mirror VERB` for the copy in `dir`, with its open image and its socket. */
+NODISCARD int mirror_server_start(struct process_child *server, const char *verb, const char *dir,
+                                  const struct mirror_image *image, struct errmsg *why);
+
+/* Returns a descriptor.  -ENOENT, -ECONNREFUSED: the copy has no process */
+NODISCARD int mirror_control_connect(const char *dir);
 
 NODISCARD int mirror_control_send(int socket, const struct mirror_packet *packet);
 

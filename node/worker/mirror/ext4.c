@@ -42,14 +42,15 @@ static int run(const char *const argv[], int worst_exit, struct errmsg *why)
 }
 
 /* The features are those that Linux 5.12 has, whatever this machine's defaults are. */
-int ext4_format(const char *file, struct errmsg *why)
+int ext4_format(const char *file, const char *contents, struct errmsg *why)
 {
     static const char features[] =
         "-Onone,has_journal,ext_attr,dir_index,filetype,extent,64bit,flex_bg,sparse_super,"
         "large_file,huge_file,dir_nlink,extra_isize,metadata_csum,resize_inode";
 
     return run((const char *[]){ "mkfs.ext4", "-qF", "-b4096", "-I256", "-i8192", "-m0", features,
-                                 "-Enodiscard,lazy_itable_init,lazy_journal_init", file, NULL },
+                                 "-Enodiscard,lazy_itable_init,lazy_journal_init", file,
+                                 contents == NULL ? NULL : "-d", contents, NULL },
                0, why);
 }
 

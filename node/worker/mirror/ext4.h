@@ -8,8 +8,8 @@
 #define EXT4_DATA_DIR \
     "data" /* not the root, where lost+found would keep a database from starting */
 
-/* The file must be all zeros. */
-NODISCARD int ext4_format(const char *file, struct errmsg *why);
+/* The file must be all zeros. The file system gets a copy of the directory `contents`; NULL: it is empty. */
+NODISCARD int ext4_format(const char *file, const char *contents, struct errmsg *why);
 
 /* Returns a new loop device for the file, which it borrows. The device ends with its last use. */
 NODISCARD int ext4_open_device(int file, struct path *out_name, struct errmsg *why);

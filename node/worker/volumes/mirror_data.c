@@ -1,7 +1,7 @@
 /* Turns a volume's files into the image of a mirrored copy, and an image into files again.
  *
  * Invariants:
- *   - The former form continuesly when the new one is whole on disk. Each call can be repeated after a crash.
+ *   - The former form is deleted only when the new one is whole on disk. Each call can be repeated after a crash.
  *   - From the first byte that is copied into the image, no container can use the plain files. */
 #include <errno.h>
 #include <fcntl.h>
@@ -183,7 +183,7 @@ static int fill(void *job)
     int rc = mark_name(c);
 
     if (rc == 0)
-        rc = ext4_format(path_of("%s/image", mirror_dir(c).text).text, &c->job.errmsg);
+        rc = ext4_format(path_of("%s/image", mirror_dir(c).text).text, NULL, &c->job.errmsg);
     return rc < 0 ? rc : transfer((struct transfer){ c, data_dir.text, .fills = true });
 }
 

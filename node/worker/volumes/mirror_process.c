@@ -43,17 +43,8 @@ int mirror_start_mounter(struct copy *c, const char *verb, const char *volume)
 
 static int start_server(struct copy *c, const char *dir, const struct mirror_image *image)
 {
-    int listener = mirror_control_listen(dir), rc;
-    struct process_fds fds[] = { { MIRROR_LISTENER_FD, listener },
-                                 { MIRROR_IMAGE_FD, image->image_fd },
-                                 { MIRROR_STATE_FD, image->state_fd } };
+    int rc = mirror_server_start(&c->server, "serve", dir, image, &c->job.errmsg);
 
-    if (listener < 0)
-        return errmsg_system(&c->job.errmsg, listener, "%s/socket", dir);
-    rc = process_child_start(
-        &c->server, (const char *[]){ process_companion(MIRROR_PROGRAM).text, "serve", dir, NULL },
-        fds, ARRAY_LEN(fds), &c->job.errmsg);
-    close(listener);
     if (rc < 0)
         return rc;
     runtime_outlive_service(c->copier->cfg.runtime, c->server.pid);

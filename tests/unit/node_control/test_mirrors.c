@@ -429,6 +429,108 @@ static void test_a_restore_that_is_lost_on_another_node_leaves_no_empty_volume(U
     assert_int_equal(placed_tasks(), 0);
 }
 
+/* --- Nodes that cannot mount a mirrored volume */
+
+#define NO_FUSE "cannot use /dev/fuse"
+
+static void report_mirror_failure(size_t node, const char *failure)
+{
+    struct world *w = &t.l.w;
+    struct node_description d = store_node(w->store, &w->nodes[node])->description; /* borrows */
+
+    d.problems.mirror_failure = unconst(failure);
+    assert_int_equal(control_reported(w->control, &w->nodes[node],
+                                      &(struct report){ .description = &d }, w->now),
+                     0);
+    (void)world_settle(w);
+}
+
+static void begin_plain(void)
+{
+    memset(&t, 0, sizeof(t));
+    lab_init(&t.l);
+    t.holder = holder(&t.l);
+    t.mirror = (t.holder + 1) % NODES;
+    t.third = (t.holder + 2) % NODES;
+}
+
+static void assert_names_the_failure(int rc)
+{
+    assert_int_equal(rc, ERR_CONFLICT);
+    assert_non_null(strstr(world_error.text, "cannot mount a mirrored volume: " NO_FUSE));
+}
+
+TEST(test_a_holder_that_cannot_mount_refuses_before_its_task_stops)
+{
+    struct id task;
+
+    begin_plain();
+    task = world_task(&t.l.w, &t.l.service, 1)->id;
+    report_mirror_failure(t.holder, NO_FUSE);
+    assert_names_the_failure(ask("a", (struct mirror_request){ .size = 64 * MIB }));
+    assert_names_the_failure(update_from(
+        &t.l.w, &t.l.service, "'TaskTemplate':{'ContainerSpec':{'Mounts':[" LABELLED "]}}"));
+    run(5);
+    assert_true(id_equal(&world_task(&t.l.w, &t.l.service, 1)->id, &task));
+    report_mirror_failure(t.holder, "");
+    assert_int_equal(ask("a", (struct mirror_request){ .size = 64 * MIB }), 0);
+}
+
+TEST(test_a_node_that_cannot_mount_gets_no_mirror)
+{
+    begin_plain();
+    report_mirror_failure(t.mirror, NO_FUSE);
+    report_mirror_failure(t.third, NO_FUSE);
+    assert_names_the_failure(ask("a", (struct mirror_request){ .size = 64 * MIB }));
+    report_mirror_failure(t.third, "");
+    assert_int_equal(ask("a", (struct mirror_request){ .size = 64 * MIB }), 0);
+    assert_int_equal(mirror_node("a"), t.third);
+}
+
+TEST(test_a_label_takes_its_task_to_a_node_that_can_mount)
+{
+    const char *spec = "'Name':'c','TaskTemplate':{'ContainerSpec':{'Mounts':[" LABELLED "]}}";
+    struct id id;
+
+    begin_plain();
+    for (size_t i = 0; i < NODES; i++)
+        report_mirror_failure(i, NO_FUSE);
+    assert_names_the_failure(create_from(&t.l.w, spec, &id));
+    report_mirror_failure(t.holder, ""); /* the only node that has a task already */
+    assert_int_equal(create_from(&t.l.w, spec, &id), 0);
+    run(2);
+    assert_int_equal(number_of(&t.l, &claim_of(&t.l.w, "c")->node_id), t.holder);
+}
+
+TEST(test_a_task_that_must_run_where_no_mirror_mounts_keeps_a_plain_volume)
+{
+    struct id id;
+
+    begin_plain();
+    report_mirror_failure(t.third, NO_FUSE);
+    set_node(&t.l.w, t.holder, AVAILABILITY_PAUSE);
+    set_node(&t.l.w, t.mirror, AVAILABILITY_PAUSE);
+    assert_int_equal(
+        create_from(&t.l.w, "'Name':'c','TaskTemplate':{'ContainerSpec':{'Mounts':[" LABELLED "]}}",
+                    &id),
+        0);
+    run(5);
+    assert_int_equal(world_count(&t.l.w, &id, TASK_RUNNING), 1);
+    assert_true(doctor_says("volume c is not mirrored"));
+}
+
+TEST(test_a_failed_test_does_not_stop_a_volume_that_is_mounted)
+{
+    struct id task;
+
+    begin(2);
+    task = world_task(&t.l.w, &t.l.service, 1)->id;
+    report_mirror_failure(t.holder, NO_FUSE);
+    assert_held_by(t.holder);
+    assert_true(mirror_of("a")->is_mounted);
+    assert_true(id_equal(&world_task(&t.l.w, &t.l.service, 1)->id, &task));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -456,6 +558,13 @@ int main(void)
             test_a_holder_that_is_lost_while_it_installs_leaves_the_tasks_waiting, end),
         cmocka_unit_test_teardown(
             test_a_restore_that_is_lost_on_another_node_leaves_no_empty_volume, end),
+        cmocka_unit_test_teardown(test_a_holder_that_cannot_mount_refuses_before_its_task_stops,
+                                  end),
+        cmocka_unit_test_teardown(test_a_node_that_cannot_mount_gets_no_mirror, end),
+        cmocka_unit_test_teardown(test_a_label_takes_its_task_to_a_node_that_can_mount, end),
+        cmocka_unit_test_teardown(
+            test_a_task_that_must_run_where_no_mirror_mounts_keeps_a_plain_volume, end),
+        cmocka_unit_test_teardown(test_a_failed_test_does_not_stop_a_volume_that_is_mounted, end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -154,6 +154,23 @@ TEST(test_a_run_begins_where_an_earlier_one_stopped)
     }
 }
 
+TEST(test_the_modules_that_a_new_node_lacks_are_named)
+{
+    json_t *nodes =
+        json_pack("[{s:s,s:{s:{s:[s,s]}},s:{s:s}}]", "ID", "n", "Description", "Problems",
+                  "MissingKernelModules", "tun", "loop", "Status", "State", "ready");
+
+    begin_with_look(SETUP_WORKERS, 1);
+    inspect(0, MEMBER);
+    look("n", "worker", "down", "");
+    now += NS_PER_S;
+    expect(STEP_LOOK, NULL);
+    setup_on_nodes(&s, nodes, now);
+    json_decref(nodes);
+    assert_int_equal(machines[0].phase, PHASE_READY);
+    assert_string_equal(machines[0].missing_modules.text, " tun loop");
+}
+
 TEST(test_a_join_under_way_is_awaited_and_a_member_is_left_alone)
 {
     begin_with_look(SETUP_WORKERS, 1);
@@ -437,6 +454,7 @@ int main(void)
         cmocka_unit_test(test_a_newer_version_is_replaced_only_on_request),
         cmocka_unit_test(test_one_unfit_machine_keeps_all_unchanged),
         cmocka_unit_test(test_a_run_begins_where_an_earlier_one_stopped),
+        cmocka_unit_test(test_the_modules_that_a_new_node_lacks_are_named),
         cmocka_unit_test(test_a_join_under_way_is_awaited_and_a_member_is_left_alone),
         cmocka_unit_test(test_members_of_other_clusters_are_refused),
         cmocka_unit_test(test_installations_run_side_by_side_and_a_failure_stops_only_its_machine),

@@ -77,6 +77,9 @@ NODISCARD int check_may_promote(struct admit *a, const struct node *n);
 
 /* host_access.c */
 NODISCARD int check_mirror_labels(struct admit *a, const struct service_spec *spec);
+/* Refuses a spec that begins to ask for a mirror which its nodes cannot mount. `self` is the service's ID. */
+NODISCARD int check_mirror_nodes(struct admit *a, const struct service_spec *spec,
+                                 const struct id *self);
 NODISCARD int check_container_access(struct admit *a, const struct task_container *c);
 NODISCARD int check_port_addresses(struct admit *a, const struct service_spec *spec);
 

@@ -82,3 +82,52 @@ int check_mirror_labels(struct admit *a, const struct service_spec *spec)
     plan_deinit(&p);
     return rc;
 }
+
+static int check_some_node_mounts_mirrors(struct admit *a)
+{
+    struct errmsg why = { "" };
+    struct store_iter it;
+
+    STORE_EACH (&it, a->store, OBJECT_NODE, struct node, n)
+        if (check_mounts_mirrors(n, &why) == 0)
+            return 0;
+    return why.text[0] == '\0' ? 0 : refuse(a, ERR_CONFLICT, "%s", why.text);
+}
+
+/* A task with a volume is replaced on its own node, so that node must be able to mount the mirror. */
+static int check_holders_mount_mirrors(struct admit *a, const struct id *service)
+{
+    struct store_iter it;
+
+    STORE_EACH_OF_SERVICE (&it, a->store, service, t)
+        if (task_is_live(t) && t->volumes.count > 0 &&
+            check_mounts_mirrors(store_node(a->store, &t->node_id), a->err) < 0)
+            return ERR_CONFLICT;
+    return 0;
+}
+
+static bool asks_for_mirror(struct plan *p, const struct service *s)
+{
+    const struct wanted_volumes wanted = volumes_of_slot(p, s, 1);
+
+    return wanted_has_mirror(&wanted);
+}
+
+/* A service that has asked before is not refused: it must stay possible to change it. */
+int check_mirror_nodes(struct admit *a, const struct service_spec *spec, const struct id *self)
+{
+    const struct service *before = store_service(a->store, self);
+    const struct service after = { .spec = *spec }; /* borrows */
+    bool begins;
+    struct plan p;
+    int rc;
+
+    plan_init(&p, a->store, (struct control_time){ 0 }, NULL);
+    begins = asks_for_mirror(&p, &after) && (before == NULL || !asks_for_mirror(&p, before));
+    rc = p.err;
+    plan_deinit(&p);
+    if (rc < 0 || !begins)
+        return rc;
+    rc = check_some_node_mounts_mirrors(a);
+    return rc < 0 ? rc : check_holders_mount_mirrors(a, self);
+}

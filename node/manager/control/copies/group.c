@@ -198,7 +198,8 @@ int check_target(struct plan *p, const struct group *g, const struct node *n, st
         const struct volume *v = plan_get_volume(p, &g->volumes[i]);
         const struct task *user = user_of_copy(p, v, n);
 
-        if (volume_is_mirrored(v) && check_mirrors(n, why) < 0)
+        if (volume_is_mirrored(v) &&
+            (check_mirrors(n, why) < 0 || check_mounts_mirrors(n, why) < 0))
             return ERR_CONFLICT;
         if (user != NULL)
             return errmsg_set(why, ERR_CONFLICT,

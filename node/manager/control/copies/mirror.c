@@ -173,6 +173,8 @@ static int check_request(const struct plan *p, const struct volume *v,
     if (check_mirrors(manager_lacking(p->store, CAPABILITY_MIRRORS), why) < 0 ||
         check_mirrors(holder, why) < 0 || check_copies(holder, why) < 0)
         return ERR_CONFLICT;
+    if (!volume_is_mirrored(v) && check_mounts_mirrors(holder, why) < 0)
+        return ERR_CONFLICT;
     if (r->size != 0 && (r->size < MIRROR_SIZE_MIN || r->size > MIRROR_SIZE_MAX))
         return errmsg_set(why, ERR_INVALID, "the size must be between 32M and 8T");
     if (!volume_is_mirrored(v))
@@ -319,6 +321,7 @@ void mirror_reconcile(struct plan *p, const struct id *volume)
     struct volume *v =
         volume_is_mirrored(plan_get_volume(p, volume)) ? plan_edit_volume(p, volume) : NULL;
     struct volume_mirror *m;
+    struct errmsg why;
 
     if (v == NULL)
         return;
@@ -326,6 +329,12 @@ void mirror_reconcile(struct plan *p, const struct id *volume)
     if (is_replaced(v)) {
         m->size = 0; /* so a label asks for it again */
         mirror_give_up(p, v, "its data was abandoned or replaced");
+        return;
+    }
+    /* A label has asked for a mirror that the holder could not mount. Its tasks keep the plain files. */
+    if (m->phase == MIRROR_STOPPING && !mirror_copy_is_made(&m->set.holder) &&
+        check_mounts_mirrors(plan_get_node(p, &v->node_id), &why) < 0) {
+        mirror_give_up(p, v, why.text);
         return;
     }
     if (!mirror_is_in_doubt(m) || !mirror_copy_is_made(&m->set.holder))

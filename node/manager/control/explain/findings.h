@@ -76,6 +76,11 @@
       "{the way out for that condition}") \
     F(FINDING_NODE_RECOVERS, "node_condition", SEVERITY_NOTE, "A node's condition has just ended.", \
       "this note goes when the node has stayed well; if it keeps returning, see the node's log") \
+    F(FINDING_MODULE_MISSING, "kernel_support", SEVERITY_NOTE, "A node's kernel lacks a module.", \
+      "install the package with that kernel's further modules, or another kernel") \
+    F(FINDING_CANNOT_MOUNT_MIRRORS, "kernel_support", SEVERITY_NOTE, \
+      "A node has failed its test of mounting a mirrored volume, and gets none.", \
+      "install what it lacks; the node repeats the test each minute") \
     F(FINDING_SHUT_OUT, "no_manager", SEVERITY_ERROR, \
       "A worker reaches a manager, but one refuses the other.", "{set the clocks, or join again}") \
     F(FINDING_LINK_REFUSED, "link_refused", SEVERITY_WARNING, \

@@ -21,6 +21,7 @@
 #include "node/manager/control/tasks/followed.h"
 #include "node/manager/control/tasks/periodic.h"
 #include "node/manager/control/tasks/service.h"
+#include "node/shared/object/kernel_modules.h"
 #include "node/shared/oidc/issuer.h"
 
 FIELDS_DEFINE(cluster_health, CLUSTER_HEALTH_FIELDS);
@@ -146,6 +147,24 @@ static void check_conditions(struct checkup *c, const struct node *n)
     }
 }
 
+static void check_kernel(struct checkup *c, const struct node *n)
+{
+    const struct node_problems *problems = &n->description.problems;
+
+    for (size_t i = 0; i < problems->missing_modules.count; i++) {
+        const char *name = problems->missing_modules.items[i];
+        const struct kernel_module *module = kernel_module_named(name);
+
+        finding_add(c->out, FINDING_MODULE_MISSING, &n->id,
+                    "node %s: its kernel lacks the module %s, which is needed for %s", node_name(n),
+                    name, module != NULL ? module->needed_for : "a feature of a newer version");
+    }
+    if (!str_is_empty(problems->mirror_failure))
+        finding_add(c->out, FINDING_CANNOT_MOUNT_MIRRORS, &n->id,
+                    "node %s cannot mount a mirrored volume: %s", node_name(n),
+                    problems->mirror_failure);
+}
+
 static void check_node(struct checkup *c, const struct node *n)
 {
     bool is_manager = n->spec.role == ROLE_MANAGER;
@@ -157,6 +176,7 @@ static void check_node(struct checkup *c, const struct node *n)
         check_service_problems(c, n);
         check_paths(c, n);
         check_conditions(c, n);
+        check_kernel(c, n);
         if (n->description.problems.disk_full)
             finding_add(c->out, FINDING_DISK_FULL, &n->id,
                         "node %s gets no new tasks: its disk is nearly full", node_name(n));

@@ -27,6 +27,8 @@ struct candidate {
     enum filter
         misfit;    /* by constraints or platform of the current placement; FILTER_COUNT: it fits */
     bool may_lack; /* the current spec needs a capability, so version and host access count */
+    bool
+        lacks_mirrors; /* the current spec asks for a mirrored volume, which the node cannot mount */
     /* For each spread preference: the service's tasks, without replaced ones, on all nodes that have this
      * node's values up to that preference. Those nodes share the counter. */
     size_t **spread;

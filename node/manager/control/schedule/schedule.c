@@ -361,7 +361,18 @@ static void count_spec_failures(struct schedule *s, struct plan *p, const struct
 
 static bool keeps_failing(const struct candidate *c)
 {
-    return c->spec_failed >= RECENT_FAILURES_MAX || node_has_effect(c->node, EFFECT_AVOID);
+    return c->spec_failed >= RECENT_FAILURES_MAX || c->lacks_mirrors ||
+           node_has_effect(c->node, EFFECT_AVOID);
+}
+
+static bool lacks_mirrors(struct plan *p, const struct task *t, const struct node *n)
+{
+    struct wanted_volumes wanted;
+
+    if (str_is_empty(n->description.problems.mirror_failure))
+        return false;
+    wanted = volumes_of_task(p, t);
+    return wanted_has_mirror(&wanted);
 }
 
 static void prepare(struct schedule *s, struct plan *p, const struct task *t)
@@ -381,6 +392,7 @@ static void prepare(struct schedule *s, struct plan *p, const struct task *t)
     for (size_t i = 0; i < s->candidate_count; i++) {
         s->candidates[i].misfit = misfit(placement, s->candidates[i].node);
         s->candidates[i].may_lack = needs_capability;
+        s->candidates[i].lacks_mirrors = lacks_mirrors(p, t, s->candidates[i].node);
         s->candidates[i].spec_failed = 0;
         add_to_block(s, &s->candidates[i], i == 0);
     }

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/err.h"
 #include "node/manager/control/plan/leave.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/shared/object/volume_mirror.h"
@@ -213,6 +214,16 @@ static const struct volume *claim_on(struct plan *p, const char *name, const str
         volume_unbind(v, p->now.wall);
     volume_hand_over(p, v, n);
     return v;
+}
+
+int check_mounts_mirrors(const struct node *n, struct errmsg *why)
+{
+    if (n == NULL || str_is_empty(n->description.problems.mirror_failure))
+        return 0;
+    return errmsg_set(why, ERR_CONFLICT,
+                      "node %s cannot mount a mirrored volume: %s; install what it lacks, or use "
+                      "another node",
+                      node_name(n), n->description.problems.mirror_failure);
 }
 
 void volume_follow_label(struct plan *p, const struct wanted_volume *w, const struct node *n)

@@ -90,4 +90,8 @@ bool task_is_settled(const struct store *s, const struct task *t);
 /* The volume with that name on the node's own disk, as far as it has listed it; NULL: none. */
 const struct node_volume *node_copy(const struct node *n, const char *name);
 
+/* Refuses a node that has failed its test of mounting a mirrored volume. A node of 0.13 or older makes no
+ * such test, and passes, as does NULL.  ERR_CONFLICT */
+NODISCARD int check_mounts_mirrors(const struct node *n, struct errmsg *why);
+
 #endif /* NODE_MANAGER_CONTROL_VOLUMES_CLAIM_H */

@@ -187,3 +187,11 @@ struct wanted_volumes volumes_of_slot(struct plan *p, const struct service *s, u
 
     return collect(p, s, &next);
 }
+
+bool wanted_has_mirror(const struct wanted_volumes *all)
+{
+    for (size_t i = 0; i < all->count; i++)
+        if (all->items[i].mirror_size != 0)
+            return true;
+    return false;
+}

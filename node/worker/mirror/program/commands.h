@@ -15,4 +15,7 @@ NODISCARD int mount_copy(const char *dir, const char *target, const char *namesp
 NODISCARD int unmount_copy(const char *dir, const char *target, const char *namespace,
                            struct errmsg *why);
 
+/* Mounts a tiny volume and writes to it. `dir` is any directory, which only this process sees covered. */
+NODISCARD int self_test(const char *dir, struct errmsg *why);
+
 #endif /* NODE_WORKER_MIRROR_PROGRAM_COMMANDS_H */

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/sys/process.h"
 #include "node/worker/mirror/program/commands.h"
 
 int main(int argc, char **argv)
@@ -14,6 +15,10 @@ int main(int argc, char **argv)
 
     if (argc == 3 && strcmp(argv[1], "serve") == 0) /* the directory is only for ps(1) */
         rc = serve_copy(&why);
+    else if (argc == 3 && strcmp(argv[1], "serve-test") == 0 && process_end_with_parent() == 0)
+        rc = serve_copy(&why);
+    else if (argc == 3 && strcmp(argv[1], "self-test") == 0)
+        rc = self_test(argv[2], &why);
     else if (argc == 5 && strcmp(argv[1], "mount") == 0)
         rc = mount_copy(argv[2], argv[3], argv[4], &why);
     else if (argc == 5 && strcmp(argv[1], "unmount") == 0)

@@ -43,7 +43,7 @@ static int open_served_file(const char *dir, struct errmsg *why)
     if (fuse < 0 || unshare(CLONE_NEWNS) < 0 ||
         mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) < 0 ||
         mount("shoal", image.text, "fuse", MS_NOATIME, options.text) < 0)
-        return errmsg_system(why, -errno, "cannot use /dev/fuse");
+        return errmsg_system(why, -errno, "cannot use /dev/fuse, of the kernel module fuse");
     rc = mirror_control_tell(dir, MIRROR_ATTACH, fuse);
     close(fuse); /* while a second one is open, callers would wait for a dead server */
     if (rc == 0 && (rc = open(image.text, O_RDWR | O_CLOEXEC)) < 0)

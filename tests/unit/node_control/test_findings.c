@@ -102,6 +102,42 @@ TEST(test_a_finding_is_found_by_any_row_of_its_code)
     fields_deinit(&cluster_health_type, &h);
 }
 
+TEST(test_a_full_report_drops_its_least_severe_finding)
+{
+    static const struct {
+        const char *why;
+        enum finding_kind first, others, added, dropped;
+    } cases[] = {
+        { "a note goes before later warnings", FINDING_NODE_RECOVERS, FINDING_NODE_DOWN,
+          FINDING_NO_MAJORITY, FINDING_NODE_RECOVERS },
+        { "a warning displaces a note", FINDING_NODE_RECOVERS, FINDING_NO_MAJORITY,
+          FINDING_NODE_DOWN, FINDING_NODE_RECOVERS },
+        { "of equals the last goes", FINDING_LABEL, FINDING_NODE_DOWN, FINDING_NO_MAJORITY,
+          FINDING_NODE_DOWN },
+        { "an equal finding is not listed", FINDING_NODE_DOWN, FINDING_NO_MAJORITY, FINDING_LABEL,
+          FINDING_LABEL },
+        { "a milder finding is not listed", FINDING_NODE_DOWN, FINDING_NO_MAJORITY,
+          FINDING_NODE_RECOVERS, FINDING_NODE_RECOVERS },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct cluster_health h = { 0 };
+        size_t left = 0;
+
+        print_message("  %s\n", cases[i].why);
+        for (size_t k = 0; k < HEALTH_FINDINGS_MAX; k++)
+            finding_add_with(&h, k == 0 ? cases[i].first : cases[i].others, NULL,
+                             PARTICULARS("a", "b"), "m");
+        finding_add_with(&h, cases[i].added, NULL, PARTICULARS("a", "b"), "m");
+        for (size_t k = 0; k < h.findings.count; k++)
+            left += h.findings.items[k].kind == cases[i].dropped;
+        assert_int_equal(left, cases[i].dropped == cases[i].others ? HEALTH_FINDINGS_MAX - 2 : 0);
+        assert_int_equal(h.findings.count, HEALTH_FINDINGS_MAX);
+        assert_int_equal(h.findings_left_out, 1);
+        fields_deinit(&cluster_health_type, &h);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -110,6 +146,7 @@ int main(void)
         cmocka_unit_test(test_particulars_fill_the_way_out_in_order_and_stay_text),
         cmocka_unit_test(test_texts_that_are_too_long_are_cut_and_stay_valid),
         cmocka_unit_test(test_a_finding_is_found_by_any_row_of_its_code),
+        cmocka_unit_test(test_a_full_report_drops_its_least_severe_finding),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

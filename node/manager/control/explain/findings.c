@@ -21,21 +21,23 @@ const struct enum_names finding_kind_names = { codes, ARRAY_LEN(codes) };
 FIELDS_ENUM_DEFINE(finding_severity, FINDING_SEVERITY_LIST);
 FIELDS_DEFINE(finding, FINDING_FIELDS);
 
-/* Returns the place for a new finding. A full report gives up its last less severe one, if any. */
+/* Returns the slot for a new finding, or NULL. A full report drops the last of its least severe findings, if the
+ * new one is more severe. So a full report that still lists a note has dropped only notes. */
 static struct finding *make_room(struct cluster_health *out, enum finding_severity severity)
 {
     struct finding *items = out->findings.items, *added;
 
     if (out->findings.count == HEALTH_FINDINGS_MAX) {
-        size_t i = out->findings.count;
+        struct finding *least = items;
 
         out->findings_left_out++;
-        while (i > 0 && items[i - 1].severity >= severity)
-            i--;
-        if (i == 0)
+        for (struct finding *f = items; f < items + out->findings.count; f++)
+            if (f->severity <= least->severity)
+                least = f;
+        if (least->severity >= severity)
             return NULL;
-        fields_deinit(&finding_type, &items[i - 1]);
-        items[i - 1] = items[--out->findings.count];
+        fields_deinit(&finding_type, least);
+        *least = items[--out->findings.count];
     }
     added = LIST_ADD(&out->findings);
     if (added == NULL)

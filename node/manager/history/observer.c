@@ -30,6 +30,7 @@
 #include "base/hash.h"
 #include "base/unconst.h"
 #include "base/utf8.h"
+#include "node/manager/control/explain/labels.h"
 #include "node/manager/control/plan/nodes.h"
 
 #define STANDS_NS (10 * NS_PER_S)
@@ -219,6 +220,23 @@ static bool may_end(const struct step *s, const struct notice *n)
            (s->seen->leads && (author == NULL || author->manager == NULL));
 }
 
+/* Returns whether the report may have left out a warning or an error with this code. A full report drops its
+ * notes first, and findings about labels have a limit of their own. */
+static bool may_be_left_out(const struct cluster_health *health, const char *code)
+{
+    size_t problems = 0, labels = 0;
+
+    if (health->findings_left_out == 0)
+        return false;
+    for (size_t i = 0; i < health->findings.count; i++) {
+        problems += health->findings.items[i].severity != SEVERITY_NOTE;
+        labels += health->findings.items[i].kind == FINDING_LABEL;
+    }
+    return problems == HEALTH_FINDINGS_MAX ||
+           (labels == LABEL_FINDINGS_MAX &&
+            strcmp(code, enum_text(&finding_kind_names, FINDING_LABEL)) == 0);
+}
+
 /* Records the end of each open finding that has disappeared. No finding of a service ends while the
  * service is being updated: an update can hide a problem without solving it. */
 static void note_ends(const struct step *s)
@@ -232,6 +250,7 @@ static void note_ends(const struct step *s)
 
         if (!notice_is(n, NOTICE_BEGAN) || !may_end(s, n) || !notice_is_open(h, n) ||
             update_of(s, &n->subject) != NULL || find_problem(s, n->code, &n->subject) != NULL ||
+            may_be_left_out(s->seen->health, n->code) ||
             (e.at = has_stood(s, n->code, &n->subject)) == 0)
             continue;
         errmsg_set(&e.message, 0, "%.600s", n->message);
@@ -397,12 +416,7 @@ void observer_step(struct observer *o, const struct observation *seen)
             note_operation(&s, &seen->operations.items[i]);
     }
     note_beginnings(&s);
-    /* If the list of findings was cut short, a missing finding may still exist, and must not be
-     * recorded as ended. A full list drops less severe findings to make room, so a note at its end
-     * is taken as a sign that no warning or error is missing. */
-    if (seen->health->findings_left_out == 0 ||
-        seen->health->findings.items[seen->health->findings.count - 1].severity == SEVERITY_NOTE)
-        note_ends(&s);
+    note_ends(&s);
     forget_waits(&s);
     history_expire(o->history, seen->now);
 }

@@ -4,11 +4,9 @@
 #include <errno.h>
 
 #include "node/manager/control/explain/impl.h"
+#include "node/manager/control/explain/labels.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/policy/data_versions.h"
-
-/* One mistake in a template can be on every service, and must not crowd out other warnings. */
-#define LISTED_MAX 16
 
 /* A canary's check and a replaced secret or config only repeat the labels of another object. */
 static int warn_of(unsigned kind, const struct object *o, struct str_list *out)
@@ -44,7 +42,7 @@ void health_check_labels(const struct store *s, struct cluster_health *out)
             if (warn_of(*kind, o, &texts) < 0)
                 out->err = -ENOMEM;
             for (size_t i = 0; i < texts.count; i++)
-                if (++listed > LISTED_MAX)
+                if (++listed > LABEL_FINDINGS_MAX)
                     out->findings_left_out++;
                 else
                     finding_add(out, FINDING_LABEL, &o->id, "%s %s: %s", object_kind_text(*kind),

@@ -1,0 +1,588 @@
+/* What the leader records in the history, and which of it receivers get. */
+#include "node/manager/control/explain/labels.h"
+#include "node/manager/history/observer.h"
+#include "tests/unit/node_control/support_state.h"
+
+#define SECOND   ((int64_t)NS_PER_S)
+#define HOUR     (3600 * SECOND)
+#define RECEIVER 7
+
+enum { SELF = 1, OTHER = 2, SERVICE = 10, VOLUME = 20 }; /* the numbers of ids */
+
+static struct store *store;
+static struct history history;
+static struct observer observer;
+static struct observation seen;
+static struct cluster_health health;
+
+static void begin(const char *why)
+{
+    struct receiver receivers[] = {
+        { unconst("pulse"), RECEIVER_HEARTBEAT, unconst("http://a.test"), .number = RECEIVER + 1 },
+        { unconst("chat"), RECEIVER_SLACK, unconst("http://a.test"), .number = RECEIVER },
+    };
+    struct cluster c = { .id = state_id(100), .subnet_size = 24, .receivers = { receivers, 2 } };
+    struct service s = { .id = state_id(SERVICE), .spec.name = unconst("web") };
+    struct node self = state_node(SELF);
+
+    print_message("  %s\n", why);
+    store = state_new();
+    self.status.since = 0;
+    state_add(store, OBJECT_CLUSTER, cluster_object(&c));
+    state_add(store, OBJECT_SERVICE, service_object(&s));
+    state_add_node(store, &self);
+    history = (struct history){ 0 };
+    health = (struct cluster_health){ 0 };
+    observer = (struct observer){ .history = &history };
+    prng_init(&observer.random, 1);
+    seen = (struct observation){ store,    state_id(SELF), STATE_NOW,
+                                 NS_PER_S, .leads = true,  .health = &health };
+}
+
+static void clear_findings(void)
+{
+    fields_deinit(&cluster_health_type, &health);
+    health = (struct cluster_health){ 0 };
+}
+
+static void end(void)
+{
+    clear_findings();
+    observer_deinit(&observer);
+    fields_deinit(&history_type, &history);
+    store_free(store);
+}
+
+static void observe(int seconds)
+{
+    for (int i = 0; i < seconds; i++) {
+        observer_step(&observer, &seen);
+        seen.now += SECOND;
+        seen.mono += NS_PER_S;
+    }
+}
+
+static void find(enum finding_kind kind, unsigned subject)
+{
+    const struct id id = state_id(subject);
+
+    finding_add_with(&health, kind, &id, PARTICULARS("a", "b", "c"), "problem");
+}
+
+/* `wanted` has "KIND:SEVERITY" for each notice of that subject, then "xN" if repeats are merged, and "!" if it is sent. */
+static void assert_history(unsigned subject, const char *wanted)
+{
+    const struct id id = state_id(subject);
+    struct buf text;
+
+    buf_init(&text, KIB);
+    for (size_t i = 0; i < history.notices.count; i++) {
+        const struct notice *n = &history.notices.items[i];
+
+        if (!id_equal(&n->subject, &id))
+            continue;
+        buf_putf(&text, "%s%s:%s", text.len > 0 ? " " : "", n->kind, n->severity);
+        if (n->count != 1)
+            buf_putf(&text, "x%u", (unsigned)n->count);
+        buf_put_str(&text, notice_is_owed(n, RECEIVER) ? "!" : "");
+        assert_false(notice_is_owed(n, RECEIVER + 1));
+    }
+    if (!slice_equal(buf_slice(&text), slice_of_str(wanted)))
+        fail_msg("the history has \"%.*s\", not \"%s\"", (int)text.len,
+                 (const char *)buf_slice(&text).ptr, wanted);
+    buf_deinit(&text);
+}
+
+static const struct notice *newest(void)
+{
+    return &history.notices.items[history.notices.count - 1];
+}
+
+/* --- Findings */
+
+TEST(test_a_finding_is_sent_once_it_has_lasted_and_again_when_it_worsens_or_ends)
+{
+    enum {
+        NOTE = 1,
+        WARNING = 2,
+        ERROR = 4,
+        ELSEWHERE = 8 /* another subject, and another code */
+    };
+    static const struct {
+        const char *why;
+        struct {
+            unsigned findings;
+            int observations; /* a second apart */
+        } phases[3];
+        const char *history;
+    } cases[] = {
+        { "a warning of nine seconds", { { WARNING, 10 } }, "" },
+        { "a warning of ten seconds", { { WARNING, 11 } }, "began:warning!" },
+        { "a lasting error is sent once", { { ERROR, 60 } }, "began:error!" },
+        { "a note is not recorded", { { NOTE, 60 } }, "" },
+        { "an interruption restarts the wait", { { WARNING, 8 }, { 0, 1 }, { WARNING, 8 } }, "" },
+        { "the most severe finding counts", { { WARNING | ERROR, 30 } }, "began:error!" },
+        { "a warning turns into an error",
+          { { WARNING, 11 }, { ERROR, 11 } },
+          "began:warning! began:error!" },
+        { "an error turns into a warning", { { ERROR, 11 }, { WARNING, 30 } }, "began:error!" },
+        { "it is gone for nine seconds",
+          { { ERROR, 11 }, { 0, 10 }, { ERROR, 30 } },
+          "began:error!" },
+        { "it is gone for ten seconds", { { ERROR, 11 }, { 0, 11 } }, "began:error! ended:note!" },
+        { "an end is sent once", { { ERROR, 11 }, { 0, 60 } }, "began:error! ended:note!" },
+        { "it turns into a note", { { ERROR, 11 }, { NOTE, 11 } }, "began:error! ended:note!" },
+        { "other findings do not keep it open",
+          { { ERROR, 11 }, { ELSEWHERE, 11 } },
+          "began:error! ended:note! began:warning!" },
+        { "it returns",
+          { { ERROR, 11 }, { 0, 11 }, { WARNING, 11 } },
+          "began:error! ended:note! began:warning!" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        begin(cases[i].why);
+        for (size_t k = 0; k < ARRAY_LEN(cases[i].phases); k++) {
+            const unsigned findings = cases[i].phases[k].findings;
+
+            clear_findings();
+            if (findings & NOTE)
+                find(FINDING_NODE_RECOVERS, OTHER);
+            if (findings & WARNING)
+                find(FINDING_NODE_IMPAIRED, OTHER);
+            if (findings & ERROR)
+                find(FINDING_NODE_UNFIT, OTHER);
+            if (findings & ELSEWHERE) {
+                find(FINDING_NODE_UNFIT, SELF);
+                observe(1);
+                find(FINDING_NODE_DOWN, OTHER);
+            }
+            observe(cases[i].phases[k].observations);
+        }
+        assert_history(OTHER, cases[i].history);
+        end();
+    }
+}
+
+TEST(test_a_notice_has_the_texts_of_its_finding_and_the_time_of_the_change)
+{
+    begin("a node is down");
+    find(FINDING_NODE_DOWN, OTHER);
+    observe(15);
+    assert_string_equal(newest()->message, "problem");
+    assert_string_equal(newest()->remedy, health.findings.items[0].remedy);
+    assert_int_equal(newest()->at, STATE_NOW);
+    clear_findings();
+    observe(15);
+    assert_string_equal(newest()->message, "problem");
+    assert_int_equal(newest()->at, STATE_NOW + 15 * SECOND);
+    end();
+}
+
+TEST(test_a_finding_is_not_over_while_the_report_may_have_left_it_out)
+{
+    static const struct {
+        const char *why;
+        enum finding_kind open, others;
+        unsigned count, left_out;
+        bool has_note, ends;
+    } cases[] = {
+        { "the report is full, and complete", FINDING_NODE_DOWN, FINDING_NODE_UNFIT,
+          HEALTH_FINDINGS_MAX, 0, false, true },
+        { "the report has dropped a warning or an error", FINDING_NODE_DOWN, FINDING_NODE_UNFIT,
+          HEALTH_FINDINGS_MAX, 1, false, false },
+        { "the report has dropped only notes", FINDING_NODE_DOWN, FINDING_NODE_UNFIT,
+          HEALTH_FINDINGS_MAX - 1, 1, true, true },
+        { "only labels are left out", FINDING_NODE_DOWN, FINDING_LABEL, LABEL_FINDINGS_MAX, 4,
+          false, true },
+        { "its label may be among those", FINDING_LABEL, FINDING_LABEL, LABEL_FINDINGS_MAX, 4, true,
+          false },
+        { "all labels are listed", FINDING_LABEL, FINDING_LABEL, LABEL_FINDINGS_MAX, 0, false,
+          true },
+        { "only findings of another kind are left out", FINDING_LABEL, FINDING_LABEL,
+          LABEL_FINDINGS_MAX - 1, 4, true, true },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        begin(cases[i].why);
+        find(cases[i].open, OTHER);
+        observe(11);
+        clear_findings();
+        if (cases[i].has_note)
+            find(FINDING_NAME_COLLISION, SERVICE);
+        for (unsigned k = 0; k < cases[i].count; k++)
+            find(cases[i].others, SELF);
+        health.findings_left_out = cases[i].left_out;
+        observe(11);
+        assert_history(OTHER, cases[i].ends ? "began:warning! ended:note!" : "began:warning!");
+        end();
+    }
+}
+
+TEST(test_only_its_manager_calls_a_missing_leader_over)
+{
+    static const struct {
+        const char *why;
+        enum finding_kind kind;
+        unsigned subject;
+        bool leads, is_member, is_manager;
+        const char *history;
+    } cases[] = {
+        { "its own finding", FINDING_NO_LEADER, SELF, false, true, true,
+          "began:error! ended:note!" },
+        { "that of another manager", FINDING_NO_LEADER, OTHER, true, true, true, "began:error!" },
+        { "that of a demoted manager", FINDING_NO_LEADER, OTHER, true, true, false,
+          "began:error! ended:note" },
+        { "that of a removed manager", FINDING_NO_LEADER, OTHER, true, false, false,
+          "began:error! ended:note" },
+        { "a follower leaves that to the leader", FINDING_NO_LEADER, OTHER, false, false, false,
+          "began:error!" },
+        { "a follower ends no other finding", FINDING_NODE_UNFIT, SELF, false, true, true,
+          "began:error!" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct node other = { .id = state_id(OTHER),
+                              .manager =
+                                  cases[i].is_manager ? &(struct manager_status){ 0 } : NULL };
+
+        begin(cases[i].why);
+        if (cases[i].is_member)
+            state_add(store, OBJECT_NODE, node_object(&other));
+        find(cases[i].kind, cases[i].subject);
+        observe(11);
+        clear_findings();
+        seen.leads = cases[i].leads;
+        observe(11);
+        assert_history(cases[i].subject, cases[i].history);
+        end();
+    }
+}
+
+static void add_task(unsigned number, struct task_status status)
+{
+    struct task t = { .id = state_id(30 + number),
+                      .service_id = state_id(SERVICE),
+                      .node_id = state_id(SELF),
+                      .desired_state = TASK_RUNNING,
+                      .status = status };
+
+    state_add(store, OBJECT_TASK, task_object(&t));
+}
+
+TEST(test_an_update_hides_missing_tasks_unless_it_takes_all_of_them_down)
+{
+    static const struct {
+        const char *why;
+        enum operation_kind kind;
+        enum outcome_state state;
+        unsigned target;
+        const char *revision;
+        bool has_ready_task;
+        const char *history; /* after the finding has come and gone */
+    } cases[] = {
+        { "a task still serves", OPERATION_UPDATE, OUTCOME_IN_PROGRESS, SERVICE, "2", true, "" },
+        { "the service is being created", OPERATION_UPDATE, OUTCOME_IN_PROGRESS, SERVICE, "1",
+          false, "" },
+        { "all tasks are down, which is over only after the update", OPERATION_UPDATE,
+          OUTCOME_IN_PROGRESS, SERVICE, "2", false, "began:warning!" },
+        { "the update has ended", OPERATION_UPDATE, OUTCOME_DONE, SERVICE, "2", true,
+          "began:warning! ended:note!" },
+        { "another service is updated", OPERATION_UPDATE, OUTCOME_IN_PROGRESS, OTHER, "2", true,
+          "began:warning! ended:note!" },
+        { "the operation is no update", OPERATION_DEPLOY, OUTCOME_IN_PROGRESS, SERVICE, "2", true,
+          "began:warning! ended:note!" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct operation op = { unconst("id"),
+                                cases[i].kind,
+                                unconst("web"),
+                                state_id(cases[i].target),
+                                unconst(cases[i].revision),
+                                .state = cases[i].state };
+
+        begin(cases[i].why);
+        add_task(0,
+                 (struct task_status){ .state = TASK_RUNNING, .healthy = cases[i].has_ready_task });
+        seen.operations = (struct operation_list){ &op, 1 };
+        find(FINDING_SERVICE_NOT_CONVERGED, SERVICE);
+        observe(20);
+        clear_findings();
+        observe(20);
+        assert_history(SERVICE, cases[i].history);
+        end();
+    }
+}
+
+/* --- Events */
+
+static void observe_operation(enum operation_kind kind, enum outcome_state state, wall_ns ended_at)
+{
+    struct operation op = { unconst("id"),       kind,           unconst("a"),
+                            state_id(VOLUME),    .state = state, .message = unconst("cause"),
+                            .ended_at = ended_at };
+
+    seen.operations = (struct operation_list){ &op, 1 };
+    observe(2);
+    seen.operations = (struct operation_list){ 0 };
+}
+
+TEST(test_a_failed_operation_is_sent_unless_a_finding_reports_it)
+{
+    static const struct {
+        const char *why;
+        enum operation_kind kind;
+        enum outcome_state state;
+        enum finding_kind finding; /* FINDING_NODE_DOWN is unrelated */
+        int64_t age;
+        const char *history;
+    } cases[] = {
+        { "it has failed", OPERATION_MOVE, OUTCOME_FAILED, FINDING_NODE_DOWN, 0,
+          "operation:warning!" },
+        { "it is rolled back", OPERATION_UPDATE, OUTCOME_ROLLED_BACK, FINDING_NODE_DOWN, 0,
+          "operation:warning!" },
+        { "it is paused", OPERATION_UPDATE, OUTCOME_PAUSED, FINDING_NODE_DOWN, 0,
+          "operation:warning!" },
+        { "it has succeeded", OPERATION_MOVE, OUTCOME_DONE, FINDING_NODE_DOWN, 0,
+          "operation:note" },
+        { "it is in progress", OPERATION_MOVE, OUTCOME_IN_PROGRESS, FINDING_NODE_DOWN, 0, "" },
+        { "an update has a finding", OPERATION_UPDATE, OUTCOME_FAILED, FINDING_CHANGE_FAILED, 0,
+          "operation:warning" },
+        { "a deploy has a finding", OPERATION_DEPLOY, OUTCOME_FAILED, FINDING_STACK_DEPLOY, 0,
+          "operation:warning" },
+        { "a standby copy", OPERATION_STANDBY, OUTCOME_FAILED, FINDING_NODE_DOWN, 0, "" },
+        { "a mirror", OPERATION_MIRROR, OUTCOME_FAILED, FINDING_NODE_DOWN, 0, "" },
+        { "a trial", OPERATION_TRIAL, OUTCOME_FAILED, FINDING_NODE_DOWN, 0, "" },
+        { "a rotation of the gossip key", OPERATION_KEY_ROTATION, OUTCOME_DONE, FINDING_NODE_DOWN,
+          0, "" },
+        { "it is a day old", OPERATION_MOVE, OUTCOME_FAILED, FINDING_NODE_DOWN, 24 * HOUR,
+          "operation:warning!" },
+        { "it is older", OPERATION_MOVE, OUTCOME_FAILED, FINDING_NODE_DOWN, 24 * HOUR + 1, "" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        begin(cases[i].why);
+        find(cases[i].finding, VOLUME);
+        observe_operation(cases[i].kind, cases[i].state, STATE_NOW - cases[i].age);
+        assert_history(VOLUME, cases[i].history);
+        end();
+    }
+}
+
+TEST(test_only_good_backups_and_failed_moves_are_merged)
+{
+    static const struct {
+        const char *why;
+        enum operation_kind kind;
+        enum outcome_state first, second;
+        int64_t gap;
+        const char *history;
+    } cases[] = {
+        { "good backups within a day", OPERATION_BACKUP, OUTCOME_DONE, OUTCOME_DONE, 23 * HOUR,
+          "operation:notex2" },
+        { "good backups a day apart", OPERATION_BACKUP, OUTCOME_DONE, OUTCOME_DONE, 24 * HOUR,
+          "operation:note operation:note" },
+        { "failed backups", OPERATION_BACKUP, OUTCOME_FAILED, OUTCOME_FAILED, 9,
+          "operation:warning! operation:warning!" },
+        { "a good backup after a failed one", OPERATION_BACKUP, OUTCOME_FAILED, OUTCOME_DONE, 9,
+          "operation:warning! operation:note" },
+        { "failed moves within an hour", OPERATION_MOVE, OUTCOME_FAILED, OUTCOME_FAILED, HOUR - 1,
+          "operation:warningx2!" },
+        { "failed moves an hour apart", OPERATION_MOVE, OUTCOME_FAILED, OUTCOME_FAILED, HOUR,
+          "operation:warning! operation:warning!" },
+        { "good moves", OPERATION_MOVE, OUTCOME_DONE, OUTCOME_DONE, 9,
+          "operation:note operation:note" },
+        { "the clock has gone back", OPERATION_MOVE, OUTCOME_DONE, OUTCOME_DONE, -9,
+          "operation:note operation:note" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        begin(cases[i].why);
+        observe_operation(cases[i].kind, cases[i].first, STATE_NOW);
+        seen.now += cases[i].gap;
+        observe_operation(cases[i].kind, cases[i].second, STATE_NOW + cases[i].gap);
+        assert_history(VOLUME, cases[i].history);
+        end();
+    }
+}
+
+TEST(test_a_restore_is_dated_by_its_volume_while_it_is_the_last_job)
+{
+    static const struct {
+        const char *why;
+        enum operation_kind kind;
+        unsigned last_job;
+        const char *message; /* NULL: it is not recorded */
+    } cases[] = {
+        { "the restore is the last job", OPERATION_RESTORE, 1, "restore of a: failed: cause" },
+        { "another job has followed", OPERATION_RESTORE, 2, NULL },
+        { "the operation is no restore", OPERATION_MOVE, 1, NULL },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct volume v = { .id = state_id(VOLUME),
+                            .name = unconst("a"),
+                            .backup = { .last_job = state_id(cases[i].last_job),
+                                        .last_restore = state_id(1) } };
+
+        begin(cases[i].why);
+        state_add(store, OBJECT_VOLUME, volume_object(&v));
+        observe_operation(cases[i].kind, OUTCOME_FAILED, 0);
+        assert_history(VOLUME, cases[i].message != NULL ? "operation:warning!" : "");
+        if (cases[i].message != NULL) {
+            assert_string_equal(newest()->message, cases[i].message);
+            assert_string_equal(newest()->remedy, "`shoal operation wait id` shows more");
+        }
+        end();
+    }
+}
+
+TEST(test_the_leader_records_the_state_of_a_node_once_and_sends_nothing)
+{
+    static const struct {
+        const char *why;
+        enum node_state state;
+        bool leads;
+        const char *history, *last_message;
+    } cases[] = {
+        { "it is ready", NODE_READY, true, "node:note", "node h2 is ready" },
+        { "it is down", NODE_DOWN, true, "node:warning", "node h2 is down" },
+        { "it has left", NODE_DISCONNECTED, true, "node:warning", "node h2 is down" },
+        { "its state is unknown", NODE_UNKNOWN, true, "", "manager h1 is the leader" },
+        { "this manager follows", NODE_DOWN, false, "", NULL },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct node n = state_node(OTHER);
+
+        begin(cases[i].why);
+        n.status.state = cases[i].state;
+        state_add_node(store, &n);
+        seen.leads = cases[i].leads;
+        observe(3);
+        assert_history(OTHER, cases[i].history);
+        assert_int_equal(history.notices.count, cases[i].leads + !str_is_empty(cases[i].history));
+        if (cases[i].leads)
+            assert_string_equal(newest()->message, cases[i].last_message);
+        end();
+    }
+}
+
+TEST(test_a_new_leader_is_recorded_last_even_if_its_clock_is_behind)
+{
+    begin("the leader changes");
+    observe(2);
+    seen.self = state_id(OTHER);
+    seen.now -= HOUR;
+    observe(2);
+    assert_int_equal(history.notices.count, 2);
+    assert_non_null(strstr(newest()->message, seen.self.text));
+    seen.now += 2 * HISTORY_KEPT_NS;
+    seen.self = state_id(SELF);
+    observe(1);
+    assert_int_equal(history.notices.count, 1); /* the first two have expired */
+    end();
+}
+
+TEST(test_a_failed_task_is_recorded_without_its_error_text)
+{
+    static const struct {
+        const char *why;
+        enum task_state state;
+        int exit_code; /* -1: it has no container */
+        const char *error;
+        enum task_cause cause;
+        const char *how; /* NULL: it is not recorded */
+    } cases[] = {
+        { "it has exited", TASK_FAILED, 3, "secret", 0, "exited with 3" },
+        { "it has failed a check", TASK_FAILED, 0, "secret", 0,
+          "could not start or failed a check" },
+        { "it has no container", TASK_FAILED, -1, "secret", 0,
+          "could not start or failed a check" },
+        { "it is rejected", TASK_REJECTED, 3, "secret", 0, "could not start or failed a check" },
+        { "it is out of memory", TASK_FAILED, 137, "out of memory", 0, "ran out of memory" },
+        { "its machine has failed", TASK_FAILED, 3, "", TASK_CAUSE_MACHINE, "was lost" },
+        { "it has completed", TASK_COMPLETE, 0, "", 0, NULL },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct container_status container = { .exit_code = cases[i].exit_code };
+        char message[128];
+
+        begin(cases[i].why);
+        add_task(0, (struct task_status){ .timestamp = STATE_NOW,
+                                          .state = cases[i].state,
+                                          .err = unconst(cases[i].error),
+                                          .container = cases[i].exit_code < 0 ? NULL : &container,
+                                          .cause = cases[i].cause });
+        observe(3);
+        assert_history(SERVICE, cases[i].how != NULL ? "task:warning" : "");
+        (void)snprintf(message, sizeof(message), "a task of service web on h1 %s",
+                       str_or_empty(cases[i].how));
+        if (cases[i].how != NULL)
+            assert_string_equal(newest()->message, message);
+        end();
+    }
+}
+
+TEST(test_the_recent_failures_of_a_service_are_counted_once_each)
+{
+    static const int64_t ages[] = { 3 * SECOND, SECOND, 2 * SECOND, 25 * HOUR };
+
+    begin("four tasks have failed, and then another fails");
+    for (unsigned i = 0; i < ARRAY_LEN(ages); i++)
+        add_task(i, (struct task_status){ .timestamp = STATE_NOW - ages[i], .state = TASK_FAILED });
+    observe(3);
+    assert_history(SERVICE, "task:warningx3");
+    add_task(9, (struct task_status){ .timestamp = seen.now, .state = TASK_FAILED });
+    observe(3);
+    assert_history(SERVICE, "task:warningx4");
+    end();
+}
+
+TEST(test_a_full_history_records_no_event_that_it_may_have_dropped)
+{
+    begin("the history is full");
+    for (unsigned i = 0; i < NOTICES_MAX; i++) {
+        const struct notice n = { .id = state_id(1000 + i),
+                                  .kind = unconst(NOTICE_TASK),
+                                  .code = unconst(NOTICE_TASK),
+                                  .last_at = STATE_NOW,
+                                  .order = (uint64_t)(STATE_NOW - HOUR) + i };
+
+        assert_int_equal(history_merge(&history, &n), 0);
+    }
+    seen.operations =
+        (struct operation_list){ &(struct operation){ unconst("id"), OPERATION_MOVE, unconst("a"),
+                                                      state_id(VOLUME), .state = OUTCOME_FAILED,
+                                                      .ended_at = STATE_NOW - 2 * HOUR },
+                                 1 };
+    observe(1);
+    assert_history(VOLUME, "");
+    observe_operation(OPERATION_MOVE, OUTCOME_FAILED, STATE_NOW - HOUR / 2);
+    assert_history(VOLUME, "operation:warning!");
+    end();
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(
+            test_a_finding_is_sent_once_it_has_lasted_and_again_when_it_worsens_or_ends),
+        cmocka_unit_test(test_a_notice_has_the_texts_of_its_finding_and_the_time_of_the_change),
+        cmocka_unit_test(test_a_finding_is_not_over_while_the_report_may_have_left_it_out),
+        cmocka_unit_test(test_only_its_manager_calls_a_missing_leader_over),
+        cmocka_unit_test(test_an_update_hides_missing_tasks_unless_it_takes_all_of_them_down),
+        cmocka_unit_test(test_a_failed_operation_is_sent_unless_a_finding_reports_it),
+        cmocka_unit_test(test_only_good_backups_and_failed_moves_are_merged),
+        cmocka_unit_test(test_a_restore_is_dated_by_its_volume_while_it_is_the_last_job),
+        cmocka_unit_test(test_the_leader_records_the_state_of_a_node_once_and_sends_nothing),
+        cmocka_unit_test(test_a_new_leader_is_recorded_last_even_if_its_clock_is_behind),
+        cmocka_unit_test(test_a_failed_task_is_recorded_without_its_error_text),
+        cmocka_unit_test(test_the_recent_failures_of_a_service_are_counted_once_each),
+        cmocka_unit_test(test_a_full_history_records_no_event_that_it_may_have_dropped),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,99 @@
+/* When a receiver gets which notices. */
+#include "node/manager/history/outbox.h"
+#include "tests/unit/node_control/support_state.h"
+
+#define RECEIVER 7
+
+static void add(struct history *h, const char *code, uint64_t receiver)
+{
+    const struct notice n = { .id = state_id(1000 + (unsigned)h->notices.count),
+                              .kind = unconst(NOTICE_BEGAN),
+                              .code = unconst(code),
+                              .subject = state_id(2),
+                              .owed = { &receiver, 1 } };
+
+    assert_int_equal(history_merge(h, &n), 0);
+}
+
+TEST(test_notices_are_gathered_and_a_failed_message_is_repeated_as_it_was)
+{
+    static const struct {
+        const char *why;
+        unsigned notices[6]; /* the seconds at which they are recorded; 0: none */
+        unsigned leads_from, failures;
+        const char *attempts; /* SECOND:NOTICES */
+    } cases[] = {
+        { "a notice waits seven seconds for others", { 1 }, 0, 0, " 8:1" },
+        { "another notice extends the wait", { 1, 5 }, 0, 0, " 12:2" },
+        { "the wait ends after twenty seconds", { 1, 7, 13, 19, 25 }, 0, 0, " 21:4 32:1" },
+        { "a notice right after a message gets the whole wait",
+          { 1, 7, 13, 19, 22 },
+          0,
+          0,
+          " 21:4 29:1" },
+        { "a new leader sends at once what it inherits", { 1 }, 3, 0, " 3:1" },
+        { "a follower sends nothing", { 1 }, 999, 0, "" },
+        { "later notices wait for a failed message", { 1, 9 }, 0, 2, " 8:1 13:1 23:1 31:1" },
+        { "retries slow down to one in 50 seconds",
+          { 1 },
+          0,
+          11,
+          " 8:1 13:1 23:1 38:1 58:1 83:1 113:1 148:1 188:1 233:1 283:1 333:1" },
+    };
+    const struct id self = state_id(1);
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        const struct notice *batch[MESSAGE_NOTICES_MAX];
+        unsigned failures = cases[i].failures;
+        struct history h = { 0 };
+        struct outbox o = { 0 };
+        char attempts[256] = "";
+
+        print_message("  %s\n", cases[i].why);
+        add(&h, "node_down", RECEIVER + 1);
+        add(&h, "no_leader", RECEIVER); /* another manager sends it */
+        for (unsigned second = 1, next = 0; second < 400; second++) {
+            size_t count, len = strlen(attempts);
+
+            if (cases[i].notices[next] == second) {
+                add(&h, "node_down", RECEIVER);
+                next++;
+            }
+            count = outbox_take(&o, &h, RECEIVER, &self, second >= cases[i].leads_from,
+                                second * NS_PER_S, batch);
+            if (count == 0)
+                continue;
+            (void)snprintf(attempts + len, sizeof(attempts) - len, " %u:%zu", second, count);
+            for (size_t k = 0; failures == 0 && k < count; k++)
+                history_delivered(&h, &batch[k]->id, RECEIVER);
+            outbox_sent(&o, failures == 0, second * NS_PER_S);
+            failures -= failures > 0;
+        }
+        assert_string_equal(attempts, cases[i].attempts);
+        fields_deinit(&history_type, &h);
+    }
+}
+
+TEST(test_a_message_has_a_bounded_number_of_notices)
+{
+    const struct notice *batch[MESSAGE_NOTICES_MAX + 1];
+    const struct id self = state_id(1);
+    struct outbox o = { .follows = true };
+    struct history h = { 0 };
+
+    for (size_t i = 0; i < ARRAY_LEN(batch); i++)
+        add(&h, "node_down", RECEIVER);
+    assert_int_equal(outbox_take(&o, &h, RECEIVER, &self, true, NS_PER_S, batch),
+                     MESSAGE_NOTICES_MAX);
+    fields_deinit(&history_type, &h);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_notices_are_gathered_and_a_failed_message_is_repeated_as_it_was),
+        cmocka_unit_test(test_a_message_has_a_bounded_number_of_notices),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

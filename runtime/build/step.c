@@ -1,46 +1,20 @@
-/* Computes the cache key of a build step, and runs the step if the cache has no entry for the key.
+/* Collects the parts of a build step's cache key, and runs the step if the cache has no entry for
+ * the key. runtime/dockerfile/step_key.h says what the key covers.
  *
  * Terms:
  *   - The action is what the step does: it runs a command or copies files.
  *   - An input is something that the action copies or mounts. Its source is the build context, a
  *     stage, an image, a URL, a Git repository, or text in the Dockerfile.
  *   - A stack is a list of layers. Two stacks with the same identity have the same files. The
- *     parent is the stack on which the step builds.
- *
- * Invariant: two steps have the same key only if one's result may stand for the other's. Anything
- * that is missing from the key makes builds reuse stale layers without an error. The key covers:
- *   - the whole action, except for the location of its sources;
- *   - the identity of the parent;
- *   - the contents of the files that the step copies or mounts;
- *   - the options of the build that a command can observe.
- *
- * The key leaves out what Docker's cache rules also ignore: the values of secrets, proxy settings,
- * the contents of cache mounts, the times of files, and whatever a command fetches from the
- * network. */
+ *     parent is the stack on which the step builds. */
 #include <errno.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "base/err.h"
-#include "base/unconst.h"
 #include "runtime/build/builder_impl.h"
 #include "runtime/build/selection.h"
-
-/* Change this text whenever the same step would produce other files, to invalidate old entries. */
-#define KEY_VERSION "step 1"
-
-static int add_encoded(struct digest_state *key, const struct fields *type, const void *value,
-                       struct errmsg *f)
-{
-    struct buf bytes;
-    int rc;
-
-    buf_init(&bytes, RECORD_BYTES_MAX);
-    rc = fields_encode(type, value, &bytes, f);
-    digest_add_part(key, buf_slice(&bytes));
-    buf_deinit(&bytes);
-    return rc;
-}
+#include "runtime/dockerfile/step_key.h"
 
 /* Computes the digest of the files that input `index` selects from its source. The files of a
  * source never change, so the digest is remembered under the source's identity and the selection. A
@@ -51,17 +25,9 @@ static int hash_source(struct step_run *s, size_t index, struct digest *out)
     struct selection files = { .input = &s->action->inputs.items[index],
                                .excludes = s->action->excludes,
                                .cancel = &s->b->cancel };
-    struct digest_state question;
     struct digest asked;
-    int rc;
+    int rc = step_selection_key(s->action, index, &source->identity, &asked, s->f);
 
-    digest_begin(&question);
-    rc = add_encoded(&question, &step_action_type,
-                     &(struct step_action){ .inputs = { &s->action->inputs.items[index], 1 },
-                                            .excludes = files.excludes },
-                     s->f);
-    digest_add_part(&question, slice_of_str(source->identity.text));
-    asked = digest_end(&question);
     if (rc < 0 || build_cache_recall(&s->b->rt->build_cache, &asked, out))
         return rc;
     files.root_fd = stack_open(s->b, source, 0, s->f);
@@ -92,12 +58,10 @@ static int fetch_source(struct step_run *s, size_t index, struct digest *out)
     return file_write(path_of("%s%.300s", dir.text, in->path).text, bytes_slice(&in->text), 0644);
 }
 
-/* Adds input `index` to the key: the digest of its contents, and its settings. */
-static int add_input(struct step_run *s, size_t index, struct digest_state *key)
+/* Finds the source of input `index`, and computes the digest of its contents for the key. */
+static int read_source(struct step_run *s, size_t index, struct step_source *out)
 {
     const struct step_input *in = &s->action->inputs.items[index];
-    struct step_input keyed = *in; /* borrows */
-    struct digest contents = { "" };
     int rc = 0;
 
     if (input_reads_place(in) && (s->sources[index] = stages_await(s->b, in->place)) == NULL)
@@ -106,17 +70,11 @@ static int add_input(struct step_run *s, size_t index, struct digest_state *key)
      * Dockerfile gives a checksum, the checksum stands for the contents, and the fetch is put off
      * until the step has to run. */
     if ((in->kind == INPUT_DOWNLOAD || in->kind == INPUT_GIT) && str_is_empty(in->checksum))
-        rc = fetch_source(s, index, &contents);
-    if (rc == 0 && s->sources[index] != NULL && in->kind != INPUT_GIT) {
-        /* The digest replaces the location, so that renaming a stage keeps the cache valid. The
-         * kind of source still counts: copies from a context belong to root, while copies from a
-         * stage keep their owners. */
-        keyed.place = NULL;
-        keyed.path = unconst(s->sources[index]->is_context ? "context" : "stage");
-        rc = hash_source(s, index, &contents);
-    }
-    digest_add_part(key, slice_of_str(contents.text));
-    return rc < 0 ? rc : add_encoded(key, &step_input_type, &keyed, s->f);
+        rc = fetch_source(s, index, &out->contents);
+    if (rc != 0 || s->sources[index] == NULL || in->kind == INPUT_GIT)
+        return rc;
+    out->origin = s->sources[index]->is_context ? STEP_ORIGIN_CONTEXT : STEP_ORIGIN_STAGE;
+    return hash_source(s, index, &out->contents);
 }
 
 static int compute_key(struct step_run *s, struct digest *out)
@@ -128,21 +86,21 @@ static int compute_key(struct step_run *s, struct digest *out)
                                               .ulimits = o->ulimits,
                                               .shm_bytes = o->shm_bytes,
                                               .cgroup_parent = o->cgroup_parent };
-    struct step_action rest = *s->action; /* borrows */
-    struct digest_state key;
-    int rc;
+    struct step_source *sources = calloc(s->action->inputs.count + 1, sizeof(*sources));
+    struct buf options;
+    int rc = sources == NULL ? -ENOMEM : 0;
 
-    digest_begin(&key);
-    digest_add_part(&key, slice_of_str(KEY_VERSION));
-    rest.inputs.count = 0;
-    rc = add_encoded(&key, &step_action_type, &rest, s->f);
-    for (size_t i = 0; rc == 0 && i < s->action->inputs.count; i++)
-        rc = add_input(s, i, &key);
-    /* Only a command can observe these options, so they must not invalidate a copy. */
-    if (rc == 0 && s->action->kind == STEP_RUNS)
-        rc = add_encoded(&key, &build_options_type, &observable, s->f);
-    digest_add_part(&key, slice_of_str(s->parent->identity.text));
-    *out = digest_end(&key);
+    buf_init(&options, RECORD_BYTES_MAX);
+    for (size_t i = 0; rc >= 0 && i < s->action->inputs.count; i++)
+        rc = read_source(s, i, &sources[i]);
+    if (rc >= 0)
+        rc = fields_encode(&build_options_type, &observable, &options, s->f);
+    if (rc == 0)
+        rc = step_key(&(struct step_key_parts){ s->action, sources, buf_slice(&options),
+                                                s->parent->identity },
+                      out, s->f);
+    buf_deinit(&options);
+    free(sources);
     return rc;
 }
 

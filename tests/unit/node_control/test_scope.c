@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "base/fields/json_each.h"
+#include "base/unconst.h"
 #include "node/manager/control/admit/issuer.h"
 #include "node/manager/control/scope/scope.h"
 #include "node/manager/control/stacks/stacks.h"
@@ -400,6 +401,52 @@ TEST(test_no_rollback_returns_to_what_only_an_admin_may_have)
         ERR_FORBIDDEN);
 }
 
+/* A promotion changes no spec, but it spreads the canaries' spec to all tasks. */
+TEST(test_the_spec_of_a_service_is_checked_whenever_more_tasks_can_get_it)
+{
+    static const struct {
+        const char *why, *members;
+        bool has_canary, changes_spec;
+        int result;
+    } cases[] = {
+        { "only the status of an admin's spec changes", "'Name':'shop_a'," OF("shop") "," BIND,
+          false, false, 0 },
+        { "an admin's canary is promoted", "'Name':'shop_b'," OF("shop") "," BIND, true, false,
+          ERR_FORBIDDEN },
+        { "an allowed canary is promoted", "'Name':'shop_c'," OF("shop"), true, false, 0 },
+        { "an admin's spec gets a new version", "'Name':'shop_d'," OF("shop") "," BIND, false, true,
+          ERR_FORBIDDEN },
+        { "an allowed spec gets a new version", "'Name':'shop_e'," OF("shop"), false, true, 0 },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        struct canary_status canary = { .is_proven = true };
+        struct service_spec previous;
+        struct service s;
+        struct admit *a;
+        struct id id;
+
+        print_message("  %s\n", cases[i].why);
+        assert_int_equal(create_from(&w, cases[i].members, &id), 0);
+        s = *store_service(w.store, &id); /* borrows */
+        previous = s.spec;
+        previous.task.container = &(struct task_container){ .image = unconst("web:1") };
+        s.previous_spec = &previous;
+        s.canary = cases[i].has_canary ? &canary : NULL;
+        assert_int_equal(world_apply(&w, transaction_update(world_admit(&w)->out, OBJECT_SERVICE,
+                                                            service_object(&s))),
+                         0);
+        s = *store_service(w.store, &id);
+        s.spec_version += cases[i].changes_spec;
+        a = world_admit(&w);
+        assert_int_equal(
+            judge(a, cases[i].has_canary
+                         ? admit_service_promote(a, &id, s.version.index)
+                         : transaction_update(a->out, OBJECT_SERVICE, service_object(&s))),
+            cases[i].result);
+    }
+}
+
 /* A stack's history keeps the name, and drops the id. */
 TEST(test_a_secret_must_be_its_own_both_by_id_and_by_name)
 {
@@ -462,6 +509,7 @@ int main(void)
         WITH_CLUSTER(test_no_rollback_returns_to_what_only_an_admin_may_have),
         WITH_CLUSTER(test_a_secret_must_be_its_own_both_by_id_and_by_name),
         WITH_CLUSTER(test_a_scope_is_refused_where_it_would_limit_nothing),
+        WITH_CLUSTER(test_the_spec_of_a_service_is_checked_whenever_more_tasks_can_get_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

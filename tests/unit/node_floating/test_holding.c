@@ -1,4 +1,6 @@
 /* Three nodes on one LAN, whose managers move an address while the nodes lose their leader, carrier and hearing. */
+#include <stdio.h>
+
 #include "base/prng.h"
 #include "node/worker/floating/holding.h"
 #include "tests/support/unit.h"
@@ -110,12 +112,152 @@ static void test_a_new_address_that_is_in_use_is_not_taken(UNUSED void **state)
     assert_true(l.nodes[1].rival_until > l.now);
 }
 
+/* --- One node */
+
+enum {
+    UNASSIGNED = 1 << 0,
+    NO_LEADER = 1 << 1,
+    NO_CARRIER = 1 << 2,
+    IS_NEW = 1 << 3,
+    LEASED = 1 << 4,
+    CLAIMED = 1 << 5,
+    ANNOUNCED = 1 << 6 | CLAIMED,
+    NEXT_EPOCH = 1 << 7,
+};
+
+/* The inputs stay the same for `ms`. A list of phases ends with zeros. */
+struct phase {
+    unsigned facts, ms;
+};
+
+static struct holding_input input_of(unsigned facts)
+{
+    return (struct holding_input){ .epoch = facts & NEXT_EPOCH ? 2 : 1,
+                                   .is_assigned = !(facts & UNASSIGNED),
+                                   .is_new = facts & IS_NEW,
+                                   .has_leader = !(facts & NO_LEADER),
+                                   .has_carrier = !(facts & NO_CARRIER),
+                                   .is_leased = facts & LEASED,
+                                   .was_claimed = facts & CLAIMED,
+                                   .was_announced = (facts & ANNOUNCED) == ANNOUNCED };
+}
+
+/* Lists what a new daemon does as "SECONDS:LETTERS": it takes, releases, probes or announces the address. */
+static void play(const struct phase *phases, char *out, size_t cap)
+{
+    bool is_leased = phases[0].facts & LEASED;
+    struct holding h = { 0 };
+    unsigned ms = 0, renewed_ms = 0;
+
+    for (const struct phase *p = phases; p->ms > 0; p++) {
+        for (unsigned end = ms + p->ms; ms < end; ms += HOLDING_STEP_MS) {
+            const struct holding_input in =
+                input_of((p->facts & ~(unsigned)LEASED) | (is_leased ? LEASED : 0));
+            const struct holding_output o = holding_step(&h, &in, 100 * NS_PER_S + ms * NS_PER_MS);
+            const bool takes = o.renews && !is_leased;
+            const size_t len = strlen(out);
+
+            if (takes || o.releases || o.probes || o.announces)
+                (void)snprintf(out + len, cap - len, "%s%g:%s%s%s%s", len > 0 ? " " : "",
+                               ms / 1000.0, takes ? "t" : "", o.releases ? "r" : "",
+                               o.probes ? "p" : "", o.announces ? "a" : "");
+            is_leased = (is_leased || o.renews) && !o.releases;
+            renewed_ms = o.renews ? ms : renewed_ms;
+            assert_true(!is_leased || ms - renewed_ms < 1000);
+        }
+    }
+}
+
+TEST(test_a_node_probes_takes_announces_and_releases_an_address_on_time)
+{
+    static const struct {
+        const char *why;
+        struct phase phases[5];
+        const char *actions;
+    } cases[] = {
+        { "a known address is taken after a second with a leader",
+          { { 0, 72000 } },
+          "1:ta 2:a 3:a 11:pa 26:p 41:p 56:p 71:pa" },
+        { "a new address is probed first", { { IS_NEW, 2500 } }, "1:p 1.25:p 1.5:p 1.75:p 2:ta" },
+        { "an address of another node is left alone", { { UNASSIGNED | IS_NEW, 20000 } }, "" },
+        { "a new assignment counts at once",
+          { { UNASSIGNED, 250 }, { NEXT_EPOCH, 250 } },
+          "0.25:ta" },
+        { "it does not count without a leader",
+          { { UNASSIGNED, 250 }, { NEXT_EPOCH | NO_LEADER, 3000 } },
+          "" },
+        { "the second begins with the leader", { { NO_LEADER, 2000 }, { 0, 1000 } }, "2.75:ta" },
+        { "the second begins with the carrier", { { NO_CARRIER, 2000 }, { 0, 1000 } }, "2.75:ta" },
+        { "a restarted daemon keeps the address", { { LEASED | IS_NEW, 500 } }, "0:a" },
+        { "it keeps it silently without a leader",
+          { { LEASED | NO_LEADER | CLAIMED, 30000 } },
+          "" },
+        { "it then yields to an announcement",
+          { { LEASED | NO_LEADER, 500 }, { NO_LEADER | ANNOUNCED, 500 } },
+          "0.5:r" },
+        { "with a leader it defends the address twice a second",
+          { { LEASED, 5000 }, { ANNOUNCED, 1250 } },
+          "0:a 1:a 2:a 5:a 5.5:a 6:a" },
+        { "it releases an address that has moved",
+          { { LEASED, 500 }, { UNASSIGNED, 500 } },
+          "0:a 0.5:r" },
+        { "it releases the address with the carrier",
+          { { LEASED, 500 }, { NO_CARRIER, 500 } },
+          "0:a 0.5:r" },
+        { "a new epoch is announced without a probe",
+          { { LEASED, 500 }, { NEXT_EPOCH | IS_NEW, 500 } },
+          "0:a 0.5:a" },
+        { "probing stops without a leader",
+          { { IS_NEW, 1250 }, { IS_NEW | NO_LEADER, 5000 } },
+          "1:p" },
+        { "an answer to a probe delays it by 45 seconds",
+          { { IS_NEW, 1250 }, { IS_NEW | CLAIMED, 250 }, { IS_NEW, 45000 } },
+          "1:p 1.25:p 1.5:p 1.75:p 2:p 17:p 32:p 46.25:ta" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        char actions[256] = "";
+
+        print_message("  %s\n", cases[i].why);
+        play(cases[i].phases, actions, sizeof(actions));
+        assert_string_equal(actions, cases[i].actions);
+    }
+}
+
+TEST(test_a_claim_shows_a_rival_only_after_the_former_holders_lease)
+{
+    static const struct {
+        const char *why;
+        enum holding_state state;
+        unsigned age_ms, facts;
+        bool has_rival;
+    } cases[] = {
+        { "the former holder may still answer", HOLDING_HELD, 9999, CLAIMED, false },
+        { "its lease has expired", HOLDING_HELD, 10000, CLAIMED, true },
+        { "no machine claims the address", HOLDING_HELD, 10000, 0, false },
+        { "the claim answers a probe", HOLDING_PROBING, 0, CLAIMED, true },
+        { "the address is another node's", HOLDING_IDLE, 10000, CLAIMED | UNASSIGNED, false },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        const struct holding_input in = input_of(cases[i].facts);
+        const mono_ns now = NS_PER_S + cases[i].age_ms * NS_PER_MS;
+        struct holding h = { .state = cases[i].state, .epoch = 1, .since = NS_PER_S };
+
+        print_message("  %s\n", cases[i].why);
+        (void)holding_step(&h, &in, now);
+        assert_int_equal(h.rival_until > now, cases[i].has_rival);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_node_that_the_managers_name_has_the_last_word),
         cmocka_unit_test(test_without_a_leader_it_stays_until_another_node_announces_it),
         cmocka_unit_test(test_a_new_address_that_is_in_use_is_not_taken),
+        cmocka_unit_test(test_a_node_probes_takes_announces_and_releases_an_address_on_time),
+        cmocka_unit_test(test_a_claim_shows_a_rival_only_after_the_former_holders_lease),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

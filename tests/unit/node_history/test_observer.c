@@ -1,10 +1,14 @@
 /* What the leader records in the history, and which of it receivers get. */
+#include <stdio.h>
+
+#include "base/unconst.h"
 #include "node/manager/control/explain/labels.h"
 #include "node/manager/history/observer.h"
-#include "tests/unit/node_control/support_state.h"
+#include "tests/support/unit.h"
 
 #define SECOND   ((int64_t)NS_PER_S)
 #define HOUR     (3600 * SECOND)
+#define NOW      (1700000000 * SECOND) /* the time of every change in the store */
 #define RECEIVER 7
 
 enum { SELF = 1, OTHER = 2, SERVICE = 10, VOLUME = 20 }; /* the numbers of ids */
@@ -15,28 +19,49 @@ static struct observer observer;
 static struct observation seen;
 static struct cluster_health health;
 
+/* Ids sort as their numbers do. */
+static struct id id_of(unsigned number)
+{
+    struct id id = { "" };
+
+    (void)snprintf(id.text, sizeof(id.text), "%025u", number);
+    return id;
+}
+
+/* Copies the object into the store. */
+static void add(unsigned kind, const struct object *o)
+{
+    struct transaction t = { .at = NOW };
+    struct store_changes changes;
+    struct errmsg why = { "" };
+
+    assert_int_equal(transaction_create(&t, kind, o), 0);
+    if (store_apply(store, store_applied(store) + 1, &t, &changes, &why) < 0)
+        fail_msg("the store refuses the %s: %s", object_kind_text(kind), why.text);
+    fields_deinit(&transaction_type, &t);
+}
+
 static void begin(const char *why)
 {
     struct receiver receivers[] = {
         { unconst("pulse"), RECEIVER_HEARTBEAT, unconst("http://a.test"), .number = RECEIVER + 1 },
         { unconst("chat"), RECEIVER_SLACK, unconst("http://a.test"), .number = RECEIVER },
     };
-    struct cluster c = { .id = state_id(100), .subnet_size = 24, .receivers = { receivers, 2 } };
-    struct service s = { .id = state_id(SERVICE), .spec.name = unconst("web") };
-    struct node self = state_node(SELF);
+    struct cluster c = { .id = id_of(100), .subnet_size = 24, .receivers = { receivers, 2 } };
+    struct service s = { .id = id_of(SERVICE), .spec.name = unconst("web") };
+    struct node self = { .id = id_of(SELF), .description.hostname = unconst("h1") };
 
     print_message("  %s\n", why);
-    store = state_new();
-    self.status.since = 0;
-    state_add(store, OBJECT_CLUSTER, cluster_object(&c));
-    state_add(store, OBJECT_SERVICE, service_object(&s));
-    state_add_node(store, &self);
+    assert_int_equal(store_new(&store), 0);
+    add(OBJECT_CLUSTER, cluster_object(&c));
+    add(OBJECT_SERVICE, service_object(&s));
+    add(OBJECT_NODE, node_object(&self));
     history = (struct history){ 0 };
     health = (struct cluster_health){ 0 };
     observer = (struct observer){ .history = &history };
     prng_init(&observer.random, 1);
-    seen = (struct observation){ store,    state_id(SELF), STATE_NOW,
-                                 NS_PER_S, .leads = true,  .health = &health };
+    seen =
+        (struct observation){ store, id_of(SELF), NOW, NS_PER_S, .leads = true, .health = &health };
 }
 
 static void clear_findings(void)
@@ -64,7 +89,7 @@ static void observe(int seconds)
 
 static void find(enum finding_kind kind, unsigned subject)
 {
-    const struct id id = state_id(subject);
+    const struct id id = id_of(subject);
 
     finding_add_with(&health, kind, &id, PARTICULARS("a", "b", "c"), "problem");
 }
@@ -72,7 +97,7 @@ static void find(enum finding_kind kind, unsigned subject)
 /* `wanted` has "KIND:SEVERITY" for each notice of that subject, then "xN" if repeats are merged, and "!" if it is sent. */
 static void assert_history(unsigned subject, const char *wanted)
 {
-    const struct id id = state_id(subject);
+    const struct id id = id_of(subject);
     struct buf text;
 
     buf_init(&text, KIB);
@@ -171,11 +196,11 @@ TEST(test_a_notice_has_the_texts_of_its_finding_and_the_time_of_the_change)
     observe(15);
     assert_string_equal(newest()->message, "problem");
     assert_string_equal(newest()->remedy, health.findings.items[0].remedy);
-    assert_int_equal(newest()->at, STATE_NOW);
+    assert_int_equal(newest()->at, NOW);
     clear_findings();
     observe(15);
     assert_string_equal(newest()->message, "problem");
-    assert_int_equal(newest()->at, STATE_NOW + 15 * SECOND);
+    assert_int_equal(newest()->at, NOW + 15 * SECOND);
     end();
 }
 
@@ -242,13 +267,13 @@ TEST(test_only_its_manager_calls_a_missing_leader_over)
     };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-        struct node other = { .id = state_id(OTHER),
+        struct node other = { .id = id_of(OTHER),
                               .manager =
                                   cases[i].is_manager ? &(struct manager_status){ 0 } : NULL };
 
         begin(cases[i].why);
         if (cases[i].is_member)
-            state_add(store, OBJECT_NODE, node_object(&other));
+            add(OBJECT_NODE, node_object(&other));
         find(cases[i].kind, cases[i].subject);
         observe(11);
         clear_findings();
@@ -261,13 +286,13 @@ TEST(test_only_its_manager_calls_a_missing_leader_over)
 
 static void add_task(unsigned number, struct task_status status)
 {
-    struct task t = { .id = state_id(30 + number),
-                      .service_id = state_id(SERVICE),
-                      .node_id = state_id(SELF),
+    struct task t = { .id = id_of(30 + number),
+                      .service_id = id_of(SERVICE),
+                      .node_id = id_of(SELF),
                       .desired_state = TASK_RUNNING,
                       .status = status };
 
-    state_add(store, OBJECT_TASK, task_object(&t));
+    add(OBJECT_TASK, task_object(&t));
 }
 
 TEST(test_an_update_hides_missing_tasks_unless_it_takes_all_of_them_down)
@@ -298,7 +323,7 @@ TEST(test_an_update_hides_missing_tasks_unless_it_takes_all_of_them_down)
         struct operation op = { unconst("id"),
                                 cases[i].kind,
                                 unconst("web"),
-                                state_id(cases[i].target),
+                                id_of(cases[i].target),
                                 unconst(cases[i].revision),
                                 .state = cases[i].state };
 
@@ -320,7 +345,7 @@ TEST(test_an_update_hides_missing_tasks_unless_it_takes_all_of_them_down)
 static void observe_operation(enum operation_kind kind, enum outcome_state state, wall_ns ended_at)
 {
     struct operation op = { unconst("id"),       kind,           unconst("a"),
-                            state_id(VOLUME),    .state = state, .message = unconst("cause"),
+                            id_of(VOLUME),       .state = state, .message = unconst("cause"),
                             .ended_at = ended_at };
 
     seen.operations = (struct operation_list){ &op, 1 };
@@ -364,7 +389,7 @@ TEST(test_a_failed_operation_is_sent_unless_a_finding_reports_it)
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         begin(cases[i].why);
         find(cases[i].finding, VOLUME);
-        observe_operation(cases[i].kind, cases[i].state, STATE_NOW - cases[i].age);
+        observe_operation(cases[i].kind, cases[i].state, NOW - cases[i].age);
         assert_history(VOLUME, cases[i].history);
         end();
     }
@@ -399,9 +424,9 @@ TEST(test_only_good_backups_and_failed_moves_are_merged)
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         begin(cases[i].why);
-        observe_operation(cases[i].kind, cases[i].first, STATE_NOW);
+        observe_operation(cases[i].kind, cases[i].first, NOW);
         seen.now += cases[i].gap;
-        observe_operation(cases[i].kind, cases[i].second, STATE_NOW + cases[i].gap);
+        observe_operation(cases[i].kind, cases[i].second, NOW + cases[i].gap);
         assert_history(VOLUME, cases[i].history);
         end();
     }
@@ -421,13 +446,13 @@ TEST(test_a_restore_is_dated_by_its_volume_while_it_is_the_last_job)
     };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-        struct volume v = { .id = state_id(VOLUME),
+        struct volume v = { .id = id_of(VOLUME),
                             .name = unconst("a"),
-                            .backup = { .last_job = state_id(cases[i].last_job),
-                                        .last_restore = state_id(1) } };
+                            .backup = { .last_job = id_of(cases[i].last_job),
+                                        .last_restore = id_of(1) } };
 
         begin(cases[i].why);
-        state_add(store, OBJECT_VOLUME, volume_object(&v));
+        add(OBJECT_VOLUME, volume_object(&v));
         observe_operation(cases[i].kind, OUTCOME_FAILED, 0);
         assert_history(VOLUME, cases[i].message != NULL ? "operation:warning!" : "");
         if (cases[i].message != NULL) {
@@ -454,11 +479,12 @@ TEST(test_the_leader_records_the_state_of_a_node_once_and_sends_nothing)
     };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-        struct node n = state_node(OTHER);
+        struct node n = { .id = id_of(OTHER),
+                          .description.hostname = unconst("h2"),
+                          .status = { .state = cases[i].state, .since = NOW } };
 
         begin(cases[i].why);
-        n.status.state = cases[i].state;
-        state_add_node(store, &n);
+        add(OBJECT_NODE, node_object(&n));
         seen.leads = cases[i].leads;
         observe(3);
         assert_history(OTHER, cases[i].history);
@@ -473,13 +499,13 @@ TEST(test_a_new_leader_is_recorded_last_even_if_its_clock_is_behind)
 {
     begin("the leader changes");
     observe(2);
-    seen.self = state_id(OTHER);
+    seen.self = id_of(OTHER);
     seen.now -= HOUR;
     observe(2);
     assert_int_equal(history.notices.count, 2);
     assert_non_null(strstr(newest()->message, seen.self.text));
     seen.now += 2 * HISTORY_KEPT_NS;
-    seen.self = state_id(SELF);
+    seen.self = id_of(SELF);
     observe(1);
     assert_int_equal(history.notices.count, 1); /* the first two have expired */
     end();
@@ -511,7 +537,7 @@ TEST(test_a_failed_task_is_recorded_without_its_error_text)
         char message[128];
 
         begin(cases[i].why);
-        add_task(0, (struct task_status){ .timestamp = STATE_NOW,
+        add_task(0, (struct task_status){ .timestamp = NOW,
                                           .state = cases[i].state,
                                           .err = unconst(cases[i].error),
                                           .container = cases[i].exit_code < 0 ? NULL : &container,
@@ -532,7 +558,7 @@ TEST(test_the_recent_failures_of_a_service_are_counted_once_each)
 
     begin("four tasks have failed, and then another fails");
     for (unsigned i = 0; i < ARRAY_LEN(ages); i++)
-        add_task(i, (struct task_status){ .timestamp = STATE_NOW - ages[i], .state = TASK_FAILED });
+        add_task(i, (struct task_status){ .timestamp = NOW - ages[i], .state = TASK_FAILED });
     observe(3);
     assert_history(SERVICE, "task:warningx3");
     add_task(9, (struct task_status){ .timestamp = seen.now, .state = TASK_FAILED });
@@ -545,22 +571,22 @@ TEST(test_a_full_history_records_no_event_that_it_may_have_dropped)
 {
     begin("the history is full");
     for (unsigned i = 0; i < NOTICES_MAX; i++) {
-        const struct notice n = { .id = state_id(1000 + i),
+        const struct notice n = { .id = id_of(1000 + i),
                                   .kind = unconst(NOTICE_TASK),
                                   .code = unconst(NOTICE_TASK),
-                                  .last_at = STATE_NOW,
-                                  .order = (uint64_t)(STATE_NOW - HOUR) + i };
+                                  .last_at = NOW,
+                                  .order = (uint64_t)(NOW - HOUR) + i };
 
         assert_int_equal(history_merge(&history, &n), 0);
     }
     seen.operations =
         (struct operation_list){ &(struct operation){ unconst("id"), OPERATION_MOVE, unconst("a"),
-                                                      state_id(VOLUME), .state = OUTCOME_FAILED,
-                                                      .ended_at = STATE_NOW - 2 * HOUR },
+                                                      id_of(VOLUME), .state = OUTCOME_FAILED,
+                                                      .ended_at = NOW - 2 * HOUR },
                                  1 };
     observe(1);
     assert_history(VOLUME, "");
-    observe_operation(OPERATION_MOVE, OUTCOME_FAILED, STATE_NOW - HOUR / 2);
+    observe_operation(OPERATION_MOVE, OUTCOME_FAILED, NOW - HOUR / 2);
     assert_history(VOLUME, "operation:warning!");
     end();
 }

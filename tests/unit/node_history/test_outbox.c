@@ -1,15 +1,27 @@
 /* When a receiver gets which notices. */
+#include <stdio.h>
+
+#include "base/unconst.h"
 #include "node/manager/history/outbox.h"
-#include "tests/unit/node_control/support_state.h"
+#include "tests/support/unit.h"
 
 #define RECEIVER 7
 
+/* Ids sort as their numbers do. */
+static struct id id_of(unsigned number)
+{
+    struct id id = { "" };
+
+    (void)snprintf(id.text, sizeof(id.text), "%025u", number);
+    return id;
+}
+
 static void add(struct history *h, const char *code, uint64_t receiver)
 {
-    const struct notice n = { .id = state_id(1000 + (unsigned)h->notices.count),
+    const struct notice n = { .id = id_of(1000 + (unsigned)h->notices.count),
                               .kind = unconst(NOTICE_BEGAN),
                               .code = unconst(code),
-                              .subject = state_id(2),
+                              .subject = id_of(2),
                               .owed = { &receiver, 1 } };
 
     assert_int_equal(history_merge(h, &n), 0);
@@ -40,7 +52,7 @@ TEST(test_notices_are_gathered_and_a_failed_message_is_repeated_as_it_was)
           11,
           " 8:1 13:1 23:1 38:1 58:1 83:1 113:1 148:1 188:1 233:1 283:1 333:1" },
     };
-    const struct id self = state_id(1);
+    const struct id self = id_of(1);
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         const struct notice *batch[MESSAGE_NOTICES_MAX];
@@ -77,7 +89,7 @@ TEST(test_notices_are_gathered_and_a_failed_message_is_repeated_as_it_was)
 TEST(test_a_message_has_a_bounded_number_of_notices)
 {
     const struct notice *batch[MESSAGE_NOTICES_MAX + 1];
-    const struct id self = state_id(1);
+    const struct id self = id_of(1);
     struct outbox o = { .follows = true };
     struct history h = { 0 };
 

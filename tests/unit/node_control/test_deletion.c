@@ -1,7 +1,10 @@
 /* When a node may delete a volume or a copy, from the managers' records to the node's decision. */
+#include <errno.h>
+
 #include "base/err.h"
 #include "node/manager/control/volumes/needs.h"
 #include "node/shared/object/volume_mirror.h"
+#include "tests/support/oom.h"
 #include "tests/unit/node_control/support_state.h"
 
 #define COPY_ID  "00000000" /* how the ids of state_id() begin */
@@ -272,6 +275,29 @@ TEST(test_the_leader_answers_only_a_node_that_has_listed_its_volumes)
     }
 }
 
+/* An answer that lacks a volume would allow its deletion. */
+TEST(test_without_memory_the_leader_gives_no_partial_answer)
+{
+    struct node_volume listed = { .name = unconst("c") };
+    const struct id id = state_id(HOLDER);
+    struct store *s = state_new();
+    int rc = -ENOMEM;
+
+    add_node(s, HOLDER, (struct node_volumes){ { &listed, 1 }, true, false }, 0);
+    add_claim(s, HAS_BACKUPS);
+    add_service(s, "db", "c");
+    for (unsigned nth = 1; rc == -ENOMEM; nth++) {
+        struct volume_needs needs = { 0 };
+
+        oom_fail_at(nth);
+        rc = volume_needs_of_node(s, &id, &needs);
+        assert_int_equal(rc, oom_has_failed() ? -ENOMEM : 0);
+        assert_true(rc == -ENOMEM || (nth > 1 && needs.list.count == 2));
+        fields_deinit(&volume_needs_type, &needs);
+    }
+    store_free(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -279,6 +305,7 @@ int main(void)
         cmocka_unit_test(test_a_copy_is_deleted_only_on_evidence),
         cmocka_unit_test(test_a_removal_names_the_protection_that_it_ends),
         cmocka_unit_test(test_the_leader_answers_only_a_node_that_has_listed_its_volumes),
+        cmocka_unit_test(test_without_memory_the_leader_gives_no_partial_answer),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,4 +1,6 @@
 /* When a mirror takes over its volume, and what the managers record of the two nodes' reports. */
+#include <stdlib.h>
+
 #include "base/err.h"
 #include "node/manager/control/copies/mirror.h"
 #include "tests/unit/node_control/support_state.h"
@@ -431,11 +433,15 @@ TEST(test_progress_is_recorded_in_sixteenths_of_the_volume)
     }
 }
 
-TEST(test_a_volume_that_a_user_removes_on_its_holder_loses_its_mirror)
+TEST(test_a_volume_that_a_user_removes_on_its_holder_loses_its_copies)
 {
     begin("the holder reports the removal", 0);
+    volume()->standby = calloc(1, sizeof(struct volume_standby));
+    volume()->standby->copy =
+        (struct volume_copy){ .id = state_id(25), .node_id = state_id(MIRROR) };
     send_status(HOLDER, (struct mirror_status){ .is_removed = true }, 0);
     assert_false(volume_is_mirrored(volume()));
+    assert_int_equal(volume()->leftovers.count, 3); /* both images, and the standby copy */
     assert_int_equal(volume()->state, VOLUME_UNBOUND);
     end();
 }
@@ -465,6 +471,23 @@ TEST(test_a_mirror_ends_only_when_its_files_are_extracted)
     }
 }
 
+TEST(test_a_report_without_a_status_changes_no_role_and_makes_no_copy)
+{
+    const struct copy_report r = { { state_id(11), .action = COPY_MIRROR,
+                                     .mirror = &(struct mirror_command){ .room = SIZE } },
+                                   .has_ended = true };
+
+    begin("the holder cannot start its mirror process", 0);
+    assert_true(mirror_reported(&plan, volume(), &r, "it fails"));
+    assert_string_equal(volume()->mirror->of_holder.error, "it fails");
+    assert_held_by(HOLDER);
+    end();
+    begin("without a status, no copy counts as made", HOLDER_UNMADE);
+    assert_true(mirror_reported(&plan, volume(), &r, ""));
+    assert_int_equal(effects(), IS_GIVEN_UP);
+    end();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -476,8 +499,9 @@ int main(void)
         cmocka_unit_test(
             test_a_volume_that_is_being_unmounted_counts_as_mounted_until_it_is_detached),
         cmocka_unit_test(test_progress_is_recorded_in_sixteenths_of_the_volume),
-        cmocka_unit_test(test_a_volume_that_a_user_removes_on_its_holder_loses_its_mirror),
+        cmocka_unit_test(test_a_volume_that_a_user_removes_on_its_holder_loses_its_copies),
         cmocka_unit_test(test_a_mirror_ends_only_when_its_files_are_extracted),
+        cmocka_unit_test(test_a_report_without_a_status_changes_no_role_and_makes_no_copy),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -15,7 +15,7 @@
 static struct {
     struct lab l;
     size_t holder, mirror, third; /* at first */
-    bool is_silent[NODES], is_cut[2];
+    bool is_silent[NODES], is_cut[2], is_unmounted[2];
     bool never_installs;
     struct mirror_status
         says[NODES]; /* a wish or a newer set here takes the place of the usual one */
@@ -50,7 +50,7 @@ static void answer(void *lab, const struct id *node, const struct copy_command *
     memcpy(s.key, command->copy_id.text, ID_LEN);
     s.is_connected = !t.is_cut[t.l.volume] && mirror_copy_is_made(&s.set.mirror) &&
                      is_up(&s.set.mirror.node_id) && is_up(&s.set.holder.node_id);
-    s.is_mounted = !c->unmounts;
+    s.is_mounted = !c->unmounts && !t.is_unmounted[t.l.volume];
     s.comparison = c->comparison;
     s.room = c->room;
     if (s.wish == WISH_NONE && s.is_connected != s.set.is_in_sync)
@@ -165,6 +165,8 @@ static void test_a_plain_volume_of_the_task_prevents_a_failover_but_no_move(UNUS
     assert_true(doctor_says("also mounts volume b"));
     set_down(&t.l, t.holder, true);
     assert_held_by(t.holder);
+    assert_int_equal(request(&t.l, REQUEST_FAILOVER, "a", 0), ERR_CONFLICT);
+    assert_non_null(strstr(world_error.text, "also mounts volume b"));
     set_down(&t.l, t.holder, false);
     assert_int_equal(request(&t.l, REQUEST_MOVE, "a", t.third), 0);
     run(10);
@@ -256,6 +258,29 @@ test_a_holder_that_shuts_down_keeps_its_volumes_until_both_are_flushed(UNUSED vo
     assert_held_by(t.holder);
     t.is_cut[1] = true;
     assert_held_by(t.mirror);
+}
+
+TEST(test_the_mirror_fetches_the_image_of_the_tasks_in_advance)
+{
+    begin(2);
+    assert_int_equal(mirror_of("a")->images.count, 1);
+    assert_string_equal(mirror_of("a")->images.items[0],
+                        store_service(t.l.w.store, &t.l.service)->spec.task.container->image);
+}
+
+TEST(test_a_departing_holder_keeps_both_volumes_while_it_has_one_mounted)
+{
+    struct node_description leaving;
+
+    begin(2);
+    t.is_unmounted[1] = true;
+    run(1);
+    leaving = store_node(t.l.w.store, &t.l.w.nodes[t.holder])->description; /* borrows */
+    leaving.is_departing = t.is_silent[t.holder] = t.is_cut[0] = t.is_cut[1] = true;
+    assert_int_equal(control_reported(t.l.w.control, &t.l.w.nodes[t.holder],
+                                      &(struct report){ .description = &leaving }, t.l.w.now),
+                     0);
+    assert_held_by(t.holder);
 }
 
 static void test_a_move_fails_if_the_mirror_falls_behind(UNUSED void **state)
@@ -565,6 +590,9 @@ int main(void)
         cmocka_unit_test_teardown(
             test_a_task_that_must_run_where_no_mirror_mounts_keeps_a_plain_volume, end),
         cmocka_unit_test_teardown(test_a_failed_test_does_not_stop_a_volume_that_is_mounted, end),
+        cmocka_unit_test_teardown(test_the_mirror_fetches_the_image_of_the_tasks_in_advance, end),
+        cmocka_unit_test_teardown(
+            test_a_departing_holder_keeps_both_volumes_while_it_has_one_mounted, end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -16,8 +16,12 @@
 #define BOX(members)    TASK("'ContainerSpec':{" members "}")
 #define VOLUME(name)    BOX("'Mounts':[{'Type':'volume','Target':'/d','Source':'" name "'}]")
 #define SECRET_(name)   BOX("'Secrets':[{'SecretID':'-','SecretName':'" name "'}]")
+#define CONFIG_(name)   BOX("'Configs':[{'ConfigID':'-','ConfigName':'" name "'}]")
 #define ON(name, alias) TASK("'Networks':[{'Target':'" name "','Aliases':['" alias "']}]")
 #define BIND            BOX("'Mounts':[{'Source':'/','Target':'/host'}]")
+#define SIDECAR                                                                                   \
+    "'[{\\'Name\\':\\'s\\',\\'ContainerSpec\\':{\\'Image\\':\\'web\\',\\'Mounts\\':[{\\'Type\\':" \
+    "\\'volume\\',\\'Target\\':\\'/d\\',\\'Source\\':\\'shop_side\\'}]}}]'"
 
 static struct world w;
 static struct grant ci;
@@ -111,7 +115,8 @@ static int set_up(UNUSED void **state)
     read_as(&scope_type,
             parse("'Stacks':['shop'],'Images':['a*','web','shop_x','r.test/acme/"
                   "*'],'Ports':['1','80-89'],"
-                  "'HostNames':['*.shop.test'],'Networks':['front'],'Secrets':['tls'],'Volumes':['"
+                  "'HostNames':['*.shop.test'],'Networks':['front','later'],'Secrets':['tls'],'"
+                  "Volumes':['"
                   "media'],"
                   "'BackupRepositories':['/backups/shop'],'Labels':['traefik.enable']"),
             &ci.scope);
@@ -120,6 +125,10 @@ static int set_up(UNUSED void **state)
     assert_int_equal(create_from(&w, "'Name':'queue'," VOLUME("shop_q{{.Task.Slot}}"), &id), 0);
     assert_int_equal(create_from(&w, "'Name':'api'," BOX("'Image':'shoal.alt/shop-api:1'"), &id),
                      0);
+    assert_int_equal(
+        create_from(&w, "'Name':'logs'," BOX("'Labels':{'" LABEL_SIDECARS "':" SIDECAR "}"), &id),
+        0);
+    assert_int_equal(try_network("'Name':'shop_own'," OF("shop"), true), 0);
     assert_int_equal(try_network("'Name':'front'", true), 0);
     assert_int_equal(try_network("'Name':'shop_vpn'", true), 0);
     assert_int_equal(try_network("'Name':'" HTTPS_PROXY "'", true), 0);
@@ -272,6 +281,14 @@ TEST(test_names_must_be_those_of_its_stacks_or_listed)
         { BOX("'CapabilityAdd':['net_bind_service'],'Sysctls':{'net.core.somaxconn':'9'}"), NULL },
         { BOX("'CapabilityAdd':['ALL']"), "capability ALL" },
         { BOX("'Sysctls':{'net.ipv4./../../kernel/core_pattern':'x'}"), "sysctl" },
+        { BOX("'Sysctls':{'net.ipv4.tcp_syncookies':'1','net.ipv6.bindv6only':'1'}"), NULL },
+        { BOX("'Sysctls':{'kernel.msgmax':'1'}"), "sysctl kernel.msgmax" },
+        { BOX("'CapabilityAdd':['LATER']"), "capability LATER" },
+        { BOX("'Ulimits':[{'Name':'rtprio'}]"), "ulimit rtprio" },
+        { BOX("'Mounts':[{'Type':'tmpfs','Target':'/t'},{'Type':'volume','Target':'/v'}]"), NULL },
+        { BOX("'Labels':{'com.docker.swarm.task':'x','z':''}"), "label com.docker.swarm.task" },
+        { BOX("'Labels':{'caddy':'blog.test'}"), "--label caddy" },
+        { TASK("'LogDriver':{'Name':'syslog'}"), "log driver syslog" },
         { BOX("'OomScoreAdj':-1"), "OomScoreAdj" },
         { BOX(OF("blog")), "--stack blog" },
         { TASK("'LogDriver':{'Name':'local','Options':{'max-size':'1m'}}"), NULL },
@@ -288,10 +305,19 @@ TEST(test_names_must_be_those_of_its_stacks_or_listed)
         { VOLUME("blog_data"), "--volume blog_data" },
         { VOLUME("shop_admin_data"), "--volume" },
         { VOLUME("shop_mail"), "--volume" },
+        { VOLUME("shop_mail2"), NULL },
+        { VOLUME("shop_m"), NULL },
+        { VOLUME("shop_m{{.Task.Slot}}"), "--volume" },
+        { VOLUME("shop_q1x{{.Task.Slot}}"), "--volume" },
+        { VOLUME("shop_side"), "--volume" },
         { VOLUME("shop_q1"), "--volume" },
         { VOLUME("shop_{{.Service.Labels.x}}"), "--volume" },
         { VOLUME("shop_/../blog_data"), "--volume" },
 
+        { CONFIG_("shop_new"), NULL },
+        { CONFIG_("blog_new"), "--config blog_new" },
+        { CONFIG_("tls"), "--config tls" },
+        { SECRET_("front"), "--secret front" },
         { SECRET_("tls"), NULL },
         { SECRET_("blog_key"), "--secret blog_key" },
         { SECRET_("blog_later"), "--secret" },
@@ -301,8 +327,34 @@ TEST(test_names_must_be_those_of_its_stacks_or_listed)
         { "'Labels':{'" LABEL_BACKUP_PASSWORD_SECRET "':'blog_key'}", "--secret blog_key" },
         { "'Labels':{'" LABEL_BACKUP_CREDENTIALS_SECRET "':'root'}", "--secret shop_root" },
 
+        { "'Labels':{'" LABEL_BACKUP_PASSWORD_SECRET
+          "':'blog_key','" LABEL_BACKUP_CREDENTIALS_SECRET "':'own'}",
+          "--secret blog_key" },
+        { "'Labels':{'" LABEL_BACKUP_PASSWORD_SECRET "':'own','" LABEL_BACKUP_CREDENTIALS_SECRET
+          "':'blog_key'}",
+          "--secret blog_key" },
+
         { ON("shop_default", "mail"), NULL },
         { ON("front", "web"), NULL },
+        { ON("front", "shop_other"), NULL },
+        { ON("front", "a.shop.test"), NULL },
+        { ON("front", "db"), "--host-name db" },
+        { ON("front", "db','web"), "--host-name db" },
+        { ON("front", "db','shop_other"), "--host-name db" },
+        { "'Name':'shop_a.b'," ON("front", "a.b"), "--host-name a.b" },
+        { ON("later", "db"), "--host-name db" },
+        { ON("shop_own", "db"), NULL },
+        { TASK("'Networks':[{'Target':'front'}],'ContainerSpec':{'Hostname':'db'}"),
+          "--host-name db" },
+        { BOX("'Hostname':'db'"), NULL },
+        { "'Labels':{'" LABEL_HTTPS_HOSTS "':'a.shop.test'}," ON(HTTPS_PROXY, "web"), "--network" },
+        { "'Labels':{'" LABEL_HTTPS_HOSTS
+          "':'a.shop.test'}," TASK("'Networks':[{'Target':'shop_vpn'}]"),
+          "--network shop_vpn" },
+        { "'Labels':{'" LABEL_HTTPS_HOSTS
+          "':'a.shop.test'}," TASK("'Networks':[{'Target':'blog_net'}]"),
+          "--network blog_net" },
+        { "'EndpointSpec':{'Ports':[{'TargetPort':22,'PublishedPort':90}]}", "--port 90" },
         { "'Name':'shop_my_web'," ON("front", "my_web"), NULL },
         { "'Name':'shop_shop_admin_x'," ON("front", "shop_admin_x"), "--host-name" },
         { "'Labels':{'" LABEL_HTTPS_HOSTS
@@ -310,7 +362,7 @@ TEST(test_names_must_be_those_of_its_stacks_or_listed)
           NULL },
         { ON("front", "blog_web"), "--host-name blog_web" },
         { "'Name':'shop_mail'," ON("front", "mail"), "--host-name mail" },
-        { ON("host", ""), "network host" },
+        { ON("host", ""), "network host needs the role admin" },
         { ON("shop_vpn", "web"), "--network shop_vpn" },
         { TASK("'Networks':[{'Target':'" HTTPS_PROXY "'}]"), "--network" },
         { "'Labels':{'" LABEL_HTTPS_HOSTS

@@ -162,6 +162,7 @@ static void play(const struct phase *phases, char *out, size_t cap)
                                ms / 1000.0, takes ? "t" : "", o.releases ? "r" : "",
                                o.probes ? "p" : "", o.announces ? "a" : "");
             is_leased = (is_leased || o.renews) && !o.releases;
+            assert_true(!o.renews || ms == 0 || o.announces || ms - renewed_ms == 1000);
             renewed_ms = o.renews ? ms : renewed_ms;
             assert_true(!is_leased || ms - renewed_ms < 1000);
         }

@@ -165,9 +165,10 @@ static int sort_oldest_first(struct list *found)
     all = calloc(count + 1, sizeof(*all));
     if (all == NULL)
         return -ENOMEM;
-    for (size_t i = 0; i < count; i++) {
-        all[i] = CONTAINER_OF(list_first(found), struct container, link);
-        list_remove(&all[i]->link);
+    count = 0;
+    LIST_EACH_SAFE (it, found) {
+        all[count++] = CONTAINER_OF(it, struct container, link);
+        list_remove(it);
     }
     qsort(all, count, sizeof(*all), compare_ages);
     for (size_t i = 0; i < count; i++)

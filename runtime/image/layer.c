@@ -212,7 +212,7 @@ struct digest layer_unpack_diff_id(const struct layer_unpack *l)
 static int inherit(struct layer_store *store, struct layer_unpack *l, const uint64_t *parents,
                    size_t parent_count, struct errmsg *f)
 {
-    int fds[LAYER_COUNT_MAX];
+    int fds[LAYER_COUNT_MAX] = { 0 };
     size_t count = 0;
     int rc = 0;
 

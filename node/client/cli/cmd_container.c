@@ -82,7 +82,7 @@ static int export_to(struct invocation *in, const char *url, const char *file)
 static int run_export(struct invocation *in)
 {
     const char *file = args_text(&in->args, "output", NULL);
-    char url[PATH_MAX_LEN];
+    char url[URL_CAP];
 
     (void)snprintf(url, sizeof(url), "/containers/%s/export",
                    in_url(in, in->args.positional[0]).text);

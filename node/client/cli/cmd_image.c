@@ -69,7 +69,7 @@ static int run_load(struct invocation *in)
 
 static int run_import(struct invocation *in)
 {
-    char path[PATH_MAX_LEN];
+    char path[URL_CAP];
 
     (void)snprintf(path, sizeof(path), "/images/create?fromSrc=-&repo=%s",
                    in_url(in, in->args.count > 1 ? in->args.positional[1] : "").text);
@@ -109,7 +109,7 @@ static int run_inspect(struct invocation *in)
 
 static int run_pull(struct invocation *in)
 {
-    char path[PATH_MAX_LEN];
+    char path[URL_CAP];
     int null = open("/dev/null", O_RDONLY | O_CLOEXEC), status;
     json_auto_t *login = docker_login_for_pull(in->args.positional[0]);
 

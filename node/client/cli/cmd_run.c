@@ -90,7 +90,7 @@ static int run_attached(struct terminal *s)
                          .on_open = on_open,
                          .on_signal = s->proxy ? on_signal : NULL,
                          .ctx = s };
-    char path[PATH_MAX_LEN];
+    char path[URL_CAP];
     int rc;
 
     (void)snprintf(path, sizeof(path),

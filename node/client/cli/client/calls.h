@@ -22,11 +22,12 @@ int call(struct invocation *in, const char *method, const json_t *body, json_t *
 /* The "Warnings" of an answer, which may be NULL, to stderr. */
 void print_warnings(const json_t *answer);
 
-/* A text as a part of a path, for use inside one call: `in_url(in, name).text`. It is cut where the
- * whole path would be. */
+/* A text as a part of a path, for use inside one call: `in_url(in, name).text`. A text that is far longer
+ * than any name is cut. */
 struct url_part {
     char text[PATH_MAX_LEN];
 };
+#define URL_CAP (2 * PATH_MAX_LEN) /* for a path that contains such a part */
 struct url_part in_url(struct invocation *in, const char *text);
 
 /* Texts and numbers inside objects; "" and 0 when absent. `path` is dotted: "Spec.Name". */

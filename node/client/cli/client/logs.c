@@ -94,7 +94,7 @@ static int print_all(struct invocation *in, const char *path)
 
 int logs_run(struct invocation *in, const char *prefix)
 {
-    char path[PATH_MAX_LEN];
+    char path[URL_CAP];
     int status;
 
     (void)snprintf(path, sizeof(path),

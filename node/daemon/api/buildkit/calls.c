@@ -34,7 +34,7 @@ static void serve_info(UNUSED struct api *api, struct grpc_call *call)
  * the push to the builder, and the refusal of several platforms and of cache exports. */
 static void serve_workers(struct api *api, struct grpc_call *call)
 {
-    char gateway[LOCAL_GATEWAY_TEXT_MAX];
+    char gateway[LOCAL_GATEWAY_TEXT_MAX] = "";
     Bk__Pair label = message_pair("org.mobyproject.buildkit.worker.moby.host-gateway-ip", gateway);
     Bk__Pair store = message_pair("org.mobyproject.buildkit.worker.snapshotter", "overlayfs");
     Bk__Platform platform = BK__PLATFORM__INIT;

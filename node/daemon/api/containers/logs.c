@@ -369,10 +369,13 @@ static void hold(struct request *r, bool is_held)
 {
     struct log_request *l = r->state;
 
-    for (size_t left = l->count; left > 0 && l->count > 0 && r->stream.out.is_held == is_held;
-         left--) {
-        struct source *s = CONTAINER_OF(list_pop_front(&l->sources), struct source, link);
+    for (size_t left = l->count; left > 0 && r->stream.out.is_held == is_held; left--) {
+        struct list *first = list_pop_front(&l->sources);
+        struct source *s;
 
+        if (first == NULL)
+            return; /* the sources that were resumed have ended */
+        s = CONTAINER_OF(first, struct source, link);
         list_push_back(&l->sources, &s->link);
         if (s->handle != NULL)
             s->ops->hold(s->handle, is_held);

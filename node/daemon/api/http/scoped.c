@@ -50,11 +50,14 @@ enum access_role scoped_view(const struct request *r, const struct fields *type)
 
 int scoped_check_object(struct request *r, unsigned kind, const struct object *o)
 {
+    const struct grant *grant;
+
     if (o == NULL || scoped_sees(r, kind, o))
         return 0;
-    if (kind >= OBJECT_NETWORK && kind <= OBJECT_CONFIG && scoped_grant(r) != NULL)
-        return errmsg_set(&r->err, ERR_FORBIDDEN, SCOPE_LACKS, scoped_grant(r)->name,
-                          object_kind_text(kind), object_name(kind, o));
+    grant = scoped_grant(r);
+    if (kind >= OBJECT_NETWORK && kind <= OBJECT_CONFIG && grant != NULL)
+        return errmsg_set(&r->err, ERR_FORBIDDEN, SCOPE_LACKS, grant->name, object_kind_text(kind),
+                          object_name(kind, o));
     return refuse_outside(r, object_kind_text(kind), str_or(object_name(kind, o), o->id.text));
 }
 

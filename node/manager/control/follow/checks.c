@@ -161,6 +161,7 @@ struct tag_check *follower_begin_check(struct follower *f, const struct store *s
 {
     struct followed_tag *first = NULL;
     struct tag_check *slot = NULL;
+    const struct bytes *login;
 
     for (size_t i = 0; i < FOLLOW_CHECKS_MAX; i++)
         if (f->checks[i].tag == NULL)
@@ -172,12 +173,12 @@ struct tag_check *follower_begin_check(struct follower *f, const struct store *s
             !is_registry_busy(f, t) && login_of(s, t) != NULL)
             first = t;
     }
-    if (slot == NULL || first == NULL)
+    if (slot == NULL || first == NULL || (login = login_of(s, first)) == NULL)
         return NULL;
     first->is_being_checked = true;
     first->index = store_applied(s);
     first->refreshed_for = first->refresh_at;
-    *slot = (struct tag_check){ first, first->name, bytes_slice(login_of(s, first)) };
+    *slot = (struct tag_check){ first, first->name, bytes_slice(login) };
     return slot;
 }
 

@@ -127,7 +127,8 @@ mkdir -p "$dir"
 if [ -n "$package" ]; then
     needed="busybox-static $(dpkg-deb -f "$package" Depends | tr , '\n' | awk '{ print $1 }' | xargs)"
 else
-    needed="$TEST_PACKAGES ${RUN_PACKAGES:?} $(libraries "${SHOAL_BUILD:?}/shoal" | tr '\n' ' ')"
+    needed="$TEST_PACKAGES ${RUN_PACKAGES:?} rsync e2fsprogs"
+    needed+=" $({ libraries "${SHOAL_BUILD:?}/shoal" && libraries "$SHOAL_BUILD/shoal-mirror"; } | sort -u | xargs)"
 fi
 if [ "$(cat "$base.list" 2>/dev/null)" != "$KERNEL $SYSTEM_PACKAGES $needed" ]; then
     make_base "$needed"

@@ -32,8 +32,8 @@ if(CMAKE_C_COMPILER_ID STREQUAL "GNU")
 endif()
 if(SHOAL_WERROR)
   add_compile_options(-Werror)
-  if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo")
-    # Their verdict depends on what this version of gcc happens to inline.
+  if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_BUILD_TYPE STREQUAL "RelWithDebInfo" AND NOT SHOAL_HARDEN)
+    # Their verdict depends on what gcc happens to inline, so they count only in the build that users see.
     add_compile_options(-Wno-error=null-dereference -Wno-error=maybe-uninitialized
       -Wno-error=format-truncation)
   endif()

@@ -1,6 +1,6 @@
 # A file in the right folder is a test: there is nothing to register. CONTRIBUTING.md lists the places.
 # Labels are the kinds of tests, by which ./dev chooses: unit, scenario, fuzz, e2e, released, clients, machine,
-# portable, lint, mutation.
+# portable, kernel, lint, mutation.
 enable_testing()
 
 # --- Which tests a build has, as a pattern of their names.
@@ -240,12 +240,12 @@ endif()
 
 # A script's test is named by its path below tests/.
 file(GLOB scripts CONFIGURE_DEPENDS tests/e2e/*.sh tests/e2e/*/*.sh tests/clients/*.sh tests/lint/*.sh
-  tests/machine/*.sh tests/portable/*.sh)
+  tests/machine/*.sh tests/portable/*.sh tests/kernel/*.sh)
 list(FILTER scripts EXCLUDE REGEX "/lib[^/]*\\.sh$")
 foreach(script ${scripts})
   file(RELATIVE_PATH name ${CMAKE_SOURCE_DIR}/tests ${script})
   string(REGEX REPLACE "\\.sh$" "" name ${name})
-  if(name MATCHES "^(lint|machine)/")
+  if(name MATCHES "^(lint|machine|kernel)/")
     shoal_add_test(${name} 3000 bash ${script})
   elseif(name MATCHES "^e2e/stack/(tutorial|guides)$") # the work of several tests
     shoal_add_test(${name} 1200 bash ${script})
@@ -267,7 +267,7 @@ shoal_add_test(mutation/mirror 3000 bash ${CMAKE_SOURCE_DIR}/tests/mutation/mirr
 # The longest scripts start first, so that none runs alone at the end.
 foreach(name e2e/stack/tutorial e2e/stack/guides e2e/overlay/migrate e2e/chaos/smoke e2e/overlay/firewalls e2e/overlay/reach
     e2e/release/installer e2e/upgrade/cluster_47a59ab2 e2e/upgrade/cluster_b12904fa
-    e2e/upgrade/command e2e/upgrade/reboot lint/tidy)
+    e2e/upgrade/command e2e/upgrade/reboot lint/tidy kernel/stock)
   if(TEST ${name})
     set_tests_properties(${name} PROPERTIES COST 1000)
   endif()

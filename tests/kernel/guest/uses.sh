@@ -1,0 +1,114 @@
+#!/bin/bash
+# Touches each of Shoal's uses of the kernel once, on two hosts. A change that adds a system call, an ioctl, a
+# module or a file of /sys adds a line here.
+# shellcheck disable=SC2016 # containers expand
+set -eu
+cd "$(dirname "$0")"
+. ../../e2e/lib_cluster.sh
+. ../../e2e/lib_volume.sh
+
+sleep() { command sleep 1; } # for `within`: idle time is skipped here, and each question is expensive
+create() { shoal 1 service create --update-monitor 100ms "$@"; }
+run() { shoal 1 container run --rm "$@"; }
+in_limited() { shoal 1 container exec limited "$@"; }
+expect_limit() { expect_success "^$2" cat /sys/fs/cgroup/"$GROUP"/h1/"$LIMITED"/"$1"; } # FILE PATTERN
+
+cluster_up 2
+mkdir -p "$WORK"/root/{bin,etc}
+cp /bin/busybox "$WORK/root/bin"
+for applet in sh sleep echo cat dd tty mkdir hostname httpd wget nslookup seq; do ln -s busybox "$WORK/root/bin/$applet"; done
+tar -C "$WORK/root" -cf "$WORK/image.tar" .
+cluster_join 1
+for i in 1 2; do expect_exit 0 shoal "$i" image import "$WORK/image.tar" web:1; done
+expect_absent 'module|mirror' shoal 1 doctor
+
+say "-- a mirrored volume: conversion, a freeze, growth and a failover"
+expect_exit 0 shoal 2 volume create data
+echo before >"$(data_on 2)/plain"
+expect_match_within 30 '^data +h2 +local' shoal 1 volume ls --cluster
+expect_exit 0 create --name db --stop-signal KILL --mount type=volume,source=data,target=/data web:1 sleep 1d
+expect_success 'has a standby copy on h1' shoal 1 volume standby --every 1h data h1
+expect_exit 0 shoal 1 volume standby --off data
+expect_exit 0 shoal 1 volume mirror --size 32M data
+expect_exit 0 shoal 1 volume mirror --size 64M data
+expect_mirror_on 1
+expect_within 30 db_is_on 2
+expect_success '^[3-6][0-9]{7}$' sh -c 'echo $(($(stat -fc "%b * %S" "$0")))' "$(mounted_on 2)"
+echo after | dd of="$(mounted_on 2)/mirrored" conv=fsync status=none
+
+say "-- networks with and without encryption, names, rules, a published port and a floating address"
+expect_exit 0 shoal 1 network create encrypted
+expect_exit 0 shoal 1 network create -o encrypted=false unencrypted
+for network in encrypted unencrypted; do
+    expect_exit 0 create --name "web-$network" --network "$network" --constraint node.hostname==h2 \
+        --stop-signal KILL --allow client:80 web:1 sh -c "$(web_server "$network")"
+done
+expect_exit 0 create --name client --network encrypted --network unencrypted -p 8080:80 \
+    --constraint node.hostname==h1 --stop-signal KILL web:1 sh -c "$(web_server published)"
+CLIENT=$(shoal 1 service ps -q client)
+for network in encrypted unencrypted; do
+    expect_match_within 30 "^$network " shoal 1 container exec "$CLIENT" sh -c \
+        'busybox timeout 2 wget -qO- "$(nslookup -type=a "$0" | busybox sed -n "s/^Address: //p")"' "web-$network"
+done
+expect_match_within 30 '^published ' ask 2
+expect_exit 0 shoal 1 address create front 10.99.0.50
+expect_match_within 30 '^published ' ask 50
+expect_success '^published ' run web:1 wget -qO- "$(address 2):8080"
+expect_exit 0 shoal 1 service update --force client
+
+say "-- each limit"
+expect_exit 0 api 1 POST '/containers/create?name=limited' '{"Image": "web:1", "Cmd": ["sleep", "1d"], "HostConfig": {
+    "Init": true, "ReadonlyRootfs": true, "Memory": 33554432, "MemorySwap": 33554432, "MemoryReservation": 16777216,
+    "NanoCpus": 900000000, "CpuShares": 2, "CpusetCpus": "0", "PidsLimit": 20, "Sysctls": {"net.core.somaxconn": "99"},
+    "Ulimits": [{"Name": "nofile", "Soft": 77, "Hard": 77}], "Binds": ["/etc:/host:ro"],
+    "BlkioDeviceWriteBps": [{"Path": "/dev/ram0", "Rate": 1048576}]}}'
+LIMITED=$(jq -r .Id <<<"$OUT")
+expect_exit 0 shoal 1 container start limited
+expect_limit memory.max '33554432$'
+expect_limit memory.swap.max '0$'
+expect_limit memory.low '16777216$'
+expect_limit cpu.max '90000 100000$'
+expect_limit cpu.weight '1$'
+expect_limit cpuset.cpus '0$'
+expect_limit pids.max '20$'
+expect_limit io.max '1:0 .*wbps=1048576 '
+expect_exit 0 api 1 POST /containers/limited/update '{"PidsLimit": 30}'
+expect_limit pids.max '30$'
+expect_prints $'99\n77' in_limited sh -c 'cat /proc/sys/net/core/somaxconn; ulimit -n'
+expect_error 'Read-only' in_limited mkdir /host/new
+expect_success '"PROCESSES":"2"' shoal 1 container stats --format json limited
+
+say "-- exec: its confinement, a terminal, and whom the OOM killer chooses"
+expect_success 'Seccomp:.2' in_limited cat /proc/self/status
+expect_success '^/dev/pts/' shoal 1 container exec -t limited tty
+expect_prints 0 in_limited cat /proc/self/oom_score_adj
+expect_exit 137 in_limited dd if=/dev/zero of=/dev/null bs=100M count=1
+expect_limit memory.events 'oom_kill 1$'
+
+say "-- a pause, and a restart of the daemon"
+expect_exit 0 shoal 1 container pause limited
+expect_limit cgroup.events 'frozen 1$'
+expect_exit 0 shoal 1 container unpause limited
+daemon_restart 1 TERM
+expect_exit 0 in_limited echo
+expect_exit 0 shoal 1 container rm -f limited
+
+say "-- a build, whose layers add and remove files"
+mkdir "$WORK/app"
+printf 'FROM web:1\nRUN echo built >/new && busybox rm /bin/seq\n' >"$WORK/app/Dockerfile"
+expect_exit 0 shoal 1 image build -t built "$WORK/app"
+expect_prints built run built sh -c '[ ! -e /bin/seq ] && cat /new'
+
+say "-- the holder of the volume is lost"
+expect_mirror_on 1
+host_kill 2
+expect_within 60 db_is_on 1
+expect_prints $'before\nafter' cat "$(mounted_on 1)"/{plain,mirrored}
+
+say "-- doctor names a module that the kernel lacks, and a node that cannot mount a mirror"
+modprobe -r nf_conntrack_netlink
+sed -i '/nf_conntrack_netlink.ko:/d' /lib/modules/*/modules.dep
+rm /dev/fuse
+daemon_restart 1 TERM
+expect_match_within 30 'h1: its kernel lacks the module nf_conntrack_netlink' shoal 1 doctor
+expect_match_within 30 'h1 cannot mount a mirrored volume: cannot use /dev/fuse' shoal 1 doctor

@@ -1,0 +1,62 @@
+#!/usr/bin/env bash
+# stock.sh [debian12|debian13|oldest]: boots that kernel of Debian under qemu, and runs guest/uses.sh on it.
+#
+# The machine has no disk and no network card: its files are this machine's programs, in memory. Its clock counts
+# the emulated instructions and skips idle time, so the load of this machine changes no timeout in it.
+set -euo pipefail
+PATH=$PATH:/usr/sbin:/sbin
+cd "$(dirname "$0")"
+: "${SHOAL_BUILD:?build directory}"
+
+PROGRAMS="bash busybox awk sed grep find xargs env timeout date sort stat dd rm cp cat ls ldd tar curl jq ip nft sysctl
+    nsenter unshare setpriv setsid mount umount modprobe crun conmon tini-static rsync mkfs.ext4 e2fsck resize2fs"
+
+skip() { echo "skipped: $*" && exit 77; }
+[ "$(uname -m)" = x86_64 ] || skip "the kernel lacks the processor x86-64, whose programs the guest needs"
+for program in qemu-system-x86_64 depmod cpio; do command -v $program >/dev/null || skip "$program is not installed"; done
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+root=$work/root
+
+add_programs() { # DIRECTORY PROGRAM..: with their libraries
+    cp -L "${@:2}" "$root$1"
+    { ldd "${@:2}" 2>/dev/null || true; } | grep -oP '\s\K/\S+' | sort -u | xargs cp -L --parents -t "$root"
+}
+
+# Only the modules that `shoal doctor` looks for, so the test fails if Shoal needs another one.
+add_modules() {
+    local release
+    release=$(ls "$kernel/lib/modules")
+    { grep -oP '^ +\{ "\K\w+' ../../node/shared/object/kernel_modules.c && echo brd crc32c; } |
+        xargs modprobe -a -d "$kernel" -S "$release" -C /dev/null --show-depends | grep -oP 'lib/modules/\S+' | sort -u |
+        (cd "$kernel" && xargs cp --parents -t "$root" "lib/modules/$release"/modules.{builtin,builtin.modinfo,order})
+    depmod -b "$root" "$release"
+}
+
+make_root() {
+    local applet
+    mkdir -p "$root"/{bin,etc,proc,sys,dev,run,tmp,build,tests/kernel}
+    ln -s bin "$root/sbin"
+    # shellcheck disable=SC2046,SC2086 # lists of words
+    add_programs /bin $(type -P $PROGRAMS)
+    add_programs /build "$SHOAL_BUILD"/shoal{,-mirror}
+    for applet in $(busybox --list); do [ -e "$root/bin/$applet" ] || ln -s busybox "$root/bin/$applet"; done
+    mkdir -p "$root"/usr "$root/tests/e2e" && ln -s ../bin "$root/usr/bin"
+    add_modules
+    cp --parents /etc/{mke2fs.conf,protocols} "$root"
+    echo 'root:x:0:0:root:/:/bin/sh' >"$root/etc/passwd"
+    cp ../e2e/lib_{cluster,volume}.sh "$root/tests/e2e"
+    cp -r guest "$root/tests/kernel"
+    sed -n 's/^OOMScoreAdjust=//p' ../../packaging/shoal.service >"$root/etc/daemon-oom-score"
+    install guest/init.sh "$root/init"
+}
+
+kernel=$(bash lib_fetch.sh "${1:-debian12}")
+make_root
+(cd "$root" && find . | cpio -o -H newc --quiet) >"$work/initrd"
+# With random addresses, qemu would translate each program again at each of its starts.
+timeout 2400 qemu-system-x86_64 -machine q35 -accel tcg -cpu Westmere,+rdrand -m 2048 -icount shift=0,sleep=off \
+    -rtc clock=vm -nodefaults -no-user-config -no-reboot -display none -serial stdio -kernel "$kernel/vmlinuz" \
+    -initrd "$work/initrd" -append 'console=ttyS0 quiet norandmaps mitigations=off panic=-1 random.trust_cpu=on cryptomgr.notests' \
+    </dev/null | sed -u 's/\r$//' | tee "$work/console"
+grep -qx 'the script has exited with 0' "$work/console" || { echo "FAILED: see the console above" && exit 1; }

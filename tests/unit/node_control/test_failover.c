@@ -488,6 +488,30 @@ TEST(test_a_report_without_a_status_changes_no_role_and_makes_no_copy)
     end();
 }
 
+TEST(test_a_standby_copy_on_the_new_holder_passes_to_the_former_one)
+{
+    begin("the mirror's node also has the standby copy", DOWN);
+    volume()->standby = calloc(1, sizeof(struct volume_standby));
+    volume()->standby->copy = (struct volume_copy){ state_id(25), state_id(MIRROR), .epoch = 1 };
+    send_status(MIRROR, status_of(0), 0);
+    assert_held_by(MIRROR);
+    assert_string_equal(volume()->standby->copy.node_id.text, state_id(HOLDER).text);
+    end();
+}
+
+/* The store would refuse a longer list. */
+TEST(test_a_new_image_becomes_an_ancestor_only_while_the_list_has_room)
+{
+    for (size_t count = VOLUME_ANCESTORS_MAX - 1; count <= VOLUME_ANCESTORS_MAX; count++) {
+        begin("the holder has made its copy", HOLDER_UNMADE);
+        while (volume()->ancestors.count < count)
+            assert_int_equal(str_list_append(&volume()->ancestors, "earlier"), 0);
+        send_status(HOLDER, status_of(0), 0);
+        assert_int_equal(volume()->ancestors.count, VOLUME_ANCESTORS_MAX);
+        end();
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -502,6 +526,8 @@ int main(void)
         cmocka_unit_test(test_a_volume_that_a_user_removes_on_its_holder_loses_its_copies),
         cmocka_unit_test(test_a_mirror_ends_only_when_its_files_are_extracted),
         cmocka_unit_test(test_a_report_without_a_status_changes_no_role_and_makes_no_copy),
+        cmocka_unit_test(test_a_standby_copy_on_the_new_holder_passes_to_the_former_one),
+        cmocka_unit_test(test_a_new_image_becomes_an_ancestor_only_while_the_list_has_room),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -523,6 +523,23 @@ TEST(test_a_secret_must_be_its_own_both_by_id_and_by_name)
     }
 }
 
+TEST(test_a_short_alias_needs_a_name_of_the_services_own_stack)
+{
+    assert_int_equal(str_list_append(&ci.scope.stacks, "cafe"), 0);
+    assert_int_equal(try_deploy(parse("'Name':'cafe_web'," ON("front", "web"))), ERR_FORBIDDEN);
+    assert_non_null(strstr(world_error.text, "--host-name web"));
+}
+
+/* The leader looks the secrets of a stack up by name, and another secret may later get that name. */
+TEST(test_the_id_of_its_own_secret_does_not_count_as_a_name_in_a_stack)
+{
+    const struct id own = add_secret("'Name':'shop_key'," OF("shop"));
+    char text[256];
+
+    (void)snprintf(text, sizeof(text), SECRET_("%s"), own.text);
+    assert_int_equal(try_deploy(parse(text)), ERR_FORBIDDEN);
+}
+
 static int try_grant(enum access_role role, const char *scope)
 {
     struct grant g = { .name = ci.name, .role = role, .credential = { CREDENTIAL_SSH_KEY, { 1 } } };
@@ -562,6 +579,8 @@ int main(void)
         WITH_CLUSTER(test_a_secret_must_be_its_own_both_by_id_and_by_name),
         WITH_CLUSTER(test_a_scope_is_refused_where_it_would_limit_nothing),
         WITH_CLUSTER(test_the_spec_of_a_service_is_checked_whenever_more_tasks_can_get_it),
+        WITH_CLUSTER(test_a_short_alias_needs_a_name_of_the_services_own_stack),
+        WITH_CLUSTER(test_the_id_of_its_own_secret_does_not_count_as_a_name_in_a_stack),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

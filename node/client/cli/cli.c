@@ -226,7 +226,7 @@ int cli_main(int argc, char **argv, const struct cli_program *program)
     if (status != EXIT_OK || !has_lost_output())
         return status;
     (void)fprintf(stderr, "shoal: the output is incomplete: standard output could not be written; "
-                          "check that its disk has room, or that its pipe is a blocking one. "
-                          "Changes that the command made remain\n");
+                          "check that the disk has room, or that the pipe is in blocking mode. The "
+                          "command's changes were not undone\n");
     return EXIT_ERROR;
 }

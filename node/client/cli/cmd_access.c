@@ -28,31 +28,32 @@
         .help = (text)                                                                          \
     }
 static const struct option_def scope_options[] = {
-    SCOPE_OPTION("stack", "STACK", "Stacks", "role deploy: a stack that it may deploy"),
+    SCOPE_OPTION("stack", "STACK", "Stacks", "role deploy: allow deploying this stack"),
+    SCOPE_OPTION("image", "NAME", "Images",
+                 "role deploy: allow running this image or building on it; a name without a tag, "
+                 "in which one * matches any text"),
     SCOPE_OPTION(
-        "image", "NAME", "Images",
-        "role deploy: an image that it may run or build on, without a tag; one * is any text"),
-    SCOPE_OPTION("build", "NAME", "Builds",
-                 "role deploy: an image that it may build, besides those of its stacks"),
-    SCOPE_OPTION(
-        "port", "PORT", "Ports",
-        "role deploy: a port or range that it may publish; 0: one that the cluster chooses"),
+        "build", "NAME", "Builds",
+        "role deploy: allow building this image, besides the images of the grant's stacks"),
+    SCOPE_OPTION("port", "PORT", "Ports",
+                 "role deploy: allow publishing this port or range; 0 allows ports that the "
+                 "cluster chooses"),
     SCOPE_OPTION("host-name", "HOST", "HostNames",
-                 "role deploy: a name that it may serve by HTTPS, or have on a shared network"),
+                 "role deploy: allow serving this name by HTTPS, or using it on a shared network"),
     SCOPE_OPTION("network", "NAME", "Networks",
-                 "role deploy: a network outside its stacks that it may use"),
+                 "role deploy: allow using this network, which is outside the grant's stacks"),
     SCOPE_OPTION("secret", "NAME", "Secrets",
-                 "role deploy: a secret outside its stacks that it may use"),
+                 "role deploy: allow using this secret, which is outside the grant's stacks"),
     SCOPE_OPTION("config", "NAME", "Configs",
-                 "role deploy: a config outside its stacks that it may use"),
+                 "role deploy: allow using this config, which is outside the grant's stacks"),
     SCOPE_OPTION("volume", "NAME", "Volumes",
-                 "role deploy: a volume outside its stacks that it may use"),
+                 "role deploy: allow using this volume, which is outside the grant's stacks"),
     SCOPE_OPTION("backup-repository", "PLACE", "BackupRepositories",
-                 "role deploy: a place that it may back its volumes up to"),
+                 "role deploy: allow backing up volumes to this repository"),
     SCOPE_OPTION("label", "KEY", "Labels",
-                 "role deploy: a label of Traefik or Caddy that it may set, such as 'traefik.*'"),
+                 "role deploy: allow setting this label of Traefik or Caddy, such as 'traefik.*'"),
     SCOPE_OPTION("service", "SERVICE", "Services",
-                 "role refresh: a service whose tag it may have checked"),
+                 "role refresh: allow `service refresh` for this service"),
     OPTIONS_END,
 };
 
@@ -149,8 +150,9 @@ static int grant_ssh_text(struct invocation *in, const char *text, wall_ns expir
     ssh_fingerprint_format(key.digest, fingerprint);
     (void)printf("restrict,command=\"shoal system dial-stdio --ssh-key %s\" %.*s %s\n", fingerprint,
                  (int)key.words.len, (const char *)key.words.ptr, in->args.positional[0]);
-    (void)fputs("Add this line to authorized_keys on the nodes, and no other for that key.\n",
-                stderr);
+    (void)fputs(
+        "Add this line to authorized_keys on the nodes. The key must have no other line there.\n",
+        stderr);
     return EXIT_OK;
 }
 
@@ -184,7 +186,7 @@ static int grant_certificate(struct invocation *in, const char *path, wall_ns ex
 }
 
 static const struct option_def grant_options[] = {
-    { .name = "role", .placeholder = "ROLE", .help = "what it may do: " ROLES },
+    { .name = "role", .placeholder = "ROLE", .help = "role that the grant gives: " ROLES },
     { .name = "token", .kind = OPTION_FLAG, .help = "make a token, and print it once" },
     { .name = "ssh-key",
       .placeholder = "FILE",
@@ -220,14 +222,15 @@ static int run_grant(struct invocation *in)
 static const struct option_def cert_options[] = {
     { .name = "role",
       .placeholder = "ROLE",
-      .help = "for a client, with a grant of this role: " ROLES },
+      .help = "make a client certificate, and grant it this role: " ROLES },
     { .name = "no-grant",
       .kind = OPTION_FLAG,
-      .help = "for an admin who needs no grant and no leader, and cannot be revoked" },
+      .help = "make an admin certificate that works without a grant or a leader, and cannot be "
+              "revoked" },
     { .name = "node",
       .kind = OPTION_LIST,
       .placeholder = "HOST",
-      .help = "for a node that clients reach by this name or IP address" },
+      .help = "make a certificate for a node that clients reach by this name or IP address" },
     { .name = "ca",
       .placeholder = "DIR",
       .help = "directory of the CA, which is created if it is missing (default ca)" },
@@ -265,7 +268,8 @@ static int read_order(const struct invocation *in, struct issue_order *out)
             return usage("--node must be one host name or IP address; repeat it for more");
     for (const struct option_def *o = scope_options; o->name != NULL; o++)
         if (!has_role && args_given(&in->args, o->name))
-            return usage("only a grant can be limited; give --role deploy or --role refresh");
+            return usage(
+                "options that limit access, such as --stack, need --role deploy or --role refresh");
     if (has_role && check_role(in) != EXIT_OK)
         return EXIT_USAGE;
     return read_expiry(in, CERTIFICATE_LIFE, &out->until);

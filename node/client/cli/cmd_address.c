@@ -10,10 +10,10 @@ static const struct option_def create_options[] = {
     { .name = "constraint",
       .kind = OPTION_LIST,
       .placeholder = "EXPR",
-      .help = "nodes that may hold it, as for a service" },
+      .help = "let only nodes that match hold the address, such as node.role==worker" },
     { .name = "hook",
       .kind = OPTION_FLAG,
-      .help = "a provider routes it: its holder runs the daemon's --address-hook" },
+      .help = "move the address with the daemon's --address-hook, for a cloud provider" },
     { .include = detach_options },
     OPTIONS_END,
 };

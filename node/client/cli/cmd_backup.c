@@ -140,8 +140,10 @@ static void print_volume(const struct volume *v)
     printable_printf(stdout, "  volume %s, which was on ", v->name);
     printable_put(v->node_name, stdout);
     if (v->backup.settings == NULL) {
-        printable_printf(
-            stdout, ", has no backup: put its files back, or `shoal volume unbind %s`\n", v->name);
+        printable_printf(stdout,
+                         ", has no backup: put its files back, or start without them by `shoal "
+                         "volume unbind %s`\n",
+                         v->name);
         return;
     }
     printable_printf(stdout, ": `shoal volume restore %s` fetches it from ", v->name);
@@ -154,7 +156,8 @@ static void print_missing(const struct store *s)
     struct store_iter it;
 
     if (store_count(s, OBJECT_VOLUME) + store_count(s, OBJECT_SERVICE) > 0)
-        (void)puts("Not in this backup; unless a node still has them, services wait for:");
+        (void)puts(
+            "Not in this backup; services wait for the following unless a node still has them:");
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
         if (v->state != VOLUME_UNBOUND)
             print_volume(v);

@@ -53,7 +53,7 @@ static int run_use(struct invocation *in)
     (void)printf("Commands now go to cluster %s.\n", name);
     if (!cli_context_exists() && docker_context_host(name).text[0] != '\0' &&
         strcmp(docker_context_current().text, name) != 0)
-        (void)printf("`docker context use %s` sends those of docker there too.\n", name);
+        (void)printf("`docker context use %s` sends docker's commands there too.\n", name);
     destination_warn_of_variable();
     return EXIT_OK;
 }
@@ -96,7 +96,8 @@ static void report_forgotten(const char *name)
 
     (void)printf("This client has forgotten the cluster %s. No machine was changed.\n", name);
     if (dockers.text[0] != '\0')
-        printable_printf(stderr, "shoal: %s is also a context of Docker, and now leads to %s\n",
+        printable_printf(stderr,
+                         "shoal: %s is also the name of a Docker context, and now leads to %s\n",
                          name, dockers.text);
 }
 
@@ -136,7 +137,7 @@ const struct command context_commands[] = {
       .run = run_show },
     { .name = "cluster forget",
       .usage = "[MANAGER..]",
-      .help = "make this client forget its cluster, or some of the managers",
+      .help = "remove the saved cluster from this client, or only the named managers",
       .max_args = ARGS_ANY,
       .run = run_forget },
     COMMANDS_END,

@@ -9,7 +9,8 @@
 static const struct option_def enable_options[] = {
     { .name = "lifetime",
       .placeholder = "TIME",
-      .help = "time until a token expires, from 10s to 1h (default: as before, at first 1h)" },
+      .help =
+          "time until a token expires, from 10s to 1h (default: unchanged; 1h for a new issuer)" },
     { .name = "force", .kind = OPTION_FLAG, .help = "change the URL of an existing issuer" },
     OPTIONS_END,
 };
@@ -17,7 +18,7 @@ static const struct option_def enable_options[] = {
 static const struct option_def rotate_options[] = {
     { .name = "finish",
       .kind = OPTION_FLAG,
-      .help = "sign with the new key, which you have published" },
+      .help = "begin to sign with the new key; publish that key first" },
     OPTIONS_END,
 };
 
@@ -36,8 +37,8 @@ static const char *choose_url(struct invocation *in, json_t **discovery)
         return url;
     if (status == 200)
         printable_printf(stderr,
-                         "shoal: the issuer is %s, and providers would refuse the tokens of "
-                         "another; leave out the URL, or add --force\n",
+                         "shoal: the issuer is %s, and providers that trust it would refuse tokens "
+                         "with another URL; leave out the URL, or add --force\n",
                          present);
     else if (status >= 400)
         printable_printf(stderr, "shoal: %s\n", why);
@@ -98,8 +99,8 @@ static int run_rotate(struct invocation *in)
     if (exit_of(call(in, "POST", NULL, NULL, "/identity/rotate%s", finishes ? "/finish" : "")) !=
         EXIT_OK)
         return EXIT_ERROR;
-    (void)puts(finishes ? "the new key signs; publish `shoal identity keys` again in 65 minutes, "
-                          "to remove the old one"
+    (void)puts(finishes ? "tokens are now signed with the new key; publish `shoal identity keys` "
+                          "again in 65 minutes, to remove the old key"
                         : "a new key is added; publish `shoal identity keys`, then run `shoal "
                           "identity rotate --finish`");
     return EXIT_OK;
@@ -108,7 +109,7 @@ static int run_rotate(struct invocation *in)
 const struct command identity_commands[] = {
     { .name = "identity enable",
       .usage = "[URL]",
-      .help = "issue OIDC tokens to tasks, as the issuer with this URL (default: as before)",
+      .help = "issue OIDC tokens to tasks, as the issuer with this URL (default: the current URL)",
       .options = enable_options,
       .max_args = 1,
       .run = run_enable },

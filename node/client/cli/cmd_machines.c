@@ -26,7 +26,8 @@ static const struct option_def add_options[] = {
     { .name = "manager", .kind = OPTION_FLAG, .help = "add managers instead of workers" },
     { .name = "advertise-addr",
       .placeholder = "ADDR",
-      .help = "interface at which other nodes reach each machine, or the address of a single one" },
+      .help = "interface at which other nodes reach each machine, or an address if you add only "
+              "one machine" },
     { .include = package_options },
     OPTIONS_END,
 };
@@ -72,11 +73,10 @@ static const char *entrance_of(const json_t *info)
     const char *version = text_at(info, "ServerVersion");
 
     if (version[0] == '0' && version[1] == '.' && leading_uint(version + 2) < 4) {
-        printable_printf(
-            stderr,
-            "shoal: node add: the manager has Shoal %.32s, which cannot make tokens for "
-            "one use; upgrade it, or use `shoal join`\n",
-            version);
+        printable_printf(stderr,
+                         "shoal: node add: the manager has Shoal %.32s, which cannot make "
+                         "single-use join tokens; upgrade it, or use `shoal join`\n",
+                         version);
         return NULL;
     }
     for (size_t i = 0; i < json_array_size(managers); i++) {

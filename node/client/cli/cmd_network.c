@@ -31,7 +31,8 @@ static const struct option_def create_options[] = {
     { .name = "ipv6", .kind = OPTION_FLAG, .help = "allocate IPv6 addresses as well" },
     { .name = "ingress",
       .kind = OPTION_FLAG,
-      .help = "carry published ports; replaces an ingress network that overlaps a host's" },
+      .help = "create the ingress network, which carries published ports; replaces the current one "
+              "if that overlaps a host's network" },
     { .name = "attachable",
       .kind = OPTION_FLAG,
       .help = "let standalone containers join this overlay network" },

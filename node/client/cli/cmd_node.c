@@ -167,7 +167,7 @@ static int run_paths(struct invocation *in)
         if (strcmp(text_at(probe, "Result"), "answered") != 0)
             add_unknown_paths(&t, from, "that node does not answer this manager");
         else if (number_at(probe, "Report.PathsLeftOut") > 0)
-            add_unknown_paths(&t, from, "it has more paths; the worst are listed");
+            add_unknown_paths(&t, from, "only the worst paths of that node are listed");
     }
     return print_listing(in, &t);
 }

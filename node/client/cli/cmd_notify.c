@@ -21,7 +21,7 @@ static const struct option_def add_options[] = {
 static const struct option_def history_options[] = {
     { .name = "since",
       .placeholder = "TIME",
-      .help = "show what happened since then, such as 12h or a date (default 24h)" },
+      .help = "show only entries after this date or newer than this, such as 12h (default 24h)" },
     { .include = list_options },
     OPTIONS_END,
 };
@@ -155,7 +155,8 @@ const struct command notify_commands[] = {
       .run = run_history },
     { .name = "notify add",
       .usage = "NAME URL|-",
-      .help = "send a message when a problem begins or ends, or a heartbeat",
+      .help =
+          "add a receiver that gets a message when a problem begins or ends, or gets heartbeats",
       .options = add_options,
       .min_args = 2,
       .max_args = 2,

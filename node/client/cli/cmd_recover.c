@@ -36,8 +36,8 @@ static void print_state(const struct state_summary *s, const char *self)
     }
     (void)puts(*separator == '\0' ? "none" : "");
     (void)puts(
-        "Changes that only they had are lost. If one of them still runs, compare its log "
-        "index with\n`shoal recover` there, and recover the manager with the highest one.\n");
+        "Changes that only those managers had are lost. If one of them still runs, `shoal recover` "
+        "there\nshows its log index; recover the manager with the highest index.\n");
 }
 
 static int run_recover(struct invocation *in)

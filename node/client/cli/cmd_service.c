@@ -319,7 +319,8 @@ const struct command service_commands[] = {
       .run = run_promote },
     { .name = "service refresh",
       .usage = "SERVICE",
-      .help = "have the tag that a service follows checked now; it does not wait",
+      .help = "check now whether the tag that a service follows has moved; does not wait for the "
+              "result",
       .min_args = 1,
       .max_args = 1,
       .run = run_refresh },

@@ -78,7 +78,7 @@ static const struct option_def deploy_options[] = {
       .help = "leave the stack as it is after a failure, for example to read its logs" },
     { .name = "replace",
       .kind = OPTION_FLAG,
-      .help = "do not wait for a deploy that is in progress; take its place" },
+      .help = "replace a deploy that is in progress, instead of waiting for it" },
     OPTIONS_END,
 };
 static const struct option_def diff_options[] = {

@@ -18,7 +18,7 @@
 static const struct option_def upgrade_options[] = {
     { .name = "stop",
       .kind = OPTION_FLAG,
-      .help = "end the run in progress after the nodes that it is working on" },
+      .help = "stop the upgrade or reboot in progress once its current nodes are done" },
     { .include = detach_options },
     OPTIONS_END,
 };
@@ -27,7 +27,8 @@ static const struct option_def reboot_options[] = {
     { .name = "force",
       .letter = 'f',
       .kind = OPTION_FLAG,
-      .help = "also reboot with tasks that cannot leave, and with fewer than three managers" },
+      .help = "reboot even if tasks cannot leave a node, or the cluster has fewer than three "
+              "managers" },
     { .include = upgrade_options },
     OPTIONS_END,
 };
@@ -89,7 +90,8 @@ static int follow_last(struct invocation *in, const char *action)
     if (run == NULL)
         return EXIT_ERROR;
     if (strcmp(text_at(run, "Action"), action) != 0) {
-        (void)fprintf(stderr, "shoal: the last run is not one of `shoal %s`\n", in->command->name);
+        (void)fprintf(stderr, "shoal: the last upgrade or reboot was not started by `shoal %s`\n",
+                      in->command->name);
         return EXIT_ERROR;
     }
     if (!args_flag(&in->args, "stop"))
@@ -259,7 +261,7 @@ static int fetch_suitable(struct packages *p, const char *place, const json_t *n
     if (rc < 0 || has_one)
         return rc;
     return errmsg_set(why, ERR_NOT_FOUND,
-                      "%s has Shoal %s only for other processors than the nodes'", place,
+                      "%s has Shoal %s but not for the CPU architecture of any node", place,
                       p->version);
 }
 

@@ -26,7 +26,8 @@ static const struct option_def prune_options[] = {
     { .name = "all", .letter = 'a', .kind = OPTION_FLAG, .help = "also remove named volumes" },
     { .name = "protected",
       .kind = OPTION_FLAG,
-      .help = "like --all, and also remove volumes of services, protected ones and last copies" },
+      .help = "like --all, and also remove volumes of services, protected volumes, and copies that "
+              "may be the last of a volume" },
     OPTIONS_END,
 };
 

@@ -46,13 +46,14 @@ static const struct option_def backup_options[] = {
               "started on it" },
     { .name = "trial-cmd",
       .placeholder = "COMMAND",
-      .help = "shell command that must succeed there (default: the health check)" },
+      .help = "shell command that must succeed in a trial restore (default: the health check)" },
     { .name = "trial-timeout",
       .placeholder = "TIME",
-      .help = "time after the start within which it must succeed (default: 10m)" },
+      .help = "time after the service's start within which a trial restore must succeed (default: "
+              "10m)" },
     { .name = "off",
       .kind = OPTION_FLAG,
-      .help = "forget the settings and cancel what runs; the repository stays" },
+      .help = "remove the backup settings and cancel work in progress; the repository is kept" },
     OPTIONS_END,
 };
 
@@ -220,8 +221,9 @@ static int run_backups(struct invocation *in)
     if (v == NULL || result != EXIT_OK)
         return EXIT_ERROR;
     if (id[0] == '\0')
-        (void)fputs("shoal: a backup or restore is in progress; this list is from before\n",
-                    stderr);
+        (void)fputs(
+            "shoal: a backup or restore is in progress; this list was read before it began\n",
+            stderr);
     return print_backups(in, v);
 }
 

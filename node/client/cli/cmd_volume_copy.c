@@ -25,10 +25,11 @@ static const struct option_def mirror_options[] = {
       .help = "size of the volume, such as 20G; it can grow later" },
     { .name = "min-copies",
       .placeholder = "N",
-      .help = "with 2, writes wait while there is no mirror (default 1)" },
+      .help = "copies that a write must reach, 1 or 2; with 2, writes wait while there is no "
+              "mirror (default 1)" },
     { .name = "off",
       .kind = OPTION_FLAG,
-      .help = "make it a plain volume again, and delete the mirror" },
+      .help = "delete the mirror, and keep the data as a plain volume" },
     { .include = detach_options },
     OPTIONS_END,
 };
@@ -49,7 +50,7 @@ static const struct option_def adopt_options[] = {
           "volume that gets the data (default: the name before .copied-, .diverged- or .moved-)" },
     { .name = "node",
       .placeholder = "NODE",
-      .help = "node that has the data, if several have that name" },
+      .help = "node that has the data, if several nodes have a volume of that name" },
     { .include = detach_options },
     OPTIONS_END,
 };
@@ -232,11 +233,11 @@ static void print_protection(const char *name, const json_t *p)
         else if (text_is(p, parts[i][0], "command"))
             printable_printf(stdout,
                              "a command overrides the labels for its %s; `shoal volume protect %s` "
-                             "returns to them\n",
+                             "applies the labels again\n",
                              parts[i][1], name);
     if (at(p, "AwaitsRestore") != NULL)
-        (void)puts("its repository has backups of earlier data, so it waits for `shoal volume "
-                   "restore --replace` or `shoal volume backup`");
+        (void)puts("its repository has backups of earlier data, so scheduled backups wait until "
+                   "you run `shoal volume restore --replace` or `shoal volume backup`");
     if (text_at(p, "Problem")[0] != '\0')
         printable_printf(stdout, "the labels cannot be applied: %s\n", text_at(p, "Problem"));
 }
@@ -267,7 +268,7 @@ static void print_mirror(struct invocation *in, const json_t *m)
         if (json_is_true(at(m, "Set.InSync")))
             (void)printf(", and in sync\n");
         else if (json_is_true(at(m, "OfHolder.Connected")))
-            (void)printf(", and catches up: %.0f MB to compare\n",
+            (void)printf(", and is catching up: %.0f MB to compare\n",
                          (double)number_at(m, "Remaining") / 1e6);
         else
             (void)printf(", and is not connected; it fell behind %s\n",
@@ -311,8 +312,8 @@ static int run_status(struct invocation *in)
         printable_printf(stdout, "its last move failed: %s\n", text_at(v, "LastMove.Error"));
     }
     if (strcmp(text_at(v, "Move.Copy.Phase"), "waiting") == 0)
-        (void)printf("the expected pause of %.1fs is above the limit of %.0fs; `shoal volume move` "
-                     "accepts it\n",
+        (void)printf("the expected pause of %.1fs is above the limit of %.0fs; run `shoal volume "
+                     "move` to accept that pause\n",
                      seconds_at(v, "Move.Progress.ExpectedPause"),
                      seconds_at(v, "Move.Copy.MaxPause"));
     print_protection(text_at(v, "Name"), at(v, "Protection"));
@@ -325,7 +326,7 @@ static int run_status(struct invocation *in)
     print_node(in, "its standby node is", text_at(v, "Standby.Copy.NodeID"));
     (void)printf(", refreshed every %s\n", text);
     if (at(v, "Standby.Former") != NULL) {
-        print_node(in, "until its first copy there is complete, it keeps the one on",
+        print_node(in, "until the first copy there is complete, the previous standby copy stays on",
                    text_at(v, "Standby.Former.NodeID"));
         (void)printf("\n");
     }
@@ -366,14 +367,15 @@ const struct command volume_copy_commands[] = {
       .run = run_failover },
     { .name = "volume adopt",
       .usage = "VOLUME",
-      .help = "continue with data that a node has kept, and set the present data aside",
+      .help = "make a copy that a node has kept the volume's data, and keep the present data under "
+              "another name",
       .options = adopt_options,
       .min_args = 1,
       .max_args = 1,
       .run = run_adopt },
     { .name = "volume protect",
       .usage = "VOLUME",
-      .help = "return to the backups and the standby copy that its service's labels ask for",
+      .help = "let the service's labels set a volume's backups and standby copy again",
       .min_args = 1,
       .max_args = 1,
       .run = run_protect },

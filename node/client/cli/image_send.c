@@ -22,8 +22,8 @@
 const struct option_def image_send_options[] = {
     { .name = "from",
       .placeholder = "ENGINE",
-      .help = "docker, podman, shoal, or the socket or URL of a Shoal node (default: the first of "
-              "the three that has the images)" },
+      .help = "engine that has the images: docker, podman, shoal, or the socket or URL of a Shoal "
+              "node (default: the first of the three that has the images)" },
     { .name = "input",
       .letter = 'i',
       .placeholder = "FILE",

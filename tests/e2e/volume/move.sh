@@ -29,7 +29,7 @@ expect_prints "$task" rows 1 db
 say "-- and a standby copy stays where it is"
 expect_exit 0 shoal 1 volume standby --every 1h data h1
 expect_error 'no space left' shoal 1 volume standby --every 1h data h3
-expect_success 'it keeps the one on h1' shoal 1 volume status data
+expect_success 'the previous standby copy stays on h1' shoal 1 volume status data
 expect_error 'repeat with --yes' shoal 1 volume failover data
 expect_error 'standby copy of volume data was taken' shoal 1 volume failover data
 expect_exit 0 test -s "$(volumes_of 1)"/.copies/*/copy-*/big

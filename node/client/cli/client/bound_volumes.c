@@ -86,12 +86,13 @@ static void warn(const char *node, const json_t *names, bool are_claimed)
                   are_claimed ? "held claimed volumes" : "has volumes that may be claimed");
     for (size_t i = 0; i < json_array_size(names); i++)
         printable_printf(stderr, " %s", json_string_value(json_array_get(names, i)));
-    (void)fprintf(stderr,
-                  "\n%sThe data stays on that host, and tasks wait for it, unless a mirror takes "
-                  "over. Join the host again and "
-                  "use `shoal volume move`, or use `shoal volume failover` or `shoal volume "
-                  "restore`.\n",
-                  are_claimed ? "" : "`shoal volume ls --cluster` on a manager shows which are. ");
+    (void)fprintf(
+        stderr,
+        "\n%sThe data stays on that host, and tasks wait for it, unless a mirror takes "
+        "over. Join the host again and "
+        "use `shoal volume move`, or use `shoal volume failover` or `shoal volume "
+        "restore`.\n",
+        are_claimed ? "" : "`shoal volume ls --cluster` on a manager shows which are claimed. ");
 }
 
 /* Only managers know the claims. */

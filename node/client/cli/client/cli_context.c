@@ -287,7 +287,8 @@ static bool await_slow(struct client *c, const struct cli_context *r, const bool
         if (!is_slow[i])
             continue;
         if (!is_quiet)
-            (void)fprintf(stderr, "shoal: waiting longer for %s\n", r->managers.items[i]);
+            (void)fprintf(stderr, "shoal: waiting longer for the slow manager %s\n",
+                          r->managers.items[i]);
         if (try_manager(c, r, i, /*has_others=*/false, is_quiet) == FIT)
             return true;
     }

@@ -74,10 +74,12 @@ int credential_helper_get(const char *name, const char *server, json_t **out, st
         rc = read_answer(text, out);
     if (rc < 0)
         rc = errmsg_set(why, ERR_UNAVAILABLE,
-                        "%s, which has the login for %s: %s; check PATH and Docker's config.json",
+                        "cannot use the credential helper %s, which has the login for %s: %s; "
+                        "check PATH and Docker's config.json",
                         program, server, err_text(rc));
     else if (status != 0 && strstr(text, "credentials not found") == NULL)
-        rc = errmsg_set(why, ERR_UNAVAILABLE, "%s gives no login for %s: %.*s", program, server,
+        rc = errmsg_set(why, ERR_UNAVAILABLE,
+                        "the credential helper %s returned no login for %s: %.*s", program, server,
                         (int)MIN(strcspn(text, "\n"), 200u), text);
     buf_deinit(&answer);
     return rc;

@@ -52,9 +52,8 @@ bool destination_is_known(void)
     if (is_default() || cli_context_exists() || is_dockers())
         return true;
     (void)fprintf(stderr,
-                  "shoal: no cluster and no context of Docker is named %s: `shoal cluster ls` "
-                  "lists them, and "
-                  "`shoal cluster use` chooses one\n",
+                  "shoal: no saved cluster or Docker context is named %s: `shoal cluster ls` lists "
+                  "them, and `shoal cluster use` chooses one\n",
                   cli_context_name());
     return false;
 }
@@ -137,10 +136,11 @@ int destination_open(struct destination given, struct invocation *in)
     const char *name = given.context != NULL ? given.context : value_of(context_variable());
 
     if (given.context != NULL && (host != NULL || is_local)) {
-        (void)fprintf(stderr, "shoal: %s: %s\n", in->command->name,
-                      is_local
-                          ? "this concerns one machine: name it with --host, not with --context"
-                          : "give either --host or --context");
+        (void)fprintf(
+            stderr, "shoal: %s: %s\n", in->command->name,
+            is_local
+                ? "this command acts on a single machine: name it with --host, not with --context"
+                : "give either --host or --context");
         return EXIT_USAGE;
     }
     if (!cli_context_select(name))

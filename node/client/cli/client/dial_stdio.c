@@ -74,7 +74,7 @@ static int assume_grant(int fd, const char *fingerprint)
     (void)fprintf(stderr, "shoal: the daemon cannot restrict this connection to a grant: %s\n",
                   rc < 0                 ? err_text(rc)
                   : rc == HTTP_NOT_FOUND ? "it is older than 0.4.0"
-                                         : "it has refused; see its log");
+                                         : "it refused the request; see the daemon's log");
     return ERR_UNAVAILABLE;
 }
 

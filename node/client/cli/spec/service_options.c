@@ -168,8 +168,8 @@ static const struct option_def entry_options[] = {
       .placeholder = "[HOSTPORT:]PORT[/udp]",
       .entry = &spec_port_entry,
       .path = "EndpointSpec.Ports",
-      .help = "publish a port on every node, after ADDRESS: or INTERFACE: only there; also takes "
-              "published=,target=,protocol=,mode=host,address=",
+      .help = "publish a port on every node; a prefix ADDRESS: or INTERFACE: limits it to that "
+              "address or interface; also takes published=,target=,protocol=,mode=host,address=",
       .removed_by = "[HOSTPORT:]PORT[/udp]",
       .remove_help = "remove a published port" },
     { .name = "publish-host",
@@ -188,10 +188,10 @@ static const struct option_def entry_options[] = {
     { .name = "allow",
       .kind = OPTION_LIST,
       .placeholder = "SERVICE[:PORT]",
-      .help = "let that service connect, such as web:5432/tcp or web:53/udp; all others are then "
-              "refused",
+      .help = "allow connections from a service, such as web:5432/tcp or web:53/udp; all other "
+              "services are then refused",
       .removed_by = "SERVICE[:PORT]",
-      .remove_help = "remove a rule; its open connections end" },
+      .remove_help = "remove an --allow rule, and close the connections that it allowed" },
     { .name = "network",
       .kind = OPTION_LIST,
       .placeholder = "NAME",

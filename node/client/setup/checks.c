@@ -40,8 +40,8 @@ int checks_of_newcomer(const struct facts *f, wall_ns began, wall_ns ended, cons
     if (f->daemon.state == DAEMON_STUCK)
         return errmsg_set(
             why, ERR_UNSUPPORTED,
-            "it belongs to a cluster, and is locked or has failed; `shoal info` there "
-            "shows which, and `shoal leave --force` frees it");
+            "it belongs to a cluster, and is locked or has failed; `shoal info` there shows which, "
+            "and `shoal leave --force` takes it out of that cluster");
     if (f->daemon.state == DAEMON_SILENT && f->has_membership && !checks_is_returning(f))
         return errmsg_set(why, ERR_UNSUPPORTED,
                           "/var/lib/shoal belongs to a cluster, and its daemon does not answer; "

@@ -205,7 +205,8 @@ int packages_fetch(struct packages *p, size_t index, struct errmsg *why)
         return 0;
     if (p->files[index].sum[0] == '\0')
         (void)fprintf(stderr,
-                      "shoal: %s is not checked: no " RELEASE_SUMS_NAME " beside it lists it\n",
+                      "shoal: %s is not checked: no " RELEASE_SUMS_NAME
+                      " in the same folder lists that file\n",
                       p->names[index]);
     return fetch_from(p, p->folder, index, why);
 }

@@ -197,7 +197,7 @@ static void on_dialed(struct run *r, struct setup_machine *m, const struct facts
 
     if (theirs == NULL) {
         say(stderr, t, "cannot ask %s to connect to it: %s", manager,
-            str_or(t->login.errors.text, "it runs no script"));
+            str_or(t->login.errors.text, "the script did not run there"));
     } else if (strcmp(theirs->machine, m->facts.machine) == 0) {
         t->is_remembered |= t->asked <= r->remembered;
     } else if (theirs->daemon.cluster[0] != '\0') { /* it still is a manager */
@@ -499,11 +499,11 @@ static int choose_version(struct run *r, struct errmsg *why)
     if (!p->is_one_file && version_compare(p->version, running) < 0)
         return errmsg_set(why, ERR_CONFLICT,
                           "the cluster runs Shoal %s, and %s has only %s; get the cluster's "
-                          "version, or name one file to install the older",
+                          "version, or name one file to install the older version",
                           running, place, p->version);
     printable_printf(stderr,
                      "shoal: the cluster runs Shoal %s, and new machines get %s; `shoal upgrade` "
-                     "makes them equal\n",
+                     "brings all nodes to one version\n",
                      running, p->version);
     return 0;
 }
@@ -529,8 +529,10 @@ static int conclude(const struct run *r, struct cli_context *known)
     else if (r->setup.is_refused)
         (void)fputs("shoal: no machine was changed\n", stderr);
     else if (ready < r->setup.count)
-        (void)fprintf(stderr, "shoal: %zu of %zu machines are ready; the same command continues\n",
-                      ready, r->setup.count);
+        (void)fprintf(
+            stderr,
+            "shoal: %zu of %zu machines are ready; run the same command again to continue\n", ready,
+            r->setup.count);
     return rc == 0 && ready == r->setup.count ? EXIT_OK : EXIT_ERROR;
 }
 

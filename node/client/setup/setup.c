@@ -47,7 +47,7 @@ static void judge_first(const struct setup *s, struct setup_machine *m)
 
     if (is_member(m) &&
         (cluster[0] == '\0' || (s->cluster[0] != '\0' && strcmp(cluster, s->cluster) != 0)))
-        FAIL(m, "it is %s; `shoal leave` there frees it%s",
+        FAIL(m, "it is %s; `shoal leave` there takes it out of that cluster%s",
              cluster[0] == '\0' ? "a worker of a cluster" : "a manager of another cluster",
              cluster[0] == '\0' ? "" : ", or --name with a new name lets you use that cluster");
     else if (!is_member(m) && !checks_is_returning(&m->facts) && s->cluster[0] != '\0')
@@ -413,7 +413,7 @@ static void judge_member(const struct setup *s, struct setup_machine *m, const j
 {
     if (node == NULL)
         FAIL(m, "it is a member of another cluster, or was removed from this one; `shoal leave` "
-                "there frees it");
+                "there takes it out of that cluster");
     else if (s->goal == SETUP_MANAGERS && !says(node, "Spec", "Role", "manager"))
         FAIL(m,
              "it is a worker of this cluster already; `shoal node promote %s` makes it a manager",

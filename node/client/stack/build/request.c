@@ -51,8 +51,8 @@ static bool pack(const struct context *c, const char *image, int fd)
     if (context_read(c, fd, &packed, &why) < 0)
         return stack_report("%s", why.text);
     if (strcmp(packed.text, strrchr(image, ':') + 1) != 0)
-        return stack_report("%s has changed meanwhile; deploy again, and add files that keep "
-                            "changing to .dockerignore",
+        return stack_report("the build context %s changed during the deploy; deploy again, and add "
+                            "files that keep changing to .dockerignore",
                             c->dir);
     return lseek(fd, 0, SEEK_SET) == 0 || stack_report("temporary file: %s", strerror(errno));
 }

@@ -223,7 +223,7 @@ static void check_commands(struct stack_reader *r, const struct compose_value *s
     if (json_array_size(at(container, "Command")) > 0)
         return;
     if (entrypoint != NULL && entrypoint->kind != COMPOSE_NULL)
-        reader_ignore(r, entrypoint, "it cannot be empty; put the command here");
+        reader_ignore(r, entrypoint, "an empty entrypoint is not supported; put the command here");
     if (command != NULL && command->kind != COMPOSE_NULL &&
         json_array_size(at(container, "Args")) == 0)
         reader_ignore(r, command,

@@ -235,7 +235,7 @@ static void check_sidecar(struct stack_reader *r, struct compose_value *service)
                       main_key(service));
     for (size_t i = 0; i < ARRAY_LEN(of_main); i++)
         reader_ignore(r, reader_any(r, service, of_main[i]),
-                      "a sidecar has that of its main service; set it there");
+                      "a sidecar takes this setting from its main service; set it there");
 }
 
 /* Secrets, configs and reservations belong to the whole task. */

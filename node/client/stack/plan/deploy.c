@@ -302,7 +302,7 @@ static bool report(const struct display *d, const char *name, const json_t *stat
         return true;
     }
     if (text_is(revision, "State", "held")) {
-        stack_say(name, "the deploy is held, and the old tasks still run");
+        stack_say(name, "the deploy awaits promotion, and the old tasks still run");
         stack_say(name, reason);
         return true;
     }

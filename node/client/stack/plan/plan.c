@@ -114,7 +114,8 @@ static bool choose_versions(struct stack_api *api, struct stack_plan *plan,
         else if (stack_get(plan->wanted, kind->collection, text_at(name, "")) == NULL)
             rename_data(plan->wanted, kind, m.key, text_at(name, ""));
         else if (!text_is(name, "", m.key))
-            is_good = stack_report("%s %s: its next version needs the name %s; rename that %s",
+            is_good = stack_report("%s %s: its next version needs the name %s, which the files "
+                                   "already use; rename that %s",
                                    kind->noun, m.key, text_at(name, ""), kind->noun);
     }
     return is_good;

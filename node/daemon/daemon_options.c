@@ -26,7 +26,7 @@ static const struct option_def settings[] = {
     { .name = "state-dir",
       .kind = OPTION_TEXT,
       .placeholder = "DIR",
-      .help = "directory for what survives reboots: keys, the cluster's log, images, volumes "
+      .help = "directory for data that survives reboots: keys, the cluster's log, images, volumes "
               "(default /var/lib/shoal)" },
     { .name = "run-dir",
       .kind = OPTION_TEXT,
@@ -40,8 +40,8 @@ static const struct option_def settings[] = {
       .kind = OPTION_TEXT,
       .placeholder = "PATH",
       .help =
-          "link to the API's socket for Docker's clients, unless dockerd is there; \"none\" for no "
-          "link (default /var/run/docker.sock; none with another run directory)" },
+          "link to the API's socket for Docker's clients, unless dockerd uses that path; \"none\" "
+          "for no link (default /var/run/docker.sock; none with another run directory)" },
     { .name = "tls-listen",
       .kind = OPTION_TEXT,
       .placeholder = "ADDR:PORT",
@@ -103,7 +103,8 @@ static const struct option_def settings[] = {
     { .name = "allow-device",
       .kind = OPTION_LIST,
       .placeholder = "PATH",
-      .help = "device that services may use, by its path or CDI name; a final * matches any rest" },
+      .help =
+          "device that services may use, by its path or CDI name; a final * matches any ending" },
     { .name = "allow-privileged",
       .kind = OPTION_FLAG,
       .help = "run privileged services, and services with any device" },
@@ -116,7 +117,7 @@ static const struct option_def settings[] = {
     { .name = "address-hook",
       .kind = OPTION_TEXT,
       .placeholder = "PATH",
-      .help = "program that has a provider route a floating address to this node" },
+      .help = "program that asks a cloud provider to route a floating address to this node" },
     { .name = "oci-runtime",
       .kind = OPTION_TEXT,
       .placeholder = "NAME",

@@ -102,8 +102,8 @@ static void on_saved(struct background_job *bg, int err)
     struct notifier *n = CONTAINER_OF(bg, struct notifier, saving);
 
     if (err < 0)
-        log_warn_limited(FILE_NAME, "history", "cannot save it until its next change: %s",
-                         err_text(err));
+        log_warn_limited(FILE_NAME, "history",
+                         "cannot save the history: %s; retrying at its next change", err_text(err));
     buf_deinit(&n->file);
     n->is_saving = false;
     end_call(n);
@@ -333,7 +333,7 @@ static void observe(struct notifier *n, struct manager *m)
         return;
     if (manager_leader(m) == NULL)
         finding_add(&health, FINDING_NO_LEADER, &seen.self,
-                    "manager %s has no leader, so it can change and replace nothing",
+                    "manager %s has no leader, so it accepts no changes and replaces no tasks",
                     str_or_empty(member_description(n->member)->hostname));
     if ((!n->leads || collect(n, m, &seen, &health) == 0) && health.err == 0)
         observer_step(&n->observer, &seen);

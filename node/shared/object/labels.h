@@ -243,7 +243,7 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
       "check the image's tag in its registry at this interval, and update the service when it has moved (empty = never)", \
       LABEL_IS_DELAY, LABEL_NEEDS(FOLLOW), .family = LABEL_FOLLOW) \
     X(LABEL_FOLLOW_WINDOW, LABEL_ON_SERVICE, "", "follow-window", "CRON", \
-      "minutes in which a moved tag may begin an update, such as \"* 2-4 * * mon-fri\"", \
+      "times at which an update to a moved tag may begin, such as \"* 2-4 * * mon-fri\"", \
       LABEL_IS_TEXT("five fields as in crontab(5), in UTC or after CRON_TZ=ZONE")) \
     X(LABEL_ALLOW, LABEL_ON_SERVICE | LABEL_ON_TASK, "", "", "", \
       "let these services connect, and refuse all others", \
@@ -255,13 +255,14 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
       "serve https://HOST on every node from the tasks' HTTP port, by default 80", \
       LABEL_IS_LIST("HOST[:PORT]"), .own_option = "publish-host") \
     X(LABEL_VOLUME_TWO_WRITERS, LABEL_ON_SERVICE, "false", "", "", \
-      "two tasks may safely write to its volumes at once, so start-first causes no warning", \
+      "two tasks may safely write to the service's volumes at once, so start-first causes no " \
+      "warning", \
       LABEL_IS_FLAG) \
     X(LABEL_VOLUME_MAX_PAUSE, LABEL_ON_SERVICE, "30s", "", "", \
       "longest time for which the tasks may be stopped or frozen to move or copy their volumes", \
       LABEL_IS_DELAY) \
     X(LABEL_BACKUP_REPOSITORY, LABEL_ON_SERVICE, "", "backup-repository", "PLACE", \
-      "back up its volumes to this place (empty = no backups)", \
+      "back up the service's volumes to this repository (empty = no backups)", \
       LABEL_IS_TEXT("/DIRECTORY, sftp://USER@HOST[:PORT]//DIRECTORY or s3:https://HOST/BUCKET"), \
       .family = LABEL_BACKUP_PREFIX, .is_sensitive = true, LABEL_NEEDS(PROTECTION)) \
     X(LABEL_BACKUP_PASSWORD_SECRET, LABEL_ON_SERVICE, "", "backup-password-secret", "SECRET", \
@@ -274,7 +275,7 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
       "public key of the SFTP server", \
       LABEL_IS_TEXT("a public key of SSH"), LABEL_NEEDS(PROTECTION)) \
     X(LABEL_BACKUP_SCHEDULE, LABEL_ON_SERVICE, "", "backup-schedule", "CRON", \
-      "times of the backups; without it, only `volume backup` makes one", \
+      "schedule of the backups; without a schedule, only `volume backup` makes a backup", \
       LABEL_IS_TEXT("as " LABEL_SCHEDULE ", in UTC"), LABEL_NEEDS(PROTECTION)) \
     X(LABEL_BACKUP_HOOK, LABEL_ON_SERVICE, "", "backup-hook", "COMMAND", \
       "runs before a backup, in a task of this service", \
@@ -295,16 +296,16 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
       "times at which the newest backup is restored and started as a trial", \
       LABEL_IS_TEXT("as " LABEL_SCHEDULE ", in UTC"), LABEL_NEEDS(PROTECTION)) \
     X(LABEL_BACKUP_TRIAL_CMD, LABEL_ON_SERVICE, "", "backup-trial-cmd", "COMMAND", \
-      "a trial has passed when this succeeds, in place of the health check", \
+      "command that must succeed in a trial restore, in place of the health check", \
       LABEL_IS_TEXT("a shell command"), .is_sensitive = true, LABEL_NEEDS(PROTECTION)) \
     X(LABEL_BACKUP_TRIAL_TIMEOUT, LABEL_ON_SERVICE, "10m", "backup-trial-timeout", "TIME", \
-      "time after which a trial has failed", \
+      "time after which a trial restore has failed", \
       LABEL_IS_DELAY, LABEL_NEEDS(PROTECTION)) \
     X(LABEL_STANDBY_EVERY, LABEL_ON_SERVICE, "", "standby-every", "TIME", \
-      "keep copies of its volumes on another node, refreshed at this interval", \
+      "keep standby copies of the service's volumes on another node, refreshed at this interval", \
       LABEL_IS_TIME("a time from 1s to 720h", 1e9, 720 * 3600e9), LABEL_NEEDS(PROTECTION)) \
     X(LABEL_VOLUME_MIRROR, LABEL_ON_SERVICE, "", "volume-mirror", "SIZE", \
-      "each of its volumes has this size, and a mirror that takes over by itself", \
+      "give each volume of the service this size, and a mirror that takes over by itself", \
       LABEL_IS_MIRROR, LABEL_NEEDS(PROTECTION)) \
     \
     X(LABEL_READINESS_CMD, LABEL_ON_CONTAINER, "", "ready-cmd", "COMMAND", \
@@ -318,7 +319,8 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
     X(LABEL_READINESS_RETRIES, LABEL_ON_CONTAINER, "2", "ready-retries", "N", \
       "consecutive failures until the task is not ready", LABEL_IS_NUMBER(LABEL_INTEGER, 1, 1000)) \
     X(LABEL_PRIMARY_CMD, LABEL_ON_CONTAINER, "", "primary-cmd", "COMMAND", \
-      "the service's name and ports lead only to the one task in which this succeeds (empty = none)", \
+      "primary check: the service's name and ports lead only to the one task in which this " \
+      "command succeeds (empty = none)", \
       LABEL_IS_COMMAND, LABEL_NEEDS(PRIMARY), \
       .family = LABEL_PRIMARY_CMD, .is_sensitive = true) \
     X(LABEL_SIDECARS, LABEL_ON_CONTAINER, "", "", "", \
@@ -332,14 +334,16 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
       LABEL_IS_LIST("PATH[:TARGET][:rwm] or a CDI name"), LABEL_NEEDS(HOST_ACCESS), \
       .own_option = "device") \
     X(LABEL_PUBLISH_PREFIX "PORT.PROTOCOL", LABEL_ON_CONTAINER, "", "", "", \
-      "open that published port, such as 8080.tcp, only there", \
+      "open the published port in the label's name, such as 8080.tcp, only at this address or " \
+      "interface", \
       LABEL_IS_TEXT("an IP address or an interface"), LABEL_NEEDS(HOST_ACCESS), \
       .own_option = "publish", .prefix = LABEL_PUBLISH_PREFIX) \
     /* It is a label of the container so that a change replaces the tasks, which hold ports in host mode. */ \
     X(LABEL_TAKE_PORTS, LABEL_ON_CONTAINER, "false", "", "", \
       "take the published ports even where a program of a node listens on them", LABEL_IS_FLAG) \
     X(LABEL_API_ACCESS, LABEL_ON_CONTAINER, "", "api-access", "ROLE", \
-      "discover: each task gets a socket at /var/run/docker.sock that lists the cluster (--api-access none: no socket)", \
+      "with discover, each task gets a read-only API socket at /var/run/docker.sock " \
+      "(--api-access none: no socket)", \
       LABEL_IS_CHOICE("discover", "discover"), LABEL_NEEDS(API_ACCESS), .off = "none") \
     X(LABEL_IDENTITY, LABEL_ON_CONTAINER, "", "", "", \
       "give each task an OIDC token in /run/shoal/identity/NAME", \
@@ -357,19 +361,22 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
       "directory of the ACME server, whose terms you accept, or off", \
       LABEL_IS_TEXT("an https:// URL, or off")) \
     X(LABEL_HTTPS_ISOLATE, LABEL_ON_PROXY, "", "isolate", "", \
-      "let only the proxy connect on its network; --isolate=false ends that", LABEL_IS_FLAG) \
+      "on the proxy's network, allow connections only from the proxy; --isolate=false turns " \
+      "this off", LABEL_IS_FLAG) \
     \
     X(LABEL_ALLOW_ONLY, LABEL_ON_TASK, "", "", "", \
-      "on that network only this service may connect", LABEL_IS_TEXT("NETWORK-ID:SERVICE"), \
+      "on the named network, only the named service may connect to the task", \
+      LABEL_IS_TEXT("NETWORK-ID:SERVICE"), \
       .is_written_by_shoal = true) \
     X(LABEL_SIDECAR, LABEL_ON_LOCAL, "", "", "", \
-      "the container is this sidecar of its task", LABEL_IS_TEXT("a name"), \
+      "name of the sidecar that the container runs", LABEL_IS_TEXT("a name"), \
       .is_written_by_shoal = true) \
     X(LABEL_AUTO_REMOVE, LABEL_ON_LOCAL, "", "", "", \
       "the container was run with --rm; the API hides this label", LABEL_IS_TEXT("true"), \
       .is_written_by_shoal = true) \
     X(LABEL_STACK_VERSION_OF, LABEL_ON_SECRET, "", "", "", \
-      "a deploy made this object as a later version of that one", LABEL_IS_TEXT("a name"), \
+      "name of the secret or config of which a deploy made this later version", \
+      LABEL_IS_TEXT("a name"), \
       .is_written_by_shoal = true) \
     X(LABEL_STACK_RECORD, LABEL_ON_SECRET, "", "", "", \
       "the config is a client's record of a stack, for a rollback", LABEL_IS_TEXT("a counter"), \

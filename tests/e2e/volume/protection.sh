@@ -54,7 +54,7 @@ expect_status 3 'wrong password'
 echo a-word >"$WORK/word"
 WHEN='@every 1s' expect_exit 0 deploy 3
 expect_match_within 30 'shoal volume restore --replace app_data' shoal 3 doctor
-expect_absent 'makes one now' shoal 3 doctor
+expect_absent 'makes a backup now' shoal 3 doctor
 expect_exit 0 shoal 3 volume restore --replace app_data
 expect_match_within 30 '^kept$' shoal 3 exec app_db.1 cat /data/rows
 expect_match_within 30 'app_data has a good backup' shoal 3 doctor

@@ -623,7 +623,7 @@ TEST(test_doctor_advises_to_remove_a_copy_only_while_the_holder_has_the_data)
     remove_h2(&w);
     assert_sentence("volume_only_copy", advice_for(&w, 2));
     list_volume(&w, &w.nodes[2], &(struct node_volume){ .name = (char[]){ "data" }, .made_at = 6 });
-    assert_non_null(strstr(advice_for(&w, 2), "do not continue with it"));
+    assert_non_null(strstr(advice_for(&w, 2), "do not use that volume"));
     world_deinit(&w);
 }
 

@@ -155,9 +155,9 @@ static void explain_lost(struct explainer *e, struct why_reason *r, struct resta
     explain_text(e, &r->message, "%s is down (%.*s): %s", explain_node_name(n),
                  EXPLAIN_ERR(str_or(message, "it was removed")),
                  service_is_global(&e->s->spec) ? "the task waits for the node to return"
-                 : !again.allowed
-                     ? "the job may have begun there, and its restart condition is none"
-                     : "the task will be replaced on another node");
+                 : !again.allowed ? "the job is not run again, because it may have begun there and "
+                                    "its restart condition is none"
+                                  : "the task will be replaced on another node");
 }
 
 /* A task's status cannot have these: it is not written again when another node lists a volume. */

@@ -16,21 +16,23 @@
 /* Ways out that several rows share. */
 #define TO_REACH_NODE "start its daemon, or check the network to it; if it is lost for good, run "
 #define TO_RENEW_NODE "check its clock and its connection to the managers; its log has the cause"
-#define TO_RENEW_HTTPS                                                                        \
-    "renew your own certificate with `shoal secret update`; for one by ACME, `shoal service " \
-    "logs shoal-https` has the cause"
-#define TO_LEAVE_SUBNET "if they need to, move its services to a new network"
+#define TO_RENEW_HTTPS                                                                            \
+    "renew your own certificate with `shoal secret update`; for a certificate from ACME, `shoal " \
+    "service logs shoal-https` has the cause"
+#define TO_LEAVE_SUBNET \
+    "if its containers must reach that subnet, move its services to a new network"
 #define TO_MEND_CHANGE \
-    "mend the cause and update the service; `shoal service history` lists its changes"
-#define TO_TELL_NAMES_APART "use the full name of the service, or take one off the shared network"
-#define TO_UNBIND           ", or give it up: `shoal volume unbind {VOLUME}`{}"
+    "fix the cause and update the service; `shoal service history` lists its changes"
+#define TO_TELL_NAMES_APART \
+    "use the full name of the service, or take one of the two services off the shared network"
+#define TO_UNBIND ", or start without the data: `shoal volume unbind {VOLUME}`{}"
 #define TO_STOP_FIRST                                                      \
     "use the order stop-first, or set the label " LABEL_VOLUME_TWO_WRITERS \
     "=true if two writers are "                                            \
     "safe"
-#define TO_BACK_UP    "`shoal volume backup {VOLUME}` makes one now"
-#define TO_RESTORE    "`shoal volume restore {}{VOLUME}` brings it back"
-#define TO_AWAIT_DATA "none can be made until its data is back"
+#define TO_BACK_UP    "`shoal volume backup {VOLUME}` makes a backup now"
+#define TO_RESTORE    "`shoal volume restore {}{VOLUME}` brings the data back"
+#define TO_AWAIT_DATA "no backup can be made until the volume's data is back"
 
 /* clang-format off */
 #define FINDING_TABLE(F) \
@@ -42,24 +44,26 @@
     F(FINDING_NO_LEADER, "no_leader", SEVERITY_ERROR, "This manager has no leader.", \
       "bring more than half of the managers back; if they are lost for good, run `shoal recover`") \
     F(FINDING_EXCLUDED, "no_leader", SEVERITY_ERROR, "The other managers refuse this one.", \
-      "if `shoal node ls` on one of them does not list it, it was removed: run `shoal leave " \
-      "--force` here, and join again") \
+      "if `shoal node ls` on another manager does not list this node, it was removed: run " \
+      "`shoal leave --force` here, and join again") \
     F(FINDING_NOT_DELIVERED, "notify_failed", SEVERITY_WARNING, \
       "Notifications or heartbeats are not delivered.", \
-      "try `shoal notify test`; messages wait, and are sent when it works again") \
+      "try `shoal notify test`; messages wait, and are sent when the receiver works again") \
     F(FINDING_MANAGER_UNREACHABLE, "manager_unreachable", SEVERITY_WARNING, \
       "A manager is unreachable.", TO_REACH_NODE "`shoal node demote` and `shoal node rm`") \
     F(FINDING_NO_MAJORITY, "no_spare_manager", SEVERITY_ERROR, "Too few managers are reachable.", \
       "bring the unreachable managers back") \
     F(FINDING_NO_SPARE_MANAGER, "no_spare_manager", SEVERITY_ERROR, \
-      "No further manager may fail.", "bring the unreachable managers back, or replace them") \
+      "If one more manager fails, the cluster loses its quorum.", \
+      "bring the unreachable managers back, or replace them") \
     F(FINDING_EVEN_MANAGERS, "even_managers", SEVERITY_NOTE, "The number of managers is even.", \
       "promote one node, or demote one") \
     F(FINDING_LOG_LAGS, "log_lags", SEVERITY_WARNING, \
       "A manager's log is over 100 entries behind.", \
       "if this lasts, check its disk and its connection to the leader") \
     F(FINDING_MANAGER_RELAYED, "manager_relayed", SEVERITY_WARNING, \
-      "A third manager links two others.", "allow TCP to port 2377 between all managers") \
+      "Two managers reach each other only through a third.", \
+      "allow TCP to port 2377 between all managers") \
     /* Nodes */ \
     F(FINDING_NODE_DOWN, "node_down", SEVERITY_WARNING, "A node is down.", \
       TO_REACH_NODE "`shoal node rm`") \
@@ -75,7 +79,8 @@
       "A node's network, memory or clock is in a bad condition, or tasks do not start there.", \
       "{the way out for that condition}") \
     F(FINDING_NODE_RECOVERS, "node_condition", SEVERITY_NOTE, "A node's condition has just ended.", \
-      "this note goes when the node has stayed well; if it keeps returning, see the node's log") \
+      "this note disappears when the node has stayed healthy; if it keeps returning, see the " \
+      "node's log") \
     F(FINDING_MODULE_MISSING, "kernel_support", SEVERITY_NOTE, "A node's kernel lacks a module.", \
       "install the package with that kernel's further modules, or another kernel") \
     F(FINDING_CANNOT_MOUNT_MIRRORS, "kernel_support", SEVERITY_NOTE, \
@@ -93,8 +98,8 @@
       "finish the upgrade") \
     F(FINDING_DUPLICATE_IDENTITY, "duplicate_identity", SEVERITY_ERROR, \
       "Two machines have used the same identity in the last 150 s.", \
-      "on the copy, stop the daemon and move its state directory away, then join it as a new " \
-      "node") \
+      "on the cloned machine, stop the daemon and move its state directory away, then join it " \
+      "as a new node") \
     F(FINDING_CLOCK_DIFFERS, "clock_differs", SEVERITY_WARNING, "A clock is more than 2 s off.", \
       "synchronize the clocks of all hosts: `timedatectl set-ntp true`") \
     F(FINDING_DISK_FULL, "disk_full", SEVERITY_ERROR, \
@@ -106,7 +111,8 @@
       "A node's certificate has expired.", TO_RENEW_NODE) \
     /* Networks and ports */ \
     F(FINDING_FOREIGN_ADDRESS, "foreign_address", SEVERITY_NOTE, \
-      "A node advertises an address that it lacks, and at which no node has reached it.", \
+      "A node advertises an address that none of its interfaces has, and no node has reached it " \
+      "there.", \
       "unless it is behind NAT, set advertise in its /etc/shoal/daemon.conf to its current " \
       "address, and restart its daemon") \
     F(FINDING_FIREWALL, "firewall", SEVERITY_ERROR, "A node cannot set its firewall rules.", \
@@ -121,7 +127,7 @@
       "allow UDP to the data port (default 7947) between them; `shoal node paths` shows what was " \
       "tried") \
     F(FINDING_TRAFFIC_BLOCKED, "traffic_blocked", SEVERITY_WARNING, \
-      "A node of an earlier version reports a silent peer.", \
+      "A node of an earlier version gets no answer from another node.", \
       "allow that UDP port between all nodes") \
     F(FINDING_TRAFFIC_OVER_TCP, "traffic_over_tcp", SEVERITY_NOTE, "A path works only over TCP.", \
       "allow UDP to port 2377 or to the data port; `shoal node paths` lists all pairs") \
@@ -140,9 +146,11 @@
       "A name means different services to different tasks. At most 16 are listed.", \
       TO_TELL_NAMES_APART) \
     F(FINDING_PORT_CONFLICT, "port_conflict", SEVERITY_WARNING, \
-      "A node leaves a published port to a program.", "{the ways out for that kind of conflict}") \
+      "A node does not open a published port, because a program of its host uses that port.", \
+      "{the ways out for that kind of conflict}") \
     F(FINDING_PORT_SHARED, "port_conflict", SEVERITY_NOTE, \
-      "A node serves a port that a program uses too.", "{the ways out for that kind of conflict}") \
+      "A node serves a published port that a program of its host also uses.", \
+      "{the ways out for that kind of conflict}") \
     /* Without the slash, a stack would put its name before the source's full name. */ \
     F(FINDING_REFUSED_BY_RULES, "refused_by_rules", SEVERITY_NOTE, \
       "Network rules refuse a service.", \
@@ -153,8 +161,8 @@
       "rules can name only services: if that client needs the port, run it as a service on the " \
       "same network") \
     F(FINDING_MANY_REFUSED, "refused_by_rules", SEVERITY_NOTE, \
-      "A node has more refusals than it reports.", \
-      "add the rules that are needed, and look again") \
+      "A node has more refusals by network rules than it can list.", \
+      "add the rules that are needed, and run `shoal doctor` again") \
     F(FINDING_HTTPS_MISSING, "https_certificate_missing", SEVERITY_WARNING, \
       "A proxy lacks a certificate.", \
       "`shoal https ls` lists all names, and `shoal service logs shoal-https` has the cause") \
@@ -173,7 +181,8 @@
       "`shoal service why` has the cause") \
     F(FINDING_NO_PRIMARY, "no_primary", SEVERITY_ERROR, \
       "No ready task passes the primary check, and no change is in progress.", \
-      "see the election in `shoal service logs`, and try the check with `shoal exec`") \
+      "see how the database elects its primary in `shoal service logs`, and try the check with " \
+      "`shoal exec`") \
     F(FINDING_SEVERAL_PRIMARIES, "several_primaries", SEVERITY_ERROR, \
       "More than one ready task passes the primary check.", \
       "demote all but one with the database's own tools, or correct the check") \
@@ -184,7 +193,7 @@
       "a changed service is tried again; report the crash, with that node's log") \
     F(FINDING_TOKEN_NOT_RENEWED, "token_not_renewed", SEVERITY_WARNING, \
       "A node cannot renew the OIDC token of a task.", \
-      "mend the cause before the token expires; the node keeps retrying") \
+      "fix the cause before the token expires; the node keeps retrying") \
     F(FINDING_MOVE_BLOCKED, "move_blocked", SEVERITY_WARNING, "A task cannot leave its node.", \
       "`shoal service why` has the details; make room on another node, scale the service down, " \
       "or undo the change of the node") \
@@ -198,15 +207,15 @@
       "A service uses a replaced secret or config.", \
       "run `shoal {KIND} update` again, with the right data") \
     F(FINDING_JOB_HANGS, "job_run", SEVERITY_WARNING, \
-      "A scheduled run makes later ones be skipped.", \
+      "A scheduled run has not ended, so later runs are skipped.", \
       "see `shoal service logs`; if it hangs, `shoal service update --force` starts a new run") \
     F(FINDING_JOB_FAILED, "job_run", SEVERITY_WARNING, "The last scheduled run has failed.", \
       "see `shoal service ps` and `shoal service logs`; `shoal service update --force` runs it " \
       "now") \
     F(FINDING_TAG_NOT_FOLLOWED, "tag_not_followed", SEVERITY_WARNING, \
       "A service does not get the image of the tag that it follows.", \
-      "mend the registry or the login, or push a better image; to try it again, deploy its stack, " \
-      "or without one use `shoal service update --image`") \
+      "fix the registry or the login, or push a working image; to try the same image again, " \
+      "deploy the stack, or for a service outside a stack use `shoal service update --image`") \
     F(FINDING_FULL_SOCKET, "full_socket", SEVERITY_NOTE, "A service mounts the daemon's socket.", \
       "if it only looks for services, as a proxy does, replace the mount with `--api-access " \
       "discover`") \
@@ -215,7 +224,7 @@
       "deploy again, or run `shoal stack rollback`; see `shoal stack history {STACK}`") \
     F(FINDING_STACK_ROLLED_BACK, "stack_deploy", SEVERITY_NOTE, \
       "The last deploy was rolled back.", \
-      "the earlier revision runs; mend the cause and deploy again; see `shoal stack history " \
+      "the earlier revision runs; fix the cause and deploy again; see `shoal stack history " \
       "{STACK}`") \
     F(FINDING_LABEL, "label_without_effect", SEVERITY_WARNING, \
       "A `shoal.` label in the cluster is unknown or misplaced. At most 16 are listed.", \
@@ -224,10 +233,11 @@
     F(FINDING_RUN_STOPPED, "operation_failed", SEVERITY_WARNING, \
       "An upgrade or reboot has stopped or skipped nodes. This is shown for 7 days, until the " \
       "next run, or until all nodes have that version.", \
-      "`shoal operation wait {ID}` shows an admin why; mend that, and run it for the other nodes") \
+      "`shoal operation wait {ID}` shows an admin why; fix the cause, and repeat the command " \
+      "for the other nodes") \
     F(FINDING_OPERATION_FAILED, "operation_failed", SEVERITY_WARNING, \
       "Another operation cannot finish, such as a drain that leaves a volume behind.", \
-      "mend the cause; `shoal operation wait {ID}` has the details") \
+      "fix the cause; `shoal operation wait {ID}` has the details") \
     /* Volumes */ \
     F(FINDING_VOLUME_DOWN, "volume_lost", SEVERITY_WARNING, \
       "A volume's node is down, and a copy or backup exists.", "{}bring the node back" TO_UNBIND) \
@@ -238,37 +248,41 @@
       "A node keeps a copy that no service uses.", \
       "save what you need from it, then run `shoal volume rm {VOLUME}` on {NODE}") \
     F(FINDING_KEPT_COPY, "volume_copy", SEVERITY_NOTE, \
-      "A node keeps data that no claim covers.", \
-      "continue with it: `shoal volume adopt {VOLUME}`, or run `shoal volume rm {VOLUME}` on {NODE}") \
+      "A node keeps a copy that may be the last of a volume's data.", \
+      "use that data with `shoal volume adopt {VOLUME}`, or delete it with `shoal volume rm " \
+      "{VOLUME}` on {NODE}") \
     F(FINDING_EMPTY_COPY, "volume_copy", SEVERITY_NOTE, \
-      "A lost volume's name is on an empty one.", \
-      "do not continue with it: it is empty, or has not been measured yet") \
+      "Another node has an empty volume with the name of a lost volume.", \
+      "do not use that volume in place of the lost one: it is empty, or has not been measured " \
+      "yet") \
     F(FINDING_ONLY_COPY, "volume_copy", SEVERITY_NOTE, \
-      "A lost volume's name is on one with data.", \
-      "keep it, as it may be the only copy; to continue with it, scale the service to 0, run " \
+      "Another node has a volume with data and with the name of a lost volume.", \
+      "keep that volume, as it may be the only copy; to use it, scale the service to 0, run " \
       "`shoal volume unbind {VOLUME}`, and start the service with the constraint " \
       "node.hostname=={NODE}") \
     F(FINDING_VOLUME_STANDBY, "volume_standby", SEVERITY_WARNING, \
-      "A standby copy is not refreshed.", "`shoal volume status {VOLUME}` says how old it is") \
+      "A standby copy is not refreshed.", \
+      "`shoal volume status {VOLUME}` shows the age of the copy") \
     F(FINDING_STANDBY_LOST, "volume_standby", SEVERITY_WARNING, \
       "A standby node was removed, and no other has taken its place.", \
       "add a node that can run its tasks, name one with `shoal volume standby {VOLUME} NODE`, or " \
       "use --off") \
     F(FINDING_ADDRESS_FAILS, "floating_address", SEVERITY_ERROR, \
       "No node holds a floating address, or another machine has it too.", \
-      "mend that, or choose another address after `shoal address rm {ADDRESS}`") \
+      "fix the cause, or choose another address after `shoal address rm {ADDRESS}`") \
     F(FINDING_ADDRESS_STUCK, "floating_address", SEVERITY_WARNING, \
-      "A floating address would be lost with its holder.", "give it a second node on its subnet, or repair its hook") \
+      "A floating address would be lost with its holder.", \
+      "add a second node on the address's subnet, or repair the --address-hook") \
     F(FINDING_MIRROR_BEHIND, "volume_mirror", SEVERITY_WARNING, \
       "A mirrored volume has only one current copy, or cannot fail over.", \
-      "mend that, or name another node with `shoal volume mirror {VOLUME} NODE`") \
+      "fix the cause, or name another node with `shoal volume mirror {VOLUME} NODE`") \
     F(FINDING_MIRROR_STOPPED, "volume_mirror", SEVERITY_ERROR, \
       "A mirrored volume cannot take writes.", "`shoal volume status {VOLUME}` shows both copies") \
     F(FINDING_MIRROR_FAILED, "volume_mirror", SEVERITY_WARNING, \
       "A volume could not be mirrored, grown or made plain.", \
       "repeat `shoal volume mirror {VOLUME}` with the options that you want, or with --off") \
     F(FINDING_MIRROR_FULL, "volume_mirror", SEVERITY_WARNING, "A mirrored volume is nearly full.", \
-      "raise its label, or use `shoal volume mirror --size SIZE {VOLUME}`") \
+      "raise the size in its label, or use `shoal volume mirror --size SIZE {VOLUME}`") \
     F(FINDING_MIRROR_MENDED, "volume_mirror", SEVERITY_WARNING, \
       "The weekly comparison has found the two copies to differ.", \
       "check the disks and the memory of both nodes, and let the application verify its data") \
@@ -276,10 +290,11 @@
       "A standby node lacks one of a task's volumes.", "run `shoal volume standby {ARGUMENTS}`") \
     F(FINDING_PROTECTION_LABELS, "volume_protection", SEVERITY_WARNING, \
       "A service's labels for backups, standby copies or mirrors cannot be applied.", \
-      "mend that, or change the labels and deploy again") \
+      "fix the cause, or change the labels and deploy again") \
     F(FINDING_PROTECTION_OVERRIDDEN, "volume_override", SEVERITY_WARNING, \
       "A command has overridden the labels that protect a volume.", \
-      "`shoal volume protect {VOLUME}` returns to the labels; or make them say the same") \
+      "`shoal volume protect {VOLUME}` applies the labels again; or change the labels to match " \
+      "the command") \
     F(FINDING_AWAITS_RESTORE, "volume_awaits_restore", SEVERITY_WARNING, \
       "The repository of a volume has backups of earlier data.", \
       "`shoal volume restore --replace {VOLUME}` brings that data back; `shoal volume backup " \
@@ -303,13 +318,14 @@
     F(FINDING_NO_BACKUP_LATE, "volume_backup", SEVERITY_WARNING, \
       "A lost volume has no backup, and the attempts fail.", TO_AWAIT_DATA)                    \
     F(FINDING_TRIAL_PASSED, "volume_trial", SEVERITY_NOTE,                                       \
-      "Gives the age of the last trial restore.", "`shoal volume backups {VOLUME}` shows it")    \
+      "Gives the age of the last trial restore.", \
+      "`shoal volume backups {VOLUME}` shows the backup that passed")    \
     F(FINDING_TRIAL_LATE, "volume_trial", SEVERITY_WARNING, "A trial restore is a day overdue.", \
       "`shoal operation ls` shows the trial or backup that it waits for")                        \
     F(FINDING_TRIAL_FAILED, "volume_trial", SEVERITY_WARNING,                                    \
       "A backup has failed its trial restore.",                                                  \
       "`shoal volume backups {VOLUME}` shows the whole error, and the last backup that passed; " \
-      "mend the cause, and `shoal volume backup {VOLUME}` makes and tries a new one")
+      "fix the cause, and `shoal volume backup {VOLUME}` makes and tests a new backup")
 /* clang-format on */
 
 #define FINDING_CONSTANT(constant, code, severity, sentence, remedy) constant,

@@ -59,7 +59,7 @@ static void explain_replaced(struct explainer *e, const struct slot *slot)
         return;
     if (state.cause == REPLACE_LOST)
         say(e, WHY_MOVING, old, &state,
-            "it continues if the node returns before another one suits");
+            "the task continues if the node returns before another suitable node is found");
     else if (state.proven_at != 0)
         say(e, WHY_MOVING, old, &state, "its replacement runs and is being monitored");
     else if (update_is_dirty(e->s, t, plan_get_node(&e->p, &t->node_id)))
@@ -89,7 +89,7 @@ static void explain_tied(struct explainer *e, const struct task *t, const struct
         errmsg_set(&why, 0,
                    "the move of volume %.100s would pause it for %.1fs, more than the %.0fs of "
                    "label " LABEL_VOLUME_MAX_PAUSE
-                   "; `shoal volume move %.100s %.64s` accepts that",
+                   "; `shoal volume move %.100s %.64s` accepts that pause",
                    v->name, (double)v->move->progress.pause / NS_PER_S,
                    (double)v->move->copy.max_pause / NS_PER_S, v->name, explain_node_name(to));
     else if (to != NULL)
@@ -115,7 +115,7 @@ static void explain_unmoved(struct explainer *e, const struct task *t)
     else if (handover_of(&e->p, t) == HANDOVER_STAY)
         explain_tied(e, t, &state);
     else
-        say(e, WHY_MOVING, t, &state, "it waits for its turn");
+        say(e, WHY_MOVING, t, &state, "it waits for its turn to be replaced");
 }
 
 void explain_leaving(struct explainer *e, const struct slots *slots)

@@ -8,7 +8,7 @@
 static void describe_lag(const struct volume_mirror *m, const struct node *n, struct errmsg *out)
 {
     if (n == NULL || !str_is_empty(m->of_mirror.error))
-        errmsg_set(out, 0, "%.600s", str_or(m->of_mirror.error, "its mirror has no node"));
+        errmsg_set(out, 0, "%.600s", str_or(m->of_mirror.error, "no node has its mirror"));
     else if (m->of_holder.is_connected)
         errmsg_set(out, 0, "its mirror on %s is catching up", node_name(n));
     else
@@ -32,8 +32,8 @@ void health_check_mirror(const struct store *s, const struct volume *v, struct c
                          (double)v->size / MIB, (double)m->set.size / MIB);
     if (m->mended > 0)
         finding_add(out, FINDING_MIRROR_MENDED, &v->id,
-                    "the copies of volume %s differed in %.0f kB, which the mirror has taken from "
-                    "the holder",
+                    "the copies of volume %s differed in %.0f kB; the mirror was repaired from the "
+                    "holder's copy",
                     v->name, (double)m->mended / 1e3);
     if (!m->is_mounted && !str_is_empty(m->of_holder.error))
         finding_add_with(out, FINDING_MIRROR_STOPPED, &v->id, PARTICULARS(v->name),
@@ -50,8 +50,10 @@ void health_check_mirror(const struct store *s, const struct volume *v, struct c
                          str_or(m->obstacle, str_or(m->of_mirror.error,
                                                     "the node of its mirror takes no tasks")));
     else if (!volume_is_lost(s, v) && m->set.epoch > 0)
-        finding_add_with(
-            out, m->set.needs_both ? FINDING_MIRROR_STOPPED : FINDING_MIRROR_BEHIND, &v->id,
-            PARTICULARS(v->name), "volume %s has only one copy%s: %s", v->name,
-            m->set.needs_both ? ", so it waits for a mirror or for --min-copies 1" : "", lag.text);
+        finding_add_with(out, m->set.needs_both ? FINDING_MIRROR_STOPPED : FINDING_MIRROR_BEHIND,
+                         &v->id, PARTICULARS(v->name), "volume %s has only one copy%s: %s", v->name,
+                         m->set.needs_both
+                             ? ", so writes wait until it has a mirror or you set --min-copies 1"
+                             : "",
+                         lag.text);
 }

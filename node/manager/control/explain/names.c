@@ -122,7 +122,7 @@ static void report(struct search *s, const struct name *a, const struct name *b,
         return;
     (void)snprintf(text, sizeof(text),
                    "the name %.*s means service %s on network %s, and %s on network %s; a task "
-                   "reaches that of its own stack, or else either%s",
+                   "reaches the service of its own stack, and otherwise either of the two%s",
                    EXPLAIN_ERR(a->text), a->owner->name, a->network, b->owner->name, b->network,
                    s->health == NULL ? "; " TO_TELL_NAMES_APART : "");
     if (s->health == NULL) {

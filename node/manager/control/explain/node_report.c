@@ -234,7 +234,8 @@ static void check_paths(struct checkup *c, const struct node_report *r)
                "its containers reach those of %s only over TCP, which is slower", tcp->name);
     if (!str_is_empty(r->relayed_manager))
         REPORT(c, FINDING_MANAGER_RELAYED,
-               "its link to the manager %s passes through a third manager, and fails with that one",
+               "its link to the manager %s passes through a third manager, and fails if the third "
+               "manager fails",
                r->relayed_manager);
 }
 
@@ -328,8 +329,9 @@ static void check_refused_link(struct checkup *c, const struct node_report *r,
                    texts[link->cause].condition, is_outside ? own : other);
     }
     if (link->cause == REFUSAL_LAPSED)
-        errmsg_prefix(&remedy, 0, "the clock of %s shows %s, and a wrong one only needs to be set",
-                      own, time);
+        errmsg_prefix(&remedy, 0,
+                      "the clock of %s shows %s; if a clock is wrong, setting it is enough", own,
+                      time);
     correct_remedies(c, link, remedy.text);
     finding_add_with(c->out, r->lacks_manager ? FINDING_SHUT_OUT : FINDING_LINK_REFUSED,
                      r->lacks_manager ? &c->probe->node : &link->node, PARTICULARS(remedy.text),

@@ -138,8 +138,8 @@ static void check_kept_copies(const struct store *s, const struct node *n,
             store_find_name(s, OBJECT_VOLUME, name) != NULL)
             continue;
         finding_add_with(out, FINDING_KEPT_COPY, &n->id, PARTICULARS(name, name, node_name(n)),
-                         "%s keeps a copy that may be the last one as the volume %s", node_name(n),
-                         name);
+                         "%s keeps the volume %s, which may be the last copy of its data",
+                         node_name(n), name);
     }
 }
 

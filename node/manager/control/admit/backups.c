@@ -58,7 +58,8 @@ static int ask(struct plan *p, enum backup_step step, const char *name, const st
     const struct volume *v = volume_named(p, name);
 
     if (has_foreign_members(step, r))
-        return errmsg_set(why, ERR_INVALID, "the options of the request do not go together");
+        return errmsg_set(why, ERR_INVALID,
+                          "the request has options that this action does not take");
     if (v == NULL && (step == BACKUP_SAVING || r->settings == NULL))
         return errmsg_set(why, ERR_NOT_FOUND, "it has no claim; %s",
                           step != BACKUP_SAVING ? "give --repository and --password-secret"

@@ -43,8 +43,9 @@ int check_canary_labels(struct admit *a, const struct service_spec *spec)
         return 0;
     if (check != NULL && count > CANARY_CHECKED_MAX)
         return refuse(a, ERR_INVALID,
-                      "label " LABEL_CANARY " (--canary): must be at most %d with a check, which "
-                      "gets all their addresses in one variable",
+                      "label " LABEL_CANARY
+                      " (--canary): must be at most %d with --canary-check, because the check gets "
+                      "the addresses of all canaries in one variable",
                       CANARY_CHECKED_MAX);
     /* A loop over no addresses would succeed, and promote any canary. */
     if (check != NULL && strstr(check, CANARY_ADDRESSES_VARIABLE) != NULL &&

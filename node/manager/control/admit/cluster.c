@@ -84,7 +84,8 @@ static int check_heartbeat(struct admit *a, int64_t period)
 {
     if (period > HEARTBEAT_PERIOD_MAX_NS)
         return refuse(a, ERR_INVALID,
-                      "a node counts as down after 24h at most, which is a heartbeat period of 8h");
+                      "the time until a node counts as down may be 24h at most, which is a "
+                      "heartbeat period of 8h");
     if (period == 0 || a->store == NULL) /* a new cluster has only this manager */
         return 0;
     return check_managers_have(a, CAPABILITY_HEARTBEAT, "the time until a node counts as down");

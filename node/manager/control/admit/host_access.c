@@ -17,9 +17,9 @@ static int check_seccomp(struct admit *a, const struct seccomp_options *o)
     int rc;
 
     if ((o->mode == SECCOMP_OPTION_CUSTOM) != (o->profile.len > 0))
-        return refuse(
-            a, ERR_INVALID,
-            "Privileges.Seccomp: the mode custom needs a Profile, and no other takes one");
+        return refuse(a, ERR_INVALID,
+                      "Privileges.Seccomp: the mode custom needs a Profile, and the other modes "
+                      "must not have one");
     if (o->profile.len == 0)
         return 0;
     text = calloc(1, o->profile.len + 1);

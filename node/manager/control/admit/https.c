@@ -36,8 +36,10 @@ static int add_routes(const struct service_spec *spec, struct str_map *routes, s
         char address[OBJECT_NAME_LEN_MAX + sizeof(":65535")];
 
         if (taken != NULL)
-            return errmsg_set(why, ERR_INVALID, "%s already leads to %s; remove it there first",
-                              host.name, taken);
+            return errmsg_set(
+                why, ERR_INVALID,
+                "%s already leads to %s; remove the host name from that service first", host.name,
+                taken);
         if (routes->count == HTTPS_HOSTS_MAX)
             return errmsg_set(why, ERR_INVALID, "a cluster can publish at most %d host names",
                               HTTPS_HOSTS_MAX);

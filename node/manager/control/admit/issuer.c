@@ -173,7 +173,7 @@ int admit_audiences(struct admit *a, const struct service_spec *spec)
         if (hides_tokens(&mounts->items[i]))
             return refuse(
                 a, ERR_INVALID,
-                "mount %.200s: with --identity the task gets its tokens there; remove the mount",
+                "mount %.200s: --identity needs that path for the task's tokens; remove the mount",
                 mounts->items[i].target);
     return issuer_check_service(a->store, spec, a->err);
 }

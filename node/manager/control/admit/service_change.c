@@ -307,7 +307,7 @@ static int read_revision(struct admit *a, const struct service *s, uint64_t revi
     if (rc == ERR_NOT_FOUND)
         return refuse(a, ERR_INVALID,
                       "service %s keeps no spec of revision %" PRIu64
-                      "; `shoal service history` lists those that it keeps",
+                      "; `shoal service history` lists the revisions that are kept",
                       s->spec.name, revision);
     if (rc == 0)
         rc = bytes_set(&out->image_login, bytes_slice(&s->spec.image_login));

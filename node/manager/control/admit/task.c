@@ -122,8 +122,8 @@ static int check_api_access(struct admit *a, const struct task_spec *task)
     for (size_t i = 0; i < c->mounts.count; i++)
         if (is_api_target(c->mounts.items[i].target))
             return refuse(a, ERR_INVALID,
-                          "mount %.200s: with --api-access the task gets a socket of its own "
-                          "there; remove the mount",
+                          "mount %.200s: --api-access needs that path for the task's own socket; "
+                          "remove the mount",
                           c->mounts.items[i].target);
     return 0;
 }

@@ -31,10 +31,10 @@ int admit_volume_unbind(struct admit *a, const char *name)
     if (backup_check_not_installing(a->store, v, a->err) < 0)
         return ERR_CONFLICT;
     if (volume_is_adopting(v))
-        return refuse(
-            a, ERR_CONFLICT,
-            "volume %.100s is adopting %.100s; wait for that, or remove its node if that is lost",
-            name, v->move->source);
+        return refuse(a, ERR_CONFLICT,
+                      "volume %.100s is adopting %.100s; wait until the adoption has ended, or "
+                      "remove the adopting node if it is lost",
+                      name, v->move->source);
     STORE_EACH_OF_NODE (&it, a->store, &v->node_id, t)
         if (task_volume_find(&t->volumes, name) != NULL && task_is_settled(a->store, t))
             return refuse(a, ERR_IN_USE,

@@ -16,8 +16,8 @@
 #include "overlaynet/address/ipam.h"
 
 #define NO_SUBNET_CAUSES                                                                           \
-    ": its pool is full, or another network still uses the subnet, such as a removed one that an " \
-    "unfinished update may roll back to"
+    ": its pool is full, or another network still uses the subnet (even a removed network, if an " \
+    "unfinished update may roll back to it)"
 
 #define REBUILT_TASKS_MAX 8192 /* in one pass */
 

@@ -41,8 +41,8 @@ static const struct node *find_keeper(const struct plan *p, const char *source,
                    claim->node_name, source);
     else if (found == NULL)
         errmsg_set(why, 0,
-                   "no node that is up has it without a claim; `shoal volume ls --cluster` lists "
-                   "all volumes");
+                   "no running node has an unclaimed volume of that name; `shoal volume ls "
+                   "--cluster` lists all volumes");
     return found;
 }
 

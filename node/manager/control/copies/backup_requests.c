@@ -38,7 +38,8 @@ static int check_schedule(const struct plan *p, const char *schedule, struct err
             why, ERR_INVALID,
             "a manager cannot read this form of a schedule; upgrade all managers first");
     if (backup_next_time(schedule, p->now.wall) == 0)
-        return errmsg_set(why, ERR_INVALID, "the schedule names a day that never comes");
+        return errmsg_set(why, ERR_INVALID,
+                          "no date matches the schedule; check the day and the month");
     return 0;
 }
 
@@ -48,7 +49,8 @@ static int check_trial(const struct plan *p, const struct backup_settings *s, st
         return str_is_empty(s->trial_cmd) && s->trial_timeout == 0
                    ? 0
                    : errmsg_set(why, ERR_INVALID,
-                                "trials have a command or a timeout, but no schedule; give one");
+                                "trial restores have a command or a timeout, but no schedule; set "
+                                "their schedule too");
     if (check_protection(p, NULL, why) < 0 || check_schedule(p, s->trial, why) < 0)
         return errmsg_prefix(why, ERR_INVALID, "trials");
     return 0;
@@ -65,10 +67,12 @@ int backup_check_settings(const struct plan *p, const struct backup_settings *s,
     if (repository_parse(s->repository, &kind, &server, why) < 0)
         return ERR_INVALID;
     if ((kind == REPOSITORY_DIRECTORY) != str_is_empty(s->credentials))
-        return errmsg_set(why, ERR_INVALID,
-                          "SFTP and S3 need --credentials-secret, and a directory takes none");
+        return errmsg_set(
+            why, ERR_INVALID,
+            "SFTP and S3 need --credentials-secret, and a directory must not have it");
     if ((kind == REPOSITORY_SFTP) == str_is_empty(s->host_key))
-        return errmsg_set(why, ERR_INVALID, "SFTP needs --host-key, and nothing else takes it");
+        return errmsg_set(why, ERR_INVALID,
+                          "SFTP needs --host-key, and other repositories must not have it");
     if (check_schedule(p, s->schedule, why) < 0 || check_trial(p, s, why) < 0)
         return ERR_INVALID;
     return kind == REPOSITORY_S3 ? check_s3_credentials(p, s->credentials, why) : 0;

@@ -148,8 +148,8 @@ static int find_hook_services(const struct plan *p, const struct volume *v, cons
     if (out->count > 0)
         return 0;
     return errmsg_set(why, ERR_CONFLICT,
-                      "the hook cannot run: no service that mounts the volume has it as its "
-                      "label " LABEL_BACKUP_HOOK
+                      "the hook cannot run: no service that mounts the volume has that command in "
+                      "its label " LABEL_BACKUP_HOOK
                       " any more; correct the labels that `shoal doctor` names");
 }
 

@@ -192,7 +192,7 @@ int check_target(struct plan *p, const struct group *g, const struct node *n, st
                           "node %s takes no tasks; set its availability to active", node_name(n));
     if (node_has_effect(n, EFFECT_REFUSE))
         return errmsg_set(why, ERR_CONFLICT,
-                          "node %s takes no tasks (%s); mend that, or choose another node",
+                          "node %s takes no tasks (%s); fix the cause, or choose another node",
                           node_name(n), condition_worst(&n->status.conditions)->kind);
     for (size_t i = 0; i < g->count; i++) {
         const struct volume *v = plan_get_volume(p, &g->volumes[i]);

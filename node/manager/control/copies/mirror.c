@@ -218,8 +218,9 @@ int mirror_request(struct plan *p, const struct volume *seen, const struct node 
     if (check_target(p, &g, on, why) < 0)
         return ERR_CONFLICT;
     if (!mirror_may_be_replaced(p, v))
-        return errmsg_set(why, ERR_CONFLICT,
-                          "its holder has a fault, so the mirror stays; see `shoal volume status`");
+        return errmsg_set(
+            why, ERR_CONFLICT,
+            "its holder has a fault, so the mirror cannot be replaced; see `shoal volume status`");
     place_group(p, &g, on->id);
     return 0;
 }

@@ -156,7 +156,7 @@ int failover_request(struct plan *p, const struct volume *v, struct id *out_id, 
     like.copy.node_id = v->standby->copy.node_id;
     if (id_equal(&like.copy.node_id, &v->node_id))
         return errmsg_set(why, ERR_CONFLICT,
-                          "the node of its standby copy holds it; move it first");
+                          "its standby node is also its holder; move the volume first");
     if (holder != NULL && !node_is_down(holder) && !node_disk_fails(holder) &&
         v->state != VOLUME_MISSING && v->standby->copy.epoch == v->epoch)
         return errmsg_set(why, ERR_CONFLICT,
@@ -229,11 +229,10 @@ static void end(struct plan *p, struct volume *v, const char *error)
     last->failed_stops =
         error == NULL || !m->is_drain ? 0 : last->failed_stops + (m->paused_at != 0);
     if (last->failed_stops >= DRAIN_FAILED_STOPS_MAX) {
-        errmsg_set(
-            &why, 0,
-            "the drain has given up after %d attempts that stopped its tasks; mend the cause, "
-            "then use `shoal volume move`: %.500s",
-            DRAIN_FAILED_STOPS_MAX, error);
+        errmsg_set(&why, 0,
+                   "the drain has given up after %d attempts that stopped the volume's tasks; fix "
+                   "the cause, then use `shoal volume move`: %.500s",
+                   DRAIN_FAILED_STOPS_MAX, error);
         error = why.text;
     }
     copy_set_error(p, &last->error, str_or_empty(error));
@@ -396,8 +395,10 @@ static int confirm(struct plan *p, const struct group *g, int phase, struct errm
         const struct volume *other = plan_get_volume(p, &now.volumes[i]);
 
         if (other->move == NULL || !id_equal(&other->move->id, &v->move->id))
-            return errmsg_set(why, ERR_CONFLICT, "a service has begun to mount volume %s too",
-                              other->name);
+            return errmsg_set(
+                why, ERR_CONFLICT,
+                "a service has begun to mount volume %s too, which is not part of this move",
+                other->name);
         if (check_other_users(p, other, why) < 0)
             return ERR_CONFLICT;
     }

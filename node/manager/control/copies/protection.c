@@ -202,7 +202,7 @@ static void follow_mirror(struct plan *p, struct volume *v, struct wish *w)
                 0)
             v->protection.mirror = ORIGIN_NONE;
         else
-            errmsg_prefix(&w->problem, 0, "its mirror cannot end");
+            errmsg_prefix(&w->problem, 0, "its mirror cannot be removed");
     }
 }
 

@@ -231,14 +231,14 @@ static int check_standby(const struct plan *p, const struct volume *v, struct er
         return check_copies(NULL, why);
     if (v->state == VOLUME_UNBOUND || v->state == VOLUME_MISSING)
         return errmsg_set(why, ERR_CONFLICT,
-                          "the data of which it is a copy was abandoned or is missing; use `shoal "
-                          "volume failover`, or overwrite the copy with `shoal volume standby %s`",
+                          "the volume's own data was abandoned or is missing; use `shoal volume "
+                          "failover`, or overwrite the copy with `shoal volume standby %s`",
                           again);
     if (c->epoch != v->epoch)
         return errmsg_set(
             why, ERR_CONFLICT,
-            "it keeps the data from before the volume was restored or replaced; `shoal "
-            "volume standby %s` overwrites it with the present data",
+            "the copy keeps the data from before the volume was restored or replaced; `shoal "
+            "volume standby %s` overwrites the copy with the present data",
             again);
     if (check_copies(plan_get_node(p, &c->node_id), why) < 0)
         return ERR_CONFLICT;

@@ -76,7 +76,7 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
     if (v->backup.next_at != 0 && plan_is_due(p, v->backup.next_at + BACKUP_WAITS_NS))
         return errmsg_set(
             why, ERR_CONFLICT,
-            "it held up the next backup for an hour; leave it more time between two backups");
+            "the trial held up the next backup for an hour; schedule the backups further apart");
     return STAY;
 }
 

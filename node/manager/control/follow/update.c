@@ -28,7 +28,7 @@ static int check_member(struct admit *a, const struct service *s, const struct f
         return -ENOMEM;
     if (follow_rejects(s, tag->digest.text))
         return errmsg_set(a->err, STUCK,
-                          "it was rolled back or has failed, and is not tried again");
+                          "that image was rolled back or has failed, and is not tried again");
     if (v.state == OUTCOME_IN_PROGRESS || v.state == OUTCOME_AWAITING_PROMOTION)
         return errmsg_set(a->err, WAITING, "waiting for the change of %s to end", s->spec.name);
     time_format(opens_at, when);
@@ -99,9 +99,10 @@ static int gather(struct admit *a, const struct service *s, const struct followe
         if (rc == GO && strcmp(stack_of(&other->spec), stack) == 0) {
             rc = add_member(a, other, tag, images);
             if (rc == WAITING && have_other_windows(s, other))
-                rc = errmsg_set(a->err, STUCK,
-                                "%s and %s have different windows; give them the same",
-                                s->spec.name, other->spec.name);
+                rc = errmsg_set(
+                    a->err, STUCK,
+                    "%s and %s have different windows; give them the same --follow-window",
+                    s->spec.name, other->spec.name);
         }
     return rc;
 }

@@ -43,7 +43,7 @@ static void judge_silence(struct round *r, struct node_step *v, const struct nod
         node_step_enter(r, v, NODE_STEP_FAILED,
                         "this manager does not answer; see its daemon's log");
     else if (node_is_down(n) && has_target(r, n->description.engine.version))
-        node_step_enter(r, v, NODE_STEP_UNNEEDED, "it is down, and had this version");
+        node_step_enter(r, v, NODE_STEP_UNNEEDED, "it is down, and already had this version");
     else
         node_step_enter(r, v, NODE_STEP_SKIPPED,
                         node_is_down(n) ? "it is down" : "it does not answer");
@@ -68,7 +68,8 @@ static void judge(struct round *r, struct node_step *v, const struct watch *w)
                         str_or_empty(a->message));
     else if (node_manages(n) && store_the_cluster(r->store)->spec.encryption.auto_lock)
         node_step_enter(r, v, NODE_STEP_SKIPPED,
-                        "with autolock it would wait for `shoal unlock`; do this one by hand");
+                        "with autolock it would wait for `shoal unlock`; upgrade or reboot this "
+                        "manager by hand");
     else if (r->next.action == MAINTENANCE_UPGRADE)
         choose_file(r, v, str_or_empty(a->machine));
 }

@@ -214,7 +214,7 @@ static void time_out(struct round *r, struct node_step *v, const struct watch *w
     char why[MAINTENANCE_TEXT_MAX];
 
     if (v->phase == NODE_STEP_FETCHING)
-        what = str_or(w->answer.message, "it has not received its file");
+        what = str_or(w->answer.message, "it has not received its release file");
     if (v->phase == NODE_STEP_DRAINING)
         what = "its tasks have not left; see `shoal doctor`";
     (void)snprintf(why, sizeof(why), "after %d minutes %s", PHASE_MINUTES, what);

@@ -33,7 +33,7 @@ int maintenance_check_idle(const struct store *s, struct errmsg *why)
     if (m == NULL)
         return 0;
     return errmsg_set(why, ERR_IN_USE,
-                      "%s is in progress; `shoal %s` follows it, and with --stop ends it",
+                      "%s is in progress; `shoal %s` follows it, and the option --stop ends it",
                       m->action == MAINTENANCE_UPGRADE ? "an upgrade" : "a reboot of nodes",
                       m->action == MAINTENANCE_UPGRADE ? "upgrade" : "node reboot");
 }

@@ -497,7 +497,8 @@ int operations_get(const struct store *s, wall_ns now, enum access_role role, co
         return rc;
     k = &kinds[out->kind];
     if (!role_includes(role, k->role))
-        return errmsg_set(why, ERR_FORBIDDEN, "operation %s: that kind needs the role %s", out->id,
+        return errmsg_set(why, ERR_FORBIDDEN,
+                          "operation %s: this kind of operation needs the role %s", out->id,
                           enum_text(&access_role_names, (int)k->role));
     o = find_target(s, k->target, out->target, why);
     if (o == NULL)

@@ -132,7 +132,7 @@ int scope_check_grant(const struct grant *g, struct errmsg *why)
         enum access_role role = list == &s->services ? ACCESS_REFRESH : ACCESS_DEPLOY;
 
         if (list->count > 0 && g->role != role)
-            return errmsg_set(why, ERR_INVALID, "Scope.%s: only the role %s can be limited to them",
+            return errmsg_set(why, ERR_INVALID, "Scope.%s: is supported only for the role %s",
                               f->json, enum_text(&access_role_names, (int)role));
         for (size_t i = 0; i < list->count; i++)
             if (fault_of(s, list, list->items[i]) != NULL)

@@ -10,7 +10,8 @@
 
 #include "node/shared/store/store.h"
 
-#define SCOPE_LACKS "grant %s does not have `--%s %.200s`; ask an admin for one that has"
+#define SCOPE_LACKS \
+    "grant %s does not have `--%s %.200s`; ask an admin for a grant with that option"
 
 /* Whether the names suit the role.  ERR_INVALID */
 NODISCARD int scope_check_grant(const struct grant *g, struct errmsg *why);

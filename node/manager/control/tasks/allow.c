@@ -279,7 +279,7 @@ void allow_name_unconfirmed(struct plan *p, const struct service *s, char *out, 
     out[0] = '\0';
     if (count > 0)
         (void)snprintf(out, cap,
-                       "its network rules were not confirmed by %s%s; when the change ended, "
-                       "tasks there may still have had their former rules",
+                       "its network rules were not confirmed by %s%s; when the change ended, tasks "
+                       "on those nodes may still have had the old rules",
                        names, has_more ? " and others" : "");
 }

@@ -32,7 +32,7 @@ static int read_window(const struct service_spec *spec, const char *text, struct
 {
     if (str_map_get(&spec->labels, LABEL_SCHEDULE) != NULL)
         return errmsg_set(why, ERR_INVALID,
-                          "a scheduled job has its times already; remove the window");
+                          "cannot be combined with --schedule; remove one of the two");
     /* An interval such as "@every 1h" names no particular minutes, so it cannot be a window. */
     if (cron_parse(text, &out->window, why) < 0 || out->window.every_ns != 0)
         return errmsg_set(why, ERR_INVALID,

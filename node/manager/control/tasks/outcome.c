@@ -289,7 +289,7 @@ static const char *what_is_awaited(struct plan *p, const struct census *c,
     slots = slots_of(p, c->s);
     prepull = prepull_read(p, c->s, &slots);
     if (prepull.awaited == NULL)
-        return "the leader has not made or replaced its tasks";
+        return "the leader has not created or replaced the service's tasks";
     prepull_describe(p, c->s, prepull.awaited, text);
     return text;
 }
@@ -311,7 +311,7 @@ static void judge_tasks(struct plan *p, const struct census *c, struct change_ou
                  error_of(c->crashed));
     else if (is_overdue(p, c))
         conclude(v, OUTCOME_FAILED, "no progress within the deadline: %s",
-                 lacks_nodes ? "no node suits the job" : what_is_awaited(p, c, text));
+                 lacks_nodes ? "no node is suitable for the job" : what_is_awaited(p, c, text));
     else
         conclude(v, OUTCOME_IN_PROGRESS, "%" PRIu64 " of %" PRIu64 " tasks %s", c->settled,
                  c->wanted,
@@ -451,7 +451,7 @@ struct change_outcome outcome_of_revision(struct plan *p, const struct service *
         if (r->cause == REVISION_REVERT && is_past)
             conclude_reverted(s, r->number, &v);
         else if (is_later && r->cause == REVISION_ROLLBACK)
-            conclude(&v, OUTCOME_ROLLED_BACK, "a user asked for that");
+            conclude(&v, OUTCOME_ROLLED_BACK, "a user asked for the rollback");
         else if (is_later && !r->carries_on && r->cause != REVISION_REVERT)
             conclude(&v, OUTCOME_REPLACED, "revision %" PRIu64 " took its place", r->number);
         else if (is_past && r->outcome == OUTCOME_DONE)

@@ -25,9 +25,10 @@ int periodic_read(const struct service_spec *spec, struct periodic *out, struct 
         return errmsg_set(why, ERR_INVALID, "label " LABEL_SCHEDULE ": %s", cause.text);
     if (cron_zone(str_map_get(&spec->labels, LABEL_SCHEDULE)).len > 0) {
         if (str_map_get(&spec->labels, LABEL_SCHEDULE_TIMEZONE) != NULL)
-            return errmsg_set(why, ERR_INVALID,
-                              "label " LABEL_SCHEDULE_TIMEZONE
-                              ": the schedule names a zone too; remove one");
+            return errmsg_set(
+                why, ERR_INVALID,
+                "label " LABEL_SCHEDULE_TIMEZONE
+                ": the schedule also sets a time zone with CRON_TZ; remove one of the two");
         if (time_zone_parse(bytes_slice(&spec->time_zone), &out->zone) < 0)
             return errmsg_set(why, ERR_INVALID,
                               "label " LABEL_SCHEDULE

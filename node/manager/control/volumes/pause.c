@@ -41,10 +41,10 @@ bool task_wait_for_move(struct plan *p, const struct task *t)
     if (edited == NULL)
         return v != NULL;
     if (!volume_is_paused(v))
-        errmsg_set(
-            &why, 0,
-            "waiting for volume %s, whose old copy a node puts aside once no container uses it",
-            v->name);
+        errmsg_set(&why, 0,
+                   "waiting for volume %s: a node must first set its old copy aside, and waits "
+                   "until no container uses that copy",
+                   v->name);
     else if (v->move == NULL && volume_is_unmounted(v))
         errmsg_set(&why, 0,
                    "waiting for volume %s to be mounted on %s; see `shoal volume status %s`",

@@ -24,7 +24,7 @@ static int add_port(const struct port_conflict *c, struct service_problem_list *
     if (port_conflict_is_served(c) || out->count >= SERVICE_PROBLEMS_MAX)
         return 0;
     lasting.has_stopped = false; /* a program that restarts is not worth an entry of the log */
-    (void)snprintf(message, sizeof(message), "%s; `shoal doctor` has the ways out",
+    (void)snprintf(message, sizeof(message), "%s; `shoal doctor` lists the remedies",
                    port_conflict_text(&lasting, text));
     p = LIST_ADD(out);
     if (p == NULL)

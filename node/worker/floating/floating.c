@@ -52,7 +52,7 @@ static const char *obstacle_of(const struct floating *f, const struct entry *e,
                                const struct lan *lan, bool is_leased)
 {
     if (lan->has_address && !is_leased && e->holding.state != HOLDING_HELD)
-        return "it is that machine's own address";
+        return "the address is that machine's own";
     if (lan->is_reserved)
         return "it is the network or broadcast address of its subnet";
     if (e->has_hook && f->cfg.hook == NULL)

@@ -58,10 +58,10 @@ static int admit_mac(const struct network *n, struct local_endpoint *e, struct e
     if (is_generated(n, e, mac))
         str_clear(&e->mac);
     else if (e->is_of_cluster)
-        return errmsg_set(
-            why, ERR_UNSUPPORTED,
-            "MAC address %s: network %s is of the cluster, which chooses them; use a local network",
-            e->mac, e->network);
+        return errmsg_set(why, ERR_UNSUPPORTED,
+                          "MAC address %s: network %s is an overlay network, where the cluster "
+                          "assigns MAC addresses; use a local network",
+                          e->mac, e->network);
     return 0;
 }
 

@@ -179,7 +179,7 @@ int local_share_network(const struct container_spec *other, struct container_spe
 
     if (str_is_empty(other->netns_path))
         return errmsg_set(why, ERR_INVALID,
-                          "container %s has no network to share; give it an internal one",
+                          "container %s has no network to share; connect it to an internal network",
                           str_or(other->name, other->id));
     rc = str_set(&spec->netns_path, other->netns_path);
     if (rc == 0)

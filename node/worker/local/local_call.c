@@ -23,8 +23,8 @@ struct call *call_new(struct standalone *c, const struct call_kind *kind, runtim
     } else if (c->awaiting != NULL && c->awaiting->deadline == MONO_NEVER && done != NULL &&
                standalone_is_running(c)) {
         err = ERR_UNAVAILABLE;
-        why = "the container waits for its networks of the cluster; unlock this node, or stop the "
-              "container";
+        why =
+            "the container waits for its overlay networks; unlock this node, or stop the container";
     } else {
         call = malloc(sizeof(*call));
     }

@@ -176,8 +176,8 @@ static void on_change(void *owner, int err)
             w->origin.name, to->host, to->port[0] == '\0' ? "" : ":", to->port, err_text(err),
             to->buffer_max / KIB);
     else
-        log_info("logs", "container %s: its log collector %s%s%s takes lines", w->origin.name,
-                 to->host, to->port[0] == '\0' ? "" : ":", to->port);
+        log_info("logs", "container %s: its log collector %s%s%s is accepting lines",
+                 w->origin.name, to->host, to->port[0] == '\0' ? "" : ":", to->port);
 }
 
 static void open_sender(struct forward *w);
@@ -217,8 +217,7 @@ static void open_sender(struct forward *w)
     if (rc == 0)
         w->forwarder->open++;
     else
-        log_warn("logs", "container %s: its log cannot be sent on: %s", w->origin.name,
-                 err_text(rc));
+        log_warn("logs", "container %s: cannot forward its log: %s", w->origin.name, err_text(rc));
 }
 
 static void add_packet(void *ctx, struct slice packet)
@@ -267,7 +266,7 @@ static void on_read(void *owner, int err, const char *message)
     const struct container_info *info;
 
     if (err < 0 && !f->closing)
-        log_warn_limited(w->origin.id, "logs", "container %s: its log cannot be sent on: %s",
+        log_warn_limited(w->origin.id, "logs", "container %s: cannot forward its log: %s",
                          w->origin.name, message);
     w->logs = NULL;
     f->open--;
@@ -326,7 +325,7 @@ static int new_forward(struct log_forwarder *f, const struct container_info *inf
     if (rc == 0)
         rc = log_origin_init(&w->origin, info, &w->collector);
     if (rc < 0) {
-        log_warn("logs", "container %s: its log cannot be sent on: %s", info->spec->id,
+        log_warn("logs", "container %s: cannot forward its log: %s", info->spec->id,
                  why.text[0] != '\0' ? why.text : err_text(rc));
         if (w != NULL)
             str_map_clear(&w->options);
@@ -438,7 +437,7 @@ int log_forwarder_open(uv_loop_t *loop, struct runtime *rt, const char *state_di
     list_init(&f->forwards);
     rc = log_positions_load(state_dir, &f->saved);
     if (rc < 0)
-        log_warn("logs", "how far logs have been sent is unknown, lines may be sent twice: %s",
+        log_warn("logs", "cannot read how far logs have been sent: %s; lines may be sent twice",
                  err_text(rc));
     f->tick.data = f;
     f->open = 1;

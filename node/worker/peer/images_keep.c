@@ -80,8 +80,9 @@ struct sharing {
 
 static void note_failure(struct sharing *s, const struct id *node, const char *why)
 {
-    s->err = errmsg_set(&s->why, ERR_UNAVAILABLE, "no other manager has taken a copy; node %s: %s",
-                        node->text, why);
+    s->err =
+        errmsg_set(&s->why, ERR_UNAVAILABLE,
+                   "no other manager has stored a copy of the image; node %s: %s", node->text, why);
 }
 
 static void close_question(struct sharing *s)

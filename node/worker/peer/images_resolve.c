@@ -142,12 +142,12 @@ static void describe_best(const struct resolution *r, char *out, size_t cap)
         (void)snprintf(source, sizeof(source), "node %.256s",
                        cfg->host_name(cfg->ctx, &r->best_node));
     if (!image_fallback_is_allowed(&r->fallback))
-        (void)snprintf(out, cap, "%.400s; %s has it as %.80s", r->registry_message, source,
-                       r->best.digest);
+        (void)snprintf(out, cap, "%.400s; %s has the image with the digest %.80s",
+                       r->registry_message, source, r->best.digest);
     else if (r->fallback.has_digest || (is_usual && is_own))
         out[0] = '\0';
     else if (is_usual)
-        (void)snprintf(out, cap, "image %.300s: using that of %s", r->reference, source);
+        (void)snprintf(out, cap, "image %.300s: using the copy on %s", r->reference, source);
     else
         (void)snprintf(out, cap, "%.400s; using the image of %s", r->registry_message, source);
 }

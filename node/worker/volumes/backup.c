@@ -233,7 +233,8 @@ static int save(struct copy *c, const struct restic *r)
         return rc;
     }
     rc = list(c, r);
-    return rc < 0 ? errmsg_prefix(&c->job.errmsg, rc, "it is saved, but old ones were not removed")
+    return rc < 0 ? errmsg_prefix(&c->job.errmsg, rc,
+                                  "the backup is saved, but old backups were not removed")
                   : 0;
 }
 

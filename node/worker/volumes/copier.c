@@ -344,9 +344,10 @@ static void remove_left(struct copier *c, const struct deletion *d)
 {
     if (c->on_closed != NULL || deletion_refusal(d) != NULL)
         return;
-    log_info("volumes",
-             "removing volume %s: a move or restore has left it, and nothing has used it since",
-             d->volume);
+    log_info(
+        "volumes",
+        "removing volume %s: it is left over from a move or restore, and nothing has used it since",
+        d->volume);
     c->calls++;
     runtime_volume_remove(c->cfg.runtime, d->volume, on_call_done, c);
 }

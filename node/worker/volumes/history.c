@@ -140,8 +140,8 @@ static int check_whole(const struct set_history *all, const struct snapshot_reco
         if (other != NULL && partner_in(other, s) == NULL)
             return errmsg_set(
                 why, ERR_NOT_FOUND,
-                "volume %.200s of the same task lacks its part of backup %.8s; choose another, "
-                "or leave that volume out with `shoal volume backup --off`",
+                "volume %.200s of the same task lacks its part of backup %.8s; choose another "
+                "backup, or leave that volume out with `shoal volume backup --off`",
                 other->volume, s->id);
     }
     return 0;

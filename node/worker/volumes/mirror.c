@@ -156,10 +156,10 @@ static int ask(struct watch *w)
         return w->control;
     rc = exchange(w);
     if (rc < 0)
-        return errmsg_system(why, rc, "the process of its copy does not answer");
+        return errmsg_system(why, rc, "its shoal-mirror process does not answer");
     if (memcmp(w->status.key, own_copy(w)->key, MIRROR_KEY_LEN) != 0)
-        return errmsg_set(why, ERR_NOT_FOUND, "%s has another copy than the cluster has made",
-                          w->dir.text);
+        return errmsg_set(why, ERR_NOT_FOUND,
+                          "the copy in %s is not the one that this cluster created", w->dir.text);
     if (w->status.disk_error == 0)
         return 0;
     IGNORE(mirror_control_tell(w->dir.text, MIRROR_EXIT, -1)); /* else the next round does */

@@ -65,10 +65,10 @@ static int copy_files(const struct transfer *t, const char *inner)
     int rc = dir_make(to, 0755);
 
     if (rc == 0 && !reserve_has_room(to, changes_size(from, &bg->is_cancelled), min_free))
-        return errmsg_set(
-            &bg->errmsg, -ENOSPC, "%s",
-            t->fills ? "its files do not fit; choose a larger size"
-                     : "its disk has no room for the files beside the image; free some space");
+        return errmsg_set(&bg->errmsg, -ENOSPC, "%s",
+                          t->fills ? "its files do not fit; choose a larger size"
+                                   : "its disk has no room to copy the files out of the mirror's "
+                                     "image; free some space");
     if (rc == 0)
         rc = rsync_clone(bg, from, to, min_free);
     return rc < 0 ? rc : file_system_sync(to);

@@ -63,8 +63,9 @@ int mirror_connect(struct copy *c)
     int rc = mirror_control_connect(dir.text);
 
     if (rc != -ENOENT && rc != -ECONNREFUSED)
-        return rc < 0 ? errmsg_system(&c->job.errmsg, rc, "the process of its copy does not answer")
-                      : rc;
+        return rc < 0
+                   ? errmsg_system(&c->job.errmsg, rc, "its shoal-mirror process does not answer")
+                   : rc;
     if (process_child_poll(&c->server, &c->job.errmsg) < 0)
         return -EIO;
     rc = mirror_image_open(dir.text, &image);
@@ -138,7 +139,7 @@ int mirror_stop(struct copy *c, const char *volume)
         uv_sleep(STOP_POLL_MS);
     }
     return errmsg_set(&c->job.errmsg, ERR_TIMEOUT,
-                      "the process of its copy does not end; its disk may hang");
+                      "its shoal-mirror process does not exit; its disk may hang");
 }
 
 /* --- When the machine shuts down */

@@ -193,9 +193,10 @@ static int explain(const struct restic *r, int status, int errors_fd)
                           "with",
                           r->repository.text);
     if (strstr(text, "Host key verification failed") != NULL)
-        return errmsg_set(f, ERR_UNAUTHENTICATED,
-                          "the server of repository %.400s has another key than --host-key",
-                          r->repository.text);
+        return errmsg_set(
+            f, ERR_UNAUTHENTICATED,
+            "the server of repository %.400s has a key that does not match --host-key",
+            r->repository.text);
     if (strstr(text, "no space left") != NULL)
         return errmsg_set(f, -ENOSPC, "no space left; make room for repository %.150s: %.*s",
                           r->repository.text, ERRORS_LEN, text);
@@ -305,6 +306,6 @@ int restic_restore(const struct restic *r, const char *id, const struct disk_lim
     if (rc == 0)
         rc = check_entry(r, id, "labels", S_IFREG);
     if (rc == 0 && (rc = holes_dig(r->dir, &r->job->is_cancelled)) < 0)
-        errmsg_system(&r->job->errmsg, rc, "cannot make the holes of the restored files");
+        errmsg_system(&r->job->errmsg, rc, "cannot make the restored files sparse");
     return rc;
 }

@@ -343,6 +343,7 @@ int staging_uninstall(const char *dir, const char *data_dir, struct background_j
                  ? 0
                  : data_dir_vacate(bg, data_dir, copy_path(dir, time).text);
 
-    return rc < 0 ? errmsg_system(&bg->errmsg, rc, "cannot take the copy back from %s", data_dir)
-                  : time != 0;
+    return rc < 0
+               ? errmsg_system(&bg->errmsg, rc, "cannot undo the move of the copy to %s", data_dir)
+               : time != 0;
 }

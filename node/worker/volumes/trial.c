@@ -137,8 +137,9 @@ static int judge(struct trial *t, const struct container_info *info, struct errm
         return errmsg_set(why, -ECHILD, "the service exited on the restored data, with code %d",
                           info->exit_code);
     if (info->health == HEALTH_NONE)
-        return errmsg_set(why, ERR_INVALID,
-                          "the service has no health check; give it one, or give trials a command");
+        return errmsg_set(
+            why, ERR_INVALID,
+            "the service has no health check; add one, or set a command for trial restores");
     if (info->health == HEALTH_HEALTHY)
         return 0;
     if (uv_hrtime() < t->deadline)

@@ -55,7 +55,7 @@ expect_match '@sha256:'
 say "-- the node that an image comes from is named"
 docker_on 2 import "$WORK/image.tar" other:1 >/dev/null
 expect_exit 0 d pull other:1
-expect_match 'using that of node h2$'
+expect_match 'using the copy on node h2$'
 
 say "-- without a registry, a worker's newer image replaces one that was not pulled"
 expect_exit 0 d service create -d --no-resolve-image --replicas 0 --name other other:1 sleep 1d
@@ -63,7 +63,7 @@ pinned=$(image_of other)
 echo newer >"$WORK/root/version"
 tar -C "$WORK/root" -c . | docker_on 2 import - other:1 >/dev/null
 expect_exit 0 d service update -d --no-resolve-image --image other:1 other
-expect_match 'using that of node h2'
+expect_match 'using the copy on node h2'
 [ "$(image_of other)" != "$pinned" ] || fail "service other still has $pinned"
 
 say "-- a registry that fails is not replaced by a worker"

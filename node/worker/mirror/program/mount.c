@@ -48,7 +48,9 @@ static int open_served_file(const char *dir, struct errmsg *why)
     close(fuse); /* while a second one is open, callers would wait for a dead server */
     if (rc == 0 && (rc = open(image.text, O_RDWR | O_CLOEXEC)) < 0)
         rc = -errno;
-    return rc < 0 ? errmsg_system(why, rc, "the process of its copy does not serve it") : rc;
+    return rc < 0 ? errmsg_system(why, rc,
+                                  "the shoal-mirror process does not serve the volume's image")
+                  : rc;
 }
 
 static int prove_flush(int file, int device, const char *name, struct errmsg *why)

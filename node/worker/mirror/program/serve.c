@@ -273,7 +273,7 @@ int serve_copy(struct errmsg *why)
     if (rc == 0)
         rc = start_sync_thread();
     if (rc < 0)
-        return errmsg_system(why, rc, "the process of its copy cannot start");
+        return errmsg_system(why, rc, "the shoal-mirror process cannot start");
     (void)mlockall(MCL_CURRENT | MCL_FUTURE); /* needs CAP_IPC_LOCK */
     for (size_t i = 0; i < CLIENTS_MAX; i++)
         server.clients[i].fd = -1;

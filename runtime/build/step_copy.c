@@ -212,8 +212,8 @@ static int unpack(const struct copying *c, const struct selected *file)
         (rc = make_dirs(c, c->top.text, strlen(c->top.text), "")) >= 0) {
         close(rc);
         rc = is_cut_short(from.socket, file->st.st_size)
-                 ? errmsg_set(c->s->f, ERR_MALFORMED, "%.300s is cut short; make it again",
-                              file->path)
+                 ? errmsg_set(c->s->f, ERR_MALFORMED,
+                              "the archive %.300s is truncated; create it again", file->path)
                  : tar_receive(&target, &from, c->s->f);
     }
     fd_close(from.socket);

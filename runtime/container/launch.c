@@ -510,8 +510,10 @@ void launch_collect(struct container *c)
         launch_clean_up(c);
     bundle_unuse_volumes(c, SIZE_MAX, SIZE_MAX);
     if (c->record.spec.runs_once && tree_remove(launch_secrets_dir(c).text) < 0)
-        log_warn("runtime", "container %s: cannot delete its secrets before it is removed",
-                 id_of(c));
+        log_warn(
+            "runtime",
+            "container %s: cannot delete its secrets; they stay until the container is removed",
+            id_of(c));
     if (record_write_state(c->state_dir.text, &c->next, &f) < 0)
         log_error("runtime", "container %s: cannot store its exit code %u: %s", id_of(c),
                   (unsigned)code, f.text);

@@ -126,7 +126,7 @@ static void put_modified(struct lexer *l, const char *name, const char *value, s
     } else {
         word = read_until(l, '}', false);
         if (sign == '?' && !is_set)
-            reading_fail(l->r, "%.100s: %s", name, str_or(word, "it must be set"));
+            reading_fail(l->r, "%.100s: %s", name, str_or(word, "the variable must be set"));
         buf_put_str(out, is_set == (sign == '+') ? word : str_or_empty(value));
     }
 }

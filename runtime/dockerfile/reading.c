@@ -40,7 +40,9 @@ void reading_check(struct reading *r, int rc)
 {
     if (rc >= 0 || r->err < 0)
         return;
-    reading_fail(r, "it needs too much memory; a value may have %d MiB, and all of them %d MiB",
+    reading_fail(r,
+                 "the Dockerfile needs too much memory; the limits are %d MiB for one value and %d "
+                 "MiB for all values",
                  (int)(DOCKERFILE_BYTES_MAX / MIB), (int)(MEMORY_MAX / MIB));
     r->err = rc == ERR_TOO_LARGE ? rc : -ENOMEM;
 }
@@ -49,7 +51,9 @@ bool reading_spend(struct reading *r, size_t steps)
 {
     r->effort += steps;
     if (r->effort > EFFORT_MAX)
-        reading_fail(r, "it takes too long to read; use fewer or shorter variables and patterns");
+        reading_fail(
+            r,
+            "the Dockerfile takes too long to read; use fewer or shorter variables and patterns");
     return r->err == 0;
 }
 

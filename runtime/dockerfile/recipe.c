@@ -351,7 +351,7 @@ static void find_stages(struct recipe *p, const struct instructions *all)
     r->line = 0;
     p->target = str_is_empty(target) ? p->stages.count - 1 : find_stage(p, target, p->stages.count);
     if (p->stages.count == 0)
-        reading_fail(r, "it cannot be empty; begin it with FROM");
+        reading_fail(r, "the Dockerfile cannot be empty; begin it with FROM");
     else if (p->target == SIZE_MAX)
         reading_fail(r,
                      "target stage \"%.100s\" could not be found; name one by FROM IMAGE AS NAME",
@@ -409,7 +409,7 @@ int recipe_plan(const struct recipe_request *request, struct recipe *out, struct
                           r->error_line, r->why.text);
     for (size_t i = 0; i < request->contexts.count; i++)
         if (text_after(request->contexts.items[i].value, PLACE_STAGE) != NULL)
-            reading_fail(r, "a context cannot be a stage");
+            reading_fail(r, "a named build context cannot refer to a stage");
     find_stages(out, &all);
     if (r->err == 0)
         plan_target(out, all.items);

@@ -92,9 +92,10 @@ static int add_path(struct mapping m, struct errmsg *f)
     m.target = str_or(m.target, m.source);
     rc = add_mapped(&m, &st);
     if (rc == -ELOOP)
-        return errmsg_set(f, ERR_INVALID,
-                          "device \"%.300s\" has more than %d levels of folders; name a deeper one",
-                          m.source, DEPTH_MAX);
+        return errmsg_set(
+            f, ERR_INVALID,
+            "device \"%.300s\" has more than %d levels of folders; name a folder further down",
+            m.source, DEPTH_MAX);
     return rc < 0 || m.out->nodes.count == before ? missing(f, m.source, rc) : 0;
 }
 

@@ -73,8 +73,10 @@ static void read_version_and_copy(struct oci *oci)
 
     read_version(oci);
     if (rc < 0 || oci->version[0] == '\0') {
-        log_info("runtime", "%s runs from its file, which takes longer: %s", oci->runtime.path,
-                 rc < 0 ? err_text(rc) : "a copy in memory cannot be executed");
+        log_info(
+            "runtime",
+            "%s runs from its file instead of from memory, so containers start more slowly: %s",
+            oci->runtime.path, rc < 0 ? err_text(rc) : "a copy in memory cannot be executed");
         program_drop_copy(&oci->runtime);
         read_version(oci);
     }

@@ -26,7 +26,7 @@ static int find_disk(const struct cgroup_host *host, const char *path, struct pa
     if (access(host->layout == CGROUP_V2 ? ROOT "/io.stat"
                                          : ROOT "/blkio/blkio.throttle.read_bps_device",
                F_OK) < 0)
-        return errmsg_set(f, ERR_INVALID, "the kernel lacks the controller for disks");
+        return errmsg_set(f, ERR_INVALID, "the kernel lacks the cgroup controller for disk I/O");
     if (stat(path, &st) < 0 || !S_ISBLK(st.st_mode))
         return errmsg_set(f, ERR_INVALID, "not a block device; `lsblk -dp` lists the disks");
     *out = path_of("%u:%u", major(st.st_rdev), minor(st.st_rdev));

@@ -103,7 +103,7 @@ int manifest_parse(struct slice text, struct manifest *out, struct errmsg *f)
              ? ERR_TOO_LARGE
              : fields_from_json_text(&manifest_type, text, FIELDS_JSON_PLAIN, out, &error);
     if (rc == ERR_TOO_LARGE)
-        return errmsg_set(f, rc, "manifest: larger or deeper than any real one");
+        return errmsg_set(f, rc, "manifest: too large or too deeply nested");
     if (rc == -ENOMEM)
         return errmsg_system(f, rc, "manifest");
     if (rc < 0 && strstr(error.text, "schemaVersion") != NULL)
@@ -241,7 +241,7 @@ int image_config_parse(struct slice text, struct image_config *out, struct errms
              ? ERR_TOO_LARGE
              : fields_from_json_text(&image_config_type, text, FIELDS_JSON_PLAIN, out, &error);
     if (rc == ERR_TOO_LARGE)
-        return errmsg_set(f, rc, "image config: larger or deeper than any real one");
+        return errmsg_set(f, rc, "image config: too large or too deeply nested");
     if (rc < 0)
         return errmsg_set(f, rc == -ENOMEM ? rc : ERR_MALFORMED, "image config: %s",
                           rc == -ENOMEM ? err_text(rc) : error.text);

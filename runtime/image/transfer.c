@@ -260,7 +260,8 @@ int transfer_judge(const struct transfer *t, CURLcode code, long status, struct 
                           "into /etc/docker/certs.d/%s/ca.crt on every node",
                           registry_host(r), registry_host(r));
     if (t->is_stalled) {
-        errmsg_set(f, ERR_UNAVAILABLE, "registry %s: sends nothing", registry_host(r));
+        errmsg_set(f, ERR_UNAVAILABLE, "registry %s: sends no data; the transfer has stalled",
+                   registry_host(r));
         return 0;
     }
     if (code == CURLE_UNSUPPORTED_PROTOCOL)

@@ -154,7 +154,7 @@ static int load_volume(void *arg, UNUSED int dir_fd, const char *name)
     rc = read_meta(dir.text, &meta);
     if (rc == -ENOENT && is_debris(dir.text)) {
         if (remove_files(dir.text) < 0)
-            log_warn("runtime", "cannot remove %s, which is left of a volume", dir.text);
+            log_warn("runtime", "cannot remove %s, which is left over from a volume", dir.text);
         return 0;
     }
     if (rc == -ENOENT) {

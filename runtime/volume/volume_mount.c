@@ -62,7 +62,9 @@ static int resolve(const char *text, const char *ends, char out[NI_MAXHOST], str
     int rc;
 
     if (name.text[0] == '\0')
-        return errmsg_set(f, ERR_INVALID, "the server must be in device, or in o as addr=SERVER");
+        return errmsg_set(
+            f, ERR_INVALID,
+            "the server must be named in the option device, or in the option o as addr=SERVER");
     rc = getaddrinfo(name.text, NULL, &(struct addrinfo){ .ai_socktype = SOCK_STREAM }, &all);
     if (rc == 0) {
         for (best = all; best->ai_family != AF_INET && best->ai_next != NULL;) /* as Docker */

@@ -556,6 +556,26 @@ TEST(test_a_failed_test_does_not_stop_a_volume_that_is_mounted)
     assert_true(id_equal(&world_task(&t.l.w, &t.l.service, 1)->id, &task));
 }
 
+TEST(test_a_node_that_cannot_mount_takes_plain_files_but_no_image)
+{
+    begin_with_password();
+    report_mirror_failure(t.third, NO_FUSE);
+    assert_names_the_failure(request(&t.l, REQUEST_MOVE, "a", t.third));
+    restore_on(t.third);
+    assert_int_equal(number_of(&t.l, &claim_of(&t.l.w, "a")->node_id), t.third);
+}
+
+TEST(test_only_a_user_fails_over_to_a_mirror_that_cannot_mount)
+{
+    begin(2);
+    report_mirror_failure(t.mirror, NO_FUSE);
+    set_down(&t.l, t.holder, true);
+    assert_held_by(t.holder);
+    assert_true(doctor_says(NO_FUSE));
+    assert_int_equal(request(&t.l, REQUEST_FAILOVER, "a", 0), 0);
+    assert_held_by(t.mirror);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -593,6 +613,9 @@ int main(void)
         cmocka_unit_test_teardown(test_the_mirror_fetches_the_image_of_the_tasks_in_advance, end),
         cmocka_unit_test_teardown(
             test_a_departing_holder_keeps_both_volumes_while_it_has_one_mounted, end),
+        cmocka_unit_test_teardown(test_a_node_that_cannot_mount_takes_plain_files_but_no_image,
+                                  end),
+        cmocka_unit_test_teardown(test_only_a_user_fails_over_to_a_mirror_that_cannot_mount, end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -198,8 +198,7 @@ int check_target(struct plan *p, const struct group *g, const struct node *n, st
         const struct volume *v = plan_get_volume(p, &g->volumes[i]);
         const struct task *user = user_of_copy(p, v, n);
 
-        if (volume_is_mirrored(v) &&
-            (check_mirrors(n, why) < 0 || check_mounts_mirrors(n, why) < 0))
+        if (volume_is_mirrored(v) && check_mirrors(n, why) < 0)
             return ERR_CONFLICT;
         if (user != NULL)
             return errmsg_set(why, ERR_CONFLICT,
@@ -211,4 +210,15 @@ int check_target(struct plan *p, const struct group *g, const struct node *n, st
                               node_name(n), v->name);
     }
     return check_services(p, g, n, why);
+}
+
+int check_mounting_target(struct plan *p, const struct group *g, const struct node *n,
+                          struct errmsg *why)
+{
+    if (check_target(p, g, n, why) < 0)
+        return ERR_CONFLICT;
+    for (size_t i = 0; i < g->count; i++)
+        if (volume_is_mirrored(plan_get_volume(p, &g->volumes[i])))
+            return check_mounts_mirrors(n, why);
+    return 0;
 }

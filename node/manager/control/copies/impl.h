@@ -60,6 +60,10 @@ NODISCARD int check_protection(const struct plan *p, const struct node *n, struc
 /* As check_copies(), and fails unless the node can take the group and its tasks. */
 NODISCARD int check_target(struct plan *p, const struct group *g, const struct node *n,
                            struct errmsg *why);
+/* As check_target(), for a node that gets the group's mirrored volumes as images, and so must mount them. A
+ * restore, an adoption and a standby copy bring plain files instead. */
+NODISCARD int check_mounting_target(struct plan *p, const struct group *g, const struct node *n,
+                                    struct errmsg *why);
 
 /* move.c */
 #define MOVE_HANDED_OVER (PHASE_INSTALLING + 1) /* a last phase that is never stored */

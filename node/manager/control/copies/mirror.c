@@ -54,7 +54,8 @@ static const struct node *choose_node(struct plan *p, const struct group *g, con
         const struct node *n = plan_get_node(p, &stored->id);
 
         if (n != NULL && !id_equal(&n->id, &v->node_id) && !id_equal(&n->id, present) &&
-            check_target(p, g, n, why) == 0 && (best == NULL || rank_of(p, n) < rank_of(p, best)))
+            check_mounting_target(p, g, n, why) == 0 &&
+            (best == NULL || rank_of(p, n) < rank_of(p, best)))
             best = n;
     }
     return best;
@@ -215,7 +216,7 @@ int mirror_request(struct plan *p, const struct volume *seen, const struct node 
         return 0;
     if (id_equal(&on->id, &v->node_id))
         return errmsg_set(why, ERR_INVALID, "%s holds it; choose another node", node_name(on));
-    if (check_target(p, &g, on, why) < 0)
+    if (check_mounting_target(p, &g, on, why) < 0)
         return ERR_CONFLICT;
     if (!mirror_may_be_replaced(p, v))
         return errmsg_set(

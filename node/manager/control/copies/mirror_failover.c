@@ -222,7 +222,8 @@ static void follow_mirror(struct plan *p, struct volume *v, const struct mirror_
         return;
     }
     note_images(p, &g, m);
-    m->is_misplaced = check_target(p, &g, plan_get_node(p, &m->set.mirror.node_id), &why) < 0;
+    m->is_misplaced =
+        check_mounting_target(p, &g, plan_get_node(p, &m->set.mirror.node_id), &why) < 0;
     if (!m->is_misplaced && check_together(p, &g, &m->set.mirror.node_id, &why) == 0 &&
         should_fail_over(p, &g, v))
         (void)fail_over(p, &g);

@@ -98,7 +98,7 @@ int move_request(struct plan *p, const struct volume *v, const struct node *to, 
     }
     if (check_copies(plan_get_node(p, &v->node_id), why) < 0)
         return errmsg_prefix(why, ERR_CONFLICT, "its holder");
-    if (check_target(p, &g, to, why) < 0)
+    if (check_mounting_target(p, &g, to, why) < 0)
         return ERR_CONFLICT;
     *out_id = move_begin(p, &g, &(struct volume_move){ .copy.node_id = to->id });
     return 0;

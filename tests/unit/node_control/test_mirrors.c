@@ -542,6 +542,10 @@ TEST(test_a_task_that_must_run_where_no_mirror_mounts_keeps_a_plain_volume)
     run(5);
     assert_int_equal(world_count(&t.l.w, &id, TASK_RUNNING), 1);
     assert_true(doctor_says("volume c is not mirrored"));
+    report_mirror_failure(t.third, "");
+    assert_int_equal(update_from(&t.l.w, &id, "'TaskTemplate':{'ForceUpdate':1}"), 0);
+    run(10);
+    assert_int_equal(mirror_of("c")->phase, MIRROR_FILLING);
 }
 
 TEST(test_a_failed_test_does_not_stop_a_volume_that_is_mounted)

@@ -336,6 +336,7 @@ void mirror_reconcile(struct plan *p, const struct id *volume)
     /* A label has asked for a mirror that the holder could not mount. Its tasks keep the plain files. */
     if (m->phase == MIRROR_STOPPING && !mirror_copy_is_made(&m->set.holder) &&
         check_mounts_mirrors(plan_get_node(p, &v->node_id), &why) < 0) {
+        m->size = 0; /* so the label asks again once the node is mended */
         mirror_give_up(p, v, why.text);
         return;
     }

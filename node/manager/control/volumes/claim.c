@@ -234,6 +234,10 @@ void volume_follow_label(struct plan *p, const struct wanted_volume *w, const st
             : claim_on(p, w->name, n);
     struct volume *v;
 
+    /* Asking again for a mirror that this node has had to give up would keep the task waiting for ever. */
+    if (seen != NULL && seen->mirror != NULL && !volume_is_mirrored(seen) &&
+        check_mounts_mirrors(n, &(struct errmsg){ "" }) < 0)
+        return;
     if (seen != NULL && seen->move == NULL &&
         (seen->mirror == NULL || (seen->mirror->size < w->mirror_size &&
                                   seen->mirror->refused_size != whole_extents(w->mirror_size))) &&

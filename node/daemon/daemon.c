@@ -301,7 +301,7 @@ static void on_runtime_ready(void *owner, int err, const char *message)
     freeze_recover(d->runtime, d->options.run_dir);
     local_start(d->local); /* first: the member removes sandboxes that have no owner */
     mirror_support_await(&d->mirror_support);
-    member_set_mirror_failure(d->member, d->mirror_support.failure.text);
+    member_set_mirror_support(d->member, &d->mirror_support);
     member_start(d->member);
     if (!d->stopping && periodic_tasks_open(&d->loop, &d->options, d->runtime, d->member,
                                             &d->mirror_support, &d->periodic_tasks) < 0)

@@ -160,7 +160,7 @@ static void check_machine(struct periodic_tasks *p)
     member_set_fault(p->member, CONDITION_MEMORY,
                      p->is_memory_low ? "less than 64 MiB were available" : "");
     mirror_support_tick(p->mirror_support);
-    member_set_mirror_failure(p->member, p->mirror_support->failure.text);
+    member_set_mirror_support(p->member, p->mirror_support);
 }
 
 static void on_tick(uv_timer_t *timer)

@@ -211,8 +211,9 @@ void member_set_upgrade_agent(struct member *m, const struct peer_upgrade_agent 
 void member_set_disk_full(struct member *m, bool is_full);
 /* What is wrong with this machine, for the managers. Copies; "": nothing of that kind. */
 void member_set_fault(struct member *m, enum condition_kind kind, const char *evidence);
-/* Why this machine cannot mount a mirrored volume. Copies; "": it can. */
-void member_set_mirror_failure(struct member *m, const char *failure);
+/* Copies what this machine lacks for mirrored volumes. */
+struct mirror_support;
+void member_set_mirror_support(struct member *m, const struct mirror_support *support);
 void member_tick(struct member *m); /* call every few seconds */
 
 /* Events of the runtime since member_start(). */

@@ -13,6 +13,7 @@
 #include "node/worker/host/host_networks.h"
 #include "node/worker/host/missing_modules.h"
 #include "node/worker/task_tokens/task_tokens.h"
+#include "node/worker/volumes/mirror_support.h"
 
 #define LAG_CHECK_NS   (10 * NS_PER_S)
 #define HOST_CHECK_NS  (30 * NS_PER_S)
@@ -56,10 +57,11 @@ void member_set_fault(struct member *m, enum condition_kind kind, const char *ev
         log_error("member", "%s: %s", name, known);
 }
 
-void member_set_mirror_failure(struct member *m, const char *failure)
+void member_set_mirror_support(struct member *m, const struct mirror_support *support)
 {
+    m->problems.lacks_rsync = support->lacks_rsync;
     (void)snprintf(m->problems.mirror_failure, sizeof(m->problems.mirror_failure), "%.*s",
-                   EVIDENCE_LEN_MAX, failure);
+                   EVIDENCE_LEN_MAX, support->failure.text);
 }
 
 /* The kernel's lists are long, so they are read at the start, and again only while a module is missing. */
@@ -92,6 +94,7 @@ bool problems_describe(struct member *m)
     struct node_description *d = &m->description;
     struct node_problems now = {
         .disk_full = m->problems.is_disk_full,
+        .lacks_rsync = m->problems.lacks_rsync,
         .log_lags = m->problems.lags,
         .duplicate_identity = uv_hrtime() < m->problems.duplicate_until,
     };

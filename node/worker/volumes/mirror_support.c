@@ -29,6 +29,18 @@ static void record_failure(struct mirror_support *s, const struct errmsg *why)
     (void)unlink(passed_file(s).text); /* usually absent */
 }
 
+static bool can_run_rsync(void)
+{
+    struct buf output;
+    int rc, status = 0;
+
+    buf_init(&output, KIB);
+    rc = process_run((const char *[]){ "rsync", "--version", NULL }, NULL, -1, AWAIT_NS / NS_PER_MS,
+                     &output, &status);
+    buf_deinit(&output);
+    return rc == 0 && status == 0;
+}
+
 static void start_test(struct mirror_support *s)
 {
     const struct path program = process_companion(MIRROR_PROGRAM);
@@ -38,6 +50,12 @@ static void start_test(struct mirror_support *s)
                             (const char *[]){ program.text, "self-test", s->run_dir, NULL }, NULL,
                             0, &why) < 0)
         record_failure(s, &why);
+}
+
+static void look_for_rsync(struct mirror_support *s)
+{
+    s->lacks_rsync = !can_run_rsync();
+    s->retry_at = clock_mono() + RETRY_NS;
 }
 
 /* Returns whether the test still runs. */
@@ -62,6 +80,7 @@ void mirror_support_begin(struct mirror_support *s, const char *run_dir)
 {
     *s = (struct mirror_support){ .run_dir = run_dir };
     start_test(s);
+    look_for_rsync(s);
 }
 
 void mirror_support_await(struct mirror_support *s)
@@ -79,6 +98,10 @@ void mirror_support_await(struct mirror_support *s)
 
 void mirror_support_tick(struct mirror_support *s)
 {
-    if (!poll_test(s) && s->failure.text[0] != '\0' && clock_mono() >= s->retry_at)
+    if (poll_test(s) || clock_mono() < s->retry_at)
+        return;
+    if (s->failure.text[0] != '\0')
         start_test(s);
+    if (s->lacks_rsync)
+        look_for_rsync(s);
 }

@@ -12,6 +12,7 @@ struct mirror_support {
     const char *run_dir; /* borrowed */
     struct process_child test;
     struct errmsg failure; /* "": the test has passed */
+    bool lacks_rsync;      /* only the conversion of a volume needs it */
     mono_ns retry_at;
 };
 

@@ -108,7 +108,8 @@ expect_prints $'before\nafter' cat "$(mounted_on 1)"/{plain,mirrored}
 say "-- doctor names a module that the kernel lacks, and a node that cannot mount a mirror"
 modprobe -r nf_conntrack_netlink
 sed -i '/nf_conntrack_netlink.ko:/d' /lib/modules/*/modules.dep
-rm /dev/fuse
+rm /dev/fuse /bin/rsync
 daemon_restart 1 TERM
 expect_match_within 30 'h1: its kernel lacks the module nf_conntrack_netlink' shoal 1 doctor
 expect_match_within 30 'h1 cannot mount a mirrored volume: cannot use /dev/fuse' shoal 1 doctor
+expect_success '"LacksRsync": true' shoal 1 node inspect h1

@@ -580,6 +580,28 @@ TEST(test_only_a_user_fails_over_to_a_mirror_that_cannot_mount)
     assert_held_by(t.mirror);
 }
 
+TEST(test_only_the_holder_of_a_plain_volume_needs_rsync)
+{
+    struct node_description d;
+
+    begin_plain();
+    for (size_t i = 0; i < NODES; i++) {
+        const struct id *node =
+            &t.l.w.nodes[(t.holder + 1 + i) % NODES]; /* the holder comes last */
+
+        d = store_node(t.l.w.store, node)->description; /* borrows */
+        d.problems.lacks_rsync = true;
+        assert_int_equal(
+            control_reported(t.l.w.control, node, &(struct report){ .description = &d }, t.l.w.now),
+            0);
+        (void)world_settle(&t.l.w);
+        if (i == NODES - 2)
+            assert_int_equal(ask("a", (struct mirror_request){ .size = 64 * MIB }), 0);
+    }
+    assert_int_equal(ask("b", (struct mirror_request){ .size = 64 * MIB }), ERR_CONFLICT);
+    assert_non_null(strstr(world_error.text, "install rsync"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -620,6 +642,7 @@ int main(void)
         cmocka_unit_test_teardown(test_a_node_that_cannot_mount_takes_plain_files_but_no_image,
                                   end),
         cmocka_unit_test_teardown(test_only_a_user_fails_over_to_a_mirror_that_cannot_mount, end),
+        cmocka_unit_test_teardown(test_only_the_holder_of_a_plain_volume_needs_rsync, end),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

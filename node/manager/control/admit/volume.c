@@ -89,7 +89,7 @@ static int check_some_node_mounts_mirrors(struct admit *a)
     struct store_iter it;
 
     STORE_EACH (&it, a->store, OBJECT_NODE, struct node, n)
-        if (check_mounts_mirrors(n, &why) == 0)
+        if (check_converts_to_mirror(n, &why) == 0)
             return 0;
     return why.text[0] == '\0' ? 0 : refuse(a, ERR_CONFLICT, "%s", why.text);
 }
@@ -101,7 +101,7 @@ static int check_holders_mount_mirrors(struct admit *a, const struct id *service
 
     STORE_EACH_OF_SERVICE (&it, a->store, service, t)
         if (task_is_live(t) && t->volumes.count > 0 &&
-            check_mounts_mirrors(store_node(a->store, &t->node_id), a->err) < 0)
+            check_converts_to_mirror(store_node(a->store, &t->node_id), a->err) < 0)
             return ERR_CONFLICT;
     return 0;
 }

@@ -174,7 +174,7 @@ static int check_request(const struct plan *p, const struct volume *v,
     if (check_mirrors(manager_lacking(p->store, CAPABILITY_MIRRORS), why) < 0 ||
         check_mirrors(holder, why) < 0 || check_copies(holder, why) < 0)
         return ERR_CONFLICT;
-    if (!volume_is_mirrored(v) && check_mounts_mirrors(holder, why) < 0)
+    if (!volume_is_mirrored(v) && check_converts_to_mirror(holder, why) < 0)
         return ERR_CONFLICT;
     if (r->size != 0 && (r->size < MIRROR_SIZE_MIN || r->size > MIRROR_SIZE_MAX))
         return errmsg_set(why, ERR_INVALID, "the size must be between 32M and 8T");
@@ -335,7 +335,7 @@ void mirror_reconcile(struct plan *p, const struct id *volume)
     }
     /* A label has asked for a mirror that the holder could not mount. Its tasks keep the plain files. */
     if (m->phase == MIRROR_STOPPING && !mirror_copy_is_made(&m->set.holder) &&
-        check_mounts_mirrors(plan_get_node(p, &v->node_id), &why) < 0) {
+        check_converts_to_mirror(plan_get_node(p, &v->node_id), &why) < 0) {
         m->size = 0; /* so the label asks again once the node is mended */
         mirror_give_up(p, v, why.text);
         return;

@@ -194,7 +194,7 @@ static void follow_mirror(struct plan *p, struct volume *v, struct wish *w)
         bool is_ending = volume_is_mirrored(v) && v->mirror->size == 0;
 
         if (!is_ending && check_mirrors(holder, &w->problem) == 0 &&
-            (volume_is_mirrored(v) || check_mounts_mirrors(holder, &w->problem) == 0))
+            (volume_is_mirrored(v) || check_converts_to_mirror(holder, &w->problem) == 0))
             volume_follow_label(p, &w->mirror, holder);
     } else if (v->protection.mirror == ORIGIN_LABELS && !w->has_mirror_label) {
         if (w->mirror.mirror_size != 0 ||

@@ -369,7 +369,8 @@ static bool lacks_mirrors(struct plan *p, const struct task *t, const struct nod
 {
     struct wanted_volumes wanted;
 
-    if (str_is_empty(n->description.problems.mirror_failure))
+    if (str_is_empty(n->description.problems.mirror_failure) &&
+        !n->description.problems.lacks_rsync)
         return false;
     wanted = volumes_of_task(p, t);
     return wanted_has_mirror(&wanted);

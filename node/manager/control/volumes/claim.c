@@ -226,6 +226,15 @@ int check_mounts_mirrors(const struct node *n, struct errmsg *why)
                       node_name(n), n->description.problems.mirror_failure);
 }
 
+int check_converts_to_mirror(const struct node *n, struct errmsg *why)
+{
+    if (n != NULL && n->description.problems.lacks_rsync)
+        return errmsg_set(why, ERR_CONFLICT,
+                          "node %s cannot convert a volume to a mirrored one; install rsync there",
+                          node_name(n));
+    return check_mounts_mirrors(n, why);
+}
+
 void volume_follow_label(struct plan *p, const struct wanted_volume *w, const struct node *n)
 {
     const struct volume *seen =
@@ -236,7 +245,7 @@ void volume_follow_label(struct plan *p, const struct wanted_volume *w, const st
 
     /* Asking again for a mirror that this node has had to give up would keep the task waiting for ever. */
     if (seen != NULL && seen->mirror != NULL && !volume_is_mirrored(seen) &&
-        check_mounts_mirrors(n, &(struct errmsg){ "" }) < 0)
+        check_converts_to_mirror(n, &(struct errmsg){ "" }) < 0)
         return;
     if (seen != NULL && seen->move == NULL &&
         (seen->mirror == NULL || (seen->mirror->size < w->mirror_size &&

@@ -93,5 +93,7 @@ const struct node_volume *node_copy(const struct node *n, const char *name);
 /* Refuses a node that has failed its test of mounting a mirrored volume. A node of 0.13 or older makes no
  * such test, and passes, as does NULL.  ERR_CONFLICT */
 NODISCARD int check_mounts_mirrors(const struct node *n, struct errmsg *why);
+/* The same for the holder of a plain volume, which must also copy the files into the first image. */
+NODISCARD int check_converts_to_mirror(const struct node *n, struct errmsg *why);
 
 #endif /* NODE_MANAGER_CONTROL_VOLUMES_CLAIM_H */

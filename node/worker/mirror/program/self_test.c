@@ -27,7 +27,7 @@ static int make_image(const char *dir, struct errmsg *why)
     const struct path files = path_of("%s/files", dir);
     int rc;
 
-    if (unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0 ||
+    if (unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) < 0 ||
         mount("shoal", dir, SCRATCH_FS, 0, "mode=700") < 0)
         return errmsg_system(why, -errno, "cannot mount a " SCRATCH_FS " on %s", dir);
     rc = dir_make(path_of("%s/" EXT4_DATA_DIR, files.text).text, 0700);

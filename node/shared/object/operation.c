@@ -279,6 +279,8 @@ static int describe_copy(struct operation *op, const struct volume *v)
 
 static int describe_restore(struct operation *op, const struct volume *v)
 {
+    const struct id *job =
+        id_is_none(&v->backup.last_restore) ? &v->backup.last_job : &v->backup.last_restore;
     char time[TIME_TEXT_MAX];
 
     if (!str_is_empty(v->backup.restored_as.name))
@@ -286,11 +288,9 @@ static int describe_restore(struct operation *op, const struct volume *v)
     time_format(v->backup.restored_from, time);
     if (add_detail(op, "any data that it had is kept as volume %s.diverged-*", v->name) < 0)
         return -ENOMEM;
-    if (!id_is_none(&v->backup.expiring) &&
-        add_detail(op,
-                   "it is removed after a day; until then `shoal volume adopt "
-                   "%.200s.diverged-%.8s` goes back to it",
-                   v->name, v->backup.expiring.text) < 0)
+    if (add_detail(op, "%s`shoal volume adopt %.200s.diverged-%.8s` goes back to it",
+                   id_is_none(&v->backup.expiring) ? "" : "it is removed after a day; until then ",
+                   v->name, job->text) < 0)
         return -ENOMEM;
     if (!str_is_empty(v->backup.restored_with) &&
         add_detail(op, "these volumes are restored to the same moment: %s",

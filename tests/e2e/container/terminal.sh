@@ -6,6 +6,10 @@ cd "$(dirname "$0")"
 . ../lib_container.sh
 
 host_up
+start plain
+expect_exit 0 docker run -t --name talker "$(docker inspect -f '{{.Config.Image}}' plain)" echo on a terminal
+expect_prints $'on a terminal\r' shoal 1 container logs talker
+expect_exit 0 docker rm -f plain talker
 
 type_line() { # LINE COMMAND
     echo "$1" | DOCKER_HOST=unix://$WORK/1/run/shoal.sock DOCKER_CONFIG=$WORK/docker-config script -qec "$2" /dev/null

@@ -10,6 +10,7 @@
 
 #define FRAME_HEADER_LEN 8
 #define FRAME_STDERR     2
+#define FRAME_ERROR      3
 #define HTTP_NOT_FOUND   404
 #define DAEMON_ERROR     "error from daemon: "
 
@@ -70,7 +71,16 @@ bool logs_print(struct buf *b, const uint8_t *bytes, size_t len)
 struct printing {
     struct client *client;
     struct buf rest;
+    bool has_begun, is_plain; /* the log of a terminal has no frames */
 };
+
+/* A frame begins with the number of its stream and three zeros. */
+static bool begins_frame(const uint8_t *bytes, size_t len)
+{
+    static const uint8_t zeros[3];
+
+    return bytes[0] <= FRAME_ERROR && memcmp(bytes + 1, zeros, MIN(len - 1, sizeof(zeros))) == 0;
+}
 
 static bool on_data(void *ctx, const uint8_t *bytes, size_t len)
 {
@@ -78,7 +88,13 @@ static bool on_data(void *ctx, const uint8_t *bytes, size_t len)
 
     if (memmem(bytes, len, DAEMON_ERROR, strlen(DAEMON_ERROR)) != NULL)
         client_expect_cut(p->client, "the logs are incomplete, for the reason above");
-    return logs_print(&p->rest, bytes, len) && !ferror(stdout);
+    if (!p->has_begun && len > 0) {
+        p->has_begun = true;
+        p->is_plain = !begins_frame(bytes, len);
+    }
+    if (p->is_plain)
+        print_now(stdout, bytes, len);
+    return (p->is_plain || logs_print(&p->rest, bytes, len)) && !ferror(stdout);
 }
 
 static int print_all(struct invocation *in, const char *path)

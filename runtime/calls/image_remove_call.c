@@ -69,6 +69,26 @@ static bool is_among(const struct digest *all, size_t count, const struct digest
     return false;
 }
 
+static bool is_of_repository(const char *name, const char *other)
+{
+    return slice_equal(reference_untagged(name), reference_untagged(other));
+}
+
+/* As in Docker, the names REPOSITORY@DIGEST of an image go with its last tag of that repository. */
+static bool is_last_tag_of_repository(const struct image_references *refs,
+                                      const struct image *image, const char *tag)
+{
+    for (size_t i = 0; i < refs->names.count; i++) {
+        const struct image_reference_map_item *item = &refs->names.items[i];
+
+        if (strcmp(item->value.manifest, image->manifest.text) == 0 &&
+            strchr(item->key, '@') == NULL && strcmp(item->key, tag) != 0 &&
+            is_of_repository(item->key, tag))
+            return false;
+    }
+    return strchr(tag, '@') == NULL;
+}
+
 /* All names of the image, or the one; the last one only when no container uses it. */
 static int remove_names(struct remove_job *r, const struct image *image, const char *full)
 {
@@ -98,7 +118,8 @@ static int remove_names(struct remove_job *r, const struct image *image, const c
             continue;
         if (is_running && item->key[0] == '@')
             continue;
-        if (last || strcmp(item->key, full) == 0)
+        if (last || strcmp(item->key, full) == 0 ||
+            (is_of_repository(item->key, full) && is_last_tag_of_repository(&refs, image, full)))
             rc = image_remove_name(store, item->key,
                                    is_running ? UNNAME_KEEP_IMAGE : UNNAME_DROP_IMAGE, f);
     }

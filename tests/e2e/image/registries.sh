@@ -79,6 +79,10 @@ expect_error 'registry .*: (wants a login|refuses the credentials)' env DOCKER_C
     DOCKER_HOST="unix://$WORK/1/run/shoal.sock" docker push "$REGISTRY/team/pushed:3"
 expect_exit 0 d tag "$PRIVATE/team/web:1" "$PRIVATE/team/pushed:1"
 expect_exit 0 d push "$PRIVATE/team/pushed:1"
+expect_exit 0 d tag "$PRIVATE/team/web:1" "$REGISTRY/team/brief:1"
+expect_exit 0 d push "$REGISTRY/team/brief:1"
+expect_exit 0 d rmi "$REGISTRY/team/brief:1"
+expect_absent brief d image ls --digests
 
 say "-- pushes: the right to push is asked for, a token is renewed; a long password; the default port spelled out; redirects"
 outside setsid python3 registry.py "$(address 100)" 80 "$WORK/" </dev/null >"$WORK/strict.out" 2>&1 &

@@ -261,6 +261,7 @@ foreach(script ${scripts})
 endforeach()
 
 # Of the scripts that plant bugs, only these are quick enough for every change.
+shoal_add_test(mutation/selftest 300 bash ${CMAKE_SOURCE_DIR}/tests/mutation/selftest.sh)
 shoal_add_test(mutation/gossip 3000 bash ${CMAKE_SOURCE_DIR}/tests/mutation/gossip.sh)
 shoal_add_test(mutation/mirror 3000 bash ${CMAKE_SOURCE_DIR}/tests/mutation/mirror.sh)
 

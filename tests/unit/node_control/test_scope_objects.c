@@ -66,7 +66,7 @@ TEST(test_each_list_of_a_grant_takes_only_names_of_its_kind)
         { LIST(backup_repositories), "/backups/*", "a whole repository" },
         { LIST(networks), "front", NULL },
         { LIST(networks), "host", "an overlay network" },
-        { LIST(services), "web", "only the role refresh" },
+        { LIST(services), "web", "only for the role refresh" },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {

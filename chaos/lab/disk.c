@@ -81,12 +81,13 @@ static int format(const struct lab_disk *d, struct errmsg *why)
     return rc;
 }
 
+/* By default ext4 writes out a file that replaces another, which would hide a missing flush. */
 static int mount_disk(const struct lab_disk *d)
 {
     int rc = dir_make(d->folder, 0700);
 
     if (rc == 0 && mount(d->device, d->folder, "ext4", MS_NOSUID | MS_NODEV,
-                         "noinit_itable,errors=remount-ro") < 0)
+                         "noinit_itable,noauto_da_alloc,errors=remount-ro") < 0)
         rc = err_errno();
     return rc;
 }

@@ -251,7 +251,8 @@ shut_down() { # HOST
         fail "--shut-down on host $1: $(cat "$WORK/$1/down")"
 }
 
-# Everything of a host ends, as when its power fails.
+# Disconnects a host and kills its daemon and its containers. The page cache survives, so a write that was
+# never flushed is kept. To test that data survives a loss of power, use the lab, as chaos/power_*.sh do.
 host_kill() {
     ip -n "$CLUSTER-$1" link set eth0 down
     daemon_kill "$1"

@@ -1,34 +1,8 @@
 #!/usr/bin/env bash
 # Bugs put into one part of the product at a time: a scenario on real nodes must notice each, and the
-# rules that it breaks are printed. Only a copy of the changed file is compiled, and linked before the
-# library that has the sound one. Usage: chaos.sh [NAME..]
+# rules that it breaks are printed. Usage: chaos.sh [NAME..]
 set -eu
-: "${SHOAL_BUILD:?build directory}" "${SHOAL_SOURCE:?source directory}"
-skip() { echo "skipped: $*"; exit 77; }
-[ "$(id -u)" = 0 ] || skip "needs root"
-[ -x "$SHOAL_BUILD/shoal" ] || skip "this build has no $SHOAL_BUILD/shoal"
-[ -f "$SHOAL_BUILD/build.ninja" ] || skip "needs a build with ninja"
-unshare -n true 2>/dev/null || skip "network namespaces cannot be made here"
-for tool in crun conmon nft busybox jq python3; do
-    command -v "$tool" >/dev/null || skip "$tool is not installed"
-done
-work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
-commands=$(ninja -C "$SHOAL_BUILD" -t commands shoal)
-
-# Compiles as the build does, but from the copy.
-make_shoal() { # FOLDER FILE
-    local compile link program=shoal
-    [[ $2 != node/worker/mirror/* ]] || program=shoal-mirror
-    cp "$SHOAL_BUILD"/{shoal,shoal-mirror} "$1"
-    compile=$(grep -F -- " -c $SHOAL_SOURCE/$2" <<<"$commands")
-    compile=${compile%% -MD *}
-    link=$(grep -F -- " -o $program " <<<"$commands")
-    link=${link#*&& }
-    link=${link%% && :*}
-    (cd "$SHOAL_BUILD" && eval "$compile -w -c $1/$2 -o $1/bug.o" &&
-        eval "${link/ -o $program / $1/bug.o -o $1/$program }")
-}
+. "$(dirname "$0")/lib_plant.sh"
 
 broken_rules() { # REPORT
     jq -r '[.findings[] | .rule + ": " + .text] | unique_by(split(":")[0]) | join("; ")' "$1" 2>/dev/null |
@@ -37,16 +11,7 @@ broken_rules() { # REPORT
 
 try() { # NAME FILE OLD NEW SCENARIO
     local own=$work/$1 began=$SECONDS rules
-    mkdir -p "$own/$(dirname "$2")"
-    python3 - "$SHOAL_SOURCE/$2" "$own/$2" "$3" "$4" <<'PY' || return
-import sys
-source, copy, old, new = sys.argv[1:]
-text = open(source).read()
-if text.count(old) != 1:
-    sys.exit(f"{source}: {text.count(old)} times: {old}")
-open(copy, "w").write(text.replace(old, new))
-PY
-    make_shoal "$own" "$2" || return
+    plant "$own" "$2" "$3" "$4" || return
     if "$own/shoal" chaos lab --quiet --seed 1 --report "$own/report.json" \
         "$SHOAL_SOURCE"/chaos/scenarios/*/"$5.txt" >"$own/log" 2>&1; then
         echo "$1: NOT NOTICED by $5 after $((SECONDS - began)) s"

@@ -3,7 +3,8 @@
 # user's cache, which all builds and clones share.
 #   lib_build_released.sh           builds those that are missing
 #   lib_build_released.sh COMMIT    builds that one if it is missing; COMMIT may be "newest"
-# Prints the path of each program. Exits with 77 if the history lacks a commit that must be built.
+# Prints the path of each `shoal`. The `shoal-mirror` of a release that has one is in the same folder.
+# Exits with 77 if the history lacks a commit that must be built.
 set -euo pipefail
 
 SOURCE=${SHOAL_SOURCE:-$(dirname "$0")/../..}
@@ -17,6 +18,7 @@ build() { # COMMIT DIRECTORY
         git -C "$SOURCE" archive "$1" | tar -C "$2/source" -x &&
         cmake -G Ninja -S "$2/source" -B "$2/build" -DCMAKE_BUILD_TYPE=None -DCMAKE_C_FLAGS=-pipe &&
         CCACHE_DISABLE=1 cmake --build "$2/build" --target shoal --parallel "$(nproc)" &&
+        { [ ! -e "$2/build/shoal-mirror" ] || mv "$2/build/shoal-mirror" "$2/shoal-mirror"; } &&
         mv "$2/build/shoal" "$2/shoal" && rm -rf "$2/source" "$2/build"
 }
 

@@ -9,9 +9,11 @@ SYSTEM=$(. /etc/os-release && echo "$ID${VERSION_ID:-}")
 
 package_of() { echo "$WORK/shoal_$1~${SYSTEM}_$(dpkg --print-architecture).deb"; } # VERSION
 
-# The program calls itself by that version, which must be as long as this build's.
+# Without another program, the package has this build's, changed to report VERSION. That version must be as long as
+# this build's. The package also has the `shoal-mirror` in the program's folder, if there is one.
 make_package() { # VERSION [ANOTHER PROGRAM]
-    local root=$WORK/package-$1 unit
+    local root=$WORK/package-$1 unit mirror
+    mirror=$(dirname "${2:-$SHOAL}")/shoal-mirror
     mkdir -p "$root"/{DEBIAN,usr/bin,usr/lib/systemd/system}
     if [ $# = 2 ]; then
         cp "$2" "$root/usr/bin/shoal"
@@ -20,6 +22,7 @@ make_package() { # VERSION [ANOTHER PROGRAM]
         rename_version "$root/usr/bin/shoal" "$VERSION" "$1"
     fi
     chmod 755 "$root/usr/bin/shoal"
+    [ ! -e "$mirror" ] || install -D "$mirror" "$root/usr/lib/shoal/shoal-mirror"
     for unit in shoal shoal-containers; do
         sed 's|@CMAKE_INSTALL_PREFIX@|/usr|' "$SOURCE/packaging/$unit.service" >"$root/usr/lib/systemd/system/$unit.service"
     done

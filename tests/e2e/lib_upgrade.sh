@@ -17,6 +17,7 @@ need_released() { # COMMIT: its program is $RELEASED
 
 is_early() { [ "$RELEASE" = 4af5701 ]; } # the early build of 0.1.0
 has_protections() { ! is_early && [ "$RELEASE" != 4490a00 ]; }
+is_since_0_13() { has_protections && [ "$RELEASE" != 47a59ab2 ] && [ "$RELEASE" != b12904fa ]; }
 
 # --- A database, and its protections: the claim of its volume, a network rule, and a grant
 
@@ -58,6 +59,100 @@ expect_protected() {
         expect_error 'needs the role admin, and this client has the role read' as_watcher "$i" log-level info
     done
 }
+
+# --- What 0.13.1 has added: a floating address, a receiver of notifications, the role deploy, and mirrors
+
+FLOATING=50 # `ask` takes the last number of an address in the place of a host
+
+# The webhook runs on the client's machine, and notes each message that is signed with the receiver's secret.
+add_receiver() {
+    need python3
+    cat >"$WORK/webhook.py" <<'P'
+import base64, hmac, http.server, os, socketserver, sys
+os.chdir(sys.argv[1])
+class Webhook(http.server.BaseHTTPRequestHandler):
+    def do_POST(self):
+        h, body = self.headers, self.rfile.read(int(self.headers["Content-Length"]))
+        secret = base64.b64decode(open("secret").read().removeprefix("whsec_"))
+        mac = hmac.digest(secret, f"{h['webhook-id']}.{h['webhook-timestamp']}.".encode() + body, "sha256")
+        is_signed = h["webhook-signature"] == "v1," + base64.b64encode(mac).decode()
+        if is_signed:
+            with open("messages", "ab") as f: f.write(body + b"\n")
+        self.send_response(204 if is_signed else 401); self.end_headers()
+socketserver.ThreadingTCPServer(("10.99.0.100", 80), Webhook).serve_forever()
+P
+    mkdir "$WORK/webhook"
+    host client python3 "$WORK/webhook.py" "$WORK/webhook" </dev/null >/dev/null 2>&1 &
+    disown
+    expect_exit 0 shoal 1 notify add hook "http://$(address 100)/"
+    tail -n 1 <<<"$OUT" >"$WORK/webhook/secret"
+    expect_within 60 shoal 1 notify test hook
+}
+
+add_address_receiver_and_grant() {
+    expect_success 'held by' shoal 1 address create public "$(address $FLOATING)"
+    expect_within 30 ask $FLOATING
+    add_receiver
+    PIPELINE_TOKEN=$(shoal 1 access grant pipeline --role deploy --stack site --image web --token)
+}
+
+deploy_as_pipeline() { # MANAGER IMAGE
+    SHOAL_ACCESS_TOKEN=$PIPELINE_TOKEN shoal "$1" stack deploy -d -c - site \
+        <<<"services: {app: {image: '$2', environment: {V: '$SECONDS'}, deploy: {replicas: 0}}}"
+}
+
+expect_address_receiver_and_grant() { # MANAGER
+    expect_within 30 ask $FLOATING
+    : >"$WORK/webhook/messages"
+    expect_exit 0 shoal "$1" notify test hook
+    expect_success 'this is a test' cat "$WORK/webhook/messages"
+    expect_exit 0 deploy_as_pipeline "$1" web:1
+    expect_error 'grant pipeline .*--image other' deploy_as_pipeline "$1" other:1
+}
+
+# Succeeds if the release can mount a mirrored volume here. Otherwise it prints why that part is skipped.
+can_mirror() {
+    if [ ! -c /dev/fuse ] || [ ! -c /dev/loop-control ]; then
+        say "skipped: the kernel lacks FUSE or loop devices, so no mirrored volume is upgraded"
+        return 1
+    elif [ "$RELEASE" = e2fb048c ] && ! printf '%s\n' 6.17 "$(uname -r)" | sort -CV; then
+        say "skipped: the kernel lacks the loop driver of Linux 6.17, without which 0.13.1 mounts no mirrored volume"
+        return 1
+    fi
+    PATH=$PATH:/usr/sbin:/sbin
+    need rsync mkfs.ext4
+}
+
+# The service "ledger" appends rows to a mirrored volume, and notes each row outside the volume once it is synced.
+# A write that fails ends the task. The task may run on the hosts that `allow_ledger_on` has named.
+LEDGER=''
+allow_ledger_on() { expect_exit 0 shoal 1 node update --label-add ledger=yes "h$1"; } # HOST
+start_ledger() { # HOST NOTES: the folder of the notes, by its path on the hosts
+    LEDGER=yes
+    allow_ledger_on "$1"
+    expect_exit 0 shoal 1 service create -d --name ledger --constraint node.labels.ledger==yes --stop-signal KILL \
+        --mount type=volume,source=ledger,target=/data,volume-label=shoal.volume.mirror=32M \
+        --mount "type=bind,source=$2,target=/notes" web:1 sh -ec 'while :; do
+            read -r row </proc/sys/kernel/random/uuid
+            echo $row >>/data/rows; busybox sync /data/rows /data; echo $row >>/notes/rows; sleep 0.1
+        done'
+    expect_within 90 has_more_rows_than 0
+}
+
+acknowledged_rows() { cat "$WORK"/*/state/notes/rows 2>/dev/null | sort; }
+has_more_rows_than() { [ "$(acknowledged_rows | wc -l)" -gt "$1" ]; }
+
+# The task still writes, and its volume has every row that was acknowledged.
+expect_ledger_whole() {
+    acknowledged_rows >"$WORK/acknowledged"
+    expect_within 90 has_more_rows_than $(($(wc -l <"$WORK/acknowledged") + 1))
+    expect_running 1 ledger 1
+    expect_exit 0 shoal 1 exec ledger.1 cat /data/rows
+    sort <<<"$OUT" >"$WORK/stored"
+    expect_prints '' comm -23 "$WORK/acknowledged" "$WORK/stored"
+}
+
+expect_ledger_mirrored_on() { expect_match_within 90 "its mirror is on h$1, and in sync" shoal 1 volume status ledger; }
 
 # --- A cluster
 
@@ -139,16 +234,19 @@ start_work() {
     [ "$(wc -l <<<"$CONTAINERS")" -ge 5 ] || fail "the containers cannot be listed: $CONTAINERS"
 }
 
+expect_all_answered() { # LOAD
+    local good bad
+    read -r good bad <<<"$(load_stop "$1")"
+    say "$1: $good requests answered, $bad failed"
+    [ "$good" -gt 20 ] || fail "too few requests of the load $1 to judge by"
+    [ "$bad" = 0 ] || fail "requests of the load $1 failed"
+}
+
 expect_work_undisturbed() {
-    local i lost good bad
+    local i lost
     lost=$(comm -23 - <(all_containers) <<<"$CONTAINERS")
     [ -z "$lost" ] || fail "containers were replaced: $lost"
-    for i in 1 2 3 4; do
-        read -r good bad <<<"$(load_stop "host$i")"
-        say "host $i: $good requests answered, $bad failed"
-        [ "$good" -gt 20 ] || fail "too few requests to host $i to judge by"
-        [ "$bad" = 0 ] || fail "requests to host $i failed"
-    done
+    for i in 1 2 3 4; do expect_all_answered "host$i"; done
 }
 
 # A cluster of 0.1.0 is upgraded host by host, the leader last, while its services run: no request fails and
@@ -189,13 +287,44 @@ upgrade_cluster() { # COMMIT
 
 runs_version() { shoal 1 node ls --format json | holds "select(.HOSTNAME == \"h$1\") | .VERSION == \"$2\""; } # HOST VERSION
 copies() { ls -A "$WORK/1/state/runtime/volumes/.copies"; }
-expect_all_kept() {
+expect_all_kept() { # MANAGER
     expect_protected
     expect_prints "$standby" copies
+    ! is_since_0_13 || expect_address_receiver_and_grant "$1"
+    [ -n "$LEDGER" ] || return 0
+    expect_ledger_mirrored_on 2
+    expect_ledger_whole
+}
+
+# The worker holds the ledger's volume, and host 2 has its mirror.
+start_mirrored_ledger() {
+    local i
+    for i in 2 4; do mkdir "$WORK/$i/state/notes"; done
+    start_ledger 4 /var/lib/shoal/notes
+    allow_ledger_on 2
+    expect_ledger_mirrored_on 2
+    CONTAINERS=$(sort -u - <(containers 4) <<<"$CONTAINERS")
+}
+
+# An upgrade does not replace a running `shoal-mirror`. This replaces the mirror's process, so that it has the new
+# version and the holder's has the released one.
+mirror_process() { machine 2 pidof shoal-mirror; }
+runs_new_mirror() { machine 2 cmp "/proc/$(mirror_process)/exe" - <"$SHOAL_BUILD/shoal-mirror"; }
+replace_mirror_process() {
+    expect_exit 0 machine 2 sh -c 'kill -KILL "$0"' "$(mirror_process)"
+    expect_within 60 runs_new_mirror
+}
+
+# The move makes the mirror's copy the one that the task reads.
+expect_mirror_whole() {
+    expect_success 'volume ledger is on h2' shoal 1 volume move ledger h2
+    expect_within 60 test -s "$WORK/2/state/notes/rows"
+    expect_ledger_whole
 }
 
 # A cluster upgrades itself with `shoal upgrade`, and then goes back host by host. Its services, a claimed volume with a
-# standby copy, a network rule and a grant are in use all the while. Needs lib_machines.sh and lib_maintenance.sh.
+# standby copy, a network rule and a grant are in use all the while. From 0.13.1 on, so are a floating address, a receiver
+# and a mirrored volume under writes. Needs lib_machines.sh and lib_maintenance.sh.
 upgrade_and_return() { # COMMIT VERSION
     local i lead manager standby
     need rsync
@@ -208,13 +337,19 @@ upgrade_and_return() { # COMMIT VERSION
     protect
     expect_success 'has a standby copy on h1' shoal 1 volume standby --every 1h rows h1
     standby=$(copies)
-    expect_all_kept
+    if is_since_0_13; then
+        add_address_receiver_and_grant
+        LOAD_PAUSE=0.1 load_start floating ask_cheaply $FLOATING
+        if can_mirror; then start_mirrored_ledger; fi
+    fi
+    expect_all_kept 1
 
     say "-- the released client and leader upgrade the cluster"
     expect_success "^all nodes run $VERSION" shoal 1 upgrade "$(package_of "$VERSION")"
     export SHOAL=$CURRENT
     expect_upgraded
-    expect_all_kept
+    [ -z "$LEDGER" ] || replace_mirror_process
+    expect_all_kept 1
     works_together 0
 
     say "-- the way back: the followers, the leader, and the worker"
@@ -224,10 +359,12 @@ upgrade_and_return() { # COMMIT VERSION
         for manager in 1 2 3; do expect_ready "$manager" "$i"; done
         expect_within 30 runs_version "$i" "$2"
         say "-- host $i has gone back"
-        expect_all_kept
+        expect_all_kept $((i == 4 ? 1 : i))
         [ "$i" = 4 ] || works_together "$i"
     done
     expect_work_undisturbed
+    ! is_since_0_13 || expect_all_answered floating
+    [ -z "$LEDGER" ] || expect_mirror_whole
     say ok
 }
 
@@ -304,7 +441,49 @@ expect_stored_protections() {
     expect_match_within 60 "^$ROW\$" from_task db.1 127.0.0.1:80
 }
 
-# What a released node stored opens whole. The node loses its power in the middle of an update of a
+# Each run of the step writes another number, so only the cache can give the same image twice.
+build_unique_image() { shoal 1 image build -q --network none "$WORK/context"; }
+
+store_formats_of_0_13() {
+    add_address_receiver_and_grant
+    mkdir "$WORK/context" "$WORK/1/state/notes"
+    printf '%s\n' 'FROM web:1' 'RUN cat /proc/sys/kernel/random/uuid >/unique' >"$WORK/context/Dockerfile"
+    expect_success . build_unique_image
+    BUILT=$OUT
+    expect_exit 0 shoal 1 identity enable https://id.example.com
+    expect_success '"kid"' shoal 1 identity keys
+    ISSUER_KEYS=$OUT
+    expect_exit 0 shoal 1 service create -d --name once --restart-condition none web:1 sh -c 'exit 7'
+    expect_within 60 grep -qa 'exited with 7' "$WORK/1/state/history"
+    expect_exit 0 shoal 1 service rm once # so that only the file of the history has the notice
+    if can_mirror; then start_ledger 1 "$WORK/1/state/notes"; fi
+}
+
+# Checks the signature of a task's token with the public key that the release has published.
+is_signed_by_issuer() { # TOKEN
+    python3 - "$1" "$ISSUER_KEYS" <<'P'
+import base64, hashlib, json, sys
+def number(text): return int.from_bytes(base64.urlsafe_b64decode(text + "=="), "big")
+signed, _, signature = sys.argv[1].rpartition(".")
+key, = json.loads(sys.argv[2])["keys"]
+padded = pow(number(signature), number(key["e"]), number(key["n"]))
+sys.exit(not f"{padded:x}".endswith(hashlib.sha256(signed.encode()).hexdigest()))
+P
+}
+
+expect_formats_of_0_13() {
+    expect_address_receiver_and_grant 1
+    expect_prints "$BUILT" build_unique_image
+    expect_match_within 30 'service once on h1 exited with 7' shoal 1 history
+    expect_prints "$ISSUER_KEYS" shoal 1 identity keys
+    expect_exit 0 shoal 1 service create -d --name known --identity aws=sts --stop-signal KILL web:1 sleep 1d
+    expect_running 1 known 1
+    expect_exit 0 is_signed_by_issuer "$(shoal 1 exec known.1 cat /run/shoal/identity/aws)"
+    [ -z "$LEDGER" ] || expect_ledger_whole
+    say "kept: the address, the receiver, the grant, the build cache, the history and the issuer"
+}
+
+# What a released node stored opens whole. All processes of the node are killed in the middle of an update of a
 # service; the current program then finds every object, finishes the update and takes new work.
 upgrade_state() { # COMMIT
     need_released "$1"
@@ -318,7 +497,7 @@ upgrade_state() { # COMMIT
     echo secret | shoal 1 secret create word - >/dev/null
     echo config | shoal 1 config create settings - >/dev/null
     shoal 1 volume create keep >/dev/null
-    # The new task that is lost with the power counts as a failed one, which pauses an update by default.
+    # The new task that is killed with the node counts as a failed one, which pauses an update by default.
     shoal 1 service create -d --name web --replicas 2 --network back -p 8080:80 --secret word --config settings \
         --mount type=volume,source=keep,target=/keep --stop-grace-period 0s --env VERSION=1 \
         --update-delay 5s --update-failure-action continue web:1 \
@@ -328,11 +507,12 @@ upgrade_state() { # COMMIT
     shoal 1 container run -d --name alone web:1 sleep 1d >/dev/null
     is_early || store_later_formats
     ! has_protections || store_protections
+    ! is_since_0_13 || store_formats_of_0_13
     shoal 1 service update -d --env-add VERSION=2 web >/dev/null
     has_version_2() { grep -qx 2 "$WORK/1/state/runtime/volumes/keep/_data/versions"; }
     within 20 has_version_2 || fail "the update does not begin"
     host_kill 1
-    within 10 group_gone "/$GROUP/h1" || fail "containers survive the loss of power"
+    within 10 group_gone "/$GROUP/h1" || fail "containers survive the kill of their host"
     kill -9 "$(cat "$WORK/1/mounts.pid")"
     rm -rf "$WORK/1/mounts.pid" "$WORK/1/run"
 
@@ -358,6 +538,7 @@ upgrade_state() { # COMMIT
     [ "$(ask 1)" = $'secret\nconfig' ] || fail "the service answers: $(ask 1)"
     is_early || expect_later_formats
     ! has_protections || expect_stored_protections
+    ! is_since_0_13 || expect_formats_of_0_13
     shoal 1 service create -d --name more --network back web:1 sleep 1d >/dev/null
     expect_running 1 more 1
     say "the state opens whole"

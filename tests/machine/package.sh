@@ -28,10 +28,11 @@ upgrade_to() { # VERSION: the daemon is replaced, and the container is not
     expect_prints "$before" task_process
 }
 
-make_released_package() { # with the program, the scripts and the units of that commit
+make_released_package() { # with the programs, the scripts and the units of that commit
     local commit file
     commit=$(basename "${released%/*}")
     install -s "$released" "$WORK/deb/usr/bin/shoal"
+    install -s "$released-mirror" "$WORK/deb/usr/lib/shoal/shoal-mirror"
     for file in postinst prerm postrm; do git show "$commit:packaging/$file" >"$WORK/deb/DEBIAN/$file"; done
     for file in shoal{,-containers}.service; do
         git -C ../.. archive "$commit" "*/$file" | tar -xO | sed 's|@CMAKE_INSTALL_PREFIX@|/usr|' >"$WORK/deb/usr/lib/systemd/system/$file"

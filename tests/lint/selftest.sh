@@ -202,6 +202,28 @@ catches reach 'reach.txt:3: unknown way nod' "a misspelt way"
 reach_tree && sed -i 's/| no$/| no | no/' tests/e2e/overlay/reach.txt
 catches reach 'reach.txt:3: needs one cell' "a cell without a source"
 
+releases_tree() { # with two releases
+    fresh && mkdir -p docs/reference tests/gate tests/e2e/upgrade
+    printf '%s\n' '## Releases' '| version | commit | how |' '|---|---|---|' '| 0.3.0 | in development | a |' \
+        '| 0.2.0 | bbbbbbbb | a |' '| 0.1.0 | aaaaaaaa | a |' '## Minimum versions' '| a | 0.2.0 | b |' >docs/reference/versions.md
+    printf '%s%032d\n' aaaaaaaa 1 bbbbbbbb 2 >tests/gate/releases.txt
+    touch tests/e2e/upgrade/{cluster,state}_{aaaaaaa,bbbbbbbb}.sh
+}
+releases_tree
+passes releases
+sed -i '$d' tests/gate/releases.txt
+catches releases 'releases.txt: lacks bbbbbbbb' "a release that only the manual lists"
+releases_tree && sed -i /aaaaaaaa/d docs/reference/versions.md
+catches releases 'versions.md: lacks aaaaaaaa' "a release that only the gate lists"
+releases_tree && sed -i 's/^| 0.2.0 .*/&\n| 0.1.5 | | a |/' docs/reference/versions.md
+catches releases '0.1.5 has no commit' "a release without a commit"
+releases_tree && sort -r -o tests/gate/releases.txt tests/gate/releases.txt
+catches releases 'oldest first' "releases in another order"
+releases_tree && sed -i 's/0*2$//' tests/gate/releases.txt
+catches releases 'releases.txt:2: must be a full hash' "a short hash"
+releases_tree && rm tests/e2e/upgrade/state_bbbbbbbb.sh
+catches releases 'state_bbbbbbbb.sh' "a release without a test"
+
 # tidy needs a real build directory: what is found, what is remembered, what is forgotten again.
 fresh
 cat >CMakeLists.txt <<'C'

@@ -14,8 +14,9 @@
 #define QUIET_NS  (7 * NS_PER_S)
 #define GATHER_NS (20 * NS_PER_S)
 #define RETRY_NS  (5 * NS_PER_S) /* times the number of failures */
-#define RETRY_MAX_NS \
-    (50 * NS_PER_S) /* also between heartbeats, whose watchers expect one each minute */
+/* The longest wait before a retry. It is also the interval between heartbeats, because the services that
+ * watch for heartbeats expect one each minute. */
+#define RETRY_MAX_NS (50 * NS_PER_S)
 
 size_t outbox_take(struct outbox *o, const struct history *h, uint64_t receiver,
                    const struct id *self, bool leads, mono_ns now,

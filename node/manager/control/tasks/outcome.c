@@ -341,7 +341,8 @@ static void conclude_reverted(const struct service *s, uint64_t revert, struct c
              str_or(failed == NULL ? NULL : failed->reason, "the update failed"));
 }
 
-/* An update completes without the slots that have given up their turn, but the change is not done. */
+/* Returns whether a completed update may have left slots without a working task. An update that tolerates
+ * failures moves on past such slots, so their tasks must be checked before the change is reported as done. */
 static bool may_have_left_slots(const struct census *c)
 {
     if (revision_present(c->s) == NULL || is_revert(c->s))

@@ -61,13 +61,21 @@ static void cut_one_way(struct world *w)
     sim_clock_after(&w->clock, some_time(w, 12000), on_heal, w, 0);
 }
 
+static void lose_carrier(struct world *w)
+{
+    struct computer *c = any_computer(w);
+
+    sim_trace_line(&w->trace, w->clock.now, "%u loses its carrier", c->index);
+    c->lan.no_carrier_until = w->clock.now + some_time(w, 12000);
+}
+
 /* --- Processes and power */
 
 void adversary_on_restart(void *ctx, UNUSED uint64_t arg)
 {
     struct computer *c = ctx;
 
-    if (c->world->over)
+    if (c->world->over || c->world->clock.now < c->off_until)
         return;
     if (!c->powered)
         power_on(c);
@@ -271,6 +279,7 @@ static const struct {
     { offsetof(struct cluster_options, disk_error), fail_disk },
     { offsetof(struct cluster_options, shutdown), shut_down },
     { offsetof(struct cluster_options, leave), leave },
+    { offsetof(struct cluster_options, carrier), lose_carrier },
 };
 
 static uint64_t weight_of(const struct world *w, size_t fault)
@@ -382,11 +391,18 @@ static void on_tend(void *ctx, UNUSED uint64_t arg)
     sim_clock_after(&w->clock, NS_PER_S, on_tend, w, 0);
 }
 
+void adversary_heal(struct world *w)
+{
+    on_heal(w, 0);
+    for (struct computer *c = w->computers; c < w->computers + w->computer_count; c++)
+        c->off_until = c->network_fails_until = c->lan.no_carrier_until = 0;
+}
+
 void adversary_end(struct world *w)
 {
     w->healing = true;
     w->net.loss = w->net.repeat = 0;
-    on_heal(w, 0);
+    adversary_heal(w);
     for (unsigned i = 0; i < w->computer_count; i++) {
         struct computer *c = &w->computers[i];
 

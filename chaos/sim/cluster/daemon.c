@@ -52,6 +52,13 @@ struct daemon *leading_daemon(struct world *w)
     return best;
 }
 
+const struct store *leading_store(struct world *w)
+{
+    const struct daemon *leader = leading_daemon(w);
+
+    return leader == NULL ? NULL : manager_store(manager_of(leader));
+}
+
 /* --- What the world sees of a member */
 
 __typeof__(identity_save_membership) __real_identity_save_membership,
@@ -338,6 +345,7 @@ void power_off(struct computer *c, enum disk_mem_crash_mode mode)
         return;
     daemon_kill(c, mode);
     c->powered = false;
+    c->lan.leased_until = 0;
     LIST_EACH (link, &c->containers) {
         struct sim_container *k = CONTAINER_OF(link, struct sim_container, link);
 

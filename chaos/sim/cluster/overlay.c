@@ -88,6 +88,8 @@ void overlay_leave(struct overlay *o)
 void overlay_status(const struct overlay *o, struct overlay_status *out)
 {
     *out = (struct overlay_status){ .peers = o->daemon->world->computer_count - 1 };
+    if (o->daemon->world->clock.now < o->daemon->computer->network_fails_until)
+        out->host_error = "cannot set the firewall rules";
 }
 
 struct overlay_unrouted overlay_unrouted(UNUSED const struct overlay *o)

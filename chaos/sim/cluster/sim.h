@@ -19,6 +19,7 @@
 #include "chaos/sim/trace.h"
 #include "node/daemon/member/member_impl.h"
 #include "overlaynet/overlay.h"
+#include "overlaynet/wire/neigh.h"
 #include "runtime/runtime.h"
 
 #define STATE_DIR "/simulated"
@@ -35,6 +36,16 @@ struct saved_rows {
     uint64_t version;
 };
 
+/* A computer's interface on the LAN of the floating address: see lan.c. */
+struct sim_lan {
+    mono_ns leased_until, no_carrier_until;
+    const struct computer *announcer; /* of the last announcement that has arrived; may be NULL */
+    bool is_listening;                /* the daemon has a packet socket for `address` */
+    struct ip_addr address;
+    enum neigh_claim claim; /* the strongest that waits in that socket */
+    unsigned claimant;      /* the index of its sender */
+};
+
 struct computer {
     struct world *world;
     unsigned index;
@@ -44,7 +55,10 @@ struct computer {
     bool powered;
     struct daemon *daemon; /* NULL: the program does not run */
     unsigned lives;
-    mono_ns ran_at; /* when its daemon was last seen to run */
+    mono_ns ran_at;              /* when its daemon was last seen to run */
+    mono_ns off_until;           /* nothing switches it on earlier */
+    mono_ns network_fails_until; /* it cannot set its firewall rules */
+    struct sim_lan lan;
 
     mono_ns disk_fails_until; /* all writes do */
     struct disk_mem *raft_disk;
@@ -140,6 +154,12 @@ struct world {
         mono_ns since; /* it has had enough replicas, and no accident */
     } served[SERVICES_MAX];
     struct sim_data data[VOLUMES_MAX];
+    bool awaits_answer; /* to the request of a drill */
+    struct {
+        const struct computer *holder; /* the last that was the only one; may be NULL */
+        const struct computer *former; /* the holder at the beginning of the present drill */
+        mono_ns excused_at;            /* when it last had one holder, or a daemon was away */
+    } address;
 
     struct checks *checks;
     struct change_rules *change_rules;
@@ -152,6 +172,10 @@ struct world {
 
 /* The first broken rule counts. */
 void world_fail(struct world *w, const char *format, ...) PRINTF_LIKE(2, 3);
+void world_run_until(struct world *w, mono_ns until);
+/* Runs the world until `unmet` returns NULL. If that takes too long, its text is the broken rule. */
+void world_await(struct world *w, const char *(*unmet)(struct world *w), mono_ns within,
+                 const char *when);
 struct computer *computer_by_id(const struct world *w, const struct id *id);
 struct computer *computer_of_loop(const uv_loop_t *loop);
 struct daemon *daemon_of_loop(const uv_loop_t *loop);
@@ -167,7 +191,8 @@ void daemon_deinit_all(struct world *w);   /* ends them; */
 void daemons_free(struct world *w);        /* once nothing on the clock refers to them */
 void power_off(struct computer *c, enum disk_mem_crash_mode mode);
 void power_on(struct computer *c);
-struct daemon *leading_daemon(struct world *w); /* of the highest term; NULL: none */
+struct daemon *leading_daemon(struct world *w);     /* of the highest term; NULL: none */
+const struct store *leading_store(struct world *w); /* of that daemon; NULL: none */
 
 /* --- tcp.c, udp.c */
 int address_of(const struct computer *c, uint16_t port, struct sockaddr *out, int *len);
@@ -225,6 +250,25 @@ void check_deleted(struct computer *c, const char *what, uint64_t content, mono_
 void recovery_narrow(struct cluster_options *o);
 void recovery_begin(struct world *w);
 void recovery_deinit(struct world *w);
+
+/* --- drill.c: one chosen fault at a time, after the cluster has healed */
+void drill_narrow(struct cluster_options *o);
+void drill_wait(struct world *w, mono_ns time);
+/* Proposes at the leader what `admit` prepares, and demands that it succeeds. */
+void drill_request(struct world *w, int (*admit)(struct admit *a, const void *ctx),
+                   const void *ctx);
+void drill_set_availability(struct computer *c, enum availability availability);
+void drill_activate_all(struct world *w);
+mono_ns drill_begin_fault(struct computer *c, const char *what); /* returns a time after its end */
+void drill_switch_off(struct computer *c);
+void drill_cut_off(struct computer *c);
+void drill_heal(struct world *w); /* also waits until the cluster has settled */
+
+/* --- lan.c, addresses.c: a floating address */
+bool lan_gets_answer(const struct computer *client, const struct computer *c); /* for the address */
+void addresses_narrow(struct cluster_options *o);
+void addresses_begin(struct world *w);
+void addresses_drill(struct world *w);
 
 /* --- services.c */
 struct overlay_services *services_begin(struct daemon *d);
@@ -304,7 +348,8 @@ void adversary_strike(struct computer *victim,
 void adversary_restart(struct computer *c);            /* after a while */
 sim_action adversary_on_restart, adversary_on_resumed; /* end a fault of the computer `ctx` */
 void adversary_begin(struct world *w);
-void adversary_end(struct world *w); /* heals everything */
+void adversary_end(struct world *w);  /* heals everything */
+void adversary_heal(struct world *w); /* ends the faults of networks and power at once */
 
 /* --- scenario.c: faults from a file */
 void scenario_begin(struct world *w);

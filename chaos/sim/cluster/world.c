@@ -204,6 +204,7 @@ static struct world *world_new(const struct cluster_options *o)
 
     CHECK(w != NULL);
     w->options = *o;
+    addresses_narrow(&w->options);
     recovery_narrow(&w->options);
     o = &w->options;
     prng_init(&root, o->seed);
@@ -264,7 +265,7 @@ static void world_free(struct world *w)
     free(w);
 }
 
-static void run_until(struct world *w, mono_ns until)
+void world_run_until(struct world *w, mono_ns until)
 {
     while (!w->result.failed && sim_clock_step(&w->clock, until))
         ;
@@ -324,21 +325,22 @@ static void await_birth(struct world *w, unsigned step)
     while (w->birth_step == step && !w->result.failed) {
         if (w->clock.now > limit)
             world_fail(w, "the cluster cannot be made: step %u has no outcome", step);
-        run_until(w, w->clock.now + 5 * NS_PER_MS);
+        world_run_until(w, w->clock.now + 5 * NS_PER_MS);
     }
 }
 
-static void settle(struct world *w, mono_ns within, const char *when)
+void world_await(struct world *w, const char *(*unmet)(struct world *w), mono_ns within,
+                 const char *when)
 {
     mono_ns limit = w->clock.now + within;
     const char *why = NULL;
 
-    while (!w->result.failed && (why = check_unsettled(w)) != NULL) {
+    while (!w->result.failed && (why = unmet(w)) != NULL) {
         if (w->clock.now >= limit) {
             world_fail(w, "%s, after %" PRIu64 " s: %s", when, within / NS_PER_S, why);
             return;
         }
-        run_until(w, w->clock.now + 50 * NS_PER_MS);
+        world_run_until(w, w->clock.now + 50 * NS_PER_MS);
     }
 }
 
@@ -355,7 +357,7 @@ static void give_birth(struct world *w)
     await_birth(w, 1);
     for (unsigned i = 1; i < w->founder_count; i++)
         joins_begin(&w->computers[i], 100);
-    settle(w, BIRTH_S * NS_PER_S, "the cluster is not made");
+    world_await(w, check_unsettled, BIRTH_S * NS_PER_S, "the cluster is not made");
     w->is_born = true;
 }
 
@@ -376,14 +378,14 @@ static void demand_liveness(struct world *w)
     mono_ns began = w->clock.now;
 
     adversary_end(w);
-    run_until(w, w->clock.now + 10 * NS_PER_S); /* those about to stop, stop and start */
-    settle(w, LIVENESS_S * NS_PER_S, "after healing");
+    world_run_until(w, w->clock.now + 10 * NS_PER_S); /* those about to stop, stop and start */
+    world_await(w, check_unsettled, LIVENESS_S * NS_PER_S, "after healing");
     w->result.healed_in = w->clock.now - began;
     operators_stop(w);
     if (!w->result.failed)
         operators_verify(w, leading_daemon(w));
-    run_until(w, w->clock.now + 5 * NS_PER_S);
-    settle(w, 30 * NS_PER_S, "after resting"); /* and it stays so */
+    world_run_until(w, w->clock.now + 5 * NS_PER_S);
+    world_await(w, check_unsettled, 30 * NS_PER_S, "after resting"); /* and it stays so */
 }
 
 void cluster_world_run(const struct cluster_options *o, struct cluster_result *out)
@@ -395,6 +397,7 @@ void cluster_world_run(const struct cluster_options *o, struct cluster_result *o
     w = world_new(o);
     o = &w->options;
     give_birth(w);
+    addresses_begin(w);
     w->calm_since = w->clock.now;
     w->net.loss = (double)o->loss / 1000;
     w->net.repeat = (double)o->repeat / 1000;
@@ -405,9 +408,10 @@ void cluster_world_run(const struct cluster_options *o, struct cluster_result *o
     for (unsigned i = w->founder_count; i < w->computer_count; i++)
         joins_begin(&w->computers[i], o->duration_ms * 3 / 4);
     adversary_begin(w);
-    run_until(w, w->clock.now + o->duration_ms * NS_PER_MS);
+    world_run_until(w, w->clock.now + o->duration_ms * NS_PER_MS);
     if (!w->result.failed)
         demand_liveness(w);
+    addresses_drill(w);
     w->result.hash = w->trace.hash;
     w->result.events = w->clock.ran;
     w->result.simulated = w->clock.now;

@@ -333,7 +333,7 @@ static void on_strike(void *ctx, UNUSED uint64_t arg)
     struct world *w = c->world;
     struct prng kept = w->adversary;
 
-    if (w->over || w->healing || !w->is_born)
+    if (w->over || w->healing || !w->has_adversary)
         return;
     w->adversary = prng_fork_u64(&kept, w->clock.now);
     w->victim = c;
@@ -349,6 +349,7 @@ void adversary_strike(struct computer *victim, mono_ns delay)
 
 void adversary_begin(struct world *w)
 {
+    w->has_adversary = true;
     w->result.acts = 0;
     if (w->options.scenario != NULL)
         scenario_begin(w);

@@ -2,7 +2,8 @@
  *
  * A command has a beginning and, a random time later, an end. Faults come in between, and the adversary
  * also aims at that time. A pass carries what the volume had at its beginning. Commands are lost with the
- * daemon; struct sim_copy stays. No user asks for backups of volumes. */
+ * daemon; struct sim_copy stays. No user asks for backups, and only a mirrored volume is restored:
+ * mirror_commands.c has the work for that volume. */
 #include "node/worker/volumes/copier.h"
 
 #include <errno.h>
@@ -15,18 +16,21 @@
 #include "base/sys/file.h"
 #include "base/unconst.h"
 #include "chaos/sim/cluster/sim.h"
+#include "node/shared/object/volume_mirror.h"
 
 #define TICK_NS       NS_PER_S
+#define ROUND_NS      (250 * NS_PER_MS) /* of a mirrored volume */
 #define PASS_MS_MAX   800
 #define RENAME_MS_MAX 100
 #define STRIKE_CHANCE 0.08
 
 struct job {
     struct list link;
-    struct copy_report report; /* owns its command, and borrows its error */
-    uint64_t serial;           /* among those of the daemon */
-    uint64_t content;          /* that a pass carries */
-    int err;                   /* of its beginning */
+    struct copy_report report;   /* owns its command, and borrows its error */
+    struct mirror_status mirror; /* the report borrows it */
+    uint64_t serial;             /* among those of the daemon */
+    uint64_t content;            /* that a pass carries */
+    int err;                     /* of its beginning */
     bool is_wanted;
 };
 
@@ -176,6 +180,8 @@ static int begin_work(struct computer *c, struct job *j)
         return ERR_IN_USE;
     if (sends(command))
         return volume_read(c, command->volume, &j->content);
+    if (command->backup != NULL)
+        return 0;
     if (command->action == COPY_INSTALL && copy->staged == STAGED_NOTHING)
         return ERR_NOT_FOUND;
     if (command->action == COPY_INSTALL && copy->staged == STAGED_COMPLETE)
@@ -226,6 +232,8 @@ static int end_work(const struct copier *c, struct job *j)
         j->report.lacks_copy = copy->staged != STAGED_COMPLETE;
         return 0;
     }
+    if (command->backup != NULL)
+        return command->action == COPY_FETCH ? 0 : mirror_install(c->computer, &command->copy_id);
     if (disk_fails(c->computer))
         return -EIO;
     if (command->action == COPY_RECEIVE)
@@ -250,10 +258,20 @@ static void finish(const struct copier *c, struct job *j)
                    command->copy_id.text, command->volume,
                    enum_text(&copy_action_names, (int)command->action),
                    rc == 0 ? "done" : err_text(rc));
-    if (rc < 0 && command->action >= COPY_UNINSTALL)
+    if (rc == -EINPROGRESS || (rc < 0 && command->action >= COPY_UNINSTALL))
         return; /* managers wait for these to succeed */
     j->report.has_ended = true;
-    j->report.taken_at = command->action == COPY_SEND_FROZEN ? clock_wall() : 0;
+    j->report.taken_at =
+        command->action == COPY_SEND_FROZEN || command->action == COPY_FETCH ? clock_wall() : 0;
+    j->report.error = unconst(rc == 0 ? "" : err_text(rc));
+}
+
+/* The command for a copy of a mirrored volume never ends. */
+static void run_round(const struct copier *c, struct job *j)
+{
+    int rc = mirror_round(c->computer, &j->report.command, &j->mirror);
+
+    j->report.mirror = &j->mirror;
     j->report.error = unconst(rc == 0 ? "" : err_text(rc));
 }
 
@@ -270,9 +288,11 @@ static void on_tick(void *ctx, uint64_t serial)
 
         if (j->serial != serial)
             continue;
-        if (!j->report.has_ended)
+        if (j->report.command.action == COPY_MIRROR)
+            run_round(c, j);
+        else if (!j->report.has_ended)
             finish(c, j);
-        loop_after(&d->loop, TICK_NS, on_tick, d, serial);
+        loop_after(&d->loop, j->report.mirror != NULL ? ROUND_NS : TICK_NS, on_tick, d, serial);
         c->cfg.send(c->cfg.ctx, &(struct dispatch){ .kind = DISPATCH_REPORT, .report = &report });
         return;
     }
@@ -346,6 +366,7 @@ void copier_command(struct copier *c, const struct copy_command_list *commands)
             begin(c, &commands->items[i]);
     }
     drop_unwanted(c);
+    mirrors_release(c->computer, commands);
     for (const struct omap_node *n = omap_first(&c->computer->copies); n != NULL;
          n = omap_next(n)) {
         struct sim_copy *copy = omap_value(n);
@@ -398,7 +419,13 @@ void copies_deinit(struct computer *c)
     omap_free_records(&c->kept);
 }
 
-bool copier_holds_mirrored(UNUSED struct copier *c)
+bool copier_holds_mirrored(struct copier *c)
 {
-    return false; /* mirrors have their own simulator */
+    LIST_EACH (link, &c->jobs) {
+        const struct copy_command *command = &CONTAINER_OF(link, struct job, link)->report.command;
+
+        if (command->mirror != NULL && id_equal(&command->mirror->set.holder.id, &command->copy_id))
+            return true;
+    }
+    return false;
 }

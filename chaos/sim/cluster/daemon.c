@@ -346,6 +346,7 @@ void power_off(struct computer *c, enum disk_mem_crash_mode mode)
     daemon_kill(c, mode);
     c->powered = false;
     c->lan.leased_until = 0;
+    mirrors_lose_power(c);
     LIST_EACH (link, &c->containers) {
         struct sim_container *k = CONTAINER_OF(link, struct sim_container, link);
 

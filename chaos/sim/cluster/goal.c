@@ -49,7 +49,10 @@ void check_container_started(struct computer *c, struct sim_container *k)
     struct world *w = c->world;
 
     w->result.starts++;
-    check_volumes(c, k);
+    if (w->mirrors != NULL)
+        check_mirrored_start(c, k);
+    else
+        check_volumes(c, k);
     check_one_writer(c, k);
     check_runs_once(c, k);
     if (w->clock.now > w->calm_since + CALM_NS)

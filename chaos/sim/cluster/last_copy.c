@@ -94,10 +94,10 @@ void lineage_on_store(struct world *w, const struct store *s)
     }
 }
 
-static bool includes(const struct lineage *l, uint64_t later, uint64_t content)
+bool lineage_includes(const struct world *w, uint64_t later, uint64_t content)
 {
     while (later > content)
-        later = l->writes[later].onto;
+        later = w->lineage->writes[later].onto;
     return later == content;
 }
 
@@ -119,7 +119,7 @@ void check_deleted(struct computer *c, const char *what, uint64_t content, mono_
         return;
     w->result.tallies[TALLY_DELETIONS]++;
     for (uint64_t later = content; later < w->lineage->count; later++)
-        if (includes(w->lineage, later, content) && is_evidence(w, later, decided_at))
+        if (lineage_includes(w, later, content) && is_evidence(w, later, decided_at))
             return;
     world_fail(w, "%u: content %" PRIu64 " loses its last copy with %s", c->index, content, what);
 }

@@ -37,6 +37,8 @@ static void check_writers_on(const struct computer *at, struct computer *c,
             continue;
         if (at != c && c->world->recovery != NULL)
             continue; /* its user goes on without waiting for the holder */
+        if (at != c && c->world->mirrors != NULL)
+            continue; /* a former holder can acknowledge no write, which mirror_user.c checks */
         if (at == c ? stops_first(c->world, &k->service)
                     : !volumes_were_unbound(c->world, name, MIN(k->epoch, other->epoch)))
             world_fail(c->world, "%u: two writers of %s: task %.6s starts while %.6s runs on %u",

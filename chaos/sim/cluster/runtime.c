@@ -246,6 +246,10 @@ static void start(struct op *op)
         op->err = ERR_CONFLICT;
         return;
     }
+    if (c->world->mirrors != NULL && !mirror_is_mounted(c)) {
+        op->err = ERR_UNAVAILABLE; /* as runtime/volume/mirrored.c refuses it */
+        return;
+    }
     k->state = CONTAINER_RUNNING;
     k->started = c->world->clock.now;
     k->starts++;

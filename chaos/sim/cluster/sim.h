@@ -147,6 +147,7 @@ struct world {
     struct computer *victim; /* of the adversary's present act; NULL: any */
     unsigned birth_step;
     bool is_born, over, healing;
+    bool has_adversary; /* the users have finished their preparations, and faults may happen */
     mono_ns calm_since; /* no fault of network or process from then on */
     mono_ns accident;   /* the last time that a program ended by itself */
     struct {
@@ -165,6 +166,7 @@ struct world {
     struct change_rules *change_rules;
     struct mix *mix;           /* NULL: no such users */
     struct recovery *recovery; /* the same */
+    struct mirrors *mirrors;   /* the same */
     struct lineage *lineage;
     struct joins *joins;
     struct operator* operators;
@@ -241,6 +243,7 @@ void check_volumes(struct computer *c, const struct sim_container *k);     /* it
 void lineage_init(struct world *w);
 void lineage_deinit(struct world *w);
 uint64_t lineage_write(struct world *w, uint64_t onto); /* returns the new content */
+bool lineage_includes(const struct world *w, uint64_t later, uint64_t content);
 void lineage_give_up(struct world *w, uint64_t content);
 void lineage_lose_disk(struct computer *c);
 void lineage_on_store(struct world *w, const struct store *s); /* of the leader */
@@ -269,6 +272,20 @@ bool lan_gets_answer(const struct computer *client, const struct computer *c); /
 void addresses_narrow(struct cluster_options *o);
 void addresses_begin(struct world *w);
 void addresses_drill(struct world *w);
+
+/* --- mirrors.h has the rest: a mirrored volume */
+struct mirror_status;
+void mirrors_narrow(struct cluster_options *o);
+void mirrors_begin(struct world *w);
+void mirrors_drill(struct world *w);
+void mirrors_deinit(struct world *w);
+void mirrors_lose_power(struct computer *c);
+void mirrors_release(struct computer *c, const struct copy_command_list *commands); /* the others */
+bool mirror_is_mounted(const struct computer *c);
+/* One round of a command COPY_MIRROR. It writes the status also after an error.  -EIO */
+int mirror_round(struct computer *c, const struct copy_command *command, struct mirror_status *out);
+int mirror_install(struct computer *c, const struct id *restore); /* one file; -EINPROGRESS */
+void check_mirrored_start(struct computer *c, const struct sim_container *k);
 
 /* --- services.c */
 struct overlay_services *services_begin(struct daemon *d);

@@ -205,6 +205,7 @@ static struct world *world_new(const struct cluster_options *o)
     CHECK(w != NULL);
     w->options = *o;
     addresses_narrow(&w->options);
+    mirrors_narrow(&w->options);
     recovery_narrow(&w->options);
     o = &w->options;
     prng_init(&root, o->seed);
@@ -258,6 +259,7 @@ static void world_free(struct world *w)
     joins_deinit(w);
     mix_deinit(w);
     recovery_deinit(w);
+    mirrors_deinit(w);
     lineage_deinit(w);
     change_rules_deinit(w);
     checks_deinit(w);
@@ -398,6 +400,7 @@ void cluster_world_run(const struct cluster_options *o, struct cluster_result *o
     o = &w->options;
     give_birth(w);
     addresses_begin(w);
+    mirrors_begin(w);
     w->calm_since = w->clock.now;
     w->net.loss = (double)o->loss / 1000;
     w->net.repeat = (double)o->repeat / 1000;
@@ -412,6 +415,7 @@ void cluster_world_run(const struct cluster_options *o, struct cluster_result *o
     if (!w->result.failed)
         demand_liveness(w);
     addresses_drill(w);
+    mirrors_drill(w);
     w->result.hash = w->trace.hash;
     w->result.events = w->clock.ran;
     w->result.simulated = w->clock.now;

@@ -55,6 +55,7 @@
     X(mix, "1: three more users mix all kinds of change")                        \
     X(recovery, "1: the only user keeps and recovers data; no seed draws it")    \
     X(addresses, "a floating address: 1 on the cluster's network, 2 on another") \
+    X(mirrors, "1: the only user has a mirrored volume, and restores it")        \
     X(bad_images, "chance of 1000 that an update brings a bad image")
 
 /* What shows that seeds have tried each kind of change. X(constant, text) */
@@ -93,6 +94,8 @@
     X(TALLY_SPARED, "volumes spared")                        \
     X(TALLY_DELETIONS, "deletions of data")                  \
     X(TALLY_ADDRESS_MOVES, "moves of the address")           \
+    X(TALLY_MIRRORED_WRITES, "mirrored writes")              \
+    X(TALLY_VOLUME_RESTORES, "restores of a volume")         \
     X(TALLY_UNINSTALLS, "hand-overs undone")
 
 #define TALLY_CONSTANT(constant, text) constant,

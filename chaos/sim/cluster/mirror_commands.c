@@ -1,0 +1,142 @@
+/* chaos/sim/cluster/mirror_commands.c - Carries out the managers' commands for a mirrored volume, in the
+ * order of node/worker/volumes/mirror.c: passes each to the process, reports its status, and mounts the
+ * volume while the process serves. It also installs restored files on that mount. */
+#include <errno.h>
+#include <string.h>
+
+#include "base/err.h"
+#include "base/hash.h"
+#include "chaos/sim/cluster/mirrors.h"
+
+#define DISK_RETRY_NS (10 * NS_PER_S)
+#define KILLED        137
+
+static void kill_users(struct computer *c)
+{
+    LIST_EACH (link, &c->containers) {
+        struct sim_container *k = CONTAINER_OF(link, struct sim_container, link);
+
+        if (k->spec.mounts.count > 0)
+            container_exit(c, k, KILLED);
+    }
+}
+
+static void leave_name(struct sim_image *m)
+{
+    if (!m->has_name)
+        return;
+    kill_users(m->computer);
+    volume_vacate(m->computer, MIRRORED_VOLUME);
+    m->has_name = m->has_mount = false;
+}
+
+static void mount_image(struct sim_image *m)
+{
+    struct world *w = m->computer->world;
+
+    kill_users(m->computer);
+    volume_make(m->computer, MIRRORED_VOLUME);
+    m->has_name = m->has_mount = m->is_attached = true;
+    sim_trace_line(&w->trace, w->clock.now, "%u: mounts content %llu in epoch %llu",
+                   m->computer->index, (unsigned long long)m->cache.content,
+                   (unsigned long long)m->state.set.epoch);
+}
+
+static void follow_status(struct sim_image *m, const struct mirror_command *command,
+                          const struct mirror_status *status)
+{
+    if (m->has_mount && !m->is_attached) {
+        kill_users(m->computer);
+        m->has_mount = false;
+    } else if (status->set.version != command->set.version) {
+        return;
+    } else if (m->has_mount) {
+        if (command->unmounts && m->flush == 0 && !volume_is_written(m->computer, MIRRORED_VOLUME))
+            m->has_mount = m->is_attached = false;
+    } else if (!id_equal(&command->set.holder.id, &m->id)) {
+        leave_name(m);
+    } else if (status->is_serving && !command->unmounts) {
+        mount_image(m);
+    }
+}
+
+/* A process whose disk has failed is ended, and not started again for a while. */
+static int ask(struct sim_image *m, const struct mirror_command *command, struct mirror_status *out)
+{
+    mono_ns now = m->computer->world->clock.now;
+
+    if (now < m->restart_at)
+        return -EIO;
+    image_command(m, command);
+    *out = replica_status(m->replica);
+    out->set.size = command->set.size;
+    if (out->disk_error == 0)
+        return 0;
+    image_stop(m);
+    m->restart_at = now + DISK_RETRY_NS;
+    return -EIO;
+}
+
+int mirror_round(struct computer *c, const struct copy_command *command, struct mirror_status *out)
+{
+    const struct mirror_set *set = &command->mirror->set;
+    bool holds = id_equal(&set->holder.id, &command->copy_id);
+    struct sim_image *m = image_find(c, &command->copy_id);
+    int rc;
+
+    *out = (struct mirror_status){ 0 };
+    if (m == NULL && disk_fails(c))
+        return -EIO;
+    if (m == NULL)
+        m = image_make(c, &command->copy_id);
+    if (!mirror_copy_is_made(holds ? &set->holder : &set->mirror)) {
+        memcpy(out->key, m->key, sizeof(out->key));
+        return 0;
+    }
+    rc = ask(m, command->mirror, out);
+    if (rc < 0)
+        *out = (struct mirror_status){ .wish = WISH_RESIGN };
+    out->is_attached = out->is_mounted = m->is_attached;
+    out->room = set->size;
+    follow_status(m, command->mirror, out);
+    return rc;
+}
+
+void mirrors_release(struct computer *c, const struct copy_command_list *commands)
+{
+    struct sim_image *m = c->world->mirrors == NULL ? NULL : c->world->mirrors->images;
+
+    for (; m != NULL; m = m->next) {
+        bool is_wanted = false;
+
+        for (size_t i = 0; i < commands->count; i++)
+            is_wanted = is_wanted || (commands->items[i].action == COPY_MIRROR &&
+                                      id_equal(&commands->items[i].copy_id, &m->id));
+        if (m->computer != c || is_wanted)
+            continue;
+        image_stop(m);
+        leave_name(m);
+    }
+}
+
+bool mirror_is_mounted(const struct computer *c)
+{
+    return image_mounted_on(c) != NULL;
+}
+
+int mirror_install(struct computer *c, const struct id *restore)
+{
+    uint64_t number = hash_bytes(&(struct hash_seed){ 0 }, id_slice(restore));
+    struct sim_image *m = image_mounted_on(c);
+
+    if (m == NULL || m->flush != 0 || volume_is_written(c, MIRRORED_VOLUME))
+        return -EINPROGRESS;
+    for (size_t i = 0; i < IMAGE_FILES; i++) {
+        if (m->cache.files[i] == number)
+            continue;
+        image_write(m, &m->cache.files[i], number);
+        return -EINPROGRESS;
+    }
+    c->world->result.tallies[TALLY_VOLUME_RESTORES]++;
+    return 0;
+}

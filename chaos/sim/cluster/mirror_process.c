@@ -1,0 +1,293 @@
+/* chaos/sim/cluster/mirror_process.c - Runs the real protocol of a mirrored volume over the disks and
+ * the network of simulated computers, as `shoal-mirror` does.
+ *
+ * The process needs power, but no daemon. A sync and a message each take one step. A cut of the
+ * network holds messages back, as TCP does. While a task runs, it writes and flushes now and then. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "chaos/sim/cluster/mirrors.h"
+
+#define WRITE_CHANCE 0.2 /* in each step */
+
+/* --- The disk */
+
+static int disk_error(const struct sim_image *m)
+{
+    return disk_fails(m->computer) ? -EIO : 0;
+}
+
+static int read_image(void *image, uint64_t offset, uint8_t *out, size_t len)
+{
+    const struct sim_image *m = image;
+
+    memcpy(out, (const uint8_t *)&m->cache + offset, len);
+    return 0;
+}
+
+static int write_image(void *image, uint64_t offset, struct slice data)
+{
+    struct sim_image *m = image;
+
+    memcpy((uint8_t *)&m->cache + offset, data.ptr, data.len);
+    return 0;
+}
+
+static void begin_sync(void *image)
+{
+    struct sim_image *m = image;
+
+    m->is_syncing = true;
+    m->syncing = m->cache;
+}
+
+static void end_sync(struct sim_image *m)
+{
+    m->is_syncing = false;
+    if (disk_error(m) == 0)
+        m->disk = m->syncing;
+    replica_synced(m->replica, disk_error(m));
+}
+
+static int save_state(void *image, const struct replica_state *state)
+{
+    struct sim_image *m = image;
+
+    if (disk_error(m) == 0)
+        m->state = *state;
+    return disk_error(m);
+}
+
+static int save_marks(void *image, UNUSED size_t offset, struct slice marks)
+{
+    struct sim_image *m = image;
+
+    if (disk_error(m) == 0)
+        m->saved_marks = marks.ptr[0];
+    return disk_error(m);
+}
+
+/* --- The connection. An end that closes it does not notify the other end. */
+
+static bool is_cut(const struct sim_image *a, const struct sim_image *b)
+{
+    const struct sim_net *net = &a->computer->world->net;
+
+    return net->cut[a->computer->index][b->computer->index] ||
+           net->cut[b->computer->index][a->computer->index];
+}
+
+static bool is_open(const struct sim_image *m)
+{
+    return m->connection != 0 && m->peer->connection == m->connection;
+}
+
+static void send_message(void *image, const uint8_t head[REPLICA_HEAD_LEN], struct slice data)
+{
+    const struct sim_image *m = image;
+    struct sim_image *to = m->peer;
+    size_t at;
+
+    if (!is_open(m))
+        return;
+    at = (to->inbox_first + to->inbox_count++) % IMAGE_INBOX_LEN;
+    CHECK(to->inbox_count <= IMAGE_INBOX_LEN);
+    CHECK(data.len <= sizeof(to->inbox[at].bytes) - REPLICA_HEAD_LEN);
+    to->inbox[at].len = REPLICA_HEAD_LEN + data.len;
+    memcpy(to->inbox[at].bytes, head, REPLICA_HEAD_LEN);
+    if (data.len > 0)
+        memcpy(to->inbox[at].bytes + REPLICA_HEAD_LEN, data.ptr, data.len);
+}
+
+static bool can_send(void *image)
+{
+    const struct sim_image *m = image;
+
+    return !is_open(m) || m->peer->inbox_count < IMAGE_INBOX_LEN / 2;
+}
+
+static void disconnect(void *image)
+{
+    struct sim_image *m = image;
+
+    m->connection = 0;
+    m->inbox_count = 0;
+}
+
+static bool is_peer_of(const struct sim_image *m, const struct sim_image *other)
+{
+    return m->replica != NULL &&
+           memcmp(replica_peer(m->replica)->key, other->key, MIRROR_KEY_LEN) == 0;
+}
+
+/* The daemon of the other computer accepts the connection, and passes it to the process. */
+static void dial(struct sim_image *m)
+{
+    struct mirrors *all = m->computer->world->mirrors;
+    uint8_t salt[REPLICA_SALT_LEN], hello[REPLICA_HELLO_LEN], refusal[REPLICA_HEAD_LEN];
+    struct sim_image *to = all->images;
+
+    while (to != NULL && !(is_peer_of(m, to) && is_peer_of(to, m)))
+        to = to->next;
+    if (to == NULL || is_cut(m, to) || to->computer->daemon == NULL)
+        return;
+    prng_bytes(&all->prng, salt, sizeof(salt));
+    replica_greet(m->replica, salt, hello);
+    if (!replica_accept(to->replica, hello, refusal)) {
+        replica_receive(m->replica, slice_of(refusal, sizeof(refusal)));
+        return;
+    }
+    m->peer = to;
+    to->peer = m;
+    m->connection = to->connection = ++all->connections;
+}
+
+static void receive_all(struct sim_image *m)
+{
+    while (m->inbox_count > 0 && !is_cut(m, m->peer)) {
+        size_t at = m->inbox_first;
+
+        m->inbox_first = (at + 1) % IMAGE_INBOX_LEN;
+        m->inbox_count--;
+        replica_receive(m->replica, slice_of(m->inbox[at].bytes, m->inbox[at].len));
+    }
+}
+
+/* --- The process */
+
+static void detach(void *image)
+{
+    struct sim_image *m = image;
+
+    m->is_attached = false;
+    m->flush = 0;
+}
+
+static void start(struct sim_image *m)
+{
+    static const struct replica_io io = { read_image, write_image, begin_sync,
+                                          save_state, save_marks,  send_message,
+                                          can_send,   disconnect,  detach };
+    struct replica_config cfg = { .io = &io,
+                                  .ctx = m,
+                                  .block_len = sizeof(uint64_t),
+                                  .extent_blocks = 1,
+                                  .sync_every = 4 * sizeof(struct sim_blocks),
+                                  .state = m->state,
+                                  .marks = &m->marks,
+                                  .marks_len = sizeof(m->marks) };
+
+    m->marks = m->saved_marks;
+    memcpy(cfg.key, m->key, sizeof(cfg.key));
+    CHECK(replica_new(&cfg, &m->replica) == 0);
+}
+
+void image_command(struct sim_image *m, const struct mirror_command *command)
+{
+    struct mirror_command small = *command; /* borrows */
+
+    if (m->replica == NULL)
+        start(m);
+    small.set.size = sizeof(struct sim_blocks);
+    replica_command(m->replica, &small);
+}
+
+void image_stop(struct sim_image *m)
+{
+    replica_free(m->replica);
+    m->replica = NULL;
+    m->is_syncing = false;
+    m->cache = m->disk;
+    disconnect(m);
+    detach(m);
+}
+
+void image_write(struct sim_image *m, const uint64_t *file, uint64_t restore)
+{
+    uint64_t content = lineage_write(m->computer->world, m->cache.content);
+
+    if (file != NULL &&
+        replica_write(m->replica, (uint64_t)((const uint8_t *)file - (const uint8_t *)&m->cache),
+                      slice_of(&restore, sizeof(restore))) < 0)
+        return;
+    if (replica_write(m->replica, 0, slice_of(&content, sizeof(content))) == 0)
+        m->flush = replica_flush(m->replica);
+}
+
+static void run_application(struct sim_image *m)
+{
+    if (m->flush != 0 && m->flush <= replica_flushed(m->replica)) {
+        m->flush = 0;
+        check_acknowledged(m);
+    }
+    if (!m->is_attached || !volume_is_written(m->computer, MIRRORED_VOLUME))
+        return;
+    check_complete(m);
+    if (m->flush == 0 && replica_can_write(m->replica) &&
+        prng_chance(&m->computer->world->mirrors->prng, WRITE_CHANCE))
+        image_write(m, NULL, 0);
+}
+
+void images_step(struct world *w)
+{
+    for (struct sim_image *m = w->mirrors->images; m != NULL; m = m->next) {
+        if (m->replica == NULL)
+            continue;
+        if (m->is_syncing)
+            end_sync(m);
+        receive_all(m);
+        if (replica_wants_to_dial(m->replica))
+            dial(m);
+        replica_step(m->replica, w->clock.now);
+        run_application(m);
+    }
+}
+
+/* --- The images of a computer */
+
+struct sim_image *image_make(struct computer *c, const struct id *id)
+{
+    struct mirrors *all = c->world->mirrors;
+    struct sim_image *m = calloc(1, sizeof(*m));
+
+    CHECK(m != NULL);
+    m->next = all->images;
+    m->computer = c;
+    m->id = *id;
+    m->state.is_partial = true;
+    prng_bytes(&all->prng, m->key, sizeof(m->key));
+    all->images = m;
+    return m;
+}
+
+struct sim_image *image_find(const struct computer *c, const struct id *id)
+{
+    struct sim_image *m = c->world->mirrors->images;
+
+    while (m != NULL && !(m->computer == c && id_equal(&m->id, id)))
+        m = m->next;
+    return m;
+}
+
+struct sim_image *image_mounted_on(const struct computer *c)
+{
+    struct sim_image *m = c->world->mirrors == NULL ? NULL : c->world->mirrors->images;
+
+    while (m != NULL && !(m->computer == c && m->is_attached))
+        m = m->next;
+    return m;
+}
+
+void mirrors_lose_power(struct computer *c)
+{
+    struct sim_image *m = c->world->mirrors == NULL ? NULL : c->world->mirrors->images;
+
+    for (; m != NULL; m = m->next) {
+        if (m->computer != c)
+            continue;
+        image_stop(m);
+        m->has_mount = false;
+    }
+}

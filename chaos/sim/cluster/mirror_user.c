@@ -1,0 +1,312 @@
+/* chaos/sim/cluster/mirror_user.c - A user with one service on a mirrored volume, who moves the volume
+ * and restores it from a backup, but never accepts a loss of data. The rules:
+ *   - No task starts on data that lacks an acknowledged write. Only a former holder that has not yet
+ *     received the news of a failover may do so, and it can acknowledge no write of its own.
+ *   - No task runs on data of which a restore has replaced only a part.
+ *   - The volume stays mirrored.
+ *   - When the holder alone is lost and the mirror is in sync, the task runs on the mirror's computer
+ *     within FAILOVER_NS. */
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "base/unconst.h"
+#include "chaos/sim/cluster/mirrors.h"
+
+#define STEP_NS     (25 * NS_PER_MS)
+#define FAILOVER_NS (10 * NS_PER_S)
+#define PROTECT_NS  (30 * NS_PER_S)
+#define SECRET_NAME "password"
+
+void mirrors_narrow(struct cluster_options *o)
+{
+    if (o->mirrors == 0)
+        return;
+    drill_narrow(o);
+    o->services = 0;
+    o->power = MAX(o->power, UINT64_C(2));
+    o->duration_ms *= 2;
+    o->fault_gap_ms *= 3;
+}
+
+/* NULL: there is no leader, or no claim yet. */
+static const struct volume *claim(struct world *w)
+{
+    const struct store *s = leading_store(w);
+
+    return s == NULL ? NULL : object_volume(store_find_name(s, OBJECT_VOLUME, MIRRORED_VOLUME));
+}
+
+/* --- The rules */
+
+static bool is_complete(const struct sim_blocks *b)
+{
+    return b->files[0] == b->files[IMAGE_FILES - 1];
+}
+
+void check_complete(const struct sim_image *m)
+{
+    if (!is_complete(&m->cache))
+        world_fail(m->computer->world, "%u: a task runs on a volume that is half restored",
+                   m->computer->index);
+}
+
+void check_acknowledged(const struct sim_image *m)
+{
+    struct world *w = m->computer->world;
+    struct mirrors *all = w->mirrors;
+
+    if (lineage_includes(w, m->cache.content, all->acknowledged)) {
+        all->acknowledged = m->cache.content;
+        all->acknowledged_epoch = m->state.set.epoch;
+        w->result.tallies[TALLY_MIRRORED_WRITES]++;
+    } else if (!lineage_includes(w, all->acknowledged, m->cache.content)) {
+        world_fail(w, "%u: a write is acknowledged on data that is behind", m->computer->index);
+    }
+}
+
+void check_mirrored_start(struct computer *c, const struct sim_container *k)
+{
+    struct world *w = c->world;
+    const struct sim_image *m = image_mounted_on(c);
+
+    CHECK(m != NULL);
+    check_complete(m);
+    if (m->state.set.epoch >= w->mirrors->acknowledged_epoch &&
+        !lineage_includes(w, m->cache.content, w->mirrors->acknowledged))
+        world_fail(w, "%u: task %.6s starts on data that lacks an acknowledged write", c->index,
+                   k->task.text);
+    w->result.volume_starts++;
+}
+
+static void on_step(void *world, UNUSED uint64_t arg)
+{
+    struct world *w = world;
+    const struct volume *v = w->over ? NULL : claim(w);
+
+    if (w->over)
+        return;
+    images_step(w);
+    if (v != NULL && v->mirror != NULL && !volume_is_mirrored(v))
+        world_fail(w, "the volume is no longer mirrored: %s", str_or_empty(v->mirror->failure));
+    sim_clock_after(&w->clock, STEP_NS, on_step, w, 0);
+}
+
+static const char *is_unprotected(struct world *w)
+{
+    const struct volume *v = claim(w);
+
+    if (!volume_mirror_works(v))
+        return "the mirror cannot take over";
+    if (v->move != NULL || v->backup.job != NULL)
+        return "a move or restore of the volume does not end";
+    return volume_is_written(computer_by_id(w, &v->node_id), MIRRORED_VOLUME)
+               ? NULL
+               : "no task runs on the holder";
+}
+
+/* --- Requests */
+
+static int create_secret(struct admit *a, UNUSED const void *ctx)
+{
+    struct secret_spec spec = { .name = (char[]){ SECRET_NAME },
+                                .data = { .ptr = unconst("word"), .len = 4 } };
+    struct id id;
+
+    return admit_data_create(a, OBJECT_SECRET, &spec, &id);
+}
+
+static int create_service(struct admit *a, UNUSED const void *ctx)
+{
+    struct volume_options options = { 0 };
+    struct mount mount = { .type = MOUNT_VOLUME,
+                           .source = (char[]){ MIRRORED_VOLUME },
+                           .target = (char[]){ "/data" },
+                           .volume_options = &options };
+    struct task_container container = { .image = (char[]){ "db:0" }, .mounts = { &mount, 1 } };
+    struct restart_policy restart = { .condition = RESTART_ANY,
+                                      .delay = &(int64_t){ 200 * (int64_t)NS_PER_MS } };
+    struct service_spec spec = { .name = (char[]){ "db" },
+                                 .update = &(struct update_config){ .parallelism = 1 },
+                                 .task = { .container = &container, .restart = &restart },
+                                 .mode.replicated =
+                                     &(struct replicated){ .replicas = &(uint64_t){ 1 } } };
+    struct id id;
+    int rc;
+
+    CHECK(str_map_set(&options.labels, LABEL_VOLUME_MIRROR, "64M") == 0);
+    rc = admit_service_create(a, &spec, &id);
+    fields_deinit(&volume_options_type, &options);
+    return rc;
+}
+
+static int restore(struct admit *a, UNUSED const void *ctx)
+{
+    struct backup_settings settings = { .repository = (char[]){ "/backups" },
+                                        .password = (char[]){ SECRET_NAME } };
+    const struct volume *v =
+        object_volume(store_find_name(a->store, OBJECT_VOLUME, MIRRORED_VOLUME));
+    struct id job;
+
+    /* A restore on another node would end the mirror, so the request names the holder. */
+    return admit_volume_backup(a, BACKUP_FETCHING, MIRRORED_VOLUME,
+                               &(struct backup_request){ .settings = &settings,
+                                                         .node = unconst(v->node_id.text),
+                                                         .replaces = true },
+                               &job);
+}
+
+static void on_proposed(UNUSED void *owner, UNUSED int err, UNUSED const struct errmsg *why)
+{
+}
+
+static void move_or_restore(struct world *w, struct daemon *leader)
+{
+    struct prng *p = &w->mirrors->prng;
+    const struct computer *target = &w->computers[prng_below(p, w->computer_count)];
+    struct sim_loop *before = loop_enter(&leader->loop);
+    bool moves = prng_chance(p, 0.5);
+    struct transaction t = { 0 };
+    struct errmsg refusal = { "" };
+    struct admit a;
+    struct id id;
+    int rc;
+
+    manager_admit(manager_of(leader), &a, &t, &refusal);
+    rc = moves
+             ? admit_volume_copy(&a, REQUEST_MOVE, MIRRORED_VOLUME, target->cert.node.text, 0, &id)
+             : restore(&a, NULL);
+    if (rc == 0)
+        manager_propose(manager_of(leader), &t, on_proposed, w);
+    w->result.tallies[TALLY_MOVE_REQUESTS] += moves && rc == 0;
+    sim_trace_line(&w->trace, w->clock.now, "user: %s: %s", moves ? "move" : "restore",
+                   str_or(refusal.text, "accepted"));
+    fields_deinit(&transaction_type, &t);
+    loop_leave(before);
+    loop_poke(&leader->loop);
+}
+
+/* The adversary also aims at the two computers that have the volume. */
+static void on_thought(void *world, UNUSED uint64_t arg)
+{
+    struct world *w = world;
+    struct prng *p = &w->mirrors->prng;
+    const struct volume *v = w->over ? NULL : claim(w);
+    struct computer *victim;
+
+    if (w->over || w->healing)
+        return;
+    sim_clock_after(&w->clock, prng_range(p, 1, 8000) * NS_PER_MS, on_thought, w, 0);
+    if (!volume_is_mirrored(v) || leading_daemon(w)->stopping)
+        return;
+    victim = computer_by_id(w, prng_chance(p, 0.6) ? &v->node_id : &v->mirror->set.mirror.node_id);
+    if (victim != NULL && prng_chance(p, 0.5))
+        adversary_strike(victim, prng_range(p, 0, 4000) * NS_PER_MS);
+    if (prng_chance(p, 0.5))
+        move_or_restore(w, leading_daemon(w));
+}
+
+void mirrors_begin(struct world *w)
+{
+    if (w->options.mirrors == 0)
+        return;
+    w->mirrors = calloc(1, sizeof(*w->mirrors));
+    CHECK(w->mirrors != NULL);
+    w->mirrors->prng = prng_fork(&w->workload, "mirrors");
+    on_step(w, 0);
+    drill_request(w, create_secret, NULL);
+    drill_request(w, create_service, NULL);
+    world_await(w, is_unprotected, PROTECT_NS, "after the service was created");
+    sim_clock_after(&w->clock, NS_PER_S, on_thought, w, 0);
+}
+
+void mirrors_deinit(struct world *w)
+{
+    while (w->mirrors != NULL && w->mirrors->images != NULL) {
+        struct sim_image *m = w->mirrors->images;
+
+        w->mirrors->images = m->next;
+        replica_free(m->replica);
+        free(m);
+    }
+    free(w->mirrors);
+}
+
+/* --- Drills */
+
+static const char *has_not_failed_over(struct world *w)
+{
+    return volume_is_written(w->mirrors->mirror, MIRRORED_VOLUME) ? NULL
+                                                                  : "no task runs on the mirror";
+}
+
+static void lose_holder(struct world *w)
+{
+    if (w->options.seed % 4 < 2)
+        drill_switch_off(w->mirrors->holder);
+    else
+        drill_cut_off(w->mirrors->holder);
+    world_await(w, has_not_failed_over, FAILOVER_NS, "when the holder is lost");
+    w->result.tallies[TALLY_FAILOVERS] += !w->result.failed;
+}
+
+static const char *is_not_behind(struct world *w)
+{
+    const struct volume *v = claim(w);
+    const struct sim_image *m =
+        v == NULL ? NULL : image_find(w->mirrors->mirror, &v->mirror->set.mirror.id);
+
+    return m != NULL && !lineage_includes(w, m->cache.content, w->mirrors->acknowledged)
+               ? NULL
+               : "the holder does not continue alone";
+}
+
+static void lose_holder_of_stale_mirror(struct world *w)
+{
+    drill_cut_off(w->mirrors->mirror);
+    world_await(w, is_not_behind, FAILOVER_NS, "when the mirror is cut off");
+    drill_switch_off(w->mirrors->holder);
+    sim_net_heal(&w->net);
+    drill_wait(w, 2 * FAILOVER_NS);
+}
+
+static const char *is_not_half_restored(struct world *w)
+{
+    const struct sim_image *m = image_mounted_on(w->mirrors->holder);
+
+    return m != NULL && m->flush == 0 && !is_complete(&m->cache) ? NULL : "it does not begin";
+}
+
+static void lose_holder_during_restore(struct world *w)
+{
+    drill_request(w, restore, NULL);
+    world_await(w, is_not_half_restored, PROTECT_NS, "when a restore is requested");
+    drill_switch_off(w->mirrors->holder);
+    drill_wait(w, FAILOVER_NS);
+}
+
+static void run_drill(struct world *w, void (*drill)(struct world *w))
+{
+    const struct volume *v;
+
+    drill_activate_all(w);
+    world_await(w, is_unprotected, PROTECT_NS, "before a drill");
+    drill_wait(w, 2 * NS_PER_S); /* a request would conflict with the last reports of the copies */
+    v = claim(w);
+    if (w->result.failed || v == NULL)
+        return;
+    w->mirrors->holder = computer_by_id(w, &v->node_id);
+    w->mirrors->mirror = computer_by_id(w, &v->mirror->set.mirror.node_id);
+    drill(w);
+    drill_heal(w);
+    world_await(w, is_unprotected, PROTECT_NS, "after a drill");
+}
+
+/* Each seed has one loss of the holder that must cause a failover, and one that must not. */
+void mirrors_drill(struct world *w)
+{
+    if (w->mirrors == NULL)
+        return;
+    run_drill(w, lose_holder);
+    run_drill(w,
+              w->options.seed % 2 == 0 ? lose_holder_of_stale_mirror : lose_holder_during_restore);
+}

@@ -1,0 +1,77 @@
+/* chaos/sim/cluster/mirrors.h - Simulates one mirrored volume, whose images have four small blocks.
+ *
+ *     mirror_process.c     the process `shoal-mirror`, around the real protocol
+ *     mirror_commands.c    the daemon's part, as in node/worker/volumes/mirror.c
+ *     mirror_user.c        the user, the rules and the drills */
+#ifndef SIM_CLUSTER_MIRRORS_H
+#define SIM_CLUSTER_MIRRORS_H
+
+#include "chaos/sim/cluster/sim.h"
+#include "node/worker/mirror/protocol/replica.h"
+
+#define MIRRORED_VOLUME "v0"
+
+enum { IMAGE_FILES = 3, IMAGE_INBOX_LEN = 64 };
+
+/* The data of an image. A restore replaces one file after the other, so the data is incomplete
+ * while the files differ. */
+struct sim_blocks {
+    uint64_t content;            /* the last write, as in last_copy.c */
+    uint64_t files[IMAGE_FILES]; /* the restore that has written each; 0: none */
+};
+
+/* One copy of the volume, with its process. */
+struct sim_image {
+    struct sim_image *next; /* all that were ever made, until the world ends */
+    struct computer *computer;
+    struct id id;
+
+    /* On disk, or on the way there */
+    uint8_t key[MIRROR_KEY_LEN];
+    struct sim_blocks cache, syncing, disk;
+    struct replica_state state;
+    uint8_t saved_marks;
+    bool has_name; /* the volume's name leads to this image */
+
+    /* The process */
+    struct replica *replica; /* NULL: it does not run */
+    mono_ns restart_at;      /* after an error of its disk */
+    uint8_t marks;
+    bool is_syncing;
+    bool is_attached, has_mount; /* a mount that is not attached has died */
+    uint64_t flush; /* the number of the flush that the application waits for; 0: none */
+
+    /* The connection */
+    struct sim_image *peer;
+    uint64_t connection; /* the same number at both ends; 0: none */
+    struct {
+        uint8_t bytes[64];
+        size_t len;
+    } inbox[IMAGE_INBOX_LEN];
+    size_t inbox_first, inbox_count;
+};
+
+struct mirrors {
+    struct prng prng;
+    struct sim_image *images; /* owned */
+    uint64_t connections;
+    uint64_t acknowledged, acknowledged_epoch; /* the last write whose flush has succeeded */
+    struct computer *holder, *mirror;          /* at the beginning of the present drill */
+};
+
+/* --- mirror_process.c */
+struct sim_image *image_make(struct computer *c, const struct id *id);
+struct sim_image *image_find(const struct computer *c, const struct id *id); /* NULL: none */
+struct sim_image *image_mounted_on(const struct computer *c);                /* the same */
+void image_command(struct sim_image *m,
+                   const struct mirror_command *command); /* starts the process */
+void image_stop(struct sim_image *m); /* ends the process, and loses what was not synced */
+/* Writes a new content and, unless `file` is NULL, that file of `m->cache`. Then it flushes. */
+void image_write(struct sim_image *m, const uint64_t *file, uint64_t restore);
+void images_step(struct world *w);
+
+/* --- mirror_user.c */
+void check_acknowledged(const struct sim_image *m); /* the flush of its content has succeeded */
+void check_complete(const struct sim_image *m);     /* a task uses it */
+
+#endif /* SIM_CLUSTER_MIRRORS_H */

@@ -154,6 +154,7 @@ shoal_add_test(scenario/sim/cluster_moves 300 ${sim} --once --seed 1 --count ${c
 shoal_add_test(scenario/sim/cluster_recovery 300 ${sim} --once --seed 1 --count ${count} --set recovery=1)
 shoal_add_test(scenario/sim/cluster_addresses 300 ${sim} --once --seed 1 --count ${count} --set addresses=2)
 shoal_add_test(scenario/sim/cluster_mirrors 300 ${sim} --once --seed 1 --count ${count} --set mirrors=1)
+shoal_add_test(scenario/sim/cluster_receivers 300 ${sim} --once --seed 1 --count ${count} --set receivers=1)
 # A node whose disk fails at its start has no gossip, and becomes the leader.
 shoal_add_test(scenario/sim/cluster_late_gossip 300 ${sim} --once --seed 1000416 --set mix=1 --set volumes=1
   --set services=0 --set computers=3 --set duration_ms=12000 --set think_ms=700)

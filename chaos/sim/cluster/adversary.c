@@ -116,6 +116,19 @@ static void cut_power(struct world *w)
     sim_clock_after(&w->clock, some_time(w, 12000), adversary_on_restart, c, 0);
 }
 
+/* The outage lasts long enough for a notification. */
+static void switch_off_for_long(struct world *w)
+{
+    struct computer *c = any_computer(w);
+    mono_ns time = prng_range(&w->adversary, 15000, 60000) * NS_PER_MS;
+
+    sim_trace_line(&w->trace, w->clock.now, "%u is switched off for long", c->index);
+    power_off(c, DISK_MEM_LOSE);
+    c->off_until = w->clock.now + time;
+    w->calm_since = MAX(w->calm_since, c->off_until);
+    sim_clock_after(&w->clock, time, adversary_on_restart, c, 0);
+}
+
 static void restart_politely(struct world *w)
 {
     struct computer *c = any_computer(w);
@@ -280,6 +293,7 @@ static const struct {
     { offsetof(struct cluster_options, shutdown), shut_down },
     { offsetof(struct cluster_options, leave), leave },
     { offsetof(struct cluster_options, carrier), lose_carrier },
+    { offsetof(struct cluster_options, outage), switch_off_for_long },
 };
 
 static uint64_t weight_of(const struct world *w, size_t fault)

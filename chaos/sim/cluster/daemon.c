@@ -7,11 +7,14 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/sys/clock.h"
+#include "base/sys/state_file.h"
 #include "chaos/sim/cluster/sim.h"
+#include "node/daemon/notifier.h"
 
-#define TICK_NS     (5 * NS_PER_S)
-#define ANNOUNCE_NS (500 * NS_PER_MS)
-#define END_NS      (90 * NS_PER_S) /* from a signal to the exit, with pauses */
+#define TICK_NS          (5 * NS_PER_S)
+#define NOTIFIER_TICK_NS (2 * NS_PER_S)
+#define ANNOUNCE_NS      (500 * NS_PER_MS)
+#define END_NS           (90 * NS_PER_S) /* from a signal to the exit, with pauses */
 
 struct daemon *daemon_of_loop(const uv_loop_t *loop)
 {
@@ -150,6 +153,16 @@ static void on_tick(void *ctx, UNUSED uint64_t arg)
     loop_after(&d->loop, TICK_NS, on_tick, d, 0);
 }
 
+static void on_notifier_tick(void *ctx, UNUSED uint64_t arg)
+{
+    struct daemon *d = ctx;
+
+    if (d->is_closing)
+        return;
+    notifier_tick(d->notifier);
+    loop_after(&d->loop, NOTIFIER_TICK_NS, on_notifier_tick, d, 0);
+}
+
 static void on_boot(void *ctx, UNUSED uint64_t arg)
 {
     struct daemon *d = ctx;
@@ -165,6 +178,11 @@ static void on_boot(void *ctx, UNUSED uint64_t arg)
         on_failed(d, member_error(d->member));
     member_start(d->member);
     loop_after(&d->loop, TICK_NS, on_tick, d, 0);
+    if (d->world->options.receivers == 0)
+        return;
+    IGNORE(state_dir_make(STATE_DIR)); /* it succeeds at the first start, before any fault */
+    CHECK(notifier_open(&d->loop.uv, STATE_DIR, d->member, &d->notifier) == 0);
+    loop_after(&d->loop, 0, on_notifier_tick, d, 0);
 }
 
 void daemon_start(struct computer *c)
@@ -218,6 +236,14 @@ static void on_closed(void *ctx)
         sim_clock_after(&d->world->clock, NS_PER_MS, on_exit_due, d, 0);
 }
 
+static void on_notifier_closed(void *ctx)
+{
+    struct daemon *d = ctx;
+
+    d->notifier = NULL;
+    member_close(d->member, on_closed, d);
+}
+
 static void close_member(void *ctx, UNUSED uint64_t arg)
 {
     struct daemon *d = ctx;
@@ -225,7 +251,10 @@ static void close_member(void *ctx, UNUSED uint64_t arg)
     if (d->is_closing)
         return;
     d->is_closing = true;
-    member_close(d->member, on_closed, d);
+    if (d->notifier != NULL)
+        notifier_close(d->notifier, on_notifier_closed, d);
+    else
+        member_close(d->member, on_closed, d);
 }
 
 /* Its memory comes back through its own closing, which no one else notices. */

@@ -111,9 +111,10 @@ struct daemon {
     struct daemon *next; /* all that ever lived, until the world ends */
     struct sim_loop loop;
     struct prng prng;
-    struct member *member; /* NULL before its start and after its end */
-    uv_stream_t *listener; /* NULL: none */
-    uv_udp_t *udp;         /* the same */
+    struct member *member;     /* NULL before its start and after its end */
+    uv_stream_t *listener;     /* NULL: none */
+    uv_udp_t *udp;             /* the same */
+    struct notifier *notifier; /* the same */
     struct runtime *runtime;
     void (*on_volumes)(void *owner); /* of the runtime; may be NULL */
     void *volumes_owner;
@@ -164,9 +165,10 @@ struct world {
 
     struct checks *checks;
     struct change_rules *change_rules;
-    struct mix *mix;           /* NULL: no such users */
-    struct recovery *recovery; /* the same */
-    struct mirrors *mirrors;   /* the same */
+    struct mix *mix;               /* NULL: no such users */
+    struct recovery *recovery;     /* the same */
+    struct mirrors *mirrors;       /* the same */
+    struct sim_receiver *receiver; /* the same */
     struct lineage *lineage;
     struct joins *joins;
     struct operator* operators;
@@ -286,6 +288,17 @@ bool mirror_is_mounted(const struct computer *c);
 int mirror_round(struct computer *c, const struct copy_command *command, struct mirror_status *out);
 int mirror_install(struct computer *c, const struct id *restore); /* one file; -EINPROGRESS */
 void check_mirrored_start(struct computer *c, const struct sim_container *k);
+
+/* --- receiver.c: a receiver of notifications, and its rules */
+struct notice;
+void receiver_narrow(struct cluster_options *o);
+void receiver_begin(struct world *w);
+void receiver_drill(struct world *w);
+void receiver_deinit(struct world *w);
+bool receiver_is_up(const struct world *w);
+/* `confirmed_to` is the sender, or NULL if the receiver's answer gets lost. */
+void receiver_take(const struct daemon *from, const struct notice *n,
+                   const struct daemon *confirmed_to);
 
 /* --- services.c */
 struct overlay_services *services_begin(struct daemon *d);

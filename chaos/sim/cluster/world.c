@@ -206,6 +206,7 @@ static struct world *world_new(const struct cluster_options *o)
     w->options = *o;
     addresses_narrow(&w->options);
     mirrors_narrow(&w->options);
+    receiver_narrow(&w->options);
     recovery_narrow(&w->options);
     o = &w->options;
     prng_init(&root, o->seed);
@@ -260,6 +261,7 @@ static void world_free(struct world *w)
     mix_deinit(w);
     recovery_deinit(w);
     mirrors_deinit(w);
+    receiver_deinit(w);
     lineage_deinit(w);
     change_rules_deinit(w);
     checks_deinit(w);
@@ -399,6 +401,7 @@ void cluster_world_run(const struct cluster_options *o, struct cluster_result *o
     w = world_new(o);
     o = &w->options;
     give_birth(w);
+    receiver_begin(w);
     addresses_begin(w);
     mirrors_begin(w);
     w->calm_since = w->clock.now;
@@ -414,6 +417,7 @@ void cluster_world_run(const struct cluster_options *o, struct cluster_result *o
     world_run_until(w, w->clock.now + o->duration_ms * NS_PER_MS);
     if (!w->result.failed)
         demand_liveness(w);
+    receiver_drill(w);
     addresses_drill(w);
     mirrors_drill(w);
     w->result.hash = w->trace.hash;

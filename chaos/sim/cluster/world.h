@@ -50,12 +50,14 @@
     X(shutdown, "weight: a computer shuts down and starts again")                \
     X(leave, "weight: a node leaves, and joins again")                           \
     X(carrier, "weight: a computer loses its carrier on the address's LAN")      \
+    X(outage, "weight: a computer is off for 15 to 60 s")                        \
     X(joiners, "the last computers: they join by token during the run")          \
     X(volumes, "one more service has a volume: 1 by name, 2 per slot")           \
     X(mix, "1: three more users mix all kinds of change")                        \
     X(recovery, "1: the only user keeps and recovers data; no seed draws it")    \
     X(addresses, "a floating address: 1 on the cluster's network, 2 on another") \
     X(mirrors, "1: the only user has a mirrored volume, and restores it")        \
+    X(receivers, "1: the managers send notifications to a receiver")             \
     X(bad_images, "chance of 1000 that an update brings a bad image")
 
 /* What shows that seeds have tried each kind of change. X(constant, text) */
@@ -96,6 +98,8 @@
     X(TALLY_ADDRESS_MOVES, "moves of the address")           \
     X(TALLY_MIRRORED_WRITES, "mirrored writes")              \
     X(TALLY_VOLUME_RESTORES, "restores of a volume")         \
+    X(TALLY_OUTAGES_TOLD, "outages told")                    \
+    X(TALLY_OUTAGES_ENDED, "outages called over")            \
     X(TALLY_UNINSTALLS, "hand-overs undone")
 
 #define TALLY_CONSTANT(constant, text) constant,

@@ -219,6 +219,11 @@ static void operation_failed(struct runner *tr, const struct agent_result *r, mo
         tr->operation == AGENT_IMAGE_ENSURE || tr->operation == AGENT_SANDBOX_CREATE ||
         tr->operation == AGENT_CONTAINER_CREATE || tr->operation == AGENT_CONTAINER_START;
 
+    /* The creation of a sandbox can fail after its namespace was made, as when the task's network
+     * is unassigned meanwhile. A task that is shut down makes no further attempt, so its release
+     * must destroy what may be there. */
+    if (tr->operation == AGENT_SANDBOX_CREATE && desired(tr) >= TASK_SHUTDOWN)
+        tr->has_sandbox = true;
     if (tr->stopping && towards_running)
         return; /* a cancelled pull: what it was for is not wanted any more */
     tr->attempts++;

@@ -301,6 +301,28 @@ TEST(test_an_unwanted_pull_is_cancelled)
 
 /* --- Failures */
 
+/* The driver makes the namespace first, and can fail afterwards. */
+TEST(test_a_sandbox_that_fails_after_the_shutdown_of_its_task_is_destroyed)
+{
+    struct bench b;
+    uint64_t creation;
+
+    open_with_task(&b, TASK_RUNNING);
+    bench_pass(&b);
+    bench_answer(&b, 0, 0);
+    bench_pass(&b);
+    assert_int_equal(b.seen[0].kind, AGENT_SANDBOX_CREATE);
+    creation = b.seen[0].token;
+    bench_task(&b, 1, TASK_SHUTDOWN);
+    agent_result(b.agent, &(struct agent_result){ .token = creation, .err = ERR_UNAVAILABLE },
+                 b.now, b.wall);
+    b.now += NS_PER_S;
+    bench_pass(&b);
+    assert_int_equal(b.count, 1);
+    assert_int_equal(b.seen[0].kind, AGENT_SANDBOX_DESTROY);
+    bench_close(&b);
+}
+
 TEST(test_an_image_that_is_nowhere_rejects_the_task)
 {
     struct bench b;
@@ -894,6 +916,7 @@ int main(void)
         cmocka_unit_test(test_what_is_shut_down_has_not_failed),
         cmocka_unit_test(test_a_failed_stop_or_removal_is_tried_again_after_a_pause),
         cmocka_unit_test(test_an_unwanted_pull_is_cancelled),
+        cmocka_unit_test(test_a_sandbox_that_fails_after_the_shutdown_of_its_task_is_destroyed),
         cmocka_unit_test(test_an_image_that_is_nowhere_rejects_the_task),
         cmocka_unit_test(test_an_error_that_is_not_utf8_can_be_reported),
         cmocka_unit_test(test_what_may_pass_is_tried_again_with_pauses),

@@ -1,10 +1,17 @@
-/* Makes a volume that a node keeps the data of a claim. That is a move with nothing to copy.
+/* Adopts a volume: data that a node keeps outside any claim becomes the data of a claim. An
+ * adoption is stored as a move (move.c) that has nothing to copy.
  *
  *     stopping -> installing -> handed over, in a new epoch
  *
+ * Terms:
+ *   - The source is the name of the volume to adopt, such as NAME.diverged-ID.
+ *   - The keeper is the node that has the source. The keeper becomes the claim's holder.
+ *
  * Invariants:
- *   - The data that the claim had is set aside, and its standby copy is not overwritten.
- *   - Installing ends only by the node's report or its removal: it may have exchanged the data already. */
+ *   - The claim's previous data is kept under another name, and its standby copy is not
+ *     overwritten. So a user can undo an adoption of the wrong data.
+ *   - Installing ends only when the keeper reports or is removed. The keeper may have replaced the
+ *     data already, so after a timeout the managers would not know which data the claim has. */
 #include <errno.h>
 
 #include "base/err.h"
@@ -12,9 +19,13 @@
 #include "node/manager/control/volumes/claim.h"
 #include "node/shared/object/deletion.h"
 
-#define ERROR_KEPT_NS (15 * (int64_t)NS_PER_S) /* for the command to read it from the claim */
+/* How long a claim that was created for a failed adoption stays, so that the client can read the
+ * error from it. */
+#define ERROR_KEPT_NS (15 * (int64_t)NS_PER_S)
 
-/* `on` may be NULL, for any node. */
+/* Returns the one ready node that has `source` and does not hold it for a claim, or NULL. If `on`
+ * is not NULL, only that node is considered. Volumes of one name on two nodes may have different
+ * data, so the user has to choose between them. */
 static const struct node *find_keeper(const struct plan *p, const char *source,
                                       const struct node *on, struct errmsg *why)
 {
@@ -46,7 +57,8 @@ static const struct node *find_keeper(const struct plan *p, const char *source,
     return found;
 }
 
-/* The node would refuse too, but only after the tasks of the claim have stopped. */
+/* Fails if a task on node `n` mounts the source. The node would refuse the adoption too, but only
+ * after the claim's tasks had been stopped for nothing. */
 static int check_unused(struct plan *p, const char *source, const struct node *n,
                         struct errmsg *why)
 {
@@ -83,6 +95,8 @@ static int check_adoption(struct plan *p, const char *name, const struct node *n
         return errmsg_set(
             why, ERR_CONFLICT,
             "a node has a volume %s with mount options; choose another name with --as", name);
+    /* A move or backup job depends on the data that the adoption replaces. A trial restore does not
+     * block the adoption, and is cancelled. */
     if (v != NULL && (v->move != NULL || (v->backup.job != NULL && !volume_is_tried(v)) ||
                       v->backup.drop_at != 0))
         return errmsg_set(why, ERR_CONFLICT,
@@ -91,7 +105,8 @@ static int check_adoption(struct plan *p, const char *name, const struct node *n
     return check_target(p, &g, n, why);
 }
 
-/* Data from before a restore may be useless without what the task's other volumes had then. */
+/* Cancels the expiry of the data that a restore has replaced, for all volumes of the task. A user
+ * who adopts such data to undo the restore probably needs the other volumes' old data too. */
 static void keep_replaced(struct plan *p, const struct volume *v)
 {
     const struct group g = group_by_tasks(p, v);
@@ -132,15 +147,20 @@ int adoption_decide(const struct plan *p, const struct volume *v, struct errmsg 
 
     if (!str_is_empty(c->error))
         return errmsg_set(why, ERR_CONFLICT, "%s", c->error);
+    /* Wait even for a keeper that is down: only the keeper knows whether it has replaced the
+     * data. */
     if (c->phase == PHASE_INSTALLING && n != NULL)
         return c->is_done ? MOVE_HANDED_OVER : STAY;
     if (check_copies(n, why) < 0)
         return ERR_CONFLICT;
+    /* The tasks stop before their data is replaced. A holder that is down or removed cannot confirm
+     * the stop, and waiting for it would block the recovery from its loss. */
     return holder != NULL && !node_is_down(holder) && volume_has_tasks(p, v) ? STAY
                                                                              : PHASE_INSTALLING;
 }
 
-/* A claim that was made only for the adoption would tie tasks to a node without data. */
+/* Cleans up after a failed adoption. A claim that was created only for the adoption is unbound and
+ * soon removed, since it would tie tasks to a node that has no data under the claim's name. */
 void adoption_failed(struct plan *p, struct volume *v)
 {
     copies_note_lost_install(p, v, &v->move->copy.node_id);

@@ -1,4 +1,15 @@
-/* Checks users' requests to back up, list and restore a volume, and chooses the node for the job. */
+/* Checks users' requests to back up, list and restore a volume, and chooses the node for each job.
+ * backups.c runs the jobs, and defines job, set and companion.
+ *
+ * A listing or a restore may name a volume that has no claim, as on a rebuilt cluster. The job is
+ * then stored in a temporary claim, which has no holder and is marked by `backup.drop_at`.
+ *
+ * Invariants:
+ *   - A restore replaces a holder's data only if the user has passed --replace.
+ *   - A restore in place includes the other volumes of the task that have backups, and fetches them
+ *     all to one node.
+ *   - A request cancels a trial that is in its way, and a restore in place also cancels a backup.
+ *     No request cancels a restore that is being installed. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,7 +24,9 @@
 
 #define SNAPSHOT_ID_LEN_MIN 8
 
-/* The node reads the secret again for each job, because it may have been replaced. */
+/* Checks the format of the secret, so that a mistake is reported with the request. A missing secret
+ * passes here, and is refused when a job begins. The node parses the secret again for each job,
+ * because the secret may have been replaced. */
 static int check_s3_credentials(const struct plan *p, const char *name, struct errmsg *why)
 {
     const struct secret *s = object_secret(store_find_name(p->store, OBJECT_SECRET, name));
@@ -33,6 +46,8 @@ static int check_schedule(const struct plan *p, const char *schedule, struct err
     if (cron_zone(schedule).len > 0)
         return errmsg_set(why, ERR_INVALID,
                           "the schedule of a backup is in UTC; remove the time zone");
+    /* Any manager may become the leader, and one that cannot parse the schedule would stop the
+     * backups. */
     if (cron.is_extended && manager_lacking(p->store, CAPABILITY_SCHEDULE_FORMS) != NULL)
         return errmsg_set(
             why, ERR_INVALID,
@@ -97,7 +112,8 @@ static bool is_same_text(const char *a, const char *b)
     return strcmp(str_or_empty(a), str_or_empty(b)) == 0;
 }
 
-/* Only the node knows how far a restore has come, so its job stays. */
+/* Clears the settings and everything known about the repository. The job of a restore in place
+ * stays, because only its node knows whether the data has been replaced already. */
 static void forget_repository(struct volume *v)
 {
     struct volume_backup kept = { .drop_at = v->backup.drop_at, .expiring = v->backup.expiring };
@@ -110,6 +126,8 @@ static void forget_repository(struct volume *v)
     v->backup = kept;
 }
 
+/* Returns whether the settings differ only in what a running trial does not depend on: the schedule
+ * of backups, the hook and the retention. */
 static bool is_same_for_trial(const struct backup_settings *a, const struct backup_settings *b)
 {
     struct backup_settings rest = *a; /* borrows */
@@ -139,6 +157,7 @@ void backup_configure(struct plan *p, struct volume *v, const struct backup_sett
     }
     if (!is_same_text(b->settings->schedule, s->schedule))
         b->next_at = backup_next_time(s->schedule, p->now.wall);
+    /* With changed settings for trials, the last result says little, so a trial is due at once. */
     if (!is_same_text(b->settings->trial, s->trial) ||
         !is_same_text(b->settings->trial_cmd, s->trial_cmd) ||
         b->settings->trial_timeout != s->trial_timeout)
@@ -170,6 +189,7 @@ int backup_request_save(struct plan *p, const struct volume *seen, const struct 
     if (backup_check_settings(p, settings_of(v, r), why) < 0)
         return ERR_INVALID;
     trial_cancel(p, v);
+    /* A companion's backup does not count for the retention, so a user's backup replaces it. */
     if (v->backup.job != NULL && v->backup.job->command.is_companion && !volume_is_restored(v))
         backup_drop_job(v);
     if (check_idle(v, why) < 0 || backup_check_source(p, v, why) < 0)
@@ -178,12 +198,15 @@ int backup_request_save(struct plan *p, const struct volume *seen, const struct 
         backup_configure(p, v, r->settings);
     if (p->err < 0)
         return p->err;
+    /* By asking for a backup, the user accepts the present data, even if it has replaced missing or
+     * abandoned data. Scheduled backups resume. */
     v->backup.unbound_at = v->unbound_at;
     v->backup.was_missing = false;
     return backup_begin_saving(p, v, why);
 }
 
-/* With `g` NULL, the node need not be able to run the volume's tasks. */
+/* Checks that node `n` can run the job. With a group `g`, the node is to become the holder, and
+ * must also be able to run the group's tasks. The present holder is exempt from that check. */
 static int check_node(struct plan *p, const struct volume *v, const struct group *g,
                       const struct node *n, struct errmsg *why)
 {
@@ -191,7 +214,9 @@ static int check_node(struct plan *p, const struct volume *v, const struct group
                                                       : check_target(p, g, n, why);
 }
 
-/* Prefers the holder, then always the first node that suits, so that the volumes of one task meet again. */
+/* Returns the node for the job: `on` if the user has named one, else the holder if it is up, else
+ * the first suitable node. The order is fixed, so that volumes of one task that are restored
+ * separately end up on the same node. */
 static const struct node *choose_node(struct plan *p, const struct volume *v, const struct group *g,
                                       const struct node *on, struct errmsg *why)
 {
@@ -209,7 +234,8 @@ static const struct node *choose_node(struct plan *p, const struct volume *v, co
     return NULL;
 }
 
-/* Gives the claim of that name for editing. A new one has no holder until a restore is complete. */
+/* Sets *out to the claim of that name, for editing. If there is none, creates a temporary claim,
+ * which has no holder until a restore is complete. */
 static int claim_for_job(struct plan *p, const char *name, struct volume **out, struct errmsg *why)
 {
     const struct volume *seen = volume_named(p, name);
@@ -222,6 +248,7 @@ static int claim_for_job(struct plan *p, const char *name, struct volume **out, 
         return errmsg_set(why, ERR_CONFLICT,
                           "it cannot be claimed: a manager is too old, or a node has a volume of "
                           "that name with mount options");
+    /* volume_create() needs a holder. Any node will do, since the claim is unbound at once. */
     STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n)
         if (*out == NULL)
             *out = volume_create(p, name, n);
@@ -232,7 +259,9 @@ static int claim_for_job(struct plan *p, const char *name, struct volume **out, 
     return 0;
 }
 
-/* Only the holder's own data expires: what another node has under that name is unrelated. */
+/* Begins the job that the request describes. Replaced data may expire only if the restore runs on
+ * the holder. A volume of that name on another node is unrelated data, which the user has not
+ * agreed to lose. */
 static int begin(struct plan *p, const struct volume *v, enum backup_step step,
                  const struct node *on, const struct backup_request *r, struct errmsg *why)
 {
@@ -259,7 +288,9 @@ int backup_request_list(struct plan *p, const char *name, const struct node *on,
         return ERR_INVALID;
     if (r->settings != NULL)
         trial_cancel(p, v);
-    if (v->backup.job != NULL) /* the last list has to do, but not for another repository */
+    /* While another job runs, the stored list serves as the answer. A request with its own settings
+     * may mean another repository, and has to be repeated later. */
+    if (v->backup.job != NULL)
         return r->settings == NULL ? 0 : check_idle(v, why);
     on = choose_node(p, v, NULL, on, why);
     return on == NULL ? ERR_CONFLICT : begin(p, v, BACKUP_LISTING, on, r, why);
@@ -270,6 +301,7 @@ static const struct node *node_with_data(const struct plan *p, const struct volu
 {
     struct store_iter it;
 
+    /* A temporary claim has no holder, so a volume of that name on any node counts as data. */
     if (v->backup.drop_at == 0)
         return v->state == VOLUME_MISSING ? NULL : plan_get_node(p, &v->node_id);
     STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n)
@@ -306,8 +338,12 @@ static void cancel_saving(struct plan *p, struct volume *v)
         backup_machine.fail(p, v, "it was cancelled by a restore");
 }
 
-/* Only the repository tells which volumes a backup covers, so all that may have a part in it get a job. A
- * place that the request brings in is taken for theirs too. */
+/* Adds the other volumes of the task to the restore of `v`. Only the repository knows which volumes
+ * a backup includes, so every volume that has settings gets a job, and backups.c drops the needless
+ * jobs after the fetch.
+ *
+ * If the request names another repository than that of `v`, the other volumes are fetched from that
+ * repository too. Otherwise each volume uses its own settings. */
 static int add_companions(struct plan *p, const struct volume *v, const struct node *on,
                           const struct backup_request *r, struct errmsg *why)
 {
@@ -361,6 +397,7 @@ int backup_request_restore(struct plan *p, const char *name, const struct node *
                : add_companions(p, v, on, r, why);
 }
 
+/* Fails if a claim, a volume on any node or another restore in progress has the name. */
 static int check_name_is_free(struct plan *p, const char *name, struct errmsg *why)
 {
     bool is_taken = volume_named(p, name) != NULL;

@@ -1,18 +1,29 @@
-/* Runs the backup job of a volume, and begins the backups that its schedule asks for.
+/* Runs the backup job of a volume, and begins the backups that the volume's schedule asks for.
+ * backup_requests.c checks users' requests, and trial.c runs the jobs that test a backup.
  *
  *     backup    saving -> ended
  *     listing   listing -> ended
  *     restore   fetching -> stopping -> installing -> handed over, in a new epoch
  *               copying -> ended, under another name
  *
+ * Terms:
+ *   - A job is one backup, listing, restore or trial of one volume, carried out by one node.
+ *   - A set is the jobs for the volumes of one task, which must save or restore the same moment.
+ *   - A companion is a job that exists only because another volume of its set needed a job.
+ *   - Fetching downloads a backup next to the volume's data. Installing puts it in the data's
+ *     place.
+ *   - The retention is the removal of old backups, which the node does after it has saved a new
+ *     one.
+ *
  * Invariants:
  *   - A volume has one job at a time.
- *   - The jobs for a task's volumes are one set, which takes each step together. A companion's job, which
- *     another volume has brought about, leaves its schedule as it is.
- *   - Running tasks stop only after the fetch, and a restore that fails before installing changes no data.
- *   - Installing ends only by its node's report or that node's removal. The node may have exchanged the
- *     data already, so nothing else may change the holder meanwhile.
- *   - The schedule never backs up data that has replaced missing or abandoned data. */
+ *   - The jobs of a set take each step together. A companion does not change its volume's schedule.
+ *   - Running tasks stop only after the fetch, and a restore that fails before installing changes
+ *     no data.
+ *   - Installing ends only when the job's node reports or is removed. That node may have replaced
+ *     the data already, so nothing else may change the holder meanwhile.
+ *   - The schedule never backs up data that has replaced missing or abandoned data. Such data is
+ *     probably empty, and the retention would remove the good backups in its favour. */
 #include "node/manager/control/copies/backups.h"
 
 #include <errno.h>
@@ -26,14 +37,17 @@
 #include "node/manager/control/copies/protection.h"
 #include "node/manager/control/volumes/claim.h"
 
-#define RETRY_NS       (300 * (int64_t)NS_PER_S)
-#define RESULT_KEPT_NS (15 * (int64_t)NS_PER_S) /* for the command to read it from the claim */
+#define RETRY_NS (300 * (int64_t)NS_PER_S)
+/* How long a claim that was created only for a job outlasts the job, so that the client can read
+ * the result from it. */
+#define RESULT_KEPT_NS (15 * (int64_t)NS_PER_S)
 
-/* All commands of a node travel in one row of its assignment. A frame has 4 MiB, of which earlier rows may
- * have taken 1 MiB, and the row also has keys. */
+/* The limit on the encoded size of a node's commands, which all travel in one row of its
+ * assignment. A frame has 4 MiB. Earlier rows may have taken 1 MiB of it, and the row also carries
+ * keys. */
 #define COMMANDS_LEN_MAX (3 * MIB - 32 * KIB)
 
-/* The most that ids, numbers and tags take when they are encoded. */
+/* Upper bounds on the encoded size of the parts that are not text: IDs, numbers and tags. */
 #define COPY_COMMAND_FIXED_LEN   80
 #define BACKUP_COMMAND_FIXED_LEN 176
 #define SET_LEN                  40
@@ -104,6 +118,8 @@ static void add_length(void *ctx, const struct id *node, const struct copy_comma
                     (command->backup == NULL ? 0 : length_of_backup(command->backup));
 }
 
+/* Fails if the node's commands, with this command added, would not fit in one frame. The node could
+ * then receive none of them. */
 static int check_room(const struct plan *p, const struct id *node,
                       const struct backup_command *command, struct errmsg *why)
 {
@@ -124,7 +140,8 @@ static int check_room(const struct plan *p, const struct id *node,
         node_name(plan_get_node(p, node)));
 }
 
-/* An older node cannot spare the backup that has passed a trial, so it removes none. */
+/* Keeps the retention from removing the last backup that has passed a trial. If the holder or a
+ * manager is too old to exempt a single backup, the retention is turned off for this job. */
 static void spare_proven(const struct plan *p, const struct volume *v, struct backup_command *c)
 {
     struct backup_settings *s = &c->settings;
@@ -135,7 +152,11 @@ static void spare_proven(const struct plan *p, const struct volume *v, struct ba
         s->keep_last = s->keep_daily = s->keep_weekly = s->keep_monthly = 0;
 }
 
-/* `out` has room for HOOK_SERVICES_MAX. It stays empty for the hook of a command, which only an admin gives. */
+/* Lists the services in whose containers the hook may run. `out` has room for HOOK_SERVICES_MAX.
+ *
+ * A hook from a label may run only in the services that have that label, because another service
+ * may have more privileges than the label's author. For a hook set by a command the list stays
+ * empty, which allows any container: only an administrator can give that command. */
 static int find_hook_services(const struct plan *p, const struct volume *v, const struct group *g,
                               const char *hook, struct id_list *out, struct errmsg *why)
 {
@@ -160,13 +181,16 @@ int backup_begin(struct plan *p, const struct id *volume, enum backup_step step,
         step == BACKUP_SAVING ? group_by_tasks(p, plan_get_volume(p, volume)) : (struct group){ 0 };
     struct volume *v = plan_edit_volume(p, volume);
     struct backup_job job = { .id = fresh_id(p), .node_id = *node, .step = step, .command = *like };
-    struct backup_settings *settings = &job.command.settings; /* all of the job is borrowed */
+    /* `job` borrows all its texts and lists until fields_copy() below. */
+    struct backup_settings *settings = &job.command.settings;
     struct id hook_services[HOOK_SERVICES_MAX];
 
     if (find_secret(p, settings->password, &job.command.password_id, why) < 0 ||
         (!str_is_empty(settings->credentials) &&
          find_secret(p, settings->credentials, &job.command.credentials_id, why) < 0))
         return ERR_NOT_FOUND;
+    /* The node needs no schedule of trials, and needs their other settings only for a trial. Older
+     * nodes do not know these fields, so their reports would not match the command. */
     settings->trial = NULL;
     if (step != BACKUP_TRYING) {
         settings->trial_cmd = NULL;
@@ -181,6 +205,8 @@ int backup_begin(struct plan *p, const struct id *volume, enum backup_step step,
     if (check_room(p, node, &job.command, why) < 0)
         return ERR_CONFLICT;
     job.command.cluster_id = store_the_cluster(p->store)->id;
+    /* After a first good backup, a missing repository is a fault, such as a disk that is not
+     * mounted. Creating a new repository would hide the fault. */
     job.command.must_exist = v != NULL && v->backup.good_at != 0;
     job.epoch = v == NULL ? 0 : v->epoch;
     job.max_pause = group_max_pause(p, &g);
@@ -197,7 +223,8 @@ void backup_drop_job(struct volume *v)
     v->backup.job = NULL;
 }
 
-/* A job that was running gets another command by this, and begins again. */
+/* The set is part of the node's command. A job that is already running therefore gets a new
+ * command, and starts again. */
 void backup_join(struct plan *p, const struct group *g)
 {
     const struct volume_set set = set_for(p, g);
@@ -209,7 +236,9 @@ void backup_join(struct plan *p, const struct group *g)
     }
 }
 
-/* Backups of a new, empty volume would push those of the data out of the retention. */
+/* Returns whether the volume's data was abandoned or missing since a user last backed it up or
+ * restored it. Backups of the new, probably empty volume would make the retention remove the
+ * backups of the real data. */
 static bool has_other_data(const struct volume *v)
 {
     return v->unbound_at != v->backup.unbound_at || v->backup.was_missing;
@@ -240,6 +269,8 @@ int backup_begin_saving(struct plan *p, const struct volume *v, struct errmsg *w
     for (size_t i = 0; rc == 0 && (each = group_edit(p, &g, i)) != NULL; i++) {
         struct volume_backup *b = &each->backup;
 
+        /* A trial yields to a backup. A backup in progress joins the set. Any other job blocks the
+         * whole set, because a backup without this volume could not be restored consistently. */
         trial_cancel(p, each);
         if (b->job != NULL && b->job->step != BACKUP_SAVING)
             return errmsg_set(
@@ -250,12 +281,16 @@ int backup_begin_saving(struct plan *p, const struct volume *v, struct errmsg *w
             continue;
         rc = backup_begin(p, &each->id, BACKUP_SAVING, &each->node_id,
                           &(struct backup_command){ .settings = *b->settings }, why);
+        /* For a volume whose own backup is due, this job counts as that backup. For the others it
+         * is a companion, which does not count for the retention: hourly backups of a log would
+         * otherwise push out the daily backups of the data. */
         if (i == 0 || (b->next_at != 0 && b->next_at <= p->now.wall))
             b->next_at = next_time(b->settings, p->now.wall);
         else if (b->job != NULL)
             b->job->command.is_companion = true;
     }
-    backup_join(p, &g); /* after an error the set is not whole, and fails */
+    /* After an error some volumes have no job. The incomplete set then fails in check_set(). */
+    backup_join(p, &g);
     return rc;
 }
 
@@ -264,6 +299,7 @@ int backup_check_source(const struct plan *p, const struct volume *v, struct err
     if (v->state != VOLUME_BOUND)
         return errmsg_set(why, ERR_CONFLICT, "the volume is %s",
                           enum_text(&volume_state_names, (int)v->state));
+    /* Without the mount, the backup would be of an empty directory. */
     if (volume_is_unmounted(v))
         return errmsg_set(why, ERR_CONFLICT, "it is not mounted; see `shoal volume status`");
     return check_copies(plan_get_node(p, &v->node_id), why) < 0
@@ -286,7 +322,9 @@ int backup_check_not_installing(const struct store *s, const struct volume *v, s
         v->name, node_name(n), node_name(n));
 }
 
-/* A backup that takes longer than its interval is not followed by the next at once. */
+/* Records the result of a backup and schedules the next. The next time counts from now, so a backup
+ * that takes longer than its interval is not followed by another at once. A failed backup is
+ * retried after RETRY_NS at the latest. */
 static void note_attempt(struct plan *p, struct volume_backup *b, const char *error)
 {
     b->next_at = next_time(b->settings, p->now.wall);
@@ -295,7 +333,7 @@ static void note_attempt(struct plan *p, struct volume_backup *b, const char *er
     copy_set_error(p, &b->error, error);
 }
 
-/* `error` is "" after a success. */
+/* Records the result of the job, and removes the job. `error` is "" after a success. */
 static void end(struct plan *p, struct volume *v, const char *error)
 {
     struct volume_backup *b = &v->backup;
@@ -306,10 +344,12 @@ static void end(struct plan *p, struct volume *v, const char *error)
         note_attempt(p, b, error);
     if (b->drop_at != 0)
         b->drop_at = p->now.wall + RESULT_KEPT_NS;
+    /* A restore's error is kept only in `last_job_error`. When another job overwrites that error,
+     * the failed restore must be forgotten, or it would appear to have succeeded. */
     if (b->job->step >= BACKUP_FETCHING)
         b->last_restore = b->job->id;
     else if (id_equal(&b->last_restore, &b->last_job) && !str_is_empty(b->last_job_error))
-        b->last_restore = (struct id){ "" }; /* Its error is about to be replaced. */
+        b->last_restore = (struct id){ "" };
     b->last_job = b->job->id;
     copy_set_error(p, &b->last_job_error, error);
     backup_drop_job(v);
@@ -317,6 +357,8 @@ static void end(struct plan *p, struct volume *v, const char *error)
 
 /* --- Reports */
 
+/* Completes a restore: the job's node becomes the holder, and scheduled backups resume. A previous
+ * holder on another node keeps its data under another name. */
 static void hand_over(struct plan *p, struct volume *v)
 {
     const struct backup_job *job = v->backup.job;
@@ -334,6 +376,7 @@ static void hand_over(struct plan *p, struct volume *v)
         v->backup.expiring = job->id;
 }
 
+/* Records the result of a restore under another name. */
 static void note_copy(struct plan *p, struct volume_backup *b)
 {
     const struct node *n = plan_get_node(p, &b->job->node_id);
@@ -351,7 +394,8 @@ static void take_listing(struct plan *p, struct volume_backup *b, const struct c
     if (fields_copy(&volume_backup_type, &(struct volume_backup){ .snapshots = r->snapshots },
                     &copy) < 0)
         p->err = -ENOMEM;
-    b->snapshots = copy.snapshots; /* the copy owns nothing else, and is empty after a failure */
+    /* `copy` owns only the snapshots, and is empty if the copying has failed. */
+    b->snapshots = copy.snapshots;
     fields_deinit(&volume_backup_type, &old);
 }
 
@@ -362,6 +406,7 @@ static void reported(struct plan *p, struct volume *v, const struct copy_report 
 
     job->is_done = true;
     copy_set_error(p, &job->error, error);
+    /* The report on installing has no time, and must not erase the time of the fetched backup. */
     if (job->step != BACKUP_INSTALLING)
         job->taken_at = r->taken_at;
     if (str_is_empty(error) && job->step < BACKUP_FETCHING)
@@ -370,7 +415,8 @@ static void reported(struct plan *p, struct volume *v, const struct copy_report 
 
 static void finish(struct plan *p, struct volume *v)
 {
-    const struct backup_job job = *v->backup.job; /* its texts end with the job */
+    /* end() frees the job, so only the numbers of this copy are valid afterwards. */
+    const struct backup_job job = *v->backup.job;
 
     if (job.step == BACKUP_INSTALLING)
         hand_over(p, v);
@@ -379,10 +425,12 @@ static void finish(struct plan *p, struct volume *v)
     end(p, v, str_or_empty(job.error));
     if (job.step != BACKUP_SAVING || job.taken_at <= 0)
         return;
-    /* It is saved also if the retention has failed, and a retry would only add snapshots. */
+    /* A time in the report means that the backup was saved, even if the retention has then failed.
+     * The early retry is cancelled below, since it would only add more backups. */
     v->backup.good_at = MIN(job.taken_at, p->now.wall);
     if (!str_is_empty(v->backup.trial.error))
-        v->backup.trial.next_at = 0; /* this one may pass */
+        /* The last trial failed, so try the new backup at once. */
+        v->backup.trial.next_at = 0;
     if (!job.command.is_companion)
         v->backup.next_at = next_time(v->backup.settings, p->now.wall);
 }
@@ -394,37 +442,49 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
     const struct backup_job *job = v->backup.job;
     const struct node *n = plan_get_node(p, &job->node_id);
 
+    /* Only a restore in place has further steps. The other jobs end individually, each with its own
+     * result, whereas the error of a restore fails its whole set. */
     if (job->is_done && !volume_is_restored(v))
         return BACKUP_ENDED;
     if (job->is_done && !str_is_empty(job->error))
         return errmsg_set(why, ERR_CONFLICT, "%s", job->error);
-    /* The data may have been exchanged already, and only the job's node knows. */
+    /* Wait even for a node that is down: only that node knows whether it has replaced the data. */
     if (job->step == BACKUP_INSTALLING && n != NULL)
         return job->is_done ? BACKUP_ENDED : STAY;
     if (check_copies(n, why) < 0 || check_set(p, v, &job->set, &job->node_id, why) < 0)
         return ERR_CONFLICT;
+    /* A node or manager that was downgraded would ignore these parts of the command. The retention
+     * could then remove the backup that has passed a trial, for example. */
     if ((job->step == BACKUP_COPYING || job->command.proven != 0 || job->command.expires) &&
         check_protection(p, n, why) < 0)
         return ERR_CONFLICT;
+    /* These jobs do not touch the volume's data, so a change of its holder does not matter. */
     if (job->step == BACKUP_LISTING || job->step == BACKUP_COPYING)
         return STAY;
+    /* The job was meant for the data and the holder of its epoch. A restore must also not compete
+     * with a move, since both end by changing the holder. */
     if (v->epoch != job->epoch || (job->step != BACKUP_SAVING && v->move != NULL))
         return errmsg_set(why, ERR_CONFLICT, "the volume was moved or unbound meanwhile");
     if (job->step == BACKUP_FETCHING && job->is_done)
         return BACKUP_STOPPING;
+    /* The tasks stop before their data is replaced. An unavailable holder cannot confirm the stop,
+     * and waiting for it would block the recovery from its loss. */
     if (job->step == BACKUP_STOPPING &&
         (check_copies(plan_get_node(p, &v->node_id), why) < 0 || !volume_has_tasks(p, v)))
         return BACKUP_INSTALLING;
     return job->step == BACKUP_SAVING && backup_check_source(p, v, why) < 0 ? ERR_CONFLICT : STAY;
 }
 
-/* The backup that was fetched is from before this volume had any, or from a version without sets. */
+/* Returns whether the fetched backup does not include this companion's volume. That happens if the
+ * backup is older than the volume's first backup, or was made by a version without sets. */
 static bool has_no_part(const struct backup_job *job)
 {
     return job->command.is_companion && job->taken_at == 0;
 }
 
-/* Before the tasks stop, the set shrinks to the volumes that the backup covers. */
+/* Before the tasks stop, shrinks the set to the volumes that the backup includes, and records their
+ * names for the user. enter() drops the other jobs, and with its old size the set would then count
+ * as broken. */
 static int confirm(struct plan *p, const struct group *g, int step, UNUSED struct errmsg *why)
 {
     char names[BACKUP_ERROR_MAX + 1] = "";
@@ -476,6 +536,8 @@ static bool is_set_busy(struct plan *p, const struct volume *v)
     return false;
 }
 
+/* Begins a scheduled backup, or records why it cannot begin, so that users see the missed
+ * backup. */
 static void begin_due(struct plan *p, const struct volume *seen)
 {
     struct volume *v = plan_edit_volume(p, &seen->id);
@@ -498,8 +560,10 @@ static void begin_due(struct plan *p, const struct volume *seen)
     plan_wake_at(p, v->backup.next_at);
 }
 
-/* A claim that was made only for a job would keep a node's volume of that name from being adopted.
- * True: the claim is removed. */
+/* Removes a temporary claim once its time is over, and returns true if it did. A temporary claim is
+ * one that was created only to store a job. If it stayed, it would hold back the tasks that mount a
+ * volume of that name. A claim that has got a holder, through a restore, becomes permanent
+ * instead. */
 static bool drop_claim_of_job(struct plan *p, const struct volume *seen)
 {
     struct volume *v;
@@ -518,6 +582,7 @@ bool backup_follow_schedule(struct plan *p, const struct volume *v)
 {
     if (v->backup.drop_at != 0)
         return drop_claim_of_job(p, v);
+    /* A backup that is due waits up to GIVE_WAY_NS for a move, and only then counts as failed. */
     if (v->backup.job == NULL && v->backup.next_at != 0 &&
         plan_is_due(p, v->backup.next_at + (v->move == NULL ? 0 : GIVE_WAY_NS)) &&
         !is_set_busy(p, v))

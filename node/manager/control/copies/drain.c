@@ -1,20 +1,30 @@
-/* Begins the moves that take the volumes off a drained node. A node that only shuts down keeps them.
- * The drain has no state of its own; it follows from the volume's move and from how the last one ended.
+/* Begins the moves (move.c) that take the volumes off a node whose availability is `drain`. A node
+ * that merely shuts down is not drained in this sense, and no move begins for it.
+ *
+ * A drain stores no state of its own. Its state follows from the volume's present move and from the
+ * outcome of the last move, so a new leader continues where the previous leader stopped.
  *
  *     due -> moving -> done
- *      ^       `-> failed -> given up, after DRAIN_FAILED_STOPS_MAX attempts that stopped the tasks
- *      `------------'        the wait doubles with each such attempt
+ *      ^       `-> failed -> given up, after DRAIN_FAILED_STOPS_MAX failed stops
+ *      `------------'        the wait doubles with each failed stop
+ *
+ * Terms:
+ *   - A failed stop is an attempt that stopped the volume's tasks and then failed.
+ *   - A cache is a volume whose tasks may start on another node without its data.
  *
  * Invariants:
- *   - A drain begins a move only from a holder that is up and has the data, and never for a cache.
- *   - Its moves wait while the expected pause exceeds the limit of a service that mounts the volumes.
- *   - When the drain is ended, its failures do not count for the next one. */
+ *   - A drain moves a volume only from a holder that is up and has the data. It never moves a
+ *     cache.
+ *   - A drain's move waits while the expected pause exceeds the limit of any service that mounts
+ *     the volumes.
+ *   - The failures of one drain do not count against a later drain. */
 #include <string.h>
 
 #include "node/manager/control/copies/impl.h"
 #include "node/shared/object/volume_mirror.h"
 
-/* The last task that mounted the volume says whether it is a cache. */
+/* Returns whether the volume is a cache. The claim does not record that, so the newest task that
+ * has mounted the volume on the holder decides. */
 static bool is_cache(const struct plan *p, const struct volume *v)
 {
     const struct task *last = NULL;
@@ -27,6 +37,8 @@ static bool is_cache(const struct plan *p, const struct volume *v)
     return last != NULL && task_volume_find(&last->volumes, v->name)->is_cache;
 }
 
+/* Counts the node's tasks and the volumes that are moving to it. Without the volumes, all moves of
+ * one drain would choose the same target. */
 static size_t load_of(const struct plan *p, const struct node *n)
 {
     struct store_iter it;
@@ -42,7 +54,9 @@ static size_t load_of(const struct plan *p, const struct node *n)
     return load;
 }
 
-/* Chooses its mirror, or the node with the fewest tasks, and the target of the last attempt only if no other suits. */
+/* Returns the target for the group, or NULL with the reason in `why`. The node of the volume's
+ * mirror is best, since it has the data already. Otherwise the node with the least load wins. The
+ * target of the last move ranks last, so that a retry does not run into the same fault. */
 static const struct node *choose_target(struct plan *p, const struct group *g,
                                         const struct volume *v, struct errmsg *why)
 {
@@ -68,6 +82,8 @@ static const struct node *choose_target(struct plan *p, const struct group *g,
     return best;
 }
 
+/* Records for the user that no node can take the volume. An unchanged error is not written
+ * again. */
 static void note_no_target(struct plan *p, const struct volume *seen, struct errmsg *why)
 {
     struct volume *v;
@@ -83,6 +99,7 @@ static void note_no_target(struct plan *p, const struct volume *seen, struct err
     copy_set_error(p, &v->last_move.error, why->text);
 }
 
+/* Returns whether every volume of the group has data and is free to move. */
 static bool is_idle(const struct plan *p, const struct group *g)
 {
     for (size_t i = 0; i < g->count; i++) {
@@ -94,7 +111,8 @@ static bool is_idle(const struct plan *p, const struct group *g)
     return g->count > 0;
 }
 
-/* Marks a failed move as past, so that a later drain neither waits for it nor reports it as its own. */
+/* Marks a failed move as past, so that a later drain neither delays its first attempt because of
+ * the failure nor reports the failure as its own. */
 static void outdate_error(struct plan *p, const struct volume *seen)
 {
     struct volume *v =
@@ -121,6 +139,7 @@ void drain_volume(struct plan *p, const struct volume *v)
     if (v->state != VOLUME_BOUND || stops == DRAIN_FAILED_STOPS_MAX ||
         check_copies(holder, &why) < 0 || is_cache(p, v))
         return;
+    /* Back off after a failure, because each attempt may interrupt the service. */
     if (move_has_just_failed(&v->last_move) && !plan_is_due(p, retry_at))
         return;
     g = group_by_tasks(p, v);

@@ -1,4 +1,17 @@
-/* Finds the volumes that have to move together, and checks whether a node can take them. */
+/* Finds the volumes that take part in an operation together, and checks whether a node can take
+ * part. Moves, standby copies, mirrors and backups all use these checks.
+ *
+ * Terms:
+ *   - A group is a list of volumes, in some cases with the services that mount them. A group is
+ *     computed when it is needed, and never stored.
+ *   - A set marks the volumes of one refresh or backup job: each volume stores the set's ID and
+ *     size. A single volume needs no set, which is expressed as size 0.
+ *   - A target is a node that is to receive the data of a group, and perhaps to run its tasks.
+ *
+ * Invariants:
+ *   - A set that has lost a member fails as a whole, so its copies are never of different moments.
+ *   - A node is accepted as a target only if it could run the group's services. The tasks must
+ *     follow their volumes, so on any other node they would stay pending. */
 #include <errno.h>
 
 #include "base/err.h"
@@ -49,6 +62,7 @@ bool node_takes_sets(const struct plan *p, const struct id *node)
 int check_set(struct plan *p, const struct volume *v, const struct volume_set *set,
               const struct id *node, struct errmsg *why)
 {
+    /* A downgraded node would ignore the set, and copy each volume at a different moment. */
     if (set->size > 0 && !node_takes_sets(p, node))
         return errmsg_set(why, ERR_CONFLICT, "a node has gone back to an older version; try again");
     return set->size > 0 && group_by_set(p, v, set).count != set->size
@@ -75,6 +89,8 @@ struct volume *group_edit(struct plan *p, const struct group *g, size_t index)
     return index < g->count ? plan_edit_volume(p, &g->volumes[index]) : NULL;
 }
 
+/* Returns the strictest limit on the pause among the group's services, or the label's default if
+ * the group has no service. */
 int64_t group_max_pause(const struct plan *p, const struct group *g)
 {
     int64_t least = INT64_MAX;
@@ -123,6 +139,7 @@ int check_protection(const struct plan *p, const struct node *n, struct errmsg *
                      node_name(n));
 }
 
+/* Adds a task's reservations to `sum`, saturating instead of overflowing. */
 static void reserve(struct resources *sum, const struct task_spec *spec)
 {
     const struct resources *r = spec->resources == NULL ? NULL : spec->resources->reservations;
@@ -133,6 +150,8 @@ static void reserve(struct resources *sum, const struct task_spec *spec)
     sum->memory_bytes += MIN(r->memory_bytes, INT64_MAX - sum->memory_bytes);
 }
 
+/* Fails unless one task of each of the group's services could run on node `n`, in addition to the
+ * tasks that the node has. The scheduler would find an obstacle only after the data had moved. */
 static int check_services(const struct plan *p, const struct group *g, const struct node *n,
                           struct errmsg *why)
 {
@@ -165,12 +184,15 @@ static int check_services(const struct plan *p, const struct group *g, const str
     return 0;
 }
 
-/* Finds a task that has used the node's own volume of that name, and whose service the claim does not serve. */
+/* Returns a task on node `n` that has used a local volume with the name of `v`, although the claim
+ * does not serve the task's service. That volume is another service's data, which the arriving
+ * volume would displace. Returns NULL if there is no such task. */
 static const struct task *user_of_copy(struct plan *p, const struct volume *v, const struct node *n)
 {
     struct store_iter it;
 
-    /* An unbound claim serves nobody, and a restore onto a copy needs --replace anyway. */
+    /* An unbound claim serves no service, so every task would match. For a restore, check_restore()
+     * decides whether --replace is needed. */
     if (v->state == VOLUME_UNBOUND || node_copy(n, v->name) == NULL)
         return NULL;
     STORE_EACH_OF_NODE (&it, p->store, &n->id, t) {
@@ -204,6 +226,8 @@ int check_target(struct plan *p, const struct group *g, const struct node *n, st
             return errmsg_set(why, ERR_CONFLICT,
                               "service %s has its own volume %s on %s; choose another node",
                               user->service_name, v->name, node_name(n));
+        /* The node still has a command to rename its data of this name, and might apply the command
+         * to the new data. */
         if (volume_has_leftover_on(v, &n->id))
             return errmsg_set(why, ERR_CONFLICT,
                               "node %s has not yet put its old copy of volume %s aside; try again",

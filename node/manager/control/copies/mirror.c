@@ -1,13 +1,25 @@
-/* Takes a mirrored volume through the changes for which its tasks stop, and gives its mirror a node.
+/* Chooses the node for a volume's mirror, checks users' requests about mirrors, and steps a
+ * mirrored volume through the changes that require its tasks to stop. mirror_failover.c processes
+ * the nodes' reports, and defines holder, in-sync set, whole, doubt and group.
  *
- *     stopping -> filling -> on -> stopping -> unmounting -> on          grown, or on the other node
- *                    `-> off                        `-> extracting       a plain volume again
+ *     stopping -> filling -> on -> stopping -> unmounting -> on           with a larger image
+ *                    `-> off                        `-> extracting        a plain volume again
+ *
+ * Terms:
+ *   - Filling copies the files of a plain volume into its first block image. Extracting copies them
+ *     back out.
+ *   - `size` is the requested size, where 0 requests a plain volume. `set.size` is the size that
+ *     the images have.
+ *   - A copy is made once its node has created the image and reported the image's key.
+ *   - The former mirror is a replaced copy that is kept while its successor catches up.
  *
  * Invariants:
- *   - The volumes of a task have their mirrors on one node.
- *   - A mirror is replaced only while the holder is up and has its copy. A whole one stays until its
- *     successor is in sync, and becomes a volume of its node if the holder is lost before.
- *   - While the set is in doubt, nothing changes it. */
+ *   - The mirrors of a group are placed on one node, since its volumes can only fail over together.
+ *   - A mirror is replaced only while the holder is up and has its copy. At any other time, the
+ *     mirror may be the last copy of the data.
+ *   - A replaced mirror that may be whole is kept until its successor is in sync. If the holder is
+ *     lost before then, the former mirror becomes an ordinary volume of its node.
+ *   - While the set is in doubt, no resize, conversion or replacement changes it. */
 #include <errno.h>
 #include <stdlib.h>
 
@@ -16,12 +28,15 @@
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/recovery.h"
 
-#define REPLACE_AFTER_NS (600 * (int64_t)NS_PER_S) /* longer than a reboot takes */
+/* How long a mirror may be unfit before it is replaced. A reboot takes less, and so does not cause
+ * a full copy. */
+#define REPLACE_AFTER_NS (600 * (int64_t)NS_PER_S)
 #define COMPARE_EVERY_NS (INT64_C(7) * 24 * 3600 * (int64_t)NS_PER_S)
 
 /* --- The mirror's node */
 
-/* Lower is better. */
+/* Counts the copies of mirrored volumes on the node, in either role. The node with the fewest is
+ * preferred, which spreads the load of replication. */
 static size_t rank_of(const struct plan *p, const struct node *n)
 {
     struct store_iter it;
@@ -36,6 +51,7 @@ static size_t rank_of(const struct plan *p, const struct node *n)
     return copies;
 }
 
+/* Returns a node for a new mirror of `v`, or NULL with the reason in `why`. */
 static const struct node *choose_node(struct plan *p, const struct group *g, const struct volume *v,
                                       struct errmsg *why)
 {
@@ -43,6 +59,8 @@ static const struct node *choose_node(struct plan *p, const struct group *g, con
     const struct node *best = NULL;
     struct store_iter it;
 
+    /* A volume without a mirror joins the mirrors of its group. This does not apply to a
+     * replacement, because those mirrors are on the node that has become unfit. */
     for (size_t i = 1; i < g->count && best == NULL && id_is_none(present); i++)
         if (volume_is_mirrored(plan_get_volume(p, &g->volumes[i])))
             best =
@@ -61,12 +79,15 @@ static const struct node *choose_node(struct plan *p, const struct group *g, con
     return best;
 }
 
+/* Assigns a new, empty mirror to `node`, and keeps or discards the present mirror. */
 void mirror_replace(struct plan *p, struct volume *v, struct id node)
 {
     struct volume_mirror *m = v->mirror;
     bool is_partial = m->of_mirror.is_connected && !m->of_mirror.is_whole && !m->set.is_in_sync;
 
-    /* Only a copy that is lost is replaced on its own node. */
+    /* The present mirror is kept as a fallback, with four exceptions: an earlier fallback is still
+     * kept, the image was never made, the image is known to be partial, or the node has lost the
+     * image and is to create it again. */
     if (id_is_none(&m->former.id) && mirror_copy_is_made(&m->set.mirror) && !is_partial &&
         !id_equal(&node, &m->set.mirror.node_id))
         m->former = m->set.mirror;
@@ -79,12 +100,15 @@ void mirror_replace(struct plan *p, struct volume *v, struct id node)
     m->remaining = 0;
 }
 
+/* A new mirror is filled from the holder, so the holder must be up and free of errors. While the
+ * set is in doubt, the present mirror might even have newer data than the holder. */
 bool mirror_may_be_replaced(const struct plan *p, const struct volume *v)
 {
     return volume_has_source(p, v) && !mirror_is_in_doubt(v->mirror) &&
            str_is_empty(v->mirror->of_holder.error);
 }
 
+/* Puts the mirror of each volume in the group on `node`, as far as the mirrors may be replaced. */
 static void place_group(struct plan *p, const struct group *g, struct id node)
 {
     for (size_t i = 0; i < g->count; i++) {
@@ -97,6 +121,8 @@ static void place_group(struct plan *p, const struct group *g, struct id node)
     }
 }
 
+/* Tracks whether the mirror is fit to take over, and replaces a mirror that is missing, has been
+ * unfit for too long, or is not on the target of a move. */
 static void place(struct plan *p, struct volume *v)
 {
     struct volume_mirror *m = v->mirror;
@@ -110,12 +136,17 @@ static void place(struct plan *p, struct volume *v)
     m->unfit_since = is_fit ? 0 : m->unfit_since != 0 ? m->unfit_since : p->now.wall;
     if (!mirror_may_be_replaced(p, v))
         return;
+    /* A mirrored volume moves by exchanging roles with its mirror, so the mirror must be on the
+     * target. No other placement may interfere during a move. */
     if (v->move != NULL) {
         if (volume_swaps(v) && v->move->copy.epoch == v->epoch &&
             !id_equal(&v->move->copy.node_id, &m->set.mirror.node_id))
             mirror_replace(p, v, v->move->copy.node_id);
         return;
     }
+    /* A mirror without a node is placed at once. An unfit mirror gets time to recover, because its
+     * replacement needs a full copy. That time starts again when the holder's state changes: a
+     * mirror cannot connect while the holder is down, through no fault of its own. */
     if (is_fit || (n != NULL && !plan_is_due(p, MAX(m->unfit_since,
                                                     plan_get_node(p, &v->node_id)->status.since) +
                                                     REPLACE_AFTER_NS)))
@@ -131,8 +162,10 @@ static void place(struct plan *p, struct volume *v)
 
 /* --- Requests */
 
+/* Handles a request to make the volume plain again. */
 static int request_end(struct plan *p, const struct group *g, struct volume *v, struct errmsg *why)
 {
+    /* A label would request the mirror again, after the tasks had been stopped for nothing. */
     for (size_t i = 0; i < g->service_count; i++) {
         const struct service *s = store_service(p->store, &g->services[i]);
         const struct wanted_volumes all = volumes_of_slot(p, s, 1);
@@ -146,6 +179,9 @@ static int request_end(struct plan *p, const struct group *g, struct volume *v, 
                     " from %s first",
                     s->spec.name, all.items[k].is_mirrored_by_service ? "it" : "its volume");
     }
+    /* Without an image, the plain files are still in place and nothing has to be extracted. In
+     * doubt, the holder's image may be the outdated one. With `needs_both` and no mirror in sync,
+     * flushes block, so the volume could not be unmounted. */
     if (!volume_is_mirrored(v) || !mirror_copy_is_made(&v->mirror->set.holder)) {
         volume_end_mirror(p, v);
     } else if (mirror_is_in_doubt(v->mirror)) {
@@ -168,9 +204,12 @@ static int check_request(const struct plan *p, const struct volume *v,
     if (v->state != VOLUME_BOUND)
         return errmsg_set(why, ERR_CONFLICT, "it is %s",
                           enum_text(&volume_state_names, (int)v->state));
+    /* Each of these operations replaces or relocates the data that the request would act on. */
     if (v->move != NULL || volume_is_restored(v) || (volume_is_mirrored(v) && v->mirror->size == 0))
         return errmsg_set(why, ERR_CONFLICT,
                           "it is being moved, restored or made plain; try again afterwards");
+    /* Any manager may become the leader, so all managers must understand mirrors, as must the
+     * holder. */
     if (check_mirrors(manager_lacking(p->store, CAPABILITY_MIRRORS), why) < 0 ||
         check_mirrors(holder, why) < 0 || check_copies(holder, why) < 0)
         return ERR_CONFLICT;
@@ -178,6 +217,7 @@ static int check_request(const struct plan *p, const struct volume *v,
         return ERR_CONFLICT;
     if (r->size != 0 && (r->size < MIRROR_SIZE_MIN || r->size > MIRROR_SIZE_MAX))
         return errmsg_set(why, ERR_INVALID, "the size must be between 32M and 8T");
+    /* The first image must have room for the existing files. */
     if (!volume_is_mirrored(v))
         return r->size > v->size
                    ? 0
@@ -186,6 +226,8 @@ static int check_request(const struct plan *p, const struct volume *v,
                                 (double)v->size / 1e6);
     if (mirror_is_in_doubt(v->mirror))
         return errmsg_set(why, ERR_CONFLICT, MIRROR_IN_DOUBT);
+    /* The image's size was rounded up to whole extents. Repeating the original request must not
+     * count as shrinking. */
     return r->size == 0 || r->size + MIRROR_EXTENT_LEN > v->mirror->set.size
                ? 0
                : errmsg_set(why, ERR_INVALID, "it cannot shrink; use --off, then mirror it again");
@@ -208,8 +250,11 @@ int mirror_request(struct plan *p, const struct volume *seen, const struct node 
         return -ENOMEM;
     if (r->min_copies != 0 && v->mirror->set.needs_both != (r->min_copies == 2)) {
         v->mirror->set.needs_both = r->min_copies == 2;
+        /* The nodes act on a changed set only if its version is newer. */
         v->mirror->set.version++;
     }
+    /* Epoch 0 means that no image exists yet. Refuse now if no node can take the mirror, rather
+     * than after the tasks were stopped for the conversion. */
     if (on == NULL && v->mirror->set.epoch == 0 && (on = choose_node(p, &g, v, why)) == NULL)
         return errmsg_prefix(why, ERR_CONFLICT, "no node can take its mirror");
     if (on == NULL)
@@ -228,6 +273,9 @@ int mirror_request(struct plan *p, const struct volume *seen, const struct node 
 
 /* --- Phases */
 
+/* Ends the mirroring without extracting the files, and records `failure` for the user. Only an
+ * unfinished first image is deleted. Finished images may be the last copies, so they stay on their
+ * nodes. The requested size is kept, so that a label does not repeat a request that has failed. */
 void mirror_give_up(struct plan *p, struct volume *v, const char *failure)
 {
     uint64_t size = v->mirror->size;
@@ -235,13 +283,17 @@ void mirror_give_up(struct plan *p, struct volume *v, const char *failure)
     if (!mirror_copy_is_made(&v->mirror->set.holder))
         volume_discard_mirror(p, v);
     else if (id_equal(&v->node_id, &v->mirror->set.holder.node_id))
-        v->made_at = MAX(v->made_at, 1); /* so the holder makes no empty volume in its place */
+        /* With `made_at` set, the holder does not create an empty volume in place of the image. */
+        v->made_at = MAX(v->made_at, 1);
     fields_deinit(&volume_mirror_type, v->mirror);
     *v->mirror = (struct volume_mirror){ .phase = MIRROR_OFF, .size = size };
     copy_set_error(p, &v->mirror->failure, failure);
 }
 
-/* Other data takes its place, and not by way of the mounted image. The nodes keep what they have. */
+/* Returns whether the images no longer are the volume's data. That is so if the claim has another
+ * holder or none, or if a failover, adoption or restore installs plain files on another node or in
+ * place of a missing image. Installing into the mounted image does not count, because the mirror
+ * receives those writes like any others. */
 static bool is_replaced(const struct volume *v)
 {
     const struct id *target = NULL;
@@ -254,12 +306,17 @@ static bool is_replaced(const struct volume *v)
            (target != NULL && (v->state == VOLUME_MISSING || !id_equal(target, &v->node_id)));
 }
 
+/* Returns whether a larger size is requested and the nodes have allocated the space for it. The
+ * tasks are not stopped earlier, so a full disk causes no outage. */
 static bool can_grow(const struct volume_mirror *m)
 {
     return m->size > m->set.size && m->of_holder.room >= m->size &&
            (m->of_mirror.room >= m->size || !mirror_copy_is_made(&m->set.mirror));
 }
 
+/* Returns whether the volume has to be unmounted: to be made plain, to grow, or because its holder
+ * shuts down and the mirror needs the last writes. A move or a restore goes first, since each stops
+ * the tasks itself and depends on the state of the mount. */
 static bool must_unmount(const struct volume *v, const struct node *holder)
 {
     const struct volume_mirror *m = v->mirror;
@@ -268,11 +325,15 @@ static bool must_unmount(const struct volume *v, const struct node *holder)
            (m->size == 0 || can_grow(m) || (holder != NULL && holder->description.is_departing));
 }
 
+/* Begins the change for which the volume was unmounted. If the reason was a shutdown, the volume
+ * stays unmounted until it fails over or the holder returns. */
 static void after_unmounting(struct volume_mirror *m)
 {
     if (m->size == 0) {
         m->phase = MIRROR_EXTRACTING;
-        mirror_set_begin_epoch(&m->set); /* the image is changed behind the mirror's back */
+        /* Extracting changes the image without replication, so the mirror must leave the in-sync
+         * set. */
+        mirror_set_begin_epoch(&m->set);
     } else if (can_grow(m)) {
         m->phase = MIRROR_ON;
         m->set.size = m->size;
@@ -286,8 +347,12 @@ static void step_phase(struct plan *p, struct volume *v)
     struct volume_mirror *m = v->mirror;
     bool is_made = mirror_copy_is_made(&m->set.holder);
 
+    /* Only the holder knows when these phases are over: see mirror_reported(). */
     if (m->phase == MIRROR_FILLING || m->phase == MIRROR_EXTRACTING)
-        return; /* the holder's report ends these */
+        return;
+    /* The order is fixed: the tasks stop, then the image is filled or unmounted, then the change
+     * begins. A running task would write to files that are being copied, or keep the mount busy. If
+     * the reason for unmounting goes away, the volume returns to service. */
     if (is_made && !must_unmount(v, holder))
         m->phase = MIRROR_ON;
     else if (m->phase != MIRROR_UNMOUNTING)
@@ -298,12 +363,16 @@ static void step_phase(struct plan *p, struct volume *v)
         after_unmounting(m);
 }
 
+/* Updates what follows from the two nodes' records rather than from their reports. This includes
+ * the addresses at which the holder dials the mirror. */
 static void follow_nodes(struct plan *p, struct volume *v)
 {
     struct volume_mirror *m = v->mirror;
     const struct node *n = plan_get_node(p, &m->set.mirror.node_id);
     struct errmsg why;
 
+    /* A removed node never reports, so the doubt about it would never end. A node that is down
+     * cannot report its own fault, so the error is set here, and stays until the next report. */
     if (n == NULL)
         m->of_mirror.is_in_doubt = false;
     else if (node_is_down(n) && check_copies(n, &why) < 0)
@@ -314,7 +383,9 @@ static void follow_nodes(struct plan *p, struct volume *v)
             p->err = -ENOMEM;
     if (check_mirrors(plan_get_node(p, &v->node_id), &why) == 0)
         return;
-    m->is_mounted = false; /* it would start tasks on an empty directory */
+    /* The holder was downgraded to a version without mirrors. If the volume still counted as
+     * mounted, the holder would start tasks on an empty directory. */
+    m->is_mounted = false;
     copy_set_error(p, &m->of_holder.error, why.text);
 }
 
@@ -329,19 +400,26 @@ void mirror_reconcile(struct plan *p, const struct id *volume)
         return;
     m = v->mirror;
     if (is_replaced(v)) {
-        m->size = 0; /* so a label asks for it again */
+        /* A size of 0 lets a label request a mirror of the new data. */
+        m->size = 0;
         mirror_give_up(p, v, "its data was abandoned or replaced");
         return;
     }
-    /* A label has asked for a mirror that the holder could not mount. Its tasks keep the plain files. */
+    /* A label has requested a mirror, but the holder cannot convert or mount the volume. Giving up
+     * now lets the tasks run on the plain files. */
     if (m->phase == MIRROR_STOPPING && !mirror_copy_is_made(&m->set.holder) &&
         check_converts_to_mirror(plan_get_node(p, &v->node_id), &why) < 0) {
-        m->size = 0; /* so the label asks again once the node is mended */
+        /* A size of 0 lets the label repeat its request once the node is repaired. */
+        m->size = 0;
         mirror_give_up(p, v, why.text);
         return;
     }
+    /* In doubt, a resize or conversion might be applied to an outdated image. Before the first
+     * image is made, there is no such image. */
     if (!mirror_is_in_doubt(m) || !mirror_copy_is_made(&m->set.holder))
         step_phase(p, v);
+    /* The former mirror is deleted only once its successor is in sync. If the holder is lost first,
+     * the former mirror is forgotten without being deleted, and its node keeps it as a volume. */
     if (m->set.is_in_sync)
         volume_discard_copy(p, v, m->former.id, m->former.node_id);
     if (m->set.is_in_sync || volume_is_lost(p->store, v))

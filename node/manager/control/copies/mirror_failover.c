@@ -1,11 +1,26 @@
-/* Takes the reports of a mirrored volume's two nodes, and hands the volume to its mirror.
+/* Processes the reports of a mirrored volume's two nodes, and decides when the volume fails over to
+ * its mirror. docs/decisions/mirrors.md has the rules of the protocol.
+ *
+ * Terms:
+ *   - The holder is the node that mounts the volume and runs its tasks. The mirror is the copy on a
+ *     second node, to which the holder sends its writes.
+ *   - The in-sync set lists the copies that have every acknowledged write. The holder's copy is
+ *     always a member. The mirror is a member if `is_in_sync` is set.
+ *   - A copy is whole if it has a state that a crash could have left, so that its file system can
+ *     be mounted. A whole copy may still lack recent writes.
+ *   - A view is what the managers have recorded from the reports of one of the two nodes.
+ *   - The set is in doubt after the cluster's state was restored or recovered, because the nodes
+ *     may then know a newer set than the managers do.
+ *   - A group is the volumes that tasks mount together.
  *
  * Invariants:
- *   - Without a user, only a mirror in the in-sync set becomes the holder, with all volumes of its tasks in
- *     one log entry.
- *   - That happens on a report of the mirror. If both nodes lose power, the first to return gets the volume.
- *   - Managers that have gone back in time doubt the set until both nodes have reported, and take over a
- *     newer one from them. */
+ *   - An automatic failover promotes only a mirror in the in-sync set, so it loses no acknowledged
+ *     write. Only a user can force a failover to a mirror that is behind.
+ *   - All volumes of a group fail over in one log entry, since a task needs them on one node.
+ *   - Only a report from the mirror's node triggers an automatic failover, so that node is known to
+ *     be running. If both nodes lose power while in sync, the first to return gets the volume.
+ *   - The set stays in doubt until both nodes have reported. If a node reports a newer set
+ *     meanwhile, the managers adopt that set. */
 #include <errno.h>
 #include <string.h>
 
@@ -15,11 +30,15 @@
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/recovery.h"
 
-#define SHUTDOWN_NS    (300 * (int64_t)NS_PER_S) /* as in shoal-containers.service */
-#define PROGRESS_STEPS 16                        /* each is a log entry */
+/* How long a failover waits for a holder that shuts down. shoal-containers.service gives the
+ * shutdown the same time. */
+#define SHUTDOWN_NS (300 * (int64_t)NS_PER_S) /* as in shoal-containers.service */
+/* The progress of catching up is stored in about this many steps, since each costs a log entry. */
+#define PROGRESS_STEPS 16
 
 /* --- Handing over */
 
+/* Discards what the nodes have reported, which was true only of their former roles. */
 static void forget_views(struct volume_mirror *m)
 {
     fields_deinit(&mirror_view_type, &m->of_holder);
@@ -29,7 +48,11 @@ static void forget_views(struct volume_mirror *m)
     m->remaining = 0;
 }
 
-/* The claim follows the set. With `is_whole`, the data is the same, and so is all that depends on it. */
+/* Moves the claim to the node that the set now names as the holder.
+ *
+ * `is_whole` means that the new holder has every acknowledged write. The standby copy is then still
+ * a copy of the volume's data, and continues to be refreshed. Otherwise writes were lost, and older
+ * copies may be the only ones that have them, so the pending deletions are withdrawn. */
 static void hand_over(struct plan *p, struct volume *v, bool is_whole)
 {
     const struct id former = v->node_id;
@@ -64,6 +87,8 @@ int mirror_check_swap(const struct volume *v, struct errmsg *why)
     if (m->phase != MIRROR_ON)
         return errmsg_set(why, ERR_CONFLICT, "the mirror of volume %s is being changed; try again",
                           v->name);
+    /* Before the tasks stop, the move can wait for the mirror to catch up. Afterwards, waiting
+     * would prolong the outage, so the move fails and the tasks restart at the source. */
     if (is_on_target && m->set.is_in_sync)
         return 1;
     return v->move->copy.phase < PHASE_STOPPING
@@ -72,7 +97,8 @@ int mirror_check_swap(const struct volume *v, struct errmsg *why)
                             v->name);
 }
 
-/* A holder outside the set keeps its copy, which has writes that the mirror lacks. */
+/* Makes the mirror of each volume in the group its holder, and returns the ID under which the
+ * failover is recorded as the volumes' last move. The caller has checked that this is allowed. */
 static struct id fail_over(struct plan *p, const struct group *g)
 {
     const struct id id = fresh_id(p);
@@ -84,6 +110,9 @@ static struct id fail_over(struct plan *p, const struct group *g)
         if (s->is_in_sync && !mirror_is_in_doubt(v->mirror)) {
             mirror_swap(p, v);
         } else {
+            /* A user has forced the failover. The former holder may have writes that the mirror
+             * lacks, and would lose them by catching up as the new mirror. So its copy is dropped
+             * from the set, and stays on its node. */
             s->holder = s->mirror;
             mirror_set_replace(s, &(struct mirror_copy){ 0 });
             mirror_set_begin_epoch(s);
@@ -95,7 +124,8 @@ static struct id fail_over(struct plan *p, const struct group *g)
     return id;
 }
 
-/* Whether the mirrors of the group are on one node. */
+/* Fails unless every volume of the group has a mirror on `node`. Otherwise a failover would spread
+ * a task's volumes over two nodes, and the task could run on neither. */
 static int check_together(const struct plan *p, const struct group *g, const struct id *node,
                           struct errmsg *why)
 {
@@ -112,7 +142,8 @@ static int check_together(const struct plan *p, const struct group *g, const str
     return 0;
 }
 
-/* A condition stays listed for a while after it is over. */
+/* Returns whether the node has the condition now. A condition stays listed for a while after it is
+ * over. If that counted, a recovered node would lose its volume each time the mirror caught up. */
 static bool still_has(const struct node *n, enum condition_kind kind)
 {
     const struct condition *c = condition_find(&n->status.conditions, kind);
@@ -120,6 +151,8 @@ static bool still_has(const struct node *n, enum condition_kind kind)
     return c != NULL && !c->is_over;
 }
 
+/* Returns whether the holder cannot serve the volume: the node is removed or down, its disk fails,
+ * or it has resigned because its image or its mirroring process fails or hangs. */
 static bool is_holder_lost(const struct plan *p, const struct volume *v)
 {
     const struct node *holder = plan_get_node(p, &v->node_id);
@@ -128,7 +161,12 @@ static bool is_holder_lost(const struct plan *p, const struct volume *v)
            v->mirror->resigns;
 }
 
-/* A restore or adoption that is half done would be mounted as if it were whole. */
+/* Returns whether the mirror can take over without losing data. That requires all of these:
+ *   - The mirror is in the in-sync set, or it might lack acknowledged writes.
+ *   - The set is not in doubt, or the holder might have dropped the mirror in a newer set.
+ *   - The mirror's node has no error, or the volume would go to a node that cannot serve it.
+ *   - No adoption is in progress and no restore is being installed. Both replace the files one by
+ *     one, and the new holder would mount a part of them as if they were all. */
 static bool is_ready(const struct volume *v)
 {
     return v->mirror->set.is_in_sync && !mirror_is_in_doubt(v->mirror) &&
@@ -136,13 +174,18 @@ static bool is_ready(const struct volume *v)
            (v->backup.job == NULL || v->backup.job->step != BACKUP_INSTALLING);
 }
 
-/* A node that shuts down says goodbye before it has stopped its containers and flushed their volumes. */
+/* Returns whether a holder that shuts down may still be flushing to the mirror. Such a node
+ * announces its departure before it stops its containers, and a failover at that moment would lose
+ * the writes that they have not synced. The wait ends when the holder unmounts, when the mirror
+ * loses the connection, or after SHUTDOWN_NS if the shutdown hangs. */
 static bool still_flushes(const struct plan *p, const struct volume *v, const struct node *holder)
 {
     return holder != NULL && holder->description.is_departing && v->mirror->is_mounted &&
            v->mirror->of_mirror.is_connected && p->now.wall < holder->status.since + SHUTDOWN_NS;
 }
 
+/* Decides on an automatic failover of the group of `v`. A wrong suspicion of the holder costs a
+ * restart of the tasks but no write, since the promoted copy refuses a holder of an older epoch. */
 static bool should_fail_over(const struct plan *p, const struct group *g, const struct volume *v)
 {
     const struct node *holder = plan_get_node(p, &v->node_id);
@@ -151,10 +194,18 @@ static bool should_fail_over(const struct plan *p, const struct group *g, const 
     for (size_t i = 0; i < g->count; i++) {
         const struct volume *each = plan_get_volume(p, &g->volumes[i]);
 
+        /* The volumes fail over together, so a single volume that would lose writes blocks all. */
         if (!is_ready(each) || still_flushes(p, each, holder))
             return false;
         is_unmounted = is_unmounted && !each->mirror->is_mounted;
     }
+    /* There are three reasons to fail over:
+     *   - The holder is lost. This includes a removed holder, so `holder` is not NULL below.
+     *   - The holder shuts down and has unmounted the volumes. Everything is flushed, and waiting
+     *     until the node counts as down would only prolong the outage.
+     *   - The holder has a link fault and the mirror has lost its connection. Neither sign
+     *     suffices: a connected holder still replicates, and a broken connection may be the
+     *     mirror's fault. */
     return is_holder_lost(p, v) || (holder->description.is_departing && is_unmounted) ||
            (!v->mirror->of_mirror.is_connected && still_has(holder, CONDITION_LINK));
 }
@@ -165,6 +216,8 @@ int mirror_force_failover(struct plan *p, const struct volume *v, struct id *out
     const struct id *node = &v->mirror->set.mirror.node_id;
     const struct group g = group_by_tasks(p, v);
 
+    /* A forced failover may lose writes, so it is refused while a move could do the job. A holder
+     * that is up but has an error and no mount cannot serve a move, and counts as lost. */
     if (!is_holder_lost(p, v) &&
         (v->mirror->is_mounted || str_is_empty(v->mirror->of_holder.error)))
         return errmsg_set(why, ERR_CONFLICT,
@@ -177,6 +230,8 @@ int mirror_force_failover(struct plan *p, const struct volume *v, struct id *out
     for (size_t i = 0; i < g.count; i++) {
         const struct volume *each = plan_get_volume(p, &g.volumes[i]);
 
+        /* A user can accept the loss of recent writes, but a half-installed restore or adoption is
+         * not a state that the application ever had. */
         if (volume_is_rewritten(each))
             return errmsg_set(
                 why, ERR_CONFLICT,
@@ -185,6 +240,9 @@ int mirror_force_failover(struct plan *p, const struct volume *v, struct id *out
                 "only a part of the files; bring that node back, or run `shoal node rm %.64s` and "
                 "restore a backup",
                 v->node_name, each->name, v->node_name);
+        /* A mirror that is not whole mixes old and new blocks. A mirror whose own view is in doubt
+         * has not confirmed the set. Doubt about the holder alone is accepted: forcing a failover
+         * is how a user gives up a holder that never reports again. */
         if (each->mirror->of_mirror.is_in_doubt ||
             !(each->mirror->of_mirror.is_whole || is_ready(each)))
             return errmsg_set(
@@ -199,6 +257,8 @@ int mirror_force_failover(struct plan *p, const struct volume *v, struct id *out
 
 /* --- Reports */
 
+/* Records the container images of the group's services. The mirror's node pulls them in advance, so
+ * that a failover does not wait for a download. */
 static void note_images(struct plan *p, const struct group *g, struct volume_mirror *m)
 {
     str_list_clear(&m->images);
@@ -211,17 +271,23 @@ static void note_images(struct plan *p, const struct group *g, struct volume_mir
     }
 }
 
+/* Acts on a status from the mirror's node. Every automatic failover starts here. */
 static void follow_mirror(struct plan *p, struct volume *v, const struct mirror_status *s)
 {
     struct volume_mirror *m = v->mirror;
     const struct group g = group_by_tasks(p, v);
     struct errmsg why = { "" };
 
+    /* A missing or damaged mirror is created again on the same node, provided that the holder can
+     * supply the data. */
     if (s->is_lost && mirror_may_be_replaced(p, v)) {
         mirror_replace(p, v, m->set.mirror.node_id);
         return;
     }
     note_images(p, &g, m);
+    /* A failover to a node that cannot mount the volumes or run their tasks would not end the
+     * outage. The reason is stored as the obstacle, so that users see it before the holder
+     * fails. */
     m->is_misplaced =
         check_mounting_target(p, &g, plan_get_node(p, &m->set.mirror.node_id), &why) < 0;
     if (!m->is_misplaced && check_together(p, &g, &m->set.mirror.node_id, &why) == 0 &&
@@ -230,27 +296,37 @@ static void follow_mirror(struct plan *p, struct volume *v, const struct mirror_
     copy_set_error(p, &m->obstacle, why.text);
 }
 
+/* Acts on a status from the holder. `unmounts` is set if the status answers a command to
+ * unmount. */
 static void follow_holder(struct plan *p, struct volume *v, const struct mirror_status *s,
                           bool unmounts)
 {
     struct volume_mirror *m = v->mirror;
 
+    /* An unmount is complete only when the block device is detached. Until then the kernel may
+     * still write to the image. */
     m->is_mounted = s->is_mounted || (unmounts && s->is_attached);
     m->resigns = s->wish == WISH_RESIGN;
     m->dial_error = s->dial_error;
+    /* If the holder's image is lost but the mirror is in sync, the data still exists. */
     v->state = s->is_lost && !m->set.is_in_sync ? VOLUME_MISSING : VOLUME_BOUND;
+    /* Small advances are not stored, or every report would cause a log entry. */
     if (s->remaining == 0 || s->remaining > m->remaining ||
         m->remaining - s->remaining > m->set.size / PROGRESS_STEPS)
         m->remaining = s->remaining;
+    /* A comparison is identified by the time at which the previous comparison ended. */
     if (m->is_comparing && s->comparison == (uint64_t)m->compared_at) {
         m->compared_at = p->now.wall;
         m->mended = s->mended;
     }
+    /* A set in doubt may be outdated, so the holder's requests are not granted. If neither node has
+     * an image any more, the doubt could never end, and the mirror is given up. */
     if (mirror_is_in_doubt(m)) {
         if (s->is_lost && !m->of_mirror.is_in_doubt && m->of_mirror.room == 0)
             mirror_give_up(p, v, "both copies were deleted after the backup of the cluster");
         return;
     }
+    /* A user has removed the volume on the holder, which also gives up its other copies. */
     if (s->is_removed) {
         volume_end_mirror(p, v);
         volume_discard_standby(p, v);
@@ -260,6 +336,9 @@ static void follow_holder(struct plan *p, struct volume *v, const struct mirror_
     }
 }
 
+/* Adopts a set that a node has saved and that the managers have forgotten. If the set names another
+ * holder, a failover or move has happened since, and the claim follows. The other node may know a
+ * set that is newer still, so both nodes have to report again. */
 static void take_newer_set(struct plan *p, struct volume *v, const struct mirror_set *s)
 {
     v->mirror->set = *s;
@@ -268,6 +347,9 @@ static void take_newer_set(struct plan *p, struct volume *v, const struct mirror
     mirror_doubt(v->mirror);
 }
 
+/* Records the public key of an image that a node has just created. The other node needs the key to
+ * authenticate the connection. The holder's first image also ends the conversion of a plain
+ * volume. */
 static void note_made(struct plan *p, struct volume *v, struct mirror_copy *copy,
                       const struct mirror_status *s)
 {
@@ -279,13 +361,17 @@ static void note_made(struct plan *p, struct volume *v, struct mirror_copy *copy
         return;
     mirror_set_begin_epoch(&m->set);
     m->phase = MIRROR_ON;
-    v->made_at = MAX(v->made_at, 1); /* so no node makes it again */
+    /* With `made_at` set, tasks require the volume to exist, so no node creates it empty. */
+    v->made_at = MAX(v->made_at, 1);
+    /* As an ancestor, the image's ID lets the plain files that the conversion has set aside expire:
+     * see volume_is_superseded(). */
     if (v->ancestors.count < VOLUME_ANCESTORS_MAX &&
         str_list_append(&v->ancestors, copy->id.text) < 0)
         p->err = -ENOMEM;
 }
 
-/* What the user has asked for is given up, and the volume continues as it was. */
+/* Abandons a resize or a conversion to plain files; the volume stays mirrored at its present size.
+ * The refused size is remembered, or a label would request it again at once. */
 static void refuse_change(struct plan *p, struct volume_mirror *m, const char *error)
 {
     m->refused_size = m->size;
@@ -294,11 +380,14 @@ static void refuse_change(struct plan *p, struct volume_mirror *m, const char *e
     copy_set_error(p, &m->failure, error);
 }
 
+/* Handles the result of converting the holder's image back to plain files. */
 static void end_extracting(struct plan *p, struct volume *v, const char *error)
 {
     if (str_is_empty(error)) {
         volume_end_mirror(p, v);
-        v->made_at = 0; /* the holder's list says */
+        /* The plain volume is new. Its creation time comes with the holder's next list of
+         * volumes. */
+        v->made_at = 0;
     } else {
         refuse_change(p, v->mirror, error);
     }
@@ -312,15 +401,20 @@ static void take_status(struct plan *p, struct volume *v, const struct copy_repo
     bool holds = id_equal(&r->command.copy_id, &m->set.holder.id);
     struct mirror_view *view = holds ? &m->of_holder : &m->of_mirror;
 
+    /* Only managers that have lost state can be behind a node, since they issue every version. */
     if (view->is_in_doubt && s->set.version > m->set.version) {
         take_newer_set(p, v, &s->set);
         return;
     }
+    /* The doubt about a node ends when it confirms the managers' version. A mirror that has lost
+     * its image has no set to report, so waiting for it would never end. */
     if (s->set.version == m->set.version || (s->is_lost && !holds))
         view->is_in_doubt = false;
     view->is_connected = s->is_connected;
     view->is_whole = s->set.version != 0 && !s->is_partial;
     view->room = s->room;
+    /* A pending change of size has failed if the node could not allocate the space, or if the
+     * holder could not unmount. Without the refusal, the tasks might stay stopped. */
     if (!str_is_empty(error) && m->size != m->set.size &&
         (s->room < m->size || (holds && m->phase == MIRROR_UNMOUNTING)))
         refuse_change(p, m, error);
@@ -342,6 +436,10 @@ bool mirror_reported(struct plan *p, const struct volume *seen, const struct cop
     holds = id_equal(&r->command.copy_id, &v->mirror->set.holder.id);
     copy = holds ? &v->mirror->set.holder : &v->mirror->set.mirror;
     copy_set_error(p, holds ? &v->mirror->of_holder.error : &v->mirror->of_mirror.error, error);
+    /* The report is one of four kinds: the result of a conversion to plain files, the status of a
+     * known image, the announcement of a new image, or the holder's failure to create the first
+     * image. A new mirror is not recorded while the set is in doubt: that would raise the version,
+     * and the managers could then mistake a node's newer set for their own. */
     if (r->command.action == COPY_INSTALL)
         end_extracting(p, v, error);
     else if (r->mirror != NULL && mirror_copy_is_made(copy))

@@ -1,19 +1,29 @@
-/* Moves a task's volumes to another node: prepare, copy live, stop the tasks, copy the rest, install.
+/* Moves the volumes of a task to another node. Most of the data is copied while the tasks run. Then
+ * the tasks stop, the rest is copied, and the target becomes the holder.
  *
  *     preparing -> copying -> stopping -> final sync -> installing -> handed over
  *                   |   ^
  *                  waiting      while the expected pause is too long
  *
- * A failover is a move that begins with installing the standby copy. A mirrored volume copies by having its
- * mirror on the target, and its final sync is to unmount.
+ * A failover to a standby copy is a move that begins at installing. A mirrored volume is copied by
+ * placing its mirror on the target, and its final sync consists of unmounting it.
+ *
+ * Terms:
+ *   - The source is the present holder, and the target is the node that is to become the holder.
+ *   - The pause is the time for which the tasks are stopped.
+ *   - Installing gives the target's copy the name of the volume.
+ *   - The handover changes the holder in the claim, and raises the claim's epoch.
+ *   - A leftover is data that a node has been told to rename or delete.
  *
  * Invariants:
  *   - The volumes that a task mounts move together.
- *   - The source owns the data until the handover, which is one log entry and begins a new epoch. So any
- *     failure ends the move, and the tasks run at the source again.
- *   - From stopping on, no task that mounts the volumes gets a node.
- *   - Only installing can do without the source, because by then the target has every write.
- *   - Copying has no time limit, waiting ends in another attempt, and any other phase fails at its limit. */
+ *   - The source owns the data until the handover, which is one log entry. So any failure can
+ *     simply end the move, and the tasks run at the source again.
+ *   - From stopping on, no task that mounts the volumes is assigned to a node. Its writes would be
+ *     missing from the target's copy.
+ *   - Only installing continues without the source, because by then the target has every write.
+ *   - Copying has no time limit. Waiting ends with another round of copying. Every other phase
+ *     fails at its time limit. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -28,6 +38,9 @@
 /* The time limit of a phase, to which ten times the expected pause is added. */
 #define PAUSED_PHASE_NS (600 * (int64_t)NS_PER_S)
 
+/* Begins one move for all volumes of the group, with the target and options of `like`, and returns
+ * the move's ID. A failover installs the standby copy, so it takes that copy's ID and ends any
+ * refresh in progress. */
 struct id move_begin(struct plan *p, const struct group *g, const struct volume_move *like)
 {
     struct id id = fresh_id(p);
@@ -52,6 +65,8 @@ struct id move_begin(struct plan *p, const struct group *g, const struct volume_
 
 /* --- Requests */
 
+/* Fails while a restore is being installed for a volume of the group. The restore's node may have
+ * replaced the data already, so the holder must not change. */
 static int check_no_install(const struct plan *p, const struct group *g, struct errmsg *why)
 {
     for (size_t i = 0; i < g->count; i++)
@@ -69,7 +84,8 @@ int move_request(struct plan *p, const struct volume *v, const struct node *to, 
 
     *out_id = (struct id){ "" };
     if (v->move != NULL && !volume_is_adopting(v) && id_equal(&v->move->copy.node_id, &to->id)) {
-        /* Whoever asks for the move that waits accepts its pause. */
+        /* The volume is already moving to this node, perhaps for a drain that waits for a shorter
+         * pause. An explicit request accepts any pause, and outlasts the drain. */
         *out_id = v->move->id;
         for (size_t i = 0; (moving = group_edit(p, &g, i)) != NULL; i++) {
             moving->move->copy.max_pause = 0;
@@ -77,11 +93,14 @@ int move_request(struct plan *p, const struct volume *v, const struct node *to, 
         }
         return 0;
     }
+    /* A move to another node cancels the present move, unless the target is already giving its copy
+     * the volume's name. */
     if (v->move != NULL && v->move->copy.phase == PHASE_INSTALLING)
         return errmsg_set(why, ERR_CONFLICT, "it is being handed over; try again");
     for (size_t i = 0; (moving = group_edit(p, &g, i)) != NULL; i++)
         move_machine.fail(p, moving, "it was cancelled");
     v = plan_get_volume(p, &id);
+    /* A request to move to the holder is how a user cancels a move. */
     if (id_equal(&v->node_id, &to->id))
         return 0;
     g = group_by_tasks(p, v);
@@ -113,7 +132,8 @@ static int check_own_copy(const struct volume *v, struct errmsg *why)
     return 0;
 }
 
-/* Another volume of the task. Without the scale of 0, a task would start on it while it is empty. */
+/* Checks that `v`, another volume of the same task, can fail over to node `n` too. The advice
+ * includes scaling to 0, because a task would otherwise start while the unbound volume is empty. */
 static int check_partner(const struct volume *v, const struct node *n, struct errmsg *why)
 {
     if (v->standby == NULL || v->standby->taken_at == 0)
@@ -146,7 +166,7 @@ int failover_request(struct plan *p, const struct volume *v, struct id *out_id, 
 
     if (volume_is_mirrored(v) && (v->standby == NULL || volume_prefers_mirror(p->store, v)))
         return mirror_force_failover(p, v, out_id, why);
-    /* While the standby node changes, the complete copy is the former one. */
+    /* While the standby node is being changed, only the former standby copy is complete. */
     for (size_t i = 0; (each = group_edit(p, &g, i)) != NULL; i++)
         if (each->standby != NULL && !id_is_none(&each->standby->former.id))
             standby_return_to_former(p, each);
@@ -157,6 +177,9 @@ int failover_request(struct plan *p, const struct volume *v, struct id *out_id, 
     if (id_equal(&like.copy.node_id, &v->node_id))
         return errmsg_set(why, ERR_CONFLICT,
                           "its standby node is also its holder; move the volume first");
+    /* A failover loses the writes since the last refresh, so it is refused while the holder can
+     * serve a move. A standby copy of an earlier epoch is exempt: it has other data than the
+     * holder, and a failover is how a user returns to that data. */
     if (holder != NULL && !node_is_down(holder) && !node_disk_fails(holder) &&
         v->state != VOLUME_MISSING && v->standby->copy.epoch == v->epoch)
         return errmsg_set(why, ERR_CONFLICT,
@@ -182,7 +205,9 @@ bool volume_has_source(const struct plan *p, const struct volume *v)
            !node_disk_fails(holder);
 }
 
-/* The oldest gives way, and what it has left then stays until a user removes it. */
+/* Sets the volume's ancestors to `before` plus the copy of this move. A full list drops its oldest
+ * entry. The data left by that oldest move then never expires, and stays until a user removes
+ * it. */
 static void add_ancestor(struct plan *p, struct volume *v, const struct str_list *before)
 {
     for (size_t i = before->count == VOLUME_ANCESTORS_MAX; i <= before->count; i++)
@@ -191,6 +216,9 @@ static void add_ancestor(struct plan *p, struct volume *v, const struct str_list
             p->err = -ENOMEM;
 }
 
+/* Makes the target the holder, and tells the former holder to rename its data. After an ordinary
+ * move the target has all of that data, so the renamed volume may expire (COPY_RETIRE). After a
+ * failover or adoption it may have writes that exist nowhere else, and is kept (COPY_DIVERGE). */
 static void hand_over(struct plan *p, struct volume *v)
 {
     const struct id former = v->node_id;
@@ -213,7 +241,7 @@ static void hand_over(struct plan *p, struct volume *v)
         standby_follow_holder(p, v, &former);
 }
 
-/* `error` is NULL after a handover. */
+/* Records the outcome of the move, and removes the move. `error` is NULL after a handover. */
 static void end(struct plan *p, struct volume *v, const char *error)
 {
     const struct volume_move *m = v->move;
@@ -226,6 +254,8 @@ static void end(struct plan *p, struct volume *v, const char *error)
     last->is_failover = m->is_failover;
     last->ended_at = p->now.wall;
     last->pause = m->paused_at == 0 ? 0 : MAX(p->now.wall - m->paused_at, 0);
+    /* Count the attempts of a drain that stopped the tasks and then failed. Without a limit, a
+     * lasting fault would make the drain interrupt the service for ever. */
     last->failed_stops =
         error == NULL || !m->is_drain ? 0 : last->failed_stops + (m->paused_at != 0);
     if (last->failed_stops >= DRAIN_FAILED_STOPS_MAX) {
@@ -246,12 +276,18 @@ static void fail(struct plan *p, struct volume *v, const char *error)
     const struct volume_copy *c = &v->move->copy;
     bool may_be_last = v->state == VOLUME_UNBOUND && !v->move->is_failover;
 
+    /* A target that was installing may already have the data under the volume's name, and must undo
+     * that. If a user has abandoned the source's data meanwhile, the target's copy may be the last
+     * one, and is kept under another name.
+     *
+     * After the final sync the target may have a complete copy, which a node never deletes unasked.
+     * The deletion is ordered only if the source still has the same data. */
     if (volume_is_adopting(v))
         adoption_failed(p, v);
     else if (c->phase == PHASE_INSTALLING && !volume_swaps(v))
         volume_add_leftover(p, v, c->id, c->node_id, may_be_last ? COPY_DIVERGE : COPY_UNINSTALL);
     else if (c->phase == PHASE_FINAL_SYNC && c->epoch == v->epoch && volume_has_source(p, v))
-        volume_discard_copy(p, v, c->id, c->node_id); /* the target would keep a complete copy */
+        volume_discard_copy(p, v, c->id, c->node_id);
     end(p, v, error);
 }
 
@@ -271,7 +307,8 @@ bool volume_has_tasks(const struct plan *p, const struct volume *v)
     return false;
 }
 
-/* Installing onto a mount point copies the data, at 1 MB a second or more. */
+/* Returns the extra time that installing may take. If the volume's directory is a mount point, the
+ * data cannot be renamed into place and is copied, at an assumed 1 MB per second or more. */
 static int64_t time_to_install(struct plan *p, const struct volume_move *m)
 {
     const struct group g = group_by_move(p, &m->id);
@@ -282,7 +319,8 @@ static int64_t time_to_install(struct plan *p, const struct volume_move *m)
     return (int64_t)(MIN(seconds, UINT64_C(1000000)) * NS_PER_S);
 }
 
-/* True once the phase has lasted as long as it may. Copying has no limit. */
+/* Returns whether the phase has reached its time limit, and otherwise schedules a reconcile pass
+ * for that moment. Copying has no limit, since it depends on the size and keeps no task waiting. */
 static bool is_overdue(struct plan *p, const struct volume_move *m)
 {
     int64_t limit = PAUSED_PHASE_NS + 10 * MIN(m->progress.pause, 1000 * PAUSED_PHASE_NS);
@@ -293,7 +331,8 @@ static bool is_overdue(struct plan *p, const struct volume_move *m)
            plan_is_due(p, m->copy.since + (m->copy.phase == PHASE_WAITING ? COPY_RETRY_NS : limit));
 }
 
-/* Without tasks, nobody notices a pause. */
+/* Returns whether the expected pause exceeds the move's limit. The limit does not apply to a volume
+ * without tasks, since no service would be interrupted. */
 static bool is_pause_too_long(const struct plan *p, const struct volume *v)
 {
     const struct volume_move *m = v->move;
@@ -302,7 +341,7 @@ static bool is_pause_too_long(const struct plan *p, const struct volume *v)
            volume_has_tasks(p, v);
 }
 
-/* 1: the work of the phase is done. */
+/* Returns 1 if the work of the present phase is done, 0 if it is not, or an error. */
 static int check_work(const struct plan *p, const struct volume *v, struct errmsg *why)
 {
     const struct volume_copy *c = &v->move->copy;
@@ -312,6 +351,8 @@ static int check_work(const struct plan *p, const struct volume *v, struct errms
         return rc < 0 ? rc : !volume_has_tasks(p, v);
     if (!volume_swaps(v) || c->phase == PHASE_COPYING)
         return rc;
+    /* For a mirrored volume there is nothing to prepare, and the last phases only wait for the
+     * unmount, which flushes the last writes to the mirror. */
     return c->phase == PHASE_PREPARING || !v->mirror->is_mounted;
 }
 
@@ -319,13 +360,15 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
 {
     const struct node *source = plan_get_node(p, &v->node_id);
     const struct volume_move *m = v->move;
-    bool needs_source = m->copy.phase != PHASE_INSTALLING; /* else the target has every write */
+    bool needs_source = m->copy.phase != PHASE_INSTALLING;
     int rc;
 
     if (volume_is_adopting(v))
         return adoption_decide(p, v, why);
     if (check_copies(plan_get_node(p, &m->copy.node_id), why) < 0)
         return errmsg_prefix(why, ERR_CONFLICT, "the target");
+    /* The copy is valid only for the data that the move began with. A handover after an unbind
+     * would bring back data that a user has abandoned, which only a failover may do. */
     if (v->epoch != m->copy.epoch || (needs_source && v->state != VOLUME_BOUND) ||
         (!m->is_failover && v->state == VOLUME_UNBOUND))
         return errmsg_set(why, ERR_CONFLICT, "volume %s was unbound or is missing", v->name);
@@ -333,8 +376,12 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
         return errmsg_prefix(why, ERR_CONFLICT, "the source");
     if (!str_is_empty(m->copy.error))
         return errmsg_set(why, ERR_CONFLICT, "%s", m->copy.error);
+    /* A move for a drain ends with the drain, unless its tasks are already being stopped. By then
+     * the outage has begun, and cancelling would waste it. */
     if (m->is_drain && !volume_is_paused(v) && source->spec.availability != AVAILABILITY_DRAIN)
         return errmsg_set(why, ERR_CONFLICT, "the drain of %s was ended", node_name(source));
+    /* Another round of copying gives a new estimate of the pause. If a user has lifted the limit,
+     * there is nothing to wait for. */
     if (m->copy.phase == PHASE_WAITING)
         return is_overdue(p, m) || m->copy.max_pause == 0 ? PHASE_COPYING : STAY;
     if (is_overdue(p, m))
@@ -344,7 +391,8 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
         return rc < 0 ? rc : STAY;
     if (m->copy.phase == PHASE_COPYING && !is_pause_too_long(p, v))
         return PHASE_STOPPING;
-    return (int)m->copy.phase + 1; /* the phases are numbered in their order */
+    /* The phases are numbered in order, so a copy whose pause is too long enters waiting. */
+    return (int)m->copy.phase + 1;
 }
 
 static void enter(struct plan *p, struct volume *v, int phase)
@@ -357,10 +405,13 @@ static void enter(struct plan *p, struct volume *v, int phase)
     copy_enter(p, &v->move->copy, (enum copy_phase)phase);
     if (phase == PHASE_STOPPING)
         v->move->paused_at = p->now.wall;
-    (void)is_overdue(p, v->move); /* requests a pass for the end of the new phase */
+    /* Called only to schedule a reconcile pass for the time limit of the new phase. */
+    (void)is_overdue(p, v->move);
 }
 
-/* A move stops only the tasks that have the claim. Any other task would go on writing at the source. */
+/* Fails if a task on the holder mounts the volume without a claim. A move stops only the tasks that
+ * have the claim, so such a task would keep writing at the source, and those writes would be
+ * lost. */
 static int check_other_users(const struct plan *p, const struct volume *v, struct errmsg *why)
 {
     struct store_iter it;
@@ -382,7 +433,8 @@ static int check_other_users(const struct plan *p, const struct volume *v, struc
     return 0;
 }
 
-/* Services and the target may have changed during the copy, so they are checked again before tasks stop. */
+/* Repeats the checks of the request just before the tasks stop, because the services and the target
+ * may have changed while the data was copied. */
 static int confirm(struct plan *p, const struct group *g, int phase, struct errmsg *why)
 {
     const struct volume *v = plan_get_volume(p, &g->volumes[g->count - 1]);
@@ -409,6 +461,7 @@ static void reported(struct plan *p, struct volume *v, const struct copy_report 
                      const char *error)
 {
     struct volume_move *m = v->move;
+    /* Not every report has an estimate of the pause, so the last known estimate is kept. */
     int64_t pause = r->progress.pause != 0 ? r->progress.pause : m->progress.pause;
 
     m->copy.is_done = r->has_ended;

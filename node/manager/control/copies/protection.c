@@ -1,10 +1,19 @@
-/* Keeps the backups, the standby copy and the mirror of each volume equal to the labels of its services.
+/* Keeps the backups, the standby copy and the mirror of each volume in line with the labels of the
+ * services that mount the volume. These three are the kinds of protection.
+ *
+ * Terms:
+ *   - The wish is what the labels of all those services together request for one volume.
+ *   - An asker is the service whose labels request one kind of protection. The request is unclear
+ *     if a label is invalid, or if two services contradict each other.
+ *   - The origin records whether the labels or a user's command have set a kind of protection.
  *
  * Invariants:
- *   - What a command has set stays. It overrides the labels for as long as it differs from them.
- *   - Labels that are wrong, or that contradict those of another service, change nothing.
- *   - A label that is removed ends what it began, but no copy goes while the holder's data is out of reach.
- *   - A service that is removed takes only its backups' settings along, because their secrets go with it. */
+ *   - A setting made by a command overrides the labels for as long as it differs from them.
+ *   - An unclear request changes nothing, so a mistake in a label cannot remove a protection.
+ *   - Removing a label ends the protection that the label began. But no copy is deleted while the
+ *     holder's data is out of reach, since the copy may be the last one.
+ *   - Removing a service ends only the backups, whose secrets may be removed with the service. The
+ *     standby copy and the mirror stay. */
 #include "node/manager/control/copies/protection.h"
 
 #include <errno.h>
@@ -38,7 +47,9 @@ static const struct wanted_volume *mount_in_slot(struct plan *p, const struct se
     return wanted_find(&all, name);
 }
 
-/* A slot that was scaled away has no task, but still its data. Its number is among the digits of the name. */
+/* Returns how service `s` mounts the volume, or NULL if it does not. A volume's name may contain
+ * the number of a slot. The tasks cannot tell that number, because a slot that was scaled away has
+ * data but no task. So every run of digits in the name is tried as the slot. */
 static const struct wanted_volume *mount_of(struct plan *p, const struct service *s,
                                             const struct volume *v)
 {
@@ -59,7 +70,9 @@ static const struct wanted_volume *mount_of(struct plan *p, const struct service
     return w;
 }
 
-/* A wrong label is no problem of the volume: `doctor` reports it with the service. */
+/* Merges the request of service `s` into `a`. `is_same` says whether it equals the request of the
+ * previous service. Only a contradiction is recorded as a problem of the volume; `shoal doctor`
+ * reports an invalid label with its service. */
 static void add_asker(struct wish *w, struct asker *a, const struct service *s, bool is_valid,
                       bool is_same)
 {
@@ -112,14 +125,21 @@ static struct wish wish_for(struct plan *p, const struct volume *v)
     return w;
 }
 
-/* --- Following them */
+/* --- Applying the labels */
 
-/* True: the labels, or their absence, are in force and differ from what the volume has. */
+/* Updates the origin of one kind of protection, and returns whether the volume has to be changed to
+ * match the labels. `is_set` says that the volume has this protection, and `is_same` that its
+ * settings equal those of the labels. */
 static bool must_change(enum protection_origin *origin, const struct asker *a, bool is_set,
                         bool is_same)
 {
     if (a->is_unclear)
         return false;
+    /* There are three cases:
+     *   - No label asks. A protection that came from labels keeps that origin until the caller has
+     *     removed the protection. One that came from a command is left alone.
+     *   - The settings equal the labels. The labels take over, so that their later changes apply.
+     *   - A label is new. Existing settings were made by a command, and must not be overwritten. */
     if (a->service == NULL)
         *origin = *origin == ORIGIN_LABELS && is_set ? ORIGIN_LABELS : ORIGIN_NONE;
     else if (is_same)
@@ -148,13 +168,17 @@ static void follow_backups(struct plan *p, struct volume *v, const struct wish *
         earlier_backups_look(p, v);
 }
 
+/* Returns whether the holder is up and has the data, and no move or restore is changing that. Only
+ * then is it safe to delete another copy, or useful to begin one. */
 static bool is_at_rest(const struct plan *p, const struct volume *v)
 {
     return v->state == VOLUME_BOUND && volume_has_source(p, v) && v->move == NULL &&
            !volume_is_restored(v);
 }
 
-/* A copy from before a restore is not refreshed until a user agrees, so none is made of data that may go. */
+/* Returns whether a restore is expected, or the repository is still being searched for earlier
+ * backups. No standby copy is begun then: a copy from before a restore is not refreshed until a
+ * user agrees, so the restored data would be left without a standby copy. */
 static bool may_get_restored(const struct volume *v)
 {
     return v->protection.awaits_restore ||
@@ -165,13 +189,16 @@ static void follow_standby(struct plan *p, struct volume *v, struct wish *w)
 {
     const struct node *n;
 
+    /* If no service mounts the volume any more, its standby copy stays as it is. */
     if (!w->is_mounted || !must_change(&v->protection.standby, &w->standby, v->standby != NULL,
                                        v->standby != NULL && v->standby->interval == w->interval))
         return;
     if (v->standby != NULL && w->standby.service != NULL) {
         v->standby->interval = w->interval;
     } else if (v->standby != NULL && is_at_rest(p, v)) {
-        if (v->standby->copy.epoch == v->epoch) /* one of other data becomes a volume of its node */
+        /* A copy of an earlier epoch has data that the holder lacks. It is not deleted, and becomes
+         * a volume of its node. */
+        if (v->standby->copy.epoch == v->epoch)
             volume_discard_standby(p, v);
         volume_end_standby(v);
     } else if (is_at_rest(p, v) && !may_get_restored(v)) {
@@ -183,7 +210,8 @@ static void follow_standby(struct plan *p, struct volume *v, struct wish *w)
     }
 }
 
-/* A label of the service restarts no task, so the scheduler does not see it change. */
+/* Applies the service's label for a mirror. The scheduler applies it when it places a task, but
+ * changing a service's label restarts no task, so this pass has to notice the change. */
 static void follow_mirror(struct plan *p, struct volume *v, struct wish *w)
 {
     const struct node *holder = plan_get_node(p, &v->node_id);
@@ -193,10 +221,12 @@ static void follow_mirror(struct plan *p, struct volume *v, struct wish *w)
     if (w->mirror.is_mirrored_by_service) {
         bool is_ending = volume_is_mirrored(v) && v->mirror->size == 0;
 
+        /* A conversion to plain files that has begun must finish before the label applies again. */
         if (!is_ending && check_mirrors(holder, &w->problem) == 0 &&
             (volume_is_mirrored(v) || check_converts_to_mirror(holder, &w->problem) == 0))
             volume_follow_label(p, &w->mirror, holder);
     } else if (v->protection.mirror == ORIGIN_LABELS && !w->has_mirror_label) {
+        /* The service's label is gone. The mirror stays if the volume's own label asks for it. */
         if (w->mirror.mirror_size != 0 ||
             mirror_request(p, v, NULL, &(struct mirror_request){ .is_off = true }, &w->problem) ==
                 0)
@@ -206,6 +236,8 @@ static void follow_mirror(struct plan *p, struct volume *v, struct wish *w)
     }
 }
 
+/* Returns whether labels affect the volume now, or have left a state that may need clearing. A
+ * temporary claim (`drop_at`) gets no protection. */
 static bool is_concerned(struct plan *p, const struct volume *v, const struct group *asking)
 {
     const struct volume_protection *own = &v->protection;
@@ -228,6 +260,8 @@ void protection_reconcile(struct plan *p)
     STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s)
         if (asking.services != NULL && protection_is_asked(&s->spec))
             asking.services[asking.service_count++] = s->id;
+    /* An older manager does not know the origins. As the leader, it could not tell settings from
+     * labels and settings from commands apart. */
     if (asking.service_count > 0 && manager_lacking(p->store, CAPABILITY_PROTECTION) != NULL)
         return;
     STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
@@ -243,7 +277,8 @@ void protection_reconcile(struct plan *p)
         follow_backups(p, v, &w);
         follow_standby(p, v, &w);
         follow_mirror(p, v, &w);
-        if (!str_is_empty(v->protection.look_error)) /* of several problems, the gravest */
+        /* Only one problem is stored. An unreadable repository is the most serious, so it wins. */
+        if (!str_is_empty(v->protection.look_error))
             errmsg_set(
                 &w.problem, 0,
                 "its repository cannot be read (%.200s); `shoal volume backups %s` shows why",
@@ -261,11 +296,15 @@ void protection_before_backup(struct plan *p, const struct volume *seen, enum ba
     struct volume *v;
 
     for (size_t i = 0; (v = group_edit(p, &g, i)) != NULL; i++) {
+        /* The search for earlier backups occupies the volume's one job, and yields to a user. */
         earlier_backups_drop_look(v);
         if (step != BACKUP_SAVING || v->protection.backups == ORIGIN_NONE)
             continue;
+        /* A backup without new settings means that the user keeps the present data of the whole
+         * task instead of restoring it. New settings, or --off, override the labels, but only for
+         * the volume that the user has named, which is the first of the group. */
         if (r->settings == NULL && !r->is_off) {
-            if (v->protection.awaits_restore) /* the user keeps the new data of the whole task */
+            if (v->protection.awaits_restore)
                 v->backup.was_missing = false;
         } else if (i == 0) {
             v->protection.backups = ORIGIN_COMMAND;

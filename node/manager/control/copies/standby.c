@@ -1,14 +1,25 @@
-/* Keeps a standby copy of a volume on another node, and refreshes it at an interval.
+/* Keeps a standby copy of a volume on another node, and refreshes the copy at an interval. A user
+ * can fail over to the copy (move.c), and loses the writes since the last refresh.
  *
- *     idle -> preparing -> copying -> idle      a failure returns to idle, and its error stays in view
+ *     idle -> preparing -> copying -> idle      a failure returns to idle, and records its error
+ *
+ * Terms:
+ *   - The standby node is the node that has the copy.
+ *   - A copy is complete once a refresh has succeeded, which sets `taken_at`.
+ *   - The copy's epoch is the epoch of the claim whose data it has. If the claim's epoch differs,
+ *     the volume's data has been replaced since, for example by a restore.
+ *   - The former copy is the complete copy on the previous standby node.
+ *   - A set is the copies of a task's volumes that are refreshed together.
  *
  * Invariants:
- *   - A copy of another epoch, or of data that is missing or abandoned, is never refreshed: it may be all
- *     that is left. Only a user's request overwrites it.
- *   - When the standby node changes, the former copy stays until the new one is complete.
- *   - A node that is removed, or down for long, is replaced only while the holder has the copy's data.
- *   - A task's copies on one node are refreshed as one set, when any is due, or not at all.
- *   - A refresh gives way to a move or a restore, and is due again as soon as that has ended. */
+ *   - A copy is not refreshed if its epoch differs from the claim's, or if the volume's data is
+ *     missing or abandoned. The copy may be all that is left, so only a user can overwrite it.
+ *   - When the standby node changes, the former copy stays until the new copy is complete.
+ *   - A standby node that is removed, or down for long, is replaced only while the holder has the
+ *     data that was copied.
+ *   - The copies of a task's volumes on one node are refreshed together or not at all. A database
+ *     with its log on a second volume can start only from copies of the same moment.
+ *   - A refresh yields to a move or a restore, and is due again as soon as that operation ends. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -17,8 +28,10 @@
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/recovery.h"
 
-#define LOST_AFTER_NS (1800 * (int64_t)NS_PER_S) /* longer than a reboot takes */
+/* How long a standby node may be down before it is replaced. A reboot takes less. */
+#define LOST_AFTER_NS (1800 * (int64_t)NS_PER_S)
 
+/* Begins an empty copy with a new ID on `node`. The caller sets the copy's epoch. */
 static void start_over(struct plan *p, struct volume *v, const struct id *node)
 {
     fields_deinit(&volume_copy_type, &v->standby->copy);
@@ -39,7 +52,9 @@ void standby_return_to_former(struct plan *p, struct volume *v)
     copy_set_error(p, &s->copy.error, "");
 }
 
-/* A copy that is not known to be complete only loses its command: its node knows whether to keep it. */
+/* Assigns the standby copy to `node`. A complete copy is kept as the former copy. A copy that is
+ * not known to be complete is forgotten, but not deleted: the report of its completion may have
+ * been lost, so its node decides whether to keep it. */
 static void change_node(struct plan *p, struct volume *v, const struct id *node)
 {
     struct volume_standby *s = v->standby;
@@ -53,7 +68,8 @@ static void change_node(struct plan *p, struct volume *v, const struct id *node)
     start_over(p, v, node);
 }
 
-/* The volumes of its tasks that have the same standby node; `v` comes first. */
+/* Returns `v`, followed by the other volumes of its tasks that have the same standby node. If the
+ * holder or a manager is too old for sets, the group is `v` alone. */
 static struct group group_by_standby(struct plan *p, const struct volume *v)
 {
     struct group g = group_by_tasks(p, v);
@@ -69,7 +85,9 @@ static struct group group_by_standby(struct plan *p, const struct volume *v)
     return g;
 }
 
-/* The others keep their epochs, so a copy that may not be overwritten stays, and holds back the set. */
+/* Changes the standby node for a whole set. Each copy keeps its epoch. A new epoch would permit a
+ * refresh, and so overwrite a copy of earlier data that no user has given up. Such a copy blocks
+ * the refresh of its set instead. */
 static void change_node_of_set(struct plan *p, const struct volume *first, const struct id *node)
 {
     const struct group g = group_by_standby(p, first);
@@ -108,6 +126,7 @@ int standby_request(struct plan *p, const struct volume *seen, const struct node
     if (!id_equal(&v->standby->copy.node_id, &on->id))
         change_node_of_set(p, v, &on->id);
     v->standby->interval = interval;
+    /* The request is the user's consent to overwrite a copy of earlier data. */
     v->standby->copy.epoch = v->epoch;
     copy_enter(p, &v->standby->copy, PHASE_IDLE);
     v->standby->copy.since = 0; /* due at once */
@@ -115,28 +134,36 @@ int standby_request(struct plan *p, const struct volume *seen, const struct node
     return 0;
 }
 
-/* If the new holder had the copy, the two nodes exchange their roles. */
+/* Updates the standby copy after a move or failover has raised the claim's epoch. `former` is the
+ * previous holder. If the new holder was the standby node, the two nodes exchange roles. */
 void standby_follow_holder(struct plan *p, struct volume *v, const struct id *former)
 {
     bool is_of_this_data;
 
     if (v->standby == NULL)
         return;
+    /* Only a copy that was current before the handover gets the new epoch. An older copy has other
+     * data, and must stay protected from refreshes. */
     is_of_this_data = v->standby->copy.epoch + 1 == v->epoch;
     if (!id_equal(&v->standby->copy.node_id, &v->node_id)) {
         v->standby->copy.epoch += is_of_this_data;
         return;
     }
-    if (is_of_this_data &&
-        (v->move == NULL || !v->move->is_failover)) /* the move has brought a newer one */
+    /* A move has brought newer data to this node, so its standby copy is redundant. In a failover,
+     * the standby copy itself has become the volume. */
+    if (is_of_this_data && (v->move == NULL || !v->move->is_failover))
         volume_discard_copy(p, v, v->standby->copy.id, v->node_id);
     start_over(p, v, former);
     if (id_is_none(former))
-        v->standby->copy.node_id = fresh_id(p); /* it is replaced like a removed node */
+        /* There is no previous holder. An ID that no node has makes standby_replace_lost() choose a
+         * node. */
+        v->standby->copy.node_id = fresh_id(p);
     v->standby->copy.epoch = v->epoch;
 }
 
-/* The copies are of other data, so none is discarded: their nodes keep them as volumes. */
+/* Updates the standby copy after an adoption. If the standby node has become the holder, a new copy
+ * begins on the previous holder, `former`. The existing copies have the data from before the
+ * adoption, so they are not discarded, and their nodes keep them as volumes. */
 void standby_leave_holder(struct plan *p, struct volume *v, const struct id *former)
 {
     if (v->standby == NULL || !id_equal(&v->standby->copy.node_id, &v->node_id))
@@ -144,13 +171,15 @@ void standby_leave_holder(struct plan *p, struct volume *v, const struct id *for
     v->standby->former = (struct former_standby){ 0 };
     start_over(p, v, former);
     if (id_is_none(former) || id_equal(former, &v->node_id))
-        v->standby->copy.node_id = fresh_id(p); /* it is replaced like a removed node */
+        /* An ID that no node has makes standby_replace_lost() choose a node. */
+        v->standby->copy.node_id = fresh_id(p);
     v->standby->copy.epoch = v->epoch;
 }
 
 /* --- A copy or a node that is lost */
 
-/* The next copy has another id, so the node keeps whatever it has under this one. */
+/* Forgets a copy that its node has reported as missing or as different from the record. The next
+ * copy gets a new ID, so it does not overwrite whatever the node has under the old ID. */
 void standby_forget_copy(struct plan *p, struct volume *v, const struct id *copy_id)
 {
     const struct id node = v->standby->copy.node_id;
@@ -164,7 +193,9 @@ void standby_forget_copy(struct plan *p, struct volume *v, const struct id *copy
     v->standby->copy.epoch = epoch;
 }
 
-/* Lower is better. The volumes of a task can fail over only if their copies are on one node. */
+/* Ranks a candidate for the standby copy; lower is better. A node that has a standby copy of the
+ * group ranks first, because a task's volumes can fail over only to a single node. Other nodes rank
+ * by the number of standby copies that they have. */
 static size_t rank_of(const struct plan *p, const struct group *g, const struct node *n)
 {
     struct store_iter it;
@@ -200,11 +231,14 @@ const struct node *standby_choose_node(struct plan *p, const struct volume *v)
     return best;
 }
 
+/* Chooses another standby node if the present node is removed or has been down for long. */
 void standby_replace_lost(struct plan *p, const struct volume *seen)
 {
     const struct node *n;
     struct volume *v;
 
+    /* Unless the holder can supply the same data again, the copy on the lost node may be the last
+     * one, and must stay on record. */
     if (seen->standby == NULL || seen->standby->copy.epoch != seen->epoch || seen->move != NULL ||
         seen->state != VOLUME_BOUND || !volume_has_source(p, seen))
         return;
@@ -221,14 +255,18 @@ void standby_replace_lost(struct plan *p, const struct volume *seen)
 
 /* --- Refreshing */
 
+/* Fails if the copy must not or cannot be refreshed. */
 static int check_standby(const struct plan *p, const struct volume *v, struct errmsg *why)
 {
     const struct volume_copy *c = &v->standby->copy;
     char again[STANDBY_ARGUMENTS_MAX];
 
     standby_arguments(p->store, v, v, again);
-    if (plan_get_node(p, &c->node_id) == NULL) /* then there is no copy to speak of */
+    /* A removed node has no copy, so the advice about using the copy would be wrong. */
+    if (plan_get_node(p, &c->node_id) == NULL)
         return check_copies(NULL, why);
+    /* In the next two cases, a refresh would overwrite what may be the last copy of the old
+     * data. */
     if (v->state == VOLUME_UNBOUND || v->state == VOLUME_MISSING)
         return errmsg_set(why, ERR_CONFLICT,
                           "the volume's own data was abandoned or is missing; use `shoal volume "
@@ -245,20 +283,26 @@ static int check_standby(const struct plan *p, const struct volume *v, struct er
     return check_copies(plan_get_node(p, &v->node_id), why);
 }
 
+/* Returns whether a refresh has to wait. The holder's files are not available while the volume is
+ * being moved or restored, or is new or unmounted. The standby node is not ready while it still has
+ * to rename old data of this volume. */
 static bool gives_way(const struct volume *v)
 {
     return v->move != NULL || v->state != VOLUME_BOUND || volume_is_restored(v) ||
            volume_is_unmounted(v) || volume_has_leftover_on(v, &v->standby->copy.node_id);
 }
 
-/* An idle copy fails only to show another error. */
+/* Returns the decision for a copy that cannot be refreshed. An idle copy fails only if the error is
+ * new. Otherwise every reconcile pass would record the same failure again. */
 static int refuse(const struct volume_copy *c, const struct errmsg *why)
 {
     return c->phase == PHASE_IDLE && strcmp(str_or_empty(c->error), why->text) == 0 ? STAY
                                                                                     : ERR_CONFLICT;
 }
 
-/* The refresh of `v` gives way to what happens to `cause`. */
+/* Makes the refresh of `v` wait for an operation on `cause`, which may be `v` itself. A short delay
+ * is normal. After GIVE_WAY_NS it becomes an error, so that a copy does not grow stale
+ * unnoticed. */
 static int wait_for(struct plan *p, const struct volume *v, const struct volume *cause,
                     struct errmsg *why)
 {
@@ -275,6 +319,8 @@ static int wait_for(struct plan *p, const struct volume *v, const struct volume 
     return refuse(&s->copy, why);
 }
 
+/* Decides whether a refresh that is due can begin. Every other volume of the set must be ready too,
+ * or the copies would be of different moments. */
 static int decide_due(struct plan *p, const struct volume *v, struct errmsg *why)
 {
     const struct group g = group_by_standby(p, v);
@@ -301,13 +347,15 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
 
     if (check_standby(p, v, why) < 0)
         return refuse(c, why);
-    /* The refresh gives way, and keeps the error of the last attempt. */
+    /* A refresh in progress is cancelled if it must yield or if its set is broken. That is not a
+     * fault of the copy, so the error of the last attempt stays as it is. */
     if (gives_way(v) || check_set(p, v, &c->set, &v->node_id, why) < 0)
         return c->phase == PHASE_IDLE ? wait_for(p, v, v, why)
                                       : errmsg_set(why, ERR_CONFLICT, "%s", str_or_empty(c->error));
     if (c->phase != PHASE_IDLE)
         return c->phase == PHASE_PREPARING && c->is_done ? PHASE_COPYING : STAY;
-    /* The interval also follows an error that a node has reported: each attempt may freeze the tasks. */
+    /* The full interval also applies after a node has reported an error. Each attempt may freeze
+     * the tasks, so quick retries would disturb the service. */
     return c->since == 0 || plan_is_due(p, c->since + v->standby->interval) ? decide_due(p, v, why)
                                                                             : STAY;
 }
@@ -347,6 +395,8 @@ static void end_refresh(struct plan *p, struct volume *v, const struct copy_repo
 {
     struct volume_standby *s = v->standby;
 
+    /* The time comes from the holder's clock. It must not be in the future, nor 0, which means that
+     * no copy is complete. */
     if (str_is_empty(error)) {
         s->taken_at = MAX(MIN(r->taken_at, p->now.wall), 1);
         volume_discard_copy(p, v, s->former.id, s->former.node_id);
@@ -356,7 +406,9 @@ static void end_refresh(struct plan *p, struct volume *v, const struct copy_repo
     copy_enter(p, &s->copy, PHASE_IDLE);
 }
 
-/* The holder reports a success only when the whole set is complete, so one report ends it for all. */
+/* Handles the result of a step of a refresh. A success of the standby node means only that it is
+ * ready to receive. The holder reports success only when the whole set is complete, so its report,
+ * like any error, ends the refresh for all volumes of the set. */
 static void reported(struct plan *p, struct volume *v, const struct copy_report *r,
                      const char *error)
 {

@@ -1,12 +1,21 @@
-/* Begins the trial restores that a volume's schedule asks for, and records their results.
+/* Begins the trial restores that a volume's schedule asks for, and records their results. In a
+ * trial, a node fetches the newest backup and runs the volume's service on that data, apart from
+ * the application. The volume's own data is not touched.
  *
  *     due -> trying -> passed or failed
  *      ^-------'       interrupted, or cancelled by a user's request
  *
+ * Terms:
+ *   - The user of a volume is the service, and the slot, whose task the trial imitates.
+ *   - The proven backup is the last one that has passed a trial. The retention keeps it.
+ *   - An interruption ends a trial without a verdict on the backup, as when the node goes down.
+ *
  * Invariants:
- *   - A trial is the volume's one job, so no retention runs between its fetch and its result.
- *   - The cluster runs one trial at a time. It covers the volumes of one task, as a set.
- *   - A lost node says nothing about a backup, but no trial is interrupted for ever in silence. */
+ *   - A trial is the volume's only job, so no retention can remove the backup between its fetch and
+ *     the result.
+ *   - The cluster runs one trial at a time. A trial covers the volumes of one task, as a set.
+ *   - An interrupted trial is retried. After INTERRUPTIONS_MAX interruptions in a row it counts as
+ *     failed, or users would never learn that their backups are not being tested. */
 #include <string.h>
 
 #include "base/err.h"
@@ -15,12 +24,15 @@
 #include "node/manager/control/volumes/wanted.h"
 
 #define INTERRUPTIONS_MAX 3
-#define BACKUP_WAITS_NS   (3600 * (int64_t)NS_PER_S)
+/* How long a trial may delay a scheduled backup before the trial is interrupted. */
+#define BACKUP_WAITS_NS (3600 * (int64_t)NS_PER_S)
 
 #define TRIAL_ENDED 1
 
 /* --- Results */
 
+/* Records a result and schedules the next trial. `backup` is the time of the backup that was tried,
+ * or 0 if none was chosen. `error` is "" if the trial has passed. */
 static void record(struct plan *p, struct volume *v, wall_ns backup, const char *error)
 {
     struct trial_record *t = &v->backup.trial;
@@ -44,7 +56,8 @@ static void interrupt(struct plan *p, struct volume *v, const char *error)
     backup_drop_job(v);
 }
 
-/* A companion without a time had no part in the backup. */
+/* Ends a trial that its node has completed. A companion without a time was not included in the
+ * backup, so the trial says nothing about that volume, and no result is recorded. */
 static void finish(struct plan *p, struct volume *v, UNUSED int step)
 {
     const struct backup_job *job = v->backup.job;
@@ -67,12 +80,14 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
 
     if (check_set(p, v, &job->set, &job->node_id, why) < 0)
         return ERR_CONFLICT;
+    /* A result that has arrived is valid whatever has happened to the node since. */
     if (job->is_done)
         return TRIAL_ENDED;
     if (check_copies(n, why) < 0 || check_protection(p, n, why) < 0)
         return ERR_CONFLICT;
     if (n->spec.availability == AVAILABILITY_DRAIN)
         return errmsg_set(why, ERR_CONFLICT, "node %s was drained", node_name(n));
+    /* No backup can begin during a trial, and new backups matter more than testing an old one. */
     if (v->backup.next_at != 0 && plan_is_due(p, v->backup.next_at + BACKUP_WAITS_NS))
         return errmsg_set(
             why, ERR_CONFLICT,
@@ -100,6 +115,8 @@ struct user {
     struct wanted_volumes volumes;
 };
 
+/* Returns the service as a candidate user, with the slot that mounts `v`: slot 1 if it does, or
+ * else the slot of a task that has the claim. */
 static struct user user_in(struct plan *p, const struct id *service, const struct volume *v)
 {
     const struct tasks_view tasks = plan_tasks_of_service(p, service);
@@ -115,8 +132,12 @@ static struct user user_in(struct plan *p, const struct id *service, const struc
     return u;
 }
 
-/* Unless one asks for trials, the service that keeps running and writes to the volume is most likely its owner.
- * 0: it does not mount it, or the trial's command is that of another service. */
+/* Ranks a service as the user for a trial; higher is better. The aim is the service that owns the
+ * data. In order of weight: the service has the label that schedules trials (4), is replicated and
+ * so keeps running (2), and may write to the volume (1).
+ *
+ * Returns 0 if the service does not mount the volume, or if the trial's command comes from the
+ * label of another service. */
 static int rank(const struct user *u, const struct volume *v)
 {
     const struct wanted_volume *mount = wanted_find(&u->volumes, v->name);
@@ -141,7 +162,9 @@ static struct user choose_user(struct plan *p, const struct volume *v, const str
     return best;
 }
 
-/* A node on which the service may run: not the holder if possible, nor that of the last trial. */
+/* Returns a node on which the service may run, or NULL. The holder is the last choice, since it
+ * runs the application, and a backup has to work without it. The node of the last trial is the next
+ * to last choice, so that trials alternate between nodes. */
 static const struct node *choose_node(struct plan *p, const struct volume *v, struct id service,
                                       struct errmsg *why)
 {
@@ -160,6 +183,8 @@ static const struct node *choose_node(struct plan *p, const struct volume *v, st
     return best;
 }
 
+/* Begins the jobs of a trial, and reduces `g` to the volumes that the chosen user mounts. After an
+ * error, the caller cancels the jobs that were begun. */
 static int begin(struct plan *p, const struct volume *v, struct group *g, struct errmsg *why)
 {
     const struct user u = choose_user(p, v, g);
@@ -210,7 +235,8 @@ static bool is_any_tried(const struct plan *p)
     return false;
 }
 
-/* An adoption, or a backup that is due, goes first. */
+/* Returns whether a volume of the group has an adoption, a job, or a backup that is due. All of
+ * these take precedence over a trial. */
 static bool is_busy(struct plan *p, const struct group *g)
 {
     for (size_t i = 0; i < g->count; i++) {
@@ -237,10 +263,12 @@ void trial_follow_schedule(struct plan *p, const struct volume *seen)
     g = group_by_backups(p, seen);
     if (is_busy(p, &g) || (v = group_edit(p, &g, 0)) == NULL || begin(p, v, &g, &why) == 0)
         return;
+    /* The trial cannot begin. That is recorded as a failure, and retried soon. */
     trial_cancel(p, v);
     if (b->trial.next_at != 0 && b->trial.interruptions == 0 &&
         strcmp(str_or_empty(b->trial.error), why.text) == 0)
-        return; /* it stays due, without another entry in the log */
+        /* The same failure is on record. The trial stays due, without another log entry. */
+        return;
     record(p, v, 0, why.text);
     v->backup.trial.next_at = MIN(v->backup.trial.next_at, p->now.wall + GIVE_WAY_NS);
     plan_wake_at(p, v->backup.trial.next_at);

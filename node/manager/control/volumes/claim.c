@@ -1,4 +1,22 @@
-/* Gives claims their holders, ties tasks to them, and keeps the list of copies that nodes have to put away. */
+/* Creates claims, gives them their holders, ties tasks to them, and lists the copies that nodes
+ * have to rename or delete.
+ *
+ * Terms:
+ *   - A claim (struct volume) is the managers' record of which node has the data of a named volume.
+ *     That node is the holder.
+ *   - The epoch grows with each new holder or new data. Tasks, copies and jobs store the epoch for
+ *     which they were made, so they can be recognized as outdated.
+ *   - An unbound claim has no holder. Its data was abandoned, and the next task that is placed
+ *     decides the new holder.
+ *   - A cache is a volume whose tasks may start on another node without its data.
+ *   - A leftover is a standing command to a node to rename or to delete its copy.
+ *
+ * Invariants:
+ *   - A claim has at most one holder, and a task that has the claim is tied to that node, unless
+ *     the volume is a cache.
+ *   - Once the holder has listed a volume that is not a cache, tasks require it to exist. A lost
+ *     volume then stops them, instead of being created again empty.
+ *   - Unbinding a claim deletes no data, and withdraws the deletions that are pending. */
 #include "node/manager/control/volumes/claim.h"
 
 #include <errno.h>
@@ -10,6 +28,7 @@
 #include "node/manager/control/plan/nodes.h"
 #include "node/shared/object/volume_mirror.h"
 
+/* How long the claim of a removed volume waits for nodes to confirm the deletion of its copies. */
 #define DISCARD_WAIT_NS (15 * (int64_t)NS_PER_S)
 
 struct id fresh_id(struct plan *p)
@@ -44,6 +63,8 @@ void volume_hand_over(struct plan *p, struct volume *v, const struct node *n)
     v->state = VOLUME_NEW;
     v->size = 0;
     v->made_at = 0;
+    /* The new holder's data does not descend from what earlier moves and restores have set aside,
+     * so none of that may expire any more. A move puts the ancestors back afterwards. */
     str_list_clear(&v->ancestors);
     v->backup.expiring = (struct id){ "" };
     if (str_set(&v->node_name, node_name(n)) < 0)
@@ -78,7 +99,12 @@ void volume_discard_copy(struct plan *p, struct volume *v, struct id copy_id, st
     for (size_t i = 0; i < v->leftovers.count; i++)
         if (id_equal(&v->leftovers.items[i].copy_id, &copy_id) &&
             id_equal(&v->leftovers.items[i].node_id, &node))
-            return; /* a failed failover has left this copy, and the end of that command decides */
+            /* A node takes only one command for each copy. This copy has one already, for example
+             * from a failed failover, and the result of that command decides what becomes of the
+             * copy. */
+            return;
+    /* The action is to receive from no peer, which is harmless on a node that is too old to know
+     * `discards`. */
     if (!id_is_none(&copy_id) &&
         (l = volume_add_leftover(p, v, copy_id, node, COPY_RECEIVE)) != NULL)
         l->discards = true;
@@ -113,6 +139,8 @@ bool volume_awaits_discard(const struct plan *p, const struct volume *v)
 
 void volume_release(struct plan *p, struct volume *v)
 {
+    /* The commands to delete the copies are stored in the claim. If the claim were removed at once,
+     * the nodes would never get them, and would keep the copies as volumes. */
     if (v->move != NULL || !volume_awaits_discard(p, v)) {
         plan_remove(p, OBJECT_VOLUME, &v->id);
         return;
@@ -140,6 +168,7 @@ bool volume_want_mirror(struct plan *p, struct volume *v, uint64_t size)
     if (size != 0)
         m->size = whole_extents(size);
     str_clear(&m->failure);
+    /* The volume has no image yet, so its conversion begins by stopping its tasks. */
     if (id_is_none(&m->set.holder.id)) {
         m->set = (struct mirror_set){ .size = m->size,
                                       .holder = { .id = fresh_id(p), .node_id = v->node_id } };
@@ -171,13 +200,16 @@ bool volume_may_be_claimed(const struct plan *p, const char *name)
 {
     struct store_iter it;
 
-    /* Once there is a claim, no older node becomes a member of Raft. */
+    /* An older manager cannot store claims. Only the first claim needs this check: once a claim
+     * exists, no older node is admitted to Raft. */
     if (store_count(p->store, OBJECT_VOLUME) == 0 &&
         manager_lacking(p->store, CAPABILITY_VOLUMES) != NULL)
         return false;
     STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n) {
         const struct node_volume *listed = node_volume_find(&n->description.volumes, name);
 
+        /* A volume with mount options has its data elsewhere, for example on NFS. A claim would tie
+         * its tasks to one node for no reason. */
         if (listed != NULL && listed->has_options)
             return false;
     }
@@ -198,6 +230,9 @@ struct volume *volume_create(struct plan *p, const char *name, const struct node
     return v;
 }
 
+/* Returns the claim of that name with `n` as its holder, or NULL if memory is short. If the claim
+ * has another holder, or its data is missing, the old data is abandoned and a new epoch begins. The
+ * caller has decided that this is acceptable. */
 static const struct volume *claim_on(struct plan *p, const char *name, const struct node *n)
 {
     const struct volume *seen = volume_named(p, name);
@@ -243,17 +278,22 @@ void volume_follow_label(struct plan *p, const struct wanted_volume *w, const st
             : claim_on(p, w->name, n);
     struct volume *v;
 
-    /* Asking again for a mirror that this node has had to give up would keep the task waiting for ever. */
+    /* The mirror was given up, and the node still cannot provide it. Requesting it again would keep
+     * the task waiting for ever. */
     if (seen != NULL && seen->mirror != NULL && !volume_is_mirrored(seen) &&
         check_converts_to_mirror(n, &(struct errmsg){ "" }) < 0)
         return;
+    /* A label creates or grows a mirror, and never shrinks it. A size that the nodes have refused
+     * is not requested again, or the attempt would repeat endlessly. */
     if (seen != NULL && seen->move == NULL &&
         (seen->mirror == NULL || (seen->mirror->size < w->mirror_size &&
                                   seen->mirror->refused_size != whole_extents(w->mirror_size))) &&
         (v = plan_edit_volume(p, &seen->id)) != NULL) {
+        /* Only a mirror that a service's label has begun ends when that label is removed. */
         if (w->is_mirrored_by_service && (!volume_is_mirrored(v) || v->mirror->size == 0))
             v->protection.mirror = ORIGIN_LABELS;
-        (void)volume_want_mirror(p, v, w->mirror_size); /* p->err says if it failed */
+        /* A failure is recorded in p->err. */
+        (void)volume_want_mirror(p, v, w->mirror_size);
     }
 }
 
@@ -267,6 +307,7 @@ static bool lists_service(const struct volume *v, const char *service_name)
 
 bool volume_serves(const struct volume *v, const char *service_name)
 {
+    /* An empty list or a full list cannot rule a service out, so the answer is then yes. */
     return v->state != VOLUME_UNBOUND &&
            (v->services.count == 0 || v->services.count == VOLUME_SERVICES_MAX ||
             lists_service(v, service_name));
@@ -301,7 +342,8 @@ const struct volume *volume_claim_for(struct plan *p, const struct id *task_id,
     known = task_volume_find(&t->volumes, w->name);
     used = known != NULL ? &t->volumes.items[known - t->volumes.items] : LIST_ADD(&t->volumes);
     if (used == NULL || str_set(&used->name, w->name) < 0) {
-        t->volumes.count -= used != NULL && known == NULL; /* it owns nothing yet */
+        /* Remove the entry that was just added. It owns no memory yet. */
+        t->volumes.count -= used != NULL && known == NULL;
         p->err = -ENOMEM;
         return NULL;
     }
@@ -316,6 +358,8 @@ bool volume_is_cache(struct plan *p, const struct task *t, const struct wanted_v
 {
     struct store_iter it;
 
+    /* Treating a volume as a cache may abandon its data. So a mirror, or any other service that
+     * mounts the volume as ordinary data, overrules the request. */
     if (!w->is_cache || volume_is_mirrored(volume_named(p, w->name)))
         return false;
     STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s) {
@@ -353,6 +397,8 @@ bool task_writes(struct plan *p, const struct task *t, const char *name)
     return w != NULL && !w->is_read_only && t->status.state == TASK_RUNNING;
 }
 
+/* Returns whether task `a` is more likely than task `b` to have the real data of the volume: a
+ * running writer wins, and after that the larger copy. */
 static bool is_better_user(struct plan *p, const struct task *a, const struct task *b,
                            const char *name)
 {

@@ -1,4 +1,16 @@
-/* Tells a node what its volumes are to the cluster. */
+/* Tells a node which of its volumes the cluster still needs. The node asks the leader just before
+ * it prunes volumes or lets them expire, and deletion.c decides from the answer.
+ *
+ * Terms:
+ *   - A kept volume is data that a node has set aside under another name: NAME.moved-ID after a
+ *     move, or NAME.diverged-ID after a restore, failover or adoption.
+ *   - A kept volume is superseded if the holder of NAME has data that makes it redundant.
+ *   - The ancestors of a claim are the IDs of the copies through which its present data has moved.
+ *
+ * Invariants:
+ *   - A kept volume counts as superseded only on current evidence that the holder has its data.
+ *   - The answer omits the volumes without any need. So the leader gives no answer at all while the
+ *     node's list of volumes is unknown or stale: an omission would permit a deletion. */
 #include "node/manager/control/volumes/needs.h"
 
 #include <errno.h>
@@ -18,10 +30,16 @@ bool volume_is_superseded(const struct store *s, const struct node_volume *kept)
     const struct node *holder = v == NULL ? NULL : store_node(s, &v->node_id);
     const char *id;
 
+    /* If the holder's data is out of reach, unconfirmed or being replaced, the kept volume may turn
+     * out to be the last copy. */
     if (holder == NULL || holder->status.state != NODE_READY || node_disk_fails(holder) ||
         holder->description.volumes.is_stale || v->state != VOLUME_BOUND ||
         node_copy(holder, v->name) == NULL || v->move != NULL || volume_is_restored(v))
         return false;
+    /* The name ends with the first characters of the ID of the move or restore that has set the
+     * data aside. Diverged data has writes that exist nowhere else, and is superseded only if the
+     * user has asked for that restore's replaced data to expire. Moved data is superseded if the
+     * holder's data descends from it. */
     id = strrchr(kept->name, '-') + 1;
     if (name.how == KEPT_DIVERGED)
         return strncmp(v->backup.expiring.text, id, strlen(id)) == 0;
@@ -31,7 +49,9 @@ bool volume_is_superseded(const struct store *s, const struct node_volume *kept)
     return false;
 }
 
-/* The first slot counts even at a scale of 0. Other slots are known by their claims. */
+/* Returns whether service `s` mounts the volume `name`, whose claim is `v` or NULL. `first` has the
+ * mounts of slot 1, which count even if the service is scaled to 0. The volumes of other slots are
+ * recognized by their claims, which list the services that have used them. */
 static bool is_mounted(const struct service *s, const struct wanted_volumes *first,
                        const struct volume *v, const char *name)
 {
@@ -70,7 +90,8 @@ static int add(struct volume_need_list *all, struct volume_need need)
     return 0;
 }
 
-/* The node's list may be out of date, so claims count without it. */
+/* Lists the needs of every volume that node `n` may have. The node's list of volumes may be out of
+ * date or incomplete, so a claim that involves the node counts even if the volume is not listed. */
 static int collect(const struct store *s, const struct node *n, struct volume_need_list *all)
 {
     const struct node_volume_list *listed = &n->description.volumes.list;
@@ -81,6 +102,8 @@ static int collect(const struct store *s, const struct node *n, struct volume_ne
         bool holds = id_equal(&v->node_id, &n->id),
              is_busy = v->move != NULL || v->backup.job != NULL;
 
+        /* A volume whose claim names another holder, or none, may be the last copy of other data.
+         * During a move or a backup job, any node may have data that the operation depends on. */
         if (rc == 0 && (holds || is_busy || !n->description.volumes.is_complete ||
                         node_copy(n, v->name) != NULL || volume_has_leftover_on(v, &n->id)))
             rc = add(all, (struct volume_need){ .name = v->name,
@@ -110,6 +133,7 @@ int volume_needs_of_node(const struct store *s, const struct id *node, struct vo
         n == NULL || !is_known(&n->description.volumes) ? ERR_UNAVAILABLE : collect(s, n, &all);
     size_t count = 0;
 
+    /* Drop the entries that have nothing but a name. */
     for (size_t i = 0; i < all.count; i++)
         if (!fields_equal(&volume_need_type, &all.items[i],
                           &(struct volume_need){ .name = all.items[i].name }))

@@ -1,9 +1,23 @@
-/* Decides whether a node may delete a volume, a copy or a backup. */
+/* Decides whether a node may delete a volume, a copy or a backup. docs/decisions/deleting-data.md
+ * gives the reasons.
+ *
+ * Terms:
+ *   - The cause is why the node considers the deletion.
+ *   - The needs are the leader's answer about what the cluster uses the node's volumes for
+ *     (node/manager/control/volumes/needs.c).
+ *   - A kept volume is data that was set aside as NAME.moved-ID, NAME.diverged-ID or
+ *     NAME.copied-ID. It is superseded if the holder of NAME has data that makes it redundant.
+ *
+ * Invariants:
+ *   - Deleting needs evidence: a user's command, or a newer complete copy that was seen.
+ *   - The absence of a command is not evidence. A node may have joined another cluster, or its
+ *     managers may have been restored from a backup that does not know the data. */
 #include "node/shared/object/deletion.h"
 
 #include <stdio.h>
 #include <string.h>
 
+/* The number of characters of an ID that the name of a kept volume ends with. */
 #define KEPT_ID_LEN 8
 
 FIELDS_DEFINE(volume_need, VOLUME_NEED_FIELDS);
@@ -50,20 +64,30 @@ const char *volume_protection(const struct volume_needs *needs, const char *volu
     return need.has_backups ? "its backups" : NULL;
 }
 
+/* Decides on a volume that no user has named, and that is being pruned or has expired. Returns NULL
+ * if the volume may be deleted, or else the reason to keep it. */
 static const char *refusal_of_volume(const struct deletion *d)
 {
     const struct volume_need need = need_of(d->needs, d->volume);
     bool needs_newer = d->cause == DELETION_EXPIRED || kept_name_of(d->volume).how != KEPT_NOT;
 
+    /* Without an answer from the leader, the node cannot tell an unused volume from one whose
+     * service is merely stopped. */
     if (d->needs == NULL)
         return "no manager has confirmed that the cluster does not need it";
+    /* A service needs its volume even while no container uses it, as at a scale of 0. */
     if (need.has_service)
         return "a service mounts it";
+    /* Removing the volume would also end its mirror, standby copy or backups. */
     if (need.has_mirror || need.has_standby || need.has_backups)
         return "it is protected";
+    /* Data that a restore has replaced is promised for a day, so that the user can undo the
+     * restore. Only its expiry may delete it, not a prune. */
     if (need.is_superseded && d->cause == DELETION_PRUNED &&
         kept_name_of(d->volume).how == KEPT_DIVERGED)
         return "it is the way back from a restore";
+    /* A prune may delete an ordinary unused volume. A kept volume is always unused, so it is
+     * deleted only if it is also superseded. */
     return need.may_be_last || (needs_newer && !need.is_superseded)
                ? "it may be the last copy of its data"
                : NULL;
@@ -71,6 +95,7 @@ static const char *refusal_of_volume(const struct deletion *d)
 
 const char *deletion_refusal(const struct deletion *d)
 {
+    /* Data that is empty, incomplete or still in its repository is no loss. */
     if (d->is_worthless)
         return NULL;
     switch (d->cause) {
@@ -79,9 +104,13 @@ const char *deletion_refusal(const struct deletion *d)
     case DELETION_PRUNED:
     case DELETION_EXPIRED:
         return refusal_of_volume(d);
-    case DELETION_COMMANDED: /* the managers may have gone back to a backup */
+    case DELETION_COMMANDED:
+        /* A command from an earlier epoch than the data comes from managers that were restored from
+         * a backup, and do not know this data. Versions before 0.7 send no epoch, and are
+         * obeyed. */
         return d->other != 0 && d->own > d->other ? "it is newer than the managers' record" : NULL;
     case DELETION_REPLACED:
+        /* The replacement must be strictly newer. If its time is unknown (0), the data stays. */
         return d->own < d->other ? NULL : "no newer copy is complete";
     case DELETION_UNWANTED:
         break;

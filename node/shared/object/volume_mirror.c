@@ -1,4 +1,21 @@
-/* Defines the records of a mirrored volume, and changes its in-sync set. */
+/* Defines the records of a mirrored volume, and the transitions of its in-sync set. The managers
+ * and the simulator of the protocol both use these functions. docs/decisions/mirrors.md has the
+ * rules.
+ *
+ * Terms:
+ *   - The in-sync set lists the copies that have every acknowledged write: always the holder's
+ *     copy, and the mirror if `is_in_sync` is set.
+ *   - The version counts the changes of the set.
+ *   - An epoch is a period in which one holder serves the volume. A mirror accepts writes only from
+ *     a holder of its own epoch, which fences a former holder.
+ *   - A wish is a holder's request to change the set.
+ *
+ * Invariants:
+ *   - Every change raises the version, and a wish is granted only for the version that the holder
+ *     has seen. So of two competing changes, such as a drop and a promotion, only one takes effect.
+ *   - Only a mirror in the set is promoted.
+ *   - Every epoch begins with the holder alone in the set. The copies may differ in writes that
+ *     were never acknowledged, so the mirror has to catch up before it is added again. */
 #include "node/shared/object/volume_mirror.h"
 
 #include <string.h>
@@ -16,10 +33,14 @@ FIELDS_DEFINE(mirror_request, MIRROR_REQUEST_FIELDS);
 void mirror_doubt(struct volume_mirror *m)
 {
     m->of_holder.is_in_doubt = true;
+    /* Only a mirror whose image is on record has to confirm the set. */
     m->of_mirror.is_in_doubt = mirror_copy_is_made(&m->set.mirror);
+    /* A pending conversion to plain files (size 0) is cancelled, and the requested size does not
+     * stay below a size that the images have reached. */
     m->size = MAX(m->size, m->set.size);
     m->phase = MIRROR_ON;
-    m->former = (struct mirror_copy){ 0 }; /* so nothing deletes it */
+    /* The former mirror is forgotten, so that no command deletes it on outdated evidence. */
+    m->former = (struct mirror_copy){ 0 };
 }
 
 bool mirror_copy_is_made(const struct mirror_copy *c)
@@ -36,9 +57,13 @@ void mirror_set_begin_epoch(struct mirror_set *s)
     s->is_in_sync = false;
 }
 
-/* A drop raises the version even if the mirror is not in the set: an "add" may still be under way. */
+/* A drop raises the version even if the mirror is not in the set. An earlier wish to add the mirror
+ * may still be in transit, and must not be granted after the holder has stopped waiting for the
+ * mirror. */
 bool mirror_set_grant(struct mirror_set *s, const struct mirror_status *holder)
 {
+    /* A wish for another version was made without knowledge of a change, such as a promotion. A
+     * resignation does not change the set by itself; the managers answer it with a failover. */
     if (holder->set.version != s->version || holder->wish == WISH_NONE ||
         holder->wish == WISH_RESIGN)
         return false;
@@ -55,6 +80,7 @@ bool mirror_set_promote(struct mirror_set *s)
 {
     const struct mirror_copy former = s->holder;
 
+    /* A mirror outside the set may lack writes that were acknowledged to the application. */
     if (!s->is_in_sync)
         return false;
     s->holder = s->mirror;

@@ -77,7 +77,7 @@ expect_error "no node of the cluster has it, and .*registry $REGISTRY" d pull "$
 say "-- a worker's image does not replace a service's digest from the registry"
 tar -C "$WORK" -c registries.json | docker_on 2 import - "$REGISTRY/app:only" >/dev/null
 expect_exit 0 d service update -d --image "$REGISTRY/app:only" kept
-expect_match 'keeps the image that it has: .*node h2 has it'
+expect_match 'keeps the image that it has: .*node h2 has the image'
 expect_exit 0 d service inspect --format '{{.Spec.TaskTemplate.ContainerSpec.Image}}' kept
 expect_match "@$(cat "$LAYOUT/tags/only")\$"
 say "ok"

@@ -79,11 +79,11 @@ within 20 host 1 curl -s 127.0.0.1:5000 || fail "the registry does not start"
 busy=127.0.0.1:5000/app
 build first $busy
 expect_exit 0 d service create -d --no-resolve-image --replicas 0 --name busy $busy sleep 1d
-expect_match 'may be outdated: .*too many requests.*this node has it'
+expect_match 'may be outdated: .*too many requests.*this node has the image'
 pinned=$(image_of busy)
 echo second >"$WORK/root/version"
 tar -C "$WORK/root" -c . | docker_on 2 import - $busy >/dev/null
-expect_error 'too many requests.*node h2 has it' d pull $busy
+expect_error 'too many requests.*node h2 has the image' d pull $busy
 expect_exit 0 d service update -d --image $busy busy
 expect_match 'keeps the image that it has: .*too many requests'
 expect_exit 0 image_of busy

@@ -258,7 +258,8 @@ static bool is_usual(const char *key, const char *value)
     if (is(key, "platform-split"))
         return !is_true(value);
     return is(key, "unpack") || is(key, "load") || /* every image is stored ready to run */
-           is(key, "prefer-image-digest");         /* concerns only the client */
+           is(key, "prefer-image-digest") ||       /* concerns only the client */
+           is(key, "dest"); /* docker 20.10 sends it for a tar, but writes that file itself */
 }
 
 int order_set_output_option(struct order *o, const char *key, const char *value, struct errmsg *why)

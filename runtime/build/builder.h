@@ -40,7 +40,7 @@ struct builder {
     uv_mutex_t mutex;
     uv_cond_t stage_ended;
     size_t next_stage;
-    struct holding *holdings; /* the latest first */
+    struct build_resource *resources; /* the latest first */
     int err;
     struct errmsg why;
 

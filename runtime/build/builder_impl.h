@@ -43,7 +43,7 @@ struct step_run {
 /* builder.c */
 void builder_warn(struct builder *b, const char *text);
 
-/* holdings.c: what the build keeps until its end */
+/* resources.c: what the build keeps until its end */
 /* As build_cache_take(). The caller unlocks it, unless it is a context. */
 NODISCARD int builder_take(struct builder *b, struct cache_request request,
                            struct cache_entry **out, struct errmsg *f);

@@ -30,7 +30,7 @@ struct entry {
     char text[IP_TEXT_MAX];
     bool is_listed, has_hook;
     struct holding_input wanted; /* what the managers say */
-    struct holding holding;
+    struct address_holding holding;
     struct address_hook hook;
     int socket;
     unsigned socket_index;
@@ -114,7 +114,7 @@ static bool describe(struct entry *e, const char *obstacle, mono_ns now)
         e->told.obstacle = "its kernel refuses the address; its log has the error";
     if (e->holding.state == HOLDING_HELD && e->told.obstacle == NULL)
         e->told.epoch = e->has_hook ? e->hook.acquired : e->holding.epoch;
-    if (e->holding.state != HOLDING_IDLE && now < e->holding.rival_until)
+    if (e->holding.state != HOLDING_IDLE && now < e->holding.conflict_until)
         (void)snprintf(e->told.rival, sizeof(e->told.rival), "%02x:%02x:%02x:%02x:%02x:%02x",
                        mac[0], mac[1], mac[2], mac[3], mac[4], mac[5]);
     return before.epoch != e->told.epoch || before.obstacle != e->told.obstacle ||

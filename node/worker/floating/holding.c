@@ -29,7 +29,7 @@
 #define PROBE_NS    (15 * NS_PER_S) /* between probes for a conflict */
 #define ANNOUNCE_NS (60 * NS_PER_S) /* between routine announcements */
 
-static void enter(struct holding *h, enum holding_state state, mono_ns now)
+static void enter(struct address_holding *h, enum holding_state state, mono_ns now)
 {
     h->state = state;
     h->since = h->renew_at = h->announce_at = now;
@@ -37,23 +37,32 @@ static void enter(struct holding *h, enum holding_state state, mono_ns now)
     h->probe_at = state == HOLDING_HELD ? now + OVERLAP_NS : now;
 }
 
-/* Returns whether the time `*at` has come. If so, sets `*at` to the interval `then` from now. */
-static bool is_due(mono_ns *at, mono_ns now, mono_ns then)
+/* Returns whether the time `*at` has come. If so, sets `*at` to `interval` from now. */
+static bool is_due(mono_ns *at, mono_ns now, mono_ns interval)
 {
-    bool is = now >= *at;
-
-    if (is)
-        *at = now + then;
-    return is;
+    if (now < *at)
+        return false;
+    *at = now + interval;
+    return true;
 }
 
-static void change_state(struct holding *h, const struct holding_input *in, mono_ns now)
+/* Returns the time until the next announcement, for an address that has been held for `age`. The
+ * node announces in a burst at first, because frames get lost; again when the former holder's lease
+ * has expired; and then at long intervals. */
+static mono_ns announce_interval(mono_ns age)
+{
+    if (age < BURST_NS)
+        return NS_PER_S;
+    return age < OVERLAP_NS ? OVERLAP_NS - age : ANNOUNCE_NS;
+}
+
+static void change_state(struct address_holding *h, const struct holding_input *in, mono_ns now)
 {
     /* An epoch that changes while the node has a leader is a fresh decision, and can be followed at
      * once. Any other assignment may date from before a reboot or a partition, so the leader gets
      * CURRENT_NS to correct it. h->epoch is 0 only in the first step after the daemon's start. */
-    bool is_news = in->has_leader && h->epoch != 0 && in->epoch != h->epoch;
-    bool is_current = is_news || (in->has_leader && now - h->led_since >= CURRENT_NS);
+    bool is_reassigned = in->has_leader && h->epoch != 0 && in->epoch != h->epoch;
+    bool is_current = is_reassigned || (in->has_leader && now - h->in_contact_since >= CURRENT_NS);
 
     /* Give the address up in these cases:
      *   - The managers have assigned it to another node.
@@ -73,27 +82,28 @@ static void change_state(struct holding *h, const struct holding_input *in, mono
     /* Take the address only on a current assignment, or a stale assignment would steal the traffic
      * from the real holder. A new address is probed first, because a machine outside the cluster
      * may be using it. */
-    else if (is_news || (h->state == HOLDING_IDLE && is_current))
+    else if (is_reassigned || (h->state == HOLDING_IDLE && is_current))
         enter(h, in->is_new && !in->is_leased ? HOLDING_PROBING : HOLDING_HELD, now);
     /* Probing ends only when no other machine has claimed the address recently. */
-    if (h->state == HOLDING_PROBING && now - h->since >= PROBING_NS && now >= h->rival_until)
+    if (h->state == HOLDING_PROBING && now - h->since >= PROBING_NS && now >= h->conflict_until)
         enter(h, HOLDING_HELD, now);
     h->epoch = in->epoch;
 }
 
-struct holding_output holding_step(struct holding *h, const struct holding_input *in, mono_ns now)
+struct holding_output holding_step(struct address_holding *h, const struct holding_input *in,
+                                   mono_ns now)
 {
     struct holding_output out = { 0 };
     mono_ns age;
 
     /* Restart the wait of CURRENT_NS whenever the node may be missing a new assignment. */
     if (!in->has_leader || !in->has_carrier || h->epoch == 0)
-        h->led_since = now;
+        h->in_contact_since = now;
     /* Record a conflict, unless the claim may come from the former holder's remaining lease. The
      * record lasts for three probe intervals, so that a single lost answer does not clear it. */
     if (in->was_claimed &&
         (h->state == HOLDING_PROBING || (h->state == HOLDING_HELD && now - h->since >= OVERLAP_NS)))
-        h->rival_until = now + 3 * PROBE_NS;
+        h->conflict_until = now + 3 * PROBE_NS;
     change_state(h, in, now);
     age = now - h->since;
     out.releases = h->state != HOLDING_HELD && in->is_leased;
@@ -104,14 +114,9 @@ struct holding_output holding_step(struct holding *h, const struct holding_input
      * DEFEND_NS keeps two machines that both defend from flooding the LAN. */
     if (in->was_claimed)
         h->announce_at = MIN(h->announce_at, h->announced_at + DEFEND_NS);
-    /* Announce in a burst at first, because frames get lost; again when the former holder's lease
-     * has expired; and then at long intervals. Without a leader the node stays silent, because its
-     * assignment may be stale. */
+    /* Without a leader the node stays silent, because its assignment may be stale. */
     out.announces = h->state == HOLDING_HELD && in->has_leader &&
-                    is_due(&h->announce_at, now,
-                           age < BURST_NS     ? NS_PER_S
-                           : age < OVERLAP_NS ? OVERLAP_NS - age
-                                              : ANNOUNCE_NS);
+                    is_due(&h->announce_at, now, announce_interval(age));
     if (out.announces)
         h->announced_at = now;
     return out;

@@ -22,18 +22,22 @@
 
 enum holding_state { HOLDING_IDLE, HOLDING_PROBING, HOLDING_HELD };
 
-struct holding { /* starts as zeros */
+struct address_holding { /* starts as zeros */
     enum holding_state state;
-    uint64_t epoch; /* of the assignment in the previous step */
-    mono_ns since, led_since, renew_at, announce_at, announced_at, probe_at;
-    mono_ns rival_until; /* until then, another machine counts as using the address */
+    uint64_t epoch;           /* of the assignment in the previous step */
+    mono_ns since;            /* the start of `state` */
+    mono_ns in_contact_since; /* since then the node has had both a leader and a carrier */
+    mono_ns renew_at, announce_at, probe_at; /* when each action is next due */
+    mono_ns announced_at;                    /* the last announcement */
+    mono_ns conflict_until; /* until then, another machine counts as using the address */
 };
 
 struct holding_input {
     uint64_t epoch;
     bool is_assigned, is_new; /* from the last assignment received */
-    bool has_leader, has_carrier;
-    bool is_leased;                  /* the kernel has the address, perhaps from the last daemon */
+    bool has_leader;          /* the node is connected to the leader of the managers */
+    bool has_carrier;         /* the interface has a link, as in /sys/class/net/NAME/carrier */
+    bool is_leased;           /* the kernel has the address, perhaps from the last daemon */
     bool was_claimed, was_announced; /* by another machine, since the last step */
 };
 
@@ -41,6 +45,7 @@ struct holding_output {
     bool renews, releases, announces, probes;
 };
 
-struct holding_output holding_step(struct holding *h, const struct holding_input *in, mono_ns now);
+struct holding_output holding_step(struct address_holding *h, const struct holding_input *in,
+                                   mono_ns now);
 
 #endif /* NODE_WORKER_FLOATING_HOLDING_H */

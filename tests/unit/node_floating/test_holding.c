@@ -8,7 +8,7 @@
 #define NODES 3
 
 struct lan {
-    struct holding nodes[NODES];
+    struct address_holding nodes[NODES];
     struct holding_input in[NODES];
     bool is_deaf[NODES];
     size_t assigned, in_cache; /* of a client */
@@ -88,7 +88,7 @@ static void test_without_a_leader_it_stays_until_another_node_announces_it(UNUSE
     struct lan l = begin();
 
     l.in[0].has_leader = false;
-    l.nodes[0] = (struct holding){ 0 }; /* its daemon restarts */
+    l.nodes[0] = (struct address_holding){ 0 }; /* its daemon restarts */
     claim(&l, 1, /*is_announcement=*/false);
     run(&l, 1000);
     assert_true(l.in[0].is_leased);
@@ -109,7 +109,7 @@ static void test_a_new_address_that_is_in_use_is_not_taken(UNUSED void **state)
     claim(&l, 2, /*is_announcement=*/false);
     run(&l, 100);
     assert_false(l.in[1].is_leased);
-    assert_true(l.nodes[1].rival_until > l.now);
+    assert_true(l.nodes[1].conflict_until > l.now);
 }
 
 /* --- One node */
@@ -146,7 +146,7 @@ static struct holding_input input_of(unsigned facts)
 static void play(const struct phase *phases, char *out, size_t cap)
 {
     bool is_leased = phases[0].facts & LEASED;
-    struct holding h = { 0 };
+    struct address_holding h = { 0 };
     unsigned ms = 0, renewed_ms = 0;
 
     for (const struct phase *p = phases; p->ms > 0; p++) {
@@ -225,13 +225,13 @@ TEST(test_a_node_probes_takes_announces_and_releases_an_address_on_time)
     }
 }
 
-TEST(test_a_claim_shows_a_rival_only_after_the_former_holders_lease)
+TEST(test_a_claim_shows_a_conflict_only_after_the_former_holders_lease)
 {
     static const struct {
         const char *why;
         enum holding_state state;
         unsigned age_ms, facts;
-        bool has_rival;
+        bool has_conflict;
     } cases[] = {
         { "the former holder may still answer", HOLDING_HELD, 9999, CLAIMED, false },
         { "its lease has expired", HOLDING_HELD, 10000, CLAIMED, true },
@@ -243,11 +243,11 @@ TEST(test_a_claim_shows_a_rival_only_after_the_former_holders_lease)
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         const struct holding_input in = input_of(cases[i].facts);
         const mono_ns now = NS_PER_S + cases[i].age_ms * NS_PER_MS;
-        struct holding h = { .state = cases[i].state, .epoch = 1, .since = NS_PER_S };
+        struct address_holding h = { .state = cases[i].state, .epoch = 1, .since = NS_PER_S };
 
         print_message("  %s\n", cases[i].why);
         (void)holding_step(&h, &in, now);
-        assert_int_equal(h.rival_until > now, cases[i].has_rival);
+        assert_int_equal(h.conflict_until > now, cases[i].has_conflict);
     }
 }
 
@@ -258,7 +258,7 @@ int main(void)
         cmocka_unit_test(test_without_a_leader_it_stays_until_another_node_announces_it),
         cmocka_unit_test(test_a_new_address_that_is_in_use_is_not_taken),
         cmocka_unit_test(test_a_node_probes_takes_announces_and_releases_an_address_on_time),
-        cmocka_unit_test(test_a_claim_shows_a_rival_only_after_the_former_holders_lease),
+        cmocka_unit_test(test_a_claim_shows_a_conflict_only_after_the_former_holders_lease),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

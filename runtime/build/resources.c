@@ -8,29 +8,29 @@
 #include "runtime/build/builder_impl.h"
 #include "runtime/container/bundle/rootfs.h"
 
-struct holding {
-    struct holding *next;
+struct build_resource {
+    struct build_resource *next;
     struct cache_entry *entry; /* or else */
     struct stack *scratch;
 };
 
-static struct holding *add_holding(struct builder *b)
+static struct build_resource *add_resource(struct builder *b)
 {
-    struct holding *h = calloc(1, sizeof(*h));
+    struct build_resource *r = calloc(1, sizeof(*r));
 
-    if (h == NULL)
+    if (r == NULL)
         return NULL;
     uv_mutex_lock(&b->mutex);
-    h->next = b->holdings;
-    b->holdings = h;
+    r->next = b->resources;
+    b->resources = r;
     uv_mutex_unlock(&b->mutex);
-    return h;
+    return r;
 }
 
 int builder_take(struct builder *b, struct cache_request request, struct cache_entry **out,
                  struct errmsg *f)
 {
-    struct holding *h = add_holding(b);
+    struct build_resource *r = add_resource(b);
     int rc;
 
     if (!str_is_empty(b->options.tenant)) {
@@ -39,11 +39,11 @@ int builder_take(struct builder *b, struct cache_request request, struct cache_e
         request.key = digest_chain(&tenant, &request.key);
     }
     request.cancel = &b->cancel;
-    rc = h == NULL ? -ENOMEM : build_cache_take(&b->rt->build_cache, &request, &h->entry);
+    rc = r == NULL ? -ENOMEM : build_cache_take(&b->rt->build_cache, &request, &r->entry);
     if (rc < 0)
         errmsg_system(f, rc, "the build cache");
     else
-        *out = h->entry;
+        *out = r->entry;
     return rc;
 }
 
@@ -60,38 +60,38 @@ struct stack stack_of_context(uint64_t layer)
 
 int builder_scratch(struct builder *b, struct stack **out, struct errmsg *f)
 {
-    struct holding *h = add_holding(b);
+    struct build_resource *r = add_resource(b);
     struct stack *s = malloc(sizeof(*s));
     uint64_t layer = 0;
-    int rc = h == NULL || s == NULL ? -ENOMEM : layer_make(&b->rt->images.layers, &layer);
+    int rc = r == NULL || s == NULL ? -ENOMEM : layer_make(&b->rt->images.layers, &layer);
 
     if (rc < 0) {
         free(s);
         return errmsg_system(f, rc, "a directory for the build");
     }
     *s = stack_of_context(layer);
-    *out = h->scratch = s;
+    *out = r->scratch = s;
     return 0;
 }
 
 /* The first steps count as used last. They stay longest, as the later ones are worthless without them. */
 void builder_release(struct builder *b)
 {
-    for (struct holding *h = b->holdings; h != NULL; h = h->next) {
-        if (h->entry != NULL && h->entry->record.kind == CACHE_CONTEXT)
-            build_cache_unlock(&b->rt->build_cache, h->entry);
-        if (h->entry != NULL)
-            build_cache_release(&b->rt->build_cache, h->entry);
+    for (struct build_resource *r = b->resources; r != NULL; r = r->next) {
+        if (r->entry != NULL && r->entry->record.kind == CACHE_CONTEXT)
+            build_cache_unlock(&b->rt->build_cache, r->entry);
+        if (r->entry != NULL)
+            build_cache_release(&b->rt->build_cache, r->entry);
     }
 }
 
 void builder_remove_scratch(struct builder *b)
 {
-    for (struct holding *h; (h = b->holdings) != NULL; free(h)) {
-        b->holdings = h->next;
-        if (h->scratch != NULL)
-            layer_discard(&b->rt->images.layers, h->scratch->layers[0].number);
-        free(h->scratch);
+    for (struct build_resource *r; (r = b->resources) != NULL; free(r)) {
+        b->resources = r->next;
+        if (r->scratch != NULL)
+            layer_discard(&b->rt->images.layers, r->scratch->layers[0].number);
+        free(r->scratch);
     }
 }
 

@@ -17,80 +17,80 @@
  * affects only the error message. */
 enum spec_age { SPEC_ASKED, SPEC_EARLIER };
 
-static int check_service(struct judge *j, const struct service_spec *spec, enum spec_age age)
+static int check_service(struct scope_check *sc, const struct service_spec *spec, enum spec_age age)
 {
     int rc;
 
     if (spec == NULL)
         return 0;
-    j->service = spec;
-    rc = judge_spec(j, &service_spec_type, spec);
+    sc->service = spec;
+    rc = scope_check_spec(sc, &service_spec_type, spec);
     if (rc != ERR_FORBIDDEN)
         return rc;
-    return errmsg_prefix(j->why, rc, "service %s%s", spec->name,
+    return errmsg_prefix(sc->why, rc, "service %s%s", spec->name,
                          age == SPEC_EARLIER ? ", as it was before this change" : "");
 }
 
 /* Checks the specs that a revision of a stack stores. They refer to networks, secrets and configs
  * by name, and the leader resolves the names later. `c` may be NULL. */
-static int check_content(struct judge *j, const struct stack_content *c, enum spec_age age)
+static int check_content(struct scope_check *sc, const struct stack_content *c, enum spec_age age)
 {
     int rc = 0;
 
-    j->is_by_name = true;
+    sc->is_by_name = true;
     for (size_t i = 0; rc == 0 && c != NULL && i < c->services.count; i++)
-        rc = check_service(j, c->services.items[i].spec, age);
-    j->is_by_name = false;
+        rc = check_service(sc, c->services.items[i].spec, age);
+    sc->is_by_name = false;
     return rc;
 }
 
 /* Refuses an object that the grant does not own. `o` is NULL if the object does not exist yet. */
-static int check_owner(const struct judge *j, unsigned kind, const struct object *o)
+static int check_owner(const struct scope_check *sc, unsigned kind, const struct object *o)
 {
-    const char *stack = judge_nearest_stack(j, kind, o);
+    const char *stack = scope_nearest_stack(sc, kind, o);
 
-    if (o == NULL || judge_owns(j, kind, o))
+    if (o == NULL || scope_owns(sc, kind, o))
         return 0;
-    return errmsg_set(j->why, ERR_FORBIDDEN,
+    return errmsg_set(sc->why, ERR_FORBIDDEN,
                       "%s %.100s is outside grant %s; it needs a name such as %s_NAME that is not "
                       "another stack's, and the label " STACK_LABEL "=%s",
-                      object_kind_text(kind), str_or_empty(object_name(kind, o)), j->grant->name,
+                      object_kind_text(kind), str_or_empty(object_name(kind, o)), sc->grant->name,
                       stack, stack);
 }
 
 /* Checks an object as it will be after the change. */
-static int check_result(struct judge *j, unsigned kind, const struct object *o)
+static int check_result(struct scope_check *sc, unsigned kind, const struct object *o)
 {
     const struct service *stored;
     const struct stack_revision *good;
-    int rc = check_owner(j, kind, o);
+    int rc = check_owner(sc, kind, o);
 
     switch (rc < 0 ? 0 : kind) {
     case OBJECT_SERVICE:
-        stored = store_service(j->store, &o->id);
+        stored = store_service(sc->store, &o->id);
         /* A change that keeps the spec starts nothing new, so the spec needs no check. A service
          * with canaries is the exception: promoting them keeps the spec's version, but rolls the
          * spec out to all tasks. */
         if (stored != NULL && stored->spec_version == object_service(o)->spec_version &&
             stored->canary == NULL)
             return 0;
-        rc = check_service(j, &object_service(o)->spec, SPEC_ASKED);
-        return rc < 0 ? rc : check_service(j, object_service(o)->previous_spec, SPEC_EARLIER);
+        rc = check_service(sc, &object_service(o)->spec, SPEC_ASKED);
+        return rc < 0 ? rc : check_service(sc, object_service(o)->previous_spec, SPEC_EARLIER);
     case OBJECT_STACK:
         /* A failed deploy returns to the last good revision, so the grant must allow that revision
          * too. */
         good = stack_revision(object_stack(o), object_stack(o)->good);
-        return good == NULL
-                   ? 0
-                   : check_content(j, store_stack_content(j->store, &good->content), SPEC_EARLIER);
+        return good == NULL ? 0
+                            : check_content(sc, store_stack_content(sc->store, &good->content),
+                                            SPEC_EARLIER);
     case OBJECT_NETWORK:
-        return judge_spec(j, &network_spec_type, &object_network(o)->spec);
+        return scope_check_spec(sc, &network_spec_type, &object_network(o)->spec);
     case OBJECT_SECRET:
-        return judge_spec(j, &secret_spec_type, &object_secret(o)->spec);
+        return scope_check_spec(sc, &secret_spec_type, &object_secret(o)->spec);
     case OBJECT_CONFIG:
-        return judge_spec(j, &config_spec_type, &object_config(o)->spec);
+        return scope_check_spec(sc, &config_spec_type, &object_config(o)->spec);
     default:
-        return rc < 0 ? rc : judge_forbids(j, "a change of a", object_kind_text(kind));
+        return rc < 0 ? rc : scope_refuse_always(sc, "a change of a", object_kind_text(kind));
     }
 }
 
@@ -99,10 +99,10 @@ static int check_result(struct judge *j, unsigned kind, const struct object *o)
  * A stack content (the specs of one revision) has no owner to check. It is created and removed only
  * together with a change of its stack, whose owner is checked. The last content in a transaction is
  * what the client has asked for; any content before it records the stack's earlier state. */
-static int check_change(struct judge *j, const struct change *c, enum spec_age *age)
+static int check_change(struct scope_check *sc, const struct change *c, enum spec_age *age)
 {
     bool is_content = c->kind == OBJECT_STACK_CONTENT;
-    int rc = is_content ? 0 : check_owner(j, c->kind, store_get(j->store, c->kind, &c->id));
+    int rc = is_content ? 0 : check_owner(sc, c->kind, store_get(sc->store, c->kind, &c->id));
     struct object *o;
 
     if (rc < 0 || c->op == CHANGE_REMOVE)
@@ -110,10 +110,10 @@ static int check_change(struct judge *j, const struct change *c, enum spec_age *
     o = object_new(c->kind);
     if (o == NULL)
         return -ENOMEM;
-    rc = fields_decode(object_kind_type(c->kind), bytes_slice(&c->object), o, j->why);
+    rc = fields_decode(object_kind_type(c->kind), bytes_slice(&c->object), o, sc->why);
     if (rc == 0)
-        rc = is_content ? check_content(j, object_stack_content(o), *age)
-                        : check_result(j, c->kind, o);
+        rc = is_content ? check_content(sc, object_stack_content(o), *age)
+                        : check_result(sc, c->kind, o);
     if (is_content)
         *age = SPEC_EARLIER;
     object_free(c->kind, o);
@@ -123,12 +123,13 @@ static int check_change(struct judge *j, const struct change *c, enum spec_age *
 int scope_check_changes(const struct store *s, const struct grant *g, const struct transaction *t,
                         struct errmsg *why)
 {
-    struct judge j = { .store = s, .grant = g, .why = why };
+    struct scope_check sc = { .store = s, .grant = g, .why = why };
     enum spec_age age = SPEC_ASKED;
-    int rc = g->scope.stacks.count == 0 ? judge_lacks(&j, "stack", "NAME") : judge_init(&j);
+    int rc = g->scope.stacks.count == 0 ? scope_refuse_unlisted(&sc, "stack", "NAME")
+                                        : scope_check_init(&sc);
 
     for (size_t i = t->changes.count; rc == 0 && i-- > 0;)
-        rc = check_change(&j, &t->changes.items[i], &age);
-    judge_deinit(&j);
+        rc = check_change(&sc, &t->changes.items[i], &age);
+    scope_check_deinit(&sc);
     return rc;
 }

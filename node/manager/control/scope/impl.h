@@ -6,14 +6,14 @@
 
 #define SCOPE_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-"
 
-struct judge {
+struct scope_check {
     const struct store *store;
     const struct grant *grant;
     struct errmsg *why;
 
     /* Sets, as keys. They hold only what resembles the grant's stacks, and so mostly nothing. */
-    struct str_map rivals; /* other stacks, such as shop_admin and shop-test for shop */
-    struct str_map taken;  /* volumes and built images that other services use */
+    struct str_map overlapping; /* other stacks, such as shop_admin and shop-test for shop */
+    struct str_map taken;       /* volumes and built images that other services use */
 
     const struct service_spec *service; /* whose members are being checked */
     bool is_by_name;                    /* the leader will look its references up: stack.h */
@@ -21,33 +21,36 @@ struct judge {
 
 /* --- names.c */
 
-/* The caller has set the first three members, and calls judge_deinit() also after an error. */
-NODISCARD int judge_init(struct judge *j);
-void judge_deinit(struct judge *j);
+/* The caller has set the first three members, and calls scope_check_deinit() also after an error. */
+NODISCARD int scope_check_init(struct scope_check *sc);
+void scope_check_deinit(struct scope_check *sc);
 
 /* Refuses what the option of `shoal access grant` would allow. */
-int judge_lacks(const struct judge *j, const char *option, const char *name);
+int scope_refuse_unlisted(const struct scope_check *sc, const char *option, const char *name);
 /* Refuses what no option allows. */
-int judge_forbids(const struct judge *j, const char *what, const char *name);
+int scope_refuse_always(const struct scope_check *sc, const char *what, const char *name);
 
 bool scope_lists(const struct str_list *patterns, const char *name);
 bool scope_lists_port(const struct scope *scope, uint32_t port);
 size_t claim_to_object(const char *stack, const char *name); /* not 0: it begins with STACK_ */
-bool judge_owns_name(const struct judge *j, const char *name);
-NODISCARD int judge_image(const struct judge *j, const char *image, enum image_use use);
-NODISCARD int judge_volume(const struct judge *j, const char *source);
+bool scope_owns_name(const struct scope_check *sc, const char *name);
+NODISCARD int scope_check_image_name(const struct scope_check *sc, const char *image,
+                                     enum image_use use);
+NODISCARD int scope_check_volume(const struct scope_check *sc, const char *source);
 
 /* --- objects.c */
 
-bool judge_owns(const struct judge *j, unsigned kind, const struct object *o);
+bool scope_owns(const struct scope_check *sc, unsigned kind, const struct object *o);
 /* For advice: the stack of `o` if the grant has it, or else its first. `o` may be NULL. */
-const char *judge_nearest_stack(const struct judge *j, unsigned kind, const struct object *o);
+const char *scope_nearest_stack(const struct scope_check *sc, unsigned kind,
+                                const struct object *o);
 /* Of a network, secret or config, by its id or name; NULL: there is none. */
-const struct object *judge_find(const struct judge *j, unsigned kind, const char *reference);
-NODISCARD int judge_reference(const struct judge *j, unsigned kind, const char *reference);
+const struct object *scope_find(const struct scope_check *sc, unsigned kind, const char *reference);
+NODISCARD int scope_check_reference(const struct scope_check *sc, unsigned kind,
+                                    const char *reference);
 
 /* --- specs.c */
 
-NODISCARD int judge_spec(struct judge *j, const struct fields *type, const void *spec);
+NODISCARD int scope_check_spec(struct scope_check *sc, const struct fields *type, const void *spec);
 
 #endif /* NODE_MANAGER_CONTROL_SCOPE_IMPL_H */

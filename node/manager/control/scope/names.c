@@ -4,16 +4,16 @@
  * Terms:
  *   - A grant gives a role to a credential. Its scope lists stacks, and further names that the
  *     grant may use, such as images, ports and host names.
- *   - `struct judge` is the context of one check against one grant.
+ *   - `struct scope_check` is the context of one check against one grant.
  *   - The stack `shop` claims the object names `shop_*` and the images `shoal.alt/shop-*`. The
  *     length of a claim is the length of the prefix that matches.
- *   - A rival is a stack outside the grant whose claims may overlap with the grant's. Rivals exist
- *     because a stack's name may itself contain '_' or '-': both `shop` and `shop_eu` claim
- *     `shop_eu_db`.
+ *   - An overlapping stack is a stack outside the grant that may claim some of the same names. Such
+ *     stacks exist because a stack's name may itself contain '_' or '-': both `shop` and `shop_eu`
+ *     claim `shop_eu_db`.
  *
  * Invariants:
- *   - A name belongs to the stack with the longest claim. If a rival's claim is as long as the
- *     grant's, the grant does not get the name.
+ *   - A name belongs to the stack with the longest claim. If an overlapping stack's claim is as long
+ *     as the grant's, the grant does not get the name.
  *   - A volume or image that a service outside the grant uses does not belong to the grant,
  *     whatever its name. The grant may use it only if the scope lists it. */
 #include <errno.h>
@@ -30,15 +30,15 @@
 
 #define SLOT "{{.Task.Slot}}"
 
-int judge_lacks(const struct judge *j, const char *option, const char *name)
+int scope_refuse_unlisted(const struct scope_check *sc, const char *option, const char *name)
 {
-    return errmsg_set(j->why, ERR_FORBIDDEN, SCOPE_LACKS, j->grant->name, option, name);
+    return errmsg_set(sc->why, ERR_FORBIDDEN, SCOPE_LACKS, sc->grant->name, option, name);
 }
 
-int judge_forbids(const struct judge *j, const char *what, const char *name)
+int scope_refuse_always(const struct scope_check *sc, const char *what, const char *name)
 {
     return errmsg_set(
-        j->why, ERR_FORBIDDEN,
+        sc->why, ERR_FORBIDDEN,
         "%s %.200s needs the role admin; remove it, or have an admin deploy it in another stack",
         what, name);
 }
@@ -166,29 +166,29 @@ static size_t claim_to_image(const char *stack, const char *repository)
                : 0;
 }
 
-static size_t own_claim(const struct judge *j, name_claim claim, const char *name)
+static size_t own_claim(const struct scope_check *sc, name_claim claim, const char *name)
 {
     size_t longest = 0;
 
-    for (size_t i = 0; i < j->grant->scope.stacks.count; i++)
-        longest = MAX(longest, claim(j->grant->scope.stacks.items[i], name));
+    for (size_t i = 0; i < sc->grant->scope.stacks.count; i++)
+        longest = MAX(longest, claim(sc->grant->scope.stacks.items[i], name));
     return longest;
 }
 
-static bool owns(const struct judge *j, name_claim claim, const char *name)
+static bool owns(const struct scope_check *sc, name_claim claim, const char *name)
 {
-    size_t own = own_claim(j, claim, name);
+    size_t own = own_claim(sc, claim, name);
 
-    for (size_t i = 0; i < j->rivals.count; i++)
-        if (claim(j->rivals.items[i].key, name) >= own)
+    for (size_t i = 0; i < sc->overlapping.count; i++)
+        if (claim(sc->overlapping.items[i].key, name) >= own)
             return false;
     return own > 0;
 }
 
-bool judge_owns_name(const struct judge *j, const char *name)
+bool scope_owns_name(const struct scope_check *sc, const char *name)
 {
-    /* A name with other characters could be a template, which might expand to a rival's name. */
-    return is_plain(name) && owns(j, claim_to_object, name);
+    /* A name with other characters could be a template, which might expand to another stack's name. */
+    return is_plain(name) && owns(sc, claim_to_object, name);
 }
 
 static int read_repository(const char *image, char out[REFERENCE_TEXT_MAX], struct errmsg *why)
@@ -221,78 +221,79 @@ static bool may_be_id(const char *image)
            (strlen(image) >= 4 && image[strspn(image, "0123456789abcdef")] == '\0');
 }
 
-int judge_image(const struct judge *j, const char *image, enum image_use use)
+int scope_check_image_name(const struct scope_check *sc, const char *image, enum image_use use)
 {
-    const struct scope *s = &j->grant->scope;
+    const struct scope *s = &sc->grant->scope;
     char name[REFERENCE_TEXT_MAX];
 
-    if (read_repository(image, name, j->why) != 0)
+    if (read_repository(image, name, sc->why) != 0)
         return ERR_FORBIDDEN;
     if (may_be_id(image))
-        return errmsg_set(j->why, ERR_FORBIDDEN,
+        return errmsg_set(sc->why, ERR_FORBIDDEN,
                           "%.100s could be an image ID; give a name with its tag", image);
     /* Permission to build an image includes permission to run it, but not the reverse: a build
      * replaces what the name means for every service that runs the image. */
     if (lists_image(&s->builds, name) || (use == IMAGE_TO_RUN && lists_image(&s->images, name)) ||
-        (owns(j, claim_to_image, name) && str_map_get(&j->taken, name) == NULL))
+        (owns(sc, claim_to_image, name) && str_map_get(&sc->taken, name) == NULL))
         return 0;
     /* The image is refused. For a name in the cluster's own registry, suggest the option
      * --build. */
     if (slice_equal(reference_registry(name), slice_of_str(CLUSTER_REGISTRY)))
         use = IMAGE_TO_BUILD;
-    return judge_lacks(j, use == IMAGE_TO_RUN ? "image" : "build", reference_familiar(name));
+    return scope_refuse_unlisted(sc, use == IMAGE_TO_RUN ? "image" : "build",
+                                 reference_familiar(name));
 }
 
 /* Checks the source of a volume mount. The only template allowed is the task's slot at the end of
  * the name, because any other template could expand to the name of another stack's volume. */
-int judge_volume(const struct judge *j, const char *source)
+int scope_check_volume(const struct scope_check *sc, const char *source)
 {
     char name[OBJECT_TEXT_LEN_MAX + 1];
     size_t len = strcspn(source, "{");
     bool has_slot = strcmp(source + len, SLOT) == 0, is_own;
 
-    if (scope_lists(&j->grant->scope.volumes, source))
+    if (scope_lists(&sc->grant->scope.volumes, source))
         return 0;
     (void)snprintf(name, sizeof(name), "%.*s", (int)(has_slot ? len : strlen(source)), source);
-    is_own = judge_owns_name(j, name);
+    is_own = scope_owns_name(sc, name);
     /* Refuse a name that could be the same as a volume of a service outside the grant. If either
      * name has a template, only the text before the template can be compared. */
-    for (size_t i = 0; is_own && i < j->taken.count; i++) {
-        const char *other = j->taken.items[i].key;
+    for (size_t i = 0; is_own && i < sc->taken.count; i++) {
+        const char *other = sc->taken.items[i].key;
         size_t fixed = strchr(other, '{') != NULL ? strcspn(other, "{") : sizeof(name);
 
         is_own = strncmp(name, other, has_slot ? MIN(len, fixed) : fixed) != 0;
     }
-    return is_own ? 0 : judge_lacks(j, "volume", source);
+    return is_own ? 0 : scope_refuse_unlisted(sc, "volume", source);
 }
 
-/* --- Collecting the rivals, and the volumes and images that services outside the grant use */
+/* --- Collecting the overlapping stacks, and the volumes and images that other services use */
 
-/* Records `stack` as a rival if its claims may overlap with the grant's. Comparing the image names
+/* Records `stack` if its claims may overlap with those of the grant. Comparing the image names
  * also finds the overlaps of object names, because an image name has '-' in place of '_'. */
-static int note_stack(struct judge *j, const char *stack)
+static int note_stack(struct scope_check *sc, const char *stack)
 {
-    if (scope_has_stack(j->grant, stack) ||
-        own_claim(j, claim_to_image, cluster_repository_of(stack).text) == 0)
+    if (scope_has_stack(sc->grant, stack) ||
+        own_claim(sc, claim_to_image, cluster_repository_of(stack).text) == 0)
         return 0;
-    return str_map_set(&j->rivals, stack, "");
+    return str_map_set(&sc->overlapping, stack, "");
 }
 
-static int note_container(struct judge *j, const struct task_container *c)
+static int note_container(struct scope_check *sc, const struct task_container *c)
 {
     char image[REFERENCE_TEXT_MAX];
     int rc = 0;
 
     if (read_repository(c->image, image, &(struct errmsg){ "" }) == 0 &&
-        own_claim(j, claim_to_image, image) > 0)
-        rc = str_map_set(&j->taken, image, "");
+        own_claim(sc, claim_to_image, image) > 0)
+        rc = str_map_set(&sc->taken, image, "");
     for (size_t i = 0; rc == 0 && i < c->mounts.count; i++)
-        if (own_claim(j, claim_to_object, c->mounts.items[i].source) > 0)
-            rc = str_map_set(&j->taken, c->mounts.items[i].source, "");
+        if (own_claim(sc, claim_to_object, c->mounts.items[i].source) > 0)
+            rc = str_map_set(&sc->taken, c->mounts.items[i].source, "");
     return rc;
 }
 
-static int note_service(struct judge *j, const struct service_spec *spec)
+static int note_service(struct scope_check *sc, const struct service_spec *spec)
 {
     struct sidecar_list sidecars;
     int rc = sidecars_read(&spec->task, &sidecars, &(struct errmsg){ "" });
@@ -300,48 +301,48 @@ static int note_service(struct judge *j, const struct service_spec *spec)
     /* Other errors mean that the sidecars are invalid. Such sidecars never run, so they use
      * nothing. */
     if (rc != -ENOMEM)
-        rc = note_stack(j, stack_of(spec));
+        rc = note_stack(sc, stack_of(spec));
     if (rc == 0 && spec->task.container != NULL)
-        rc = note_container(j, spec->task.container);
+        rc = note_container(sc, spec->task.container);
     for (size_t i = 0; rc == 0 && i < sidecars.count; i++)
-        rc = note_container(j, &sidecars.items[i].container);
+        rc = note_container(sc, &sidecars.items[i].container);
     sidecars_clear(&sidecars);
     return rc;
 }
 
-int judge_init(struct judge *j)
+int scope_check_init(struct scope_check *sc)
 {
     struct store_iter it;
     int rc = 0;
 
-    STORE_EACH (&it, j->store, OBJECT_SERVICE, struct service, s)
-        if (rc == 0 && !scope_sees(j->store, j->grant, OBJECT_SERVICE, service_object(s)))
-            rc = note_service(j, &s->spec);
-    STORE_EACH (&it, j->store, OBJECT_STACK, struct stack, st)
+    STORE_EACH (&it, sc->store, OBJECT_SERVICE, struct service, s)
+        if (rc == 0 && !scope_sees(sc->store, sc->grant, OBJECT_SERVICE, service_object(s)))
+            rc = note_service(sc, &s->spec);
+    STORE_EACH (&it, sc->store, OBJECT_STACK, struct stack, st)
         if (rc == 0)
-            rc = note_stack(j, st->name);
-    /* A stack that another grant names is a rival even before its first deploy. Otherwise this
+            rc = note_stack(sc, st->name);
+    /* A stack that another grant names counts as overlapping before its first deploy. Otherwise this
      * grant could occupy that stack's names in advance. */
-    STORE_EACH (&it, j->store, OBJECT_GRANT, struct grant, g)
+    STORE_EACH (&it, sc->store, OBJECT_GRANT, struct grant, g)
         for (size_t i = 0; rc == 0 && i < g->scope.stacks.count; i++)
-            rc = note_stack(j, g->scope.stacks.items[i]);
+            rc = note_stack(sc, g->scope.stacks.items[i]);
     return rc;
 }
 
-void judge_deinit(struct judge *j)
+void scope_check_deinit(struct scope_check *sc)
 {
-    str_map_clear(&j->rivals);
-    str_map_clear(&j->taken);
+    str_map_clear(&sc->overlapping);
+    str_map_clear(&sc->taken);
 }
 
 int scope_check_image(const struct store *s, const struct grant *g, const char *image,
                       enum image_use use, struct errmsg *why)
 {
-    struct judge j = { .store = s, .grant = g, .why = why };
-    int rc = judge_init(&j);
+    struct scope_check sc = { .store = s, .grant = g, .why = why };
+    int rc = scope_check_init(&sc);
 
     if (rc == 0)
-        rc = judge_image(&j, image, use);
-    judge_deinit(&j);
+        rc = scope_check_image_name(&sc, image, use);
+    scope_check_deinit(&sc);
     return rc;
 }

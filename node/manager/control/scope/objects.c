@@ -70,41 +70,41 @@ bool scope_sees(const struct store *s, const struct grant *g, unsigned kind, con
 
 /* Two kinds of object need no name of the form STACK_NAME: a stack itself, and a job that checks
  * canaries, whose name the managers choose. */
-bool judge_owns(const struct judge *j, unsigned kind, const struct object *o)
+bool scope_owns(const struct scope_check *sc, unsigned kind, const struct object *o)
 {
-    return scope_has_stack(j->grant, stack_with(j->store, kind, o)) &&
+    return scope_has_stack(sc->grant, stack_with(sc->store, kind, o)) &&
            (kind == OBJECT_STACK ||
             (kind == OBJECT_SERVICE && !id_is_none(&object_service(o)->checks)) ||
-            judge_owns_name(j, name_of(kind, o)));
+            scope_owns_name(sc, name_of(kind, o)));
 }
 
-const char *judge_nearest_stack(const struct judge *j, unsigned kind, const struct object *o)
+const char *scope_nearest_stack(const struct scope_check *sc, unsigned kind, const struct object *o)
 {
-    const char *stack = stack_with(j->store, kind, o);
+    const char *stack = stack_with(sc->store, kind, o);
 
-    return scope_has_stack(j->grant, stack) ? stack : j->grant->scope.stacks.items[0];
+    return scope_has_stack(sc->grant, stack) ? stack : sc->grant->scope.stacks.items[0];
 }
 
 /* This lookup must find the same object as the leader's will, in resolve_targets() and
  * spec_find_data(). Otherwise one object would be checked and another used. The order is: ID, name,
  * prefix of a network's ID, and name of a removed object that is kept for a rollback. */
-const struct object *judge_find(const struct judge *j, unsigned kind, const char *reference)
+const struct object *scope_find(const struct scope_check *sc, unsigned kind, const char *reference)
 {
     const struct object *o = NULL;
     struct store_iter it;
     struct id id;
 
-    if ((!j->is_by_name || kind == OBJECT_NETWORK) && id_parse(slice_of_str(reference), &id) == 0)
-        o = store_get(j->store, kind, &id);
+    if ((!sc->is_by_name || kind == OBJECT_NETWORK) && id_parse(slice_of_str(reference), &id) == 0)
+        o = store_get(sc->store, kind, &id);
     if (o == NULL)
-        o = store_find_name(j->store, kind, reference);
-    STORE_EACH (&it, j->store, OBJECT_NETWORK, struct object, n) {
+        o = store_find_name(sc->store, kind, reference);
+    STORE_EACH (&it, sc->store, OBJECT_NETWORK, struct object, n) {
         if (o != NULL || kind != OBJECT_NETWORK)
             break;
         if (strncmp(n->id.text, reference, strlen(reference)) == 0)
             o = n;
     }
-    return o != NULL ? o : removed_find_name(j->store, kind, reference);
+    return o != NULL ? o : removed_find_name(sc->store, kind, reference);
 }
 
 /* Checks that a spec may refer to a network, secret or config.
@@ -112,14 +112,14 @@ const struct object *judge_find(const struct judge *j, unsigned kind, const char
  * If the object does not exist, a reference by ID is harmless, because IDs are never reused. A
  * reference by name must be a name of the grant's stacks or be listed in its scope, because another
  * stack could create an object of that name before the leader resolves the reference. */
-int judge_reference(const struct judge *j, unsigned kind, const char *reference)
+int scope_check_reference(const struct scope_check *sc, unsigned kind, const char *reference)
 {
-    const struct object *o = judge_find(j, kind, reference);
+    const struct object *o = scope_find(sc, kind, reference);
     const char *name = o == NULL ? reference : name_of(kind, o);
 
-    if (is_listed(&j->grant->scope, kind, name) ||
-        (o != NULL ? scope_has_stack(j->grant, stack_with(j->store, kind, o))
-                   : !j->is_by_name || judge_owns_name(j, name)))
+    if (is_listed(&sc->grant->scope, kind, name) ||
+        (o != NULL ? scope_has_stack(sc->grant, stack_with(sc->store, kind, o))
+                   : !sc->is_by_name || scope_owns_name(sc, name)))
         return 0;
-    return judge_lacks(j, object_kind_text(kind), name);
+    return scope_refuse_unlisted(sc, object_kind_text(kind), name);
 }

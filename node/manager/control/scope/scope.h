@@ -1,7 +1,7 @@
 /* node/manager/control/scope/scope.h - Decides what a grant with a scope may see and change:
  * docs/reference/deploy-role.md. Pure.
  *
- * It judges the transaction that admission has made, and not the request, so no route can go around it.
+ * It checks the transaction that admission has made, and not the request, so no route can go around it.
  * Kinds of objects, members of specs and Shoal's labels are refused unless a list here has them.
  *
  * Checks return ERR_FORBIDDEN, with the thing and the way out in `why`, or -ENOMEM. */

@@ -2,7 +2,7 @@
  * set, and the checks of their values. The role must give no access to a node, nor to the data or
  * traffic of a stack outside the grant. names.c defines the terms.
  *
- * judge_spec() visits every struct inside a spec. For each struct, the table `rules` at the end of
+ * scope_check_spec() visits every struct inside a spec. For each struct, the table `rules` at the end of
  * this file lists the fields that may be set, and may name a function that checks their values.
  *
  * Invariant: a field, or a label of Shoal's, that is not listed here is refused. A new feature is
@@ -54,7 +54,7 @@ static const char *const allowed_labels[] = {
 };
 /* clang-format on */
 
-static int check_label(const struct judge *j, const char *key, const char *value)
+static int check_label(const struct scope_check *sc, const char *key, const char *value)
 {
     const struct label_def *d = label_find(key, LABEL_ANYWHERE);
 
@@ -63,107 +63,110 @@ static int check_label(const struct judge *j, const char *key, const char *value
             return 0;
     /* Labels with these prefixes are settings of the cluster, so they are refused unless listed. */
     if (begins_with(key, LABEL_PREFIX) || begins_with(key, "com.docker.swarm."))
-        return judge_forbids(j, "the label", key);
+        return scope_refuse_always(sc, "the label", key);
     /* The stack label decides which stack an object belongs to. */
-    if (strcmp(key, STACK_LABEL) == 0 && !scope_has_stack(j->grant, value))
-        return judge_lacks(j, "stack", value);
+    if (strcmp(key, STACK_LABEL) == 0 && !scope_has_stack(sc->grant, value))
+        return scope_refuse_unlisted(sc, "stack", value);
     /* Traefik and Caddy route a host name to any service whose labels ask for it, so such a label
      * could divert another stack's traffic. */
     if ((begins_with(key, "traefik") || begins_with(key, "caddy")) &&
-        !scope_lists(&j->grant->scope.labels, key))
-        return judge_lacks(j, "label", key);
+        !scope_lists(&sc->grant->scope.labels, key))
+        return scope_refuse_unlisted(sc, "label", key);
     return 0;
 }
 
-static int check_labels(const struct judge *j, const struct str_map *labels)
+static int check_labels(const struct scope_check *sc, const struct str_map *labels)
 {
     int rc = 0;
 
     for (size_t i = 0; rc == 0 && i < labels->count; i++)
-        rc = check_label(j, labels->items[i].key, labels->items[i].value);
+        rc = check_label(sc, labels->items[i].key, labels->items[i].value);
     return rc;
 }
 
 /* --- Services */
 
 /* Checks the host names that a service asks the HTTPS proxy to route to it. `list` may be NULL. */
-static int check_hosts(const struct judge *j, const char *list)
+static int check_hosts(const struct scope_check *sc, const char *list)
 {
     struct https_host host;
     int rc;
 
     /* Even an empty list attaches the service to the proxy's network, which other stacks share. So
      * the grant must allow at least one host name. */
-    if (list != NULL && j->grant->scope.host_names.count == 0 &&
+    if (list != NULL && sc->grant->scope.host_names.count == 0 &&
         list[strspn(list, ", \t\r\n")] == '\0')
-        return judge_lacks(j, "host-name", "HOST");
-    while ((rc = https_hosts_next(&list, &host, j->why)) > 0)
-        if (!scope_lists(&j->grant->scope.host_names, host.name))
-            return judge_lacks(j, "host-name", host.name);
+        return scope_refuse_unlisted(sc, "host-name", "HOST");
+    while ((rc = https_hosts_next(&list, &host, sc->why)) > 0)
+        if (!scope_lists(&sc->grant->scope.host_names, host.name))
+            return scope_refuse_unlisted(sc, "host-name", host.name);
     return rc;
 }
 
 /* Checks a reference that the leader will resolve by name. */
-static int check_name(const struct judge *j, unsigned kind, const char *name)
+static int check_name(const struct scope_check *sc, unsigned kind, const char *name)
 {
-    struct judge by_name = *j; /* borrows */
+    struct scope_check by_name = *sc; /* borrows */
 
     by_name.is_by_name = true;
-    return judge_reference(&by_name, kind, name);
+    return scope_check_reference(&by_name, kind, name);
 }
 
 /* Checks a secret that a backup label names. The label's value NAME means the secret STACK_NAME if
  * that secret exists, and otherwise the secret NAME. The client can switch between the two by
  * removing its own secret, so the grant must allow both. */
-static int check_backup_secret(const struct judge *j, const char *name)
+static int check_backup_secret(const struct scope_check *sc, const char *name)
 {
     char of_stack[2 * OBJECT_NAME_LEN_MAX];
 
-    (void)snprintf(of_stack, sizeof(of_stack), "%s_%s", stack_of(j->service), name);
-    if (judge_find(j, OBJECT_SECRET, name) != NULL && check_name(j, OBJECT_SECRET, name) < 0)
-        return errmsg_prefix(j->why, ERR_FORBIDDEN,
+    (void)snprintf(of_stack, sizeof(of_stack), "%s_%s", stack_of(sc->service), name);
+    if (scope_find(sc, OBJECT_SECRET, name) != NULL && check_name(sc, OBJECT_SECRET, name) < 0)
+        return errmsg_prefix(sc->why, ERR_FORBIDDEN,
                              "if its backups need the secret %s, write that whole name", of_stack);
-    return check_name(j, OBJECT_SECRET, of_stack);
+    return check_name(sc, OBJECT_SECRET, of_stack);
 }
 
-static int check_service(struct judge *j, const void *obj)
+static int check_service(struct scope_check *sc, const void *obj)
 {
     const struct service_spec *s = obj;
     const char *repository = str_map_get(&s->labels, LABEL_BACKUP_REPOSITORY);
     int rc = 0;
 
-    if (!judge_owns_name(j, str_or_empty(s->name)))
-        return errmsg_set(j->why, ERR_FORBIDDEN,
+    if (!scope_owns_name(sc, str_or_empty(s->name)))
+        return errmsg_set(sc->why, ERR_FORBIDDEN,
                           "that name is not one of the stacks of grant %s; choose another",
-                          j->grant->name);
+                          sc->grant->name);
     /* The node itself writes backups to the repository, which may be a directory of the node. */
-    if (!str_is_empty(repository) && !scope_lists(&j->grant->scope.backup_repositories, repository))
-        return judge_lacks(j, "backup-repository", repository);
+    if (!str_is_empty(repository) &&
+        !scope_lists(&sc->grant->scope.backup_repositories, repository))
+        return scope_refuse_unlisted(sc, "backup-repository", repository);
     for (const struct label_def *d = label_defs; rc == 0 && d->key != NULL; d++)
         if (d->names_secret && str_map_get(&s->labels, d->key) != NULL)
-            rc = check_backup_secret(j, str_map_get(&s->labels, d->key));
-    return rc < 0 ? rc : check_hosts(j, str_map_get(&s->labels, LABEL_HTTPS_HOSTS));
+            rc = check_backup_secret(sc, str_map_get(&s->labels, d->key));
+    return rc < 0 ? rc : check_hosts(sc, str_map_get(&s->labels, LABEL_HTTPS_HOSTS));
 }
 
-static int check_port(struct judge *j, const void *obj)
+static int check_port(struct scope_check *sc, const void *obj)
 {
     const struct port *p = obj;
     char text[16];
 
     (void)snprintf(text, sizeof(text), "%u", p->published_port);
-    return scope_lists_port(&j->grant->scope, p->published_port) ? 0 : judge_lacks(j, "port", text);
+    return scope_lists_port(&sc->grant->scope, p->published_port)
+               ? 0
+               : scope_refuse_unlisted(sc, "port", text);
 }
 
 /* --- Networks */
 
 /* Checks an alias or host name on a network that other stacks share. Their tasks resolve the name
  * too, so an arbitrary name could divert their connections to this service. */
-static int check_dns_name(const struct judge *j, const char *name)
+static int check_dns_name(const struct scope_check *sc, const char *name)
 {
-    if (str_is_empty(name) || judge_owns_name(j, name) ||
-        scope_lists(&j->grant->scope.host_names, name))
+    if (str_is_empty(name) || scope_owns_name(sc, name) ||
+        scope_lists(&sc->grant->scope.host_names, name))
         return 0;
-    return judge_lacks(j, "host-name", name);
+    return scope_refuse_unlisted(sc, "host-name", name);
 }
 
 static const char *hostname_of(const struct service_spec *s)
@@ -175,56 +178,57 @@ static const char *hostname_of(const struct service_spec *s)
  * network. Clients give the service `shop_web` the alias `web` on every network, so without this
  * exception an ordinary stack file could not use a shared network. The alias is not safe if it
  * could be a domain name, is the name of a service, or has the prefix of an existing stack. */
-static bool is_short_name(const struct judge *j, const char *alias)
+static bool is_short_name(const struct scope_check *sc, const char *alias)
 {
-    const char *own = stack_of(j->service);
+    const char *own = stack_of(sc->service);
     struct store_iter it;
 
-    if (claim_to_object(own, j->service->name) == 0 ||
-        strcmp(j->service->name + strlen(own) + 1, alias) != 0 || strchr(alias, '.') != NULL)
+    if (claim_to_object(own, sc->service->name) == 0 ||
+        strcmp(sc->service->name + strlen(own) + 1, alias) != 0 || strchr(alias, '.') != NULL)
         return false;
-    STORE_EACH (&it, j->store, OBJECT_SERVICE, struct service, s)
+    STORE_EACH (&it, sc->store, OBJECT_SERVICE, struct service, s)
         if (strcasecmp(s->spec.name, alias) == 0 || claim_to_object(stack_of(&s->spec), alias) > 0)
             return false;
     return true;
 }
 
 /* Checks the attachment of a service to one network. */
-static int check_target(struct judge *j, const void *obj)
+static int check_target(struct scope_check *sc, const void *obj)
 {
     const struct network_target *t = obj;
     const char *target = str_or_empty(t->target);
-    const struct object *network = judge_find(j, OBJECT_NETWORK, target);
+    const struct object *network = scope_find(sc, OBJECT_NETWORK, target);
     int rc;
 
     if (strcmp(target, "host") == 0)
-        return judge_forbids(j, "the network", target);
+        return scope_refuse_always(sc, "the network", target);
     /* Admission itself attaches a service with HTTPS host names to the proxy's network, without
      * aliases. check_hosts() decides whether the service may have those host names. */
     if (network != NULL && strcmp(object_name(OBJECT_NETWORK, network), HTTPS_PROXY) == 0 &&
-        t->aliases.count == 0 && str_map_get(&j->service->labels, LABEL_HTTPS_HOSTS) != NULL)
+        t->aliases.count == 0 && str_map_get(&sc->service->labels, LABEL_HTTPS_HOSTS) != NULL)
         return 0;
-    rc = judge_reference(j, OBJECT_NETWORK, target);
+    rc = scope_check_reference(sc, OBJECT_NETWORK, target);
     /* On a network that the grant owns, any alias is allowed. A network that does not exist yet
      * counts as shared only if the scope lists it. */
-    if (rc < 0 || (network != NULL ? judge_owns(j, OBJECT_NETWORK, network)
-                                   : !scope_lists(&j->grant->scope.networks, target)))
+    if (rc < 0 || (network != NULL ? scope_owns(sc, OBJECT_NETWORK, network)
+                                   : !scope_lists(&sc->grant->scope.networks, target)))
         return rc;
     for (size_t i = 0; rc == 0 && i < t->aliases.count; i++)
-        if (!is_short_name(j, t->aliases.items[i]))
-            rc = check_dns_name(j, t->aliases.items[i]);
-    return rc < 0 ? rc : check_dns_name(j, hostname_of(j->service));
+        if (!is_short_name(sc, t->aliases.items[i]))
+            rc = check_dns_name(sc, t->aliases.items[i]);
+    return rc < 0 ? rc : check_dns_name(sc, hostname_of(sc->service));
 }
 
-static int check_network(struct judge *j, const void *obj)
+static int check_network(struct scope_check *sc, const void *obj)
 {
     const struct network_spec *n = obj;
 
     if (n->ipam != NULL && n->ipam->configs.count > 0)
-        return judge_forbids(j, "the subnet", str_or_empty(n->ipam->configs.items[0].subnet));
+        return scope_refuse_always(sc, "the subnet",
+                                   str_or_empty(n->ipam->configs.items[0].subnet));
     for (size_t i = 0; i < n->options.count; i++)
         if (!is_among("encrypted com.docker.network.driver.mtu", n->options.items[i].key))
-            return judge_forbids(j, "the network option", n->options.items[i].key);
+            return scope_refuse_always(sc, "the network option", n->options.items[i].key);
     return 0;
 }
 
@@ -232,28 +236,28 @@ static int check_network(struct judge *j, const void *obj)
 
 /* Allows only the log drivers that keep logs on the node. With any other driver the daemon itself
  * connects to an address that the spec chooses, which could be a socket of the node. */
-static int check_log(const struct judge *j, const struct driver *d)
+static int check_log(const struct scope_check *sc, const struct driver *d)
 {
     if (d == NULL || str_is_empty(d->name) || is_among("json-file local none", d->name))
         return 0;
-    return judge_forbids(j, "the log driver", d->name);
+    return scope_refuse_always(sc, "the log driver", d->name);
 }
 
-static int check_task(struct judge *j, const void *obj)
+static int check_task(struct scope_check *sc, const void *obj)
 {
     const struct task_spec *t = obj;
     struct sidecar_list sidecars;
-    int rc = sidecars_read(t, &sidecars, j->why);
+    int rc = sidecars_read(t, &sidecars, sc->why);
 
     /* Sidecars are stored as text in a label, so the walk over the spec does not reach them.
      * Without this loop, a sidecar could have any mount or privilege. */
     for (size_t i = 0; rc == 0 && i < sidecars.count; i++)
-        rc = judge_spec(j, &sidecar_type, &sidecars.items[i]);
+        rc = scope_check_spec(sc, &sidecar_type, &sidecars.items[i]);
     sidecars_clear(&sidecars);
     /* The service joins the proxy's network, where other stacks can resolve its host name. */
-    if (rc == 0 && str_map_get(&j->service->labels, LABEL_HTTPS_HOSTS) != NULL)
-        rc = check_dns_name(j, hostname_of(j->service));
-    return rc < 0 ? rc : check_log(j, t->log_driver);
+    if (rc == 0 && str_map_get(&sc->service->labels, LABEL_HTTPS_HOSTS) != NULL)
+        rc = check_dns_name(sc, hostname_of(sc->service));
+    return rc < 0 ? rc : check_log(sc, t->log_driver);
 }
 
 /* Returns whether containers have the capability by default. Hardened compose files have `cap_drop:
@@ -277,63 +281,63 @@ static bool is_own_sysctl(const char *key)
            key[strspn(key, SCOPE_LETTERS "_.")] == '\0';
 }
 
-static int check_container(struct judge *j, const void *obj)
+static int check_container(struct scope_check *sc, const void *obj)
 {
     const struct task_container *c = obj;
 
     for (size_t i = 0; i < c->capability_add.count; i++)
         if (!is_default_capability(c->capability_add.items[i]))
-            return judge_forbids(j, "the capability", c->capability_add.items[i]);
+            return scope_refuse_always(sc, "the capability", c->capability_add.items[i]);
     for (size_t i = 0; i < c->sysctls.count; i++)
         if (!is_own_sysctl(c->sysctls.items[i].key))
-            return judge_forbids(j, "the sysctl", c->sysctls.items[i].key);
+            return scope_refuse_always(sc, "the sysctl", c->sysctls.items[i].key);
     for (size_t i = 0; i < c->ulimits.count; i++)
         if (!is_among("core fsize memlock nofile nproc stack", c->ulimits.items[i].name))
-            return judge_forbids(j, "the ulimit", str_or_empty(c->ulimits.items[i].name));
+            return scope_refuse_always(sc, "the ulimit", str_or_empty(c->ulimits.items[i].name));
     /* A negative value would make the kernel kill other stacks' processes first. */
     if (c->oom_score_adj < 0)
-        return judge_forbids(j, "a negative", "OomScoreAdj");
-    return judge_image(j, c->image, IMAGE_TO_RUN);
+        return scope_refuse_always(sc, "a negative", "OomScoreAdj");
+    return scope_check_image_name(sc, c->image, IMAGE_TO_RUN);
 }
 
 /* A bind mount exposes the node's files. Options of a volume's driver are refused for the same
  * reason: with them, the driver `local` can mount any directory or device. */
-static int check_mount(struct judge *j, const void *obj)
+static int check_mount(struct scope_check *sc, const void *obj)
 {
     const struct mount *m = obj;
     const struct driver *d = m->volume_options == NULL ? NULL : m->volume_options->driver_config;
 
     if (m->type != MOUNT_VOLUME && m->type != MOUNT_TMPFS)
-        return judge_forbids(j, "the bind mount of", str_or_empty(m->source));
+        return scope_refuse_always(sc, "the bind mount of", str_or_empty(m->source));
     if (d != NULL && d->options.count > 0)
-        return judge_forbids(j, "the volume option", d->options.items[0].key);
-    return mount_is_named_volume(m) ? judge_volume(j, m->source) : 0;
+        return scope_refuse_always(sc, "the volume option", d->options.items[0].key);
+    return mount_is_named_volume(m) ? scope_check_volume(sc, m->source) : 0;
 }
 
 /* Checks a reference to a secret or config, which has both an ID and a name. A task gets the object
  * with that ID, but a stack's history keeps only the name and resolves it again later. So both are
  * checked, or a client could pair an ID of its own with the name of another stack's secret. */
-static int check_data(const struct judge *j, unsigned kind, const char *id, const char *name)
+static int check_data(const struct scope_check *sc, unsigned kind, const char *id, const char *name)
 {
-    int rc = j->is_by_name ? 0 : judge_reference(j, kind, str_or_empty(id));
+    int rc = sc->is_by_name ? 0 : scope_check_reference(sc, kind, str_or_empty(id));
 
-    return rc < 0 || (!j->is_by_name && str_is_empty(name))
+    return rc < 0 || (!sc->is_by_name && str_is_empty(name))
                ? rc
-               : check_name(j, kind, str_or_empty(name));
+               : check_name(sc, kind, str_or_empty(name));
 }
 
-static int check_secret(struct judge *j, const void *obj)
+static int check_secret(struct scope_check *sc, const void *obj)
 {
     const struct secret_ref *r = obj;
 
-    return check_data(j, OBJECT_SECRET, r->secret_id, r->secret_name);
+    return check_data(sc, OBJECT_SECRET, r->secret_id, r->secret_name);
 }
 
-static int check_config(struct judge *j, const void *obj)
+static int check_config(struct scope_check *sc, const void *obj)
 {
     const struct config_ref *r = obj;
 
-    return check_data(j, OBJECT_CONFIG, r->config_id, r->config_name);
+    return check_data(sc, OBJECT_CONFIG, r->config_id, r->config_name);
 }
 
 /* --- The allow-list. Every map that is called `labels` is also checked by check_labels(). */
@@ -341,7 +345,7 @@ static int check_config(struct judge *j, const void *obj)
 static const struct rule {
     const struct fields *type;
     const char *members;
-    int (*check)(struct judge *j, const void *obj); /* NULL: the fields may have any value */
+    int (*check)(struct scope_check *sc, const void *obj); /* NULL: the fields may have any value */
 } rules[] = {
     { &service_spec_type,
       "name labels task mode update rollback networks endpoint image_login time_zone",
@@ -405,14 +409,14 @@ static int visit(void *judge, const struct fields *type, const void *obj)
     rc = r->check == NULL ? 0 : r->check(judge, obj);
     for (const struct field *f = type->rows; rc == 0 && f < type->rows + type->count; f++) {
         if (field_is_set(f, obj) && !is_among(r->members, f->name))
-            rc = judge_forbids(judge, "the setting", str_or(f->json, f->name));
+            rc = scope_refuse_always(judge, "the setting", str_or(f->json, f->name));
         else if (f->shape == FIELD_MAP && strcmp(f->name, "labels") == 0)
             rc = check_labels(judge, (const void *)((const char *)obj + f->offset));
     }
     return rc;
 }
 
-int judge_spec(struct judge *j, const struct fields *type, const void *spec)
+int scope_check_spec(struct scope_check *sc, const struct fields *type, const void *spec)
 {
-    return fields_walk(type, spec, visit, j);
+    return fields_walk(type, spec, visit, sc);
 }

@@ -16,7 +16,7 @@
  * Invariants:
  *   - Each step compares the present state with the newest notices. So repeating a step records
  *     nothing twice, and a new leader records what its predecessor has missed.
- *   - The beginning or end of a finding is recorded only after it has lasted for STANDS_NS, so that
+ *   - The beginning or end of a finding is recorded only after it has lasted for STABLE_NS, so that
  *     a brief fault alerts no one.
  *   - Only findings and failed operations are sent. All other notices are only recorded. */
 #include "node/manager/history/observer.h"
@@ -33,7 +33,7 @@
 #include "node/manager/control/explain/labels.h"
 #include "node/manager/control/plan/nodes.h"
 
-#define STANDS_NS (10 * NS_PER_S)
+#define STABLE_NS (10 * NS_PER_S)
 #define HOUR_NS   (3600 * (int64_t)NS_PER_S)
 
 struct step {
@@ -51,12 +51,12 @@ struct event {
     int64_t mark;
     int64_t merges_ns; /* merge into a notice of at most this age; 0: never */
     uint64_t count;    /* occurrences; 0 counts as 1 */
-    bool is_told;      /* the notice is sent to the receivers */
+    bool is_sent;      /* the notice is sent to the receivers */
     struct errmsg message;
 };
 
 /* Adds a notice for the event to the history, or merges the event into the previous notice. */
-static void write_down(const struct step *s, struct event *e)
+static void record_notice(const struct step *s, struct event *e)
 {
     const struct receiver_list *receivers = &store_the_cluster(s->seen->store)->receivers;
     struct history *h = s->o->history;
@@ -84,7 +84,7 @@ static void write_down(const struct step *s, struct event *e)
     /* The new notice must sort after all known notices, even if this manager's clock is behind. */
     n.order = MAX((uint64_t)MAX(s->seen->now, 0),
                   h->notices.count == 0 ? 0 : h->notices.items[h->notices.count - 1].order + 1);
-    for (size_t i = 0; e->is_told && i < receivers->count; i++)
+    for (size_t i = 0; e->is_sent && i < receivers->count; i++)
         if (receivers->items[i].format != RECEIVER_HEARTBEAT)
             owed[n.owed.count++] = receivers->items[i].number;
     /* Reusing the ID updates the previous notice. Otherwise a frequent event, such as a task that
@@ -105,20 +105,28 @@ struct wait {
 };
 
 /* Tracks how long the beginning or end of a finding has lasted. Returns the time of that change
- * once it has lasted for STANDS_NS, and 0 until then. The caller must call this in every step in
+ * once it has lasted for STABLE_NS, and 0 until then. The caller must call this in every step in
  * which the change persists, or forget_waits() discards the wait. */
-static wall_ns has_stood(const struct step *s, const char *code, const struct id *subject)
+static wall_ns stable_since(const struct step *s, const char *code, const struct id *subject)
 {
     char key[128];
     struct wait *w;
+    mono_ns age;
 
     (void)snprintf(key, sizeof(key), "%s/%s", subject->text, code);
     w = omap_open_record(&s->o->waiting, slice_of_str(key), sizeof(*w));
     if (w == NULL)
         return 0;
-    w->since = w->since == 0 ? s->seen->mono : w->since;
-    w->seen_at = s->seen->mono - w->since < STANDS_NS ? s->seen->mono : 0;
-    return w->seen_at != 0 ? 0 : s->seen->now - (wall_ns)(s->seen->mono - w->since);
+    if (w->since == 0)
+        w->since = s->seen->mono;
+    age = s->seen->mono - w->since;
+    if (age < STABLE_NS) {
+        w->seen_at = s->seen->mono;
+        return 0;
+    }
+    /* The caller records the change now, so forget_waits() is to discard the wait. */
+    w->seen_at = 0;
+    return s->seen->now - (wall_ns)age;
 }
 
 /* Discards the waits that this step has not renewed: their change was recorded or has reverted. */
@@ -194,7 +202,7 @@ static void note_beginnings(const struct step *s)
     for (size_t i = 0; i < s->seen->health->findings.count; i++) {
         const struct finding *f = &s->seen->health->findings.items[i];
         struct event e = { NOTICE_BEGAN, code_of(f),          f->remedy,      f->subject,
-                           f->severity,  .mark = f->severity, .is_told = true };
+                           f->severity,  .mark = f->severity, .is_sent = true };
         const struct notice *last = history_newest(s->o->history, e.code, &f->subject);
 
         /* Skip the finding if another finding stands for its code and subject, if it is expected,
@@ -202,10 +210,10 @@ static void note_beginnings(const struct step *s)
          * that turns into an error is recorded and sent again. */
         if (find_problem(s, e.code, &f->subject) != f || is_expected(s, f) ||
             (last != NULL && notice_is(last, NOTICE_BEGAN) && last->mark >= e.mark) ||
-            (e.at = has_stood(s, e.code, &f->subject)) == 0)
+            (e.at = stable_since(s, e.code, &f->subject)) == 0)
             continue;
         errmsg_set(&e.message, 0, "%.600s", f->message);
-        write_down(s, &e);
+        record_notice(s, &e);
     }
 }
 
@@ -246,22 +254,22 @@ static void note_ends(const struct step *s)
     for (size_t i = 0; i < h->notices.count; i++) {
         const struct notice *n = &h->notices.items[i];
         struct event e = { NOTICE_ENDED, n->code, .subject = n->subject,
-                           .is_told = notice_is_sent_by(n, &s->seen->self, s->seen->leads) };
+                           .is_sent = notice_is_sent_by(n, &s->seen->self, s->seen->leads) };
 
         if (!notice_is(n, NOTICE_BEGAN) || !may_end(s, n) || !notice_is_open(h, n) ||
             update_of(s, &n->subject) != NULL || find_problem(s, n->code, &n->subject) != NULL ||
             may_be_left_out(s->seen->health, n->code) ||
-            (e.at = has_stood(s, n->code, &n->subject)) == 0)
+            (e.at = stable_since(s, n->code, &n->subject)) == 0)
             continue;
         errmsg_set(&e.message, 0, "%.600s", n->message);
-        write_down(s, &e);
+        record_notice(s, &e);
     }
 }
 
 /* --- Events. The cluster's state has the time of each, so they are recorded without a wait. */
 
 /* Returns whether the event is recent and differs from the last event recorded for its subject. */
-static bool is_news(const struct step *s, const struct event *e)
+static bool is_new_event(const struct step *s, const struct event *e)
 {
     const struct notice *last =
         e->at < s->horizon ? NULL : history_newest(s->o->history, e->code, &e->subject);
@@ -282,6 +290,14 @@ static wall_ns time_of(const struct step *s, const struct operation *op)
                : MAX(op->ended_at, op->started_at);
 }
 
+static bool has_failure_finding(const struct step *s, const struct operation *op)
+{
+    enum finding_kind kind =
+        op->kind == OPERATION_DEPLOY ? FINDING_STACK_DEPLOY : FINDING_CHANGE_FAILED;
+
+    return find_problem(s, enum_text(&finding_kind_names, (int)kind), &op->target_id) != NULL;
+}
+
 /* Records an operation that has ended. Standby copies and mirrors are left out because they never
  * end; findings report their problems. */
 static void note_operation(const struct step *s, const struct operation *op)
@@ -298,25 +314,21 @@ static void note_operation(const struct step *s, const struct operation *op)
              op->ended_at ^ op->state;
     if (op->state == OUTCOME_IN_PROGRESS || op->kind == OPERATION_STANDBY ||
         op->kind == OPERATION_MIRROR || op->kind == OPERATION_TRIAL ||
-        op->kind == OPERATION_KEY_ROTATION || !is_news(s, &e))
+        op->kind == OPERATION_KEY_ROTATION || !is_new_event(s, &e))
         return;
     /* Send a failure only if no finding reports it, or the receivers would get it twice. */
-    e.is_told =
-        has_failed && find_problem(s,
-                                   enum_text(&finding_kind_names, op->kind == OPERATION_DEPLOY
-                                                                      ? FINDING_STACK_DEPLOY
-                                                                      : FINDING_CHANGE_FAILED),
-                                   &op->target_id) == NULL;
+    e.is_sent = has_failed && !has_failure_finding(s, op);
     /* Successful backups and failed moves recur, and would otherwise fill the history. */
-    e.merges_ns = op->kind == OPERATION_BACKUP && !has_failed ? 24 * HOUR_NS
-                  : op->kind == OPERATION_MOVE && has_failed  ? HOUR_NS
-                                                              : 0;
+    if (op->kind == OPERATION_BACKUP && !has_failed)
+        e.merges_ns = 24 * HOUR_NS;
+    else if (op->kind == OPERATION_MOVE && has_failed)
+        e.merges_ns = HOUR_NS;
     errmsg_set(&remedy, 0, "`shoal operation wait %s` shows more", op->id);
     e.remedy = has_failed ? remedy.text : "";
     errmsg_set(&e.message, 0, "%s of %.100s: %s%s%.450s", e.code, op->target,
                enum_text(&outcome_state_names, (int)op->state),
                str_is_empty(op->message) ? "" : ": ", str_or_empty(op->message));
-    write_down(s, &e);
+    record_notice(s, &e);
 }
 
 static void note_node(const struct step *s, const struct node *n)
@@ -328,11 +340,11 @@ static void note_node(const struct step *s, const struct node *n)
                        .mark = n->status.state,
                        .severity = node_is_down(n) ? SEVERITY_WARNING : SEVERITY_NOTE };
 
-    if ((!node_is_down(n) && n->status.state != NODE_READY) || !is_news(s, &e))
+    if ((!node_is_down(n) && n->status.state != NODE_READY) || !is_new_event(s, &e))
         return;
     errmsg_set(&e.message, 0, "node %.256s is %s", node_name(n),
                node_is_down(n) ? "down" : "ready");
-    write_down(s, &e);
+    record_notice(s, &e);
 }
 
 bool task_was_out_of_memory(const struct task *t)
@@ -376,7 +388,7 @@ static void note_tasks(const struct step *s, const struct service *service)
                task_was_out_of_memory(newest)               ? "ran out of memory"
                : newest->status.cause == TASK_CAUSE_MACHINE ? "was lost"
                                                             : how);
-    write_down(s, &e);
+    record_notice(s, &e);
 }
 
 static void note_leader(const struct step *s)
@@ -388,7 +400,7 @@ static void note_leader(const struct step *s)
     errmsg_set(&e.message, 0, "manager %.256s is the leader",
                self == NULL ? s->seen->self.text : node_name(self));
     if (last == NULL || strcmp(last->message, e.message.text) != 0)
-        write_down(s, &e);
+        record_notice(s, &e);
 }
 
 /* The horizon is normally 24 hours ago. A full history drops its oldest notices, so the horizon

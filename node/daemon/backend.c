@@ -9,6 +9,7 @@
 #include "node/daemon/member/member_report.h"
 #include "node/manager/control/allocate/claims.h"
 #include "node/manager/role/manager.h"
+#include "node/shared/object/fixed_texts.h"
 #include "node/worker/agent/agent_driver.h"
 #include "node/worker/local/local.h"
 #include "node/worker/peer/task_exec.h"
@@ -85,7 +86,7 @@ static enum reachability reachability(void *ctx, const struct id *node)
 
 static void refuse(api_proposed done, void *owner)
 {
-    const struct errmsg why = { "This node is not a swarm manager." };
+    const struct errmsg why = { "This node is " FIXED_TEXT_NOT_A_MANAGER "." };
 
     done(owner, ERR_UNAVAILABLE, &why);
 }

@@ -5,12 +5,14 @@
 #include "node/client/cli/client/operation_wait.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/output/printable.h"
+#include "node/shared/object/fixed_texts.h"
 
-/* A worker and a locked node answer with the same status as a manager without a leader, in Docker's words. */
-static bool may_pass(int status, const char *why)
+/* Returns whether the error may end by itself, as when the managers elect a leader. A worker and a
+ * locked node answer with the same status, but waiting for them would be in vain. */
+static bool is_temporary(int status, const char *why)
 {
-    return status >= 500 && strstr(why, "not a swarm manager") == NULL &&
-           strstr(why, "needs to be unlocked") == NULL;
+    return status >= 500 && strstr(why, FIXED_TEXT_NOT_A_MANAGER) == NULL &&
+           strstr(why, FIXED_TEXT_LOCKED) == NULL;
 }
 
 /* A 404 for the list, unlike one for a record, can only mean that the route is missing. */
@@ -23,7 +25,8 @@ static json_t *get_operations(struct invocation *in, bool waits)
 
     do
         status = client_try(in->client, "GET", "/operations", NULL, &all, why, sizeof(why));
-    while (waits && may_pass(status, why) && wait_to_repeat(status, began, /*may_reboot=*/false));
+    while (waits && is_temporary(status, why) &&
+           wait_to_repeat(status, began, /*may_reboot=*/false));
     if (status >= 400)
         printable_printf(
             stderr, "shoal: %s\n",

@@ -32,6 +32,7 @@
 #include "base/utf8.h"
 #include "node/manager/control/explain/labels.h"
 #include "node/manager/control/plan/nodes.h"
+#include "node/shared/object/fixed_texts.h"
 
 #define STABLE_NS (10 * NS_PER_S)
 #define HOUR_NS   (3600 * (int64_t)NS_PER_S)
@@ -349,7 +350,7 @@ static void note_node(const struct step *s, const struct node *n)
 
 bool task_was_out_of_memory(const struct task *t)
 {
-    return strstr(str_or_empty(t->status.err), "out of memory") != NULL;
+    return strstr(str_or_empty(t->status.err), FIXED_TEXT_OUT_OF_MEMORY) != NULL;
 }
 
 /* Records, as one notice, the tasks of a service that have failed since its last such notice. The

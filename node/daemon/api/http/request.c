@@ -19,6 +19,7 @@
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/http/upgraded.h"
 #include "node/shared/backup/backup.h"
+#include "node/shared/object/fixed_texts.h"
 
 static void refuse(struct request *r, unsigned status, const char *message)
 {
@@ -228,15 +229,16 @@ void request_release(struct request *r)
 /* Docker's texts, which clients match on. */
 bool request_refuse_without_manager(struct request *r)
 {
-    static const char not_member[] =
-        "This node is not a swarm manager. Use \"docker swarm init\" or \"docker swarm join\" to "
-        "connect this node to swarm and try again.";
+    static const char not_member[] = "This node is " FIXED_TEXT_NOT_A_MANAGER
+                                     ". Use \"docker swarm init\" or \"docker swarm join\" to "
+                                     "connect this node to swarm and try again.";
     static const char worker[] =
-        "This node is not a swarm manager. Worker nodes can't be used to view or modify cluster "
+        "This node is " FIXED_TEXT_NOT_A_MANAGER
+        ". Worker nodes can't be used to view or modify cluster "
         "state. Please run this command on a manager node or promote the current node to a "
         "manager.";
     static const char locked[] =
-        "Swarm is encrypted and needs to be unlocked before it can be used. Please use \"docker "
+        "Swarm is encrypted and " FIXED_TEXT_LOCKED " before it can be used. Please use \"docker "
         "swarm unlock\" to unlock it.";
     struct api_status st;
     const char *text = NULL;

@@ -37,7 +37,7 @@ static void choose_file(struct round *r, struct node_step *v, const char *descri
         v->file = (uint32_t)chosen;
 }
 
-static void judge_silence(struct round *r, struct node_step *v, const struct node *n)
+static void evaluate_silence(struct round *r, struct node_step *v, const struct node *n)
 {
     if (node_manages(n) && r->next.action == MAINTENANCE_UPGRADE)
         node_step_enter(r, v, NODE_STEP_FAILED,
@@ -49,7 +49,7 @@ static void judge_silence(struct round *r, struct node_step *v, const struct nod
                         node_is_down(n) ? "it is down" : "it does not answer");
 }
 
-static void judge(struct round *r, struct node_step *v, const struct watch *w)
+static void evaluate_node(struct round *r, struct node_step *v, const struct watch *w)
 {
     const struct node *n = store_node(r->store, &v->node_id);
     const struct maintenance_answer *a = &w->answer;
@@ -57,7 +57,7 @@ static void judge(struct round *r, struct node_step *v, const struct watch *w)
     if (n == NULL)
         node_step_enter(r, v, NODE_STEP_UNNEEDED, "it was removed");
     else if (!has_answered(w))
-        judge_silence(r, v, n);
+        evaluate_silence(r, v, n);
     else if (a->outcome == COMMAND_PENDING)
         node_step_enter(r, v, NODE_STEP_FAILED,
                         "an earlier installation has not ended; try again later");
@@ -109,6 +109,6 @@ void check_nodes(struct round *r)
     if (!round_is_halted(r) && (lost != NULL || (waited < ANSWER_WAIT_NS && awaits_answers(r))))
         return;
     for (size_t i = 0; i < r->next.steps.count && !round_is_halted(r); i++)
-        judge(r, &r->next.steps.items[i], &r->watches[i]);
+        evaluate_node(r, &r->next.steps.items[i], &r->watches[i]);
     r->next.state = round_is_halted(r) ? MAINTENANCE_REFUSED : MAINTENANCE_RUNNING;
 }

@@ -117,7 +117,7 @@ static enum rank rank_of(const struct round *r, const struct node_step *v)
 }
 
 /* True if the node is a worker whose file another node has installed with success. */
-static bool may_share_turn(const struct round *r, const struct node_step *v)
+static bool may_run_in_parallel(const struct round *r, const struct node_step *v)
 {
     if (r->next.action != MAINTENANCE_UPGRADE || rank_of(r, v) != RANK_WORKER)
         return false;
@@ -193,20 +193,20 @@ static void begin_next(struct round *r)
     for (size_t i = 0; i < r->next.steps.count; i++)
         if (node_step_is_active(&r->next.steps.items[i])) {
             active++;
-            is_shared = is_shared && may_share_turn(r, &r->next.steps.items[i]);
+            is_shared = is_shared && may_run_in_parallel(r, &r->next.steps.items[i]);
         }
     while (!round_is_halted(r) && (v = first_waiting(r)) != NULL) {
         const struct node *n = store_node(r->store, &v->node_id);
 
         if (active > 0 &&
-            (!is_shared || active >= MAINTENANCE_WORKERS_MAX || !may_share_turn(r, v)))
+            (!is_shared || active >= MAINTENANCE_WORKERS_MAX || !may_run_in_parallel(r, v)))
             return;
         if (n == NULL) {
             node_step_enter(r, v, NODE_STEP_UNNEEDED, "it was removed");
         } else if (node_is_down(n)) {
             node_step_enter(r, v, NODE_STEP_SKIPPED, "it is down");
         } else {
-            is_shared = may_share_turn(r, v);
+            is_shared = may_run_in_parallel(r, v);
             node_step_begin(r, v, n);
             active++;
         }

@@ -294,7 +294,7 @@ static const char *what_is_awaited(struct plan *p, const struct census *c,
     return text;
 }
 
-static void judge_tasks(struct plan *p, const struct census *c, struct change_outcome *v)
+static void evaluate_tasks(struct plan *p, const struct census *c, struct change_outcome *v)
 {
     /* A global job that has run nowhere has not done its work. */
     bool lacks_nodes = c->wanted == 0 && c->s->spec.mode.global_job != NULL;
@@ -350,7 +350,7 @@ static bool may_have_left_slots(const struct census *c)
     return update_tolerates_failures(c->s) || c->done < c->wanted;
 }
 
-static void judge_update(struct plan *p, const struct census *c, struct change_outcome *v)
+static void evaluate_update(struct plan *p, const struct census *c, struct change_outcome *v)
 {
     const struct update_status *u = c->s->update_status;
 
@@ -365,7 +365,7 @@ static void judge_update(struct plan *p, const struct census *c, struct change_o
     }
     switch (u == NULL ? UPDATE_NONE : u->state) {
     case UPDATE_NONE:
-        judge_tasks(p, c, v);
+        evaluate_tasks(p, c, v);
         return;
     case UPDATE_PAUSED:
     case UPDATE_ROLLBACK_PAUSED:
@@ -375,7 +375,7 @@ static void judge_update(struct plan *p, const struct census *c, struct change_o
     case UPDATE_UPDATING:
     case UPDATE_ROLLBACK_STARTED:
         if (update_ignores_failures(c->s)) /* then update.c never fails it */
-            judge_tasks(p, c, v);
+            evaluate_tasks(p, c, v);
         if (v->state != OUTCOME_FAILED)
             conclude(v, OUTCOME_IN_PROGRESS, "%s", str_or_empty(u->message));
         return;
@@ -383,12 +383,12 @@ static void judge_update(struct plan *p, const struct census *c, struct change_o
     case UPDATE_ROLLBACK_COMPLETED:
         v->state = OUTCOME_DONE;
         if (may_have_left_slots(c))
-            judge_tasks(p, c, v);
+            evaluate_tasks(p, c, v);
         return;
     }
 }
 
-static void judge_skipped_run(struct plan *p, const struct service *s, struct change_outcome *v)
+static void evaluate_skipped_run(struct plan *p, const struct service *s, struct change_outcome *v)
 {
     struct tasks_view tasks = plan_tasks_of_service(p, &s->id);
 
@@ -407,9 +407,9 @@ struct change_outcome service_outcome(struct plan *p, const struct service *s)
     if ((now != NULL && now->outcome == OUTCOME_DONE) || periodic_is_wanted(&s->spec)) {
         conclude(&v, OUTCOME_DONE, "%s", now == NULL ? "" : str_or_empty(now->reason));
     } else if (s->skips_run) {
-        judge_skipped_run(p, s, &v);
+        evaluate_skipped_run(p, s, &v);
     } else {
-        judge_update(p, &c, &v);
+        evaluate_update(p, &c, &v);
         if (v.state == OUTCOME_DONE && now != NULL && !allow_is_in_force(p, s))
             conclude(&v, OUTCOME_IN_PROGRESS, "%s", "the nodes are applying its network rules");
     }

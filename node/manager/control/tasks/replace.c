@@ -293,8 +293,8 @@ static bool is_on_down_node(struct plan *p, const struct task *t)
  * the task, so the task is given up only once its replacement has a node. If the lost node returns
  * before that, the old task continues. If it returns later, the old task continues only if it is
  * ready, the new task is not proven, and the new task cannot have written to the service's data. */
-static enum replace_outcome judge_lost(struct plan *p, const struct task *old, const struct task *t,
-                                       wall_ns proven_at)
+static enum replace_outcome outcome_of_loss(struct plan *p, const struct task *old,
+                                            const struct task *t, wall_ns proven_at)
 {
     bool is_placed = t->status.state >= TASK_ASSIGNED;
 
@@ -309,8 +309,8 @@ static enum replace_outcome judge_lost(struct plan *p, const struct task *old, c
 }
 
 /* Rebalancing is optional, so any trouble with the new task ends it, and the old task continues. */
-static enum replace_outcome judge_rebalance(struct plan *p, const struct service *s,
-                                            const struct task *t, wall_ns deadline)
+static enum replace_outcome outcome_of_rebalance(struct plan *p, const struct service *s,
+                                                 const struct task *t, wall_ns deadline)
 {
     const struct node *n = plan_get_node(p, &t->node_id);
 
@@ -323,8 +323,8 @@ static enum replace_outcome judge_rebalance(struct plan *p, const struct service
 /* A node that shuts down cannot wait long. The old task stops as soon as the new task is ready, has
  * found no node, or has missed the deadline. A new task that is not in the store yet was created in
  * this pass, and first gets its chance to be scheduled. */
-static enum replace_outcome judge_shutdown(const struct plan *p, const struct task *t,
-                                           wall_ns deadline)
+static enum replace_outcome outcome_of_shutdown(const struct plan *p, const struct task *t,
+                                                wall_ns deadline)
 {
     const struct task *stored = store_task(p->store, &t->id);
 
@@ -336,13 +336,13 @@ static enum replace_outcome judge_shutdown(const struct plan *p, const struct ta
 }
 
 /* Decides the outcome of an open replacement. The first rule that applies wins. */
-static enum replace_outcome judge(struct plan *p, const struct service *s, const struct slot *slot,
-                                  const struct replacement *r)
+static enum replace_outcome outcome_of(struct plan *p, const struct service *s,
+                                       const struct slot *slot, const struct replacement *r)
 {
     const struct task *old = plan_get_task(p, &slot->older), *t = plan_get_task(p, &slot->live);
 
     if (r->cause == REPLACE_LOST || is_on_down_node(p, old))
-        return judge_lost(p, old, t, r->proven_at);
+        return outcome_of_loss(p, old, t, r->proven_at);
     /* There is nothing to return to: the old task has ended, or must stop for its volume to
      * move. */
     if (task_is_dead(p, old) || r->cause == REPLACE_VOLUME)
@@ -354,14 +354,14 @@ static enum replace_outcome judge(struct plan *p, const struct service *s, const
     if (r->cause == REPLACE_CONDITION && old->status.state < TASK_RUNNING)
         return t->status.state >= TASK_ASSIGNED ? REPLACE_DONE : REPLACE_OPEN;
     if (r->cause == REPLACE_SHUTDOWN)
-        return judge_shutdown(p, t, r->deadline);
+        return outcome_of_shutdown(p, t, r->deadline);
     /* The new task is proven. If the old task is not ready, the monitor time would protect nothing,
      * so it is enough that the new task is ready. */
     if (!task_is_dead(p, t) &&
         (has_passed(p, r->proven_at) || (task_is_ready(t) && !task_is_ready(old))))
         return REPLACE_DONE;
     if (r->cause == REPLACE_REBALANCE)
-        return judge_rebalance(p, s, t, r->deadline);
+        return outcome_of_rebalance(p, s, t, r->deadline);
     return has_passed(p, r->deadline) ? REPLACE_OVERDUE : REPLACE_OPEN;
 }
 
@@ -402,7 +402,7 @@ struct replacement replace_state(struct plan *p, const struct service *s, const 
     else if (r.cause != REPLACE_UPDATE && r.cause != REPLACE_LOST && r.cause != REPLACE_CONDITION)
         r.deadline = replace_deadline(s, now.since);
     r.proven_at = replace_proven_at(p, s, plan_get_task(p, &slot->live));
-    r.outcome = judge(p, s, slot, &r);
+    r.outcome = outcome_of(p, s, slot, &r);
     return r;
 }
 

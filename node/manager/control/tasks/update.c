@@ -9,7 +9,7 @@
  *   - A slot is one replica of the service. It is dirty while its task has to be replaced, busy
  *     while its new task starts or the update's delay runs, and then done. A dirty slot may first
  *     wait for its node to pre-pull the new images (prepull.h).
- *   - A turn is one of the `parallelism` permits to replace a slot. Each busy slot holds a turn.
+ *   - An update has `parallelism` permits to replace a slot. Each busy slot holds a permit.
  *   - The monitor time is how long a new task must run before its failure no longer counts against
  *     the update.
  *   - The progress deadline is how long the update may make no progress before it fails.
@@ -17,8 +17,8 @@
  * Invariants:
  *   - No further slot is replaced while `parallelism` slots are busy.
  *   - A slot whose new task has failed counts once against the failure ratio, and releases its
- *     turn. A slot that had no node before the update and still finds none may also release its
- *     turn, but does not count as failed.
+ *     permit. A slot that had no node before the update and still finds none may also release its
+ *     permit, but does not count as failed.
  *   - An update completes only when the new tasks have run for the monitor time, and the nodes
  *     route connections to them.
  *   - A rollback that fails is paused, never rolled back. A pause lasts until a user changes the
@@ -345,7 +345,7 @@ static bool is_known_to_fit(struct plan *p, const struct service *s)
     return false;
 }
 
-/* Counts the slots that may release their turn although their new task is not ready. Slots without
+/* Counts the slots that may release their permit although their new task is not ready. Slots without
  * a node are counted rather than identified, because one slot may take the node that another slot
  * has left. */
 struct stalled {
@@ -405,7 +405,7 @@ static void measure_slot(struct plan *p, const struct service *s, const struct s
     }
     stalled->never_placed += !r->had_node && !r->ever_had_node;
     stalled->displaced += !r->had_node && r->ever_had_node;
-    /* The failure has been counted. Release the turn after the delay, or a task that keeps crashing
+    /* The failure has been counted. Release the permit after the delay, or a task that keeps crashing
      * would block an update that tolerates failures. */
     if (r->has_failed && (t->restart_count > 0 || slot->live_is_dead)) {
         note_delay(p, s, r->failed_at, out);
@@ -447,12 +447,12 @@ struct update_progress update_measure(struct plan *p, const struct service *s,
     for (size_t i = 0; records != NULL && i < slots->count; i++)
         measure_slot(p, s, &slots->items[i], &records[i], &out, &stalled);
     /* A service with more replicas than fit into the cluster always has pending slots. They release
-     * their turns, or such a service could never be updated. If no slot at all finds a node, the
+     * their permits, or such a service could never be updated. If no slot at all finds a node, the
      * new spec may be the cause, and the slots stay busy until the progress deadline. */
     if (stalled.unplaced > 0 && stalled.unplaced < out.total)
         out.busy -= MIN(stalled.unplaced,
                         stalled.never_placed + (is_known_to_fit(p, s) ? stalled.displaced : 0));
-    /* Overdue tasks count as failed, and release their turns, if the failure ratio tolerates them.
+    /* Overdue tasks count as failed, and release their permits, if the failure ratio tolerates them.
      * Otherwise they stay busy, and the progress deadline fails the update. */
     if (is_within_ratio(s, out.failed + stalled.overdue, out.total)) {
         out.failed += stalled.overdue;
@@ -584,13 +584,16 @@ void update_fail(struct plan *p, const struct service *s, enum failure_action ac
 
 /* --- Replacing tasks */
 
-enum turn { TURN_UNREADY, TURN_READY, TURN_PRIMARY };
+/* The slots are replaced in this order. */
+enum rank { RANK_UNREADY, RANK_READY, RANK_PRIMARY };
 
-static enum turn turn_of(struct plan *p, const struct slot *slot)
+static enum rank rank_of(struct plan *p, const struct slot *slot)
 {
     const struct task *t = plan_get_task(p, &slot->live);
 
-    return is_unready(t) ? TURN_UNREADY : task_is_primary(p, t) ? TURN_PRIMARY : TURN_READY;
+    if (is_unready(t))
+        return RANK_UNREADY;
+    return task_is_primary(p, t) ? RANK_PRIMARY : RANK_READY;
 }
 
 /* Starts to replace dirty slots until `limit` slots are busy. Returns whether it started any.
@@ -602,15 +605,15 @@ static bool update_some(struct plan *p, const struct service *s, struct slots *s
 {
     bool has_begun = false;
 
-    for (int turn = TURN_UNREADY; turn <= TURN_PRIMARY; turn++)
+    for (int rank = RANK_UNREADY; rank <= RANK_PRIMARY; rank++)
         for (size_t i = 0; i < slots->count && busy < limit && p->err == 0 && !p->is_unfinished;
              i++) {
             struct slot *slot = &slots->items[i];
 
-            if ((int)turn_of(p, slot) != turn || (turn == TURN_PRIMARY && busy > 0) ||
+            if ((int)rank_of(p, slot) != rank || (rank == RANK_PRIMARY && busy > 0) ||
                 !is_dirty(p, s, slot))
                 continue;
-            /* A slot that waits for its images takes a turn too, so later slots do not overtake
+            /* A slot that waits for its images takes a permit too, so later slots do not overtake
              * it. */
             busy++;
             if (prepull_holds(p, s, prepull, slot) || !plan_step(p))

@@ -25,7 +25,9 @@
 #include "node/worker/agent/runner_prepull.h"
 #include "node/worker/agent/runner_status.h"
 
-#define PLACE_NS           (10 * NS_PER_S) /* a longer operation waits for a server, and loads nothing */
+/* An operation that prepares a task needs a permit, which limits the load on the host. The permit
+ * expires after this time: a longer operation is waiting for a server, and causes no load. */
+#define PERMIT_NS          (10 * NS_PER_S)
 #define REPORT_INTERVAL_NS (20 * NS_PER_MS)
 #define RUNNERS_MAX        65536
 #define LEAVE_NS_MAX       (1 * NS_PER_S) /* then tasks stop although the routing is not in force */
@@ -50,10 +52,10 @@ struct agent {
     struct map tokens;              /* token -> struct runner *, of operations in progress */
     struct list queued, handed_out; /* row operations: waiting, and borrowed by the last pass */
     uint64_t next_token;
-    struct place {
+    struct permit {
         uint64_t token;
         mono_ns until; /* from then on it is free */
-    } places[AGENT_OPERATIONS_MAX];
+    } permits[AGENT_OPERATIONS_MAX];
 
     struct agent_operation *operations; /* of the last pass */
     size_t operation_count, operation_cap;
@@ -370,22 +372,22 @@ static bool counts_as_preparing(enum agent_operation_kind kind)
            kind == AGENT_CONTAINER_START;
 }
 
-static struct place *next_place(struct agent *a)
+static struct permit *next_free_permit(struct agent *a)
 {
-    struct place *next = a->places;
+    struct permit *next = a->permits;
 
-    for (size_t i = 1; i < ARRAY_LEN(a->places); i++)
-        if (a->places[i].until < next->until)
-            next = &a->places[i];
+    for (size_t i = 1; i < ARRAY_LEN(a->permits); i++)
+        if (a->permits[i].until < next->until)
+            next = &a->permits[i];
     return next;
 }
 
 /* Returns the task runner that waited for the operation; NULL: none did. */
 static struct runner *end_operation(struct agent *a, uint64_t token)
 {
-    for (size_t i = 0; i < ARRAY_LEN(a->places); i++)
-        if (a->places[i].token == token)
-            a->places[i].until = 0;
+    for (size_t i = 0; i < ARRAY_LEN(a->permits); i++)
+        if (a->permits[i].token == token)
+            a->permits[i].until = 0;
     return map_remove_u64(&a->tokens, token);
 }
 
@@ -541,7 +543,7 @@ static bool must_leave_first(struct agent *a, struct runner *tr, mono_ns now)
     return now < a->stops_at;
 }
 
-static struct id find_rival(const struct agent *a, const struct runner *tr)
+static struct id find_blocker(const struct agent *a, const struct runner *tr)
 {
     for (const struct omap_node *n = omap_first(&a->runners); n != NULL; n = omap_next(n)) {
         const struct runner *other = omap_value(n);
@@ -558,7 +560,7 @@ static int begin_operation(struct agent *a, struct runner *tr, struct agent_oper
 {
     int rc;
 
-    if (counts_as_preparing(op->kind) && next_place(a)->until > now)
+    if (counts_as_preparing(op->kind) && next_free_permit(a)->until > now)
         return 0;
     op->task_id = tr->id;
     op->token = ++a->next_token;
@@ -573,7 +575,7 @@ static int begin_operation(struct agent *a, struct runner *tr, struct agent_oper
         return rc;
     }
     if (counts_as_preparing(op->kind))
-        *next_place(a) = (struct place){ op->token, mono_after(now, PLACE_NS) };
+        *next_free_permit(a) = (struct permit){ op->token, mono_after(now, PERMIT_NS) };
     return 1;
 }
 
@@ -597,7 +599,7 @@ static int step_runner(struct agent *a, struct runner *tr, mono_ns now, wall_ns 
         status_fail(tr, MAIN_CONTAINER, TASK_CAUSE_UNKNOWN, work_quarantine_text(WORK_AGENT));
     }
     if (runner_may_start(tr))
-        tr->rival = find_rival(a, tr);
+        tr->blocker = find_blocker(a, tr);
     kind = runner_next(tr, now, wall);
     work_end();
     if (kind == RUNNER_NOTHING || (kind == AGENT_CONTAINER_STOP && must_leave_first(a, tr, now)))
@@ -651,8 +653,8 @@ static int step_runners(struct agent *a, mono_ns now, wall_ns wall, mono_ns *dea
         if (runner_is_gone(tr))
             remove_runner(a, tr);
     }
-    if (next_place(a)->until > now)
-        *deadline = MIN(*deadline, next_place(a)->until);
+    if (next_free_permit(a)->until > now)
+        *deadline = MIN(*deadline, next_free_permit(a)->until);
     return 0;
 }
 
@@ -663,7 +665,7 @@ static bool awaits_role(const struct runner *tr)
            !runner_is_ending(tr) && primary_check_is_used(&tr->task->spec);
 }
 
-static bool has_news(const struct runner *tr)
+static bool has_unreported_status(const struct runner *tr)
 {
     return tr->task != NULL && tr->dirty && !awaits_role(tr);
 }
@@ -675,7 +677,7 @@ static int build_report(struct agent *a, struct report *out)
         struct reported *row;
         int rc;
 
-        if (!has_news(tr) || out->tasks.count >= ASSIGNED_MAX)
+        if (!has_unreported_status(tr) || out->tasks.count >= ASSIGNED_MAX)
             continue;
         row = LIST_ADD(&out->tasks);
         if (row == NULL)

@@ -79,7 +79,8 @@ static bool share_a_volume(const struct exclusive_resources *a, const struct exc
 }
 
 bool exclusive_resources_must_wait(const struct task *t, const struct exclusive_resources *own,
-                                   const struct exclusive_resources *other, enum rival_state state)
+                                   const struct exclusive_resources *other,
+                                   enum other_task_state state)
 {
     bool has_same_slot = own->slot == other->slot && id_equal(&own->service_id, &other->service_id);
 
@@ -87,7 +88,7 @@ bool exclusive_resources_must_wait(const struct task *t, const struct exclusive_
         return false;
     if (!other->is_known) /* its row was gone before this daemon started */
         return true;
-    if (state == RIVAL_STOPS)
+    if (state == OTHER_TASK_STOPS)
         return has_same_slot || share_a_volume(own, other);
     return has_same_slot && t->sharing == TASK_SHARING_ALONE;
 }

@@ -21,11 +21,12 @@ NODISCARD int exclusive_resources_read(const struct task *t, const struct id *no
                                        struct exclusive_resources *out);
 void exclusive_resources_deinit(struct exclusive_resources *f);
 
-enum rival_state { RIVAL_STAYS, RIVAL_STOPS };
+enum other_task_state { OTHER_TASK_STAYS, OTHER_TASK_STOPS };
 
 /* Whether `t`, with the resources `own`, must wait for a task whose containers run. Services may share a
  * volume on purpose, so a volume makes it wait only for a task that stops. */
 bool exclusive_resources_must_wait(const struct task *t, const struct exclusive_resources *own,
-                                   const struct exclusive_resources *other, enum rival_state state);
+                                   const struct exclusive_resources *other,
+                                   enum other_task_state state);
 
 #endif /* NODE_WORKER_AGENT_EXCLUSIVE_RESOURCES_H */

@@ -43,7 +43,7 @@ bool runner_waits_for(const struct runner *tr, const struct runner *other)
 
     return other != tr &&
            exclusive_resources_must_wait(tr->task, &tr->resources, &other->resources,
-                                         stops ? RIVAL_STOPS : RIVAL_STAYS) &&
+                                         stops ? OTHER_TASK_STOPS : OTHER_TASK_STAYS) &&
            runner_is_active(other);
 }
 
@@ -78,7 +78,7 @@ static int next_towards_running(struct runner *tr, wall_ns wall)
 
         if (op != RUNNER_NOTHING || desired(tr) < TASK_RUNNING)
             return op;
-        if (!id_is_none(&tr->rival)) {
+        if (!id_is_none(&tr->blocker)) {
             status_waiting(tr);
             return RUNNER_NOTHING;
         }

@@ -74,7 +74,7 @@ struct runner {
     bool has_sandbox;
 
     struct exclusive_resources resources;
-    struct id rival; /* the task that has to stop before this one starts; or none */
+    struct id blocker; /* the task that has to stop before this one starts; or none */
 
     enum runner_readiness readiness;
     char readiness_output[RUNNER_OUTPUT_MAX + 1];
@@ -107,7 +107,7 @@ enum { RUNNER_NOTHING = -1 };
 /* What to do now: an agent_operation_kind, or RUNNER_NOTHING. */
 int runner_next(struct runner *tr, mono_ns now, wall_ns wall);
 
-/* Its start may be the next step: set `rival` before runner_next(). */
+/* Its start may be the next step: set `blocker` before runner_next(). */
 bool runner_may_start(const struct runner *tr);
 bool runner_waits_for(const struct runner *tr, const struct runner *other);
 

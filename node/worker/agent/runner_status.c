@@ -80,7 +80,7 @@ void status_waiting(struct runner *tr)
 
     if (tr->status.state >= TASK_STARTING) /* later ones belong to status_update() */
         return;
-    (void)snprintf(text, sizeof(text), "waiting for task %.12s to stop", tr->rival.text);
+    (void)snprintf(text, sizeof(text), "waiting for task %.12s to stop", tr->blocker.text);
     set_details(tr, TASK_CAUSE_RIVAL, text, NULL);
 }
 

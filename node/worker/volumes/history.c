@@ -51,8 +51,8 @@ static bool is_same_period(enum keep_period period, wall_ns a, wall_ns b)
     return strcmp(names[0], names[1]) == 0;
 }
 
-uint32_t history_places(const struct backup_history *h, const struct id *cluster, uint32_t keep,
-                        enum keep_period period)
+uint32_t history_keep_count(const struct backup_history *h, const struct id *cluster, uint32_t keep,
+                            enum keep_period period)
 {
     wall_ns before = h->listed_at;
 

@@ -41,10 +41,11 @@ bool snapshot_is_of(const struct snapshot_record *s, const struct id *cluster);
 
 enum keep_period { KEEP_LAST, KEEP_DAILY, KEEP_WEEKLY, KEEP_MONTHLY };
 
-/* restic fills a --keep option from the latest date down. Returns `keep` plus the places that the
- * cluster's snapshots with future dates take. */
-uint32_t history_places(const struct backup_history *h, const struct id *cluster, uint32_t keep,
-                        enum keep_period period);
+/* Returns the number for one of restic's --keep options. restic counts from the latest date down,
+ * so snapshots with future dates would use up `keep`. The result is `keep` plus the periods that
+ * the cluster's snapshots with future dates occupy. */
+uint32_t history_keep_count(const struct backup_history *h, const struct id *cluster, uint32_t keep,
+                            enum keep_period period);
 
 /* Where the volume shrank to less than a quarter, the snapshot before does not expire. Nor does the one
  * after, by which later runs see the same. */

@@ -25,20 +25,21 @@ static int mark_expired(const struct copy *c, const struct restic *r, struct bac
             strcmp(snapshot_tag(&h->list.items[i], TAG_COMPANION), cluster_of(c)->text) == 0;
     if (s->keep_last + s->keep_daily + s->keep_weekly + s->keep_monthly == 0)
         return 0;
-    rc = RESTIC_JSON(
-        r, &groups, "forget", "--dry-run", "--no-lock", "--host", "shoal", "--group-by", "host",
-        "--tag", path_of(TAG_CLUSTER "%s", cluster_of(c)->text).text,
-        path_of("--keep-last=%" PRIu32, history_places(h, cluster_of(c), s->keep_last, KEEP_LAST))
-            .text,
-        path_of("--keep-daily=%" PRIu32,
-                history_places(h, cluster_of(c), s->keep_daily, KEEP_DAILY))
-            .text,
-        path_of("--keep-weekly=%" PRIu32,
-                history_places(h, cluster_of(c), s->keep_weekly, KEEP_WEEKLY))
-            .text,
-        path_of("--keep-monthly=%" PRIu32,
-                history_places(h, cluster_of(c), s->keep_monthly, KEEP_MONTHLY))
-            .text);
+    rc =
+        RESTIC_JSON(r, &groups, "forget", "--dry-run", "--no-lock", "--host", "shoal", "--group-by",
+                    "host", "--tag", path_of(TAG_CLUSTER "%s", cluster_of(c)->text).text,
+                    path_of("--keep-last=%" PRIu32,
+                            history_keep_count(h, cluster_of(c), s->keep_last, KEEP_LAST))
+                        .text,
+                    path_of("--keep-daily=%" PRIu32,
+                            history_keep_count(h, cluster_of(c), s->keep_daily, KEEP_DAILY))
+                        .text,
+                    path_of("--keep-weekly=%" PRIu32,
+                            history_keep_count(h, cluster_of(c), s->keep_weekly, KEEP_WEEKLY))
+                        .text,
+                    path_of("--keep-monthly=%" PRIu32,
+                            history_keep_count(h, cluster_of(c), s->keep_monthly, KEEP_MONTHLY))
+                        .text);
     expired = json_object_get(json_array_get(groups, 0), "remove");
     for (size_t i = 0; i < json_array_size(expired); i++) {
         const char *id = json_string_value(json_object_get(json_array_get(expired, i), "id"));

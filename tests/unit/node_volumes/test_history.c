@@ -108,11 +108,11 @@ TEST(test_future_dates_take_no_places_and_are_restored_last)
     ADD(a, "a5", "cluster-c")->time = a->listed_at + 68 * day;
     ADD(a, "a6", "companion-c")->time = a->listed_at + 200 * day;
     ADD(a, "a7", "cluster-other")->time = a->listed_at + 300 * day;
-    assert_int_equal(history_places(a, &cluster, 0, KEEP_LAST), 0);
-    assert_int_equal(history_places(a, &cluster, 10, KEEP_LAST), 14);
-    assert_int_equal(history_places(a, &cluster, 10, KEEP_DAILY), 13);
-    assert_int_equal(history_places(a, &cluster, 10, KEEP_WEEKLY), 12);
-    assert_int_equal(history_places(a, &cluster, 10, KEEP_MONTHLY), 11);
+    assert_int_equal(history_keep_count(a, &cluster, 0, KEEP_LAST), 0);
+    assert_int_equal(history_keep_count(a, &cluster, 10, KEEP_LAST), 14);
+    assert_int_equal(history_keep_count(a, &cluster, 10, KEEP_DAILY), 13);
+    assert_int_equal(history_keep_count(a, &cluster, 10, KEEP_WEEKLY), 12);
+    assert_int_equal(history_keep_count(a, &cluster, 10, KEEP_MONTHLY), 11);
     assert_chosen("", "a", 0, "a2");
     assert_chosen("a4", "a", 0, "a4");
     a->listed_at = day;

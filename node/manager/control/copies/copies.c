@@ -1,13 +1,20 @@
-/* Steps moves (move.c), standby copies (standby.c), backups (backups.c) and trials (trial.c), each a struct
- * machine that holds only its decisions. In each pass a machine says whether its volumes stay in their phase,
- * enter another or fail, and this file edits them. Entering a phase is what issues its commands.
+/* Drives the state machines that copy volumes: moves (move.c), standby copies (standby.c), backups
+ * (backups.c) and trials (trial.c), and passes the nodes' reports to them. In each reconcile pass, a
+ * machine decides whether its volumes stay in their phase, enter another phase or fail. The nodes'
+ * commands follow from the stored phase, so entering a phase is what issues its commands.
+ *
+ * Terms:
+ *   - A group is the volumes that take part in one operation together.
+ *   - A leftover is a standing command to a node to rename or to delete its copy.
  *
  * Invariants:
- *   - A report counts only if it repeats a command that its node has now, so a late one changes nothing.
- *   - The volumes of a group change their phase together, and the failure of one fails all.
- *   - A node is told to delete a copy only if a user gave it up, or a newer whole one was seen. The
- *     command is withdrawn if that node is away while the holder's data is out of reach.
- *   - No task gets a volume whose restore or adoption was cut off while it was installed. */
+ *   - A report counts only if it repeats a command that its node has now. So a late report changes
+ *     nothing.
+ *   - The volumes of a group change their phase together, and the failure of one volume fails all.
+ *   - A node is told to delete a copy only if a user has given the copy up, or if a newer complete
+ *     copy was seen. The command is withdrawn if the node is away while the holder's data is out of
+ *     reach, because the copy may then be the last one.
+ *   - No task gets a volume whose restore or adoption was interrupted while it was being installed. */
 #include <errno.h>
 #include <limits.h>
 
@@ -35,15 +42,18 @@ void copy_enter(struct plan *p, struct volume_copy *c, enum copy_phase phase)
         c->set = (struct volume_set){ 0 };
 }
 
-/* Nothing of this is new to an older manager. The removed node stays the holder, so the tasks wait; without
- * `made_at`, its machine does not inherit the claim when it joins again. The mirror's node keeps its copy as a
- * volume of another name, because it has all the former data if the install had not begun. */
+/* Marks the volume as missing, because the removed node may have replaced only a part of its files.
+ *
+ * The removed node stays the holder, so the tasks wait. `made_at` is cleared, or the same machine
+ * would inherit the claim when it joins again. The mirror's node keeps its copy as a volume of
+ * another name, because that copy has all the former data if installing had not begun. Only fields
+ * that older managers know are used, so they keep the tasks waiting too. */
 void copies_note_lost_install(struct plan *p, struct volume *v, const struct id *node)
 {
     if (!volume_is_rewritten(v) || plan_get_node(p, node) != NULL)
         return;
     if (volume_is_mirrored(v)) {
-        v->mirror->size = 0; /* so a label asks for it again */
+        v->mirror->size = 0; /* lets a label request the mirror again */
         mirror_give_up(p, v, "its holder was removed during a restore or adoption");
     }
     if (id_is_none(&v->node_id) && str_set(&v->node_name, node->text) < 0)
@@ -55,7 +65,8 @@ void copies_note_lost_install(struct plan *p, struct volume *v, const struct id 
     volume_keep_leftovers(v);
 }
 
-/* Takes the group one step, and returns what was decided. */
+/* Advances the group by one step. Returns the phase that it has entered, STAY, or an error. The
+ * least answer of the volumes counts, so an error wins, and no volume goes ahead of the others. */
 static int step(struct plan *p, const struct machine *m, const struct group *g)
 {
     struct errmsg why = { "" };
@@ -90,6 +101,8 @@ struct match {
     bool is_found;
 };
 
+/* Compares a present command with the command that a report repeats. An older node drops the fields
+ * that it does not know, so those fields are compared only if the report has them. */
 static void match_command(void *ctx, const struct id *node, const struct copy_command *command)
 {
     struct match *m = ctx;
@@ -103,8 +116,9 @@ static void match_command(void *ctx, const struct id *node, const struct copy_co
         as_read.backup = &backup;
     }
     as_read.discards = command->discards && m->command->discards; /* a node before 0.6 skips it */
-    as_read.epoch = m->command->epoch == 0 ? 0 : command->epoch;  /* and before 0.7, this */
-    if (command->action == COPY_INSTALL) /* it has to end also on a node that has gone back */
+    as_read.epoch = m->command->epoch == 0 ? 0 : command->epoch;  /* a node before 0.7 skips it */
+    /* Installing cannot be cancelled, so its report must also match after a downgrade of the node. */
+    if (command->action == COPY_INSTALL)
         as_read.set = m->command->set;
     if (command->action == COPY_INSTALL && command->backup != NULL && m->command->backup != NULL)
         as_read.backup = m->command->backup;
@@ -112,8 +126,9 @@ static void match_command(void *ctx, const struct id *node, const struct copy_co
         m->is_found = true;
 }
 
-/* A node has carried out the command for a leftover. The copy of a failed move is then deleted, unless the
- * source is gone: it may be the only one. */
+/* Removes a leftover whose command the node has carried out. If the node has undone the install of a
+ * failed move, its copy is deleted next. But if the source's data is out of reach, that copy may be
+ * the last one, and is kept under another name. */
 static void end_leftover(struct plan *p, const struct volume *seen, size_t index)
 {
     const struct volume_leftover l = seen->leftovers.items[index];
@@ -133,7 +148,8 @@ static void end_leftover(struct plan *p, const struct volume *seen, size_t index
         v->backup.drop_at = p->now.wall; /* the claim of a removed volume has waited for this */
 }
 
-/* The target's command to receive stands through several phases, but its success ends only the first. */
+/* Returns whether the copy's present phase waits for this report. An error always counts. The
+ * target's command to receive lasts for several phases, but its success ends only preparing. */
 static bool is_awaited(const struct volume_copy *c, const struct copy_report *r)
 {
     return id_equal(&c->id, &r->command.copy_id) && r->command.action != COPY_KEEP &&
@@ -154,7 +170,8 @@ static const struct machine *machine_awaiting(const struct volume *v, const stru
     return NULL;
 }
 
-/* The volumes that are installed together all wait for it. */
+/* Records why a node cannot install yet. The volumes of a group are installed together, so each
+ * volume without an obstacle of its own shows this obstacle. */
 static void note_obstacle(struct plan *p, const struct volume *seen, const struct node *n,
                           const struct copy_report *r)
 {
@@ -222,8 +239,9 @@ void copies_reported(struct plan *p, const struct id *node, const struct copy_re
 
 /* --- Reconcile passes */
 
-/* Forgets the leftover of a removed node, one in each pass: the change brings another pass. A node that is
- * away has not yet deleted its copy, and keeps it if the holder's data is gone: it may be the last one. */
+/* Forgets the leftovers of removed nodes, one in each pass; the change causes another pass. Also
+ * withdraws a deletion from a node that is away, if the holder's data is out of reach. That node has
+ * not deleted its copy yet, and the copy may be the last one. */
 static void follow_leftovers(struct plan *p, const struct volume *seen)
 {
     size_t removed = SIZE_MAX;
@@ -243,7 +261,8 @@ static void follow_leftovers(struct plan *p, const struct volume *seen)
         v->leftovers.items[removed] = v->leftovers.items[--v->leftovers.count];
 }
 
-/* The first volume of a move takes the steps for all. True: tasks have to stop, or may get a node. */
+/* Advances the move of `v`, but only if `v` is the first volume of its group, so that the group takes
+ * one step in a pass. Returns whether tasks have to stop or may now get a node. */
 static bool step_move(struct plan *p, const struct volume *v)
 {
     struct group g = group_by_move(p, &v->move->id);
@@ -252,7 +271,7 @@ static bool step_move(struct plan *p, const struct volume *v)
     return next < 0 || next == PHASE_STOPPING || next == MOVE_HANDED_OVER;
 }
 
-/* The first volume of a set takes the steps for all. */
+/* Advances a set of refreshes or backup jobs, but only if `v` is its first volume. */
 static int step_set(struct plan *p, const struct machine *m, const struct volume *v,
                     const struct volume_set *set)
 {
@@ -261,7 +280,8 @@ static int step_set(struct plan *p, const struct machine *m, const struct volume
     return g.count > 0 && id_equal(&g.volumes[0], &v->id) ? step(p, m, &g) : STAY;
 }
 
-/* Each step may edit the volume, so it is looked up again after each. */
+/* Returns whether tasks have to stop or may now get a node. Editing a volume replaces it with a
+ * copy, so the volume is looked up again after each step. */
 static bool reconcile_volume(struct plan *p, struct id id)
 {
     const struct volume *v = plan_get_volume(p, &id);

@@ -1,9 +1,14 @@
-/* Keeps labels from backing up new data on top of the backups of lost data.
+/* Keeps the backups that labels request from burying the backups of lost data.
  *
- * A stack that is deployed on a new cluster starts with empty volumes, whose first backup would be the one
- * that a restore takes. So until a volume has been saved or restored, its holder looks into the repository:
- * at once, and again before each scheduled attempt, since a disk may have been mounted meanwhile. If there
- * are backups, the volume counts as one whose data was missing, until a user restores it or backs it up. */
+ * A stack that is deployed on a new cluster starts with empty volumes. A backup of such a volume
+ * would become the newest backup, which a restore takes by default. So until a volume has been saved
+ * or restored, its holder lists the repository: at once, and again before each scheduled backup,
+ * since a disk may have been mounted meanwhile. If the repository has backups, the volume is treated
+ * as if its data were missing, until a user restores it or backs it up.
+ *
+ * Terms:
+ *   - A look is the listing job that searches the repository for earlier backups.
+ *   - A volume owns the backups in a repository if its present data was saved there or restored. */
 #include <errno.h>
 #include <string.h>
 
@@ -26,7 +31,8 @@ static bool was_saved_or_restored(const struct volume_backup *b)
     return b->good_at != 0 || b->restored_from != 0;
 }
 
-/* This outlasts the settings, so that a stack which is removed and deployed again continues its backups. */
+/* Records whether the volume owns the backups in `repository`. The record outlasts the backup
+ * settings, so that a stack which is removed and deployed again continues its backups. */
 static void note_owner(struct plan *p, struct volume *v, const char *repository)
 {
     if (v->backup.was_missing) {
@@ -41,7 +47,8 @@ static void note_owner(struct plan *p, struct volume *v, const char *repository)
 void earlier_backups_configure(struct plan *p, struct volume *v, const struct backup_settings *s)
 {
     const struct backup_settings *old = v->backup.settings;
-    bool is_elsewhere = old == NULL || s == NULL || strcmp(old->repository, s->repository) != 0;
+    bool changes_repository =
+        old == NULL || s == NULL || strcmp(old->repository, s->repository) != 0;
 
     if (old != NULL || s != NULL)
         note_owner(p, v, old != NULL ? old->repository : s->repository);
@@ -49,13 +56,16 @@ void earlier_backups_configure(struct plan *p, struct volume *v, const struct ba
     backup_configure(p, v, s);
     v->protection.looked_at = 0;
     str_clear(&v->protection.look_error);
-    if (is_elsewhere) {
+    /* The reasons to suspend the schedule concerned the old repository. A look decides again. */
+    if (changes_repository) {
         v->backup.unbound_at = v->unbound_at;
         v->backup.was_missing = v->protection.awaits_restore = false;
     }
 }
 
-/* The words are restic's. It also says so of some places that it cannot reach; the backup then fails too. */
+/* Returns whether restic has found no repository. Older versions of restic have no exit status for
+ * that, and nodes report only the text. restic also says so of some repositories that it cannot
+ * reach. That is harmless, because the backup to such a repository fails too. */
 static bool says_no_repository(const char *error)
 {
     return strstr(error, "unable to open config file") != NULL ||
@@ -72,6 +82,7 @@ static void take_result(struct plan *p, struct volume *v)
     v->protection.looked_at = p->now.wall;
     copy_set_error(p, &v->protection.look_error,
                    has_failed ? backup_error_outline(error, outline) : "");
+    /* After a failed look, earlier backups may still exist, so the next backup waits for a retry. */
     if (has_failed && b->next_at != 0)
         b->next_at = MAX(b->next_at, p->now.wall + COPY_RETRY_NS);
     if (error[0] == '\0' && b->snapshots.count > 0)
@@ -79,6 +90,7 @@ static void take_result(struct plan *p, struct volume *v)
     backup_drop_job(v);
 }
 
+/* A look is due once at first, before each scheduled backup, and some time after a failed look. */
 static bool is_look_due(struct plan *p, const struct volume *v)
 {
     const struct volume_protection *own = &v->protection;
@@ -98,11 +110,13 @@ void earlier_backups_look(struct plan *p, struct volume *v)
         take_result(p, v);
     note_owner(p, v, b->settings->repository);
     if (own->awaits_restore) {
+        /* The schedule stays off until a user's restore or backup clears `was_missing`. */
         own->awaits_restore = b->was_missing;
         b->next_at = b->was_missing ? 0 : backup_next_time(b->settings->schedule, p->now.wall);
     } else if (was_saved_or_restored(b) ||
                (own->own_epoch == v->epoch &&
                 strcmp(own->own_repository, b->settings->repository) == 0)) {
+        /* The backups in the repository are of this data, so no look is needed. */
         str_clear(&own->look_error);
     } else if (b->job == NULL && is_look_due(p, v) &&
                check_copies(plan_get_node(p, &v->node_id), &why) == 0 &&

@@ -1,4 +1,5 @@
-/* Reads and checks the labels by which a service asks for backups, standby copies and mirrors. */
+/* Reads and checks the labels by which a service asks for backups, standby copies and mirrors.
+ * protection.c applies what the labels request, and defines the terms. */
 #include <stdio.h>
 #include <string.h>
 
@@ -29,7 +30,9 @@ bool protection_differs(const struct service_spec *a, const struct service_spec 
     return false;
 }
 
-/* `docker stack deploy` puts the stack's name before that of a secret, but leaves labels as they are. */
+/* Returns the name of the secret that the label `key` refers to. `docker stack deploy` prefixes the
+ * names of secrets with the stack's name, but does not change labels. So the stack's secret is
+ * preferred, and otherwise the label's value counts as the full name. */
 static char *secret_of(const struct store *s, const struct service_spec *spec, const char *key)
 {
     char scoped[2 * OBJECT_NAME_LEN_MAX];
@@ -56,6 +59,7 @@ bool protection_may_run(const struct volume *v, const char *key, const char *com
            strcmp(text_of(spec, key), command) == 0;
 }
 
+/* Checks the value of each protection label whose key begins with `prefix`. */
 static int check_values(const struct store *s, const struct service_spec *spec, const char *prefix,
                         struct errmsg *why)
 {
@@ -107,10 +111,13 @@ int protection_read_backups(struct plan *p, const struct service *s, struct back
     return 0;
 }
 
+/* Fails unless the service has a volume that labels can protect. Only a volume with a claim can be
+ * protected, and a name that several replicas use has no claim. Caches and shared read-only volumes
+ * are skipped, since the service stores nothing in them that it could lose. */
 static int check_volumes(struct plan *p, const struct service *s, struct errmsg *why)
 {
     const struct wanted_volumes all = volumes_of_slot(p, s, 1);
-    bool has_one = false;
+    bool has_protectable = false;
 
     for (size_t i = 0; i < all.count; i++) {
         const struct wanted_volume *w = &all.items[i];
@@ -123,20 +130,22 @@ static int check_volumes(struct plan *p, const struct service *s, struct errmsg 
                 "labels cannot protect volume %s, because several replicas use that name; "
                 "put {{.Task.Slot}} into it",
                 w->name);
-        has_one = has_one || volume_may_be_claimed(p, w->name);
+        has_protectable = has_protectable || volume_may_be_claimed(p, w->name);
     }
-    return has_one ? 0
-                   : errmsg_set(why, ERR_INVALID,
-                                "labels for backups, standby copies and mirrors need a service "
-                                "that is not global, with a "
-                                "named volume that is not a cache and has no mount options; mount "
-                                "one, or remove them");
+    return has_protectable
+               ? 0
+               : errmsg_set(why, ERR_INVALID,
+                            "labels for backups, standby copies and mirrors need a service "
+                            "that is not global, with a "
+                            "named volume that is not a cache and has no mount options; mount "
+                            "one, or remove them");
 }
 
 int protection_check(struct plan *p, const struct service *s, struct errmsg *why)
 {
     const struct node *old = manager_lacking(p->store, CAPABILITY_PROTECTION);
 
+    /* Any manager may become the leader, and an older leader would ignore the labels. */
     if (old != NULL)
         return errmsg_set(
             why, ERR_INVALID,

@@ -132,21 +132,31 @@ static struct user user_in(struct plan *p, const struct id *service, const struc
     return u;
 }
 
-/* Ranks a service as the user for a trial; higher is better. The aim is the service that owns the
- * data. In order of weight: the service has the label that schedules trials (4), is replicated and
- * so keeps running (2), and may write to the volume (1).
- *
- * Returns 0 if the service does not mount the volume, or if the trial's command comes from the
- * label of another service. */
+/* The marks of the service that owns a volume's data. Each mark outweighs all lower marks together. */
+enum {
+    RANK_MOUNTS = 1 << 0,
+    RANK_WRITES = 1 << 1,
+    RANK_IS_REPLICATED = 1 << 2, /* it keeps running, unlike a job */
+    RANK_SCHEDULES_TRIALS = 1 << 3,
+};
+
+/* Ranks a service as the user for a trial; higher is better. Returns 0 if the service does not
+ * mount the volume, or if the trial's command comes from the label of another service. */
 static int rank(const struct user *u, const struct volume *v)
 {
     const struct wanted_volume *mount = wanted_find(&u->volumes, v->name);
+    int marks = RANK_MOUNTS;
 
     if (mount == NULL || !protection_may_run(v, LABEL_BACKUP_TRIAL_CMD,
                                              v->backup.settings->trial_cmd, &u->service->spec))
         return 0;
-    return 1 + !mount->is_read_only + 2 * (u->service->spec.mode.replicated != NULL) +
-           4 * !str_is_empty(str_map_get(&u->service->spec.labels, LABEL_BACKUP_TRIAL_SCHEDULE));
+    if (!mount->is_read_only)
+        marks |= RANK_WRITES;
+    if (u->service->spec.mode.replicated != NULL)
+        marks |= RANK_IS_REPLICATED;
+    if (!str_is_empty(str_map_get(&u->service->spec.labels, LABEL_BACKUP_TRIAL_SCHEDULE)))
+        marks |= RANK_SCHEDULES_TRIALS;
+    return marks;
 }
 
 static struct user choose_user(struct plan *p, const struct volume *v, const struct group *g)

@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/invariant.h"
 #include "gossip/candidate.h"
 #include "gossip/contact.h"
 #include "gossip/dissemination.h"
@@ -381,6 +382,34 @@ static mono_ns next_deadline(const struct gossip *g)
     return deadline;
 }
 
+/* Checks what README.md states about `digest` and `live`. That visits every member, so larger
+ * clusters are not checked. */
+static void check_invariants(const struct gossip *g)
+{
+    enum { CHECKED_MEMBERS_MAX = 16 };
+    uint64_t digest = 0;
+    size_t live = 0;
+
+    if (!DCHECK_IS_ON || g->members.slot_count > CHECKED_MEMBERS_MAX)
+        return;
+    for (size_t slot = 0; slot < g->members.slot_count; slot++) {
+        const struct member *m = member_at(&g->members, slot);
+        bool is_live;
+
+        if (m == NULL)
+            continue;
+        is_live = m != g->self && (m->status == GOSSIP_ALIVE || m->status == GOSSIP_SUSPECT);
+        CHECK(is_live == (m->live_index != NOT_LIVE));
+        live += is_live;
+        if (m->record != NULL)
+            digest += m->record->hash;
+        for (unsigned i = 0; m->suspicion != NULL && i < m->suspicion->count; i++)
+            digest += m->suspicion->by[i].blob->hash;
+    }
+    CHECK(live == g->members.live_count);
+    CHECK(digest == g->digest);
+}
+
 int gossip_step(struct gossip *g, const struct gossip_event *event, mono_ns now,
                 struct gossip_output *out)
 {
@@ -399,6 +428,7 @@ int gossip_step(struct gossip *g, const struct gossip_event *event, mono_ns now,
         run_due(g);
     g->asked = g->started && !g->left ? next_deadline(g) : MONO_NEVER;
     output_finish(&g->out, mono_after(g->asked, g->stalled), out);
+    check_invariants(g);
     if (rc == 0 && g->oom)
         rc = -ENOMEM;
     return rc;

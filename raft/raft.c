@@ -12,6 +12,7 @@
 
 #include "base/collections/array.h"
 #include "base/err.h"
+#include "base/invariant.h"
 #include "raft/core.h"
 
 /* --- creation */
@@ -448,6 +449,25 @@ static void run_due(struct raft *r)
     run_snapshots(r);
 }
 
+/* Checks the order of the indexes that README.md states. The safety rules of terms, votes and the
+ * log are checked in every build, where those values change. */
+static void check_invariants(const struct raft *r, const struct raft_output *out)
+{
+    if (!DCHECK_IS_ON || !r->started)
+        return;
+    CHECK(r->log.base.last.index <= r->applied_index);
+    CHECK(r->applied_index <= r->emitted_index);
+    /* A node whose disk has lost entries starts with more applied than its log has. So the bound
+     * holds only for the entries that this step hands out. */
+    if (out->committed_count > 0) {
+        CHECK(r->emitted_index <= r->commit_index);
+        CHECK(r->emitted_index <= r->log.stable);
+    }
+    CHECK(r->commit_index <= log_last(&r->log).index);
+    CHECK(r->log.stable <= log_last(&r->log).index);
+    CHECK(log_last(&r->log).term <= r->term);
+}
+
 int raft_step(struct raft *r, const struct raft_event *event, mono_ns now_ns,
               struct raft_output *out)
 {
@@ -466,6 +486,7 @@ int raft_step(struct raft *r, const struct raft_event *event, mono_ns now_ns,
     if (rc >= 0)
         run_due(r);
     out_finish(r, out);
+    check_invariants(r, out);
     return rc;
 }
 

@@ -579,6 +579,24 @@ static int begin_operation(struct agent *a, struct runner *tr, struct agent_oper
     return 1;
 }
 
+/* Checks the invariants of README.md for a container that is about to start. Release builds check
+ * too, because a second start could repeat a job, and a second writer could corrupt a volume. The
+ * daemon's abort leaves the containers running. */
+static void check_start(const struct agent *a, const struct runner *tr)
+{
+    bool is_first = true;
+
+    CHECK(!tr->containers[tr->current].started);
+    CHECK(!runner_is_ending(tr));
+    for (unsigned i = 0; i < TASK_CONTAINERS_MAX; i++)
+        is_first = is_first && !tr->containers[i].started;
+    if (is_first) {
+        const struct id blocker = find_blocker(a, tr);
+
+        CHECK(id_is_none(&blocker));
+    }
+}
+
 static int step_runner(struct agent *a, struct runner *tr, mono_ns now, wall_ns wall)
 {
     struct agent_operation op = { .task = tr->task };
@@ -607,6 +625,8 @@ static int step_runner(struct agent *a, struct runner *tr, mono_ns now, wall_ns 
     op.kind = (enum agent_operation_kind)kind;
     op.container = tr->current;
     rc = begin_operation(a, tr, &op, now);
+    if (rc == 1 && op.kind == AGENT_CONTAINER_START)
+        check_start(a, tr);
     if (rc == 1)
         runner_begin(tr, op.kind, op.token);
     return MIN(rc, 0);

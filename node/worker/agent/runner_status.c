@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/invariant.h"
 #include "base/slice.h"
 #include "base/utf8.h"
 #include "node/shared/object/fixed_texts.h"
@@ -47,6 +48,8 @@ void status_advance(struct runner *tr, enum task_state state, const char *messag
 {
     if (state <= tr->status.state)
         return;
+    /* After a final state, the managers give away the task's addresses and start its successor. */
+    DCHECK(IMPLIES(task_state_is_terminal(state), !runner_is_active(tr)));
     tr->status.state = state;
     tr->status.timestamp = wall;
     set_details(tr, TASK_CAUSE_UNKNOWN, message, NULL);

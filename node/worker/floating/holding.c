@@ -18,6 +18,7 @@
 #include "node/worker/floating/holding.h"
 
 #include "base/attr.h"
+#include "base/invariant.h"
 
 /* After this long with a leader, the node's assignment counts as current. */
 #define CURRENT_NS NS_PER_S
@@ -90,9 +91,31 @@ static void change_state(struct address_holding *h, const struct holding_input *
     h->epoch = in->epoch;
 }
 
+/* Checks the invariants of holding.h for the step from `before` to `h`. */
+static void check_invariants(const struct address_holding *before, const struct address_holding *h,
+                             const struct holding_input *in, const struct holding_output *out)
+{
+    bool may_hold = in->is_assigned && in->has_carrier;
+    bool inherits_lease = before->epoch == 0 && in->is_leased;
+
+    if (!DCHECK_IS_ON)
+        return;
+    CHECK(IMPLIES(h->state != HOLDING_IDLE, may_hold));
+    CHECK(IMPLIES(out->renews || out->announces, h->state == HOLDING_HELD && !out->releases));
+    if (!in->has_leader) {
+        bool had_address = before->state == HOLDING_HELD || inherits_lease;
+
+        CHECK(!out->probes && !out->announces);
+        CHECK((h->state == HOLDING_HELD) == (had_address && may_hold && !in->was_announced));
+    } else if (h->state == HOLDING_HELD && in->was_claimed) {
+        CHECK(out->announces || h->announce_at <= h->announced_at + DEFEND_NS);
+    }
+}
+
 struct holding_output holding_step(struct address_holding *h, const struct holding_input *in,
                                    mono_ns now)
 {
+    const struct address_holding before = *h;
     struct holding_output out = { 0 };
     mono_ns age;
 
@@ -119,5 +142,6 @@ struct holding_output holding_step(struct address_holding *h, const struct holdi
                     is_due(&h->announce_at, now, announce_interval(age));
     if (out.announces)
         h->announced_at = now;
+    check_invariants(&before, h, in, &out);
     return out;
 }

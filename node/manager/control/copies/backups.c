@@ -35,6 +35,7 @@
 #include "base/time/cron.h"
 #include "node/manager/control/copies/impl.h"
 #include "node/manager/control/copies/protection.h"
+#include "node/manager/control/plan/invariants.h"
 #include "node/manager/control/volumes/claim.h"
 
 #define RETRY_NS (300 * (int64_t)NS_PER_S)
@@ -524,7 +525,20 @@ static void fail(struct plan *p, struct volume *v, const char *error)
     end(p, v, error);
 }
 
-const struct machine backup_machine = { decide, confirm, enter, fail, reported };
+static void check_entry(struct plan *p, const struct volume *v, int step)
+{
+    const struct backup_job *job = v->backup.job;
+    bool has_succeeded = job->is_done && str_is_empty(job->error);
+
+    /* Tasks stop only for a backup that was fetched, and data is replaced only after that stop. */
+    PLAN_REQUIRE(p, v->name, IMPLIES(step == BACKUP_STOPPING, has_succeeded));
+    PLAN_REQUIRE(p, v->name, IMPLIES(step == BACKUP_INSTALLING, job->step == BACKUP_STOPPING));
+    /* Otherwise tasks would start on a part of the backup's files. */
+    PLAN_REQUIRE(p, v->name,
+                 IMPLIES(step == BACKUP_ENDED && job->step == BACKUP_INSTALLING, has_succeeded));
+}
+
+const struct machine backup_machine = { decide, confirm, check_entry, enter, fail, reported };
 
 static bool is_set_busy(struct plan *p, const struct volume *v)
 {

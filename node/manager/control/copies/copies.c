@@ -80,11 +80,14 @@ static int step(struct plan *p, const struct machine *m, const struct group *g)
     }
     if (next > STAY && m->confirm != NULL && m->confirm(p, g, next, &why) < 0)
         next = ERR_CONFLICT;
-    for (size_t i = 0; next != STAY && (v = group_edit(p, g, i)) != NULL; i++)
+    for (size_t i = 0; next != STAY && (v = group_edit(p, g, i)) != NULL; i++) {
+        if (next > STAY && m->check_entry != NULL)
+            m->check_entry(p, v, next);
         if (next < 0)
             m->fail(p, v, why.text);
         else
             m->enter(p, v, next);
+    }
     return next;
 }
 

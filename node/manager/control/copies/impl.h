@@ -22,6 +22,9 @@ struct machine {
     int (*decide)(struct plan *p, const struct volume *v, struct errmsg *why);
     /* May still refuse the phase that all volumes of a group are ready for. NULL: it never does. */
     int (*confirm)(struct plan *p, const struct group *g, int phase, struct errmsg *why);
+    /* Checks the machine's invariants just before `enter`, and refuses the plan if the phase would cost
+     * data: see plan/invariants.h. NULL: the machine changes no data. */
+    void (*check_entry)(struct plan *p, const struct volume *v, int phase);
     void (*enter)(struct plan *p, struct volume *v, int phase);
     void (*fail)(struct plan *p, struct volume *v, const char *error);
     /* Takes the report that the phase waits for. `error` names the node, and is "" after a success. */

@@ -25,6 +25,7 @@
 
 #include "base/err.h"
 #include "node/manager/control/copies/mirror.h"
+#include "node/manager/control/plan/invariants.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/recovery.h"
 
@@ -85,6 +86,8 @@ void mirror_replace(struct plan *p, struct volume *v, struct id node)
     struct volume_mirror *m = v->mirror;
     bool is_partial = m->of_mirror.is_connected && !m->of_mirror.is_whole && !m->set.is_in_sync;
 
+    /* At any other time, the present mirror may be the last copy of the data. */
+    PLAN_REQUIRE(p, v->name, volume_has_source(p, v) && !mirror_is_in_doubt(m));
     /* The present mirror is kept as a fallback, with four exceptions: an earlier fallback is still
      * kept, the image was never made, the image is known to be partial, or the node has lost the
      * image and is to create it again. */

@@ -24,9 +24,9 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/check.h"
 #include "base/err.h"
 #include "node/manager/control/copies/mirror.h"
+#include "node/manager/control/plan/invariants.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/recovery.h"
 
@@ -72,7 +72,9 @@ static void hand_over(struct plan *p, struct volume *v, bool is_whole)
 
 void mirror_swap(struct plan *p, struct volume *v)
 {
-    CHECK(mirror_set_promote(&v->mirror->set));
+    bool is_promoted = mirror_set_promote(&v->mirror->set);
+
+    PLAN_REQUIRE(p, v->name, is_promoted);
     hand_over(p, v, /*is_whole=*/true);
 }
 
@@ -210,6 +212,19 @@ static bool should_fail_over(const struct plan *p, const struct group *g, const 
            (!v->mirror->of_mirror.is_connected && still_has(holder, CONDITION_LINK));
 }
 
+/* Refuses the plan unless the failover of the group to `node` keeps every acknowledged write.
+ * fail_over() does not check that, because it also serves a user who accepts the loss. */
+static void check_automatic_failover(struct plan *p, const struct group *g, const struct id *node)
+{
+    for (size_t i = 0; i < g->count; i++) {
+        const struct volume *v = plan_get_volume(p, &g->volumes[i]);
+
+        PLAN_REQUIRE(p, v->name, v->mirror->set.is_in_sync && !mirror_is_in_doubt(v->mirror));
+        PLAN_REQUIRE(p, v->name, id_equal(&v->mirror->set.mirror.node_id, node));
+        PLAN_REQUIRE(p, v->name, !volume_is_rewritten(v));
+    }
+}
+
 int mirror_force_failover(struct plan *p, const struct volume *v, struct id *out_id,
                           struct errmsg *why)
 {
@@ -291,8 +306,10 @@ static void follow_mirror(struct plan *p, struct volume *v, const struct mirror_
     m->is_misplaced =
         check_mounting_target(p, &g, plan_get_node(p, &m->set.mirror.node_id), &why) < 0;
     if (!m->is_misplaced && check_together(p, &g, &m->set.mirror.node_id, &why) == 0 &&
-        should_fail_over(p, &g, v))
+        should_fail_over(p, &g, v)) {
+        check_automatic_failover(p, &g, &m->set.mirror.node_id);
         (void)fail_over(p, &g);
+    }
     copy_set_error(p, &m->obstacle, why.text);
 }
 

@@ -31,6 +31,7 @@
 #include "base/err.h"
 #include "node/manager/control/copies/backups.h"
 #include "node/manager/control/copies/mirror.h"
+#include "node/manager/control/plan/invariants.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/recovery.h"
@@ -473,4 +474,22 @@ static void reported(struct plan *p, struct volume *v, const struct copy_report 
     }
 }
 
-const struct machine move_machine = { decide, confirm, enter, fail, reported };
+static void check_entry(struct plan *p, const struct volume *v, int phase)
+{
+    const struct volume_copy *c = &v->move->copy;
+
+    /* A task that still ran would make writes that the final sync misses. */
+    PLAN_REQUIRE(p, v->name, IMPLIES(phase == PHASE_FINAL_SYNC, !volume_has_tasks(p, v)));
+    if (phase != MOVE_HANDED_OVER)
+        return;
+    /* The source owns the data until the target has all of it under the volume's name. */
+    PLAN_REQUIRE(p, v->name, c->phase == PHASE_INSTALLING);
+    if (volume_swaps(v)) {
+        PLAN_REQUIRE(p, v->name, id_equal(&v->mirror->set.mirror.node_id, &c->node_id));
+        PLAN_REQUIRE(p, v->name, !v->mirror->is_mounted);
+    } else {
+        PLAN_REQUIRE(p, v->name, c->is_done && str_is_empty(c->error));
+    }
+}
+
+const struct machine move_machine = { decide, confirm, check_entry, enter, fail, reported };

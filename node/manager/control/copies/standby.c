@@ -25,6 +25,7 @@
 
 #include "base/err.h"
 #include "node/manager/control/copies/impl.h"
+#include "node/manager/control/plan/invariants.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/recovery.h"
 
@@ -422,4 +423,12 @@ static void reported(struct plan *p, struct volume *v, const struct copy_report 
         end_refresh(p, v, r, error);
 }
 
-const struct machine standby_machine = { decide, NULL, enter, fail, reported };
+/* Both phases belong to a refresh, which overwrites the copy. A copy of other data than the holder's
+ * may be all that is left of that data. */
+static void check_entry(struct plan *p, const struct volume *v, UNUSED int phase)
+{
+    PLAN_REQUIRE(p, v->name, v->standby->copy.epoch == v->epoch);
+    PLAN_REQUIRE(p, v->name, v->state == VOLUME_BOUND);
+}
+
+const struct machine standby_machine = { decide, NULL, check_entry, enter, fail, reported };

@@ -95,7 +95,7 @@ static int decide(struct plan *p, const struct volume *v, struct errmsg *why)
     return STAY;
 }
 
-const struct machine trial_machine = { decide, NULL, finish, interrupt, reported };
+const struct machine trial_machine = { decide, NULL, NULL, finish, interrupt, reported };
 
 void trial_cancel(struct plan *p, const struct volume *v)
 {

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/collections/omap_records.h"
+#include "node/manager/control/plan/invariants.h"
 
 #define ARENA_LEN_MAX     (256 * MIB)
 #define CACHE_LEN_MIN     1024
@@ -445,10 +446,12 @@ int plan_finish(struct plan *p, struct transaction *out)
         OBJECT_SECRET,  OBJECT_CONFIG, OBJECT_TASK,    OBJECT_REMOVAL
     };
     size_t len = 0;
-    int rc = p->err;
+    int rc;
 
     static_assert(ARRAY_LEN(kinds) + 5 == OBJECT_KIND_MAX,
                   "each kind has its turn; no plan changes a stack, a maintenance or a grant");
+    plan_check_invariants(p);
+    rc = p->err;
     if (rc == 0) /* no task gets its node without its claim */
         rc = finish_kind(p, OBJECT_VOLUME, FINISH_KNOWN, out, &len);
     if (rc == 0)

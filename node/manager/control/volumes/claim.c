@@ -24,6 +24,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "node/manager/control/plan/invariants.h"
 #include "node/manager/control/plan/leave.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/shared/object/volume_mirror.h"
@@ -331,10 +332,17 @@ const struct volume *volume_claim_for(struct plan *p, const struct id *task_id,
 {
     struct task *t = plan_edit_task(p, task_id);
     const struct node *n = t == NULL ? NULL : plan_get_node(p, &t->node_id);
-    const struct volume *v = n == NULL ? NULL : claim_on(p, w->name, n);
+    const struct volume *v = volume_named(p, w->name);
     const struct task_volume *known;
     struct task_volume *used;
 
+    if (n == NULL)
+        return NULL;
+    /* Claiming the volume on another node abandons the holder's data. */
+    PLAN_REQUIRE(p, w->name,
+                 v == NULL || v->state == VOLUME_UNBOUND || id_equal(&v->node_id, &n->id) ||
+                     volume_is_cache(p, t, w));
+    v = claim_on(p, w->name, n);
     if (v != NULL)
         v = note_service(p, v, t->service_name);
     if (v == NULL)

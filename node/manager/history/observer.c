@@ -28,6 +28,7 @@
 
 #include "base/collections/omap_records.h"
 #include "base/hash.h"
+#include "base/invariant.h"
 #include "base/unconst.h"
 #include "base/utf8.h"
 #include "node/manager/control/explain/labels.h"
@@ -56,6 +57,23 @@ struct event {
     struct errmsg message;
 };
 
+/* Checks the invariants for an event that is about to be recorded. `last` is the newest notice of
+ * the same code and subject, or NULL. */
+static void check_invariants(const struct step *s, const struct event *e, const struct notice *last)
+{
+    bool begins = strcmp(e->kind, NOTICE_BEGAN) == 0, ends = strcmp(e->kind, NOTICE_ENDED) == 0;
+    bool is_operation = strcmp(e->kind, NOTICE_OPERATION) == 0;
+
+    if (!DCHECK_IS_ON)
+        return;
+    /* Nothing is recorded twice. An open finding begins again only with a higher severity. */
+    CHECK(IMPLIES(begins && notice_is(last, NOTICE_BEGAN), e->mark > last->mark));
+    CHECK(IMPLIES(ends, notice_is(last, NOTICE_BEGAN)));
+    CHECK(IMPLIES(is_operation && last != NULL, e->mark != last->mark));
+    CHECK(IMPLIES(begins || ends, s->seen->now - e->at >= (wall_ns)STABLE_NS));
+    CHECK(IMPLIES(e->is_sent, begins || ends || (is_operation && e->severity > SEVERITY_NOTE)));
+}
+
 /* Adds a notice for the event to the history, or merges the event into the previous notice. */
 static void record_notice(const struct step *s, struct event *e)
 {
@@ -77,6 +95,7 @@ static void record_notice(const struct step *s, struct event *e)
                         .mark = e->mark,
                         .owed.items = owed };
 
+    check_invariants(s, e, last);
     errmsg_set(&remedy, 0, "%.600s", str_or_empty(e->remedy));
     utf8_repair(n.remedy);
     utf8_repair(n.message);

@@ -3,7 +3,13 @@
  *
  * The node's own rows are derived again and compared by hash with those that were sent. If the
  * node's HELLO lists the rows that it holds, that list replaces the memory of what was sent; see
- * docs/formats/dispatch.md. */
+ * docs/formats/dispatch.md.
+ *
+ * Invariants:
+ *   - A node is never sent a version that the store has not reached.
+ *   - Once a version is complete, the feed is not due until something changes.
+ *   - The feed then follows the topic of the peers, and the topics of exactly the node's networks.
+ *     The rows of any other network are not the node's to see. */
 #include "node/manager/control/dispatch/feed.h"
 
 #include <errno.h>
@@ -12,6 +18,7 @@
 #include <string.h>
 
 #include "base/collections/omap_records.h"
+#include "base/invariant.h"
 #include "node/manager/control/dispatch/rows.h"
 #include "node/shared/object/allow.h"
 #include "node/shared/object/capability.h"
@@ -329,6 +336,16 @@ static int end_version(struct scan *p)
     return rc;
 }
 
+static void check_complete_version(const struct feed *f, const struct feed_pass *pass)
+{
+    if (!DCHECK_IS_ON)
+        return;
+    CHECK(f->version <= store_applied(pass->store));
+    CHECK(f->parts == 0);
+    CHECK(!feed_is_due(f, pass->shared));
+    CHECK(f->positions.count == f->networks.count + 1);
+}
+
 int feed_serve(struct feed *f, struct feed_pass *pass, size_t room)
 {
     int rc = prepare(f, pass);
@@ -362,6 +379,8 @@ int feed_serve(struct feed *f, struct feed_pass *pass, size_t room)
     if (send_shared(&p)) {
         send_own(&p);
         rc = end_version(&p);
+        if (rc == 0)
+            check_complete_version(f, pass);
     } else {
         p.frames.head.more = true;
         rc = frames_end(&p.frames);

@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/invariant.h"
 #include "node/manager/control/maintenance/impl.h"
 #include "node/manager/control/maintenance/request.h"
 
@@ -253,6 +254,38 @@ static bool is_sound(const struct maintenance *m)
     return m->steps.count > 0;
 }
 
+/* Checks that the node of step `begun` was allowed to begin in this pass. */
+static void check_beginning(const struct round *r, const struct node_step *begun)
+{
+    for (size_t i = 0; i < r->next.steps.count; i++) {
+        const struct node_step *other = &r->next.steps.items[i];
+
+        if (other->phase == NODE_STEP_WAITING)
+            CHECK(rank_of(r, other) >= rank_of(r, begun));
+        if (other != begun && node_step_is_active(other))
+            CHECK(may_run_in_parallel(r, begun) && may_run_in_parallel(r, other));
+    }
+}
+
+static void check_invariants(const struct round *r, const struct maintenance *before)
+{
+    enum maintenance_state state = r->next.state;
+
+    if (!DCHECK_IS_ON || r->err != 0)
+        return;
+    for (size_t i = 0; i < before->steps.count; i++) {
+        const struct node_step *v = &r->next.steps.items[i];
+
+        if (before->steps.items[i].phase == NODE_STEP_WAITING && node_step_is_active(v)) {
+            CHECK(str_is_empty(before->message)); /* the run was not halted */
+            check_beginning(r, v);
+        }
+        CHECK(IMPLIES(node_step_is_active(v), state == MAINTENANCE_RUNNING));
+        CHECK(IMPLIES(state == MAINTENANCE_DONE,
+                      v->phase == NODE_STEP_DONE || v->phase == NODE_STEP_UNNEEDED));
+    }
+}
+
 int coordinator_pass(struct coordinator *c, const struct coordinator_host *host, struct admit *a)
 {
     const struct maintenance *m = maintenance_in_progress(a->store);
@@ -264,6 +297,7 @@ int coordinator_pass(struct coordinator *c, const struct coordinator_host *host,
         return -ENOMEM;
     r.watches = c->watches;
     advance(&r);
+    check_invariants(&r, m);
     if (r.err == 0 && !fields_equal(&maintenance_type, m, &r.next))
         r.err = transaction_update(a->out, OBJECT_MAINTENANCE, maintenance_object(&r.next));
     fields_deinit(&maintenance_type, &r.next);

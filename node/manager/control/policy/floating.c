@@ -18,6 +18,7 @@
 
 #include <string.h>
 
+#include "base/invariant.h"
 #include "node/manager/control/schedule/constraint.h"
 
 const struct floating_address *floating_named(const struct store *s, const char *name)
@@ -98,6 +99,27 @@ static const struct node *choose(const struct plan *p, const struct liveness *l,
     return best;
 }
 
+static void check_invariants(const struct plan *p, const struct cluster *stored)
+{
+    const struct cluster *planned;
+
+    if (!DCHECK_IS_ON || stored == NULL)
+        return;
+    planned = plan_get_cluster(p, &stored->id);
+    for (size_t i = 0; i < stored->floating.count; i++) {
+        const struct floating_address *before = &stored->floating.items[i];
+        const struct floating_address *after = &planned->floating.items[i];
+
+        if (id_equal(&before->node_id, &after->node_id)) {
+            CHECK(after->epoch == before->epoch);
+            continue;
+        }
+        CHECK(obstacle_of(plan_get_node(p, &before->node_id), before) != NULL);
+        CHECK(obstacle_of(plan_get_node(p, &after->node_id), after) == NULL);
+        CHECK(after->epoch > before->epoch);
+    }
+}
+
 void floating_reconcile(struct plan *p, const struct liveness *l)
 {
     const struct cluster *seen = store_the_cluster(p->store);
@@ -122,6 +144,7 @@ void floating_reconcile(struct plan *p, const struct liveness *l)
             c->floating.items[i].epoch = MAX(a->epoch + 1, store_applied(p->store));
         }
     }
+    check_invariants(p, seen);
 }
 
 bool floating_has_spare(const struct store *s, const struct floating_address *a, struct errmsg *why)

@@ -39,6 +39,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
+#include "base/invariant.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/plan/plan.h"
 #include "node/manager/control/stacks/impl.h"
@@ -564,6 +565,40 @@ static int advance(struct run *r)
     return rc == 0 ? conclude(r) : MIN(rc, 0);
 }
 
+static size_t count_changes(const struct transaction *t, unsigned kind)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < t->changes.count; i++)
+        count += t->changes.items[i].kind == kind;
+    return count;
+}
+
+static size_t count_sent_specs(const struct stack *st)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < st->deploy.steps.count; i++)
+        count += st->deploy.steps.items[i].is_changed && st->deploy.steps.items[i].revision != 0;
+    return count;
+}
+
+static void check_invariants(const struct stack *before, const struct stack *after,
+                             const struct transaction *t)
+{
+    const struct stack_revision *last = stack_last(after);
+
+    if (!DCHECK_IS_ON)
+        return;
+    CHECK(IMPLIES(count_changes(t, OBJECT_SERVICE) > 0, count_changes(t, OBJECT_STACK) == 1));
+    CHECK(count_sent_specs(after) <= count_sent_specs(before) + 1);
+    /* Exactly the revisions that succeed become the good revision. */
+    CHECK(after->good == (last->state == OUTCOME_DONE ? last->number : before->good));
+    /* Undoing never turns back into a deploy. */
+    if (before->deploy.is_undoing)
+        CHECK(stack_is_deploying(after) ? after->deploy.is_undoing : last->state != OUTCOME_DONE);
+}
+
 int deploy_advance(struct admit *a, const struct stack *st, wall_ns listens_since)
 {
     const struct stack_revision *last = stack_last(st);
@@ -578,6 +613,8 @@ int deploy_advance(struct admit *a, const struct stack *st, wall_ns listens_sinc
         rc = advance(&r);
     if (rc == 0 && !fields_equal(&stack_type, st, &r.st))
         rc = history_write(a, st, &r.st);
+    if (rc == 0)
+        check_invariants(st, &r.st, a->out);
     fields_deinit(&stack_type, &r.st);
     return rc;
 }

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "base/invariant.h"
 #include "node/manager/control/allocate/allocate.h"
 #include "node/manager/control/schedule/constraint.h"
 #include "node/manager/control/tasks/allow.h"
@@ -394,6 +395,26 @@ static struct slots reconcile_tasks(struct plan *p, const struct service *s)
     return slots;
 }
 
+/* A slot has at most two tasks that are meant to run: see replace.c. Only the slots that have got a
+ * task in this pass are checked, so what an older release has stored does not count. */
+static void check_invariants(struct plan *p, const struct id *service_id)
+{
+    struct tasks_view tasks;
+
+    if (!DCHECK_IS_ON || p->err != 0 || p->changed[OBJECT_TASK].count == 0)
+        return;
+    tasks = tasks_by_slot(p, service_id);
+    for (size_t i = 0; i < tasks.count;) {
+        size_t live = 0, created = 0;
+
+        for (size_t end = slot_end(&tasks, i); i < end; i++) {
+            live += task_is_live(tasks.items[i]);
+            created += task_is_live(tasks.items[i]) && tasks.items[i]->version.index == 0;
+        }
+        CHECK(IMPLIES(created > 0, live <= 2));
+    }
+}
+
 void service_reconcile(struct plan *p, struct allocator *a, struct schedule **schedule,
                        const struct id *service_id)
 {
@@ -425,6 +446,7 @@ void service_reconcile(struct plan *p, struct allocator *a, struct schedule **sc
         block_tasks(p, service_id, why.text);
     replace_make_room(p, s, *schedule, &slots);
     replace_advance(p, s, &slots); /* new tasks have their nodes now */
+    check_invariants(p, service_id);
     if (p->is_unfinished)
         return;
     outcome_record(p, service_id);

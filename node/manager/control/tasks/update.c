@@ -31,6 +31,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/invariant.h"
 #include "base/utf8.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/schedule/reason.h"
@@ -49,6 +50,11 @@
 static const struct update_config defaults = { .parallelism = 1 };
 static const struct update_config unattended = { .parallelism = 1,
                                                  .failure_action = FAILURE_ROLLBACK };
+
+static enum update_state state_of(const struct service *s)
+{
+    return s->update_status == NULL ? UPDATE_NONE : s->update_status->state;
+}
 
 static bool is_rolling_back(const struct service *s)
 {
@@ -465,7 +471,7 @@ struct update_progress update_measure(struct plan *p, const struct service *s,
 
 bool update_is_unfinished(const struct plan *p, const struct service *s)
 {
-    enum update_state state = s->update_status == NULL ? UPDATE_NONE : s->update_status->state;
+    enum update_state state = state_of(s);
     struct store_iter it;
 
     if (state != UPDATE_NONE)
@@ -754,13 +760,12 @@ static void catch_up(struct plan *p, const struct service *s, struct slots *slot
         (void)update_some(p, s, slots, prepull, now.busy, parallelism_of(c));
 }
 
-void update_reconcile(struct plan *p, const struct id *service_id, struct slots *slots)
+static void step(struct plan *p, const struct id *service_id, struct slots *slots)
 {
     const struct service *s = plan_get_service(p, service_id);
-    enum update_state state = s->update_status == NULL ? UPDATE_NONE : s->update_status->state;
     const struct prepull prepull = prepull_reconcile(p, s, slots);
 
-    switch (state) {
+    switch (state_of(s)) {
     case UPDATE_PAUSED:
     case UPDATE_ROLLBACK_PAUSED:
         return; /* until the user changes the service */
@@ -778,4 +783,46 @@ void update_reconcile(struct plan *p, const struct id *service_id, struct slots 
         break;
     }
     advance(p, service_id, slots, &prepull);
+}
+
+/* What check_invariants() compares. Each replacement adds one task to its slot. */
+struct summary {
+    enum update_state state;
+    uint64_t revision;
+    size_t tasks, parallelism;
+};
+
+static struct summary summarize(const struct service *s, const struct slots *slots)
+{
+    struct summary sum = { state_of(s), s->spec_version, 0, parallelism_of(config_of(s)) };
+
+    for (size_t i = 0; DCHECK_IS_ON && i < slots->count; i++)
+        sum.tasks += slots->items[i].count;
+    return sum;
+}
+
+static void check_invariants(struct plan *p, const struct service *s, const struct slots *slots,
+                             const struct summary *before)
+{
+    bool was_paused = before->state == UPDATE_PAUSED || before->state == UPDATE_ROLLBACK_PAUSED;
+    struct summary after;
+
+    if (!DCHECK_IS_ON || p->err != 0)
+        return;
+    after = summarize(s, slots);
+    CHECK(after.tasks - before->tasks <= before->parallelism);
+    CHECK(IMPLIES(was_paused, after.state == before->state && after.tasks == before->tasks));
+    /* A rollback that fails is paused, never rolled back. */
+    CHECK(IMPLIES(before->state == UPDATE_ROLLBACK_STARTED, after.revision == before->revision));
+    if (after.state != before->state &&
+        (after.state == UPDATE_COMPLETED || after.state == UPDATE_ROLLBACK_COMPLETED))
+        CHECK(!has_dirty(p, s, slots));
+}
+
+void update_reconcile(struct plan *p, const struct id *service_id, struct slots *slots)
+{
+    const struct summary before = summarize(plan_get_service(p, service_id), slots);
+
+    step(p, service_id, slots);
+    check_invariants(p, plan_get_service(p, service_id), slots, &before);
 }

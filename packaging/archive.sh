@@ -20,9 +20,13 @@ Each has the licence that PACKAGE.copyright states. \`apt-get source SOURCE=VERS
 
 LIBRARY PACKAGE SOURCE=VERSION
 TEXT
-for library in $(ldd "$prefix/bin/shoal" "$prefix/lib/shoal/shoal-mirror" | grep -v ':$' | grep -o '/[^ ]*' | sort -u); do
-    file=$(realpath "$library")
-    owner=$(dpkg-query -S "*${file#/usr}" | sed -n '1s/: .*//p')
+libraries=$(ldd "$prefix/bin/shoal" "$prefix/lib/shoal/shoal-mirror" | grep -v ':$' | grep -o '/[^ ]*' | sort -u)
+# dpkg is asked once, and without patterns, which are slow. It lists a file either with /usr or without.
+path_of() { realpath "$@" | sed 's|^/usr||'; }
+# shellcheck disable=SC2086 # a list of paths
+owners=$(path_of $libraries | sed 'p; s|^|/usr|' | xargs dpkg-query -S 2>/dev/null) || true
+for library in $libraries; do
+    owner=$(awk -F ': ' -v file="$(path_of "$library")" '$2 == file || $2 == "/usr" file { print $1; exit }' <<<"$owners")
     package=${owner%:*}
     cp "${SYSROOT:-}/usr/share/doc/$package/copyright" "$doc/libraries/$package.copyright"
     dpkg-query -W -f "${library##*/} $package \${source:Package}=\${source:Version}\n" "$owner"

@@ -285,16 +285,19 @@ cluster_join() { # [MANAGERS]: all hosts, the first so many (3) as managers
     done
 }
 
-# An image: a shell and a web server of busybox, curl, and further programs.
-make_image() { # [PROGRAM..]
+# An image: a shell and a web server of busybox, curl, and further programs. Static programs cannot resolve
+# names through glibc; curl, with its libraries, can.
+make_image() { make_small_image curl "$@"; } # [PROGRAM..]
+
+# The same without curl, whose libraries are nine tenths of what each host has to unpack and hash.
+make_small_image() { # [PROGRAM..]
     local root=$WORK/root applet program
     mkdir -p "$root"/{bin,etc,proc,sys,dev,tmp,run}
     cp "$(command -v busybox)" "$root/bin/busybox"
     for applet in sh sleep echo httpd wget ping nslookup ip cat hostname mkdir seq sed head; do
         ln -sf busybox "$root/bin/$applet"
     done
-    # Static programs cannot resolve names through glibc: curl, with its libraries, can.
-    for program in curl "$@"; do
+    for program in "$@"; do
         cp -L "$(command -v "$program")" "$root/bin/$program"
         ldd "$(command -v "$program")" | grep -o '/[^ ]*' | xargs -r cp -L --parents -t "$root"
     done

@@ -12,7 +12,7 @@ IMAGE=images.alt/a-team-with-a-long-name/web:1
 
 cluster_up 1
 cluster_join 1
-make_image
+make_small_image
 expect_exit 0 shoal 1 image import "$WORK/image.tar" $IMAGE
 { echo services:; service web 'ports: ["8080:80", "8443:443"]'; service agent 'tty: true, deploy: { mode: global }'; } >"$WORK/compose.yml"
 expect_exit 0 shoal 1 stack deploy -c "$WORK/compose.yml" shop

@@ -10,7 +10,7 @@ need jq tcpdump strings
 cluster_up 1 | cat &
 within 30 ended $! || fail "the hosts hold the script's output open"
 shoal 1 init --advertise-addr "$(address 1)" >/dev/null
-make_image
+make_small_image
 shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
 shoal 1 service create -d --name stays web:1 sleep 1d >/dev/null
 expect_running 1 stays 1

@@ -14,7 +14,7 @@ daemon_stop 1
 inside mount -t tmpfs -o X-mount.mkdir none "$volumes"
 daemon_start 1
 cluster_join 3
-make_image
+make_small_image
 expect_exit 0 shoal 2 image import "$WORK/image.tar" web:1
 for n in 2 3; do expect_within 30 node_is 1 $n reachable; done
 expect_within 30 inside test -e "$volumes/.probe"

@@ -13,7 +13,7 @@ replicas() { [ "$(d service ls --filter "name=$1" --format '{{.Replicas}}')" = "
 settled() { within 30 replicas "$1" "$2" || { d service ps --no-trunc "$1"; fail "$1 does not reach $2"; }; }
 
 cluster_up 3
-make_image
+make_small_image
 
 say "-- swarm"
 expect_error 'This node is not a swarm manager' d node ls

@@ -12,7 +12,7 @@ settled() { within 30 replicas "$1" "$2" || { shoal 1 service ps "$1"; fail "$1 
 open_tasks() { shoal 1 service ps "$1" --format json | jq -r 'select(.DESIRED == "complete" and (.STATE | test("^(complete|pending)") | not)) | .ID' | wc -l; }
 
 cluster_up 2
-make_image
+make_small_image
 cluster_join 1
 for i in 1 2; do shoal "$i" image import "$WORK/image.tar" web:1 >/dev/null || fail "import"; done
 

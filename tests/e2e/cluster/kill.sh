@@ -12,7 +12,7 @@ cluster_up 4
 cluster_join 3
 # On a busy machine a daemon's restart takes longer than the default allows.
 shoal 1 update --down-after 30s >/dev/null
-make_image
+make_small_image
 shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
 shoal 1 network create back >/dev/null
 # One everywhere, so that each host answers from its own container; and one to be scaled.

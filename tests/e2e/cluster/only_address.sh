@@ -6,7 +6,7 @@ cd "$(dirname "$0")"
 
 need jq
 cluster_up 2
-make_image
+make_small_image
 for n in 1 2; do
     shoal $n image import "$WORK/image.tar" localhost/web:1 >/dev/null
     shoal $n run --rm localhost/web:1 echo >/dev/null

@@ -5,7 +5,7 @@ cd "$(dirname "$0")"
 . ../lib_cluster.sh
 
 cluster_up 2
-make_image
+make_small_image
 host 2 ip addr add 10.255.0.9/24 dev eth0
 host 2 ip route add 10.0.0.0/8 via 10.99.0.254
 shoal 1 init --advertise-addr "$(address 1)" >/dev/null

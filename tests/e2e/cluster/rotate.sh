@@ -8,7 +8,7 @@ cd "$(dirname "$0")"
 need jq
 cluster_up 4
 cluster_join 3
-make_image
+make_small_image
 shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
 shoal 1 service create -d --name web --mode global -p 8080:80 web:1 sh -c "$(web_server web)" >/dev/null
 expect_running 1 web 4

@@ -10,7 +10,7 @@ python3 service_wait.py "$SHOAL" "$WORK"
 say "-- but it does not wait for a node that the update skips"
 cluster_up 1
 cluster_join
-make_image
+make_small_image
 expect_exit 0 shoal 1 image import "$WORK/image.tar" web:1
 expect_exit 0 shoal 1 service create --name web --mode global --update-monitor 1ms --stop-signal KILL web:1 sleep 1d
 expect_running 1 web 1

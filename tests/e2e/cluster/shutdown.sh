@@ -26,7 +26,7 @@ status_of() { shoal 1 node ls --format json | jq -r "select(.HOSTNAME == \"$1\")
 
 need jq
 cluster_up 3
-make_image
+make_small_image
 shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
 
 say "== With a daemon, which stops too"

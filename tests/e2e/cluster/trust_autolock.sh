@@ -21,7 +21,7 @@ restart() {
 
 cluster_up 4
 cluster_join 3
-make_image
+make_small_image
 shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
 shoal 1 service create -d --name web --mode global web:1 sh -c "$(web_server web)" >/dev/null
 within 30 running 1 web 4 || fail "the service does not run"

@@ -22,7 +22,7 @@ shoal 1 init --advertise-addr "$(address 1)" >/dev/null
 shoal 2 join --token "$(shoal 1 token manager -q)" "$(address 1):2377" >/dev/null
 expect_ready 1 1 2
 within 15 shoal 2 service ls || fail "host 2 is no manager"
-make_image
+make_small_image
 shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
 
 create --name web --mode global -p mode=host,target=80,published=8080 web:1 sleep 1d

@@ -6,7 +6,7 @@ cd "$(dirname "$0")"
 
 need python3
 cluster_up 1
-make_image
+make_small_image
 shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
 mkdir "$WORK/shared"
 expect_exit 0 python3 attach_past.py "$WORK/1/run/shoal.sock" "$WORK/shared"

@@ -19,7 +19,7 @@ say "-- a directory that was there before the first start, and is not only Shoal
 install -d -m 755 "$WORK/1" "$STATE" "$STATE/neighbour"
 chmod 711 "$WORK"
 cluster_up 1
-make_image
+make_small_image
 shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
 expect_exit 0 once web:1 sh -c 'echo private >/data/file'
 expect_closed

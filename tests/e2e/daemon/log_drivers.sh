@@ -8,7 +8,7 @@ cd "$(dirname "$0")"
 need jq python3
 cluster_up 1
 cluster_join 1
-make_image
+make_small_image
 shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
 
 # The journal's socket, in the host's own mount namespace.

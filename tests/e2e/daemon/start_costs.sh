@@ -21,7 +21,7 @@ count_reads() {
 }
 
 cluster_up 1
-make_image
+make_small_image
 expect_exit 0 shoal 1 image import "$WORK/image.tar" web:1
 expect_exit 0 shoal 1 container create --name c1 --network none web:1 sleep 1d
 count_reads

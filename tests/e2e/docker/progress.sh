@@ -8,7 +8,7 @@ cd "$(dirname "$0")"
 need jq docker script
 export DOCKER_CONFIG=$WORK/docker-config DOCKER_HOST=unix://$WORK/1/run/shoal.sock
 cluster_up 2
-make_image
+make_small_image
 cluster_join 1
 docker import "$WORK/image.tar" web:1 >/dev/null
 docker tag web:1 web:2

@@ -17,7 +17,7 @@ create() { # NAME PUBLISH-MODE FIRST COUNT
 answers() { [ "$(ask 1 "$2")" = "$1" ]; }
 
 cluster_up 1
-make_image
+make_small_image
 cluster_join 1
 shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
 for mode in ingress host; do

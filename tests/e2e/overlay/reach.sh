@@ -111,7 +111,7 @@ find_netns() {                                      # NAME NODE CONTAINER
     NETNS[$1]=/proc/$pid/ns/net
 }
 
-make_image
+make_small_image
 cluster_join 1
 for n in 1 2; do
     expect_exit 0 shoal $n image import "$WORK/image.tar" web:1

@@ -7,7 +7,7 @@ cd "$(dirname "$0")"
 need jq
 
 cluster_up 2
-make_image
+make_small_image
 cluster_join 1
 expect_exit 0 shoal 1 image import "$WORK/image.tar" web:1
 expect_error 'needs a maximum' shoal 1 service create --autoscale-cpu 0.5 web:1

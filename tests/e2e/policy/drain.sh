@@ -6,7 +6,7 @@ cd "$(dirname "$0")"
 
 need jq
 cluster_up 2
-make_image
+make_small_image
 cluster_join 1
 expect_exit 0 shoal 1 image import "$WORK/image.tar" web:1
 expect_error 'must be 1s or more' shoal 1 update --down-after 0s

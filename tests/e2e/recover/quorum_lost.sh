@@ -7,7 +7,7 @@ cd "$(dirname "$0")"
 need jq
 cluster_up 4
 cluster_join 3
-make_image
+make_small_image
 shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
 echo hidden | shoal 1 secret create key - >/dev/null
 shoal 1 network create back >/dev/null

@@ -12,12 +12,13 @@ debian() { nsenter -t "$(cat "$WORK/1/debian.pid")" -m -u -n "$@"; }   # the hos
 
 make_packages() { # version 1 and, of the same files, version 2
     PYTHONDONTWRITEBYTECODE=1 expect_exit 0 mkdocs build -f ../../../docs/site/mkdocs.yml -d "$WORK/site"
-    (cd "$SHOAL_BUILD" && cpack -G DEB -B "$WORK" -D CPACK_SHOAL_SITE="$WORK/site" -D CPACK_DEBIAN_PACKAGE_VERSION=1) >"$WORK/cpack" 2>&1 ||
+    (cd "$SHOAL_BUILD" && cpack -G DEB -B "$WORK" -D CPACK_SHOAL_SITE="$WORK/site" -D CPACK_DEBIAN_PACKAGE_VERSION=1 \
+        -D CPACK_DEBIAN_COMPRESSION_TYPE=none) >"$WORK/cpack" 2>&1 ||
         fail "$(cat "$WORK/cpack")"
     mv "$WORK"/shoal_1_*.deb "$WORK/shoal_1.deb"
     dpkg-deb -R "$WORK/shoal_1.deb" "$WORK/unpacked"
     sed -i 's/^Version: .*/Version: 2/' "$WORK/unpacked/DEBIAN/control"
-    dpkg-deb --root-owner-group -b "$WORK/unpacked" "$WORK/shoal_2.deb" >/dev/null
+    dpkg-deb --root-owner-group -Znone -b "$WORK/unpacked" "$WORK/shoal_2.deb" >/dev/null
 }
 
 # The host sees this machine's files, and writes to memory. What it wrote is then in $WORK/1/written.

@@ -8,7 +8,7 @@ cd "$(dirname "$0")"
 need jq ss
 cluster_up 1
 cluster_join 1
-make_image
+make_small_image
 shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
 shoal 1 service create -d --name web -p 8080:80 --stop-signal SIGKILL web:1 httpd -f >/dev/null
 expect_running 1 web 1

@@ -24,7 +24,7 @@ availability() { expect_exit 0 shoal 1 node update --availability "$2" "$1"; }
 
 cluster_up 3
 cluster_join 1
-make_image
+make_small_image
 for i in 1 2 3; do shoal "$i" image import "$WORK/image.tar" web:1 >/dev/null; done
 availability h1 pause
 availability h2 pause

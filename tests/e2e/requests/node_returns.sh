@@ -10,7 +10,7 @@ LOAD=$SHOAL_BUILD/bench_requests_load
 need jq
 cluster_up 3
 cluster_join 3
-make_image
+make_small_image
 shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
 shoal 1 service create -d --name web --replicas 6 -p 8080:80 web:1 sh -c "$(web_server v1)" >/dev/null
 expect_running 1 web 6

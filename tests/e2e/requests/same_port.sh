@@ -9,7 +9,7 @@ cd "$(dirname "$0")"
 need jq python3
 cluster_up 2
 cluster_join 1
-make_image
+make_small_image
 shoal 1 image import "$WORK/image.tar" web:1 >/dev/null
 shoal 1 service create -d --name web -p 8080:80 --stop-grace-period 0s web:1 sh -c "$(web_server web)" >/dev/null
 for i in 1 2; do within 30 ask "$i" || fail "host $i does not answer"; done

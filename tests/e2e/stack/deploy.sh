@@ -7,7 +7,7 @@ cd "$(dirname "$0")"
 need jq docker
 export DOCKER_CONFIG=$WORK/docker-config DOCKER_HOST=unix://$WORK/1/run/shoal.sock
 cluster_up 1
-make_image
+make_small_image
 cluster_join 1
 docker import "$WORK/image.tar" localhost/web:latest >/dev/null
 cp "$SHOAL_SOURCE/tests/fuzz/node_cli/corpus/stack_file/docker.yaml" "$WORK"

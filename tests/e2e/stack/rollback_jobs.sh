@@ -27,7 +27,7 @@ once_has_completed() { [ "$(shoal 1 service ps shop_once | grep -c ' complete')"
 
 cluster_up 1
 cluster_join 1
-make_image
+make_small_image
 mkdir "$WORK/runs"
 expect_exit 0 shoal 1 image import "$WORK/image.tar" web:1
 for version in 1 2; do

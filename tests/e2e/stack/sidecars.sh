@@ -7,7 +7,7 @@ cd "$(dirname "$0")"
 need jq
 DAEMON_OPTIONS+=(--node-generic-resource licence=5)
 cluster_up 1
-make_image
+make_small_image
 cluster_join 1
 expect_exit 0 shoal 1 image import "$WORK/image.tar" localhost/web:1
 cd "$WORK"

@@ -38,7 +38,7 @@ least() { for file in "$WORK/$1".*; do count "$file" "$2"; done | sort -n | head
 
 cluster_up 1
 cluster_join 1
-make_image
+make_small_image
 expect_exit 0 shoal 1 image import "$WORK/image.tar" web:1
 expect_exit 0 shoal 1 network create back
 expect_exit 0 shoal 1 service create -d --name web --network back --stop-grace-period 0s web:1 sleep 1d

@@ -15,7 +15,7 @@ restic_on_data() { RESTIC_PASSWORD=hidden-word restic -q --no-cache -r "$WORK/re
 
 mkdir "$WORK/repository"
 cluster_up 2
-make_image
+make_small_image
 expect_exit 0 shoal 1 init --advertise-addr eth0
 db_create 1 "$WRITER"
 expect_within 30 test -s "$(data_on 1)/z"

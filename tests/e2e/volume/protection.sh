@@ -26,7 +26,7 @@ volumes: {data: {}}
 secrets: {word: {file: ./word}}
 Y
 cluster_up 3
-make_image
+make_small_image
 HOSTS=2 cluster_join 1
 expect_exit 0 shoal 1 image import "$WORK/image.tar" web:1
 

@@ -11,7 +11,7 @@ DAEMON_OPTIONS+=(--disk-min-free 1M)
 disk "$WORK/2/state" 256M ext4
 mount -o remount,errors=remount-ro "$WORK/2/state"
 cluster_up 2
-make_image
+make_small_image
 cluster_join 1
 db_create 2 'sleep 1d'
 echo rows >"$(data_on 2)/rows"

@@ -22,7 +22,7 @@ chmod +x "$WORK/bin/rsync"
 PATH=$WORK/bin:$PATH
 
 cluster_up 2
-make_image
+make_small_image
 cluster_join 1
 db_create 1 'sleep 1d'
 echo rows >"$(data_on 1)/file"

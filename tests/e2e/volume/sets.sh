@@ -24,7 +24,7 @@ mkdir "$WORK/repository"
 disk "$WORK/1/state" 500M btrfs
 rsync_holds_if "ls $WORK/2/run/frozen 2>/dev/null | grep -q . && pwd | grep -q /wal/"
 cluster_up 2
-make_image
+make_small_image
 cluster_join 1
 expect_exit 0 shoal 1 secret create word - <<<"a-word"
 expect_exit 0 shoal 1 image import "$WORK/image.tar" web:1

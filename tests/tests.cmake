@@ -10,6 +10,10 @@ set(contract "e2e/(docker/.*|container/.*|cluster/docker|stack/deploy)")
 set(portable "e2e/(daemon/remote_(ssh|tls)|container/files|image/send)")
 # These need builds of the released commits, which only ./dev ci waits for.
 set(released "e2e/(upgrade/(cluster|state)_.*|stack/managed)")
+# These also run under ASan: the API, streams and the life cycle of containers. ./dev ci runs them only there.
+string(JOIN "|" also_asan "${contract}" "e2e/(exec|local|task)/.*" "e2e/volume/move"
+  "e2e/(cluster/(bad_input|empty_texts)|image/(build|build_version_2|commit|formats|peers))"
+  "e2e/daemon/(log_drivers|remote_.*|runtime_commands|stop)")
 if(SHOAL_FUZZ)
   set(wanted "fuzz/.*")
 elseif(CMAKE_CROSSCOMPILING)
@@ -21,12 +25,8 @@ elseif(SHOAL_SANITIZE MATCHES "thread") # code that starts threads or hands work
     "unit/[a-z_]*/(raft_driver|agent_driver|docker_containers)" "unit/runtime_image/intake"
     "e2e/(recover/backup_files|container/files|exec/streams|image/(build|build_version_2|peers|serve)|local/networks)"
     "e2e/(cluster/paths|daemon/log_drivers|overlay/(restart|two_hosts)|volume/failover)")
-elseif(SHOAL_SANITIZE) # of the end-to-end tests: the API, streams and the life cycle of containers
-  string(JOIN "|" wanted
-    "(unit|scenario|fuzz)/.*" "${contract}"
-    "e2e/(exec|local|task)/.*" "e2e/volume/move"
-    "e2e/(cluster/(bad_input|empty_texts)|image/(build|build_version_2|commit|formats|peers))"
-    "e2e/daemon/(log_drivers|remote_.*|runtime_commands|stop)")
+elseif(SHOAL_SANITIZE)
+  set(wanted "(unit|scenario|fuzz)/.*|${also_asan}")
 else()
   set(wanted ".*")
 endif()
@@ -40,10 +40,12 @@ function(shoal_add_test name timeout_s) # NAME TIMEOUT COMMAND..
     endif()
     if(name MATCHES "^${released}$")
       set(label released)
+    elseif(name MATCHES "^(${also_asan})$")
+      list(APPEND label also-asan)
     endif()
     add_test(NAME ${SHOAL_TEST_PREFIX}${name} COMMAND bash ${CMAKE_SOURCE_DIR}/tests/gate/run_test.sh
       ${CMAKE_CROSSCOMPILING_EMULATOR} ${ARGN})
-    set_tests_properties(${SHOAL_TEST_PREFIX}${name} PROPERTIES LABELS ${label} TIMEOUT ${timeout_s}
+    set_tests_properties(${SHOAL_TEST_PREFIX}${name} PROPERTIES LABELS "${label}" TIMEOUT ${timeout_s}
       SKIP_RETURN_CODE 77 ENVIRONMENT "SHOAL_SOURCE=${CMAKE_SOURCE_DIR};SHOAL_BUILD=${CMAKE_BINARY_DIR}")
     if(label MATCHES "unit|scenario|fuzz") # first: they are quick, and say best what is wrong
       set_tests_properties(${SHOAL_TEST_PREFIX}${name} PROPERTIES COST 2000)

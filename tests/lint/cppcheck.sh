@@ -2,7 +2,7 @@
 # cppcheck over every library, incremental: unchanged files are not analysed again.
 . "$(dirname "$0")/lib.sh"
 mkdir -p "$SHOAL_BUILD/cppcheck"
-sources '*.c' | grep -vE '^tests/|\.bpf\.c$' | judged >"$work/files"
+sources '*.c' | grep -vE '^tests/|\.bpf\.c$' | judged | affected users tests/lint/cppcheck-suppressions.txt >"$work/files"
 [ -s "$work/files" ] || { echo "no files to check"; exit 0; }
 cppcheck --cppcheck-build-dir="$SHOAL_BUILD/cppcheck" -j "$(nproc)" --quiet --std=c11 \
     --enable=warning,portability,performance --inline-suppr --error-exitcode=1 \

@@ -19,6 +19,9 @@ for header in tests/support/*.h; do
     [ ! -e "$header" ] || printf '%s -D_GNU_SOURCE\n' "$header" >>"$work/headers"
 done
 
+cut -d ' ' -f 1 "$work/headers" | judged | affected includers >"$work/names"
+awk 'FILENAME == ARGV[1] { named[$1]; next } $1 in named' "$work/names" "$work/headers" >"$work/judged"
+
 cache=${XDG_CACHE_HOME:-${HOME:-/tmp}/.cache}/shoal-headers
 mkdir -p "$cache"
 find "$cache" -type f -mtime +30 -delete
@@ -40,7 +43,7 @@ function visit(header,    i, n, list) {
 FILENAME == ARGV[1] { sum[$2] = $1; next }
 FILENAME == ARGV[2] { split($0, part, "\""); sub(/:.*/, "", part[1]); uses[part[1]] = uses[part[1]] " " part[2]; next }
 { delete seen; text = ""; visit($1); print $0 "\t" tool $2 text }
-' "$work/sums" "$work/includes" <(judged <"$work/headers") |
+' "$work/sums" "$work/includes" "$work/judged" |
     while IFS=$'\t' read -r header decides; do
         key=$(printf '%s' "$decides" | sha256sum | cut -c1-64)
         [ -e "$cache/$key" ] || echo "$header $key"
@@ -58,4 +61,4 @@ check_header() { # FLAGS CACHE HEADER EXTENSIONS KEY
 export -f check_header
 xargs -r -P "$(nproc)" -L 1 bash -c 'check_header "$0" "$1" "$2" "$3" "$4"' "$flags" "$cache" <"$work/changed" >"$work/bad"
 verdict "$work/bad" "a header that does not compile alone"
-echo "$(judged <"$work/headers" | wc -l) headers compile alone, $(wc -l <"$work/changed") of them checked now"
+echo "$(wc -l <"$work/judged") headers compile alone, $(wc -l <"$work/changed") of them checked now"

@@ -254,5 +254,44 @@ SHOAL_ANALYZE=$released passes tidy
 SHOAL_ANALYZE=1234567 catches tidy leak "it when the history lacks the release"
 echo '/* changed */' >>base/sum.h && build_tree
 SHOAL_ANALYZE=$released catches tidy leak "it when a header has changed since the release"
+git checkout -q base/sum.h && echo '/* changed */' >>base/sum.c && build_tree
+SHOAL_ANALYZE=$released passes tidy
+sed -i 's/malloc(1)/malloc(2)/' base/sum.c && build_tree
+SHOAL_ANALYZE=$released catches tidy leak "it when the code has changed since the release"
+git checkout -q base/sum.c && echo '# changed' >>.clang-tidy && build_tree
+SHOAL_ANALYZE=$released catches tidy leak "it when the checks have changed since the release"
+
+# What the changes since a commit affect.
+commit() { git add . && git -c user.name=a -c user.email=a@localhost commit -qm a && git rev-parse HEAD; }
+affects() { # REACH FILES WHAT
+    local got
+    got=$(printf '%s\n' {base,raft,runtime}/*.[ch] | python3 "$checks/affected.py" "$released" "$1" | xargs)
+    [ "$got" = "$2" ] || { echo "$3 affects '$got', not '$2'"; failures=$((failures + 1)); }
+    git checkout -q . && git clean -qf
+}
+fresh
+printf '#define ONE 1\nstatic inline int two(void)\n{\n    return 2;\n}\n' >base/one.h
+printf '#include "base/one.h"\n#define NEXT(n) ((n) + ONE)\n' >base/next.h
+printf '#include "base/next.h"\nint a = NEXT(1);\n' >raft/next.c
+printf '#include "base/next.h"\nint b = two();\nchar *s = "a";\n' >raft/two.c
+printf '#include "base/one.h"\n' >base/near.c
+git init -q . && released=$(commit)
+affects users '' "no change"
+echo >raft/new.c && affects text raft/new.c "a new file"
+echo >>base/one.h && affects includers 'base/near.c base/next.h base/one.h raft/next.c raft/two.c' "a header"
+echo >>base/one.h && affects users 'base/near.c base/one.h' "a header without a source file"
+sed -i 's/ONE 1/ONE 3/' base/one.h && affects users 'base/near.c base/one.h raft/next.c' "a macro within a macro"
+sed -i 's/return 2/return 3/' base/one.h && affects users 'base/near.c base/one.h raft/two.c' "an inline function"
+sed -i 's/"a"/"b"/' raft/two.c && affects users raft/two.c "a string"
+sed -i 's/"a"/"b"/' raft/two.c && affects code '' "a string"
+sed -i 's/next.h/one.h/' raft/two.c && affects code raft/two.c "an include"
+echo '/* NOLINT */' >>raft/two.c && affects code raft/two.c "a comment for clang-tidy"
+printf 'int  x ;\n' >>base/sum.c && later=$(commit)
+SHOAL_ANALYZE=$released catches format base/sum.c "bad formatting since the release"
+mkdir tests/gate && echo "$later" >tests/gate/linted.txt
+SHOAL_ANALYZE=$released passes format
+SHOAL_ANALYZE=all catches format base/sum.c "it in a run on all files"
+echo 1234567 >tests/gate/linted.txt
+SHOAL_ANALYZE=$released catches format base/sum.c "it when the history lacks the later commit"
 
 [ "$failures" = 0 ] || { echo "$failures checks do not check" >&2; exit 1; }

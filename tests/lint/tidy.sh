@@ -5,23 +5,17 @@
 # command, the configuration, the tool's version - together with its warnings, so only what changed
 # is analysed again. The cache is shared by all checkouts of a user. The path-sensitive analyzer takes
 # four times as long as all other checks, so it runs on the product only if SHOAL_ANALYZE is set: to "all", or to
-# a commit, for the sources that differ from it in their text or in one of their headers.
+# a commit, for the sources whose code the changes since then affect.
 . "$(dirname "$0")/lib.sh"
 cache=${XDG_CACHE_HOME:-${HOME:-/tmp}/.cache}/shoal-tidy
 mkdir -p "$cache"
 find "$cache" -type f -mtime +30 -delete
 tool=$(clang-tidy --version | sha256sum)$(sources .clang-tidy | xargs cat "${BASH_SOURCE[0]}" | sha256sum)
 
-files_to_analyze() {
-    [ -n "${SHOAL_ANALYZE:-}" ] || return 0
-    if [ "$SHOAL_ANALYZE" != all ] && git diff --quiet "$SHOAL_ANALYZE" -- '*.clang-tidy' 2>/dev/null; then
-        git diff --name-only "$SHOAL_ANALYZE" -- && git ls-files --others --exclude-standard
-    else # also if the checks have changed, or the history lacks the commit
-        sources '*.c'
-    fi
-}
-
-files_to_analyze >"$work/analyzed"
+sources '*.c' | judged >"$work/sources"
+affected users '*.clang-tidy' <"$work/sources" >"$work/judged"
+: >"$work/analyzed"
+[ -z "${SHOAL_ANALYZE:-}" ] || affected code '*.clang-tidy' <"$work/sources" >"$work/analyzed"
 sources '*.c' '*.h' | xargs -d '\n' sha256sum >"$work/sums"
 ninja -C "$SHOAL_BUILD" -t deps >"$work/deps"
 
@@ -48,7 +42,7 @@ FILENAME == ARGV[3] { analyzed[$1]; next }
     if (index(file, root) == 1) {
         file = substr(file, length(root) + 1)
         if (source == "") source = file
-        if (file in analyzed) checks = "-none"
+        if (source in analyzed) checks = "-none"
         if (file in sum) text = text file sum[file]
     }
 }
@@ -59,7 +53,7 @@ function flush() {
     object = ""
 }' "$work/sums" "$SHOAL_BUILD/compile_commands.json" "$work/analyzed" "$work/deps" | sort >"$work/objects"
 [ -s "$work/objects" ] || { echo "no objects in $SHOAL_BUILD" >&2; exit 1; }
-judged <"$work/objects" |
+awk 'FILENAME == ARGV[1] { named[$1]; next } $1 in named' "$work/judged" "$work/objects" |
     while IFS=$'\t' read -r source checks decides; do
         key=$(printf '%s' "$decides" | sha256sum | cut -c1-64)
         echo "$source $key $checks"

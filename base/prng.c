@@ -72,10 +72,12 @@ uint64_t prng_below(struct prng *p, uint64_t n)
     uint64_t excess, x;
 
     CHECK(n > 0);
+    x = prng_u64(p);
+    if (x >= n) /* nearly always, and it saves two divisions: the excess is less than n */
+        return x % n;
     excess = (UINT64_MAX % n + 1) % n; /* 2^64 mod n: draws below it would favour low results */
-    do
+    while (x < excess)
         x = prng_u64(p);
-    while (x < excess);
     return x % n;
 }
 

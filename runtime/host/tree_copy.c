@@ -42,10 +42,12 @@ struct copy {
 
 static int copy_xattrs(int from_fd, int to_fd)
 {
-    char *names = malloc(2 * XATTR_BYTES_MAX);
-    char *value;
+    char *names, *value;
     ssize_t len;
 
+    if (flistxattr(from_fd, NULL, 0) == 0) /* most files have none */
+        return 0;
+    names = malloc(2 * XATTR_BYTES_MAX);
     if (names == NULL)
         return -ENOMEM;
     value = names + XATTR_BYTES_MAX;

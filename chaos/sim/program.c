@@ -2,11 +2,13 @@
 #include "chaos/sim/program.h"
 
 #include <inttypes.h>
+#include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
 #include "base/attr.h"
+#include "base/check.h"
 #include "base/slice.h"
 
 enum { MINIMISE_RUNS = 400 };
@@ -168,6 +170,7 @@ int sim_main(const struct sim_program *p, int argc, char **argv)
     FILE *seeds = NULL;
     bool failed = false;
 
+    CHECK(sodium_init() >= 0); /* which chooses the quick ciphers, as in a daemon */
     if (!parse(argc, argv, &a) || (a.scenario != NULL && p->scenario == NULL))
         return usage(p);
     if (a.scenario != NULL && !p->scenario(a.scenario))

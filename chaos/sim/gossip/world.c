@@ -2,6 +2,7 @@
  * them in order, before or after its timer at random. */
 #include "chaos/sim/gossip/world.h"
 
+#include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -41,6 +42,7 @@ struct world *world_new(const struct world_config *cfg)
 
     if (w == NULL)
         return NULL;
+    CHECK(sodium_init() >= 0); /* which chooses the quick ciphers, as in a daemon */
     w->cfg = *cfg;
     prng_init(&root, cfg->seed);
     w->net = prng_fork(&root, "net");

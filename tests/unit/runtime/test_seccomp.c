@@ -125,13 +125,26 @@ static uint32_t action_of(const json_t *object, const char *action, const char *
                : SECCOMP_RET_ERRNO | (uint32_t)json_integer_value(json_object_get(object, code));
 }
 
-static uint32_t decide(const json_t *profile, const char *call, const struct seccomp_data *data)
+/* Returns owned. */
+static json_t *rules_of_call(const json_t *profile, const char *call)
+{
+    json_t *rules = json_array(), *rule;
+    size_t i;
+
+    json_array_foreach (json_object_get(profile, "syscalls"), i, rule) {
+        if (names_call(rule, call))
+            assert_int_equal(json_array_append(rules, rule), 0);
+    }
+    return rules;
+}
+
+static uint32_t decide(const json_t *profile, const json_t *rules, const struct seccomp_data *data)
 {
     const json_t *rule;
     size_t i;
 
-    json_array_foreach (json_object_get(profile, "syscalls"), i, rule) {
-        if (names_call(rule, call) && arguments_match(rule, data))
+    json_array_foreach (rules, i, rule) {
+        if (arguments_match(rule, data))
             return action_of(rule, "action", "errnoRet");
     }
     return action_of(profile, "defaultAction", "defaultErrnoRet");
@@ -148,6 +161,7 @@ static void check_arch(const json_t *profile, const struct buf *program, uint32_
 
     for (int number = first; number < first + 600; number++) {
         char *call = seccomp_syscall_resolve_num_arch(scmp_arch, number);
+        json_t *rules = rules_of_call(profile, call == NULL ? "" : call);
 
         for (size_t i = 0; i < sizeof(arguments) / sizeof(arguments[0]); i++) {
             struct seccomp_data data = { .nr = number, .arch = audit_arch };
@@ -155,11 +169,12 @@ static void check_arch(const json_t *profile, const struct buf *program, uint32_
 
             data.args[0] = arguments[i];
             is = run_program(code, program->len / sizeof(*code), &data);
-            should = decide(profile, call == NULL ? "" : call, &data);
+            should = decide(profile, rules, &data);
             if (is != should)
                 fail_msg("call %d(%#llx) of architecture %#x: %#x, the profile says %#x", number,
                          (unsigned long long)arguments[i], audit_arch, is, should);
         }
+        json_decref(rules);
         free(call);
     }
 }

@@ -1,7 +1,6 @@
 /* Layers: whiteouts take overlayfs's form, metadata is kept, and nothing gets out. */
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,6 +13,7 @@
 #include <archive_entry.h>
 
 #include "base/err.h"
+#include "runtime/host/tree.h"
 #include "runtime/image/unpack.h"
 #include "tests/support/skip.h"
 #include "tests/support/unit.h"
@@ -32,14 +32,6 @@ struct fixture {
     struct unpack unpack;
     struct errmsg errmsg;
 };
-
-static int remove_path(const char *path, const struct stat *st, int flag, struct FTW *where)
-{
-    (void)st;
-    (void)flag;
-    (void)where;
-    return remove(path);
-}
 
 static void need_root(void)
 {
@@ -115,7 +107,7 @@ static void box_deinit(struct fixture *b)
     assert_int_equal(st.st_mode & 07777, 0600);
     unpack_deinit(&b->unpack);
     close(b->unpack.root_fd);
-    (void)nftw(b->dir, remove_path, 64, FTW_DEPTH | FTW_PHYS);
+    assert_int_equal(tree_remove(b->dir), 0);
 }
 
 static struct stat stat_in(const struct fixture *b, const char *path)
@@ -294,19 +286,28 @@ TEST(test_directories_on_the_way_count_as_entries)
     box_deinit(&b);
 }
 
+/* A layer with one file of 1 GiB. Its first 16 MiB are compressed once, and repeated. */
+static void write_large_layer(const struct fixture *b, const char *name, const char *source)
+{
+    char command[512];
+
+    (void)snprintf(command, sizeof(command),
+                   "cd %s && truncate -s 1G %s && %s | head -c 16M | zstd -q >part && "
+                   "{ tar -c %s | head -c 512 | zstd -q && cat $(yes part | head -n 64) && "
+                   "head -c 1024 /dev/zero | zstd -q; } >%s",
+                   b->dir, name, source, name, b->tar);
+    assert_int_equal(system(command), 0);
+}
+
 TEST(test_a_bomb_is_refused)
 {
     struct fixture b;
-    char command[512];
     int fd, rc;
 
     need_root();
     need_zstd();
     assert_int_equal(unpack_entries(&b, NULL, 0), 0);
-    (void)snprintf(command, sizeof(command),
-                   "yes | head -c 1G >%s/same && tar -C %s -c same | zstd -q -19 -f -o %s", b.dir,
-                   b.dir, b.tar);
-    assert_int_equal(system(command), 0);
+    write_large_layer(&b, "same", "yes");
     unpack_deinit(&b.unpack);
     fd = open(b.tar, O_RDONLY);
     rc = unpack_tar(&b.unpack, fd, &b.errmsg);
@@ -320,17 +321,13 @@ TEST(test_a_bomb_is_refused)
 TEST(test_zeros_are_no_bomb_and_need_no_room)
 {
     struct fixture b;
-    char command[512];
     struct stat st;
     int fd;
 
     need_root();
     need_zstd();
     assert_int_equal(unpack_entries(&b, NULL, 0), 0);
-    (void)snprintf(command, sizeof(command),
-                   "truncate -s 1G %s/zeros && tar -C %s -c zeros | zstd -q -f -o %s", b.dir, b.dir,
-                   b.tar);
-    assert_int_equal(system(command), 0);
+    write_large_layer(&b, "zeros", "cat /dev/zero");
     unpack_deinit(&b.unpack);
     fd = open(b.tar, O_RDONLY);
     assert_int_equal(unpack_tar(&b.unpack, fd, &b.errmsg), 0);

@@ -6,7 +6,8 @@ set -euo pipefail
 : "${SHOAL_SOURCE:=$(cd "$(dirname "$0")/../.." && pwd)}"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-tests="core merge parts world seeds"
+ulimit -c 0
+tests="core parts merge seeds world" # the quickest first
 flags=(-std=c17 -O1 -g0 -w -D_GNU_SOURCE -I"$work" -I"$work/tests/unit/gossip")
 libs=(-lsodium -lcmocka -lm)
 mkdir -p "$work/tests/unit"
@@ -27,38 +28,33 @@ objects() { # objects OUT SOURCE..: compiles what does not change once
 objects "$work/fixed" "${base[@]}" "$work"/chaos/sim/gossip/world*.c "$work"/tests/unit/gossip/support_*.c
 for t in $tests; do objects "$work/test_$t" "$work/tests/unit/gossip/test_$t.c"; done
 objects "$work/core" "$work"/gossip/*.c
+cp -r "$work/core" "$work/sound"
 
-# run NAME: links the core's objects with each test; prints the first test that fails.
+# run: links the core's objects with each test; prints the first test that fails, which ends at its first failure.
 run() {
     local t
     for t in $tests; do
         cc -o "$work/run" "$work/test_$t"/*.o "$work"/fixed/*.o "$work"/core/*.o "${libs[@]}"
-        GOSSIP_SEEDS=60 timeout 120 "$work/run" >"$work/log" 2>&1 || { echo "$t"; return; }
+        { CMOCKA_TEST_ABORT=1 GOSSIP_SEEDS=60 timeout 120 "$work/run"; } >"$work/log" 2>&1 || { echo "$t"; return; }
     done
 }
 
 failed=0
 mutate() { # mutate NAME FILE OLD NEW
-    local name=$1 file=$work/gossip/$2 caught
+    local name=$1 file=$work/gossip/$2 caught text
     [ -z "$only" ] || [[ " $only " == *" $name "* ]] || return 0
-    if ! python3 - "$file" "$3" "$4" <<'PY'
-import sys
-path, old, new = sys.argv[1:]
-text = open(path).read()
-if text.count(old) != 1:
-    sys.exit(f"{path}: {text.count(old)} times: {old}")
-open(path, "w").write(text.replace(old, new))
-PY
-    then
-        echo "$name: the line to change is not there" && failed=1 && return 0
+    text=$(<"$file")
+    if [[ $text != *"$3"* || $text == *"$3"*"$3"* ]]; then
+        echo "$name: the line to change is not there exactly once" && failed=1 && return 0
     fi
+    printf '%s\n' "${text/"$3"/"$4"}" >"$file"
     cc "${flags[@]}" -c "$file" -o "$work/core/$(basename "$2" .c).o"
     caught=$(run)
     echo "$name: ${caught:+caught by }${caught:-NOT CAUGHT}"
     tried=$((tried + 1))
     if [ -n "$caught" ]; then noticed=$((noticed + 1)); else failed=1; fi
     cp "$SHOAL_SOURCE/gossip/$2" "$file"
-    cc "${flags[@]}" -c "$file" -o "$work/core/$(basename "$2" .c).o"
+    cp "$work/sound/$(basename "$2" .c).o" "$work/core"
 }
 
 only=${*:-}

@@ -17,6 +17,7 @@ done
 plant() { # MEANING FILE OLD NEW
     local text found
     text=$(<"$2")
+    mv "$work/${2//\//_}.o" "$work/sound"
     compile "$2" <<<"${text/"$3"/"$4"}"
     # shellcheck disable=SC2046
     cc -o "$work/sim" "$work"/*.o "${SHOAL_BUILD:-build/ci}/libshoal_base.a" \
@@ -24,7 +25,7 @@ plant() { # MEANING FILE OLD NEW
     found=$("$work/sim" --once --count 5000 | grep FAILED || true)
     [[ $text == *"$3"* && -n $found ]] || { found="NOT NOTICED" failed=1; }
     echo "$1: $found"
-    compile "$2" <<<"$text"
+    mv "$work/sound" "$work/${2//\//_}.o"
 }
 
 plant 'no flush at the mirror' $protocol/mirror.c 'r->cfg.io->begin_sync(r->cfg.ctx);' 'r->is_syncing = false;'

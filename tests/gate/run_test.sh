@@ -51,7 +51,8 @@ export TSAN_OPTIONS+=:exitcode=0:log_path=$work/report
 "$@" 2>&1 | tee "$work/output"
 status=${PIPESTATUS[0]}
 
-if cat "$work"/report.* 2>/dev/null | sanitizer_errors | grep ''; then
+reports=("$work"/report.*)
+if [ -e "${reports[0]}" ] && cat "${reports[@]}" | sanitizer_errors | grep ''; then
     echo "FAILED: a sanitizer reports errors"
     exit 1
 fi

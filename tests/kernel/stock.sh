@@ -40,6 +40,7 @@ make_root() {
     # shellcheck disable=SC2046,SC2086 # lists of words
     add_programs /bin $(type -P $PROGRAMS)
     add_programs /build "$SHOAL_BUILD"/shoal{,-mirror}
+    if [ -x "$SHOAL_BUILD/client/shoal" ]; then cp "$SHOAL_BUILD/client/shoal" "$root/build/client"; else ln -s shoal "$root/build/client"; fi
     for applet in $(busybox --list); do [ -e "$root/bin/$applet" ] || ln -s busybox "$root/bin/$applet"; done
     mkdir -p "$root"/usr "$root/tests/e2e" && ln -s ../bin "$root/usr/bin"
     add_modules

@@ -8,6 +8,10 @@ cd "$(dirname "$0")"
 . ../../e2e/lib_volume.sh
 
 sleep() { command sleep 1; } # for `within`: idle time is skipped here, and each question is expensive
+# Loading the program's libraries takes most of a command's time here, and the static client has none. A command
+# that itself uses the kernel for more than a socket runs in the whole program.
+shoal() { /build/client --socket "$WORK/$1/run/shoal.sock" "${@:2}"; }
+whole_shoal() { "$SHOAL" --socket "$WORK/$1/run/shoal.sock" "${@:2}"; }
 create() { shoal 1 service create --update-monitor 100ms "$@"; }
 run() { shoal 1 container run --rm "$@"; }
 in_limited() { shoal 1 container exec limited "$@"; }
@@ -19,8 +23,8 @@ cp /bin/busybox "$WORK/root/bin"
 for applet in sh sleep echo cat dd tty mkdir hostname httpd wget nslookup seq; do ln -s busybox "$WORK/root/bin/$applet"; done
 tar -C "$WORK/root" -cf "$WORK/image.tar" .
 cluster_join 1
-for i in 1 2; do expect_exit 0 shoal "$i" image import "$WORK/image.tar" web:1; done
-expect_absent 'module|mirror' shoal 1 doctor
+for i in 1 2; do expect_exit 0 whole_shoal "$i" image import "$WORK/image.tar" web:1; done
+expect_absent 'module|mirror' whole_shoal 1 doctor
 
 say "-- a mirrored volume: conversion, a freeze, growth and a failover"
 expect_exit 0 shoal 2 volume create data
@@ -80,7 +84,7 @@ expect_success '"PROCESSES":"2"' shoal 1 container stats --format json limited
 
 say "-- exec: its confinement, a terminal, and whom the OOM killer chooses"
 expect_success 'Seccomp:.2' in_limited cat /proc/self/status
-expect_success '^/dev/pts/' shoal 1 container exec -t limited tty
+expect_success '^/dev/pts/' whole_shoal 1 container exec -t limited tty
 expect_prints 0 in_limited cat /proc/self/oom_score_adj
 expect_exit 137 in_limited dd if=/dev/zero of=/dev/null bs=100M count=1
 expect_limit memory.events 'oom_kill 1$'
@@ -96,7 +100,7 @@ expect_exit 0 shoal 1 container rm -f limited
 say "-- a build, whose layers add and remove files"
 mkdir "$WORK/app"
 printf 'FROM web:1\nRUN echo built >/new && busybox rm /bin/seq\n' >"$WORK/app/Dockerfile"
-expect_exit 0 shoal 1 image build -t built "$WORK/app"
+expect_exit 0 whole_shoal 1 image build -t built "$WORK/app"
 expect_prints built run built sh -c '[ ! -e /bin/seq ] && cat /new'
 
 say "-- the holder of the volume is lost"

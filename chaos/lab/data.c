@@ -491,6 +491,9 @@ static bool read_at_end(struct lab *lab, size_t probe, uint64_t key, struct buf 
             return false;
         if (clock_mono() > until)
             break;
+        /* The watchers have ended, and a client that a late fault has stopped may start only now. */
+        for (size_t i = 0; i < lab->node_count && lab->options->attach == NULL; i++)
+            host_look(lab, i, /*answers=*/true);
         (void)prepare(lab, probe, node, output); /* the next read tells */
         (void)usleep(RETRY_MS * 1000);
     }

@@ -31,4 +31,4 @@ mutate history node/daemon/notifier.c '#include "base/sys/state_file.h"' '#inclu
 #include "base/sys/file.h"
 #define state_file_write(dir, name, bytes) file_replace_in(dir, name, bytes, 0600, FILE_CACHED)' power_manager
 echo "$noticed of $tried removed flushes noticed"
-[ "$noticed" = "$tried" ]
+[ "$tried" -gt 0 ] && [ "$noticed" = "$tried" ]

@@ -35,7 +35,8 @@ run() {
     local t
     for t in $tests; do
         cc -o "$work/run" "$work/test_$t"/*.o "$work"/fixed/*.o "$work"/core/*.o "${libs[@]}"
-        { CMOCKA_TEST_ABORT=1 GOSSIP_SEEDS=60 timeout 120 "$work/run"; } >"$work/log" 2>&1 || { echo "$t"; return; }
+        # The limit is of processor time: on a busy machine, a run that has noticed nothing may take long.
+        { (ulimit -t 120 && CMOCKA_TEST_ABORT=1 GOSSIP_SEEDS=60 exec "$work/run"); } >"$work/log" 2>&1 || { echo "$t"; return; }
     done
 }
 

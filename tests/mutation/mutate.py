@@ -31,7 +31,7 @@ TOKEN = re.compile(r'''/\*.*?\*/|//[^\n]*|^[ \t]*\#(?:\\\n|[^\n])*|
     ("(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|\w+|->|&&|\|\||<<=?|>>=?|[-+*/%&|^<>=!]=|\S)''', re.S | re.M | re.X)
 COMPARISONS = {"==": ["!="], "!=": ["=="], "<": ["<=", ">="], "<=": ["<", ">"], ">": [">=", "<="], ">=": [">", "<"]}
 ENDS_TERM = {"&&", "||", "?", ":", ",", ";", "=", "+=", "-=", "|=", "&=", "return", *"(){}[]"}
-ASSERTION = re.compile(r"D?CHECK|UNREACHABLE|static_assert")
+ASSERTION = re.compile(r"D?CHECK|PLAN_REQUIRE|UNREACHABLE|static_assert")
 NOT_REMOVED = re.compile(r"return|if|for|while|switch|free|\w+_(free|deinit)")  # only a sanitizer sees a leak
 
 
@@ -102,7 +102,8 @@ def pure_files():
     for line in (BUILD / "include-table.txt").read_text().splitlines():
         _, folder, _, pure = line.split("|")
         for pattern in filter(None, pure.replace("*", "*.c").split(",")):
-            yield from map(str, Path(folder).glob(pattern))
+            # A weaker check of an invariant changes nothing that a test could notice.
+            yield from (str(file) for file in Path(folder).glob(pattern) if file.name != "invariants.c")
 
 
 def list_tests(with_slow):

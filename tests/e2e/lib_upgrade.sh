@@ -306,14 +306,9 @@ start_mirrored_ledger() {
     CONTAINERS=$(sort -u - <(containers 4) <<<"$CONTAINERS")
 }
 
-# An upgrade does not replace a running `shoal-mirror`. This replaces the mirror's process, so that it has the new
-# version and the holder's has the released one.
+# The upgraded daemon replaces the mirror's process. The holder's process keeps the released version while it has a mount.
 mirror_process() { machine 2 pidof shoal-mirror; }
 runs_new_mirror() { machine 2 cmp "/proc/$(mirror_process)/exe" - <"$SHOAL_BUILD/shoal-mirror"; }
-replace_mirror_process() {
-    expect_exit 0 machine 2 sh -c 'kill -KILL "$0"' "$(mirror_process)"
-    expect_within 60 runs_new_mirror
-}
 
 # The move makes the mirror's copy the one that the task reads.
 expect_mirror_whole() {
@@ -348,7 +343,7 @@ upgrade_and_return() { # COMMIT VERSION
     expect_success "^all nodes run $VERSION" shoal 1 upgrade "$(package_of "$VERSION")"
     export SHOAL=$CURRENT
     expect_upgraded
-    [ -z "$LEDGER" ] || replace_mirror_process
+    [ -z "$LEDGER" ] || expect_within 60 runs_new_mirror
     expect_all_kept 1
     works_together 0
 

@@ -20,7 +20,7 @@ mutate() { # NAME FILE OLD NEW TEST
 }
 
 mutate mirror node/worker/mirror/program/serve.c \
-    'err = fdatasync(MIRROR_IMAGE_FD) < 0 ? -errno : 0;' 'err = 0;' power_mirror
+    'int err = fdatasync(MIRROR_IMAGE_FD) < 0 ? -errno : 0;' 'int err = 0;' power_mirror
 mutate conversion node/worker/volumes/data_dir.c \
     'rc = syncfs(fd) < 0 ? -errno : 0;' 'rc = 0;' power_mirror
 mutate raft-log node/transport/driver/raft_disk.c \

@@ -22,20 +22,33 @@ plant() { # MEANING FILE OLD NEW
     # shellcheck disable=SC2046
     cc -o "$work/sim" "$work"/*.o "${SHOAL_BUILD:-build/ci}/libshoal_base.a" \
         $(pkg-config --libs msgpack 2>/dev/null || pkg-config --libs msgpack-c) -ljansson -lsodium -lm
-    found=$("$work/sim" --once --count 5000 | grep FAILED || true)
+    found=$("$work/sim" --once --count 1000 | grep FAILED || true)
     [[ $text == *"$3"* && -n $found ]] || { found="NOT NOTICED" failed=1; }
     echo "$1: $found"
     mv "$work/sound" "$work/${2//\//_}.o"
 }
 
-plant 'no flush at the mirror' $protocol/mirror.c 'r->cfg.io->begin_sync(r->cfg.ctx);' 'r->is_syncing = false;'
-plant 'no check of the epoch' $protocol/replica.c ' || be_get(hello, 8) != s->epoch || !is_own(r, &s->mirror)' ''
-plant 'failover to a copy outside the set' $sets 'if (!s->is_in_sync)' 'if (false)'
+plant 'no flush at the mirror' $protocol/mirror.c 'replica_begin_sync(r);' ''
+plant 'no check of the epoch' $protocol/replica.c 'be_get(hello, 8) != s->epoch' 'be_get(hello, 8) == UINT64_MAX'
+plant 'failover to a copy outside the set' $sets $'if (!s->is_in_sync)\n        return false;\n    s->holder' 's->holder'
 plant 'a wish counts for any version' $sets 'holder->set.version != s->version' 'holder->set.epoch != s->epoch'
 plant 'no wait for a mirror that was offered' $protocol/holder.c \
-    '!may_be_in_set(r) && r->session' '!r->cfg.state.set.is_in_sync && r->session'
-plant 'a mark is not saved' $protocol/holder.c 'return is_marked ||' 'return true ||'
-plant "the former holder's marks are ignored" $protocol/holder.c 'r->to_compare[i] |=' 'r->to_compare[i] ='
+    'r->has_mirror_left || !holder_may_count_mirror(r)' 'r->has_mirror_left || !r->cfg.state.set.is_in_sync'
+plant 'a mark is not saved' $protocol/replica.c 'return is_saved ||' 'return is_saved || which == BITMAP_MARKS ||'
+plant "the holder's marks are ignored" $protocol/holder.c 'r->to_compare[i] |= marks[i];' ';'
 plant 'a new mirror gets only the marked extents' $protocol/replica.c 'if (mirror_copy_is_made(' 'if (0 && ('
-plant 'a failed sync counts' $protocol/replica.c 'if (replica_check(r, err))' 'if (true)'
+plant 'a failed sync counts' $protocol/replica.c $'if (!replica_check(r, err))\n        return;' ''
+
+plant 'a holder on an old disk serves' $protocol/generation.c 'heard_by_peer <= next.shared_generation' 'true'
+plant 'a mirror on an old disk gets only the marked extents' $protocol/generation.c 'if (shared >= g->heard)' 'if (true)'
+
+plant 'a wrong checksum is ignored' $protocol/checksums.c 'checksum_of(r, sector) == entry_at(r, i)' 'true'
+plant 'checksums are never synced' $protocol/replica.c 'r->cfg.ctx, with_checksums' 'r->cfg.ctx, false'
+plant 'a tombstone is read as data' $protocol/checksums.c '!is_tombstone(r, offset, sector) &&' ''
+plant 'a crash gives a lost sector a new checksum' $protocol/checksums.c 'is_lost = mirror_losses_have(' 'is_lost = false && mirror_losses_have('
+plant 'a comparison sends a damaged block' $protocol/compare.c 'damaged & ~c->unrepaired' '0'
+
+plant 'a mirror leaves without a record' $protocol/mirror.c 'if (!record_being_behind(r))' 'if (false)'
+plant 'flushes wait for a mirror that has left' $protocol/holder.c 'r->has_mirror_left = true;' ''
+plant 'flushes never wait again for a mirror that had left' $protocol/compare.c 'r->has_mirror_left = false;' ''
 exit "$failed"

@@ -35,7 +35,32 @@ static int write_image(void *image, uint64_t offset, struct slice data)
     return 0;
 }
 
-static void begin_sync(void *image)
+static void ignore_range(UNUSED void *image, UNUSED uint64_t offset, UNUSED size_t len)
+{
+}
+
+static void ignore_block(UNUSED void *image, UNUSED uint64_t offset, UNUSED struct slice data)
+{
+}
+
+/* Checksums are on disk at once, and so may be newer than the data after a loss of power. */
+static int read_checksums(void *image, uint64_t offset, uint8_t *out, size_t len)
+{
+    const struct sim_image *m = image;
+
+    memcpy(out, m->checksums + offset, len);
+    return 0;
+}
+
+static int write_checksums(void *image, uint64_t offset, struct slice checksums)
+{
+    struct sim_image *m = image;
+
+    memcpy(m->checksums + offset, checksums.ptr, checksums.len);
+    return 0;
+}
+
+static void begin_sync(void *image, UNUSED bool with_checksums)
 {
     struct sim_image *m = image;
 
@@ -60,12 +85,13 @@ static int save_state(void *image, const struct replica_state *state)
     return disk_error(m);
 }
 
-static int save_marks(void *image, UNUSED size_t offset, struct slice marks)
+static int save_bits(void *image, enum replica_bitmap which, UNUSED size_t offset,
+                     struct slice bits)
 {
     struct sim_image *m = image;
 
     if (disk_error(m) == 0)
-        m->saved_marks = marks.ptr[0];
+        m->saved_bitmaps[which] = bits.ptr[0];
     return disk_error(m);
 }
 
@@ -134,8 +160,8 @@ static void dial(struct sim_image *m)
     if (to == NULL || is_cut(m, to) || to->computer->daemon == NULL)
         return;
     prng_bytes(&all->prng, salt, sizeof(salt));
-    replica_greet(m->replica, salt, hello);
-    if (!replica_accept(to->replica, hello, refusal)) {
+    replica_greet(m->replica, REPLICA_PROTOCOL, salt, hello);
+    if (!replica_accept(to->replica, REPLICA_PROTOCOL, hello, refusal)) {
         replica_receive(m->replica, slice_of(refusal, sizeof(refusal)));
         return;
     }
@@ -167,19 +193,31 @@ static void detach(void *image)
 
 static void start(struct sim_image *m)
 {
-    static const struct replica_io io = { read_image, write_image, begin_sync,
-                                          save_state, save_marks,  send_message,
-                                          can_send,   disconnect,  detach };
+    static const struct replica_io io = { .read = read_image,
+                                          .write = write_image,
+                                          .uncache = ignore_range,
+                                          .read_checksums = read_checksums,
+                                          .write_checksums = write_checksums,
+                                          .begin_sync = begin_sync,
+                                          .save_state = save_state,
+                                          .save_bits = save_bits,
+                                          .keep = ignore_block,
+                                          .send = send_message,
+                                          .can_send = can_send,
+                                          .disconnect = disconnect,
+                                          .detach = detach };
     struct replica_config cfg = { .io = &io,
                                   .ctx = m,
-                                  .block_len = sizeof(uint64_t),
+                                  .sector_len = sizeof(uint64_t),
+                                  .block_sectors = 1,
                                   .extent_blocks = 1,
                                   .sync_every = 4 * sizeof(struct sim_blocks),
                                   .state = m->state,
-                                  .marks = &m->marks,
-                                  .marks_len = sizeof(m->marks) };
+                                  .bitmaps = { &m->bitmaps[BITMAP_MARKS],
+                                               &m->bitmaps[BITMAP_DIRTY] },
+                                  .bitmap_len = 1 };
 
-    m->marks = m->saved_marks;
+    memcpy(m->bitmaps, m->saved_bitmaps, sizeof(m->bitmaps));
     memcpy(cfg.key, m->key, sizeof(cfg.key));
     CHECK(replica_new(&cfg, &m->replica) == 0);
 }
@@ -240,7 +278,7 @@ void images_step(struct world *w)
         receive_all(m);
         if (replica_wants_to_dial(m->replica))
             dial(m);
-        replica_step(m->replica, w->clock.now);
+        (void)replica_step(m->replica, w->clock.now);
         run_application(m);
     }
 }
@@ -256,7 +294,7 @@ struct sim_image *image_make(struct computer *c, const struct id *id)
     m->next = all->images;
     m->computer = c;
     m->id = *id;
-    m->state.is_partial = true;
+    m->state = (struct replica_state){ .is_partial = true, .summed_extents = REPLICA_ALL_SUMMED };
     prng_bytes(&all->prng, m->key, sizeof(m->key));
     all->images = m;
     return m;

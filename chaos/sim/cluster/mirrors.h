@@ -30,13 +30,14 @@ struct sim_image {
     uint8_t key[MIRROR_KEY_LEN];
     struct sim_blocks cache, syncing, disk;
     struct replica_state state;
-    uint8_t saved_marks;
+    uint8_t checksums[(1 + IMAGE_FILES) * REPLICA_CHECKSUM_LEN];
+    uint8_t saved_bitmaps[BITMAP_COUNT];
     bool has_name; /* the volume's name leads to this image */
 
     /* The process */
     struct replica *replica; /* NULL: it does not run */
     mono_ns restart_at;      /* after an error of its disk */
-    uint8_t marks;
+    uint8_t bitmaps[BITMAP_COUNT];
     bool is_syncing;
     bool is_attached, has_mount; /* a mount that is not attached has died */
     uint64_t flush; /* the number of the flush that the application waits for; 0: none */

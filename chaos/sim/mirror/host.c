@@ -22,25 +22,56 @@ static bool takes_effect(struct host *h, int err)
 static int read_image(void *ctx, uint64_t offset, uint8_t *out, size_t len)
 {
     struct host *h = ctx;
+    int err = 0;
 
-    memcpy(out, &h->cache.sectors[offset / SECTOR_LEN], len);
-    return use_disk(h);
+    memcpy(out, &h->cache.image.sectors[offset / SECTOR_LEN], len);
+    for (size_t i = 0; i < len / SECTOR_LEN; i++) {
+        const enum damage damage = h->disk.damage[offset / SECTOR_LEN + i];
+
+        out[i * SECTOR_LEN + 3] ^= damage == DAMAGE_NONE ? 0 : 0x40;
+        err = damage == DAMAGE_UNREADABLE ? -EIO : err;
+    }
+    return err;
 }
 
 static int write_image(void *ctx, uint64_t offset, struct slice data)
 {
     struct host *h = ctx;
 
-    memcpy(&h->cache.sectors[offset / SECTOR_LEN], data.ptr, data.len);
+    memcpy(&h->cache.image.sectors[offset / SECTOR_LEN], data.ptr, data.len);
+    for (size_t i = 0; i < data.len / SECTOR_LEN; i++)
+        h->disk.damage[offset / SECTOR_LEN + i] = DAMAGE_NONE;
     return use_disk(h);
 }
 
-static void begin_sync(void *ctx)
+static void uncache(UNUSED void *ctx, UNUSED uint64_t offset, UNUSED size_t len)
+{
+}
+
+static int read_checksums(void *ctx, uint64_t offset, uint8_t *out, size_t len)
+{
+    struct host *h = ctx;
+
+    memcpy(out, &h->cache.checksums.sectors[offset / REPLICA_CHECKSUM_LEN], len);
+    return use_disk(h);
+}
+
+static int write_checksums(void *ctx, uint64_t offset, struct slice checksums)
+{
+    struct host *h = ctx;
+
+    memcpy(&h->cache.checksums.sectors[offset / REPLICA_CHECKSUM_LEN], checksums.ptr,
+           checksums.len);
+    return use_disk(h);
+}
+
+static void begin_sync(void *ctx, bool with_checksums)
 {
     struct host *h = ctx;
 
     CHECK(!h->is_syncing);
     h->is_syncing = true;
+    h->syncs_checksums = with_checksums;
     h->syncing = h->cache;
 }
 
@@ -52,18 +83,25 @@ void host_end_sync(struct host *h)
         return;
     err = use_disk(h);
     h->is_syncing = false;
-    if (err == 0)
-        h->disk = h->syncing;
+    if (err < 0)
+        h->cache = h->disk.files;
+    else if (h->syncs_checksums)
+        h->disk.files = h->syncing;
     else
-        h->cache = h->disk;
+        h->disk.files.image = h->syncing.image;
     replica_synced(h->replica, err);
 }
 
+/* Checksums are written back rarely, so that a missing sync of them shows. */
 void host_write_back(struct host *h)
 {
     uint64_t i = prng_below(&h->world->random, SECTORS);
 
-    h->disk.sectors[i] = h->syncing.sectors[i] = h->cache.sectors[i];
+    if (prng_chance(&h->world->random, 0.9))
+        h->disk.files.image.sectors[i] = h->syncing.image.sectors[i] = h->cache.image.sectors[i];
+    else
+        h->disk.files.checksums.sectors[i] = h->syncing.checksums.sectors[i] =
+            h->cache.checksums.sectors[i];
 }
 
 static int save_state(void *ctx, const struct replica_state *state)
@@ -72,19 +110,26 @@ static int save_state(void *ctx, const struct replica_state *state)
     int err = use_disk(h);
 
     if (takes_effect(h, err))
-        h->state = *state;
+        h->disk.state = *state;
     return err;
 }
 
-static int save_marks(void *ctx, size_t offset, struct slice marks)
+static int save_bits(void *ctx, enum replica_bitmap which, size_t offset, struct slice bits)
 {
     struct host *h = ctx;
     int err = use_disk(h);
 
-    for (size_t i = 0; i < marks.len; i++)
+    for (size_t i = 0; i < bits.len; i++)
         if (takes_effect(h, err))
-            h->saved_marks[offset + i] = marks.ptr[i];
+            h->disk.bitmaps[which][offset + i] = bits.ptr[i];
     return err;
+}
+
+static void keep(void *ctx, UNUSED uint64_t offset, UNUSED struct slice data)
+{
+    struct host *h = ctx;
+
+    h->kept_count++;
 }
 
 /* --- The connection. An end that closes tells the other nothing. */
@@ -144,7 +189,7 @@ static void deliver_hello(struct host *h)
     h->is_greeting = false;
     if (to == NULL || to->replica == NULL || host_with(h->world, replica_peer(to->replica)) != h) {
         replica_disconnect(h->replica);
-    } else if (replica_accept(to->replica, h->hello, refusal)) {
+    } else if (replica_accept(to->replica, REPLICA_PROTOCOL, h->hello, refusal)) {
         h->peer = to;
         to->peer = h;
         h->connection = to->connection = ++h->world->connections;
@@ -163,7 +208,7 @@ void host_use_network(struct host *h)
         return;
     if (replica_wants_to_dial(h->replica)) {
         prng_bytes(&h->world->random, salt, sizeof(salt));
-        replica_greet(h->replica, salt, h->hello);
+        replica_greet(h->replica, REPLICA_PROTOCOL, salt, h->hello);
         h->is_greeting = true;
     } else if (h->is_greeting) {
         deliver_hello(h);
@@ -185,18 +230,30 @@ static void detach(void *ctx)
 
 void host_start_replica(struct host *h)
 {
-    static const struct replica_io io = { read_image, write_image, begin_sync,
-                                          save_state, save_marks,  send,
-                                          can_send,   disconnect,  detach };
+    static const struct replica_io io = { .read = read_image,
+                                          .write = write_image,
+                                          .uncache = uncache,
+                                          .read_checksums = read_checksums,
+                                          .write_checksums = write_checksums,
+                                          .begin_sync = begin_sync,
+                                          .save_state = save_state,
+                                          .save_bits = save_bits,
+                                          .keep = keep,
+                                          .send = send,
+                                          .can_send = can_send,
+                                          .disconnect = disconnect,
+                                          .detach = detach };
     struct replica_config cfg = { .io = &io,
                                   .ctx = h,
-                                  .block_len = 2 * SECTOR_LEN,
+                                  .sector_len = SECTOR_LEN,
+                                  .block_sectors = 2,
                                   .extent_blocks = 2,
                                   .sync_every = 16 * SECTOR_LEN,
-                                  .state = h->state,
-                                  .marks = memcpy(h->marks, h->saved_marks, MARKS_LEN),
-                                  .marks_len = MARKS_LEN };
+                                  .state = h->disk.state,
+                                  .bitmaps = { h->bitmaps[BITMAP_MARKS], h->bitmaps[BITMAP_DIRTY] },
+                                  .bitmap_len = MARKS_LEN };
 
+    memcpy(h->bitmaps, h->disk.bitmaps, sizeof(h->bitmaps));
     memcpy(cfg.key, h->copy.key, sizeof(cfg.key));
     CHECK(replica_new(&cfg, &h->replica) == 0);
 }
@@ -205,12 +262,16 @@ void host_stop_replica(struct host *h, bool loses_power)
 {
     replica_free(h->replica);
     h->replica = NULL;
-    h->is_syncing = false;
+    h->is_syncing = h->is_departing = false;
     h->good_calls = 0;
     disconnect(h);
     detach(h);
     for (uint64_t n = loses_power ? prng_below(&h->world->random, SECTORS) : 0; n > 0; n--)
         host_write_back(h);
     if (loses_power)
-        h->cache = h->disk;
+        h->cache = h->disk.files;
+    /* A checksum cannot tell damage from a torn write where the last process has written. */
+    for (size_t i = 0; i < SECTORS; i++)
+        if ((h->disk.bitmaps[BITMAP_DIRTY][i / 4 / 8] >> (i / 4 % 8) & 1) != 0)
+            h->disk.damage[i] = DAMAGE_NONE;
 }

@@ -10,14 +10,14 @@
     }
 
 static const struct sim_column columns[] = {
-    COLUMN(steps),   COLUMN(needs_both), COLUMN(writes), COLUMN(power),
-    COLUMN(kill),    COLUMN(disk_error), COLUMN(stall),  COLUMN(reset),
-    COLUMN(promote), COLUMN(replace),    COLUMN(leap),   { NULL, 0 },
+    COLUMN(steps),      COLUMN(needs_both), COLUMN(writes),   COLUMN(power),   COLUMN(kill),
+    COLUMN(disk_error), COLUMN(stall),      COLUMN(reset),    COLUMN(promote), COLUMN(replace),
+    COLUMN(leap),       COLUMN(damage),     COLUMN(snapshot), COLUMN(depart),  { NULL, 0 },
 };
 
 static struct mirror_options options, drawn;
 static struct mirror_world world;
-static uint64_t current_seed, acknowledged, promotions;
+static uint64_t current_seed, acknowledged, promotions, restores, damages, departures;
 
 static void draw(uint64_t seed)
 {
@@ -67,11 +67,16 @@ static void count(void)
 {
     acknowledged += world.acknowledged;
     promotions += world.promotions;
+    restores += world.restores;
+    damages += world.damages;
+    departures += world.departures;
 }
 
 static void totals(void)
 {
-    printf("%" PRIu64 " flushes, %" PRIu64 " failovers\n", acknowledged, promotions);
+    printf("%" PRIu64 " flushes, %" PRIu64 " failovers, %" PRIu64 " disks put back, %" PRIu64
+           " damaged sectors, %" PRIu64 " shutdowns\n",
+           acknowledged, promotions, restores, damages, departures);
 }
 
 int main(int argc, char **argv)

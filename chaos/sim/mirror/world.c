@@ -1,18 +1,19 @@
 /* Plays the file system, the managers and the faults of a mirrored volume, and checks the rules. */
 #include "chaos/sim/mirror/world.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <string.h>
 
-#define SETTLE_STEPS 6000
+#define SETTLE_STEPS 14000
 
-static void demand(struct mirror_world *w, bool holds, const char *violation)
+void world_demand(struct mirror_world *w, bool holds, const char *violation)
 {
     if (!holds && w->violation == NULL)
         w->violation = violation;
 }
 
-static void note(struct host *h, const char *what)
+void world_note(struct host *h, const char *what)
 {
     struct mirror_world *w = h->world;
     const struct mirror_set *s = &w->command.set;
@@ -28,20 +29,32 @@ static bool is_crash_state(const struct mirror_world *w, const struct image *ima
     for (size_t i = 0; i < SECTORS; i++) {
         uint32_t write = image->sectors[i];
 
-        if (write != f->view.sectors[i] && (write < f->next_write || w->is_forked[write]))
+        if (write != f->view.sectors[i] &&
+            (write < f->next_write || write >= w->next_write || w->is_forked[write]))
             return false;
     }
     return true;
+}
+
+/* Returns whether the image has every acknowledged write. */
+bool world_is_current(const struct mirror_world *w, const struct image *image)
+{
+    return is_crash_state(w, image, &w->last_flush);
 }
 
 static void check_members(struct mirror_world *w)
 {
     const struct mirror_set *s = &w->command.set;
 
-    for (struct host *h = w->hosts; h < w->hosts + HOSTS; h++)
-        if (h == host_with(w, &s->holder) || (s->is_in_sync && h == host_with(w, &s->mirror)))
-            demand(w, is_crash_state(w, &h->disk, &w->last_flush),
-                   "a member of the in-sync set lacks an acknowledged write, or has a forked one");
+    for (struct host *h = w->hosts; h < w->hosts + HOSTS; h++) {
+        const bool is_member =
+            h == host_with(w, &s->holder) || (s->is_in_sync && h == host_with(w, &s->mirror));
+
+        if (is_member && !h->has_gone_back && !h->disk.state.is_behind)
+            world_demand(
+                w, world_is_current(w, &h->disk.files.image),
+                "a member of the in-sync set lacks an acknowledged write, or has a forked one");
+    }
 }
 
 /* --- The file system */
@@ -53,35 +66,48 @@ static void mount(struct host *h, uint64_t epoch)
     for (struct host *other = w->hosts; other < w->hosts + HOSTS; other++) {
         if (other->epoch == 0 || other->has_successor)
             continue;
-        demand(w, other->epoch < epoch, "an old epoch is mounted");
+        world_demand(w, other->epoch < epoch, "an old epoch is mounted");
         other->has_successor = true;
-        other->of_successor = h->disk;
+        other->of_successor = h->disk.files.image;
     }
-    demand(w, is_crash_state(w, &h->cache, &w->last_flush), "a mount lacks an acknowledged write");
+    world_demand(w, w->is_drilling || world_is_current(w, &h->cache.image),
+                 "a mount lacks an acknowledged write");
     h->epoch = epoch;
-    h->view = h->cache;
+    h->view = h->cache.image;
     h->has_successor = false;
-    note(h, "mounts");
+    world_note(h, "mounts");
+}
+
+void world_write(struct host *h, size_t at, size_t count, bool flushes)
+{
+    struct mirror_world *w = h->world;
+    uint32_t *sectors = &h->view.sectors[at];
+
+    for (size_t i = 0; i < count; i++)
+        sectors[i] = w->next_write;
+    w->is_forked[w->next_write++] = h->has_successor;
+    if (replica_write(h->replica, at * SECTOR_LEN, slice_of(sectors, count * SECTOR_LEN)) == 0 &&
+        h->flush_count < ARRAY_LEN(h->flushes) && flushes)
+        h->flushes[h->flush_count++] =
+            (struct flush){ replica_flush(h->replica), h->view, w->next_write };
 }
 
 static void use_volume(struct host *h)
 {
     struct mirror_world *w = h->world;
     size_t count = prng_range(&w->random, 1, 3), at = prng_below(&w->random, SECTORS - count + 1);
-    uint32_t *sectors = &h->view.sectors[at];
     uint8_t found[3 * SECTOR_LEN];
+    int rc = replica_read(h->replica, at * SECTOR_LEN, found, count * SECTOR_LEN);
 
-    if (replica_read(h->replica, at * SECTOR_LEN, found, count * SECTOR_LEN) < 0)
-        return;
-    demand(w, memcmp(found, sectors, count * SECTOR_LEN) == 0,
-           "a read does not return the last write");
-    for (size_t i = 0; i < count; i++)
-        sectors[i] = w->next_write;
-    w->is_forked[w->next_write++] = h->has_successor;
-    if (replica_write(h->replica, at * SECTOR_LEN, slice_of(sectors, count * SECTOR_LEN)) == 0 &&
-        h->flush_count < ARRAY_LEN(h->flushes) && prng_chance(&w->random, 0.4))
-        h->flushes[h->flush_count++] =
-            (struct flush){ replica_flush(h->replica), h->view, w->next_write };
+    if (h->epoch == 0)
+        return; /* its disk has failed */
+    if (rc == 0)
+        world_demand(w, memcmp(found, &h->view.sectors[at], count * SECTOR_LEN) == 0,
+                     "a read does not return the last write");
+    else if (rc != -EAGAIN)
+        world_demand(w, has_damage(h, at, count), "a read fails although no sector is damaged");
+    if (rc == 0 || prng_chance(&w->random, 0.2))
+        world_write(h, at, count, prng_chance(&w->random, 0.4));
 }
 
 static void end_flushes(struct host *h)
@@ -90,13 +116,13 @@ static void end_flushes(struct host *h)
 
     while (h->flush_count > 0 && h->flushes[0].number <= replica_flushed(h->replica)) {
         if (h->has_successor)
-            demand(w, is_crash_state(w, &h->of_successor, &h->flushes[0]),
-                   "a former holder acknowledges what its successor lacks");
+            world_demand(w, is_crash_state(w, &h->of_successor, &h->flushes[0]),
+                         "a former holder acknowledges what its successor lacks");
         else
             w->last_flush = h->flushes[0];
         memmove(h->flushes, h->flushes + 1, --h->flush_count * sizeof(*h->flushes));
         w->acknowledged++;
-        note(h, "acknowledges a flush");
+        world_note(h, "acknowledges a flush");
     }
 }
 
@@ -107,7 +133,10 @@ static void make_copy(struct host *h)
     struct mirror_world *w = h->world;
 
     host_stop_replica(h, /*loses_power=*/false);
-    *h = (struct host){ .world = w, .state.is_partial = true };
+    *h =
+        (struct host){ .world = w,
+                       .disk.state = { .is_partial = true, .summed_extents = REPLICA_ALL_SUMMED } };
+    w->generations[h - w->hosts] = 0;
     prng_bytes(&w->random, h->copy.key, sizeof(h->copy.key));
 }
 
@@ -122,26 +151,76 @@ static void command(struct host *h)
         replica_command(h->replica, c);
 }
 
+/* Returns whether the copy's present status says that it has gone back. */
+static bool follow_generation(struct host *h)
+{
+    uint64_t *recorded = &h->world->generations[h - h->world->hosts];
+    const struct mirror_status s = replica_status(h->replica);
+    struct mirror_view view = { .generation = *recorded };
+
+    mirror_view_follow_generation(&view, &s);
+    *recorded = view.generation;
+    return view.went_back;
+}
+
+/* The managers fail over only in answer to a report of the mirror. One in four is delayed, so that the
+ * mirror may have left meanwhile. */
+static void fail_over(struct mirror_world *w)
+{
+    struct host *mirror = host_with(w, &w->command.set.mirror);
+
+    if (mirror == NULL)
+        return;
+    /* The holder is not really lost, so it notices a mirror that has gone back before the managers could. */
+    if (mirror->has_gone_back && (mirror->replica == NULL || mirror->snapshot.state.generation >=
+                                                                 w->generations[mirror - w->hosts]))
+        return;
+    if ((mirror->replica != NULL && follow_generation(mirror)) ||
+        (mirror->disk.state.is_behind && prng_chance(&w->random, 0.75)))
+        return;
+    w->promotions += mirror_set_promote(&w->command.set);
+}
+
 static void report(struct host *h)
 {
     struct mirror_world *w = h->world;
     struct mirror_status *s = &w->reports[prng_below(&w->random, HISTORY_LEN)];
+    const bool is_fresh = prng_chance(&w->random, 0.7);
+    bool went_back;
 
-    if (prng_chance(&w->random, 0.7))
+    if (is_fresh)
         *s = replica_status(h->replica);
-    if (!h->is_stalled[STALL_REPORTS] && mirror_set_grant(&w->command.set, s))
-        note(h, enum_text(&mirror_wish_names, (int)s->wish));
+    if (h->is_stalled[STALL_REPORTS])
+        return;
+    went_back = is_fresh && follow_generation(h);
+    if (is_fresh && h == host_with(w, &w->command.set.mirror) && (went_back || s->is_behind))
+        (void)mirror_set_drop(&w->command.set);
+    if (!went_back && mirror_set_grant(&w->command.set, s))
+        world_note(h, enum_text(&mirror_wish_names, (int)s->wish));
+    else if (is_fresh && h == host_with(w, &w->command.set.holder) &&
+             (went_back || s->wish == WISH_RESIGN))
+        fail_over(w);
 }
 
 /* --- Steps */
 
-static bool happens(struct host *h, uint64_t chance, const char *what)
+bool world_happens(struct host *h, uint64_t chance, const char *what)
 {
     bool does = chance > 0 && prng_below(&h->world->random, 10000) < chance;
 
     if (does && what != NULL)
-        note(h, what);
+        world_note(h, what);
     return does;
+}
+
+/* Without this condition, replacing the mirror would destroy the only good copy. */
+static bool can_fill_mirror(struct mirror_world *w)
+{
+    for (const struct host *h = w->hosts; h < w->hosts + HOSTS; h++)
+        if (h->has_gone_back || has_damage(h, 0, SECTORS) || h->is_departing ||
+            h->disk.state.is_behind)
+            return false;
+    return true;
 }
 
 static void add_faults(struct mirror_world *w, struct host *h)
@@ -149,23 +228,25 @@ static void add_faults(struct mirror_world *w, struct host *h)
     const struct mirror_options *o = &w->options;
     bool *is_stalled = &h->is_stalled[prng_below(&w->random, STALL_COUNT)];
 
-    if (happens(h, o->power, "loses power"))
+    if (world_happens(h, o->power, "loses power"))
         host_stop_replica(h, /*loses_power=*/true);
-    if (happens(h, o->kill, "is killed"))
+    if (world_happens(h, o->kill, "is killed"))
         host_stop_replica(h, /*loses_power=*/false);
-    if (happens(h, o->disk_error, "will have an error of its disk"))
+    if (world_happens(h, o->disk_error, "will have an error of its disk"))
         h->good_calls = (unsigned)prng_range(&w->random, 1, 8);
-    if (*is_stalled ? happens(h, 400, "continues") : happens(h, o->stall, "stalls"))
+    if (*is_stalled ? world_happens(h, 400, "continues") : world_happens(h, o->stall, "stalls"))
         *is_stalled = !*is_stalled;
-    if (h->replica != NULL && happens(h, o->reset, "loses its connection"))
+    if (h->replica != NULL && world_happens(h, o->reset, "loses its connection"))
         replica_disconnect(h->replica);
-    if (happens(h, o->promote, "suspects the holder"))
-        w->promotions += mirror_set_promote(&w->command.set);
-    if (h != host_with(w, &w->command.set.holder) && happens(h, o->replace, "is the new mirror")) {
+    if (world_happens(h, o->promote, "suspects the holder"))
+        fail_over(w);
+    add_disk_faults(w, h);
+    if (h != host_with(w, &w->command.set.holder) && can_fill_mirror(w) &&
+        world_happens(h, o->replace, "is the new mirror")) {
         make_copy(h);
         mirror_set_replace(&w->command.set, &h->copy);
     }
-    if (happens(h, o->leap, NULL))
+    if (world_happens(h, o->leap, NULL))
         w->now += prng_below(&w->random, 1500 * NS_PER_MS);
 }
 
@@ -177,20 +258,20 @@ static void step_host(struct mirror_world *w, struct host *h)
     struct mirror_status status;
 
     events[prng_below(&w->random, ARRAY_LEN(events))](h);
-    if (h->epoch != 0 && replica_can_write(h->replica) && happens(h, w->options.writes, NULL))
+    if (h->epoch != 0 && replica_can_write(h->replica) && world_happens(h, w->options.writes, NULL))
         use_volume(h);
     if (prng_chance(&w->random, 0.3))
         return; /* more events come in this batch */
-    replica_step(h->replica, w->now);
+    (void)replica_step(h->replica, w->now);
     status = replica_status(h->replica);
     if (status.is_serving && h->epoch == 0)
         mount(h, status.set.epoch);
     end_flushes(h);
-    if (status.disk_error < 0)
+    if (status.disk_error < 0 || (h->is_departing && world_happens(h, 200, "has shut down")))
         host_stop_replica(h, prng_chance(&w->random, 0.5));
 }
 
-static void run_steps(struct mirror_world *w, uint64_t count, bool checks_members)
+void world_run_steps(struct mirror_world *w, uint64_t count)
 {
     for (; count > 0 && w->violation == NULL; count--) {
         struct host *h = &w->hosts[prng_below(&w->random, HOSTS)];
@@ -199,9 +280,10 @@ static void run_steps(struct mirror_world *w, uint64_t count, bool checks_member
         add_faults(w, h);
         if (h->replica != NULL)
             step_host(w, h);
-        else if (happens(h, 1000, "starts"))
+        else if (world_happens(h, 1000, "starts"))
             host_start_replica(h);
-        if (checks_members)
+        watch_calm(w);
+        if (!w->is_drilling)
             check_members(w);
     }
 }
@@ -212,21 +294,22 @@ static void check_settled(struct mirror_world *w)
                 *mirror = host_with(w, &w->command.set.mirror);
 
     if (holder == NULL || mirror == NULL || holder->epoch == 0 || !w->command.set.is_in_sync) {
-        demand(w, false, "the volume is not mounted and in sync after the faults");
+        world_demand(w, false, "the volume is not mounted and in sync after the faults");
         return;
     }
-    demand(w, holder->flush_count == 0, "a flush waits for ever");
-    demand(w, memcmp(&holder->view, &mirror->disk, sizeof(mirror->disk)) == 0, "the copies differ");
-    for (size_t i = 0; i < MARKS_LEN; i++)
-        demand(w, (holder->saved_marks[i] | mirror->saved_marks[i]) == 0, "a mark stays for ever");
-    mirror->cache.sectors[prng_below(&w->random, SECTORS)]++;
-    mirror->disk = mirror->cache;
-    w->command.comparison = 1;
-    run_steps(w, SETTLE_STEPS / 3, /*checks_members=*/false);
-    demand(w,
-           memcmp(&holder->view, &mirror->disk, sizeof(mirror->disk)) == 0 &&
-               replica_status(holder->replica).mended == 2 * SECTOR_LEN,
-           "a comparison does not mend a damaged block");
+    world_demand(w, holder->flush_count == 0, "a flush waits for ever");
+    world_demand(w, memcmp(&holder->view, &mirror->disk.files.image, sizeof(holder->view)) == 0,
+                 "the copies differ");
+    for (size_t i = 0; i < MARKS_LEN; i++) {
+        world_demand(
+            w, (holder->disk.bitmaps[BITMAP_MARKS][i] | mirror->disk.bitmaps[BITMAP_MARKS][i]) == 0,
+            "a mark stays for ever");
+        world_demand(
+            w, (holder->disk.bitmaps[BITMAP_DIRTY][i] | mirror->disk.bitmaps[BITMAP_DIRTY][i]) == 0,
+            "an extent stays dirty for ever");
+    }
+    if (w->violation == NULL)
+        run_drills(w);
 }
 
 void mirror_world_run(struct mirror_world *w, uint64_t seed, FILE *text)
@@ -244,13 +327,13 @@ void mirror_world_run(struct mirror_world *w, uint64_t seed, FILE *text)
     mirror_set_begin_epoch(&w->command.set);
     w->commands[0] = w->command;
     mirror_set_replace(&w->command.set, &w->hosts[1].copy);
-    run_steps(w, MIN(w->options.steps, STEPS_MAX), /*checks_members=*/true);
+    world_run_steps(w, MIN(w->options.steps, STEPS_MAX));
     w->options = (struct mirror_options){ 0 };
     for (size_t i = 0; i < HOSTS; i++) {
         w->hosts[i].good_calls = 0;
         memset(w->hosts[i].is_stalled, 0, sizeof(w->hosts[i].is_stalled));
     }
-    run_steps(w, 2 * SETTLE_STEPS, /*checks_members=*/true);
+    world_run_steps(w, SETTLE_STEPS);
     if (w->violation == NULL)
         check_settled(w);
     for (size_t i = 0; i < HOSTS; i++)

@@ -1,12 +1,15 @@
 /* chaos/sim/mirror/world.h - Simulates a mirrored volume: real replicas on three hosts, disks that lose any
  * part of what was not synced, connections that stall and break, and managers that suspect at random.
  *
+ * Sectors rot or become unreadable, disks go back to a snapshot, and mirrors shut down.
+ *
  * Each write puts a new number into its sectors. The rules:
  *   - At all times, the disk of each member of the in-sync set is a state that a crash could leave: each sector
- *     is as at the last acknowledged flush, or from a later write.
+ *     is as at the last acknowledged flush, or from a later write. A copy that has gone back, or has recorded
+ *     that it is behind, need not be, but it is never mounted.
  *   - A former holder acknowledges only what its successor began with, and its later writes appear nowhere.
- *   - A read returns the last write.
- *   - After the faults the copies become equal and lose their marks, and a comparison mends a damaged block. */
+ *   - A read returns the last write. It fails only for a damaged sector, and only if the mirror could not help.
+ *   - After the faults the copies become equal and lose their marks. drills.c then checks each kind of repair. */
 #ifndef CHAOS_SIM_MIRROR_WORLD_H
 #define CHAOS_SIM_MIRROR_WORLD_H
 
@@ -27,10 +30,25 @@
 struct mirror_options {
     uint64_t steps, needs_both;
     uint64_t writes, power, kill, disk_error, stall, reset, promote, replace, leap;
+    uint64_t damage, snapshot, depart;
 };
 
 struct image {
     uint32_t sectors[SECTORS];
+};
+
+/* What a sync writes: the image, and perhaps its checksums. */
+struct files {
+    struct image image, checksums;
+};
+
+/* All that survives a loss of power. */
+struct disk {
+    struct files files;
+    struct replica_state state;
+    uint8_t bitmaps[BITMAP_COUNT][MARKS_LEN];
+    /* Damage lasts until the sector is written. `files` has the right content all the same. */
+    enum damage { DAMAGE_NONE, DAMAGE_ROT, DAMAGE_UNREADABLE } damage[SECTORS];
 };
 
 struct flush {
@@ -55,10 +73,17 @@ struct host {
     bool is_stalled[STALL_COUNT];
 
     struct mirror_copy copy;
-    struct image cache, syncing, disk;
-    struct replica_state state;
-    uint8_t marks[MARKS_LEN], saved_marks[MARKS_LEN];
-    bool is_syncing;
+    struct disk disk;
+    struct files cache, syncing;
+    uint8_t bitmaps[BITMAP_COUNT][MARKS_LEN];
+    bool is_syncing, syncs_checksums, is_departing;
+    uint64_t kept_count; /* calls of `keep` */
+
+    struct disk snapshot;
+    bool has_snapshot, has_gone_back;
+    mono_ns calm_since; /* both copies have been connected and unhindered since then */
+    bool may_restore;
+
     unsigned good_calls; /* the disk fails when it reaches 1; 0: never */
 
     struct host *peer;
@@ -82,19 +107,36 @@ struct mirror_world {
     mono_ns now;
     const char *violation;
     struct host hosts[HOSTS];
-    uint64_t connections, acknowledged, promotions;
+    uint64_t connections, acknowledged, promotions, restores, damages, departures;
 
     struct mirror_command command; /* as committed */
+    uint64_t generations[HOSTS];   /* as the managers have recorded them */
     struct mirror_command commands[HISTORY_LEN];
     struct mirror_status reports[HISTORY_LEN];
 
     struct flush last_flush;
+    bool is_drilling; /* sectors may be lost on purpose */
     uint32_t next_write;
     bool is_forked[2 * STEPS_MAX]; /* by write */
 };
 
 /* world.c; only the options are set */
 void mirror_world_run(struct mirror_world *w, uint64_t seed, FILE *text);
+void world_demand(struct mirror_world *w, bool holds, const char *violation);
+void world_note(struct host *h, const char *what);
+bool world_happens(struct host *h, uint64_t chance, const char *what); /* `what` may be NULL */
+void world_run_steps(struct mirror_world *w, uint64_t count);
+bool world_is_current(const struct mirror_world *w, const struct image *image);
+void world_write(struct host *h, size_t at, size_t count, bool flushes);
+
+/* disk_faults.c */
+void add_disk_faults(struct mirror_world *w, struct host *h);
+void watch_calm(struct mirror_world *w);
+bool has_damage(const struct host *h, size_t at, size_t count);
+void restore_snapshot(struct host *h);
+
+/* drills.c */
+void run_drills(struct mirror_world *w);
 
 /* host.c */
 void host_start_replica(struct host *h);

@@ -149,6 +149,23 @@ static int run_mirror(struct invocation *in)
                           in->args.positional[0], is_off ? ":off" : "");
 }
 
+static int run_verify(struct invocation *in)
+{
+    json_auto_t *before = get_volume(in), *after = NULL;
+
+    if (before == NULL || post(in, "mirror", json_pack("{s:b}", "Verify", true), NULL) != EXIT_OK ||
+        (after = get_volume(in)) == NULL)
+        return EXIT_ERROR;
+    /* An older leader skips the field that it does not know. */
+    if (at(after, "Mirror.Verifying") == NULL && at(before, "Mirror.OfHolder.Checksums") == NULL) {
+        (void)fputs("shoal: the leader's version cannot verify volumes; upgrade the managers\n",
+                    stderr);
+        return EXIT_ERROR;
+    }
+    return operation_wait(in, SHOWS_PROGRESS, args_flag(&in->args, "detach"), "mirror:%s:verify",
+                          in->args.positional[0]);
+}
+
 /* --- Standby copies */
 
 static int run_standby(struct invocation *in)
@@ -260,7 +277,9 @@ static void print_mirror(struct invocation *in, const json_t *m)
     static const char *const texts[][2] = { { "Failure", "the last change of its mirror failed" },
                                             { "OfHolder.Error", "its holder has a fault" },
                                             { "OfMirror.Error", "its mirror has a fault" },
-                                            { "Obstacle", "it cannot fail over" } };
+                                            { "Obstacle", "it cannot fail over" },
+                                            { "LostFiles",
+                                              "it has blocks that cannot be read, in" } };
     char age[64];
 
     if (text_at(m, "Set.Mirror.NodeID")[0] != '\0') {
@@ -351,6 +370,13 @@ const struct command volume_copy_commands[] = {
       .min_args = 1,
       .max_args = 2,
       .run = run_mirror },
+    { .name = "volume verify",
+      .usage = "VOLUME",
+      .help = "read both copies of a mirrored volume now, and repair each from the other",
+      .options = detach_options,
+      .min_args = 1,
+      .max_args = 1,
+      .run = run_verify },
     { .name = "volume standby",
       .usage = "VOLUME [NODE]",
       .help = "keep a copy of a volume on another node",

@@ -80,11 +80,14 @@ static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
     bool is_made = mirror_copy_is_made(&m->set.holder);
 
     wanted.comparison = m->is_comparing ? (uint64_t)m->compared_at : 0;
+    wanted.is_comparison_urgent = m->is_verifying;
+    wanted.knows_of_lost_flush = id_equal(&m->not_flushed_on, &m->set.holder.node_id);
     wanted.unmounts = m->phase == MIRROR_UNMOUNTING ||
                       (volume_swaps(at->v) && at->v->move->copy.phase >= PHASE_FINAL_SYNC);
     if (is_made || m->phase == MIRROR_FILLING)
         at->each(at->ctx, &m->set.holder.node_id, &command);
     wanted = (struct mirror_command){ .set = m->set, .room = m->size, .images = m->images };
+    wanted.knows_of_lost_flush = id_equal(&m->not_flushed_on, &m->set.mirror.node_id);
     command.copy_id = m->set.mirror.id;
     command.action = COPY_MIRROR;
     if (is_made && !id_is_none(&command.copy_id))

@@ -20,10 +20,14 @@
 
 #include <string.h>
 
+#include "base/byte_order.h"
+
 FIELDS_ENUM_DEFINE(mirror_wish, MIRROR_WISH_LIST);
 FIELDS_DEFINE(mirror_copy, MIRROR_COPY_FIELDS);
 FIELDS_DEFINE(mirror_set, MIRROR_SET_FIELDS);
 FIELDS_DEFINE(mirror_command, MIRROR_COMMAND_FIELDS);
+FIELDS_DEFINE(mirror_scrub, MIRROR_SCRUB_FIELDS);
+FIELDS_DEFINE(mirror_losses, MIRROR_LOSSES_FIELDS);
 FIELDS_DEFINE(mirror_status, MIRROR_STATUS_FIELDS);
 FIELDS_ENUM_DEFINE(mirror_phase, MIRROR_PHASE_LIST);
 FIELDS_DEFINE(mirror_view, MIRROR_VIEW_FIELDS);
@@ -50,6 +54,82 @@ bool mirror_copy_is_made(const struct mirror_copy *c)
     return memcmp(c->key, zeros, sizeof(zeros)) != 0;
 }
 
+/* --- Lost sectors */
+
+static void replace_slot(struct mirror_losses *l, uint64_t old, uint64_t new)
+{
+    for (size_t i = 0; i < MIRROR_LOSSES_MAX; i++)
+        if (be_get(l->slots + 4 * i, 4) == old) {
+            (void)be_put(l->slots + 4 * i, new, 4);
+            return;
+        }
+}
+
+bool mirror_losses_have(const struct mirror_losses *l, uint64_t sector)
+{
+    for (size_t i = 0; i < MIRROR_LOSSES_MAX; i++)
+        if (be_get(l->slots + 4 * i, 4) == sector + 1)
+            return true;
+    return false;
+}
+
+void mirror_losses_add(struct mirror_losses *l, uint64_t sector)
+{
+    if (!mirror_losses_have(l, sector))
+        replace_slot(l, 0, sector + 1);
+}
+
+void mirror_losses_remove(struct mirror_losses *l, uint64_t sector)
+{
+    replace_slot(l, sector + 1, 0);
+}
+
+bool mirror_losses_get(const struct mirror_losses *l, size_t slot, uint64_t *out_sector)
+{
+    const uint64_t stored = be_get(l->slots + 4 * slot, 4);
+
+    *out_sector = stored - 1;
+    return stored != 0;
+}
+
+bool mirror_losses_are_none(const struct mirror_losses *l)
+{
+    static const struct mirror_losses none;
+
+    return memcmp(l->slots, none.slots, sizeof(none.slots)) == 0;
+}
+
+/* --- Generations. node/worker/mirror/protocol/generation.c defines them. */
+
+void mirror_view_follow_generation(struct mirror_view *view, const struct mirror_status *s)
+{
+    /* A copy that serves, or that its holder has found complete, is current whatever it reports. It
+     * may report a lower number, because it reports only now and then while it is busy. */
+    const bool is_current = s->is_serving || (s->is_connected && !s->is_partial && !s->is_behind);
+    static const uint8_t no_key[MIRROR_KEY_LEN];
+
+    /* Without a key, the status is the daemon's, which could not ask the copy. */
+    if (memcmp(s->key, no_key, sizeof(no_key)) == 0)
+        return;
+    if (is_current || s->generation >= view->generation) {
+        view->generation = s->generation;
+        view->went_back = false;
+    } else if (!s->is_connected) {
+        view->went_back = true;
+    }
+}
+
+/* --- The set */
+
+bool mirror_set_drop(struct mirror_set *s)
+{
+    if (!s->is_in_sync)
+        return false;
+    s->is_in_sync = false;
+    s->version++;
+    return true;
+}
+
 void mirror_set_begin_epoch(struct mirror_set *s)
 {
     s->epoch++;
@@ -62,12 +142,18 @@ void mirror_set_begin_epoch(struct mirror_set *s)
  * mirror. */
 bool mirror_set_grant(struct mirror_set *s, const struct mirror_status *holder)
 {
-    /* A wish for another version was made without knowledge of a change, such as a promotion. A
-     * resignation does not change the set by itself; the managers answer it with a failover. */
-    if (holder->set.version != s->version || holder->wish == WISH_NONE ||
-        holder->wish == WISH_RESIGN)
+    /* A wish for another version was made without knowledge of a change, such as a promotion. */
+    if (holder->set.version != s->version || holder->wish == WISH_NONE)
         return false;
-    if (holder->wish == WISH_RESTART) {
+    if (holder->wish == WISH_RESIGN) {
+        /* The managers answer a resignation with a failover, which needs a mirror in the set. A
+         * holder that is behind was promoted after it had left, and has never served since. So the
+         * former holder has every write, and joins the set to take the volume back. */
+        if (!holder->is_behind || s->is_in_sync)
+            return false;
+        s->is_in_sync = true;
+        s->version++;
+    } else if (holder->wish == WISH_RESTART) {
         mirror_set_begin_epoch(s);
     } else {
         s->is_in_sync = holder->wish == WISH_ADD;

@@ -6,17 +6,22 @@
  *     write that a flush has acknowledged.
  *   - Each change raises the version, and a node's wish counts only for the version that it has seen. So
  *     of "drop", "promote" and a delayed "add", only one takes effect.
- *   - Each epoch begins with its holder alone in the set. */
+ *   - Each epoch begins with its holder alone in the set.
+ *   - One exception to the first: a mirror that shuts down leaves the set by a record on its own disk. It
+ *     then refuses to serve, so promoting it loses nothing. */
 #ifndef NODE_SHARED_OBJECT_VOLUME_MIRROR_H
 #define NODE_SHARED_OBJECT_VOLUME_MIRROR_H
 
 #include "node/shared/object/volume_copy.h"
 
-#define MIRROR_IMAGES_MAX 8u
-#define MIRROR_KEY_LEN    32
-#define MIRROR_EXTENT_LEN (UINT64_C(2) << 20) /* sizes are multiples of it */
-#define MIRROR_SIZE_MIN   (UINT64_C(32) << 20)
-#define MIRROR_SIZE_MAX   (UINT64_C(8) << 40)
+#define MIRROR_IMAGES_MAX     8u
+#define MIRROR_LOSSES_MAX     8
+#define MIRROR_LOST_FILES_LEN 400
+#define MIRROR_SECTOR_LEN     4096
+#define MIRROR_KEY_LEN        32
+#define MIRROR_EXTENT_LEN     (UINT64_C(2) << 20) /* sizes are multiples of it */
+#define MIRROR_SIZE_MIN       (UINT64_C(32) << 20)
+#define MIRROR_SIZE_MAX       (UINT64_C(8) << 40)
 
 /* A block image on a node. Its key is made with it, so one that was made again is not taken for it. */
 #define MIRROR_COPY_FIELDS(X, S)                  \
@@ -44,33 +49,66 @@ FIELDS_STRUCT(mirror_set, MIRROR_SET_FIELDS);
     E(WISH_RESIGN, 4, "resign")   /* the holder's disk fails or hangs */
 FIELDS_ENUM(mirror_wish, MIRROR_WISH_LIST);
 
-#define MIRROR_COMMAND_FIELDS(X, S)                                                         \
-    X(S, 1, STRUCT, mirror_set, set, NULL, OPTIONAL)                                        \
-    X(S, 2, LIST_STR, COUNT_LEN(8, 64), addresses, NULL, OPTIONAL) /* of the mirror */      \
-    X(S, 3, U64, RANGE(0, MIRROR_SIZE_MAX), room, NULL, OPTIONAL)  /* bytes to allocate */  \
-    X(S, 4, U64, ANY, comparison, NULL, OPTIONAL) /* the number of one that is due, or 0 */ \
-    X(S, 5, BOOL, ANY, unmounts, NULL, OPTIONAL)                                            \
+#define MIRROR_COMMAND_FIELDS(X, S)                                                               \
+    X(S, 1, STRUCT, mirror_set, set, NULL, OPTIONAL)                                              \
+    X(S, 2, LIST_STR, COUNT_LEN(8, 64), addresses, NULL, OPTIONAL) /* of the mirror */            \
+    X(S, 3, U64, RANGE(0, MIRROR_SIZE_MAX), room, NULL, OPTIONAL)  /* bytes to allocate */        \
+    X(S, 4, U64, ANY, comparison, NULL, OPTIONAL) /* the number of one that is due, or 0 */       \
+    X(S, 5, BOOL, ANY, unmounts, NULL, OPTIONAL)                                                  \
+    X(S, 8, BOOL, ANY, knows_of_lost_flush, NULL, OPTIONAL)             /* of this copy */        \
+    X(S, 7, BOOL, ANY, is_comparison_urgent, NULL, OPTIONAL)            /* a user waits for it */ \
     X(S, 6, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL) /* to fetch in advance */
 FIELDS_STRUCT(mirror_command, MIRROR_COMMAND_FIELDS);
 
+/* The progress of a full comparison. */
+#define MIRROR_SCRUB_FIELDS(X, S)                  \
+    X(S, 1, U64, ANY, number, NULL, OPTIONAL)      \
+    X(S, 2, U64, ANY, next_extent, NULL, OPTIONAL) \
+    X(S, 3, U64, ANY, mended, NULL, OPTIONAL) /* bytes that were sent to the mirror */
+FIELDS_STRUCT(mirror_scrub, MIRROR_SCRUB_FIELDS);
+
+/* The first few sectors that are known to be damaged in both copies. Each slot has the sector's number
+ * plus one in four bytes, or zeros. */
+#define MIRROR_LOSSES_FIELDS(X, S) \
+    X(S, 1, FIXED, SIZE(4 * MIRROR_LOSSES_MAX), slots, NULL, OPTIONAL)
+FIELDS_STRUCT(mirror_losses, MIRROR_LOSSES_FIELDS);
+
+void mirror_losses_add(struct mirror_losses *l, uint64_t sector); /* unless all slots are taken */
+void mirror_losses_remove(struct mirror_losses *l, uint64_t sector);
+bool mirror_losses_get(const struct mirror_losses *l, size_t slot, uint64_t *out_sector);
+bool mirror_losses_have(const struct mirror_losses *l, uint64_t sector);
+bool mirror_losses_are_none(const struct mirror_losses *l);
+
 /* What a node says of its copy. It owns no memory either. */
-#define MIRROR_STATUS_FIELDS(X, S)                                                             \
-    X(S, 1, STRUCT, mirror_set, set, NULL, OPTIONAL) /* the newest that it has seen */         \
-    X(S, 2, FIXED, SIZE(MIRROR_KEY_LEN), key, NULL, OPTIONAL)                                  \
-    X(S, 3, ENUM, mirror_wish, wish, NULL, OPTIONAL)                                           \
-    X(S, 4, BOOL, ANY, is_serving, NULL, OPTIONAL) /* it takes writes, as the holder */        \
-    X(S, 5, BOOL, ANY, is_connected, NULL, OPTIONAL)                                           \
-    X(S, 6, BOOL, ANY, is_partial, NULL, OPTIONAL)   /* it has begun to catch up */            \
-    X(S, 7, I32, ANY, disk_error, NULL, OPTIONAL)    /* a negative errno */                    \
-    X(S, 8, U64, ANY, remaining, NULL, OPTIONAL)     /* bytes to compare */                    \
-    X(S, 9, U64, ANY, comparison, NULL, OPTIONAL)    /* the last one that has ended */         \
-    X(S, 10, U64, ANY, mended, NULL, OPTIONAL)       /* bytes that differed in it */           \
-    X(S, 11, BOOL, ANY, is_attached, NULL, OPTIONAL) /* the kernel has it as a block device */ \
-    X(S, 12, BOOL, ANY, is_mounted, NULL, OPTIONAL)                                            \
-    X(S, 13, U64, ANY, room, NULL, OPTIONAL) /* bytes that are allocated */                    \
-    X(S, 14, I32, ANY, dial_error, NULL, OPTIONAL)                                             \
-    X(S, 15, BOOL, ANY, is_lost, NULL, OPTIONAL)    /* the copy is missing or damaged */       \
-    X(S, 16, BOOL, ANY, is_removed, NULL, OPTIONAL) /* a user has removed the volume */
+#define MIRROR_STATUS_FIELDS(X, S)                                                                 \
+    X(S, 1, STRUCT, mirror_set, set, NULL, OPTIONAL) /* the newest that it has seen */             \
+    X(S, 2, FIXED, SIZE(MIRROR_KEY_LEN), key, NULL, OPTIONAL)                                      \
+    X(S, 3, ENUM, mirror_wish, wish, NULL, OPTIONAL)                                               \
+    X(S, 4, BOOL, ANY, is_serving, NULL, OPTIONAL) /* it takes writes, as the holder */            \
+    X(S, 5, BOOL, ANY, is_connected, NULL, OPTIONAL)                                               \
+    X(S, 6, BOOL, ANY, is_partial, NULL, OPTIONAL)   /* it has begun to catch up */                \
+    X(S, 7, I32, ANY, disk_error, NULL, OPTIONAL)    /* a negative errno */                        \
+    X(S, 8, U64, ANY, remaining, NULL, OPTIONAL)     /* bytes to compare */                        \
+    X(S, 9, U64, ANY, comparison, NULL, OPTIONAL)    /* the last one that has ended */             \
+    X(S, 10, U64, ANY, mended, NULL, OPTIONAL)       /* bytes that differed in it */               \
+    X(S, 11, BOOL, ANY, is_attached, NULL, OPTIONAL) /* the kernel has it as a block device */     \
+    X(S, 12, BOOL, ANY, is_mounted, NULL, OPTIONAL)                                                \
+    X(S, 13, U64, ANY, room, NULL, OPTIONAL) /* bytes that are allocated */                        \
+    X(S, 14, I32, ANY, dial_error, NULL, OPTIONAL)                                                 \
+    X(S, 15, BOOL, ANY, is_lost, NULL, OPTIONAL)    /* the copy is missing or damaged */           \
+    X(S, 16, BOOL, ANY, is_removed, NULL, OPTIONAL) /* a user has removed the volume */            \
+    X(S, 17, U32, ANY, protocol, NULL,                                                             \
+      OPTIONAL) /* the process's highest version; 0 for the first */                               \
+    X(S, 18, U64, ANY, generation, NULL, OPTIONAL) /* grows as the copy changes */                 \
+    X(S, 19, BOOL, ANY, is_behind, NULL, OPTIONAL) /* it may lack writes, whatever the set says */ \
+    X(S, 20, BOOL, ANY, went_back, NULL, OPTIONAL) /* as the holder, it has met a newer mirror */  \
+    X(S, 21, BOOL, ANY, has_refused_holder, NULL, OPTIONAL) /* which may have gone back in time */ \
+    X(S, 22, U64, ANY, repaired, NULL,                                                             \
+      OPTIONAL) /* bytes from the mirror, since a comparison began */                              \
+    X(S, 23, STRUCT, mirror_losses, losses, NULL, OPTIONAL)                                        \
+    X(S, 24, FIXED, SIZE(MIRROR_LOST_FILES_LEN), lost_files, NULL,                                 \
+      OPTIONAL)                                          /* text, then zeros */                    \
+    X(S, 25, BOOL, ANY, was_not_flushed, NULL, OPTIONAL) /* when its machine last shut down */
 FIELDS_STRUCT(mirror_status, MIRROR_STATUS_FIELDS);
 
 #define MIRROR_PHASE_LIST(E)                                                      \
@@ -88,7 +126,11 @@ FIELDS_ENUM(mirror_phase, MIRROR_PHASE_LIST);
     X(S, 2, BOOL, ANY, is_connected, "Connected", OPTIONAL)                                    \
     X(S, 3, BOOL, ANY, is_whole, "Whole", OPTIONAL) /* a state that a crash could have left */ \
     X(S, 4, BOOL, ANY, is_in_doubt, "InDoubt", OPTIONAL) /* it may know a newer set */         \
-    X(S, 5, U64, ANY, room, NULL, OPTIONAL)
+    X(S, 5, U64, ANY, room, NULL, OPTIONAL)                                                    \
+    X(S, 6, U64, ANY, generation, NULL, OPTIONAL)       /* the copy has had this one */        \
+    X(S, 7, BOOL, ANY, went_back, "WentBack", OPTIONAL) /* it is older than it has been */     \
+    X(S, 9, BOOL, ANY, is_behind, NULL, OPTIONAL)                                              \
+    X(S, 8, BOOL, ANY, has_checksums, "Checksums", OPTIONAL)
 FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
 
 #define VOLUME_MIRROR_FIELDS(X, S)                                                              \
@@ -112,6 +154,13 @@ FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
     X(S, 18, LIST_STR, COUNT_LEN(8, 64), addresses, NULL, OPTIONAL)                             \
     X(S, 20, STRUCT, mirror_copy, former, "Former", OPTIONAL) /* until the next is in sync */   \
     X(S, 21, U64, ANY, refused_size, NULL, OPTIONAL)                                            \
+    X(S, 22, BOOL, ANY, is_verifying, "Verifying",                                              \
+      OPTIONAL) /* a user has asked for a comparison */                                         \
+    X(S, 23, U64, ANY, repaired, "Repaired", OPTIONAL)                                          \
+    X(S, 24, STR, LEN(MIRROR_LOST_FILES_LEN), lost_files, "LostFiles", OPTIONAL)                \
+    X(S, 25, ID, ANY, went_back_on, "WentBackOn",                                               \
+      OPTIONAL) /* a node; until the next comparison */                                         \
+    X(S, 26, ID, ANY, not_flushed_on, "NotFlushedOn", OPTIONAL) /* the same */                  \
     X(S, 19, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_mirror, VOLUME_MIRROR_FIELDS);
 
@@ -120,7 +169,8 @@ FIELDS_STRUCT(volume_mirror, VOLUME_MIRROR_FIELDS);
     X(S, 1, STR, LEN(256), node, "Node", OPTIONAL)               \
     X(S, 2, U64, ANY, size, "Size", OPTIONAL)                    \
     X(S, 3, U32, RANGE(0, 2), min_copies, "MinCopies", OPTIONAL) \
-    X(S, 4, BOOL, ANY, is_off, "Off", OPTIONAL)
+    X(S, 4, BOOL, ANY, is_off, "Off", OPTIONAL)                  \
+    X(S, 5, BOOL, ANY, verifies, "Verify", OPTIONAL) /* and changes nothing else */
 FIELDS_STRUCT(mirror_request, MIRROR_REQUEST_FIELDS);
 
 #define MIRROR_IN_DOUBT                                                                            \
@@ -137,6 +187,12 @@ static inline bool mirror_is_in_doubt(const struct volume_mirror *m)
 }
 
 bool mirror_copy_is_made(const struct mirror_copy *c);
+
+/* Records the generation that a copy reports, and sets `went_back` if it has reported a higher one. */
+void mirror_view_follow_generation(struct mirror_view *view, const struct mirror_status *s);
+
+/* Takes a mirror out of the in-sync set that is known to lack writes. False: the set is unchanged. */
+bool mirror_set_drop(struct mirror_set *s);
 
 /* Follows the holder's wish to add, drop or restart. False: the set is unchanged. */
 bool mirror_set_grant(struct mirror_set *s, const struct mirror_status *holder);

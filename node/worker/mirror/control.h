@@ -20,7 +20,8 @@ enum { MIRROR_LISTENER_FD = 3, MIRROR_IMAGE_FD, MIRROR_STATE_FD };
     E(MIRROR_CONNECTION, 3, "connection") /* with a socket that a holder has dialled */ \
     E(MIRROR_ATTACH, 4, "attach")         /* with /dev/fuse */                          \
     E(MIRROR_DETACH, 5, "detach")         /* all I/O of the device fails from now on */ \
-    E(MIRROR_EXIT, 6, "exit")
+    E(MIRROR_EXIT, 6, "exit")                                                           \
+    E(MIRROR_DEPART, 7, "depart") /* the machine shuts down */
 FIELDS_ENUM(mirror_packet_kind, MIRROR_PACKET_KIND_LIST);
 
 #define MIRROR_PACKET_FIELDS(X, S)                           \

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include <sodium.h>
@@ -20,6 +21,9 @@
 #define RECORD_AT  (SUM_LEN + 2)
 #define MARKS_AT   4096
 #define STATE_LEN  (MARKS_AT + MIRROR_MARKS_LEN)
+
+#define CHECKSUMS_AT MIRROR_MARKS_LEN /* after the dirty bits */
+#define KEPT_LEN_MAX (64 * MIB)       /* of the file `replaced`, which must not fill the disk */
 
 FIELDS_DEFINE(mirror_header, MIRROR_HEADER_FIELDS);
 
@@ -88,18 +92,45 @@ uint64_t mirror_image_room(const char *dir)
     return stat(path_of("%s/image", dir).text, &st) < 0 ? 0 : (uint64_t)st.st_size;
 }
 
+/* Makes the file at least that long, durably. After a failure it has its former length. */
+static int extend(int fd, uint64_t len)
+{
+    struct stat st;
+    int rc = 0;
+
+    if (fstat(fd, &st) < 0)
+        return -errno;
+    if ((off_t)len > st.st_size)
+        rc = -posix_fallocate(fd, st.st_size, (off_t)len - st.st_size);
+    if (rc < 0)
+        return ftruncate(fd, st.st_size) < 0 ? -errno : rc;
+    return fsync(fd) < 0 ? -errno : 0;
+}
+
+static uint64_t checksums_len(uint64_t size)
+{
+    return CHECKSUMS_AT + size / MIRROR_SECTOR_LEN * REPLICA_CHECKSUM_LEN;
+}
+
 int mirror_image_allocate(const char *dir, uint64_t size)
 {
-    const off_t before = (off_t)mirror_image_room(dir);
-    int fd = open(path_of("%s/image", dir).text, O_RDWR | O_CREAT | O_CLOEXEC, 0600), rc = 0;
+    int fd = open(path_of("%s/image", dir).text, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    int rc = fd < 0 ? -errno : extend(fd, size);
 
-    if (fd < 0)
-        return -errno;
-    if ((off_t)size > before)
-        rc = -posix_fallocate(fd, before, (off_t)size - before);
-    if (rc < 0 ? ftruncate(fd, before) < 0 : fsync(fd) < 0)
-        rc = -errno;
-    close(fd);
+    fd_close(fd);
+    return rc;
+}
+
+/* The checksums start as zeros, which is right for all but the extents that `written` names. */
+static int make_checksums(const char *dir, const uint8_t *written)
+{
+    int rc =
+        file_replace_in(dir, "checksums", slice_of(written, MIRROR_MARKS_LEN), 0600, FILE_SYNCED);
+    int fd = rc < 0 ? -1 : open(path_of("%s/checksums", dir).text, O_RDWR | O_CLOEXEC);
+
+    if (rc == 0)
+        rc = fd < 0 ? -errno : extend(fd, checksums_len(mirror_image_room(dir)));
+    fd_close(fd);
     return rc;
 }
 
@@ -119,7 +150,8 @@ static int mark_data(int fd, uint8_t *marks)
 
 int mirror_image_complete(const char *dir)
 {
-    struct mirror_header header = { .state.is_partial = true };
+    struct mirror_header header = { .state = { .is_partial = true,
+                                               .summed_extents = REPLICA_ALL_SUMMED } };
     uint8_t *state = calloc(1, STATE_LEN);
     int fd, rc;
 
@@ -128,6 +160,8 @@ int mirror_image_complete(const char *dir)
     randombytes_buf(header.secret, sizeof(header.secret));
     fd = open(path_of("%s/image", dir).text, O_RDONLY | O_CLOEXEC);
     rc = fd < 0 || syncfs(fd) < 0 || fsync(fd) < 0 ? -errno : mark_data(fd, state + MARKS_AT);
+    if (rc == 0)
+        rc = make_checksums(dir, state + MARKS_AT);
     if (rc == 0)
         rc = encode_header(&header, state);
     if (rc == 0)
@@ -188,7 +222,92 @@ int mirror_image_save_state(struct mirror_image *m, const struct replica_state *
     return rc < 0 ? rc : write_at(m->state_fd, 0, slice_of(sector, sizeof(sector)));
 }
 
-int mirror_image_save_marks(const struct mirror_image *m, size_t offset, struct slice marks)
+int mirror_image_save_bits(const struct mirror_image *m, enum replica_bitmap which, size_t offset,
+                           struct slice bits)
 {
-    return write_at(m->state_fd, MARKS_AT + offset, marks);
+    const struct iovec bytes = { (void *)(uintptr_t)bits.ptr, bits.len };
+
+    if (which == BITMAP_MARKS)
+        return write_at(m->state_fd, MARKS_AT + offset, bits);
+    if (m->checksums_fd < 0)
+        return 0;
+    /* Only these bytes are synced, not the checksums in the same file. */
+    return result_of(pwritev2(m->checksums_fd, &bytes, 1, (off_t)offset, RWF_DSYNC), bits.len);
+}
+
+void mirror_image_uncache(const struct mirror_image *m, uint64_t offset, size_t len)
+{
+    (void)posix_fadvise(m->image_fd, (off_t)offset, (off_t)len, POSIX_FADV_DONTNEED); /* a hint */
+}
+
+/* Without room the block is not kept: the copies must become equal all the same. */
+void mirror_image_keep(const struct mirror_image *m, uint64_t offset, struct slice data)
+{
+    int fd = openat(m->dir_fd, "replaced", O_WRONLY | O_CREAT | O_DSYNC | O_CLOEXEC, 0600);
+    struct stat st;
+
+    if (fd >= 0 && fstat(fd, &st) == 0 && (uint64_t)st.st_blocks * 512 < KEPT_LEN_MAX &&
+        write_at(fd, offset, data) == 0)
+        (void)fsync(m->dir_fd);
+    fd_close(fd);
+}
+
+/* --- Checksums */
+
+int mirror_image_extend_checksums(const struct mirror_image *m, uint64_t size)
+{
+    return m->checksums_fd < 0 ? 0 : extend(m->checksums_fd, checksums_len(size));
+}
+
+static int forget_checksums(struct mirror_image *m)
+{
+    struct replica_state state = m->header.state;
+
+    state.summed_extents = 0;
+    return mirror_image_save_state(m, &state);
+}
+
+int mirror_image_open_checksums(struct mirror_image *m, const char *dir, uint8_t *out_dirty)
+{
+    int rc = 0;
+
+    m->dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (m->dir_fd < 0)
+        return -errno;
+    m->checksums_fd = openat(m->dir_fd, "checksums", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    if (m->checksums_fd < 0)
+        rc = -errno;
+    /* The zeros of a new file are not the image's checksums. That is saved before the file looks whole. */
+    if (rc == 0 &&
+        lseek(m->checksums_fd, 0, SEEK_END) < (off_t)checksums_len(m->header.state.set.size))
+        rc = forget_checksums(m);
+    if (rc == 0)
+        rc = mirror_image_extend_checksums(m, mirror_image_room(dir));
+    /* A full disk must not stop a volume. It runs without checksums until its next start. */
+    if (rc == -ENOSPC || rc == -EDQUOT) {
+        fd_close(m->checksums_fd);
+        m->checksums_fd = -1;
+        memset(out_dirty, 0, MIRROR_MARKS_LEN);
+        return forget_checksums(m);
+    }
+    if (rc == 0 && fsync(m->dir_fd) < 0)
+        rc = -errno;
+    /* After a failed write, the cache may have checksums that the disk lacks. */
+    (void)posix_fadvise(m->checksums_fd, 0, 0, POSIX_FADV_DONTNEED);
+    return rc < 0 ? rc : read_at(m->checksums_fd, 0, out_dirty, MIRROR_MARKS_LEN);
+}
+
+int mirror_image_read_checksums(const struct mirror_image *m, uint64_t offset, uint8_t *out,
+                                size_t len)
+{
+    if (m->checksums_fd >= 0)
+        return read_at(m->checksums_fd, CHECKSUMS_AT + offset, out, len);
+    memset(out, 0, len);
+    return 0;
+}
+
+int mirror_image_write_checksums(const struct mirror_image *m, uint64_t offset,
+                                 struct slice checksums)
+{
+    return m->checksums_fd < 0 ? 0 : write_at(m->checksums_fd, CHECKSUMS_AT + offset, checksums);
 }

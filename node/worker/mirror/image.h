@@ -1,14 +1,19 @@
 /* node/worker/mirror/image.h - Keeps the files of one copy of a mirrored volume: docs/formats/mirrors.md.
  * Blocks.
  *
- *     image   an ext4 file system, whose directory /data is the volume
- *     state   the copy's key, its replica's state and its marks; the copy exists once this does
+ *     image       an ext4 file system, whose directory /data is the volume
+ *     state       the copy's key, its replica's state and its marks; the copy exists once this does
+ *     checksums   the dirty bits, and a checksum for each sector; a copy of an older release gets it later
+ *     replaced    blocks that may have been right when a comparison replaced them, at their offsets
  *
- * Both are allocated in full and overwritten in place, so that they work on a full disk. */
+ * The first three are allocated in full and overwritten in place, so that they work on a full disk. */
 #ifndef NODE_WORKER_MIRROR_IMAGE_H
 #define NODE_WORKER_MIRROR_IMAGE_H
 
 #include "node/worker/mirror/protocol/replica.h"
+
+#define MIRROR_LOST_FILES  "lost-files"  /* what `shoal-mirror name-losses` has found */
+#define MIRROR_NOT_FLUSHED "not-flushed" /* a file that a failed shutdown leaves */
 
 #define MIRROR_MARKS_LEN (MIRROR_SIZE_MAX / MIRROR_EXTENT_LEN / 8)
 
@@ -19,6 +24,7 @@ FIELDS_STRUCT(mirror_header, MIRROR_HEADER_FIELDS);
 
 struct mirror_image {
     int image_fd, state_fd;
+    int dir_fd, checksums_fd; /* only for the process that serves the copy */
     struct mirror_header header;
     uint8_t key[MIRROR_KEY_LEN]; /* public */
 };
@@ -37,12 +43,26 @@ void mirror_image_close(struct mirror_image *m);
 /* Reads the header through `state_fd`, and MIRROR_MARKS_LEN bytes of marks unless that is NULL. */
 NODISCARD int mirror_image_load(struct mirror_image *m, uint8_t *out_marks);
 
+/* After mirror_image_load(). Creates the file if it is missing, and reads MIRROR_MARKS_LEN bytes of dirty bits.
+ * If the disk has no room for it, `checksums_fd` is -1. */
+NODISCARD int mirror_image_open_checksums(struct mirror_image *m, const char *dir,
+                                          uint8_t *out_dirty);
+
+/* Makes room for the checksums of an image of that size. */
+NODISCARD int mirror_image_extend_checksums(const struct mirror_image *m, uint64_t size);
+
 /* As in struct replica_io. */
 NODISCARD int mirror_image_read(const struct mirror_image *m, uint64_t offset, uint8_t *out,
                                 size_t len);
 NODISCARD int mirror_image_write(const struct mirror_image *m, uint64_t offset, struct slice data);
 NODISCARD int mirror_image_save_state(struct mirror_image *m, const struct replica_state *state);
-NODISCARD int mirror_image_save_marks(const struct mirror_image *m, size_t offset,
-                                      struct slice marks);
+NODISCARD int mirror_image_save_bits(const struct mirror_image *m, enum replica_bitmap which,
+                                     size_t offset, struct slice bits);
+NODISCARD int mirror_image_read_checksums(const struct mirror_image *m, uint64_t offset,
+                                          uint8_t *out, size_t len);
+NODISCARD int mirror_image_write_checksums(const struct mirror_image *m, uint64_t offset,
+                                           struct slice checksums);
+void mirror_image_uncache(const struct mirror_image *m, uint64_t offset, size_t len);
+void mirror_image_keep(const struct mirror_image *m, uint64_t offset, struct slice data);
 
 #endif /* NODE_WORKER_MIRROR_IMAGE_H */

@@ -100,6 +100,7 @@ static void copy_free(struct copy *c)
     str_clear(&c->obstacle);
     process_child_forget(&c->server);
     process_child_forget(&c->mounter);
+    process_child_forget(&c->loss_finder);
     free(c);
 }
 

@@ -56,7 +56,8 @@ struct copy {
     wall_ns taken_at;
 
     /* A mirrored copy */
-    struct process_child server, mounter;
+    struct process_child server, mounter, loss_finder;
+    mono_ns find_losses_at;
     mono_ns restart_at; /* of its process, after an error of the disk */
     bool may_serve;
     int wake; /* an eventfd on which its job waits, if above 0 */

@@ -39,6 +39,7 @@ struct watch {
     struct mirror_status status;
     struct errmsg error, room_error;
     mono_ns retry_at, fetch_at;
+    bool has_ended_old_process;
 };
 
 static const struct mirror_copy *own_copy(const struct watch *w)
@@ -66,6 +67,17 @@ static void set_wake(struct background_job *bg, void *fd)
     background_job_return(bg, 0);
 }
 
+static const char *present_error(const struct watch *w)
+{
+    /* A manager of an older release does not read `is_behind`, but promotes no mirror with an error. */
+    if (w->status.is_behind && holds(w))
+        return "its copy may lack the latest writes; bring the former holder back, or accept that "
+               "with `shoal volume mirror VOLUME NODE`";
+    if (w->status.is_behind && w->command->set.is_in_sync)
+        return "its copy may lack the latest writes, and has to catch up first";
+    return str_or(w->room_error.text, w->error.text);
+}
+
 static void publish(struct background_job *bg, void *watch)
 {
     struct watch *w = watch;
@@ -76,8 +88,7 @@ static void publish(struct background_job *bg, void *watch)
         r->mirror = malloc(sizeof(*r->mirror));
     if (r->mirror != NULL)
         *r->mirror = w->status;
-    IGNORE(
-        copy_error_set(&r->error, str_or(w->room_error.text, w->error.text))); /* the log has it */
+    IGNORE(copy_error_set(&r->error, present_error(w))); /* the log has it */
     if (is_news || misses_holder(w))
         copier_report(w->copy->copier);
     background_job_return(bg, 0);
@@ -145,6 +156,23 @@ static void disconnect(struct watch *w)
     w->control = -1;
 }
 
+static int ask(struct watch *w);
+
+static int replace_process(struct watch *w)
+{
+    const mono_ns deadline = clock_mono() + RETRY_NS;
+    struct mirror_image image;
+
+    disconnect(w);
+    IGNORE(mirror_control_tell(w->dir.text, MIRROR_EXIT, -1)); /* else the old one is used on */
+    /* The old process has the lock of the files until it has exited. */
+    for (int rc = ERR_IN_USE; rc == ERR_IN_USE && clock_mono() < deadline; uv_sleep(MOUNTER_MS)) {
+        rc = mirror_image_open(w->dir.text, &image);
+        mirror_image_close(&image);
+    }
+    return ask(w);
+}
+
 static int ask(struct watch *w)
 {
     struct errmsg *why = &w->copy->job.errmsg;
@@ -160,6 +188,14 @@ static int ask(struct watch *w)
     if (memcmp(w->status.key, own_copy(w)->key, MIRROR_KEY_LEN) != 0)
         return errmsg_set(why, ERR_NOT_FOUND,
                           "the copy in %s is not the one that this cluster created", w->dir.text);
+    /* A process outlives the upgrade of its daemon. One without a mount is replaced at once, which
+     * the holder sees as a short break of the connection. During a move, a new process would ask for
+     * an epoch, and so take the mirror out of the set. */
+    if (w->status.protocol < REPLICA_PROTOCOL && !w->status.is_attached && !w->command->unmounts &&
+        !w->has_ended_old_process) {
+        w->has_ended_old_process = true;
+        return replace_process(w);
+    }
     if (w->status.disk_error == 0)
         return 0;
     IGNORE(mirror_control_tell(w->dir.text, MIRROR_EXIT, -1)); /* else the next round does */
@@ -228,6 +264,16 @@ static void note_error(struct watch *w, int err)
     why->text[0] = '\0';
 }
 
+/* A shutdown has left the file. It is removed once the managers have recorded the report. */
+static bool was_not_flushed(const struct watch *w)
+{
+    const struct path file = path_of("%s/" MIRROR_NOT_FLUSHED, w->dir.text);
+
+    if (w->command->knows_of_lost_flush)
+        (void)unlink(file.text);
+    return access(file.text, F_OK) == 0;
+}
+
 /* A holder without a process that answers resigns. One that is only slow keeps its mount. */
 static void refresh(struct watch *w)
 {
@@ -243,6 +289,8 @@ static void refresh(struct watch *w)
     w->status.is_mounted = w->status.is_attached && has_mount(w);
     w->status.is_removed = access(path_of("%s/" MIRROR_REMOVED, w->dir.text).text, F_OK) == 0;
     w->status.room = mirror_image_room(w->dir.text);
+    w->status.was_not_flushed = was_not_flushed(w);
+    mirror_name_losses(w->copy, &w->status);
 }
 
 /* The holder may be the only node that has them. */

@@ -16,6 +16,10 @@ NODISCARD int mirror_connect(struct copy *c);
 /* Starts `shoal-mirror mount` or `unmount` as the copy's `mounter`. */
 NODISCARD int mirror_start_mounter(struct copy *c, const char *verb, const char *volume);
 
+/* The same without a daemon, for the copy in `dir` and the volume's directory `target`. */
+NODISCARD int mirror_run_mounter(struct process_child *child, const char *verb, const char *dir,
+                                 const char *target, const char *run_dir, struct errmsg *why);
+
 /* Kills the containers that run with the volume. Returns how many run, or may yet start. */
 size_t mirror_kill_users(struct copy *c, const char *volume);
 
@@ -35,6 +39,9 @@ NODISCARD int mirror_give_name(struct copy *c, const char *volume);
 NODISCARD int mirror_release(struct copy *c);
 NODISCARD int mirror_extract(struct copy *c, bool is_orphan);
 NODISCARD int mirror_discard(struct copy *c);
+
+/* mirror_losses.c. Fills in `lost_files`, with a placeholder while a child process looks for the names. */
+void mirror_name_losses(struct copy *c, struct mirror_status *s);
 
 /* mirror.c */
 int run_mirror(struct background_job *bg);

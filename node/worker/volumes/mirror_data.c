@@ -259,18 +259,24 @@ int mirror_discard(struct copy *c)
     return rc < 0 ? rc : tree_remove(dir.text);
 }
 
-/* Mounting writes to the image, which stays in service if the rest fails. */
+/* Mounting writes to the image, which stays in service if the rest fails. So neither the mirror nor the
+ * checksums can be relied on afterwards. */
 static int mark_all(const char *dir)
 {
     struct mirror_image image;
     uint8_t *marks = malloc(MIRROR_MARKS_LEN);
     int rc = mirror_image_open(dir, &image);
+    struct replica_state state = image.header.state;
 
+    state.summed_extents = 0;
+    if (rc == 0 && marks == NULL)
+        rc = -ENOMEM;
     if (rc == 0)
-        rc = marks == NULL ? -ENOMEM
-                           : mirror_image_save_marks(
-                                 &image, 0,
-                                 slice_of(memset(marks, 0xff, MIRROR_MARKS_LEN), MIRROR_MARKS_LEN));
+        rc = mirror_image_save_state(&image, &state);
+    if (rc == 0)
+        rc = mirror_image_save_bits(
+            &image, BITMAP_MARKS, 0,
+            slice_of(memset(marks, 0xff, MIRROR_MARKS_LEN), MIRROR_MARKS_LEN));
     mirror_image_close(&image);
     free(marks);
     return rc;

@@ -53,6 +53,8 @@ static void answer(void *lab, const struct id *node, const struct copy_command *
     s.is_mounted = !c->unmounts && !t.is_unmounted[t.l.volume];
     s.comparison = c->comparison;
     s.room = c->room;
+    s.is_serving = s.is_serving || (id_equal(node, &s.set.holder.node_id) &&
+                                    s.wish != WISH_RESTART && s.wish != WISH_RESIGN);
     if (s.wish == WISH_NONE && s.is_connected != s.set.is_in_sync)
         s.wish = s.is_connected ? WISH_ADD : WISH_DROP;
     assert_int_equal(
@@ -327,8 +329,169 @@ static void test_the_copies_are_compared_each_week(UNUSED void **state)
     assert_false(doctor_says("differed"));
     world_advance(&t.l.w, 7 * 24 * 3600 * SECOND);
     run(3);
-    assert_true(doctor_says("differed in 33 kB"));
+    assert_true(doctor_says("33 kB on its mirror"));
     assert_false(mirror_of("a")->is_comparing);
+}
+
+/* --- Copies that go back in time */
+
+static void begin_with_generations(void)
+{
+    begin(2);
+    for (size_t i = 0; i < NODES; i++)
+        t.says[i] = (struct mirror_status){ .generation = 9, .protocol = 2 };
+    run(1);
+}
+
+static void disconnect_copies(void)
+{
+    t.is_cut[0] = t.is_cut[1] = true;
+}
+
+static void test_a_holder_that_restarts_on_an_older_disk_fails_over(UNUSED void **state)
+{
+    begin_with_generations();
+    disconnect_copies();
+    t.says[t.holder] = (struct mirror_status){ .generation = 8, .wish = WISH_RESTART };
+    assert_held_by(t.mirror);
+    assert_true(doctor_says("had gone back to an earlier state"));
+}
+
+static void test_a_holder_that_restarts_on_its_own_disk_gets_an_epoch(UNUSED void **state)
+{
+    uint64_t epoch;
+
+    begin_with_generations();
+    epoch = mirror_of("a")->set.epoch;
+    disconnect_copies();
+    t.says[t.holder].wish = WISH_RESTART;
+    run(1);
+    assert_int_equal(mirror_of("a")->set.epoch, epoch + 1);
+    assert_held_by(t.holder);
+    assert_false(doctor_says("gone back"));
+}
+
+static void test_a_mirror_on_an_older_disk_is_not_promoted(UNUSED void **state)
+{
+    begin_with_generations();
+    set_down(&t.l, t.holder, true);
+    t.says[t.mirror].generation = 8;
+    assert_held_by(t.holder);
+    assert_false(mirror_of("a")->set.is_in_sync);
+}
+
+static void test_a_mirror_that_has_left_is_not_promoted(UNUSED void **state)
+{
+    begin_with_generations();
+    set_down(&t.l, t.holder, true);
+    t.says[t.mirror].is_behind = true;
+    assert_held_by(t.holder);
+}
+
+static void
+test_a_holder_that_was_promoted_after_it_had_left_gives_the_role_back(UNUSED void **state)
+{
+    begin_with_generations();
+    set_down(&t.l, t.holder, true);
+    assert_held_by(t.mirror);
+    disconnect_copies();
+    t.says[t.mirror] =
+        (struct mirror_status){ .generation = 9, .wish = WISH_RESIGN, .is_behind = true };
+    set_down(&t.l, t.holder, false);
+    assert_held_by(t.holder);
+}
+
+static void test_a_user_decides_about_an_older_holder_whose_mirror_is_behind(UNUSED void **state)
+{
+    struct mirror_set before;
+
+    begin_with_generations();
+    disconnect_copies();
+    run(2);
+    before = mirror_of("a")->set;
+    t.says[t.holder] = (struct mirror_status){ .generation = 8, .wish = WISH_RESTART };
+    world_advance(&t.l.w, 3600 * SECOND);
+    assert_held_by(t.holder);
+    assert_true(fields_equal(&mirror_set_type, &before, &mirror_of("a")->set));
+    assert_true(strstr(mirror_of("a")->of_holder.error, "shoal volume failover --yes a") != NULL);
+
+    assert_int_equal(
+        ask("a", (struct mirror_request){ .node = unconst(before.mirror.node_id.text) }), 0);
+    run(2);
+    assert_true(mirror_of("a")->set.epoch > before.epoch);
+    assert_false(id_equal(&mirror_of("a")->set.mirror.id, &before.mirror.id));
+    assert_true(id_is_none(&mirror_of("a")->former.id)); /* which would be deleted later */
+    assert_false(volume_has_leftover_on(claim_of(&t.l.w, "a"), &before.mirror.node_id));
+}
+
+static void test_a_user_can_accept_an_older_holder_whose_mirror_is_lost(UNUSED void **state)
+{
+    struct mirror_set before;
+
+    begin_with_generations();
+    before = mirror_of("a")->set;
+    set_down(&t.l, t.mirror, true);
+    t.says[t.holder] = (struct mirror_status){ .generation = 8, .wish = WISH_RESTART };
+    assert_held_by(t.holder);
+    assert_int_equal(mirror_of("a")->set.epoch, before.epoch);
+    assert_int_equal(ask("a", (struct mirror_request){ .node = unconst(t.l.w.nodes[t.third].text) }),
+                     0);
+    run(2);
+    assert_true(mirror_of("a")->set.epoch > before.epoch);
+}
+
+static void test_an_older_holder_that_has_served_gets_a_new_mirror(UNUSED void **state)
+{
+    struct id newer;
+
+    begin_with_generations();
+    disconnect_copies();
+    run(2);
+    newer = mirror_of("a")->set.mirror.id;
+    t.says[t.holder].went_back = true;
+    run(1);
+    t.says[t.holder].went_back = false;
+    assert_held_by(t.holder);
+    assert_false(id_equal(&mirror_of("a")->set.mirror.id, &newer));
+    assert_true(id_is_none(&mirror_of("a")->former.id));
+    assert_true(doctor_says("had gone back"));
+}
+
+/* --- Damage */
+
+static void
+test_a_verification_needs_checksums_on_both_copies_and_ends_warnings(UNUSED void **state)
+{
+    const struct mirror_request verify = { .verifies = true };
+
+    begin(2);
+    t.says[t.holder].protocol = 2;
+    run(1);
+    assert_int_equal(ask("a", verify), ERR_CONFLICT);
+    t.says[t.mirror] = (struct mirror_status){ .protocol = 2, .was_not_flushed = true };
+    run(1);
+    t.says[t.mirror].was_not_flushed = false;
+    run(1);
+    assert_true(doctor_says("shut down before volume a was flushed"));
+    assert_int_equal(ask("a", verify), 0);
+    assert_true(mirror_of("a")->is_verifying);
+    run(2);
+    assert_false(mirror_of("a")->is_verifying);
+    assert_false(doctor_says("shut down before volume a"));
+    disconnect_copies();
+    run(2);
+    assert_int_equal(ask("a", verify), ERR_CONFLICT);
+}
+
+static void test_lost_files_are_named_while_the_holder_reports_them(UNUSED void **state)
+{
+    begin(2);
+    memcpy(t.says[t.holder].lost_files, "old/rows", sizeof("old/rows"));
+    run(1);
+    assert_true(doctor_says("cannot be read, in old/rows"));
+    t.says[t.holder].lost_files[0] = 0;
+    run(1);
+    assert_false(doctor_says("cannot be read"));
 }
 
 static void test_the_label_is_refused_where_it_could_have_no_effect(UNUSED void **state)
@@ -624,6 +787,19 @@ int main(void)
         cmocka_unit_test_teardown(test_restored_managers_wait_for_both_nodes_and_learn_from_them,
                                   end),
         cmocka_unit_test_teardown(test_the_copies_are_compared_each_week, end),
+        cmocka_unit_test_teardown(test_a_user_can_accept_an_older_holder_whose_mirror_is_lost, end),
+        cmocka_unit_test_teardown(test_a_holder_that_restarts_on_an_older_disk_fails_over, end),
+        cmocka_unit_test_teardown(test_a_holder_that_restarts_on_its_own_disk_gets_an_epoch, end),
+        cmocka_unit_test_teardown(test_a_mirror_on_an_older_disk_is_not_promoted, end),
+        cmocka_unit_test_teardown(test_a_mirror_that_has_left_is_not_promoted, end),
+        cmocka_unit_test_teardown(
+            test_a_holder_that_was_promoted_after_it_had_left_gives_the_role_back, end),
+        cmocka_unit_test_teardown(test_a_user_decides_about_an_older_holder_whose_mirror_is_behind,
+                                  end),
+        cmocka_unit_test_teardown(test_an_older_holder_that_has_served_gets_a_new_mirror, end),
+        cmocka_unit_test_teardown(
+            test_a_verification_needs_checksums_on_both_copies_and_ends_warnings, end),
+        cmocka_unit_test_teardown(test_lost_files_are_named_while_the_holder_reports_them, end),
         cmocka_unit_test_teardown(test_the_label_is_refused_where_it_could_have_no_effect, end),
         cmocka_unit_test_teardown(
             test_a_holder_that_is_lost_while_it_installs_leaves_the_tasks_waiting, end),

@@ -80,6 +80,19 @@ static const struct node *choose_node(struct plan *p, const struct group *g, con
     return best;
 }
 
+/* Assigns a new, empty mirror to `node`. No command names the present mirror any more, so its node keeps
+ * the data as a volume of its own. */
+void mirror_abandon(struct plan *p, struct volume *v, struct id node)
+{
+    struct volume_mirror *m = v->mirror;
+
+    mirror_set_replace(&m->set, &(struct mirror_copy){ .id = fresh_id(p), .node_id = node });
+    fields_deinit(&mirror_view_type, &m->of_mirror);
+    str_clear(&m->obstacle);
+    m->unfit_since = 0;
+    m->remaining = 0;
+}
+
 /* Assigns a new, empty mirror to `node`, and keeps or discards the present mirror. */
 void mirror_replace(struct plan *p, struct volume *v, struct id node)
 {
@@ -96,11 +109,7 @@ void mirror_replace(struct plan *p, struct volume *v, struct id node)
         m->former = m->set.mirror;
     else
         volume_discard_copy(p, v, m->set.mirror.id, m->set.mirror.node_id);
-    mirror_set_replace(&m->set, &(struct mirror_copy){ .id = fresh_id(p), .node_id = node });
-    fields_deinit(&mirror_view_type, &m->of_mirror);
-    str_clear(&m->obstacle);
-    m->unfit_since = 0;
-    m->remaining = 0;
+    mirror_abandon(p, v, node);
 }
 
 /* A new mirror is filled from the holder, so the holder must be up and free of errors. While the
@@ -236,6 +245,54 @@ static int check_request(const struct plan *p, const struct volume *v,
                : errmsg_set(why, ERR_INVALID, "it cannot shrink; use --off, then mirror it again");
 }
 
+/* Handles a request to read and compare both copies now. */
+static int request_verification(struct volume *v, struct errmsg *why)
+{
+    struct volume_mirror *m = v->mirror;
+
+    if (!volume_is_mirrored(v))
+        return errmsg_set(why, ERR_CONFLICT,
+                          "it is not mirrored, so it has no checksums to verify");
+    if (m->is_verifying)
+        return 0;
+    if (!m->set.is_in_sync)
+        return errmsg_set(
+            why, ERR_CONFLICT,
+            "its mirror is not in sync; try again when `shoal volume status` says so");
+    if (!m->of_holder.has_checksums || !m->of_mirror.has_checksums)
+        return errmsg_set(why, ERR_CONFLICT,
+                          "its %s runs a version without checksums; upgrade that node, and move "
+                          "the volume if it is the holder",
+                          m->of_holder.has_checksums ? "mirror" : "holder");
+    /* A weekly comparison may have passed a part already. Another number begins a new one. */
+    m->compared_at++;
+    m->is_verifying = m->is_comparing = true;
+    return 0;
+}
+
+/* Returns whether the holder has old data, and no failover to newer data will follow by itself. */
+static bool waits_for_choice(const struct plan *p, const struct volume_mirror *m)
+{
+    const struct node *n = plan_get_node(p, &m->set.mirror.node_id);
+
+    if (m->of_holder.is_behind)
+        return n == NULL || node_is_down(n) || m->is_misplaced;
+    return m->of_holder.went_back &&
+           (!m->set.is_in_sync || n == NULL || node_is_down(n) || m->is_misplaced);
+}
+
+/* A user has chosen the data of a holder that has gone back in time or is behind. The present mirror is newer, and
+ * stays on its node. */
+static void accept_old_holder(struct plan *p, struct volume *v, struct id node)
+{
+    struct mirror_view *holder = &v->mirror->of_holder;
+
+    mirror_abandon(p, v, node);
+    holder->went_back = holder->is_behind = false;
+    holder->generation = 0;
+    str_clear(&holder->error);
+}
+
 int mirror_request(struct plan *p, const struct volume *seen, const struct node *on,
                    const struct mirror_request *r, struct errmsg *why)
 {
@@ -245,6 +302,8 @@ int mirror_request(struct plan *p, const struct volume *seen, const struct node 
 
     if (v == NULL)
         return -ENOMEM;
+    if (r->verifies)
+        return request_verification(v, why);
     if (r->is_off)
         return request_end(p, &g, v, why);
     if ((rc = check_request(p, v, r, why)) < 0)
@@ -266,6 +325,8 @@ int mirror_request(struct plan *p, const struct volume *seen, const struct node 
         return errmsg_set(why, ERR_INVALID, "%s holds it; choose another node", node_name(on));
     if (check_mounting_target(p, &g, on, why) < 0)
         return ERR_CONFLICT;
+    if (waits_for_choice(p, v->mirror))
+        accept_old_holder(p, v, on->id);
     if (!mirror_may_be_replaced(p, v))
         return errmsg_set(
             why, ERR_CONFLICT,
@@ -433,5 +494,5 @@ void mirror_reconcile(struct plan *p, const struct id *volume)
         m->alone_since = 0;
     else if (m->alone_since == 0)
         m->alone_since = p->now.wall;
-    m->is_comparing = plan_is_due(p, m->compared_at + COMPARE_EVERY_NS);
+    m->is_comparing = m->is_verifying || plan_is_due(p, m->compared_at + COMPARE_EVERY_NS);
 }

@@ -9,6 +9,7 @@
 /* mirror.c */
 bool mirror_may_be_replaced(const struct plan *p, const struct volume *v);
 void mirror_replace(struct plan *p, struct volume *v, struct id node);
+void mirror_abandon(struct plan *p, struct volume *v, struct id node);
 void mirror_give_up(struct plan *p, struct volume *v, const char *failure);
 void mirror_reconcile(struct plan *p, const struct id *volume);
 

@@ -38,11 +38,19 @@
 
 /* --- Handing over */
 
-/* Discards what the nodes have reported, which was true only of their former roles. */
-static void forget_views(struct volume_mirror *m)
+/* Discards what the nodes have reported, which was true only of their former roles. If the copies have
+ * exchanged their roles, each keeps its generation. */
+static void forget_views(struct volume_mirror *m, bool is_exchange)
 {
+    const uint64_t of_former_holder = m->of_holder.generation,
+                   of_former_mirror = m->of_mirror.generation;
+
     fields_deinit(&mirror_view_type, &m->of_holder);
     fields_deinit(&mirror_view_type, &m->of_mirror);
+    if (is_exchange) {
+        m->of_holder.generation = of_former_mirror;
+        m->of_mirror.generation = of_former_holder;
+    }
     m->phase = MIRROR_ON;
     m->is_mounted = m->resigns = false;
     m->remaining = 0;
@@ -58,7 +66,7 @@ static void hand_over(struct plan *p, struct volume *v, bool is_whole)
     const struct id former = v->node_id;
     const struct node *n = plan_get_node(p, &v->mirror->set.holder.node_id);
 
-    forget_views(v->mirror);
+    forget_views(v->mirror, /*is_exchange=*/is_whole);
     v->node_id = v->mirror->set.holder.node_id;
     v->state = VOLUME_BOUND;
     v->epoch++;
@@ -286,6 +294,14 @@ static void note_images(struct plan *p, const struct group *g, struct volume_mir
     }
 }
 
+/* A holder that had gone back in time has served before that was noticed, so each copy has commits that
+ * the other lacks. The holder continues with a new mirror, and the old one stays for the user to examine. */
+static void set_newer_mirror_aside(struct plan *p, struct volume *v)
+{
+    v->mirror->went_back_on = v->node_id;
+    mirror_abandon(p, v, v->mirror->set.mirror.node_id);
+}
+
 /* Acts on a status from the mirror's node. Every automatic failover starts here. */
 static void follow_mirror(struct plan *p, struct volume *v, const struct mirror_status *s)
 {
@@ -297,6 +313,15 @@ static void follow_mirror(struct plan *p, struct volume *v, const struct mirror_
      * supply the data. */
     if (s->is_lost && mirror_may_be_replaced(p, v)) {
         mirror_replace(p, v, m->set.mirror.node_id);
+        return;
+    }
+    /* The mirror has left for a shutdown, or is on an older disk. Either way it must not be promoted. */
+    if ((s->is_behind || m->of_mirror.went_back) && !mirror_is_in_doubt(m))
+        (void)mirror_set_drop(&m->set);
+    /* The holder has served without the mirror, which now refuses it. */
+    if (s->has_refused_holder && s->set.version == m->set.version && m->is_mounted &&
+        !m->set.is_in_sync && mirror_may_be_replaced(p, v)) {
+        set_newer_mirror_aside(p, v);
         return;
     }
     note_images(p, &g, m);
@@ -311,6 +336,55 @@ static void follow_mirror(struct plan *p, struct volume *v, const struct mirror_
         (void)fail_over(p, &g);
     }
     copy_set_error(p, &m->obstacle, why.text);
+}
+
+/* Records the end of a full comparison, and the damage that the holder knows of. */
+static void follow_damage(struct plan *p, struct volume_mirror *m, const struct mirror_status *s)
+{
+    char files[MIRROR_LOST_FILES_LEN + 1] = "";
+
+    /* A comparison is identified by the time at which the previous comparison ended. It has read both
+     * copies, so it ends the warnings about earlier events. */
+    if (m->is_comparing && s->comparison == (uint64_t)m->compared_at) {
+        m->compared_at = p->now.wall;
+        m->mended = s->mended;
+        m->is_verifying = false;
+        m->went_back_on = m->not_flushed_on = (struct id){ "" };
+    }
+    if (!s->is_serving)
+        return;
+    m->repaired = s->repaired;
+    memcpy(files, s->lost_files, sizeof(s->lost_files));
+    copy_set_error(p, &m->lost_files, files);
+}
+
+/* Keeps a holder that has gone back in time from serving, and returns whether that is so. The
+ * managers then treat the holder as lost, and fail over if the mirror is in sync. */
+static bool holds_old_data(struct plan *p, struct volume *v, const struct mirror_status *s)
+{
+    struct volume_mirror *m = v->mirror;
+    struct errmsg why;
+
+    /* Without a mirror there is no newer copy, so the holder's data is the best that is left. */
+    if (m->of_holder.went_back && !mirror_copy_is_made(&m->set.mirror)) {
+        m->of_holder.generation = s->generation;
+        m->of_holder.went_back = false;
+    }
+    if (s->went_back && s->set.version == m->set.version) {
+        if (s->is_serving && mirror_may_be_replaced(p, v) && !m->set.is_in_sync)
+            set_newer_mirror_aside(p, v);
+        m->of_holder.went_back = !s->is_serving;
+    }
+    if (!m->of_holder.went_back)
+        return false;
+    m->went_back_on = v->node_id;
+    errmsg_set(&why, 0,
+               "the disk of %.64s has gone back to an earlier state; continue from the mirror with "
+               "`shoal volume failover --yes %.100s`, or from that state with `shoal volume mirror "
+               "%.100s NODE`",
+               v->node_name, v->name, v->name);
+    copy_set_error(p, &m->of_holder.error, why.text);
+    return true;
 }
 
 /* Acts on a status from the holder. `unmounts` is set if the status answers a command to
@@ -331,11 +405,7 @@ static void follow_holder(struct plan *p, struct volume *v, const struct mirror_
     if (s->remaining == 0 || s->remaining > m->remaining ||
         m->remaining - s->remaining > m->set.size / PROGRESS_STEPS)
         m->remaining = s->remaining;
-    /* A comparison is identified by the time at which the previous comparison ended. */
-    if (m->is_comparing && s->comparison == (uint64_t)m->compared_at) {
-        m->compared_at = p->now.wall;
-        m->mended = s->mended;
-    }
+    follow_damage(p, m, s);
     /* A set in doubt may be outdated, so the holder's requests are not granted. If neither node has
      * an image any more, the doubt could never end, and the mirror is given up. */
     if (mirror_is_in_doubt(m)) {
@@ -348,6 +418,8 @@ static void follow_holder(struct plan *p, struct volume *v, const struct mirror_
         volume_end_mirror(p, v);
         volume_discard_standby(p, v);
         volume_release(p, v);
+    } else if (holds_old_data(p, v, s)) {
+        m->resigns = true;
     } else {
         (void)mirror_set_grant(&m->set, s);
     }
@@ -430,6 +502,14 @@ static void take_status(struct plan *p, struct volume *v, const struct copy_repo
     view->is_connected = s->is_connected;
     view->is_whole = s->set.version != 0 && !s->is_partial;
     view->room = s->room;
+    view->has_checksums = s->protocol >= 2;
+    mirror_view_follow_generation(view, s);
+    view->is_behind = s->is_behind;
+    /* A mirror that was downgraded has no generation, and is compared in full without a warning. */
+    if (view->went_back && (holds || view->has_checksums))
+        m->went_back_on = holds ? m->set.holder.node_id : m->set.mirror.node_id;
+    if (s->was_not_flushed)
+        m->not_flushed_on = holds ? m->set.holder.node_id : m->set.mirror.node_id;
     /* A pending change of size has failed if the node could not allocate the space, or if the
      * holder could not unmount. Without the refusal, the tasks might stay stopped. */
     if (!str_is_empty(error) && m->size != m->set.size &&

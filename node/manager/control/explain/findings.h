@@ -284,8 +284,17 @@
     F(FINDING_MIRROR_FULL, "volume_mirror", SEVERITY_WARNING, "A mirrored volume is nearly full.", \
       "raise the size in its label, or use `shoal volume mirror --size SIZE {VOLUME}`") \
     F(FINDING_MIRROR_MENDED, "volume_mirror", SEVERITY_WARNING, \
-      "The weekly comparison has found the two copies to differ.", \
-      "check the disks and the memory of both nodes, and let the application verify its data") \
+      "Blocks of one copy were damaged or differed, and were replaced from the other copy.", \
+      "check the disks and the memory of both nodes; `shoal volume verify {VOLUME}` reads both copies") \
+    F(FINDING_MIRROR_DAMAGED, "volume_mirror", SEVERITY_ERROR, \
+      "Blocks of a mirrored volume are damaged, and no other copy can supply them.", \
+      "replace those files, or restore a backup with `shoal volume restore {VOLUME}`") \
+    F(FINDING_MIRROR_WENT_BACK, "volume_mirror", SEVERITY_WARNING, \
+      "The disk of one copy has gone back in time, as after a return to a snapshot.", \
+      "nothing was overwritten with old data; `shoal volume verify {VOLUME}` ends this warning") \
+    F(FINDING_MIRROR_NOT_FLUSHED, "volume_mirror", SEVERITY_ERROR, \
+      "A machine has shut down before the last writes to a mirrored volume were flushed.", \
+      "check the files that were written last; `shoal volume verify {VOLUME}` ends this finding") \
     F(FINDING_STANDBY_APART, "volume_standby", SEVERITY_WARNING, \
       "A standby node lacks one of a task's volumes.", "run `shoal volume standby {ARGUMENTS}`") \
     F(FINDING_PROTECTION_LABELS, "volume_protection", SEVERITY_WARNING, \

@@ -17,6 +17,38 @@ static void describe_lag(const struct volume_mirror *m, const struct node *n, st
                    m->dial_error < 0 ? ": " : "", m->dial_error < 0 ? err_text(m->dial_error) : "");
 }
 
+static const char *name_of(const struct store *s, const struct id *node)
+{
+    const struct node *n = store_node(s, node);
+
+    return n == NULL ? node->text : node_name(n);
+}
+
+static void check_damage(const struct store *s, const struct volume *v, struct cluster_health *out)
+{
+    const struct volume_mirror *m = v->mirror;
+
+    if (!str_is_empty(m->lost_files))
+        finding_add_with(out, FINDING_MIRROR_DAMAGED, &v->id, PARTICULARS(v->name),
+                         "volume %s has blocks that cannot be read, in %s", v->name, m->lost_files);
+    if (m->mended > 0 || m->repaired > 0)
+        finding_add_with(
+            out, FINDING_MIRROR_MENDED, &v->id, PARTICULARS(v->name),
+            "the copies of volume %s differed; %.0f kB were repaired on its holder, and "
+            "%.0f kB on its mirror",
+            v->name, (double)m->repaired / 1e3, (double)m->mended / 1e3);
+    /* While a holder that has gone back waits for a decision, its error says so. */
+    if (!id_is_none(&m->went_back_on) && !m->of_holder.went_back)
+        finding_add_with(out, FINDING_MIRROR_WENT_BACK, &v->id, PARTICULARS(v->name),
+                         "the copy of volume %s on %s had gone back to an earlier state", v->name,
+                         name_of(s, &m->went_back_on));
+    if (!id_is_none(&m->not_flushed_on))
+        finding_add_with(out, FINDING_MIRROR_NOT_FLUSHED, &v->id, PARTICULARS(v->name),
+                         "%s shut down before volume %s was flushed, so files that were not synced "
+                         "may be missing or incomplete",
+                         name_of(s, &m->not_flushed_on), v->name);
+}
+
 void health_check_mirror(const struct store *s, const struct volume *v, struct cluster_health *out)
 {
     const struct volume_mirror *m = v->mirror;
@@ -30,11 +62,7 @@ void health_check_mirror(const struct store *s, const struct volume *v, struct c
         finding_add_with(out, FINDING_MIRROR_FULL, &v->id, PARTICULARS(v->name),
                          "the files of volume %s take %.0f of its %.0f MiB", v->name,
                          (double)v->size / MIB, (double)m->set.size / MIB);
-    if (m->mended > 0)
-        finding_add(out, FINDING_MIRROR_MENDED, &v->id,
-                    "the copies of volume %s differed in %.0f kB; the mirror was repaired from the "
-                    "holder's copy",
-                    v->name, (double)m->mended / 1e3);
+    check_damage(s, v, out);
     if (!m->is_mounted && !str_is_empty(m->of_holder.error))
         finding_add_with(out, FINDING_MIRROR_STOPPED, &v->id, PARTICULARS(v->name),
                          "volume %s is not mounted: %.600s", v->name, m->of_holder.error);

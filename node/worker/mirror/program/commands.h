@@ -3,10 +3,12 @@
 #ifndef NODE_WORKER_MIRROR_PROGRAM_COMMANDS_H
 #define NODE_WORKER_MIRROR_PROGRAM_COMMANDS_H
 
+#include <stdbool.h>
+
 #include "base/errmsg.h"
 
-/* Keeps one copy, whose files it is started with, until it is told to exit. */
-NODISCARD int serve_copy(struct errmsg *why);
+/* Keeps the copy in `dir`, whose image and state it is started with, until it is told to exit. */
+NODISCARD int serve_copy(const char *dir, struct errmsg *why);
 
 /* These may wait for a flush in a way that no signal ends, which neither the daemon nor the server may do.
  * `dir` is the copy's. `namespace` is the file of the runtime's mount namespace, which may not exist. */
@@ -14,6 +16,10 @@ NODISCARD int mount_copy(const char *dir, const char *target, const char *namesp
                          struct errmsg *why);
 NODISCARD int unmount_copy(const char *dir, const char *target, const char *namespace,
                            struct errmsg *why);
+
+/* Writes the file MIRROR_LOST_FILES in `dir`: the line `sectors`, which has a comma after each number; then '!' if the
+ * answer is final, else '?'; then the names of the files. Only a final answer leaves unused sectors out. */
+NODISCARD int name_losses(const char *dir, const char *sectors, bool is_final, struct errmsg *why);
 
 /* Mounts a tiny volume and writes to it. `dir` is any directory, which only this process sees covered. */
 NODISCARD int self_test(const char *dir, struct errmsg *why);

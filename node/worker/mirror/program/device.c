@@ -14,6 +14,13 @@
 
 #include "base/sys/file.h"
 
+/* A read that waits for the repair of a sector. */
+struct held_read {
+    fuse_req_t request;
+    uint64_t offset;
+    size_t len;
+};
+
 static struct {
     struct replica *replica;
     struct fuse_session *session;
@@ -23,6 +30,8 @@ static struct {
     fuse_req_t waiting[16];
     uint64_t awaited[16];
     size_t waiting_count;
+    struct held_read held[64];
+    size_t held_count;
     uint8_t data[DEVICE_IO_LEN_MAX];
 } device;
 
@@ -51,14 +60,27 @@ static void on_open(fuse_req_t req, UNUSED fuse_ino_t ino, struct fuse_file_info
     (void)fuse_reply_open(req, file);
 }
 
+/* False: the read has to wait. */
+static bool answer_read(const struct held_read *r)
+{
+    int rc = device.is_ending || r->len > sizeof(device.data)
+                 ? -EIO
+                 : replica_read(device.replica, r->offset, device.data, r->len);
+
+    if (rc == 0)
+        (void)fuse_reply_buf(r->request, (const char *)device.data, r->len);
+    else if (rc != -EAGAIN)
+        (void)fuse_reply_err(r->request, EIO);
+    return rc != -EAGAIN;
+}
+
 static void on_read(fuse_req_t req, UNUSED fuse_ino_t ino, size_t len, off_t offset,
                     UNUSED struct fuse_file_info *file)
 {
-    if (len > sizeof(device.data) ||
-        replica_read(device.replica, (uint64_t)offset, device.data, len) < 0)
-        (void)fuse_reply_err(req, EIO);
-    else
-        (void)fuse_reply_buf(req, (const char *)device.data, len);
+    const struct held_read r = { req, (uint64_t)offset, len };
+
+    if (!answer_read(&r))
+        device.held[device.held_count++] = r;
 }
 
 static void on_write(fuse_req_t req, UNUSED fuse_ino_t ino, const char *data, size_t len,
@@ -118,7 +140,7 @@ void device_detach(void)
 int device_fd(void)
 {
     return device_is_attached() && device.waiting_count < ARRAY_LEN(device.waiting) &&
-                   replica_can_write(device.replica)
+                   device.held_count < ARRAY_LEN(device.held) && replica_can_write(device.replica)
                ? fuse_session_fd(device.session)
                : -1;
 }
@@ -133,8 +155,14 @@ void device_read(void)
         device_detach(); /* the last mount is gone */
 }
 
-void device_step(void)
+bool device_step(void)
 {
+    const size_t held_before = device.held_count;
+
+    device.held_count = 0;
+    for (size_t i = 0; i < held_before; i++)
+        if (!answer_read(&device.held[i]))
+            device.held[device.held_count++] = device.held[i];
     for (size_t i = device.waiting_count; i-- > 0;) {
         if (!device.is_ending && device.awaited[i] > replica_flushed(device.replica))
             continue;
@@ -146,4 +174,5 @@ void device_step(void)
         fuse_session_destroy(device.session); /* closes the only descriptor, so the kernel aborts */
         device.session = NULL;
     }
+    return device.held_count > 0 && replica_needs_step(device.replica);
 }

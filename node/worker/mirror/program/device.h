@@ -18,6 +18,6 @@ void device_detach(void);
 
 int device_fd(void); /* to wait for; -1: it takes no request now */
 void device_read(void);
-void device_step(void); /* after the replica's */
+bool device_step(void); /* after the replica's; true: the replica needs another step at once */
 
 #endif /* NODE_WORKER_MIRROR_PROGRAM_DEVICE_H */

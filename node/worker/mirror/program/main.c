@@ -13,16 +13,18 @@ int main(int argc, char **argv)
     };
     int rc = -1;
 
-    if (argc == 3 && strcmp(argv[1], "serve") == 0) /* the directory is only for ps(1) */
-        rc = serve_copy(&why);
+    if (argc == 3 && strcmp(argv[1], "serve") == 0)
+        rc = serve_copy(argv[2], &why);
     else if (argc == 3 && strcmp(argv[1], "serve-test") == 0 && process_end_with_parent() == 0)
-        rc = serve_copy(&why);
+        rc = serve_copy(argv[2], &why);
     else if (argc == 3 && strcmp(argv[1], "self-test") == 0)
         rc = self_test(argv[2], &why);
     else if (argc == 5 && strcmp(argv[1], "mount") == 0)
         rc = mount_copy(argv[2], argv[3], argv[4], &why);
     else if (argc == 5 && strcmp(argv[1], "unmount") == 0)
         rc = unmount_copy(argv[2], argv[3], argv[4], &why);
+    else if (argc == 5 && strcmp(argv[1], "name-losses") == 0)
+        rc = name_losses(argv[2], argv[3], strcmp(argv[4], "final") == 0, &why);
     if (rc < 0)
         (void)fprintf(stderr, "%s\n", why.text);
     _exit(rc < 0 ? 1 : 0); /* the server has no files left for what runs at exit() */

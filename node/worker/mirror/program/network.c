@@ -25,14 +25,15 @@
 #include "node/transport/link/address.h"
 #include "node/transport/link/record.h"
 
-#define VERSION      1
 #define OFFER_LEN    (NOISE_KK_OVERHEAD + 1)
 #define HANDSHAKE_NS (2 * NS_PER_S)
 #define REDIAL_NS    (20 * NS_PER_MS) /* times the number of attempts, up to a second */
 #define IN_LEN       (256 * KIB)
 #define OUT_LEN \
     MIB /* half of it takes writes; the rest is for the last one, and for small messages */
-#define BATCH_LEN (128 * KIB)
+/* On a slow link, a flush behind megabytes in the socket would take so long that the mirror counts as hung. */
+#define UNSENT_LEN_MAX (int)(128 * KIB)
+#define BATCH_LEN      (128 * KIB)
 
 int network_init(struct network *n, struct replica *r, const uint8_t *secret)
 {
@@ -156,7 +157,8 @@ static int begin_handshake(struct network *n, struct handshake *h, int fd, enum 
     end_handshake(h);
     h->fd = fd;
     h->deadline = clock_mono() + HANDSHAKE_NS;
-    if (setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){ 1 }, sizeof(int)) < 0)
+    if (setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){ 1 }, sizeof(int)) < 0 ||
+        setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &(int){ UNSENT_LEN_MAX }, sizeof(int)) < 0)
         return -errno;
     randombytes_buf(ephemeral, sizeof(ephemeral));
     return noise_init(
@@ -195,7 +197,7 @@ static void take_connection(struct network *n, struct handshake *h)
 void network_accept(struct network *n, int fd)
 {
     if (begin_handshake(n, &n->accepted, fd, NOISE_INITIATOR) < 0 ||
-        send_handshake(&n->accepted, slice_of(&(uint8_t){ VERSION }, 1)) < 0)
+        send_handshake(&n->accepted, slice_of(&(uint8_t){ REPLICA_PROTOCOL }, 1)) < 0)
         end_handshake(&n->accepted);
 }
 
@@ -207,10 +209,12 @@ static int read_answer(struct network *n)
     struct handshake h = n->accepted;
     struct noise_cipher send, unused;
 
-    if (rc <= 0 || answer[0] != VERSION)
-        return rc <= 0 ? rc : ERR_UNSUPPORTED;
+    if (rc <= 0)
+        return rc;
+    if (answer[0] < 1 || answer[0] > REPLICA_PROTOCOL)
+        return ERR_UNSUPPORTED;
     n->accepted.fd = -1; /* accepting closes all others */
-    if (replica_accept(n->replica, answer + 1, refusal))
+    if (replica_accept(n->replica, answer[0], answer + 1, refusal))
         take_connection(n, &h);
     else if (noise_split(&h.noise, &send, &unused) == 0 &&
              seal(&send, refusal, slice_of(NULL, 0), record) == 0)
@@ -251,9 +255,9 @@ static int continue_dial(struct network *n)
     rc = read_handshake(h, OFFER_LEN, answer);
     if (rc <= 0)
         return rc;
-    answer[0] = VERSION;
+    answer[0] = (uint8_t)MIN(answer[0], REPLICA_PROTOCOL);
     randombytes_buf(salt, sizeof(salt));
-    replica_greet(n->replica, salt, answer + 1);
+    replica_greet(n->replica, answer[0], salt, answer + 1);
     rc = send_handshake(h, slice_of(answer, sizeof(answer)));
     take_connection(n, h);
     n->attempts = (n->attempts - 1) % MAX(n->addresses.count, 1u); /* this address comes first */

@@ -27,7 +27,9 @@
 #include "node/worker/mirror/program/network.h"
 
 #define EXTENT_BLOCKS 64
+#define BLOCK_SECTORS (MIRROR_EXTENT_LEN / EXTENT_BLOCKS / MIRROR_SECTOR_LEN)
 #define SYNC_EVERY    (16 * MIB)
+#define CLOSE_NS      (1500 * NS_PER_MS)
 #define CLIENTS_MAX   8
 
 enum {
@@ -46,12 +48,13 @@ struct client {
 
 static struct {
     struct mirror_image image;
-    uint8_t marks[MIRROR_MARKS_LEN];
+    uint8_t bitmaps[BITMAP_COUNT][MIRROR_MARKS_LEN];
     struct replica *replica;
     struct network network;
     struct client clients[CLIENTS_MAX];
     int sync_pair[2];
-    bool is_sync_due, exits;
+    mono_ns step_at;
+    bool is_sync_due, syncs_checksums, departs, exits;
 } server;
 
 /* --- What the replica does */
@@ -66,19 +69,45 @@ static int write_image(UNUSED void *ctx, uint64_t offset, struct slice data)
     return mirror_image_write(&server.image, offset, data);
 }
 
-static void begin_sync(UNUSED void *ctx)
+static void uncache(UNUSED void *ctx, uint64_t offset, size_t len)
 {
+    mirror_image_uncache(&server.image, offset, len);
+}
+
+static int read_checksums(UNUSED void *ctx, uint64_t offset, uint8_t *out, size_t len)
+{
+    return mirror_image_read_checksums(&server.image, offset, out, len);
+}
+
+static int write_checksums(UNUSED void *ctx, uint64_t offset, struct slice checksums)
+{
+    return mirror_image_write_checksums(&server.image, offset, checksums);
+}
+
+static void begin_sync(UNUSED void *ctx, bool with_checksums)
+{
+    server.syncs_checksums = with_checksums;
     server.is_sync_due = true; /* after the mirror was asked, which has the longer way */
 }
 
 static int save_state(UNUSED void *ctx, const struct replica_state *state)
 {
-    return mirror_image_save_state(&server.image, state);
+    int rc = 0;
+
+    /* Checksums that are shorter than the saved size would count as lost. */
+    if (state->set.size > server.image.header.state.set.size)
+        rc = mirror_image_extend_checksums(&server.image, state->set.size);
+    return rc < 0 ? rc : mirror_image_save_state(&server.image, state);
 }
 
-static int save_marks(UNUSED void *ctx, size_t offset, struct slice marks)
+static int save_bits(UNUSED void *ctx, enum replica_bitmap which, size_t offset, struct slice bits)
 {
-    return mirror_image_save_marks(&server.image, offset, marks);
+    return mirror_image_save_bits(&server.image, which, offset, bits);
+}
+
+static void keep(UNUSED void *ctx, uint64_t offset, struct slice data)
+{
+    mirror_image_keep(&server.image, offset, data);
 }
 
 static void send_message(UNUSED void *ctx, const uint8_t head[REPLICA_HEAD_LEN], struct slice data)
@@ -103,8 +132,12 @@ static void detach(UNUSED void *ctx)
 
 static void *run_syncs(UNUSED void *arg)
 {
-    for (int err; read(server.sync_pair[1], &err, 1) == 1;) {
-        err = fdatasync(MIRROR_IMAGE_FD) < 0 ? -errno : 0;
+    for (bool with_checksums; read(server.sync_pair[1], &with_checksums, 1) == 1;) {
+        int err = fdatasync(MIRROR_IMAGE_FD) < 0 ? -errno : 0;
+
+        if (err == 0 && with_checksums && server.image.checksums_fd >= 0 &&
+            fdatasync(server.image.checksums_fd) < 0)
+            err = -errno;
         CHECK(write(server.sync_pair[1], &err, sizeof(err)) == sizeof(err));
     }
     return NULL;
@@ -142,6 +175,10 @@ static void read_client(struct client *c)
         take_command(c, &packet.command);
     if (packet.kind == MIRROR_DETACH || packet.kind == MIRROR_EXIT)
         device_detach();
+    if (packet.kind == MIRROR_DEPART) {
+        server.departs = true;
+        replica_depart(server.replica);
+    }
     server.exits = server.exits || packet.kind == MIRROR_EXIT;
     fields_deinit(&mirror_packet_type, &packet);
 }
@@ -154,7 +191,8 @@ static void inform(struct client *c)
     s.is_attached = device_is_attached();
     s.dial_error = s.is_serving ? server.network.dial_error : 0;
     if (!c->has_asked && s.wish == c->told.wish && s.is_attached == c->told.is_attached &&
-        s.is_connected == c->told.is_connected)
+        s.is_connected == c->told.is_connected && s.is_behind == c->told.is_behind &&
+        s.comparison == c->told.comparison)
         return;
     IGNORE(mirror_control_send(
         c->fd, &(struct mirror_packet){ .kind = c->has_asked ? MIRROR_STATUS : MIRROR_CHANGED,
@@ -167,7 +205,8 @@ static void inform(struct client *c)
 static void read_events(void)
 {
     struct pollfd polls[POLLS];
-    const mono_ns now = clock_mono(), wake_at = network_prepare(&server.network, polls);
+    const mono_ns now = clock_mono(), dial_at = network_prepare(&server.network, polls);
+    const mono_ns wake_at = MAX(MIN(dial_at, server.step_at), now);
     struct client *vacant = NULL;
     int err;
 
@@ -178,8 +217,7 @@ static void read_events(void)
     polls[AT_DEVICE] = (struct pollfd){ device_fd(), POLLIN, 0 };
     polls[AT_SYNC] = (struct pollfd){ server.sync_pair[0], POLLIN, 0 };
     polls[AT_LISTENER] = (struct pollfd){ vacant == NULL ? -1 : MIRROR_LISTENER_FD, POLLIN, 0 };
-    if (poll(polls, POLLS, (int)(MIN(MAX(wake_at, now) - now, REPLICA_TICK_NS) / NS_PER_MS) + 1) <
-        0)
+    if (poll(polls, POLLS, (int)((wake_at - now + NS_PER_MS - 1) / NS_PER_MS)) < 0)
         return;
     network_read(&server.network, polls);
     if (polls[AT_SYNC].revents != 0 && read(server.sync_pair[0], &err, sizeof(err)) == sizeof(err))
@@ -197,15 +235,16 @@ static void read_events(void)
 static void step(void)
 {
     for (bool was_full = true; was_full;) {
-        replica_step(server.replica, clock_mono());
+        server.step_at = replica_step(server.replica, clock_mono());
         was_full = !network_can_send(&server.network);
         network_write(&server.network);
         was_full = was_full && network_can_send(&server.network);
     }
     if (server.is_sync_due)
-        CHECK(write(server.sync_pair[0], "", 1) == 1);
+        CHECK(write(server.sync_pair[0], &server.syncs_checksums, 1) == 1);
     server.is_sync_due = false;
-    device_step();
+    if (device_step())
+        server.step_at = 0;
     for (size_t i = 0; i < CLIENTS_MAX; i++)
         if (server.clients[i].has_asked || server.clients[i].is_watching)
             inform(&server.clients[i]);
@@ -220,7 +259,7 @@ static int isolate(void)
     (void)setsid();
     (void)prctl(PR_SET_IO_FLUSHER, 1, 0, 0, 0);
     IGNORE(file_write("/proc/self/oom_score_adj", slice_of_str("-1000"), 0));
-    if (sodium_init() < 0 || OPENSSL_init_crypto(OPENSSL_INIT_LOAD_CONFIG, NULL) != 1)
+    if (OPENSSL_init_crypto(OPENSSL_INIT_LOAD_CONFIG, NULL) != 1)
         return -EIO;
     return unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0 ||
                    umount2("/", MNT_DETACH) < 0
@@ -241,22 +280,37 @@ static int start_sync_thread(void)
     return rc < 0 ? rc : -pthread_create(&thread, &attributes, run_syncs, NULL);
 }
 
-static int open_replica(void)
+static int open_replica(const char *dir)
 {
-    static const struct replica_io io = { read_image, write_image, begin_sync,
-                                          save_state, save_marks,  send_message,
-                                          can_send,   disconnect,  detach };
+    static const struct replica_io io = { .read = read_image,
+                                          .write = write_image,
+                                          .uncache = uncache,
+                                          .read_checksums = read_checksums,
+                                          .write_checksums = write_checksums,
+                                          .begin_sync = begin_sync,
+                                          .save_state = save_state,
+                                          .save_bits = save_bits,
+                                          .keep = keep,
+                                          .send = send_message,
+                                          .can_send = can_send,
+                                          .disconnect = disconnect,
+                                          .detach = detach };
     struct replica_config cfg = { .io = &io,
-                                  .block_len = MIRROR_EXTENT_LEN / EXTENT_BLOCKS,
+                                  .sector_len = MIRROR_SECTOR_LEN,
+                                  .block_sectors = BLOCK_SECTORS,
                                   .extent_blocks = EXTENT_BLOCKS,
                                   .sync_every = SYNC_EVERY,
-                                  .marks = server.marks,
-                                  .marks_len = sizeof(server.marks) };
+                                  .bitmaps = { server.bitmaps[BITMAP_MARKS],
+                                               server.bitmaps[BITMAP_DIRTY] },
+                                  .bitmap_len = MIRROR_MARKS_LEN };
     int rc;
 
     server.image =
         (struct mirror_image){ .image_fd = MIRROR_IMAGE_FD, .state_fd = MIRROR_STATE_FD };
-    rc = mirror_image_load(&server.image, server.marks);
+    rc = mirror_image_load(&server.image, server.bitmaps[BITMAP_MARKS]);
+    if (rc == 0)
+        rc = mirror_image_open_checksums(&server.image, dir, server.bitmaps[BITMAP_DIRTY]);
+    cfg.has_no_checksums = server.image.checksums_fd < 0;
     cfg.state = server.image.header.state;
     memcpy(cfg.key, server.image.key, sizeof(cfg.key));
     if (rc == 0)
@@ -264,12 +318,30 @@ static int open_replica(void)
     return rc < 0 ? rc : network_init(&server.network, server.replica, server.image.header.secret);
 }
 
-int serve_copy(struct errmsg *why)
+/* A mirror whose machine shuts down stays until its holder has heard of that, or has fallen silent. */
+static bool is_leaving(void)
 {
-    int rc = isolate();
+    const struct mirror_status s = replica_status(server.replica);
+
+    return server.departs && s.is_connected && !s.is_serving && s.is_behind;
+}
+
+/* A disk that hangs must not delay the exit. The next process then computes some checksums again. */
+static void close_replica(void)
+{
+    const mono_ns deadline = clock_mono() + CLOSE_NS;
+
+    replica_close(server.replica);
+    for (step(); !replica_is_closed(server.replica) && clock_mono() < deadline; step())
+        read_events();
+}
+
+int serve_copy(const char *dir, struct errmsg *why)
+{
+    int rc = sodium_init() < 0 ? -EIO : open_replica(dir);
 
     if (rc == 0)
-        rc = open_replica();
+        rc = isolate();
     if (rc == 0)
         rc = start_sync_thread();
     if (rc < 0)
@@ -277,9 +349,10 @@ int serve_copy(struct errmsg *why)
     (void)mlockall(MCL_CURRENT | MCL_FUTURE); /* needs CAP_IPC_LOCK */
     for (size_t i = 0; i < CLIENTS_MAX; i++)
         server.clients[i].fd = -1;
-    while (!server.exits) {
+    while (!server.exits || is_leaving()) {
         read_events();
         step();
     }
+    close_replica();
     return 0;
 }

@@ -1,15 +1,13 @@
-/* Implements the holder of a mirrored volume: applies writes, decides when a flush has succeeded,
- * and brings the mirror up to date. replica.c defines the terms.
+/* Implements the holder of a mirrored volume: applies writes, and decides when a flush has
+ * succeeded. replica.c defines the terms.
  *
  *     alone -> greeted -> catching up -> caught up      a closed connection leads back to "alone"
  *
- * To catch up, the replicas compare the extents that either has marked, and the holder sends the
- * blocks that differ. New writes travel in the same ordered stream as the hashes, so both replicas
- * hash an extent after the same writes.
+ * compare.c brings the mirror up to date, and repair.c serves reads.
  *
  * Flushes are numbered, and a flush covers all earlier writes. These counters track them:
  *
- *     asked               the newest flush that was requested
+ *     requested           the newest flush that was requested
  *     synced              the newest flush that is on the holder's disk
  *     session.answered    the newest flush that the mirror has confirmed
  *     session.common      the lower of `synced` and `answered`
@@ -20,13 +18,15 @@
  * Invariants:
  *   - A flush succeeds only when each replica that may be in the in-sync set has all earlier writes
  *     on disk. The holder starts to wait for the mirror before it asks the managers to add the
- *     mirror, and stops only when it has seen a later version of the set without the mirror.
+ *     mirror, and stops only when it has seen a later version of the set without the mirror, or when
+ *     the mirror has recorded on its own disk that it must not be promoted.
  *   - An extent's mark is on disk before a write to the extent is applied or sent. The mark is
  *     cleared only after both replicas have flushed, on a connection that has caught up.
  *   - No safety rule depends on a clock. Timeouts only close connections and trigger wishes. */
 #include <errno.h>
 #include <string.h>
 
+#include "base/check.h"
 #include "node/worker/mirror/protocol/impl.h"
 
 /* How long one disk may delay a flush that the other disk has finished. The mirror's limit must be
@@ -34,51 +34,35 @@
 #define MIRROR_LAG_NS (5 * NS_PER_S)
 #define HOLDER_LAG_NS (8 * NS_PER_S)
 
-#define SWEEP_NS         (30 * NS_PER_S)  /* an idle extent stays marked for one or two sweeps */
-#define COMPARE_PAUSE_NS (40 * NS_PER_MS) /* between extents of a full comparison */
-
-static bool has_bit(const uint8_t *bits, uint64_t i)
-{
-    return (bits[i / 8] >> (i % 8) & 1) != 0;
-}
-
-static void set_bit(uint8_t *bits, uint64_t i)
-{
-    bits[i / 8] |= (uint8_t)(1u << (i % 8));
-}
-
-static bool is_connected(const struct replica *r)
-{
-    return r->session.stage >= STAGE_CATCHING_UP;
-}
-
 /* --- Flushes */
 
 /* Requests a flush of both replicas, and returns its number. The message also tells the mirror
  * whether it has been sent all the data that it lacked. */
-static uint64_t ask_flush(struct replica *r)
+uint64_t holder_request_flush(struct replica *r)
 {
     r->has_written = false;
-    r->asked++;
+    r->requested++;
     if (is_connected(r))
         replica_send(r, (struct message){ .kind = MESSAGE_FLUSH,
-                                          .at = r->asked,
+                                          .at = r->requested,
                                           .value = r->session.stage == STAGE_CAUGHT_UP });
-    return r->asked;
+    return r->requested;
 }
 
 /* Starts to serve a new epoch, with a flush. Writes that this replica received as the mirror are
- * not marked here, and may not be on disk yet. compare() waits for this flush before it lets the
+ * not marked here, and may not be on disk yet. compare_step() waits for this flush before it lets the
  * peer clear its marks, which are the only record of those writes. */
 void holder_begin(struct replica *r)
 {
-    r->is_serving = true;
-    r->first_flush = ask_flush(r);
+    r->is_serving = r->generations.is_trusted = true;
+    r->has_mirror_left = false;
+    r->repair = (struct repair){ 0 };
+    r->first_flush = holder_request_flush(r);
 }
 
 uint64_t replica_flush(struct replica *r)
 {
-    return r->has_written ? ask_flush(r) : r->asked;
+    return r->has_written ? holder_request_flush(r) : r->requested;
 }
 
 uint64_t replica_flushed(const struct replica *r)
@@ -86,43 +70,52 @@ uint64_t replica_flushed(const struct replica *r)
     return r->flushed;
 }
 
-static bool is_mirror_whole(const struct replica *r)
+bool holder_has_whole_mirror(const struct replica *r)
 {
     return r->session.stage == STAGE_CAUGHT_UP && r->session.answered >= r->session.first_whole;
 }
 
 /* Returns whether the managers may count the mirror as in sync. A wish to add the mirror may be
  * granted at any time until the version changes, without the holder knowing yet. */
-static bool may_be_in_set(const struct replica *r)
+bool holder_may_count_mirror(const struct replica *r)
 {
     return r->cfg.state.set.is_in_sync || r->offered_in == r->cfg.state.set.version;
+}
+
+/* Returns whether a flush may succeed on the holder's disk alone. */
+static bool may_go_alone(const struct replica *r)
+{
+    /* A mirror that is about to become whole would be offered without such a flush. */
+    if (r->session.stage == STAGE_CAUGHT_UP)
+        return false;
+    /* A user who has demanded two copies still wants the machine to be able to shut down. */
+    if (r->cfg.state.set.needs_both && !r->is_departing)
+        return false;
+    /* The mirror must not be promoted without the flush. A mirror that has left refuses to be. */
+    return r->has_mirror_left || !holder_may_count_mirror(r);
 }
 
 /* Decides which flushes have succeeded. If neither branch applies, flushes wait. */
 static void acknowledge(struct replica *r)
 {
     /* A whole mirror may be offered to the managers, so a flush now needs both disks. */
-    if (is_mirror_whole(r)) {
+    if (holder_has_whole_mirror(r)) {
         r->offered_in = r->cfg.state.set.version;
         r->whole_at = r->session.heard_at;
         r->flushed = MAX(r->flushed, r->session.common);
-    } else if (!may_be_in_set(r) && r->session.stage != STAGE_CAUGHT_UP &&
-               !r->cfg.state.set.needs_both) {
-        /* The holder's disk alone is enough only if the mirror cannot be promoted, and the user has
-         * not demanded two copies. The mirror must also not be about to become whole, or it would
-         * be offered without a write that was acknowledged here. */
+    } else if (may_go_alone(r)) {
         r->flushed = r->synced;
     }
 }
 
 enum mirror_wish holder_wish(const struct replica *r)
 {
-    if (!may_be_in_set(r))
+    if (!holder_may_count_mirror(r))
         return WISH_NONE;
     /* Flushes are waiting for a mirror that cannot confirm them. Allow it a moment to reconnect,
      * and then ask the managers to drop it, so that the holder can continue alone. */
-    if (!is_mirror_whole(r))
-        return r->now - r->whole_at >= SILENCE_NS ? WISH_DROP : WISH_NONE;
+    if (!holder_has_whole_mirror(r))
+        return r->has_mirror_left || r->now - r->whole_at >= SILENCE_NS ? WISH_DROP : WISH_NONE;
     if (!r->cfg.state.set.is_in_sync)
         return WISH_ADD;
     /* A slow mirror would have been disconnected by now, so this lag is the holder's own disk. The
@@ -147,7 +140,7 @@ static void watch_disks(struct replica *r)
     }
 }
 
-/* --- Reads and writes */
+/* --- Writes */
 
 bool replica_can_write(const struct replica *r)
 {
@@ -164,33 +157,10 @@ static void pace(struct replica *r)
         (is_connected(r) ? r->session.common : r->synced) < r->pace_flush)
         return;
     r->paced_len = 0;
-    r->pace_flush = ask_flush(r);
+    r->pace_flush = holder_request_flush(r);
 }
 
-int replica_read(struct replica *r, uint64_t offset, uint8_t *out, size_t len)
-{
-    return r->is_serving && replica_covers(r, offset, len) &&
-                   replica_check(r, r->cfg.io->read(r->cfg.ctx, offset, out, len))
-               ? 0
-               : -EIO;
-}
-
-/* Marks the extents `first` to `last`, and returns once the marks are on disk; false after a disk
- * error. If a write came before its mark, a crash could leave a difference that is never
- * compared. */
-static bool mark(struct replica *r, uint64_t first, uint64_t last)
-{
-    bool is_marked = true;
-
-    for (uint64_t i = first; i <= last; i++) {
-        is_marked = is_marked && has_bit(r->cfg.marks, i);
-        set_bit(r->cfg.marks, i);
-        set_bit(r->recent, i);
-    }
-    return is_marked || replica_save_marks(r, first / 8, last / 8 - first / 8 + 1);
-}
-
-static void send_write(struct replica *r, uint64_t offset, struct slice data)
+void holder_send_write(struct replica *r, uint64_t offset, struct slice data)
 {
     r->paced_len += data.len;
     for (size_t at = 0; is_connected(r) && at < data.len; at += REPLICA_DATA_LEN_MAX)
@@ -203,12 +173,14 @@ static void send_write(struct replica *r, uint64_t offset, struct slice data)
 
 int replica_write(struct replica *r, uint64_t offset, struct slice data)
 {
+    /* If the write came before its mark, a crash could leave a difference that is never compared. */
     if (!r->is_serving || !replica_covers(r, offset, data.len) ||
-        !mark(r, offset / extent_len(r), (offset + data.len - 1) / extent_len(r)) ||
-        !replica_check(r, r->cfg.io->write(r->cfg.ctx, offset, data)))
+        !replica_set_bits(r, BITMAP_MARKS, r->recent, offset, data.len) ||
+        !checksums_write(r, offset, data))
         return -EIO;
     r->has_written = true;
-    send_write(r, offset, data);
+    repair_note_write(r, offset, data.len);
+    holder_send_write(r, offset, data);
     return 0;
 }
 
@@ -217,125 +189,59 @@ int replica_write(struct replica *r, uint64_t offset, struct slice data)
  * both disks once both replicas have finished that flush. */
 static void sweep(struct replica *r)
 {
+    uint8_t *marks = r->cfg.bitmaps[BITMAP_MARKS];
     struct session *s = &r->session;
 
     if (r->now < s->sweep_at || s->common < s->sweep_flush)
         return;
-    if (s->sweep_flush != 0 && memcmp(r->cfg.marks, r->recent, marks_used(r)) != 0) {
-        memcpy(r->cfg.marks, r->recent, marks_used(r));
-        if (!replica_save_marks(r, 0, marks_used(r)))
+    if (s->sweep_flush != 0 && memcmp(marks, r->recent, bitmap_used(r)) != 0) {
+        memcpy(marks, r->recent, bitmap_used(r));
+        if (!replica_save_bits(r, BITMAP_MARKS, 0, bitmap_used(r)))
             return;
     }
-    memset(r->recent, 0, marks_used(r));
+    memset(r->recent, 0, bitmap_used(r));
     s->sweep_flush = replica_flush(r);
     s->sweep_at = r->now + SWEEP_NS;
 }
 
-/* --- Comparing */
-
-static void begin_comparing(struct replica *r)
-{
-    r->session.extent = r->session.mended = 0;
-    for (uint64_t i = 0; i < extent_count(r); i++)
-        r->session.remaining += has_bit(r->to_compare, i);
-}
-
-static void end_extent_if_equal(struct session *s)
-{
-    if (s->differing == 0) {
-        s->extent++;
-        s->remaining--;
-    }
-}
-
-static void send_differing_block(struct replica *r)
-{
-    struct session *s = &r->session;
-    uint64_t offset =
-        s->extent * extent_len(r) + (uint64_t)__builtin_ctzll(s->differing) * r->cfg.block_len;
-
-    if (replica_read(r, offset, r->block, r->cfg.block_len) < 0)
-        return;
-    send_write(r, offset, slice_of(r->block, r->cfg.block_len));
-    s->mended += r->cfg.block_len;
-    s->differing &= s->differing - 1;
-    end_extent_if_equal(s);
-}
-
-static void send_hashes(struct replica *r)
-{
-    uint8_t hashes[EXTENT_BLOCKS_MAX * BLOCK_HASH_LEN];
-    struct session *s = &r->session;
-
-    while (!has_bit(r->to_compare, s->extent))
-        s->extent++;
-    if (!replica_hash_extent(r, s->extent, hashes))
-        return;
-    replica_send(
-        r, (struct message){ .kind = MESSAGE_COMPARE,
-                             .at = s->extent,
-                             .data = slice_of(hashes, r->cfg.extent_blocks * BLOCK_HASH_LEN) });
-    s->awaits_differ = true;
-    /* Throttle a full comparison, which is only a check; catching up runs at full speed. Steps may
-     * be a whole tick apart, so the schedule may lag by one tick and then send several extents. */
-    if (s->comparison != 0)
-        s->compare_at =
-            MAX(s->compare_at + REPLICA_TICK_NS, r->now) - REPLICA_TICK_NS + COMPARE_PAUSE_NS;
-}
-
-/* Advances the comparison of the images, one extent at a time: sends the extent's hashes, waits for
- * the mirror's list of differing blocks, and sends those blocks. The same procedure serves to catch
- * up, and for the full comparison that the managers request periodically. */
-static void compare(struct replica *r)
-{
-    struct session *s = &r->session;
-
-    while (s->differing != 0 && replica_can_write(r))
-        send_differing_block(r);
-    if (s->remaining > 0) {
-        if (s->differing == 0 && !s->awaits_differ && r->now >= s->compare_at)
-            send_hashes(r);
-    } else if (s->stage == STAGE_CATCHING_UP && r->synced >= r->first_flush) {
-        /* All differences have been sent. The mirror is whole once it confirms this flush. */
-        s->stage = STAGE_CAUGHT_UP;
-        s->first_whole = ask_flush(r);
-    } else if (s->comparison != 0) {
-        /* A full comparison has ended. The flush makes the repaired blocks durable. */
-        r->comparison_done = s->comparison;
-        r->mended = s->mended;
-        s->comparison = 0;
-        (void)ask_flush(r);
-    } else if (is_mirror_whole(r) && r->comparison_due != 0 &&
-               r->comparison_due != r->comparison_done) {
-        s->comparison = r->comparison_due;
-        memset(r->to_compare, 0xff, marks_used(r));
-        begin_comparing(r);
-    }
-}
-
 /* --- Events */
 
-static bool receive_greeting(struct replica *r, const struct message *m)
+static bool receive_ready(struct replica *r, const struct message *m)
 {
-    /* The peer knows a later epoch, so this replica has been replaced as the holder. */
-    if (m->kind == MESSAGE_REFUSED && m->at > r->cfg.state.set.epoch)
-        replica_stop_serving(r);
-    if (m->kind == MESSAGE_MARKS && m->at < marks_used(r) && m->data.len <= marks_used(r) - m->at) {
-        memcpy(r->to_compare + m->at, m->data.ptr, m->data.len);
-        return true;
-    }
-    if (m->kind != MESSAGE_READY)
+    const uint8_t *marks = r->cfg.bitmaps[BITMAP_MARKS];
+
+    if (!generation_check_own(r, m->value) || !generation_check_mirror(r, m->at))
         return false;
     /* Compare what either replica has marked. The peer's marks cover the writes that it made as the
      * former holder, which may never have arrived here. */
-    for (size_t i = 0; i < marks_used(r); i++)
-        r->to_compare[i] |= r->cfg.marks[i];
+    for (size_t i = 0; i < bitmap_used(r); i++)
+        r->to_compare[i] |= marks[i];
     r->session.stage = STAGE_CATCHING_UP;
     /* Earlier flushes were not sent on this connection, so do not wait for their answers. This
      * acknowledges nothing, because the mirror is not whole yet. */
-    r->session.answered = r->asked;
-    begin_comparing(r);
+    r->session.answered = r->requested;
+    compare_begin(r, 0);
     return true;
+}
+
+static bool receive_greeting(struct replica *r, const struct message *m)
+{
+    if (m->kind == MESSAGE_REFUSED) {
+        /* The peer knows a later epoch, so this replica has been replaced as the holder. */
+        if (m->at > r->cfg.state.set.epoch)
+            replica_stop_serving(r);
+        (void)generation_check_own(r, m->value);
+        return false;
+    }
+    /* An inquiry is always refused. */
+    if (!r->is_serving)
+        return false;
+    if (m->kind == MESSAGE_MARKS && m->at < bitmap_used(r) &&
+        m->data.len <= bitmap_used(r) - m->at) {
+        memcpy(r->to_compare + m->at, m->data.ptr, m->data.len);
+        return true;
+    }
+    return m->kind == MESSAGE_READY && receive_ready(r, m);
 }
 
 bool holder_receive(struct replica *r, const struct message *m)
@@ -344,19 +250,22 @@ bool holder_receive(struct replica *r, const struct message *m)
 
     if (s->stage == STAGE_GREETED)
         return receive_greeting(r, m);
-    if (m->kind == MESSAGE_FLUSHED && m->at > s->answered && m->at <= r->asked) {
+    switch (m->kind) {
+    case MESSAGE_FLUSHED:
+        if (m->at <= s->answered || m->at > r->requested)
+            return false;
         s->answered = m->at;
         return true;
-    }
-    /* The only other valid message answers the pending hashes, and names no block beyond the
-     * extent. */
-    if (m->kind != MESSAGE_DIFFER || !s->awaits_differ || m->at != s->extent ||
-        m->value >> (r->cfg.extent_blocks - 1) > 1)
+    case MESSAGE_LEAVE:
+        /* Closing the connection tells the mirror that its process may exit. */
+        r->has_mirror_left = true;
+        r->dial_at = r->now + SILENCE_NS;
         return false;
-    s->awaits_differ = false;
-    s->differing = m->value;
-    end_extent_if_equal(s);
-    return true;
+    case MESSAGE_BLOCK:
+        return repair_receive(r, m);
+    default:
+        return compare_receive(r, m);
+    }
 }
 
 void holder_step(struct replica *r)
@@ -366,13 +275,16 @@ void holder_step(struct replica *r)
     acknowledge(r);
     pace(r);
     if (is_connected(r))
-        compare(r);
-    if (is_mirror_whole(r))
+        compare_step(r);
+    if (r->is_serving)
+        repair_step(r);
+    if (holder_has_whole_mirror(r))
         sweep(r);
     pace(r); /* comparing may have used up the allowance */
-    if (r->is_serving && !r->is_syncing && r->synced < r->asked) {
-        r->is_syncing = true;
-        r->syncing = r->asked;
-        r->cfg.io->begin_sync(r->cfg.ctx);
+    if (r->is_serving && !r->is_syncing && r->synced < r->requested) {
+        r->syncing = r->requested;
+        replica_begin_sync(r);
     }
+    /* Acknowledging a flush that is not on this disk would lose data, so this check is always on. */
+    CHECK(r->flushed <= r->synced && r->synced <= r->syncing && r->syncing <= r->requested);
 }

@@ -1,25 +1,36 @@
-/* node/worker/mirror/protocol/impl.h - Declares what the two roles of a replica share: its state and the
- * messages. */
+/* node/worker/mirror/protocol/impl.h - Declares what the parts of a replica share: its state and the
+ * messages. replica.c defines the terms. */
 #ifndef NODE_WORKER_MIRROR_PROTOCOL_IMPL_H
 #define NODE_WORKER_MIRROR_PROTOCOL_IMPL_H
 
 #include "node/worker/mirror/protocol/replica.h"
 
-#define SILENCE_NS        (2 * NS_PER_S) /* ends a connection */
+#define SILENCE_NS        (2 * NS_PER_S)   /* ends a connection */
+#define SWEEP_NS          (30 * NS_PER_S)  /* an idle extent keeps its bits for one or two sweeps */
+#define EXTENT_PAUSE_NS   (40 * NS_PER_MS) /* between the extents of work in the background */
 #define BLOCK_HASH_LEN    16
 #define EXTENT_BLOCKS_MAX 64
+#define BLANK_RUN_MAX     256 /* extents */
 
 /* As on the wire. The comments say what `at`, `value` and `data` are. */
 enum message_kind {
-    MESSAGE_PING = 1,
-    MESSAGE_REFUSED = 2, /* the epoch of the sender */
-    MESSAGE_MARKS = 3,   /* offset, -, the mirror's marks */
-    MESSAGE_READY = 4,   /* all marks are sent */
-    MESSAGE_WRITE = 5,   /* offset, -, bytes */
-    MESSAGE_FLUSH = 6,   /* number, 1 if the mirror has been sent all that it lacked */
+    MESSAGE_PING = 1, /* the sender's shared generation */
+    MESSAGE_REFUSED =
+        2,             /* the sender's epoch, the generation that it has heard from the receiver */
+    MESSAGE_MARKS = 3, /* offset, -, the mirror's marks */
+    MESSAGE_READY = 4, /* all marks are sent: the mirror's shared generation, and the one heard */
+    MESSAGE_WRITE = 5, /* offset, -, bytes */
+    MESSAGE_FLUSH = 6, /* number, 1 if the mirror has been sent all that it lacked */
     MESSAGE_FLUSHED = 7, /* number */
     MESSAGE_COMPARE = 8, /* extent, -, the hashes of its blocks */
     MESSAGE_DIFFER = 9,  /* extent, a bit for each block that differs */
+    /* Only in version 2 */
+    MESSAGE_BEHIND = 10, /* the mirror has gone back in time: the generation heard from it before */
+    MESSAGE_LEAVE = 11,  /* the mirror has recorded that it must not be promoted */
+    MESSAGE_FETCH = 12,  /* offset of a block */
+    MESSAGE_BLOCK = 13,  /* offset, a bit for each damaged sector, bytes */
+    MESSAGE_BLANK =
+        14, /* extent, how many extents from there are blank; the answer has fewer or as many */
 };
 
 struct message {
@@ -28,11 +39,26 @@ struct message {
     struct slice data;
 };
 
-enum stage { STAGE_ALONE, STAGE_GREETED, STAGE_CATCHING_UP, STAGE_CAUGHT_UP };
+/* A mirror that has left waits for the holder to close the connection. */
+enum stage { STAGE_ALONE, STAGE_GREETED, STAGE_CATCHING_UP, STAGE_CAUGHT_UP, STAGE_LEFT };
+
+/* The holder's progress through the extents of `to_compare`. */
+struct comparison {
+    uint64_t extent;      /* the next to compare */
+    uint64_t remaining;   /* extents */
+    uint64_t differing;   /* the blocks of `extent` that have yet to be sent */
+    uint64_t unrepaired;  /* the blocks of `extent` whose repair has failed */
+    uint64_t blank_run;   /* the length of the run that BLANK has asked about */
+    uint8_t awaited;      /* the kind of message that answers the last one; 0: none */
+    bool is_peer_written; /* the mirror has said that `extent` is not blank */
+    bool is_full;
+    mono_ns continue_at;
+};
 
 /* What ends with the connection. */
 struct session {
     enum stage stage;
+    unsigned protocol;
     uint8_t salt[REPLICA_SALT_LEN];
     bool was_heard; /* since the last step */
     mono_ns heard_at, ping_at;
@@ -40,52 +66,91 @@ struct session {
     /* The holder's. Flushes are numbered. */
     uint64_t answered;    /* the last flush that the mirror has on disk */
     uint64_t first_whole; /* the first that followed all that it lacked */
-    uint64_t extent;      /* the next to compare */
-    uint64_t remaining;   /* extents */
-    uint64_t differing;   /* its blocks that have yet to be sent */
-    bool awaits_differ;
-    uint64_t comparison, mended; /* the one that runs */
-    uint64_t sweep_flush;        /* covers the writes that are not in `recent` */
-    mono_ns compare_at, sweep_at;
+    uint64_t sweep_flush; /* covers the writes that are not in `recent` */
+    mono_ns sweep_at;
     uint64_t common; /* the last flush that both have on disk */
     mono_ns even_at; /* when that has last grown, or none was ahead */
+    struct comparison comparison;
+    bool awaits_block;     /* FETCH is sent */
+    bool is_fetched_equal; /* the mirror was known to have the same data then */
+    uint64_t overwritten;  /* the sectors of that block that were written since then */
+    size_t retried_losses;
 
     /* The mirror's: the newest FLUSH, and the one for which it syncs. */
-    struct message asked, syncing;
+    struct message requested, syncing;
+};
+
+/* checksums.c */
+struct checksums {
+    uint8_t *stale;   /* extents that were dirty at the start, and have not been summed again */
+    uint8_t *written; /* extents whose data or checksums were written since the last sweep */
+    uint8_t *entries; /* room for those of one extent */
+    uint64_t stale_count, next_stale;
+    uint64_t summed_extents, summed_at_sweep;
+    uint32_t of_zeros;
+    enum { SWEEP_IDLE, SWEEP_WANTS_SYNC, SWEEP_SYNCING, SWEEP_SYNCED } sweep;
+    mono_ns sweep_at, sum_at;
+};
+
+/* generation.c */
+struct generations {
+    uint64_t heard;    /* the newest shared generation of the peer */
+    uint64_t least;    /* the next own generation must be higher */
+    uint64_t reported; /* in the status */
+    bool has_changed;  /* the image on disk, since the generation was last raised */
+    bool is_trusted;   /* this process knows that its image has not gone back in time */
+    bool has_inquired; /* for the present set */
+    bool has_refused_holder;
+    uint64_t wished_restart_in; /* a version */
+    mono_ns inquiry_ends_at, save_at, report_at;
+};
+
+/* repair.c. Blocks are named by their offset. */
+struct repair {
+    bool is_running;
+    uint64_t block, failed_block;
+    uint64_t failed_sectors; /* a bit for each of `failed_block` */
+    mono_ns connected_at;    /* 0: no step has seen this repair */
+    mono_ns failed_until;
+    uint64_t repaired; /* bytes */
 };
 
 struct replica {
-    struct replica_config cfg; /* its state and marks are kept equal to those on disk */
+    struct replica_config cfg; /* its state and bitmaps are kept equal to those on disk */
     struct session session;
-    mono_ns now;
+    struct checksums checksums;
+    struct generations generations;
+    struct mirror_losses losses; /* these two are saved now and then */
+    struct mirror_scrub scrub;
+    mono_ns now, wake_at;
     int disk_error;
-    bool is_serving, is_syncing;
-    uint8_t *block;
+    bool is_serving, is_syncing, is_departing, is_closing;
+    uint8_t *block; /* room for one */
 
     /* The holder's */
-    uint8_t *recent, *to_compare; /* as long as the marks */
-    uint64_t asked, syncing, synced, flushed;
+    uint8_t *recent, *to_compare; /* bitmaps */
+    uint64_t requested, syncing, synced, flushed;
     uint64_t first_flush; /* of this epoch */
     uint64_t pace_flush;  /* the last that was asked for because of `sync_every` */
     size_t paced_len;     /* written since then */
     bool has_written;     /* since the last flush */
+    bool has_mirror_left; /* and has not been called whole since */
     uint64_t offered_in;  /* the version in which it has wished to add the mirror */
     mono_ns whole_at;     /* when a mirror that had everything was last heard */
+    mono_ns dial_at;
+    struct repair repair;
     uint64_t comparison_due, comparison_done, mended;
+    bool is_comparison_urgent;
 };
 
-/* replica.c */
-void replica_send(struct replica *r, struct message m);
-bool replica_check(struct replica *r, int err); /* false: the disk has failed, for good */
-bool replica_save_state(struct replica *r, struct replica_state state);
-bool replica_save_marks(struct replica *r, size_t offset, size_t len);
-bool replica_covers(const struct replica *r, uint64_t offset, size_t len);
-bool replica_hash_extent(struct replica *r, uint64_t extent, uint8_t *out);
-void replica_stop_serving(struct replica *r);
+static inline size_t block_len(const struct replica *r)
+{
+    return r->cfg.sector_len * r->cfg.block_sectors;
+}
 
 static inline uint64_t extent_len(const struct replica *r)
 {
-    return r->cfg.block_len * r->cfg.extent_blocks;
+    return block_len(r) * r->cfg.extent_blocks;
 }
 
 static inline uint64_t extent_count(const struct replica *r)
@@ -93,17 +158,84 @@ static inline uint64_t extent_count(const struct replica *r)
     return r->cfg.state.set.size / extent_len(r);
 }
 
-static inline size_t marks_used(const struct replica *r)
+static inline size_t bitmap_used(const struct replica *r)
 {
     return (extent_count(r) + 7) / 8;
 }
 
-/* holder.c, mirror.c. False: no honest peer sends that. */
+static inline bool has_bit(const uint8_t *bits, uint64_t i)
+{
+    return (bits[i / 8] >> (i % 8) & 1) != 0;
+}
+
+static inline void set_bit(uint8_t *bits, uint64_t i)
+{
+    bits[i / 8] |= (uint8_t)(1u << (i % 8));
+}
+
+static inline bool is_connected(const struct replica *r)
+{
+    return r->session.stage >= STAGE_CATCHING_UP;
+}
+
+/* replica.c. Those that return bool return false once the disk has failed. */
+void replica_send(struct replica *r, struct message m);
+bool replica_check(struct replica *r, int err);
+bool replica_save_state(struct replica *r, const struct replica_state *state);
+bool replica_save_bits(struct replica *r, enum replica_bitmap which, size_t offset, size_t len);
+bool replica_set_bits(struct replica *r, enum replica_bitmap which, uint8_t *recent,
+                      uint64_t offset, size_t len);
+bool replica_mark_all(struct replica *r);
+bool replica_mark_dirty(struct replica *r);
+void replica_begin_sync(struct replica *r);
+bool replica_covers(const struct replica *r, uint64_t offset, size_t len);
+bool replica_is_holder(const struct replica *r);
+void replica_stop_serving(struct replica *r);
+void replica_wake_at(struct replica *r, mono_ns at);
+
+/* checksums.c. Reads stay within one block, and return a bit for each damaged sector. */
+void checksums_init(struct replica *r);
+void checksums_step(struct replica *r);
+bool checksums_write(struct replica *r, uint64_t offset, struct slice data);
+uint64_t checksums_read(struct replica *r, uint64_t offset, uint8_t *out, size_t len);
+bool checksums_read_intact(struct replica *r, uint64_t offset, uint8_t *out, size_t len);
+bool checksums_confirm(struct replica *r, uint64_t offset, const uint8_t *sector);
+uint64_t checksums_blank_run(struct replica *r, uint64_t extent, uint64_t most);
+void losses_add(struct replica *r, uint64_t offset);
+
+/* generation.c */
+void generation_init(struct replica *r);
+void generation_step(struct replica *r);
+void generation_change_set(struct replica *r, struct replica_state *next, bool has_new_peer);
+bool generation_may_serve(const struct replica *r, const struct mirror_set *s);
+bool generation_must_inquire(const struct replica *r);
+bool generation_check_own(struct replica *r, uint64_t heard_by_peer);
+bool generation_check_mirror(struct replica *r, uint64_t shared);
+bool generation_accepts_holder(struct replica *r, unsigned protocol);
+bool generation_save(struct replica *r, struct replica_state next);
+
+/* holder.c, mirror.c, compare.c, repair.c. Receiving returns false if no honest peer sends that. */
 bool holder_receive(struct replica *r, const struct message *m);
-bool mirror_receive(struct replica *r, const struct message *m);
 void holder_begin(struct replica *r);
 void holder_step(struct replica *r);
-void mirror_step(struct replica *r);
 enum mirror_wish holder_wish(const struct replica *r);
+uint64_t holder_request_flush(struct replica *r);
+void holder_send_write(struct replica *r, uint64_t offset, struct slice data);
+bool holder_has_whole_mirror(const struct replica *r);
+bool holder_may_count_mirror(const struct replica *r);
+
+bool mirror_receive(struct replica *r, const struct message *m);
+void mirror_step(struct replica *r);
+
+uint64_t compare_hash_extent(struct replica *r, uint64_t extent, uint8_t *out_hashes);
+void compare_begin(struct replica *r, uint64_t extent);
+bool compare_receive(struct replica *r, const struct message *m);
+void compare_step(struct replica *r);
+bool compare_is_equal(const struct replica *r, uint64_t offset);
+
+void repair_begin(struct replica *r, uint64_t block);
+bool repair_receive(struct replica *r, const struct message *m);
+void repair_note_write(struct replica *r, uint64_t offset, size_t len);
+void repair_step(struct replica *r);
 
 #endif /* NODE_WORKER_MIRROR_PROTOCOL_IMPL_H */

@@ -4,99 +4,196 @@
  * Invariants:
  *   - The mirror sends FLUSHED only after a sync that began after the FLUSH had arrived. A sync
  *     that was already running might miss the writes just before the FLUSH.
- *   - The image counts as partial from the start of a connection until all the data that it lacked
+ *   - The image counts as partial from the first write of a catch-up until all the data that it lacked
  *     is on disk. Catching up copies blocks by position, not in the order in which they were
  *     written, so a partial image may not be a consistent file system, unless the mirror is still
  *     in the in-sync set.
  *   - The mirror may have marks from a time when it was the holder. It clears them only when the
- *     image stops being partial, so an interrupted catch-up compares those extents again. */
+ *     image stops being partial, so an interrupted catch-up compares those extents again.
+ *   - The mirror records that it is behind before it lets the holder continue alone. */
 #include <string.h>
 
 #include "node/worker/mirror/protocol/impl.h"
 
-static bool compare(struct replica *r, const struct message *m)
+/* --- The holder's questions */
+
+/* In a full comparison, both replicas should be equal. If a block differs although neither checksum
+ * objects, the mirror's block may be the right one, so it is kept before the holder's replaces it. */
+static void keep_undecided(struct replica *r, uint64_t extent, uint64_t blocks)
+{
+    for (; blocks != 0; blocks &= blocks - 1) {
+        const uint64_t offset =
+            extent * extent_len(r) + (uint64_t)__builtin_ctzll(blocks) * block_len(r);
+
+        (void)checksums_read(r, offset, r->block, block_len(r));
+        r->cfg.io->keep(r->cfg.ctx, offset, slice_of(r->block, block_len(r)));
+    }
+}
+
+static bool answer_compare(struct replica *r, const struct message *m)
 {
     struct message answer = { .kind = MESSAGE_DIFFER, .at = m->at };
     uint8_t own[EXTENT_BLOCKS_MAX * BLOCK_HASH_LEN];
+    uint64_t damaged;
 
-    if (m->at >= extent_count(r) || m->data.len != r->cfg.extent_blocks * BLOCK_HASH_LEN ||
-        !replica_hash_extent(r, m->at, own))
+    if (m->at >= extent_count(r) || m->data.len != r->cfg.extent_blocks * BLOCK_HASH_LEN)
         return false;
+    damaged = compare_hash_extent(r, m->at, own);
     for (size_t i = 0; i < r->cfg.extent_blocks; i++)
         if (memcmp(own + i * BLOCK_HASH_LEN, m->data.ptr + i * BLOCK_HASH_LEN, BLOCK_HASH_LEN) != 0)
             answer.value |= UINT64_C(1) << i;
+    if (r->session.stage == STAGE_CAUGHT_UP)
+        keep_undecided(r, m->at, answer.value & ~damaged);
     replica_send(r, answer);
     return true;
 }
 
+static bool answer_blank(struct replica *r, const struct message *m)
+{
+    if (m->at >= extent_count(r) || m->value > MIN(extent_count(r) - m->at, BLANK_RUN_MAX))
+        return false;
+    replica_send(r, (struct message){ .kind = MESSAGE_BLANK,
+                                      .at = m->at,
+                                      .value = checksums_blank_run(r, m->at, m->value) });
+    return true;
+}
+
+static bool answer_fetch(struct replica *r, const struct message *m)
+{
+    struct message answer = { MESSAGE_BLOCK, m->at, .data = slice_of(r->block, block_len(r)) };
+
+    if (m->at % block_len(r) != 0 || !replica_covers(r, m->at, block_len(r)))
+        return false;
+    answer.value = checksums_read(r, m->at, r->block, block_len(r));
+    replica_send(r, answer);
+    return true;
+}
+
+/* --- The holder's changes */
+
+static bool apply_write(struct replica *r, const struct message *m)
+{
+    struct replica_state next = r->cfg.state;
+
+    if (!replica_covers(r, m->at, m->data.len))
+        return false;
+    if (r->session.stage == STAGE_CATCHING_UP && !next.is_partial) {
+        next.is_partial = true;
+        if (!replica_save_state(r, &next))
+            return false;
+    }
+    return checksums_write(r, m->at, m->data);
+}
+
+static bool record_being_behind(struct replica *r)
+{
+    struct replica_state next = r->cfg.state;
+
+    next.is_behind = true;
+    return generation_save(r, next);
+}
+
 bool mirror_receive(struct replica *r, const struct message *m)
 {
-    /* The holder must wait for READY. The image is not yet recorded as partial, and must not
-     * change. */
+    /* The holder must wait for READY. */
     if (r->session.stage == STAGE_GREETED)
         return false;
+    if (r->session.stage == STAGE_LEFT)
+        return true;
     switch (m->kind) {
     case MESSAGE_WRITE:
-        return replica_covers(r, m->at, m->data.len) &&
-               replica_check(r, r->cfg.io->write(r->cfg.ctx, m->at, m->data));
+        return apply_write(r, m);
     case MESSAGE_FLUSH:
         /* A newer flush covers the older ones, so only the newest is kept. */
-        r->session.asked = (struct message){ .kind = m->kind, .at = m->at, .value = m->value };
+        r->session.requested = (struct message){ .kind = m->kind, .at = m->at, .value = m->value };
         return true;
     case MESSAGE_COMPARE:
-        return compare(r, m);
+        return answer_compare(r, m);
+    case MESSAGE_BLANK:
+        return answer_blank(r, m);
+    case MESSAGE_FETCH:
+        return answer_fetch(r, m);
+    case MESSAGE_BEHIND:
+        r->generations.least = m->at;
+        return record_being_behind(r);
     default:
         return false;
     }
 }
 
-static bool set_partial(struct replica *r, bool is_partial)
-{
-    return replica_save_state(r, (struct replica_state){ r->cfg.state.set, is_partial });
-}
+/* --- Steps */
 
+/* The dirty extents have the last minute's writes. The holder has marked those too, unless its disk has
+ * gone back by less than its generation shows. */
 static void send_marks(struct replica *r)
 {
-    for (size_t at = 0; at < marks_used(r); at += REPLICA_DATA_LEN_MAX)
+    const uint8_t *marks = r->cfg.bitmaps[BITMAP_MARKS], *dirty = r->cfg.bitmaps[BITMAP_DIRTY];
+
+    for (size_t i = 0; i < bitmap_used(r); i++)
+        r->to_compare[i] = marks[i] | dirty[i];
+    for (size_t at = 0; at < bitmap_used(r); at += REPLICA_DATA_LEN_MAX)
         replica_send(
             r, (struct message){ .kind = MESSAGE_MARKS,
                                  .at = at,
-                                 .data = slice_of(r->cfg.marks + at,
-                                                  MIN(marks_used(r) - at, REPLICA_DATA_LEN_MAX)) });
-    replica_send(r, (struct message){ .kind = MESSAGE_READY });
+                                 .data = slice_of(r->to_compare + at, MIN(bitmap_used(r) - at,
+                                                                          REPLICA_DATA_LEN_MAX)) });
+    replica_send(r, (struct message){ .kind = MESSAGE_READY,
+                                      .at = r->cfg.state.shared_generation,
+                                      .value = r->generations.heard });
     r->session.stage = STAGE_CATCHING_UP;
+}
+
+/* Records that the image has all that it lacked. Returns false once the disk has failed. */
+static bool become_whole(struct replica *r)
+{
+    struct replica_state next = r->cfg.state;
+
+    memset(r->cfg.bitmaps[BITMAP_MARKS], 0, bitmap_used(r));
+    if (!replica_save_bits(r, BITMAP_MARKS, 0, bitmap_used(r)))
+        return false;
+    r->session.stage = STAGE_CAUGHT_UP;
+    r->generations.is_trusted = true;
+    next.is_partial = next.is_behind = next.went_back = false;
+    return generation_save(r, next);
 }
 
 /* Confirms the flush whose sync has just finished. */
 static void answer_flush(struct replica *r)
 {
     struct session *s = &r->session;
+    const bool has_all = s->syncing.value != 0;
 
-    /* The holder had sent all differences before this flush, so the image is now complete. */
-    if (s->syncing.value != 0 && s->stage != STAGE_CAUGHT_UP) {
-        memset(r->cfg.marks, 0, marks_used(r));
-        if (!replica_save_marks(r, 0, marks_used(r)) || !set_partial(r, false))
-            return;
-        s->stage = STAGE_CAUGHT_UP;
-    }
+    if (has_all && s->stage != STAGE_CAUGHT_UP && !become_whole(r))
+        return;
     replica_send(r, (struct message){ .kind = MESSAGE_FLUSHED, .at = s->syncing.at });
     s->syncing.kind = 0;
+}
+
+/* Lets the holder continue alone, without the managers, who may be shutting down too. */
+static void leave(struct replica *r)
+{
+    if (!record_being_behind(r))
+        return;
+    replica_send(r, (struct message){ .kind = MESSAGE_LEAVE });
+    r->session.stage = STAGE_LEFT;
 }
 
 void mirror_step(struct replica *r)
 {
     struct session *s = &r->session;
 
-    if (s->stage == STAGE_GREETED && set_partial(r, true))
+    if (s->stage == STAGE_GREETED)
         send_marks(r);
-    if (r->is_syncing)
+    /* A holder of an older release would not understand, so the mirror works on until it is ended. */
+    if (r->is_departing && s->protocol >= 2 && s->stage != STAGE_LEFT)
+        leave(r);
+    if (r->is_syncing || s->stage == STAGE_LEFT)
         return;
     if (s->syncing.kind != 0)
         answer_flush(r);
-    if (s->asked.kind != 0) {
-        s->syncing = s->asked;
-        s->asked.kind = 0;
-        r->is_syncing = true;
-        r->cfg.io->begin_sync(r->cfg.ctx);
+    if (s->requested.kind != 0) {
+        s->syncing = s->requested;
+        s->requested.kind = 0;
+        replica_begin_sync(r);
     }
 }

@@ -11,8 +11,10 @@
  *   - The set's version grows with every change. Its epoch grows whenever a holder begins to serve:
  *     after a failover, and after a restart of the holder.
  *   - A wish is a change of the set that the holder asks the managers for.
- *   - An extent is a fixed range of the image. Its mark is a bit on disk that says that the two
- *     images may differ in that extent.
+ *   - The image consists of sectors, which form blocks, which form extents. An extent's mark is a
+ *     bit on disk that says that the two images may differ in that extent.
+ *   - A replica is behind if it knows that it may lack acknowledged writes although the set lists
+ *     it: it has left for a shutdown, or the holder has told it that it has gone back in time.
  *
  * Invariants:
  *   - A replica saves a set before it acts on the set, so a crash cannot take it back to an earlier
@@ -23,29 +25,42 @@
  *     no flush confirmed, and can acknowledge no further writes.
  *   - Each extent in which the two images may differ, also after a loss of power, is marked on the
  *     disk of at least one replica. A new image is all zeros apart from its marked extents.
- *   - After a disk error the replica does nothing more. A failed sync is never retried: the kernel
- *     may have dropped the unwritten pages, and would report success the second time. */
+ *   - A replica that is behind does not serve. If a promotion has overtaken its report, the
+ *     managers give the role back to the former holder.
+ *   - After a failed write or sync the replica does nothing more. A failed sync is never retried:
+ *     the kernel may have dropped the unwritten pages, and would report success the second time. A
+ *     failed read of the image affects only that sector. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <sodium.h>
-
 #include "base/byte_order.h"
+#include "base/check.h"
 #include "node/worker/mirror/protocol/impl.h"
+
+#define SEQUENTIAL_EXTENTS 8
 
 FIELDS_DEFINE(replica_state, REPLICA_STATE_FIELDS);
 
 int replica_new(const struct replica_config *cfg, struct replica **out)
 {
-    struct replica *r = calloc(1, sizeof(*r) + cfg->block_len + 2 * cfg->marks_len);
+    const size_t entries_len = cfg->extent_blocks * cfg->block_sectors * REPLICA_CHECKSUM_LEN;
+    struct replica *r = calloc(1, sizeof(*r) + cfg->sector_len * cfg->block_sectors + entries_len +
+                                      4 * cfg->bitmap_len);
 
     if (r == NULL)
         return -ENOMEM;
     r->cfg = *cfg;
+    r->losses = cfg->state.losses;
+    r->scrub = cfg->state.scrub;
     r->block = (uint8_t *)(r + 1);
-    r->recent = r->block + cfg->block_len;
-    r->to_compare = r->recent + cfg->marks_len;
+    r->checksums.entries = r->block + block_len(r);
+    r->checksums.stale = r->checksums.entries + entries_len;
+    r->checksums.written = r->checksums.stale + cfg->bitmap_len;
+    r->recent = r->checksums.written + cfg->bitmap_len;
+    r->to_compare = r->recent + cfg->bitmap_len;
+    checksums_init(r);
+    generation_init(r);
     *out = r;
     return 0;
 }
@@ -67,8 +82,14 @@ void replica_stop_serving(struct replica *r)
 
 static int mark_all(struct replica *r)
 {
-    memset(r->cfg.marks, 0xff, marks_used(r));
-    return r->cfg.io->save_marks(r->cfg.ctx, 0, slice_of(r->cfg.marks, marks_used(r)));
+    uint8_t *marks = memset(r->cfg.bitmaps[BITMAP_MARKS], 0xff, bitmap_used(r));
+
+    return r->cfg.io->save_bits(r->cfg.ctx, BITMAP_MARKS, 0, slice_of(marks, bitmap_used(r)));
+}
+
+bool replica_mark_all(struct replica *r)
+{
+    return replica_check(r, mark_all(r));
 }
 
 /* Takes the result of a disk operation, and returns whether the disk is still usable. The first
@@ -83,50 +104,69 @@ bool replica_check(struct replica *r, int err)
     return r->disk_error == 0;
 }
 
-bool replica_save_state(struct replica *r, struct replica_state state)
+bool replica_save_state(struct replica *r, const struct replica_state *state)
 {
-    if (!replica_check(r, r->cfg.io->save_state(r->cfg.ctx, &state)))
+    if (r->disk_error < 0 || !replica_check(r, r->cfg.io->save_state(r->cfg.ctx, state)))
         return false;
-    r->cfg.state = state;
+    r->cfg.state = *state;
     return true;
 }
 
-bool replica_save_marks(struct replica *r, size_t offset, size_t len)
+bool replica_save_bits(struct replica *r, enum replica_bitmap which, size_t offset, size_t len)
 {
-    return replica_check(
-        r, r->cfg.io->save_marks(r->cfg.ctx, offset, slice_of(r->cfg.marks + offset, len)));
+    return r->disk_error == 0 &&
+           replica_check(r, r->cfg.io->save_bits(r->cfg.ctx, which, offset,
+                                                 slice_of(r->cfg.bitmaps[which] + offset, len)));
+}
+
+/* Sets the bits of the extents that a write touches, in a saved bitmap and in `recent`, and returns
+ * once they are on disk. A write that continues from a recent extent is probably sequential, so the
+ * next extents get their bits now, and save a sync each. */
+bool replica_set_bits(struct replica *r, enum replica_bitmap which, uint8_t *recent,
+                      uint64_t offset, size_t len)
+{
+    uint8_t *saved = r->cfg.bitmaps[which];
+    const uint64_t first = offset / extent_len(r);
+    uint64_t last = (offset + len - 1) / extent_len(r);
+    bool is_saved = true;
+
+    for (uint64_t i = first; i <= last; i++)
+        is_saved = is_saved && has_bit(saved, i);
+    if (!is_saved && last > 0 && offset <= last * extent_len(r) && has_bit(recent, last - 1))
+        last = MIN(last + SEQUENTIAL_EXTENTS, extent_count(r)) - 1;
+    for (uint64_t i = first; i <= last; i++) {
+        set_bit(saved, i);
+        set_bit(recent, i);
+    }
+    return is_saved || replica_save_bits(r, which, first / 8, last / 8 - first / 8 + 1);
 }
 
 bool replica_covers(const struct replica *r, uint64_t offset, size_t len)
 {
-    return len > 0 && len <= r->cfg.state.set.size && offset <= r->cfg.state.set.size - len;
+    return len > 0 && len <= r->cfg.state.set.size && offset <= r->cfg.state.set.size - len &&
+           offset % r->cfg.sector_len == 0 && len % r->cfg.sector_len == 0;
 }
 
-/* Writes the hash of each block of the extent to `out`. Returns false after a disk error. The
- * hashes are keyed with the connection's secret salt, so an application cannot craft two different
- * blocks with the same hash. */
-bool replica_hash_extent(struct replica *r, uint64_t extent, uint8_t *out)
+void replica_begin_sync(struct replica *r)
 {
-    const size_t len = r->cfg.block_len;
+    const bool with_checksums = r->checksums.sweep == SWEEP_WANTS_SYNC;
 
-    for (size_t i = 0; i < r->cfg.extent_blocks; i++, out += BLOCK_HASH_LEN) {
-        if (!replica_check(
-                r, r->cfg.io->read(r->cfg.ctx, extent * extent_len(r) + i * len, r->block, len)))
-            return false;
-        /* A block of zeros, such as unused space, gets a hash of zeros without being hashed. */
-        if (r->block[0] == 0 && memcmp(r->block, r->block + 1, len - 1) == 0)
-            memset(out, 0, BLOCK_HASH_LEN);
-        else
-            (void)crypto_shorthash_siphashx24(out, r->block, len, r->session.salt); /* always 0 */
-    }
-    return true;
+    CHECK(!r->is_syncing);
+    r->is_syncing = true;
+    if (with_checksums)
+        r->checksums.sweep = SWEEP_SYNCING;
+    r->cfg.io->begin_sync(r->cfg.ctx, with_checksums);
 }
 
 void replica_synced(struct replica *r, int err)
 {
     r->is_syncing = false;
-    if (replica_check(r, err))
-        r->synced = r->syncing;
+    if (!replica_check(r, err))
+        return;
+    r->synced = r->syncing;
+    r->generations.has_changed = true;
+    if (r->checksums.sweep == SWEEP_SYNCING)
+        r->checksums.sweep = SWEEP_SYNCED;
 }
 
 /* --- Roles */
@@ -146,44 +186,75 @@ const struct mirror_copy *replica_peer(const struct replica *r)
     return peer_in(r, &r->cfg.state.set);
 }
 
+bool replica_is_holder(const struct replica *r)
+{
+    return is_own(r, &r->cfg.state.set.holder);
+}
+
+/* A mirror does not mark what it receives, because the holder has. If that holder comes back on a disk
+ * from a moment ago, the dirty bits here are the only record of the last writes. */
+bool replica_mark_dirty(struct replica *r)
+{
+    for (size_t i = 0; i < bitmap_used(r); i++)
+        r->cfg.bitmaps[BITMAP_MARKS][i] |= r->cfg.bitmaps[BITMAP_DIRTY][i];
+    return replica_save_bits(r, BITMAP_MARKS, 0, bitmap_used(r));
+}
+
 void replica_command(struct replica *r, const struct mirror_command *command)
 {
     const struct mirror_set *s = &command->set;
-    bool holds = is_own(r, &s->holder), is_new_epoch = s->epoch != r->cfg.state.set.epoch;
+    const bool holds = is_own(r, &s->holder), is_new_epoch = s->epoch != r->cfg.state.set.epoch;
+    const bool has_new_peer = memcmp(replica_peer(r)->key, peer_in(r, s)->key, MIRROR_KEY_LEN) != 0;
+    const bool may_serve = holds && is_new_epoch && generation_may_serve(r, s);
+    struct replica_state next = r->cfg.state;
 
     r->comparison_due = command->comparison;
+    r->is_comparison_urgent = command->is_comparison_urgent;
     /* Ignore a set that is not newer, since a delayed command must not undo a failover. Also ignore
-     * a set that does not name this replica, or whose size exceeds what the marks can cover. */
-    if (r->disk_error < 0 || s->version <= r->cfg.state.set.version ||
-        !(holds || is_own(r, &s->mirror)) || s->size > 8 * r->cfg.marks_len * extent_len(r))
+     * a set that does not name this replica, or whose size exceeds what the bitmaps can cover. */
+    if (r->disk_error < 0 || r->is_closing || s->version <= r->cfg.state.set.version ||
+        !(holds || is_own(r, &s->mirror)) || s->size > 8 * r->cfg.bitmap_len * extent_len(r))
         return;
     /* Stop before the new set is saved, so that no flush of the old epoch succeeds afterwards. */
     if (is_new_epoch)
         replica_stop_serving(r);
-    if (memcmp(replica_peer(r)->key, peer_in(r, s)->key, MIRROR_KEY_LEN) != 0) {
+    if (has_new_peer) {
         replica_disconnect(r);
+        r->has_mirror_left = false;
         /* The marks record differences from the previous peer, and say nothing about the new peer,
          * so every extent must be compared. If the previous peer was never created, no mark has
          * been cleared on its account, and the marks already cover all data. */
-        if (mirror_copy_is_made(replica_peer(r)) && !replica_check(r, mark_all(r)))
+        if (mirror_copy_is_made(replica_peer(r)) && !replica_mark_all(r))
             return;
     }
+    if (holds && is_own(r, &next.set.mirror) && !replica_mark_dirty(r))
+        return;
+    next.set = *s;
+    generation_change_set(r, &next, has_new_peer);
     /* A holder's image is the reference for both copies, so it never counts as partial. */
-    if (replica_save_state(r, (struct replica_state){ *s, r->cfg.state.is_partial && !holds }) &&
-        holds && is_new_epoch)
+    if (holds && !next.is_behind)
+        next.is_partial = false;
+    if (replica_save_state(r, &next) && may_serve && !next.is_behind && !next.went_back)
         holder_begin(r);
+}
+
+void replica_depart(struct replica *r)
+{
+    r->is_departing = true;
 }
 
 static enum mirror_wish wish(const struct replica *r)
 {
+    const struct replica_state *state = &r->cfg.state;
+
     if (r->is_serving)
         return holder_wish(r);
-    if (!is_own(r, &r->cfg.state.set.holder))
+    if (!replica_is_holder(r) || generation_must_inquire(r))
         return WISH_NONE;
-    /* The set names this replica as the holder, but it does not serve. With a failed disk it asks
-     * for a failover. Otherwise it has restarted or was refused by its peer, and needs a new
-     * epoch. */
-    return r->disk_error < 0 ? WISH_RESIGN : WISH_RESTART;
+    /* The set names this replica as the holder, but it does not serve. With a failed disk or old
+     * data it asks for a failover. Otherwise it has restarted or was refused by its peer, and needs
+     * a new epoch. */
+    return r->disk_error < 0 || state->is_behind || state->went_back ? WISH_RESIGN : WISH_RESTART;
 }
 
 struct mirror_status replica_status(const struct replica *r)
@@ -191,13 +262,23 @@ struct mirror_status replica_status(const struct replica *r)
     struct mirror_status s = { .set = r->cfg.state.set,
                                .wish = wish(r),
                                .is_serving = r->is_serving,
-                               .is_connected = r->session.stage >= STAGE_CATCHING_UP,
+                               .is_connected = is_connected(r),
                                .is_partial = r->cfg.state.is_partial,
                                .disk_error = r->disk_error,
-                               .remaining = r->session.remaining * extent_len(r),
+                               .remaining = r->session.comparison.remaining * extent_len(r),
                                .comparison = r->comparison_done,
-                               .mended = r->mended };
+                               .mended = r->mended,
+                               .protocol = REPLICA_PROTOCOL,
+                               .is_behind = r->cfg.state.is_behind,
+                               .went_back = r->cfg.state.went_back,
+                               .has_refused_holder = r->generations.has_refused_holder,
+                               .repaired = r->repair.repaired,
+                               .losses = r->losses };
 
+    /* The managers decide on restarts and promotions by the exact generation. While it changes all
+     * the time, they get it less often. */
+    s.generation =
+        r->is_serving || is_connected(r) ? r->generations.reported : r->cfg.state.generation;
     memcpy(s.key, r->cfg.key, sizeof(s.key));
     return s;
 }
@@ -213,6 +294,9 @@ void replica_send(struct replica *r, struct message m)
 {
     uint8_t head[REPLICA_HEAD_LEN];
 
+    /* A disk error may have ended the connection while the message was put together. */
+    if (r->session.stage == STAGE_ALONE)
+        return;
     put_head(head, &m);
     r->cfg.io->send(r->cfg.ctx, head, m.data);
 }
@@ -225,35 +309,47 @@ void replica_disconnect(struct replica *r)
 
 bool replica_wants_to_dial(const struct replica *r)
 {
-    return r->is_serving && r->session.stage == STAGE_ALONE && mirror_copy_is_made(replica_peer(r));
+    const bool needs_mirror =
+        r->is_serving && !r->cfg.state.went_back && mirror_copy_is_made(replica_peer(r));
+
+    return r->session.stage == STAGE_ALONE && r->now >= r->dial_at &&
+           (needs_mirror || generation_must_inquire(r));
 }
 
-static void begin_session(struct replica *r, const uint8_t salt[REPLICA_SALT_LEN])
+static void begin_session(struct replica *r, unsigned protocol,
+                          const uint8_t salt[REPLICA_SALT_LEN])
 {
-    r->session = (struct session){ .stage = STAGE_GREETED, .was_heard = true };
+    r->session =
+        (struct session){ .stage = STAGE_GREETED, .protocol = protocol, .was_heard = true };
     memcpy(r->session.salt, salt, REPLICA_SALT_LEN);
 }
 
-void replica_greet(struct replica *r, const uint8_t salt[REPLICA_SALT_LEN],
+void replica_greet(struct replica *r, unsigned protocol, const uint8_t salt[REPLICA_SALT_LEN],
                    uint8_t out_hello[REPLICA_HELLO_LEN])
 {
-    begin_session(r, salt);
-    memset(r->to_compare, 0, marks_used(r));
-    memcpy(be_put(out_hello, r->cfg.state.set.epoch, 8), salt, REPLICA_SALT_LEN);
+    begin_session(r, protocol, salt);
+    memset(r->to_compare, 0, bitmap_used(r));
+    /* No set has the inquiry's epoch, so the peer answers with a refusal. */
+    memcpy(be_put(out_hello, r->is_serving ? r->cfg.state.set.epoch : UINT64_MAX, 8), salt,
+           REPLICA_SALT_LEN);
 }
 
-bool replica_accept(struct replica *r, const uint8_t hello[REPLICA_HELLO_LEN],
+bool replica_accept(struct replica *r, unsigned protocol, const uint8_t hello[REPLICA_HELLO_LEN],
                     uint8_t out_refusal[REPLICA_HEAD_LEN])
 {
     const struct mirror_set *s = &r->cfg.state.set;
 
-    put_head(out_refusal, &(struct message){ .kind = MESSAGE_REFUSED, .at = s->epoch });
+    put_head(out_refusal,
+             &(struct message){ MESSAGE_REFUSED, s->epoch, r->generations.heard, { 0 } });
     /* This check fences a former holder: its epoch is older, so it gets no connection. The refusal
      * carries this replica's epoch, which tells the former holder to stop serving. */
-    if (r->disk_error < 0 || be_get(hello, 8) != s->epoch || !is_own(r, &s->mirror))
+    if (r->disk_error < 0 || r->is_closing || be_get(hello, 8) != s->epoch ||
+        !is_own(r, &s->mirror))
+        return false;
+    if (!generation_accepts_holder(r, protocol))
         return false;
     replica_disconnect(r);
-    begin_session(r, hello + 8);
+    begin_session(r, protocol, hello + 8);
     return true;
 }
 
@@ -269,15 +365,28 @@ void replica_receive(struct replica *r, struct slice message)
                           slice_of(message.ptr + REPLICA_HEAD_LEN,
                                    message.len - REPLICA_HEAD_LEN) };
     r->session.was_heard = true;
-    if (m.kind != MESSAGE_PING && !(r->is_serving ? holder_receive(r, &m) : mirror_receive(r, &m)))
+    if (m.kind == MESSAGE_PING)
+        r->generations.heard = MAX(r->generations.heard, m.at);
+    else if (!(replica_is_holder(r) ? holder_receive(r, &m) : mirror_receive(r, &m)))
         replica_disconnect(r);
 }
 
-void replica_step(struct replica *r, mono_ns now)
+void replica_wake_at(struct replica *r, mono_ns at)
+{
+    r->wake_at = MIN(r->wake_at, at);
+}
+
+bool replica_needs_step(const struct replica *r)
+{
+    return r->wake_at <= r->now;
+}
+
+mono_ns replica_step(struct replica *r, mono_ns now)
 {
     struct session *s = &r->session;
 
     r->now = now;
+    r->wake_at = now + REPLICA_TICK_NS;
     if (s->was_heard)
         s->heard_at = now;
     s->was_heard = false;
@@ -287,10 +396,18 @@ void replica_step(struct replica *r, mono_ns now)
         replica_disconnect(r);
     if (r->is_serving)
         holder_step(r);
-    else if (s->stage != STAGE_ALONE)
+    else if (s->stage != STAGE_ALONE && !replica_is_holder(r))
         mirror_step(r);
-    if (s->stage >= STAGE_CATCHING_UP && now >= s->ping_at && r->cfg.io->can_send(r->cfg.ctx)) {
-        replica_send(r, (struct message){ .kind = MESSAGE_PING });
+    checksums_step(r);
+    generation_step(r);
+    if (wish(r) == WISH_RESTART)
+        r->generations.wished_restart_in = r->cfg.state.set.version;
+    if (is_connected(r) && now >= s->ping_at && r->cfg.io->can_send(r->cfg.ctx)) {
+        replica_send(
+            r, (struct message){ .kind = MESSAGE_PING, .at = r->cfg.state.shared_generation });
         s->ping_at = now + REPLICA_TICK_NS;
     }
+    /* Serving in either of these states would give the application old data. */
+    CHECK(!r->is_serving || (replica_is_holder(r) && !r->cfg.state.is_behind));
+    return r->wake_at;
 }

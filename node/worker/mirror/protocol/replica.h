@@ -8,26 +8,51 @@
 
 #include "node/shared/object/volume_mirror.h"
 
+#define REPLICA_PROTOCOL     2  /* the highest version; 0.13.1 speaks version 1 */
 #define REPLICA_HEAD_LEN     17 /* of a message */
 #define REPLICA_DATA_LEN_MAX (60 * KIB)
 #define REPLICA_SALT_LEN     16
 #define REPLICA_HELLO_LEN    (8 + REPLICA_SALT_LEN)
+#define REPLICA_CHECKSUM_LEN 4
 #define REPLICA_TICK_NS      (250 * NS_PER_MS) /* the longest time between two steps */
 
-/* What a copy keeps on disk beside its image and its marks. */
-#define REPLICA_STATE_FIELDS(X, S)                   \
-    X(S, 1, STRUCT, mirror_set, set, NULL, OPTIONAL) \
-    X(S, 2, BOOL, ANY, is_partial, NULL, OPTIONAL)
+/* What a copy keeps on disk beside its image, its checksums and its bitmaps. A program that knows only the
+ * first two tags drops the others before it changes the image, and with them all trust in the checksums. */
+#define REPLICA_STATE_FIELDS(X, S)                                                              \
+    X(S, 1, STRUCT, mirror_set, set, NULL, OPTIONAL)                                            \
+    X(S, 2, BOOL, ANY, is_partial, NULL, OPTIONAL)                                              \
+    X(S, 3, U64, ANY, generation, NULL, OPTIONAL) /* these five: generation.c */                \
+    X(S, 4, U64, ANY, shared_generation, NULL, OPTIONAL)                                        \
+    X(S, 5, U64, ANY, peer_generation, NULL, OPTIONAL)                                          \
+    X(S, 6, BOOL, ANY, is_behind, NULL, OPTIONAL)                                               \
+    X(S, 7, BOOL, ANY, went_back, NULL, OPTIONAL)                                               \
+    X(S, 8, U64, ANY, summed_extents, NULL, OPTIONAL)    /* the first so many have checksums */ \
+    X(S, 9, STRUCT, mirror_scrub, scrub, NULL, OPTIONAL) /* the full comparison that runs */    \
+    X(S, 10, STRUCT, mirror_losses, losses, NULL, OPTIONAL)
 FIELDS_STRUCT(replica_state, REPLICA_STATE_FIELDS);
+
+#define REPLICA_ALL_SUMMED UINT64_MAX
+
+/* Each has one bit for each extent. */
+enum replica_bitmap {
+    BITMAP_MARKS, /* the two images may differ there */
+    BITMAP_DIRTY, /* a crash may leave the checksums there older or newer than the data */
+    BITMAP_COUNT
+};
 
 /* Those that return int return 0 or a negative errno. All borrow. */
 struct replica_io {
     int (*read)(void *ctx, uint64_t offset, uint8_t *out, size_t len);
     int (*write)(void *ctx, uint64_t offset, struct slice data);
-    void (*begin_sync)(void *ctx); /* of the image; one at a time, until replica_synced() */
-    /* These two are on disk when they return. A crash leaves the state, and each byte, old or new. */
+    void (*uncache)(void *ctx, uint64_t offset, size_t len); /* the next read goes to the disk */
+    /* The checksums are an array with an entry for each sector. They are written like the image. */
+    int (*read_checksums)(void *ctx, uint64_t offset, uint8_t *out, size_t len);
+    int (*write_checksums)(void *ctx, uint64_t offset, struct slice checksums);
+    void (*begin_sync)(void *ctx, bool with_checksums); /* one at a time, until replica_synced() */
+    /* These three are on disk when they return. A crash leaves the state, and each byte, old or new. */
     int (*save_state)(void *ctx, const struct replica_state *state);
-    int (*save_marks)(void *ctx, size_t offset, struct slice marks);
+    int (*save_bits)(void *ctx, enum replica_bitmap which, size_t offset, struct slice bits);
+    void (*keep)(void *ctx, uint64_t offset, struct slice data); /* may be right, and is replaced */
 
     void (*send)(void *ctx, const uint8_t head[REPLICA_HEAD_LEN], struct slice data);
     bool (*can_send)(void *ctx); /* there is room for one more write of the largest size */
@@ -39,14 +64,16 @@ struct replica_config {
     const struct replica_io *io;
     void *ctx;
     uint8_t key[MIRROR_KEY_LEN];
-    size_t block_len;     /* the unit of comparison; at most REPLICA_DATA_LEN_MAX */
-    size_t extent_blocks; /* for each mark; at most 64 */
+    size_t sector_len;    /* the unit of reads, writes and checksums; a multiple of 4 */
+    size_t block_sectors; /* the unit of comparison; at most 64, and REPLICA_DATA_LEN_MAX bytes */
+    size_t extent_blocks; /* the unit of the bitmaps; at most 64 */
     size_t sync_every;    /* bytes; at most twice as many are written and not on disk */
+    bool
+        has_no_checksums; /* there is no room: the state has none, and `io` drops what is written */
     struct replica_state state;
-    /* One bit for each extent in which the two copies may differ, as saved. Borrowed until the end; its
-     * length limits the size of the volume. */
-    uint8_t *marks;
-    size_t marks_len;
+    /* As saved. Borrowed until the end; their length limits the size of the volume. */
+    uint8_t *bitmaps[BITMAP_COUNT];
+    size_t bitmap_len;
 };
 
 struct replica;
@@ -57,31 +84,44 @@ void replica_free(struct replica *r); /* accepts NULL */
 /* From the managers. A set is ignored if it is not newer, or does not have this copy's key. */
 void replica_command(struct replica *r, const struct mirror_command *command);
 void replica_synced(struct replica *r, int err);
-void replica_step(struct replica *r, mono_ns now);
+mono_ns replica_step(struct replica *r, mono_ns now); /* returns the time of the next step */
+bool replica_needs_step(const struct replica *r);     /* a read since that step has made work */
 struct mirror_status replica_status(const struct replica *r);
 
-/* --- The volume, while the status says `is_serving`. Errors are -EIO. */
+/* The machine shuts down. A mirror tells its holder to continue alone, and its process should run on while
+ * the status says `is_connected`. A holder no longer insists on two copies. */
+void replica_depart(struct replica *r);
+
+/* Before the process exits: the next steps put the checksums on disk, so that the next process can trust them.
+ * Ask whether that is done after each step. */
+void replica_close(struct replica *r);
+bool replica_is_closed(const struct replica *r);
+
+/* --- The volume, while the status says `is_serving`. Ranges are whole sectors. Errors are -EIO. */
 
 bool replica_can_write(const struct replica *r);
-NODISCARD int replica_read(struct replica *r, uint64_t offset, uint8_t *out, size_t len);
 NODISCARD int replica_write(struct replica *r, uint64_t offset, struct slice data);
+
+/* -EAGAIN: a damaged sector is being fetched from the mirror. Repeat the call after each step. */
+NODISCARD int replica_read(struct replica *r, uint64_t offset, uint8_t *out, size_t len);
 
 /* Returns a number: the flush has succeeded once replica_flushed() is that large. */
 uint64_t replica_flush(struct replica *r);
 uint64_t replica_flushed(const struct replica *r);
 
-/* --- The connection: ordered, and to the copy that has the key of replica_peer(). The holder dials. */
+/* --- The connection: ordered, and to the copy that has the key of replica_peer(). The holder dials.
+ * `protocol` is the highest version that both copies speak. */
 
 const struct mirror_copy *replica_peer(const struct replica *r);
 bool replica_wants_to_dial(const struct replica *r);
 
 /* Begins a connection that was dialled. `salt` is random. */
-void replica_greet(struct replica *r, const uint8_t salt[REPLICA_SALT_LEN],
+void replica_greet(struct replica *r, unsigned protocol, const uint8_t salt[REPLICA_SALT_LEN],
                    uint8_t out_hello[REPLICA_HELLO_LEN]);
 
 /* Decides on a connection that came in. True: it has replaced the present one, and the next step begins
  * to use it. Else send it the message in `out_refusal`, and close it. */
-bool replica_accept(struct replica *r, const uint8_t hello[REPLICA_HELLO_LEN],
+bool replica_accept(struct replica *r, unsigned protocol, const uint8_t hello[REPLICA_HELLO_LEN],
                     uint8_t out_refusal[REPLICA_HEAD_LEN]);
 
 void replica_receive(struct replica *r, struct slice message); /* a bad one ends the connection */

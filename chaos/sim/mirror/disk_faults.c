@@ -1,0 +1,97 @@
+/* Damages sectors, puts disks back to snapshots, and shuts mirrors down. Each fault happens only while the
+ * other copy has all the data, so the world's rules allow no loss. */
+#include <string.h>
+
+#include "chaos/sim/mirror/world.h"
+
+/* The copies need a moment to learn each other's generation: to save it, to send it, and to save it again. */
+#define WITNESS_NS (4 * NS_PER_S)
+
+bool has_damage(const struct host *h, size_t at, size_t count)
+{
+    for (size_t i = at; i < at + count; i++)
+        if (h->disk.damage[i] != DAMAGE_NONE)
+            return true;
+    return false;
+}
+
+static bool is_unhindered(const struct host *h)
+{
+    if (h == NULL || h->replica == NULL || h->connection == 0 || h->is_departing ||
+        h->has_gone_back)
+        return false;
+    for (size_t i = 0; i < STALL_COUNT; i++)
+        if (h->is_stalled[i])
+            return false;
+    return true;
+}
+
+/* Returns whether both copies run, are connected, and know that they are in sync. */
+static bool is_calm(struct mirror_world *w)
+{
+    const struct mirror_set *s = &w->command.set;
+    const struct host *holder = host_with(w, &s->holder), *mirror = host_with(w, &s->mirror);
+
+    return s->is_in_sync && is_unhindered(holder) && is_unhindered(mirror) &&
+           holder->epoch == s->epoch && holder->connection == mirror->connection &&
+           holder->disk.state.set.version == s->version && !mirror->disk.state.is_behind &&
+           !mirror->disk.state.is_partial;
+}
+
+/* A snapshot may be restored once a later flush has succeeded, and the copies have had time to record it. */
+void watch_calm(struct mirror_world *w)
+{
+    const bool calm = is_calm(w);
+
+    for (struct host *h = w->hosts; h < w->hosts + HOSTS; h++) {
+        if (!h->has_snapshot || !calm || world_is_current(w, &h->snapshot.files.image))
+            h->calm_since = w->now;
+        h->may_restore = h->may_restore || w->now - h->calm_since >= WITNESS_NS;
+        if (h->has_gone_back && h->replica != NULL && !h->disk.state.is_behind &&
+            h->disk.state.generation > h->snapshot.state.generation &&
+            world_is_current(w, &h->disk.files.image))
+            h->has_gone_back = false;
+    }
+}
+
+void restore_snapshot(struct host *h)
+{
+    host_stop_replica(h, /*loses_power=*/false);
+    h->disk = h->snapshot;
+    h->cache = h->disk.files;
+    h->has_gone_back = true;
+    h->has_snapshot = h->may_restore = false;
+    h->world->restores++;
+}
+
+static bool is_any_damaged(const struct mirror_world *w)
+{
+    for (const struct host *h = w->hosts; h < w->hosts + HOSTS; h++)
+        if (has_damage(h, 0, SECTORS))
+            return true;
+    return false;
+}
+
+void add_disk_faults(struct mirror_world *w, struct host *h)
+{
+    const struct mirror_options *o = &w->options;
+    const size_t sector = prng_below(&w->random, SECTORS);
+
+    if (h->replica != NULL && !h->is_departing &&
+        world_happens(h, o->depart, "begins to shut down")) {
+        h->is_departing = true;
+        w->departures++;
+        replica_depart(h->replica);
+    }
+    if (!is_calm(w) || h->connection == 0 || is_any_damaged(w))
+        return;
+    if (world_happens(h, 20 * o->damage, "has a damaged sector")) {
+        h->disk.damage[sector] = prng_chance(&w->random, 0.5) ? DAMAGE_ROT : DAMAGE_UNREADABLE;
+        w->damages++;
+    } else if (!h->has_snapshot && world_happens(h, 100 * o->snapshot, "gets a snapshot")) {
+        h->snapshot = h->disk;
+        h->has_snapshot = true;
+    } else if (h->may_restore && world_happens(h, o->snapshot, "goes back to its snapshot")) {
+        restore_snapshot(h);
+    }
+}

@@ -1,0 +1,264 @@
+/* Checks each kind of repair on a volume that has settled, one fault at a time. */
+#include <errno.h>
+#include <string.h>
+
+#include "chaos/sim/mirror/world.h"
+
+#define DRILL_STEPS 2500 /* 25 s */
+
+static struct host *holder_of(struct mirror_world *w)
+{
+    return host_with(w, &w->command.set.holder);
+}
+
+static struct host *mirror_of(struct mirror_world *w)
+{
+    return host_with(w, &w->command.set.mirror);
+}
+
+static size_t any_sector(struct mirror_world *w)
+{
+    return prng_below(&w->random, SECTORS);
+}
+
+static void damage(struct host *h, size_t sector)
+{
+    h->disk.damage[sector] = prng_chance(&h->world->random, 0.5) ? DAMAGE_ROT : DAMAGE_UNREADABLE;
+}
+
+/* Returns 0 if the read gives the last write, and -EBADMSG if it gives anything else. */
+static int read_sector(struct mirror_world *w, size_t sector)
+{
+    struct host *h = holder_of(w);
+    uint32_t found = 0;
+    int rc = -EAGAIN;
+
+    for (int i = 0; rc == -EAGAIN && i < DRILL_STEPS && h->replica != NULL; i++) {
+        rc = replica_read(h->replica, sector * SECTOR_LEN, (uint8_t *)&found, SECTOR_LEN);
+        world_run_steps(w, 1);
+    }
+    return rc == 0 && found != h->view.sectors[sector] ? -EBADMSG : rc;
+}
+
+static bool is_healthy(struct mirror_world *w)
+{
+    const struct host *holder = holder_of(w), *mirror = mirror_of(w);
+
+    return holder->epoch != 0 && w->command.set.is_in_sync && !has_damage(holder, 0, SECTORS) &&
+           !has_damage(mirror, 0, SECTORS) &&
+           memcmp(&holder->view, &holder->disk.files.image, sizeof(holder->view)) == 0 &&
+           memcmp(&holder->view, &mirror->disk.files.image, sizeof(holder->view)) == 0;
+}
+
+static void await_health(struct mirror_world *w, const char *violation)
+{
+    for (int i = 0; i < DRILL_STEPS && !is_healthy(w); i += 10)
+        world_run_steps(w, 10);
+    world_demand(w, is_healthy(w), violation);
+}
+
+static void compare_in_full(struct mirror_world *w)
+{
+    const struct host *h = holder_of(w);
+
+    w->command.comparison++;
+    for (size_t i = 0; i < HISTORY_LEN; i++)
+        w->commands[i] = w->command;
+    for (int i = 0;
+         i < DRILL_STEPS && replica_status(h->replica).comparison != w->command.comparison; i += 10)
+        world_run_steps(w, 10);
+    world_demand(w, replica_status(h->replica).comparison == w->command.comparison,
+                 "a comparison does not end");
+}
+
+static void drill_read(struct mirror_world *w)
+{
+    const size_t sector = any_sector(w);
+
+    damage(holder_of(w), sector);
+    world_demand(w, read_sector(w, sector) == 0,
+                 "a read does not get a damaged sector from the mirror");
+    await_health(w, "a read does not repair a damaged sector");
+}
+
+/* The two damaged sectors may be in one block. */
+static void drill_comparison(struct mirror_world *w)
+{
+    const size_t sector = any_sector(w);
+
+    damage(holder_of(w), sector);
+    damage(mirror_of(w), (sector + 1) % SECTORS);
+    compare_in_full(w);
+    await_health(w, "a comparison does not repair both copies");
+}
+
+/* The mirror has other data with a right checksum, which only the comparison can find. */
+static void drill_undecided(struct mirror_world *w)
+{
+    struct host *mirror = mirror_of(w);
+    const size_t sector = any_sector(w);
+    const uint64_t kept_before = mirror->kept_count;
+
+    if (mirror->cache.image.sectors[sector] == 0)
+        return;
+    mirror->cache.image.sectors[sector] = mirror->cache.checksums.sectors[sector] = 0;
+    mirror->disk.files = mirror->syncing = mirror->cache;
+    compare_in_full(w);
+    await_health(w, "a comparison does not make the copies equal");
+    world_demand(
+        w,
+        mirror->kept_count == kept_before + 1 &&
+            replica_status(holder_of(w)->replica).mended == 2 * SECTOR_LEN,
+        "a comparison that cannot decide does not keep and count the block that it replaces");
+}
+
+/* A sector that both copies have lost stays an error, also on a copy that gets it anew. */
+static void drill_loss(struct mirror_world *w)
+{
+    const size_t sector = any_sector(w);
+    struct host *holder = holder_of(w), *mirror = mirror_of(w);
+    struct mirror_status status;
+
+    damage(holder, sector);
+    mirror->cache.image.sectors[sector] ^= 0x100000;
+    mirror->disk.files = mirror->syncing = mirror->cache;
+    damage(mirror, sector ^ 1);
+    world_demand(w, read_sector(w, sector) == -EIO,
+                 "a sector that both copies have lost can be read");
+    world_demand(w, read_sector(w, sector ^ 1) == 0,
+                 "a lost sector makes its neighbour unreadable");
+    compare_in_full(w);
+    world_run_steps(w, 100);
+    w->promotions += mirror_set_promote(&w->command.set);
+    world_run_steps(w, DRILL_STEPS / 2);
+    world_demand(w, holder_of(w) == mirror && mirror->epoch != 0, "a lost sector stops the volume");
+    if (w->violation != NULL)
+        return;
+    world_demand(w, read_sector(w, sector) == -EIO, "a lost sector can be read after a failover");
+    status = replica_status(mirror->replica);
+    world_demand(w, !mirror_losses_are_none(&status.losses), "a lost sector is not reported");
+    world_write(mirror, sector, 1, /*flushes=*/true);
+    await_health(w, "a write does not end the loss of a sector");
+    status = replica_status(mirror->replica);
+    world_demand(w, mirror_losses_are_none(&status.losses),
+                 "an overwritten sector is still reported");
+}
+
+/* A loss in an extent that is being written must not become data when the checksums are computed again. */
+static void drill_loss_and_crash(struct mirror_world *w)
+{
+    const size_t sector = any_sector(w);
+    struct host *holder = holder_of(w), *mirror = mirror_of(w);
+
+    holder->cache.image.sectors[sector] ^= 0x100000;
+    mirror->cache.image.sectors[sector] ^= 0x200000;
+    holder->disk.files = holder->syncing = holder->cache;
+    mirror->disk.files = mirror->syncing = mirror->cache;
+    world_demand(w, read_sector(w, sector) == -EIO,
+                 "a sector that both copies have lost can be read");
+    world_write(holder, sector ^ 1, 1, /*flushes=*/true);
+    world_run_steps(w, 500);
+    host_stop_replica(holder, /*loses_power=*/true);
+    world_run_steps(w, DRILL_STEPS / 2);
+    world_demand(w, holder->epoch != 0 && read_sector(w, sector) == -EIO,
+                 "a crash turns a lost sector into data");
+}
+
+static void drill_exit(struct mirror_world *w)
+{
+    struct host *h = prng_chance(&w->random, 0.5) ? holder_of(w) : mirror_of(w);
+
+    world_write(holder_of(w), any_sector(w), 1, /*flushes=*/true);
+    world_run_steps(w, 200);
+    replica_close(h->replica);
+    for (int i = 0; i < 3; i++) {
+        (void)replica_step(h->replica, w->now);
+        host_end_sync(h);
+    }
+    for (size_t i = 0; i < MARKS_LEN; i++)
+        world_demand(w, replica_is_closed(h->replica) && h->disk.bitmaps[BITMAP_DIRTY][i] == 0,
+                     "a clean exit leaves checksums that the next process cannot trust");
+    host_stop_replica(h, /*loses_power=*/true);
+    world_run_steps(w, 100);
+    await_health(w, "the volume does not return after a clean exit");
+}
+
+/* The copy misses a write whose marks are cleared since, so only its generation shows that. */
+static void drill_snapshot(struct mirror_world *w, struct host *h)
+{
+    struct image before;
+
+    h->snapshot = h->disk;
+    h->has_snapshot = false;
+    world_write(holder_of(w), any_sector(w), 1, /*flushes=*/true);
+    world_run_steps(w, prng_chance(&w->random, 0.5) ? 600 : 3 * DRILL_STEPS);
+    before = holder_of(w)->view;
+    restore_snapshot(h);
+    world_run_steps(w, 100);
+    await_health(w, "a copy that has gone back does not catch up");
+    world_demand(w, memcmp(&before, &holder_of(w)->view, sizeof(before)) == 0,
+                 "a copy that has gone back replaces newer data");
+}
+
+/* No manager answers, as when all machines shut down at once. */
+static void drill_shutdown(struct mirror_world *w)
+{
+    struct host *holder = holder_of(w), *mirror = mirror_of(w);
+
+    holder->is_stalled[STALL_REPORTS] = mirror->is_stalled[STALL_REPORTS] = true;
+    world_run_steps(w, 300);
+    replica_depart(holder->replica);
+    replica_depart(mirror->replica);
+    world_run_steps(w, 200);
+    host_stop_replica(mirror, /*loses_power=*/true);
+    mirror->is_stalled[STALL_NETWORK] = true;
+    world_write(holder, any_sector(w), 1, /*flushes=*/true);
+    world_run_steps(w, 300);
+    world_demand(w, holder->flush_count == 0, "a flush waits for a mirror that has shut down");
+    host_stop_replica(holder, /*loses_power=*/true);
+    /* The managers may promote the mirror, since they have not heard that it has left. */
+    if (prng_chance(&w->random, 0.5))
+        w->promotions += mirror_set_promote(&w->command.set);
+    memset(holder->is_stalled, 0, sizeof(holder->is_stalled));
+    memset(mirror->is_stalled, 0, sizeof(mirror->is_stalled));
+    await_health(w, "the volume does not return after a shutdown of both nodes");
+}
+
+void run_drills(struct mirror_world *w)
+{
+    compare_in_full(w);
+    await_health(w, "a comparison leaves a damaged sector");
+    if (w->violation != NULL)
+        return;
+    switch (prng_below(&w->random, 9)) {
+    case 0:
+        drill_read(w);
+        break;
+    case 1:
+        drill_comparison(w);
+        break;
+    case 2:
+        w->is_drilling = true;
+        drill_undecided(w);
+        break;
+    case 3:
+        w->is_drilling = true;
+        drill_loss(w);
+        break;
+    case 4:
+        drill_snapshot(w, holder_of(w));
+        break;
+    case 5:
+        drill_snapshot(w, mirror_of(w));
+        break;
+    case 6:
+        w->is_drilling = true;
+        drill_loss_and_crash(w);
+        break;
+    case 7:
+        drill_exit(w);
+        break;
+    default:
+        drill_shutdown(w);
+    }
+}

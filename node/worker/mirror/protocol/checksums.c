@@ -1,0 +1,351 @@
+/* Reads and writes a replica's image together with a checksum for each sector. replica.c defines the
+ * other terms.
+ *
+ * Terms:
+ *   - A sector is damaged if it cannot be read, fails its checksum, or is a tombstone.
+ *   - A tombstone is the content that stands for a sector which neither replica has any more. It is
+ *     copied like other data, so a new mirror cannot take the loss for zeros.
+ *   - An extent is stale while its checksums cannot be trusted: it was dirty when the process
+ *     started, or the image is from a release without checksums. Its checksums are computed again
+ *     from its data, in the background.
+ *   - An extent is blank if its checksums say that it is all zeros.
+ *
+ * Invariants:
+ *   - Flushes do not wait for checksums. Instead, an extent's dirty bit is on disk before its data
+ *     changes, and is cleared only after a sync of both the data and the checksums.
+ *   - The checksum of zeros is 0, so new files of zeros agree with each other. */
+#include <errno.h>
+#include <string.h>
+
+#define XXH_INLINE_ALL
+#include <xxhash.h>
+
+#include "base/byte_order.h"
+#include "base/check.h"
+#include "node/worker/mirror/protocol/impl.h"
+
+/* Recorded for a sector that cannot be read while its extent is summed. Its former checksum may be
+ * that of older data, which an outdated mirror could match. */
+#define CHECKSUM_UNKNOWN UINT32_MAX
+
+static size_t extent_sectors(const struct replica *r)
+{
+    return r->cfg.block_sectors * r->cfg.extent_blocks;
+}
+
+static uint32_t checksum_of(const struct replica *r, const uint8_t *sector)
+{
+    return (uint32_t)XXH3_64bits(sector, r->cfg.sector_len) ^ r->checksums.of_zeros;
+}
+
+static uint32_t entry_at(const struct replica *r, size_t i)
+{
+    return (uint32_t)be_get(r->checksums.entries + i * REPLICA_CHECKSUM_LEN, REPLICA_CHECKSUM_LEN);
+}
+
+static void set_entry(struct replica *r, size_t i, uint32_t checksum)
+{
+    (void)be_put(r->checksums.entries + i * REPLICA_CHECKSUM_LEN, checksum, REPLICA_CHECKSUM_LEN);
+}
+
+static bool read_entries(struct replica *r, uint64_t offset, size_t count)
+{
+    return r->cfg.io->read_checksums(r->cfg.ctx, offset / r->cfg.sector_len * REPLICA_CHECKSUM_LEN,
+                                     r->checksums.entries, count * REPLICA_CHECKSUM_LEN) == 0;
+}
+
+static bool write_entries(struct replica *r, uint64_t offset, size_t count)
+{
+    return replica_check(r, r->cfg.io->write_checksums(
+                                r->cfg.ctx, offset / r->cfg.sector_len * REPLICA_CHECKSUM_LEN,
+                                slice_of(r->checksums.entries, count * REPLICA_CHECKSUM_LEN)));
+}
+
+static bool is_stale(const struct replica *r, uint64_t extent)
+{
+    return has_bit(r->checksums.stale, extent) || extent >= r->checksums.summed_extents;
+}
+
+void checksums_init(struct replica *r)
+{
+    struct checksums *c = &r->checksums;
+
+    memset(r->block, 0, r->cfg.sector_len);
+    c->of_zeros = checksum_of(r, r->block);
+    c->summed_extents = r->cfg.state.summed_extents;
+    memcpy(c->stale, r->cfg.bitmaps[BITMAP_DIRTY], r->cfg.bitmap_len);
+    for (size_t i = 0; i < r->cfg.bitmap_len; i++)
+        c->stale_count += c->stale[i] == 0 ? 0 : (uint64_t)__builtin_popcount(c->stale[i]);
+}
+
+/* --- Tombstones and the list of lost sectors */
+
+/* A tombstone depends on its position. So an image that a user stores as a file inside a volume does
+ * not bring tombstones with it. */
+static uint32_t tombstone_word(const struct replica *r, uint64_t offset, size_t i)
+{
+    return UINT32_C(0x6c6f7374) ^ ((uint32_t)(offset / r->cfg.sector_len) * (uint32_t)(2 * i + 1));
+}
+
+static void put_tombstone(const struct replica *r, uint64_t offset, uint8_t *sector)
+{
+    for (size_t i = 0; i < r->cfg.sector_len / 4; i++)
+        (void)be_put(sector + 4 * i, tombstone_word(r, offset, i), 4);
+}
+
+static bool is_tombstone(const struct replica *r, uint64_t offset, const uint8_t *sector)
+{
+    for (size_t i = 0; i < r->cfg.sector_len / 4; i++)
+        if (be_get(sector + 4 * i, 4) != tombstone_word(r, offset, i))
+            return false;
+    return true;
+}
+
+void losses_add(struct replica *r, uint64_t offset)
+{
+    mirror_losses_add(&r->losses, offset / r->cfg.sector_len);
+}
+
+/* --- Writing */
+
+static bool write_in_extent(struct replica *r, uint64_t offset, struct slice data)
+{
+    const size_t len = r->cfg.sector_len, count = data.len / len;
+    bool has_ended_loss = false;
+
+    for (size_t i = 0; i < count; i++) {
+        set_entry(r, i, checksum_of(r, data.ptr + i * len));
+        if (is_tombstone(r, offset + i * len, data.ptr + i * len)) {
+            losses_add(r, offset + i * len);
+        } else if (mirror_losses_have(&r->losses, offset / len + i)) {
+            mirror_losses_remove(&r->losses, offset / len + i);
+            has_ended_loss = true;
+        }
+    }
+    /* After a crash, a sector that was still listed as lost would fail its old checksum. */
+    return write_entries(r, offset, count) && (!has_ended_loss || generation_save(r, r->cfg.state));
+}
+
+/* Returns false once the disk has failed. */
+bool checksums_write(struct replica *r, uint64_t offset, struct slice data)
+{
+    DCHECK(replica_covers(r, offset, data.len));
+    if (!replica_set_bits(r, BITMAP_DIRTY, r->checksums.written, offset, data.len) ||
+        !replica_check(r, r->cfg.io->write(r->cfg.ctx, offset, data)))
+        return false;
+    for (size_t at = 0, len; at < data.len; at += len) {
+        len = MIN(data.len - at, extent_len(r));
+        if (!write_in_extent(r, offset + at, slice_of(data.ptr + at, len)))
+            return false;
+    }
+    return true;
+}
+
+/* --- Reading */
+
+/* Returns a bit for each sector that cannot be read. A disk fails a whole request for one bad sector,
+ * so the sectors are then tried one by one. */
+static uint64_t read_block(struct replica *r, uint64_t offset, uint8_t *out, size_t len)
+{
+    const size_t sector_len = r->cfg.sector_len;
+    uint64_t unreadable = 0;
+
+    if (r->cfg.io->read(r->cfg.ctx, offset, out, len) == 0)
+        return 0;
+    for (size_t i = 0; i < len / sector_len; i++)
+        if (r->cfg.io->read(r->cfg.ctx, offset + i * sector_len, out + i * sector_len, sector_len) <
+            0)
+            unreadable |= UINT64_C(1) << i;
+    return unreadable;
+}
+
+/* Expects the checksum of the sector as the entry `i`. In a stale extent, only a sector that is known
+ * to be lost has a checksum that counts: it has not been written since. */
+static bool is_intact(const struct replica *r, uint64_t offset, const uint8_t *sector, size_t i)
+{
+    const bool has_checksum = !is_stale(r, offset / extent_len(r)) ||
+                              mirror_losses_have(&r->losses, offset / r->cfg.sector_len);
+
+    return !is_tombstone(r, offset, sector) &&
+           (!has_checksum || checksum_of(r, sector) == entry_at(r, i));
+}
+
+/* Puts a tombstone in place of each damaged sector in `out`, and returns a bit for each. */
+uint64_t checksums_read(struct replica *r, uint64_t offset, uint8_t *out, size_t len)
+{
+    const size_t sector_len = r->cfg.sector_len, count = len / sector_len;
+    uint64_t damaged = read_block(r, offset, out, len);
+
+    DCHECK(offset % block_len(r) + len <= block_len(r));
+    /* Checksums that cannot be read say nothing against the data, and must not get it replaced. A
+     * disk that loses them cannot be relied on, so it counts as failed. */
+    if (!read_entries(r, offset, count))
+        (void)replica_check(r, -EIO);
+    for (size_t i = 0; i < count; i++) {
+        uint8_t *sector = out + i * sector_len;
+
+        if ((damaged >> i & 1) != 0 || !is_intact(r, offset + i * sector_len, sector, i)) {
+            damaged |= UINT64_C(1) << i;
+            put_tombstone(r, offset + i * sector_len, sector);
+        }
+    }
+    return damaged;
+}
+
+/* Reads up to an extent's length with two calls of the disk. False: a sector may be damaged. */
+bool checksums_read_intact(struct replica *r, uint64_t offset, uint8_t *out, size_t len)
+{
+    const size_t sector_len = r->cfg.sector_len, count = len / sector_len;
+
+    if (count > extent_sectors(r) || r->cfg.io->read(r->cfg.ctx, offset, out, len) < 0 ||
+        !read_entries(r, offset, count))
+        return false;
+    for (size_t i = 0; i < count; i++)
+        if (!is_intact(r, offset + i * sector_len, out + i * sector_len, i))
+            return false;
+    return true;
+}
+
+/* Returns whether the checksum that is recorded for the sector at `offset` is that of `sector`. */
+bool checksums_confirm(struct replica *r, uint64_t offset, const uint8_t *sector)
+{
+    return !is_stale(r, offset / extent_len(r)) && read_entries(r, offset, 1) &&
+           entry_at(r, 0) == checksum_of(r, sector);
+}
+
+/* Returns how many extents in a row are blank, from `extent` on. It does not read the image. */
+uint64_t checksums_blank_run(struct replica *r, uint64_t extent, uint64_t most)
+{
+    const uint8_t *entries = r->checksums.entries;
+    uint64_t run = 0;
+
+    while (run < most && !is_stale(r, extent + run) &&
+           read_entries(r, (extent + run) * extent_len(r), extent_sectors(r)) && entries[0] == 0 &&
+           memcmp(entries, entries + 1, extent_sectors(r) * REPLICA_CHECKSUM_LEN - 1) == 0)
+        run++;
+    return run;
+}
+
+/* --- In the background */
+
+static bool sum_extent(struct replica *r, uint64_t extent)
+{
+    const uint64_t start = extent * extent_len(r);
+    const bool has_old_entries = read_entries(r, start, extent_sectors(r));
+    size_t count = 0;
+
+    for (uint64_t at = start; at < start + extent_len(r); at += block_len(r)) {
+        uint64_t unreadable = read_block(r, at, r->block, block_len(r));
+
+        for (size_t i = 0; i < r->cfg.block_sectors; i++, count++) {
+            const bool is_lost = mirror_losses_have(&r->losses, at / r->cfg.sector_len + i);
+
+            /* A new checksum would turn a known loss into data. */
+            if (is_lost && has_old_entries)
+                continue;
+            set_entry(r, count,
+                      is_lost || (unreadable >> i & 1) != 0
+                          ? CHECKSUM_UNKNOWN
+                          : checksum_of(r, r->block + i * r->cfg.sector_len));
+        }
+    }
+    return write_entries(r, start, count);
+}
+
+/* Sums one stale extent. Returns false if none is left. */
+static bool sum_next(struct replica *r)
+{
+    struct checksums *c = &r->checksums;
+
+    if (c->stale_count > 0) {
+        while (!has_bit(c->stale, c->next_stale))
+            c->next_stale++;
+        if (c->next_stale < extent_count(r) && !sum_extent(r, c->next_stale))
+            return false;
+        c->stale[c->next_stale / 8] &= (uint8_t) ~(1u << (c->next_stale % 8));
+        c->stale_count--;
+        /* The dirty bit must stay until the new checksums are on disk. */
+        set_bit(c->written, c->next_stale);
+        return true;
+    }
+    if (r->cfg.has_no_checksums || c->summed_extents >= extent_count(r) ||
+        !sum_extent(r, c->summed_extents))
+        return false;
+    r->cfg.io->uncache(r->cfg.ctx, c->summed_extents * extent_len(r), extent_len(r));
+    /* Space that is added later is zeros, with checksums of zero. */
+    if (++c->summed_extents == extent_count(r))
+        c->summed_extents = REPLICA_ALL_SUMMED;
+    return true;
+}
+
+/* Records what the sync after the previous sweep has made durable: the checksums of each extent that was
+ * summed before that sweep, and has not been written since. */
+static void record_clean_extents(struct replica *r)
+{
+    const struct checksums *c = &r->checksums;
+    uint8_t *dirty = r->cfg.bitmaps[BITMAP_DIRTY];
+    struct replica_state state = r->cfg.state;
+    bool has_cleared = false;
+
+    /* The holder may come back on a disk that lacks the marks of its last writes. */
+    if (!replica_is_holder(r) && r->session.stage != STAGE_CAUGHT_UP && !replica_mark_dirty(r))
+        return;
+    for (size_t i = 0; i < bitmap_used(r); i++) {
+        has_cleared = has_cleared || dirty[i] != (c->written[i] | c->stale[i]);
+        dirty[i] = c->written[i] | c->stale[i];
+    }
+    if (has_cleared && !replica_save_bits(r, BITMAP_DIRTY, 0, bitmap_used(r)))
+        return;
+    state.summed_extents = c->summed_at_sweep;
+    if (state.summed_extents != r->cfg.state.summed_extents)
+        (void)replica_save_state(r, &state);
+}
+
+static void sweep(struct replica *r)
+{
+    struct checksums *c = &r->checksums;
+    bool needs_sync;
+
+    if (c->sweep == SWEEP_SYNCED)
+        record_clean_extents(r);
+    /* An idle volume causes no I/O. */
+    needs_sync = c->summed_extents != r->cfg.state.summed_extents;
+    for (size_t i = 0; i < bitmap_used(r) && !needs_sync; i++)
+        needs_sync = c->written[i] != 0;
+    memset(c->written, 0, bitmap_used(r));
+    c->summed_at_sweep = c->summed_extents;
+    c->sweep = needs_sync ? SWEEP_WANTS_SYNC : SWEEP_IDLE;
+    c->sweep_at = r->now + SWEEP_NS;
+}
+
+void replica_close(struct replica *r)
+{
+    replica_stop_serving(r);
+    r->is_closing = true;
+}
+
+bool replica_is_closed(const struct replica *r)
+{
+    return r->disk_error < 0 || r->checksums.sweep == SWEEP_IDLE;
+}
+
+void checksums_step(struct replica *r)
+{
+    struct checksums *c = &r->checksums;
+
+    /* Without a set, the size of the image is not known. */
+    if (r->disk_error < 0 || extent_count(r) == 0)
+        return;
+    if (r->now < c->sum_at) {
+        replica_wake_at(r, c->sum_at);
+    } else if (sum_next(r)) {
+        /* After a crash few extents are stale, and they are in use, so they get a shorter pause. */
+        c->sum_at = r->now + (c->stale_count > 0 ? EXTENT_PAUSE_NS / 8 : EXTENT_PAUSE_NS);
+        replica_wake_at(r, c->sum_at);
+    }
+    if ((r->now >= c->sweep_at || r->is_closing) &&
+        (c->sweep == SWEEP_IDLE || c->sweep == SWEEP_SYNCED))
+        sweep(r);
+    if (c->sweep == SWEEP_WANTS_SYNC && !r->is_syncing && r->disk_error == 0)
+        replica_begin_sync(r);
+}

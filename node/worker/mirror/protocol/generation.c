@@ -1,0 +1,187 @@
+/* Notices a copy that has gone back in time, such as a disk that was put back to a snapshot.
+ * replica.c defines the other terms.
+ *
+ * Terms:
+ *   - A replica's generation is a number on its disk. The replica raises it within a second after its
+ *     image has changed on disk. Its upper half is the version of the set at that time.
+ *   - The shared generation is the last generation that a replica had while it was connected. The
+ *     replica announces that number in each ping, and its peer records the highest one.
+ *   - A replica has gone back if its peer has heard a higher shared generation than it has now.
+ *   - An inquiry is a connection that a restarted holder dials only to learn what its peer has heard.
+ *
+ * The managers also record the generations, less often. They notice a copy that has gone back while
+ * its peer is unreachable: see mirror_view_has_gone_back().
+ *
+ * Invariants:
+ *   - A generation is on disk before it is announced, so a crash is never taken for going back.
+ *   - The shared generation does not change while the replicas are apart. So a replica that has gone
+ *     back cannot hide that by running alone for a while.
+ *   - A holder that has gone back sends no block. A mirror that has gone back is compared in full,
+ *     and refuses to serve until that is done. */
+#include "base/check.h"
+#include "node/worker/mirror/protocol/impl.h"
+
+#define SAVE_EVERY_NS   NS_PER_S
+#define REPORT_EVERY_NS (30 * NS_PER_S) /* each change costs the managers a log entry */
+#define INQUIRY_NS      (3 * NS_PER_S)
+
+void generation_init(struct replica *r)
+{
+    r->generations.heard = r->cfg.state.peer_generation;
+    r->generations.reported = r->cfg.state.generation;
+}
+
+/* Returns whether the image is known to be the volume's present data. */
+static bool is_current(const struct replica *r)
+{
+    return r->is_serving || r->session.stage == STAGE_CAUGHT_UP;
+}
+
+/* Saves `next` with what has changed in memory since the last save, and with a higher generation if
+ * the image has changed. Returns false once the disk has failed. */
+bool generation_save(struct replica *r, struct replica_state next)
+{
+    struct generations *g = &r->generations;
+
+    /* An image that is not current keeps its generation, or it would look newer than it is. */
+    if (g->has_changed && is_current(r)) {
+        next.generation = MAX(MAX(next.generation, g->least), next.set.version << 32) + 1;
+        g->has_changed = false;
+    }
+    if (is_current(r) && is_connected(r))
+        next.shared_generation = next.generation;
+    next.peer_generation = g->heard;
+    next.losses = r->losses;
+    next.scrub = r->scrub;
+    g->save_at = r->now + SAVE_EVERY_NS;
+    return replica_save_state(r, &next);
+}
+
+static bool has_unsaved_changes(const struct replica *r)
+{
+    const struct replica_state *saved = &r->cfg.state;
+    const bool has_unshared = is_connected(r) && saved->shared_generation != saved->generation;
+
+    return (is_current(r) && (r->generations.has_changed || has_unshared)) ||
+           r->generations.heard != saved->peer_generation ||
+           !fields_equal(&mirror_losses_type, &r->losses, &saved->losses) ||
+           !fields_equal(&mirror_scrub_type, &r->scrub, &saved->scrub);
+}
+
+/* --- Serving */
+
+/* Adjusts the state that is about to be saved with a new set. */
+void generation_change_set(struct replica *r, struct replica_state *next, bool has_new_peer)
+{
+    struct generations *g = &r->generations;
+
+    /* The set may name another peer, or may be far newer than the one that the inquiry was for. */
+    g->has_inquired = false;
+    g->inquiry_ends_at = 0;
+    g->has_refused_holder = false;
+    if (!has_new_peer)
+        return;
+    /* The managers replace the peer of a copy that is not current only when a user says so. The user
+     * has then chosen this copy's data. */
+    next->peer_generation = g->heard = 0;
+    next->is_behind = next->went_back = false;
+}
+
+/* Decides whether the holder of `s`, a set with a new epoch, may serve that epoch. The saved set is
+ * still the previous one. */
+bool generation_may_serve(const struct replica *r, const struct mirror_set *s)
+{
+    const struct generations *g = &r->generations;
+    /* A process that has just started may be on an old disk, and then every epoch is new to it. It
+     * serves only the epoch that the managers grant in answer to its wish, after the inquiry. */
+    const bool is_granted = g->wished_restart_in != 0 && s->version == g->wished_restart_in + 1;
+    const bool is_first_epoch = r->cfg.state.set.epoch == 0 && s->epoch == 1;
+
+    return g->is_trusted || is_granted || is_first_epoch;
+}
+
+static bool is_idle_holder(const struct replica *r)
+{
+    return replica_is_holder(r) && !r->is_serving && r->disk_error == 0 &&
+           !r->cfg.state.is_behind && !r->cfg.state.went_back;
+}
+
+bool generation_must_inquire(const struct replica *r)
+{
+    return is_idle_holder(r) && !r->generations.is_trusted && !r->generations.has_inquired &&
+           mirror_copy_is_made(replica_peer(r));
+}
+
+/* --- When the replicas meet */
+
+/* The holder learns what its peer has heard. Returns false if the holder has gone back. */
+bool generation_check_own(struct replica *r, uint64_t heard_by_peer)
+{
+    struct replica_state next = r->cfg.state;
+
+    r->generations.has_inquired = true;
+    if (heard_by_peer <= next.shared_generation)
+        return true;
+    next.went_back = true;
+    r->generations.least = heard_by_peer;
+    /* A holder that has served alone has acknowledged writes that the mirror lacks, so a failover
+     * would lose those. It continues, and the managers set the mirror's copy aside. */
+    if (holder_may_count_mirror(r))
+        replica_stop_serving(r);
+    (void)replica_save_state(r, &next);
+    return false;
+}
+
+/* The holder learns the mirror's shared generation. Returns false once the disk has failed. */
+bool generation_check_mirror(struct replica *r, uint64_t shared)
+{
+    struct generations *g = &r->generations;
+
+    if (shared >= g->heard)
+        return true;
+    /* The marks say how the image differs from the mirror's newest state, not from an older one. */
+    if (!replica_mark_all(r))
+        return false;
+    /* A release without generations never announces one again, and would be compared every time. */
+    if (r->session.protocol == 1)
+        g->heard = 0;
+    else
+        replica_send(r, (struct message){ .kind = MESSAGE_BEHIND, .at = g->heard });
+    return true;
+}
+
+/* A holder that once had a generation, and now speaks a version without, is on an older disk or was
+ * downgraded. It cannot find out which, so the mirror keeps its data out of that holder's reach. */
+bool generation_accepts_holder(struct replica *r, unsigned protocol)
+{
+    r->generations.has_refused_holder = protocol == 1 && r->generations.heard != 0;
+    return !r->generations.has_refused_holder;
+}
+
+/* --- Steps */
+
+static void inquire(struct replica *r)
+{
+    struct generations *g = &r->generations;
+
+    if (g->inquiry_ends_at == 0)
+        g->inquiry_ends_at = r->now + INQUIRY_NS;
+    /* The peer may be lost for good, and must not keep the volume down. */
+    if (r->now >= g->inquiry_ends_at)
+        g->has_inquired = true;
+}
+
+void generation_step(struct replica *r)
+{
+    struct generations *g = &r->generations;
+
+    if (generation_must_inquire(r))
+        inquire(r);
+    if (r->disk_error == 0 && r->now >= g->save_at && has_unsaved_changes(r))
+        (void)generation_save(r, r->cfg.state);
+    if (g->reported != r->cfg.state.generation && r->now >= g->report_at) {
+        g->reported = r->cfg.state.generation;
+        g->report_at = r->now + REPORT_EVERY_NS;
+    }
+    DCHECK(r->cfg.state.shared_generation <= r->cfg.state.generation);
+}

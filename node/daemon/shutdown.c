@@ -11,12 +11,16 @@
 
 #include "base/err.h"
 #include "base/log.h"
+#include "base/sys/clock.h"
 #include "base/sys/file.h"
 #include "node/daemon/daemon.h"
 #include "node/daemon/leftovers.h"
 #include "node/worker/host/state_lock.h"
 #include "node/worker/volumes/copier.h"
 #include "overlaynet/removal.h"
+
+/* shoal-containers.service allows five minutes. What follows the last flush needs a few seconds of them. */
+#define FLUSH_DEADLINE_NS (285 * NS_PER_S)
 
 struct shutdown {
     uv_loop_t loop;
@@ -103,14 +107,15 @@ static int stop_rest(const struct daemon_options *options, struct errmsg *why)
 /* --- The host */
 
 /* Containers stop before the traffic process does: they may need the network to save their work. */
-static int clear_host(const struct daemon_options *options, struct errmsg *why)
+static int clear_host(const struct daemon_options *options, mono_ns deadline, bool *out_is_flushed,
+                      struct errmsg *why)
 {
     int rc = stop_rest(options, why);
 
     if (rc < 0 && leftovers_have_containers(options)) /* a host that cannot run any has none */
         return rc;
     leftovers_kill_containers(options);
-    mirrors_shut_down(options->state_dir, options->run_dir);
+    *out_is_flushed = mirrors_shut_down(options->state_dir, options->run_dir, deadline) == 0;
     rc = overlay_remove_from_host(path_of("%s/overlay", options->state_dir).text, options->run_dir,
                                   why);
     return rc < 0 ? rc : leftovers_remove(options, why);
@@ -118,17 +123,22 @@ static int clear_host(const struct daemon_options *options, struct errmsg *why)
 
 int shutdown_main(const struct daemon_options *options)
 {
-    int lock = state_lock_open(options->state_dir);
-    int rc = lock < 0 ? lock : stop_daemon(lock);
+    const mono_ns deadline = clock_mono() + FLUSH_DEADLINE_NS;
+    int lock = state_lock_open(options->state_dir), rc = lock;
     struct errmsg why = { "" };
+    bool is_flushed = false;
 
+    if (lock >= 0) {
+        mirrors_depart(options->state_dir);
+        rc = stop_daemon(lock);
+    }
     if (rc < 0) {
         (void)fprintf(stderr, "shoal: %s/lock: %s: run as root\n", options->state_dir,
                       err_text(rc));
         return 1;
     }
-    if (clear_host(options, &why) == 0)
-        return 0;
+    if (clear_host(options, deadline, &is_flushed, &why) == 0)
+        return is_flushed ? 0 : 1; /* the log has the reason */
     log_error("shutdown", "%s; correct that, and run `shoal daemon --shut-down` again", why.text);
     return 1;
 }

@@ -40,9 +40,12 @@ void copier_pass_connection(struct copier *c, const struct id *copy, int fd);
 /* Whether this node holds a volume that its mirror could take over. */
 bool copier_holds_mirrored(struct copier *c);
 
-/* When the machine shuts down, and no container runs: unmounts the mirrored volumes, and ends the
- * processes of all copies. Blocks. */
-void mirrors_shut_down(const char *state_dir, const char *run_dir);
+/* When the machine begins to shut down: the mirrors here let their holders continue alone. */
+void mirrors_depart(const char *state_dir);
+
+/* When no container runs any more: flushes and unmounts the mirrored volumes, and ends the processes of
+ * all copies. Logs and fails if a flush has not ended by `deadline`, or has stalled. Blocks. */
+NODISCARD int mirrors_shut_down(const char *state_dir, const char *run_dir, mono_ns deadline);
 
 /* For a node that has left its cluster: a warning that names its complete copies, or "". Blocks briefly. */
 void copier_describe_left(const char *state_dir, struct errmsg *out);

@@ -11,7 +11,6 @@
 #include "node/worker/mirror/image.h"
 #include "node/worker/volumes/freeze.h"
 #include "node/worker/volumes/mirror.h"
-#include "node/worker/volumes/staging.h"
 #include "runtime/volume/mirrored.h"
 
 #define STOP_WAIT_MS 10000
@@ -22,8 +21,8 @@ struct path mirror_dir(const struct copy *c)
     return path_of("%s/" MIRRORS_DIR "/%s", c->copier->volumes_dir.text, c->id.text);
 }
 
-static int start_mounter(struct process_child *child, const char *verb, const char *dir,
-                         const char *target, const char *run_dir, struct errmsg *why)
+int mirror_run_mounter(struct process_child *child, const char *verb, const char *dir,
+                       const char *target, const char *run_dir, struct errmsg *why)
 {
     const struct path program = process_companion(MIRROR_PROGRAM),
                       namespace = path_of("%s/runtime/ns/mnt", run_dir);
@@ -35,8 +34,8 @@ static int start_mounter(struct process_child *child, const char *verb, const ch
 
 int mirror_start_mounter(struct copy *c, const char *verb, const char *volume)
 {
-    return start_mounter(&c->mounter, verb, mirror_dir(c).text, copy_data_dir(c, volume).text,
-                         c->copier->cfg.run_dir, &c->job.errmsg);
+    return mirror_run_mounter(&c->mounter, verb, mirror_dir(c).text, copy_data_dir(c, volume).text,
+                              c->copier->cfg.run_dir, &c->job.errmsg);
 }
 
 /* --- The server */
@@ -140,42 +139,4 @@ int mirror_stop(struct copy *c, const char *volume)
     }
     return errmsg_set(&c->job.errmsg, ERR_TIMEOUT,
                       "its shoal-mirror process does not exit; its disk may hang");
-}
-
-/* --- When the machine shuts down */
-
-struct places {
-    struct path volumes;
-    const char *run_dir;
-};
-
-/* A flush that waits for a lost mirror fails when the server exits. */
-static int shut_down_copy(void *arg, UNUSED int dir_fd, const char *id)
-{
-    const struct places *at = arg;
-    const struct path dir = path_of("%s/" MIRRORS_DIR "/%s", at->volumes.text, id),
-                      target =
-                          path_of("%s/%s/_data", at->volumes.text, staging_name(dir.text).text);
-    struct process_child child = { 0 };
-    struct errmsg why = { "" };
-
-    if (mirrored_by(target.text, id))
-        (void)start_mounter(&child, "unmount", dir.text, target.text, at->run_dir, &why);
-    for (int waited = 0; waited < 3 * STOP_WAIT_MS && process_child_poll(&child, &why) > 0;
-         waited += STOP_POLL_MS)
-        uv_sleep(STOP_POLL_MS);
-    if (child.pid != 0 || why.text[0] != '\0')
-        log_warn("volumes", "%s: %s", target.text,
-                 str_or(why.text, "its last writes are not flushed"));
-    process_child_forget(&child);
-    IGNORE(mirror_control_tell(dir.text, MIRROR_EXIT, -1)); /* none may run */
-    return 0;
-}
-
-void mirrors_shut_down(const char *state_dir, const char *run_dir)
-{
-    struct places at = { path_of("%s/" VOLUMES_DIR, state_dir), run_dir };
-
-    IGNORE(dir_each(path_of("%s/" MIRRORS_DIR, at.volumes.text).text, shut_down_copy,
-                    &at)); /* usually absent */
 }

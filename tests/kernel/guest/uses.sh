@@ -26,7 +26,7 @@ cluster_join 1
 for i in 1 2; do expect_exit 0 whole_shoal "$i" image import "$WORK/image.tar" web:1; done
 expect_absent 'module|mirror' whole_shoal 1 doctor
 
-say "-- a mirrored volume: conversion, a freeze, growth and a failover"
+say "-- a mirrored volume: conversion, a freeze, growth, checksums and a failover"
 expect_exit 0 shoal 2 volume create data
 echo before >"$(data_on 2)/plain"
 expect_match_within 30 '^data +h2 +local' shoal 1 volume ls --cluster
@@ -39,6 +39,7 @@ expect_mirror_on 1
 expect_within 30 db_is_on 2
 expect_success '^[3-6][0-9]{7}$' sh -c 'echo $(($(stat -fc "%b * %S" "$0")))' "$(mounted_on 2)"
 echo after | dd of="$(mounted_on 2)/mirrored" conv=fsync status=none
+expect_success 'both copies of volume data are intact$' shoal 1 volume verify data
 
 say "-- networks with and without encryption, names, rules, a published port and a floating address"
 expect_exit 0 shoal 1 network create encrypted

@@ -434,8 +434,8 @@ static void test_a_user_can_accept_an_older_holder_whose_mirror_is_lost(UNUSED v
     t.says[t.holder] = (struct mirror_status){ .generation = 8, .wish = WISH_RESTART };
     assert_held_by(t.holder);
     assert_int_equal(mirror_of("a")->set.epoch, before.epoch);
-    assert_int_equal(ask("a", (struct mirror_request){ .node = unconst(t.l.w.nodes[t.third].text) }),
-                     0);
+    assert_int_equal(
+        ask("a", (struct mirror_request){ .node = unconst(t.l.w.nodes[t.third].text) }), 0);
     run(2);
     assert_true(mirror_of("a")->set.epoch > before.epoch);
 }

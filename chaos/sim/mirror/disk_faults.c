@@ -72,12 +72,21 @@ static bool is_any_damaged(const struct mirror_world *w)
     return false;
 }
 
+/* If the only current copy left then, a user would have to choose between the two. */
+static bool has_any_gone_back(const struct mirror_world *w)
+{
+    for (const struct host *h = w->hosts; h < w->hosts + HOSTS; h++)
+        if (h->has_gone_back)
+            return true;
+    return false;
+}
+
 void add_disk_faults(struct mirror_world *w, struct host *h)
 {
     const struct mirror_options *o = &w->options;
     const size_t sector = prng_below(&w->random, SECTORS);
 
-    if (h->replica != NULL && !h->is_departing &&
+    if (h->replica != NULL && !h->is_departing && !has_any_gone_back(w) &&
         world_happens(h, o->depart, "begins to shut down")) {
         h->is_departing = true;
         w->departures++;

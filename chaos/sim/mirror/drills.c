@@ -205,6 +205,7 @@ static void drill_shutdown(struct mirror_world *w)
 {
     struct host *holder = holder_of(w), *mirror = mirror_of(w);
 
+    w->keeps_stalls = true;
     holder->is_stalled[STALL_REPORTS] = mirror->is_stalled[STALL_REPORTS] = true;
     world_run_steps(w, 300);
     replica_depart(holder->replica);

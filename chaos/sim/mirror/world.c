@@ -85,6 +85,11 @@ void world_write(struct host *h, size_t at, size_t count, bool flushes)
 
     for (size_t i = 0; i < count; i++)
         sectors[i] = w->next_write;
+    /* If this write never reached a mirror whose sector is damaged, neither copy would have the
+     * former content. Such a loss is for the drills, so here the damage ends. */
+    for (struct host *other = w->hosts; other < w->hosts + HOSTS; other++)
+        for (size_t i = 0; i < count && other != h; i++)
+            other->disk.damage[at + i] = DAMAGE_NONE;
     w->is_forked[w->next_write++] = h->has_successor;
     if (replica_write(h->replica, at * SECTOR_LEN, slice_of(sectors, count * SECTOR_LEN)) == 0 &&
         h->flush_count < ARRAY_LEN(h->flushes) && flushes)
@@ -234,7 +239,8 @@ static void add_faults(struct mirror_world *w, struct host *h)
         host_stop_replica(h, /*loses_power=*/false);
     if (world_happens(h, o->disk_error, "will have an error of its disk"))
         h->good_calls = (unsigned)prng_range(&w->random, 1, 8);
-    if (*is_stalled ? world_happens(h, 400, "continues") : world_happens(h, o->stall, "stalls"))
+    if (*is_stalled ? !w->keeps_stalls && world_happens(h, 400, "continues")
+                    : world_happens(h, o->stall, "stalls"))
         *is_stalled = !*is_stalled;
     if (h->replica != NULL && world_happens(h, o->reset, "loses its connection"))
         replica_disconnect(h->replica);

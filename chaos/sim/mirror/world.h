@@ -115,6 +115,7 @@ struct mirror_world {
     struct mirror_status reports[HISTORY_LEN];
 
     struct flush last_flush;
+    bool keeps_stalls;
     bool is_drilling; /* sectors may be lost on purpose */
     uint32_t next_write;
     bool is_forked[2 * STEPS_MAX]; /* by write */

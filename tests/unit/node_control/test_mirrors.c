@@ -440,6 +440,25 @@ static void test_a_user_can_accept_an_older_holder_whose_mirror_is_lost(UNUSED v
     assert_true(mirror_of("a")->set.epoch > before.epoch);
 }
 
+static void
+test_a_holder_that_is_behind_does_not_give_the_role_to_an_older_disk(UNUSED void **state)
+{
+    struct mirror_set before;
+
+    begin_with_generations();
+    disconnect_copies();
+    t.says[t.mirror].went_back = true;
+    run(2);
+    before = mirror_of("a")->set;
+    t.says[t.holder] =
+        (struct mirror_status){ .generation = 9, .wish = WISH_RESIGN, .is_behind = true };
+    assert_held_by(t.holder);
+    assert_true(fields_equal(&mirror_set_type, &before, &mirror_of("a")->set));
+    assert_int_equal(
+        ask("a", (struct mirror_request){ .node = unconst(before.mirror.node_id.text) }), 0);
+    assert_false(id_equal(&mirror_of("a")->set.mirror.id, &before.mirror.id));
+}
+
 static void test_an_older_holder_that_has_served_gets_a_new_mirror(UNUSED void **state)
 {
     struct id newer;
@@ -787,6 +806,8 @@ int main(void)
         cmocka_unit_test_teardown(test_restored_managers_wait_for_both_nodes_and_learn_from_them,
                                   end),
         cmocka_unit_test_teardown(test_the_copies_are_compared_each_week, end),
+        cmocka_unit_test_teardown(
+            test_a_holder_that_is_behind_does_not_give_the_role_to_an_older_disk, end),
         cmocka_unit_test_teardown(test_a_user_can_accept_an_older_holder_whose_mirror_is_lost, end),
         cmocka_unit_test_teardown(test_a_holder_that_restarts_on_an_older_disk_fails_over, end),
         cmocka_unit_test_teardown(test_a_holder_that_restarts_on_its_own_disk_gets_an_epoch, end),

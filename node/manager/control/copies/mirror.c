@@ -276,7 +276,7 @@ static bool waits_for_choice(const struct plan *p, const struct volume_mirror *m
     const struct node *n = plan_get_node(p, &m->set.mirror.node_id);
 
     if (m->of_holder.is_behind)
-        return n == NULL || node_is_down(n) || m->is_misplaced;
+        return n == NULL || node_is_down(n) || m->is_misplaced || m->of_mirror.went_back;
     return m->of_holder.went_back &&
            (!m->set.is_in_sync || n == NULL || node_is_down(n) || m->is_misplaced);
 }

@@ -420,7 +420,8 @@ static void follow_holder(struct plan *p, struct volume *v, const struct mirror_
         volume_release(p, v);
     } else if (holds_old_data(p, v, s)) {
         m->resigns = true;
-    } else {
+    } else if (!(s->is_behind && m->of_mirror.went_back)) {
+        /* A holder that is behind cannot give the role to an older disk. A user has to choose. */
         (void)mirror_set_grant(&m->set, s);
     }
 }
@@ -504,6 +505,8 @@ static void take_status(struct plan *p, struct volume *v, const struct copy_repo
     view->room = s->room;
     view->has_checksums = s->protocol >= 2;
     mirror_view_follow_generation(view, s);
+    /* A former holder may have learnt from its peer what the generations on record do not show. */
+    view->went_back = view->went_back || (!holds && s->went_back);
     view->is_behind = s->is_behind;
     /* A mirror that was downgraded has no generation, and is compared in full without a warning. */
     if (view->went_back && (holds || view->has_checksums))

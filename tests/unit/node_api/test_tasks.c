@@ -75,6 +75,58 @@ TEST(test_a_task_is_up_to_date_until_a_change_concerns_it)
     world_close(&w);
 }
 
+static size_t count_of(struct world *w, const char *key, const char *value)
+{
+    char filters[128];
+
+    (void)snprintf(filters, sizeof(filters), "{\"%s\":[\"%s\"]}", key, value);
+    return count(w, filters);
+}
+
+/* IDs are random, so sooner or later one begins with a short name such as "db". */
+TEST(test_the_name_of_a_service_is_no_prefix_of_an_id)
+{
+    char name[3], spec[128];
+    struct world w;
+
+    world_open_member(&w);
+    json_decref(ask_json(&w, "POST", "/services/create", SPEC("a:1", "2", ""), 201));
+    add_task(&w, find(&w, "web"), 1, 1);
+    add_task(&w, find(&w, "web"), 2, 2);
+    (void)snprintf(name, sizeof(name), "%.2s", find(&w, "web")->id.text);
+    assert_int_equal(count_of(&w, "service", name), 2);
+
+    (void)snprintf(spec, sizeof(spec),
+                   "{\"Name\":\"%s\",\"TaskTemplate\":{\"ContainerSpec\":{\"Image\":\"a\"}}}",
+                   name);
+    json_decref(ask_json(&w, "POST", "/services/create", spec, 201));
+    add_task(&w, find(&w, name), 3, 1);
+    assert_int_equal(count_of(&w, "service", name), 1);
+    assert_int_equal(count_of(&w, "service", find(&w, "web")->id.text), 2);
+    world_close(&w);
+}
+
+TEST(test_the_hostname_of_a_node_is_no_prefix_of_an_id)
+{
+    char name[3];
+    struct node other = { .id = id_from_random((const uint8_t[ID_RANDOM_LEN]){ 9 }),
+                          .description.hostname = name };
+    struct transaction t = { 0 };
+    struct world w;
+
+    world_open_member(&w);
+    json_decref(ask_json(&w, "POST", "/services/create", SPEC("a:1", "1", ""), 201));
+    add_task(&w, find(&w, "web"), 1, 1);
+    (void)snprintf(name, sizeof(name), "%.2s", w.node_id.text);
+    assert_int_equal(count_of(&w, "node", name), 1);
+
+    assert_int_equal(transaction_create(&t, OBJECT_NODE, node_object(&other)), 0);
+    assert_int_equal(world_apply(&w, &t), 0);
+    assert_int_equal(count_of(&w, "node", name), 0);
+    assert_int_equal(count_of(&w, "node", w.node_id.text), 1);
+    world_close(&w);
+}
+
 /* The client draws slots 0 to TotalCompletions - 1, and waits until each has completed. */
 TEST(test_slots_of_jobs_begin_at_0)
 {
@@ -240,6 +292,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_task_is_up_to_date_until_a_change_concerns_it),
+        cmocka_unit_test(test_the_name_of_a_service_is_no_prefix_of_an_id),
+        cmocka_unit_test(test_the_hostname_of_a_node_is_no_prefix_of_an_id),
         cmocka_unit_test(test_slots_of_jobs_begin_at_0),
         cmocka_unit_test(test_a_task_shows_its_container_once_it_starts),
         cmocka_unit_test(test_a_placement_comes_back_as_it_was_sent),

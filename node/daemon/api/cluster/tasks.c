@@ -23,22 +23,47 @@ static bool has_name(const struct filters *f, const struct task *t, const struct
     return filters_prefix(f, "name", name);
 }
 
-/* Clients give a service's or node's name as well as its id. */
-static bool has_service(const struct filters *f, const struct task *t, const struct service *s)
+static bool is_name(const struct store *store, unsigned kind, const char *text)
 {
-    return filters_prefix(f, "service", t->service_id.text) ||
-           (s != NULL && filters_exact(f, "service", s->spec.name));
+    struct store_iter it;
+
+    if (kind != OBJECT_NODE)
+        return store_find_name(store, kind, text) != NULL;
+    STORE_EACH (&it, store, OBJECT_NODE, struct node, n)
+        if (strcmp(str_or_empty(n->description.hostname), text) == 0)
+            return true;
+    return false;
+}
+
+/* Clients give a service or a node by its ID, its name, or a prefix of its ID, in that order: the
+ * filter "db" means the service of that name, and none whose ID happens to begin so. */
+static bool refers_to(const struct filters *f, const struct store *store, unsigned kind,
+                      const struct id *id, const char *name)
+{
+    const char *key = object_kind_text(kind);
+
+    for (size_t i = 0; i < filters_count(f, key) && !id_is_none(id); i++) {
+        const char *value = filters_value(f, key, i);
+        const size_t len = strlen(value);
+
+        if (strncmp(id->text, value, len) == 0 && (len == ID_LEN || !is_name(store, kind, value)))
+            return true;
+    }
+    return !filters_has(f, key) || (!str_is_empty(name) && filters_exact(f, key, name));
+}
+
+static bool has_service(const struct filters *f, const struct store *store, const struct task *t,
+                        const struct service *s)
+{
+    return refers_to(f, store, OBJECT_SERVICE, &t->service_id, s == NULL ? NULL : s->spec.name);
 }
 
 static bool has_node(const struct filters *f, const struct store *store, const struct task *t)
 {
     const struct node *n = store_node(store, &t->node_id);
 
-    if (!filters_has(f, "node"))
-        return true;
-    return (!id_is_none(&t->node_id) && filters_prefix(f, "node", t->node_id.text)) ||
-           (n != NULL && !str_is_empty(n->description.hostname) &&
-            filters_exact(f, "node", n->description.hostname));
+    return refers_to(f, store, OBJECT_NODE, &t->node_id,
+                     n == NULL ? NULL : n->description.hostname);
 }
 
 static const char *desired_text(const struct task *t)
@@ -57,8 +82,9 @@ static bool is_wanted(const struct filters *f, const struct store *store, const 
         !filters_exact(f, "_up-to-date",
                        update_is_dirty(s, t, store_node(store, &t->node_id)) ? "false" : "true"))
         return false;
-    return filters_prefix(f, "id", t->id.text) && has_name(f, t, s) && has_service(f, t, s) &&
-           has_node(f, store, t) && filters_exact(f, "desired-state", desired_text(t)) &&
+    return filters_prefix(f, "id", t->id.text) && has_name(f, t, s) &&
+           has_service(f, store, t, s) && has_node(f, store, t) &&
+           filters_exact(f, "desired-state", desired_text(t)) &&
            filters_exact(f, "runtime", "container") &&
            (filters_labels(f, "label", &t->labels) ||
             (t->spec.container != NULL && filters_labels(f, "label", &t->spec.container->labels)));

@@ -81,6 +81,16 @@ static bool has_any_gone_back(const struct mirror_world *w)
     return false;
 }
 
+/* Connected copies may still differ by a write that is on its way, or that a catch-up has yet to send. */
+static bool is_on_both_disks(const struct host *h, size_t sector)
+{
+    const uint32_t write = h->cache.image.sectors[sector];
+
+    return h->disk.files.image.sectors[sector] == write &&
+           h->peer->cache.image.sectors[sector] == write &&
+           h->peer->disk.files.image.sectors[sector] == write;
+}
+
 void add_disk_faults(struct mirror_world *w, struct host *h)
 {
     const struct mirror_options *o = &w->options;
@@ -94,7 +104,7 @@ void add_disk_faults(struct mirror_world *w, struct host *h)
     }
     if (!is_calm(w) || h->connection == 0 || is_any_damaged(w))
         return;
-    if (world_happens(h, 20 * o->damage, "has a damaged sector")) {
+    if (is_on_both_disks(h, sector) && world_happens(h, 20 * o->damage, "has a damaged sector")) {
         h->disk.damage[sector] = prng_chance(&w->random, 0.5) ? DAMAGE_ROT : DAMAGE_UNREADABLE;
         w->damages++;
     } else if (!h->has_snapshot && world_happens(h, 100 * o->snapshot, "gets a snapshot")) {

@@ -1,8 +1,11 @@
 /* Removing networks that are still in use by tasks that stop, and late reuse of addresses. */
+#include <errno.h>
 #include <stdio.h>
 
 #include "base/err.h"
+#include "node/manager/control/allocate/allocate.h"
 #include "node/manager/control/dispatch/rows.h"
+#include "tests/support/oom.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_cluster.h"
 
@@ -158,6 +161,31 @@ static void print_targets(void *text, const struct assigned *row)
                       all->items[i].target_port);
 }
 
+TEST(test_nothing_is_allocated_if_a_lease_cannot_be_restored)
+{
+    bool has_failed = true;
+    struct world w;
+
+    world_init(&w, 2);
+    (void)create_network(&w, NULL);
+    (void)create_service(&w, 2);
+    for (unsigned n = 1; has_failed; n++) {
+        struct plan p = { .store = w.store };
+        struct allocator *a;
+        bool is_ready;
+
+        assert_int_equal(allocator_new(1, &a), 0);
+        oom_fail_at(n);
+        is_ready = allocator_begin(a, &p);
+        has_failed = oom_has_failed();
+        assert_int_equal(is_ready, !has_failed);
+        assert_int_equal(p.err, has_failed ? -ENOMEM : 0);
+        assert_true(allocator_begin(a, &p));
+        allocator_free(a);
+    }
+    world_deinit(&w);
+}
+
 TEST(test_a_task_of_another_spec_is_reached_at_its_own_ports)
 {
     struct port now[] = { { .published_port = 8080, .target_port = 8000 },
@@ -195,6 +223,7 @@ int main(void)
         cmocka_unit_test(test_a_network_of_the_same_name_can_be_created_at_once),
         cmocka_unit_test(test_an_address_is_not_reused_at_once),
         cmocka_unit_test(test_a_new_leader_does_not_reuse_the_last_addresses),
+        cmocka_unit_test(test_nothing_is_allocated_if_a_lease_cannot_be_restored),
         cmocka_unit_test(test_a_task_of_another_spec_is_reached_at_its_own_ports),
     };
 

@@ -118,7 +118,8 @@ static void to_ipam(const struct network *n, struct ipam_network *out)
     }
 }
 
-static void reserve(struct ipam *ipam, const struct id *network, const struct id *owner,
+/* Returns false without memory: the address would then be given out again. */
+static bool reserve(struct ipam *ipam, const struct id *network, const struct id *owner,
                     const char *text)
 {
     struct ipam_position position = ipam_position(ipam, id_slice(network));
@@ -127,10 +128,16 @@ static void reserve(struct ipam *ipam, const struct id *network, const struct id
     int rc;
 
     if (str_is_empty(text) || parse_cidr_addr(text, &addr) < 0)
-        return;
+        return true;
     rc = ipam_reserve(ipam, id_slice(network), id_slice(owner), &addr, &why);
-    (void)rc; /* an old conflict in the store: new leases avoid the address */
     ipam_set_position(ipam, id_slice(network), position);
+    return rc != -ENOMEM; /* after an old conflict in the store, new leases avoid the address */
+}
+
+static bool reserve_pair(struct ipam *ipam, const struct id *network, const struct id *owner,
+                         const char *addr, const char *addr6)
+{
+    return reserve(ipam, network, owner, addr) && reserve(ipam, network, owner, addr6);
 }
 
 static bool holds_addresses(const struct task *t)
@@ -138,46 +145,53 @@ static bool holds_addresses(const struct task *t)
     return !task_state_is_terminal(t->status.state);
 }
 
-static void rebuild_leases(struct ipam *ipam, const struct store *s)
+static int rebuild_leases(struct ipam *ipam, const struct store *s)
 {
     struct store_iter it;
 
     STORE_EACH (&it, s, OBJECT_SERVICE, struct service, v)
-        for (size_t i = 0; i < v->endpoint.virtual_ips.count; i++)
-            reserve(ipam, &v->endpoint.virtual_ips.items[i].network_id, &v->id,
-                    v->endpoint.virtual_ips.items[i].addr);
+        for (size_t i = 0; i < v->endpoint.virtual_ips.count; i++) {
+            const struct virtual_ip *vip = &v->endpoint.virtual_ips.items[i];
+
+            if (!reserve(ipam, &vip->network_id, &v->id, vip->addr))
+                return -ENOMEM;
+        }
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
         for (size_t i = 0; i < n->gateways.count; i++) {
-            reserve(ipam, &n->gateways.items[i].network_id, &n->id, n->gateways.items[i].addr);
-            reserve(ipam, &n->gateways.items[i].network_id, &n->id, n->gateways.items[i].addr6);
+            const struct attachment_ref *g = &n->gateways.items[i];
+
+            if (!reserve_pair(ipam, &g->network_id, &n->id, g->addr, g->addr6))
+                return -ENOMEM;
         }
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
         for (size_t i = 0; i < n->claims.count; i++) {
             const struct claim *c = &n->claims.items[i];
 
-            reserve(ipam, &c->network_id, &c->id, c->addr);
-            reserve(ipam, &c->network_id, &c->id, c->addr6);
+            if (!reserve_pair(ipam, &c->network_id, &c->id, c->addr, c->addr6))
+                return -ENOMEM;
         }
+    return 0;
 }
 
-/* Until it has come to the end nothing is allocated, so the tasks behind it only lose addresses. */
-static void rebuild_some_tasks(struct allocator *a, struct plan *p)
+/* Until it has come to the end nothing is allocated, so the tasks behind it only lose addresses. After an
+ * error, the next call repeats the same tasks. */
+static int rebuild_some_tasks(struct allocator *a, const struct store *s)
 {
-    struct ipam *ipam = a->ipam;
     struct store_iter it;
-    const struct task *t = object_task(store_first_task_from(p->store, &a->next_task, &it));
+    const struct task *t = object_task(store_first_task_from(s, &a->next_task, &it));
 
     for (size_t count = 0; t != NULL && count < REBUILT_TASKS_MAX;
          count++, t = object_task(store_next(&it)))
         for (size_t i = 0; holds_addresses(t) && i < t->attachments.count; i++) {
-            reserve(ipam, &t->attachments.items[i].network_id, &t->id,
-                    t->attachments.items[i].addr);
-            reserve(ipam, &t->attachments.items[i].network_id, &t->id,
-                    t->attachments.items[i].addr6);
+            const struct attachment *at = &t->attachments.items[i];
+
+            if (!reserve_pair(a->ipam, &at->network_id, &t->id, at->addr, at->addr6))
+                return -ENOMEM;
         }
     a->lacks_tasks = t != NULL;
     if (t != NULL)
         a->next_task = t->id;
+    return 0;
 }
 
 /* Another leader may have released any address lately: one that has just taken over starts somewhere
@@ -226,11 +240,12 @@ static int rebuild(struct allocator *a, const struct store *s)
     STORE_EACH (&it, s, OBJECT_NETWORK, struct network, n)
         if (rc == 0)
             rc = restore_network(ipam, n);
+    if (rc == 0)
+        rc = rebuild_leases(ipam, s);
     if (rc < 0) {
         ipam_free(ipam);
         return rc;
     }
-    rebuild_leases(ipam, s);
     STORE_EACH (&it, s, OBJECT_NETWORK, struct network, n)
         if (n->vni != 0)
             ipam_set_position(ipam, id_slice(&n->id), next_position(a, &n->id));
@@ -243,12 +258,11 @@ static int rebuild(struct allocator *a, const struct store *s)
 
 bool allocator_begin(struct allocator *a, struct plan *p)
 {
-    if (!a->fresh && rebuild(a, p->store) < 0) {
+    if ((!a->fresh && rebuild(a, p->store) < 0) ||
+        (a->lacks_tasks && rebuild_some_tasks(a, p->store) < 0)) {
         p->err = -ENOMEM;
         return false;
     }
-    if (a->lacks_tasks)
-        rebuild_some_tasks(a, p);
     return !a->lacks_tasks;
 }
 

@@ -90,6 +90,8 @@ static void drill_comparison(struct mirror_world *w)
     damage(mirror_of(w), (sector + 1) % SECTORS);
     compare_in_full(w);
     await_health(w, "a comparison does not repair both copies");
+    world_demand(w, replica_status(holder_of(w)->replica).undecided == 0,
+                 "a comparison counts a damaged block as undecided");
 }
 
 /* The mirror has other data with a right checksum, which only the comparison can find. */
@@ -108,7 +110,8 @@ static void drill_undecided(struct mirror_world *w)
     world_demand(
         w,
         mirror->kept_count == kept_before + 1 &&
-            replica_status(holder_of(w)->replica).mended == 2 * SECTOR_LEN,
+            replica_status(holder_of(w)->replica).mended == 2 * SECTOR_LEN &&
+            replica_status(holder_of(w)->replica).undecided == 2 * SECTOR_LEN,
         "a comparison that cannot decide does not keep and count the block that it replaces");
 }
 

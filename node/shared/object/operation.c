@@ -214,6 +214,10 @@ static int describe_verification(struct operation *op, const struct volume *v)
                              "volume %s has damaged blocks that neither copy can supply, in %s; "
                              "replace those files, or restore a backup",
                              v->name, m->lost_files);
+    if (!m->is_verifying && m->undecided > 0)
+        return operation_say(op, OUTCOME_FAILED,
+                             MIRROR_UNDECIDED "; check it with the application's own tools",
+                             v->name, (double)m->undecided / 1e3);
     if (!m->is_verifying && m->repaired + m->mended > 0)
         return operation_say(
             op, OUTCOME_DONE,

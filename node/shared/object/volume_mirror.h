@@ -61,10 +61,11 @@ FIELDS_ENUM(mirror_wish, MIRROR_WISH_LIST);
 FIELDS_STRUCT(mirror_command, MIRROR_COMMAND_FIELDS);
 
 /* The progress of a full comparison. */
-#define MIRROR_SCRUB_FIELDS(X, S)                  \
-    X(S, 1, U64, ANY, number, NULL, OPTIONAL)      \
-    X(S, 2, U64, ANY, next_extent, NULL, OPTIONAL) \
-    X(S, 3, U64, ANY, mended, NULL, OPTIONAL) /* bytes that were sent to the mirror */
+#define MIRROR_SCRUB_FIELDS(X, S)                                                         \
+    X(S, 1, U64, ANY, number, NULL, OPTIONAL)                                             \
+    X(S, 2, U64, ANY, next_extent, NULL, OPTIONAL)                                        \
+    X(S, 3, U64, ANY, mended, NULL, OPTIONAL)    /* bytes that were sent to the mirror */ \
+    X(S, 4, U64, ANY, undecided, NULL, OPTIONAL) /* those of them that no checksum spoke against */
 FIELDS_STRUCT(mirror_scrub, MIRROR_SCRUB_FIELDS);
 
 /* The first few sectors that are known to be damaged in both copies. Each slot has the sector's number
@@ -108,7 +109,8 @@ bool mirror_losses_are_none(const struct mirror_losses *l);
     X(S, 23, STRUCT, mirror_losses, losses, NULL, OPTIONAL)                                        \
     X(S, 24, FIXED, SIZE(MIRROR_LOST_FILES_LEN), lost_files, NULL,                                 \
       OPTIONAL)                                          /* text, then zeros */                    \
-    X(S, 25, BOOL, ANY, was_not_flushed, NULL, OPTIONAL) /* when its machine last shut down */
+    X(S, 25, BOOL, ANY, was_not_flushed, NULL, OPTIONAL) /* when its machine last shut down */     \
+    X(S, 26, U64, ANY, undecided, NULL, OPTIONAL)        /* of `mended`, as in mirror_scrub */
 FIELDS_STRUCT(mirror_status, MIRROR_STATUS_FIELDS);
 
 #define MIRROR_PHASE_LIST(E)                                                      \
@@ -160,7 +162,9 @@ FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
     X(S, 24, STR, LEN(MIRROR_LOST_FILES_LEN), lost_files, "LostFiles", OPTIONAL)                \
     X(S, 25, ID, ANY, went_back_on, "WentBackOn",                                               \
       OPTIONAL) /* a node; until the next comparison */                                         \
-    X(S, 26, ID, ANY, not_flushed_on, "NotFlushedOn", OPTIONAL) /* the same */                  \
+    X(S, 26, ID, ANY, not_flushed_on, "NotFlushedOn",                                           \
+      OPTIONAL)                                          /* a node; until a user verifies */    \
+    X(S, 27, U64, ANY, undecided, "Undecided", OPTIONAL) /* bytes; until a user verifies */     \
     X(S, 19, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_mirror, VOLUME_MIRROR_FIELDS);
 
@@ -172,6 +176,12 @@ FIELDS_STRUCT(volume_mirror, VOLUME_MIRROR_FIELDS);
     X(S, 4, BOOL, ANY, is_off, "Off", OPTIONAL)                  \
     X(S, 5, BOOL, ANY, verifies, "Verify", OPTIONAL) /* and changes nothing else */
 FIELDS_STRUCT(mirror_request, MIRROR_REQUEST_FIELDS);
+
+/* A format for the volume's name and the kilobytes. */
+#define MIRROR_UNDECIDED                                                                         \
+    "the copies of volume %s differed in %.0f kB, and no checksum showed which was right; both " \
+    "now have "                                                                                  \
+    "the holder's data"
 
 #define MIRROR_IN_DOUBT                                                                            \
     "the cluster was restored or recovered, and one of its two nodes has not yet said which copy " \

@@ -502,6 +502,25 @@ test_a_verification_needs_checksums_on_both_copies_and_ends_warnings(UNUSED void
     assert_int_equal(ask("a", verify), ERR_CONFLICT);
 }
 
+static void test_only_a_verification_ends_the_report_of_a_possible_loss(UNUSED void **state)
+{
+    begin_with_generations();
+    t.says[t.mirror].was_not_flushed = true;
+    t.says[t.holder].undecided = 32 * KIB;
+    for (int week = 0; week < 2; week++) {
+        world_advance(&t.l.w, 7 * 24 * 3600 * SECOND);
+        run(3);
+        t.says[t.mirror].was_not_flushed = false;
+        t.says[t.holder].undecided = 0;
+    }
+    assert_true(doctor_says("shut down before volume a"));
+    assert_true(doctor_says("volume a differed in 33 kB"));
+    assert_int_equal(ask("a", (struct mirror_request){ .verifies = true }), 0);
+    run(2);
+    assert_false(doctor_says("shut down before volume a"));
+    assert_false(doctor_says("volume a differed"));
+}
+
 static void test_lost_files_are_named_while_the_holder_reports_them(UNUSED void **state)
 {
     begin(2);
@@ -820,6 +839,7 @@ int main(void)
         cmocka_unit_test_teardown(test_an_older_holder_that_has_served_gets_a_new_mirror, end),
         cmocka_unit_test_teardown(
             test_a_verification_needs_checksums_on_both_copies_and_ends_warnings, end),
+        cmocka_unit_test_teardown(test_only_a_verification_ends_the_report_of_a_possible_loss, end),
         cmocka_unit_test_teardown(test_lost_files_are_named_while_the_holder_reports_them, end),
         cmocka_unit_test_teardown(test_the_label_is_refused_where_it_could_have_no_effect, end),
         cmocka_unit_test_teardown(

@@ -344,12 +344,18 @@ static void follow_damage(struct plan *p, struct volume_mirror *m, const struct 
     char files[MIRROR_LOST_FILES_LEN + 1] = "";
 
     /* A comparison is identified by the time at which the previous comparison ended. It has read both
-     * copies, so it ends the warnings about earlier events. */
+     * copies, so it ends the warning about an older disk. A possible loss of data stays on record until a user
+     * has asked for a comparison, because the user has then seen it. */
     if (m->is_comparing && s->comparison == (uint64_t)m->compared_at) {
         m->compared_at = p->now.wall;
         m->mended = s->mended;
+        m->went_back_on = (struct id){ "" };
+        if (m->is_verifying) {
+            m->not_flushed_on = (struct id){ "" };
+            m->undecided = 0;
+        }
+        m->undecided += s->undecided;
         m->is_verifying = false;
-        m->went_back_on = m->not_flushed_on = (struct id){ "" };
     }
     if (!s->is_serving)
         return;

@@ -286,6 +286,9 @@
     F(FINDING_MIRROR_MENDED, "volume_mirror", SEVERITY_WARNING, \
       "Blocks of one copy were damaged or differed, and were replaced from the other copy.", \
       "check the disks and the memory of both nodes; `shoal volume verify {VOLUME}` reads both copies") \
+    F(FINDING_MIRROR_UNDECIDED, "volume_mirror", SEVERITY_ERROR, \
+      "Blocks of the two copies differed, and no checksum showed which was right.", \
+      "check the data with the application's own tools; `shoal volume verify {VOLUME}` ends this finding") \
     F(FINDING_MIRROR_DAMAGED, "volume_mirror", SEVERITY_ERROR, \
       "Blocks of a mirrored volume are damaged, and no other copy can supply them.", \
       "replace those files, or restore a backup with `shoal volume restore {VOLUME}`") \

@@ -31,7 +31,10 @@ static void check_damage(const struct store *s, const struct volume *v, struct c
     if (!str_is_empty(m->lost_files))
         finding_add_with(out, FINDING_MIRROR_DAMAGED, &v->id, PARTICULARS(v->name),
                          "volume %s has blocks that cannot be read, in %s", v->name, m->lost_files);
-    if (m->mended > 0 || m->repaired > 0)
+    if (m->undecided > 0)
+        finding_add_with(out, FINDING_MIRROR_UNDECIDED, &v->id, PARTICULARS(v->name),
+                         MIRROR_UNDECIDED, v->name, (double)m->undecided / 1e3);
+    else if (m->mended > 0 || m->repaired > 0)
         finding_add_with(
             out, FINDING_MIRROR_MENDED, &v->id, PARTICULARS(v->name),
             "the copies of volume %s differed; %.0f kB were repaired on its holder, and "

@@ -13,6 +13,7 @@
 
 #include <sodium.h>
 
+#include "base/byte_order.h"
 #include "base/check.h"
 #include "node/worker/mirror/protocol/impl.h"
 
@@ -108,8 +109,10 @@ static void send_differing_block(struct replica *r)
         send_intact_sectors(r, offset, damaged);
     else
         holder_send_write(r, offset, slice_of(r->block, block_len(r)));
-    if (c->is_full)
+    if (c->is_full) {
         r->scrub.mended += block_len(r);
+        r->scrub.undecided += (c->undecided >> index & 1) * block_len(r);
+    }
     c->differing &= c->differing - 1;
     if (c->differing == 0)
         pass_extents(r, 1);
@@ -174,6 +177,7 @@ bool compare_receive(struct replica *r, const struct message *m)
     if (m->value >> (r->cfg.extent_blocks - 1) > 1)
         return false;
     c->differing = m->value;
+    c->undecided = m->data.len == sizeof(c->undecided) ? be_get(m->data.ptr, m->data.len) : 0;
     if (c->differing == 0)
         pass_extents(r, 1);
     return true;
@@ -204,6 +208,7 @@ static void end_full_comparison(struct replica *r)
 {
     r->comparison_done = r->scrub.number;
     r->mended = r->scrub.mended;
+    r->undecided = r->scrub.undecided;
     r->session.comparison.is_full = false;
     (void)holder_request_flush(r); /* makes the mended blocks durable */
 }

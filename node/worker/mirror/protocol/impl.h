@@ -23,7 +23,8 @@ enum message_kind {
     MESSAGE_FLUSH = 6, /* number, 1 if the mirror has been sent all that it lacked */
     MESSAGE_FLUSHED = 7, /* number */
     MESSAGE_COMPARE = 8, /* extent, -, the hashes of its blocks */
-    MESSAGE_DIFFER = 9,  /* extent, a bit for each block that differs */
+    MESSAGE_DIFFER =
+        9, /* extent, a bit for each block that differs, 8 bytes with one for each undecided */
     /* Only in version 2 */
     MESSAGE_BEHIND = 10, /* the mirror has gone back in time: the generation heard from it before */
     MESSAGE_LEAVE = 11,  /* the mirror has recorded that it must not be promoted */
@@ -47,6 +48,7 @@ struct comparison {
     uint64_t extent;      /* the next to compare */
     uint64_t remaining;   /* extents */
     uint64_t differing;   /* the blocks of `extent` that have yet to be sent */
+    uint64_t undecided;   /* those of them that are not damaged at the mirror */
     uint64_t unrepaired;  /* the blocks of `extent` whose repair has failed */
     uint64_t blank_run;   /* the length of the run that BLANK has asked about */
     uint8_t awaited;      /* the kind of message that answers the last one; 0: none */
@@ -139,7 +141,7 @@ struct replica {
     mono_ns whole_at;     /* when a mirror that had everything was last heard */
     mono_ns dial_at;
     struct repair repair;
-    uint64_t comparison_due, comparison_done, mended;
+    uint64_t comparison_due, comparison_done, mended, undecided;
     bool is_comparison_urgent;
 };
 

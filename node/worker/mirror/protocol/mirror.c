@@ -13,6 +13,7 @@
  *   - The mirror records that it is behind before it lets the holder continue alone. */
 #include <string.h>
 
+#include "base/byte_order.h"
 #include "node/worker/mirror/protocol/impl.h"
 
 /* --- The holder's questions */
@@ -33,7 +34,7 @@ static void keep_undecided(struct replica *r, uint64_t extent, uint64_t blocks)
 static bool answer_compare(struct replica *r, const struct message *m)
 {
     struct message answer = { .kind = MESSAGE_DIFFER, .at = m->at };
-    uint8_t own[EXTENT_BLOCKS_MAX * BLOCK_HASH_LEN];
+    uint8_t own[EXTENT_BLOCKS_MAX * BLOCK_HASH_LEN], undecided[sizeof(uint64_t)];
     uint64_t damaged;
 
     if (m->at >= extent_count(r) || m->data.len != r->cfg.extent_blocks * BLOCK_HASH_LEN)
@@ -44,6 +45,10 @@ static bool answer_compare(struct replica *r, const struct message *m)
             answer.value |= UINT64_C(1) << i;
     if (r->session.stage == STAGE_CAUGHT_UP)
         keep_undecided(r, m->at, answer.value & ~damaged);
+    if (r->session.protocol >= 2) {
+        (void)be_put(undecided, answer.value & ~damaged, sizeof(undecided));
+        answer.data = slice_of(undecided, sizeof(undecided));
+    }
     replica_send(r, answer);
     return true;
 }

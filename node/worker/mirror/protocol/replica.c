@@ -268,6 +268,7 @@ struct mirror_status replica_status(const struct replica *r)
                                .remaining = r->session.comparison.remaining * extent_len(r),
                                .comparison = r->comparison_done,
                                .mended = r->mended,
+                               .undecided = r->undecided,
                                .protocol = REPLICA_PROTOCOL,
                                .is_behind = r->cfg.state.is_behind,
                                .went_back = r->cfg.state.went_back,

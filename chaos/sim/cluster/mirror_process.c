@@ -52,6 +52,11 @@ static int read_checksums(void *image, uint64_t offset, uint8_t *out, size_t len
     return 0;
 }
 
+static int save_checksums(UNUSED void *ctx)
+{
+    return 0;
+}
+
 static int write_checksums(void *image, uint64_t offset, struct slice checksums)
 {
     struct sim_image *m = image;
@@ -198,6 +203,7 @@ static void start(struct sim_image *m)
                                           .uncache = ignore_range,
                                           .read_checksums = read_checksums,
                                           .write_checksums = write_checksums,
+                                          .save_checksums = save_checksums,
                                           .begin_sync = begin_sync,
                                           .save_state = save_state,
                                           .save_bits = save_bits,

@@ -104,6 +104,16 @@ void host_write_back(struct host *h)
             h->cache.checksums.sectors[i];
 }
 
+static int save_checksums(void *ctx)
+{
+    struct host *h = ctx;
+    int err = use_disk(h);
+
+    if (takes_effect(h, err))
+        h->disk.files.checksums = h->syncing.checksums = h->cache.checksums;
+    return err;
+}
+
 static int save_state(void *ctx, const struct replica_state *state)
 {
     struct host *h = ctx;
@@ -235,6 +245,7 @@ void host_start_replica(struct host *h)
                                           .uncache = uncache,
                                           .read_checksums = read_checksums,
                                           .write_checksums = write_checksums,
+                                          .save_checksums = save_checksums,
                                           .begin_sync = begin_sync,
                                           .save_state = save_state,
                                           .save_bits = save_bits,

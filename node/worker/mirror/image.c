@@ -311,3 +311,8 @@ int mirror_image_write_checksums(const struct mirror_image *m, uint64_t offset,
 {
     return m->checksums_fd < 0 ? 0 : write_at(m->checksums_fd, CHECKSUMS_AT + offset, checksums);
 }
+
+int mirror_image_save_checksums(const struct mirror_image *m)
+{
+    return m->checksums_fd >= 0 && fdatasync(m->checksums_fd) < 0 ? -errno : 0;
+}

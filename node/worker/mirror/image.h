@@ -62,6 +62,7 @@ NODISCARD int mirror_image_read_checksums(const struct mirror_image *m, uint64_t
                                           uint8_t *out, size_t len);
 NODISCARD int mirror_image_write_checksums(const struct mirror_image *m, uint64_t offset,
                                            struct slice checksums);
+NODISCARD int mirror_image_save_checksums(const struct mirror_image *m);
 void mirror_image_uncache(const struct mirror_image *m, uint64_t offset, size_t len);
 void mirror_image_keep(const struct mirror_image *m, uint64_t offset, struct slice data);
 

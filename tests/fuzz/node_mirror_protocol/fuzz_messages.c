@@ -34,6 +34,11 @@ static int read_checksums(UNUSED void *ctx, uint64_t offset, uint8_t *out, size_
     return 0;
 }
 
+static int save_checksums(UNUSED void *ctx)
+{
+    return 0;
+}
+
 static int write_checksums(UNUSED void *ctx, uint64_t offset, struct slice data)
 {
     CHECK(offset < sizeof(checksums) && data.len <= sizeof(checksums) - offset);
@@ -83,6 +88,7 @@ static void feed(uint8_t key, const uint8_t *data, size_t len)
                                           .uncache = uncache,
                                           .read_checksums = read_checksums,
                                           .write_checksums = write_checksums,
+                                          .save_checksums = save_checksums,
                                           .begin_sync = begin_sync,
                                           .save_state = save_state,
                                           .save_bits = save_bits,

@@ -90,6 +90,11 @@ static void begin_sync(UNUSED void *ctx, bool with_checksums)
     server.is_sync_due = true; /* after the mirror was asked, which has the longer way */
 }
 
+static int save_checksums(UNUSED void *ctx)
+{
+    return mirror_image_save_checksums(&server.image);
+}
+
 static int save_state(UNUSED void *ctx, const struct replica_state *state)
 {
     int rc = 0;
@@ -135,9 +140,8 @@ static void *run_syncs(UNUSED void *arg)
     for (bool with_checksums; read(server.sync_pair[1], &with_checksums, 1) == 1;) {
         int err = fdatasync(MIRROR_IMAGE_FD) < 0 ? -errno : 0;
 
-        if (err == 0 && with_checksums && server.image.checksums_fd >= 0 &&
-            fdatasync(server.image.checksums_fd) < 0)
-            err = -errno;
+        if (err == 0 && with_checksums)
+            err = mirror_image_save_checksums(&server.image);
         CHECK(write(server.sync_pair[1], &err, sizeof(err)) == sizeof(err));
     }
     return NULL;
@@ -287,6 +291,7 @@ static int open_replica(const char *dir)
                                           .uncache = uncache,
                                           .read_checksums = read_checksums,
                                           .write_checksums = write_checksums,
+                                          .save_checksums = save_checksums,
                                           .begin_sync = begin_sync,
                                           .save_state = save_state,
                                           .save_bits = save_bits,

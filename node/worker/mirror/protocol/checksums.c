@@ -101,9 +101,20 @@ static bool is_tombstone(const struct replica *r, uint64_t offset, const uint8_t
     return true;
 }
 
+/* A listed sector keeps its checksum over a crash. So that checksum must be on disk before the list is, and
+ * must not be that of older data, which an outdated mirror could match. Overwrites the entries in memory. */
 void losses_add(struct replica *r, uint64_t offset)
 {
-    mirror_losses_add(&r->losses, offset / r->cfg.sector_len);
+    const uint64_t sector = offset / r->cfg.sector_len;
+    struct mirror_losses next = r->losses;
+
+    mirror_losses_add(&next, sector);
+    if (mirror_losses_have(&r->losses, sector) || !mirror_losses_have(&next, sector))
+        return;
+    set_entry(r, 0, CHECKSUM_UNKNOWN);
+    if ((!is_stale(r, offset / extent_len(r)) || write_entries(r, offset, 1)) &&
+        replica_check(r, r->cfg.io->save_checksums(r->cfg.ctx)))
+        r->losses = next;
 }
 
 /* --- Writing */
@@ -113,8 +124,11 @@ static bool write_in_extent(struct replica *r, uint64_t offset, struct slice dat
     const size_t len = r->cfg.sector_len, count = data.len / len;
     bool has_ended_loss = false;
 
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < count; i++)
         set_entry(r, i, checksum_of(r, data.ptr + i * len));
+    if (!write_entries(r, offset, count))
+        return false;
+    for (size_t i = 0; i < count; i++) {
         if (is_tombstone(r, offset + i * len, data.ptr + i * len)) {
             losses_add(r, offset + i * len);
         } else if (mirror_losses_have(&r->losses, offset / len + i)) {
@@ -123,7 +137,7 @@ static bool write_in_extent(struct replica *r, uint64_t offset, struct slice dat
         }
     }
     /* After a crash, a sector that was still listed as lost would fail its old checksum. */
-    return write_entries(r, offset, count) && (!has_ended_loss || generation_save(r, r->cfg.state));
+    return r->disk_error == 0 && (!has_ended_loss || generation_save(r, r->cfg.state));
 }
 
 /* Returns false once the disk has failed. */

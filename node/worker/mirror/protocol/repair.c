@@ -42,7 +42,7 @@ static void finish(struct replica *r, uint64_t lost)
 
         /* A listed sector may read well again, if its error was transient. */
         if ((lost >> i & 1) != 0)
-            mirror_losses_add(&r->losses, sector);
+            losses_add(r, sector * r->cfg.sector_len);
         else
             mirror_losses_remove(&r->losses, sector);
     }

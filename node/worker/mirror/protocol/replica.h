@@ -49,7 +49,8 @@ struct replica_io {
     int (*read_checksums)(void *ctx, uint64_t offset, uint8_t *out, size_t len);
     int (*write_checksums)(void *ctx, uint64_t offset, struct slice checksums);
     void (*begin_sync)(void *ctx, bool with_checksums); /* one at a time, until replica_synced() */
-    /* These three are on disk when they return. A crash leaves the state, and each byte, old or new. */
+    /* These four are on disk when they return. A crash leaves the state, and each byte, old or new. */
+    int (*save_checksums)(void *ctx); /* all that were written */
     int (*save_state)(void *ctx, const struct replica_state *state);
     int (*save_bits)(void *ctx, enum replica_bitmap which, size_t offset, struct slice bits);
     void (*keep)(void *ctx, uint64_t offset, struct slice data); /* may be right, and is replaced */

@@ -167,6 +167,31 @@ static void drill_loss_and_crash(struct mirror_world *w)
                  "a crash turns a lost sector into data");
 }
 
+/* The mirror lacks the last write to a lost sector, and the checksum on the holder's disk may still be that of
+ * the mirror's data. */
+static void drill_loss_and_outdated_mirror(struct mirror_world *w)
+{
+    const size_t sector = any_sector(w);
+    struct host *holder = holder_of(w);
+
+    world_write(holder, sector, 1, /*flushes=*/true);
+    world_run_steps(w, 3 * DRILL_STEPS);
+    w->keeps_stalls = holder->is_stalled[STALL_NETWORK] = true;
+    replica_disconnect(holder->replica);
+    world_write(holder, sector, 1, /*flushes=*/true);
+    world_run_steps(w, 500);
+    holder->disk.damage[sector] = DAMAGE_UNREADABLE;
+    world_demand(w, read_sector(w, sector) == -EIO,
+                 "a damaged sector can be read without a mirror");
+    world_run_steps(w, 200);
+    host_stop_replica(holder, /*loses_power=*/true);
+    holder->disk.damage[sector] = DAMAGE_UNREADABLE;
+    holder->is_stalled[STALL_NETWORK] = false;
+    world_run_steps(w, DRILL_STEPS);
+    world_demand(w, holder->epoch != 0 && read_sector(w, sector) == -EIO,
+                 "a lost sector gets the data of an outdated mirror");
+}
+
 static void drill_exit(struct mirror_world *w)
 {
     struct host *h = prng_chance(&w->random, 0.5) ? holder_of(w) : mirror_of(w);
@@ -184,6 +209,20 @@ static void drill_exit(struct mirror_world *w)
     host_stop_replica(h, /*loses_power=*/true);
     world_run_steps(w, 100);
     await_health(w, "the volume does not return after a clean exit");
+}
+
+/* The network delivers a greeting of the holder's previous process after the next has connected. */
+static void drill_late_greeting(struct mirror_world *w)
+{
+    struct host *holder = holder_of(w);
+    uint8_t hello[REPLICA_HELLO_LEN], refusal[REPLICA_HEAD_LEN];
+
+    memcpy(hello, holder->hello, sizeof(hello));
+    host_stop_replica(holder, /*loses_power=*/false);
+    world_run_steps(w, 100);
+    await_health(w, "the volume does not return after a restart of its holder");
+    world_demand(w, !replica_accept(mirror_of(w)->replica, REPLICA_PROTOCOL, hello, refusal),
+                 "the mirror accepts a holder of an earlier epoch");
 }
 
 /* The copy misses a write whose marks are cleared since, so only its generation shows that. */
@@ -234,7 +273,7 @@ void run_drills(struct mirror_world *w)
     await_health(w, "a comparison leaves a damaged sector");
     if (w->violation != NULL)
         return;
-    switch (prng_below(&w->random, 9)) {
+    switch (prng_below(&w->random, 11)) {
     case 0:
         drill_read(w);
         break;
@@ -261,6 +300,13 @@ void run_drills(struct mirror_world *w)
         break;
     case 7:
         drill_exit(w);
+        break;
+    case 8:
+        w->is_drilling = true;
+        drill_loss_and_outdated_mirror(w);
+        break;
+    case 9:
+        drill_late_greeting(w);
         break;
     default:
         drill_shutdown(w);

@@ -35,6 +35,8 @@ static void finish(struct replica *r, uint64_t lost)
 {
     struct comparison *c = &r->session.comparison;
     struct repair *p = &r->repair;
+    const uint64_t extent = p->block / extent_len(r);
+    const uint64_t block_in_extent = p->block % extent_len(r) / block_len(r);
 
     p->is_running = false;
     for (size_t i = 0; i < r->cfg.block_sectors; i++) {
@@ -52,8 +54,8 @@ static void finish(struct replica *r, uint64_t lost)
     p->failed_block = p->block;
     p->failed_sectors = lost;
     p->failed_until = 0;
-    if (p->block / extent_len(r) == c->extent)
-        c->unrepaired |= UINT64_C(1) << (p->block % extent_len(r) / block_len(r));
+    if (extent == c->extent)
+        c->unrepaired |= UINT64_C(1) << block_in_extent;
 }
 
 /* Returns a bit for each sector of `block` that the range covers. */

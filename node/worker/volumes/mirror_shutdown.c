@@ -81,7 +81,7 @@ static int begin_flush(void *shutdown, UNUSED int dir_fd, const char *id)
     if (!mirrored_by(target.text, id))
         return 0;
     f = malloc(sizeof(*f));
-    if (f == NULL || mirror_run_mounter(&flush.unmounter, "unmount", flush.dir.text, target.text,
+    if (f == NULL || mirror_run_mounter(&flush.unmounter, "shut-down", flush.dir.text, target.text,
                                         s->run_dir, &why) < 0) {
         give_up(s, &flush, why.text);
         free(f);

@@ -85,3 +85,14 @@ daemon_start 3
 expect_mirror_on 2
 expect_within 60 db_is_on 3
 expect_prints saved cat "$(mounted_on 3)/work"
+
+say "-- a last flush that fails is an error of the shutdown, and reaches the owner"
+expect_exit 0 shoal 1 service scale db=0
+daemon_stop 3
+echo unsaved >"$(mounted_on 3)/unsaved"
+pid=$(mirror_pid 3)
+kill -KILL "$pid"
+expect_within 30 ended "$pid"
+expect_error 'the last writes to volume data were not flushed' eval '(shut_down 3)'
+daemon_start 3
+expect_match_within 60 'h3 shut down before volume data was flushed' shoal 1 doctor

@@ -16,6 +16,9 @@ NODISCARD int mount_copy(const char *dir, const char *target, const char *namesp
                          struct errmsg *why);
 NODISCARD int unmount_copy(const char *dir, const char *target, const char *namespace,
                            struct errmsg *why);
+/* As unmount_copy(), but a flush that fails is an error. */
+NODISCARD int shut_down_copy(const char *dir, const char *target, const char *namespace,
+                             struct errmsg *why);
 
 /* Writes the file MIRROR_LOST_FILES in `dir`: the line `sectors`, which has a comma after each number; then '!' if the
  * answer is final, else '?'; then the names of the files. Only a final answer leaves unused sectors out. */

@@ -23,6 +23,8 @@ int main(int argc, char **argv)
         rc = mount_copy(argv[2], argv[3], argv[4], &why);
     else if (argc == 5 && strcmp(argv[1], "unmount") == 0)
         rc = unmount_copy(argv[2], argv[3], argv[4], &why);
+    else if (argc == 5 && strcmp(argv[1], "shut-down") == 0)
+        rc = shut_down_copy(argv[2], argv[3], argv[4], &why);
     else if (argc == 5 && strcmp(argv[1], "name-losses") == 0)
         rc = name_losses(argv[2], argv[3], strcmp(argv[4], "final") == 0, &why);
     if (rc < 0)

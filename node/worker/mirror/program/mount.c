@@ -112,15 +112,31 @@ int mount_copy(const char *dir, const char *target, const char *namespace, struc
     return rc < 0 ? errmsg_system(why, rc, "cannot mount %s", target) : 0;
 }
 
-/* Unmounting flushes nothing while another namespace has a copy of the mount. If the sync fails, the device
- * is dead already, and that was a crash. */
-int unmount_copy(const char *dir, const char *target, const char *namespace, struct errmsg *why)
+/* Unmounting flushes nothing while another namespace has a copy of the mount. */
+static int flush_and_unmount(const char *dir, const char *target, const char *namespace,
+                             int *out_flush_err, struct errmsg *why)
 {
     int namespaces[NAMESPACES], rc = begin(dir, namespace, namespaces, why);
     int root = open(target, O_RDONLY | O_CLOEXEC);
 
-    if (root >= 0 && syncfs(root) == 0)
-        (void)fsync(root);
+    *out_flush_err = root < 0 || syncfs(root) < 0 || fsync(root) < 0 ? -errno : 0;
     fd_close(root);
     return rc < 0 ? rc : detach_data(target, namespaces, why);
+}
+
+/* If the flush fails, the device is dead already, and the daemon has treated that as a crash. */
+int unmount_copy(const char *dir, const char *target, const char *namespace, struct errmsg *why)
+{
+    int ignored;
+
+    return flush_and_unmount(dir, target, namespace, &ignored, why);
+}
+
+int shut_down_copy(const char *dir, const char *target, const char *namespace, struct errmsg *why)
+{
+    int flush_err, rc = flush_and_unmount(dir, target, namespace, &flush_err, why);
+
+    if (rc < 0 || flush_err == 0 || flush_err == -ENOENT)
+        return rc;
+    return errmsg_system(why, flush_err, "cannot flush %s", target);
 }

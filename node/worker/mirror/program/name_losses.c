@@ -13,6 +13,7 @@
 
 #define DEBUGFS_MS 600000
 #define NAME_LEN   200
+#define INCOMPLETE "at least " /* begins a list that may lack files */
 
 /* Copies the rest of the first line of the answer that begins with `start`. False: there is none. */
 static bool ask_debugfs(const char *file, const char *request, const char *start,
@@ -37,14 +38,6 @@ static bool ask_debugfs(const char *file, const char *request, const char *start
     return line != NULL;
 }
 
-/* A name is any bytes, but a report must be valid text. */
-static void keep_ascii(char *text)
-{
-    for (; *text != '\0'; text++)
-        if (*text < ' ' || *text > '~')
-            *text = '?';
-}
-
 static bool find_file(const char *image, uint64_t block, char out[NAME_LEN])
 {
     char inode[NAME_LEN];
@@ -67,10 +60,11 @@ static bool is_unused(const char *image, uint64_t block)
 int name_losses(const char *dir, const char *sectors, bool is_final, struct errmsg *why)
 {
     const struct path image = path_of("%s/image", dir);
-    char text[MIRROR_LOST_FILES_LEN] = "", name[NAME_LEN], previous[NAME_LEN] = "";
+    char text[MIRROR_LOST_FILES_LEN - sizeof(INCOMPLETE)] = "", name[NAME_LEN],
+                                      previous[NAME_LEN] = "";
     uint64_t blocks[MIRROR_LOSSES_MAX];
     size_t count = 0;
-    bool has_all_files = true;
+    bool has_all_files = true, is_cut = false;
     int rc;
 
     for (const char *at = sectors;
@@ -87,16 +81,19 @@ int name_losses(const char *dir, const char *sectors, bool is_final, struct errm
                 continue;
             (void)snprintf(name, sizeof(name), "block %" PRIu64 " of its file system", blocks[i]);
         }
-        keep_ascii(name);
-        if (strcmp(name, previous) != 0 &&
-            snprintf(text + used, sizeof(text) - used, "%s%s", used == 0 ? "" : ", ", name) < 0)
-            break;
+        if (strcmp(name, previous) == 0)
+            continue;
+        if (used + strlen(", ") + strlen(name) >= sizeof(text)) {
+            is_cut = true;
+            continue;
+        }
+        (void)snprintf(text + used, sizeof(text) - used, "%s%s", used == 0 ? "" : ", ", name);
         memcpy(previous, name, sizeof(previous));
     }
     rc = file_replace_in(
         dir, MIRROR_LOST_FILES,
         slice_of_str(path_of("%.100s\n%c%s%s", sectors, is_final || has_all_files ? '!' : '?',
-                             count == MIRROR_LOSSES_MAX ? "at least " : "", text)
+                             is_cut || count == MIRROR_LOSSES_MAX ? INCOMPLETE : "", text)
                          .text),
         0600, FILE_SYNCED);
     return rc < 0 ? errmsg_system(why, rc, "cannot write %s/" MIRROR_LOST_FILES, dir) : 0;

@@ -15,6 +15,7 @@
 #include "base/byte_order.h"
 #include "base/err.h"
 #include "base/sys/file.h"
+#include "base/unconst.h"
 
 #define HEADER_LEN 512 /* one sector, which a disk writes whole or not at all */
 #define SUM_LEN    16
@@ -225,7 +226,7 @@ int mirror_image_save_state(struct mirror_image *m, const struct replica_state *
 int mirror_image_save_bits(const struct mirror_image *m, enum replica_bitmap which, size_t offset,
                            struct slice bits)
 {
-    const struct iovec bytes = { (void *)(uintptr_t)bits.ptr, bits.len };
+    const struct iovec bytes = { unconst(bits.ptr), bits.len };
 
     if (which == BITMAP_MARKS)
         return write_at(m->state_fd, MARKS_AT + offset, bits);

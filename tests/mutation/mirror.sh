@@ -14,16 +14,25 @@ for file in "$protocol"/*.c "$sets" chaos/sim/mirror/*.c chaos/sim/{program,trac
     compile "$file" <"./$file"
 done
 
+link() { # PROGRAM
+    # shellcheck disable=SC2046
+    cc -o "$work/$1" "$work"/*.o "${SHOAL_BUILD:-build/ci}/libshoal_base.a" \
+        $(pkg-config --libs msgpack 2>/dev/null || pkg-config --libs msgpack-c) -ljansson -lsodium -lm
+}
+link unchanged
+
 plant() { # MEANING FILE OLD NEW
     local text found
     text=$(<"$2")
     mv "$work/${2//\//_}.o" "$work/sound"
     compile "$2" <<<"${text/"$3"/"$4"}"
-    # shellcheck disable=SC2046
-    cc -o "$work/sim" "$work"/*.o "${SHOAL_BUILD:-build/ci}/libshoal_base.a" \
-        $(pkg-config --libs msgpack 2>/dev/null || pkg-config --libs msgpack-c) -ljansson -lsodium -lm
+    link sim
     found=$("$work/sim" --once --count 1000 | grep FAILED || true)
-    [[ $text == *"$3"* && -n $found ]] || { found="NOT NOTICED" failed=1; }
+    if [[ $text != *"$3"* || -z $found ]]; then
+        found="NOT NOTICED" failed=1
+    elif ! "$work/unchanged" --once --seed "$(cut -d ' ' -f 2 <<<"$found")" >/dev/null; then
+        found="FAILS WITHOUT THE BUG TOO: $found" failed=1
+    fi
     echo "$1: $found"
     mv "$work/sound" "$work/${2//\//_}.o"
 }

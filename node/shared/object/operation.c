@@ -205,27 +205,42 @@ int operation_of_move(struct operation *op, const struct volume *v)
                          v->state == VOLUME_MISSING ? "missing " : "", str_or_empty(v->node_name));
 }
 
-static int describe_verification(struct operation *op, const struct volume *v)
+static int describe_verified(struct operation *op, const struct volume *v)
 {
     const struct volume_mirror *m = v->mirror;
 
-    if (!m->is_verifying && !str_is_empty(m->lost_files))
+    op->ended_at = m->verified_at;
+    if (!str_is_empty(m->lost_files))
         return operation_say(op, OUTCOME_FAILED,
                              "volume %s has damaged blocks that neither copy can supply, in %s; "
                              "replace those files, or restore a backup",
                              v->name, m->lost_files);
-    if (!m->is_verifying && m->undecided > 0)
+    if (m->undecided > 0)
         return operation_say(op, OUTCOME_FAILED,
                              MIRROR_UNDECIDED "; check it with the application's own tools",
                              v->name, (double)m->undecided / 1e3);
-    if (!m->is_verifying && m->repaired + m->mended > 0)
+    if (m->repaired + m->mended > 0)
         return operation_say(
             op, OUTCOME_DONE,
             "both copies of volume %s are intact now; %.0f kB were repaired on its "
             "holder, and %.0f kB on its mirror",
             v->name, (double)m->repaired / 1e3, (double)m->mended / 1e3);
+    return operation_say(op, OUTCOME_DONE, "both copies of volume %s are intact", v->name);
+}
+
+static int describe_verification(struct operation *op, const struct volume *v)
+{
+    const struct volume_mirror *m = v->mirror;
+
+    if (m == NULL || m->phase == MIRROR_OFF)
+        return operation_say(op, OUTCOME_FAILED,
+                             "volume %s is not mirrored, so it has no checksums to verify",
+                             v->name);
+    if (!str_is_empty(m->of_holder.error))
+        return operation_say(op, OUTCOME_FAILED, "the mirror of volume %s: %s", v->name,
+                             m->of_holder.error);
     if (!m->is_verifying)
-        return operation_say(op, OUTCOME_DONE, "both copies of volume %s are intact", v->name);
+        return m->verified_at == 0 ? 0 : describe_verified(op, v);
     if (!m->set.is_in_sync)
         return proceed(op, "waiting for the mirror");
     /* Nothing remains both before the holder has begun and after it has ended. */
@@ -242,13 +257,12 @@ int operation_of_mirror(struct operation *op, const struct volume *v)
     const struct volume_mirror *m = v->mirror;
     const char *error;
 
+    if (strcmp(str_or_empty(op->instance), "verify") == 0)
+        return describe_verification(op, v);
     if (m == NULL) /* the instance "off" waits for this */
         return str_is_empty(op->instance)
                    ? 0
                    : operation_say(op, OUTCOME_DONE, "volume %s is a plain volume", v->name);
-    if (strcmp(str_or(op->instance, ""), "verify") == 0 && str_is_empty(m->of_holder.error) &&
-        m->phase != MIRROR_OFF)
-        return describe_verification(op, v);
     error = str_or(m->failure, m->size == 0 ? "" : str_or(m->of_holder.error, m->of_mirror.error));
     if (!str_is_empty(error) || mirror_is_in_doubt(m))
         return operation_say(op, OUTCOME_FAILED, "the mirror of volume %s: %s", v->name,

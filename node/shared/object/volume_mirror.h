@@ -165,6 +165,7 @@ FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
     X(S, 26, ID, ANY, not_flushed_on, "NotFlushedOn",                                           \
       OPTIONAL)                                          /* a node; until a user verifies */    \
     X(S, 27, U64, ANY, undecided, "Undecided", OPTIONAL) /* bytes; until a user verifies */     \
+    X(S, 28, TIME, ANY, verified_at, "VerifiedAt", OPTIONAL)                                    \
     X(S, 19, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_mirror, VOLUME_MIRROR_FIELDS);
 
@@ -174,14 +175,13 @@ FIELDS_STRUCT(volume_mirror, VOLUME_MIRROR_FIELDS);
     X(S, 2, U64, ANY, size, "Size", OPTIONAL)                    \
     X(S, 3, U32, RANGE(0, 2), min_copies, "MinCopies", OPTIONAL) \
     X(S, 4, BOOL, ANY, is_off, "Off", OPTIONAL)                  \
-    X(S, 5, BOOL, ANY, verifies, "Verify", OPTIONAL) /* and changes nothing else */
+    X(S, 5, BOOL, ANY, verifies, "Verify", OPTIONAL) /* only by itself */
 FIELDS_STRUCT(mirror_request, MIRROR_REQUEST_FIELDS);
 
 /* A format for the volume's name and the kilobytes. */
-#define MIRROR_UNDECIDED                                                                         \
-    "the copies of volume %s differed in %.0f kB, and no checksum showed which was right; both " \
-    "now have "                                                                                  \
-    "the holder's data"
+#define MIRROR_UNDECIDED                                                                    \
+    "the copies of volume %s differed in %.0f kB, and no checksum showed which was right; " \
+    "both now have the holder's data"
 
 #define MIRROR_IN_DOUBT                                                                            \
     "the cluster was restored or recovered, and one of its two nodes has not yet said which copy " \

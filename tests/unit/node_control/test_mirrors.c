@@ -492,9 +492,20 @@ test_a_verification_needs_checksums_on_both_copies_and_ends_warnings(UNUSED void
     t.says[t.mirror].was_not_flushed = false;
     run(1);
     assert_true(doctor_says("shut down before volume a was flushed"));
+    assert_int_equal(ask("a", (struct mirror_request){ .verifies = true, .is_off = true }),
+                     ERR_INVALID);
+    assert_int_equal(ask("a", (struct mirror_request){ .verifies = true, .size = GIB }),
+                     ERR_INVALID);
+    assert_int_equal(ask("a", (struct mirror_request){ .verifies = true, .min_copies = 2 }),
+                     ERR_INVALID);
+    assert_int_equal(
+        ask("a", (struct mirror_request){ .verifies = true, .node = t.l.w.nodes[t.third].text }),
+        ERR_INVALID);
     assert_int_equal(ask("a", verify), 0);
     assert_true(mirror_of("a")->is_verifying);
+    assert_int_equal(mirror_of("a")->verified_at, 0);
     run(2);
+    assert_true(mirror_of("a")->verified_at > 0);
     assert_false(mirror_of("a")->is_verifying);
     assert_false(doctor_says("shut down before volume a"));
     disconnect_copies();

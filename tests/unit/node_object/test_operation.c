@@ -235,22 +235,27 @@ TEST(test_a_standby_copy_is_done_only_after_the_refresh_that_was_asked_for)
 }
 
 #define MIRRORED(more) "'Mirror':{'Set':{'Size':4000000,'InSync':true}" more "}"
+#define VERIFIED(more) MIRRORED(",'VerifiedAt':'" T1 "'" more)
 #define VERIFY         "mirror:v:verify"
+#define NOT_MIRRORED   " failed - 0/0: volume v is not mirrored, so it has no checksums to verify"
 
 TEST(test_a_verification_says_intact_only_if_checksums_decided_each_difference)
 {
     static const struct row rows[] = {
         { VERIFY, MIRRORED(",'Verifying':true,'Remaining':1000000,'Undecided':1"),
           VERIFY " in_progress verifying 3000000/4000000: verifying: 1 MB to read" },
-        { VERIFY, MIRRORED(""), VERIFY " done - 0/0: both copies of volume v are intact" },
-        { VERIFY, MIRRORED(",'Repaired':4000,'Mended':8000"),
+        { VERIFY, MIRRORED(""), UNKNOWN(VERIFY) },
+        { VERIFY, "", VERIFY NOT_MIRRORED },
+        { VERIFY, VERIFIED(",'Phase':'off'"), VERIFY NOT_MIRRORED },
+        { VERIFY, VERIFIED(""), VERIFY " done - 0/0: both copies of volume v are intact" },
+        { VERIFY, VERIFIED(",'Repaired':4000,'Mended':8000"),
           VERIFY " done - 0/0: both copies of volume v are intact now; 4 kB were repaired on its "
                  "holder, and 8 kB on its mirror" },
-        { VERIFY, MIRRORED(",'Mended':8000,'Undecided':2000"),
+        { VERIFY, VERIFIED(",'Mended':8000,'Undecided':2000"),
           VERIFY
           " failed - 0/0: the copies of volume v differed in 2 kB, and no checksum showed which "
           "was right; both now have the holder's data; check it with the application's own tools" },
-        { VERIFY, MIRRORED(",'LostFiles':'a','Undecided':2000"),
+        { VERIFY, VERIFIED(",'LostFiles':'a','Undecided':2000"),
           VERIFY " failed - 0/0: volume v has damaged blocks that neither copy can supply, in a; "
                  "replace those files, or restore a backup" },
     };

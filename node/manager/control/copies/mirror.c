@@ -246,10 +246,14 @@ static int check_request(const struct plan *p, const struct volume *v,
 }
 
 /* Handles a request to read and compare both copies now. */
-static int request_verification(struct volume *v, struct errmsg *why)
+static int request_verification(struct volume *v, const struct mirror_request *r,
+                                struct errmsg *why)
 {
     struct volume_mirror *m = v->mirror;
 
+    if (!str_is_empty(r->node) || r->size != 0 || r->min_copies != 0 || r->is_off)
+        return errmsg_set(why, ERR_INVALID,
+                          "a request with Verify cannot change the mirror too; send two requests");
     if (!volume_is_mirrored(v))
         return errmsg_set(why, ERR_CONFLICT,
                           "it is not mirrored, so it has no checksums to verify");
@@ -303,7 +307,7 @@ int mirror_request(struct plan *p, const struct volume *seen, const struct node 
     if (v == NULL)
         return -ENOMEM;
     if (r->verifies)
-        return request_verification(v, why);
+        return request_verification(v, r, why);
     if (r->is_off)
         return request_end(p, &g, v, why);
     if ((rc = check_request(p, v, r, why)) < 0)

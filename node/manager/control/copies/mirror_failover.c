@@ -353,6 +353,7 @@ static void follow_damage(struct plan *p, struct volume_mirror *m, const struct 
         if (m->is_verifying) {
             m->not_flushed_on = (struct id){ "" };
             m->undecided = 0;
+            m->verified_at = p->now.wall;
         }
         m->undecided += s->undecided;
         m->is_verifying = false;

@@ -476,6 +476,37 @@ static void test_an_older_holder_that_has_served_gets_a_new_mirror(UNUSED void *
     assert_true(doctor_says("had gone back"));
 }
 
+static void test_a_user_can_fail_over_from_an_older_holder(UNUSED void **state)
+{
+    begin_with_generations();
+    disconnect_copies();
+    run(2);
+    t.is_unmounted[0] = t.is_unmounted[1] = true;
+    t.says[t.holder] = (struct mirror_status){ .generation = 8, .wish = WISH_RESTART };
+    assert_held_by(t.holder);
+    assert_int_equal(request(&t.l, REQUEST_FAILOVER, "a", 0), 0);
+    assert_held_by(t.mirror);
+    assert_int_equal(t.l.disks[t.holder][0].discards, 0);
+}
+
+static void test_a_mirror_that_refuses_a_serving_holder_is_set_aside(UNUSED void **state)
+{
+    struct id newer;
+
+    begin_with_generations();
+    newer = mirror_of("a")->set.mirror.id;
+    t.says[t.mirror].has_refused_holder = true;
+    run(1); /* while it is in sync, the holder has acknowledged nothing without it */
+    assert_true(id_equal(&mirror_of("a")->set.mirror.id, &newer));
+    disconnect_copies();
+    run(2);
+    t.says[t.mirror].has_refused_holder = false;
+    assert_held_by(t.holder);
+    assert_false(id_equal(&mirror_of("a")->set.mirror.id, &newer));
+    assert_int_equal(t.l.disks[t.mirror][0].discards, 0);
+    assert_true(doctor_says("had gone back"));
+}
+
 /* --- Damage */
 
 static void
@@ -847,6 +878,8 @@ int main(void)
             test_a_holder_that_was_promoted_after_it_had_left_gives_the_role_back, end),
         cmocka_unit_test_teardown(test_a_user_decides_about_an_older_holder_whose_mirror_is_behind,
                                   end),
+        cmocka_unit_test_teardown(test_a_user_can_fail_over_from_an_older_holder, end),
+        cmocka_unit_test_teardown(test_a_mirror_that_refuses_a_serving_holder_is_set_aside, end),
         cmocka_unit_test_teardown(test_an_older_holder_that_has_served_gets_a_new_mirror, end),
         cmocka_unit_test_teardown(
             test_a_verification_needs_checksums_on_both_copies_and_ends_warnings, end),

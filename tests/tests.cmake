@@ -144,6 +144,7 @@ set(sim $<TARGET_FILE:sim_cluster>)
 set(seeds ${CMAKE_SOURCE_DIR}/tests/scenario/sim)
 shoal_add_test(scenario/sim/raft 300 $<TARGET_FILE:sim_raft> --seed 1 --count 300)
 shoal_add_test(scenario/sim/mirror 300 $<TARGET_FILE:sim_mirror> --once --seed 1 --count 200)
+shoal_add_test(scenario/sim/mirror_replay 300 $<TARGET_FILE:sim_mirror> --seed 201 --count 20)
 set(count 20)
 if(SHOAL_SANITIZE OR CMAKE_CROSSCOMPILING) # four times as slow, or more
   set(count 5)

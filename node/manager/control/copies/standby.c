@@ -20,6 +20,7 @@
  *   - The copies of a task's volumes on one node are refreshed together or not at all. A database
  *     with its log on a second volume can start only from copies of the same moment.
  *   - A refresh yields to a move or a restore, and is due again as soon as that operation ends. */
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -123,7 +124,7 @@ int standby_request(struct plan *p, const struct volume *seen, const struct node
         return 0;
     }
     if (v->standby == NULL && (v->standby = calloc(1, sizeof(*v->standby))) == NULL)
-        return errmsg_set(why, ERR_UNAVAILABLE, "out of memory");
+        return p->err = errmsg_set(why, -ENOMEM, "out of memory");
     if (!id_equal(&v->standby->copy.node_id, &on->id))
         change_node_of_set(p, v, &on->id);
     v->standby->interval = interval;

@@ -80,18 +80,22 @@ static int find_secret(const struct plan *p, const char *name, struct id *out, s
     return 0;
 }
 
-static size_t length_of_trial(const struct trial_task *task)
+static size_t length_of_trial(struct plan *p, const struct trial_task *task)
 {
     struct buf bytes;
     size_t len;
+    int rc;
 
     buf_init(&bytes, COMMANDS_LEN_MAX);
-    len = fields_encode(&trial_task_type, task, &bytes, NULL) < 0 ? COMMANDS_LEN_MAX : bytes.len;
+    rc = fields_encode(&trial_task_type, task, &bytes, NULL);
+    if (rc == -ENOMEM)
+        p->err = rc;
+    len = rc < 0 ? COMMANDS_LEN_MAX : bytes.len;
     buf_deinit(&bytes);
     return len;
 }
 
-static size_t length_of_backup(const struct backup_command *command)
+static size_t length_of_backup(struct plan *p, const struct backup_command *command)
 {
     const struct backup_settings *s = &command->settings;
     const char *const texts[] = { s->repository, s->password,       s->credentials,
@@ -101,10 +105,11 @@ static size_t length_of_backup(const struct backup_command *command)
 
     for (size_t i = 0; i < ARRAY_LEN(texts); i++)
         len += strlen(str_or_empty(texts[i]));
-    return len + (command->trial == NULL ? 0 : length_of_trial(command->trial));
+    return len + (command->trial == NULL ? 0 : length_of_trial(p, command->trial));
 }
 
 struct commands_length {
+    struct plan *plan;
     const struct id *node;
     size_t len;
 };
@@ -116,15 +121,15 @@ static void add_length(void *ctx, const struct id *node, const struct copy_comma
     if (id_equal(node, all->node))
         all->len += COPY_COMMAND_FIXED_LEN + strlen(command->volume) +
                     (command->set.size == 0 ? 0 : SET_LEN) +
-                    (command->backup == NULL ? 0 : length_of_backup(command->backup));
+                    (command->backup == NULL ? 0 : length_of_backup(all->plan, command->backup));
 }
 
 /* Fails if the node's commands, with this command added, would not fit in one frame. The node could
  * then receive none of them. */
-static int check_room(const struct plan *p, const struct id *node,
-                      const struct backup_command *command, struct errmsg *why)
+static int check_room(struct plan *p, const struct id *node, const struct backup_command *command,
+                      struct errmsg *why)
 {
-    struct commands_length all = { node, length_of_backup(command) };
+    struct commands_length all = { p, node, length_of_backup(p, command) };
     struct store_iter it;
 
     STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {

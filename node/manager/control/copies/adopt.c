@@ -68,7 +68,6 @@ static int check_unused(struct plan *p, const char *source, const struct node *n
         const struct wanted_volumes mounted = volumes_of_task(p, t);
 
         if (task_is_live(t) && !task_state_is_terminal(t->status.state) &&
-            store_service(p->store, &t->service_id) != NULL &&
             wanted_find(&mounted, source) != NULL)
             return errmsg_set(why, ERR_CONFLICT,
                               "service %s uses it on %s; remove that service or scale it to 0",

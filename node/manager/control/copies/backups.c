@@ -191,6 +191,8 @@ int backup_begin(struct plan *p, const struct id *volume, enum backup_step step,
     struct backup_settings *settings = &job.command.settings;
     struct id hook_services[HOOK_SERVICES_MAX];
 
+    if (v == NULL)
+        return p->err = errmsg_set(why, -ENOMEM, "out of memory");
     if (find_secret(p, settings->password, &job.command.password_id, why) < 0 ||
         (!str_is_empty(settings->credentials) &&
          find_secret(p, settings->credentials, &job.command.credentials_id, why) < 0))
@@ -202,7 +204,7 @@ int backup_begin(struct plan *p, const struct id *volume, enum backup_step step,
         settings->trial_cmd = NULL;
         settings->trial_timeout = 0;
     }
-    if (v != NULL && step == BACKUP_SAVING) {
+    if (step == BACKUP_SAVING) {
         job.command.hook_services = (struct id_list){ .items = hook_services };
         if (find_hook_services(p, v, &g, settings->hook, &job.command.hook_services, why) < 0)
             return ERR_CONFLICT;
@@ -213,10 +215,10 @@ int backup_begin(struct plan *p, const struct id *volume, enum backup_step step,
     job.command.cluster_id = store_the_cluster(p->store)->id;
     /* After a first good backup, a missing repository is a fault, such as a disk that is not
      * mounted. Creating a new repository would hide the fault. */
-    job.command.must_exist = v != NULL && v->backup.good_at != 0;
-    job.epoch = v == NULL ? 0 : v->epoch;
+    job.command.must_exist = v->backup.good_at != 0;
+    job.epoch = v->epoch;
     job.max_pause = group_max_pause(p, &g);
-    if (v == NULL || (v->backup.job = calloc(1, sizeof(job))) == NULL ||
+    if ((v->backup.job = calloc(1, sizeof(job))) == NULL ||
         fields_copy(&backup_job_type, &job, v->backup.job) < 0)
         return p->err = errmsg_set(why, -ENOMEM, "out of memory");
     return 0;

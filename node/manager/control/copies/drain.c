@@ -136,8 +136,7 @@ void drain_volume(struct plan *p, const struct volume *v)
         outdate_error(p, v);
         return;
     }
-    if (v->state != VOLUME_BOUND || stops == DRAIN_FAILED_STOPS_MAX ||
-        check_copies(holder, &why) < 0 || is_cache(p, v))
+    if (stops == DRAIN_FAILED_STOPS_MAX || check_copies(holder, &why) < 0 || is_cache(p, v))
         return;
     /* Back off after a failure, because each attempt may interrupt the service. */
     if (move_has_just_failed(&v->last_move) && !plan_is_due(p, retry_at))

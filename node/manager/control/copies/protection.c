@@ -266,9 +266,7 @@ void protection_reconcile(struct plan *p)
         return;
     STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
         struct volume *v =
-            plan_get_volume(p, &stored->id) != NULL && is_concerned(p, stored, &asking)
-                ? plan_edit_volume(p, &stored->id)
-                : NULL;
+            is_concerned(p, stored, &asking) ? plan_edit_volume(p, &stored->id) : NULL;
         struct wish w;
 
         if (v == NULL)

@@ -214,7 +214,7 @@ class Lab:
         def distance(test):
             kind, folder, name = (test.name.split("/") + [""])[:3]
             shared = [sum(word.rstrip("s") in file for word in part.split("_")) for part in (folder, name)]
-            return kind != "unit", -self.noticed[file, test], -shared[0], -shared[1], test.name
+            return -self.noticed[file, test], -shared[0], kind != "unit", -shared[1], test.name
 
         return (test for test in sorted(self.tests, key=distance) if self.is_linked(file, test))
 

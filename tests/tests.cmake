@@ -108,7 +108,7 @@ function(shoal_test_executable name library) # NAME LIBRARY SOURCE..
   endif()
 endfunction()
 
-# Unit tests may make allocations fail: tests/support/oom.h.
+# Unit and scenario tests may make allocations fail: tests/support/oom.h.
 add_library(test_oom OBJECT tests/support/oom.c)
 target_include_directories(test_oom PRIVATE ${CMAKE_SOURCE_DIR})
 
@@ -129,7 +129,8 @@ foreach(source ${runners})
   shoal_parts_of(${source})
   if("scenario/${folder}/" MATCHES "^(${wanted})$")
     file(GLOB sources CONFIGURE_DEPENDS ${dir}/*.c)
-    shoal_test_executable(scenario_${folder} ${folder} ${sources})
+    shoal_test_executable(scenario_${folder} ${folder} ${sources} $<TARGET_OBJECTS:test_oom>)
+    target_link_options(scenario_${folder} PRIVATE -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc)
     file(GLOB scripts CONFIGURE_DEPENDS ${dir}/*.txt ${dir}/*/*.txt)
     foreach(script ${scripts})
       file(RELATIVE_PATH stem ${dir} ${script})

@@ -230,18 +230,20 @@ struct dump {
     int rc;
 };
 
+/* jansson ignores a failure to write a key, so every later piece must fail too. */
 static int dump_bytes(const char *bytes, size_t len, void *data)
 {
     struct dump *d = data;
 
-    d->rc = buf_append(d->out, bytes, len);
+    if (d->rc == 0)
+        d->rc = buf_append(d->out, bytes, len);
     return d->rc < 0 ? -1 : 0;
 }
 
 int fields_to_json_text(const struct fields *type, const void *obj, unsigned flags, struct buf *out)
 {
     size_t before = out->len;
-    struct dump d = { .out = out, .rc = -ENOMEM };
+    struct dump d = { .out = out };
     json_t *json;
     int rc = fields_to_json(type, obj, flags, &json);
 

@@ -27,6 +27,7 @@ int spec_caps(const struct spec_input *in, cap_set *out, struct errmsg *f)
     return 0;
 }
 
+/* jansson ignores a failure to write a key, so every later piece must fail too. */
 static int dump_buf(const char *bytes, size_t len, void *arg)
 {
     static const char mark[] = "-9223372036854775808"; /* SPEC_UINT64_MAX */
@@ -34,8 +35,10 @@ static int dump_buf(const char *bytes, size_t len, void *arg)
 
     /* jansson writes a number as one piece; no piece of a string follows a colon. */
     if (len == strlen(mark) && memcmp(bytes, mark, len) == 0 && out->ptr[out->len - 1] == ':')
-        return buf_append_str(out, "18446744073709551615") < 0 ? -1 : 0;
-    return buf_append(out, bytes, len) < 0 ? -1 : 0;
+        buf_put_str(out, "18446744073709551615");
+    else
+        buf_put(out, bytes, len);
+    return buf_error(out) < 0 ? -1 : 0;
 }
 
 /* Takes `root`. */

@@ -105,9 +105,11 @@ static uint64_t number_of(const struct message_content *c)
 
 /* --- Formats */
 
+/* jansson ignores a failure to write a key, so every later piece must fail too. */
 static int put_piece(const char *bytes, size_t len, void *body)
 {
-    return buf_append(body, bytes, len) < 0 ? -1 : 0;
+    buf_put(body, bytes, len);
+    return buf_error(body) < 0 ? -1 : 0;
 }
 
 /* Takes `json`. */

@@ -92,6 +92,21 @@ TEST(test_values_without_json)
     buf_deinit(&out);
 }
 
+TEST(test_a_key_that_does_not_fit_is_an_error_even_if_the_rest_fits)
+{
+    struct every e = { 0 };
+    char key[2000] = "";
+    struct buf out;
+
+    memset(key, 'a', sizeof(key) - 1);
+    assert_int_equal(str_map_set(&e.labels, key, ""), 0);
+    buf_init(&out, sizeof(key) / 2);
+    assert_int_equal(fields_to_json_text(&every_type, &e, 0, &out), ERR_TOO_LARGE);
+    assert_int_equal(out.len, 0);
+    buf_deinit(&out);
+    fields_deinit(&every_type, &e);
+}
+
 static struct every read_every(const char *text)
 {
     struct every e;
@@ -265,6 +280,7 @@ int main(void)
         cmocka_unit_test(test_empty_fields),
         cmocka_unit_test(test_values),
         cmocka_unit_test(test_values_without_json),
+        cmocka_unit_test(test_a_key_that_does_not_fit_is_an_error_even_if_the_rest_fits),
         cmocka_unit_test(test_lenient_reading),
         cmocka_unit_test(test_exact_names_are_preferred),
         cmocka_unit_test(test_maps_are_sorted_when_read),

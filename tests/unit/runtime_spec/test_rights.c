@@ -10,6 +10,7 @@
 #include "runtime/spec/seccomp.h"
 #include "runtime/spec/seccomp_profile.h"
 #include "runtime/spec/spec.h"
+#include "tests/support/oom.h"
 #include "tests/support/unit.h"
 
 TEST(test_a_cpuset_is_a_list_of_available_ranges)
@@ -143,6 +144,22 @@ TEST(test_the_config_has_what_the_host_calls_for)
             fail_msg("no %s", expected[i]);
     }
     assert_null(strstr((const char *)text.ptr, "\"memory\"")); /* the host has no such controller */
+    /* Without memory there is no config that lacks a piece. The buffer first grows in a key. */
+    for (unsigned fail_at = 1, was_short = 1; was_short; fail_at++) {
+        const size_t used = 4096 - strlen("{\"");
+        struct buf other;
+        uint8_t *start;
+        int rc;
+
+        buf_init(&other, MIB);
+        assert_int_equal(buf_reserve(&other, 4096), 0);
+        assert_int_equal(buf_extend(&other, used, &start), 0);
+        oom_fail_at(fail_at);
+        rc = spec_config_json(&in, &other, &f);
+        was_short = oom_has_failed();
+        assert_true(rc < 0 || other.len == used + text.len - 1);
+        buf_deinit(&other);
+    }
     buf_deinit(&text);
     fields_deinit(&container_spec_type, &spec);
 }

@@ -100,11 +100,25 @@ TEST(test_a_message_has_a_bounded_number_of_notices)
     fields_deinit(&history_type, &h);
 }
 
+TEST(test_a_manager_without_a_leader_gathers_its_own_notice)
+{
+    const struct notice *batch[MESSAGE_NOTICES_MAX];
+    const struct id self = id_of(2);
+    struct outbox o = { .follows = true };
+    struct history h = { 0 };
+
+    add(&h, "no_leader", RECEIVER);
+    assert_int_equal(outbox_take(&o, &h, RECEIVER, &self, false, NS_PER_S, batch), 0);
+    assert_int_equal(outbox_take(&o, &h, RECEIVER, &self, false, 8 * NS_PER_S, batch), 1);
+    fields_deinit(&history_type, &h);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_notices_are_gathered_and_a_failed_message_is_repeated_as_it_was),
         cmocka_unit_test(test_a_message_has_a_bounded_number_of_notices),
+        cmocka_unit_test(test_a_manager_without_a_leader_gathers_its_own_notice),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -232,7 +232,7 @@ static void hold(struct plan *p, const struct task *t, const char *name)
     const struct wanted_volume *w = wanted_find(&wanted, name);
     const struct volume *v = w == NULL ? NULL : volume_claim_for(p, &t->id, w);
 
-    if (v != NULL && v->state == VOLUME_NEW)
+    if (v != NULL)
         set_state(p, v, VOLUME_BOUND);
 }
 

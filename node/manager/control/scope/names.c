@@ -207,8 +207,7 @@ static bool lists_image(const struct str_list *patterns, const char *repository)
 {
     for (size_t i = 0; i < patterns->count; i++)
         if (matches(patterns->items[i], repository) ||
-            (strchr(patterns->items[i], '*') == NULL &&
-             strcmp(reference_familiar(patterns->items[i]), reference_familiar(repository)) == 0))
+            strcmp(reference_familiar(patterns->items[i]), reference_familiar(repository)) == 0)
             return true;
     return scope_lists(patterns, reference_familiar(repository));
 }

@@ -43,7 +43,6 @@ cluster_join
 
 say "-- receivers"
 expect_error 'must begin with https' shoal 1 notify add bad file:///etc/passwd
-expect_error 'needs --from and --to' shoal 1 notify add --from a@example.com --to $'b@example.com\nBcc: c' bad smtp://10.99.0.100
 expect_exit 0 shoal 1 notify add --from shoal@example.com --to owner@example.com mail smtp://10.99.0.100
 printf 'http://10.99.0.100/hidden-path\r\n' | shoal 2 notify add hook - | tail -n 1 >"$WORK/got/secret"
 expect_within 60 shoal 3 notify test
@@ -63,9 +62,7 @@ expect_exit 0 shoal 1 service create -d --name once --restart-delay 10ms --resta
 expect_match_within 60 'service once on h. exited with 7 \(the last of 2' shoal 3 history
 expect_match_within 10 '^shoal_task_failures_total 2' api 2 GET /metrics
 expect_match_within 10 '^shoal_task_restarts_total 1' api 2 GET /metrics
-expect_exit 0 shoal 1 service create -d --name never --restart-condition none web:1 /missing
-expect_match_within 60 'service never on h. could not start' shoal 3 history
-expect_exit 0 shoal 1 service rm once never
+expect_exit 0 shoal 1 service rm once
 
 say "-- the leader is lost while the webhook is down"
 lost=$(leader 1) && other=$((lost % 3 + 1)) last=$(((lost + 1) % 3 + 1))

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# A node that returns gets its share, without a lost request; a service with a volume stays.
+# A node that returns gets its share, without a lost request.
+# unit/node_control/rebalance_rules has the services that stay.
 set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
@@ -18,9 +19,6 @@ expect_error 'must be a time' shoal 1 update --rebalance-delay soon
 expect_exit 0 shoal 1 update --rebalance-delay 1s
 expect_exit 0 shoal 1 node update --availability drain h2
 quick=(--update-order start-first --update-monitor 100ms --stop-grace-period 3s)
-expect_exit 0 shoal 1 service create --name data --replicas 2 "${quick[@]}" \
-    --mount type=volume,source=data,target=/data web:1 sleep 300
-expect_error 'it mounts a volume' shoal 1 service update --rebalance data
 expect_exit 0 shoal 1 service create --name web --replicas 4 "${quick[@]}" -p 8080:80 web:1 \
     sh -c "$(web_server hello)"
 within 30 request || fail "web does not answer"
@@ -35,4 +33,3 @@ say "$good requests answered, $bad lost"
 [ "$bad" = 0 ] || fail "requests were lost"
 expect_exit 0 api 1 GET /tasks
 expect_json 'map(select(.Rebalanced)) | length == 2'
-running_off 1 data 2 2 || fail "a task with a volume has moved"

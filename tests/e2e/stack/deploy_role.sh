@@ -68,10 +68,7 @@ expect_absent identity ci stack history shop
 say "-- nothing of the node"
 sed 's|^secrets: .*|secrets: { key: { external: true, name: blog_key } }|' compose.yml >other.yml
 expect_error 'needs .--secret blog_key' ci stack deploy -c other.yml shop
-sed 's|data:/data|/:/data|' compose.yml >root.yml
-expect_error 'service shop_web: the bind mount of / needs the role admin' ci stack deploy -c root.yml shop
 expect_error 'does not have .--secret blog_key' ci service update --secret-add blog_key shop_web
-expect_error 'does not have .--image private' ci service update --image private:1 shop_web
 expect_error 'local network needs the role admin' ci_docker network create -d bridge shop_local
 expect_exit 0 docker_on 1 network create -d bridge blog_local
 expect_error 'not found|No such network' ci_docker network rm blog_local

@@ -93,6 +93,7 @@ TEST(test_which_services_are_rebalanced)
         { "not if the service forbids it", "s1.labels[" LABEL_REBALANCE "]=false", "rests" },
         { "not a single replica", "s1.replicas=1 -t2 t1.state=starting", "rests" },
         { "not with an obstacle, even on request", "s1.mounts.0.type=bind" CONSENTS, "rests" },
+        { "one without a container", "s1.container=", MOVES },
         { "not a primary", "s1.container.labels[" LABEL_PRIMARY_CMD "]=true", "rests" },
         { "not with sidecars", SIDECAR_OF(s1, "\"Image\":\"a\""), "rests" },
         { "not if it stops first", "s1.update.order=stop-first", "rests" },

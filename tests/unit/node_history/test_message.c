@@ -209,6 +209,14 @@ TEST(test_a_long_text_is_cut_between_characters_and_counts_the_rest)
     }
 }
 
+TEST(test_a_mail_that_fills_its_last_line_has_no_empty_one_after_it)
+{
+    const struct notice n = notice_of("info", "These forty-nine bytes make up exactly two lines.");
+
+    assert_int_equal(strlen(text_of(RECEIVER_MAIL, &n, 1)), 2 * 57);
+    assert_int_equal(strlen(strstr(written, "\r\n\r\n") + 4), 2 * (76 + 2));
+}
+
 TEST(test_the_id_of_a_message_follows_from_its_notices)
 {
     struct notice all[] = { notice_of("info", "a"), notice_of("info", "b") };
@@ -231,6 +239,7 @@ int main(void)
         cmocka_unit_test(test_each_format_escapes_only_its_own_markup),
         cmocka_unit_test(test_the_title_is_that_of_the_most_urgent_notice),
         cmocka_unit_test(test_a_long_text_is_cut_between_characters_and_counts_the_rest),
+        cmocka_unit_test(test_a_mail_that_fills_its_last_line_has_no_empty_one_after_it),
         cmocka_unit_test(test_the_id_of_a_message_follows_from_its_notices),
     };
 

@@ -58,10 +58,10 @@ void *actor_new(struct api *api, size_t size, actor_turn turn, const char *name,
         return NULL;
     }
     if (api->actors != NULL && api->actors->count == ACTORS_MAX) {
-        errmsg_set(
-            why, ERR_FULL,
-            "this node has %d builds and connections for builds; try again when some have ended",
-            ACTORS_MAX);
+        errmsg_set(why, ERR_FULL,
+                   "this node is at its limit of %d builds and build connections; try again when a "
+                   "build has finished",
+                   ACTORS_MAX);
         return NULL;
     }
     a = calloc(1, size);

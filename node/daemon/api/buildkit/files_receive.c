@@ -79,7 +79,7 @@ static int enter(struct receiver *r, int dir_fd, const char *name, size_t path_l
 
     if (r->depth == FILES_DEPTH_MAX)
         return errmsg_set(&r->files.why, ERR_TOO_LARGE,
-                          "%.200s: is %d directories deep; name it in .dockerignore", r->path,
+                          "%.200s: is %d directories deep; exclude it in .dockerignore", r->path,
                           FILES_DEPTH_MAX);
     l = &r->levels[r->depth++];
     *l = (struct level){ .path_len = path_len, .modified = modified };
@@ -289,7 +289,8 @@ static int make_entry(struct receiver *r, const Bk__Entry *e)
     if (S_ISFIFO(mode))
         return make_pipe(&p, mode);
     return errmsg_set(&r->files.why, ERR_UNSUPPORTED,
-                      "%.400s: devices are not supported; name it in .dockerignore", e->path);
+                      "%.400s: devices are not supported; exclude the device in .dockerignore",
+                      e->path);
 }
 
 static int blame(struct receiver *r, int rc, const Bk__Entry *e)
@@ -312,7 +313,7 @@ static int take_entry(struct receiver *r, const Bk__Entry *e)
     }
     if (r->entry_count == FILES_COUNT_MAX)
         return errmsg_set(&r->files.why, ERR_TOO_LARGE,
-                          "has more than %d files; name some in .dockerignore", FILES_COUNT_MAX);
+                          "has more than %d files; exclude some in .dockerignore", FILES_COUNT_MAX);
     rc = make_entry(r, e);
     r->entry_count++;
     return blame(r, rc, e);
@@ -354,8 +355,8 @@ static int take_data(struct receiver *r, uint32_t number, struct slice data)
         return blame(r, file_write_all(r->open_fd, data), r->open_entry);
     if (lseek(r->open_fd, 0, SEEK_END) == 0) /* clients have no other way to say so */
         return errmsg_set(&r->files.why, -EACCES,
-                          "%.400s: the client cannot read it; change its permissions, or name it "
-                          "in .dockerignore",
+                          "%.400s: the client cannot read it; change its permissions, or exclude "
+                          "it in .dockerignore",
                           r->open_entry->path);
     w->len = 0;
     r->received_count++;

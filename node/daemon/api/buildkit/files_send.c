@@ -111,7 +111,7 @@ static int produce(struct files *f)
     if (!s->is_listed) {
         rc = list(s, f->root_fd, ".", 0);
         if (rc < 0)
-            return errmsg_system(&f->why, rc, "the list of files, at /%.400s", s->path);
+            return errmsg_system(&f->why, rc, "cannot list the files at /%.400s", s->path);
         files_put(f, PACKET_ENTRY, 0, slice_of("", 0));
         s->is_listed = true;
     }

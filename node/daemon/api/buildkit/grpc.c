@@ -48,7 +48,7 @@ static void free_if_unused(struct grpc_call *c)
 static void detach(struct grpc_call *c)
 {
     if (!c->is_over)
-        c->err = errmsg_set(&c->why, ERR_CLOSED, "the client has gone");
+        c->err = errmsg_set(&c->why, ERR_CLOSED, "the client has disconnected");
     c->is_over = true;
     c->grpc = NULL;
     list_remove(&c->link);

@@ -193,11 +193,12 @@ static int run_when_connected(struct build_job *j)
     if (j->is_cancelled)
         return errmsg_set(&j->why, ERR_CLOSED, "the build was cancelled");
     if (key == NULL && !str_is_empty(j->order.session))
-        return !actor_is_late(j->actor) ? 0
-                                        : errmsg_set(&j->why, ERR_NOT_FOUND,
-                                                     "session %.128s: is not connected; a proxy "
-                                                     "before this node must pass POST /session",
-                                                     j->order.session);
+        return !actor_is_late(j->actor)
+                   ? 0
+                   : errmsg_set(&j->why, ERR_NOT_FOUND,
+                                "session %.128s: is not connected; a proxy in front of this node "
+                                "must forward POST /session",
+                                j->order.session);
     if (j->order.may_have_policy)
         return refuse_policy(j);
     if (j->request == NULL && j->actor->api->actors->build_count >= BUILD_COUNT_MAX)

@@ -52,8 +52,8 @@ static const char *advice_for(const struct build_job *j, int err)
 {
     if (j->order.pulls || err == ERR_INVALID || err == -ENOSPC || err == -ENOMEM)
         return "";
-    return "; if no registry has it, bring it with `shoal image send NAME`, or from an archive "
-           "with `shoal image send --input FILE`";
+    return "; if no registry has it, upload the image with `shoal image send NAME`, or from an "
+           "archive with `shoal image send --input FILE`";
 }
 
 static void on_pulled(void *owner, int err, const char *message)
@@ -225,7 +225,9 @@ static void begin_transfer(struct build_job *j, struct files *files, const char 
     if (files == NULL)
         answer_with(j, -ENOMEM, NULL);
     else
-        answer_with(j, ERR_CLOSED, "the client's files: it has no session; see POST /session");
+        answer_with(
+            j, ERR_CLOSED,
+            "cannot transfer files: the client has no session; open one with POST /session");
     files_free(files);
 }
 

@@ -178,8 +178,8 @@ static int confine(struct request *r, struct build_options *o)
 
     if (!fields_equal(&build_options_type, o, &allowed))
         return errmsg_set(&r->err, ERR_FORBIDDEN,
-                          "a build needs the role admin for BuildKit, the host's network, a remote "
-                          "context, a cgroup parent, and ulimits other than nofile");
+                          "a build needs the role admin if it uses BuildKit, the host's network, a "
+                          "remote context, a cgroup parent, or ulimits other than nofile");
     for (size_t i = 0; rc == 0 && i < o->names.count; i++)
         rc = scoped_check_image(r, o->names.items[i], IMAGE_TO_BUILD);
     return rc < 0 ? rc

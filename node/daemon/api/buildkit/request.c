@@ -164,13 +164,10 @@ static void await_context(struct build *b)
         build_job_start(&b->job, &b->actor, c->fd);
         c->fd = -1;
     } else if (actor_is_late(&b->actor)) {
-        build_job_fail(
-            &b->job,
-            errmsg_set(
-                &b->job.why, ERR_TIMEOUT,
-                "remote: no request has brought the context; send one with buildid=" QUERY_UPLOAD
-                ":%s",
-                b->actor.name));
+        build_job_fail(&b->job, errmsg_set(&b->job.why, ERR_TIMEOUT,
+                                           "remote: the build context was not uploaded in time; "
+                                           "send it in a request with buildid=" QUERY_UPLOAD ":%s",
+                                           b->actor.name));
     }
 }
 

@@ -84,8 +84,8 @@ static int follow_link(struct solve *s, const struct str_map_item *context)
 
     if (other == NULL || other->job.phase == JOB_NEW || other->job.err < 0)
         return errmsg_set(&s->job.why, ERR_NOT_FOUND,
-                          "context %.200s: the build of that target has failed or ended; build "
-                          "both with one command",
+                          "context %.200s: the target that provides this context has failed or is "
+                          "not being built; build both targets with one command",
                           context->key);
     if (!build_job_is_busy(&other->job) && other->job.image_id.text[0] == '\0')
         build_image(other);
@@ -205,7 +205,7 @@ static void turn(struct actor *a)
 static void join(struct api *api, const char *id, enum part part, struct grpc_call *call)
 {
     struct solve *s = actor_find(api, turn, id);
-    struct errmsg why = { "the call names no build" };
+    struct errmsg why = { "the gRPC call has no build ID" };
 
     if (s == NULL && id[0] != '\0')
         s = actor_new(api, sizeof(*s), turn, id, &why);

@@ -12,10 +12,9 @@ static int warn(struct request *r, const char *secret, struct slice data)
 
     if (!https_certificate_has_expired(data, clock_wall(), &why))
         return 0;
-    return warnings_add(
-        r, json_sprintf("secret %s %s, so clients will refuse its sites; give it a valid one with "
-                        "`shoal secret update`",
-                        secret, why.text));
+    return warnings_add(r, json_sprintf("secret %s %s, so clients will refuse its sites; store a "
+                                        "valid certificate with `shoal secret update`",
+                                        secret, why.text));
 }
 
 int certificates_warn_of_spec(struct request *r, const struct service_spec *spec)

@@ -63,7 +63,7 @@ static int check_files_are_here(struct request *r, const struct maintenance_file
     for (size_t i = 0; i < files->count; i++)
         if (package_cache_find(r->api->cfg.state_dir, files->items[i].name, &path) < 0)
             return errmsg_set(&r->err, ERR_INVALID,
-                              "Files: this manager does not have %s; send it first",
+                              "Files: this manager does not have %s; upload the file first",
                               files->items[i].name);
     return 0;
 }

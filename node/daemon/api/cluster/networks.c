@@ -285,7 +285,7 @@ static void create_for_cluster(struct request *r, const struct network_spec *spe
     request_admit(r, &a);
     if (!str_is_empty(spec->scope) && strcmp(spec->scope, "swarm") != 0)
         rc = errmsg_set(&r->err, ERR_UNSUPPORTED,
-                        "Scope: overlay networks always span the cluster; omit it");
+                        "Scope: overlay networks always span the cluster; omit the scope");
     else if (local_network(r->api->cfg.local, spec->name) != NULL)
         rc = errmsg_set(&r->err, ERR_EXISTS, "network with name %s already exists", spec->name);
     else

@@ -26,7 +26,7 @@ static bool warn_of_options(struct request *r, const struct str_map *options)
     for (size_t i = 0; i < options->count; i++)
         if (subnets_is_foreign_option(options->items[i].key))
             return request_warn(r,
-                                "Options: those that do not begin with com.docker. have no effect");
+                                "Options: keys that do not begin with com.docker. have no effect");
     return true;
 }
 

@@ -17,7 +17,7 @@ static bool request_revision(struct request *r, const struct service *s, uint64_
         return true;
     }
     reply_status(r, MHD_HTTP_BAD_REQUEST,
-                 "revision: must be a number from 1 to %llu, the present one of service %s",
+                 "revision: must be a number from 1 to %llu, the current revision of service %s",
                  (unsigned long long)s->spec_version, s->spec.name);
     return false;
 }

@@ -80,8 +80,8 @@ void handle_stack_revision(struct request *r)
         content = store_stack_content(store, &revision->content);
     if (content == NULL) {
         reply_status(r, MHD_HTTP_NOT_FOUND,
-                     "revision %.32s is not kept, or was not done; `shoal stack history %.64s` "
-                     "lists the revisions",
+                     "revision %.32s is not kept, or its deploy has not succeeded; `shoal stack "
+                     "history %.64s` lists the revisions",
                      r->args[1], r->args[0]);
         return;
     }

@@ -333,9 +333,10 @@ static void create(struct request *r, const struct target *at, struct exec_creat
     } else if (!is_running(at)) {
         reply_status(r, MHD_HTTP_CONFLICT, "container %s is not running", r->args[0]);
     } else if (!make_room(r->api)) {
-        reply_status(r, MHD_HTTP_SERVICE_UNAVAILABLE,
-                     "%d commands are already running in containers, which is the maximum",
-                     EXECS_MAX);
+        reply_status(
+            r, MHD_HTTP_SERVICE_UNAVAILABLE,
+            "the limit of %d running exec commands is reached; try again when a command has exited",
+            EXECS_MAX);
     } else {
         e = new_exec(r->api, at, spec);
         if (e == NULL) {

@@ -146,7 +146,7 @@ static bool expects_cut(const struct request *r, const struct log_request *l)
 static void finish(struct request *r)
 {
     static const char text[] = "the logs are incomplete: a node cannot be reached, or a log cannot "
-                               "be read; the lines on stderr name it\n";
+                               "be read; see the errors on stderr\n";
     static const uint8_t head[8] = { FRAME_ERROR, [7] = sizeof(text) - 1 };
     const struct log_request *l = r->state;
     bool is_cut = l->outcome < 0 && (l->closing || r->conn == NULL || expects_cut(r, l));

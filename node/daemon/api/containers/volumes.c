@@ -102,8 +102,8 @@ void handle_volume_create(struct request *r)
     if (rt == NULL || !request_parse(r, &volume_create_type, &msg))
         return;
     if (!str_is_empty(msg.driver) && strcmp(msg.driver, "local") != 0) {
-        reply_status(r, MHD_HTTP_NOT_FOUND, "volume driver %s not found: there is \"local\"",
-                     msg.driver);
+        reply_status(r, MHD_HTTP_NOT_FOUND,
+                     "volume driver %s not found: only \"local\" is supported", msg.driver);
     } else {
         request_hold(r);
         runtime_volume_create(rt, str_or(msg.name, NULL), &msg.labels, &msg.options, on_created, r);

@@ -42,8 +42,7 @@ static bool parse_condition(struct request *r, enum wait_condition *out)
         }
     }
     reply_status(r, MHD_HTTP_BAD_REQUEST,
-                 "invalid condition: \"%.64s\": there are not-running, next-exit and removed",
-                 text);
+                 "invalid condition: \"%.64s\": must be not-running, next-exit or removed", text);
     return false;
 }
 

@@ -35,7 +35,7 @@ static void refuse(struct request *r, const struct question *q, int err)
 
     if (err == ERR_NOT_FOUND)
         (void)snprintf(message, sizeof(message),
-                       "this %s has no grant: it was revoked, has expired, or never had one",
+                       "this %s has no grant: the grant was revoked, has expired, or never existed",
                        kind_text(&q->credential));
     else
         (void)snprintf(message, sizeof(message),
@@ -76,7 +76,7 @@ static void renew_lease(const struct question *q, int err, const struct grant *g
     if (l->version != q->version || !fields_equal(&credential_type, &l->credential, &q->credential))
         return; /* it has ended, or a later request has brought another one */
     if (err == ERR_NOT_FOUND || (err == 0 && g->version.index != l->version))
-        end_lease(q->client, "it was revoked, or has expired");
+        end_lease(q->client, "the grant was revoked, or has expired");
     else if (err == 0)
         l->ends_at = MAX(l->ends_at, mono_after(q->asked_at, GRANT_LEASE_NS));
 }
@@ -143,8 +143,9 @@ void identity_find(struct request *r)
     const char *token = c->kind == CLIENT_METRICS ? NULL : token_of(r);
 
     if (token != NULL && c->kind != CLIENT_GUEST && c->role != ACCESS_ADMIN) {
-        request_authorize(r, MHD_HTTP_FORBIDDEN,
-                          "this connection has its role already; send no token over it");
+        request_authorize(
+            r, MHD_HTTP_FORBIDDEN,
+            "this connection already has a role, and accepts no token; omit the token");
         return;
     }
     if (token != NULL) {
@@ -175,7 +176,7 @@ void identity_sweep(struct api *api)
         if (c->lease.credential.kind == 0)
             continue;
         if (now >= c->lease.ends_at)
-            end_lease(c, "the managers have not confirmed it in time");
+            end_lease(c, "the managers have not confirmed the grant in time");
         else
             IGNORE(ask(api, c, &c->lease.credential, NULL)); /* else the lease ends */
     }
@@ -193,7 +194,8 @@ void handle_access_assume(struct request *r)
         reply_status(r, MHD_HTTP_BAD_REQUEST, "Kind: must be ssh-key");
     } else if (c->kind != CLIENT_LOCAL || !id_is_none(&r->grant)) {
         reply_status(r, MHD_HTTP_FORBIDDEN,
-                     "only a client of the node's socket that has no grant can assume one");
+                     "a client can assume a grant only on the node's socket, and only if it has no "
+                     "grant yet");
     } else {
         c->role = 0;
         c->credential = key;

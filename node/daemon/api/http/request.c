@@ -144,11 +144,10 @@ static void check_room(struct request *r)
     if (r->refusal != 0 || r->api->connection_count <= limit)
         return;
     r->refusal = MHD_HTTP_SERVICE_UNAVAILABLE;
-    (void)snprintf(
-        r->message, sizeof(r->message),
-        "the daemon has %u connections already; end some clients that follow logs, events "
-        "or statistics",
-        limit);
+    (void)snprintf(r->message, sizeof(r->message),
+                   "the daemon has %u connections already; stop some clients that follow logs, "
+                   "events or statistics",
+                   limit);
     log_warn_limited("refused", "api", "request refused: %s", r->message);
 }
 

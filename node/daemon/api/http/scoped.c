@@ -29,8 +29,8 @@ static int refuse_outside(struct request *r, const char *kind, const char *name)
     if (g == NULL)
         return refuse_without_grant(r);
     return errmsg_set(&r->err, ERR_FORBIDDEN,
-                      "%s %.100s is outside grant %s; check the name, or ask an admin", kind, name,
-                      g->name);
+                      "%s %.100s is outside grant %s; check the name, or ask an admin for access",
+                      kind, name, g->name);
 }
 
 bool scoped_sees(const struct request *r, unsigned kind, const struct object *o)

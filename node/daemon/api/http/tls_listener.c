@@ -184,7 +184,7 @@ static void on_handshake(uv_poll_t *poll, int status, int events)
     } else {
         rc = establish(c);
         if (rc < 0)
-            refuse(c, rc == ERR_FULL ? "too many are open" : err_text(rc));
+            refuse(c, rc == ERR_FULL ? "too many connections are open" : err_text(rc));
     }
 }
 

@@ -84,9 +84,10 @@ static void on_resolved(void *owner, int err, const char *why, const struct dist
         (void)snprintf(warning, sizeof(warning), "%s%s",
                        err < 0 ? "using an image that may be outdated: " : "", why);
     } else {
-        (void)snprintf(warning, sizeof(warning),
-                       "the image's digest is unknown, so that nodes may use different ones: %s",
-                       why);
+        (void)snprintf(
+            warning, sizeof(warning),
+            "the image's digest is unknown, so nodes may run different versions of the image: %s",
+            why);
     }
     p->next++;
     if (warning[0] == '\0' || request_warn(r, warning))

@@ -165,8 +165,8 @@ static void on_services(void *owner, int err, const struct service_images *servi
     p->are_services_unknown = err < 0;
     if (err < 0)
         log_warn("images",
-                 "prune: no manager says which images the services need (%s); only images from "
-                 "registries are removed",
+                 "prune: cannot ask a manager which images the services need (%s); only images "
+                 "from registries are removed",
                  err_text(err));
     runtime_image_list(r->api->cfg.runtime, on_image, on_listed, r);
 }

@@ -59,7 +59,8 @@ bool query_number(struct request *r, const char *parameter, uint64_t *out)
     *out = leading_uint(text);
     if (text[strspn(text, "0123456789")] == '\0' && *out <= INT64_MAX)
         return true;
-    reply_status(r, MHD_HTTP_BAD_REQUEST, "%s=%.64s: must be a number from 0", parameter, text);
+    reply_status(r, MHD_HTTP_BAD_REQUEST, "%s=%.64s: must be a number, 0 or greater", parameter,
+                 text);
     return false;
 }
 

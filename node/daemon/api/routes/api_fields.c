@@ -161,7 +161,8 @@ static const struct api_field container_spec_rows[] = {
     REFUSED("Mounts.BindOptions.ReadOnlyNonRecursive",
             "is not supported for services; omit it, or mount the directories below separately"),
     REFUSED("Mounts.BindOptions.ReadOnlyForceRecursive",
-            "is not supported for services; omit it, mounts are recursively read-only by default"),
+            "is not supported for services; omit it: read-only mounts are recursively read-only by "
+            "default"),
     REFUSED(
         "Mounts.ImageOptions",
         "is not supported for services; use a volume, which is filled from the container's image"),

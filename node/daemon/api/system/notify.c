@@ -23,7 +23,7 @@ void handle_history(struct request *r)
     }
     if (h == NULL) {
         reply_status(r, MHD_HTTP_SERVICE_UNAVAILABLE,
-                     "only managers keep the history; ask one of them");
+                     "only managers keep the history; run the command on a manager");
         return;
     }
     all = json_array();

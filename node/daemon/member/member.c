@@ -56,7 +56,7 @@ int member_new(const struct member_config *cfg, struct member **out)
     if (rc == ERR_LOCKED) {
         m->state = MEMBER_LOCKED;
         lock_finish(m);
-        log_warn("member", "locked: bring the unlock key with `shoal unlock`");
+        log_warn("member", "locked: run `shoal unlock` and enter the unlock key");
     } else if (rc < 0) {
         m->state = MEMBER_ERROR;
         (void)snprintf(m->error, sizeof(m->error),
@@ -206,9 +206,9 @@ int member_begin(struct member *m, member_done done, void *owner)
 {
     static const char joining[] = "This node is already joining a swarm.";
     static const char leaving[] = "This node is leaving a swarm: try again when it has left.";
-    static const char broken[] = "This node cannot read its cluster identity. Unless it has the "
-                                 "last copy of the cluster's state, use \"docker swarm "
-                                 "leave --force\" to delete it.";
+    static const char broken[] =
+        "This node cannot read its cluster identity. Unless the node has the last copy of the "
+        "cluster's state, use \"docker swarm leave --force\" to delete the identity and the state.";
     static const char locked[] =
         "Swarm is encrypted and " FIXED_TEXT_LOCKED " before it can be used. Please use \"docker "
         "swarm unlock\" to unlock it.";

@@ -45,7 +45,8 @@ static int resolve(struct member *m, const char *text, const char *what, char ou
 
     if (rc < 0)
         (void)snprintf(m->error, sizeof(m->error),
-                       "%s %.200s: must be an address, an interface or a host name that has one",
+                       "%s %.200s: must be an address, an interface or a host name that resolves "
+                       "to an address",
                        what, text);
     return rc;
 }
@@ -103,7 +104,7 @@ int member_resolve_addresses(struct member *m)
     int rc = resolve_advertised(m);
 
     if (rc < 0 && m->identity.is_member) {
-        log_warn("member", "%s; this node stays at %s", m->error, m->file.advertise);
+        log_warn("member", "%s; this node keeps the address %s", m->error, m->file.advertise);
         m->error[0] = '\0';
         rc = 0;
     }

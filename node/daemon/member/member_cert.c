@@ -74,7 +74,7 @@ static void take(struct member *m, const struct cert *cert, const struct trust *
     memcpy(m->description.issuer, cert->issuer, CLUSTER_KEY_LEN);
     m->description.cert_expires_at = cert->not_after;
     traffic_describe(m);
-    log_info("member", "new certificate as %s",
+    log_info("member", "received a new certificate with the role %s",
              enum_text(&node_role_names, (int)m->identity.cert.role));
     renewal_done(&m->renewal);
     if (wait_of(m) == 0)

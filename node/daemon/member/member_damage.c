@@ -74,10 +74,11 @@ int damage_take_back(struct member *m)
     }
     if (rc < 0)
         (void)snprintf(m->error, sizeof(m->error),
-                       "%.300s/store.damaged is sound, but moving it back failed: %s",
+                       "%.300s/store.damaged is intact, but moving it back failed: %s",
                        m->cfg.options->state_dir, err_text(rc));
     else
-        log_warn("member", "store.damaged is sound and newer than the store: it is in use again");
+        log_warn("member",
+                 "store.damaged is intact and newer than the store, so it has replaced the store");
     return rc;
 }
 

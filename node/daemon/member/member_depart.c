@@ -15,7 +15,7 @@ void departure_end(struct member *m, int err)
         return;
     m->departure.done = NULL;
     (void)uv_timer_stop(&m->departure.timer); /* cannot fail for an open handle */
-    done(m->departure.owner, err, err < 0 ? "this node stopped while its tasks were drained" : "");
+    done(m->departure.owner, err, err < 0 ? "this node stopped before its drain had finished" : "");
 }
 
 static void on_check(uv_timer_t *timer)
@@ -44,7 +44,8 @@ void member_depart(struct member *m, member_done done, void *owner)
     if (leave != NULL) { /* the host shuts down meanwhile, and takes the draining over */
         m->departure.done = done;
         m->departure.owner = owner;
-        leave(leave_owner, ERR_CLOSED, "the host is shutting down; leave again after its start");
+        leave(leave_owner, ERR_CLOSED,
+              "the host is shutting down; run `shoal leave` again after the host has restarted");
         return;
     }
     if (!needs_draining(m)) {

@@ -169,11 +169,10 @@ static int check_repeated(const struct node *known, const struct node *asking, s
     if (known->spec.role == asking->spec.role && a->count > 0 && b->count > 0 &&
         strcmp(a->items[0], b->items[0]) == 0)
         return 0;
-    return errmsg_set(
-        why, ERR_CONFLICT,
-        "node %s has the same keys, as when a machine is cloned; run the command again, "
-        "which uses new keys",
-        known->id.text);
+    return errmsg_set(why, ERR_CONFLICT,
+                      "node %s has the same keys as this machine, which may be a clone; run the "
+                      "command again to join with new keys",
+                      known->id.text);
 }
 
 /* The id comes from the token. Only the node that has used it may ask again. */
@@ -185,7 +184,7 @@ static int check_unused(const struct store *s, const struct node *asking, struct
                       : memcmp(known->identity_key, asking->identity_key, CLUSTER_KEY_LEN) == 0)
         return 0;
     return errmsg_set(why, ERR_UNAUTHENTICATED,
-                      "this join token admits one node, and node %s has used it: get a new one",
+                      "this join token admits one node, and node %s has used it: get a new token",
                       asking->id.text);
 }
 
@@ -201,7 +200,7 @@ static int prepare_join(struct member *m, const struct link_enrollment *request,
     rc = entitlement_of(cluster, request->secret, &to);
     if (rc == ERR_EXPIRED)
         return errmsg_set(why, ERR_UNAUTHENTICATED,
-                          "this join token has expired after %d minutes: get a new one",
+                          "this join token has expired after %d minutes: get a new token",
                           SINGLE_USE_MINUTES);
     if (rc < 0)
         return errmsg_set(why, rc, WRONG_TOKEN);

@@ -148,7 +148,7 @@ void member_wipe(struct member *m)
     m->identity.is_member = false;
     if (identity_save_membership(member_dir(m, "node", dir), &m->identity) <
         0) /* before anything else goes */
-        log_error("member", "%s: cannot remove the membership", dir);
+        log_error("member", "%s: cannot remove this node's record of its cluster membership", dir);
     for (size_t i = 0; i < ARRAY_LEN(dirs); i++)
         member_remove_dir(m, dirs[i]);
     if (m->overlay == NULL) /* ends the traffic process of a locked node */

@@ -116,8 +116,8 @@ static void on_notice(void *ctx, const struct gossip_notice *notice)
         gossip_addr_format(&notice->addr, m->duplicate);
         m->duplicate_at = uv_hrtime();
         m->problems.duplicate_until = uv_hrtime() + DUPLICATE_SHOWN_NS;
-        log_error("gossip", "another process runs with this node's identity: one of the two must "
-                            "leave the cluster and join it again");
+        log_error("gossip", "another daemon runs with this node's identity: one of the two daemons "
+                            "must leave the cluster and join it again");
         break;
     case GOSSIP_NOTICE_ADDR:
         learn_address(m, notice);

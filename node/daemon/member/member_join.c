@@ -86,9 +86,10 @@ static void on_granted(void *ctx, const struct enroll_result *result)
     finder_redirect(&m->finder, &result->manager, uv_hrtime()); /* the others may be down */
     member_serve(m);
     if (result->grant->availability != (uint32_t)m->joins_as)
-        member_finish(m, ERR_UNSUPPORTED,
-                      "This node joined, but is active: the manager's version ignores "
-                      "--availability. Set it with `shoal node update --availability`.");
+        member_finish(
+            m, ERR_UNSUPPORTED,
+            "This node joined, but is active: the manager's version ignores --availability. Set "
+            "the availability with `shoal node update --availability`.");
 }
 
 /* A recovery is the only other request that waits while the node is active. */
@@ -119,12 +120,11 @@ static void fail_without_contact(struct member *m)
     for (size_t i = 0; i < managers->count && used < sizeof(list); i++)
         used += (size_t)snprintf(list + used, sizeof(list) - used, "%s%s", i == 0 ? "" : ", ",
                                  managers->items[i]);
-    (void)snprintf(
-        why, sizeof(why),
-        "This node joined, but is not ready: the leading manager does not answer at its "
-        "advertised address (managers: %s, TCP). Open that port, or advertise an address "
-        "that this node can reach. It keeps trying.",
-        list);
+    (void)snprintf(why, sizeof(why),
+                   "This node joined, but is not ready: the leading manager does not answer at its "
+                   "advertised address (managers: %s, TCP). Open that port, or let the manager "
+                   "advertise an address that this node can reach. This node keeps trying.",
+                   list);
     member_finish(m, ERR_TIMEOUT, why);
 }
 

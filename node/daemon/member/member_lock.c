@@ -148,7 +148,7 @@ void member_unlock(struct member *m, const char *text, member_done done, void *o
         sodium_memzero(key, sizeof(key));
         errmsg_set(&why, rc,
                    "the key is right, but the change of the data key cannot be finished in %s: %s; "
-                   "mend that and unlock again",
+                   "correct the error and unlock again",
                    m->cfg.options->state_dir, err_text(rc));
         done(owner, rc, why.text);
         return;

@@ -52,7 +52,7 @@ void member_set_fault(struct member *m, enum condition_kind kind, const char *ev
         return;
     (void)snprintf(known, sizeof(m->problems.faults[kind]), "%s", str_or_empty(evidence));
     if (str_is_empty(known))
-        log_info("member", "the condition \"%s\" is over", name);
+        log_info("member", "the condition \"%s\" has cleared", name);
     else
         log_error("member", "%s: %s", name, known);
 }

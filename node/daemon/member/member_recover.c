@@ -66,7 +66,7 @@ void member_recover(struct member *m, const struct init_params *init, member_don
         rc = member_save_file(m);
     if (rc < 0) {
         m->file.recovers = false;
-        done(owner, rc, "cannot save that this manager is being recovered");
+        done(owner, rc, "cannot record the start of the recovery on this manager's disk");
         return;
     }
     log_warn("member", "recovering the cluster from this manager alone");

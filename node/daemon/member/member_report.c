@@ -75,7 +75,7 @@ static int describe_route(const struct member *m, const struct overlay_peer_stat
                           const struct id *id, struct node_path *out)
 {
     char host[IP_TEXT_MAX], address[HOST_ADDRESS_LEN], reason[256];
-    const char *others = "nor does another address, a relay or the links";
+    const char *others = "and no other address, relay or TCP link reaches the node";
 
     host_address_with_port(ip_format(&peer->addr.addr, host), "", peer->addr.port, address);
     switch (peer->route) {
@@ -84,7 +84,7 @@ static int describe_route(const struct member *m, const struct overlay_peer_stat
         return str_set(&out->via, address);
     case OVERLAY_ROUTE_RELAY:
         out->route = ROUTE_RELAY;
-        others = "nor does another address: a firewall or NAT is between them";
+        others = "nor does another address: a firewall or NAT is between the two nodes";
         if (str_set(&out->via, member_list_name(&m->members, &peer->relay)) < 0)
             return -ENOMEM;
         break;

@@ -42,7 +42,7 @@ static void sign_on_worker(uv_work_t *work)
     int rc = rs256_sign(&s->key, &s->issued.tokens);
 
     if (rc < 0)
-        errmsg_system(&s->why, rc, "the leading manager cannot sign");
+        errmsg_system(&s->why, rc, "the leading manager cannot sign identity tokens");
 }
 
 static int draft(struct signing *s, const struct store *store)

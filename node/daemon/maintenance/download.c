@@ -62,7 +62,8 @@ static void start_work(struct upgrade_agent *m, uv_work_cb what)
 
 static void note_error(struct download *d, int err)
 {
-    (void)errmsg_system(&d->why, err, "it cannot fetch %s from the manager that has received it",
+    (void)errmsg_system(&d->why, err,
+                        "the node cannot fetch %s from the manager to which the file was uploaded",
                         d->command.file->name);
     if (err == ERR_NOT_FOUND || err == ERR_TOO_LARGE)
         d->outcome = COMMAND_FAILED;

@@ -64,7 +64,9 @@ static void hand_over(void *ctx)
     if (uv_hrtime() - m->handed_over_at < HAND_OVER_NS)
         return;
     m->handed_over_at = uv_hrtime();
-    log_info("maintenance", "handing the leadership over, because this node is next");
+    log_info(
+        "maintenance",
+        "handing the leadership over, because this node is the next to be upgraded or rebooted");
     manager_hand_over(member_manager(m->member));
 }
 
@@ -102,7 +104,8 @@ static void run_pass(struct upgrade_agent *m, struct manager *manager)
 
     manager_admit(manager, &a, &t, &why);
     if (coordinator_pass(&m->coordinator, &host, &a) < 0) {
-        log_warn_limited("turn", "maintenance", "cannot take the next step: %s", why.text);
+        log_warn_limited("turn", "maintenance",
+                         "cannot take the next step of the upgrade or reboot: %s", why.text);
     } else if (t.changes.count > 0) {
         m->is_proposing = true;
         m->holds++;

@@ -90,8 +90,8 @@ static enum command_outcome check_allowed(struct machine *m, enum maintenance_ac
     m->is_service = m->is_service || (run(argv, said) && strcmp(said, pid) == 0);
     if (!m->is_service)
         return fail(why,
-                    "its daemon does not run as systemd's shoal.service; start it that way, "
-                    "or with --no-cluster-%s to have it skipped",
+                    "its daemon does not run as systemd's shoal.service; start the daemon with "
+                    "systemctl, or with --no-cluster-%s to skip this node",
                     is_upgrade ? "upgrade" : "reboot");
     return COMMAND_DONE;
 }
@@ -199,7 +199,7 @@ static enum command_outcome job_begin(struct machine *m, const struct maintenanc
         return allowed;
     if (!release_file_parse(command->file->name, &file) ||
         version_compare(file.version, shoal_version) < 0)
-        return fail(why, "it runs %s, and %s is not a newer version", shoal_version,
+        return fail(why, "the node runs %s, and %s is not a newer version", shoal_version,
                     command->file->name);
     rc = package_cache_verify(m->state_dir, command->file);
     if (rc == 0)
@@ -233,7 +233,7 @@ enum command_outcome machine_describe(struct machine *m, enum maintenance_action
     if (!could_start_again(said))
         return fail(why, "its daemon would not start again: %.300s", said);
     if (action == MAINTENANCE_UPGRADE && !run(argv, system))
-        return fail(why, "it cannot tell its system: %.300s", system);
+        return fail(why, "cannot detect the node's operating system: %.300s", system);
     return COMMAND_DONE;
 }
 
@@ -263,7 +263,7 @@ enum command_outcome machine_reboot(struct machine *m, const struct maintenance_
     enum command_outcome allowed;
 
     if (str_is_empty(command->boot_id) || m->boot_id[0] == '\0')
-        return fail(why, "it has no boot id, so a reboot could not be verified");
+        return fail(why, "the node has no boot id, so a reboot could not be verified");
     if (strcmp(command->boot_id, m->boot_id) != 0)
         return COMMAND_DONE;
     if (m->is_rebooting)
@@ -273,5 +273,5 @@ enum command_outcome machine_reboot(struct machine *m, const struct maintenance_
         return allowed;
     log_info("reboot", "rebooting this machine, as a manager has asked");
     m->is_rebooting = run(argv, said);
-    return m->is_rebooting ? COMMAND_PENDING : fail(why, "it cannot reboot: %.300s", said);
+    return m->is_rebooting ? COMMAND_PENDING : fail(why, "the node cannot reboot: %.300s", said);
 }

@@ -127,7 +127,9 @@ static void on_limit(uv_timer_t *timer)
 {
     const struct daemon *d = timer->data;
 
-    log_warn("daemon", "something is still pending after %d s; exiting", STOP_MS / 1000);
+    log_warn("daemon",
+             "some work of the stopping daemon is still pending after %d s; exiting anyway",
+             STOP_MS / 1000);
     _exit(d->exit_code);
 }
 
@@ -391,8 +393,8 @@ static int set_boundaries(const struct daemon_options *o)
         rc = set_boundary(dir, dirs[i].mode);
         if (rc < 0) {
             (void)fprintf(stderr,
-                          "shoal: cannot make %s the daemon's own, with mode %o: %s; run as root, "
-                          "on a file system that has owners and modes\n",
+                          "shoal: cannot take ownership of %s and set its mode to %o: %s; run as "
+                          "root, on a file system that has owners and modes\n",
                           dir, (unsigned)dirs[i].mode, err_text(rc));
             return rc;
         }
@@ -540,10 +542,10 @@ static int start(struct daemon *d)
     int rc = crashes_watch(d->options.state_dir, d->commit);
 
     if (rc < 0)
-        log_warn(
-            "daemon",
-            "cannot write %s/crashes: %s; a service that crashes the daemon is not quarantined",
-            d->options.state_dir, err_text(rc));
+        log_warn("daemon",
+                 "cannot write %s/crashes: %s; if a service crashes the daemon, the service will "
+                 "not be quarantined",
+                 d->options.state_dir, err_text(rc));
     watchdog_open(&d->watchdog, &d->loop);
     mirror_support_begin(&d->mirror_support, d->options.run_dir);
     rc = open_runtime(d);
@@ -627,7 +629,8 @@ int daemon_main(int argc, char **argv, const char *commit)
     task_api_free(d->task_api);
     rc = d->traffic == NULL ? 0 : traffic_leave(d->traffic, d->options.state_dir, d->state_lock);
     if (rc < 0)
-        log_warn("daemon", "traffic between nodes pauses until the next start: %s", err_text(rc));
+        log_warn("daemon", "traffic between nodes pauses until the daemon starts again: %s",
+                 err_text(rc));
     (void)uv_loop_close(&d->loop); /* the process exits anyway */
     log_output_flush();
     return d->exit_code;

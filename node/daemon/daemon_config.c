@@ -92,8 +92,8 @@ int daemon_config_load(struct args *a, const struct option_def *settings, const 
                       (unsigned)(CONFIG_LEN_MAX / KIB));
     else if (rc < 0 && rc != ERR_INVALID)
         (void)fprintf(stderr,
-                      "shoal: daemon: cannot read %s: %s; correct that, or name another file with "
-                      "--config\n",
+                      "shoal: daemon: cannot read %s: %s; make the file readable, or name another "
+                      "file with --config\n",
                       path, err_text(rc));
     return rc < 0 && !may_use_defaults(a) ? ERR_INVALID : 0;
 }

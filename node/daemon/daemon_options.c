@@ -258,7 +258,7 @@ static int check_devices(const struct str_list *patterns)
 {
     if (patterns->count > DEVICES_MAX)
         return refuse("allow-device", patterns->items[DEVICES_MAX],
-                      "given at most 256 times; use a final *");
+                      "given at most 256 times; match several devices with a trailing *");
     for (size_t i = 0; i < patterns->count; i++)
         if (!host_access_is_pattern(patterns->items[i]))
             return refuse(

@@ -158,7 +158,7 @@ static void check_machine(struct periodic_tasks *p)
     member_set_fault(p->member, CONDITION_RUNTIME, missing.text);
     p->is_memory_low = memory != 0 && memory < (p->is_memory_low ? 2 * MEMORY_LOW : MEMORY_LOW);
     member_set_fault(p->member, CONDITION_MEMORY,
-                     p->is_memory_low ? "less than 64 MiB were available" : "");
+                     p->is_memory_low ? "less than 64 MiB of memory were available" : "");
     mirror_support_tick(p->mirror_support);
     member_set_mirror_support(p->member, p->mirror_support);
 }

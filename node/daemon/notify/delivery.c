@@ -92,8 +92,8 @@ static int run(struct background_job *bg)
         curl_easy_cleanup(curl);
     }
     if (status >= 400 || (result == CURLE_OK && status >= 300))
-        return errmsg_set(&bg->errmsg, ERR_UNAVAILABLE, "its server answers with the status %ld",
-                          status);
+        return errmsg_set(&bg->errmsg, ERR_UNAVAILABLE,
+                          "the receiver's server answers with the status %ld", status);
     return result == CURLE_OK
                ? 0
                : errmsg_set(&bg->errmsg, ERR_UNAVAILABLE, "%s", curl_easy_strerror(result));

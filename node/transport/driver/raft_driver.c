@@ -393,8 +393,8 @@ static int open_log(struct raft_driver *d, struct errmsg *why)
         log_info("raft", "dropped %llu bytes of an interrupted write at the end of the log",
                  (unsigned long long)found.torn_bytes);
     if (found.damaged_places > 0)
-        log_error("raft", "the log is damaged in %u places, first: %s%s", found.damaged_places,
-                  found.detail,
+        log_error("raft", "the log is damaged in %u places; the first damage: %s%s",
+                  found.damaged_places, found.detail,
                   found.acknowledged.term == 0 ? "" : "; the leader will send the lost entries");
     if (found.is_new && ((d->cfg.applied > 0 && d->cfg.bootstrap == NULL) || d->cfg.needs_log)) {
         rc = errmsg_set(why, ERR_CORRUPT,

@@ -133,7 +133,7 @@ static void step_persisted(struct raft_driver *d)
     d->has_flushed = false;
     event.persisted = wal_durable(d->wal);
     if (event.persisted > 0 && raft_pump_step(d, &event) < 0)
-        raft_pump_fail(d, ERR_INVALID, "the core refused a durable write");
+        raft_pump_fail(d, ERR_INVALID, "the Raft library rejected the report of a completed write");
 }
 
 /* True if the disk is full; false if segments are only used faster than new ones are made, in which
@@ -320,11 +320,12 @@ static void step_time(struct raft_driver *d)
     if (now < d->deadline)
         return;
     if (d->was_leader && now - d->deadline >= LATE_NS)
-        log_warn_limited("raft", "raft",
-                         "heartbeats are %llu ms late: this process was busy or did not run",
-                         (unsigned long long)((now - d->deadline) / NS_PER_MS));
+        log_warn_limited(
+            "raft", "raft",
+            "heartbeats are %llu ms late: the daemon was busy or got no processor time",
+            (unsigned long long)((now - d->deadline) / NS_PER_MS));
     if (raft_pump_step(d, &event) < 0 && d->failed == 0)
-        log_warn_limited("raft", "raft", "out of memory in a timeout; trying again");
+        log_warn_limited("raft", "raft", "out of memory while handling a timer; trying again");
 }
 
 /* The last measurement holds while a link is down. */
@@ -394,7 +395,7 @@ static bool apply_committed(struct raft_driver *d)
     event.applied.durable = MIN(d->machine_durable, d->applied);
     d->durable_reported = event.applied.durable;
     if (raft_pump_step(d, &event) < 0)
-        raft_pump_fail(d, ERR_INVALID, "the core refused applied entries");
+        raft_pump_fail(d, ERR_INVALID, "the Raft library rejected the report of applied entries");
     return true;
 }
 
@@ -410,7 +411,7 @@ static void report_durable(struct raft_driver *d)
     event.applied.index = d->applied;
     event.applied.durable = durable;
     if (raft_pump_step(d, &event) < 0)
-        raft_pump_fail(d, ERR_INVALID, "the core refused applied entries");
+        raft_pump_fail(d, ERR_INVALID, "the Raft library rejected the report of applied entries");
 }
 
 static void finish_all(struct raft_driver *d, struct list *from, int err)

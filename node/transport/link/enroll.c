@@ -230,7 +230,7 @@ static int on_hello(void *ctx, struct conn *c, const struct link_hello *hello)
     if (rc == ERR_WRONG_CLUSTER && e->kind == ENROLL_JOIN) {
         explain(e,
                 "%s: %s: the remote CA does not match fingerprint in the token; `shoal token` on "
-                "that manager prints the right one",
+                "that manager prints the right token",
                 e->addresses[e->next_address], err_text(rc));
         e->is_explained = true;
     }

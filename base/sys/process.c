@@ -482,7 +482,7 @@ int process_child_start(struct process_child *child, const char *const argv[],
         fd_close(all[0].our_fd);
         return errmsg_system(why, rc, "cannot run %s", argv[0]);
     }
-    *child = (struct process_child){ pid, all[0].our_fd };
+    *child = (struct process_child){ .pid = pid, .errors = all[0].our_fd };
     return 0;
 }
 
@@ -496,6 +496,7 @@ int process_child_poll(struct process_child *child, struct errmsg *why)
         return child->pid != 0;
     len = pread(child->errors, text, sizeof(text), 0);
     process_child_forget(child);
+    child->exit_code = WIFEXITED(status) ? WEXITSTATUS(status) : -1;
     if (status == 0)
         return 0;
     if (len > 0)

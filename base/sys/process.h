@@ -64,6 +64,7 @@ void process_keep_tail(char *text, size_t cap, struct slice bytes);
 struct process_child {
     pid_t pid; /* 0: none */
     int errors;
+    int exit_code; /* once process_child_poll() has seen its end; -1 after a signal */
 };
 
 /* As process_spawn() in "/", with at most 3 descriptors. It keeps the child's stderr. */

@@ -64,6 +64,9 @@ enum capability {
     CAPABILITY_SCOPES,   /* it stores grants that have a scope */
     CAPABILITY_FOLLOW,   /* it stores a service's `follow`, and follows tags as the leader */
 
+    /* Since 0.14.0 */
+    CAPABILITY_MIRROR_UPKEEP, /* it converts and grows a volume that is in use, and runs e2fsck */
+
     CAPABILITY_COUNT
 };
 

@@ -52,6 +52,7 @@ struct service_spec;
 #define LABEL_HTTPS_ISOLATE             "shoal.https.isolate"
 #define LABEL_IDENTITY                  "shoal.identity"
 #define LABEL_JOB_ON_ROLLBACK           "shoal.job.on-rollback"
+#define LABEL_MIRROR_REPLACE_DELAY      "shoal.mirror.replace-delay"
 #define LABEL_PRIMARY_CMD               "shoal.primary.cmd"
 #define LABEL_PRIVILEGED                "shoal.privileged"
 #define LABEL_PUBLISH_PREFIX            "shoal.publish."
@@ -75,6 +76,7 @@ struct service_spec;
 #define LABEL_VOLUME_EXPIRES            "shoal.volume.expires"
 #define LABEL_VOLUME_TWO_WRITERS        "shoal.volume.two-writers"
 #define LABEL_VOLUME_MAX_PAUSE          "shoal.volume.max-pause"
+#define LABEL_ZONE                      "shoal.zone"
 
 #define HTTPS_PROXY "shoal-https" /* the name of the proxy's service, network and volume */
 
@@ -207,6 +209,12 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
       "move tasks to nodes that join or return", LABEL_IS_FLAG) \
     X(LABEL_REBALANCE_DELAY, LABEL_ON_CLUSTER, "2m", "rebalance-delay", "TIME", \
       "time that a node must be ready before tasks move to it", LABEL_IS_DELAY) \
+    X(LABEL_MIRROR_REPLACE_DELAY, LABEL_ON_CLUSTER, "10m", "mirror-replace-delay", "TIME", \
+      "time that a volume's mirror may be down or unfit before another node gets it", LABEL_IS_DELAY) \
+    \
+    X(LABEL_ZONE, LABEL_ON_NODE, "", "", "", \
+      "the rack or site of the node; a volume's mirror is placed in another zone than its holder", \
+      LABEL_IS_TEXT("a name")) \
     \
     X(LABEL_REBALANCE, LABEL_ON_SERVICE, "", "rebalance", "", \
       "move tasks to nodes that join or return (--rebalance=false: never)", LABEL_IS_FLAG) \

@@ -98,8 +98,16 @@ FIELDS_STRUCT(node_problems, NODE_PROBLEMS_FIELDS);
     X(S, 30, STRUCT, node_volumes, volumes, NULL, OPTIONAL)                                       \
     X(S, 44, BOOL, ANY, has_policies, NULL, OPTIONAL) /* only for capability.c */                 \
     /* its host's IPv4 addresses, and routes as CIDR */                                           \
-    X(S, 50, LIST_STR, COUNT_LEN(HOST_NETWORKS_MAX, 64), host_networks, NULL, OPTIONAL)
+    X(S, 50, LIST_STR, COUNT_LEN(HOST_NETWORKS_MAX, 64), host_networks, NULL, OPTIONAL)           \
+    /* free bytes above --disk-min-free, as exact as disk_room_margin() says; 0: unknown */       \
+    X(S, 51, U64, ANY, disk_room, NULL, OPTIONAL)
 FIELDS_STRUCT(node_description, NODE_DESCRIPTION_FIELDS);
+
+/* Each change of a description is a log entry, so a node reports its room only when it has changed by more. */
+static inline uint64_t disk_room_margin(uint64_t reported)
+{
+    return reported / 8 + (UINT64_C(8) << 20);
+}
 
 #define NODE_STATUS_FIELDS(X, S)                                          \
     X(S, 1, ENUM, node_state, state, "State", ALWAYS)                     \

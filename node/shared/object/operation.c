@@ -252,6 +252,36 @@ static int describe_verification(struct operation *op, const struct volume *v)
                          (double)(m->remaining == 0 ? m->set.size : m->remaining) / 1e6);
 }
 
+static int describe_fsck(struct operation *op, const struct volume *v)
+{
+    const struct volume_mirror *m = v->mirror;
+
+    if (m == NULL || m->phase == MIRROR_OFF)
+        return operation_say(op, OUTCOME_FAILED,
+                             "volume %s is not mirrored, so it has no file system of its own",
+                             v->name);
+    if (m->fsck_due != 0)
+        return proceed(op, m->phase == MIRROR_UNMOUNTING ? "checking" : "stopping");
+    switch (m->fsck.outcome) {
+    case FSCK_CLEAN:
+        return operation_say(op, OUTCOME_DONE, "the file system of volume %s has no errors",
+                             v->name);
+    case FSCK_REPAIRED:
+        return operation_say(op, OUTCOME_DONE,
+                             "the file system of volume %s had errors, and is repaired; check the "
+                             "application's data",
+                             v->name);
+    case FSCK_DAMAGED:
+    case FSCK_FAILED:
+        return operation_say(
+            op, OUTCOME_FAILED, "volume %s: %s", v->name,
+            str_or(m->of_holder.error, "e2fsck has failed; see the log of its holder"));
+    case FSCK_NONE:
+        break;
+    }
+    return 0;
+}
+
 int operation_of_mirror(struct operation *op, const struct volume *v)
 {
     const struct volume_mirror *m = v->mirror;
@@ -259,6 +289,8 @@ int operation_of_mirror(struct operation *op, const struct volume *v)
 
     if (strcmp(str_or_empty(op->instance), "verify") == 0)
         return describe_verification(op, v);
+    if (strcmp(str_or_empty(op->instance), "fsck") == 0)
+        return describe_fsck(op, v);
     if (m == NULL) /* the instance "off" waits for this */
         return str_is_empty(op->instance)
                    ? 0
@@ -267,6 +299,8 @@ int operation_of_mirror(struct operation *op, const struct volume *v)
     if (!str_is_empty(error) || mirror_is_in_doubt(m))
         return operation_say(op, OUTCOME_FAILED, "the mirror of volume %s: %s", v->name,
                              str_or(error, MIRROR_IN_DOUBT));
+    if (m->is_precopying || m->growth != GROWTH_NONE)
+        return proceed(op, m->is_precopying ? "copying" : "growing");
     if (m->phase != MIRROR_ON || m->size != m->set.size)
         return proceed(op, m->phase == MIRROR_ON ? "preparing"
                                                  : enum_text(&mirror_phase_names, (int)m->phase));

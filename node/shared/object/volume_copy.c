@@ -84,7 +84,11 @@ static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
     wanted.knows_of_lost_flush = id_equal(&m->not_flushed_on, &m->set.holder.node_id);
     wanted.unmounts = m->phase == MIRROR_UNMOUNTING ||
                       (volume_swaps(at->v) && at->v->move->copy.phase >= PHASE_FINAL_SYNC);
-    if (is_made || m->phase == MIRROR_FILLING)
+    wanted.precopies = m->is_precopying;
+    wanted.grows = m->growth >= GROWTH_RESIZING;
+    wanted.fsck = m->phase == MIRROR_UNMOUNTING ? m->fsck_due : 0;
+    wanted.is_fsck_forced = wanted.fsck != 0 && m->is_fsck_forced;
+    if (is_made || m->phase == MIRROR_FILLING || m->is_precopying)
         at->each(at->ctx, &m->set.holder.node_id, &command);
     wanted = (struct mirror_command){ .set = m->set, .room = m->size, .images = m->images };
     wanted.knows_of_lost_flush = id_equal(&m->not_flushed_on, &m->set.mirror.node_id);
@@ -177,7 +181,8 @@ bool volume_is_mirrored(const struct volume *v)
 
 bool volume_is_unmounted(const struct volume *v)
 {
-    return volume_is_mirrored(v) && (!v->mirror->is_mounted || v->mirror->phase != MIRROR_ON);
+    return volume_is_mirrored(v) && !v->mirror->is_precopying &&
+           (!v->mirror->is_mounted || v->mirror->phase != MIRROR_ON);
 }
 
 bool volume_swaps(const struct volume *v)

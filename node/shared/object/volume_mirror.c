@@ -25,11 +25,14 @@
 FIELDS_ENUM_DEFINE(mirror_wish, MIRROR_WISH_LIST);
 FIELDS_DEFINE(mirror_copy, MIRROR_COPY_FIELDS);
 FIELDS_DEFINE(mirror_set, MIRROR_SET_FIELDS);
+FIELDS_ENUM_DEFINE(fsck_outcome, FSCK_OUTCOME_LIST);
+FIELDS_DEFINE(fsck_result, FSCK_RESULT_FIELDS);
 FIELDS_DEFINE(mirror_command, MIRROR_COMMAND_FIELDS);
 FIELDS_DEFINE(mirror_scrub, MIRROR_SCRUB_FIELDS);
 FIELDS_DEFINE(mirror_losses, MIRROR_LOSSES_FIELDS);
 FIELDS_DEFINE(mirror_status, MIRROR_STATUS_FIELDS);
 FIELDS_ENUM_DEFINE(mirror_phase, MIRROR_PHASE_LIST);
+FIELDS_ENUM_DEFINE(mirror_growth, MIRROR_GROWTH_LIST);
 FIELDS_DEFINE(mirror_view, MIRROR_VIEW_FIELDS);
 FIELDS_DEFINE(volume_mirror, VOLUME_MIRROR_FIELDS);
 FIELDS_DEFINE(mirror_request, MIRROR_REQUEST_FIELDS);
@@ -43,6 +46,8 @@ void mirror_doubt(struct volume_mirror *m)
      * stay below a size that the images have reached. */
     m->size = MAX(m->size, m->set.size);
     m->phase = MIRROR_ON;
+    /* A user has accepted a repair for the data of that time, not for today's. */
+    m->fsck_due = 0;
     /* The former mirror is forgotten, so that no command deletes it on outdated evidence. */
     m->former = (struct mirror_copy){ 0 };
 }
@@ -173,6 +178,12 @@ bool mirror_set_promote(struct mirror_set *s)
     s->mirror = former;
     mirror_set_begin_epoch(s);
     return true;
+}
+
+void mirror_set_grow(struct mirror_set *s, uint64_t size)
+{
+    s->size = size;
+    s->version++;
 }
 
 void mirror_set_replace(struct mirror_set *s, const struct mirror_copy *mirror)

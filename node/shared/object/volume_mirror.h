@@ -49,14 +49,34 @@ FIELDS_STRUCT(mirror_set, MIRROR_SET_FIELDS);
     E(WISH_RESIGN, 4, "resign")   /* the holder's disk fails or hangs */
 FIELDS_ENUM(mirror_wish, MIRROR_WISH_LIST);
 
+#define FSCK_OUTCOME_LIST(E)                            \
+    E(FSCK_NONE, 0, "none")                             \
+    E(FSCK_CLEAN, 1, "clean")                           \
+    E(FSCK_REPAIRED, 2, "repaired")                     \
+    E(FSCK_DAMAGED, 3, "damaged") /* errors are left */ \
+    E(FSCK_FAILED, 4, "failed")   /* e2fsck could not run to its end */
+FIELDS_ENUM(fsck_outcome, FSCK_OUTCOME_LIST);
+
+/* The last check of the file system. */
+#define FSCK_RESULT_FIELDS(X, S)                                                                   \
+    X(S, 1, U64, ANY, number, NULL, OPTIONAL) /* of the request; without one, the holder's time */ \
+    X(S, 2, ENUM, fsck_outcome, outcome, "Outcome", OPTIONAL)
+FIELDS_STRUCT(fsck_result, FSCK_RESULT_FIELDS);
+
+/* A node without CAPABILITY_MIRROR_UPKEEP must get none of the tags from 9 on: its report would lack them, and
+ * so not match the command. */
 #define MIRROR_COMMAND_FIELDS(X, S)                                                               \
     X(S, 1, STRUCT, mirror_set, set, NULL, OPTIONAL)                                              \
     X(S, 2, LIST_STR, COUNT_LEN(8, 64), addresses, NULL, OPTIONAL) /* of the mirror */            \
     X(S, 3, U64, RANGE(0, MIRROR_SIZE_MAX), room, NULL, OPTIONAL)  /* bytes to allocate */        \
     X(S, 4, U64, ANY, comparison, NULL, OPTIONAL) /* the number of one that is due, or 0 */       \
     X(S, 5, BOOL, ANY, unmounts, NULL, OPTIONAL)                                                  \
-    X(S, 8, BOOL, ANY, knows_of_lost_flush, NULL, OPTIONAL)             /* of this copy */        \
-    X(S, 7, BOOL, ANY, is_comparison_urgent, NULL, OPTIONAL)            /* a user waits for it */ \
+    X(S, 8, BOOL, ANY, knows_of_lost_flush, NULL, OPTIONAL)  /* of this copy */                   \
+    X(S, 7, BOOL, ANY, is_comparison_urgent, NULL, OPTIONAL) /* a user waits for it */            \
+    X(S, 9, BOOL, ANY, precopies, NULL, OPTIONAL) /* fills the first image while the tasks run */ \
+    X(S, 10, BOOL, ANY, grows, NULL, OPTIONAL)    /* the file system, to the set's size */        \
+    X(S, 11, U64, ANY, fsck, NULL, OPTIONAL)      /* the number of a check that is due, or 0 */   \
+    X(S, 12, BOOL, ANY, is_fsck_forced, NULL, OPTIONAL) /* its repairs may drop files */          \
     X(S, 6, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL) /* to fetch in advance */
 FIELDS_STRUCT(mirror_command, MIRROR_COMMAND_FIELDS);
 
@@ -110,7 +130,12 @@ bool mirror_losses_are_none(const struct mirror_losses *l);
     X(S, 24, FIXED, SIZE(MIRROR_LOST_FILES_LEN), lost_files, NULL,                                 \
       OPTIONAL)                                          /* text, then zeros */                    \
     X(S, 25, BOOL, ANY, was_not_flushed, NULL, OPTIONAL) /* when its machine last shut down */     \
-    X(S, 26, U64, ANY, undecided, NULL, OPTIONAL)        /* of `mended`, as in mirror_scrub */
+    X(S, 26, U64, ANY, undecided, NULL, OPTIONAL)        /* of `mended`, as in mirror_scrub */     \
+    X(S, 27, BOOL, ANY, has_grown, NULL, OPTIONAL)       /* the file system has the set's size */  \
+    X(S, 28, BOOL, ANY, cannot_grow_mounted, NULL, OPTIONAL)                                       \
+    X(S, 29, BOOL, ANY, cannot_mount, NULL, OPTIONAL)                                              \
+    X(S, 30, STRUCT, fsck_result, fsck, NULL, OPTIONAL)                                            \
+    X(S, 31, U32, RANGE(0, 100), used_percent, NULL, OPTIONAL) /* of its blocks or inodes */
 FIELDS_STRUCT(mirror_status, MIRROR_STATUS_FIELDS);
 
 #define MIRROR_PHASE_LIST(E)                                                      \
@@ -122,6 +147,14 @@ FIELDS_STRUCT(mirror_status, MIRROR_STATUS_FIELDS);
     E(MIRROR_OFF, 5, "off") /* it is a plain volume, and `failure` says why */
 FIELDS_ENUM(mirror_phase, MIRROR_PHASE_LIST);
 
+/* The steps after the set has got a larger size. */
+#define MIRROR_GROWTH_LIST(E)                                                            \
+    E(GROWTH_NONE, 0, "none")                                                            \
+    E(GROWTH_ANNOUNCED, 1, "announced")   /* the mirror has yet to learn of the size */  \
+    E(GROWTH_RESIZING, 2, "resizing")     /* the holder grows the mounted file system */ \
+    E(GROWTH_REMOUNTING, 3, "remounting") /* it could not, and the next mount does */
+FIELDS_ENUM(mirror_growth, MIRROR_GROWTH_LIST);
+
 /* What the managers keep of a node's reports. */
 #define MIRROR_VIEW_FIELDS(X, S)                                                               \
     X(S, 1, STR, LEN(COPY_ERROR_MAX), error, "Error", OPTIONAL)                                \
@@ -132,6 +165,8 @@ FIELDS_ENUM(mirror_phase, MIRROR_PHASE_LIST);
     X(S, 6, U64, ANY, generation, NULL, OPTIONAL)       /* the copy has had this one */        \
     X(S, 7, BOOL, ANY, went_back, "WentBack", OPTIONAL) /* it is older than it has been */     \
     X(S, 9, BOOL, ANY, is_behind, NULL, OPTIONAL)                                              \
+    X(S, 10, U64, ANY, size, NULL, OPTIONAL) /* in the set that it has saved */                \
+    X(S, 11, BOOL, ANY, cannot_mount, NULL, OPTIONAL)                                          \
     X(S, 8, BOOL, ANY, has_checksums, "Checksums", OPTIONAL)
 FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
 
@@ -166,16 +201,27 @@ FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
       OPTIONAL)                                          /* a node; until a user verifies */    \
     X(S, 27, U64, ANY, undecided, "Undecided", OPTIONAL) /* bytes; until a user verifies */     \
     X(S, 28, TIME, ANY, verified_at, "VerifiedAt", OPTIONAL)                                    \
+    X(S, 29, BOOL, ANY, is_hindered, NULL, OPTIONAL) /* they could run there, but not now */    \
+    X(S, 30, ENUM, mirror_growth, growth, "Growth", OPTIONAL)                                   \
+    X(S, 31, BOOL, ANY, is_precopying, "Precopying", OPTIONAL) /* before its tasks stop */      \
+    X(S, 32, U64, ANY, fsck_due, "FsckDue", OPTIONAL) /* the number of a user's request */      \
+    X(S, 33, BOOL, ANY, is_fsck_forced, NULL, OPTIONAL)                                         \
+    X(S, 34, STRUCT, fsck_result, fsck, "Fsck", OPTIONAL)                                       \
+    X(S, 35, BOOL, ANY, was_fs_repaired, NULL, OPTIONAL) /* unasked; until a user checks */     \
+    X(S, 36, U32, RANGE(0, 100), used_percent, "UsedPercent", OPTIONAL)                         \
+    X(S, 37, BOOL, ANY, follows_failed_mount, NULL, OPTIONAL) /* of the former holder */        \
     X(S, 19, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_mirror, VOLUME_MIRROR_FIELDS);
 
 /* The body of POST /volumes/NAME/mirror. What is absent stays as it is. */
-#define MIRROR_REQUEST_FIELDS(X, S)                              \
-    X(S, 1, STR, LEN(256), node, "Node", OPTIONAL)               \
-    X(S, 2, U64, ANY, size, "Size", OPTIONAL)                    \
-    X(S, 3, U32, RANGE(0, 2), min_copies, "MinCopies", OPTIONAL) \
-    X(S, 4, BOOL, ANY, is_off, "Off", OPTIONAL)                  \
-    X(S, 5, BOOL, ANY, verifies, "Verify", OPTIONAL) /* only by itself */
+#define MIRROR_REQUEST_FIELDS(X, S)                                       \
+    X(S, 1, STR, LEN(256), node, "Node", OPTIONAL)                        \
+    X(S, 2, U64, ANY, size, "Size", OPTIONAL)                             \
+    X(S, 3, U32, RANGE(0, 2), min_copies, "MinCopies", OPTIONAL)          \
+    X(S, 4, BOOL, ANY, is_off, "Off", OPTIONAL)                           \
+    X(S, 5, BOOL, ANY, verifies, "Verify", OPTIONAL) /* only by itself */ \
+    X(S, 6, BOOL, ANY, runs_fsck, "Fsck", OPTIONAL)  /* the same */       \
+    X(S, 7, BOOL, ANY, is_forced, "Force", OPTIONAL) /* with Fsck */
 FIELDS_STRUCT(mirror_request, MIRROR_REQUEST_FIELDS);
 
 /* A format for the volume's name and the kilobytes. */
@@ -211,6 +257,8 @@ bool mirror_set_grant(struct mirror_set *s, const struct mirror_status *holder);
 bool mirror_set_promote(struct mirror_set *s);
 
 void mirror_set_begin_epoch(struct mirror_set *s);
+/* Neither the epoch nor the members change: the added space is zeros in both copies. */
+void mirror_set_grow(struct mirror_set *s, uint64_t size);
 void mirror_set_replace(struct mirror_set *s, const struct mirror_copy *mirror);
 
 #endif /* NODE_SHARED_OBJECT_VOLUME_MIRROR_H */

@@ -168,7 +168,7 @@ static void on_tick(uv_timer_t *timer)
     struct periodic_tasks *p = timer->data;
     bool is_full = disk_watch_check(&p->disk) == DISK_FULL;
 
-    member_set_disk_full(p->member, is_full);
+    member_set_disk(p->member, is_full, p->disk.room);
     runtime_serve_set_disk_full(p->runtime, is_full);
     check_machine(p);
     member_tick(p->member);

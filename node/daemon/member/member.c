@@ -153,8 +153,9 @@ void member_find_image_keeper(struct member *m, const char *reference, bool want
         images_find_keeper(m->images, reference, wants_source, done, owner);
 }
 
-void member_set_disk_full(struct member *m, bool is_full)
+void member_set_disk(struct member *m, bool is_full, uint64_t room)
 {
+    m->problems.disk_room = MAX(room, 1); /* 0 would mean "unknown" */
     m->problems.is_disk_full = is_full;
 }
 

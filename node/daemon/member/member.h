@@ -208,7 +208,7 @@ struct peer_upgrade_agent;
 void member_set_upgrade_agent(struct member *m, const struct peer_upgrade_agent *upgrade_agent);
 
 /* The next tick reports it to the managers. */
-void member_set_disk_full(struct member *m, bool is_full);
+void member_set_disk(struct member *m, bool is_full, uint64_t room);
 /* What is wrong with this machine, for the managers. Copies; "": nothing of that kind. */
 void member_set_fault(struct member *m, enum condition_kind kind, const char *evidence);
 /* Copies what this machine lacks for mirrored volumes. */

@@ -71,6 +71,7 @@ struct leave {
 
 struct problems {
     bool is_disk_full, lags, lacks_rsync;
+    uint64_t disk_room;
     mono_ns next_lag_check; /* MONO_NEVER: one is in progress */
     mono_ns duplicate_until;
     mono_ns next_host_check, next_hand_over, next_clock_check, next_module_check;

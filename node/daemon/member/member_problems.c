@@ -89,6 +89,17 @@ static int list_faults(const struct member *m, struct condition_list *out)
     return 0;
 }
 
+/* True: the description has changed. */
+static bool describe_room(struct member *m)
+{
+    const uint64_t was = m->description.disk_room, is = m->problems.disk_room;
+
+    if (was != 0 && MAX(was, is) - MIN(was, is) <= disk_room_margin(was))
+        return false;
+    m->description.disk_room = is;
+    return is != was;
+}
+
 bool problems_describe(struct member *m)
 {
     struct node_description *d = &m->description;
@@ -109,7 +120,7 @@ bool problems_describe(struct member *m)
         fields_deinit(&node_problems_type, &now);
         return false; /* until the next tick */
     }
-    has_changed = !fields_equal(&node_problems_type, &now, &d->problems) ||
+    has_changed = describe_room(m) || !fields_equal(&node_problems_type, &now, &d->problems) ||
                   d->cert_expires_at != m->identity.cert.not_after;
     fields_deinit(&node_problems_type, &d->problems);
     d->problems = now;

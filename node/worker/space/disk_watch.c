@@ -64,6 +64,7 @@ enum disk_level disk_watch_check(struct disk_watch *w)
                                  .inodes = fs.f_files,
                                  .free_inodes = fs.f_favail };
     w->level = disk_level_of(&w->limit, &usage, before);
+    w->room = usage.free_bytes - MIN(usage.free_bytes, disk_limit_bytes(&w->limit, &usage));
     if (w->level == DISK_FULL && before != DISK_FULL)
         log_full(w, &usage);
     if (w->level != DISK_FULL && before == DISK_FULL)

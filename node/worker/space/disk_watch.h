@@ -11,6 +11,7 @@ struct disk_watch { /* the caller sets the first two members and zeroes the rest
     const char *dir;
     struct disk_limit limit;
     enum disk_level level;
+    uint64_t room; /* free bytes above the limit */
     bool has_reserve;
 };
 

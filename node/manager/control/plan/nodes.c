@@ -317,6 +317,20 @@ size_t nodes_count_managers(const struct store *s)
     return count;
 }
 
+bool node_holds_quorum(const struct store *s, const struct node *n)
+{
+    return n->spec.role == ROLE_MANAGER && nodes_count_managers(s) < 3;
+}
+
+enum disk_room node_room_for(const struct node *n, uint64_t bytes)
+{
+    const uint64_t room = n->description.disk_room, margin = disk_room_margin(room);
+
+    if (room == 0 || MAX(room, bytes) - MIN(room, bytes) < margin)
+        return ROOM_DOUBTFUL;
+    return bytes < room ? ROOM_CERTAIN : ROOM_LACKING;
+}
+
 const char *node_name(const struct node *n)
 {
     return str_or(n->description.hostname, n->id.text);

@@ -26,6 +26,14 @@ bool nodes_reconcile(struct liveness *l, struct plan *p);
 /* Nodes whose desired role is manager. */
 size_t nodes_count_managers(const struct store *s);
 
+/* Whether the managers lack a quorum without this node, even while all others are up. */
+bool node_holds_quorum(const struct store *s, const struct node *n);
+
+enum disk_room { ROOM_CERTAIN, ROOM_DOUBTFUL, ROOM_LACKING };
+
+/* Whether the node's disk can take so many bytes, by its description. */
+enum disk_room node_room_for(const struct node *n, uint64_t bytes);
+
 /* Its host name, or else its id. Borrowed. */
 const char *node_name(const struct node *n);
 

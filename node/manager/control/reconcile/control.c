@@ -31,6 +31,7 @@
 #include "node/manager/control/volumes/follow.h"
 #include "node/manager/control/volumes/pause.h"
 #include "node/shared/object/allow.h"
+#include "node/shared/object/volume_mirror.h"
 #include "node/shared/object/work.h"
 #include "node/shared/store/survey.h"
 
@@ -202,6 +203,14 @@ static bool has_ended(const struct task *before, const struct task *after)
                              task_state_is_terminal(after->status.state));
 }
 
+/* The room that the node has kept for a failover is free for tasks that wait. */
+static bool has_left_mirror_node(const struct volume *before, const struct volume *after)
+{
+    return volume_is_mirrored(before) &&
+           (!volume_is_mirrored(after) ||
+            !id_equal(&before->mirror->set.mirror.node_id, &after->mirror->set.mirror.node_id));
+}
+
 /* That is among the rules of other services' tasks. */
 static bool isolates(const struct object *service)
 {
@@ -244,6 +253,8 @@ static void mark_change(struct control *c, const struct store_change *change)
         break;
     case OBJECT_VOLUME:
         c->volumes_dirty = true;
+        if (has_left_mirror_node(object_volume(change->before), object_volume(change->after)))
+            work_queue_add_blocked(&c->services);
         if (volume_holds_tasks(object_volume(change->before)) !=
             volume_holds_tasks(object_volume(change->after)))
             c->all_dirty = true;

@@ -42,12 +42,23 @@ bool node_has_platform(const struct node *n, const struct placement *placement)
     return false;
 }
 
+enum filter filter_misfit(const struct placement *placement, const struct node *n)
+{
+    if (placement != NULL && !constraints_hold(&placement->constraints, n))
+        return FILTER_CONSTRAINT;
+    return node_has_platform(n, placement) ? FILTER_COUNT : FILTER_PLATFORM;
+}
+
 static bool has_resources(const struct task *t, const struct candidate *c)
 {
     const struct resources *r = reservations(t);
+    struct reserved left;
 
-    return r == NULL || (r->nano_cpus <= c->cpus_left && r->memory_bytes <= c->memory_left &&
-                         generic_pool_lacks(&c->generic, t) == NULL);
+    if (r == NULL)
+        return true;
+    left = failover_room_left(c, t);
+    return r->nano_cpus <= left.cpus && r->memory_bytes <= left.memory &&
+           generic_pool_lacks(&c->generic, t) == NULL;
 }
 
 /* Returns a port of `a` that `b` also binds on its node, or NULL if there is none. Only ports in
@@ -109,11 +120,25 @@ static bool is_only_drained(const struct node *n)
            !n->description.stopped && !n->description.is_departing;
 }
 
-enum filter filter_refusal(struct plan *p, const struct task *t, const struct candidate *c,
-                           enum moment when)
+/* These filters exclude a node only until another task ends, or a user frees some space. */
+static enum filter passing_refusal(struct plan *p, const struct task *t, const struct candidate *c,
+                                   enum moment when)
 {
     const struct placement *placement = t->spec.placement;
     const struct port *port;
+
+    if (port_holder(p, t, c, when, &port) != NULL)
+        return FILTER_HOST_PORT;
+    if (placement != NULL && placement->max_replicas != 0 &&
+        c->service_tasks >= placement->max_replicas)
+        return FILTER_MAX_REPLICAS;
+    return c->node->description.problems.disk_full ? FILTER_DISK : FILTER_COUNT;
+}
+
+enum filter filter_refusal(struct plan *p, const struct task *t, const struct candidate *c,
+                           enum moment when)
+{
+    enum filter passing;
     char option[ALLOW_OPTION_MAX];
 
     /* A drain is ignored for a task whose volume could not be moved off the node. That task would
@@ -126,14 +151,9 @@ enum filter filter_refusal(struct plan *p, const struct task *t, const struct ca
      * advance. */
     if (c->misfit != FILTER_COUNT)
         return c->misfit;
-    if (port_holder(p, t, c, when, &port) != NULL)
-        return FILTER_HOST_PORT;
-    if (placement != NULL && placement->max_replicas != 0 &&
-        c->service_tasks >= placement->max_replicas)
-        return FILTER_MAX_REPLICAS;
-    /* A node with a full disk or a serious fault is still ready, but new tasks would fail there. */
-    if (c->node->description.problems.disk_full)
-        return FILTER_DISK;
+    if (!c->ignores_passing && (passing = passing_refusal(p, t, c, when)) != FILTER_COUNT)
+        return passing;
+    /* A node with a serious fault is still ready, but new tasks would fail there. */
     if (node_has_effect(c->node, EFFECT_REFUSE))
         return FILTER_CONDITION;
     /* An older daemon would skip the settings that it does not know, and run the task without

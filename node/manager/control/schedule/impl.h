@@ -4,6 +4,7 @@
 #define NODE_MANAGER_CONTROL_SCHEDULE_IMPL_H
 
 #include "node/manager/control/schedule/schedule.h"
+#include "node/manager/control/volumes/task_group.h"
 #include "node/manager/control/volumes/wanted.h"
 #include "node/shared/store/survey.h"
 
@@ -13,10 +14,18 @@ struct arrival {
     const struct arrival *next;
 };
 
+struct reserved {
+    int64_t cpus, memory;
+};
+
+/* Which of the room that a node keeps for failovers a task may take: failover_room.c. */
+enum entitlement { TAKES_FREE_ROOM, TAKES_STANDBY_ROOM, TAKES_ANY_ROOM };
+
 struct candidate {
     const struct node *node;
     struct node_load load; /* only while the schedule is made */
     int64_t cpus_left, memory_left;
+    struct reserved awaited, standby; /* parts of what is left: failover_room.c */
     struct generic_pool generic;
     const struct arrival *arrivals;
     size_t tasks;         /* of all services, without those that are stopping */
@@ -29,10 +38,14 @@ struct candidate {
     bool may_lack; /* the current spec needs a capability, so version and host access count */
     bool
         lacks_mirrors; /* the current spec asks for a mirrored volume, which the node cannot mount */
+    unsigned holder_drawbacks; /* as the holder of that volume; 0: none */
     /* For each spread preference: the service's tasks, without replaced ones, on all nodes that have this
      * node's values up to that preference. Those nodes share the counter. */
     size_t **spread;
-    bool ignores_drain; /* only in a copy that is asked for one task */
+    /* These three are set only in a copy that is asked for one task. */
+    bool ignores_drain;
+    bool ignores_passing; /* host ports, the limit of replicas, and a full disk */
+    enum entitlement entitlement;
     struct block *block;
     struct candidate *next; /* in its block */
 };
@@ -83,6 +96,7 @@ struct schedule {
     size_t preferences;
     const struct candidate *shunned; /* by the task being placed */
     bool has_served_waiting;
+    bool has_standby_room; /* on some candidate */
 };
 
 static inline const struct resources *reservations(const struct task *t)
@@ -115,6 +129,17 @@ static inline enum filter refusal(struct plan *p, const struct task *t, const st
 {
     return filter_refusal(p, t, c, NOW);
 }
+
+/* filter.c: FILTER_CONSTRAINT, FILTER_PLATFORM, or FILTER_COUNT if the placement allows the node. */
+enum filter filter_misfit(const struct placement *placement, const struct node *n);
+
+/* failover_room.c. The first sets `awaited` and `standby` of all candidates. */
+void failover_room_keep(struct schedule *s, struct plan *p);
+void failover_room_enter(struct plan *p, struct candidate *c,
+                         const struct task *t); /* when it is placed */
+struct reserved failover_room_left(const struct candidate *c, const struct task *t);
+/* Counts the tasks that come to the candidate if the group's holder is lost, apart from the group's own. */
+void failover_room_count_others(struct plan *p, struct candidate *c, const struct group *g);
 
 /* room.c: how `t` gets to h->candidate; MOVES: not at all. *out_refusal is what excludes it now. */
 enum homing { MOVES, STAYS, WAITS, STOPS_FIRST };

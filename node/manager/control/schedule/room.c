@@ -66,8 +66,10 @@ enum homing room_at_home(struct plan *p, const struct task *t, const struct home
     enum homing how;
 
     c.ignores_drain = h->move_has_failed;
-    if (h->has_volume)
-        c.service_tasks -= c.replaced; /* the old and the new task count as one replica */
+    if (h->has_volume) {
+        c.service_tasks -= c.replaced;  /* the old and the new task count as one replica */
+        c.entitlement = TAKES_ANY_ROOM; /* it can run nowhere else with its data */
+    }
     *out_refusal = refusal(p, t, &c);
     if (*out_refusal == FILTER_COUNT)
         return STAYS;

@@ -9,7 +9,6 @@
 #include "base/check.h"
 #include "base/collections/omap_records.h"
 #include "node/manager/control/plan/leave.h"
-#include "node/manager/control/schedule/constraint.h"
 #include "node/manager/control/schedule/impl.h"
 #include "node/manager/control/schedule/reason.h"
 #include "node/manager/control/volumes/claim.h"
@@ -105,6 +104,7 @@ struct schedule *schedule_new(struct plan *p)
     subtract_ended(s, p);
     for (size_t i = 0; i < nodes.count; i++)
         count_candidate(p, &s->candidates[i]);
+    failover_room_keep(s, p);
     return s;
 }
 
@@ -337,13 +337,6 @@ static void group_nodes(struct schedule *s, struct plan *p, const struct placeme
     free(entries);
 }
 
-static enum filter misfit(const struct placement *placement, const struct node *n)
-{
-    if (placement != NULL && !constraints_hold(&placement->constraints, n))
-        return FILTER_CONSTRAINT;
-    return node_has_platform(n, placement) ? FILTER_COUNT : FILTER_PLATFORM;
-}
-
 /* What failed with another spec, such as a wrong image, says nothing against its node. */
 static void count_spec_failures(struct schedule *s, struct plan *p, const struct task_spec *spec)
 {
@@ -365,15 +358,24 @@ static bool keeps_failing(const struct candidate *c)
            node_has_effect(c->node, EFFECT_AVOID);
 }
 
-static bool lacks_mirrors(struct plan *p, const struct task *t, const struct node *n)
+/* Rates each node as the holder of the mirrored volumes that the task asks for. A holder without room
+ * could not make the image. A volume whose holder the quorum needs could never fail over. */
+static void rate_holders(struct schedule *s, struct plan *p, const struct task *t)
 {
-    struct wanted_volumes wanted;
+    const struct wanted_volumes wanted = volumes_of_task(p, t);
+    uint64_t size = 0;
 
-    if (str_is_empty(n->description.problems.mirror_failure) &&
-        !n->description.problems.lacks_rsync)
-        return false;
-    wanted = volumes_of_task(p, t);
-    return wanted_has_mirror(&wanted);
+    for (size_t i = 0; i < wanted.count; i++)
+        size += wanted.items[i].mirror_size;
+    for (struct candidate *c = s->candidates; c < s->candidates + s->candidate_count; c++) {
+        const struct node_problems *problems = &c->node->description.problems;
+
+        c->lacks_mirrors =
+            size > 0 && (!str_is_empty(problems->mirror_failure) || problems->lacks_rsync);
+        c->holder_drawbacks = size == 0 ? 0
+                                        : 2u * (node_room_for(c->node, size) == ROOM_LACKING) +
+                                              node_holds_quorum(p->store, c->node);
+    }
 }
 
 static void prepare(struct schedule *s, struct plan *p, const struct task *t)
@@ -391,12 +393,12 @@ static void prepare(struct schedule *s, struct plan *p, const struct task *t)
     p->effort += s->candidate_count / 2;
     needs_capability = task_capability_missing(t, &without_capabilities) != NULL;
     for (size_t i = 0; i < s->candidate_count; i++) {
-        s->candidates[i].misfit = misfit(placement, s->candidates[i].node);
+        s->candidates[i].misfit = filter_misfit(placement, s->candidates[i].node);
         s->candidates[i].may_lack = needs_capability;
-        s->candidates[i].lacks_mirrors = lacks_mirrors(p, t, s->candidates[i].node);
         s->candidates[i].spec_failed = 0;
         add_to_block(s, &s->candidates[i], i == 0);
     }
+    rate_holders(s, p, t);
     if (s->has_failures)
         count_spec_failures(s, p, &t->spec);
     if (placement != NULL && placement->preferences.count > 0)
@@ -417,14 +419,15 @@ struct filter_results schedule_filter_results(struct schedule *s, struct plan *p
     home_set_kept(s, home_of(s, t), /*is_kept=*/false);
     for (size_t i = 0; i < s->candidate_count; i++) {
         const struct candidate *c = &s->candidates[i];
+        const struct reserved left = failover_room_left(c, t);
 
         if (may_go_to(t, c))
             v.items[v.count++] = (struct filter_result){ .node = c->node,
                                                          .filter = refusal(p, t, c),
                                                          .keeps_failing = keeps_failing(c),
                                                          .generic = c->generic,
-                                                         .cpus_left = c->cpus_left,
-                                                         .memory_left = c->memory_left };
+                                                         .cpus_left = left.cpus,
+                                                         .memory_left = left.memory };
     }
     return v;
 }
@@ -439,6 +442,8 @@ static int compare_shares(const struct schedule *s, const struct candidate *a,
 
     if (keeps_failing(a) != keeps_failing(b))
         return keeps_failing(a) ? 1 : -1;
+    if (a->holder_drawbacks != b->holder_drawbacks)
+        return a->holder_drawbacks < b->holder_drawbacks ? -1 : 1;
     for (size_t d = 0; d < s->preferences; d++)
         if (*a->spread[d] != *b->spread[d])
             return *a->spread[d] < *b->spread[d] ? -1 : 1;
@@ -508,6 +513,23 @@ static struct candidate *best_of_all(struct schedule *s, struct plan *p, const s
     return best;
 }
 
+/* The last resort of a task that replaces another, or belongs to a job. Work that has run so far matters
+ * more than a failover that may never come. NULL: none suits. */
+static struct candidate *best_with_standby_room(struct schedule *s, struct plan *p,
+                                                const struct task *t)
+{
+    struct candidate *best = NULL;
+
+    for (struct candidate *c = s->candidates; c < s->candidates + s->candidate_count; c++) {
+        struct candidate entitled = *c;
+
+        entitled.entitlement = TAKES_STANDBY_ROOM;
+        if (refusal(p, t, &entitled) == FILTER_COUNT && (best == NULL || is_better(s, c, best)))
+            best = c;
+    }
+    return best;
+}
+
 struct choice {
     struct candidate *candidate; /* NULL: no node suits */
     enum homing how;
@@ -564,6 +586,9 @@ static struct choice choose(struct schedule *s, struct plan *p, const struct tas
     home_set_kept(s, home, /*is_kept=*/false);
     mark_replaced(s, t, MARK);
     c = choose_from(s, p, t, home == NULL ? (struct home){ .slot = t->slot } : *home, tie);
+    if (c.candidate == NULL && tie->volume == NULL && s->has_standby_room &&
+        (t->job_iteration != NULL || (home != NULL && !id_is_none(&home->predecessor_id))))
+        c.candidate = best_with_standby_room(s, p, t);
     mark_replaced(s, t, UNMARK);
     home_set_kept(s, home, was_kept && (c.how == WAITS || c.how == STOPS_FIRST));
     return c;
@@ -631,6 +656,7 @@ static void place(const struct schedule *s, struct plan *p, const struct id *tas
     c->service_tasks++;
     for (size_t d = 0; d < s->preferences; d++)
         ++*c->spread[d];
+    failover_room_enter(p, c, t);
     candidate_count_task(c, t);
     candidate_add_arrival(p, c, t);
     c->block->has_best = false;

@@ -3,7 +3,7 @@
  * Filters exclude unsuitable nodes, in this order: ready and active, reservations, constraints,
  * platform, host ports, replicas per node, disk space, conditions, version. The others are ranked: last those
  * with a lesser condition or on which the spec keeps failing,
- * then by the spread preferences, then by the tasks of the service (the task that
+ * then those that are poor holders for a mirrored volume, then by the spread preferences, then by the tasks of the service (the task that
  * this one replaces does not count). Among equals the best has fewest tasks, then least reserved memory,
  * then the id. Tasks that are stopping count only for the filters.
  *
@@ -62,7 +62,7 @@ struct filter_result {
     const struct node *node;
     enum filter filter;             /* the first that excludes it; FILTER_COUNT: none */
     bool keeps_failing;             /* the spec, on this node: it is ranked last */
-    int64_t cpus_left, memory_left; /* not reserved by tasks */
+    int64_t cpus_left, memory_left; /* not reserved by tasks, nor kept for failovers */
     struct generic_pool generic;
 };
 

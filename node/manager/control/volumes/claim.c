@@ -30,7 +30,8 @@
 #include "node/shared/object/volume_mirror.h"
 
 /* How long the claim of a removed volume waits for nodes to confirm the deletion of its copies. */
-#define DISCARD_WAIT_NS (15 * (int64_t)NS_PER_S)
+#define DISCARD_WAIT_NS  (15 * (int64_t)NS_PER_S)
+#define PRECOPY_SIZE_MIN (256 * MIB) /* a few seconds of copying */
 
 struct id fresh_id(struct plan *p)
 {
@@ -52,6 +53,19 @@ const struct volume *task_tying_volume(const struct plan *p, const struct task *
         const struct volume *v = plan_get_volume(p, &t->volumes.items[i].id);
 
         if (v != NULL && !t->volumes.items[i].is_cache && id_equal(&v->node_id, &t->node_id))
+            return v;
+    }
+    return NULL;
+}
+
+const struct volume *task_mirrored_volume(struct plan *p, const struct task *t)
+{
+    const struct wanted_volumes all = volumes_of_task(p, t);
+
+    for (size_t i = 0; i < all.count; i++) {
+        const struct volume *v = all.items[i].is_shared ? NULL : volume_named(p, all.items[i].name);
+
+        if (volume_is_mirrored(v))
             return v;
     }
     return NULL;
@@ -158,6 +172,28 @@ static uint64_t whole_extents(uint64_t size)
     return (size + MIRROR_EXTENT_LEN - 1) / MIRROR_EXTENT_LEN * MIRROR_EXTENT_LEN;
 }
 
+static bool is_in_use(const struct plan *p, const struct volume *v)
+{
+    struct store_iter it;
+
+    STORE_EACH_OF_NODE (&it, p->store, &v->node_id, stored) {
+        const struct task *t = plan_get_task(p, &stored->id);
+
+        if (t != NULL && task_is_live(t) && t->status.state == TASK_RUNNING &&
+            task_volume_find(&t->volumes, v->name) != NULL)
+            return true;
+    }
+    return false;
+}
+
+bool volume_gets_upkeep(const struct plan *p, const struct volume *v)
+{
+    const struct node *holder = plan_get_node(p, &v->node_id);
+
+    return holder != NULL && node_has(&holder->description, CAPABILITY_MIRROR_UPKEEP) &&
+           manager_lacking(p->store, CAPABILITY_MIRROR_UPKEEP) == NULL;
+}
+
 bool volume_want_mirror(struct plan *p, struct volume *v, uint64_t size)
 {
     struct volume_mirror *m = v->mirror;
@@ -169,11 +205,14 @@ bool volume_want_mirror(struct plan *p, struct volume *v, uint64_t size)
     if (size != 0)
         m->size = whole_extents(size);
     str_clear(&m->failure);
-    /* The volume has no image yet, so its conversion begins by stopping its tasks. */
+    /* The volume has no image yet, so its conversion begins. Most files are copied while the tasks run. A
+     * small volume without a task is converted at once, which spares the next task a restart. */
     if (id_is_none(&m->set.holder.id)) {
         m->set = (struct mirror_set){ .size = m->size,
                                       .holder = { .id = fresh_id(p), .node_id = v->node_id } };
         m->phase = MIRROR_STOPPING;
+        m->is_precopying =
+            volume_gets_upkeep(p, v) && (is_in_use(p, v) || v->size >= PRECOPY_SIZE_MIN);
         m->compared_at = p->now.wall;
         v->state = VOLUME_BOUND;
     }

@@ -19,6 +19,9 @@ static inline bool task_is_tied(const struct plan *p, const struct task *t)
     return task_tying_volume(p, t) != NULL;
 }
 
+/* The first mirrored volume that the task mounts, or will mount once it has a node. NULL: none. */
+const struct volume *task_mirrored_volume(struct plan *p, const struct task *t);
+
 /* Makes `n` the holder, in the next epoch. The state is NEW until `n` lists data in it or runs a task on
  * it. `v` is being edited in `p`. */
 void volume_hand_over(struct plan *p, struct volume *v, const struct node *n);
@@ -44,6 +47,9 @@ bool volume_awaits_discard(const struct plan *p, const struct volume *v);
 /* Ends the claim of a volume that a user has removed. The commands to delete its copies are part of the claim,
  * which stays for that moment without a holder, and holds tasks back. `v` may be freed. */
 void volume_release(struct plan *p, struct volume *v);
+
+/* Whether its holder and all managers have CAPABILITY_MIRROR_UPKEEP. */
+bool volume_gets_upkeep(const struct plan *p, const struct volume *v);
 
 /* Begins to mirror the volume, or changes the size that it is to have; 0 keeps that. False: out of memory. */
 bool volume_want_mirror(struct plan *p, struct volume *v, uint64_t size);

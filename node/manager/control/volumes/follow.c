@@ -266,20 +266,10 @@ static void adopt(struct plan *p, const struct task *t)
     }
 }
 
-static bool claims_volumes(struct plan *p, const struct service *s)
-{
-    struct wanted_volumes wanted = volumes_of_slot(p, s, 1);
-
-    for (size_t i = 0; i < wanted.count; i++)
-        if (!wanted.items[i].is_shared)
-            return true;
-    return false;
-}
-
 void volumes_follow_tasks(struct plan *p, const struct id *service_id)
 {
     const struct service *s = plan_get_service(p, service_id);
-    bool adopts = s != NULL && claims_volumes(p, s);
+    bool adopts = s != NULL && service_claims_volumes(p, s);
     struct store_iter it;
 
     if (!adopts && store_count(p->store, OBJECT_VOLUME) == 0)

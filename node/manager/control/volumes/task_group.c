@@ -24,6 +24,11 @@ static bool has_id(const struct id *ids, size_t count, const struct id *id)
     return false;
 }
 
+bool group_has(const struct group *g, const struct volume *v)
+{
+    return has_id(g->volumes, g->count, &v->id);
+}
+
 /* Adds the slot's other volumes, if it mounts `v`. A cache is not worth its copy. */
 static void add_slot(struct plan *p, struct group *g, const struct volume *v,
                      const struct service *s, uint64_t slot, bool is_anywhere)

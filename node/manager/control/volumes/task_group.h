@@ -12,6 +12,8 @@ struct group {
 
 struct group group_new(struct plan *p); /* empty, with room for all; out of memory: p->err */
 
+bool group_has(const struct group *g, const struct volume *v);
+
 /* In both, `v` comes first. */
 struct group group_by_tasks(struct plan *p, const struct volume *v);
 struct group group_by_tasks_anywhere(struct plan *p,

@@ -188,6 +188,16 @@ struct wanted_volumes volumes_of_slot(struct plan *p, const struct service *s, u
     return collect(p, s, &next);
 }
 
+bool service_claims_volumes(struct plan *p, const struct service *s)
+{
+    struct wanted_volumes wanted = volumes_of_slot(p, s, 1);
+
+    for (size_t i = 0; i < wanted.count; i++)
+        if (!wanted.items[i].is_shared)
+            return true;
+    return false;
+}
+
 bool wanted_has_mirror(const struct wanted_volumes *all)
 {
     for (size_t i = 0; i < all->count; i++)

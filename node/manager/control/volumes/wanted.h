@@ -26,6 +26,9 @@ struct wanted_volumes volumes_of_task(struct plan *p, const struct task *t);
 /* Lists what the next task of a slot would mount. */
 struct wanted_volumes volumes_of_slot(struct plan *p, const struct service *s, uint64_t slot);
 
+/* Whether one of its volumes gets a claim. */
+bool service_claims_volumes(struct plan *p, const struct service *s);
+
 bool wanted_has_mirror(const struct wanted_volumes *all);
 uint64_t mount_mirror_size(const struct mount *m);
 

@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/hash.h"
 #include "chaos/sim/cluster/mirrors.h"
+#include "node/worker/mirror/protocol/mounting.h"
 
 #define DISK_RETRY_NS (10 * NS_PER_S)
 #define KILLED        137
@@ -42,20 +43,23 @@ static void mount_image(struct sim_image *m)
                    (unsigned long long)m->state.set.epoch);
 }
 
+/* Mounting never fails here, and no file system has errors. */
 static void follow_status(struct sim_image *m, const struct mirror_command *command,
                           const struct mirror_status *status)
 {
-    if (m->has_mount && !m->is_attached) {
+    const enum mount_action action =
+        mounting_decide(&(struct mounting){ 0 }, command, status,
+                        id_equal(&command->set.holder.id, &m->id), m->has_mount);
+
+    if (action == ACTION_KILL_AND_UNMOUNT) {
         kill_users(m->computer);
         m->has_mount = false;
-    } else if (status->set.version != command->set.version) {
-        return;
-    } else if (m->has_mount) {
-        if (command->unmounts && m->flush == 0 && !volume_is_written(m->computer, MIRRORED_VOLUME))
+    } else if (action == ACTION_UNMOUNT) {
+        if (m->flush == 0 && !volume_is_written(m->computer, MIRRORED_VOLUME))
             m->has_mount = m->is_attached = false;
-    } else if (!id_equal(&command->set.holder.id, &m->id)) {
+    } else if (action == ACTION_LEAVE_NAME) {
         leave_name(m);
-    } else if (status->is_serving && !command->unmounts) {
+    } else if (action == ACTION_MOUNT) {
         mount_image(m);
     }
 }

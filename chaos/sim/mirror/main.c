@@ -10,9 +10,10 @@
     }
 
 static const struct sim_column columns[] = {
-    COLUMN(steps),      COLUMN(needs_both), COLUMN(writes),   COLUMN(power),   COLUMN(kill),
-    COLUMN(disk_error), COLUMN(stall),      COLUMN(reset),    COLUMN(promote), COLUMN(replace),
-    COLUMN(leap),       COLUMN(damage),     COLUMN(snapshot), COLUMN(depart),  { NULL, 0 },
+    COLUMN(steps),    COLUMN(needs_both), COLUMN(writes), COLUMN(power),
+    COLUMN(kill),     COLUMN(disk_error), COLUMN(stall),  COLUMN(reset),
+    COLUMN(promote),  COLUMN(replace),    COLUMN(leap),   COLUMN(damage),
+    COLUMN(snapshot), COLUMN(depart),     COLUMN(grow),   { NULL, 0 },
 };
 
 static struct mirror_options options, drawn;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #define SETTLE_STEPS 14000
+#define FULL_SIZE    (SECTORS * SECTOR_LEN)
 
 void world_demand(struct mirror_world *w, bool holds, const char *violation)
 {
@@ -100,7 +101,9 @@ void world_write(struct host *h, size_t at, size_t count, bool flushes)
 static void use_volume(struct host *h)
 {
     struct mirror_world *w = h->world;
-    size_t count = prng_range(&w->random, 1, 3), at = prng_below(&w->random, SECTORS - count + 1);
+    /* As after a mount, the holder uses a new size even if the mirror has not learnt of it. */
+    const size_t sectors = h->disk.state.set.size / SECTOR_LEN;
+    size_t count = prng_range(&w->random, 1, 3), at = prng_below(&w->random, sectors - count + 1);
     uint8_t found[3 * SECTOR_LEN];
     int rc = replica_read(h->replica, at * SECTOR_LEN, found, count * SECTOR_LEN);
 
@@ -246,6 +249,8 @@ static void add_faults(struct mirror_world *w, struct host *h)
         replica_disconnect(h->replica);
     if (world_happens(h, o->promote, "suspects the holder"))
         fail_over(w);
+    if (w->command.set.size < FULL_SIZE && world_happens(h, o->grow, "grows the volume"))
+        mirror_set_grow(&w->command.set, w->command.set.size + FULL_SIZE / EXTENTS);
     add_disk_faults(w, h);
     if (h != host_with(w, &w->command.set.holder) && can_fill_mirror(w) &&
         world_happens(h, o->replace, "is the new mirror")) {
@@ -327,7 +332,7 @@ void mirror_world_run(struct mirror_world *w, uint64_t seed, FILE *text)
         w->hosts[i].world = w;
         make_copy(&w->hosts[i]);
     }
-    w->command.set = (struct mirror_set){ .size = SECTORS * SECTOR_LEN,
+    w->command.set = (struct mirror_set){ .size = w->options.grow == 0 ? FULL_SIZE : FULL_SIZE / 4,
                                           .holder = w->hosts[0].copy,
                                           .needs_both = w->options.needs_both != 0 };
     mirror_set_begin_epoch(&w->command.set);
@@ -335,6 +340,8 @@ void mirror_world_run(struct mirror_world *w, uint64_t seed, FILE *text)
     mirror_set_replace(&w->command.set, &w->hosts[1].copy);
     world_run_steps(w, MIN(w->options.steps, STEPS_MAX));
     w->options = (struct mirror_options){ 0 };
+    if (w->command.set.size < FULL_SIZE)
+        mirror_set_grow(&w->command.set, FULL_SIZE);
     for (size_t i = 0; i < HOSTS; i++) {
         w->hosts[i].good_calls = 0;
         memset(w->hosts[i].is_stalled, 0, sizeof(w->hosts[i].is_stalled));

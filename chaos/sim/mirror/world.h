@@ -1,7 +1,7 @@
 /* chaos/sim/mirror/world.h - Simulates a mirrored volume: real replicas on three hosts, disks that lose any
  * part of what was not synced, connections that stall and break, and managers that suspect at random.
  *
- * Sectors rot or become unreadable, disks go back to a snapshot, and mirrors shut down.
+ * Sectors rot or become unreadable, disks go back to a snapshot, mirrors shut down, and the volume grows.
  *
  * Each write puts a new number into its sectors. The rules:
  *   - At all times, the disk of each member of the in-sync set is a state that a crash could leave: each sector
@@ -30,7 +30,7 @@
 struct mirror_options {
     uint64_t steps, needs_both;
     uint64_t writes, power, kill, disk_error, stall, reset, promote, replace, leap;
-    uint64_t damage, snapshot, depart;
+    uint64_t damage, snapshot, depart, grow;
 };
 
 struct image {

@@ -10,6 +10,9 @@ struct mirror_image;
 
 #define MIRROR_PROGRAM "shoal-mirror"
 
+/* Exit codes of `shoal-mirror fsck`, beside 0 for no errors and 1 for a check that could not run. */
+enum { MIRROR_EXIT_REPAIRED = 2, MIRROR_EXIT_DAMAGED };
+
 /* The descriptors that `shoal-mirror serve` is started with. */
 enum { MIRROR_LISTENER_FD = 3, MIRROR_IMAGE_FD, MIRROR_STATE_FD };
 

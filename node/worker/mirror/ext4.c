@@ -1,18 +1,22 @@
-/* Makes, grows and mounts the file system of a mirrored volume. */
+/* Makes, mounts, grows and checks the file system of a mirrored volume. */
 #include "node/worker/mirror/ext4.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/loop.h>
 #include <sched.h>
+#include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <sys/sysmacros.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/byte_order.h"
 #include "base/sys/process.h"
+#include "base/text/parse.h"
 
 #define BLOCK_LEN      4096
 #define BLOCK_COUNT_AT 1028 /* in the superblock; its lower half is enough for the largest volume */
@@ -21,9 +25,10 @@
 #define TOOL_MS        (UINT64_C(6) * 3600 * 1000)
 
 /* Far from the numbers that people and other programs choose. */
-#define DEVICE_FIRST 7000
-#define DEVICE_COUNT 4096
-#define VANISHED_MAX 16
+#define DEVICE_FIRST      7000
+#define DEVICE_COUNT      4096
+#define VANISHED_MAX      16
+#define SIZE_ATTEMPTS_MAX 1000
 
 static int run(const char *const argv[], int worst_exit, struct errmsg *why)
 {
@@ -125,14 +130,52 @@ static int mount_device(const char *name, const char *target, struct errmsg *why
                : 0;
 }
 
-/* Only growth under a mount goes through the journal, but that needs CAP_SYS_RESOURCE. */
-static int grow(const char *name, const char *target, uint64_t blocks, struct errmsg *why)
+int ext4_mount(const char *name, const char *target, struct errmsg *why)
 {
-    int root = open(target, O_RDONLY | O_CLOEXEC);
-    int rc = root < 0 || ioctl(root, RESIZE, &blocks) < 0 ? -errno : 0;
+    if (unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) < 0)
+        return errmsg_system(why, -errno, "cannot make a mount namespace");
+    return mount_device(name, target, why);
+}
 
+/* Returns the name of the device below a mount, such as "loop7000", or "". */
+static struct path device_of(const char *target)
+{
+    char link[256] = "";
+    struct stat st;
+
+    if (stat(target, &st) < 0 ||
+        readlink(path_of("/sys/dev/block/%u:%u", major(st.st_dev), minor(st.st_dev)).text, link,
+                 sizeof(link) - 1) < 0 ||
+        strrchr(link, '/') == NULL)
+        return (struct path){ "" };
+    return path_of("%s", strrchr(link, '/') + 1);
+}
+
+/* --- Growing */
+
+/* Grows the mounted file system to the size of its device, through its journal. */
+static int resize(int device, const char *target)
+{
+    const off_t len = lseek(device, 0, SEEK_END);
+    uint64_t blocks = (uint64_t)len / BLOCK_LEN;
+    uint8_t count[4];
+    int root, rc;
+
+    if (len < 0 || pread(device, count, sizeof(count), BLOCK_COUNT_AT) != sizeof(count))
+        return -EIO;
+    if (le_get(count, sizeof(count)) + GROWTH_MIN > blocks)
+        return 0;
+    root = open(target, O_RDONLY | O_CLOEXEC);
+    rc = root < 0 || ioctl(root, RESIZE, &blocks) < 0 ? -errno : 0;
     fd_close(root);
-    if (rc == 0)
+    return rc;
+}
+
+int ext4_fill_device(int device, const char *name, const char *target, struct errmsg *why)
+{
+    int rc;
+
+    if (resize(device, target) == 0)
         return 0;
     if (umount(target) < 0)
         return errmsg_system(why, -errno, "cannot grow its file system");
@@ -142,18 +185,70 @@ static int grow(const char *name, const char *target, uint64_t blocks, struct er
     return rc < 0 ? rc : mount_device(name, target, why);
 }
 
-int ext4_mount(int device, const char *name, const char *target, struct errmsg *why)
+/* As in ext4_open_device(), the kernel must first ask for the size of the FUSE file. Reading the device's status
+ * makes it do so, but it discards an answer that a write has overtaken. */
+static int grow_device(int device, uint64_t size)
 {
-    off_t len = lseek(device, 0, SEEK_END);
-    uint8_t count[4];
-    int rc;
+    for (int i = 0; i < SIZE_ATTEMPTS_MAX; i++) {
+        if (ioctl(device, LOOP_GET_STATUS64, &(struct loop_info64){ 0 }) < 0 ||
+            ioctl(device, LOOP_SET_CAPACITY, 0) < 0)
+            return -errno;
+        if (lseek(device, 0, SEEK_END) >= (off_t)size)
+            return 0;
+    }
+    return -EAGAIN;
+}
 
-    if (len < 0 || pread(device, count, sizeof(count), BLOCK_COUNT_AT) != sizeof(count))
-        return errmsg_system(why, -EIO, "cannot read its image");
-    if (unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) < 0)
-        return errmsg_system(why, -errno, "cannot make a mount namespace");
-    rc = mount_device(name, target, why);
-    return rc < 0 || le_get(count, sizeof(count)) + GROWTH_MIN > (uint64_t)len / BLOCK_LEN
-               ? rc
-               : grow(name, target, (uint64_t)len / BLOCK_LEN, why);
+int ext4_grow_mounted(const char *target, uint64_t size, struct errmsg *why)
+{
+    const struct path name = path_of("/dev/%s", device_of(target).text);
+    int device = open(name.text, O_RDWR | O_CLOEXEC);
+    int rc = device < 0 ? -errno : grow_device(device, size);
+
+    if (rc == 0)
+        rc = resize(device, target);
+    fd_close(device);
+    return rc < 0 ? errmsg_system(why, rc, "cannot grow its file system while it is mounted") : 0;
+}
+
+/* --- Errors */
+
+static unsigned percent_used(uint64_t free_count, uint64_t count)
+{
+    return count == 0 ? 0 : (unsigned)((count - MIN(free_count, count)) * 100 / count);
+}
+
+struct ext4_state ext4_examine(const char *target)
+{
+    struct ext4_state state = { 0 };
+    struct statvfs fs;
+    char count[24];
+
+    state.has_errors =
+        file_read_text(path_of("/sys/fs/ext4/%s/errors_count", device_of(target).text).text, count,
+                       sizeof(count)) >= 0 &&
+        leading_uint(count) > 0;
+    if (statvfs(target, &fs) == 0)
+        state.used_percent =
+            MAX(percent_used(fs.f_bavail, fs.f_blocks), percent_used(fs.f_favail, fs.f_files));
+    return state;
+}
+
+int ext4_check(const char *name, enum ext4_check how, struct buf *output, struct errmsg *why)
+{
+    static const char *const options[] = {
+        [EXT4_IF_FLAGGED] = "-p", [EXT4_SAFE_REPAIRS] = "-fp", [EXT4_ALL_REPAIRS] = "-fy"
+    };
+    /* The bits of its exit code, from e2fsck(8). It also calls a superblock that it cannot use an operational error. */
+    enum { CORRECTED = 1 | 2, UNCORRECTED = 4, OPERATIONAL = 8 };
+    int status = 0, rc = process_run((const char *[]){ "e2fsck", options[how], name, NULL }, NULL,
+                                     -1, TOOL_MS, output, &status);
+
+    if (rc < 0)
+        return errmsg_system(why, rc, "cannot run e2fsck, of the package e2fsprogs");
+    if (!WIFEXITED(status) || WEXITSTATUS(status) > (CORRECTED | UNCORRECTED | OPERATIONAL))
+        return errmsg_set(why, -EIO, "e2fsck was interrupted");
+    if (WEXITSTATUS(status) > CORRECTED)
+        return EXT4_DAMAGED;
+    return WEXITSTATUS(status) == 0 ? EXT4_CLEAN : EXT4_REPAIRED;
 }

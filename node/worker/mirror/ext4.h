@@ -1,4 +1,4 @@
-/* node/worker/mirror/ext4.h - Makes, grows and mounts the file system of a mirrored volume. Blocks. */
+/* node/worker/mirror/ext4.h - Makes, mounts, grows and checks the file system of a mirrored volume. Blocks. */
 #ifndef NODE_WORKER_MIRROR_EXT4_H
 #define NODE_WORKER_MIRROR_EXT4_H
 
@@ -14,8 +14,29 @@ NODISCARD int ext4_format(const char *file, const char *contents, struct errmsg 
 /* Returns a new loop device for the file, which it borrows. The device ends with its last use. */
 NODISCARD int ext4_open_device(int file, struct path *out_name, struct errmsg *why);
 
-/* Moves the calling thread into a mount namespace of its own, and mounts the device there. The file system
- * grows to the size of the device. */
-NODISCARD int ext4_mount(int device, const char *name, const char *target, struct errmsg *why);
+/* Moves the calling thread into a mount namespace of its own, and mounts the device there. */
+NODISCARD int ext4_mount(const char *name, const char *target, struct errmsg *why);
+
+/* After ext4_mount(): grows the file system to the size of its device, if need be by mounting it again. */
+NODISCARD int ext4_fill_device(int device, const char *name, const char *target,
+                               struct errmsg *why);
+
+/* Grows the loop device below a mount that is in use, and then the file system. That needs CAP_SYS_RESOURCE. */
+NODISCARD int ext4_grow_mounted(const char *target, uint64_t size, struct errmsg *why);
+
+struct ext4_state {
+    bool has_errors;       /* since the last e2fsck; the kernel refuses writes after one */
+    unsigned used_percent; /* of the blocks or of the inodes, whichever is more */
+};
+
+/* Does no I/O on the file system, so it does not wait for a flush. */
+struct ext4_state ext4_examine(const char *target);
+
+enum ext4_check { EXT4_IF_FLAGGED, EXT4_SAFE_REPAIRS, EXT4_ALL_REPAIRS };
+enum { EXT4_CLEAN, EXT4_REPAIRED, EXT4_DAMAGED };
+
+/* Runs e2fsck on a device that is not mounted, and collects its output. Returns one of the three, or an error. */
+NODISCARD int ext4_check(const char *name, enum ext4_check how, struct buf *output,
+                         struct errmsg *why);
 
 #endif /* NODE_WORKER_MIRROR_EXT4_H */

@@ -122,6 +122,11 @@ int mirror_image_allocate(const char *dir, uint64_t size)
     return rc;
 }
 
+int mirror_image_shorten(const char *dir, uint64_t size)
+{
+    return truncate(path_of("%s/image", dir).text, (off_t)size) < 0 ? -errno : 0;
+}
+
 /* The checksums start as zeros, which is right for all but the extents that `written` names. */
 static int make_checksums(const char *dir, const uint8_t *written)
 {

@@ -13,6 +13,7 @@
 #include "node/worker/mirror/protocol/replica.h"
 
 #define MIRROR_LOST_FILES  "lost-files"  /* what `shoal-mirror name-losses` has found */
+#define MIRROR_FSCK_LOG    "fsck.log"    /* what e2fsck has printed last */
 #define MIRROR_NOT_FLUSHED "not-flushed" /* a file that a failed shutdown leaves */
 
 #define MIRROR_MARKS_LEN (MIRROR_SIZE_MAX / MIRROR_EXTENT_LEN / 8)
@@ -31,6 +32,8 @@ struct mirror_image {
 
 /* Makes the file `image` that long, unless it is. What is added reads as zeros. */
 NODISCARD int mirror_image_allocate(const char *dir, uint64_t size);
+/* Gives back space that was allocated for a growth, and has never been part of the volume. */
+NODISCARD int mirror_image_shorten(const char *dir, uint64_t size);
 uint64_t mirror_image_room(const char *dir);
 
 /* Makes a copy of it, with a new key, and with marks wherever it has been written. */

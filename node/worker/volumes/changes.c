@@ -95,6 +95,7 @@ static int walk_entry(struct walk *w, int dir_fd, size_t dir_len, const char *na
     memcpy(w->path + dir_len + 1, name, len - dir_len);
     if (fstatat(dir_fd, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
         return errno == ENOENT ? 0 : -errno;
+    w->out->inodes += S_ISDIR(st.st_mode) ? 1 : 1 / (double)MAX(st.st_nlink, 1u);
     if (S_ISREG(st.st_mode) && (has_moved || has_changed(w->since, &st)))
         note_file(w, dir_fd, name, &st);
     if (!S_ISDIR(st.st_mode))
@@ -186,13 +187,13 @@ int changes_find(const char *dir, const struct baseline *since, enum changes_use
     return rc == 0 && list != NULL && (fflush(list) != 0 || ferror(list)) ? -EIO : rc;
 }
 
-uint64_t changes_size(const char *dir, const atomic_bool *is_cancelled)
+struct tree_size changes_size(const char *dir, const atomic_bool *is_cancelled)
 {
     struct changes all;
 
     IGNORE(changes_find(dir, &(struct baseline){ 0 }, CHANGES_ONLY, is_cancelled, NULL, &all));
     baseline_clear(&all.next);
-    return all.bytes;
+    return (struct tree_size){ all.bytes, (uint64_t)(all.inodes + 0.5) };
 }
 
 void baseline_clear(struct baseline *b)

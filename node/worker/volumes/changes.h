@@ -25,6 +25,7 @@ struct changes {
     bool is_everything; /* there is no list */
     bool has_holes;     /* one of the files has a hole */
     uint64_t count, bytes;
+    double inodes; /* of all entries, changed or not; each hard link counts for its share */
 };
 
 enum changes_use {
@@ -36,8 +37,12 @@ enum changes_use {
 NODISCARD int changes_find(const char *dir, const struct baseline *since, enum changes_use use,
                            const atomic_bool *is_cancelled, FILE *list, struct changes *out);
 
-/* The bytes that a copy of `dir` takes, as far as it can be read. */
-uint64_t changes_size(const char *dir, const atomic_bool *is_cancelled);
+struct tree_size {
+    uint64_t bytes, inodes;
+};
+
+/* What a copy of `dir` takes, as far as it can be read. */
+struct tree_size changes_size(const char *dir, const atomic_bool *is_cancelled);
 
 /* `is_baseline`: they were found CHANGES_WITH_BASELINE, and are all copied and on disk. */
 void changes_end(struct changes *c, struct baseline *b, bool is_baseline);

@@ -7,6 +7,7 @@
 #include "base/sys/file.h"
 #include "base/sys/process.h"
 #include "node/shared/object/labels.h"
+#include "node/worker/mirror/protocol/mounting.h"
 #include "node/worker/volumes/background_job.h"
 #include "node/worker/volumes/changes.h"
 #include "node/worker/volumes/copier.h"
@@ -59,6 +60,8 @@ struct copy {
     struct process_child server, mounter, loss_finder;
     mono_ns find_losses_at;
     mono_ns restart_at; /* of its process, after an error of the disk */
+    struct mounting mounting;
+    bool is_precopied; /* its first image has the files of `baseline` */
     bool may_serve;
     int wake; /* an eventfd on which its job waits, if above 0 */
 
@@ -101,6 +104,11 @@ NODISCARD int retention_apply(struct copy *c, const struct restic *r, struct bac
 
 /* send.c: fails if a container that is not a task runs with the volume */
 NODISCARD int copy_refuse_standalone(struct copy *c);
+
+/* send.c: copy the volume into the directory `into` of this node, in rounds while it is in use, and at last when
+ * it is not. They leave the thread in a mount namespace, as rsync.h says. */
+NODISCARD int send_live_into(struct copy *c, const char *into);
+NODISCARD int send_last_into(struct copy *c, const char *into);
 
 /* What runs for a command: send.c, receive.c, names.c */
 int run_send(struct background_job *bg);

@@ -22,6 +22,7 @@
 #include "node/worker/volumes/rsync.h"
 #include "runtime/host/tree.h"
 #include "runtime/volume/incomplete.h"
+#include "runtime/volume/mirrored.h"
 
 #define ZFS_MAGIC 0x2fc12fc1
 
@@ -124,7 +125,7 @@ int data_dir_recover(struct background_job *bg, const char *data_dir)
     return rc < 0 ? rc : state_file_remove(dir, note);
 }
 
-static uint64_t size_of(struct background_job *bg, const char *dir)
+static struct tree_size size_of(struct background_job *bg, const char *dir)
 {
     return changes_size(dir, &bg->is_cancelled);
 }
@@ -143,7 +144,7 @@ static int move_by_copying(struct background_job *bg, const char *data_dir, cons
     rc = tree_remove(passing.text);
     if (rc == 0)
         rc = dir_make(passing.text, 0700);
-    if (rc == 0 && !fills && !reserve_has_room(to, size_of(bg, from), min_free))
+    if (rc == 0 && !fills && !reserve_has_room(to, size_of(bg, from).bytes, min_free))
         rc = -ENOSPC;
     if (rc == 0)
         rc = state_file_write(c->dir.text, note_of(c, data_dir), slice_of_str(other));
@@ -175,9 +176,20 @@ int data_dir_vacate(struct background_job *bg, const char *data_dir, const char 
     return rc < 0 ? rc : made;
 }
 
+static int refuse_as_too_small(struct background_job *bg, const char *data_dir, const char *lack)
+{
+    if (mirrored_is_set(data_dir))
+        return errmsg_set(
+            &bg->errmsg, -ENOSPC,
+            "the mirrored volume has %s; grow it with `shoal volume mirror --size SIZE`", lack);
+    return errmsg_set(&bg->errmsg, -ENOSPC,
+                      "%s on the disk that is mounted on %.400s; mount a larger one", lack,
+                      data_dir);
+}
+
 int data_dir_check_exchange(struct background_job *bg, const char *from, const char *data_dir)
 {
-    uint64_t present, coming;
+    struct tree_size present, coming;
     int rc = data_dir_check_local(data_dir, &bg->errmsg);
 
     if (rc < 0 || !dir_is_mount_point(data_dir))
@@ -187,14 +199,14 @@ int data_dir_check_exchange(struct background_job *bg, const char *from, const c
                              data_dir);
     present = size_of(bg, data_dir);
     coming = size_of(bg, from);
-    if (!reserve_has_room(from, present, &copy_of(bg)->copier->cfg.min_free))
+    if (!reserve_has_room(from, present.bytes, &copy_of(bg)->copier->cfg.min_free))
         return errmsg_set(&bg->errmsg, -ENOSPC,
                           "no space left on its disk to keep the present data of the mount point "
                           "%.400s; make room there",
                           data_dir);
-    if (!reserve_has_room(data_dir, coming - MIN(coming, present), NULL))
-        return errmsg_set(&bg->errmsg, -ENOSPC,
-                          "no space left on the disk that is mounted on %.400s; mount a larger one",
-                          data_dir);
+    if (!reserve_has_room(data_dir, coming.bytes - MIN(coming.bytes, present.bytes), NULL))
+        return refuse_as_too_small(bg, data_dir, "no space left");
+    if (!reserve_has_inodes(data_dir, coming.inodes - MIN(coming.inodes, present.inodes)))
+        return refuse_as_too_small(bg, data_dir, "too few inodes for so many files");
     return 0;
 }

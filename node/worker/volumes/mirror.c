@@ -1,7 +1,7 @@
 /* Looks after one copy of a mirrored volume for as long as its command stands: keeps its process running,
  * passes the command to it and its status to the managers, and mounts the volume while that process serves.
  *
- * Each round acts on what it finds, so a new command or a new daemon continues anywhere.
+ * mirror/protocol/mounting.h decides what happens to the mount.
  *
  * Invariants:
  *   - No round waits for the volume itself: the report that ends such a wait comes from here.
@@ -9,6 +9,7 @@
 #include "node/worker/volumes/mirror.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,6 +20,7 @@
 #include "base/log.h"
 #include "base/sys/clock.h"
 #include "node/worker/mirror/control.h"
+#include "node/worker/mirror/ext4.h"
 #include "node/worker/mirror/image.h"
 #include "node/worker/peer/images.h"
 #include "runtime/volume/mirrored.h"
@@ -39,7 +41,7 @@ struct watch {
     struct mirror_status status;
     struct errmsg error, room_error;
     mono_ns retry_at, fetch_at;
-    bool has_ended_old_process;
+    bool has_mount, has_ended_old_process, has_tried_room;
 };
 
 static const struct mirror_copy *own_copy(const struct watch *w)
@@ -67,8 +69,16 @@ static void set_wake(struct background_job *bg, void *fd)
     background_job_return(bg, 0);
 }
 
-static const char *present_error(const struct watch *w)
+static const char *present_error(const struct watch *w, struct errmsg *text)
 {
+    if (w->status.fsck.outcome == FSCK_DAMAGED && holds(w)) {
+        errmsg_set(
+            text, 0,
+            "its file system has errors whose repair may drop files; read %.300s/" MIRROR_FSCK_LOG
+            ", and accept that with `shoal volume fsck --force %.100s`",
+            w->dir.text, w->copy->report.command.volume);
+        return text->text;
+    }
     /* A manager of an older release does not read `is_behind`, but promotes no mirror with an error. */
     if (w->status.is_behind && holds(w))
         return "its copy may lack the latest writes; bring the former holder back, or accept that "
@@ -88,7 +98,8 @@ static void publish(struct background_job *bg, void *watch)
         r->mirror = malloc(sizeof(*r->mirror));
     if (r->mirror != NULL)
         *r->mirror = w->status;
-    IGNORE(copy_error_set(&r->error, present_error(w))); /* the log has it */
+    IGNORE(
+        copy_error_set(&r->error, present_error(w, &(struct errmsg){ "" }))); /* the log has it */
     if (is_news || misses_holder(w))
         copier_report(w->copy->copier);
     background_job_return(bg, 0);
@@ -156,6 +167,31 @@ static void disconnect(struct watch *w)
     w->control = -1;
 }
 
+/* The process has checked the image's length, so whatever is added here lies beyond the data. Room for a
+ * growth that is only requested is tried once, and the managers then grant or refuse that growth. */
+static int allocate_room(struct watch *w)
+{
+    const uint64_t room = mirror_image_room(w->dir.text);
+    int rc;
+
+    if (room == 0)
+        return 0; /* deleted while it is open; the next process finds the copy missing */
+    rc = mirror_allocate(w->copy, w->command->set.size);
+    if (rc == 0 && !w->has_tried_room && mirror_allocate(w->copy, w->command->room) < 0)
+        w->room_error = w->copy->job.errmsg;
+    w->has_tried_room = rc == 0;
+    return rc;
+}
+
+/* After a refused growth. Managers that have gone back to a backup may know only a smaller size. */
+static void give_room_back(const struct watch *w)
+{
+    const uint64_t needed = MAX(w->command->room, w->status.set.size);
+
+    if (w->status.set.version == w->command->set.version && mirror_image_room(w->dir.text) > needed)
+        IGNORE(mirror_image_shorten(w->dir.text, needed)); /* the next round tries again */
+}
+
 static int ask(struct watch *w);
 
 static int replace_process(struct watch *w)
@@ -182,6 +218,8 @@ static int ask(struct watch *w)
         return errmsg_set(why, -EIO, "%s", str_or(w->error.text, "its disk has failed"));
     if (w->control < 0 && (w->control = mirror_connect(w->copy)) < 0)
         return w->control;
+    if ((rc = allocate_room(w)) < 0)
+        return rc;
     rc = exchange(w);
     if (rc < 0)
         return errmsg_system(why, rc, "its shoal-mirror process does not answer");
@@ -196,8 +234,10 @@ static int ask(struct watch *w)
         w->has_ended_old_process = true;
         return replace_process(w);
     }
-    if (w->status.disk_error == 0)
+    if (w->status.disk_error == 0) {
+        give_room_back(w);
         return 0;
+    }
     IGNORE(mirror_control_tell(w->dir.text, MIRROR_EXIT, -1)); /* else the next round does */
     w->copy->restart_at = clock_mono() + DISK_RETRY_NS;
     return errmsg_system(why, -EIO, "its disk has failed (%s)", err_text(w->status.disk_error));
@@ -226,28 +266,87 @@ static bool has_mount(const struct watch *w)
     return mirrored_by(w->data_dir.text, w->copy->id.text) && dir_is_mount_point(w->data_dir.text);
 }
 
-static int follow_status(struct watch *w)
+static int start_helper(struct watch *w, const char *verb, const char *place, uint64_t number)
+{
+    return process_child_start(&w->copy->mounter,
+                               (const char *[]){ process_companion(MIRROR_PROGRAM).text, verb,
+                                                 place, path_of("%" PRIu64, number).text, NULL },
+                               NULL, 0, &w->copy->job.errmsg);
+}
+
+static int start_action(struct watch *w, enum mount_action action)
 {
     struct copy *c = w->copy;
+    const char *volume = c->report.command.volume;
     int rc;
 
-    if (has_mount(w) && !w->status.is_attached) {
-        (void)mirror_kill_users(c, c->report.command.volume);
+    switch (action) {
+    case ACTION_KILL_AND_UNMOUNT:
+        (void)mirror_kill_users(c, volume);
         return unmount(&c->job);
-    }
-    if (w->status.set.version != w->command->set.version)
-        return 0; /* the managers have gone back to a backup, and learn from the report */
-    if (w->status.is_mounted)
-        return w->command->unmounts ? names_while_unused(&c->job, unmount) : 0;
-    if (w->status.is_attached)
+    case ACTION_UNMOUNT:
+        return names_while_unused(&c->job, unmount);
+    case ACTION_DETACH:
         return mirror_control_tell(w->dir.text, MIRROR_DETACH, -1);
-    if (!holds(w))
+    case ACTION_LEAVE_NAME:
         return leave_name(w);
-    if (!w->status.is_serving || w->command->unmounts || w->status.is_removed)
-        return 0;
-    (void)mirror_kill_users(c, c->report.command.volume);
-    rc = mirror_take_name(c);
-    return rc < 0 ? rc : mirror_start_mounter(c, "mount", c->report.command.volume);
+    case ACTION_MOUNT:
+        (void)mirror_kill_users(c, volume);
+        rc = mirror_take_name(c);
+        return rc < 0 ? rc : mirror_start_mounter(c, "mount", volume);
+    case ACTION_GROW:
+        return start_helper(w, "grow", w->data_dir.text, w->command->set.size);
+    case ACTION_FSCK_IF_FLAGGED:
+        return start_helper(w, "fsck", w->dir.text, EXT4_IF_FLAGGED);
+    case ACTION_FSCK:
+        return start_helper(w, "fsck", w->dir.text, EXT4_SAFE_REPAIRS);
+    case ACTION_FSCK_FORCED:
+        return start_helper(w, "fsck", w->dir.text, EXT4_ALL_REPAIRS);
+    case ACTION_NONE:
+        break;
+    }
+    return 0;
+}
+
+static int follow_status(struct watch *w)
+{
+    struct mounting *m = &w->copy->mounting;
+    const enum mount_action action =
+        mounting_decide(m, w->command, &w->status, holds(w), w->has_mount);
+    int rc;
+
+    mounting_begin(m, action, w->command, clock_wall_exact());
+    rc = start_action(w, action);
+    if (w->copy->mounter.pid == 0)
+        mounting_end(m, rc < 0 ? FSCK_FAILED : FSCK_CLEAN);
+    return rc;
+}
+
+/* Returns 1 while the action of an earlier round runs, and otherwise 0 or its error. */
+static int await_action(struct watch *w)
+{
+    struct copy *c = w->copy;
+    const bool was_growing = c->mounting.running == ACTION_GROW;
+    const int rc = process_child_poll(&c->mounter, &c->job.errmsg);
+    const enum fsck_outcome outcome = rc >= 0                                        ? FSCK_CLEAN
+                                      : c->mounter.exit_code == MIRROR_EXIT_REPAIRED ? FSCK_REPAIRED
+                                      : c->mounter.exit_code == MIRROR_EXIT_DAMAGED  ? FSCK_DAMAGED
+                                                                                     : FSCK_FAILED;
+
+    if (rc > 0)
+        return rc;
+    mounting_end(&c->mounting, outcome);
+    if (outcome == FSCK_FAILED && !was_growing)
+        return rc;
+    /* After a growth that has failed, the managers stop the tasks, and the next mount grows. */
+    if (outcome == FSCK_FAILED)
+        log_info("volumes", "volume %s: %s", c->report.command.volume, c->job.errmsg.text);
+    else if (outcome != FSCK_CLEAN)
+        log_warn("volumes", "volume %s: its file system %s; see %s/" MIRROR_FSCK_LOG,
+                 c->report.command.volume,
+                 outcome == FSCK_REPAIRED ? "is repaired" : "still has errors", w->dir.text);
+    c->job.errmsg.text[0] = '\0';
+    return 0;
 }
 
 /* --- Rounds */
@@ -277,8 +376,16 @@ static bool was_not_flushed(const struct watch *w)
 /* A holder without a process that answers resigns. One that is only slow keeps its mount. */
 static void refresh(struct watch *w)
 {
-    int rc = ask(w);
+    struct ext4_state fs = { 0 };
+    int rc;
 
+    w->has_mount = has_mount(w);
+    if (w->has_mount)
+        fs = ext4_examine(w->data_dir.text);
+    rc = ask(w);
+    /* A device that dies causes errors too. They count only if the device is still attached after them. */
+    if (rc == 0 && fs.has_errors && w->status.is_attached)
+        w->copy->mounting.has_errors = true;
     if (rc < 0 && rc != -ECANCELED) {
         note_error(w, rc);
         disconnect(w);
@@ -286,7 +393,8 @@ static void refresh(struct watch *w)
                                             .is_attached = rc == -ETIMEDOUT || rc == -EAGAIN,
                                             .is_lost = rc == ERR_NOT_FOUND };
     }
-    w->status.is_mounted = w->status.is_attached && has_mount(w);
+    mounting_describe(&w->copy->mounting, w->command, w->has_mount, &w->status);
+    w->status.used_percent = fs.used_percent;
     w->status.is_removed = access(path_of("%s/" MIRROR_REMOVED, w->dir.text).text, F_OK) == 0;
     w->status.room = mirror_image_room(w->dir.text);
     w->status.was_not_flushed = was_not_flushed(w);
@@ -306,11 +414,19 @@ static void fetch_images(struct watch *w)
             (void)background_job_call(&w->copy->job, fetch_image, images->items[i]);
 }
 
+static int pause_ms(const struct watch *w)
+{
+    /* Growing and checking may take minutes. */
+    if (w->copy->mounter.pid != 0)
+        return w->copy->mounting.running >= ACTION_GROW ? URGENT_MS : MOUNTER_MS;
+    return misses_holder(w) ? URGENT_MS : ROUND_MS;
+}
+
 /* The status is read after the mounter has ended, so it includes what that has done. */
 static void run_round(struct watch *w)
 {
     struct background_job *bg = &w->copy->job;
-    int rc = process_child_poll(&w->copy->mounter, &bg->errmsg);
+    int rc = await_action(w);
 
     refresh(w);
     if (bg->is_cancelled)
@@ -326,9 +442,7 @@ static void run_round(struct watch *w)
         w->retry_at = clock_mono() + RETRY_NS;
     }
     fetch_images(w);
-    (void)await_packet(w, w->copy->mounter.pid != 0 ? MOUNTER_MS
-                          : misses_holder(w)        ? URGENT_MS
-                                                    : ROUND_MS);
+    (void)await_packet(w, pause_ms(w));
 }
 
 /* The managers give up a holder that fails at this, and wait for a mirror. */
@@ -356,8 +470,6 @@ int run_mirror(struct background_job *bg)
     if (w.command == NULL)
         return ERR_MALFORMED;
     is_made = mirror_copy_is_made(own_copy(&w));
-    if (is_made && w.command->room > w.command->set.size && mirror_allocate(c, w.command->room) < 0)
-        w.room_error = bg->errmsg;
     w.wake = eventfd(0, EFD_CLOEXEC); /* without it, a new command waits for the end of a round */
     (void)background_job_call(bg, set_wake, &w.wake);
     while (!bg->is_cancelled)

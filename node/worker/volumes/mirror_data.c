@@ -2,9 +2,10 @@
  *
  * Invariants:
  *   - The former form is deleted only when the new one is whole on disk. Each call can be repeated after a crash.
- *   - From the first byte that is copied into the image, no container can use the plain files. */
+ *   - From the last round of copying into the image on, no container can use the plain files. */
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
@@ -12,6 +13,7 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/log.h"
 #include "base/sys/clock.h"
 #include "node/worker/mirror/control.h"
 #include "node/worker/mirror/ext4.h"
@@ -52,26 +54,67 @@ static bool is_unused(const struct copy *c)
 
 struct transfer {
     struct copy *copy;
-    const char *plain;
-    bool fills;
+    int (*run)(struct copy *c, const char *inner); /* with the volume's directory in the image */
     int result;
 };
 
-static int copy_files(const struct transfer *t, const char *inner)
+static struct path plain_dir(const struct copy *c)
 {
-    struct background_job *bg = &t->copy->job;
-    const struct disk_limit *min_free = t->fills ? NULL : &t->copy->copier->cfg.min_free;
-    const char *from = t->fills ? t->plain : inner, *to = t->fills ? inner : t->plain;
-    int rc = dir_make(to, 0755);
+    return copy_data_dir(c, c->report.command.volume);
+}
 
-    if (rc == 0 && !reserve_has_room(to, changes_size(from, &bg->is_cancelled), min_free))
-        return errmsg_set(&bg->errmsg, -ENOSPC, "%s",
-                          t->fills ? "its files do not fit; choose a larger size"
-                                   : "its disk has no room to copy the files out of the mirror's "
-                                     "image; free some space");
+static int check_fits(struct copy *c, const char *inner)
+{
+    const struct tree_size size = changes_size(plain_dir(c).text, &c->job.is_cancelled);
+    int rc = dir_make(inner, 0755);
+
+    if (rc == 0 && !reserve_has_room(inner, size.bytes, NULL))
+        return errmsg_set(&c->job.errmsg, -ENOSPC, "its files do not fit; choose a larger size");
+    if (rc == 0 && !reserve_has_inodes(inner, size.inodes))
+        return errmsg_set(
+            &c->job.errmsg, -ENOSPC,
+            "its %" PRIu64
+            " files do not fit, because each needs 8 KiB of the size; choose more than %" PRIu64
+            "M",
+            size.inodes, size.inodes / (MIB / (8 * KIB)) + 1);
+    return rc;
+}
+
+static int copy_all_in(struct copy *c, const char *inner)
+{
+    int rc = check_fits(c, inner);
+
+    return rc < 0 ? rc : rsync_clone(&c->job, plain_dir(c).text, inner, NULL);
+}
+
+static int precopy_in(struct copy *c, const char *inner)
+{
+    int rc = check_fits(c, inner);
+
+    /* A round may fail where one copy of all files succeeds: rsync needs room for both versions of a changed
+     * file. The image is then filled again, once the tasks have stopped. */
+    if (rc == 0 && send_live_into(c, inner) < 0) {
+        log_warn("volumes", "volume %s: all files will be copied while its tasks are stopped: %s",
+                 c->report.command.volume, c->job.errmsg.text);
+        baseline_clear(&c->baseline);
+    }
+    return rc;
+}
+
+static int copy_all_out(struct copy *c, const char *inner)
+{
+    const struct disk_limit *min_free = &c->copier->cfg.min_free;
+    const struct path to = path_of("%s/data", c->dir.text);
+    int rc = dir_make(to.text, 0755);
+
+    if (rc == 0 &&
+        !reserve_has_room(to.text, changes_size(inner, &c->job.is_cancelled).bytes, min_free))
+        return errmsg_set(
+            &c->job.errmsg, -ENOSPC,
+            "its disk has no room to copy the files out of the mirror's image; free some space");
     if (rc == 0)
-        rc = rsync_clone(bg, from, to, min_free);
-    return rc < 0 ? rc : file_system_sync(to);
+        rc = rsync_clone(&c->job, inner, to.text, min_free);
+    return rc < 0 ? rc : file_system_sync(to.text);
 }
 
 /* The thread ends in another mount namespace. */
@@ -79,14 +122,18 @@ static void run_transfer(void *arg)
 {
     struct transfer *t = arg;
     struct errmsg *why = &t->copy->job.errmsg;
-    struct path dir = mirror_dir(t->copy), name;
+    const struct path dir = mirror_dir(t->copy), inner = path_of("%s/" EXT4_DATA_DIR, dir.text);
     int file = open(path_of("%s/image", dir.text).text, O_RDWR | O_CLOEXEC);
+    struct path name;
     int device = file < 0 ? errmsg_system(why, -errno, "%s/image", dir.text)
                           : ext4_open_device(file, &name, why);
 
-    t->result = device < 0 ? device : ext4_mount(device, name.text, dir.text, why);
+    t->result = device < 0 ? device : ext4_mount(name.text, dir.text, why);
     if (t->result == 0) {
-        t->result = copy_files(t, path_of("%s/" EXT4_DATA_DIR, dir.text).text);
+        t->result = t->run(t->copy, inner.text);
+        if (t->result == 0)
+            t->result = file_system_sync(dir.text);
+        (void)umount(inner.text); /* a mount point only after rounds, which confine rsync to it */
         if (umount(dir.text) < 0 && t->result == 0)
             t->result = errmsg_system(why, -errno, "cannot unmount its image");
     }
@@ -94,8 +141,9 @@ static void run_transfer(void *arg)
     fd_close(file);
 }
 
-static int transfer(struct transfer t)
+static int transfer(struct copy *c, int (*run)(struct copy *c, const char *inner))
 {
+    struct transfer t = { c, run, 0 };
     uv_thread_t thread;
     int rc = uv_thread_create(&thread, run_transfer, &t);
 
@@ -176,15 +224,26 @@ int mirror_allocate(struct copy *c, uint64_t size)
     return rc < 0 ? errmsg_system(&c->job.errmsg, rc, "cannot allocate %s/image", dir.text) : 0;
 }
 
-static int fill(void *job)
+static int format(struct copy *c)
+{
+    return ext4_format(path_of("%s/image", mirror_dir(c).text).text, NULL, &c->job.errmsg);
+}
+
+static int fill_all(void *job)
 {
     struct copy *c = copy_of(job);
-    const struct path data_dir = copy_data_dir(c, c->report.command.volume);
     int rc = mark_name(c);
 
     if (rc == 0)
-        rc = ext4_format(path_of("%s/image", mirror_dir(c).text).text, NULL, &c->job.errmsg);
-    return rc < 0 ? rc : transfer((struct transfer){ c, data_dir.text, .fills = true });
+        rc = format(c);
+    return rc < 0 ? rc : transfer(c, copy_all_in);
+}
+
+static int fill_rest(void *job)
+{
+    int rc = mark_name(copy_of(job));
+
+    return rc < 0 ? rc : transfer(copy_of(job), send_last_into);
 }
 
 /* Also the mirror's node must be able to mount. An image that has just lost its command gives the name back. */
@@ -205,32 +264,67 @@ static int check_host(struct copy *c, const char *data_dir)
     return check_no_other_mount(c, data_dir);
 }
 
-static int make_files(struct copy *c, const char *dir)
+static int make_empty_image(struct copy *c)
 {
     const struct copy_command *command = &c->report.command;
-    int rc = check_host(c, copy_data_dir(c, command->volume).text);
+    const struct path dir = mirror_dir(c);
+    int rc = mirror_discard(c);
 
     if (rc == 0)
-        rc = dir_make(dir, 0700);
+        rc = check_host(c, plain_dir(c).text);
     if (rc == 0)
-        rc = staging_set_name(dir, command->volume, &c->job.errmsg);
+        rc = dir_make(dir.text, 0700);
     if (rc == 0)
-        rc = mirror_allocate(c, command->mirror->set.size);
-    if (rc == 0 && id_equal(&command->mirror->set.holder.id, &c->id))
-        rc = names_while_unused(&c->job, fill);
-    return rc < 0 ? rc : mirror_image_complete(dir);
+        rc = staging_set_name(dir.text, command->volume, &c->job.errmsg);
+    return rc < 0 ? rc : mirror_allocate(c, command->mirror->set.size);
+}
+
+/* Whatever can be refused is refused here, before any task stops. */
+static int precopy(struct copy *c)
+{
+    int rc = copy_refuse_standalone(c);
+
+    if (rc == 0)
+        rc = make_empty_image(c);
+    baseline_clear(&c->baseline);
+    if (rc == 0)
+        rc = format(c);
+    if (rc == 0)
+        rc = transfer(c, precopy_in);
+    c->is_precopied = rc == 0 && !c->job.is_cancelled;
+    return rc;
+}
+
+static int make_image(struct copy *c)
+{
+    const bool has_most = c->is_precopied && c->baseline.time != 0;
+    int rc = has_most ? names_while_unused(&c->job, fill_rest) : 0;
+
+    /* As in precopy_in(), one copy of all files may succeed where a round has failed. */
+    if (!has_most || (rc < 0 && rc != ERR_IN_USE && !c->job.is_cancelled)) {
+        rc = make_empty_image(c);
+        if (rc == 0 && id_equal(&c->report.command.mirror->set.holder.id, &c->id))
+            rc = names_while_unused(&c->job, fill_all);
+    }
+    if (rc == 0)
+        rc = mirror_image_complete(mirror_dir(c).text);
+    if (rc == 0)
+        baseline_clear(&c->baseline);
+    return rc;
 }
 
 int mirror_make(struct copy *c, uint8_t out_key[MIRROR_KEY_LEN])
 {
+    const bool precopies = c->report.command.mirror->precopies;
     struct mirror_image image;
     int rc = peek(c, &image);
 
-    if (rc == -ENOENT && (rc = mirror_discard(c)) == 0) {
-        rc = make_files(c, mirror_dir(c).text);
-        if (rc < 0)
+    if (rc == -ENOENT) {
+        rc = !precopies ? make_image(c) : c->is_precopied ? 0 : precopy(c);
+        /* The next command continues from what was precopied. */
+        if (rc < 0 && !(c->job.is_cancelled && c->is_precopied))
             IGNORE(mirror_discard(c)); /* the sweep tries again */
-        else
+        else if (rc == 0 && !precopies)
             rc = peek(c, &image);
     }
     memcpy(out_key, image.key, MIRROR_KEY_LEN);
@@ -254,6 +348,9 @@ int mirror_discard(struct copy *c)
     const struct path dir = mirror_dir(c);
     int rc = mirror_release(c);
 
+    if (c->is_precopied)
+        baseline_clear(&c->baseline);
+    c->is_precopied = false;
     if (rc == 0)
         rc = tree_remove(path_of("%s/image", dir.text).text);
     return rc < 0 ? rc : tree_remove(dir.text);
@@ -293,7 +390,7 @@ static int stage_files(struct copy *c, const char *volume)
     if (rc == 0)
         rc = staging_set_name(c->dir.text, volume, why);
     if (rc == 0)
-        rc = transfer((struct transfer){ c, data.text, .fills = false });
+        rc = transfer(c, copy_all_out);
     if (rc == 0)
         rc = staging_sync(c->dir.text,
                           &(struct volume_sync){ .copy_id = c->id, .taken_at = clock_wall_exact() },

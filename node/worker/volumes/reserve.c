@@ -32,6 +32,14 @@ bool reserve_has_room(const char *dir, uint64_t bytes, const struct disk_limit *
     return room_of(dir, min_free) >= bytes;
 }
 
+bool reserve_has_inodes(const char *dir, uint64_t count)
+{
+    struct statvfs fs;
+
+    /* btrfs has no fixed number. */
+    return statvfs(dir, &fs) < 0 || fs.f_files == 0 || fs.f_favail >= count;
+}
+
 int reserve_wait_ms(const char *dir, const struct disk_limit *min_free)
 {
     uint64_t room = room_of(dir, min_free);

@@ -13,4 +13,7 @@ bool reserve_has_room(const char *dir, uint64_t bytes, const struct disk_limit *
 /* The milliseconds for which a program may write until the next look; 0: it has reached the reserve. */
 int reserve_wait_ms(const char *dir, const struct disk_limit *min_free);
 
+/* Whether so many more files can be created there. No reserve applies. */
+bool reserve_has_inodes(const char *dir, uint64_t count);
+
 #endif /* NODE_WORKER_VOLUMES_RESERVE_H */

@@ -133,14 +133,15 @@ static void complete_copy(struct background_job *bg, void *completion)
 struct sender {
     struct copy *c;
     struct path dir;
+    const char *into; /* the mounted image of a conversion; NULL: the copy's own directory */
     struct copy_progress progress;
     bool has_caught_up; /* the last round found no changed file */
 };
 
-/* For a backup, the copy stays on this node. */
+/* For a backup or a conversion, the copy stays on this node. */
 static bool is_local(const struct sender *s)
 {
-    return s->c->report.command.action == COPY_SAVE;
+    return s->into != NULL || s->c->report.command.action == COPY_SAVE;
 }
 
 static int copy_files(struct sender *s, const struct rsync_pass *pass, uint64_t room)
@@ -175,6 +176,8 @@ static int send_to_peer(struct sender *s, const struct rsync_pass *pass, uint64_
 
 static int send_files(struct sender *s, const struct rsync_pass *pass, uint64_t room)
 {
+    if (s->into != NULL)
+        return rsync_copy(&s->c->job, s->dir.text, pass, s->into, NULL);
     return (is_local(s) ? copy_files : send_to_peer)(s, pass, room);
 }
 
@@ -260,6 +263,18 @@ static int send_live(struct sender *s)
 static int send_last(void *sender)
 {
     return send_round(sender, CHANGES_ONLY);
+}
+
+int send_live_into(struct copy *c, const char *into)
+{
+    return send_live(&(struct sender){
+        .c = c, .dir = copy_data_dir(c, c->report.command.volume), .into = into });
+}
+
+int send_last_into(struct copy *c, const char *into)
+{
+    return send_last(&(struct sender){
+        .c = c, .dir = copy_data_dir(c, c->report.command.volume), .into = into });
 }
 
 /* The target completes a set with its last copy, so each member waits for that before it reports. */

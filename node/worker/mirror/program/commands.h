@@ -5,7 +5,7 @@
 
 #include <stdbool.h>
 
-#include "base/errmsg.h"
+#include "node/worker/mirror/ext4.h"
 
 /* Keeps the copy in `dir`, whose image and state it is started with, until it is told to exit. */
 NODISCARD int serve_copy(const char *dir, struct errmsg *why);
@@ -16,6 +16,8 @@ NODISCARD int mount_copy(const char *dir, const char *target, const char *namesp
                          struct errmsg *why);
 NODISCARD int unmount_copy(const char *dir, const char *target, const char *namespace,
                            struct errmsg *why);
+/* Checks the file system of a copy that is not mounted. Returns what ext4_check() does. */
+NODISCARD int check_copy(const char *dir, enum ext4_check how, struct errmsg *why);
 /* As unmount_copy(), but a flush that fails is an error. */
 NODISCARD int shut_down_copy(const char *dir, const char *target, const char *namespace,
                              struct errmsg *why);

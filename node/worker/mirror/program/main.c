@@ -4,13 +4,25 @@
 #include <unistd.h>
 
 #include "base/sys/process.h"
+#include "base/text/parse.h"
+#include "node/worker/mirror/control.h"
 #include "node/worker/mirror/program/commands.h"
+
+static int fsck(const char *dir, enum ext4_check how, struct errmsg *why)
+{
+    const int rc = check_copy(dir, how, why);
+
+    return rc == EXT4_REPAIRED  ? MIRROR_EXIT_REPAIRED
+           : rc == EXT4_DAMAGED ? MIRROR_EXIT_DAMAGED
+                                : rc;
+}
 
 int main(int argc, char **argv)
 {
     struct errmsg why = {
         "shoal-mirror: only `shoal daemon` runs this; see `shoal volume mirror --help`"
     };
+    uint64_t number;
     int rc = -1;
 
     if (argc == 3 && strcmp(argv[1], "serve") == 0)
@@ -25,9 +37,15 @@ int main(int argc, char **argv)
         rc = unmount_copy(argv[2], argv[3], argv[4], &why);
     else if (argc == 5 && strcmp(argv[1], "shut-down") == 0)
         rc = shut_down_copy(argv[2], argv[3], argv[4], &why);
+    else if (argc == 4 && strcmp(argv[1], "grow") == 0 &&
+             parse_uint(argv[3], 1, MIRROR_SIZE_MAX, &number))
+        rc = ext4_grow_mounted(argv[2], number, &why);
+    else if (argc == 4 && strcmp(argv[1], "fsck") == 0 &&
+             parse_uint(argv[3], 0, EXT4_ALL_REPAIRS, &number))
+        rc = fsck(argv[2], (enum ext4_check)number, &why);
     else if (argc == 5 && strcmp(argv[1], "name-losses") == 0)
         rc = name_losses(argv[2], argv[3], strcmp(argv[4], "final") == 0, &why);
     if (rc < 0)
         (void)fprintf(stderr, "%s\n", why.text);
-    _exit(rc < 0 ? 1 : 0); /* the server has no files left for what runs at exit() */
+    _exit(rc < 0 ? 1 : rc); /* the server has no files left for what runs at exit() */
 }

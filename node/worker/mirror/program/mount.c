@@ -1,4 +1,4 @@
-/* Mounts and unmounts a mirrored volume on its holder.
+/* Mounts, checks and unmounts a mirrored volume on its holder.
  *
  *     the volume's directory -> ext4 -> loop device -> FUSE file -> the process of the copy
  *
@@ -14,9 +14,12 @@
 
 #include "node/worker/mirror/control.h"
 #include "node/worker/mirror/ext4.h"
+#include "node/worker/mirror/image.h"
 #include "node/worker/mirror/program/commands.h"
 #include "node/worker/mirror/program/device.h"
 #include "runtime/host/mount_tree.h"
+
+#define FSCK_LOG_LEN_MAX MIB
 
 enum { OF_RUNTIME, OF_HOST, NAMESPACES };
 
@@ -105,11 +108,35 @@ int mount_copy(const char *dir, const char *target, const char *namespace, struc
     device = file < 0 ? file : ext4_open_device(file, &name, why);
     rc = device < 0 ? device : prove_flush(file, device, name.text, why);
     if (rc == 0)
-        rc = ext4_mount(device, name.text, target, why);
+        rc = ext4_mount(name.text, target, why);
+    if (rc == 0)
+        rc = ext4_fill_device(device, name.text, target, why);
     if (rc < 0)
         return rc;
     rc = attach_data(target, namespaces);
     return rc < 0 ? errmsg_system(why, rc, "cannot mount %s", target) : 0;
+}
+
+/* The repairs go through the served file, so the mirror receives them like any other writes. */
+int check_copy(const char *dir, enum ext4_check how, struct errmsg *why)
+{
+    int namespaces[NAMESPACES], rc = begin(dir, "", namespaces, why);
+    const int file = rc < 0 ? rc : open_served_file(dir, why);
+    struct path name;
+    const int device = file < 0 ? file : ext4_open_device(file, &name, why);
+    struct buf output;
+
+    if (device < 0)
+        return device;
+    buf_init(&output, FSCK_LOG_LEN_MAX);
+    rc = ext4_check(name.text, how, &output, why);
+    /* A full disk must not keep the volume from being mounted. */
+    IGNORE(file_replace_in(dir, MIRROR_FSCK_LOG, buf_slice(&output), 0600, FILE_SYNCED));
+    buf_deinit(&output);
+    /* To e2fsck, a device that has died looks like a damaged file system. */
+    if (rc >= 0 && prove_flush(file, device, name.text, why) < 0)
+        return -EIO;
+    return rc;
 }
 
 /* Unmounting flushes nothing while another namespace has a copy of the mount. */

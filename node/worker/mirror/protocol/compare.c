@@ -48,8 +48,10 @@ void compare_begin(struct replica *r, uint64_t extent)
 {
     struct comparison *c = &r->session.comparison;
 
-    *c = (struct comparison){ .extent = extent, .is_full = r->session.stage == STAGE_CAUGHT_UP };
-    for (uint64_t i = extent; i < extent_count(r); i++)
+    *c = (struct comparison){ .extent = extent,
+                              .end = extent_count(r),
+                              .is_full = r->session.stage == STAGE_CAUGHT_UP };
+    for (uint64_t i = extent; i < c->end; i++)
         c->remaining += has_bit(r->to_compare, i);
 }
 
@@ -126,8 +128,7 @@ static bool ask_about_blanks(struct replica *r)
 
     if (c->is_full || c->is_peer_written || r->session.protocol < 2)
         return false;
-    c->blank_run =
-        checksums_blank_run(r, c->extent, MIN(extent_count(r) - c->extent, BLANK_RUN_MAX));
+    c->blank_run = checksums_blank_run(r, c->extent, MIN(c->end - c->extent, BLANK_RUN_MAX));
     if (c->blank_run == 0)
         return false;
     replica_send(r,

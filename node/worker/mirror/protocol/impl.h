@@ -46,6 +46,7 @@ enum stage { STAGE_ALONE, STAGE_GREETED, STAGE_CATCHING_UP, STAGE_CAUGHT_UP, STA
 /* The holder's progress through the extents of `to_compare`. */
 struct comparison {
     uint64_t extent;      /* the next to compare */
+    uint64_t end;         /* the volume may grow meanwhile, but only by blank space */
     uint64_t remaining;   /* extents */
     uint64_t differing;   /* the blocks of `extent` that have yet to be sent */
     uint64_t undecided;   /* those of them that are not damaged at the mirror */

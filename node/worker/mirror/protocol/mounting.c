@@ -1,0 +1,104 @@
+/* Decides what the daemon does next with the file system of a mirrored copy. */
+#include "node/worker/mirror/protocol/mounting.h"
+
+/* One failure may be that of a process that has just died. */
+#define FAILURES_MAX 2
+
+static bool is_fsck_due(const struct mounting *m, const struct mirror_command *command)
+{
+    return command->fsck != 0 && command->fsck != m->fsck.number;
+}
+
+static enum mount_action decide_unmounted(const struct mounting *m,
+                                          const struct mirror_command *command)
+{
+    if (is_fsck_due(m, command))
+        return command->is_fsck_forced ? ACTION_FSCK_FORCED : ACTION_FSCK;
+    /* Another check would find the same errors, and a mount would spread the damage. */
+    if (command->unmounts || m->fsck.outcome == FSCK_DAMAGED)
+        return ACTION_NONE;
+    if (m->has_errors)
+        return ACTION_FSCK;
+    return m->must_look_for_flag ? ACTION_FSCK_IF_FLAGGED : ACTION_MOUNT;
+}
+
+enum mount_action mounting_decide(const struct mounting *m, const struct mirror_command *command,
+                                  const struct mirror_status *status, bool holds, bool has_mount)
+{
+    if (has_mount && !status->is_mounted)
+        return ACTION_KILL_AND_UNMOUNT;
+    /* The managers have gone back to a backup, and learn the newer set from the report. */
+    if (status->set.version != command->set.version)
+        return ACTION_NONE;
+    if (status->is_mounted && command->unmounts)
+        return ACTION_UNMOUNT;
+    if (status->is_mounted)
+        return command->grows && !status->has_grown && !m->cannot_grow ? ACTION_GROW : ACTION_NONE;
+    /* A container's namespace may still have the last mount, which must not write beside the next. */
+    if (status->is_attached)
+        return ACTION_DETACH;
+    if (!holds)
+        return ACTION_LEAVE_NAME;
+    return status->is_serving && !status->is_removed ? decide_unmounted(m, command) : ACTION_NONE;
+}
+
+void mounting_begin(struct mounting *m, enum mount_action action,
+                    const struct mirror_command *command, wall_ns now)
+{
+    /* The other copy is the holder now, and will replace what this one has found. */
+    if (action == ACTION_LEAVE_NAME)
+        *m = (struct mounting){ 0 };
+    m->running = action;
+    if (action < ACTION_FSCK_IF_FLAGGED)
+        m->running_for = command->set.size;
+    else
+        m->running_for = is_fsck_due(m, command) ? command->fsck : (uint64_t)now;
+}
+
+static void end_mount(struct mounting *m, bool has_succeeded)
+{
+    m->failures = has_succeeded ? 0 : m->failures + 1;
+    /* The kernel flags a file system that it refuses for its errors. */
+    m->must_look_for_flag = m->failures == 1;
+    m->cannot_grow = false;
+    /* Mounting grows the file system to the size of its device. */
+    if (has_succeeded)
+        m->grown_to = m->running_for;
+}
+
+static void end_fsck(struct mounting *m, enum fsck_outcome outcome)
+{
+    /* The kernel's error has cost the tasks a restart, which the user must hear of even if e2fsck only
+     * had to clear the record of that error. */
+    m->fsck =
+        (struct fsck_result){ m->running_for,
+                              m->has_errors && outcome == FSCK_CLEAN ? FSCK_REPAIRED : outcome };
+    m->must_look_for_flag = false;
+    m->failures += outcome == FSCK_FAILED;
+    /* A check that could not run says nothing about the errors. */
+    if (outcome != FSCK_FAILED)
+        m->has_errors = outcome == FSCK_DAMAGED;
+}
+
+void mounting_end(struct mounting *m, enum fsck_outcome outcome)
+{
+    if (m->running == ACTION_MOUNT)
+        end_mount(m, outcome == FSCK_CLEAN);
+    else if (m->running >= ACTION_FSCK_IF_FLAGGED)
+        end_fsck(m, outcome);
+    else if (m->running == ACTION_GROW && outcome == FSCK_CLEAN)
+        m->grown_to = m->running_for;
+    else if (m->running == ACTION_GROW)
+        m->cannot_grow = true;
+    m->running = ACTION_NONE;
+}
+
+void mounting_describe(const struct mounting *m, const struct mirror_command *command,
+                       bool has_mount, struct mirror_status *status)
+{
+    status->is_mounted = status->is_attached && has_mount && !m->has_errors;
+    status->has_grown = command->grows && m->grown_to >= command->set.size;
+    status->cannot_grow_mounted = m->cannot_grow;
+    status->cannot_mount = m->failures >= FAILURES_MAX || m->fsck.outcome == FSCK_DAMAGED;
+    status->fsck = m->fsck;
+}

@@ -1,0 +1,54 @@
+/* node/worker/mirror/protocol/mounting.h - Decides what the daemon does next with the file system of a
+ * mirrored copy: mount it, check it, grow it, or unmount it. Pure.
+ *
+ * Each decision follows from the command and from what the daemon finds, so a new command or a new daemon
+ * continues anywhere. At most one action runs at a time.
+ *
+ * Invariants:
+ *   - A file system in which the kernel has found errors counts as unmounted at once, and is mounted again only
+ *     after e2fsck has left it without errors.
+ *   - Only a user's request runs a repair that may drop files. */
+#ifndef NODE_WORKER_MIRROR_PROTOCOL_MOUNTING_H
+#define NODE_WORKER_MIRROR_PROTOCOL_MOUNTING_H
+
+#include "node/shared/object/volume_mirror.h"
+
+enum mount_action {
+    ACTION_NONE,
+    ACTION_KILL_AND_UNMOUNT, /* the mount has died, or refuses writes */
+    ACTION_UNMOUNT,          /* unless a container uses it */
+    ACTION_DETACH,
+    ACTION_LEAVE_NAME,
+    ACTION_MOUNT,
+    ACTION_GROW,
+    ACTION_FSCK_IF_FLAGGED, /* checks only if the superblock asks for it */
+    ACTION_FSCK,
+    ACTION_FSCK_FORCED,
+};
+
+/* What a copy remembers from one command to the next. It starts as zeros. */
+struct mounting {
+    enum mount_action running;
+    uint64_t running_for; /* the size or the number of the request */
+    unsigned failures;    /* since the last mount */
+    bool has_errors, must_look_for_flag, cannot_grow;
+    uint64_t grown_to;
+    struct fsck_result fsck;
+};
+
+/* `has_mount`: the volume's directory has a mount of this copy, which may have died. */
+enum mount_action mounting_decide(const struct mounting *m, const struct mirror_command *command,
+                                  const struct mirror_status *status, bool holds, bool has_mount);
+
+/* `now` numbers a check that no user has asked for. */
+void mounting_begin(struct mounting *m, enum mount_action action,
+                    const struct mirror_command *command, wall_ns now);
+
+/* Ends the running action, if there is one. Any action but a check has FSCK_CLEAN or FSCK_FAILED. */
+void mounting_end(struct mounting *m, enum fsck_outcome outcome);
+
+/* Completes a status that has `is_attached`. */
+void mounting_describe(const struct mounting *m, const struct mirror_command *command,
+                       bool has_mount, struct mirror_status *status);
+
+#endif /* NODE_WORKER_MIRROR_PROTOCOL_MOUNTING_H */

@@ -1,0 +1,173 @@
+/* What the daemon does next with the file system of a mirrored copy. */
+#include "node/worker/mirror/protocol/mounting.h"
+#include "tests/support/unit.h"
+
+#define SERVES   .is_serving = true
+#define ATTACHED SERVES, .is_attached = true
+
+enum { MIRROR, HOLDER, MOUNTED };
+
+static enum mount_action decide(const struct mounting *m, const struct mirror_command *command,
+                                struct mirror_status status, int role)
+{
+    mounting_describe(m, command, role == MOUNTED, &status);
+    return mounting_decide(m, command, &status, role != MIRROR, role == MOUNTED);
+}
+
+TEST(test_each_state_has_its_action)
+{
+    static const struct {
+        const char *rule;
+        int role;
+        enum mount_action action;
+        struct mirror_status status;
+        struct mirror_command command;
+        struct mounting m;
+    } rows[] = {
+#define ROW(text, as, then, ...) { .rule = text, .role = as, .action = then, __VA_ARGS__ }
+        ROW("a holder that serves mounts", HOLDER, ACTION_MOUNT, .status = { SERVES }),
+        ROW("but not before", HOLDER, ACTION_NONE, .status = { .is_serving = false }),
+        ROW("nor a removed volume", HOLDER, ACTION_NONE, .status = { SERVES, .is_removed = true }),
+        ROW("nor for outdated managers", HOLDER, ACTION_NONE,
+            .status = { SERVES, .set.version = 2 }),
+        ROW("nor against the command", HOLDER, ACTION_NONE, .status = { SERVES },
+            .command.unmounts = true),
+        ROW("nor beside a hidden mount", HOLDER, ACTION_DETACH, .status = { ATTACHED }),
+        ROW("a mirror gives up the name", MIRROR, ACTION_LEAVE_NAME,
+            .status = { .is_serving = false }),
+        ROW("a mount stays", MOUNTED, ACTION_NONE, .status = { ATTACHED }),
+        ROW("until the command ends it", MOUNTED, ACTION_UNMOUNT, .status = { ATTACHED },
+            .command.unmounts = true),
+        ROW("a dead mount goes", MOUNTED, ACTION_KILL_AND_UNMOUNT,
+            .status = { SERVES, .set.version = 2 }),
+        ROW("and one with errors", MOUNTED, ACTION_KILL_AND_UNMOUNT, .status = { ATTACHED },
+            .m.has_errors = true),
+        ROW("which is then checked", HOLDER, ACTION_FSCK, .status = { SERVES },
+            .m.has_errors = true),
+        ROW("but only once", HOLDER, ACTION_NONE, .status = { SERVES },
+            .m = { .has_errors = true, .fsck = { 1, FSCK_DAMAGED } }),
+        ROW("unless a user asks", HOLDER, ACTION_FSCK, .status = { SERVES },
+            .command = { .fsck = 2, .unmounts = true }, .m.fsck = { 1, FSCK_DAMAGED }),
+        ROW("who may force it", HOLDER, ACTION_FSCK_FORCED, .status = { SERVES },
+            .command = { .fsck = 2, .is_fsck_forced = true }),
+        ROW("a request counts once", HOLDER, ACTION_NONE, .status = { SERVES },
+            .command = { .fsck = 2, .unmounts = true }, .m.fsck = { 2, FSCK_CLEAN }),
+        ROW("an earlier check is no request", HOLDER, ACTION_MOUNT, .status = { SERVES },
+            .m.fsck = { 2, FSCK_CLEAN }),
+        ROW("a mount grows", MOUNTED, ACTION_GROW, .status = { ATTACHED },
+            .command = { .grows = true, .set.size = 2 }, .m.grown_to = 1),
+        ROW("only on command", MOUNTED, ACTION_NONE, .status = { ATTACHED }, .command.set.size = 2),
+        ROW("only once", MOUNTED, ACTION_NONE, .status = { ATTACHED },
+            .command = { .grows = true, .set.size = 2 }, .m.grown_to = 2),
+        ROW("and not after a failure", MOUNTED, ACTION_NONE, .status = { ATTACHED },
+            .command = { .grows = true, .set.size = 2 }, .m.cannot_grow = true),
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++)
+        if (decide(&rows[i].m, &rows[i].command, rows[i].status, rows[i].role) != rows[i].action)
+            fail_msg("%s", rows[i].rule);
+}
+
+struct step {
+    enum mount_action action; /* that is expected */
+    enum fsck_outcome outcome;
+    bool cannot_mount; /* afterwards */
+};
+
+static struct mirror_status take_step(struct mounting *m, const struct mirror_command *command,
+                                      int role, struct step step)
+{
+    struct mirror_status s = { SERVES, .is_attached = role == MOUNTED };
+
+    assert_int_equal(decide(m, command, s, role), step.action);
+    mounting_begin(m, step.action, command, 77);
+    mounting_end(m, step.outcome);
+    mounting_describe(m, command, role == MOUNTED, &s);
+    assert_int_equal(s.cannot_mount, step.cannot_mount);
+    return s;
+}
+
+TEST(test_a_failed_mount_leads_to_one_check_and_then_to_a_failover)
+{
+    static const struct step steps[] = {
+        { ACTION_MOUNT, FSCK_FAILED, false }, { ACTION_FSCK_IF_FLAGGED, FSCK_CLEAN, false },
+        { ACTION_MOUNT, FSCK_FAILED, true },  { ACTION_MOUNT, FSCK_CLEAN, false },
+        { ACTION_MOUNT, FSCK_FAILED, false }, { ACTION_FSCK_IF_FLAGGED, FSCK_FAILED, true },
+    };
+    struct mounting m = { 0 };
+
+    for (size_t i = 0; i < ARRAY_LEN(steps); i++)
+        (void)take_step(&m, &(struct mirror_command){ 0 }, HOLDER, steps[i]);
+}
+
+TEST(test_errors_stay_until_a_check_has_repaired_them)
+{
+    const struct mirror_command none = { 0 }, forced = { .fsck = 5, .is_fsck_forced = true };
+    struct mounting m = { .has_errors = true };
+
+    (void)take_step(&m, &none, HOLDER, (struct step){ ACTION_FSCK, FSCK_FAILED, false });
+    assert_int_equal(
+        take_step(&m, &none, HOLDER, (struct step){ ACTION_FSCK, FSCK_DAMAGED, true }).fsck.number,
+        77);
+    assert_true(m.has_errors);
+    assert_int_equal(
+        take_step(&m, &forced, HOLDER, (struct step){ ACTION_FSCK_FORCED, FSCK_REPAIRED, false })
+            .fsck.number,
+        5);
+    (void)take_step(&m, &none, HOLDER, (struct step){ ACTION_MOUNT, FSCK_CLEAN, false });
+}
+
+TEST(test_an_error_of_the_kernel_is_reported_even_if_the_check_finds_nothing)
+{
+    const struct step finds_nothing = { ACTION_FSCK, FSCK_CLEAN, false };
+    struct mounting m = { .has_errors = true };
+
+    assert_int_equal(
+        take_step(&m, &(struct mirror_command){ 0 }, HOLDER, finds_nothing).fsck.outcome,
+        FSCK_REPAIRED);
+    assert_int_equal(
+        take_step(&m, &(struct mirror_command){ .fsck = 5 }, HOLDER, finds_nothing).fsck.outcome,
+        FSCK_CLEAN);
+}
+
+TEST(test_a_copy_that_becomes_the_mirror_forgets_its_errors)
+{
+    struct mounting m = { .has_errors = true, .failures = 2, .fsck = { 1, FSCK_DAMAGED } };
+
+    (void)take_step(&m, &(struct mirror_command){ 0 }, MIRROR,
+                    (struct step){ ACTION_LEAVE_NAME, FSCK_CLEAN, false });
+    (void)take_step(&m, &(struct mirror_command){ 0 }, HOLDER,
+                    (struct step){ ACTION_MOUNT, FSCK_CLEAN, false });
+}
+
+TEST(test_a_mount_does_the_growth_that_has_failed)
+{
+    struct mirror_command grows = { .grows = true, .set.size = 2 };
+    struct mounting m = { 0 };
+    struct mirror_status s =
+        take_step(&m, &grows, MOUNTED, (struct step){ ACTION_GROW, FSCK_FAILED, false });
+
+    assert_true(s.cannot_grow_mounted && !s.has_grown);
+    assert_false(
+        take_step(&m, &grows, HOLDER, (struct step){ ACTION_MOUNT, FSCK_FAILED, false }).has_grown);
+    (void)take_step(&m, &grows, HOLDER, (struct step){ ACTION_FSCK_IF_FLAGGED, FSCK_CLEAN, false });
+    s = take_step(&m, &grows, HOLDER, (struct step){ ACTION_MOUNT, FSCK_CLEAN, false });
+    assert_true(!s.cannot_grow_mounted && s.has_grown);
+    grows.set.size++;
+    assert_true(
+        take_step(&m, &grows, MOUNTED, (struct step){ ACTION_GROW, FSCK_CLEAN, false }).has_grown);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_each_state_has_its_action),
+        cmocka_unit_test(test_a_failed_mount_leads_to_one_check_and_then_to_a_failover),
+        cmocka_unit_test(test_errors_stay_until_a_check_has_repaired_them),
+        cmocka_unit_test(test_an_error_of_the_kernel_is_reported_even_if_the_check_finds_nothing),
+        cmocka_unit_test(test_a_copy_that_becomes_the_mirror_forgets_its_errors),
+        cmocka_unit_test(test_a_mount_does_the_growth_that_has_failed),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -3,127 +3,16 @@
 
 #include "base/err.h"
 #include "base/unconst.h"
-#include "node/manager/control/explain/volumes.h"
-#include "node/shared/object/volume_mirror.h"
 #include "tests/support/unit.h"
-#include "tests/unit/node_control/support_moves.h"
-
-#define LABELLED                                                                                   \
-    "{'Type':'volume','Source':'c','Target':'/c','VolumeOptions':{'Labels':{'" LABEL_VOLUME_MIRROR \
-    "':'1G'}}}"
-
-static struct {
-    struct lab l;
-    size_t holder, mirror, third; /* at first */
-    bool is_silent[NODES], is_cut[2], is_unmounted[2];
-    bool never_installs;
-    struct mirror_status
-        says[NODES]; /* a wish or a newer set here takes the place of the usual one */
-} t;
-
-static const struct volume_mirror *mirror_of(const char *name)
-{
-    return claim_of(&t.l.w, name)->mirror;
-}
-
-static size_t mirror_node(const char *name)
-{
-    return number_of(&t.l, &mirror_of(name)->set.mirror.node_id);
-}
-
-static bool is_up(const struct id *node)
-{
-    return !id_is_none(node) && !t.l.is_down[number_of(&t.l, node)];
-}
-
-static void answer(void *lab, const struct id *node, const struct copy_command *command)
-{
-    const struct mirror_command *c = command->mirror;
-    struct mirror_status s = t.says[number_of(lab, node)];
-    struct copy_report r = { .command = *command, .mirror = &s };
-
-    if (c == NULL && !(t.never_installs && command->action == COPY_INSTALL))
-        obey(lab, node, command);
-    if (c == NULL || !is_up(node) || t.is_silent[number_of(lab, node)])
-        return;
-    s.set = s.set.version > c->set.version && t.l.volume == 0 ? s.set : c->set;
-    memcpy(s.key, command->copy_id.text, ID_LEN);
-    s.is_connected = !t.is_cut[t.l.volume] && mirror_copy_is_made(&s.set.mirror) &&
-                     is_up(&s.set.mirror.node_id) && is_up(&s.set.holder.node_id);
-    s.is_mounted = !c->unmounts && !t.is_unmounted[t.l.volume];
-    s.comparison = c->comparison;
-    s.room = c->room;
-    s.is_serving = s.is_serving || (id_equal(node, &s.set.holder.node_id) &&
-                                    s.wish != WISH_RESTART && s.wish != WISH_RESIGN);
-    if (s.wish == WISH_NONE && s.is_connected != s.set.is_in_sync)
-        s.wish = s.is_connected ? WISH_ADD : WISH_DROP;
-    assert_int_equal(
-        control_reported(t.l.w.control, node, &(struct report){ .copies = { &r, 1 } }, t.l.w.now),
-        0);
-}
-
-static void answer_all(void)
-{
-    for (t.l.volume = 0; t.l.volume < ARRAY_LEN(names); t.l.volume++)
-        volume_each_command(claim_of(&t.l.w, names[t.l.volume]), answer, &t.l);
-}
-
-static void run(int seconds)
-{
-    for (int i = 0; i < seconds; i++) {
-        answer_all();
-        pass(&t.l.w, 1);
-    }
-}
-
-static int ask(const char *name, struct mirror_request r)
-{
-    return world_apply(&t.l.w, admit_volume_mirror(world_admit(&t.l.w), name, &r));
-}
-
-static bool doctor_says(const char *text)
-{
-    struct cluster_health health = { 0 };
-    bool is_found = false;
-
-    assert_int_equal(health_check_volumes(t.l.w.store, t.l.w.now.wall, &health), 0);
-    for (size_t i = 0; i < health.findings.count; i++)
-        is_found = is_found || strstr(health.findings.items[i].message, text) != NULL ||
-                   strstr(str_or_empty(health.findings.items[i].remedy), text) != NULL;
-    fields_deinit(&cluster_health_type, &health);
-    return is_found;
-}
-
-static void begin(size_t mirrored)
-{
-    memset(&t, 0, sizeof(t));
-    lab_init(&t.l);
-    for (size_t i = 0; i < mirrored; i++)
-        assert_int_equal(ask(names[i], (struct mirror_request){ .size = 64 * MIB }), 0);
-    run(10);
-    t.holder = holder(&t.l);
-    t.mirror = mirror_node("a");
-    t.third = NODES - t.holder - t.mirror;
-}
-
-static int end(UNUSED void **state)
-{
-    world_deinit(&t.l.w);
-    return 0;
-}
-
-static void assert_held_by(size_t node)
-{
-    run(10);
-    for (size_t i = 0; i < ARRAY_LEN(names); i++)
-        assert_int_equal(number_of(&t.l, &claim_of(&t.l.w, names[i])->node_id), node);
-}
+#include "tests/unit/node_control/support_mirrors.h"
 
 static void test_a_pair_in_sync_is_quiet_and_writes_nothing(UNUSED void **state)
 {
     uint64_t applied;
 
-    begin(2);
+    begin_plain();
+    make_all_managers();
+    mirror_volumes(2);
     applied = store_applied(t.l.w.store);
     run(100);
     assert_int_equal(store_applied(t.l.w.store), applied);
@@ -213,12 +102,13 @@ static void test_a_disk_that_works_again_causes_no_failover(UNUSED void **state)
 static void test_a_lost_mirror_is_replaced_after_a_while(UNUSED void **state)
 {
     begin(2);
+    set_role(t.holder, ROLE_WORKER);
     set_down(&t.l, t.mirror, true);
     run(500);
     assert_int_equal(mirror_node("a"), t.mirror);
     run(120);
     assert_int_equal(mirror_node("b"), t.third);
-    assert_true(volume_mirror_works(claim_of(&t.l.w, "a")));
+    assert_true(is_protected());
 }
 
 static void test_a_former_mirror_is_deleted_only_when_the_next_is_in_sync(UNUSED void **state)
@@ -632,13 +522,6 @@ static void begin_with_password(void)
                      0);
 }
 
-static void remove_node(size_t node)
-{
-    assert_int_equal(world_apply(&t.l.w, admit_node_remove(world_admit(&t.l.w), &t.l.w.nodes[node],
-                                                           ADMIT_FORCE)),
-                     0);
-}
-
 static size_t placed_tasks(void)
 {
     struct store_iter it;
@@ -703,23 +586,10 @@ static void test_a_restore_that_is_lost_on_another_node_leaves_no_empty_volume(U
 
 static void report_mirror_failure(size_t node, const char *failure)
 {
-    struct world *w = &t.l.w;
-    struct node_description d = store_node(w->store, &w->nodes[node])->description; /* borrows */
+    struct node_description d = description_of(node);
 
     d.problems.mirror_failure = unconst(failure);
-    assert_int_equal(control_reported(w->control, &w->nodes[node],
-                                      &(struct report){ .description = &d }, w->now),
-                     0);
-    (void)world_settle(w);
-}
-
-static void begin_plain(void)
-{
-    memset(&t, 0, sizeof(t));
-    lab_init(&t.l);
-    t.holder = holder(&t.l);
-    t.mirror = (t.holder + 1) % NODES;
-    t.third = (t.holder + 2) % NODES;
+    describe_as(node, &d);
 }
 
 static void assert_names_the_failure(int rc)

@@ -69,7 +69,7 @@ static const struct node *choose_target(struct plan *p, const struct group *g,
         const struct node *n = plan_get_node(p, &stored->id);
         size_t load;
 
-        if (n == NULL || id_equal(&n->id, &v->node_id) || check_mounting_target(p, g, n, why) < 0)
+        if (n == NULL || id_equal(&n->id, &v->node_id) || check_move_target(p, g, n, why) < 0)
             continue;
         if (volume_is_mirrored(v) && id_equal(&v->mirror->set.mirror.node_id, &n->id))
             return n;

@@ -17,10 +17,8 @@
 #include "base/err.h"
 #include "node/manager/control/copies/impl.h"
 #include "node/manager/control/schedule/constraint.h"
-#include "node/manager/control/schedule/schedule.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/wanted.h"
-#include "node/shared/object/host_access.h"
 
 static bool is_in_set(const struct volume *v, const struct volume_set *set)
 {
@@ -139,49 +137,45 @@ int check_protection(const struct plan *p, const struct node *n, struct errmsg *
                      node_name(n));
 }
 
-/* Adds a task's reservations to `sum`, saturating instead of overflowing. */
-static void reserve(struct resources *sum, const struct task_spec *spec)
+/* Returns what node `n` lacks for a task of the service, to follow "because of". */
+static const char *unmet_need(const struct service_spec *s, const struct node *n,
+                              enum filter filter)
 {
-    const struct resources *r = spec->resources == NULL ? NULL : spec->resources->reservations;
-
-    if (r == NULL)
-        return;
-    sum->nano_cpus += MIN(r->nano_cpus, INT64_MAX - sum->nano_cpus);
-    sum->memory_bytes += MIN(r->memory_bytes, INT64_MAX - sum->memory_bytes);
+    switch (filter) {
+    case FILTER_CONSTRAINT:
+        return constraints_refusing(&s->task.placement->constraints, n);
+    case FILTER_PLATFORM:
+        return "the platform of its image";
+    case FILTER_VERSION:
+        return str_or(service_capability_missing(s, &n->description), "the version of that node");
+    case FILTER_ACCESS:
+        return "devices or privileges that the node does not allow";
+    case FILTER_RESOURCES:
+        return "its reservations";
+    case FILTER_HOST_PORT:
+        return "a host port that another task has";
+    case FILTER_MAX_REPLICAS:
+        return "its limit of replicas per node";
+    case FILTER_DISK:
+        return "a full disk";
+    case FILTER_READY:
+    case FILTER_CONDITION:
+    case FILTER_COUNT:
+        break;
+    }
+    return "the state of that node";
 }
 
-/* Fails unless one task of each of the group's services could run on node `n`, in addition to the
- * tasks that the node has. The scheduler would find an obstacle only after the data had moved. */
-static int check_services(const struct plan *p, const struct group *g, const struct node *n,
-                          struct errmsg *why)
+int check_fit(struct plan *p, const struct group *g, const struct node *n,
+              enum fit_question question, struct errmsg *why)
 {
-    struct resources needed = { 0 };
-    struct store_iter it;
+    const struct fit fit = schedule_fit(p, n, g, question);
 
-    STORE_EACH_OF_NODE (&it, p->store, &n->id, t)
-        if (!task_state_is_terminal(t->status.state))
-            reserve(&needed, &t->spec);
-    for (size_t i = 0; i < g->service_count; i++) {
-        const struct service_spec *s = &store_service(p->store, &g->services[i])->spec;
-        const struct placement *place = s->task.placement;
-        const char *unmet = place == NULL ? NULL : constraints_refusing(&place->constraints, n);
-        char option[ALLOW_OPTION_MAX];
-
-        reserve(&needed, &s->task);
-        if (unmet == NULL && place != NULL && !node_has_platform(n, place))
-            unmet = "the platform of its image";
-        if (unmet == NULL)
-            unmet = service_capability_missing(s, &n->description);
-        if (unmet == NULL && host_access_is_denied(&s->task, &n->description, option))
-            unmet = "devices or privileges that the node does not allow";
-        if (unmet == NULL && (needed.nano_cpus > n->description.resources.nano_cpus ||
-                              needed.memory_bytes > n->description.resources.memory_bytes))
-            unmet = "its reservations";
-        if (unmet != NULL)
-            return errmsg_set(why, ERR_CONFLICT, "service %s cannot run on %s, because of %s",
-                              s->name, node_name(n), unmet);
-    }
-    return 0;
+    if (fit.filter == FILTER_COUNT)
+        return 0;
+    return errmsg_set(why, ERR_CONFLICT, "service %s cannot run on %s, because of %s",
+                      fit.service->spec.name, node_name(n),
+                      unmet_need(&fit.service->spec, n, fit.filter));
 }
 
 /* Returns a task on node `n` that has used a local volume with the name of `v`, although the claim
@@ -233,7 +227,7 @@ int check_target(struct plan *p, const struct group *g, const struct node *n, st
                               "node %s has not yet put its old copy of volume %s aside; try again",
                               node_name(n), v->name);
     }
-    return check_services(p, g, n, why);
+    return check_fit(p, g, n, FIT_AT_ALL, why);
 }
 
 int check_mounting_target(struct plan *p, const struct group *g, const struct node *n,
@@ -245,4 +239,11 @@ int check_mounting_target(struct plan *p, const struct group *g, const struct no
         if (volume_is_mirrored(plan_get_volume(p, &g->volumes[i])))
             return check_mounts_mirrors(n, why);
     return 0;
+}
+
+int check_move_target(struct plan *p, const struct group *g, const struct node *n,
+                      struct errmsg *why)
+{
+    return check_mounting_target(p, g, n, why) < 0 ? ERR_CONFLICT
+                                                   : check_fit(p, g, n, FIT_NOW, why);
 }

@@ -6,6 +6,7 @@
 #include "node/manager/control/copies/copies.h"
 #include "node/manager/control/plan/due.h"
 #include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/schedule/fit.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/task_group.h"
 
@@ -60,13 +61,20 @@ NODISCARD int check_mirrors(const struct node *n,
                             struct errmsg *why); /* its version; NULL passes */
 /* Fails unless all managers, and `n` if it is not NULL, have CAPABILITY_PROTECTION. */
 NODISCARD int check_protection(const struct plan *p, const struct node *n, struct errmsg *why);
-/* As check_copies(), and fails unless the node can take the group and its tasks. */
+/* Fails unless the scheduler's filters let the group's tasks onto the node. */
+NODISCARD int check_fit(struct plan *p, const struct group *g, const struct node *n,
+                        enum fit_question question, struct errmsg *why);
+/* As check_copies(), and fails unless the node can take the group and its tasks. A full disk or a taken host port
+ * does not count: the copy is still worth having. */
 NODISCARD int check_target(struct plan *p, const struct group *g, const struct node *n,
                            struct errmsg *why);
 /* As check_target(), for a node that gets the group's mirrored volumes as images, and so must mount them. A
  * restore, an adoption and a standby copy bring plain files instead. */
 NODISCARD int check_mounting_target(struct plan *p, const struct group *g, const struct node *n,
                                     struct errmsg *why);
+/* As check_mounting_target(), and fails unless the tasks would start there at once. */
+NODISCARD int check_move_target(struct plan *p, const struct group *g, const struct node *n,
+                                struct errmsg *why);
 
 /* move.c */
 #define MOVE_HANDED_OVER (PHASE_INSTALLING + 1) /* a last phase that is never stored */

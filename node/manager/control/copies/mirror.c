@@ -1,176 +1,30 @@
-/* Chooses the node for a volume's mirror, checks users' requests about mirrors, and steps a
- * mirrored volume through the changes that require its tasks to stop. mirror_failover.c processes
- * the nodes' reports, and defines holder, in-sync set, whole, doubt and group.
+/* Checks users' requests about mirrors, and steps a mirrored volume through its conversion, its growth
+ * and the checks of its file system. mirror_placement.c chooses the mirror's node. mirror_failover.c
+ * processes the nodes' reports, and defines holder, in-sync set, whole, doubt and group.
  *
- *     stopping -> filling -> on -> stopping -> unmounting -> on           with a larger image
- *                    `-> off                        `-> extracting        a plain volume again
+ *     precopying -> stopping -> filling -> on -> stopping -> unmounting -> on     after e2fsck, or to grow
+ *          `-----------------------`-> off                        `-> extracting  a plain volume again
  *
  * Terms:
- *   - Filling copies the files of a plain volume into its first block image. Extracting copies them
- *     back out.
+ *   - Precopying copies the files of a plain volume into its first block image while the tasks run.
+ *     Filling copies the rest. Extracting copies the files back out.
  *   - `size` is the requested size, where 0 requests a plain volume. `set.size` is the size that
  *     the images have.
  *   - A copy is made once its node has created the image and reported the image's key.
- *   - The former mirror is a replaced copy that is kept while its successor catches up.
  *
  * Invariants:
- *   - The mirrors of a group are placed on one node, since its volumes can only fail over together.
- *   - A mirror is replaced only while the holder is up and has its copy. At any other time, the
- *     mirror may be the last copy of the data.
- *   - A replaced mirror that may be whole is kept until its successor is in sync. If the holder is
- *     lost before then, the former mirror becomes an ordinary volume of its node.
+ *   - The set gets a larger size only after the holder, and a mirror that is up, have allocated the
+ *     space. The file system grows only after a connected mirror has saved that set.
  *   - While the set is in doubt, no resize, conversion or replacement changes it. */
 #include <errno.h>
 #include <stdlib.h>
 
 #include "base/err.h"
 #include "node/manager/control/copies/mirror.h"
-#include "node/manager/control/plan/invariants.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/recovery.h"
 
-/* How long a mirror may be unfit before it is replaced. A reboot takes less, and so does not cause
- * a full copy. */
-#define REPLACE_AFTER_NS (600 * (int64_t)NS_PER_S)
 #define COMPARE_EVERY_NS (INT64_C(7) * 24 * 3600 * (int64_t)NS_PER_S)
-
-/* --- The mirror's node */
-
-/* Counts the copies of mirrored volumes on the node, in either role. The node with the fewest is
- * preferred, which spreads the load of replication. */
-static size_t rank_of(const struct plan *p, const struct node *n)
-{
-    struct store_iter it;
-    size_t copies = 0;
-
-    STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
-        const struct volume *v = plan_get_volume(p, &stored->id);
-
-        copies += volume_is_mirrored(v) && (id_equal(&v->node_id, &n->id) ||
-                                            id_equal(&v->mirror->set.mirror.node_id, &n->id));
-    }
-    return copies;
-}
-
-/* Returns a node for a new mirror of `v`, or NULL with the reason in `why`. */
-static const struct node *choose_node(struct plan *p, const struct group *g, const struct volume *v,
-                                      struct errmsg *why)
-{
-    const struct id *present = &v->mirror->set.mirror.node_id;
-    const struct node *best = NULL;
-    struct store_iter it;
-
-    /* A volume without a mirror joins the mirrors of its group. This does not apply to a
-     * replacement, because those mirrors are on the node that has become unfit. */
-    for (size_t i = 1; i < g->count && best == NULL && id_is_none(present); i++)
-        if (volume_is_mirrored(plan_get_volume(p, &g->volumes[i])))
-            best =
-                plan_get_node(p, &plan_get_volume(p, &g->volumes[i])->mirror->set.mirror.node_id);
-    if (best != NULL)
-        return best;
-    errmsg_set(why, 0, "the cluster has no other node");
-    STORE_EACH (&it, p->store, OBJECT_NODE, struct node, stored) {
-        const struct node *n = plan_get_node(p, &stored->id);
-
-        if (n != NULL && !id_equal(&n->id, &v->node_id) && !id_equal(&n->id, present) &&
-            check_mounting_target(p, g, n, why) == 0 &&
-            (best == NULL || rank_of(p, n) < rank_of(p, best)))
-            best = n;
-    }
-    return best;
-}
-
-/* Assigns a new, empty mirror to `node`. No command names the present mirror any more, so its node keeps
- * the data as a volume of its own. */
-void mirror_abandon(struct plan *p, struct volume *v, struct id node)
-{
-    struct volume_mirror *m = v->mirror;
-
-    mirror_set_replace(&m->set, &(struct mirror_copy){ .id = fresh_id(p), .node_id = node });
-    fields_deinit(&mirror_view_type, &m->of_mirror);
-    str_clear(&m->obstacle);
-    m->unfit_since = 0;
-    m->remaining = 0;
-}
-
-/* Assigns a new, empty mirror to `node`, and keeps or discards the present mirror. */
-void mirror_replace(struct plan *p, struct volume *v, struct id node)
-{
-    struct volume_mirror *m = v->mirror;
-    bool is_partial = m->of_mirror.is_connected && !m->of_mirror.is_whole && !m->set.is_in_sync;
-
-    /* At any other time, the present mirror may be the last copy of the data. */
-    PLAN_REQUIRE(p, v->name, volume_has_source(p, v) && !mirror_is_in_doubt(m));
-    /* The present mirror is kept as a fallback, with four exceptions: an earlier fallback is still
-     * kept, the image was never made, the image is known to be partial, or the node has lost the
-     * image and is to create it again. */
-    if (id_is_none(&m->former.id) && mirror_copy_is_made(&m->set.mirror) && !is_partial &&
-        !id_equal(&node, &m->set.mirror.node_id))
-        m->former = m->set.mirror;
-    else
-        volume_discard_copy(p, v, m->set.mirror.id, m->set.mirror.node_id);
-    mirror_abandon(p, v, node);
-}
-
-/* A new mirror is filled from the holder, so the holder must be up and free of errors. While the
- * set is in doubt, the present mirror might even have newer data than the holder. */
-bool mirror_may_be_replaced(const struct plan *p, const struct volume *v)
-{
-    return volume_has_source(p, v) && !mirror_is_in_doubt(v->mirror) &&
-           str_is_empty(v->mirror->of_holder.error);
-}
-
-/* Puts the mirror of each volume in the group on `node`, as far as the mirrors may be replaced. */
-static void place_group(struct plan *p, const struct group *g, struct id node)
-{
-    for (size_t i = 0; i < g->count; i++) {
-        const struct volume *seen = plan_get_volume(p, &g->volumes[i]);
-        struct volume *v;
-
-        if (volume_is_mirrored(seen) && !id_equal(&seen->mirror->set.mirror.node_id, &node) &&
-            mirror_may_be_replaced(p, seen) && (v = group_edit(p, g, i)) != NULL)
-            mirror_replace(p, v, node);
-    }
-}
-
-/* Tracks whether the mirror is fit to take over, and replaces a mirror that is missing, has been
- * unfit for too long, or is not on the target of a move. */
-static void place(struct plan *p, struct volume *v)
-{
-    struct volume_mirror *m = v->mirror;
-    const struct node *n = plan_get_node(p, &m->set.mirror.node_id);
-    bool is_fit = n != NULL && node_takes_tasks(n) && !m->is_misplaced &&
-                  str_is_empty(m->of_mirror.error) &&
-                  (m->set.is_in_sync || m->of_mirror.is_connected);
-    struct errmsg why;
-    struct group g;
-
-    m->unfit_since = is_fit ? 0 : m->unfit_since != 0 ? m->unfit_since : p->now.wall;
-    if (!mirror_may_be_replaced(p, v))
-        return;
-    /* A mirrored volume moves by exchanging roles with its mirror, so the mirror must be on the
-     * target. No other placement may interfere during a move. */
-    if (v->move != NULL) {
-        if (volume_swaps(v) && v->move->copy.epoch == v->epoch &&
-            !id_equal(&v->move->copy.node_id, &m->set.mirror.node_id))
-            mirror_replace(p, v, v->move->copy.node_id);
-        return;
-    }
-    /* A mirror without a node is placed at once. An unfit mirror gets time to recover, because its
-     * replacement needs a full copy. That time starts again when the holder's state changes: a
-     * mirror cannot connect while the holder is down, through no fault of its own. */
-    if (is_fit || (n != NULL && !plan_is_due(p, MAX(m->unfit_since,
-                                                    plan_get_node(p, &v->node_id)->status.since) +
-                                                    REPLACE_AFTER_NS)))
-        return;
-    g = group_by_tasks(p, v);
-    if ((n = choose_node(p, &g, v, &why)) != NULL) {
-        place_group(p, &g, n->id);
-    } else if (plan_get_node(p, &m->set.mirror.node_id) == NULL) {
-        errmsg_prefix(&why, 0, "no node can take its mirror");
-        copy_set_error(p, &m->of_mirror.error, why.text);
-    }
-}
 
 /* --- Requests */
 
@@ -245,13 +99,47 @@ static int check_request(const struct plan *p, const struct volume *v,
                : errmsg_set(why, ERR_INVALID, "it cannot shrink; use --off, then mirror it again");
 }
 
+static bool changes_mirror(const struct mirror_request *r)
+{
+    return !str_is_empty(r->node) || r->size != 0 || r->min_copies != 0 || r->is_off;
+}
+
+/* Handles a request to stop the tasks, and check the file system. */
+static int request_fsck(const struct plan *p, struct volume *v, const struct mirror_request *r,
+                        struct errmsg *why)
+{
+    struct volume_mirror *m = v->mirror;
+
+    if (!r->runs_fsck)
+        return errmsg_set(why, ERR_INVALID, "Force needs Fsck");
+    if (changes_mirror(r) || r->verifies)
+        return errmsg_set(why, ERR_INVALID,
+                          "a request with Fsck cannot do anything else; send two requests");
+    if (!volume_is_mirrored(v) || !mirror_copy_is_made(&m->set.holder))
+        return errmsg_set(why, ERR_CONFLICT,
+                          "it is not mirrored, so it has no file system of its own");
+    if (check_request(p, v, r, why) < 0)
+        return ERR_CONFLICT;
+    if (!volume_gets_upkeep(p, v))
+        return errmsg_set(
+            why, ERR_CONFLICT,
+            "its holder and all managers need version 0.14.0 for this; upgrade them first");
+    /* Such flushes would block, so the tasks would stay stopped. */
+    if (m->set.needs_both && !m->set.is_in_sync)
+        return errmsg_set(why, ERR_CONFLICT,
+                          "its writes wait for a mirror; use --min-copies 1 first");
+    m->fsck_due = MAX((uint64_t)p->now.wall, m->fsck.number + 1);
+    m->is_fsck_forced = r->is_forced;
+    return 0;
+}
+
 /* Handles a request to read and compare both copies now. */
 static int request_verification(struct volume *v, const struct mirror_request *r,
                                 struct errmsg *why)
 {
     struct volume_mirror *m = v->mirror;
 
-    if (!str_is_empty(r->node) || r->size != 0 || r->min_copies != 0 || r->is_off)
+    if (changes_mirror(r))
         return errmsg_set(why, ERR_INVALID,
                           "a request with Verify cannot change the mirror too; send two requests");
     if (!volume_is_mirrored(v))
@@ -306,6 +194,8 @@ int mirror_request(struct plan *p, const struct volume *seen, const struct node 
 
     if (v == NULL)
         return -ENOMEM;
+    if (r->runs_fsck || r->is_forced)
+        return request_fsck(p, v, r, why);
     if (r->verifies)
         return request_verification(v, r, why);
     if (r->is_off)
@@ -321,7 +211,7 @@ int mirror_request(struct plan *p, const struct volume *seen, const struct node 
     }
     /* Epoch 0 means that no image exists yet. Refuse now if no node can take the mirror, rather
      * than after the tasks were stopped for the conversion. */
-    if (on == NULL && v->mirror->set.epoch == 0 && (on = choose_node(p, &g, v, why)) == NULL)
+    if (on == NULL && v->mirror->set.epoch == 0 && (on = mirror_choose_node(p, &g, v, why)) == NULL)
         return errmsg_prefix(why, ERR_CONFLICT, "no node can take its mirror");
     if (on == NULL)
         return 0;
@@ -335,7 +225,7 @@ int mirror_request(struct plan *p, const struct volume *seen, const struct node 
         return errmsg_set(
             why, ERR_CONFLICT,
             "its holder has a fault, so the mirror cannot be replaced; see `shoal volume status`");
-    place_group(p, &g, on->id);
+    mirror_place_group(p, &g, on->id);
     return 0;
 }
 
@@ -382,7 +272,35 @@ static bool can_grow(const struct volume_mirror *m)
            (m->of_mirror.room >= m->size || !mirror_copy_is_made(&m->set.mirror));
 }
 
-/* Returns whether the volume has to be unmounted: to be made plain, to grow, or because its holder
+/* Returns whether both nodes can change the size within an epoch. The process of a holder that has no
+ * checksums is still that of 0.13.1. */
+static bool grows_in_service(const struct plan *p, const struct volume *v)
+{
+    const struct node *n = plan_get_node(p, &v->mirror->set.mirror.node_id);
+
+    return volume_gets_upkeep(p, v) && v->mirror->of_holder.has_checksums &&
+           (n == NULL || node_has(&n->description, CAPABILITY_MIRROR_UPKEEP));
+}
+
+static void step_growth(const struct plan *p, struct volume *v)
+{
+    struct volume_mirror *m = v->mirror;
+    const struct node *n = plan_get_node(p, &m->set.mirror.node_id);
+    /* A full volume must not wait for a node that is down. That node allocates the space when it returns. */
+    const bool is_mirror_away = !m->set.is_in_sync && (n == NULL || node_is_down(n));
+
+    if (grows_in_service(p, v) && m->size > m->set.size && m->of_holder.room >= m->size &&
+        (can_grow(m) || is_mirror_away)) {
+        mirror_set_grow(&m->set, m->size);
+        m->growth = GROWTH_ANNOUNCED;
+    }
+    /* A mirror closes the connection at a write beyond the size that it knows. */
+    if (m->growth == GROWTH_ANNOUNCED &&
+        (!m->of_holder.is_connected || m->of_mirror.size == m->set.size))
+        m->growth = GROWTH_RESIZING;
+}
+
+/* Returns whether the volume has to be unmounted: to be made plain, to grow, for a check, or because its holder
  * shuts down and the mirror needs the last writes. A move or a restore goes first, since each stops
  * the tasks itself and depends on the state of the mount. */
 static bool must_unmount(const struct volume *v, const struct node *holder)
@@ -390,7 +308,8 @@ static bool must_unmount(const struct volume *v, const struct node *holder)
     const struct volume_mirror *m = v->mirror;
 
     return v->move == NULL && !volume_is_restored(v) &&
-           (m->size == 0 || can_grow(m) || (holder != NULL && holder->description.is_departing));
+           (m->size == 0 || can_grow(m) || m->growth == GROWTH_REMOUNTING || m->fsck_due != 0 ||
+            (holder != NULL && holder->description.is_departing));
 }
 
 /* Begins the change for which the volume was unmounted. If the reason was a shutdown, the volume
@@ -403,9 +322,12 @@ static void after_unmounting(struct volume_mirror *m)
          * set. */
         mirror_set_begin_epoch(&m->set);
     } else if (can_grow(m)) {
+        /* Only with a node of 0.13.1, which learns of a new size from a new epoch. */
         m->phase = MIRROR_ON;
         m->set.size = m->size;
         mirror_set_begin_epoch(&m->set);
+    } else if (m->growth == GROWTH_REMOUNTING) {
+        m->growth = GROWTH_RESIZING;
     }
 }
 
@@ -416,8 +338,9 @@ static void step_phase(struct plan *p, struct volume *v)
     bool is_made = mirror_copy_is_made(&m->set.holder);
 
     /* Only the holder knows when these phases are over: see mirror_reported(). */
-    if (m->phase == MIRROR_FILLING || m->phase == MIRROR_EXTRACTING)
+    if (m->is_precopying || m->phase == MIRROR_FILLING || m->phase == MIRROR_EXTRACTING)
         return;
+    step_growth(p, v);
     /* The order is fixed: the tasks stop, then the image is filled or unmounted, then the change
      * begins. A running task would write to files that are being copied, or keep the mount busy. If
      * the reason for unmounting goes away, the volume returns to service. */
@@ -473,6 +396,14 @@ void mirror_reconcile(struct plan *p, const struct id *volume)
         mirror_give_up(p, v, "its data was abandoned or replaced");
         return;
     }
+    /* The holder or a manager has gone back to a version that would not understand these commands. The
+     * conversion continues with a stop, and the file system grows at its next mount. */
+    if ((m->is_precopying || m->growth != GROWTH_NONE || m->fsck_due != 0) &&
+        !volume_gets_upkeep(p, v)) {
+        m->is_precopying = false;
+        m->growth = GROWTH_NONE;
+        m->fsck_due = 0;
+    }
     /* A label has requested a mirror, but the holder cannot convert or mount the volume. Giving up
      * now lets the tasks run on the plain files. */
     if (m->phase == MIRROR_STOPPING && !mirror_copy_is_made(&m->set.holder) &&
@@ -492,7 +423,7 @@ void mirror_reconcile(struct plan *p, const struct id *volume)
         volume_discard_copy(p, v, m->former.id, m->former.node_id);
     if (m->set.is_in_sync || volume_is_lost(p->store, v))
         m->former = (struct mirror_copy){ 0 };
-    place(p, v);
+    mirror_follow_fitness(p, v);
     follow_nodes(p, v);
     if (m->set.is_in_sync)
         m->alone_since = 0;

@@ -6,10 +6,22 @@
 #include "node/manager/control/copies/impl.h"
 #include "node/shared/object/volume_mirror.h"
 
-/* mirror.c */
+/* mirror_placement.c */
+
+/* Returns a node for a new mirror of `v`, or NULL with the reason in `why`. */
+const struct node *mirror_choose_node(struct plan *p, const struct group *g, const struct volume *v,
+                                      struct errmsg *why);
+void mirror_place_group(struct plan *p, const struct group *g, struct id node);
+/* Tracks whether the mirror is fit to take over, and replaces a mirror that is missing, has been unfit for too
+ * long, or is not on the target of a move. */
+void mirror_follow_fitness(struct plan *p, struct volume *v);
+/* Moves volumes to their mirrors for tasks that their holders cannot run. */
+void mirrors_follow_waiting_tasks(struct plan *p);
 bool mirror_may_be_replaced(const struct plan *p, const struct volume *v);
 void mirror_replace(struct plan *p, struct volume *v, struct id node);
 void mirror_abandon(struct plan *p, struct volume *v, struct id node);
+
+/* mirror.c */
 void mirror_give_up(struct plan *p, struct volume *v, const char *failure);
 void mirror_reconcile(struct plan *p, const struct id *volume);
 

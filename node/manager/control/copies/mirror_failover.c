@@ -34,7 +34,8 @@
  * shutdown the same time. */
 #define SHUTDOWN_NS (300 * (int64_t)NS_PER_S) /* as in shoal-containers.service */
 /* The progress of catching up is stored in about this many steps, since each costs a log entry. */
-#define PROGRESS_STEPS 16
+#define PROGRESS_STEPS    16
+#define USED_PERCENT_STEP 3 /* the same for how full the file system is */
 
 /* --- Handing over */
 
@@ -52,7 +53,7 @@ static void forget_views(struct volume_mirror *m, bool is_exchange)
         m->of_mirror.generation = of_former_holder;
     }
     m->phase = MIRROR_ON;
-    m->is_mounted = m->resigns = false;
+    m->is_mounted = m->resigns = m->is_hindered = false;
     m->remaining = 0;
 }
 
@@ -112,8 +113,12 @@ int mirror_check_swap(const struct volume *v, struct errmsg *why)
 static struct id fail_over(struct plan *p, const struct group *g)
 {
     const struct id id = fresh_id(p);
+    bool has_failed_mount = false;
     struct volume *v;
 
+    for (size_t i = 0; i < g->count; i++)
+        has_failed_mount =
+            has_failed_mount || plan_get_volume(p, &g->volumes[i])->mirror->of_holder.cannot_mount;
     for (size_t i = 0; (v = group_edit(p, g, i)) != NULL; i++) {
         struct mirror_set *s = &v->mirror->set;
 
@@ -128,6 +133,7 @@ static struct id fail_over(struct plan *p, const struct group *g)
             mirror_set_begin_epoch(s);
             hand_over(p, v, /*is_whole=*/false);
         }
+        v->mirror->follows_failed_mount = has_failed_mount;
         fields_deinit(&move_outcome_type, &v->last_move);
         v->last_move = (struct move_outcome){ id, v->node_id, p->now.wall, .is_failover = true };
     }
@@ -162,7 +168,7 @@ static bool still_has(const struct node *n, enum condition_kind kind)
 }
 
 /* Returns whether the holder cannot serve the volume: the node is removed or down, its disk fails,
- * or it has resigned because its image or its mirroring process fails or hangs. */
+ * or it has resigned because its image, its mount or its mirroring process fails or hangs. */
 static bool is_holder_lost(const struct plan *p, const struct volume *v)
 {
     const struct node *holder = plan_get_node(p, &v->node_id);
@@ -302,10 +308,37 @@ static void set_newer_mirror_aside(struct plan *p, struct volume *v)
     mirror_abandon(p, v, v->mirror->set.mirror.node_id);
 }
 
+/* Fails if the managers that are up would lack a quorum without the holder. Nobody could then promote
+ * the mirror. */
+static int check_quorum(const struct plan *p, const struct volume *v, struct errmsg *why)
+{
+    const struct node *holder = plan_get_node(p, &v->node_id);
+    struct store_iter it;
+    size_t others = 0;
+
+    if (holder == NULL || holder->spec.role != ROLE_MANAGER)
+        return 0;
+    if (node_holds_quorum(p->store, holder))
+        return errmsg_set(why, ERR_CONFLICT,
+                          "the managers have no quorum without its holder %s; use three managers, "
+                          "or move the volume to a worker",
+                          v->node_name);
+    STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n)
+        others +=
+            n->spec.role == ROLE_MANAGER && !node_is_down(n) && !id_equal(&n->id, &holder->id);
+    if (others > nodes_count_managers(p->store) / 2)
+        return 0;
+    return errmsg_set(
+        why, ERR_CONFLICT,
+        "while another manager is down, the managers have no quorum without its holder %s",
+        v->node_name);
+}
+
 /* Acts on a status from the mirror's node. Every automatic failover starts here. */
 static void follow_mirror(struct plan *p, struct volume *v, const struct mirror_status *s)
 {
     struct volume_mirror *m = v->mirror;
+    const struct node *n = plan_get_node(p, &m->set.mirror.node_id);
     const struct group g = group_by_tasks(p, v);
     struct errmsg why = { "" };
 
@@ -328,12 +361,18 @@ static void follow_mirror(struct plan *p, struct volume *v, const struct mirror_
     /* A failover to a node that cannot mount the volumes or run their tasks would not end the
      * outage. The reason is stored as the obstacle, so that users see it before the holder
      * fails. */
-    m->is_misplaced =
-        check_mounting_target(p, &g, plan_get_node(p, &m->set.mirror.node_id), &why) < 0;
-    if (!m->is_misplaced && check_together(p, &g, &m->set.mirror.node_id, &why) == 0 &&
-        should_fail_over(p, &g, v)) {
-        check_automatic_failover(p, &g, &m->set.mirror.node_id);
-        (void)fail_over(p, &g);
+    m->is_misplaced = check_mounting_target(p, &g, n, &why) < 0;
+    m->is_hindered = false;
+    if (!m->is_misplaced && check_together(p, &g, &n->id, &why) == 0) {
+        /* A hindered mirror still takes over: its tasks start as soon as the hindrance is gone. */
+        if (should_fail_over(p, &g, v)) {
+            check_automatic_failover(p, &g, &n->id);
+            (void)fail_over(p, &g);
+        } else if (check_fit(p, &g, n, FIT_AFTER_LOSS, &why) < 0) {
+            m->is_hindered = true;
+        } else {
+            (void)check_quorum(p, v, &why);
+        }
     }
     copy_set_error(p, &m->obstacle, why.text);
 }
@@ -353,6 +392,7 @@ static void follow_damage(struct plan *p, struct volume_mirror *m, const struct 
         if (m->is_verifying) {
             m->not_flushed_on = (struct id){ "" };
             m->undecided = 0;
+            m->was_fs_repaired = false;
             m->verified_at = p->now.wall;
         }
         m->undecided += s->undecided;
@@ -363,6 +403,33 @@ static void follow_damage(struct plan *p, struct volume_mirror *m, const struct 
     m->repaired = s->repaired;
     memcpy(files, s->lost_files, sizeof(s->lost_files));
     copy_set_error(p, &m->lost_files, files);
+}
+
+/* Records what the holder says of the file system: its growth, its last check, and how full it is. */
+static void follow_file_system(struct volume_mirror *m, const struct mirror_status *s)
+{
+    if (m->growth >= GROWTH_RESIZING && s->has_grown)
+        m->growth = GROWTH_NONE;
+    else if (m->growth == GROWTH_RESIZING && s->cannot_grow_mounted)
+        m->growth = GROWTH_REMOUNTING;
+    /* The holder repeats a check that could not run, and storing each attempt would flood the log. */
+    if (s->fsck.outcome != FSCK_NONE && s->fsck.number != m->fsck.number &&
+        (s->fsck.outcome != FSCK_FAILED || s->fsck.number == m->fsck_due)) {
+        m->fsck = s->fsck;
+        /* The user who has asked for a check sees its outcome, and needs no finding. */
+        if (s->fsck.number == m->fsck_due) {
+            m->fsck_due = 0;
+            m->was_fs_repaired = false;
+        } else if (s->fsck.outcome == FSCK_REPAIRED) {
+            m->was_fs_repaired = true;
+        }
+    }
+    if (!s->is_mounted)
+        return;
+    m->follows_failed_mount = false;
+    if (MAX(s->used_percent, m->used_percent) - MIN(s->used_percent, m->used_percent) >=
+        USED_PERCENT_STEP)
+        m->used_percent = s->used_percent;
 }
 
 /* Keeps a holder that has gone back in time from serving, and returns whether that is so. The
@@ -404,7 +471,8 @@ static void follow_holder(struct plan *p, struct volume *v, const struct mirror_
     /* An unmount is complete only when the block device is detached. Until then the kernel may
      * still write to the image. */
     m->is_mounted = s->is_mounted || (unmounts && s->is_attached);
-    m->resigns = s->wish == WISH_RESIGN;
+    /* If the former holder could not mount the volume either, another failover would only start a loop. */
+    m->resigns = s->wish == WISH_RESIGN || (s->cannot_mount && !m->follows_failed_mount);
     m->dial_error = s->dial_error;
     /* If the holder's image is lost but the mirror is in sync, the data still exists. */
     v->state = s->is_lost && !m->set.is_in_sync ? VOLUME_MISSING : VOLUME_BOUND;
@@ -413,6 +481,7 @@ static void follow_holder(struct plan *p, struct volume *v, const struct mirror_
         m->remaining - s->remaining > m->set.size / PROGRESS_STEPS)
         m->remaining = s->remaining;
     follow_damage(p, m, s);
+    follow_file_system(m, s);
     /* A set in doubt may be outdated, so the holder's requests are not granted. If neither node has
      * an image any more, the doubt could never end, and the mirror is given up. */
     if (mirror_is_in_doubt(m)) {
@@ -473,6 +542,9 @@ static void refuse_change(struct plan *p, struct volume_mirror *m, const char *e
 {
     m->refused_size = m->size;
     m->size = m->set.size;
+    /* The nodes now give the space back, so a repeated request must wait for their next reports. */
+    m->of_holder.room = MIN(m->of_holder.room, m->set.size);
+    m->of_mirror.room = MIN(m->of_mirror.room, m->set.size);
     m->phase = MIRROR_ON;
     copy_set_error(p, &m->failure, error);
 }
@@ -509,7 +581,9 @@ static void take_status(struct plan *p, struct volume *v, const struct copy_repo
         view->is_in_doubt = false;
     view->is_connected = s->is_connected;
     view->is_whole = s->set.version != 0 && !s->is_partial;
-    view->room = s->room;
+    view->room = MIN(s->room, MAX(m->size, m->set.size)); /* more is about to be given back */
+    view->size = s->set.size;
+    view->cannot_mount = s->cannot_mount;
     view->has_checksums = s->protocol >= 2;
     mirror_view_follow_generation(view, s);
     /* A former holder may have learnt from its peer what the generations on record do not show. */
@@ -543,12 +617,14 @@ bool mirror_reported(struct plan *p, const struct volume *seen, const struct cop
     holds = id_equal(&r->command.copy_id, &v->mirror->set.holder.id);
     copy = holds ? &v->mirror->set.holder : &v->mirror->set.mirror;
     copy_set_error(p, holds ? &v->mirror->of_holder.error : &v->mirror->of_mirror.error, error);
-    /* The report is one of four kinds: the result of a conversion to plain files, the status of a
-     * known image, the announcement of a new image, or the holder's failure to create the first
+    /* The report is one of five kinds: the result of a conversion to plain files, the end of
+     * precopying, the status of a known image, the announcement of a new image, or the holder's failure to create the first
      * image. A new mirror is not recorded while the set is in doubt: that would raise the version,
      * and the managers could then mistake a node's newer set for their own. */
     if (r->command.action == COPY_INSTALL)
         end_extracting(p, v, error);
+    else if (r->command.mirror->precopies && str_is_empty(error))
+        v->mirror->is_precopying = volume_is_restored(v); /* which replaces the files first */
     else if (r->mirror != NULL && mirror_copy_is_made(copy))
         take_status(p, v, r, error);
     else if (r->mirror != NULL && str_is_empty(error) && (holds || !mirror_is_in_doubt(v->mirror)))

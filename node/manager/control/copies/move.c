@@ -118,7 +118,7 @@ int move_request(struct plan *p, const struct volume *v, const struct node *to, 
     }
     if (check_copies(plan_get_node(p, &v->node_id), why) < 0)
         return errmsg_prefix(why, ERR_CONFLICT, "its holder");
-    if (check_mounting_target(p, &g, to, why) < 0)
+    if (check_move_target(p, &g, to, why) < 0)
         return ERR_CONFLICT;
     *out_id = move_begin(p, &g, &(struct volume_move){ .copy.node_id = to->id });
     return 0;
@@ -455,7 +455,7 @@ static int confirm(struct plan *p, const struct group *g, int phase, struct errm
         if (check_other_users(p, other, why) < 0)
             return ERR_CONFLICT;
     }
-    return check_target(p, &now, plan_get_node(p, &v->move->copy.node_id), why);
+    return check_move_target(p, &now, plan_get_node(p, &v->move->copy.node_id), why);
 }
 
 static void reported(struct plan *p, struct volume *v, const struct copy_report *r,

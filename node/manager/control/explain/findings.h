@@ -283,6 +283,12 @@
       "repeat `shoal volume mirror {VOLUME}` with the options that you want, or with --off") \
     F(FINDING_MIRROR_FULL, "volume_mirror", SEVERITY_WARNING, "A mirrored volume is nearly full.", \
       "raise the size in its label, or use `shoal volume mirror --size SIZE {VOLUME}`") \
+    F(FINDING_MIRROR_ON_QUORUM, "volume_mirror", SEVERITY_WARNING, \
+      "A volume takes no writes while the node of its mirror is down, because the quorum needs that node.", \
+      "use three managers, or put the mirror on a worker with `shoal volume mirror {VOLUME} NODE`") \
+    F(FINDING_MIRROR_FS_REPAIRED, "volume_mirror", SEVERITY_WARNING, \
+      "The file system of a mirrored volume had errors, so its tasks were restarted after a repair.", \
+      "check the memory of its holder and the application's data; `shoal volume verify {VOLUME}` ends this warning") \
     F(FINDING_MIRROR_MENDED, "volume_mirror", SEVERITY_WARNING, \
       "Blocks of one copy were damaged or differed, and were replaced from the other copy.", \
       "check the disks and the memory of both nodes; `shoal volume verify {VOLUME}` reads both copies") \

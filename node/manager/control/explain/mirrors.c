@@ -5,6 +5,8 @@
 #include "node/manager/control/volumes/recovery.h"
 #include "node/shared/object/volume_mirror.h"
 
+#define FULL_PERCENT 75
+
 static void describe_lag(const struct volume_mirror *m, const struct node *n, struct errmsg *out)
 {
     if (n == NULL || !str_is_empty(m->of_mirror.error))
@@ -45,11 +47,43 @@ static void check_damage(const struct store *s, const struct volume *v, struct c
         finding_add_with(out, FINDING_MIRROR_WENT_BACK, &v->id, PARTICULARS(v->name),
                          "the copy of volume %s on %s had gone back to an earlier state", v->name,
                          name_of(s, &m->went_back_on));
+    if (m->was_fs_repaired)
+        finding_add_with(out, FINDING_MIRROR_FS_REPAIRED, &v->id, PARTICULARS(v->name),
+                         "the file system of volume %s had errors, which e2fsck has repaired",
+                         v->name);
     if (!id_is_none(&m->not_flushed_on))
         finding_add_with(out, FINDING_MIRROR_NOT_FLUSHED, &v->id, PARTICULARS(v->name),
                          "%s shut down before volume %s was flushed, so files that were not synced "
                          "may be missing or incomplete",
                          name_of(s, &m->not_flushed_on), v->name);
+}
+
+/* A holder of 0.13.1 reports no percentage, only the size of the files. */
+static void check_space(const struct volume *v, struct cluster_health *out)
+{
+    const struct volume_mirror *m = v->mirror;
+
+    if (m->used_percent > FULL_PERCENT)
+        finding_add_with(
+            out, FINDING_MIRROR_FULL, &v->id, PARTICULARS(v->name),
+            "volume %s has used %u%% of its %.0f MiB, or of the files that it can hold", v->name,
+            m->used_percent, (double)m->set.size / MIB);
+    else if (m->used_percent == 0 && m->set.size > 0 && v->size > m->set.size / 100 * FULL_PERCENT)
+        finding_add_with(out, FINDING_MIRROR_FULL, &v->id, PARTICULARS(v->name),
+                         "the files of volume %s take %.0f of its %.0f MiB", v->name,
+                         (double)v->size / MIB, (double)m->set.size / MIB);
+}
+
+/* If the quorum needs the holder too, the obstacle says that, and has the same remedy. */
+static void check_quorum(const struct store *s, const struct volume *v, struct cluster_health *out)
+{
+    const struct node *n = store_node(s, &v->mirror->set.mirror.node_id);
+
+    if (n != NULL && volume_mirror_works(v) && node_holds_quorum(s, n))
+        finding_add_with(out, FINDING_MIRROR_ON_QUORUM, &v->id, PARTICULARS(v->name),
+                         "volume %s takes no writes while %s is down: that node has its mirror, "
+                         "and the managers have no quorum without it",
+                         v->name, node_name(n));
 }
 
 void health_check_mirror(const struct store *s, const struct volume *v, struct cluster_health *out)
@@ -61,10 +95,8 @@ void health_check_mirror(const struct store *s, const struct volume *v, struct c
         finding_add_with(
             out, FINDING_MIRROR_FAILED, &v->id, PARTICULARS(v->name), "volume %s %s: %.600s",
             v->name, m->phase == MIRROR_OFF ? "is not mirrored" : "stays as it was", m->failure);
-    if (m->set.size > 0 && v->size > m->set.size / 4 * 3)
-        finding_add_with(out, FINDING_MIRROR_FULL, &v->id, PARTICULARS(v->name),
-                         "the files of volume %s take %.0f of its %.0f MiB", v->name,
-                         (double)v->size / MIB, (double)m->set.size / MIB);
+    check_space(v, out);
+    check_quorum(s, v, out);
     check_damage(s, v, out);
     if (!m->is_mounted && !str_is_empty(m->of_holder.error))
         finding_add_with(out, FINDING_MIRROR_STOPPED, &v->id, PARTICULARS(v->name),

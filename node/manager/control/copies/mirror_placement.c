@@ -1,0 +1,309 @@
+/* Chooses the node for a volume's mirror, replaces a mirror that is unfit, and moves a volume to its
+ * mirror when the holder cannot run its tasks. mirror_failover.c defines holder, in-sync set, whole,
+ * doubt and group.
+ *
+ * Terms:
+ *   - A mirror is misplaced if its node could not mount the volumes or run their tasks at all. It is
+ *     hindered if the tasks would not start there now, for example because the disk is full.
+ *   - The former mirror is a replaced copy that is kept while its successor catches up.
+ *
+ * Invariants:
+ *   - The mirrors of a group are placed on one node, since its volumes can only fail over together.
+ *   - A mirror is replaced only while the holder is up and has its copy. At any other time, the
+ *     mirror may be the last copy of the data.
+ *   - A mirror that receives the writes is replaced only by one that is not hindered. Otherwise two
+ *     hindered nodes would take turns, with a full copy each time.
+ *   - A replaced mirror that may be whole is kept until its successor is in sync. If the holder is
+ *     lost before then, the former mirror becomes an ordinary volume of its node. */
+#include <string.h>
+
+#include "node/manager/control/copies/mirror.h"
+#include "node/manager/control/plan/invariants.h"
+#include "node/manager/control/schedule/reason.h"
+#include "node/shared/store/survey.h"
+
+/* --- Choosing */
+
+/* What speaks against a node, the weightiest first. */
+struct rank {
+    enum disk_room room;
+    bool is_hindered;
+    bool
+        holds_quorum; /* writes would wait while it is down, because nobody could drop the mirror */
+    bool shares_zone;
+    size_t copies; /* in either role; each causes load */
+};
+
+static bool is_unmade_on(const struct mirror_copy *c, const struct node *n)
+{
+    return id_equal(&c->node_id, &n->id) && !mirror_copy_is_made(c);
+}
+
+static const char *zone_of(const struct node *n)
+{
+    return n == NULL ? "" : str_or_empty(str_map_get(&n->spec.labels, LABEL_ZONE));
+}
+
+static struct rank rank_of(struct plan *p, const struct group *g, const struct node *n)
+{
+    const struct node *holder = plan_get_node(p, &plan_get_volume(p, &g->volumes[0])->node_id);
+    struct rank rank = { .is_hindered =
+                             schedule_fit(p, n, g, FIT_AFTER_LOSS).filter != FILTER_COUNT,
+                         .holds_quorum = node_holds_quorum(p->store, n),
+                         .shares_zone =
+                             zone_of(n)[0] != '\0' && strcmp(zone_of(n), zone_of(holder)) == 0 };
+    struct store_iter it;
+    uint64_t needed = 0;
+
+    STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, stored) {
+        const struct volume *v = plan_get_volume(p, &stored->id);
+        const struct mirror_set *s = volume_is_mirrored(v) ? &v->mirror->set : NULL;
+        bool has_copy;
+
+        if (s == NULL)
+            continue;
+        has_copy = id_equal(&s->holder.node_id, &n->id) || id_equal(&s->mirror.node_id, &n->id);
+        rank.copies += has_copy;
+        /* The node's free space does not yet reflect the images that it has still to make. */
+        if (has_copy ? is_unmade_on(&s->holder, n) || is_unmade_on(&s->mirror, n) : group_has(g, v))
+            needed += MAX(v->mirror->size, s->size);
+    }
+    rank.room = node_room_for(n, needed);
+    return rank;
+}
+
+static bool ranks_before(const struct rank *a, const struct rank *b)
+{
+    if (a->room != b->room)
+        return a->room < b->room;
+    if (a->is_hindered != b->is_hindered)
+        return b->is_hindered;
+    if (a->holds_quorum != b->holds_quorum)
+        return b->holds_quorum;
+    if (a->shares_zone != b->shares_zone)
+        return b->shares_zone;
+    return a->copies < b->copies;
+}
+
+/* Returns the node that has the mirror of another volume of the group, or NULL. */
+static const struct node *node_of_group(const struct plan *p, const struct group *g)
+{
+    for (size_t i = 1; i < g->count; i++) {
+        const struct volume *other = plan_get_volume(p, &g->volumes[i]);
+        const struct node *n =
+            volume_is_mirrored(other) ? plan_get_node(p, &other->mirror->set.mirror.node_id) : NULL;
+
+        if (n != NULL)
+            return n;
+    }
+    return NULL;
+}
+
+const struct node *mirror_choose_node(struct plan *p, const struct group *g, const struct volume *v,
+                                      struct errmsg *why)
+{
+    const struct id *present = &v->mirror->set.mirror.node_id;
+    /* A volume without a mirror joins the mirrors of its group. This does not apply to a
+     * replacement, because those mirrors are on the node that has become unfit. */
+    const struct node *best = id_is_none(present) ? node_of_group(p, g) : NULL;
+    struct rank best_rank = { 0 };
+    struct store_iter it;
+
+    if (best != NULL)
+        return best;
+    errmsg_set(why, 0, "the cluster has no other node");
+    STORE_EACH (&it, p->store, OBJECT_NODE, struct node, stored) {
+        const struct node *n = plan_get_node(p, &stored->id);
+        struct rank rank;
+
+        if (n == NULL || id_equal(&n->id, &v->node_id) || id_equal(&n->id, present) ||
+            check_mounting_target(p, g, n, why) < 0)
+            continue;
+        rank = rank_of(p, g, n);
+        if (best == NULL || ranks_before(&rank, &best_rank)) {
+            best = n;
+            best_rank = rank;
+        }
+    }
+    return best;
+}
+
+/* --- Replacing */
+
+/* Assigns a new, empty mirror to `node`. No command names the present mirror any more, so its node keeps
+ * the data as a volume of its own. */
+void mirror_abandon(struct plan *p, struct volume *v, struct id node)
+{
+    struct volume_mirror *m = v->mirror;
+
+    mirror_set_replace(&m->set, &(struct mirror_copy){ .id = fresh_id(p), .node_id = node });
+    fields_deinit(&mirror_view_type, &m->of_mirror);
+    str_clear(&m->obstacle);
+    m->is_hindered = false;
+    m->unfit_since = 0;
+    m->remaining = 0;
+}
+
+/* Assigns a new, empty mirror to `node`, and keeps or discards the present mirror. */
+void mirror_replace(struct plan *p, struct volume *v, struct id node)
+{
+    struct volume_mirror *m = v->mirror;
+    bool is_partial = m->of_mirror.is_connected && !m->of_mirror.is_whole && !m->set.is_in_sync;
+
+    /* At any other time, the present mirror may be the last copy of the data. */
+    PLAN_REQUIRE(p, v->name, volume_has_source(p, v) && !mirror_is_in_doubt(m));
+    /* The present mirror is kept as a fallback, with four exceptions: an earlier fallback is still
+     * kept, the image was never made, the image is known to be partial, or the node has lost the
+     * image and is to create it again. */
+    if (id_is_none(&m->former.id) && mirror_copy_is_made(&m->set.mirror) && !is_partial &&
+        !id_equal(&node, &m->set.mirror.node_id))
+        m->former = m->set.mirror;
+    else
+        volume_discard_copy(p, v, m->set.mirror.id, m->set.mirror.node_id);
+    mirror_abandon(p, v, node);
+}
+
+/* A new mirror is filled from the holder, so the holder must be up and free of errors. While the
+ * set is in doubt, the present mirror might even have newer data than the holder. */
+bool mirror_may_be_replaced(const struct plan *p, const struct volume *v)
+{
+    return volume_has_source(p, v) && !mirror_is_in_doubt(v->mirror) &&
+           str_is_empty(v->mirror->of_holder.error);
+}
+
+/* Puts the mirror of each volume in the group on `node`, as far as the mirrors may be replaced. */
+void mirror_place_group(struct plan *p, const struct group *g, struct id node)
+{
+    for (size_t i = 0; i < g->count; i++) {
+        const struct volume *seen = plan_get_volume(p, &g->volumes[i]);
+        struct volume *v;
+
+        if (volume_is_mirrored(seen) && !id_equal(&seen->mirror->set.mirror.node_id, &node) &&
+            mirror_may_be_replaced(p, seen) && (v = group_edit(p, g, i)) != NULL)
+            mirror_replace(p, v, node);
+    }
+}
+
+/* An unfit mirror gets time to recover, because its replacement needs a full copy. That time starts
+ * again when the holder's state changes: a mirror cannot connect while the holder is down, through no
+ * fault of its own. */
+static bool is_overdue(struct plan *p, const struct volume *v)
+{
+    const wall_ns since = MAX(v->mirror->unfit_since, plan_get_node(p, &v->node_id)->status.since);
+
+    return plan_is_due(p, since + label_number(&store_the_cluster(p->store)->spec.labels,
+                                               LABEL_MIRROR_REPLACE_DELAY));
+}
+
+/* Replaces the unfit mirror on node `present`, if the time has come and another node would do better. */
+static void replace_unfit(struct plan *p, const struct volume *v, const struct node *present,
+                          bool is_working)
+{
+    const struct volume_mirror *m = v->mirror;
+    const bool has_refused =
+        !mirror_copy_is_made(&m->set.mirror) && !str_is_empty(m->of_mirror.error);
+    const bool is_due = is_overdue(p, v);
+    const struct node *next;
+    struct rank rank;
+    struct group g;
+
+    if (!is_due && !has_refused)
+        return;
+    g = group_by_tasks(p, v);
+    next = mirror_choose_node(p, &g, v, &(struct errmsg){ "" });
+    if (next == NULL)
+        return;
+    rank = rank_of(p, &g, next);
+    /* A node that could not make the image has nothing to recover, so a node with more room follows at
+     * once. Without that condition, nodes that all refuse would be tried in a tight loop. */
+    if (is_due ? !(is_working && rank.is_hindered) : rank.room < rank_of(p, &g, present).room)
+        mirror_place_group(p, &g, next->id);
+}
+
+static void place_missing(struct plan *p, struct volume *v)
+{
+    const struct group g = group_by_tasks(p, v);
+    struct errmsg why;
+    const struct node *n = mirror_choose_node(p, &g, v, &why);
+
+    if (n != NULL) {
+        mirror_place_group(p, &g, n->id);
+        return;
+    }
+    errmsg_prefix(&why, 0, "no node can take its mirror");
+    copy_set_error(p, &v->mirror->of_mirror.error, why.text);
+}
+
+void mirror_follow_fitness(struct plan *p, struct volume *v)
+{
+    struct volume_mirror *m = v->mirror;
+    const struct node *n = plan_get_node(p, &m->set.mirror.node_id);
+    const bool is_working = n != NULL && node_takes_tasks(n) && !m->is_misplaced &&
+                            str_is_empty(m->of_mirror.error) &&
+                            (m->set.is_in_sync || m->of_mirror.is_connected);
+    const bool is_fit = is_working && !m->is_hindered;
+
+    m->unfit_since = is_fit ? 0 : m->unfit_since != 0 ? m->unfit_since : p->now.wall;
+    if (!mirror_may_be_replaced(p, v))
+        return;
+    /* A mirrored volume moves by exchanging roles with its mirror, so the mirror must be on the
+     * target. No other placement may interfere during a move. */
+    if (v->move != NULL) {
+        if (volume_swaps(v) && v->move->copy.epoch == v->epoch &&
+            !id_equal(&v->move->copy.node_id, &m->set.mirror.node_id))
+            mirror_replace(p, v, v->move->copy.node_id);
+    } else if (n == NULL) {
+        place_missing(p, v);
+    } else if (!is_fit) {
+        replace_unfit(p, v, n, is_working);
+    }
+}
+
+/* --- Holders that cannot run the tasks */
+
+/* Returns whether the volume could move to node `to` now, without copying anything. */
+static bool can_swap_with(const struct volume *v, const struct id *to)
+{
+    return volume_is_mirrored(v) && v->move == NULL && !volume_is_paused(v) &&
+           !volume_is_restored(v) && v->mirror->set.is_in_sync && !mirror_is_in_doubt(v->mirror) &&
+           str_is_empty(v->mirror->of_mirror.error) && id_equal(&v->mirror->set.mirror.node_id, to);
+}
+
+/* The holder is up, so this is a move rather than a failover: tasks that still run there stop in order,
+ * and keep what they have not synced. A drain moves the volume by itself. */
+static void leave_unfit_holder(struct plan *p, const struct volume *v)
+{
+    const struct node *holder = plan_get_node(p, &v->node_id);
+    const struct id to = v->mirror->set.mirror.node_id;
+    struct group g;
+
+    if (!volume_has_source(p, v) || node_is_drained(holder))
+        return;
+    /* Each attempt may interrupt the group's other services. */
+    if (!str_is_empty(v->last_move.error) && !plan_is_due(p, v->last_move.ended_at + COPY_RETRY_NS))
+        return;
+    g = group_by_tasks(p, v);
+    for (size_t i = 0; i < g.count; i++)
+        if (!can_swap_with(plan_get_volume(p, &g.volumes[i]), &to))
+            return;
+    if (schedule_fit(p, holder, &g, FIT_NOW).filter != FILTER_COUNT &&
+        check_move_target(p, &g, plan_get_node(p, &to), &(struct errmsg){ "" }) == 0)
+        (void)move_begin(p, &g, &(struct volume_move){ .copy.node_id = to });
+}
+
+void mirrors_follow_waiting_tasks(struct plan *p)
+{
+    struct store_iter it;
+
+    if (store_count(p->store, OBJECT_VOLUME) == 0)
+        return;
+    for (const struct object *o = store_first_unassigned(p->store, &it); o != NULL;
+         o = store_next(&it)) {
+        const struct task *t = object_task(o);
+        const struct volume *v =
+            task_is_live(t) && schedule_is_tied(t) ? task_mirrored_volume(p, t) : NULL;
+
+        if (v != NULL)
+            leave_unfit_holder(p, v);
+    }
+}

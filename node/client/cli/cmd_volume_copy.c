@@ -34,6 +34,14 @@ static const struct option_def mirror_options[] = {
     OPTIONS_END,
 };
 
+static const struct option_def fsck_options[] = {
+    { .name = "force",
+      .kind = OPTION_FLAG,
+      .help = "also make repairs that may drop or truncate damaged files" },
+    { .include = detach_options },
+    OPTIONS_END,
+};
+
 static const struct option_def failover_options[] = {
     { .name = "yes",
       .letter = 'y',
@@ -166,6 +174,25 @@ static int run_verify(struct invocation *in)
                           in->args.positional[0]);
 }
 
+static int run_fsck(struct invocation *in)
+{
+    json_auto_t *after = NULL;
+
+    if (post(in, "mirror",
+             json_pack("{s:b,s:b}", "Fsck", true, "Force", args_flag(&in->args, "force")),
+             NULL) != EXIT_OK ||
+        (after = get_volume(in)) == NULL)
+        return EXIT_ERROR;
+    /* An older leader skips the fields that it does not know. */
+    if (at(after, "Mirror.FsckDue") == NULL && at(after, "Mirror.Fsck.Outcome") == NULL) {
+        (void)fputs("shoal: the leader's version cannot check file systems; upgrade the managers\n",
+                    stderr);
+        return EXIT_ERROR;
+    }
+    return operation_wait(in, SHOWS_PROGRESS, args_flag(&in->args, "detach"), "mirror:%s:fsck",
+                          in->args.positional[0]);
+}
+
 /* --- Standby copies */
 
 static int run_standby(struct invocation *in)
@@ -293,7 +320,9 @@ static void print_mirror(struct invocation *in, const json_t *m)
             (void)printf(", and is not connected; it fell behind %s\n",
                          ago(text_at(m, "AloneSince"), age, sizeof(age)));
     }
-    if (number_at(m, "Set.Size") > 0)
+    if (at(m, "Precopying") != NULL)
+        (void)puts("its files are being copied into its first image, while its tasks run");
+    else if (number_at(m, "Set.Size") > 0)
         printable_printf(stdout, "it has %.0f MiB, and is %s; without a mirror, writes %s\n",
                          (double)number_at(m, "Set.Size") / MIB,
                          strcmp(text_at(m, "Phase"), "on") != 0 ? text_at(m, "Phase")
@@ -377,6 +406,14 @@ const struct command volume_copy_commands[] = {
       .min_args = 1,
       .max_args = 1,
       .run = run_verify },
+    { .name = "volume fsck",
+      .usage = "VOLUME",
+      .help = "stop the tasks of a mirrored volume, check and repair its file system, and start "
+              "them again",
+      .options = fsck_options,
+      .min_args = 1,
+      .max_args = 1,
+      .run = run_fsck },
     { .name = "volume standby",
       .usage = "VOLUME [NODE]",
       .help = "keep a copy of a volume on another node",

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A mirrored volume repairs damaged blocks, notices a disk that has gone back, and keeps what a program saves
+# A mirrored volume repairs damaged blocks and its file system, notices a disk that has gone back, and keeps what a program saves
 # when all machines shut down.
 set -eu
 cd "$(dirname "$0")"
@@ -18,6 +18,7 @@ rot() { # HOST TEXT: changes its first byte in that host's image
     printf '#' | dd of="$image" bs=1 seek="$at" conv=notrunc,fsync status=none
 }
 has_intact() { grep -qaF -- "$2" "$(copy_on "$1")/image"; } # HOST TEXT
+device_on() { basename "$(readlink "/sys/dev/block/$(stat -c %Hd:%Ld "$(mounted_on "$1")")")"; }
 generation_on() { cksum <"$(copy_on "$1")/state"; }
 
 cluster_up 3
@@ -54,6 +55,30 @@ expect_error 'neither copy can supply, in second' shoal 1 volume verify data
 echo anew | dd of="$(mounted_on 2)/second" bs=4k conv=sync,notrunc,fsync status=none
 expect_success 'intact' shoal 1 volume verify data
 expect_absent 'cannot be read' shoal 1 volume status data
+
+say "-- errors in the file system are noticed and repaired, and a command checks it"
+mkdir "$(mounted_on 2)/folder"
+expect_success 'has no errors' shoal 1 volume fsck data
+expect_within 60 db_is_on 2
+task=$(rows 1 db)
+echo planted >"/sys/fs/ext4/$(device_on 2)/trigger_fs_error"
+expect_match_within 30 'the file system of volume data had errors' shoal 1 doctor
+expect_within 60 db_is_on 2
+expect_absent "$task" rows 1 db
+echo writable | put 2 third
+
+say "-- the other copy is tried once, and then a repair that may drop files waits for the user"
+block=$(debugfs -R 'bmap data/folder 0' "$(copy_on 2)/image" 2>/dev/null)
+for i in 2 3; do printf '#' | dd of="$(copy_on $i)/image" bs=1 seek=$((block * 4096)) conv=notrunc,fsync status=none; done
+expect_error 'volume fsck --force data' shoal 1 volume fsck data
+expect_within 60 db_is_on 3
+expect_mirror_on 2
+echo planted >"/sys/fs/ext4/$(device_on 3)/trigger_fs_error"
+expect_match_within 60 'volume data is not mounted: node h2: .*fsck --force data' shoal 1 doctor
+expect_success 'is repaired' shoal 1 volume fsck --force data
+expect_within 60 db_is_on 2
+expect_prints writable cat "$(mounted_on 2)/third"
+expect_mirror_on 3
 
 say "-- the holder goes back to a snapshot, and the mirror's data wins"
 mkdir "$WORK/snapshot"

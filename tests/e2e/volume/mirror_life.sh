@@ -8,36 +8,59 @@ cd "$(dirname "$0")"
 needs_mirrors
 need restic
 
+epoch_of_data() { shoal 1 volume status --format json data | jq -e .Mirror.Set.Epoch; }
 expect_whole_on() {
     expect_within 60 db_is_on "$1"
     expect_prints "$tree" tree_describe "$(mounted_on "$1")"
 }
 
+# The second rsync of a conversion begins when all files have been copied once.
+rsync_holds_if "! mkdir '$WORK/first-rsync' 2>/dev/null"
+disk "$WORK/3/state" 400M ext4
+DAEMON_OPTIONS+=(--disk-min-free 10m)
 cluster_up 3
 make_image
 cluster_join 1
 db_create 2 'sleep 1d'
 tree_fill "$(data_on 2)"
 tree=$(tree_describe "$(data_on 2)")
+task=$(shoal 1 service ps -q db)
 
 say "-- what cannot work is refused, and the volume stays as it was"
 expect_error 'give --size' shoal 1 volume mirror data
 expect_error 'h2 holds it' shoal 1 volume mirror --size 64M data h2
 expect_error 'disk-min-free' shoal 1 volume mirror --size 8T data
+mkdir "$(data_on 2)/many"
+(cd "$(data_on 2)/many" && seq 4200 | xargs touch)
+expect_error 'files do not fit, because each needs 8 KiB' shoal 1 volume mirror --size 32M data
+expect_prints "$task" shoal 1 service ps -q db
 expect_whole_on 2
 
-say "-- to a mirrored volume"
-expect_success 'mirrored and in sync' shoal 1 volume mirror --size 64M data h3
+say "-- to a mirrored volume: the task runs during the first round, and its last changes arrive"
+echo old >"$(data_on 2)/changing"
+: >"$WORK/hold"
+expect_exit 0 shoal 1 volume mirror -d --size 64M data h3
+expect_within 30 test -e "$WORK/held"
+expect_exit 0 shoal 1 exec db.1 sh -c 'busybox rm -r /data/many'
+echo new >"$(data_on 2)/changing"
+rm "$WORK/hold"
+expect_success 'mirrored and in sync' shoal 1 operation wait mirror:data
 expect_whole_on 2
-expect_prints kinds shoal 1 exec db.1 busybox ls /data
+expect_prints $'changing\nkinds' shoal 1 exec db.1 busybox ls /data
+expect_prints new shoal 1 exec db.1 cat /data/changing
+expect_absent 'all files will be copied' cat "$WORK/2/log"
 expect_success '^data.moved-' shoal 2 volume ls
 expect_success '^shoal_volume_protected\{volume="data",by="mirror"\} 1' api 1 GET /metrics
 
 say "-- it grows, and does not shrink"
 expect_error 'cannot shrink' shoal 1 volume mirror --size 32M data
 expect_error 'disk-min-free' shoal 1 volume mirror --size 8T data
+expect_error 'h3: .*disk-min-free' shoal 1 volume mirror --size 600M data
+expect_match_within 30 "^$((64 << 20))\$" eval 'stat -c %s "$(volumes_of 2)"/.mirrors/*/image'
+epoch=$(epoch_of_data)
 expect_exit 0 shoal 1 volume mirror --size 160M data
 expect_whole_on 2
+expect_prints "$epoch" epoch_of_data # a new one would begin without the mirror
 expect_exit 0 test "$(stat -f -c %b "$(mounted_on 2)")" -gt $((128 * 256))
 
 say "-- a drain exchanges the roles, with what was never synced"

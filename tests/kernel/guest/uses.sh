@@ -26,7 +26,7 @@ cluster_join 1
 for i in 1 2; do expect_exit 0 whole_shoal "$i" image import "$WORK/image.tar" web:1; done
 expect_absent 'module|mirror' whole_shoal 1 doctor
 
-say "-- a mirrored volume: conversion, a freeze, growth, checksums and a failover"
+say "-- a mirrored volume: conversion, a freeze, growth under a mount, checksums, e2fsck and a failover"
 expect_exit 0 shoal 2 volume create data
 echo before >"$(data_on 2)/plain"
 expect_match_within 30 '^data +h2 +local' shoal 1 volume ls --cluster
@@ -34,12 +34,15 @@ expect_exit 0 create --name db --stop-signal KILL --mount type=volume,source=dat
 expect_success 'has a standby copy on h1' shoal 1 volume standby --every 1h data h1
 expect_exit 0 shoal 1 volume standby --off data
 expect_exit 0 shoal 1 volume mirror --size 32M data
-expect_exit 0 shoal 1 volume mirror --size 64M data
-expect_mirror_on 1
 expect_within 30 db_is_on 2
+task=$(rows 1 db)
+expect_exit 0 shoal 1 volume mirror --size 64M data
+expect_prints "$task" rows 1 db
 expect_success '^[3-6][0-9]{7}$' sh -c 'echo $(($(stat -fc "%b * %S" "$0")))' "$(mounted_on 2)"
 echo after | dd of="$(mounted_on 2)/mirrored" conv=fsync status=none
 expect_success 'both copies of volume data are intact$' shoal 1 volume verify data
+echo planted >/sys/fs/ext4/loop*/trigger_fs_error
+expect_match_within 30 '"Outcome": *"(clean|repaired)"' shoal 1 volume status --format json data
 
 say "-- networks with and without encryption, names, rules, a published port and a floating address"
 expect_exit 0 shoal 1 network create encrypted

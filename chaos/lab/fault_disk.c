@@ -236,6 +236,35 @@ static int power_on(struct guard *g)
 
 const struct fault_work work_damage = { .begin = damage_begin, .end = power_on };
 
+/* --- rot: while the node runs */
+
+enum { ROT_BITS = 16 }; /* of each image */
+
+static int find_images(struct guard *g, glob_t *out)
+{
+    const struct path pattern = node_path(g, LAB_VOLUMES "/.mirrors/*/image");
+
+    return glob(pattern.text, 0, NULL, out) == 0 /* NOLINT(concurrency-mt-unsafe) */
+               ? 0
+               : errmsg_set(&g->why, -ENOENT, "the node has no copy of a mirrored volume");
+}
+
+static int rot_begin(struct guard *g)
+{
+    glob_t images = { 0 };
+    int rc = find_images(g, &images);
+    struct prng p;
+
+    prng_init(&p, g->order->id);
+    for (size_t i = 0; i < images.gl_pathc * ROT_BITS && rc == 0; i++)
+        if ((rc = flip_bit(images.gl_pathv[i / ROT_BITS], &p)) < 0)
+            errmsg_system(&g->why, rc, "cannot change %s", images.gl_pathv[i / ROT_BITS]);
+    globfree(&images);
+    return rc;
+}
+
+const struct fault_work work_rot = { .begin = rot_begin };
+
 /* --- fsck: of a copy of each image, because replaying the journal writes to it */
 
 enum { TOOL_MS = 600000 };
@@ -273,12 +302,11 @@ static int fsck_image(struct guard *g, const char *image)
 
 static int fsck_begin(struct guard *g)
 {
-    const struct path pattern = node_path(g, LAB_VOLUMES "/.mirrors/*/image");
     glob_t images = { 0 };
     int rc = power_off(g);
 
-    if (rc == 0 && glob(pattern.text, 0, NULL, &images) != 0) /* NOLINT(concurrency-mt-unsafe) */
-        rc = errmsg_set(&g->why, -ENOENT, "the node has no copy of a mirrored volume");
+    if (rc == 0)
+        rc = find_images(g, &images);
     for (size_t i = 0; i < images.gl_pathc && rc == 0; i++)
         rc = fsck_image(g, images.gl_pathv[i]);
     globfree(&images);

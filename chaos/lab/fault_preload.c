@@ -68,6 +68,8 @@ static int begin(struct guard *g)
     } else if (g->order->kind == FAULT_DISK_SLOW) {
         c->flush_ns =
             options[OPTION_FLUSH] == 0 ? (int64_t)(100 * NS_PER_MS) : options[OPTION_FLUSH];
+    } else if (g->order->kind == FAULT_BAD_SECTORS) {
+        c->bad_sectors = g->order->id + 1;
     } else if (g->order->kind == FAULT_DISK_HANG) {
         c->hangs = 1; /* a frozen file system would outlive a lab whose processes are all killed */
     } else {
@@ -86,6 +88,8 @@ static int end(struct guard *g)
         c->speed = c->offset_ns = 0;
     else if (g->order->kind == FAULT_DISK_SLOW)
         c->flush_ns = 0;
+    else if (g->order->kind == FAULT_BAD_SECTORS)
+        c->bad_sectors = 0;
     else if (g->order->kind == FAULT_DISK_HANG)
         c->hangs = 0;
     else

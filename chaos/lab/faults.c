@@ -239,12 +239,13 @@ static bool is_down_by_other(const struct lab *lab, const struct lab_order *o)
     return false;
 }
 
-/* An earlier fault can leave a node without its daemon or shoal-mirror for some seconds. */
+/* An earlier fault can leave a node without its daemon, its shoal-mirror or its copies for some seconds. */
 static bool may_miss(const struct lab *lab, const struct lab_order *o)
 {
     bool is_random = lab->scenario->phases[lab->record->faults[o->fault].phase].random_for != 0;
 
-    return (is_random && (o->kind == FAULT_KILL || o->kind == FAULT_KILL_MIRROR)) ||
+    return (is_random &&
+            (o->kind == FAULT_KILL || o->kind == FAULT_KILL_MIRROR || o->kind == FAULT_ROT)) ||
            (o->hurts && is_down_by_other(lab, o));
 }
 

@@ -37,6 +37,8 @@ static const struct fault_work *const works[FAULT_KIND_COUNT] = {
     [FAULT_DISK_HANG] = &work_preload,
     [FAULT_DISK_READ_ONLY] = &work_read_only,
     [FAULT_KILL_MIRROR] = &work_kill_mirror,
+    [FAULT_ROT] = &work_rot,
+    [FAULT_BAD_SECTORS] = &work_preload,
     [FAULT_FSCK] = &work_fsck,
 };
 

@@ -147,6 +147,7 @@ static int start_machines(struct lab *lab, struct errmsg *why)
         config.preload |= lab->scenario->faults[i].kind == FAULT_CLOCK ||
                           lab->scenario->faults[i].kind == FAULT_DISK_SLOW ||
                           lab->scenario->faults[i].kind == FAULT_DISK_HANG ||
+                          lab->scenario->faults[i].kind == FAULT_BAD_SECTORS ||
                           lab->scenario->faults[i].kind == FAULT_DISK_ERROR;
     for (size_t i = 0; i < lab->node_count; i++) {
         struct ip_addr address = topology_address(&config.topology, i);

@@ -69,6 +69,8 @@ enum {
       "the disk is read-only, and the node reboots at the end")                                   \
     X(OLD_DISK, "old-disk", FAULT_BRIEF, "the node restarts with its first state")                \
     X(DAMAGE, "damage", FAULT_BRIEF, "the node restarts with flipped bits in its log")            \
+    X(ROT, "rot", FAULT_BRIEF, "bits flip in the node's copies of mirrored volumes")              \
+    X(BAD_SECTORS, "bad-sectors", 0, "some sectors of those copies cannot be read")               \
     X(FSCK, "fsck", FAULT_BRIEF, "the node is off while its mirrored volumes are checked")        \
     X(CLOCK, "clock", 0, "the node's clock jumps, or runs at another speed")                      \
     X(CPU, "cpu", 0, "the daemon gets only a share of a processor")                               \

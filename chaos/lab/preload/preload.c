@@ -134,6 +134,39 @@ static bool flush_fails(int fd)
     return fails(fd);
 }
 
+/* Every 61st sector of an image is bad until it is written, as with a disk that has spare sectors. Only the
+ * server's own thread reads and writes the image. */
+enum { IMAGE_FD = 4, SECTOR_LEN = 4096, BAD_SECTOR_EVERY = 61, MENDED_MAX = 1 << 16 };
+
+static uint64_t mended_in[MENDED_MAX]; /* the value of `bad_sectors` at the last write */
+
+static bool has_bad_sector(int fd, size_t len, off_t at, bool mends)
+{
+    const uint64_t fault = control->bad_sectors;
+    bool is_bad = false;
+
+    if (fault == 0 || fd != IMAGE_FD || strcmp(program_invocation_short_name, "shoal-mirror") != 0)
+        return false;
+    for (uint64_t i = (uint64_t)at / SECTOR_LEN; i * SECTOR_LEN < (uint64_t)at + len; i++) {
+        uint64_t *mended = &mended_in[i / BAD_SECTOR_EVERY % MENDED_MAX];
+
+        if (i % BAD_SECTOR_EVERY != fault % BAD_SECTOR_EVERY)
+            continue;
+        is_bad = is_bad || *mended != fault;
+        *mended = mends ? fault : *mended;
+    }
+    return is_bad;
+}
+
+ssize_t pread(int fd, void *bytes, size_t len, off_t at)
+{
+    NEXT(pread);
+    if (!has_bad_sector(fd, len, at, /*mends=*/false))
+        return next(fd, bytes, len, at);
+    errno = EIO;
+    return -1;
+}
+
 int fsync(int fd)
 {
     NEXT(fsync);
@@ -161,6 +194,7 @@ ssize_t writev(int fd, const struct iovec *parts, int count)
 ssize_t pwrite(int fd, const void *bytes, size_t len, off_t at)
 {
     NEXT(pwrite);
+    (void)has_bad_sector(fd, len, at, /*mends=*/true);
     return fails(fd) ? -1 : next(fd, bytes, len, at);
 }
 
@@ -171,6 +205,11 @@ ssize_t pwritev(int fd, const struct iovec *parts, int count, off_t at)
 }
 
 /* What programs with large files call; off_t is the same here. */
+ssize_t pread64(int fd, void *bytes, size_t len, off64_t at)
+{
+    return pread(fd, bytes, len, at);
+}
+
 ssize_t pwrite64(int fd, const void *bytes, size_t len, off64_t at)
 {
     return pwrite(fd, bytes, len, at);

@@ -1,0 +1,1 @@
+mirrors-endure.sh

@@ -97,7 +97,7 @@ static const struct {
     [CAPABILITY_IDENTITY] = { .name = "identity" },
     [CAPABILITY_SCOPES] = { .name = "scoped-grants" },
     [CAPABILITY_FOLLOW] = { .name = "followed-tags" },
-    [CAPABILITY_MIRROR_UPKEEP] = { .name = "mirror-upkeep" },
+    [CAPABILITY_ONLINE_MIRRORS] = { .name = "online-mirrors" },
     [CAPABILITY_PREPULL] = { .name = "fetch-ahead" },
 };
 

@@ -65,7 +65,7 @@ enum capability {
     CAPABILITY_FOLLOW,   /* it stores a service's `follow`, and follows tags as the leader */
 
     /* Since 0.14.0 */
-    CAPABILITY_MIRROR_UPKEEP, /* it converts and grows a volume that is in use, and runs e2fsck */
+    CAPABILITY_ONLINE_MIRRORS, /* it converts and grows a volume that is in use, and runs e2fsck */
 
     CAPABILITY_COUNT
 };

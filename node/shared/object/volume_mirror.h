@@ -63,7 +63,7 @@ FIELDS_ENUM(fsck_outcome, FSCK_OUTCOME_LIST);
     X(S, 2, ENUM, fsck_outcome, outcome, "Outcome", OPTIONAL)
 FIELDS_STRUCT(fsck_result, FSCK_RESULT_FIELDS);
 
-/* A node without CAPABILITY_MIRROR_UPKEEP must get none of the tags from 9 on: its report would lack them, and
+/* A node without CAPABILITY_ONLINE_MIRRORS must get none of the tags from 9 on: its report would lack them, and
  * so not match the command. */
 #define MIRROR_COMMAND_FIELDS(X, S)                                                               \
     X(S, 1, STRUCT, mirror_set, set, NULL, OPTIONAL)                                              \

@@ -167,7 +167,7 @@ void make_all_managers(void)
         set_role(i, ROLE_MANAGER);
 }
 
-void drop_upkeep(size_t node)
+void make_release_old(size_t node)
 {
     struct node_description d = description_of(node);
     struct engine_plugin kept[CAPABILITY_COUNT];
@@ -175,7 +175,7 @@ void drop_upkeep(size_t node)
 
     d.engine.plugins = (struct engine_plugin_list){ .items = kept };
     for (size_t i = 0; i < all.count; i++)
-        if (strcmp(all.items[i].name, capability_name(CAPABILITY_MIRROR_UPKEEP)) != 0)
+        if (strcmp(all.items[i].name, capability_name(CAPABILITY_ONLINE_MIRRORS)) != 0)
             kept[d.engine.plugins.count++] = all.items[i];
     describe_as(node, &d);
 }

@@ -35,7 +35,7 @@ void describe_as(size_t node, struct node_description *d);
 void store_as(unsigned kind, const struct object *o);
 void set_role(size_t node, enum node_role role);
 void make_all_managers(void);
-void drop_upkeep(size_t node); /* as if it ran 0.13.1 */
+void make_release_old(size_t node); /* as if it ran 0.13.1 */
 void remove_node(size_t node);
 
 const struct volume_mirror *mirror_of(const char *name);

@@ -202,6 +202,7 @@ TEST(test_the_manual_has_the_table)
     put_section(&page, "On a sidecar", LABEL_ON_SIDECAR, true);
     put_section(&page, "On the volume of a mount", LABEL_ON_MOUNT, true);
     put_section(&page, "On the HTTPS proxy", LABEL_ON_PROXY, true);
+    put_section(&page, "On a node", LABEL_ON_NODE, true);
     put_section(&page, "On the cluster", LABEL_ON_CLUSTER, true);
     put_section(&page, "Written by Shoal", LABEL_ANYWHERE, false);
     assert_generated(PAGE, MARK, buf_slice(&page));

@@ -120,7 +120,7 @@ static int request_fsck(const struct plan *p, struct volume *v, const struct mir
                           "it is not mirrored, so it has no file system of its own");
     if (check_request(p, v, r, why) < 0)
         return ERR_CONFLICT;
-    if (!volume_gets_upkeep(p, v))
+    if (!volume_changes_online(p, v))
         return errmsg_set(
             why, ERR_CONFLICT,
             "its holder and all managers need version 0.14.0 for this; upgrade them first");
@@ -278,8 +278,8 @@ static bool grows_in_service(const struct plan *p, const struct volume *v)
 {
     const struct node *n = plan_get_node(p, &v->mirror->set.mirror.node_id);
 
-    return volume_gets_upkeep(p, v) && v->mirror->of_holder.has_checksums &&
-           (n == NULL || node_has(&n->description, CAPABILITY_MIRROR_UPKEEP));
+    return volume_changes_online(p, v) && v->mirror->of_holder.has_checksums &&
+           (n == NULL || node_has(&n->description, CAPABILITY_ONLINE_MIRRORS));
 }
 
 static void step_growth(const struct plan *p, struct volume *v)
@@ -399,7 +399,7 @@ void mirror_reconcile(struct plan *p, const struct id *volume)
     /* The holder or a manager has gone back to a version that would not understand these commands. The
      * conversion continues with a stop, and the file system grows at its next mount. */
     if ((m->is_precopying || m->growth != GROWTH_NONE || m->fsck_due != 0) &&
-        !volume_gets_upkeep(p, v)) {
+        !volume_changes_online(p, v)) {
         m->is_precopying = false;
         m->growth = GROWTH_NONE;
         m->fsck_due = 0;

@@ -186,12 +186,12 @@ static bool is_in_use(const struct plan *p, const struct volume *v)
     return false;
 }
 
-bool volume_gets_upkeep(const struct plan *p, const struct volume *v)
+bool volume_changes_online(const struct plan *p, const struct volume *v)
 {
     const struct node *holder = plan_get_node(p, &v->node_id);
 
-    return holder != NULL && node_has(&holder->description, CAPABILITY_MIRROR_UPKEEP) &&
-           manager_lacking(p->store, CAPABILITY_MIRROR_UPKEEP) == NULL;
+    return holder != NULL && node_has(&holder->description, CAPABILITY_ONLINE_MIRRORS) &&
+           manager_lacking(p->store, CAPABILITY_ONLINE_MIRRORS) == NULL;
 }
 
 bool volume_want_mirror(struct plan *p, struct volume *v, uint64_t size)
@@ -212,7 +212,7 @@ bool volume_want_mirror(struct plan *p, struct volume *v, uint64_t size)
                                       .holder = { .id = fresh_id(p), .node_id = v->node_id } };
         m->phase = MIRROR_STOPPING;
         m->is_precopying =
-            volume_gets_upkeep(p, v) && (is_in_use(p, v) || v->size >= PRECOPY_SIZE_MIN);
+            volume_changes_online(p, v) && (is_in_use(p, v) || v->size >= PRECOPY_SIZE_MIN);
         m->compared_at = p->now.wall;
         v->state = VOLUME_BOUND;
     }

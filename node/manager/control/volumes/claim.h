@@ -48,8 +48,8 @@ bool volume_awaits_discard(const struct plan *p, const struct volume *v);
  * which stays for that moment without a holder, and holds tasks back. `v` may be freed. */
 void volume_release(struct plan *p, struct volume *v);
 
-/* Whether its holder and all managers have CAPABILITY_MIRROR_UPKEEP. */
-bool volume_gets_upkeep(const struct plan *p, const struct volume *v);
+/* Whether its holder and all managers have CAPABILITY_ONLINE_MIRRORS. */
+bool volume_changes_online(const struct plan *p, const struct volume *v);
 
 /* Begins to mirror the volume, or changes the size that it is to have; 0 keeps that. False: out of memory. */
 bool volume_want_mirror(struct plan *p, struct volume *v, uint64_t size);

@@ -76,10 +76,10 @@ TEST(test_an_older_holder_or_manager_converts_with_the_task_stopped)
         task = db_task();
         t.is_silent[t.holder] = true;
         if (i < 2)
-            drop_upkeep(i == 0 ? t.holder : t.third);
+            make_release_old(i == 0 ? t.holder : t.third);
         assert_int_equal(ask("a", (struct mirror_request){ .size = 64 * MIB }), 0);
         if (i == 2)
-            drop_upkeep(t.holder);
+            make_release_old(t.holder);
         run(5);
         assert_false(db_still_runs(task));
         assert_int_equal(mirror_of("a")->phase, MIRROR_FILLING);
@@ -148,7 +148,7 @@ TEST(test_growth_with_an_older_node_or_process_begins_an_epoch)
         begin_current();
         set_role(t.mirror, ROLE_WORKER);
         if (i < 2)
-            drop_upkeep(i == 0 ? t.holder : t.mirror);
+            make_release_old(i == 0 ? t.holder : t.mirror);
         else
             t.says[t.holder].protocol = 0;
         run(1);
@@ -333,7 +333,7 @@ static void begin_move(void)
 
 static void downgrade_holder(void)
 {
-    drop_upkeep(t.holder);
+    make_release_old(t.holder);
 }
 
 static void lose_holder_and_mirror(void)

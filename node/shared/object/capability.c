@@ -9,6 +9,7 @@
 #include "node/shared/object/dispatch.h"
 #include "node/shared/object/generic.h"
 #include "node/shared/object/host_access.h"
+#include "node/shared/object/mirror_writes.h"
 #include "node/shared/object/sidecar.h"
 #include "node/shared/object/text/log_collector.h"
 
@@ -60,6 +61,16 @@ static bool uses_mirrors(const struct task_spec *spec)
     return false;
 }
 
+static bool uses_sync_writes(const struct task_spec *spec)
+{
+    const struct task_container *c = spec->container;
+
+    for (size_t i = 0; c != NULL && i < c->mounts.count; i++)
+        if (mount_write_mode(&c->mounts.items[i]) == WRITES_SYNC)
+            return true;
+    return false;
+}
+
 static const struct {
     const char *name;                                /* stored: it never changes */
     bool (*is_needed)(const struct task_spec *spec); /* NULL: the table of labels decides */
@@ -97,7 +108,7 @@ static const struct {
     [CAPABILITY_IDENTITY] = { .name = "identity" },
     [CAPABILITY_SCOPES] = { .name = "scoped-grants" },
     [CAPABILITY_FOLLOW] = { .name = "followed-tags" },
-    [CAPABILITY_ONLINE_MIRRORS] = { .name = "online-mirrors" },
+    [CAPABILITY_ONLINE_MIRRORS] = { .name = "online-mirrors", .is_needed = uses_sync_writes },
     [CAPABILITY_PREPULL] = { .name = "fetch-ahead" },
 };
 

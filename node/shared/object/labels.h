@@ -73,6 +73,7 @@ struct service_spec;
 #define LABEL_TAKE_PORTS                "shoal.take-ports"
 #define LABEL_VOLUME_CACHE              "shoal.volume.cache"
 #define LABEL_VOLUME_MIRROR             "shoal.volume.mirror"
+#define LABEL_VOLUME_MIRROR_WRITES      "shoal.volume.mirror.writes"
 #define LABEL_VOLUME_EXPIRES            "shoal.volume.expires"
 #define LABEL_VOLUME_TWO_WRITERS        "shoal.volume.two-writers"
 #define LABEL_VOLUME_MAX_PAUSE          "shoal.volume.max-pause"
@@ -362,6 +363,10 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
     X(LABEL_VOLUME_MIRROR, LABEL_ON_MOUNT, "", "", "", \
       "the volume has this size, and a mirror on another node that takes over by itself", \
       LABEL_IS_MIRROR) \
+    X(LABEL_VOLUME_MIRROR_WRITES, LABEL_ON_MOUNT, "", "", "", \
+      "with sync, each write to the mirrored volume waits for both disks; with async, it reaches " \
+      "the mirror within a second", \
+      LABEL_IS_CHOICE("sync or async", "sync", "async")) \
     \
     X(LABEL_HTTPS_EMAIL, LABEL_ON_PROXY, "", "email", "ADDRESS", \
       "contact address for the certificate authority", LABEL_IS_TEXT("an e-mail address")) \

@@ -191,6 +191,10 @@ int operation_of_move(struct operation *op, const struct volume *v)
     if (is_known && operation_rename(op, op->target, last->id.text) < 0)
         return -ENOMEM;
     op->ended_at = is_known ? last->ended_at : 0;
+    if (is_known && str_is_empty(last->error) && last->is_failover && v->mirror != NULL &&
+        !str_is_empty(v->mirror->missing))
+        return operation_say(op, OUTCOME_DONE, "volume %s is on %s; %s may be missing", v->name,
+                             str_or_empty(v->node_name), v->mirror->missing);
     if (is_known && str_is_empty(last->error))
         return operation_say(op, OUTCOME_DONE,
                              "volume %s is on %s; handed over after a pause of %.1fs", v->name,
@@ -299,13 +303,15 @@ int operation_of_mirror(struct operation *op, const struct volume *v)
     if (!str_is_empty(error) || mirror_is_in_doubt(m))
         return operation_say(op, OUTCOME_FAILED, "the mirror of volume %s: %s", v->name,
                              str_or(error, MIRROR_IN_DOUBT));
+    if (m->cannot_sync_writes && m->size != 0)
+        return operation_say(op, OUTCOME_FAILED, "volume %s: " MIRROR_CANNOT_SYNC_WRITES, v->name);
     if (m->is_precopying || m->growth != GROWTH_NONE)
         return proceed(op, m->is_precopying ? "copying" : "growing");
     if (m->phase != MIRROR_ON || m->size != m->set.size)
         return proceed(op, m->phase == MIRROR_ON ? "preparing"
                                                  : enum_text(&mirror_phase_names, (int)m->phase));
     if (m->set.is_in_sync)
-        return !m->is_mounted
+        return !m->is_mounted || m->syncs_writes != m->of_holder.syncs_writes
                    ? proceed(op, "mounting")
                    : operation_say(op, OUTCOME_DONE, "volume %s is mirrored and in sync", v->name);
     if (!m->of_holder.is_connected)

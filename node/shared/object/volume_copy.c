@@ -84,6 +84,7 @@ static void visit_mirror(const struct visit *at, const struct volume_mirror *m)
     wanted.knows_of_lost_flush = id_equal(&m->not_flushed_on, &m->set.holder.node_id);
     wanted.unmounts = m->phase == MIRROR_UNMOUNTING ||
                       (volume_swaps(at->v) && at->v->move->copy.phase >= PHASE_FINAL_SYNC);
+    wanted.syncs_writes = m->syncs_writes && !m->cannot_sync_writes;
     wanted.precopies = m->is_precopying;
     wanted.grows = m->growth >= GROWTH_RESIZING;
     wanted.fsck = m->phase == MIRROR_UNMOUNTING ? m->fsck_due : 0;

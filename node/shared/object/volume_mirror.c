@@ -35,6 +35,7 @@ FIELDS_ENUM_DEFINE(mirror_phase, MIRROR_PHASE_LIST);
 FIELDS_ENUM_DEFINE(mirror_growth, MIRROR_GROWTH_LIST);
 FIELDS_DEFINE(mirror_view, MIRROR_VIEW_FIELDS);
 FIELDS_DEFINE(volume_mirror, VOLUME_MIRROR_FIELDS);
+FIELDS_ENUM_DEFINE(write_mode, WRITE_MODE_LIST);
 FIELDS_DEFINE(mirror_request, MIRROR_REQUEST_FIELDS);
 
 void mirror_doubt(struct volume_mirror *m)

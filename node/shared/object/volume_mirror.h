@@ -77,6 +77,7 @@ FIELDS_STRUCT(fsck_result, FSCK_RESULT_FIELDS);
     X(S, 10, BOOL, ANY, grows, NULL, OPTIONAL)    /* the file system, to the set's size */        \
     X(S, 11, U64, ANY, fsck, NULL, OPTIONAL)      /* the number of a check that is due, or 0 */   \
     X(S, 12, BOOL, ANY, is_fsck_forced, NULL, OPTIONAL) /* its repairs may drop files */          \
+    X(S, 13, BOOL, ANY, syncs_writes, NULL, OPTIONAL)   /* each waits for both disks */           \
     X(S, 6, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL) /* to fetch in advance */
 FIELDS_STRUCT(mirror_command, MIRROR_COMMAND_FIELDS);
 
@@ -135,7 +136,9 @@ bool mirror_losses_are_none(const struct mirror_losses *l);
     X(S, 28, BOOL, ANY, cannot_grow_mounted, NULL, OPTIONAL)                                       \
     X(S, 29, BOOL, ANY, cannot_mount, NULL, OPTIONAL)                                              \
     X(S, 30, STRUCT, fsck_result, fsck, NULL, OPTIONAL)                                            \
-    X(S, 31, U32, RANGE(0, 100), used_percent, NULL, OPTIONAL) /* of its blocks or inodes */
+    X(S, 31, U32, RANGE(0, 100), used_percent, NULL, OPTIONAL) /* of its blocks or inodes */       \
+    X(S, 32, BOOL, ANY, syncs_writes, NULL, OPTIONAL)                                              \
+    X(S, 33, U32, ANY, lag_s, NULL, OPTIONAL) /* of writes that nobody syncs; 0: it has no limit */
 FIELDS_STRUCT(mirror_status, MIRROR_STATUS_FIELDS);
 
 #define MIRROR_PHASE_LIST(E)                                                      \
@@ -156,62 +159,73 @@ FIELDS_ENUM(mirror_phase, MIRROR_PHASE_LIST);
 FIELDS_ENUM(mirror_growth, MIRROR_GROWTH_LIST);
 
 /* What the managers keep of a node's reports. */
-#define MIRROR_VIEW_FIELDS(X, S)                                                               \
-    X(S, 1, STR, LEN(COPY_ERROR_MAX), error, "Error", OPTIONAL)                                \
-    X(S, 2, BOOL, ANY, is_connected, "Connected", OPTIONAL)                                    \
-    X(S, 3, BOOL, ANY, is_whole, "Whole", OPTIONAL) /* a state that a crash could have left */ \
-    X(S, 4, BOOL, ANY, is_in_doubt, "InDoubt", OPTIONAL) /* it may know a newer set */         \
-    X(S, 5, U64, ANY, room, NULL, OPTIONAL)                                                    \
-    X(S, 6, U64, ANY, generation, NULL, OPTIONAL)       /* the copy has had this one */        \
-    X(S, 7, BOOL, ANY, went_back, "WentBack", OPTIONAL) /* it is older than it has been */     \
-    X(S, 9, BOOL, ANY, is_behind, NULL, OPTIONAL)                                              \
-    X(S, 10, U64, ANY, size, NULL, OPTIONAL) /* in the set that it has saved */                \
-    X(S, 11, BOOL, ANY, cannot_mount, NULL, OPTIONAL)                                          \
+#define MIRROR_VIEW_FIELDS(X, S)                                                                 \
+    X(S, 1, STR, LEN(COPY_ERROR_MAX), error, "Error", OPTIONAL)                                  \
+    X(S, 2, BOOL, ANY, is_connected, "Connected", OPTIONAL)                                      \
+    X(S, 3, BOOL, ANY, is_whole, "Whole", OPTIONAL) /* a state that a crash could have left */   \
+    X(S, 4, BOOL, ANY, is_in_doubt, "InDoubt", OPTIONAL) /* it may know a newer set */           \
+    X(S, 5, U64, ANY, room, NULL, OPTIONAL)                                                      \
+    X(S, 6, U64, ANY, generation, NULL, OPTIONAL)       /* the copy has had this one */          \
+    X(S, 7, BOOL, ANY, went_back, "WentBack", OPTIONAL) /* it is older than it has been */       \
+    X(S, 9, BOOL, ANY, is_behind, NULL, OPTIONAL)                                                \
+    X(S, 10, U64, ANY, size, NULL, OPTIONAL) /* in the set that it has saved */                  \
+    X(S, 11, BOOL, ANY, cannot_mount, NULL, OPTIONAL)                                            \
+    X(S, 12, BOOL, ANY, syncs_writes, "SyncWrites", OPTIONAL) /* these two: when last mounted */ \
+    X(S, 13, U32, ANY, lag_s, "LagSeconds", OPTIONAL)                                            \
     X(S, 8, BOOL, ANY, has_checksums, "Checksums", OPTIONAL)
 FIELDS_STRUCT(mirror_view, MIRROR_VIEW_FIELDS);
 
-#define VOLUME_MIRROR_FIELDS(X, S)                                                              \
-    X(S, 1, STRUCT, mirror_set, set, "Set", ALWAYS)                                             \
-    X(S, 2, U64, RANGE(0, MIRROR_SIZE_MAX), size, "Size", ALWAYS) /* wanted; 0: plain */        \
-    X(S, 3, ENUM, mirror_phase, phase, "Phase", ALWAYS)                                         \
-    X(S, 4, STR, LEN(COPY_ERROR_MAX), failure, "Failure", OPTIONAL)   /* of the last request */ \
-    X(S, 5, STR, LEN(COPY_ERROR_MAX), obstacle, "Obstacle", OPTIONAL) /* to a failover */       \
-    X(S, 6, STRUCT, mirror_view, of_holder, "OfHolder", ALWAYS)                                 \
-    X(S, 7, STRUCT, mirror_view, of_mirror, "OfMirror", ALWAYS)                                 \
-    X(S, 8, BOOL, ANY, is_mounted, "Mounted", ALWAYS)                                           \
-    X(S, 9, BOOL, ANY, resigns, NULL, OPTIONAL)                                                 \
-    X(S, 10, I32, ANY, dial_error, NULL, OPTIONAL)                                              \
-    X(S, 11, U64, ANY, remaining, "Remaining", OPTIONAL)                                        \
-    X(S, 12, BOOL, ANY, is_misplaced, NULL, OPTIONAL) /* the tasks cannot run at the mirror */  \
-    X(S, 13, TIME, ANY, unfit_since, NULL, OPTIONAL)  /* the mirror's node */                   \
-    X(S, 14, TIME, ANY, alone_since, "AloneSince", OPTIONAL)                                    \
-    X(S, 15, TIME, ANY, compared_at, "ComparedAt", OPTIONAL)                                    \
-    X(S, 16, BOOL, ANY, is_comparing, NULL, OPTIONAL)                                           \
-    X(S, 17, U64, ANY, mended, "Mended", OPTIONAL)                                              \
-    X(S, 18, LIST_STR, COUNT_LEN(8, 64), addresses, NULL, OPTIONAL)                             \
-    X(S, 20, STRUCT, mirror_copy, former, "Former", OPTIONAL) /* until the next is in sync */   \
-    X(S, 21, U64, ANY, refused_size, NULL, OPTIONAL)                                            \
-    X(S, 22, BOOL, ANY, is_verifying, "Verifying",                                              \
-      OPTIONAL) /* a user has asked for a comparison */                                         \
-    X(S, 23, U64, ANY, repaired, "Repaired", OPTIONAL)                                          \
-    X(S, 24, STR, LEN(MIRROR_LOST_FILES_LEN), lost_files, "LostFiles", OPTIONAL)                \
-    X(S, 25, ID, ANY, went_back_on, "WentBackOn",                                               \
-      OPTIONAL) /* a node; until the next comparison */                                         \
-    X(S, 26, ID, ANY, not_flushed_on, "NotFlushedOn",                                           \
-      OPTIONAL)                                          /* a node; until a user verifies */    \
-    X(S, 27, U64, ANY, undecided, "Undecided", OPTIONAL) /* bytes; until a user verifies */     \
-    X(S, 28, TIME, ANY, verified_at, "VerifiedAt", OPTIONAL)                                    \
-    X(S, 29, BOOL, ANY, is_hindered, NULL, OPTIONAL) /* they could run there, but not now */    \
-    X(S, 30, ENUM, mirror_growth, growth, "Growth", OPTIONAL)                                   \
-    X(S, 31, BOOL, ANY, is_precopying, "Precopying", OPTIONAL) /* before its tasks stop */      \
-    X(S, 32, U64, ANY, fsck_due, "FsckDue", OPTIONAL) /* the number of a user's request */      \
-    X(S, 33, BOOL, ANY, is_fsck_forced, NULL, OPTIONAL)                                         \
-    X(S, 34, STRUCT, fsck_result, fsck, "Fsck", OPTIONAL)                                       \
-    X(S, 35, BOOL, ANY, was_fs_repaired, NULL, OPTIONAL) /* unasked; until a user checks */     \
-    X(S, 36, U32, RANGE(0, 100), used_percent, "UsedPercent", OPTIONAL)                         \
-    X(S, 37, BOOL, ANY, follows_failed_mount, NULL, OPTIONAL) /* of the former holder */        \
+#define VOLUME_MIRROR_FIELDS(X, S)                                                                 \
+    X(S, 1, STRUCT, mirror_set, set, "Set", ALWAYS)                                                \
+    X(S, 2, U64, RANGE(0, MIRROR_SIZE_MAX), size, "Size", ALWAYS) /* wanted; 0: plain */           \
+    X(S, 3, ENUM, mirror_phase, phase, "Phase", ALWAYS)                                            \
+    X(S, 4, STR, LEN(COPY_ERROR_MAX), failure, "Failure", OPTIONAL)   /* of the last request */    \
+    X(S, 5, STR, LEN(COPY_ERROR_MAX), obstacle, "Obstacle", OPTIONAL) /* to a failover */          \
+    X(S, 6, STRUCT, mirror_view, of_holder, "OfHolder", ALWAYS)                                    \
+    X(S, 7, STRUCT, mirror_view, of_mirror, "OfMirror", ALWAYS)                                    \
+    X(S, 8, BOOL, ANY, is_mounted, "Mounted", ALWAYS)                                              \
+    X(S, 9, BOOL, ANY, resigns, NULL, OPTIONAL)                                                    \
+    X(S, 10, I32, ANY, dial_error, NULL, OPTIONAL)                                                 \
+    X(S, 11, U64, ANY, remaining, "Remaining", OPTIONAL)                                           \
+    X(S, 12, BOOL, ANY, is_misplaced, NULL, OPTIONAL) /* the tasks cannot run at the mirror */     \
+    X(S, 13, TIME, ANY, unfit_since, NULL, OPTIONAL)  /* the mirror's node */                      \
+    X(S, 14, TIME, ANY, alone_since, "AloneSince", OPTIONAL)                                       \
+    X(S, 15, TIME, ANY, compared_at, "ComparedAt", OPTIONAL)                                       \
+    X(S, 16, BOOL, ANY, is_comparing, NULL, OPTIONAL)                                              \
+    X(S, 17, U64, ANY, mended, "Mended", OPTIONAL)                                                 \
+    X(S, 18, LIST_STR, COUNT_LEN(8, 64), addresses, NULL, OPTIONAL)                                \
+    X(S, 20, STRUCT, mirror_copy, former, "Former", OPTIONAL) /* until the next is in sync */      \
+    X(S, 21, U64, ANY, refused_size, NULL, OPTIONAL)                                               \
+    X(S, 22, BOOL, ANY, is_verifying, "Verifying",                                                 \
+      OPTIONAL) /* a user has asked for a comparison */                                            \
+    X(S, 23, U64, ANY, repaired, "Repaired", OPTIONAL)                                             \
+    X(S, 24, STR, LEN(MIRROR_LOST_FILES_LEN), lost_files, "LostFiles", OPTIONAL)                   \
+    X(S, 25, ID, ANY, went_back_on, "WentBackOn",                                                  \
+      OPTIONAL) /* a node; until the next comparison */                                            \
+    X(S, 26, ID, ANY, not_flushed_on, "NotFlushedOn",                                              \
+      OPTIONAL)                                          /* a node; until a user verifies */       \
+    X(S, 27, U64, ANY, undecided, "Undecided", OPTIONAL) /* bytes; until a user verifies */        \
+    X(S, 28, TIME, ANY, verified_at, "VerifiedAt", OPTIONAL)                                       \
+    X(S, 29, BOOL, ANY, is_hindered, NULL, OPTIONAL) /* they could run there, but not now */       \
+    X(S, 30, ENUM, mirror_growth, growth, "Growth", OPTIONAL)                                      \
+    X(S, 31, BOOL, ANY, is_precopying, "Precopying", OPTIONAL) /* before its tasks stop */         \
+    X(S, 32, U64, ANY, fsck_due, "FsckDue", OPTIONAL) /* the number of a user's request */         \
+    X(S, 33, BOOL, ANY, is_fsck_forced, NULL, OPTIONAL)                                            \
+    X(S, 34, STRUCT, fsck_result, fsck, "Fsck", OPTIONAL)                                          \
+    X(S, 35, BOOL, ANY, was_fs_repaired, NULL, OPTIONAL) /* unasked; until a user checks */        \
+    X(S, 36, U32, RANGE(0, 100), used_percent, "UsedPercent", OPTIONAL)                            \
+    X(S, 37, BOOL, ANY, follows_failed_mount, NULL, OPTIONAL) /* of the former holder */           \
+    X(S, 38, BOOL, ANY, syncs_writes, "SyncWrites", OPTIONAL) /* wanted */                         \
+    X(S, 39, BOOL, ANY, cannot_sync_writes, "CannotSyncWrites", OPTIONAL) /* a node is too old */  \
+    X(S, 40, STR, LEN(COPY_ERROR_MAX), missing, "Missing", OPTIONAL) /* since the last failover */ \
     X(S, 19, LIST_STR, COUNT(MIRROR_IMAGES_MAX), images, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_mirror, VOLUME_MIRROR_FIELDS);
+
+#define WRITE_MODE_LIST(E)                                                  \
+    E(WRITES_UNCHANGED, 0, "")                                              \
+    E(WRITES_ASYNC, 1, "async") /* they reach the mirror within a second */ \
+    E(WRITES_SYNC, 2, "sync")   /* each waits for both disks */
+FIELDS_ENUM(write_mode, WRITE_MODE_LIST);
 
 /* The body of POST /volumes/NAME/mirror. What is absent stays as it is. */
 #define MIRROR_REQUEST_FIELDS(X, S)                                       \
@@ -221,13 +235,18 @@ FIELDS_STRUCT(volume_mirror, VOLUME_MIRROR_FIELDS);
     X(S, 4, BOOL, ANY, is_off, "Off", OPTIONAL)                           \
     X(S, 5, BOOL, ANY, verifies, "Verify", OPTIONAL) /* only by itself */ \
     X(S, 6, BOOL, ANY, runs_fsck, "Fsck", OPTIONAL)  /* the same */       \
-    X(S, 7, BOOL, ANY, is_forced, "Force", OPTIONAL) /* with Fsck */
+    X(S, 7, BOOL, ANY, is_forced, "Force", OPTIONAL) /* with Fsck */      \
+    X(S, 8, ENUM, write_mode, writes, "Writes", OPTIONAL)
 FIELDS_STRUCT(mirror_request, MIRROR_REQUEST_FIELDS);
 
 /* A format for the volume's name and the kilobytes. */
 #define MIRROR_UNDECIDED                                                                    \
     "the copies of volume %s differed in %.0f kB, and no checksum showed which was right; " \
     "both now have the holder's data"
+
+#define MIRROR_CANNOT_SYNC_WRITES                                                            \
+    "its writes do not wait for the mirror, because its holder or a manager runs a version " \
+    "before 0.14.0; upgrade that node"
 
 #define MIRROR_IN_DOUBT                                                                            \
     "the cluster was restored or recovered, and one of its two nodes has not yet said which copy " \

@@ -22,6 +22,8 @@
 #define BLOCK_COUNT_AT 1028 /* in the superblock; its lower half is enough for the largest volume */
 #define GROWTH_MIN     2048 /* blocks; ext4 leaves out a last group that is much shorter */
 #define RESIZE         _IOW('f', 16, uint64_t)
+#define OPTIONS        "errors=remount-ro,noinit_itable"
+#define DIRTY_BYTES    "16777216" /* a round of write-back may have to send twice as many */
 #define TOOL_MS        (UINT64_C(6) * 3600 * 1000)
 
 /* Far from the numbers that people and other programs choose. */
@@ -125,7 +127,7 @@ int ext4_open_device(int file, struct path *out_name, struct errmsg *why)
 
 static int mount_device(const char *name, const char *target, struct errmsg *why)
 {
-    return mount(name, target, "ext4", 0, "errors=remount-ro,noinit_itable") < 0
+    return mount(name, target, "ext4", 0, OPTIONS) < 0
                ? errmsg_system(why, -errno, "cannot mount the file system of its image")
                : 0;
 }
@@ -149,6 +151,26 @@ static struct path device_of(const char *target)
         strrchr(link, '/') == NULL)
         return (struct path){ "" };
     return path_of("%s", strrchr(link, '/') + 1);
+}
+
+/* --- Writes that no program syncs */
+
+/* The kernel turns the bytes into a share of the host's limit, which changes, so the caller repeats this. It refuses
+ * them if the host's limit is lower. Before Linux 6.2 neither file exists. */
+void ext4_limit_dirty_data(const char *target)
+{
+    const struct path bdi = path_of("/sys/block/%s/bdi", device_of(target).text);
+
+    if (file_write(path_of("%s/max_bytes", bdi.text).text, slice_of_str(DIRTY_BYTES), 0) == 0)
+        IGNORE(file_write(path_of("%s/strict_limit", bdi.text).text, slice_of_str("1"), 0));
+}
+
+int ext4_set_sync(const char *target, bool syncs_writes, struct errmsg *why)
+{
+    return mount(NULL, target, NULL, MS_REMOUNT | (syncs_writes ? MS_SYNCHRONOUS : 0), OPTIONS) < 0
+               ? errmsg_system(why, -errno, "cannot make its writes %s",
+                               syncs_writes ? "sync" : "async")
+               : 0;
 }
 
 /* --- Growing */
@@ -228,9 +250,11 @@ struct ext4_state ext4_examine(const char *target)
         file_read_text(path_of("/sys/fs/ext4/%s/errors_count", device_of(target).text).text, count,
                        sizeof(count)) >= 0 &&
         leading_uint(count) > 0;
-    if (statvfs(target, &fs) == 0)
-        state.used_percent =
-            MAX(percent_used(fs.f_bavail, fs.f_blocks), percent_used(fs.f_favail, fs.f_files));
+    if (statvfs(target, &fs) < 0)
+        return state;
+    state.used_percent =
+        MAX(percent_used(fs.f_bavail, fs.f_blocks), percent_used(fs.f_favail, fs.f_files));
+    state.syncs_writes = (fs.f_flag & ST_SYNCHRONOUS) != 0;
     return state;
 }
 

@@ -24,7 +24,14 @@ NODISCARD int ext4_fill_device(int device, const char *name, const char *target,
 /* Grows the loop device below a mount that is in use, and then the file system. That needs CAP_SYS_RESOURCE. */
 NODISCARD int ext4_grow_mounted(const char *target, uint64_t size, struct errmsg *why);
 
+/* Makes programs wait that write faster than the device, if the kernel can. */
+void ext4_limit_dirty_data(const char *target);
+
+/* Sets whether each write returns only after a flush. That also holds for files that are open. */
+NODISCARD int ext4_set_sync(const char *target, bool syncs_writes, struct errmsg *why);
+
 struct ext4_state {
+    bool syncs_writes;
     bool has_errors;       /* since the last e2fsck; the kernel refuses writes after one */
     unsigned used_percent; /* of the blocks or of the inodes, whichever is more */
 };

@@ -101,6 +101,7 @@ static void copy_free(struct copy *c)
     process_child_forget(&c->server);
     process_child_forget(&c->mounter);
     process_child_forget(&c->loss_finder);
+    process_child_forget(&c->write_back);
     free(c);
 }
 

@@ -57,7 +57,7 @@ struct copy {
     wall_ns taken_at;
 
     /* A mirrored copy */
-    struct process_child server, mounter, loss_finder;
+    struct process_child server, mounter, loss_finder, write_back;
     mono_ns find_losses_at;
     mono_ns restart_at; /* of its process, after an error of the disk */
     struct mounting mounting;

@@ -293,7 +293,12 @@ static int start_action(struct watch *w, enum mount_action action)
     case ACTION_MOUNT:
         (void)mirror_kill_users(c, volume);
         rc = mirror_take_name(c);
-        return rc < 0 ? rc : mirror_start_mounter(c, "mount", volume);
+        return rc < 0 ? rc
+                      : mirror_start_mounter(c, w->command->syncs_writes ? "mount-sync" : "mount",
+                                             volume);
+    case ACTION_REMOUNT:
+        return mirror_start_mounter(c, w->command->syncs_writes ? "remount-sync" : "remount",
+                                    volume);
     case ACTION_GROW:
         return start_helper(w, "grow", w->data_dir.text, w->command->set.size);
     case ACTION_FSCK_IF_FLAGGED:
@@ -380,8 +385,15 @@ static void refresh(struct watch *w)
     int rc;
 
     w->has_mount = has_mount(w);
-    if (w->has_mount)
+    if (w->has_mount) {
+        const mono_ns flushed_until = mirror_keep_writing_back(w->copy, w->data_dir.text);
+
+        mounting_note_write_back(&w->copy->mounting, flushed_until, clock_mono());
         fs = ext4_examine(w->data_dir.text);
+    } else {
+        IGNORE(process_child_poll(&w->copy->write_back,
+                                  &(struct errmsg){ "" })); /* it ends by itself */
+    }
     rc = ask(w);
     /* A device that dies causes errors too. They count only if the device is still attached after them. */
     if (rc == 0 && fs.has_errors && w->status.is_attached)
@@ -395,6 +407,7 @@ static void refresh(struct watch *w)
     }
     mounting_describe(&w->copy->mounting, w->command, w->has_mount, &w->status);
     w->status.used_percent = fs.used_percent;
+    w->status.syncs_writes = fs.syncs_writes;
     w->status.is_removed = access(path_of("%s/" MIRROR_REMOVED, w->dir.text).text, F_OK) == 0;
     w->status.room = mirror_image_room(w->dir.text);
     w->status.was_not_flushed = was_not_flushed(w);

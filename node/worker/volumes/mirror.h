@@ -20,6 +20,9 @@ NODISCARD int mirror_start_mounter(struct copy *c, const char *verb, const char 
 NODISCARD int mirror_run_mounter(struct process_child *child, const char *verb, const char *dir,
                                  const char *target, const char *run_dir, struct errmsg *why);
 
+/* Keeps a process running that writes the mount on `target` back. Returns what write_back_progress() does. */
+mono_ns mirror_keep_writing_back(struct copy *c, const char *target);
+
 /* Kills the containers that run with the volume. Returns how many run, or may yet start. */
 size_t mirror_kill_users(struct copy *c, const char *volume);
 

@@ -9,6 +9,7 @@
 #include "base/sys/process.h"
 #include "node/worker/mirror/control.h"
 #include "node/worker/mirror/image.h"
+#include "node/worker/mirror/write_back.h"
 #include "node/worker/volumes/freeze.h"
 #include "node/worker/volumes/mirror.h"
 #include "runtime/volume/mirrored.h"
@@ -78,6 +79,34 @@ int mirror_connect(struct copy *c)
     return rc < 0 ? rc : mirror_control_connect(dir.text);
 }
 
+/* --- Writing back */
+
+mono_ns mirror_keep_writing_back(struct copy *c, const char *target)
+{
+    const struct path dir = mirror_dir(c);
+    const mono_ns progress = write_back_progress(dir.text);
+    struct errmsg why;
+    const int state = process_child_poll(&c->write_back, &why);
+
+    if (state < 0)
+        log_warn("volumes", "volume %s: its write-back has ended: %s", c->report.command.volume,
+                 why.text);
+    if (progress != MONO_NEVER)
+        return progress;
+    /* It has been started, and has yet to take its lock. */
+    if (state > 0)
+        return clock_mono();
+    if (process_child_start(&c->write_back,
+                            (const char *[]){ process_companion(MIRROR_PROGRAM).text, "write-back",
+                                              dir.text, target, NULL },
+                            NULL, 0, &why) < 0) {
+        log_warn("volumes", "volume %s: %s", c->report.command.volume, why.text);
+        return MONO_NEVER;
+    }
+    runtime_outlive_service(c->copier->cfg.runtime, c->write_back.pid);
+    return state < 0 ? MONO_NEVER : clock_mono();
+}
+
 /* --- The end of a mount */
 
 struct users {
@@ -130,9 +159,11 @@ int mirror_stop(struct copy *c, const char *volume)
         if ((told == -ENOENT || told == -ECONNREFUSED) &&
             process_child_poll(&c->server, &ignored) <= 0 &&
             process_child_poll(&c->mounter, &ignored) <= 0) {
-            if (!has_name || !dir_is_mount_point(data_dir.text))
+            const bool is_mounted = has_name && dir_is_mount_point(data_dir.text);
+
+            if (!is_mounted && process_child_poll(&c->write_back, &ignored) <= 0)
                 return 0;
-            if (mirror_start_mounter(c, "unmount", volume) < 0)
+            if (is_mounted && mirror_start_mounter(c, "unmount", volume) < 0)
                 return -EIO;
         }
         uv_sleep(STOP_POLL_MS);

@@ -54,6 +54,11 @@ TEST(test_each_state_has_its_action)
             .command = { .fsck = 2, .unmounts = true }, .m.fsck = { 2, FSCK_CLEAN }),
         ROW("an earlier check is no request", HOLDER, ACTION_MOUNT, .status = { SERVES },
             .m.fsck = { 2, FSCK_CLEAN }),
+        ROW("writes begin to wait", MOUNTED, ACTION_REMOUNT, .status = { ATTACHED },
+            .command.syncs_writes = true),
+        ROW("and cease to", MOUNTED, ACTION_REMOUNT, .status = { ATTACHED, .syncs_writes = true }),
+        ROW("or wait already", MOUNTED, ACTION_NONE, .status = { ATTACHED, .syncs_writes = true },
+            .command.syncs_writes = true),
         ROW("a mount grows", MOUNTED, ACTION_GROW, .status = { ATTACHED },
             .command = { .grows = true, .set.size = 2 }, .m.grown_to = 1),
         ROW("only on command", MOUNTED, ACTION_NONE, .status = { ATTACHED }, .command.set.size = 2),
@@ -158,6 +163,27 @@ TEST(test_a_mount_does_the_growth_that_has_failed)
         take_step(&m, &grows, MOUNTED, (struct step){ ACTION_GROW, FSCK_CLEAN, false }).has_grown);
 }
 
+TEST(test_the_lag_rises_at_once_and_falls_after_a_while)
+{
+    static const struct {
+        uint64_t now_ms, flushed_until_ms;
+        uint32_t lag_s;
+    } rows[] = { { 1000, 1000, 1 },   { 2000, 1000, 1 },   { 2001, 1000, 2 },  { 6000, 1000, 8 },
+                 { 35999, 35900, 8 }, { 36000, 35900, 1 }, { 37000, 37001, 1 } };
+    struct mirror_status s = { ATTACHED };
+    struct mounting m = { 0 };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        mounting_note_write_back(&m, rows[i].flushed_until_ms * NS_PER_MS,
+                                 rows[i].now_ms * NS_PER_MS);
+        mounting_describe(&m, &(struct mirror_command){ 0 }, true, &s);
+        assert_int_equal(s.lag_s, rows[i].lag_s);
+    }
+    mounting_note_write_back(&m, MONO_NEVER, 38 * NS_PER_S);
+    mounting_describe(&m, &(struct mirror_command){ 0 }, true, &s);
+    assert_int_equal(s.lag_s, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -167,6 +193,7 @@ int main(void)
         cmocka_unit_test(test_an_error_of_the_kernel_is_reported_even_if_the_check_finds_nothing),
         cmocka_unit_test(test_a_copy_that_becomes_the_mirror_forgets_its_errors),
         cmocka_unit_test(test_a_mount_does_the_growth_that_has_failed),
+        cmocka_unit_test(test_the_lag_rises_at_once_and_falls_after_a_while),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

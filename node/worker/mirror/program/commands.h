@@ -13,7 +13,9 @@ NODISCARD int serve_copy(const char *dir, struct errmsg *why);
 /* These may wait for a flush in a way that no signal ends, which neither the daemon nor the server may do.
  * `dir` is the copy's. `namespace` is the file of the runtime's mount namespace, which may not exist. */
 NODISCARD int mount_copy(const char *dir, const char *target, const char *namespace,
-                         struct errmsg *why);
+                         bool syncs_writes, struct errmsg *why);
+NODISCARD int remount_copy(const char *dir, const char *target, bool syncs_writes,
+                           struct errmsg *why);
 NODISCARD int unmount_copy(const char *dir, const char *target, const char *namespace,
                            struct errmsg *why);
 /* Checks the file system of a copy that is not mounted. Returns what ext4_check() does. */

@@ -7,6 +7,7 @@
 #include "base/text/parse.h"
 #include "node/worker/mirror/control.h"
 #include "node/worker/mirror/program/commands.h"
+#include "node/worker/mirror/write_back.h"
 
 static int fsck(const char *dir, enum ext4_check how, struct errmsg *why)
 {
@@ -15,6 +16,14 @@ static int fsck(const char *dir, enum ext4_check how, struct errmsg *why)
     return rc == EXT4_REPAIRED  ? MIRROR_EXIT_REPAIRED
            : rc == EXT4_DAMAGED ? MIRROR_EXIT_DAMAGED
                                 : rc;
+}
+
+static int write_back(const char *dir, const char *target, struct errmsg *why)
+{
+    (void)setsid();
+    /* It needs CAP_SYS_RESOURCE, and the daemon warns if it lacks that. */
+    IGNORE(file_write("/proc/self/oom_score_adj", slice_of_str("-1000"), 0));
+    return write_back_run(dir, target, why);
 }
 
 int main(int argc, char **argv)
@@ -32,7 +41,15 @@ int main(int argc, char **argv)
     else if (argc == 3 && strcmp(argv[1], "self-test") == 0)
         rc = self_test(argv[2], &why);
     else if (argc == 5 && strcmp(argv[1], "mount") == 0)
-        rc = mount_copy(argv[2], argv[3], argv[4], &why);
+        rc = mount_copy(argv[2], argv[3], argv[4], /*syncs_writes=*/false, &why);
+    else if (argc == 5 && strcmp(argv[1], "mount-sync") == 0)
+        rc = mount_copy(argv[2], argv[3], argv[4], /*syncs_writes=*/true, &why);
+    else if (argc == 5 && strcmp(argv[1], "remount") == 0)
+        rc = remount_copy(argv[2], argv[3], /*syncs_writes=*/false, &why);
+    else if (argc == 5 && strcmp(argv[1], "remount-sync") == 0)
+        rc = remount_copy(argv[2], argv[3], /*syncs_writes=*/true, &why);
+    else if (argc == 4 && strcmp(argv[1], "write-back") == 0)
+        rc = write_back(argv[2], argv[3], &why);
     else if (argc == 5 && strcmp(argv[1], "unmount") == 0)
         rc = unmount_copy(argv[2], argv[3], argv[4], &why);
     else if (argc == 5 && strcmp(argv[1], "shut-down") == 0)

@@ -97,7 +97,8 @@ static int detach_data(const char *target, const int namespaces[NAMESPACES], str
     return 0;
 }
 
-int mount_copy(const char *dir, const char *target, const char *namespace, struct errmsg *why)
+int mount_copy(const char *dir, const char *target, const char *namespace, bool syncs_writes,
+               struct errmsg *why)
 {
     int namespaces[NAMESPACES], file, device, rc = begin(dir, namespace, namespaces, why);
     struct path name;
@@ -111,10 +112,19 @@ int mount_copy(const char *dir, const char *target, const char *namespace, struc
         rc = ext4_mount(name.text, target, why);
     if (rc == 0)
         rc = ext4_fill_device(device, name.text, target, why);
+    if (rc == 0 && syncs_writes)
+        rc = ext4_set_sync(target, syncs_writes, why);
     if (rc < 0)
         return rc;
     rc = attach_data(target, namespaces);
     return rc < 0 ? errmsg_system(why, rc, "cannot mount %s", target) : 0;
+}
+
+int remount_copy(const char *dir, const char *target, bool syncs_writes, struct errmsg *why)
+{
+    int namespaces[NAMESPACES], rc = begin(dir, "", namespaces, why);
+
+    return rc < 0 ? rc : ext4_set_sync(target, syncs_writes, why);
 }
 
 /* The repairs go through the served file, so the mirror receives them like any other writes. */

@@ -83,7 +83,7 @@ int self_test(const char *dir, struct errmsg *why)
     if (rc == 0)
         rc = start_holder(dir, why);
     if (rc == 0)
-        rc = mount_copy(dir, target.text, "", why);
+        rc = mount_copy(dir, target.text, "", /*syncs_writes=*/false, why);
     if (rc < 0)
         return rc;
     rc = file_replace_in(target.text, "file", slice_of_str("data"), 0600, FILE_SYNCED);

@@ -3,6 +3,8 @@
 
 /* One failure may be that of a process that has just died. */
 #define FAILURES_MAX 2
+/* Each change of the reported lag costs the managers a log entry. */
+#define LAG_COUNTS_NS (30 * NS_PER_S)
 
 static bool is_fsck_due(const struct mounting *m, const struct mirror_command *command)
 {
@@ -32,6 +34,8 @@ enum mount_action mounting_decide(const struct mounting *m, const struct mirror_
         return ACTION_NONE;
     if (status->is_mounted && command->unmounts)
         return ACTION_UNMOUNT;
+    if (status->is_mounted && status->syncs_writes != command->syncs_writes)
+        return ACTION_REMOUNT;
     if (status->is_mounted)
         return command->grows && !status->has_grown && !m->cannot_grow ? ACTION_GROW : ACTION_NONE;
     /* A container's namespace may still have the last mount, which must not write beside the next. */
@@ -93,6 +97,23 @@ void mounting_end(struct mounting *m, enum fsck_outcome outcome)
     m->running = ACTION_NONE;
 }
 
+/* The lag is the longest of late, rounded up to a power of two. */
+void mounting_note_write_back(struct mounting *m, mono_ns flushed_until, mono_ns now)
+{
+    uint32_t lag_s = 1;
+
+    if (flushed_until == MONO_NEVER) {
+        m->lag_s = 0;
+        return;
+    }
+    while (flushed_until + lag_s * NS_PER_S < now && lag_s <= UINT32_MAX / 2)
+        lag_s *= 2;
+    if (lag_s < m->lag_s && now < m->lag_counts_until)
+        return;
+    m->lag_s = lag_s;
+    m->lag_counts_until = now + LAG_COUNTS_NS;
+}
+
 void mounting_describe(const struct mounting *m, const struct mirror_command *command,
                        bool has_mount, struct mirror_status *status)
 {
@@ -101,4 +122,5 @@ void mounting_describe(const struct mounting *m, const struct mirror_command *co
     status->cannot_grow_mounted = m->cannot_grow;
     status->cannot_mount = m->failures >= FAILURES_MAX || m->fsck.outcome == FSCK_DAMAGED;
     status->fsck = m->fsck;
+    status->lag_s = status->is_mounted ? m->lag_s : 0;
 }

@@ -20,6 +20,7 @@ enum mount_action {
     ACTION_DETACH,
     ACTION_LEAVE_NAME,
     ACTION_MOUNT,
+    ACTION_REMOUNT, /* to change whether each write waits */
     ACTION_GROW,
     ACTION_FSCK_IF_FLAGGED, /* checks only if the superblock asks for it */
     ACTION_FSCK,
@@ -34,6 +35,8 @@ struct mounting {
     bool has_errors, must_look_for_flag, cannot_grow;
     uint64_t grown_to;
     struct fsck_result fsck;
+    uint32_t lag_s;
+    mono_ns lag_counts_until;
 };
 
 /* `has_mount`: the volume's directory has a mount of this copy, which may have died. */
@@ -46,6 +49,9 @@ void mounting_begin(struct mounting *m, enum mount_action action,
 
 /* Ends the running action, if there is one. Any action but a check has FSCK_CLEAN or FSCK_FAILED. */
 void mounting_end(struct mounting *m, enum fsck_outcome outcome);
+
+/* Takes the time before which all writes of the mount are flushed; MONO_NEVER: nothing writes it back. */
+void mounting_note_write_back(struct mounting *m, mono_ns flushed_until, mono_ns now);
 
 /* Completes a status that has `is_attached`. */
 void mounting_describe(const struct mounting *m, const struct mirror_command *command,

@@ -1,0 +1,19 @@
+/* node/worker/mirror/write_back.h - Writes a mounted volume back several times a second, so that the mirror
+ * also gets what no program syncs, whatever the host's settings for dirty pages are.
+ *
+ * Each mount has a process for this. It cannot be the copy's process, which would wait for itself, nor the
+ * daemon, because writes continue without that. */
+#ifndef NODE_WORKER_MIRROR_WRITE_BACK_H
+#define NODE_WORKER_MIRROR_WRITE_BACK_H
+
+#include "base/errmsg.h"
+#include "base/sys/clock.h"
+
+/* Runs until nothing is mounted on `target`. Returns at once if the copy in `dir` has such a process already. */
+NODISCARD int write_back_run(const char *dir, const char *target, struct errmsg *why);
+
+/* Returns the time before which all writes are flushed; MONO_NEVER: the copy has no such process. It does not
+ * wait for the volume. */
+mono_ns write_back_progress(const char *dir);
+
+#endif /* NODE_WORKER_MIRROR_WRITE_BACK_H */

@@ -40,6 +40,7 @@ static void answer(void *lab, const struct id *node, const struct copy_command *
     s.is_connected = !t.is_cut[t.l.volume] && mirror_copy_is_made(&s.set.mirror) &&
                      is_up(&s.set.mirror.node_id) && is_up(&s.set.holder.node_id);
     s.is_mounted = !c->unmounts && !t.is_unmounted[t.l.volume];
+    s.syncs_writes = c->syncs_writes;
     s.comparison = c->comparison;
     s.room = s.room != 0 ? s.room : c->room;
     s.has_grown = c->grows && !s.cannot_grow_mounted;

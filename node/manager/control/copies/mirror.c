@@ -21,6 +21,7 @@
 
 #include "base/err.h"
 #include "node/manager/control/copies/mirror.h"
+#include "node/manager/control/copies/protection.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/recovery.h"
 
@@ -101,7 +102,35 @@ static int check_request(const struct plan *p, const struct volume *v,
 
 static bool changes_mirror(const struct mirror_request *r)
 {
-    return !str_is_empty(r->node) || r->size != 0 || r->min_copies != 0 || r->is_off;
+    return !str_is_empty(r->node) || r->size != 0 || r->min_copies != 0 || r->is_off ||
+           r->writes != WRITES_UNCHANGED;
+}
+
+/* Fails unless the volume's writes can get that mode, and keep it after a failover. `on` is the node that is to get
+ * the mirror, or NULL. */
+static int check_write_mode(struct plan *p, const struct volume *v, const struct node *on,
+                            enum write_mode mode, struct errmsg *why)
+{
+    const enum write_mode labelled = protection_write_mode(p, v);
+    const struct node *nodes[] = { manager_lacking(p->store, CAPABILITY_ONLINE_MIRRORS),
+                                   plan_get_node(p, &v->node_id),
+                                   on != NULL ? on
+                                              : plan_get_node(p, &v->mirror->set.mirror.node_id) };
+
+    if (mode != WRITES_UNCHANGED && labelled != WRITES_UNCHANGED && mode != labelled)
+        return errmsg_set(why, ERR_CONFLICT,
+                          "a service sets that by the label " LABEL_VOLUME_MIRROR_WRITES
+                          "; change or remove the label");
+    if (mode == WRITES_ASYNC ||
+        (mode == WRITES_UNCHANGED && (on == NULL || !v->mirror->syncs_writes)))
+        return 0;
+    for (size_t i = 0; i < ARRAY_LEN(nodes); i++)
+        if (nodes[i] != NULL && !node_has(&nodes[i]->description, CAPABILITY_ONLINE_MIRRORS))
+            return errmsg_set(
+                why, ERR_CONFLICT,
+                "node %s needs version 0.14.0 to make each write wait; upgrade it first",
+                node_name(nodes[i]));
+    return 0;
 }
 
 /* Handles a request to stop the tasks, and check the file system. */
@@ -213,6 +242,10 @@ int mirror_request(struct plan *p, const struct volume *seen, const struct node 
      * than after the tasks were stopped for the conversion. */
     if (on == NULL && v->mirror->set.epoch == 0 && (on = mirror_choose_node(p, &g, v, why)) == NULL)
         return errmsg_prefix(why, ERR_CONFLICT, "no node can take its mirror");
+    if (check_write_mode(p, v, on, r->writes, why) < 0)
+        return ERR_CONFLICT;
+    if (r->writes != WRITES_UNCHANGED)
+        v->mirror->syncs_writes = r->writes == WRITES_SYNC;
     if (on == NULL)
         return 0;
     if (id_equal(&on->id, &v->node_id))
@@ -380,6 +413,16 @@ static void follow_nodes(struct plan *p, struct volume *v)
     copy_set_error(p, &m->of_holder.error, why.text);
 }
 
+/* As with the size, removing the label changes nothing. */
+static void follow_write_mode(struct plan *p, struct volume *v)
+{
+    const enum write_mode labelled = protection_write_mode(p, v);
+
+    if (labelled != WRITES_UNCHANGED)
+        v->mirror->syncs_writes = labelled == WRITES_SYNC;
+    v->mirror->cannot_sync_writes = v->mirror->syncs_writes && !volume_changes_online(p, v);
+}
+
 void mirror_reconcile(struct plan *p, const struct id *volume)
 {
     struct volume *v =
@@ -425,6 +468,7 @@ void mirror_reconcile(struct plan *p, const struct id *volume)
         m->former = (struct mirror_copy){ 0 };
     mirror_follow_fitness(p, v);
     follow_nodes(p, v);
+    follow_write_mode(p, v);
     if (m->set.is_in_sync)
         m->alone_since = 0;
     else if (m->alone_since == 0)

@@ -29,6 +29,7 @@
 #include "node/manager/control/plan/invariants.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/recovery.h"
+#include "node/shared/object/mirror_writes.h"
 
 /* How long a failover waits for a holder that shuts down. shoal-containers.service gives the
  * shutdown the same time. */
@@ -55,6 +56,7 @@ static void forget_views(struct volume_mirror *m, bool is_exchange)
     m->phase = MIRROR_ON;
     m->is_mounted = m->resigns = m->is_hindered = false;
     m->remaining = 0;
+    str_clear(&m->missing);
 }
 
 /* Moves the claim to the node that the set now names as the holder.
@@ -108,6 +110,16 @@ int mirror_check_swap(const struct volume *v, struct errmsg *why)
                             v->name);
 }
 
+/* Returns whether the holder has shut down, and has flushed all writes to the mirror before. */
+static bool has_flushed_all(const struct plan *p, const struct volume *v)
+{
+    const struct node *holder = plan_get_node(p, &v->node_id);
+    const struct volume_mirror *m = v->mirror;
+
+    return holder != NULL && holder->description.is_departing && !m->is_mounted && !m->resigns &&
+           m->set.is_in_sync && !mirror_is_in_doubt(m);
+}
+
 /* Makes the mirror of each volume in the group its holder, and returns the ID under which the
  * failover is recorded as the volumes' last move. The caller has checked that this is allowed. */
 static struct id fail_over(struct plan *p, const struct group *g)
@@ -121,6 +133,8 @@ static struct id fail_over(struct plan *p, const struct group *g)
             has_failed_mount || plan_get_volume(p, &g->volumes[i])->mirror->of_holder.cannot_mount;
     for (size_t i = 0; (v = group_edit(p, g, i)) != NULL; i++) {
         struct mirror_set *s = &v->mirror->set;
+        const struct errmsg missing =
+            has_flushed_all(p, v) ? (struct errmsg){ "" } : mirror_writes_at_risk(v->mirror);
 
         if (s->is_in_sync && !mirror_is_in_doubt(v->mirror)) {
             mirror_swap(p, v);
@@ -133,6 +147,7 @@ static struct id fail_over(struct plan *p, const struct group *g)
             mirror_set_begin_epoch(s);
             hand_over(p, v, /*is_whole=*/false);
         }
+        copy_set_error(p, &v->mirror->missing, missing.text);
         v->mirror->follows_failed_mount = has_failed_mount;
         fields_deinit(&move_outcome_type, &v->last_move);
         v->last_move = (struct move_outcome){ id, v->node_id, p->now.wall, .is_failover = true };
@@ -427,6 +442,8 @@ static void follow_file_system(struct volume_mirror *m, const struct mirror_stat
     if (!s->is_mounted)
         return;
     m->follows_failed_mount = false;
+    m->of_holder.syncs_writes = s->syncs_writes;
+    m->of_holder.lag_s = s->lag_s;
     if (MAX(s->used_percent, m->used_percent) - MIN(s->used_percent, m->used_percent) >=
         USED_PERCENT_STEP)
         m->used_percent = s->used_percent;

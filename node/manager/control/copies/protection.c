@@ -20,7 +20,7 @@
 
 #include "base/err.h"
 #include "node/manager/control/copies/impl.h"
-#include "node/shared/object/volume_mirror.h"
+#include "node/shared/object/mirror_writes.h"
 
 /* --- What the labels ask for */
 
@@ -68,6 +68,30 @@ static const struct wanted_volume *mount_of(struct plan *p, const struct service
         }
     }
     return w;
+}
+
+enum write_mode protection_write_mode(struct plan *p, const struct volume *v)
+{
+    enum write_mode mode = WRITES_UNCHANGED;
+    struct store_iter it;
+
+    STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s) {
+        const struct task_container *c = s->spec.task.container;
+
+        for (size_t i = 0; c != NULL && i < c->mounts.count; i++) {
+            const enum write_mode asked = mount_write_mode(&c->mounts.items[i]);
+            struct service alone; /* borrows */
+
+            if (asked <= mode)
+                continue;
+            alone = *s;
+            alone.spec.task.container =
+                &(struct task_container){ .mounts = { &c->mounts.items[i], 1 } };
+            if (mount_of(p, &alone, v) != NULL)
+                mode = asked;
+        }
+    }
+    return mode;
 }
 
 /* Merges the request of service `s` into `a`. `is_same` says whether it equals the request of the

@@ -4,6 +4,7 @@
 #define NODE_MANAGER_CONTROL_COPIES_PROTECTION_H
 
 #include "node/manager/control/plan/plan.h"
+#include "node/shared/object/volume_mirror.h"
 
 /* --- The labels: protection_labels.c. No error quotes a sensitive value. */
 
@@ -22,6 +23,9 @@ NODISCARD int protection_check(struct plan *p, const struct service *s, struct e
 /* *out borrows from the service and the store.  ERR_INVALID */
 NODISCARD int protection_read_backups(struct plan *p, const struct service *s,
                                       struct backup_settings *out, struct errmsg *why);
+
+/* What the labels of the volume's mounts ask for. If they disagree, sync wins. */
+enum write_mode protection_write_mode(struct plan *p, const struct volume *v);
 
 /* --- Requests */
 

@@ -27,6 +27,10 @@ static const struct option_def mirror_options[] = {
       .placeholder = "N",
       .help = "copies that a write must reach, 1 or 2; with 2, writes wait while there is no "
               "mirror (default 1)" },
+    { .name = "writes",
+      .placeholder = "MODE",
+      .help = "sync: each write waits for both disks; async: it reaches the mirror within a second "
+              "(default async)" },
     { .name = "off",
       .kind = OPTION_FLAG,
       .help = "delete the mirror, and keep the data as a plain volume" },
@@ -127,31 +131,47 @@ static int run_adopt(struct invocation *in)
                           text_at(begun, "ID"));
 }
 
+/* An older leader skips the field that it does not know. */
+static bool has_stored_sync_writes(struct invocation *in)
+{
+    json_auto_t *v = get_volume(in);
+
+    if (v != NULL && at(v, "Mirror.SyncWrites") == NULL)
+        (void)fputs("shoal: the managers' version cannot make each write wait; upgrade them\n",
+                    stderr);
+    return at(v, "Mirror.SyncWrites") != NULL;
+}
+
 static int run_mirror(struct invocation *in)
 {
     const char *size = args_text(&in->args, "size", NULL),
-               *copies = args_text(&in->args, "min-copies", NULL);
+               *copies = args_text(&in->args, "min-copies", NULL),
+               *writes = args_text(&in->args, "writes", NULL);
     bool is_off = args_flag(&in->args, "off");
     uint64_t bytes = 0, count = 0;
     const char *mistake = NULL;
 
-    if (is_off && (in->args.count > 1 || size != NULL || copies != NULL))
+    if (is_off && (in->args.count > 1 || size != NULL || copies != NULL || writes != NULL))
         mistake = "--off takes only the volume";
     else if (size != NULL && (!parse_size(size, &bytes) || bytes == 0))
         mistake = "--size must be a size, such as 20G";
     else if (copies != NULL && !parse_uint(copies, 1, 2, &count))
         mistake = "--min-copies must be 1 or 2";
+    else if (writes != NULL && strcmp(writes, "sync") != 0 && strcmp(writes, "async") != 0)
+        mistake = "--writes must be sync or async";
     if (mistake != NULL) {
         (void)fprintf(stderr, "shoal: %s\n", mistake);
         return EXIT_USAGE;
     }
     if (post(in, "mirror",
-             json_pack("{s:s,s:I,s:i,s:b}", "Node",
+             json_pack("{s:s,s:I,s:i,s:b,s:s*}", "Node",
                        in->args.count > 1 ? in->args.positional[1] : "", "Size", (json_int_t)bytes,
-                       "MinCopies", (int)count, "Off", is_off),
+                       "MinCopies", (int)count, "Off", is_off, "Writes", writes),
              NULL) != EXIT_OK)
         return EXIT_ERROR;
-    if (copies != NULL && size == NULL && in->args.count == 1)
+    if (writes != NULL && strcmp(writes, "sync") == 0 && !has_stored_sync_writes(in))
+        return EXIT_ERROR;
+    if (copies != NULL && writes == NULL && size == NULL && in->args.count == 1)
         return EXIT_OK; /* it is needed most while the mirror is away */
     return operation_wait(in, SHOWS_PROGRESS, args_flag(&in->args, "detach"), "mirror:%s%s",
                           in->args.positional[0], is_off ? ":off" : "");
@@ -299,6 +319,19 @@ static void print_node(struct invocation *in, const char *what, const char *id)
     printable_printf(stdout, "%s %s", what, name);
 }
 
+static void print_writes(const json_t *m)
+{
+    if (at(m, "CannotSyncWrites") != NULL)
+        (void)puts(MIRROR_CANNOT_SYNC_WRITES);
+    else if (at(m, "OfHolder.SyncWrites") != NULL)
+        (void)puts("each write waits until it is on disk");
+    else if (number_at(m, "OfHolder.LagSeconds") > 0 && json_is_true(at(m, "Set.InSync")))
+        (void)printf("unsynced writes reach the mirror within %.0f s\n",
+                     (double)number_at(m, "OfHolder.LagSeconds"));
+    if (text_at(m, "Missing")[0] != '\0')
+        printable_printf(stdout, "its last failover may have lost %s\n", text_at(m, "Missing"));
+}
+
 static void print_mirror(struct invocation *in, const json_t *m)
 {
     static const char *const texts[][2] = { { "Failure", "the last change of its mirror failed" },
@@ -329,6 +362,7 @@ static void print_mirror(struct invocation *in, const json_t *m)
                          : json_is_true(at(m, "Mounted"))       ? "mounted"
                                                                 : "not mounted",
                          json_is_true(at(m, "Set.NeedsBoth")) ? "wait" : "continue");
+    print_writes(m);
     for (size_t i = 0; i < ARRAY_LEN(texts); i++)
         if (text_at(m, texts[i][0])[0] != '\0')
             printable_printf(stdout, "%s: %s\n", texts[i][1], text_at(m, texts[i][0]));

@@ -10,6 +10,7 @@
 #define MAINTENANCE_NODES_MAX 4096
 #define MAINTENANCE_FILES_MAX 16
 #define MAINTENANCE_TEXT_MAX  640
+#define DISPLACED_MAX         1024
 
 #define MAINTENANCE_ACTION_LIST(E)       \
     E(MAINTENANCE_UPGRADE, 1, "upgrade") \
@@ -44,6 +45,12 @@ FIELDS_ENUM(node_step_phase, NODE_STEP_PHASE_LIST);
     X(S, 2, STR, LEN(1, 71), digest, "Digest", REQUIRED)
 FIELDS_STRUCT(maintenance_file, MAINTENANCE_FILE_FIELDS);
 
+/* A service or a mirrored volume that was working on a node before its reboot. */
+#define DISPLACED_FIELDS(X, S)           \
+    X(S, 1, ID, ANY, id, NULL, REQUIRED) \
+    X(S, 2, U64, ANY, tasks, NULL, OPTIONAL) /* of a service: those that were ready, on any node */
+FIELDS_STRUCT(displaced, DISPLACED_FIELDS);
+
 /* What the run does with one node. */
 #define NODE_STEP_FIELDS(X, S)                                                        \
     X(S, 1, ID, ANY, node_id, "NodeID", REQUIRED)                                     \
@@ -52,7 +59,8 @@ FIELDS_STRUCT(maintenance_file, MAINTENANCE_FILE_FIELDS);
     X(S, 4, STR, LEN(MAINTENANCE_TEXT_MAX), message, "Message", OPTIONAL)             \
     X(S, 5, U32, ANY, file, NULL, OPTIONAL)                   /* index of its file */ \
     X(S, 6, STR, LEN(64), boot_id, NULL, OPTIONAL)            /* before the reboot */ \
-    X(S, 7, ENUM, availability, availability, NULL, OPTIONAL) /* before the drain */
+    X(S, 7, ENUM, availability, availability, NULL, OPTIONAL) /* before the drain */  \
+    X(S, 8, LIST, OF(displaced, DISPLACED_MAX), displaced, NULL, OPTIONAL)
 FIELDS_STRUCT(node_step, NODE_STEP_FIELDS);
 
 #define MAINTENANCE_FIELDS(X, S)                                                           \

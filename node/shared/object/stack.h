@@ -86,13 +86,15 @@ FIELDS_ENUM(step_state, STEP_STATE_LIST);
     X(S, 13, BOOL, ANY, skips_run, "NotRun", OPTIONAL)
 FIELDS_STRUCT(stack_step, STACK_STEP_FIELDS);
 
-#define STACK_DEPLOY_FIELDS(X, S)                                             \
-    X(S, 1, STRUCT, stack_settings, settings, "Settings", ALWAYS)             \
-    X(S, 2, LIST, OF(stack_step, STACK_SERVICES_MAX), steps, "Steps", ALWAYS) \
-    X(S, 3, LIST_STR, COUNT(STACK_SERVICES_MAX), removals, "Removals",        \
-      OPTIONAL) /* before the steps */                                        \
-    X(S, 4, BOOL, ANY, is_undoing, "RollingBack", OPTIONAL)                   \
-    X(S, 5, STR, LEN(STACK_REASON_LEN_MAX), failure, "Failure", OPTIONAL)
+#define STACK_DEPLOY_FIELDS(X, S)                                                   \
+    X(S, 1, STRUCT, stack_settings, settings, "Settings", ALWAYS)                   \
+    X(S, 2, LIST, OF(stack_step, STACK_SERVICES_MAX), steps, "Steps", ALWAYS)       \
+    X(S, 3, LIST_STR, COUNT(STACK_SERVICES_MAX), removals, "Removals",              \
+      OPTIONAL) /* before the steps */                                              \
+    X(S, 4, BOOL, ANY, is_undoing, "RollingBack", OPTIONAL)                         \
+    X(S, 5, STR, LEN(STACK_REASON_LEN_MAX), failure, "Failure", OPTIONAL)           \
+    X(S, 6, U64, ANY, least_to_protect, NULL, OPTIONAL) /* a new low is progress */ \
+    X(S, 7, TIME, ANY, protection_progressed_at, NULL, OPTIONAL)
 FIELDS_STRUCT(stack_deploy, STACK_DEPLOY_FIELDS);
 
 /* --- History */
@@ -104,6 +106,14 @@ FIELDS_STRUCT(stack_deploy, STACK_DEPLOY_FIELDS);
       "found") /* as other commands, or an older version, left the stack */
 FIELDS_ENUM(stack_cause, STACK_CAUSE_LIST);
 
+/* Whether the volumes of a revision that is done have the copies that its labels ask for. A manager before 0.14
+ * drops this, and the revision is then simply done. */
+#define STACK_PROTECTION_LIST(E)                                                         \
+    E(STACK_PROTECTION_SETTLED, 0, "settled") /* they have them, or none is asked for */ \
+    E(STACK_PROTECTING, 1, "protecting")                                                 \
+    E(STACK_UNPROTECTED, 2, "unprotected")
+FIELDS_ENUM(stack_protection, STACK_PROTECTION_LIST);
+
 #define STACK_REVISION_FIELDS(X, S)                                                          \
     X(S, 1, U64, ANY, number, "Revision", ALWAYS)                                            \
     X(S, 2, TIME, ANY, made_at, "CreatedAt", ALWAYS)                                         \
@@ -114,7 +124,8 @@ FIELDS_ENUM(stack_cause, STACK_CAUSE_LIST);
     X(S, 7, ENUM, outcome_state, state, "State", ALWAYS)                                     \
     X(S, 8, STR, LEN(STACK_REASON_LEN_MAX), reason, "Reason", OPTIONAL)                      \
     X(S, 9, ID, ANY, content, NULL, OPTIONAL) /* what is wanted; once done, what resulted */ \
-    X(S, 10, STR, LEN(64), token, NULL, OPTIONAL)
+    X(S, 10, STR, LEN(64), token, NULL, OPTIONAL)                                            \
+    X(S, 11, ENUM, stack_protection, protection, "Protection", OPTIONAL)
 FIELDS_STRUCT(stack_revision, STACK_REVISION_FIELDS);
 
 #define STACK_FIELDS(X, S)                                                                         \

@@ -290,7 +290,7 @@ shoal_library(node_control_admit DIR node/manager/control/admit PURE
        node_identity overlaynet_names node_oidc runtime_spec node_translate node_control_copies node_control_scope)
 shoal_library(node_control_stacks DIR node/manager/control/stacks PURE
   USES base node_object node_store node_https node_control_plan node_control_tasks node_control_policy
-       node_control_admit node_control_copies node_oidc)
+       node_control_admit node_control_copies node_control_volumes node_oidc)
 shoal_library(node_control_follow DIR node/manager/control/follow PURE
   USES base node_control_tasks node_control_admit node_control_stacks)
 shoal_library(node_control_explain DIR node/manager/control/explain PURE
@@ -300,7 +300,7 @@ shoal_library(node_control_maintenance DIR node/manager/control/maintenance PURE
   USES base node_object node_store node_release node_control_plan node_control_admit)
 shoal_library(node_control_operations DIR node/manager/control/operations PURE
   USES base node_object node_store node_control_plan node_control_tasks node_control_keys node_control_admit
-       node_control_stacks node_control_explain node_control_maintenance node_control_policy)
+       node_control_stacks node_control_explain node_control_maintenance node_control_policy node_control_copies)
 shoal_library(node_control_dispatch DIR node/manager/control/dispatch PURE
   USES base node_object node_store node_control_allocate)
 shoal_library(node_control_reconcile DIR node/manager/control/reconcile PURE

@@ -178,6 +178,11 @@ static bool is_unfinished(const json_t *status)
     return json_is_true(at(status, "Partial")) && !stack_status_is_running(status);
 }
 
+static bool is_unprotected(const json_t *status)
+{
+    return json_is_true(at(status, "Unprotected")) && !stack_status_is_running(status);
+}
+
 static bool read_logins(struct stack_api *api, const json_t *wanted, const struct args *a)
 {
     return !args_flag(a, "with-registry-auth") || api->logins != NULL ||
@@ -212,8 +217,9 @@ static bool show_plan(struct stack_api *api, struct stack_plan *plan, const json
         return false;
     stack_plan_print(plan);
     if (stack_plan_is_empty(plan))
-        (void)puts(is_unfinished(status) ? "no spec differs, but the last deploy has failed"
-                                         : "no changes");
+        (void)puts(is_unfinished(status)    ? "no spec differs, but the last deploy has failed"
+                   : is_unprotected(status) ? "no spec differs, but a volume is not protected"
+                                            : "no changes");
     return true;
 }
 
@@ -251,16 +257,20 @@ static enum attempt try_deploy(struct stack_api *api, struct stack_plan *plan,
     const char *name = text_at(plan->wanted, "Name");
     bool replaces = args_flag(a, "replace");
     json_auto_t *status = replaces ? stack_status(api, name) : stack_status_when_idle(api, name);
+    const json_int_t last = number_at(stack_status_last(status), "Revision");
 
     if (!show_plan(api, plan, status, a))
         return ATTEMPT_FAILED;
     if (!stack_status_is_managed(status))
         return attempt_of(stack_plan_is_empty(plan) || stack_apply_deploy(api, plan, &s->settings));
-    if (!stack_plan_is_empty(plan) || is_unfinished(status) || json_is_true(at(status, "Busy")))
+    if (!stack_plan_is_empty(plan) || is_unfinished(status) || is_unprotected(status) ||
+        json_is_true(at(status, "Busy")))
         return hand_over(api, plan, status, s);
-    return attempt_of(!stack_status_is_running(status) || /* else it is to the same specs */
-                      stack_follow(api, name, number_at(stack_status_last(status), "Revision"),
-                                   s->settings.detaches));
+    if (stack_status_is_running(status)) /* to the same specs */
+        return attempt_of(stack_follow(api, name, last, s->settings.detaches));
+    if (last != 0)
+        stack_warn_of_volumes(api, name, last);
+    return ATTEMPT_DONE;
 }
 
 static int run_deploy(struct invocation *in)
@@ -472,7 +482,7 @@ static void add_revision(struct listing *t, const json_t *r)
         listing_addf(t, "rollback to %lld", (long long)number_at(r, "RollbackTo"));
     else
         listing_add(t, text_at(r, "Cause"));
-    listing_add(t, text_at(r, "State"));
+    listing_add(t, str_or(text_at(r, "Protection"), text_at(r, "State")));
     listing_add(t, text_at(r, "Reason"));
 }
 

@@ -127,6 +127,14 @@ static int count_steps(struct operation *op, const struct stack_deploy *d)
                            done, d->steps.count, "services");
 }
 
+/* A revision is done once its services are. The deploy also includes the copies of its volumes. */
+static enum outcome_state state_of_deploy(const struct stack_revision *r)
+{
+    if (r->protection == STACK_PROTECTION_SETTLED)
+        return r->state;
+    return r->protection == STACK_PROTECTING ? OUTCOME_IN_PROGRESS : OUTCOME_FAILED;
+}
+
 int operation_of_deploy(struct operation *op, const struct stack *st)
 {
     for (size_t i = st->revisions.count; i-- > 0;) {
@@ -136,9 +144,9 @@ int operation_of_deploy(struct operation *op, const struct stack *st)
         if (!str_is_empty(op->instance) && !parse_uint(op->instance, r->number, r->number, &asked))
             continue;
         op->started_at = r->made_at;
-        op->ended_at = r->ended_at;
+        op->ended_at = r->protection == STACK_PROTECTING ? 0 : r->ended_at;
         if (operation_set_revision(op, r->number) < 0 ||
-            operation_say(op, r->state, "%s", str_or_empty(r->reason)) < 0)
+            operation_say(op, state_of_deploy(r), "%s", str_or_empty(r->reason)) < 0)
             return -ENOMEM;
         return i + 1 == st->revisions.count ? count_steps(op, &st->deploy) : 0;
     }

@@ -49,8 +49,10 @@ host_kill 2
 expect_exit 0 shoal 3 init --advertise-addr eth0
 expect_exit 0 shoal 3 image import "$WORK/image.tar" web:1
 echo another >"$WORK/word"
-WHEN='@every 1s' expect_exit 0 deploy 3
-expect_status 3 'wrong password'
+WHEN='@every 1s' expect_error 'app_data: its repository cannot be read .*wrong password' deploy 3
+expect_success '^1 .* unprotected ' shoal 3 stack history app
+WHEN='@every 1s' expect_error 'its data is not protected' deploy 3
+expect_match '^no spec differs, but a volume is not protected'
 echo a-word >"$WORK/word"
 WHEN='@every 1s' expect_exit 0 deploy 3
 expect_match_within 30 'shoal volume restore --replace app_data' shoal 3 doctor

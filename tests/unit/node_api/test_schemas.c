@@ -93,7 +93,7 @@ static const struct own_route {
     { "POST /stacks/resolve", "Add the digests and platforms of its images to a service's spec",
       .query = "X-Registry-Auth", .in.type = &service_spec_type, .out.more = "Spec:object Warnings:array" },
     { "GET /stacks/{id}", "The history and the last deploy of a stack",
-      .out = { &stack_type, .more = "Managed:boolean Partial:boolean Busy:boolean RollbackTo:integer" } },
+      .out = { &stack_type, .more = "Managed:boolean Partial:boolean Unprotected:boolean Busy:boolean RollbackTo:integer" } },
     { "GET /stacks/{id}/logs", "The logs of its services, in Docker's frames; each line names its task",
       .query = "stdout stderr follow timestamps details tail since until", .out.media = "application/vnd.docker.multiplexed-stream" },
     { "GET /stacks/{id}/revisions/{n}", "The content of a revision that is done", .out.type = &stack_content_type },

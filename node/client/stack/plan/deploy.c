@@ -43,7 +43,8 @@ bool stack_status_is_running(const json_t *status)
 {
     const json_t *last = stack_status_last(status);
 
-    return text_is(last, "State", "in_progress") || text_is(last, "State", "held");
+    return text_is(last, "State", "in_progress") || text_is(last, "State", "held") ||
+           text_is(last, "Protection", "protecting");
 }
 
 struct idle {
@@ -227,7 +228,7 @@ struct display {
     json_int_t revision;
     bool detaches;
     json_t *seen; /* service -> how much has been said of it */
-    bool is_undoing;
+    bool is_undoing, has_awaited_volumes;
     mono_ns started_at, explain_at;
 };
 
@@ -291,16 +292,72 @@ static bool show(struct display *d, const json_t *deploy)
     return is_sent && !d->is_undoing;
 }
 
+/* Returns owned, or NULL. It only adds explanations, so an error is not printed. */
+static json_t *read_operation(const struct display *d)
+{
+    json_t *op = NULL;
+    char id[OBJECT_NAME_LEN_MAX + 32];
+
+    (void)snprintf(id, sizeof(id), "deploy:%s:%lld", d->name, (long long)d->revision);
+    (void)stack_api_try(d->api, "GET", "operations", id, "", NULL, &op);
+    return op;
+}
+
+static void show_volumes(struct waiter *w, struct display *d)
+{
+    json_auto_t *op = read_operation(d);
+
+    if (!text_is(op, "Phase", "protecting") || text_at(op, "Message")[0] == '\0')
+        return;
+    d->has_awaited_volumes = true;
+    wait_say(w, "%s", text_at(op, "Message"));
+}
+
+/* The details of a deploy are the present problems of its volumes. Returns their number. */
+static size_t report_volumes(const struct display *d, const char *prefix)
+{
+    json_auto_t *op = read_operation(d);
+
+    (void)fflush(stdout);
+    EACH_ITEM (line, at(op, "Details"))
+        (void)stack_report("%s%s", prefix, text_at(line.value, ""));
+    return json_array_size(at(op, "Details"));
+}
+
+void stack_warn_of_volumes(struct stack_api *api, const char *name, json_int_t revision)
+{
+    (void)report_volumes(&(struct display){ .api = api, .name = name, .revision = revision },
+                         "warning: ");
+}
+
+/* Reports a deploy whose services are done. */
+static bool report_done(const struct display *d, const json_t *revision)
+{
+    const char *reason = text_at(revision, "Reason");
+
+    if (!text_is(revision, "Protection", "unprotected")) {
+        if (d->has_awaited_volumes)
+            stack_say(d->name, "its volumes have their copies");
+        stack_warn_of_volumes(d->api, d->name, d->revision);
+        if (reason[0] != '\0')
+            (void)stack_report("warning: stack %s: %s", d->name, reason);
+        return true;
+    }
+    if (report_volumes(d, "") == 0)
+        (void)stack_report("%s", reason);
+    return stack_report(
+        "the services of stack %s are deployed, but its data is not protected; correct "
+        "the file or the cause, and deploy again",
+        d->name);
+}
+
 static bool report(const struct display *d, const char *name, const json_t *status,
                    const json_t *revision)
 {
     const char *reason = text_at(revision, "Reason");
 
-    if (text_is(revision, "State", "done")) {
-        if (reason[0] != '\0')
-            (void)stack_report("warning: stack %s: %s", name, reason);
-        return true;
-    }
+    if (text_is(revision, "State", "done"))
+        return report_done(d, revision);
     if (text_is(revision, "State", "held")) {
         stack_say(name, "the deploy awaits promotion, and the old tasks still run");
         stack_say(name, reason);
@@ -338,7 +395,9 @@ static int look(struct waiter *w)
     if (w->is_lost)
         return EXIT_ERROR;
     is_sent = revision == stack_status_last(status) && show(d, at(status, "Deploy"));
-    if (!text_is(revision, "State", "in_progress"))
+    if (text_is(revision, "Protection", "protecting"))
+        show_volumes(w, d);
+    else if (!text_is(revision, "State", "in_progress"))
         return report(d, d->name, status, revision) ? EXIT_OK : EXIT_ERROR;
     w->detaches = is_sent && d->detaches;
     return w->detaches ? EXIT_OK : WAIT_AGAIN;

@@ -36,5 +36,7 @@ json_int_t stack_submit(struct stack_api *api, const struct stack_plan *plan, co
 
 /* Prints the progress until there is an outcome; with `detaches` until all specs are sent. */
 bool stack_follow(struct stack_api *api, const char *name, json_int_t revision, bool detaches);
+/* Prints what is wrong with the copies of its volumes, as the end of a deploy does. */
+void stack_warn_of_volumes(struct stack_api *api, const char *name, json_int_t revision);
 
 #endif /* NODE_CLIENT_STACK_PLAN_DEPLOY_H */

@@ -24,9 +24,11 @@
 static int put_status(const struct store *store, const struct stack *st, struct json_builder *b)
 {
     json_t *json = NULL;
-    bool is_partial = false;
+    bool is_partial = false, is_unprotected = false;
     int rc = stack_is_partial(store, st, clock_wall(), &is_partial);
 
+    if (rc == 0)
+        rc = stack_lacks_protection(store, st, &is_unprotected);
     if (rc == 0)
         rc = fields_to_json(&stack_type, st, FIELDS_JSON_PLAIN, &json);
     if (rc < 0)
@@ -35,6 +37,7 @@ static int put_status(const struct store *store, const struct stack *st, struct 
         json_put(b, m.key, json_incref(m.value));
     json_decref(json);
     json_put(b, "Partial", json_boolean(is_partial));
+    json_put(b, "Unprotected", json_boolean(is_unprotected));
     json_put(b, "Busy", json_boolean(stack_is_busy(st)));
     json_put(b, "RollbackTo", json_integer((json_int_t)stack_rollback_target(st, is_partial)));
     return 0;

@@ -6,11 +6,14 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/collections/map.h"
 #include "base/err.h"
 #include "base/text/parse.h"
+#include "base/utf8.h"
 #include "node/manager/control/explain/explain.h"
+#include "node/manager/control/explain/health.h"
 #include "node/manager/control/explain/moments.h"
 #include "node/manager/control/keys/gossip_key.h"
 #include "node/manager/control/maintenance/request.h"
@@ -129,6 +132,102 @@ static wall_ns deadline_of(const struct walk *w, const struct stack_deploy *d)
     return first == INT64_MAX ? 0 : first;
 }
 
+static int add_detail(struct operation *op, const char *first, const char *second)
+{
+    char line[OPERATION_TEXT_MAX + 1];
+
+    (void)snprintf(line, sizeof(line), "%.1000s; %.500s", first, second);
+    utf8_repair(line); /* the limit may have cut a character */
+    return op->details.count < OPERATION_DETAILS_MAX ? str_list_append(&op->details, line) : 0;
+}
+
+static int describe_protecting(const struct stack *st, const struct stack_volumes *all,
+                               struct operation *op)
+{
+    const struct stack_volume *pending = stack_volumes_find(all, VOLUME_PENDING);
+    uint64_t done = 0;
+
+    for (size_t i = 0; i < all->count; i++)
+        done += all->items[i].standing == VOLUME_PROTECTED;
+    if (st->deploy.settings.timeout > 0)
+        op->deadline =
+            update_later(st->deploy.protection_progressed_at, st->deploy.settings.timeout);
+    if (operation_count(op, "protecting", done, all->count, "volumes") < 0)
+        return -ENOMEM;
+    return pending == NULL ? operation_say(op, op->state, "%s", "")
+                           : operation_say(op, op->state, "waiting for volume %s (%s)",
+                                           pending->volume->name, pending->text.text);
+}
+
+/* The finding about a standby copy has the standby node as its subject. */
+static bool is_about(const struct finding *f, const struct volume *v)
+{
+    char words[VOLUME_NAME_LEN_MAX + 16];
+
+    (void)snprintf(words, sizeof(words), "volume %s is ", v->name);
+    return f->severity != SEVERITY_NOTE &&
+           (id_equal(&f->subject, &v->id) ||
+            (f->kind == FINDING_VOLUME_STANDBY && strstr(f->message, words) != NULL));
+}
+
+static int add_findings_of(const struct cluster_health *health, const struct stack_volume *v,
+                           struct operation *op)
+{
+    const size_t before = op->details.count;
+    char line[OPERATION_TEXT_MAX + 1], remedy[VOLUME_NAME_LEN_MAX + 64];
+
+    for (size_t i = 0; i < health->findings.count; i++) {
+        const struct finding *f = &health->findings.items[i];
+
+        if (is_about(f, v->volume) && add_detail(op, f->message, f->remedy) < 0)
+            return -ENOMEM;
+    }
+    if (op->details.count > before || v->standing == VOLUME_PROTECTED)
+        return 0;
+    (void)snprintf(line, sizeof(line), "volume %s is not protected: %s", v->volume->name,
+                   v->text.text);
+    (void)snprintf(remedy, sizeof(remedy), "see `shoal volume status %s` and `shoal doctor`",
+                   v->volume->name);
+    return add_detail(op, line, remedy);
+}
+
+static enum reachability assume_reachable(UNUSED void *ctx, UNUSED const struct id *manager)
+{
+    return REACHABILITY_REACHABLE;
+}
+
+/* Adds what `doctor` says of the volumes now, each with its way out. */
+static int add_findings(const struct walk *w, const struct stack_volumes *all, struct operation *op)
+{
+    struct cluster_health health = { 0 };
+    int rc = health_check(w->store, &(struct health_view){ .reachability = assume_reachable },
+                          w->now, &health);
+
+    for (size_t i = 0; rc == 0 && i < all->count; i++)
+        rc = add_findings_of(&health, &all->items[i], op);
+    fields_deinit(&cluster_health_type, &health);
+    return rc;
+}
+
+/* For the last revision, once its services are done. A list has no use for the costly findings. */
+static int add_volumes(const struct walk *w, const struct stack *st, struct operation *op)
+{
+    const struct stack_revision *last = stack_last(st);
+    const bool is_protecting = last->protection == STACK_PROTECTING;
+    struct stack_volumes all;
+    uint64_t number;
+    int rc;
+
+    if (last->state != OUTCOME_DONE || (w->is_listing && !is_protecting) ||
+        !parse_uint(op->instance, last->number, last->number, &number))
+        return 0;
+    rc = stack_volumes_read(w->store, st, &all);
+    if (rc == 0 && all.count > 0)
+        rc = is_protecting ? describe_protecting(st, &all, op) : add_findings(w, &all, op);
+    free(all.items);
+    return rc;
+}
+
 static int derive_deploy(struct walk *w, const struct object *o, struct operation *op)
 {
     struct stack st;
@@ -143,6 +242,8 @@ static int derive_deploy(struct walk *w, const struct object *o, struct operatio
         if (st.deploy.steps.items[i].state == STEP_WAITING ||
             st.deploy.steps.items[i].state == STEP_READY)
             rc = add_step(w, &st.deploy.steps.items[i], op);
+    if (rc == 0)
+        rc = add_volumes(w, &st, op);
     fields_deinit(&stack_type, &st);
     return rc;
 }

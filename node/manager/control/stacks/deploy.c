@@ -13,7 +13,7 @@
  * A revision has these states:
  *
  *     in progress <-> awaiting promotion, while only canaries wait
- *          |-> done
+ *          |-> done; protect.c then waits for the copies of its volumes
  *          |-> undoing -> rolled back, or failed
  *          `-> failed, if the failure is to be kept or cannot be undone
  *
@@ -70,6 +70,13 @@ static bool follows_tag(const struct run *r)
     return strcmp(str_or_empty(stack_last(&r->st)->author), FOLLOW_AUTHOR) == 0;
 }
 
+/* Returns whether the deploy sees to the copies of volumes. A restore is an emergency, and following
+ * a tag must not stop tasks for a conversion that no user expects. */
+static bool protects(struct run *r)
+{
+    return !restores(r) && !follows_tag(r);
+}
+
 /* --- Ends */
 
 /* Ends the deploy and leaves the services as they are. The hash of their specs shows later whether
@@ -108,6 +115,15 @@ static struct errmsg warning_of(const struct run *r)
     return warning;
 }
 
+/* Returns whether the deploy has left the services as the good revision has them. */
+static bool has_changed_nothing(const struct run *r, const struct stack_content *live)
+{
+    for (size_t i = 0; i < r->st.deploy.steps.count; i++)
+        if (r->st.deploy.steps.items[i].is_changed)
+            return false;
+    return content_hash(live) == content_hash(stack_content_of(r->a->store, &r->st, r->st.good));
+}
+
 /* Ends a successful deploy, and makes its revision the good revision. The requested content is
  * replaced with the specs as they are in the store, so that a rollback also restores what admission
  * has filled in, and the services that this deploy did not change. */
@@ -124,11 +140,13 @@ static int end_done(struct run *r)
     last->content = (struct id){ "" };
     if (rc == 0)
         rc = content_store(r->a, &live, &last->content);
-    fields_deinit(&stack_content_type, &live);
-    /* A rollback to the good revision itself only repairs a failed deploy. It keeps `previous`, so
-     * that a further rollback still reaches the revision before. */
-    if (last->cause != STACK_ROLLBACK || last->source != r->st.good || r->st.good == 0)
+    /* A rollback to the good revision itself only repairs a failed deploy, and a deploy without
+     * changes only protects volumes. Both keep `previous`, so that a further rollback still reaches
+     * the revision before. */
+    if (last->cause == STACK_ROLLBACK ? last->source != r->st.good || r->st.good == 0
+                                      : !has_changed_nothing(r, &live))
         r->st.previous = r->st.good;
+    fields_deinit(&stack_content_type, &live);
     r->st.good = last->number;
     if (rc == ERR_TOO_LARGE)
         return history_end(&r->st, OUTCOME_DONE,
@@ -140,10 +158,12 @@ static int end_done(struct run *r)
 static int end(struct run *r)
 {
     const struct stack_deploy *d = &r->st.deploy;
+    int rc;
 
     if (steps_count(&d->steps, STEP_FAILED) > 0)
         return end_failed(r, d->failure);
-    return d->is_undoing ? end_undone(r) : end_done(r);
+    rc = d->is_undoing ? end_undone(r) : end_done(r);
+    return rc == 0 && protects(r) ? protect_begin(r->a, &r->st) : rc;
 }
 
 /* --- Failures */
@@ -359,7 +379,7 @@ static int start(struct run *r, struct stack_step *s, const struct service_spec 
         r->st.sequence++;
     }
     step_start(s, is_awaited && !periodic_is_wanted(spec), r->a->wall);
-    return 0;
+    return s->is_changed && protects(r) ? protect_with_spec(r->a, spec) : 0;
 }
 
 static bool waits_for_port(struct run *r, struct stack_step *s, const struct service_spec *spec)

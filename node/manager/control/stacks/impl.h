@@ -76,6 +76,17 @@ NODISCARD int clean_created(struct admit *a, const struct stack *st);
 NODISCARD int clean_obsolete(struct admit *a, const struct stack *st,
                              const struct stack_content *wanted);
 
+/* --- protect.c: the copies of volumes that labels ask for */
+
+/* Both let failed attempts be repeated: the first when a spec is sent, the second for the other services
+ * when all are done. The second also begins the wait, if a label asks for anything. */
+NODISCARD int protect_with_spec(struct admit *a, const struct service_spec *spec);
+NODISCARD int protect_begin(struct admit *a, struct stack *st);
+/* As deploy_advance(), for a stack whose last revision is STACK_PROTECTING. */
+NODISCARD int protect_advance(struct admit *a, const struct stack *st, wall_ns listens_since);
+/* Ends the wait; `failure` is NULL after a success. */
+NODISCARD int protect_end(struct stack *st, const char *failure, wall_ns now);
+
 /* --- deploy.c. Appends its next step, if it has one. Timeouts count from `listens_since` at the earliest. */
 NODISCARD int deploy_advance(struct admit *a, const struct stack *st, wall_ns listens_since);
 

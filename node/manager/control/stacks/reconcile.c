@@ -54,12 +54,14 @@ static int advance_one(struct stacks *all, struct admit *a, bool is_after, struc
     struct store_iter it;
 
     STORE_EACH (&it, a->store, OBJECT_STACK, struct stack, st) {
+        const bool protects = stack_last(st)->protection == STACK_PROTECTING;
         int rc;
 
-        if (!stack_is_deploying(st) || (id_cmp(&st->id, &all->changed_last) > 0) != is_after)
+        if ((!stack_is_deploying(st) && !protects) ||
+            (id_cmp(&st->id, &all->changed_last) > 0) != is_after)
             continue;
         all->due = MIN(all->due, mono_after(now.mono, WATCH_NS));
-        rc = deploy_advance(a, st, listens_since);
+        rc = (protects ? protect_advance : deploy_advance)(a, st, listens_since);
         if (rc == -ENOMEM)
             return rc;
         if (rc < 0) {

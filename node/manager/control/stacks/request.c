@@ -135,6 +135,8 @@ static int begin(struct admit *a, struct stack *st, const struct stack_request *
     settings.keeps_failure |= is_partial && must_stay(st);
     if (rc == 0 && stack_is_deploying(st))
         rc = history_end(st, OUTCOME_REPLACED, "another deploy began before it had ended", a->wall);
+    if (rc == 0 && stack_last(st) != NULL && stack_last(st)->protection == STACK_PROTECTING)
+        rc = protect_end(st, "another deploy began before its volumes were protected", a->wall);
     if (!is_partial)
         parts_clear(&st->created);
     for (size_t i = 0; rc == 0 && i < r->created.count; i++)

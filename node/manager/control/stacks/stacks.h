@@ -55,6 +55,31 @@ NODISCARD int stack_is_partial(const struct store *s, const struct stack *st, wa
 NODISCARD int stack_read(const struct store *s, const struct stack *st, wall_ns now,
                          struct stack *out);
 
+/* --- The volumes whose labels ask for a mirror, a standby copy or backups */
+
+enum volume_standing { VOLUME_PROTECTED, VOLUME_PENDING, VOLUME_UNPROTECTED };
+
+struct stack_volume {
+    const struct volume *volume; /* borrowed from the store */
+    enum volume_standing standing;
+    uint64_t left;      /* falls as its copies progress */
+    struct errmsg text; /* what it waits for, or lacks */
+};
+
+struct stack_volumes {
+    struct stack_volume *items;
+    size_t count;
+};
+
+/* The caller frees out->items, also after an error.  -ENOMEM */
+NODISCARD int stack_volumes_read(const struct store *s, const struct stack *st,
+                                 struct stack_volumes *out);
+/* The first one with that standing. */
+const struct stack_volume *stack_volumes_find(const struct stack_volumes *all,
+                                              enum volume_standing standing);
+/* Whether a deploy has something to do for its volumes, even if no spec differs.  -ENOMEM */
+NODISCARD int stack_lacks_protection(const struct store *s, const struct stack *st, bool *out);
+
 /* --- The leader. All of this may be lost. */
 
 struct stacks {

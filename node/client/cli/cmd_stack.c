@@ -310,6 +310,9 @@ static int run_diff(struct invocation *in)
     plan.wanted = read_wanted(&api, &in->args, &builds);
     status = plan.wanted == NULL ? NULL : stack_status(&api, text_at(plan.wanted, "Name"));
     result = show_plan(&api, &plan, status, &in->args) ? EXIT_OK : EXIT_ERROR;
+    if (result == EXIT_OK && stack_status_is_managed(status) && !stack_plan_is_empty(&plan) &&
+        !stack_check(&api, &plan, status))
+        result = EXIT_ERROR;
     if (result == EXIT_OK && args_flag(&in->args, "exit-code") &&
         (builds.count > 0 || !stack_plan_is_empty(&plan)))
         result = EXIT_DIFFERENT;

@@ -171,6 +171,7 @@ void handle_exec_resize(struct request *r);
 void handle_stack_inspect(struct request *r);
 void handle_stack_revision(struct request *r);
 void handle_stack_resolve(struct request *r);
+void handle_stack_check(struct request *r);
 void handle_stack_deploy(struct request *r);
 void handle_stack_remove(struct request *r);
 /* volumes.c */

@@ -78,6 +78,12 @@ expect_match 'shop_web\.1 .*running'
 expect_exit 0 stack diff --exit-code
 db=$(rows 1 shop_db)
 
+say "-- a spec that the managers refuse changes nothing, and a diff tells"
+echo 'services: {db: {environment: {V: other}}, web: {deploy: {resources: {limits: {memory: 1k}}}}}' >refused.yaml
+expect_error 'service shop_web: invalid memory value' stack diff -c compose.yaml -c refused.yaml
+expect_error 'service shop_web: invalid memory value' stack deploy -c compose.yaml -c refused.yaml
+expect_prints "$db" rows 1 shop_db
+
 say "-- a new secret, command and service, and back as a whole"
 printf swordfish >word
 echo COLOUR=red >.env

@@ -97,6 +97,8 @@ static const struct own_route {
     { "GET /stacks/{id}/logs", "The logs of its services, in Docker's frames; each line names its task",
       .query = "stdout stderr follow timestamps details tail since until", .out.media = "application/vnd.docker.multiplexed-stream" },
     { "GET /stacks/{id}/revisions/{n}", "The content of a revision that is done", .out.type = &stack_content_type },
+    { "POST /stacks/{id}/check", "Answer as a deploy would, and change nothing",
+      .in.type = &stack_request_type, .out.more = "Warnings:array" },
     { "POST /stacks/{id}/deploy", "Begin a deploy", "201",
       .in.type = &stack_request_type, .out.more = "Revision:integer Warnings:array" },
     { "DELETE /stacks/{id}", "End the deploy and drop the history; its services stay", .status = "204" },

@@ -676,6 +676,88 @@ TEST(test_a_deploy_returns_to_a_secret_that_was_removed_meanwhile)
     world_deinit(&w);
 }
 
+/* Returns the refusal of release 2, which swaps two ports and two host names, or "". `members` replace
+ * those of one service's spec. */
+static const char *refusal_of(struct world *w, int which, const char *members, bool prunes)
+{
+    struct stack_request request = prepare(w, &(struct release){ .number = 2 });
+    struct service_spec *spec = request.services.items[which].spec;
+    json_t *json = NULL, *more = json_loads(members, 0, NULL);
+    struct admit *a = world_admit(w);
+    int rc;
+
+    assert_int_equal(fields_to_json(&service_spec_type, spec, FIELDS_JSON_PLAIN, &json), 0);
+    assert_int_equal(json_object_update_recursive(json, more), 0);
+    fields_deinit(&service_spec_type, spec);
+    assert_int_equal(fields_from_json(&service_spec_type, json, 0, spec, &world_error), 0);
+    request.settings.prunes = prunes;
+    assert_int_equal(str_set(&request.token, ""), 0);
+    assert_int_equal(str_set(&request.created.items[0].name, "soon"), 0);
+    rc = admit_stack_specs(a, "s", &request);
+    assert_int_equal(a->out->changes.count, 0);
+    assert_true(rc == 0 || rc == ERR_INVALID);
+    fields_deinit(&stack_request_type, &request);
+    json_decref(json);
+    json_decref(more);
+    return rc == 0 ? "" : a->err->text;
+}
+
+#define PORT(number) \
+    "{\"EndpointSpec\":{\"Ports\":[{\"TargetPort\":1,\"PublishedPort\":" #number "}]}}"
+#define CONTAINER(members) "{\"TaskTemplate\":{\"ContainerSpec\":{" members "}}}"
+#define SECRET(name)                                                    \
+    CONTAINER("\"Secrets\":[{\"SecretID\":\"-\",\"SecretName\":\"" name \
+              "\",\"File\":{\"Name\":\"a\"}}]")
+
+TEST(test_all_specs_are_admitted_before_the_first_step)
+{
+    static const struct {
+        const char *rule;
+        int service;
+        bool prunes;
+        const char *members, *refusal;
+    } rows[] = {
+        { "services may swap ports and host names", WEB, false, "{}", "" },
+        { "a spec is checked by itself", WEB, false,
+          "{\"TaskTemplate\":{\"Resources\":{\"Limits\":{\"MemoryBytes\":1}}}}",
+          "service s_web: invalid memory" },
+        { "and as a node would run it", EXTRA, false,
+          CONTAINER("\"DNSConfig\":{\"Nameservers\":[\"x\"]}"), "must be an IP address" },
+        { "and against the present spec", WEB, false, "{\"Mode\":{\"Global\":{}}}", "mode change" },
+        { "its policies count", WEB, false, "{\"Labels\":{\"" LABEL_STANDBY_EVERY "\":\"1h\"}}",
+          "named volume" },
+        { "its networks must exist", WEB, false, "{\"Networks\":[{\"Target\":\"nowhere\"}]}",
+          "nowhere" },
+        { "so must its secrets", WEB, false, SECRET("never"), "secret never not found" },
+        { "unless the client is about to create them", WEB, false, SECRET("soon"), "" },
+        { "two services cannot have one port", EXTRA, false, PORT(8080),
+          "in use by service 's_db'" },
+        { "nor one host name", EXTRA, false,
+          "{\"Labels\":{\"" LABEL_HTTPS_HOSTS "\":\"side0.test\"}}", "already leads to s_db" },
+        { "a service that stays keeps its port", EXTRA, false, PORT(9000),
+          "in use by service 's_old'" },
+        { "one that is pruned does not", EXTRA, true, PORT(9000), "" },
+    };
+    static struct world w;
+    struct id old;
+
+    start_world(&w);
+    assert_int_equal(deploy(&w, (struct release){ .number = 1 }), OUTCOME_DONE);
+    assert_int_equal(create_from(&w,
+                                 "'Name':'s_old','Labels':{'" STACK_LABEL "':'s'},"
+                                 "'EndpointSpec':{'Ports':[{'TargetPort':1,'PublishedPort':9000}]}",
+                                 &old),
+                     0);
+    (void)world_settle(&w);
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        const char *text = refusal_of(&w, rows[i].service, rows[i].members, rows[i].prunes);
+
+        if (rows[i].refusal[0] == '\0' ? text[0] != '\0' : strstr(text, rows[i].refusal) == NULL)
+            fail_msg("%s: \"%s\"", rows[i].rule, text);
+    }
+    world_deinit(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -692,6 +774,7 @@ int main(void)
         cmocka_unit_test(test_requests_that_cannot_work_are_refused_or_end),
         cmocka_unit_test(test_a_stack_of_200_services_makes_small_entries),
         cmocka_unit_test(test_a_deploy_returns_to_a_secret_that_was_removed_meanwhile),
+        cmocka_unit_test(test_all_specs_are_admitted_before_the_first_step),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

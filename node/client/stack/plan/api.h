@@ -10,6 +10,7 @@
 #define STACK_LOGIN_HEADER "X-Registry-Auth: "
 
 enum {
+    HTTP_FORBIDDEN = 403,
     HTTP_NOT_FOUND = 404,
     HTTP_CONFLICT = 409,
     HTTP_OUT_OF_SEQUENCE = 500,

@@ -109,8 +109,8 @@ static json_t *part_json(const char *kind, const char *name)
     return json_pack("{s:s, s:s}", "Kind", kind, "Name", name);
 }
 
-/* With the digests of its images. */
-static json_t *resolve(struct stack_api *api, const json_t *wanted)
+/* With the digests of its images, unless it is only to be checked: a diff has built none of them. */
+static json_t *resolve(struct stack_api *api, const json_t *wanted, bool is_check)
 {
     json_auto_t *spec = json_deep_copy(wanted), *answer = NULL;
     int status;
@@ -119,6 +119,8 @@ static json_t *resolve(struct stack_api *api, const json_t *wanted)
     for (size_t i = 0; i < STACK_DATA_KINDS; i++)
         EACH_ITEM (ref, at(spec, stack_data_kinds[i].references))
             spec_put(ref.value, stack_data_kinds[i].id, json_string(STACK_NO_ID));
+    if (is_check)
+        return json_incref(spec);
     status = stack_api_post(api, "stacks", NULL, "/resolve", spec, &answer);
     if (!stack_api_check(api, status, text_at(spec, "Name")))
         return NULL;
@@ -126,14 +128,14 @@ static json_t *resolve(struct stack_api *api, const json_t *wanted)
 }
 
 static json_t *service_json(struct stack_api *api, const struct stack_plan *plan, const char *name,
-                            const json_t *spec)
+                            const json_t *spec, bool is_check)
 {
     const char *login = stack_api_login(api, text_at(spec, STACK_CONTAINER ".Image"));
     json_t *resolved = NULL, *after;
     struct json_builder b = { 0 };
 
     if (json_object_get(plan->changed, name) != NULL) {
-        resolved = resolve(api, spec);
+        resolved = resolve(api, spec, is_check);
         if (resolved == NULL)
             return NULL;
         json_put(&b, "Spec", resolved);
@@ -156,7 +158,7 @@ static json_t *request_json(struct stack_api *api, const struct stack_plan *plan
 
     EACH_FIELD (m, at(plan->wanted, "services")) {
         if (json_array_append_new(spec_array(request, "Services"),
-                                  service_json(api, plan, m.key, m.value)) < 0)
+                                  service_json(api, plan, m.key, m.value, s->is_check)) < 0)
             return NULL;
     }
     for (size_t i = 0; i < ARRAY_LEN(part_kinds); i++)
@@ -218,6 +220,34 @@ json_int_t stack_submit(struct stack_api *api, const struct stack_plan *plan, co
     if (stack_api_check(api, code, name))
         return number_at(answer, "Revision");
     return code < 0 || code == HTTP_UNAVAILABLE ? -1 : give_up(api, s); /* it may have begun */
+}
+
+bool stack_check(struct stack_api *api, const struct stack_plan *plan, const json_t *status)
+{
+    const char *name = text_at(plan->wanted, "Name");
+    json_auto_t *created = json_array(), *request = NULL, *answer = NULL;
+    int code;
+
+    EACH_FIELD (objects, plan->created) {
+        EACH_FIELD (m, objects.value)
+            (void)json_array_append_new(created, part_json(objects.key, m.key));
+    }
+    request =
+        request_json(api, plan, status,
+                     &(struct stack_submission){
+                         .settings.prunes = plan->prunes, .is_check = true, .created = created });
+    if (request == NULL)
+        return false;
+    code = stack_api_try(api, "POST", "stacks", name, "/check", request, &answer);
+    (void)fflush(stdout);
+    EACH_ITEM (warning, at(answer, "Warnings"))
+        (void)stack_report("warning: %s", text_at(warning.value, ""));
+    /* A diff also works with an older manager, with the role read, and during another deploy. */
+    if (code == HTTP_FORBIDDEN)
+        (void)stack_report("warning: the managers would not accept this deploy from you: %s",
+                           api->why);
+    return code == HTTP_NOT_FOUND || code == HTTP_FORBIDDEN || code == HTTP_CONFLICT ||
+           stack_api_check(api, code, name);
 }
 
 /* --- Following */

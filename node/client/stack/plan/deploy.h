@@ -24,6 +24,7 @@ json_t *stack_revision_read(struct stack_api *api, const char *name, json_int_t 
 struct stack_submission {
     struct stack_settings settings;
     bool is_rollback;
+    bool is_check;          /* set only by stack_check() */
     json_int_t rollback_to; /* 0: to the record */
     json_t *created;        /* array of what they have created; the caller frees it */
     char token[33];
@@ -33,6 +34,9 @@ struct stack_submission {
  * was made. Returns the revision; 0: another deploy came between, so plan again; -1: printed. */
 json_int_t stack_submit(struct stack_api *api, const struct stack_plan *plan, const json_t *status,
                         struct stack_submission *s);
+
+/* Asks whether the managers would accept the plan, and prints their warnings. It changes nothing. */
+bool stack_check(struct stack_api *api, const struct stack_plan *plan, const json_t *status);
 
 /* Prints the progress until there is an outcome; with `detaches` until all specs are sent. */
 bool stack_follow(struct stack_api *api, const char *name, json_int_t revision, bool detaches);

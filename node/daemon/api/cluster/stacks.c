@@ -171,13 +171,50 @@ static bool reset_warnings(struct request *r)
     return true;
 }
 
+/* Fills the request's transaction. The scope comes before the specs, whose refusals may name other objects. */
+static int admit_request(struct request *r, struct stack_request *request, uint64_t *out_revision)
+{
+    struct str_list texts = { 0 };
+    struct admit a = { 0 };
+    int rc = 0;
+
+    request_admit(r, &a);
+    for (size_t i = 0; rc == 0 && i < request->services.count; i++)
+        if (request->services.items[i].spec != NULL)
+            rc = complete_spec(r, json_array_get(json_object_get(r->json, "Services"), i),
+                               &request->services.items[i]);
+    if (rc == 0)
+        rc = warnings_add_all(r, names_warn(request_store(r), &request->services, &texts), &texts,
+                              NULL);
+    if (rc == 0)
+        rc = admit_stack_deploy(&a, r->args[0], request, out_revision);
+    if (rc == 0)
+        rc = scoped_check_changes(r);
+    return rc < 0 ? rc : admit_stack_specs(&a, r->args[0], request);
+}
+
+/* The transaction is never proposed. */
+void handle_stack_check(struct request *r)
+{
+    struct stack_request request;
+    uint64_t revision;
+    int rc;
+
+    if (!request_parse(r, &stack_request_type, &request))
+        return;
+    rc = admit_request(r, &request, &revision);
+    fields_deinit(&stack_request_type, &request);
+    if (rc < 0)
+        reply_error(r, rc, r->err.text);
+    else
+        reply_json(r, MHD_HTTP_OK, json_pack("{s:o}", "Warnings", request_warnings(r)));
+}
+
 void handle_stack_deploy(struct request *r)
 {
     struct stack_request request;
-    struct str_list texts = { 0 };
-    struct admit a = { 0 };
     uint64_t revision = 0;
-    int rc = 0;
+    int rc;
 
     if (!request_parse(r, &stack_request_type, &request) || !port_warnings_of_stack(r, &request))
         return;
@@ -185,16 +222,7 @@ void handle_stack_deploy(struct request *r)
         fields_deinit(&stack_request_type, &request);
         return;
     }
-    request_admit(r, &a);
-    for (size_t i = 0; rc == 0 && i < request.services.count; i++)
-        if (request.services.items[i].spec != NULL)
-            rc = complete_spec(r, json_array_get(json_object_get(r->json, "Services"), i),
-                               &request.services.items[i]);
-    if (rc == 0)
-        rc = warnings_add_all(r, names_warn(request_store(r), &request.services, &texts), &texts,
-                              NULL);
-    if (rc == 0)
-        rc = admit_stack_deploy(&a, r->args[0], &request, &revision);
+    rc = admit_request(r, &request, &revision);
     fields_deinit(&stack_request_type, &request);
     request_commit(
         r, rc, MHD_HTTP_CREATED,

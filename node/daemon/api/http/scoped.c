@@ -156,6 +156,7 @@ static const struct deploy_route {
     { "GET DELETE", "stacks/*", check_stack },
     { "GET", "stacks/*/logs", check_stack },
     { "GET", "stacks/*/revisions/*", check_stack },
+    { "POST", "stacks/*/check", check_stack },
     { "POST", "stacks/*/deploy", check_stack },
 
     { "GET", "networks", NULL },

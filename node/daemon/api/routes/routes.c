@@ -104,6 +104,7 @@ static const struct route routes[] = {
     { "GET", "stacks/*", ROUTE_MANAGER, handle_stack_inspect, ACCESS_READ },
     { "GET", "stacks/*/logs", ROUTE_MANAGER | ROUTE_STREAM, handle_stack_logs, ACCESS_READ },
     { "GET", "stacks/*/revisions/*", ROUTE_MANAGER, handle_stack_revision, ACCESS_READ },
+    { "POST", "stacks/*/check", ROUTE_MANAGER | ROUTE_UNAUDITED, handle_stack_check, ACCESS_ADMIN },
     { "POST", "stacks/*/deploy", ROUTE_MANAGER, handle_stack_deploy, ACCESS_ADMIN },
     { "DELETE", "stacks/*", ROUTE_MANAGER, handle_stack_remove, ACCESS_ADMIN },
 

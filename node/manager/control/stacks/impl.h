@@ -76,6 +76,9 @@ NODISCARD int clean_created(struct admit *a, const struct stack *st);
 NODISCARD int clean_obsolete(struct admit *a, const struct stack *st,
                              const struct stack_content *wanted);
 
+/* --- rehearse.c: as admit_stack_specs() */
+NODISCARD int rehearse(struct admit *a, const char *stack, const struct stack_request *request);
+
 /* --- protect.c: the copies of volumes that labels ask for */
 
 /* Both let failed attempts be repeated: the first when a spec is sent, the second for the other services

@@ -204,6 +204,14 @@ int admit_stack_deploy(struct admit *a, const char *name, const struct stack_req
     return rc;
 }
 
+int admit_stack_specs(struct admit *a, const char *name, const struct stack_request *r)
+{
+    /* The deploy of a repeated request is under way, so the answer has to stay the same. */
+    if (r->rollback_to != NULL || find_token(stack_named(a->store, name), r->token) != NULL)
+        return 0;
+    return rehearse(a, name, r);
+}
+
 static int set_image(struct stack_service *s, const char *image)
 {
     if (image != NULL)

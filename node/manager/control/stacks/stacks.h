@@ -29,6 +29,11 @@ FIELDS_STRUCT(stack_request, STACK_REQUEST_FIELDS);
 NODISCARD int admit_stack_deploy(struct admit *a, const char *name, const struct stack_request *r,
                                  uint64_t *out_revision);
 
+/* Refuses a request that admit_stack_deploy() has accepted, if a step would refuse one of its specs. It appends
+ * nothing. The parts in `created` need not exist yet. A rollback passes: it restores as much as it can.
+ *   ERR_INVALID */
+NODISCARD int admit_stack_specs(struct admit *a, const char *name, const struct stack_request *r);
+
 /* Deploys the stack as it is, but for the images of some services: service -> image. */
 NODISCARD int admit_stack_images(struct admit *a, const char *name, const struct str_map *images);
 

@@ -63,19 +63,20 @@ expect_whole_on 2
 expect_prints "$epoch" epoch_of_data # a new one would begin without the mirror
 expect_exit 0 test "$(stat -f -c %b "$(mounted_on 2)")" -gt $((128 * 256))
 
-say "-- a drain exchanges the roles, with what was never synced"
+say "-- a drain exchanges the roles, with what was never synced, and then replaces the mirror"
 expect_exit 0 shoal 1 exec db.1 sh -c 'echo late >/data/late'
-expect_exit 0 shoal 1 node update --availability drain h2
+expect_exit 0 shoal 1 node update --availability drain --wait h2
 expect_whole_on 3
 expect_prints late shoal 1 exec db.1 cat /data/late
-expect_match_within 30 'volume data cannot fail over: node h2 takes no tasks' shoal 1 doctor
+expect_mirror_on 1
+expect_within 30 has_no_images 2
 expect_exit 0 shoal 1 node update --availability active h2
 
 say "-- a move to a third node"
-expect_success 'volume data is on h1' shoal 1 volume move data h1
-expect_whole_on 1
+expect_success 'volume data is on h2' shoal 1 volume move data h2
+expect_whole_on 2
 expect_mirror_on 3
-expect_within 30 has_no_images 2
+expect_within 30 has_no_images 1
 
 say "-- a restore reaches both copies"
 mkdir "$WORK/repository"
@@ -91,7 +92,7 @@ say "-- to a plain volume"
 expect_success 'is a plain volume' shoal 1 volume mirror --off data
 expect_whole_on 3
 expect_prints late cat "$(data_on 3)/late"
-expect_within 30 has_no_images 1
+expect_within 30 has_no_images 2
 expect_exit 0 has_no_images 3
 
 say "-- prune spares a mirrored volume, and its removal deletes both images"

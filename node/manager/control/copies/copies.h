@@ -26,6 +26,13 @@ struct mirror_request;
 NODISCARD int mirror_request(struct plan *p, const struct volume *v, const struct node *on,
                              const struct mirror_request *r, struct errmsg *why);
 
+/* --- Drains */
+
+/* Tells whether the drain of `n` still has to replace a mirror or standby copy of `v`. Unless the answer is
+ * "done", `text` says what it waits for, or why it has failed. */
+enum outcome_state drain_judge_copies(struct plan *p, const struct volume *v, const struct node *n,
+                                      struct errmsg *text);
+
 /* --- Reconcile passes */
 
 void copies_reported(struct plan *p, const struct id *node, const struct copy_report *r);

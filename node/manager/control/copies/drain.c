@@ -1,5 +1,6 @@
 /* Begins the moves (move.c) that take the volumes off a node whose availability is `drain`. A node
- * that merely shuts down is not drained in this sense, and no move begins for it.
+ * that merely shuts down is not drained in this sense, and no move begins for it. Mirrors and standby
+ * copies leave too (mirror_placement.c, standby.c), unless the drain is that of a reboot.
  *
  * A drain stores no state of its own. Its state follows from the volume's present move and from the
  * outcome of the last move, so a new leader continues where the previous leader stopped.
@@ -20,8 +21,23 @@
  *   - The failures of one drain do not count against a later drain. */
 #include <string.h>
 
-#include "node/manager/control/copies/impl.h"
-#include "node/shared/object/volume_mirror.h"
+#include "node/manager/control/copies/mirror.h"
+
+/* Returns the node's step in a reboot that is in progress, or NULL. */
+static const struct node_step *reboot_step_of(const struct store *s, const struct id *node)
+{
+    struct store_iter it;
+    const struct maintenance *m = object_maintenance(store_first(s, OBJECT_MAINTENANCE, &it));
+
+    if (m == NULL || m->action != MAINTENANCE_REBOOT || m->state != MAINTENANCE_RUNNING)
+        return NULL;
+    for (size_t i = 0; i < m->steps.count; i++)
+        if (id_equal(&m->steps.items[i].node_id, node))
+            return &m->steps.items[i];
+    return NULL;
+}
+
+/* --- Volumes that the node holds */
 
 /* Returns whether the volume is a cache. The claim does not record that, so the newest task that
  * has mounted the volume on the holder decides. */
@@ -152,4 +168,95 @@ void drain_volume(struct plan *p, const struct volume *v)
                          &(struct volume_move){
                              .copy = { .node_id = target->id, .max_pause = group_max_pause(p, &g) },
                              .is_drain = true });
+}
+
+/* --- Mirrors and standby copies */
+
+/* A node that reboots is back sooner than a new copy would be complete. */
+bool drain_moves_copies(const struct store *s, const struct node *n)
+{
+    const struct node_step *step;
+
+    if (n == NULL || n->spec.availability != AVAILABILITY_DRAIN)
+        return false;
+    step = reboot_step_of(s, &n->id);
+    return step == NULL || step->availability == AVAILABILITY_DRAIN ||
+           (step->phase != NODE_STEP_DRAINING && step->phase != NODE_STEP_REBOOTING);
+}
+
+/* Returns whether the volume has moved away from `n`. The move may have used up its second copy,
+ * without leaving a former copy on record. */
+static bool has_left(const struct plan *p, const struct volume *v, const struct node *n)
+{
+    struct store_iter it;
+
+    STORE_EACH_OF_NODE (&it, p->store, &n->id, t) {
+        const struct task_volume *used = task_volume_find(&t->volumes, v->name);
+
+        if (used != NULL && used->epoch + 1 == v->epoch)
+            return true;
+    }
+    return false;
+}
+
+static enum outcome_state judge_old(const struct volume *v, const struct node *n, const char *what,
+                                    const struct node *successor, struct errmsg *text)
+{
+    if (successor == NULL && v->move == NULL) {
+        errmsg_prefix(text, 0, "the %s of volume %s is still on %s", what, v->name, node_name(n));
+        return OUTCOME_FAILED;
+    }
+    errmsg_set(text, 0, "waiting for the %s of volume %s to leave %s", what, v->name, node_name(n));
+    return OUTCOME_IN_PROGRESS;
+}
+
+static enum outcome_state judge_new(const struct volume *v, const char *what, const char *error,
+                                    struct errmsg *text)
+{
+    if (!str_is_empty(error)) {
+        errmsg_set(text, 0, "the new %s of volume %s is not complete: %s", what, v->name, error);
+        return OUTCOME_FAILED;
+    }
+    errmsg_set(text, 0, "waiting for the new %s of volume %s", what, v->name);
+    return OUTCOME_IN_PROGRESS;
+}
+
+static enum outcome_state judge_mirror(struct plan *p, const struct volume *v, const struct node *n,
+                                       struct errmsg *text)
+{
+    const struct volume_mirror *m = v->mirror;
+
+    if (!volume_is_mirrored(v))
+        return OUTCOME_DONE;
+    if (id_equal(&m->set.mirror.node_id, &n->id))
+        return judge_old(v, n, "mirror", mirror_choose_successor(p, v, text), text);
+    if (m->set.is_in_sync || !(id_equal(&m->former.node_id, &n->id) ||
+                               (m->alone_since <= v->last_move.ended_at && has_left(p, v, n))))
+        return OUTCOME_DONE;
+    return judge_new(v, "mirror", str_or(m->of_holder.error, m->of_mirror.error), text);
+}
+
+static enum outcome_state judge_standby(struct plan *p, const struct volume *v,
+                                        const struct node *n, struct errmsg *text)
+{
+    const struct volume_standby *s = v->standby;
+
+    if (s == NULL)
+        return OUTCOME_DONE;
+    if (id_equal(&s->copy.node_id, &n->id))
+        return judge_old(v, n, "standby copy", standby_choose_successor(p, v, text), text);
+    if (s->taken_at != 0 || !(id_equal(&s->former.node_id, &n->id) || has_left(p, v, n)))
+        return OUTCOME_DONE;
+    return judge_new(v, "standby copy", s->copy.error, text);
+}
+
+enum outcome_state drain_judge_copies(struct plan *p, const struct volume *v, const struct node *n,
+                                      struct errmsg *text)
+{
+    enum outcome_state state;
+
+    if (!drain_moves_copies(p->store, n))
+        return OUTCOME_DONE;
+    state = judge_mirror(p, v, n, text);
+    return state == OUTCOME_DONE ? judge_standby(p, v, n, text) : state;
 }

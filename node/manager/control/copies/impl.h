@@ -90,6 +90,11 @@ void adoption_failed(struct plan *p, struct volume *v);
 /* drain.c, standby.c */
 const struct node *standby_choose_node(struct plan *p,
                                        const struct volume *v); /* NULL: none suits */
+/* For a standby node that is drained or lost; NULL: the copy has to stay, and `why` says why. */
+const struct node *standby_choose_successor(struct plan *p, const struct volume *v,
+                                            struct errmsg *why);
+/* Whether mirrors and standby copies are to leave the node. Accepts NULL. */
+bool drain_moves_copies(const struct store *s, const struct node *n);
 void standby_replace_lost(struct plan *p, const struct volume *v);
 void standby_forget_copy(struct plan *p, struct volume *v, const struct id *copy_id);
 void drain_volume(struct plan *p, const struct volume *v);

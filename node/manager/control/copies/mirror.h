@@ -11,6 +11,9 @@
 /* Returns a node for a new mirror of `v`, or NULL with the reason in `why`. */
 const struct node *mirror_choose_node(struct plan *p, const struct group *g, const struct volume *v,
                                       struct errmsg *why);
+/* The same for a mirror on a drained node, which is given up only for a node that has room. */
+const struct node *mirror_choose_successor(struct plan *p, const struct volume *v,
+                                           struct errmsg *why);
 void mirror_place_group(struct plan *p, const struct group *g, struct id node);
 /* Tracks whether the mirror is fit to take over, and replaces a mirror that is missing, has been unfit for too
  * long, or is not on the target of a move. */

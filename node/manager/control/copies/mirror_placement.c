@@ -13,6 +13,8 @@
  *     mirror may be the last copy of the data.
  *   - A mirror that receives the writes is replaced only by one that is not hindered. Otherwise two
  *     hindered nodes would take turns, with a full copy each time.
+ *   - A mirror leaves a drained node at once, but only for a node with room, and only if no write
+ *     would wait for the new mirror.
  *   - A replaced mirror that may be whole is kept until its successor is in sync. If the holder is
  *     lost before then, the former mirror becomes an ordinary volume of its node. */
 #include <string.h>
@@ -195,6 +197,61 @@ static bool is_overdue(struct plan *p, const struct volume *v)
                                                LABEL_MIRROR_REPLACE_DELAY));
 }
 
+static bool needs_both(const struct plan *p, const struct group *g)
+{
+    for (size_t i = 0; i < g->count; i++) {
+        const struct volume *v = plan_get_volume(p, &g->volumes[i]);
+
+        if (volume_is_mirrored(v) && v->mirror->set.needs_both && v->mirror->set.is_in_sync)
+            return true;
+    }
+    return false;
+}
+
+const struct node *mirror_choose_successor(struct plan *p, const struct volume *v,
+                                           struct errmsg *why)
+{
+    const struct group g = group_by_tasks(p, v);
+    const struct node *next;
+
+    if (!mirror_may_be_replaced(p, v)) {
+        errmsg_set(why, 0, "its holder is down or has a fault; see `shoal volume status %s`",
+                   v->name);
+        return NULL;
+    }
+    next = mirror_choose_node(p, &g, v, why);
+    if (store_count(p->store, OBJECT_NODE) <= 2)
+        errmsg_set(why, 0, "the cluster has no third node; add one");
+    else if (next == NULL)
+        errmsg_prefix(why, 0, "no other node can take it");
+    else if (rank_of(p, &g, next).room == ROOM_LACKING)
+        errmsg_set(why, 0, "no other node has room for it; free some disk space, or add a node");
+    else if (needs_both(p, &g))
+        errmsg_set(why, 0,
+                   "with --min-copies 2, writes would wait until a new mirror is in sync; `shoal "
+                   "volume mirror %s %s` accepts that",
+                   v->name, node_name(next));
+    else
+        return next;
+    return NULL;
+}
+
+/* A drained node will not recover, so there is nothing to wait for. Only a new holder gets the time to
+ * mount the volume first. Returns whether the mirror was replaced. */
+static bool leave_drained_node(struct plan *p, const struct volume *v, const struct node *present)
+{
+    const struct node *next = drain_moves_copies(p->store, present) && v->mirror->is_mounted
+                                  ? mirror_choose_successor(p, v, &(struct errmsg){ "" })
+                                  : NULL;
+    struct group g;
+
+    if (next == NULL)
+        return false;
+    g = group_by_tasks(p, v);
+    mirror_place_group(p, &g, next->id);
+    return true;
+}
+
 /* Replaces the unfit mirror on node `present`, if the time has come and another node would do better. */
 static void replace_unfit(struct plan *p, const struct volume *v, const struct node *present,
                           bool is_working)
@@ -214,6 +271,8 @@ static void replace_unfit(struct plan *p, const struct volume *v, const struct n
     if (next == NULL)
         return;
     rank = rank_of(p, &g, next);
+    if (m->set.is_in_sync && rank.room == ROOM_LACKING)
+        return;
     /* A node that could not make the image has nothing to recover, so a node with more room follows at
      * once. Without that condition, nodes that all refuse would be tried in a tight loop. */
     if (is_due ? !(is_working && rank.is_hindered) : rank.room < rank_of(p, &g, present).room)
@@ -254,7 +313,7 @@ void mirror_follow_fitness(struct plan *p, struct volume *v)
             mirror_replace(p, v, v->move->copy.node_id);
     } else if (n == NULL) {
         place_missing(p, v);
-    } else if (!is_fit) {
+    } else if (!is_fit && !leave_drained_node(p, v, n)) {
         replace_unfit(p, v, n, is_working);
     }
 }

@@ -15,8 +15,8 @@
  *   - A copy is not refreshed if its epoch differs from the claim's, or if the volume's data is
  *     missing or abandoned. The copy may be all that is left, so only a user can overwrite it.
  *   - When the standby node changes, the former copy stays until the new copy is complete.
- *   - A standby node that is removed, or down for long, is replaced only while the holder has the
- *     data that was copied.
+ *   - A standby node that is removed, drained or down for long is replaced only while the holder
+ *     has the data that was copied.
  *   - The copies of a task's volumes on one node are refreshed together or not at all. A database
  *     with its log on a second volume can start only from copies of the same moment.
  *   - A refresh yields to a move or a restore, and is due again as soon as that operation ends. */
@@ -233,19 +233,37 @@ const struct node *standby_choose_node(struct plan *p, const struct volume *v)
     return best;
 }
 
-/* Chooses another standby node if the present node is removed or has been down for long. */
+/* Unless the holder can supply the same data again, the present copy may be the last one, and must
+ * stay on record. */
+static bool may_be_replaced(const struct plan *p, const struct volume *v)
+{
+    return v->standby->copy.epoch == v->epoch && v->state == VOLUME_BOUND &&
+           volume_has_source(p, v);
+}
+
+const struct node *standby_choose_successor(struct plan *p, const struct volume *v,
+                                            struct errmsg *why)
+{
+    if (!may_be_replaced(p, v)) {
+        errmsg_set(why, 0, "it may be the last copy of its data; see `shoal volume status %s`",
+                   v->name);
+        return NULL;
+    }
+    errmsg_set(why, 0, "no other node can take it; add one that can run its tasks");
+    return standby_choose_node(p, v);
+}
+
+/* Chooses another standby node if the present node is removed, is drained, or has been down for long. */
 void standby_replace_lost(struct plan *p, const struct volume *seen)
 {
     const struct node *n;
     struct volume *v;
 
-    /* Unless the holder can supply the same data again, the copy on the lost node may be the last
-     * one, and must stay on record. */
-    if (seen->standby == NULL || seen->standby->copy.epoch != seen->epoch || seen->move != NULL ||
-        seen->state != VOLUME_BOUND || !volume_has_source(p, seen))
+    if (seen->standby == NULL || seen->move != NULL || !may_be_replaced(p, seen))
         return;
     n = plan_get_node(p, &seen->standby->copy.node_id);
-    if (n != NULL && !(node_is_down(n) && plan_is_due(p, n->status.since + LOST_AFTER_NS)))
+    if (n != NULL && !drain_moves_copies(p->store, n) &&
+        !(node_is_down(n) && plan_is_due(p, n->status.since + LOST_AFTER_NS)))
         return;
     n = standby_choose_node(p, seen);
     if (n == NULL || (v = plan_edit_volume(p, &seen->id)) == NULL)

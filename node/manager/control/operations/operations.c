@@ -12,6 +12,7 @@
 #include "base/err.h"
 #include "base/text/parse.h"
 #include "base/utf8.h"
+#include "node/manager/control/copies/copies.h"
 #include "node/manager/control/explain/explain.h"
 #include "node/manager/control/explain/health.h"
 #include "node/manager/control/explain/moments.h"
@@ -384,6 +385,39 @@ static int examine_drains(struct walk *w)
     return 0;
 }
 
+/* A node that could take a copy may still be deleting an earlier one. */
+#define OBSTACLE_COUNTS_AFTER_NS (3 * (int64_t)NS_PER_S)
+
+/* For a node that is empty otherwise. The first failure, or else the first wait, becomes the message. */
+static int add_copies(const struct walk *w, const struct node *n, struct operation *op)
+{
+    struct store_iter it;
+    struct plan p;
+    int rc = 0;
+
+    plan_init(&p, w->store, (struct control_time){ .wall = w->now }, NULL);
+    STORE_EACH (&it, w->store, OBJECT_VOLUME, struct volume, v) {
+        struct errmsg text;
+        enum outcome_state state = drain_judge_copies(&p, v, n, &text);
+
+        if (rc < 0 || state == OUTCOME_DONE)
+            continue;
+        if (state == OUTCOME_FAILED &&
+            w->now - MAX(n->updated_at, v->last_move.ended_at) < OBSTACLE_COUNTS_AFTER_NS) {
+            state = OUTCOME_IN_PROGRESS;
+            errmsg_set(&text, 0, "waiting for the copies of volume %s", v->name);
+        }
+        utf8_repair(text.text);
+        if (op->state == OUTCOME_DONE || (state == OUTCOME_FAILED && op->state != state))
+            rc = operation_say(op, state, "%s", text.text);
+        else if (state == OUTCOME_FAILED && op->details.count < OPERATION_DETAILS_MAX)
+            rc = str_list_append(&op->details, text.text);
+    }
+    rc = p.err < 0 ? p.err : rc;
+    plan_deinit(&p);
+    return rc < 0 || op->state == OUTCOME_DONE ? rc : str_set(&op->phase, "moving copies");
+}
+
 static int derive_drain(struct walk *w, const struct object *o, struct operation *op)
 {
     const struct node *n = object_node(o);
@@ -392,7 +426,9 @@ static int derive_drain(struct walk *w, const struct object *o, struct operation
     if (n->spec.availability == AVAILABILITY_DRAIN && w->drains.count == 0 && examine_drains(w) < 0)
         return -ENOMEM;
     d = drain_of(w, &n->id);
-    return operation_of_drain(op, n, d == NULL ? &(struct drain_remains){ 0 } : &d->left, w->now);
+    if (operation_of_drain(op, n, d == NULL ? &(struct drain_remains){ 0 } : &d->left, w->now) < 0)
+        return -ENOMEM;
+    return op->state == OUTCOME_DONE ? add_copies(w, n, op) : 0;
 }
 
 /* --- The cluster */

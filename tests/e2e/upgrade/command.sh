@@ -54,7 +54,7 @@ expect_within 60 grep -q '^asking\|^h4: ' "$WORK/first"
 kill "$client"
 expect_error "an upgrade is in progress" shoal 1 node reboot --all
 expect_error "incomplete: these nodes were skipped: h5" shoal "$first_leader" upgrade
-expect_match "^h5: skipped: it is down"
+expect_match "^h5: skipped: the node is down"
 for i in 1 2 3 4; do expect_prints "$NEW" version_on 1 "$i"; done
 # By the time at which each has saved its previous version.
 order=$(stat -c '%.Y %n' "$WORK"/[1-4]/state/upgrade/job/saved | sort -n | sed 's|.*/\([1-4]\)/state/.*|\1|' | paste -sd ' ')

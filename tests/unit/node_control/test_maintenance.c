@@ -518,7 +518,7 @@ TEST(test_a_node_that_stays_away_stops_the_run)
     assert_int_equal(reboot_all(false), 0);
     run_until(3, NODE_STEP_REBOOTING);
     switch_off(3);
-    expect_end(MAINTENANCE_STOPPED, "h4: after 15 minutes it has not come back");
+    expect_end(MAINTENANCE_STOPPED, "h4: after 15 minutes the node has not come back");
     assert_int_equal(node_at(3)->spec.availability, AVAILABILITY_ACTIVE);
 }
 

@@ -23,7 +23,7 @@ static bool has_target(const struct round *r, const char *version)
 static void choose_file(struct round *r, struct node_step *v, const char *description)
 {
     const char *names[MAINTENANCE_FILES_MAX] = { NULL };
-    char why[RELEASE_WHY_CAP] = "its description of its system cannot be read";
+    char why[RELEASE_WHY_CAP] = "the node's description of its system cannot be read";
     struct release_machine machine;
     int chosen = ERR_MALFORMED;
 
@@ -43,10 +43,10 @@ static void evaluate_silence(struct round *r, struct node_step *v, const struct 
         node_step_enter(r, v, NODE_STEP_FAILED,
                         "this manager does not answer; see its daemon's log");
     else if (node_is_down(n) && has_target(r, n->description.engine.version))
-        node_step_enter(r, v, NODE_STEP_UNNEEDED, "it is down, and already had this version");
+        node_step_enter(r, v, NODE_STEP_UNNEEDED, "the node is down, and already had this version");
     else
         node_step_enter(r, v, NODE_STEP_SKIPPED,
-                        node_is_down(n) ? "it is down" : "it does not answer");
+                        node_is_down(n) ? "the node is down" : "the node does not answer");
 }
 
 static void evaluate_node(struct round *r, struct node_step *v, const struct watch *w)
@@ -55,7 +55,7 @@ static void evaluate_node(struct round *r, struct node_step *v, const struct wat
     const struct maintenance_answer *a = &w->answer;
 
     if (n == NULL)
-        node_step_enter(r, v, NODE_STEP_UNNEEDED, "it was removed");
+        node_step_enter(r, v, NODE_STEP_UNNEEDED, "the node was removed");
     else if (!has_answered(w))
         evaluate_silence(r, v, n);
     else if (a->outcome == COMMAND_PENDING)
@@ -67,9 +67,10 @@ static void evaluate_node(struct round *r, struct node_step *v, const struct wat
         node_step_enter(r, v, a->outcome == COMMAND_DECLINED ? NODE_STEP_SKIPPED : NODE_STEP_FAILED,
                         str_or_empty(a->message));
     else if (node_manages(n) && store_the_cluster(r->store)->spec.encryption.auto_lock)
-        node_step_enter(r, v, NODE_STEP_SKIPPED,
-                        "with autolock it would wait for `shoal unlock`; upgrade or reboot this "
-                        "manager by hand");
+        node_step_enter(
+            r, v, NODE_STEP_SKIPPED,
+            "with autolock the daemon would wait for `shoal unlock`; upgrade or reboot this "
+            "manager by hand");
     else if (r->next.action == MAINTENANCE_UPGRADE)
         choose_file(r, v, str_or_empty(a->machine));
 }

@@ -163,7 +163,7 @@ static void note_other_versions(struct round *r)
         else if (v == NULL && (v = node_step_add(&r->next, n)) == NULL)
             r->err = -ENOMEM;
         if (v != NULL && v->phase != NODE_STEP_SKIPPED)
-            node_step_enter(r, v, NODE_STEP_SKIPPED, "it has another version");
+            node_step_enter(r, v, NODE_STEP_SKIPPED, "the node has another version");
     }
 }
 
@@ -203,9 +203,9 @@ static void begin_next(struct round *r)
             (!is_shared || active >= MAINTENANCE_WORKERS_MAX || !may_run_in_parallel(r, v)))
             return;
         if (n == NULL) {
-            node_step_enter(r, v, NODE_STEP_UNNEEDED, "it was removed");
+            node_step_enter(r, v, NODE_STEP_UNNEEDED, "the node was removed");
         } else if (node_is_down(n)) {
-            node_step_enter(r, v, NODE_STEP_SKIPPED, "it is down");
+            node_step_enter(r, v, NODE_STEP_SKIPPED, "the node is down");
         } else {
             is_shared = may_run_in_parallel(r, v);
             node_step_begin(r, v, n);
@@ -218,7 +218,7 @@ static void begin_next(struct round *r)
 
 static void advance(struct round *r)
 {
-    static const char void_text[] = "the cluster was restored from a backup since it began";
+    static const char void_text[] = "the cluster was restored from a backup since the run began";
     bool is_void = store_the_cluster(r->store)->epoch != r->next.epoch;
 
     if (is_void)

@@ -94,7 +94,7 @@ static bool may_stop(struct round *r, struct node_step *v, struct watch *w, cons
         (void)snprintf(why, sizeof(why), "manager %s is unreachable", node_name(lost));
     } else if (r->host->voters > 0 && r->host->voters < MANAGERS_TO_SPARE_ONE &&
                r->next.action == MAINTENANCE_REBOOT && !r->next.is_forced) {
-        (void)snprintf(why, sizeof(why), "its reboot would cost the majority of the managers");
+        (void)snprintf(why, sizeof(why), "this reboot would cost the majority of the managers");
     } else if (leads) {
         (void)snprintf(why, sizeof(why), "no other manager has taken over as the leader");
         r->host->hand_over(r->host->ctx);
@@ -179,7 +179,7 @@ static void drain(struct round *r, struct node_step *v, struct watch *w, const s
         w->stuck_since = r->host->now;
     is_stuck = r->host->now - w->stuck_since >= STUCK_NS;
     if (n->spec.availability != AVAILABILITY_DRAIN) {
-        node_step_give_up(r, v, "a user has ended its drain");
+        node_step_give_up(r, v, "a user has ended the drain");
     } else if (left.stuck != NULL && is_stuck && !r->next.is_forced) {
         refuse_outage(r, v, left.stuck);
     } else if ((is_stuck || (left.tasks == 0 && !left.is_copying)) && is_fresh(r, w) &&
@@ -203,20 +203,21 @@ static void resume(struct round *r, struct node_step *v, const struct watch *w)
     STORE_EACH_OF_NODE (&it, r->store, &v->node_id, t)
         is_starting = is_starting || (task_is_live(t) && t->status.state < TASK_RUNNING);
     if (waited >= RESUME_MAX_NS)
-        node_step_give_up(r, v, "it has rebooted, but its tasks do not start; see `shoal doctor`");
+        node_step_give_up(r, v,
+                          "the node has rebooted, but its tasks do not start; see `shoal doctor`");
     else if (waited >= RESUME_MIN_NS && !is_starting)
         node_step_enter(r, v, NODE_STEP_DONE, "");
 }
 
 static void time_out(struct round *r, struct node_step *v, const struct watch *w)
 {
-    const char *what = "it has not come back as a ready node; look at that machine";
+    const char *what = "the node has not come back as ready; look at that machine";
     char why[MAINTENANCE_TEXT_MAX];
 
     if (v->phase == NODE_STEP_FETCHING)
-        what = str_or(w->answer.message, "it has not received its release file");
+        what = str_or(w->answer.message, "the node has not received its release file");
     if (v->phase == NODE_STEP_DRAINING)
-        what = "its tasks have not left; see `shoal doctor`";
+        what = "the tasks have not left the node; see `shoal doctor`";
     (void)snprintf(why, sizeof(why), "after %d minutes %s", PHASE_MINUTES, what);
     node_step_give_up(r, v, why);
 }
@@ -228,11 +229,11 @@ void node_step_continue(struct round *r, struct node_step *v, struct watch *w)
     enum command_outcome outcome = is_fresh(r, w) ? w->answer.outcome : COMMAND_PENDING;
 
     if (n == NULL)
-        node_step_give_up(r, v, "it was removed");
+        node_step_give_up(r, v, "the node was removed");
     else if (can_leave && round_is_halted(r))
         leave(r, v, NODE_STEP_WAITING, "");
     else if (can_leave && node_is_down(n))
-        leave(r, v, NODE_STEP_SKIPPED, "it is down");
+        leave(r, v, NODE_STEP_SKIPPED, "the node is down");
     else if (outcome == COMMAND_FAILED || outcome == COMMAND_DECLINED)
         node_step_give_up(r, v, str_or_empty(w->answer.message));
     else if (r->host->now - w->since >= PHASE_NS)

@@ -180,7 +180,7 @@ int admit_maintenance(struct admit *a, const struct maintenance_request *r, cons
 int admit_maintenance_stop(struct admit *a)
 {
     const struct maintenance *m = maintenance_in_progress(a->store);
-    char reason[] = "a user has stopped it";
+    char reason[] = "a user has stopped the run";
     struct maintenance stopped;
 
     if (m == NULL)

@@ -171,6 +171,23 @@ TEST(test_a_reboot_leaves_a_mirror_in_place)
     assert_drain(t.mirror, OUTCOME_DONE, "");
 }
 
+TEST(test_in_a_reboot_a_volume_goes_to_a_node_that_has_had_its_turn)
+{
+    for (size_t mirrored = 0; mirrored <= 2; mirrored += 2)
+        for (size_t distance = 1; distance < NODES; distance++) {
+            size_t done;
+
+            begin_plain();
+            if (mirrored > 0)
+                mirror_volumes(mirrored);
+            done = (t.holder + distance) % NODES;
+            drain_for_reboot(t.holder, done);
+            run(10);
+            assert_held_by(done);
+            world_deinit(&t.l.w);
+        }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -185,6 +202,7 @@ int main(void)
             test_a_drain_replaces_a_standby_copy_and_keeps_the_old_one_meanwhile, end),
         cmocka_unit_test_teardown(test_a_standby_copy_without_another_node_is_named, end),
         cmocka_unit_test_teardown(test_a_reboot_leaves_a_mirror_in_place, end),
+        cmocka_unit_test(test_in_a_reboot_a_volume_goes_to_a_node_that_has_had_its_turn),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -7,6 +7,7 @@
 #include "node/manager/control/maintenance/coordinator.h"
 #include "node/manager/control/maintenance/request.h"
 #include "node/shared/object/capability.h"
+#include "node/shared/object/volume_mirror.h"
 #include "node/shared/release/release.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_cluster.h"
@@ -41,6 +42,7 @@ static struct {
     unsigned loss;
     bool is_handing_over;
     bool is_cramped; /* tasks have no other node */
+    bool is_slow;    /* new tasks do not pass their health check */
     size_t most_active;
 } s;
 
@@ -264,6 +266,17 @@ static void check_step(const struct maintenance *before, const struct maintenanc
     }
 }
 
+/* Agents that stop tasks, and start none. */
+static void stop_tasks(void)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s.w.store, OBJECT_TASK, struct task, t)
+        if (t->desired_state >= TASK_SHUTDOWN && !task_state_is_terminal(t->status.state))
+            world_report(&s.w, t, TASK_SHUTDOWN, 0);
+    (void)world_settle(&s.w);
+}
+
 static void tick(void)
 {
     const struct coordinator_host host = { .self = s.w.nodes[s.leader],
@@ -284,7 +297,9 @@ static void tick(void)
     if (s.is_handing_over || !is_up(s.leader) || chance(s.loss / 5))
         elect_another();
     world_advance(&s.w, TICK);
-    if (!chance(s.loss))
+    if (s.is_slow)
+        stop_tasks();
+    else if (!chance(s.loss))
         world_agents(&s.w);
     for (size_t i = 0; i < s.count; i++)
         tick_machine(i);
@@ -611,6 +626,93 @@ TEST(test_a_task_that_cannot_leave_stops_only_by_force)
     assert_true(s.w.now.mono - began < 120 * NS_PER_S);
 }
 
+static void reboot_slowly(void)
+{
+    char *nodes[] = { unconst("h2"), unconst("h3") };
+
+    cluster(3, 3);
+    world_agents(&s.w);
+    s.is_slow = true;
+    assert_int_equal(
+        ask(&(struct maintenance_request){ .action = MAINTENANCE_REBOOT, .nodes = { nodes, 2 } }),
+        0);
+    run_until(1, NODE_STEP_RESUMING);
+}
+
+TEST(test_a_reboot_waits_for_the_services_that_it_has_displaced)
+{
+    reboot_slowly();
+    for (int64_t waited = 0; waited < 600 * SECOND; waited += TICK)
+        tick();
+    assert_int_equal(phase_of(stored(), 1), NODE_STEP_RESUMING);
+    expect_text(stored()->steps.items[0].message, "service web is not healthy again");
+    s.is_slow = false;
+    expect_end(MAINTENANCE_DONE, "");
+}
+
+TEST(test_a_service_that_does_not_recover_stops_the_reboot)
+{
+    reboot_slowly();
+    expect_end(MAINTENANCE_STOPPED, "after 15 minutes service web is not healthy again");
+    assert_int_equal(s.machines[0].boots + s.machines[2].boots, 0);
+}
+
+TEST(test_a_service_that_was_broken_before_does_not_hold_a_reboot_up)
+{
+    cluster(3, 3); /* the tasks of web have not started yet */
+    s.is_slow = true;
+    assert_int_equal(reboot_all(false), 0);
+    expect_end(MAINTENANCE_DONE, "");
+}
+
+TEST(test_a_reboot_takes_the_holder_of_a_volume_after_the_nodes_that_can_receive_it)
+{
+    enum { NONE = NODES_MAX };
+    static const struct {
+        const char *rule;
+        size_t holders[4], mirrors[4], first;
+    } rows[] = {
+        { "a worker is first", { NONE }, { NONE }, 3 },
+        { "unless it holds a volume", { 3, 2, NONE }, { NONE, NONE }, 1 },
+        { "even the leader comes before holders", { 1, 2, 3, NONE }, { NONE, NONE, NONE }, 0 },
+        { "a holder waits for the node of its mirror", { 0, 1, 2, 3 }, { 2, 2, NONE, 2 }, 2 },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct coordinator_host host = { .voters = 3,
+                                         .is_reachable = is_reachable,
+                                         .send = take_command };
+
+        cluster(3, 4);
+        assert_int_equal(reboot_all(false), 0);
+        while (stored()->state == MAINTENANCE_CHECKING)
+            tick();
+        for (size_t k = 0; k < 4 && rows[i].holders[k] != NONE; k++) {
+            struct volume_mirror m = { 0 };
+            struct volume v = { .id = s.w.nodes[k],
+                                .name = (char[]){ (char)('a' + k), '\0' },
+                                .node_id = s.w.nodes[rows[i].holders[k]],
+                                .state = VOLUME_BOUND };
+
+            if (rows[i].mirrors[k] != NONE) {
+                m.set.mirror.node_id = s.w.nodes[rows[i].mirrors[k]];
+                v.mirror = &m;
+            }
+            assert_int_equal(
+                world_apply(&s.w, transaction_create(world_admit(&s.w)->out, OBJECT_VOLUME,
+                                                     volume_object(&v))),
+                0);
+        }
+        host.self = s.w.nodes[0];
+        host.now = s.w.now.mono;
+        assert_int_equal(
+            world_apply(&s.w, coordinator_pass(&s.coordinator, &host, world_admit(&s.w))), 0);
+        if (phase_of(stored(), rows[i].first) != NODE_STEP_DRAINING)
+            fail_msg("%s", rows[i].rule);
+        (void)tear_down(NULL);
+    }
+}
+
 TEST(test_a_node_that_cannot_store_the_run_is_not_promoted)
 {
     cluster(1, 2);
@@ -692,6 +794,13 @@ int main(void)
         cmocka_unit_test_teardown(test_a_reboot_costs_the_majority_only_by_force, tear_down),
         cmocka_unit_test_teardown(test_a_node_that_cannot_store_the_run_is_not_promoted, tear_down),
         cmocka_unit_test_teardown(test_a_task_that_cannot_leave_stops_only_by_force, tear_down),
+        cmocka_unit_test_teardown(test_a_reboot_waits_for_the_services_that_it_has_displaced,
+                                  tear_down),
+        cmocka_unit_test_teardown(test_a_service_that_does_not_recover_stops_the_reboot, tear_down),
+        cmocka_unit_test_teardown(test_a_service_that_was_broken_before_does_not_hold_a_reboot_up,
+                                  tear_down),
+        cmocka_unit_test(
+            test_a_reboot_takes_the_holder_of_a_volume_after_the_nodes_that_can_receive_it),
         cmocka_unit_test(test_messages_keep_their_bytes),
         cmocka_unit_test(test_order_of_versions),
     };

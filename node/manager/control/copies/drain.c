@@ -70,29 +70,63 @@ static size_t load_of(const struct plan *p, const struct node *n)
     return load;
 }
 
-/* Returns the target for the group, or NULL with the reason in `why`. The node of the volume's
- * mirror is best, since it has the data already. Otherwise the node with the least load wins. The
- * target of the last move ranks last, so that a retry does not run into the same fault. */
+/* What speaks against a target, the weightiest first. */
+struct rank {
+    bool has_failed;    /* a retry would run into the same fault */
+    bool lacks_room;    /* for a new mirror, or that would make writes wait */
+    bool awaits_reboot; /* the volume would have to move again */
+    bool needs_copy;    /* the node of the mirror has the data already */
+    size_t load;
+};
+
+static struct rank rank_of(const struct plan *p, const struct volume *v, const struct node *n)
+{
+    const struct volume_mirror *m = volume_is_mirrored(v) ? v->mirror : NULL;
+    const struct node_step *step = reboot_step_of(p->store, &n->id);
+    const bool has_mirror = m != NULL && id_equal(&m->set.mirror.node_id, &n->id);
+
+    return (struct rank){
+        .has_failed = !has_mirror && id_equal(&n->id, &v->last_move.node_id),
+        .lacks_room = m != NULL && !has_mirror &&
+                      (m->set.needs_both || node_room_for(n, m->set.size) == ROOM_LACKING),
+        .awaits_reboot = step != NULL && step->phase == NODE_STEP_WAITING,
+        .needs_copy = !has_mirror,
+        .load = load_of(p, n),
+    };
+}
+
+static bool ranks_before(const struct rank *a, const struct rank *b)
+{
+    if (a->has_failed != b->has_failed)
+        return b->has_failed;
+    if (a->lacks_room != b->lacks_room)
+        return b->lacks_room;
+    if (a->awaits_reboot != b->awaits_reboot)
+        return b->awaits_reboot;
+    if (a->needs_copy != b->needs_copy)
+        return b->needs_copy;
+    return a->load < b->load;
+}
+
+/* Returns the target for the group, or NULL with the reason in `why`. */
 static const struct node *choose_target(struct plan *p, const struct group *g,
                                         const struct volume *v, struct errmsg *why)
 {
     const struct node *best = NULL;
-    size_t least = SIZE_MAX;
+    struct rank best_rank = { 0 };
     struct store_iter it;
 
     errmsg_set(why, 0, "the cluster has no other node");
     STORE_EACH (&it, p->store, OBJECT_NODE, struct node, stored) {
         const struct node *n = plan_get_node(p, &stored->id);
-        size_t load;
+        struct rank rank;
 
         if (n == NULL || id_equal(&n->id, &v->node_id) || check_move_target(p, g, n, why) < 0)
             continue;
-        if (volume_is_mirrored(v) && id_equal(&v->mirror->set.mirror.node_id, &n->id))
-            return n;
-        load = id_equal(&n->id, &v->last_move.node_id) ? SIZE_MAX - 1 : load_of(p, n);
-        if (load < least) {
+        rank = rank_of(p, v, n);
+        if (best == NULL || ranks_before(&rank, &best_rank)) {
             best = n;
-            least = load;
+            best_rank = rank;
         }
     }
     return best;

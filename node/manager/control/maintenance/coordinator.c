@@ -6,7 +6,7 @@
  *        `-> refused                  no node was changed
  *
  * Invariants:
- *   - Workers come first, then followers, then the leader.
+ *   - Workers come first, then followers, then the leader. In a reboot, the volumes of the nodes count before that.
  *   - Nodes go one at a time. Only workers whose file has succeeded on another node upgrade in parallel.
  *   - After a failure no further node begins, and the run ends when those in progress have ended.
  *   - A run is done only if every node is. */
@@ -19,6 +19,7 @@
 #include "base/invariant.h"
 #include "node/manager/control/maintenance/impl.h"
 #include "node/manager/control/maintenance/request.h"
+#include "node/shared/object/volume_mirror.h"
 
 /* --- Watches */
 
@@ -129,17 +130,59 @@ static bool may_run_in_parallel(const struct round *r, const struct node_step *v
     return false;
 }
 
+/* What speaks against a node as the next one, the weightiest first. A volume moves only once if it
+ * can go to a node that has rebooted already. So nodes without volumes come first, and the node of a
+ * mirror comes before the holder. */
+struct burden {
+    size_t early_mirrors; /* its volumes whose mirror is on a node that has yet to reboot */
+    size_t volumes;
+    enum rank rank;
+};
+
+static struct burden burden_of(struct round *r, const struct node_step *v)
+{
+    struct burden b = { .rank = rank_of(r, v) };
+    struct store_iter it;
+
+    if (r->next.action != MAINTENANCE_REBOOT)
+        return b;
+    STORE_EACH (&it, r->store, OBJECT_VOLUME, struct volume, volume) {
+        const struct node_step *mirror;
+
+        if (volume->state != VOLUME_BOUND || !id_equal(&volume->node_id, &v->node_id))
+            continue;
+        mirror = volume_is_mirrored(volume)
+                     ? node_step_find(&r->next, &volume->mirror->set.mirror.node_id)
+                     : NULL;
+        b.early_mirrors += mirror != NULL && mirror->phase == NODE_STEP_WAITING;
+        b.volumes++;
+    }
+    return b;
+}
+
+static bool is_lighter(const struct burden *a, const struct burden *b)
+{
+    if (a->early_mirrors != b->early_mirrors)
+        return a->early_mirrors < b->early_mirrors;
+    return a->volumes != b->volumes ? a->volumes < b->volumes : a->rank < b->rank;
+}
+
 static struct node_step *first_waiting(struct round *r)
 {
+    struct burden best = { SIZE_MAX, SIZE_MAX, RANK_NONE };
     struct node_step *first = NULL;
-    enum rank best = RANK_NONE;
 
-    for (size_t i = 0; i < r->next.steps.count && best != RANK_WORKER; i++) {
+    for (size_t i = 0; i < r->next.steps.count && (best.volumes > 0 || best.rank != RANK_WORKER);
+         i++) {
         struct node_step *v = &r->next.steps.items[i];
+        struct burden b;
 
-        if (v->phase == NODE_STEP_WAITING && rank_of(r, v) < best) {
+        if (v->phase != NODE_STEP_WAITING)
+            continue;
+        b = burden_of(r, v);
+        if (is_lighter(&b, &best)) {
             first = v;
-            best = rank_of(r, v);
+            best = b;
         }
     }
     return first;
@@ -196,6 +239,8 @@ static void begin_next(struct round *r)
             active++;
             is_shared = is_shared && may_run_in_parallel(r, &r->next.steps.items[i]);
         }
+    if (active > 0 && !is_shared)
+        return;
     while (!round_is_halted(r) && (v = first_waiting(r)) != NULL) {
         const struct node *n = store_node(r->store, &v->node_id);
 
@@ -260,7 +305,7 @@ static void check_beginning(const struct round *r, const struct node_step *begun
     for (size_t i = 0; i < r->next.steps.count; i++) {
         const struct node_step *other = &r->next.steps.items[i];
 
-        if (other->phase == NODE_STEP_WAITING)
+        if (other->phase == NODE_STEP_WAITING && r->next.action == MAINTENANCE_UPGRADE)
             CHECK(rank_of(r, other) >= rank_of(r, begun));
         if (other != begun && node_step_is_active(other))
             CHECK(may_run_in_parallel(r, begun) && may_run_in_parallel(r, other));

@@ -12,10 +12,12 @@
 struct watch {
     struct id node;
     enum node_step_phase phase;
-    mono_ns since;       /* the phase began, or a drain has progressed */
+    mono_ns since;       /* the phase began, or has progressed */
     mono_ns held_since;  /* a manager waits for the others; 0: it does not */
     mono_ns stuck_since; /* none of the tasks that a drain has left is on its way */
     size_t tasks;        /* that a drain had left */
+    uint64_t least_left; /* the lowest answer of displaced_left(); 0: none yet */
+    mono_ns lacked_at;   /* the last time at which that was not 0 */
     struct maintenance_answer answer;
     mono_ns heard_at;
 };
@@ -64,6 +66,13 @@ const struct node *round_unreachable_manager(const struct round *r); /* NULL: no
 
 /* --- check.c: from CHECKING to RUNNING or REFUSED */
 void check_nodes(struct round *r);
+
+/* --- displaced.c */
+
+/* Before the drain: records the services that are ready on the node, and its mirrors that are in sync. */
+void displaced_note(struct round *r, struct node_step *v);
+/* Returns 0 if they all work again. Otherwise the number falls as they progress, and `what` names one. */
+uint64_t displaced_left(const struct round *r, const struct node_step *v, struct errmsg *what);
 
 /* --- node_step.c */
 void node_step_begin(struct round *r, struct node_step *v, const struct node *n);

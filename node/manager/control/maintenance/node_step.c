@@ -60,6 +60,7 @@ void node_step_begin(struct round *r, struct node_step *v, const struct node *n)
         return;
     }
     v->availability = n->spec.availability;
+    displaced_note(r, v);
     set_availability(r, n, AVAILABILITY_DRAIN);
     node_step_enter(r, v, NODE_STEP_DRAINING, "");
 }
@@ -193,13 +194,33 @@ static void drain(struct round *r, struct node_step *v, struct watch *w, const s
 
 /* --- Afterwards */
 
-/* So that the next drain does not stop the last running task of a global service. */
-static void resume(struct round *r, struct node_step *v, const struct watch *w)
+/* A database may need minutes to start, so this wait has the limit of a whole phase. It ends when a
+ * user stops the run. */
+static bool awaits_displaced(struct round *r, struct node_step *v, struct watch *w)
 {
-    mono_ns waited = r->host->now - w->since;
+    struct errmsg what;
+    const uint64_t left = round_is_halted(r) ? 0 : displaced_left(r, v, &what);
+
+    node_step_enter(r, v, NODE_STEP_RESUMING, left == 0 ? "" : what.text);
+    if (left == 0)
+        return false;
+    if (w->least_left == 0 || left < w->least_left) {
+        w->least_left = left;
+        w->since = r->host->now;
+    }
+    w->lacked_at = r->host->now;
+    return true;
+}
+
+/* So that the next drain does not stop the last running task of a service. */
+static void resume(struct round *r, struct node_step *v, struct watch *w)
+{
+    mono_ns waited = r->host->now - MAX(w->since, w->lacked_at);
     struct store_iter it;
     bool is_starting = false;
 
+    if (awaits_displaced(r, v, w))
+        return;
     STORE_EACH_OF_NODE (&it, r->store, &v->node_id, t)
         is_starting = is_starting || (task_is_live(t) && t->status.state < TASK_RUNNING);
     if (waited >= RESUME_MAX_NS)
@@ -218,7 +239,10 @@ static void time_out(struct round *r, struct node_step *v, const struct watch *w
         what = str_or(w->answer.message, "the node has not received its release file");
     if (v->phase == NODE_STEP_DRAINING)
         what = "the tasks have not left the node; see `shoal doctor`";
-    (void)snprintf(why, sizeof(why), "after %d minutes %s", PHASE_MINUTES, what);
+    if (v->phase == NODE_STEP_RESUMING)
+        what = str_or(v->message, "the tasks of the node have not started");
+    (void)snprintf(why, sizeof(why), "after %d minutes %s%s", PHASE_MINUTES, what,
+                   v->phase == NODE_STEP_RESUMING ? "; see `shoal doctor`" : "");
     node_step_give_up(r, v, why);
 }
 

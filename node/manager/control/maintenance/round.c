@@ -78,6 +78,8 @@ void node_step_enter(struct round *r, struct node_step *v, enum node_step_phase 
 {
     v->phase = phase;
     set_message(r, &v->message, message);
+    if (!node_step_is_active(v))
+        v->displaced.count = 0; /* its items own no memory */
     if (phase == NODE_STEP_FAILED)
         round_halt(r, "%s: %s", v->name, message);
 }

@@ -88,15 +88,34 @@ TEST(test_a_drain_replaces_a_mirror_and_waits_until_the_new_one_is_in_sync)
     assert_drain(t.mirror, OUTCOME_DONE, "");
 }
 
+/* As if the old holder had only begun to catch up: a partial copy is not kept. */
+static void forget_former_mirrors(void)
+{
+    for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+        struct volume v = *claim_of(&t.l.w, names[i]); /* borrows */
+        struct volume_mirror m = *v.mirror;
+
+        m.former = (struct mirror_copy){ 0 };
+        v.mirror = &m;
+        store_as(OBJECT_VOLUME, volume_object(&v));
+    }
+}
+
 TEST(test_a_drained_holder_does_not_stay_as_the_mirror)
 {
     begin(2);
-    t.is_silent[t.third] = true;
-    t.says[t.holder].is_partial = true;
     drain(t.holder);
+    for (int i = 0; i < 10 && holder(&t.l) != t.mirror; i++)
+        run(1);
+    t.is_cut[0] = t.is_cut[1] = true;
+    t.is_unmounted[0] = t.is_unmounted[1] = true;
+    run(3);
+    assert_int_equal(mirror_node("a"), t.holder); /* until the new holder has mounted the volume */
+    t.is_unmounted[0] = t.is_unmounted[1] = false;
     assert_held_by(t.mirror);
+    forget_former_mirrors();
     assert_drain(t.holder, OUTCOME_IN_PROGRESS, "waiting for the new mirror");
-    t.is_silent[t.third] = false;
+    t.is_cut[0] = t.is_cut[1] = false;
     run(5);
     assert_int_equal(mirror_node("a"), t.third);
     assert_drain(t.holder, OUTCOME_DONE, "");

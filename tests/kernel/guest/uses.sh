@@ -26,7 +26,7 @@ cluster_join 1
 for i in 1 2; do expect_exit 0 whole_shoal "$i" image import "$WORK/image.tar" web:1; done
 expect_absent 'module|mirror' whole_shoal 1 doctor
 
-say "-- a mirrored volume: conversion, a freeze, growth under a mount, checksums, e2fsck and a failover"
+say "-- a mirrored volume: conversion, a freeze, growth under a mount, checksums, write-back, e2fsck and a failover"
 expect_exit 0 shoal 2 volume create data
 echo before >"$(data_on 2)/plain"
 expect_match_within 30 '^data +h2 +local' shoal 1 volume ls --cluster
@@ -41,7 +41,14 @@ expect_prints "$task" rows 1 db
 expect_success '^[3-6][0-9]{7}$' sh -c 'echo $(($(stat -fc "%b * %S" "$0")))' "$(mounted_on 2)"
 echo after | dd of="$(mounted_on 2)/mirrored" conv=fsync status=none
 expect_success 'both copies of volume data are intact$' shoal 1 volume verify data
-echo planted >/sys/fs/ext4/loop*/trigger_fs_error
+expect_exit 0 shoal 1 volume mirror --writes sync data
+expect_success ' rw,sync,' cat "/proc/$(cat "$WORK/2/mounts.pid")/mountinfo"
+expect_exit 0 shoal 1 volume mirror --writes async data
+expect_match_within 30 'unsynced writes reach the mirror within' shoal 1 volume status data
+for limit in /sys/block/loop7*/bdi/strict_limit; do # since Linux 6.2
+    [ ! -e "$limit" ] || [ ! -e "${limit%/bdi/*}/loop" ] || expect_prints 1 cat "$limit"
+done
+echo planted >"$(echo /sys/fs/ext4/loop*)/trigger_fs_error"
 expect_match_within 30 '"Outcome": *"(clean|repaired)"' shoal 1 volume status --format json data
 
 say "-- networks with and without encryption, names, rules, a published port and a floating address"
@@ -109,9 +116,11 @@ expect_prints built run built sh -c '[ ! -e /bin/seq ] && cat /new'
 
 say "-- the holder of the volume is lost"
 expect_mirror_on 1
+echo unsynced >"$(mounted_on 2)/unsynced"
+sleep # the promised second
 host_kill 2
 expect_within 60 db_is_on 1
-expect_prints $'before\nafter' cat "$(mounted_on 1)"/{plain,mirrored}
+expect_prints $'before\nafter\nunsynced' cat "$(mounted_on 1)"/{plain,mirrored,unsynced}
 
 say "-- doctor names a module that the kernel lacks, and a node that cannot mount a mirror"
 modprobe -r nf_conntrack_netlink

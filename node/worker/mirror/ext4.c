@@ -82,6 +82,24 @@ static int take_device(int control, int number, int file, const char *name)
     return rc;
 }
 
+/* The device also works without these settings, as where /sys is read-only. */
+static void tune_device(int number)
+{
+    static const struct {
+        const char *file;
+        int value;
+    } settings[] = {
+        /* While its flushes wait, it must leave memory for the daemon that ends the wait. */
+        { "bdi/max_ratio", 10 },
+        { "queue/nr_requests", EXT4_REQUESTS_MAX },
+        { "queue/max_sectors_kb", EXT4_REQUEST_KIB },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(settings); i++)
+        IGNORE(file_write(path_of("/sys/block/loop%d/%s", number, settings[i].file).text,
+                          slice_of_str(path_of("%d", settings[i].value).text), 0));
+}
+
 static int take_any_device(int file, struct path *out_name, struct errmsg *why)
 {
     int control = open("/dev/loop-control", O_RDWR | O_CLOEXEC), rc = -EBUSY, vanished = 0;
@@ -95,10 +113,8 @@ static int take_any_device(int file, struct path *out_name, struct errmsg *why)
         /* Another process may have removed the new device. But in some containers /dev shows none. */
         if ((rc == -ENOENT || rc == -ENXIO) && ++vanished < VANISHED_MAX)
             rc = -EBUSY;
-        /* While its flushes wait, it must leave memory for the daemon that ends the wait. */
         if (rc >= 0)
-            IGNORE(file_write(path_of("/sys/block/loop%d/bdi/max_ratio", i).text,
-                              slice_of_str("10"), 0));
+            tune_device(i);
     }
     close(control);
     return rc < 0 ? errmsg_system(why, rc, "cannot make the loop device %s", out_name->text) : rc;

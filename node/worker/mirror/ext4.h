@@ -8,6 +8,10 @@
 #define EXT4_DATA_DIR \
     "data" /* not the root, where lost+found would keep a database from starting */
 
+/* The queue of a loop device is so short that the copy's process can take all its writes, and get to the reads. */
+#define EXT4_REQUESTS_MAX 20
+#define EXT4_REQUEST_KIB  256
+
 /* The file must be all zeros. The file system gets a copy of the directory `contents`; NULL: it is empty. */
 NODISCARD int ext4_format(const char *file, const char *contents, struct errmsg *why);
 

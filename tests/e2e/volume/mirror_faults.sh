@@ -80,7 +80,11 @@ done
 
 say "-- the mirror hangs; then the holder's process is killed"
 hung=$(mirror_pid 3)
+head -c 16M /dev/urandom >"$WORK/bulk"
 kill -STOP "$hung"
+# It is more than the connection takes, so the holder has to set writes aside.
+expect_exit 0 dd if="$WORK/bulk" of="$(mounted_on 2)/.bulk" bs=4M oflag=direct
+expect_exit 0 cmp "$WORK/bulk" "$(mounted_on 2)/.bulk"
 expect_match_within 30 'is not connected' shoal 1 volume status data
 expect_writes
 first=$(task)

@@ -1,7 +1,10 @@
 /* Serves the kernel's reads, writes and flushes through FUSE.
  *
  * A flush fails only by the end of the session: after one answer of ENOSYS, the kernel would report success
- * without asking. There is no fallocate(), so the kernel writes zeros itself, and never frees the image's space. */
+ * without asking. There is no fallocate(), so the kernel writes zeros itself, and never frees the image's space.
+ *
+ * Reads and writes come through one queue. So a write for which the link has no room is set aside, unanswered, and the
+ * reads behind it are served. A flush need not wait for such a write, because it covers only those that have returned. */
 #include "node/worker/mirror/program/device.h"
 
 #include <errno.h>
@@ -21,6 +24,14 @@ struct held_read {
     size_t len;
 };
 
+/* A write that waits for the link, or for a disk. */
+struct held_write {
+    fuse_req_t request;
+    uint64_t offset;
+    size_t len;
+    uint8_t data[DEVICE_IO_LEN_MAX];
+};
+
 static struct {
     struct replica *replica;
     struct fuse_session *session;
@@ -32,6 +43,8 @@ static struct {
     size_t waiting_count;
     struct held_read held[64];
     size_t held_count;
+    struct held_write writes[EXT4_REQUESTS_MAX + 1]; /* a ring; the loop device cannot fill it */
+    size_t first_write, write_count;
     uint8_t data[DEVICE_IO_LEN_MAX];
 } device;
 
@@ -83,13 +96,45 @@ static void on_read(fuse_req_t req, UNUSED fuse_ino_t ino, size_t len, off_t off
         device.held[device.held_count++] = r;
 }
 
+static void answer_write(fuse_req_t req, uint64_t offset, struct slice data)
+{
+    if (device.is_ending || data.len > DEVICE_IO_LEN_MAX ||
+        replica_write(device.replica, offset, data) < 0)
+        (void)fuse_reply_err(req, EIO);
+    else
+        (void)fuse_reply_write(req, data.len);
+}
+
 static void on_write(fuse_req_t req, UNUSED fuse_ino_t ino, const char *data, size_t len,
                      off_t offset, UNUSED struct fuse_file_info *file)
 {
-    if (replica_write(device.replica, (uint64_t)offset, slice_of(data, len)) < 0)
-        (void)fuse_reply_err(req, EIO);
-    else
-        (void)fuse_reply_write(req, len);
+    struct held_write *w =
+        &device.writes[(device.first_write + device.write_count) % ARRAY_LEN(device.writes)];
+
+    if (len > sizeof(w->data) || (device.write_count == 0 && replica_can_write(device.replica))) {
+        answer_write(req, (uint64_t)offset, slice_of(data, len));
+        return;
+    }
+    w->request = req;
+    w->offset = (uint64_t)offset;
+    w->len = len;
+    memcpy(w->data, data, len);
+    device.write_count++;
+}
+
+/* Returns whether it has answered any. */
+static bool answer_held_writes(void)
+{
+    const size_t count_before = device.write_count;
+
+    while (device.write_count > 0 && (device.is_ending || replica_can_write(device.replica))) {
+        const struct held_write *w = &device.writes[device.first_write];
+
+        answer_write(w->request, w->offset, slice_of(w->data, w->len));
+        device.first_write = (device.first_write + 1) % ARRAY_LEN(device.writes);
+        device.write_count--;
+    }
+    return device.write_count < count_before;
 }
 
 static void on_fsync(fuse_req_t req, UNUSED fuse_ino_t ino, UNUSED int only_data,
@@ -140,7 +185,8 @@ void device_detach(void)
 int device_fd(void)
 {
     return device_is_attached() && device.waiting_count < ARRAY_LEN(device.waiting) &&
-                   device.held_count < ARRAY_LEN(device.held) && replica_can_write(device.replica)
+                   device.held_count < ARRAY_LEN(device.held) &&
+                   device.write_count < ARRAY_LEN(device.writes)
                ? fuse_session_fd(device.session)
                : -1;
 }
@@ -158,6 +204,7 @@ void device_read(void)
 bool device_step(void)
 {
     const size_t held_before = device.held_count;
+    const bool has_written = answer_held_writes();
 
     device.held_count = 0;
     for (size_t i = 0; i < held_before; i++)
@@ -171,8 +218,9 @@ bool device_step(void)
         device.awaited[i] = device.awaited[device.waiting_count];
     }
     if (device.is_ending && device.session != NULL) {
+        (void)answer_held_writes();           /* a read may just have failed the disk */
         fuse_session_destroy(device.session); /* closes the only descriptor, so the kernel aborts */
         device.session = NULL;
     }
-    return device.held_count > 0 && replica_needs_step(device.replica);
+    return has_written || (device.held_count > 0 && replica_needs_step(device.replica));
 }

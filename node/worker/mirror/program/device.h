@@ -5,9 +5,10 @@
 #ifndef NODE_WORKER_MIRROR_PROGRAM_DEVICE_H
 #define NODE_WORKER_MIRROR_PROGRAM_DEVICE_H
 
+#include "node/worker/mirror/ext4.h"
 #include "node/worker/mirror/protocol/replica.h"
 
-#define DEVICE_IO_LEN_MAX (256 * KIB)
+#define DEVICE_IO_LEN_MAX (EXT4_REQUEST_KIB * KIB)
 
 /* A process has one device. Takes `fd`, and closes it if it cannot serve it. */
 void device_attach(struct replica *r, int fd);

@@ -24,6 +24,7 @@
 #include "node/daemon/maintenance/machine.h"
 #include "node/daemon/member/member.h"
 #include "node/daemon/periodic_tasks.h"
+#include "node/daemon/resident.h"
 #include "node/daemon/shutdown.h"
 #include "node/shared/options/help.h"
 #include "node/worker/host/api_socket.h"
@@ -622,6 +623,7 @@ int daemon_main(int argc, char **argv, const char *commit)
         return shutdown_main(&d->options);
     if (sd_notify_is_expected() && guard_start(&d->options) < 0)
         return 1;
+    resident_keep_code();
     if (lock_state(&d->options, &d->state_lock) < 0 || start(d) < 0)
         return 1;
     run_loop(d);

@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
-# stock.sh [debian12|debian13|oldest]: boots that kernel of Debian under qemu, and runs guest/uses.sh on it.
+# stock.sh [debian12|debian13|oldest] [pressure]: boots that kernel of Debian under qemu, and runs guest/uses.sh on it.
 #
 # The machine has no disk and no network card: its files are this machine's programs, in memory. Its clock counts
 # the emulated instructions and skips idle time, so the load of this machine changes no timeout in it.
+#
+# With the second argument `pressure`, it runs guest/pressure.sh, which is a measurement. That machine has little memory,
+# and its programs are on a disk, so that the kernel can evict them. Its clock is the real one, as a disk needs.
 set -euo pipefail
 PATH=$PATH:/usr/sbin:/sbin
 cd "$(dirname "$0")"
@@ -27,7 +30,7 @@ add_programs() { # DIRECTORY PROGRAM..: with their libraries
 add_modules() {
     local release
     release=$(ls "$kernel/lib/modules")
-    { grep -oP '^ +\{ "\K\w+' ../../node/shared/object/kernel_modules.c && echo brd crc32c; } |
+    { grep -oP '^ +\{ "\K\w+' ../../node/shared/object/kernel_modules.c && echo brd crc32c virtio_pci virtio_blk; } |
         xargs modprobe -a -d "$kernel" -S "$release" -C /dev/null --show-depends | grep -oP 'lib/modules/\S+' | sort -u |
         (cd "$kernel" && xargs cp --parents -t "$root" "lib/modules/$release"/modules.{builtin,builtin.modinfo,order})
     depmod -b "$root" "$release"
@@ -55,9 +58,15 @@ make_root() {
 kernel=$(bash lib_fetch.sh "${1:-debian12}")
 make_root
 (cd "$root" && find . | cpio -o -H newc --quiet) >"$work/initrd"
+machine=(-m 2048 -icount 'shift=0,sleep=off' -rtc clock=vm)
+if [ "${2:-}" = pressure ]; then
+    truncate -s 8G "$work/disk"
+    machine=(-m 512 -drive "file=$work/disk,format=raw,if=virtio,cache=unsafe,throttling.iops-total=1000,throttling.bps-total=100000000")
+fi
 # With random addresses, qemu would translate each program again at each of its starts.
-timeout 2400 qemu-system-x86_64 -machine q35 -accel tcg -cpu Westmere,+rdrand -m 2048 -icount shift=0,sleep=off \
-    -rtc clock=vm -nodefaults -no-user-config -no-reboot -display none -serial stdio -kernel "$kernel/vmlinuz" \
-    -initrd "$work/initrd" -append 'console=ttyS0 quiet norandmaps mitigations=off panic=-1 random.trust_cpu=on cryptomgr.notests' \
+timeout 2400 qemu-system-x86_64 -machine q35 -accel tcg -cpu Westmere,+rdrand "${machine[@]}" \
+    -nodefaults -no-user-config -no-reboot -display none -serial stdio -kernel "$kernel/vmlinuz" \
+    -initrd "$work/initrd" \
+    -append "console=ttyS0 quiet norandmaps mitigations=off panic=-1 random.trust_cpu=on cryptomgr.notests SCRIPT=${2:-uses}" \
     </dev/null | sed -u 's/\r$//' | tee "$work/console"
 grep -qx 'the script has exited with 0' "$work/console" || { echo "FAILED: see the console above" && exit 1; }

@@ -25,6 +25,7 @@ tar -C "$WORK/root" -cf "$WORK/image.tar" .
 cluster_join 1
 for i in 1 2; do expect_exit 0 whole_shoal "$i" image import "$WORK/image.tar" web:1; done
 expect_absent 'module|mirror' whole_shoal 1 doctor
+expect_success '^VmLck:\s+[1-9]' cat "/proc/$(cat "$WORK/1/pid")/status"
 
 say "-- a mirrored volume: conversion, a freeze, growth under a mount, checksums, write-back, e2fsck and a failover"
 expect_exit 0 shoal 2 volume create data
@@ -45,9 +46,9 @@ expect_exit 0 shoal 1 volume mirror --writes sync data
 expect_success ' rw,sync,' cat "/proc/$(cat "$WORK/2/mounts.pid")/mountinfo"
 expect_exit 0 shoal 1 volume mirror --writes async data
 expect_match_within 30 'unsynced writes reach the mirror within' shoal 1 volume status data
-for limit in /sys/block/loop7*/bdi/strict_limit; do # since Linux 6.2
-    [ ! -e "$limit" ] || [ ! -e "${limit%/bdi/*}/loop" ] || expect_prints 1 cat "$limit"
-done
+device=/sys/dev/block/$(stat -c %Hd:%Ld "$(mounted_on 2)")
+[ ! -e "$device/bdi/strict_limit" ] || expect_prints 1 cat "$device/bdi/strict_limit" # since Linux 6.2
+expect_prints $'20\n256' cat "$device"/queue/{nr_requests,max_sectors_kb}
 echo planted >"$(echo /sys/fs/ext4/loop*)/trigger_fs_error"
 expect_match_within 30 '"Outcome": *"(clean|repaired)"' shoal 1 volume status --format json data
 

@@ -1,6 +1,7 @@
 /* Starts the program `shoal-mirror`, which only the daemon runs. */
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "base/sys/process.h"
@@ -23,6 +24,7 @@ static int write_back(const char *dir, const char *target, struct errmsg *why)
     (void)setsid();
     /* It needs CAP_SYS_RESOURCE, and the daemon warns if it lacks that. */
     IGNORE(file_write("/proc/self/oom_score_adj", slice_of_str("-1000"), 0));
+    (void)mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT); /* needs CAP_IPC_LOCK */
     return write_back_run(dir, target, why);
 }
 

@@ -92,8 +92,9 @@ static int precopy_in(struct copy *c, const char *inner)
     int rc = check_fits(c, inner);
 
     /* A round may fail where one copy of all files succeeds: rsync needs room for both versions of a changed
-     * file. The image is then filled again, once the tasks have stopped. */
-    if (rc == 0 && send_live_into(c, inner) < 0) {
+     * file. The image is then filled again, once the tasks have stopped. A round that a changed
+     * command has cancelled is no failure: the next command begins the rounds again. */
+    if (rc == 0 && send_live_into(c, inner) < 0 && !c->job.is_cancelled) {
         log_warn("volumes", "volume %s: all files will be copied while its tasks are stopped: %s",
                  c->report.command.volume, c->job.errmsg.text);
         baseline_clear(&c->baseline);

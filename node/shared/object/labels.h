@@ -75,6 +75,7 @@ struct service_spec;
 #define LABEL_VOLUME_MIRROR             "shoal.volume.mirror"
 #define LABEL_VOLUME_MIRROR_WRITES      "shoal.volume.mirror.writes"
 #define LABEL_VOLUME_EXPIRES            "shoal.volume.expires"
+#define LABEL_SURVIVE                   "shoal.survive"
 #define LABEL_VOLUME_TWO_WRITERS        "shoal.volume.two-writers"
 #define LABEL_VOLUME_MAX_PAUSE          "shoal.volume.max-pause"
 #define LABEL_ZONE                      "shoal.zone"
@@ -263,6 +264,9 @@ NODISCARD int labels_warn_of_service(const struct service_spec *spec, struct str
     X(LABEL_HTTPS_HOSTS, LABEL_ON_SERVICE, "", "", "", \
       "serve https://HOST on every node from the tasks' HTTP port, by default 80", \
       LABEL_IS_LIST("HOST[:PORT]"), .own_option = "publish-host") \
+    X(LABEL_SURVIVE, LABEL_ON_SERVICE, "false", "", "", \
+      "the service is to survive the loss of any machine: Shoal mirrors its volumes, and chooses their sizes", \
+      LABEL_IS_FLAG, LABEL_NEEDS(ONLINE_MIRRORS)) \
     X(LABEL_VOLUME_TWO_WRITERS, LABEL_ON_SERVICE, "false", "", "", \
       "two tasks may safely write to the service's volumes at once, so start-first causes no " \
       "warning", \

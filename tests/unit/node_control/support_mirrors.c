@@ -62,6 +62,12 @@ void answer_all(void)
         volume_each_command(claim_of(&t.l.w, names[t.l.volume]), answer, &t.l);
 }
 
+void answer_for(const struct volume *v)
+{
+    t.l.volume = 0;
+    volume_each_command(v, answer, &t.l);
+}
+
 void run(int seconds)
 {
     for (int i = 0; i < seconds; i++) {

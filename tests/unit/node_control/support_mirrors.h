@@ -27,6 +27,7 @@ void begin(size_t mirrored);       /* does both */
 int end(void **state);
 
 void answer_all(void);
+void answer_for(const struct volume *v); /* of any name; the switches of the first volume apply */
 void run(int seconds);
 int ask(const char *name, struct mirror_request r);
 

@@ -68,15 +68,17 @@ int check_mirror_labels(struct admit *a, const struct service_spec *spec)
         alone.spec.task.container =
             &(struct task_container){ .mounts = { &c->mounts.items[i], 1 } };
         w = volumes_of_slot(&p, &alone, 1);
-        if (w.count > 0 && !w.items[0].is_shared && !w.items[0].is_cache)
+        if (w.count > 0 && !w.items[0].is_cache && w.items[0].is_of_replicas)
+            rc = check_managers_have(a, CAPABILITY_ONLINE_MIRRORS,
+                                     "mirrored volumes with several replicas");
+        else if (w.count > 0 && !w.items[0].is_cache)
             rc = check_managers_have(a, CAPABILITY_MIRRORS, "mirrored volumes");
         else
             rc = p.err < 0 ? p.err
                            : refuse(a, ERR_INVALID,
                                     "ContainerSpec.Mounts: %.100s: " LABEL_VOLUME_MIRROR
-                                    " needs a named volume of one replica, "
-                                    "which is not a cache and has no mount options; for more "
-                                    "replicas, put {{.Task.Slot}} into its name",
+                                    " needs a service that is not global, and a named volume "
+                                    "that is not a cache and has no mount options",
                                     str_or_empty(c->mounts.items[i].target));
     }
     plan_deinit(&p);

@@ -320,6 +320,7 @@ bool copies_reconcile(struct plan *p)
     struct store_iter it;
 
     protection_reconcile(p);
+    gather_holders(p);
     mirrors_follow_waiting_tasks(p);
     STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, v)
         if (p->err == 0 && plan_get_volume(p, &v->id) != NULL && reconcile_volume(p, v->id))

@@ -26,6 +26,10 @@ struct mirror_request;
 NODISCARD int mirror_request(struct plan *p, const struct volume *v, const struct node *on,
                              const struct mirror_request *r, struct errmsg *why);
 
+/* For a plan that is never stored, and in which the holder of the mirrored volume is down. Fails the volume's
+ * group over if a report of its mirror would, and counts the volumes as mounted on their new holder. */
+NODISCARD int mirror_rehearse_failover(struct plan *p, const struct volume *v, struct errmsg *why);
+
 /* --- Drains */
 
 /* Tells whether the drain of `n` still has to replace a mirror or standby copy of `v`. Unless the answer is

@@ -24,6 +24,13 @@ bool mirror_may_be_replaced(const struct plan *p, const struct volume *v);
 void mirror_replace(struct plan *p, struct volume *v, struct id node);
 void mirror_abandon(struct plan *p, struct volume *v, struct id node);
 
+/* gather.c */
+
+/* Moves volumes to one node, for a task of a service that is to survive and mounts volumes of two nodes. */
+void gather_holders(struct plan *p);
+/* Puts the mirrors of such a service's group on one node. `v` is the group's first volume. */
+void gather_mirrors(struct plan *p, const struct group *g, const struct volume *v);
+
 /* mirror.c */
 void mirror_give_up(struct plan *p, struct volume *v, const char *failure);
 void mirror_reconcile(struct plan *p, const struct id *volume);

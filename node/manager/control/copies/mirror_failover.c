@@ -254,6 +254,23 @@ static void check_automatic_failover(struct plan *p, const struct group *g, cons
     }
 }
 
+int mirror_rehearse_failover(struct plan *p, const struct volume *v, struct errmsg *why)
+{
+    const struct node *n = plan_get_node(p, &v->mirror->set.mirror.node_id);
+    const struct group g = group_by_tasks(p, v);
+    struct volume *each;
+
+    if (check_mounting_target(p, &g, n, why) < 0 || check_together(p, &g, &n->id, why) < 0)
+        return ERR_CONFLICT;
+    if (!should_fail_over(p, &g, v))
+        return errmsg_set(why, ERR_CONFLICT,
+                          "it, or another volume of its tasks, is not ready to fail over");
+    (void)fail_over(p, &g);
+    for (size_t i = 0; (each = group_edit(p, &g, i)) != NULL; i++)
+        each->mirror->is_mounted = true;
+    return 0;
+}
+
 int mirror_force_failover(struct plan *p, const struct volume *v, struct id *out_id,
                           struct errmsg *why)
 {
@@ -328,8 +345,6 @@ static void set_newer_mirror_aside(struct plan *p, struct volume *v)
 static int check_quorum(const struct plan *p, const struct volume *v, struct errmsg *why)
 {
     const struct node *holder = plan_get_node(p, &v->node_id);
-    struct store_iter it;
-    size_t others = 0;
 
     if (holder == NULL || holder->spec.role != ROLE_MANAGER)
         return 0;
@@ -338,10 +353,7 @@ static int check_quorum(const struct plan *p, const struct volume *v, struct err
                           "the managers have no quorum without its holder %s; use three managers, "
                           "or move the volume to a worker",
                           v->node_name);
-    STORE_EACH (&it, p->store, OBJECT_NODE, struct node, n)
-        others +=
-            n->spec.role == ROLE_MANAGER && !node_is_down(n) && !id_equal(&n->id, &holder->id);
-    if (others > nodes_count_managers(p->store) / 2)
+    if (nodes_have_quorum_without(p->store, holder))
         return 0;
     return errmsg_set(
         why, ERR_CONFLICT,
@@ -388,6 +400,8 @@ static void follow_mirror(struct plan *p, struct volume *v, const struct mirror_
         } else {
             (void)check_quorum(p, v, &why);
         }
+    } else if (!m->is_misplaced) {
+        gather_mirrors(p, &g, v);
     }
     copy_set_error(p, &m->obstacle, why.text);
 }

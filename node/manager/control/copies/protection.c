@@ -20,6 +20,7 @@
 
 #include "base/err.h"
 #include "node/manager/control/copies/impl.h"
+#include "node/manager/control/volumes/mirror_size.h"
 #include "node/shared/object/mirror_writes.h"
 
 /* --- What the labels ask for */
@@ -128,9 +129,11 @@ static void add_service(struct plan *p, struct wish *w, const struct service *s,
         add_asker(w, &w->standby, s, interval != 0, interval == w->interval);
         w->interval = interval;
     }
-    if (str_map_get(labels, LABEL_VOLUME_MIRROR) != NULL)
+    if (str_map_get(labels, LABEL_VOLUME_MIRROR) != NULL || service_is_to_survive(&s->spec))
         w->has_mirror_label = true;
-    if (mount->mirror_size > w->mirror.mirror_size)
+    /* A size that a user has given ends the automatic growth. */
+    if (mount->mirror_size > w->mirror.mirror_size ||
+        (mount->mirror_size != 0 && w->mirror.is_sized_by_shoal))
         w->mirror = *mount;
 }
 
@@ -234,6 +237,16 @@ static void follow_standby(struct plan *p, struct volume *v, struct wish *w)
     }
 }
 
+static void follow_mirror_label(struct plan *p, const struct volume *v,
+                                const struct wanted_volume *w, const struct node *holder)
+{
+    struct wanted_volume sized = mirror_size_at_first(p, w, holder);
+
+    if (w->is_sized_by_shoal && volume_is_mirrored(v))
+        sized.mirror_size = mirror_size_next(p, v);
+    volume_follow_label(p, &sized, holder);
+}
+
 /* Applies the service's label for a mirror. The scheduler applies it when it places a task, but
  * changing a service's label restarts no task, so this pass has to notice the change. */
 static void follow_mirror(struct plan *p, struct volume *v, struct wish *w)
@@ -248,7 +261,7 @@ static void follow_mirror(struct plan *p, struct volume *v, struct wish *w)
         /* A conversion to plain files that has begun must finish before the label applies again. */
         if (!is_ending && check_mirrors(holder, &w->problem) == 0 &&
             (volume_is_mirrored(v) || check_converts_to_mirror(holder, &w->problem) == 0))
-            volume_follow_label(p, &w->mirror, holder);
+            follow_mirror_label(p, v, &w->mirror, holder);
     } else if (v->protection.mirror == ORIGIN_LABELS && !w->has_mirror_label) {
         /* The service's label is gone. The mirror stays if the volume's own label asks for it. */
         if (w->mirror.mirror_size != 0 ||
@@ -282,7 +295,8 @@ void protection_reconcile(struct plan *p)
         return;
     asking = group_new(p);
     STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s)
-        if (asking.services != NULL && protection_is_asked(&s->spec))
+        if (asking.services != NULL &&
+            (protection_is_asked(&s->spec) || service_is_to_survive(&s->spec)))
             asking.services[asking.service_count++] = s->id;
     /* An older manager does not know the origins. As the leader, it could not tell settings from
      * labels and settings from commands apart. */

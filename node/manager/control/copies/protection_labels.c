@@ -128,7 +128,7 @@ static int check_volumes(struct plan *p, const struct service *s, struct errmsg 
             return errmsg_set(
                 why, ERR_INVALID,
                 "labels cannot protect volume %s, because several replicas use that name; "
-                "put {{.Task.Slot}} into it",
+                "mirror it, so that they share one directory, or put {{.Task.Slot}} into its name",
                 w->name);
         has_protectable = has_protectable || volume_may_be_claimed(p, w->name);
     }

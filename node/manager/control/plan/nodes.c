@@ -322,6 +322,16 @@ bool node_holds_quorum(const struct store *s, const struct node *n)
     return n->spec.role == ROLE_MANAGER && nodes_count_managers(s) < 3;
 }
 
+bool nodes_have_quorum_without(const struct store *s, const struct node *lost)
+{
+    struct store_iter it;
+    size_t others = 0;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        others += n->spec.role == ROLE_MANAGER && !node_is_down(n) && !id_equal(&n->id, &lost->id);
+    return others > nodes_count_managers(s) / 2;
+}
+
 enum disk_room node_room_for(const struct node *n, uint64_t bytes)
 {
     const uint64_t room = n->description.disk_room, margin = disk_room_margin(room);

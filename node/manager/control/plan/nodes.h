@@ -29,6 +29,9 @@ size_t nodes_count_managers(const struct store *s);
 /* Whether the managers lack a quorum without this node, even while all others are up. */
 bool node_holds_quorum(const struct store *s, const struct node *n);
 
+/* Whether the managers that are up now, other than this node, are a quorum. */
+bool nodes_have_quorum_without(const struct store *s, const struct node *n);
+
 enum disk_room { ROOM_CERTAIN, ROOM_DOUBTFUL, ROOM_LACKING };
 
 /* Whether the node's disk can take so many bytes, by its description. */

@@ -20,9 +20,24 @@ static bool keeps_running(const struct task *t)
     return task_is_live(t) && task_holds_resources(t);
 }
 
-/* Applies the filters to the next task of the service, and counts that task on the candidate. */
+/* Returns how many of the service's tasks would follow the group, which is at least one. Replicas that do not
+ * run now are left out: the node need not be better than the holder. */
+static size_t count_followers(struct plan *p, const struct group *g, const struct service *s)
+{
+    const struct tasks_view tasks = plan_tasks_of_service(p, &s->id);
+    const uint64_t *replicas =
+        s->spec.mode.replicated == NULL ? NULL : s->spec.mode.replicated->replicas;
+    size_t count = 0;
+
+    for (size_t i = 0; i < tasks.count; i++)
+        count += keeps_running(tasks.items[i]) && mounts_group(p, tasks.items[i], g);
+    /* During a start-first update, a slot has two tasks. */
+    return MAX(MIN(count, replicas == NULL ? 1 : *replicas), 1u);
+}
+
+/* Applies the filters to `count` next tasks of the service, and counts them on the candidate. */
 static enum filter try_service(struct plan *p, struct candidate *c, const struct group *g,
-                               const struct service *s)
+                               const struct service *s, size_t count)
 {
     struct task probe = { .service_id = s->id, /* borrows */
                           .slot = 1,
@@ -30,7 +45,7 @@ static enum filter try_service(struct plan *p, struct candidate *c, const struct
                           .labels = s->spec.labels,
                           .ports = s->endpoint.ports };
     struct node_iter it;
-    enum filter filter;
+    enum filter filter = FILTER_COUNT;
 
     c->misfit = filter_misfit(probe.spec.placement, c->node);
     c->service_tasks = 0;
@@ -44,9 +59,11 @@ static enum filter try_service(struct plan *p, struct candidate *c, const struct
         else
             c->service_tasks++;
     }
-    filter = filter_refusal(p, &probe, c, AFTER_STOPS);
-    if (filter == FILTER_COUNT)
+    for (; count > 0 && (filter = filter_refusal(p, &probe, c, AFTER_STOPS)) == FILTER_COUNT;
+         count--) {
         candidate_count_task(c, &probe);
+        c->service_tasks++;
+    }
     return filter;
 }
 
@@ -70,7 +87,9 @@ struct fit schedule_fit(struct plan *p, const struct node *n, const struct group
         failover_room_count_others(p, &c, g);
     for (size_t i = 0; i < g->service_count && fit.filter == FILTER_COUNT; i++) {
         fit.service = store_service(p->store, &g->services[i]);
-        fit.filter = try_service(p, &c, g, fit.service);
+        /* A failover is worth it even if only one replica fits. */
+        fit.filter = try_service(p, &c, g, fit.service,
+                                 question == FIT_AT_ALL ? 1 : count_followers(p, g, fit.service));
     }
     return fit;
 }

@@ -39,6 +39,7 @@ struct candidate {
     bool
         lacks_mirrors; /* the current spec asks for a mirrored volume, which the node cannot mount */
     unsigned holder_drawbacks; /* as the holder of that volume; 0: none */
+    unsigned held_volumes;     /* mirrored ones; counted only for a service that is to survive */
     /* For each spread preference: the service's tasks, without replaced ones, on all nodes that have this
      * node's values up to that preference. Those nodes share the counter. */
     size_t **spread;

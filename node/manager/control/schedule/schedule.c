@@ -12,6 +12,7 @@
 #include "node/manager/control/schedule/impl.h"
 #include "node/manager/control/schedule/reason.h"
 #include "node/manager/control/volumes/claim.h"
+#include "node/manager/control/volumes/mirror_size.h"
 #include "node/manager/control/volumes/pause.h"
 
 #define RECENT_FAILURE_NS   (INT64_C(5) * 60 * 1000000000)
@@ -358,15 +359,36 @@ static bool keeps_failing(const struct candidate *c)
            node_has_effect(c->node, EFFECT_AVOID);
 }
 
+static void count_held_volume(struct schedule *s, const struct volume *v)
+{
+    struct candidate *c = volume_is_mirrored(v) ? schedule_candidate(s, &v->node_id) : NULL;
+
+    if (c != NULL)
+        c->held_volumes++;
+}
+
+/* The volumes that this pass has claimed count too, since a deploy places several services at once. */
+static void count_held_volumes(struct schedule *s, struct plan *p)
+{
+    const struct objects_view all = plan_all(p, OBJECT_VOLUME);
+
+    for (size_t i = 0; i < all.count; i++)
+        count_held_volume(s, object_volume(all.items[i]));
+}
+
 /* Rates each node as the holder of the mirrored volumes that the task asks for. A holder without room
- * could not make the image. A volume whose holder the quorum needs could never fail over. */
+ * could not make the image. A volume whose holder the quorum needs could never fail over. The volumes whose
+ * sizes Shoal chooses are spread, so that the loss of one machine interrupts few of them. */
 static void rate_holders(struct schedule *s, struct plan *p, const struct task *t)
 {
     const struct wanted_volumes wanted = volumes_of_task(p, t);
+    bool spreads = false;
     uint64_t size = 0;
 
-    for (size_t i = 0; i < wanted.count; i++)
+    for (size_t i = 0; i < wanted.count; i++) {
         size += wanted.items[i].mirror_size;
+        spreads = spreads || wanted.items[i].is_sized_by_shoal;
+    }
     for (struct candidate *c = s->candidates; c < s->candidates + s->candidate_count; c++) {
         const struct node_problems *problems = &c->node->description.problems;
 
@@ -375,7 +397,10 @@ static void rate_holders(struct schedule *s, struct plan *p, const struct task *
         c->holder_drawbacks = size == 0 ? 0
                                         : 2u * (node_room_for(c->node, size) == ROOM_LACKING) +
                                               node_holds_quorum(p->store, c->node);
+        c->held_volumes = 0;
     }
+    if (spreads)
+        count_held_volumes(s, p);
 }
 
 static void prepare(struct schedule *s, struct plan *p, const struct task *t)
@@ -444,6 +469,8 @@ static int compare_shares(const struct schedule *s, const struct candidate *a,
         return keeps_failing(a) ? 1 : -1;
     if (a->holder_drawbacks != b->holder_drawbacks)
         return a->holder_drawbacks < b->holder_drawbacks ? -1 : 1;
+    if (a->held_volumes != b->held_volumes)
+        return a->held_volumes < b->held_volumes ? -1 : 1;
     for (size_t d = 0; d < s->preferences; d++)
         if (*a->spread[d] != *b->spread[d])
             return *a->spread[d] < *b->spread[d] ? -1 : 1;
@@ -718,8 +745,12 @@ static void decide(struct schedule *s, struct plan *p, const struct task *t)
     } else if (c.how == WAITS || c.how == STOPS_FIRST) {
         wait_at_home(p, t, home, &c);
     } else {
-        for (size_t i = 0; i < tie.wanted.count; i++)
-            volume_follow_label(p, &tie.wanted.items[i], c.candidate->node);
+        for (size_t i = 0; i < tie.wanted.count; i++) {
+            const struct wanted_volume sized =
+                mirror_size_at_first(p, &tie.wanted.items[i], c.candidate->node);
+
+            volume_follow_label(p, &sized, c.candidate->node);
+        }
         if (tie.wanted.count > 0 && task_wait_for_move(p, t))
             return;
         place(s, p, &t->id, c.candidate);

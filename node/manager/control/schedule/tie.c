@@ -105,30 +105,31 @@ static void tie_unclaimed(const struct question *q, struct tie *tie)
 
     if (other != NULL)
         add_copy(q, tie, &other->node_id, PREFERS);
-    if (n != NULL && q->w->is_read_only)
+    if (n != NULL && !wanted_chooses_holder(q->w))
         add_copy(q, tie, &n->id, PREFERS);
     else if (n != NULL)
         v = volume_create(q->p, q->w->name, n);
     if (v != NULL)
         v->state = VOLUME_BOUND;
-    if (!q->w->is_read_only)
+    if (wanted_chooses_holder(q->w))
         follow(q, tie, v);
 }
 
 /* To abandon the holder's data is not to abandon a copy on another node. */
 static void tie_unbound(const struct question *q, struct tie *tie, const struct volume *v)
 {
-    if (q->w->is_read_only)
+    if (!wanted_chooses_holder(q->w))
         return;
     if (q->own != NULL && strcmp(node_name(q->own), v->node_name) != 0)
         add_copy(q, tie, &q->own->id, NEEDS);
     follow(q, tie, v);
 }
 
-/* The service has never used the holder's data, and its placement says that it is not meant to. */
+/* The service has never used the holder's data, and its placement says that it is not meant to. A service
+ * that is to survive gets no second directory of that name, which would have no mirror. */
 static bool is_pinned_apart(const struct question *q, const struct volume *v)
 {
-    if (volume_serves(v, q->t->service_name))
+    if (q->w->is_sized_by_shoal || volume_serves(v, q->t->service_name))
         return false;
     for (size_t i = 0; i < q->s->candidate_count; i++)
         if (id_equal(&q->s->candidates[i].node->id, &v->node_id))

@@ -150,6 +150,15 @@ static uint64_t left_to_mirror(const struct volume_mirror *m)
     return m->set.is_in_sync ? STAGE : 2 * STAGE + (m->remaining == 0 ? m->set.size : m->remaining);
 }
 
+/* A missing quorum does not count, because a stack must stay deployable while a manager is down. */
+static bool cannot_fail_over(const struct store *s, const struct volume *v)
+{
+    const struct node *holder = store_node(s, &v->node_id);
+
+    return !str_is_empty(v->mirror->obstacle) && holder != NULL &&
+           nodes_have_quorum_without(s, holder);
+}
+
 /* The record is the one that `shoal volume mirror` waits for. */
 static void judge_mirror(struct plan *p, const struct asker *a, wall_ns since,
                          struct stack_volume *out)
@@ -181,6 +190,8 @@ static void judge_mirror(struct plan *p, const struct asker *a, wall_ns since,
              str_or(op.message, "its mirror is being prepared"));
     else if (m.set.size < a->mount.mirror_size)
         note_absence(&v, "it is smaller than its label asks", out);
+    else if (a->mount.is_sized_by_shoal && cannot_fail_over(p->store, &v))
+        note(out, VOLUME_UNPROTECTED, 0, m.obstacle);
     else if (is_restarting(p->store, a->service, since))
         note(out, VOLUME_PENDING, 1, "its task is starting again");
     fields_deinit(&operation_type, &op);

@@ -257,7 +257,7 @@ static void adopt(struct plan *p, const struct task *t)
 
         if (w->is_shared || (v != NULL && needs_no_claim(t, v)))
             continue;
-        if (v == NULL && !w->is_read_only && volume_may_be_claimed(p, w->name))
+        if (v == NULL && wanted_chooses_holder(w) && volume_may_be_claimed(p, w->name))
             hold(p, first_holder(p, t, w->name), w->name);
         else if (v != NULL &&
                  (id_equal(&v->node_id, &t->node_id) ||

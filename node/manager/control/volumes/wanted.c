@@ -7,6 +7,7 @@
 #include "node/manager/control/plan/nodes.h"
 #include "node/shared/object/sidecar.h"
 #include "node/shared/object/text/template.h"
+#include "node/shared/object/volume_mirror.h"
 
 struct name {
     char text[VOLUME_NAME_LEN_MAX + 1];
@@ -57,7 +58,7 @@ static bool is_local(const struct mount *m)
            (d == NULL || d->options.count == 0);
 }
 
-static bool is_cache(const struct mount *m)
+bool mount_is_cache(const struct mount *m)
 {
     const char *label = m->volume_options == NULL
                             ? NULL
@@ -100,7 +101,7 @@ static void add_mount(struct plan *p, const struct service *s, const struct task
         return;
     if (at < out->count) {
         out->items[at].mirror_size = MAX(out->items[at].mirror_size, mount_mirror_size(m));
-        out->items[at].is_cache = out->items[at].is_cache && is_cache(m);
+        out->items[at].is_cache = out->items[at].is_cache && mount_is_cache(m);
         out->items[at].is_read_only = out->items[at].is_read_only && m->read_only;
         return;
     }
@@ -112,10 +113,10 @@ static void add_mount(struct plan *p, const struct service *s, const struct task
     out->items[out->count++] = (struct wanted_volume){
         .name = memcpy(kept, name.text, len + 1),
         .mirror_size = mount_mirror_size(m),
-        .is_cache = is_cache(m),
+        .is_cache = mount_is_cache(m),
         .is_read_only = m->read_only,
-        .is_shared = !has_one_slot(s) &&
-                     strcmp(name.text, expand(p, m->source, t, t->slot + 1, 'a').text) == 0,
+        .is_of_replicas = !has_one_slot(s) &&
+                          strcmp(name.text, expand(p, m->source, t, t->slot + 1, 'a').text) == 0,
     };
 }
 
@@ -125,18 +126,48 @@ static const struct task_container *container_of(const struct task *t,
     return i == MAIN_CONTAINER ? t->spec.container : &sidecars->items[i - 1].container;
 }
 
+bool service_is_to_survive(const struct service_spec *spec)
+{
+    return label_is_true(&spec->labels, LABEL_SURVIVE);
+}
+
+/* An older leader would not know the labels or the rule, and would place the tasks differently. */
+static bool managers_have(const struct plan *p, enum capability c)
+{
+    return manager_lacking(p->store, c) == NULL;
+}
+
+/* Applies the service's labels to a volume that has no size in a label of its own. */
+static void add_mirror(const struct plan *p, const struct service *s, struct wanted_volume *w)
+{
+    const uint64_t size = (uint64_t)label_number(&s->spec.labels, LABEL_VOLUME_MIRROR);
+
+    if (size != 0) {
+        if (managers_have(p, w->is_of_replicas ? CAPABILITY_ONLINE_MIRRORS : CAPABILITY_PROTECTION))
+            w->mirror_size = size;
+    } else if (service_is_to_survive(&s->spec) && managers_have(p, CAPABILITY_ONLINE_MIRRORS)) {
+        w->mirror_size = MIRROR_SIZE_MIN;
+        w->is_sized_by_shoal = true;
+    }
+    w->is_mirrored_by_service = w->mirror_size != 0;
+}
+
+/* A mirrored volume is one directory, so all replicas run on its holder. */
+static bool is_one_directory(const struct plan *p, const struct wanted_volume *w)
+{
+    return (w->mirror_size != 0 ||
+            volume_is_mirrored(object_volume(plan_find_name(p, OBJECT_VOLUME, w->name)))) &&
+           managers_have(p, CAPABILITY_ONLINE_MIRRORS);
+}
+
 static void add_mirrors(const struct plan *p, const struct service *s, struct wanted_volumes *all)
 {
-    if (str_map_get(&s->spec.labels, LABEL_VOLUME_MIRROR) == NULL ||
-        manager_lacking(p->store, CAPABILITY_PROTECTION) != NULL)
-        return;
     for (size_t i = 0; i < all->count; i++) {
         struct wanted_volume *w = &all->items[i];
 
-        if (w->mirror_size != 0 || w->is_cache || w->is_shared)
-            continue;
-        w->mirror_size = (uint64_t)label_number(&s->spec.labels, LABEL_VOLUME_MIRROR);
-        w->is_mirrored_by_service = w->mirror_size != 0;
+        if (w->mirror_size == 0 && !w->is_cache)
+            add_mirror(p, s, w);
+        w->is_shared = w->is_of_replicas && !is_one_directory(p, w);
     }
 }
 
@@ -204,4 +235,28 @@ bool wanted_has_mirror(const struct wanted_volumes *all)
         if (all->items[i].mirror_size != 0)
             return true;
     return false;
+}
+
+bool mount_is_per_node(struct plan *p, const struct service *s, const struct mount *m)
+{
+    const struct task next = { .service_id = s->id, /* borrows */
+                               .service_name = s->spec.name,
+                               .labels = s->spec.labels,
+                               .slot = 1 };
+
+    return is_local(m) &&
+           (service_is_global(&s->spec) || strcmp(expand(p, m->source, &next, 1, 'a').text,
+                                                  expand(p, m->source, &next, 1, 'b').text) != 0);
+}
+
+bool task_mounts(struct plan *p, const struct task *t, const char *name)
+{
+    const struct wanted_volumes all = volumes_of_task(p, t);
+    const struct task_container *c = t->spec.container;
+
+    /* The list has no volumes of a global service. */
+    for (size_t i = 0; c != NULL && i < c->mounts.count; i++)
+        if (is_local(&c->mounts.items[i]) && strcmp(c->mounts.items[i].source, name) == 0)
+            return true;
+    return wanted_find(&all, name) != NULL;
 }

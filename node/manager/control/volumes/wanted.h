@@ -11,10 +11,22 @@ struct wanted_volume {
     const char *name;     /* with its placeholders replaced */
     uint64_t mirror_size; /* by its label, or else its service's; 0: none */
     bool is_mirrored_by_service;
+    bool is_sized_by_shoal; /* `mirror_size` is then only the least size: see mirror_size.h */
     bool is_cache;
-    bool is_read_only; /* in all its mounts */
-    bool is_shared;    /* other slots of the service have that name, each on its own node */
+    bool is_read_only;   /* in all its mounts */
+    bool is_of_replicas; /* other slots of the service have that name too */
+    bool is_shared; /* so, and it is not mirrored: each node has its own directory of that name */
 };
+
+/* A task that only reads a volume goes where a writer has put the data, and does not choose a holder. A mirror
+ * needs a holder, though, even if the readers come first. */
+static inline bool wanted_chooses_holder(const struct wanted_volume *w)
+{
+    return !w->is_read_only || w->mirror_size != 0;
+}
+
+/* Whether the service has the label that `x-shoal: {survive: true}` sets. */
+bool service_is_to_survive(const struct service_spec *spec);
 
 struct wanted_volumes {
     struct wanted_volume *items; /* borrowed from the plan's arena */
@@ -31,6 +43,13 @@ bool service_claims_volumes(struct plan *p, const struct service *s);
 
 bool wanted_has_mirror(const struct wanted_volumes *all);
 uint64_t mount_mirror_size(const struct mount *m);
+bool mount_is_cache(const struct mount *m);
+/* Whether it is a named volume on the node's disk that gets no claim, because the service is global or the name
+ * differs from node to node or from task to task. */
+bool mount_is_per_node(struct plan *p, const struct service *s, const struct mount *m);
+
+/* Whether the task has a volume of that name on its node's disk, with or without a claim. */
+bool task_mounts(struct plan *p, const struct task *t, const char *name);
 
 /* NULL: none. */
 const struct wanted_volume *wanted_find(const struct wanted_volumes *all, const char *name);

@@ -1,0 +1,79 @@
+/* Chooses the sizes of the volumes of a service that is to survive. */
+#include "node/manager/control/volumes/mirror_size.h"
+
+#include "node/manager/control/volumes/claim.h"
+#include "node/shared/object/volume_mirror.h"
+
+#define GRAIN          (64 * (uint64_t)MIB) /* every size and step is a multiple of this */
+#define EMPTY_SIZE_MIN (128 * (uint64_t)MIB)
+#define EMPTY_SIZE_MAX (2 * (uint64_t)GIB)
+#define DISK_SHARE     16 /* an empty volume takes at most this part of the free space */
+#define DOUBLES_UP_TO  (16 * (uint64_t)GIB) /* a larger volume grows by a quarter */
+
+/* How full a volume is when it grows. Both are below the 75 % at which `shoal doctor` warns. */
+#define SMALL_GROWS_AT_PERCENT 50
+#define LARGE_GROWS_AT_PERCENT 70
+
+/* A node that is gone, or has not reported its free space, sets no limit. */
+static uint64_t room_of(const struct node *n)
+{
+    return n == NULL || n->description.disk_room == 0 ? UINT64_MAX : n->description.disk_room;
+}
+
+/* Only powers of two are used. A failed conversion is tried again whenever the size gets larger, and that
+ * must not happen at each small change of the free space. */
+static uint64_t size_when_empty(uint64_t room)
+{
+    uint64_t size = EMPTY_SIZE_MAX;
+
+    while (size > EMPTY_SIZE_MIN && size > room / DISK_SHARE)
+        size /= 2;
+    return size;
+}
+
+/* The files fill less than the share at which the volume would grow again. If the disk lacks the room for
+ * that, they get a quarter more than their size, which the file system needs for itself. */
+static uint64_t size_for_files(uint64_t files, uint64_t room)
+{
+    const uint64_t ample = files <= DOUBLES_UP_TO / 2 ? files / 2 * 5 : files / 5 * 8;
+    const uint64_t size = MAX(MIN(ample, room / 2), files + files / 4);
+
+    return MIN(size / GRAIN * GRAIN + GRAIN, MIRROR_SIZE_MAX);
+}
+
+struct wanted_volume mirror_size_at_first(const struct plan *p, const struct wanted_volume *w,
+                                          const struct node *holder)
+{
+    const struct volume *v = volume_named(p, w->name);
+    struct wanted_volume sized = *w;
+
+    if (w->is_sized_by_shoal && !volume_is_mirrored(v)) {
+        const struct node_volume *copy = holder == NULL ? NULL : node_copy(holder, w->name);
+        const uint64_t files = MIN(copy == NULL ? 0 : copy->size, MIRROR_SIZE_MAX);
+
+        sized.mirror_size =
+            MAX(size_when_empty(room_of(holder)), size_for_files(files, room_of(holder)));
+    }
+    return sized;
+}
+
+uint64_t mirror_size_next(const struct plan *p, const struct volume *v)
+{
+    const struct volume_mirror *m = v->mirror;
+    const uint64_t size = m->set.size;
+    const uint64_t room = MIN(room_of(plan_get_node(p, &v->node_id)),
+                              room_of(plan_get_node(p, &m->set.mirror.node_id)));
+    uint64_t step = MAX(MIN(size, DOUBLES_UP_TO), size / 4);
+
+    /* Until a change is complete, the percentage is still that of the former size. */
+    if (m->size != size || m->growth != GROWTH_NONE || !m->is_mounted ||
+        m->used_percent <=
+            (size <= DOUBLES_UP_TO ? SMALL_GROWS_AT_PERCENT : LARGE_GROWS_AT_PERCENT))
+        return m->size;
+    /* Half of the free space stays for the other volumes and for images. */
+    step = MIN(step, room / 2);
+    /* After a refusal the step is halved, so the attempts come to an end. */
+    if (m->refused_size > size)
+        step = MIN(step, (m->refused_size - size) / 2);
+    return MIN(size + step / GRAIN * GRAIN, MIRROR_SIZE_MAX);
+}

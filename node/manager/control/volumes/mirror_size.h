@@ -1,0 +1,18 @@
+/* node/manager/control/volumes/mirror_size.h - Chooses the size of a mirrored volume for which no label gives
+ * one, and decides when that volume grows. Pure.
+ *
+ * Both nodes allocate the whole size, so a volume begins small and grows ahead of its files. It never shrinks. */
+#ifndef NODE_MANAGER_CONTROL_VOLUMES_MIRROR_SIZE_H
+#define NODE_MANAGER_CONTROL_VOLUMES_MIRROR_SIZE_H
+
+#include "node/manager/control/volumes/wanted.h"
+
+/* Returns `w`, with the size for its first image on `holder` if Shoal chooses that size and the volume is not
+ * mirrored yet. */
+struct wanted_volume mirror_size_at_first(const struct plan *p, const struct wanted_volume *w,
+                                          const struct node *holder);
+
+/* Returns the size that the mirrored volume should have now, which is its present size or a larger one. */
+uint64_t mirror_size_next(const struct plan *p, const struct volume *v);
+
+#endif /* NODE_MANAGER_CONTROL_VOLUMES_MIRROR_SIZE_H */

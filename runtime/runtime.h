@@ -446,6 +446,8 @@ struct distribution_info {
     const char *digest, *media_type;
     uint64_t size;
     const char *const *platforms;
+    const char
+        *only_on; /* the one node that has it, if no registry does; set by images_resolve() */
 };
 void runtime_image_distribution(struct runtime *rt, const char *reference,
                                 const struct registry_auth *auth,

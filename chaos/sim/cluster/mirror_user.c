@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "base/unconst.h"
 #include "chaos/sim/cluster/mirrors.h"
+#include "node/manager/control/explain/survival.h"
 
 #define STEP_NS     (25 * NS_PER_MS)
 #define FAILOVER_NS (10 * NS_PER_S)
@@ -239,8 +240,33 @@ static const char *has_not_failed_over(struct world *w)
                                                                   : "no task runs on the mirror";
 }
 
+/* Fails unless `shoal survival` foretells that cost for the loss of the holder, which the drill then causes. */
+static void expect_foretold(struct world *w, enum loss_cost cost)
+{
+    const struct store *s = leading_store(w);
+    enum loss_cost foretold = COST_NOTHING;
+    struct survival all = { 0 };
+
+    if (s == NULL || w->result.failed)
+        return;
+    CHECK(survival_rehearse(s, store_the_cluster(s)->updated_at, SURVIVAL_OF_ALL, &all) == 0);
+    for (size_t i = 0; i < all.stacks.count; i++) {
+        const struct stack_loss_list *losses = &all.stacks.items[i].losses;
+
+        for (size_t k = 0; k < losses->count; k++)
+            if (id_equal(&losses->items[k].node_id, &w->mirrors->holder->cert.node))
+                foretold = MAX(foretold, losses->items[k].cost);
+    }
+    fields_deinit(&survival_type, &all);
+    if (foretold != cost)
+        world_fail(w, "the loss of the holder is said to cost %s, and costs %s",
+                   enum_text(&loss_cost_names, (int)foretold),
+                   enum_text(&loss_cost_names, (int)cost));
+}
+
 static void lose_holder(struct world *w)
 {
+    expect_foretold(w, COST_SECONDS);
     if (w->options.seed % 4 < 2)
         drill_switch_off(w->mirrors->holder);
     else
@@ -264,6 +290,7 @@ static void lose_holder_of_stale_mirror(struct world *w)
 {
     drill_cut_off(w->mirrors->mirror);
     world_await(w, is_not_behind, FAILOVER_NS, "when the mirror is cut off");
+    expect_foretold(w, COST_DATA);
     drill_switch_off(w->mirrors->holder);
     sim_net_heal(&w->net);
     drill_wait(w, 2 * FAILOVER_NS);

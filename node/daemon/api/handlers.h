@@ -174,6 +174,7 @@ void handle_stack_resolve(struct request *r);
 void handle_stack_check(struct request *r);
 void handle_stack_deploy(struct request *r);
 void handle_stack_remove(struct request *r);
+void handle_survival(struct request *r);
 /* volumes.c */
 void handle_cluster_volume_list(struct request *r);
 void handle_volume_unbind(struct request *r);

@@ -431,7 +431,10 @@ static bool is_listed_manager(void *ctx, const struct id *node)
 
 static const char *host_name_of(void *ctx, const struct id *node)
 {
-    return member_list_name(&((struct member *)ctx)->members, node);
+    struct member *m = ctx;
+
+    return id_equal(node, &m->identity.cert.node) ? str_or(m->description.hostname, node->text)
+                                                  : member_list_name(&m->members, node);
 }
 
 /* identity, file and data_key are set, addresses resolved. */

@@ -56,6 +56,7 @@ struct resolution {
     char own_digest[IMAGES_DIGEST_MAX + 1];
     struct image_answer best; /* `digest` is empty: none */
     struct id best_node;
+    bool has_second_node; /* another node has answered with the same digest */
 };
 
 /* --- Registries that do not answer */
@@ -172,6 +173,8 @@ static void end_with_best(struct resolution *r)
     }
     for (size_t i = 0; i < r->best.platforms.count; i++)
         platforms[i] = r->best.platforms.items[i];
+    if (!r->has_second_node && !r->fallback.is_pulled)
+        info.only_on = r->images->cfg.host_name(r->images->cfg.ctx, &r->best_node);
     describe_best(r, text, sizeof(text));
     end(r, image_fallback_is_allowed(&r->fallback) ? 0 : error_of(r), text, &info);
     free(platforms);
@@ -214,7 +217,11 @@ static bool is_better(const struct resolution *r, const struct id *node,
 /* May take the contents of `a`. */
 static void consider(struct resolution *r, const struct id *node, struct image_answer *a)
 {
+    const bool is_same = strcmp(str_or_empty(r->best.digest), a->digest) == 0;
+
     r->fallback.is_pulled |= a->origin == IMAGE_FROM_REGISTRY;
+    if (is_same || is_better(r, node, a))
+        r->has_second_node = is_same;
     if (is_better(r, node, a)) {
         r->best_node = *node;
         fields_deinit(&image_answer_type, &r->best);

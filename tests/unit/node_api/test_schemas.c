@@ -18,8 +18,8 @@ extern const struct fields adopt_body_type, backup_request_type, cluster_health_
     copy_body_type, credential_type, floating_address_type, grant_request_type, grant_type,
     maintenance_request_type, maintenance_type, mirror_request_type, next_version_type, notice_type,
     operation_type, receiver_type, revision_type, rotated_type, service_spec_type, service_why_type,
-    issuer_type, stack_content_type, stack_request_type, stack_type, state_summary_type,
-    volume_type;
+    issuer_type, survival_type, stack_content_type, stack_request_type, stack_type,
+    state_summary_type, volume_type;
 /* NOLINTEND(readability-redundant-declaration) */
 
 struct body {
@@ -43,6 +43,7 @@ static const struct own_route {
     { "GET /overview", "The data of the web page", .out.more = "" },
     { "GET /overview/usage/{id}", "Recent CPU and memory of the tasks of a service or node",
       .out.more = "IntervalSeconds:integer SamplesMax:integer Tasks:array" },
+    { "GET /survival", "What the loss of each node would cost each stack", .out.type = &survival_type },
     { "GET /operations", "List the long operations", .out = { &operation_type, .is_list = true } },
     { "GET /operations/{id}", "The progress and outcome of one", .out.type = &operation_type },
     { "GET /metrics", "The metrics, in the format of Prometheus", .out.media = "text/plain" },
@@ -407,6 +408,8 @@ TEST(test_the_schema_of_x_shoal_has_each_label_of_a_service)
         if (label_find(d->key, places) == d && !d->is_written_by_shoal)
             (d->prefix != NULL ? add_pattern : add_setting)(settings, d->key + strlen(LABEL_PREFIX),
                                                             d);
+    add_setting(child(child(schema, "properties"), "x-shoal"), "survive",
+                label_find(LABEL_SURVIVE, places));
     assert_json_file(REFERENCE "x-shoal.schema.json", schema);
 }
 

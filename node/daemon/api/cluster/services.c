@@ -13,6 +13,7 @@
 #include "node/daemon/api/images/platforms.h"
 #include "node/daemon/api/json/list.h"
 #include "node/manager/control/explain/explain.h"
+#include "node/manager/control/explain/exposure.h"
 #include "node/manager/control/explain/health.h"
 #include "node/manager/control/explain/names.h"
 #include "node/manager/control/explain/volumes.h"
@@ -149,6 +150,11 @@ static int warn_of_spec(struct request *r, const struct service_spec *spec)
     struct str_list texts = { 0 };
     int rc = warnings_add_all(r, two_writers_warn(request_store(r), spec, &texts), &texts, NULL);
 
+    if (rc == 0)
+        rc = warnings_add_all(r, exposure_warn(request_store(r), spec, &texts), &texts, NULL);
+    if (rc == 0)
+        rc = warnings_add_all(r, exposure_warn_of_cluster(request_store(r), spec, &texts), &texts,
+                              NULL);
     if (rc == 0)
         rc = warnings_add_all(r, follow_warn(request_store(r), spec, &texts), &texts, NULL);
     return rc < 0 ? rc : warnings_of_service(r, spec, NULL);

@@ -15,6 +15,7 @@
 #include "node/daemon/api/http/warnings.h"
 #include "node/daemon/api/images/pin.h"
 #include "node/daemon/api/images/platforms.h"
+#include "node/manager/control/explain/exposure.h"
 #include "node/manager/control/explain/names.h"
 #include "node/manager/control/explain/volumes.h"
 #include "node/manager/control/plan/nodes.h"
@@ -146,6 +147,11 @@ static int complete_spec(struct request *r, json_t *json, struct stack_service *
     if (rc == 0)
         rc = warnings_add_all(r, two_writers_warn(request_store(r), s->spec, &texts), &texts,
                               s->name);
+    if (rc == 0)
+        rc = warnings_add_all(r, exposure_warn(request_store(r), s->spec, &texts), &texts, s->name);
+    if (rc == 0)
+        rc = warnings_add_all(r, exposure_warn_of_cluster(request_store(r), s->spec, &texts),
+                              &texts, NULL);
     if (rc == 0)
         rc = warnings_add_all(r, follow_warn(request_store(r), s->spec, &texts), &texts, s->name);
     if (rc == 0 && login != NULL)

@@ -14,6 +14,7 @@
 #include "node/daemon/api/images/platforms.h"
 #include "node/manager/control/tasks/followed.h"
 #include "node/manager/control/tasks/update.h"
+#include "node/manager/control/volumes/wanted.h"
 #include "node/shared/object/sidecar.h"
 #include "node/worker/agent/login.h"
 
@@ -28,6 +29,8 @@ struct pin {
     struct platform platforms[PLATFORMS_MAX]; /* of the main container's image */
     size_t platform_count;
     char names[PLATFORMS_MAX][2][33]; /* architecture and os, for `platforms` */
+    bool is_to_survive;               /* the service */
+    char image[256];                  /* the name being resolved, for a warning */
 };
 
 /* False: there are too many. */
@@ -50,6 +53,21 @@ static bool note_platforms(struct pin *p, const char *const *platforms)
             (struct platform){ .architecture = names[0], .os = names[1] };
     }
     return true;
+}
+
+/* False: answered. */
+static bool warn_of_single_copy(struct request *r, const struct pin *p,
+                                const struct distribution_info *info)
+{
+    char warning[MESSAGE_MAX];
+
+    if (!p->is_to_survive || info == NULL || info->only_on == NULL)
+        return true;
+    (void)snprintf(warning, sizeof(warning),
+                   "image %s may not survive the loss of %.64s, the only node that has it; push it "
+                   "to a registry, load it on a second node, or let the deploy build it",
+                   p->image, info->only_on);
+    return request_warn(r, warning);
 }
 
 static void on_resolved(void *owner, int err, const char *why, const struct distribution_info *info)
@@ -90,7 +108,7 @@ static void on_resolved(void *owner, int err, const char *why, const struct dist
             why);
     }
     p->next++;
-    if (warning[0] == '\0' || request_warn(r, warning))
+    if ((warning[0] == '\0' || request_warn(r, warning)) && warn_of_single_copy(r, p, info))
         request_ready(r);
     request_release(r);
 }
@@ -268,6 +286,8 @@ static bool advance(struct request *r, struct pin *p, const struct service *now,
         why = r->err;
     } else if (image != NULL) {
         note_present(p, now, image);
+        p->is_to_survive = service_is_to_survive(spec);
+        (void)snprintf(p->image, sizeof(p->image), "%s", image);
         resolve(r, spec, image, p->present);
     } else if (rc == 0 && !keeps_tasks) {
         rc = write_pin(p, &sidecars, &spec->task);

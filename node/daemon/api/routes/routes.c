@@ -99,6 +99,7 @@ static const struct route routes[] = {
     { "GET", "tasks", ROUTE_MANAGER, handle_task_list, ACCESS_DISCOVER },
     { "GET", "tasks/*", ROUTE_MANAGER, handle_task_inspect, ACCESS_DISCOVER },
 
+    { "GET", "survival", ROUTE_MANAGER, handle_survival, ACCESS_READ },
     { "POST", "stacks/resolve", ROUTE_MANAGER | ROUTE_UNAUDITED, handle_stack_resolve,
       ACCESS_ADMIN },
     { "GET", "stacks/*", ROUTE_MANAGER, handle_stack_inspect, ACCESS_READ },

@@ -30,6 +30,12 @@
     "use the order stop-first, or set the label " LABEL_VOLUME_TWO_WRITERS \
     "=true if two writers are "                                            \
     "safe"
+#define TO_MIRROR                                                                               \
+    "set `survive: true` in `x-shoal` at the top of the Compose file, or give the service the " \
+    "label " LABEL_SURVIVE "=true"
+#define TO_JOIN_HOLDER \
+    "move its files into the holder's volume; then scale the service to 0, delete the emptied volume on " \
+    "that node, and scale the service back"
 #define TO_BACK_UP    "`shoal volume backup {VOLUME}` makes a backup now"
 #define TO_RESTORE    "`shoal volume restore {}{VOLUME}` brings the data back"
 #define TO_AWAIT_DATA "no backup can be made until the volume's data is back"
@@ -247,6 +253,14 @@
     F(FINDING_VOLUME_COPY, "volume_copy", SEVERITY_NOTE, \
       "A node keeps a copy that no service uses.", \
       "save what you need from it, then run `shoal volume rm {VOLUME}` on {NODE}") \
+    F(FINDING_OWN_DIRECTORY, "volume_copy", SEVERITY_NOTE, \
+      "A task uses a directory on its own node in place of the holder's volume.", \
+      "keep that directory, since a task uses it; for one directory, {REMEDY}") \
+    F(FINDING_SINGLE_COPY, "survival", SEVERITY_NOTE, \
+      "A volume has only one copy, although other parts of its stack are protected.", TO_MIRROR) \
+    F(FINDING_WOULD_NOT_SURVIVE, "survival", SEVERITY_WARNING, \
+      "A stack that is to survive the loss of any machine would not.", \
+      "{REMEDY}; `shoal survival` shows the cost for each machine") \
     F(FINDING_KEPT_COPY, "volume_copy", SEVERITY_NOTE, \
       "A node keeps a copy that may be the last of a volume's data.", \
       "use that data with `shoal volume adopt {VOLUME}`, or delete it with `shoal volume rm " \

@@ -429,6 +429,7 @@ int health_check(const struct store *s, const struct health_view *view, wall_ns 
     health_check_protection(s, now, &health);
     health_check_names(s, &health);
     health_check_floating(s, &health);
+    health_check_survival(s, now, &health);
     if (health_check_volumes(s, now, &health) == 0 && health_check_backups(s, now, &health) == 0 &&
         health_check_stacks(s, now, &health) == 0) {
         *out = health;

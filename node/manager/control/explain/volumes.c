@@ -101,6 +101,38 @@ static bool is_former_self(const struct node *n, const struct volume *v)
     return n->status.state != NODE_READY && strcmp(node_name(n), v->node_name) == 0;
 }
 
+/* Returns a task that is meant to run on node `n` with a volume of that name, or NULL. */
+static const struct task *user_on(struct plan *p, const struct node *n, const char *name)
+{
+    struct store_iter it;
+
+    STORE_EACH_OF_NODE (&it, p->store, &n->id, t)
+        if (task_is_live(t) && !task_state_is_terminal(t->status.state) && task_mounts(p, t, name))
+            return t;
+    return NULL;
+}
+
+/* Returns whether a task uses the node's own directory of the name of `v`, and then reports that. */
+static bool check_own_directory(const struct store *s, const struct node *n, const struct volume *v,
+                                struct cluster_health *out)
+{
+    const struct task *t;
+    struct plan p;
+
+    plan_init(&p, s, (struct control_time){ 0 }, NULL);
+    t = user_on(&p, n, v->name);
+    if (t != NULL && n->status.state == NODE_READY)
+        finding_add_with(
+            out, FINDING_OWN_DIRECTORY, &n->id,
+            PARTICULARS(volume_is_mirrored(v) ? TO_JOIN_HOLDER : TO_MIRROR),
+            "volume %s is on %s, and service %s uses another volume of that name on %s", v->name,
+            v->node_name, t->service_name, node_name(n));
+    if (p.err < 0)
+        out->err = p.err;
+    plan_deinit(&p);
+    return t != NULL && n->status.state == NODE_READY;
+}
+
 static void check_copies(const struct store *s, const struct node *n, struct cluster_health *out)
 {
     const struct node_volume_list *all = &n->description.volumes.list;
@@ -110,7 +142,8 @@ static void check_copies(const struct store *s, const struct node *n, struct clu
         const struct volume *v = object_volume(store_find_name(s, OBJECT_VOLUME, name));
 
         if (v == NULL || v->state == VOLUME_UNBOUND || id_equal(&v->node_id, &n->id) ||
-            node_copy(n, name) == NULL || is_former_self(n, v) || volume_is_mirrored(v))
+            node_copy(n, name) == NULL || is_former_self(n, v) ||
+            check_own_directory(s, n, v, out) || volume_is_mirrored(v))
             continue;
         if (is_safe_on_holder(s, v) && (node_is_down(n) || volume_has_leftover_on(v, &n->id)))
             continue; /* it cannot be removed now, or is about to get another name */
@@ -203,7 +236,7 @@ static int describe_writers(const struct store *s, const struct service_spec *sp
     for (size_t i = 0; i < all.count && out->text[0] == '\0'; i++) {
         const struct wanted_volume *w = &all.items[i];
 
-        if (!w->is_read_only && !w->is_shared && !w->is_cache)
+        if (!w->is_read_only && !w->is_of_replicas && !w->is_cache)
             errmsg_set(
                 out, 0,
                 "with start-first%s, the old and the new task both write to volume %s, which "

@@ -1,0 +1,26 @@
+/* node/manager/control/explain/exposure.h - Finds what ties a service to a single machine, beyond the reach of a
+ * failover. Pure. The warnings before a change and the answer of survival.h both use it. */
+#ifndef NODE_MANAGER_CONTROL_EXPLAIN_EXPOSURE_H
+#define NODE_MANAGER_CONTROL_EXPLAIN_EXPOSURE_H
+
+#include "node/manager/control/plan/plan.h"
+
+/* Returns whether the task writes data on its node that no claim covers, and then describes that data. */
+bool exposure_of_task(struct plan *p, const struct service *s, const struct task *t,
+                      struct errmsg *reason, struct errmsg *remedy);
+
+/* Whether clients outside the cluster reach the service, by a published port or through the HTTPS proxy. */
+bool exposure_is_public(const struct service_spec *spec);
+/* Returns whether the service is public although the cluster has no floating address, and then says so. */
+bool exposure_lacks_address(const struct store *s, const struct service_spec *spec,
+                            struct errmsg *out);
+
+/* Appends warnings about a spec that is about to be stored: that its replicas get a directory on each node, and,
+ * if the service is to survive, each thing of its own that would not.  -ENOMEM */
+NODISCARD int exposure_warn(const struct store *s, const struct service_spec *spec,
+                            struct str_list *out);
+/* Appends the warnings that are the same for all services of a stack, if this service is to survive.  -ENOMEM */
+NODISCARD int exposure_warn_of_cluster(const struct store *s, const struct service_spec *spec,
+                                       struct str_list *out);
+
+#endif /* NODE_MANAGER_CONTROL_EXPLAIN_EXPOSURE_H */

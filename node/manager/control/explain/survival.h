@@ -1,0 +1,58 @@
+/* node/manager/control/explain/survival.h - Answers what the loss of each machine would cost each stack. Pure.
+ *
+ * The answer is a rehearsal. A plan that is never stored marks one node as down. Then the code that fails
+ * volumes over, and the scheduler, do in that plan what they would do after a real loss. */
+#ifndef NODE_MANAGER_CONTROL_EXPLAIN_SURVIVAL_H
+#define NODE_MANAGER_CONTROL_EXPLAIN_SURVIVAL_H
+
+#include "node/shared/store/store.h"
+
+#define LOSS_COST_LIST(E)                                                        \
+    E(COST_NOTHING, 0, "nothing")                                                \
+    E(COST_SECONDS, 1, "seconds") /* the stack works again by itself */          \
+    E(COST_OUTAGE, 2, "outage")   /* until the machine returns or a user acts */ \
+    E(COST_DATA, 3, "data")       /* the machine has data that no other machine has */
+FIELDS_ENUM(loss_cost, LOSS_COST_LIST);
+
+/* The worst that the loss of one node would do to one stack. */
+#define STACK_LOSS_FIELDS(X, S)                    \
+    X(S, 1, ID, ANY, node_id, "NodeID", ALWAYS)    \
+    X(S, 2, STR, ANY, node, "Node", ALWAYS)        \
+    X(S, 3, ENUM, loss_cost, cost, "Cost", ALWAYS) \
+    X(S, 4, STR, ANY, reason, "Reason", ALWAYS)    \
+    X(S, 5, STR, ANY, remedy, "Remedy", OPTIONAL) /* of an outage, or of a loss of data */
+FIELDS_STRUCT(stack_loss, STACK_LOSS_FIELDS);
+
+#define STACK_BACKUP_FIELDS(X, S)                            \
+    X(S, 1, STR, ANY, volume, "Volume", ALWAYS)              \
+    X(S, 2, TIME, ANY, backed_up_at, "BackedUpAt", OPTIONAL) \
+    X(S, 3, TIME, ANY, tried_at, "TriedAt", OPTIONAL)        \
+    X(S, 4, BOOL, ANY, has_trial_failed, "TrialFailed", OPTIONAL)
+FIELDS_STRUCT(stack_backup, STACK_BACKUP_FIELDS);
+
+/* A service outside any stack counts as a stack of its own. */
+#define STACK_SURVIVAL_FIELDS(X, S)                                                               \
+    X(S, 1, STR, ANY, name, "Name", ALWAYS)                                                       \
+    X(S, 2, BOOL, ANY, is_service, "IsService", OPTIONAL)                                         \
+    X(S, 3, BOOL, ANY, is_asked, "Asked", ALWAYS) /* one of its services has the label */         \
+    X(S, 4, LIST, OF(stack_loss, 0), losses, "Losses", ALWAYS)     /* without those of no cost */ \
+    X(S, 5, LIST, OF(stack_backup, 0), backups, "Backups", ALWAYS) /* one for each volume */      \
+    X(S, 6, STR, ANY, caveat, "Caveat", OPTIONAL) /* what the managers cannot judge */
+FIELDS_STRUCT(stack_survival, STACK_SURVIVAL_FIELDS);
+
+#define SURVIVAL_FIELDS(X, S)                           \
+    X(S, 1, LIST_STR, COUNT(0), nodes, "Nodes", ALWAYS) \
+    X(S, 2, LIST, OF(stack_survival, 0), stacks, "Stacks", ALWAYS) /* by name */
+FIELDS_STRUCT(survival, SURVIVAL_FIELDS);
+
+enum survival_scope {
+    SURVIVAL_OF_ALL,
+    SURVIVAL_OF_ASKED,
+    SURVIVAL_WITHOUT_LOSSES, /* all stacks with their volumes; nothing is rehearsed */
+};
+
+/* The caller owns *out (survival_type).  -ENOMEM */
+NODISCARD int survival_rehearse(const struct store *s, wall_ns now, enum survival_scope scope,
+                                struct survival *out);
+
+#endif /* NODE_MANAGER_CONTROL_EXPLAIN_SURVIVAL_H */

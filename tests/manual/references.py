@@ -82,6 +82,7 @@ def configuration(_):
 # Where in a compose file the functions and tables of node/client/stack/file find their keys.
 COMPOSE_PLACES = {
     "the top level": "translate read_definitions",
+    "`x-shoal` at the top level": "stack_file_own_settings",
     "a service": "container_rows resource_rows service_rows read_environment read_health_test read_mode read_restart",
     "a service's `build`": "read_key",
     "a service's `depends_on.NAME`": "read_dependency",
@@ -101,7 +102,7 @@ COMPOSE_PLACES = {
 }
 # Keys that are in no table; most are resolved while the files are loaded.
 COMPOSE_OTHERS = {
-    "the top level": "include name",
+    "the top level": "include name x-shoal",
     "a service": "configs env_file extends label_file profiles secrets",
     "a service's `devices`": "permissions source target",
     "a network, volume, secret or config": "external.name name",

@@ -8,6 +8,7 @@
 #include "node/client/cli/commands.h"
 #include "node/client/cli/doctor.h"
 #include "node/client/cli/output/printable.h"
+#include "node/client/cli/survival.h"
 #include "node/client/cli/ui.h"
 #include "node/shared/options/help.h"
 
@@ -143,6 +144,13 @@ static int run_log_level(struct invocation *in)
     return EXIT_OK;
 }
 
+static const struct option_def survival_options[] = {
+    { .name = "format",
+      .kind = OPTION_TEXT,
+      .placeholder = "FORMAT",
+      .help = "output format: table or json" },
+    OPTIONS_END,
+};
 static const struct option_def doctor_options[] = {
     { .name = "format",
       .kind = OPTION_TEXT,
@@ -183,6 +191,12 @@ const struct command system_commands[] = {
       .help = "list problems of the cluster and of this node, with remedies",
       .options = doctor_options,
       .run = doctor_run },
+    { .name = "survival",
+      .usage = "[STACK]",
+      .help = "show what the loss of each machine would cost each stack",
+      .options = survival_options,
+      .max_args = 1,
+      .run = survival_run },
     { .name = "ui",
       .help = "serve a read-only web page of the cluster",
       .options = ui_options,

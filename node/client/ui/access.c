@@ -61,8 +61,8 @@ struct ui_decision ui_decide(const struct ui_request *r, const char *token)
     d.file = ui_file_named(name);
     if (strcmp(name, "overview") == 0)
         (void)snprintf(d.api_path, sizeof(d.api_path), "/overview");
-    else if (strcmp(name, "history") == 0)
-        (void)snprintf(d.api_path, sizeof(d.api_path), "/history");
+    else if (strcmp(name, "history") == 0 || strcmp(name, "survival") == 0)
+        (void)snprintf(d.api_path, sizeof(d.api_path), "/%s", name);
     else if (strncmp(name, "usage/", 6) == 0 && id_parse(slice_of_str(name + 6), &id) == 0)
         (void)snprintf(d.api_path, sizeof(d.api_path), "/overview/usage/%s", id.text);
     else if (strncmp(name, "logs/", 5) == 0 && parse_logs(name + 5, &id, &lines))

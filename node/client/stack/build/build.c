@@ -353,6 +353,7 @@ bool stack_build(struct stack_api *api, json_t *stack, struct stack_builds *b)
     }
     free(s.jobs);
     json_decref(s.running);
-    spec_put(stack, "Builds", NULL);
+    if (!s.b->is_dry)
+        spec_put(stack, "Builds", NULL);
     return is_good;
 }

@@ -20,7 +20,7 @@ struct stack_builds {
     size_t count; /* result: of the images that were, or would be, built */
 };
 
-/* Replaces the "Builds" of `stack` by the names of images in its specs. False: the reason has been
+/* Replaces the "Builds" of `stack` by the names of images in its specs; a dry run also keeps them. False: the reason has been
  * printed. */
 bool stack_build(struct stack_api *api, json_t *stack, struct stack_builds *b);
 

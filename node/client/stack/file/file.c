@@ -388,6 +388,8 @@ static void read_service(struct stack_reader *r, struct compose_value *service)
     check_name(r, service, spec);
     stack_file_container(r, service, spec);
     stack_file_service(r, service, spec);
+    if (r->survives && stack_get(spec, "Labels", LABEL_SURVIVE) == NULL)
+        set_label(spec, LABEL_SURVIVE, "true");
     set_label(spec, STACK_LABEL, r->project->name);
     set_label(spec, STACK_IMAGE_LABEL, text_at(spec, STACK_CONTAINER ".Image"));
     (void)json_object_set_new(spec_at(r->stack, "After"), text_at(spec, "Name"), json_object());
@@ -408,6 +410,7 @@ static json_t *translate(struct compose *c, const struct compose_project *projec
     const struct compose_value *services = reader_take(&r, project->root, "services", COMPOSE_MAP);
 
     (void)reader_any(&r, project->root, "version"); /* obsolete: all versions are read alike */
+    stack_file_own_settings(&r);
     read_definitions(&r);
     COMPOSE_EACH (service, services) {
         if (is_sidecar(service))

@@ -16,6 +16,7 @@ struct stack_reader {
     const struct compose_project *project;
     json_t *stack;   /* the result */
     json_t *defined; /* section -> key -> spec; an external object has only a "Name" */
+    bool survives;   /* the top-level `x-shoal` asks for it */
     bool has_failed;
 };
 
@@ -65,6 +66,7 @@ void stack_file_build(struct stack_reader *r, struct compose_value *service, jso
 void stack_file_container(struct stack_reader *r, struct compose_value *service, json_t *spec);
 void stack_file_mounts(struct stack_reader *r, struct compose_value *service, json_t *spec);
 void stack_file_service(struct stack_reader *r, struct compose_value *service, json_t *spec);
+void stack_file_own_settings(struct stack_reader *r); /* `x-shoal` at the top level */
 /* Call it after `labels` are read. `places` is a mask of enum label_place. */
 void stack_file_settings(struct stack_reader *r, struct compose_value *service, unsigned places,
                          json_t *spec);

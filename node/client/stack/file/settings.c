@@ -1,4 +1,4 @@
-/* Reads `x-shoal` of a compose service. Its nested keys spell the labels of the table in labels.h. */
+/* Reads `x-shoal` of a compose file and of its services. In a service, its nested keys spell the labels of the table in labels.h. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -111,4 +111,20 @@ void stack_file_settings(struct stack_reader *r, struct compose_value *service, 
     read_map(&(struct settings){ r, places, spec }, reader_take(r, service, "x-shoal", COMPOSE_MAP),
              LABEL_PREFIX);
     name_secrets(r, service, spec);
+}
+
+/* Other keys get only a warning, because earlier versions ignored the whole section, and files keep YAML
+ * anchors in it. */
+void stack_file_own_settings(struct stack_reader *r)
+{
+    struct compose_value *own = compose_get(r->project->root, "x-shoal");
+
+    if (own == NULL || own->kind != COMPOSE_MAP)
+        return;
+    own->is_used = true;
+    r->survives = reader_flag(r, own, "survive");
+    COMPOSE_EACH (v, own) {
+        if (!v->is_used)
+            reader_ignore(r, v, "at the top level, x-shoal has only the setting `survive`");
+    }
 }

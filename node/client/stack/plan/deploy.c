@@ -138,6 +138,10 @@ static json_t *service_json(struct stack_api *api, const struct stack_plan *plan
         resolved = resolve(api, spec, is_check);
         if (resolved == NULL)
             return NULL;
+        /* Only for the warning about an image that a single node has. */
+        if (is_check && strcmp(stack_label(spec, LABEL_SURVIVE), "true") == 0 &&
+            stack_get(plan->wanted, "Builds", name) == NULL)
+            (void)stack_api_post(api, "stacks", NULL, "/resolve", resolved, NULL);
         json_put(&b, "Spec", resolved);
         if (login != NULL)
             json_put_text(&b, "RegistryAuth", login + strlen(STACK_LOGIN_HEADER));

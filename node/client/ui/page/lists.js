@@ -191,3 +191,29 @@ export function volumes(all) {
     h('.soft', v.Size > 0 && size(v.Size)), links(v.services), backup(v),
   ], 'No named volumes.'));
 }
+
+// --- Survival
+
+const COST_TONES = { nothing: 'good', seconds: 'good', outage: 'warn', data: 'bad' };
+
+function lossesOf(stack, nodes) {
+  const spared = nodes.filter(name => !stack.Losses.some(loss => loss.Node === name));
+  const rest = { Node: spared.length > 5 ? `${spared.length} other nodes` : spared.join(', '), Cost: 'nothing' };
+  return [...stack.Losses, ...spared.length ? [rest] : []].map(loss => ({ stack, ...loss }));
+}
+
+export function survival({ Stacks, Nodes }) {
+  const losses = Stacks.flatMap(stack => lossesOf(stack, Nodes)).filter(l => matches(l.stack.Name, l.Node, l.Cost));
+  const backups = Stacks.flatMap(stack => stack.Backups).filter(b => matches(b.Volume));
+  const caveats = Stacks.filter(stack => stack.Caveat && matches(stack.Name));
+  return [
+    section('What the loss of a machine would cost', losses.length,
+      table(['Stack', 'Loss of', 'Costs', 'Why', 'Way out'], losses, l => [
+        l.stack.Name, l.Node, badge([COST_TONES[l.Cost] ?? 'idle', l.Cost]), l.Reason ?? '', h('.soft', l.Remedy ?? ''),
+      ], 'No services.')),
+    caveats.map(stack => h('p.soft', `${stack.Name}: ${stack.Caveat}`)),
+    section('Backups', backups.length, table(['Volume', 'Backup'], backups, b => [
+      h('.mono.cut', b.Volume),
+      b.BackedUpAt ? backup({ ...b, Trial: b.TriedAt && { EndedAt: b.TriedAt, Passed: !b.TrialFailed } }) : h('.soft', 'none'),
+    ], 'No named volumes.'))];
+}

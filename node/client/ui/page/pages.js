@@ -39,6 +39,12 @@ const historyPage = {
   draw: () => notices.length ? lists.notices(notices) : empty('Nothing has happened yet.'),
 };
 
+let survival = null;
+const survivalPage = {
+  load: async () => { survival = await (await get('survival')).json(); },
+  draw: () => survival ? lists.survival(survival) : nothing(),
+};
+
 const problemsPage = () =>
   cluster.findings.length ? lists.findings(cluster.findings, Infinity, cluster.Health.FindingsLeftOut) : empty('No problems.');
 
@@ -85,6 +91,7 @@ export const PAGES = new Map([
   ['', { draw: overviewPage, load: loadLastWords }],
   ['problems', { draw: problemsPage, load: loadLastWords }],
   ['history', historyPage],
+  ['survival', survivalPage],
   ['operations', { draw: () => cluster.Operations.length ? lists.operations(cluster.Operations) : empty('No operations yet.') }],
   ['stacks', { draw: () => lists.stacks(cluster.Stacks) }],
   ['stacks/*', { draw: stackPage, load: loadLastWords }],

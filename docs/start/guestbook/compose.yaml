@@ -1,4 +1,5 @@
 name: guestbook
+x-shoal: {survive: true}        # any one machine may fail
 
 services:
   web:

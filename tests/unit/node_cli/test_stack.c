@@ -152,6 +152,15 @@ TEST(test_x_shoal_spells_the_table_of_labels)
         { WEB("") "  side: {image: a, network_mode: 'service:web', x-shoal: {canary: 1}}",
           .message = "canary is not a setting of a sidecar" },
         { WEB("deploy: {x-shoal: {canary: 1}}"), .path = "Name", "'s'", "only in a service" },
+        { "x-shoal: {survive: true}\n" WEB(""), LABELS("'shoal.survive':'true'") },
+        { WEB(""), "x-shoal: {survive: true}", LABELS("'shoal.survive':'true'") },
+        { "x-shoal: {survive: true}\n" WEB("x-shoal: {survive: false}"),
+          LABELS("'shoal.survive':'false'") },
+        { "x-shoal: {survive: false}\n" WEB(""), .path = SPEC "Labels",
+          "{'com.docker.stack.image':'web'," OF_STACK },
+        { "x-shoal: {survive: always}\n" WEB(""), .message = "a:1: survive: must be" },
+        { "x-shoal: {survives: true}\n" WEB(""), .path = "Name", "'s'",
+          "only the setting `survive`" },
     };
 
     check(rows, ARRAY_LEN(rows));

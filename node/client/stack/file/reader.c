@@ -232,7 +232,7 @@ static const char *reason_to_ignore(const char *key)
     static const struct {
         const char *keys, *reason;
     } rows[] = {
-        { " x-shoal ", "it is read only at the top level, and in a service beside `image`" },
+        { " x-shoal ", "it is read only in a service, beside `image`, and at the top level" },
         { " develop ", "files are not watched; deploy again after a change" },
         { " container_name ", "containers are named after their tasks; use a network alias" },
         { " links external_links ",

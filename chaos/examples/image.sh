@@ -3,7 +3,7 @@
 # for `shoal chaos lab --image`. Needs root and busybox-static; installs nothing.
 set -euo pipefail
 name=${1:-} out=$(realpath -m "${2:-images.tar}")
-modules= user=999:999 # the programs load the modules, which need libraries too
+modules='' user=999:999 # the programs load the modules, which need libraries too
 case $name in
 postgres)
     version=$(apt-cache depends postgresql | sed -n 's/.*Depends: postgresql-\([0-9]*\)$/\1/p')
@@ -27,7 +27,7 @@ wordpress)
         usr/lib/php/*/{mysqlnd,mysqli,opcache,igbinary,redis,ctype}.so)
     files=usr/share/wordpress
     ;;
-caddy) packages=caddy programs=usr/bin/caddy files= user=0:0 ;;
+caddy) packages=caddy programs=usr/bin/caddy files='' user=0:0 ;;
 *) echo "usage: $0 postgres|sqlite|redis|etcd|mariadb|wordpress|caddy FILE" >&2 && exit 2 ;;
 esac
 work=$(mktemp -d)

@@ -88,7 +88,8 @@ TEST(test_which_volumes_of_a_task_can_be_tied_to_a_node)
           "v1 64 MiB by service, v2 64 MiB by service" },
         { "the mount's label comes first", FIRST MIRROR(64m) "s1" MIRROR(128m), "v1 64 MiB" },
         { "the service's label skips a cache", FIRST AS_CACHE "s1" MIRROR(64m), "v1 cache" },
-        { "the service's label skips a shared name", "s1.replicas=2" MIRROR(64m), "v1 shared" },
+        { "the service's label makes one directory of a shared name", "s1.replicas=2" MIRROR(64m),
+          "v1 64 MiB by service" },
         { "the service's label waits for all managers", OLD_MANAGER "s1" MIRROR(64m), "v1" },
     };
 

@@ -469,11 +469,6 @@ static void test_the_label_is_refused_where_it_could_have_no_effect(UNUSED void 
     struct id id;
 
     begin(1);
-    assert_int_equal(create_from(&t.l.w,
-                                 "'Name':'c','Mode':{'Replicated':{'Replicas':2}},'TaskTemplate':{'"
-                                 "ContainerSpec':{'Mounts':[" LABELLED "]}}",
-                                 &id),
-                     ERR_INVALID);
     assert_int_equal(
         create_from(
             &t.l.w,

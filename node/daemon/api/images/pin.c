@@ -14,7 +14,6 @@
 #include "node/daemon/api/images/platforms.h"
 #include "node/manager/control/tasks/followed.h"
 #include "node/manager/control/tasks/update.h"
-#include "node/manager/control/volumes/wanted.h"
 #include "node/shared/object/sidecar.h"
 #include "node/worker/agent/login.h"
 
@@ -286,7 +285,7 @@ static bool advance(struct request *r, struct pin *p, const struct service *now,
         why = r->err;
     } else if (image != NULL) {
         note_present(p, now, image);
-        p->is_to_survive = service_is_to_survive(spec);
+        p->is_to_survive = label_is_true(&spec->labels, LABEL_SURVIVE);
         (void)snprintf(p->image, sizeof(p->image), "%s", image);
         resolve(r, spec, image, p->present);
     } else if (rc == 0 && !keeps_tasks) {

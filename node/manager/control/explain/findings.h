@@ -33,8 +33,9 @@
 #define TO_MIRROR                                                                               \
     "set `survive: true` in `x-shoal` at the top of the Compose file, or give the service the " \
     "label " LABEL_SURVIVE "=true"
-#define TO_JOIN_HOLDER \
-    "move its files into the holder's volume; then scale the service to 0, delete the emptied volume on " \
+#define TO_JOIN_HOLDER                                                                          \
+    "move its files into the holder's volume; then scale the service to 0, delete the emptied " \
+    "volume on "                                                                                \
     "that node, and scale the service back"
 #define TO_BACK_UP    "`shoal volume backup {VOLUME}` makes a backup now"
 #define TO_RESTORE    "`shoal volume restore {}{VOLUME}` brings the data back"

@@ -402,8 +402,7 @@ static const struct task *best_replacement(struct plan *p, const struct service 
     const struct task *best = NULL;
 
     for (size_t i = 0; i < tasks.count; i++)
-        if (is_replacement(p, tasks.items[i]) &&
-            (best == NULL || id_is_none(&best->node_id)))
+        if (is_replacement(p, tasks.items[i]) && (best == NULL || id_is_none(&best->node_id)))
             best = tasks.items[i];
     return best;
 }

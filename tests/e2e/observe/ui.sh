@@ -133,6 +133,8 @@ expect_success 'taken 2 days ago.*restored and started, 2 days ago' browser Runt
     cluster.Now += 2.5 * 86400e3;
     return [volumes(cluster.Volumes)].flat(3).map(part => part?.textContent).join();
 })()' '{expression: $code, awaitPromise: true}')"
+page survival /survival light
+expect_all '>blog<.*>data<.*volume blog_data has no mirror, so only its last backup would be left' '>blog_data<.*>taken [^<]+<'
 page operations /operations light
 expect_all '>failed<.*>mailer<.*>in progress<.*>web<.*1 of 4 tasks updated.*>done<.*>blog<[^·]*>deploy · '
 page network "/networks/$(id_of blog_default)" dark

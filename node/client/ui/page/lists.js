@@ -93,7 +93,7 @@ export function history(stack) {
   const changes = r => [...r.Changes.map(changeText), r.ChangesLeftOut && `${r.ChangesLeftOut} more`].filter(Boolean);
   const found = stack.Revisions.filter(r => matches(r.State, r.Author, r.Reason, r.Changes ? changes(r) : [])).reverse();
   if (!stack.last) return section('History', '', empty('Only `shoal stack deploy` keeps a history.'));
-  return list('History', '', found.map(r => [badge(OUTCOMES[r.State] ?? ['idle', r.State]),
+  return list('History', '', found.map(r => [badge(OUTCOMES[r.Protection ?? r.State] ?? ['idle', r.State]),
     h('p', h('b', `Revision ${r.Revision} `),
       set(h('span.soft', joined(cause(r), r.Author, ago(r.Created))), { title: new Date(r.Created).toLocaleString() })),
     r.Reason && h('p', r.Reason), r.Changes && h('p.soft', joined(...changes(r)) || 'no service changed')]));

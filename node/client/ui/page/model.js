@@ -30,6 +30,7 @@ export function ago(time) {
 
 export const OUTCOMES = {
   done: ['good', 'done'], in_progress: ['busy', 'deploying'], paused: ['bad', 'paused'], failed: ['bad', 'failed'],
+  protecting: ['busy', 'protecting'], unprotected: ['warn', 'unprotected'],
   rolled_back: ['warn', 'rolled back'], held: ['warn', 'held'], replaced: ['idle', 'replaced'],
 };
 const UPDATES = {
@@ -76,7 +77,7 @@ function nodeState(n) {
 
 // The worse of its last deploy and its worst service.
 function stackState(stack) {
-  const deploy = OUTCOMES[stack.last?.State], states = stack.services.map(s => s.state);
+  const deploy = OUTCOMES[stack.last?.Protection ?? stack.last?.State], states = stack.services.map(s => s.state);
   if (deploy && deploy !== OUTCOMES.done) states.unshift(deploy);
   return states.sort((a, b) => byTone({ state: a }, { state: b }))[0] ?? ['idle', 'empty'];
 }

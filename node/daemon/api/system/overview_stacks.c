@@ -86,6 +86,9 @@ static json_t *revision_rows(const struct store *store, const struct stack *st)
         json_put_text_or_null(&b, "Cause", enum_text(&stack_cause_names, (int)r->cause));
         json_put_int(&b, "RollbackTo", (json_int_t)r->source);
         json_put_text_or_null(&b, "State", enum_text(&outcome_state_names, (int)r->state));
+        if (r->protection != STACK_PROTECTION_SETTLED)
+            json_put_text_or_null(&b, "Protection",
+                                  enum_text(&stack_protection_names, (int)r->protection));
         json_put_optional_text(&b, "Reason", str_or(r->reason, NULL));
         if (content != NULL && (done != NULL || r->number == 1))
             put_changes(&b, done, content);

@@ -168,6 +168,7 @@ FIELDS_STRUCT(container_paths, CONTAINER_PATHS_FIELDS);
     X(S, 19, STR, LEN(32), stop_signal, "StopSignal", OPTIONAL) /* "SIGTERM", "TERM" or "15" */    \
     X(S, 20, OPT_DURATION, RANGE(0, INT64_MAX), stop_grace, "StopGracePeriod", OPTIONAL)           \
     X(S, 21, OPT, container_health_check, health_check, "Healthcheck", OPTIONAL)                   \
+    X(S, 90, BOOL, ANY, checks_health_early, NULL, OPTIONAL) /* see spec_health_check() */         \
     X(S, 25, OPT, container_health_check, readiness_check, NULL, OPTIONAL) /* never kills */       \
     X(S, 27, OPT, container_health_check, primary_check, NULL, OPTIONAL)   /* likewise */          \
     X(S, 26, U32, RANGE(0, 64), stop_round, NULL, OPTIONAL) /* see runtime_shut_down() */          \

@@ -221,5 +221,11 @@ bool spec_health_check(const struct container_spec *spec, const struct image_con
     out->start_period_ns = first_set(mine->start_period, base->start_period, 0);
     out->start_interval_ns = first_set(mine->start_interval, base->start_interval, 5 * NS_PER_S);
     out->retries = (uint32_t)first_set(mine->retries, base->retries, 3);
+    /* The extra checks fall into the start period, where a failure does not count. The first check that
+     * counts still comes after one interval. */
+    if (spec->checks_health_early) {
+        out->start_period_ns = MAX(out->start_period_ns, out->interval_ns);
+        out->start_interval_ns = first_set(mine->start_interval, 0, NS_PER_S / 2);
+    }
     return true;
 }

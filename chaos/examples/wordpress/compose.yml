@@ -19,8 +19,6 @@ services:
     command: [apache2, -f, /etc/apache.conf, -DFOREGROUND]
     healthcheck:
       test: [CMD, wget, -qO, /dev/null, "http://127.0.0.1:8080/wp-includes/images/blank.gif"]
-      start_period: 1m
-      start_interval: 200ms
     deploy:
       replicas: 3
       update_config: {order: start-first}

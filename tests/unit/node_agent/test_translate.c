@@ -5,6 +5,7 @@
 
 #include "base/err.h"
 #include "node/worker/agent/data.h"
+#include "runtime/spec/spec.h"
 #include "tests/support/oom.h"
 #include "tests/unit/node_agent/support_agent.h"
 
@@ -119,6 +120,39 @@ static const char *translated(struct fixture *fx)
     buf_deinit(&text);
     fields_deinit(&container_spec_type, &spec);
     return fx->text;
+}
+
+TEST(test_a_task_that_is_to_survive_is_checked_early)
+{
+    static const struct {
+        const char *survives, *check;
+        uint64_t start_period_ms, start_interval_ms;
+    } rows[] = {
+        { "false", "", 0, 5000 },
+        { "true", "", 30000, 500 }, /* the image's check */
+        { "true", "\"Healthcheck\":{\"Interval\":10000000000}", 10000, 500 },
+        { "true", "\"Healthcheck\":{\"StartPeriod\":60000000000,\"StartInterval\":2000000000}",
+          60000, 2000 },
+    };
+    char *test[] = { (char[]){ "CMD" }, (char[]){ "true" } };
+    const struct image_config image = { .config.health_check = &(struct container_health_check){
+                                            .test = { test, 2 } } };
+    struct fixture fx;
+
+    open_fixture(&fx);
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct container_spec spec = { 0 };
+        struct spec_health health;
+
+        assert_int_equal(str_map_set(&fx.task.labels, LABEL_SURVIVE, rows[i].survives), 0);
+        set_spec(&fx, rows[i].check, "");
+        assert_int_equal(translate(&fx, &spec), 0);
+        assert_true(spec_health_check(&spec, &image, &health));
+        assert_int_equal(health.start_period_ns / NS_PER_MS, rows[i].start_period_ms);
+        assert_int_equal(health.start_interval_ns / NS_PER_MS, rows[i].start_interval_ms);
+        fields_deinit(&container_spec_type, &spec);
+    }
+    close_fixture(&fx);
 }
 
 TEST(test_each_field_has_its_place)
@@ -411,6 +445,7 @@ TEST(test_each_member_is_carried_by_its_name_or_translated)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_task_that_is_to_survive_is_checked_early),
         cmocka_unit_test(test_each_field_has_its_place),
         cmocka_unit_test(test_each_member_is_carried_by_its_name_or_translated),
         cmocka_unit_test(test_a_claimed_volume_must_exist),

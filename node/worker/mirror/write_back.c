@@ -59,8 +59,8 @@ static void run_rounds(int dir, int file, const char *target)
             IGNORE(announce(file, began)); /* the daemon then reports a longer lag */
         (void)flock(dir, LOCK_UN);
         took = clock_mono() - began;
-        if (took < ROUND_NS)
-            (void)poll(NULL, 0, (int)((ROUND_NS - took) / NS_PER_MS));
+        /* Even after a long round there is a pause, or a process that waits for the lock might never get it. */
+        (void)poll(NULL, 0, (int)MAX((ROUND_NS - MIN(took, ROUND_NS)) / NS_PER_MS, 2));
     }
 }
 

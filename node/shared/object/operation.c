@@ -287,7 +287,8 @@ static int describe_fsck(struct operation *op, const struct volume *v)
     case FSCK_FAILED:
         return operation_say(
             op, OUTCOME_FAILED, "volume %s: %s", v->name,
-            str_or(m->of_holder.error, "e2fsck has failed; see the log of its holder"));
+            str_or(m->failure,
+                   str_or(m->of_holder.error, "e2fsck has failed; see the log of its holder")));
     case FSCK_NONE:
         break;
     }

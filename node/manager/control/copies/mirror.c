@@ -42,9 +42,10 @@ static int request_end(struct plan *p, const struct group *g, struct volume *v, 
                 (wanted_find(&all, v->name) == NULL || wanted_find(&all, v->name) == &all.items[k]))
                 return errmsg_set(
                     why, ERR_CONFLICT,
-                    "service %s asks for the mirror; remove the label " LABEL_VOLUME_MIRROR
-                    " from %s first",
-                    s->spec.name, all.items[k].is_mirrored_by_service ? "it" : "its volume");
+                    "service %s asks for the mirror; remove the label %s from %s first",
+                    s->spec.name,
+                    all.items[k].is_sized_by_shoal ? LABEL_SURVIVE : LABEL_VOLUME_MIRROR,
+                    all.items[k].is_mirrored_by_service ? "it" : "its volume");
     }
     /* Without an image, the plain files are still in place and nothing has to be extracted. In
      * doubt, the holder's image may be the outdated one. With `needs_both` and no mirror in sync,
@@ -159,6 +160,7 @@ static int request_fsck(const struct plan *p, struct volume *v, const struct mir
                           "its writes wait for a mirror; use --min-copies 1 first");
     m->fsck_due = MAX((uint64_t)p->now.wall, m->fsck.number + 1);
     m->is_fsck_forced = r->is_forced;
+    str_clear(&m->failure);
     return 0;
 }
 
@@ -341,7 +343,8 @@ static bool must_unmount(const struct volume *v, const struct node *holder)
     const struct volume_mirror *m = v->mirror;
 
     return v->move == NULL && !volume_is_restored(v) &&
-           (m->size == 0 || can_grow(m) || m->growth == GROWTH_REMOUNTING || m->fsck_due != 0 ||
+           (m->size == 0 || can_grow(m) || m->fsck_due != 0 ||
+            (m->growth == GROWTH_REMOUNTING && str_is_empty(m->failure)) ||
             (holder != NULL && holder->description.is_departing));
 }
 

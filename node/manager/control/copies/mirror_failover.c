@@ -437,10 +437,12 @@ static void follow_damage(struct plan *p, struct volume_mirror *m, const struct 
 /* Records what the holder says of the file system: its growth, its last check, and how full it is. */
 static void follow_file_system(struct volume_mirror *m, const struct mirror_status *s)
 {
-    if (m->growth >= GROWTH_RESIZING && s->has_grown)
+    if (m->growth >= GROWTH_RESIZING && s->has_grown) {
         m->growth = GROWTH_NONE;
-    else if (m->growth == GROWTH_RESIZING && s->cannot_grow_mounted)
+        str_clear(&m->failure);
+    } else if (m->growth == GROWTH_RESIZING && s->cannot_grow_mounted) {
         m->growth = GROWTH_REMOUNTING;
+    }
     /* The holder repeats a check that could not run, and storing each attempt would flood the log. */
     if (s->fsck.outcome != FSCK_NONE && s->fsck.number != m->fsck.number &&
         (s->fsck.outcome != FSCK_FAILED || s->fsck.number == m->fsck_due)) {
@@ -458,9 +460,13 @@ static void follow_file_system(struct volume_mirror *m, const struct mirror_stat
     m->follows_failed_mount = false;
     m->of_holder.syncs_writes = s->syncs_writes;
     m->of_holder.lag_s = s->lag_s;
-    if (MAX(s->used_percent, m->used_percent) - MIN(s->used_percent, m->used_percent) >=
+    if (MAX(s->used_percent, m->used_percent) - MIN(s->used_percent, m->used_percent) <
         USED_PERCENT_STEP)
-        m->used_percent = s->used_percent;
+        return;
+    /* The disks may have room again. Each step towards a full volume allows labels one more attempt to grow it. */
+    if (s->used_percent > m->used_percent)
+        m->refused_size = 0;
+    m->used_percent = s->used_percent;
 }
 
 /* Keeps a holder that has gone back in time from serving, and returns whether that is so. The
@@ -580,6 +586,19 @@ static void refuse_change(struct plan *p, struct volume_mirror *m, const char *e
     copy_set_error(p, &m->failure, error);
 }
 
+/* A container that the managers do not stop keeps the volume mounted. The check is given up, and the growth waits
+ * for the next mount. Otherwise the volume's tasks would stay stopped for as long as that container runs. */
+static void refuse_unmount(struct plan *p, struct volume_mirror *m, const char *error)
+{
+    if (m->fsck_due == 0 && m->growth != GROWTH_REMOUNTING)
+        return;
+    if (m->fsck_due != 0)
+        m->fsck = (struct fsck_result){ .number = m->fsck_due, .outcome = FSCK_FAILED };
+    m->fsck_due = 0;
+    m->phase = MIRROR_ON;
+    copy_set_error(p, &m->failure, error);
+}
+
 /* Handles the result of converting the holder's image back to plain files. */
 static void end_extracting(struct plan *p, struct volume *v, const char *error)
 {
@@ -630,6 +649,8 @@ static void take_status(struct plan *p, struct volume *v, const struct copy_repo
     if (!str_is_empty(error) && m->size != m->set.size &&
         (s->room < m->size || (holds && m->phase == MIRROR_UNMOUNTING)))
         refuse_change(p, m, error);
+    else if (!str_is_empty(error) && holds && m->phase == MIRROR_UNMOUNTING && s->is_mounted)
+        refuse_unmount(p, m, error);
     if (holds)
         follow_holder(p, v, s, r->command.mirror->unmounts);
     else

@@ -41,7 +41,9 @@ for warning in "host's path /srv" 'anonymous volume at /x' 'loss of h2' 'no floa
 done
 expect_absent blog shoal 1 service ls
 
-say "-- the deploy ends with every volume mirrored, also with a service that mounts both"
+say "-- the key brings running replicas to one directory, and gathers the volumes of a service that mounts both"
+write_file ''
+expect_exit 0 shoal 1 stack deploy blog
 write_file 'x-shoal: {survive: true}' 'dump: {<<: *idle, volumes: ["uploads:/uploads:ro", "db:/db:ro"], depends_on: [web, db]}'
 expect_exit 0 shoal 1 stack deploy blog
 expect_success 'blog survives the loss of any one machine' shoal 1 survival blog

@@ -47,6 +47,10 @@ static void answer(void *lab, const struct id *node, const struct copy_command *
     if (c->fsck != 0 && t.finds != FSCK_NONE)
         s.fsck = (struct fsck_result){ c->fsck, t.finds };
     r.error = unconst(t.errors[number_of(lab, node)]);
+    if (c->unmounts && t.never_unmounts) {
+        s.is_mounted = true;
+        r.error = unconst("container x uses the volume; stop it first");
+    }
     s.is_serving = s.is_serving || (id_equal(node, &s.set.holder.node_id) &&
                                     s.wish != WISH_RESTART && s.wish != WISH_RESIGN);
     if (s.wish == WISH_NONE && s.is_connected != s.set.is_in_sync)

@@ -14,7 +14,7 @@ extern struct mirror_lab {
     struct lab l;
     size_t holder, mirror, third; /* at first */
     bool is_silent[NODES], is_cut[2], is_unmounted[2];
-    bool never_installs;
+    bool never_installs, never_unmounts;
     enum fsck_outcome finds; /* a check that is asked for; FSCK_NONE: it does not end */
     const char *errors[NODES];
     struct mirror_status

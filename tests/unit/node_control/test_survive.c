@@ -113,17 +113,104 @@ TEST(test_an_older_manager_refuses_what_it_would_place_differently)
     }
 }
 
-TEST(test_a_replica_keeps_the_directory_that_it_has_written)
+static void list_directories(const uint64_t sizes[NODES])
+{
+    for (size_t node = 0; node < NODES; node++) {
+        struct node_volume files = { .name = (char[]){ "a" }, .size = sizes[node], .made_at = 1 };
+        struct node_description d = description_of(node);
+
+        d.volumes = (struct node_volumes){ .list = { &files, 1 }, .is_complete = true };
+        describe_as(node, &d);
+    }
+}
+
+TEST(test_the_label_brings_running_replicas_to_the_largest_directory)
+{
+    for (size_t i = 0; i < 2 * NODES; i++) {
+        uint64_t sizes[NODES] = { 5, 5, 5 };
+        struct id web;
+
+        stack_begin();
+        web = stack_add((struct part){ .name = "web", NULL, MOUNTS(MOUNT("a")), 3 });
+        sizes[i % NODES] = 9;
+        list_directories(sizes);
+        assert_int_equal(update_from(&t.l.w, &web,
+                                     i < NODES ? "'Labels':{'" LABEL_SURVIVE "':'true'}"
+                                               : "'Labels':{'" LABEL_SURVIVE
+                                                 "':'true'},'TaskTemplate':{'ForceUpdate':1}"),
+                         0);
+        stack_run(40);
+        assert_int_equal(running_on(&web, i % NODES), 3);
+        assert_true(doctor_says("has another volume of that name"));
+        (void)end(NULL);
+    }
+    stack_begin();
+}
+
+TEST(test_the_first_task_of_a_cluster_waits_for_its_mirrored_volume)
+{
+    struct id db;
+
+    stack_begin();
+    db = stack_add((struct part){ .name = "db", SURVIVES, MOUNTS(MOUNT("a")) });
+    assert_int_equal(world_count(&t.l.w, &db, TASK_RUNNING), 1);
+    assert_int_equal(store_count(t.l.w.store, OBJECT_TASK), 1);
+}
+
+TEST(test_tasks_return_if_another_container_keeps_the_volume_mounted)
+{
+    for (int is_growth = 0; is_growth < 2; is_growth++) {
+        struct id db;
+
+        stack_begin();
+        for (size_t node = 0; node < NODES; node++)
+            t.says[node] = (struct mirror_status){ .protocol = 2, .cannot_grow_mounted = true };
+        db = stack_add((struct part){ .name = "db", SURVIVES, MOUNTS(MOUNT("a")) });
+        t.never_unmounts = true;
+        if (is_growth)
+            t.says[holder_of("a")].used_percent = 60;
+        else
+            assert_int_equal(ask("a", (struct mirror_request){ .runs_fsck = true }), 0);
+        stack_run(30);
+        assert_int_equal(running_on(&db, holder_of("a")), 1);
+        assert_int_equal(store_count(t.l.w.store, OBJECT_TASK), 2);
+        assert_int_equal(mirror_of("a")->set.size, (is_growth ? 4 : 2) * GIB);
+        assert_true(doctor_says("stop it first"));
+        (void)end(NULL);
+    }
+    stack_begin();
+}
+
+TEST(test_a_refused_growth_is_tried_again_when_the_volume_gets_fuller)
+{
+    size_t mirror;
+
+    stack_begin();
+    (void)stack_add((struct part){ .name = "db", SURVIVES, MOUNTS(MOUNT("a")) });
+    mirror = mirror_node("a");
+    t.says[mirror].room = 2 * GIB;
+    t.errors[mirror] = "no space";
+    t.says[holder_of("a")].used_percent = 60;
+    stack_run(30);
+    t.says[mirror].room = 0;
+    t.errors[mirror] = NULL;
+    stack_run(5);
+    assert_int_equal(mirror_of("a")->size, 2 * GIB);
+    t.says[holder_of("a")].used_percent = 63;
+    stack_run(1);
+    assert_int_equal(mirror_of("a")->size, 4 * GIB);
+}
+
+TEST(test_without_the_label_a_replica_keeps_the_directory_that_it_has_written)
 {
     struct id web;
     size_t other;
 
     stack_begin();
     web = stack_add((struct part){ .name = "web", NULL, MOUNTS(MOUNT("a")), 3 });
-    assert_int_equal(update_from(&t.l.w, &web,
-                                 "'Labels':{'" LABEL_SURVIVE
-                                 "':'true'},'TaskTemplate':{'ForceUpdate':1}"),
-                     0);
+    assert_int_equal(
+        update_from(&t.l.w, &web, "'Labels':{" SIZED("64M") "},'TaskTemplate':{'ForceUpdate':1}"),
+        0);
     stack_run(40);
     other = (holder_of("a") + 1) % NODES;
     assert_int_equal(running_on(&web, other), 1);
@@ -370,7 +457,16 @@ int main(void)
         cmocka_unit_test_teardown(test_start_first_keeps_all_replicas_serving_on_the_holder, end),
         cmocka_unit_test_teardown(test_an_older_manager_refuses_what_it_would_place_differently,
                                   end),
-        cmocka_unit_test_teardown(test_a_replica_keeps_the_directory_that_it_has_written, end),
+        cmocka_unit_test_teardown(test_the_label_brings_running_replicas_to_the_largest_directory,
+                                  end),
+        cmocka_unit_test_teardown(test_the_first_task_of_a_cluster_waits_for_its_mirrored_volume,
+                                  end),
+        cmocka_unit_test_teardown(test_tasks_return_if_another_container_keeps_the_volume_mounted,
+                                  end),
+        cmocka_unit_test_teardown(test_a_refused_growth_is_tried_again_when_the_volume_gets_fuller,
+                                  end),
+        cmocka_unit_test_teardown(
+            test_without_the_label_a_replica_keeps_the_directory_that_it_has_written, end),
         cmocka_unit_test_teardown(
             test_a_service_that_cannot_reach_the_holder_gets_no_second_directory, end),
         cmocka_unit_test_teardown(test_the_mirror_needs_room_for_all_replicas, end),

@@ -136,6 +136,14 @@ void schedule_tie_text(const struct plan *p, const struct task *t, const struct 
                        TIED "%s on %s, but volume %s is on %s; mount only one of them, or start "
                             "without the data of one: `shoal volume unbind NAME`",
                        v->name, v->node_name, apart->name, apart->node_name);
+    else if (volume_is_mirrored(v) &&
+             (refusal == FILTER_MAX_REPLICAS || refusal == FILTER_HOST_PORT))
+        /* Its other replicas are in the way, and would be on any holder. */
+        (void)snprintf(
+            out, TIE_TEXT_MAX,
+            TIED "%s on %s, which %s%s; all tasks that mount a mirrored volume run on one node, so "
+                 "change the service",
+            v->name, v->node_name, o.cause, str_or_empty(o.detail));
     else if (id_is_none(&v->id))
         (void)snprintf(out, TIE_TEXT_MAX,
                        TIED "%s on %s, which %s%s; %s, or start without the data: mount a volume "

@@ -129,7 +129,7 @@ static void tie_unbound(const struct question *q, struct tie *tie, const struct 
  * that is to survive gets no second directory of that name, which would have no mirror. */
 static bool is_pinned_apart(const struct question *q, const struct volume *v)
 {
-    if (q->w->is_sized_by_shoal || volume_serves(v, q->t->service_name))
+    if (q->w->is_to_survive || volume_serves(v, q->t->service_name))
         return false;
     for (size_t i = 0; i < q->s->candidate_count; i++)
         if (id_equal(&q->s->candidates[i].node->id, &v->node_id))
@@ -182,7 +182,9 @@ struct tie tie_of(const struct schedule *s, struct plan *p, const struct task *t
     for (size_t i = 0; i < all.count; i++) {
         const struct wanted_volume w = all.items[i];
         const struct volume *v = volume_named(p, w.name);
-        struct question q = { s, p, t, &w, old, .had_own = had_own_copy(p, old, w.name) };
+        struct question q = {
+            s, p, t, &w, old, .had_own = !wanted_leaves_own_copy(&w) && had_own_copy(p, old, w.name)
+        };
 
         if (old != NULL && q.had_own)
             q.own = plan_get_node(p, &old->node_id);

@@ -159,6 +159,19 @@ static bool cannot_fail_over(const struct store *s, const struct volume *v)
            nodes_have_quorum_without(s, holder);
 }
 
+/* Returns a task of the asker that writes to a directory of its own on another node than the holder, or NULL. */
+static const struct task *find_stray_writer(struct plan *p, const struct asker *a)
+{
+    struct store_iter it;
+
+    STORE_EACH_OF_SERVICE (&it, p->store, &a->service->id, t)
+        if (task_is_live(t) && !id_equal(&t->node_id, &a->volume->node_id) &&
+            task_volume_find(&t->volumes, a->volume->name) == NULL &&
+            task_writes(p, t, a->volume->name))
+            return t;
+    return NULL;
+}
+
 /* The record is the one that `shoal volume mirror` waits for. */
 static void judge_mirror(struct plan *p, const struct asker *a, wall_ns since,
                          struct stack_volume *out)
@@ -190,8 +203,12 @@ static void judge_mirror(struct plan *p, const struct asker *a, wall_ns since,
              str_or(op.message, "its mirror is being prepared"));
     else if (m.set.size < a->mount.mirror_size)
         note_absence(&v, "it is smaller than its label asks", out);
-    else if (a->mount.is_sized_by_shoal && cannot_fail_over(p->store, &v))
+    else if (a->mount.is_to_survive && cannot_fail_over(p->store, &v))
         note(out, VOLUME_UNPROTECTED, 0, m.obstacle);
+    else if (a->mount.is_of_replicas && find_stray_writer(p, a) != NULL)
+        note(out, VOLUME_UNPROTECTED, 0,
+             "a replica writes to a directory of its own on another node; `shoal doctor` says how "
+             "to merge it");
     else if (is_restarting(p->store, a->service, since))
         note(out, VOLUME_PENDING, 1, "its task is starting again");
     fields_deinit(&operation_type, &op);

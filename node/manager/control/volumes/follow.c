@@ -1,6 +1,7 @@
 /* Keeps the claims of volumes in line with what nodes and tasks report. */
 #include "node/manager/control/volumes/follow.h"
 
+#include <errno.h>
 #include <string.h>
 
 #include "base/log.h"
@@ -8,6 +9,7 @@
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/recovery.h"
+#include "node/shared/object/volume_mirror.h"
 
 #define UNBOUND_KEPT_NS (INT64_C(24) * 3600 * 1000000000)
 
@@ -236,15 +238,54 @@ static void hold(struct plan *p, const struct task *t, const char *name)
         set_state(p, v, VOLUME_BOUND);
 }
 
-/* Of the running writers of a name without a claim, that with the largest copy. */
-static const struct task *first_holder(struct plan *p, const struct task *t, const char *name)
+static const struct task *with_larger_copy(struct plan *p, const struct task *t,
+                                           const struct task *other, const char *name)
 {
-    const struct task *other = volume_other_user(p, t, name);
-
     return other != NULL && task_writes(p, other, name) &&
                    task_copy_size(p, other, name) > task_copy_size(p, t, name)
                ? other
                : t;
+}
+
+/* Of the running writers of a name without a claim, that with the largest copy. */
+static const struct task *first_holder(struct plan *p, const struct task *t,
+                                       const struct wanted_volume *w)
+{
+    const struct tasks_view replicas =
+        w->is_of_replicas ? plan_tasks_of_service(p, &t->service_id) : (struct tasks_view){ 0 };
+    const struct task *best = with_larger_copy(p, t, volume_other_user(p, t, w->name), w->name);
+
+    for (size_t i = 0; i < replicas.count; i++)
+        if (task_is_live(replicas.items[i]) && !task_is_dead(p, replicas.items[i]))
+            best = with_larger_copy(p, best, replicas.items[i], w->name);
+    return best;
+}
+
+/* Returns whether a task on another node than the holder should be replaced by one on the holder. That waits until
+ * the conversion stops the holder's tasks anyway, so that the service is interrupted only once. */
+static bool should_join(const struct plan *p, const struct wanted_volume *w, const struct volume *v)
+{
+    const struct node *holder = plan_get_node(p, &v->node_id);
+
+    return (wanted_leaves_own_copy(w) || (w->is_to_survive && w->is_read_only)) &&
+           volume_is_mirrored(v) && !v->mirror->is_precopying && holder != NULL &&
+           node_takes_tasks(holder);
+}
+
+/* A task with the claim of another node's volume is stopped, as after a move: see handover.h. */
+static void join(struct plan *p, const struct id *task_id, const struct volume *v)
+{
+    struct task *t = plan_edit_task(p, task_id);
+    struct task_volume used = { .id = v->id, .epoch = v->epoch }, *added;
+
+    if (t == NULL)
+        return;
+    if (str_set(&used.name, v->name) == 0 && (added = LIST_ADD(&t->volumes)) != NULL) {
+        *added = used;
+        return;
+    }
+    str_clear(&used.name);
+    p->err = -ENOMEM;
 }
 
 static void adopt(struct plan *p, const struct task *t)
@@ -258,11 +299,14 @@ static void adopt(struct plan *p, const struct task *t)
         if (w->is_shared || (v != NULL && needs_no_claim(t, v)))
             continue;
         if (v == NULL && wanted_chooses_holder(w) && volume_may_be_claimed(p, w->name))
-            hold(p, first_holder(p, t, w->name), w->name);
+            hold(p, first_holder(p, t, w), w->name);
         else if (v != NULL &&
                  (id_equal(&v->node_id, &t->node_id) ||
                   (v->state == VOLUME_UNBOUND && !w->is_read_only && task_is_settled(p->store, t))))
             hold(p, t, w->name);
+        else if (v != NULL && task_volume_find(&t->volumes, v->name) == NULL &&
+                 should_join(p, w, v))
+            join(p, &t->id, v);
     }
 }
 

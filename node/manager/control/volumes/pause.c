@@ -21,7 +21,7 @@ static const struct volume *volume_holding_task(struct plan *p, const struct tas
 {
     struct wanted_volumes all = { 0 };
 
-    if (store_count(p->store, OBJECT_VOLUME) > 0)
+    if (store_count(p->store, OBJECT_VOLUME) > 0 || p->changed[OBJECT_VOLUME].count > 0)
         all = volumes_of_task(p, t);
     for (size_t i = 0; i < all.count; i++) {
         const struct volume *v = volume_named(p, all.items[i].name);

@@ -145,7 +145,7 @@ static void add_mirror(const struct plan *p, const struct service *s, struct wan
     if (size != 0) {
         if (managers_have(p, w->is_of_replicas ? CAPABILITY_ONLINE_MIRRORS : CAPABILITY_PROTECTION))
             w->mirror_size = size;
-    } else if (service_is_to_survive(&s->spec) && managers_have(p, CAPABILITY_ONLINE_MIRRORS)) {
+    } else if (w->is_to_survive) {
         w->mirror_size = MIRROR_SIZE_MIN;
         w->is_sized_by_shoal = true;
     }
@@ -165,6 +165,8 @@ static void add_mirrors(const struct plan *p, const struct service *s, struct wa
     for (size_t i = 0; i < all->count; i++) {
         struct wanted_volume *w = &all->items[i];
 
+        w->is_to_survive = !w->is_cache && service_is_to_survive(&s->spec) &&
+                           managers_have(p, CAPABILITY_ONLINE_MIRRORS);
         if (w->mirror_size == 0 && !w->is_cache)
             add_mirror(p, s, w);
         w->is_shared = w->is_of_replicas && !is_one_directory(p, w);

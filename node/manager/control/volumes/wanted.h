@@ -12,6 +12,7 @@ struct wanted_volume {
     uint64_t mirror_size; /* by its label, or else its service's; 0: none */
     bool is_mirrored_by_service;
     bool is_sized_by_shoal; /* `mirror_size` is then only the least size: see mirror_size.h */
+    bool is_to_survive;     /* its service is, and the managers act on that */
     bool is_cache;
     bool is_read_only;   /* in all its mounts */
     bool is_of_replicas; /* other slots of the service have that name too */
@@ -23,6 +24,13 @@ struct wanted_volume {
 static inline bool wanted_chooses_holder(const struct wanted_volume *w)
 {
     return !w->is_read_only || w->mirror_size != 0;
+}
+
+/* Replicas that had a directory on each node get one for all when their service is to survive. The other
+ * directories stay on their nodes, unused. Without that request, a task keeps the data that it has. */
+static inline bool wanted_leaves_own_copy(const struct wanted_volume *w)
+{
+    return w->is_to_survive && w->is_of_replicas;
 }
 
 /* Whether the service has the label that `x-shoal: {survive: true}` sets. */

@@ -284,6 +284,21 @@ TEST(test_a_change_names_what_would_not_survive)
                            "a','VolumeOptions':{'DriverConfig':{'Options':{"
                            "'o':'bind','device':'/srv/a'}}}}") },
           "host's path /srv/a" },
+        { .part = { .name = "s", SURVIVES, MOUNTS(READS("a")), .more = GLOBAL },
+          "global service sees the files" },
+        { .part = { .name = "s", SURVIVES, MOUNTS(MOUNT("a")) ",'Placement':{'MaxReplicas':2}", 3 },
+          "max_replicas_per_node" },
+        { .part = { .name = "s",
+                    SURVIVES,
+                    MOUNTS(MOUNT("a")) ",'Placement':{'MaxReplicas':3}",
+                    3 } },
+        { .part = { .name = "s",
+                    SURVIVES,
+                    MOUNTS(MOUNT("a")),
+                    2,
+                    ",'EndpointSpec':{'Ports':[{'TargetPort':80,'PublishedPort':80,'PublishMode':'"
+                    "host'}]}" },
+          "a port in host mode" },
         { .part = { .name = "s", SURVIVES, ON("node.hostname==h2") }, "the loss of h2" },
         { .part = { .name = "s", SURVIVES, ON("node.hostname!=h2") } },
         { .part = { .name = "s", SURVIVES, .more = PUBLISHES }, "no floating address" },
@@ -304,6 +319,24 @@ TEST(test_a_change_names_what_would_not_survive)
         (void)end(NULL);
     }
     stack_begin();
+}
+
+TEST(test_a_change_that_ends_a_mirror_says_so)
+{
+    struct str_list texts = { 0 };
+    struct service_spec spec;
+    struct id db;
+
+    stack_begin();
+    db = stack_add((struct part){ .name = "db", SURVIVES, MOUNTS(MOUNT("a")) });
+    spec = store_service(t.l.w.store, &db)->spec; /* borrows */
+    assert_int_equal(exposure_warn(t.l.w.store, &spec, &texts), 0);
+    assert_int_equal(texts.count, 0);
+    spec.labels = (struct str_map){ 0 };
+    assert_int_equal(exposure_warn(t.l.w.store, &spec, &texts), 0);
+    assert_int_equal(texts.count, 1);
+    assert_non_null(strstr(texts.items[0], "volume a loses its mirror"));
+    str_list_clear(&texts);
 }
 
 TEST(test_doctor_never_advises_to_remove_a_directory_that_a_task_uses)
@@ -429,6 +462,7 @@ int main(void)
         cmocka_unit_test_teardown(test_a_mirror_that_could_not_take_over_is_an_outage, end),
         cmocka_unit_test_teardown(test_a_rehearsal_without_memory_fails_whole, end),
         cmocka_unit_test_teardown(test_a_change_names_what_would_not_survive, end),
+        cmocka_unit_test_teardown(test_a_change_that_ends_a_mirror_says_so, end),
         cmocka_unit_test_teardown(test_doctor_never_advises_to_remove_a_directory_that_a_task_uses,
                                   end),
         cmocka_unit_test_teardown(test_the_answer_agrees_with_the_loss_that_follows, end),

@@ -184,43 +184,104 @@ static PRINTF_LIKE(3, 4) void warn(struct plan *p, struct str_list *out, const c
         p->err = -ENOMEM;
 }
 
-/* Returns a node other than `besides` that has files under the volume's name, or NULL. */
-static const struct node *find_directory(const struct store *s, const char *name,
-                                         const struct node *besides)
+/* Returns the node with the largest directory of that name, and counts the nodes that have one. */
+static const struct node *find_directories(const struct store *s, const char *name,
+                                           size_t *out_count)
 {
+    const struct node *largest = NULL;
     struct store_iter it;
 
-    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
-        if (n != besides && node_copy(n, name) != NULL)
-            return n;
-    return NULL;
+    *out_count = 0;
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
+        const struct node_volume *copy = node_copy(n, name);
+
+        *out_count += copy != NULL;
+        if (copy != NULL && (largest == NULL || copy->size > node_copy(largest, name)->size))
+            largest = n;
+    }
+    return largest;
 }
 
-static void warn_of_replicas(struct plan *p, const struct service *s, size_t nodes,
-                             struct str_list *out)
+/* Returns the setting that lets only some of the service's replicas onto one node, or NULL. */
+static const char *limit_per_node(const struct service_spec *spec)
 {
+    const uint64_t most = spec->task.placement == NULL ? 0 : spec->task.placement->max_replicas;
+    const uint64_t *replicas =
+        spec->mode.replicated == NULL ? NULL : spec->mode.replicated->replicas;
+
+    for (size_t i = 0; spec->endpoint != NULL && i < spec->endpoint->ports.count; i++)
+        if (spec->endpoint->ports.items[i].publish_mode == PUBLISH_HOST &&
+            spec->endpoint->ports.items[i].published_port != 0)
+            return "a port in host mode";
+    return most != 0 && replicas != NULL && most < *replicas ? "max_replicas_per_node" : NULL;
+}
+
+static void warn_of_one_directory(struct plan *p, const struct service *s,
+                                  const struct wanted_volume *w, struct str_list *out)
+{
+    const struct volume *v = volume_named(p, w->name);
+    size_t count;
+    const struct node *largest = find_directories(p->store, w->name, &count);
+
+    if (limit_per_node(&s->spec) != NULL)
+        warn(p, out,
+             "all replicas must run on the node of volume %s, which %s prevents; remove that "
+             "setting, or "
+             "put {{.Task.Slot}} into the volume's name",
+             w->name, limit_per_node(&s->spec));
+    if (count > 1 && !w->is_read_only && !volume_is_mirrored(v))
+        warn(p, out,
+             "%zu nodes each have a directory for volume %s, and only that on %s is mirrored. %s",
+             count, w->name,
+             v != NULL && v->state != VOLUME_UNBOUND ? v->node_name : node_name(largest),
+             wanted_leaves_own_copy(w)
+                 ? "The others are kept, but no replica will see their files; copy those over first"
+                 : "A replica stays with the directory that it has, until you merge them");
+}
+
+static void warn_of_volumes(struct plan *p, const struct service *s, size_t nodes,
+                            struct str_list *out)
+{
+    const struct service *now =
+        object_service(store_find_name(p->store, OBJECT_SERVICE, s->spec.name));
     const struct wanted_volumes all = volumes_of_slot(p, s, 1);
+    const struct wanted_volumes before =
+        now == NULL ? (struct wanted_volumes){ 0 } : volumes_of_slot(p, now, 1);
 
     for (size_t i = 0; i < all.count; i++) {
-        const struct wanted_volume *w = &all.items[i];
-        const struct node *one, *other;
+        const struct wanted_volume *w = &all.items[i], *was = wanted_find(&before, w->name);
 
-        if (!w->is_of_replicas || !keeps_data_in(p, w))
-            continue;
-        if (w->is_shared && nodes > 1)
+        if (was != NULL && was->is_mirrored_by_service && w->mirror_size == 0)
+            warn(p, out,
+                 "volume %s loses its mirror, unless another service asks for it, and its tasks "
+                 "restart",
+                 w->name);
+        if (w->is_shared && nodes > 1 && keeps_data_in(p, w))
             warn(p, out,
                  "each node has a directory of its own for volume %s, so replicas on different "
                  "nodes "
                  "see different files; for one directory, " TO_MIRROR,
                  w->name);
-        else if (!w->is_shared && !volume_is_mirrored(volume_named(p, w->name)) &&
-                 (one = find_directory(p->store, w->name, NULL)) != NULL &&
-                 (other = find_directory(p->store, w->name, one)) != NULL)
+        else if (w->is_of_replicas && !w->is_shared)
+            warn_of_one_directory(p, s, w, out);
+    }
+}
+
+/* A mount that writes is named as data that would not survive. */
+static void warn_of_global_readers(struct plan *p, const struct service *s, struct str_list *out)
+{
+    const struct task_container *c = s->spec.task.container;
+
+    for (size_t i = 0; c != NULL && i < c->mounts.count; i++) {
+        const struct mount *m = &c->mounts.items[i];
+
+        if (m->read_only && !mount_is_cache(m) && mount_is_per_node(p, s, m) &&
+            volume_may_be_claimed(p, m->source))
             warn(p, out,
-                 "%s and %s each have a directory for volume %s. Only one is mirrored, and a "
-                 "replica "
-                 "stays with the directory that it has; `shoal doctor` then says how to merge them",
-                 node_name(one), node_name(other), w->name);
+                 "the global service sees the files of volume %.200s only on the node that holds "
+                 "it, and "
+                 "keeps that volume from being moved or checked; make the service replicated",
+                 m->source);
     }
 }
 
@@ -236,7 +297,9 @@ int exposure_warn(const struct store *store, const struct service_spec *spec, st
     int rc;
 
     plan_init(&p, store, (struct control_time){ 0 }, NULL);
-    warn_of_replicas(&p, &s, nodes, out);
+    warn_of_volumes(&p, &s, nodes, out);
+    if (is_to_survive && service_is_global(spec))
+        warn_of_global_readers(&p, &s, out);
     while (is_to_survive && describe_next_mount(&p, &s, &next, &reason, &remedy))
         warn(&p, out, "data would not survive the loss of its machine: %.500s; %.300s", reason.text,
              remedy.text);

@@ -430,15 +430,29 @@ static struct verdict lose_service(struct rehearsal *r, const struct service *s)
                       node_name(plan_get_node(&r->p, &t->node_id)));
 }
 
-static void lose_tasks(struct rehearsal *r)
+/* Scheduling costs a walk over all tasks, which only a service that is not covered makes necessary. */
+static bool needs_scheduler(const struct rehearsal *r)
 {
     const struct service *s;
     struct store_iter it;
 
     STORE_EACH_OF_NODE (&it, r->p.store, &r->lost->id, t)
-        if (r->has_quorum && (s = service_of_live(r, t)) != NULL)
-            replace(r, s, t);
-    schedule_replacements(&r->p);
+        if ((s = service_of_live(r, t)) != NULL && row_of(r->all, s) != NULL && !is_covered(r, s))
+            return true;
+    return false;
+}
+
+static void lose_tasks(struct rehearsal *r)
+{
+    const struct service *s;
+    struct store_iter it;
+
+    if (r->has_quorum && needs_scheduler(r)) {
+        STORE_EACH_OF_NODE (&it, r->p.store, &r->lost->id, t)
+            if ((s = service_of_live(r, t)) != NULL)
+                replace(r, s, t);
+        schedule_replacements(&r->p);
+    }
     STORE_EACH_OF_NODE (&it, r->p.store, &r->lost->id, t) {
         struct verdict verdict = { .cost = COST_DATA };
 

@@ -11,6 +11,7 @@
 #include "node/manager/control/volumes/needs.h"
 #include "node/manager/control/volumes/recovery.h"
 #include "node/manager/control/volumes/task_group.h"
+#include "node/shared/object/volume_mirror.h"
 
 bool node_holds_volumes(const struct store *s, const struct id *node)
 {
@@ -124,13 +125,23 @@ static bool check_own_directory(const struct store *s, const struct node *n, con
     if (t != NULL && n->status.state == NODE_READY)
         finding_add_with(
             out, FINDING_OWN_DIRECTORY, &n->id,
-            PARTICULARS(volume_is_mirrored(v) ? TO_JOIN_HOLDER : TO_MIRROR),
+            PARTICULARS(t->slot == 0            ? "make the service replicated"
+                        : volume_is_mirrored(v) ? TO_JOIN_HOLDER
+                                                : TO_MIRROR),
             "volume %s is on %s, and service %s uses another volume of that name on %s", v->name,
             v->node_name, t->service_name, node_name(n));
     if (p.err < 0)
         out->err = p.err;
     plan_deinit(&p);
     return t != NULL && n->status.state == NODE_READY;
+}
+
+/* While the copies of a mirrored volume change their roles, a former holder still lists the name. An empty
+ * directory of that name is not worth a note. */
+static bool is_of_mirror(const struct volume *v, const struct node_volume *listed)
+{
+    return volume_is_mirrored(v) &&
+           (!v->mirror->set.is_in_sync || v->move != NULL || listed->size == 0);
 }
 
 static void check_copies(const struct store *s, const struct node *n, struct cluster_health *out)
@@ -143,7 +154,7 @@ static void check_copies(const struct store *s, const struct node *n, struct clu
 
         if (v == NULL || v->state == VOLUME_UNBOUND || id_equal(&v->node_id, &n->id) ||
             node_copy(n, name) == NULL || is_former_self(n, v) ||
-            check_own_directory(s, n, v, out) || volume_is_mirrored(v))
+            check_own_directory(s, n, v, out) || is_of_mirror(v, &all->items[i]))
             continue;
         if (is_safe_on_holder(s, v) && (node_is_down(n) || volume_has_leftover_on(v, &n->id)))
             continue; /* it cannot be removed now, or is about to get another name */

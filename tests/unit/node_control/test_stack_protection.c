@@ -131,6 +131,36 @@ TEST(test_a_deploy_waits_for_its_mirrors_and_keeps_no_other_waiting)
     assert_false(lacks_protection());
 }
 
+TEST(test_a_missing_mirror_is_only_a_warning_on_a_single_machine)
+{
+    const size_t first = t.holder == 0 ? 1 : t.holder, second = NODES - first;
+
+    if (t.holder != 0) /* the only manager cannot be removed */
+        assert_int_equal(request(&t.l, REQUEST_MOVE, "a", 0), 0);
+    run(20);
+    set_down(&t.l, first, true);
+    remove_node(first);
+    set_down(&t.l, second, true);
+    assert_int_equal(deploy((struct file){ .mirror = "64M" }), OUTCOME_FAILED);
+    remove_node(second);
+    assert_int_equal(deploy_again(), OUTCOME_DONE);
+    assert_true(has_detail("has only one copy"));
+}
+
+TEST(test_a_stack_that_is_to_survive_needs_a_mirror_that_could_take_over)
+{
+    struct node_description d;
+
+    make_all_managers();
+    assert_int_equal(deploy((struct file){ .key = LABEL_SURVIVE, .value = "true" }), OUTCOME_DONE);
+    d = description_of(mirror_node("a"));
+    d.problems.disk_full = true;
+    describe_as(mirror_node("a"), &d);
+    run(3);
+    assert_int_equal(deploy_again(), OUTCOME_FAILED);
+    assert_true(has_detail("a full disk"));
+}
+
 TEST(test_a_mirror_without_progress_ends_the_deploy_after_the_timeout)
 {
     t.is_cut[0] = true;
@@ -265,6 +295,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         CASE(test_a_deploy_waits_for_its_mirrors_and_keeps_no_other_waiting),
+        CASE(test_a_missing_mirror_is_only_a_warning_on_a_single_machine),
+        CASE(test_a_stack_that_is_to_survive_needs_a_mirror_that_could_take_over),
         CASE(test_a_mirror_without_progress_ends_the_deploy_after_the_timeout),
         CASE(test_a_mirror_that_catches_up_may_take_longer_than_the_timeout),
         CASE(test_without_a_node_for_the_mirror_the_deploy_fails_and_its_services_stay),

@@ -194,6 +194,12 @@ static void judge_mirror(struct plan *p, const struct asker *a, wall_ns since,
             return;
         m.failure = NULL; /* it is of a request for more than the label's size */
     }
+    /* The file for a cluster must also work on a single machine. There the deploy waits only for the holder, and
+     * ends with a warning. */
+    if (store_count(p->store, OBJECT_NODE) == 1) {
+        m.of_mirror.error = NULL;
+        m.set.is_in_sync = true;
+    }
     if (operation_of_mirror(&op, &v) < 0)
         p->err = -ENOMEM;
     else if (op.state == OUTCOME_FAILED)

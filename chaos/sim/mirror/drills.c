@@ -181,6 +181,7 @@ static void drill_loss_and_outdated_mirror(struct mirror_world *w)
     world_write(holder, sector, 1, /*flushes=*/true);
     world_run_steps(w, 500);
     holder->disk.damage[sector] = DAMAGE_UNREADABLE;
+    w->now += 300 * NS_PER_S; /* so long a read waits for a mirror that is away */
     world_demand(w, read_sector(w, sector) == -EIO,
                  "a damaged sector can be read without a mirror");
     world_run_steps(w, 200);
@@ -190,6 +191,23 @@ static void drill_loss_and_outdated_mirror(struct mirror_world *w)
     world_run_steps(w, DRILL_STEPS);
     world_demand(w, holder->epoch != 0 && read_sector(w, sector) == -EIO,
                  "a lost sector gets the data of an outdated mirror");
+}
+
+/* A database takes an error in its log for the end of that log, so the read must wait for the machine. */
+static void drill_damage_and_reboot(struct mirror_world *w)
+{
+    const size_t sector = any_sector(w);
+    struct host *holder = holder_of(w);
+
+    w->keeps_stalls = holder->is_stalled[STALL_NETWORK] = true;
+    replica_disconnect(holder->replica);
+    damage(holder, sector);
+    world_demand(w, read_sector(w, sector) == -EAGAIN,
+                 "a read does not wait for a mirror that reboots");
+    w->keeps_stalls = holder->is_stalled[STALL_NETWORK] = false;
+    world_demand(w, read_sector(w, sector) == 0,
+                 "a mirror that has returned does not supply a sector");
+    await_health(w, "a mirror that has returned does not catch up");
 }
 
 static void drill_exit(struct mirror_world *w)
@@ -276,6 +294,7 @@ void run_drills(struct mirror_world *w)
     switch (prng_below(&w->random, 11)) {
     case 0:
         drill_read(w);
+        drill_damage_and_reboot(w);
         break;
     case 1:
         drill_comparison(w);

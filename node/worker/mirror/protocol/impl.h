@@ -114,6 +114,7 @@ struct repair {
     uint64_t block, failed_block;
     uint64_t failed_sectors; /* a bit for each of `failed_block` */
     mono_ns connected_at;    /* 0: no step has seen this repair */
+    mono_ns mirror_seen_at;  /* or when this epoch began; 0: no step has run in it */
     mono_ns failed_until;
     uint64_t repaired; /* bytes */
 };

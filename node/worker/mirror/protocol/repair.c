@@ -14,6 +14,9 @@
 
 #include "node/worker/mirror/protocol/impl.h"
 
+#define REBOOT_NS \
+    (300 * NS_PER_S) /* after so long, a mirror that is away is no longer waited for */
+
 static bool can_fetch(const struct replica *r)
 {
     return is_connected(r) && r->session.protocol >= 2;
@@ -156,6 +159,17 @@ static void retry_losses(struct replica *r)
             repair_begin(r, sector / r->cfg.block_sectors * block_len(r));
 }
 
+/* A failover often finds damage while the former holder is still rebooting. An error would then cost more than the
+ * wait: a database takes an unreadable block of its log for the end, and drops all later commits. */
+static bool mirror_may_connect(const struct replica *r)
+{
+    const struct repair *p = &r->repair;
+
+    if (r->now - p->connected_at < SILENCE_NS)
+        return true;
+    return !r->is_departing && r->now - p->mirror_seen_at < REBOOT_NS;
+}
+
 void repair_step(struct replica *r)
 {
     struct session *s = &r->session;
@@ -168,6 +182,8 @@ void repair_step(struct replica *r)
         p->failed_sectors = 0;
     if (can_fetch(r) && s->stage == STAGE_CAUGHT_UP)
         retry_losses(r);
+    if (p->mirror_seen_at == 0 || is_connected(r))
+        p->mirror_seen_at = r->now;
     if (!p->is_running)
         return;
     if (p->connected_at == 0 || can_fetch(r))
@@ -179,8 +195,7 @@ void repair_step(struct replica *r)
         s->awaits_block = true;
         s->is_fetched_equal = compare_is_equal(r, p->block);
         s->overwritten = 0;
-    } else if (is_connected(r) || !mirror_copy_is_made(replica_peer(r)) ||
-               r->now - p->connected_at >= SILENCE_NS) {
+    } else if (is_connected(r) || !mirror_copy_is_made(replica_peer(r)) || !mirror_may_connect(r)) {
         /* The mirror is of an older release, does not exist, or has had time enough to connect. */
         finish(r, checksums_read(r, p->block, r->block, block_len(r)));
     }

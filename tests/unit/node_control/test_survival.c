@@ -445,6 +445,7 @@ TEST(test_the_answer_agrees_with_the_loss_that_follows)
     for (uint64_t seed = first; seed < first + count; seed++)
         seen |= 1u << lose_in_seed(seed);
     assert_int_equal(seen, 15);
+    (void)lose_in_seed(55001394); /* a move took the room of tasks that were failing over */
     stack_begin();
 }
 

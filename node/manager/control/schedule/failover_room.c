@@ -157,20 +157,23 @@ struct reserved failover_room_left(const struct candidate *c, const struct task 
 struct others {
     struct candidate *candidate;
     const struct group *group;
-    const struct id *holder;
+    const struct id *holder; /* that is assumed to be lost; NULL: none */
 };
 
 static void count_other(void *others, const struct task *t, const struct volume *v)
 {
     const struct others *o = others;
+    const struct id *node = &o->candidate->node->id;
+    const bool is_arriving = id_equal(&v->node_id, node) && !id_equal(&t->node_id, node);
+    const bool would_arrive = o->holder != NULL && id_equal(&v->node_id, o->holder) &&
+                              id_equal(&v->mirror->set.mirror.node_id, node);
 
-    if (id_equal(&v->node_id, o->holder) && !group_has(o->group, v) &&
-        id_equal(&v->mirror->set.mirror.node_id, &o->candidate->node->id))
+    if ((is_arriving || would_arrive) && !group_has(o->group, v))
         add_task(&o->candidate->awaited, t, o->candidate->node);
 }
 
-void failover_room_count_others(struct plan *p, struct candidate *c, const struct group *g)
+void failover_room_count_others(struct plan *p, struct candidate *c, const struct group *g,
+                                const struct id *lost)
 {
-    each_mirrored_task(p, count_other,
-                       &(struct others){ c, g, &plan_get_volume(p, &g->volumes[0])->node_id });
+    each_mirrored_task(p, count_other, &(struct others){ c, g, lost });
 }

@@ -83,8 +83,11 @@ struct fit schedule_fit(struct plan *p, const struct node *n, const struct group
          t = candidate_next_task(p, &it))
         if (keeps_running(t) && !mounts_group(p, t, g))
             candidate_count_task(&c, t);
-    if (question == FIT_AFTER_LOSS)
-        failover_room_count_others(p, &c, g);
+    /* Tasks that already wait for their volumes on this node would get its room first. */
+    if (question != FIT_AT_ALL && g->count > 0)
+        failover_room_count_others(
+            p, &c, g,
+            question == FIT_AFTER_LOSS ? &plan_get_volume(p, &g->volumes[0])->node_id : NULL);
     for (size_t i = 0; i < g->service_count && fit.filter == FILTER_COUNT; i++) {
         fit.service = store_service(p->store, &g->services[i]);
         /* A failover is worth it even if only one replica fits. */

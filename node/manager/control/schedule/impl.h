@@ -139,8 +139,10 @@ void failover_room_keep(struct schedule *s, struct plan *p);
 void failover_room_enter(struct plan *p, struct candidate *c,
                          const struct task *t); /* when it is placed */
 struct reserved failover_room_left(const struct candidate *c, const struct task *t);
-/* Counts the tasks that come to the candidate if the group's holder is lost, apart from the group's own. */
-void failover_room_count_others(struct plan *p, struct candidate *c, const struct group *g);
+/* Counts the tasks that wait for a volume on the candidate, and those that come if the node `lost` is lost,
+ * apart from those of the group. `lost` may be NULL. */
+void failover_room_count_others(struct plan *p, struct candidate *c, const struct group *g,
+                                const struct id *lost);
 
 /* room.c: how `t` gets to h->candidate; MOVES: not at all. *out_refusal is what excludes it now. */
 enum homing { MOVES, STAYS, WAITS, STOPS_FIRST };

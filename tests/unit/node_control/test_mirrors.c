@@ -247,6 +247,20 @@ static void test_a_holder_that_restarts_on_an_older_disk_fails_over(UNUSED void 
     assert_true(doctor_says("had gone back to an earlier state"));
 }
 
+static void
+test_a_user_cannot_choose_an_older_holder_while_a_failover_is_coming(UNUSED void **state)
+{
+    begin_with_generations();
+    disconnect_copies();
+    t.is_silent[t.mirror] = true;
+    t.says[t.holder] = (struct mirror_status){ .generation = 8, .wish = WISH_RESTART };
+    run(2);
+    assert_int_equal(ask("a", (struct mirror_request){ .node = t.l.w.nodes[t.third].text }),
+                     ERR_CONFLICT);
+    t.is_silent[t.mirror] = false;
+    assert_held_by(t.mirror);
+}
+
 static void test_a_holder_that_restarts_on_its_own_disk_gets_an_epoch(UNUSED void **state)
 {
     uint64_t epoch;
@@ -736,6 +750,8 @@ int main(void)
             test_a_holder_that_is_behind_does_not_give_the_role_to_an_older_disk, end),
         cmocka_unit_test_teardown(test_a_user_can_accept_an_older_holder_whose_mirror_is_lost, end),
         cmocka_unit_test_teardown(test_a_holder_that_restarts_on_an_older_disk_fails_over, end),
+        cmocka_unit_test_teardown(
+            test_a_user_cannot_choose_an_older_holder_while_a_failover_is_coming, end),
         cmocka_unit_test_teardown(test_a_holder_that_restarts_on_its_own_disk_gets_an_epoch, end),
         cmocka_unit_test_teardown(test_a_mirror_on_an_older_disk_is_not_promoted, end),
         cmocka_unit_test_teardown(test_a_mirror_that_has_left_is_not_promoted, end),

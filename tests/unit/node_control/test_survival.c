@@ -358,6 +358,14 @@ TEST(test_doctor_never_advises_to_remove_a_directory_that_a_task_uses)
     world_change(&t.l.w, &web, 0, "web:1", NULL);
     stack_run(5);
     assert_true(doctor_says("volume rm"));
+    (void)stack_add((struct part){ .name = "other",
+                                   NULL,
+                                   MOUNTS(MOUNT("b") ",{'Type':'tmpfs','Target':'/t'}"),
+                                   .more = GLOBAL });
+    assert_true(doctor_says("volume rm"));
+    (void)stack_add((struct part){ .name = "all", NULL, MOUNTS(READS("a")), .more = GLOBAL });
+    assert_true(doctor_says("make the service replicated"));
+    assert_false(doctor_says("volume rm"));
 }
 
 /* --- The answer and the real loss */

@@ -300,6 +300,59 @@ TEST(test_volumes_of_two_nodes_are_gathered_for_a_service_that_mounts_both)
     assert_true(works("a") && works("b"));
 }
 
+static void set_size(const char *name, uint64_t size)
+{
+    struct volume v = *claim_of(&t.l.w, name); /* borrows */
+
+    v.size = size;
+    store_as(OBJECT_VOLUME, volume_object(&v));
+}
+
+TEST(test_the_smaller_volume_moves_unless_a_constraint_forbids_that)
+{
+    for (size_t i = 0; i < 4; i++) {
+        const size_t small = i % 2, large = 1 - small;
+        const bool is_forbidden = i >= 2;
+        /* The service of "a" starts on h1, and that of "b" on h2. Both may run on h3. */
+        const char *const tasks[2][2] = {
+            { MOUNTS(MOUNT("a")), MOUNTS(MOUNT("a")) "," ON("node.hostname!=h2") },
+            { MOUNTS(MOUNT("b")), MOUNTS(MOUNT("b")) "," ON("node.hostname!=h1") },
+        };
+
+        stack_begin();
+        for (size_t k = 0; k < 2; k++) {
+            set_down(&t.l, 1 - k, true);
+            set_down(&t.l, 2, true);
+            (void)stack_add_at_once(
+                (struct part){ .name = names[k], SURVIVES, tasks[k][is_forbidden && k == small] });
+            set_down(&t.l, 1 - k, false);
+            set_down(&t.l, 2, false);
+            stack_run(12);
+        }
+        set_size(names[small], 5);
+        set_size(names[large], 9);
+        (void)stack_add(
+            (struct part){ .name = "both", SURVIVES, MOUNTS(MOUNT("a") "," MOUNT("b")) });
+        stack_run(20);
+        assert_int_equal(holder_of("a"), is_forbidden ? small : large);
+        assert_int_equal(holder_of("b"), holder_of("a"));
+        (void)end(NULL);
+    }
+    stack_begin();
+}
+
+TEST(test_a_further_volume_of_a_task_gets_its_mirror_beside_the_first)
+{
+    begin_plain();
+    assert_int_equal(ask("a", (struct mirror_request){ .size = 64 * MIB }), 0);
+    run(10);
+    t.mirror = mirror_node("a");
+    assert_int_equal(ask("b", (struct mirror_request){ .size = 64 * MIB }), 0);
+    run(10);
+    assert_int_equal(mirror_node("a"), t.mirror);
+    assert_int_equal(mirror_node("b"), t.mirror);
+}
+
 TEST(test_without_the_label_a_user_gathers_the_volumes)
 {
     stack_begin();
@@ -474,6 +527,10 @@ int main(void)
         cmocka_unit_test_teardown(test_holders_are_spread_although_one_node_has_fewer_tasks, end),
         cmocka_unit_test_teardown(
             test_volumes_of_two_nodes_are_gathered_for_a_service_that_mounts_both, end),
+        cmocka_unit_test_teardown(test_the_smaller_volume_moves_unless_a_constraint_forbids_that,
+                                  end),
+        cmocka_unit_test_teardown(test_a_further_volume_of_a_task_gets_its_mirror_beside_the_first,
+                                  end),
         cmocka_unit_test_teardown(test_without_the_label_a_user_gathers_the_volumes, end),
         cmocka_unit_test_teardown(
             test_the_label_converts_a_running_volume_and_its_removal_converts_it_back, end),

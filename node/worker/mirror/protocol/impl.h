@@ -111,6 +111,7 @@ struct generations {
 /* repair.c. Blocks are named by their offset. */
 struct repair {
     bool is_running;
+    bool has_reader; /* a read has begun it, and not a comparison */
     uint64_t block, failed_block;
     uint64_t failed_sectors; /* a bit for each of `failed_block` */
     mono_ns connected_at;    /* 0: no step has seen this repair */

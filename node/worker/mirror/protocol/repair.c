@@ -30,6 +30,7 @@ void repair_begin(struct replica *r, uint64_t block)
     r->repair.is_running = true;
     r->repair.block = block;
     r->repair.connected_at = 0;
+    r->repair.has_reader = false;
     replica_wake_at(r, r->now);
 }
 
@@ -99,6 +100,7 @@ int replica_read(struct replica *r, uint64_t offset, uint8_t *out, size_t len)
         if (!r->is_serving)
             return -EIO;
         repair_begin(r, block);
+        r->repair.has_reader = p->has_reader || p->block == block;
         return -EAGAIN;
     }
     return r->is_serving ? 0 : -EIO;
@@ -165,9 +167,7 @@ static bool mirror_may_connect(const struct replica *r)
 {
     const struct repair *p = &r->repair;
 
-    if (r->now - p->connected_at < SILENCE_NS)
-        return true;
-    return !r->is_departing && r->now - p->mirror_seen_at < REBOOT_NS;
+    return r->now - p->connected_at < SILENCE_NS || r->now - p->mirror_seen_at < REBOOT_NS;
 }
 
 void repair_step(struct replica *r)
@@ -195,6 +195,9 @@ void repair_step(struct replica *r)
         s->awaits_block = true;
         s->is_fetched_equal = compare_is_equal(r, p->block);
         s->overwritten = 0;
+    } else if (!is_connected(r) && !p->has_reader) {
+        /* Reads of the block's intact sectors must not wait for the mirror. The next connection repeats the repair. */
+        p->is_running = false;
     } else if (is_connected(r) || !mirror_copy_is_made(replica_peer(r)) || !mirror_may_connect(r)) {
         /* The mirror is of an older release, does not exist, or has had time enough to connect. */
         finish(r, checksums_read(r, p->block, r->block, block_len(r)));

@@ -8,8 +8,10 @@
 #include "runtime/volume/retired.h"
 
 #define MEASURE_NS_MIN (60 * NS_PER_S)
-#define MEASURE_SHARE  100 /* the pause is this many times as long as measuring took */
-#define SIZE_STEP_MIN  (64 * KIB)
+#define MEASURE_NS_MAX \
+    (3600 * NS_PER_S)     /* a walk that has waited for a disk must not end the measuring */
+#define MEASURE_SHARE 100 /* the pause is this many times as long as measuring took */
+#define SIZE_STEP_MIN (64 * KIB)
 
 /* One call of the runtime. It may outlive the membership. */
 struct volume_call {
@@ -61,7 +63,8 @@ static void on_measured(void *owner, UNUSED int err, UNUSED const char *message)
 
     if (m != NULL) {
         m->volumes.measuring = NULL;
-        m->volumes.measure_at = now + MAX(MEASURE_SHARE * (now - c->began), MEASURE_NS_MIN);
+        m->volumes.measure_at =
+            now + MAX(MIN(MEASURE_SHARE * (now - c->began), MEASURE_NS_MAX), MEASURE_NS_MIN);
         if (c->has_changed)
             traffic_describe(m);
     }

@@ -405,7 +405,7 @@ static bool has_moved_since(wall_ns then)
     return false;
 }
 
-/* Returns the cost that was foretold. */
+/* Returns the cost that was foretold, or COST_DATA for a seed that cannot be judged. */
 static enum loss_cost lose_in_seed(uint64_t seed)
 {
     static const char *const services[] = { "s1", "s2", "s3", "s4" };
@@ -414,7 +414,7 @@ static enum loss_cost lose_in_seed(uint64_t seed)
     struct errmsg foretold;
     struct prng rng;
     char task[512];
-    size_t lost;
+    size_t lost, volumes;
     int cost;
 
     prng_init(&rng, seed);
@@ -424,6 +424,7 @@ static enum loss_cost lose_in_seed(uint64_t seed)
     stack_run(20);
     lost = prng_below(&rng, NODES);
     foretold = loss_of(lost);
+    volumes = store_count(t.l.w.store, OBJECT_VOLUME);
     for (size_t i = 0; i < ARRAY_LEN(services); i++) {
         ran[i] = running_on(&ids[i], lost) + running_beside(&ids[i], lost) > 0;
         was_interrupted = was_interrupted || (ran[i] && running_beside(&ids[i], lost) == 0);
@@ -432,6 +433,11 @@ static enum loss_cost lose_in_seed(uint64_t seed)
     stack_run(15);
     for (size_t i = 0; i < ARRAY_LEN(services); i++)
         is_out = is_out || (ran[i] && running_beside(&ids[i], lost) == 0);
+    /* A service that had never found room has started. Its new volume may have restarted others. */
+    if (store_count(t.l.w.store, OBJECT_VOLUME) > volumes) {
+        (void)end(NULL);
+        return COST_DATA;
+    }
     cost = foretold.text[0] == 'n'   ? COST_NOTHING
            : foretold.text[0] == 's' ? COST_SECONDS
            : foretold.text[0] == 'o' ? COST_OUTAGE

@@ -147,6 +147,26 @@ TEST(test_the_label_brings_running_replicas_to_the_largest_directory)
     stack_begin();
 }
 
+TEST(test_replicas_that_the_holder_cannot_run_keep_running)
+{
+    struct id web;
+
+    stack_begin();
+    (void)stack_add(
+        (struct part){ .name = "db", NULL, MOUNTS(MOUNT("a")) "," ON("node.hostname==h1") });
+    web = stack_add(
+        (struct part){ .name = "web", NULL, MOUNTS(MOUNT("a")) "," ON("node.hostname!=h1"), 2 });
+    assert_int_equal(update_from(&t.l.w, &web, "'Labels':{'" LABEL_SURVIVE "':'true'}"), 0);
+    assert_int_equal(create_from(&t.l.w,
+                                 "'Name':'x','Labels':{'" LABEL_SURVIVE
+                                 "':'true'},'TaskTemplate':{" MOUNTS(MOUNT("a")) "}",
+                                 &t.l.service),
+                     0);
+    stack_run(30);
+    assert_true(volume_is_mirrored(claim_of(&t.l.w, "a")));
+    assert_int_equal(running_on(&web, 1) + running_on(&web, 2), 2);
+}
+
 TEST(test_the_first_task_of_a_cluster_waits_for_its_mirrored_volume)
 {
     struct id db;
@@ -166,6 +186,7 @@ TEST(test_tasks_return_if_another_container_keeps_the_volume_mounted)
         for (size_t node = 0; node < NODES; node++)
             t.says[node] = (struct mirror_status){ .protocol = 2, .cannot_grow_mounted = true };
         db = stack_add((struct part){ .name = "db", SURVIVES, MOUNTS(MOUNT("a")) });
+        t.says[holder_of("a")].fsck = (struct fsck_result){ 5, FSCK_CLEAN }; /* an earlier check */
         t.never_unmounts = true;
         if (is_growth)
             t.says[holder_of("a")].used_percent = 60;
@@ -176,6 +197,7 @@ TEST(test_tasks_return_if_another_container_keeps_the_volume_mounted)
         assert_int_equal(store_count(t.l.w.store, OBJECT_TASK), 2);
         assert_int_equal(mirror_of("a")->set.size, (is_growth ? 4 : 2) * GIB);
         assert_true(doctor_says("stop it first"));
+        assert_int_equal(mirror_of("a")->fsck.outcome, is_growth ? FSCK_CLEAN : FSCK_FAILED);
         (void)end(NULL);
     }
     stack_begin();
@@ -186,6 +208,8 @@ TEST(test_a_refused_growth_is_tried_again_when_the_volume_gets_fuller)
     size_t mirror;
 
     stack_begin();
+    for (size_t node = 0; node < NODES; node++)
+        t.says[node].protocol = 2;
     (void)stack_add((struct part){ .name = "db", SURVIVES, MOUNTS(MOUNT("a")) });
     mirror = mirror_node("a");
     t.says[mirror].room = 2 * GIB;
@@ -512,6 +536,7 @@ int main(void)
                                   end),
         cmocka_unit_test_teardown(test_the_label_brings_running_replicas_to_the_largest_directory,
                                   end),
+        cmocka_unit_test_teardown(test_replicas_that_the_holder_cannot_run_keep_running, end),
         cmocka_unit_test_teardown(test_the_first_task_of_a_cluster_waits_for_its_mirrored_volume,
                                   end),
         cmocka_unit_test_teardown(test_tasks_return_if_another_container_keeps_the_volume_mounted,

@@ -325,5 +325,5 @@ bool copies_reconcile(struct plan *p)
     STORE_EACH (&it, p->store, OBJECT_VOLUME, struct volume, v)
         if (p->err == 0 && plan_get_volume(p, &v->id) != NULL && reconcile_volume(p, v->id))
             concerns_tasks = true;
-    return concerns_tasks;
+    return gather_tasks(p) || concerns_tasks;
 }

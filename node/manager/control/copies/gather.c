@@ -1,4 +1,5 @@
 /* Brings the volumes that one task mounts onto one holder, and their mirrors onto one other node.
+ * Also brings replicas that ran with directories of their own to that holder.
  *
  * The holders of a stack's volumes are spread over the nodes, and services start one after the other. So a
  * service may mount two volumes that earlier services have claimed on different nodes. A user has to move one
@@ -8,6 +9,8 @@
  *   - Volumes that were gathered form one group, and move only together from then on. So two tasks never
  *     pull a volume back and forth.
  *   - The smaller data is what moves. */
+#include <errno.h>
+
 #include "node/manager/control/copies/mirror.h"
 #include "node/manager/control/schedule/reason.h"
 #include "node/shared/store/survey.h"
@@ -81,6 +84,76 @@ void gather_holders(struct plan *p)
         if (task_is_live(t) && schedule_is_tied(t) && s != NULL && service_is_to_survive(&s->spec))
             gather_for_task(p, t);
     }
+}
+
+/* A task with the claim of another node's volume is stopped, as after a move: see handover.h. */
+static void join(struct plan *p, const struct id *task_id, const struct volume *v)
+{
+    struct task *t = plan_edit_task(p, task_id);
+    struct task_volume used = { .id = v->id, .epoch = v->epoch }, *added;
+
+    if (t == NULL)
+        return;
+    if (str_set(&used.name, v->name) == 0 && (added = LIST_ADD(&t->volumes)) != NULL) {
+        *added = used;
+        return;
+    }
+    str_clear(&used.name);
+    p->err = -ENOMEM;
+}
+
+/* A task that could not start on the holder keeps running where it is. */
+static bool suits_holder(struct plan *p, const struct service *s, const struct volume *v)
+{
+    struct id volume = v->id, service = s->id;
+    const struct group alone = { &volume, &service, 1, 1 };
+    const struct node *holder = plan_get_node(p, &v->node_id);
+
+    return holder != NULL && node_takes_tasks(holder) &&
+           schedule_fit(p, holder, &alone, FIT_AT_ALL).filter == FILTER_COUNT;
+}
+
+static bool gather_tasks_of(struct plan *p, const struct service *s, const struct volume *v)
+{
+    bool has_joined = false;
+    struct store_iter it;
+
+    STORE_EACH_OF_SERVICE (&it, p->store, &s->id, stored) {
+        const struct task *t = plan_get_task(p, &stored->id);
+
+        if (t != NULL && task_is_live(t) && t->status.state == TASK_RUNNING &&
+            !id_equal(&t->node_id, &v->node_id) && task_volume_find(&t->volumes, v->name) == NULL &&
+            task_mounts(p, t, v->name) && suits_holder(p, s, v)) {
+            join(p, &stored->id, v);
+            has_joined = true;
+        }
+    }
+    return has_joined;
+}
+
+bool gather_tasks(struct plan *p)
+{
+    bool has_joined = false;
+    struct store_iter it;
+
+    if (store_count(p->store, OBJECT_VOLUME) == 0)
+        return false;
+    STORE_EACH (&it, p->store, OBJECT_SERVICE, struct service, s) {
+        const struct wanted_volumes all = service_is_to_survive(&s->spec)
+                                              ? volumes_of_slot(p, s, 1)
+                                              : (struct wanted_volumes){ 0 };
+
+        for (const struct wanted_volume *w = all.items; w != NULL && w < all.items + all.count;
+             w++) {
+            const struct volume *v = volume_named(p, w->name);
+
+            /* The conversion stops the holder's tasks after its rounds, so the service is interrupted only once. */
+            if (w->is_to_survive && (w->is_of_replicas || w->is_read_only) &&
+                volume_is_mirrored(v) && !v->mirror->is_precopying && gather_tasks_of(p, s, v))
+                has_joined = true;
+        }
+    }
+    return has_joined;
 }
 
 /* The mirror that stays is one that is in sync, and among those the largest. */

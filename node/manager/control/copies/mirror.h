@@ -28,6 +28,8 @@ void mirror_abandon(struct plan *p, struct volume *v, struct id node);
 
 /* Moves volumes to one node, for a task of a service that is to survive and mounts volumes of two nodes. */
 void gather_holders(struct plan *p);
+/* Has the replicas and readers of such a service replaced on the holders of their volumes. True: tasks have to stop. */
+bool gather_tasks(struct plan *p);
 /* Puts the mirrors of such a service's group on one node. `v` is the group's first volume. */
 void gather_mirrors(struct plan *p, const struct group *g, const struct volume *v);
 

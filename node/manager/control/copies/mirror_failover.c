@@ -437,6 +437,10 @@ static void follow_damage(struct plan *p, struct volume_mirror *m, const struct 
 /* Records what the holder says of the file system: its growth, its last check, and how full it is. */
 static void follow_file_system(struct volume_mirror *m, const struct mirror_status *s)
 {
+    /* After a check that could not begin, the holder still reports the outcome of an earlier check. */
+    const bool is_before_refusal = m->fsck.outcome == FSCK_FAILED && !str_is_empty(m->failure) &&
+                                   s->fsck.number < m->fsck.number;
+
     if (m->growth >= GROWTH_RESIZING && s->has_grown) {
         m->growth = GROWTH_NONE;
         str_clear(&m->failure);
@@ -444,7 +448,7 @@ static void follow_file_system(struct volume_mirror *m, const struct mirror_stat
         m->growth = GROWTH_REMOUNTING;
     }
     /* The holder repeats a check that could not run, and storing each attempt would flood the log. */
-    if (s->fsck.outcome != FSCK_NONE && s->fsck.number != m->fsck.number &&
+    if (s->fsck.outcome != FSCK_NONE && s->fsck.number != m->fsck.number && !is_before_refusal &&
         (s->fsck.outcome != FSCK_FAILED || s->fsck.number == m->fsck_due)) {
         m->fsck = s->fsck;
         /* The user who has asked for a check sees its outcome, and needs no finding. */
@@ -463,8 +467,10 @@ static void follow_file_system(struct volume_mirror *m, const struct mirror_stat
     if (MAX(s->used_percent, m->used_percent) - MIN(s->used_percent, m->used_percent) <
         USED_PERCENT_STEP)
         return;
-    /* The disks may have room again. Each step towards a full volume allows labels one more attempt to grow it. */
-    if (s->used_percent > m->used_percent)
+    /* The disks may have room again. Each step towards a full volume allows labels one more attempt to grow it.
+     * With a copy of 0.13.1, an attempt might stop the tasks. */
+    if (s->used_percent > m->used_percent && m->of_holder.has_checksums &&
+        m->of_mirror.has_checksums)
         m->refused_size = 0;
     m->used_percent = s->used_percent;
 }

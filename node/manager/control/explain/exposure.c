@@ -184,22 +184,29 @@ static PRINTF_LIKE(3, 4) void warn(struct plan *p, struct str_list *out, const c
         p->err = -ENOMEM;
 }
 
-/* Returns the node with the largest directory of that name, and counts the nodes that have one. */
-static const struct node *find_directories(const struct store *s, const char *name,
-                                           size_t *out_count)
+static size_t count_directories(const struct store *s, const char *name)
 {
-    const struct node *largest = NULL;
+    struct store_iter it;
+    size_t count = 0;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        count += node_copy(n, name) != NULL;
+    return count;
+}
+
+/* Whether a running task of the stored service has a directory of that name, on another node than the holder. */
+static bool runs_apart(struct plan *p, const struct service_spec *spec, const struct volume *v)
+{
+    const struct object *now = store_find_name(p->store, OBJECT_SERVICE, spec->name);
     struct store_iter it;
 
-    *out_count = 0;
-    STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
-        const struct node_volume *copy = node_copy(n, name);
-
-        *out_count += copy != NULL;
-        if (copy != NULL && (largest == NULL || copy->size > node_copy(largest, name)->size))
-            largest = n;
-    }
-    return largest;
+    if (now != NULL)
+        STORE_EACH_OF_SERVICE (&it, p->store, &now->id, t)
+            if (task_is_live(t) && t->status.state == TASK_RUNNING &&
+                !id_equal(&t->node_id, &v->node_id) &&
+                task_volume_find(&t->volumes, v->name) == NULL && task_mounts(p, t, v->name))
+                return true;
+    return false;
 }
 
 /* Returns the setting that lets only some of the service's replicas onto one node, or NULL. */
@@ -220,8 +227,7 @@ static void warn_of_one_directory(struct plan *p, const struct service *s,
                                   const struct wanted_volume *w, struct str_list *out)
 {
     const struct volume *v = volume_named(p, w->name);
-    size_t count;
-    const struct node *largest = find_directories(p->store, w->name, &count);
+    const bool has_holder = v != NULL && v->state != VOLUME_UNBOUND;
 
     if (limit_per_node(&s->spec) != NULL)
         warn(p, out,
@@ -229,11 +235,11 @@ static void warn_of_one_directory(struct plan *p, const struct service *s,
              "setting, or "
              "put {{.Task.Slot}} into the volume's name",
              w->name, limit_per_node(&s->spec));
-    if (count > 1 && !w->is_read_only && !volume_is_mirrored(v))
-        warn(p, out,
-             "%zu nodes each have a directory for volume %s, and only that on %s is mirrored. %s",
-             count, w->name,
-             v != NULL && v->state != VOLUME_UNBOUND ? v->node_name : node_name(largest),
+    if (!w->is_read_only && (volume_is_mirrored(v) ? runs_apart(p, &s->spec, v)
+                                                   : count_directories(p->store, w->name) > 1))
+        warn(p, out, "several nodes have a directory for volume %s, and only %s%s is mirrored. %s",
+             w->name, has_holder ? "that on " : "the largest that a replica uses",
+             has_holder ? v->node_name : "",
              wanted_leaves_own_copy(w)
                  ? "The others are kept, but no replica will see their files; copy those over first"
                  : "A replica stays with the directory that it has, until you merge them");

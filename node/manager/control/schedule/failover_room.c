@@ -164,7 +164,9 @@ static void count_other(void *others, const struct task *t, const struct volume 
 {
     const struct others *o = others;
     const struct id *node = &o->candidate->node->id;
-    const bool is_arriving = id_equal(&v->node_id, node) && !id_equal(&t->node_id, node);
+    const bool is_arriving =
+        id_equal(&v->node_id, node) && !id_equal(&t->node_id, node) &&
+        (id_is_none(&t->node_id) || task_volume_find(&t->volumes, v->name) != NULL);
     const bool would_arrive = o->holder != NULL && id_equal(&v->node_id, o->holder) &&
                               id_equal(&v->mirror->set.mirror.node_id, node);
 

@@ -192,7 +192,8 @@ static void judge_mirror(struct plan *p, const struct asker *a, wall_ns since,
     if (m.set.size >= a->mount.mirror_size) {
         if (n != NULL && node_is_down(n) && m.of_mirror.is_whole)
             return;
-        m.failure = NULL; /* it is of a request for more than the label's size */
+        if (m.growth != GROWTH_REMOUNTING)
+            m.failure = NULL; /* it is of a request for more than the label's size */
     }
     /* The file for a cluster must also work on a single machine. There the deploy waits only for the holder, and
      * ends with a warning. */
@@ -332,6 +333,8 @@ static void forget_failures(struct plan *p, const struct asker *a)
         return;
     if (a->mount.mirror_size != 0 && v->mirror != NULL) {
         v->mirror->refused_size = 0;
+        if (v->mirror->growth == GROWTH_REMOUNTING)
+            str_clear(&v->mirror->failure);
         if (!volume_is_mirrored(v))
             v->mirror->size = 0;
     }

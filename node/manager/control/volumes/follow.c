@@ -1,7 +1,6 @@
 /* Keeps the claims of volumes in line with what nodes and tasks report. */
 #include "node/manager/control/volumes/follow.h"
 
-#include <errno.h>
 #include <string.h>
 
 #include "base/log.h"
@@ -9,7 +8,6 @@
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/recovery.h"
-#include "node/shared/object/volume_mirror.h"
 
 #define UNBOUND_KEPT_NS (INT64_C(24) * 3600 * 1000000000)
 
@@ -261,33 +259,6 @@ static const struct task *first_holder(struct plan *p, const struct task *t,
     return best;
 }
 
-/* Returns whether a task on another node than the holder should be replaced by one on the holder. That waits until
- * the conversion stops the holder's tasks anyway, so that the service is interrupted only once. */
-static bool should_join(const struct plan *p, const struct wanted_volume *w, const struct volume *v)
-{
-    const struct node *holder = plan_get_node(p, &v->node_id);
-
-    return (wanted_leaves_own_copy(w) || (w->is_to_survive && w->is_read_only)) &&
-           volume_is_mirrored(v) && !v->mirror->is_precopying && holder != NULL &&
-           node_takes_tasks(holder);
-}
-
-/* A task with the claim of another node's volume is stopped, as after a move: see handover.h. */
-static void join(struct plan *p, const struct id *task_id, const struct volume *v)
-{
-    struct task *t = plan_edit_task(p, task_id);
-    struct task_volume used = { .id = v->id, .epoch = v->epoch }, *added;
-
-    if (t == NULL)
-        return;
-    if (str_set(&used.name, v->name) == 0 && (added = LIST_ADD(&t->volumes)) != NULL) {
-        *added = used;
-        return;
-    }
-    str_clear(&used.name);
-    p->err = -ENOMEM;
-}
-
 static void adopt(struct plan *p, const struct task *t)
 {
     struct wanted_volumes wanted = volumes_of_task(p, t);
@@ -304,9 +275,6 @@ static void adopt(struct plan *p, const struct task *t)
                  (id_equal(&v->node_id, &t->node_id) ||
                   (v->state == VOLUME_UNBOUND && !w->is_read_only && task_is_settled(p->store, t))))
             hold(p, t, w->name);
-        else if (v != NULL && task_volume_find(&t->volumes, v->name) == NULL &&
-                 should_join(p, w, v))
-            join(p, &t->id, v);
     }
 }
 

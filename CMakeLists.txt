@@ -244,7 +244,8 @@ shoal_library(chaos_lab DIR chaos/lab ROOMS sites
 add_library(chaos_preload MODULE chaos/lab/preload/preload.c)
 target_compile_definitions(chaos_preload PRIVATE _GNU_SOURCE)
 target_include_directories(chaos_preload PRIVATE ${CMAKE_SOURCE_DIR})
-target_compile_options(chaos_preload PRIVATE -fno-sanitize=all)
+# _FORTIFY_SOURCE makes inline functions of some of those that this library replaces.
+target_compile_options(chaos_preload PRIVATE -fno-sanitize=all "SHELL:-U _FORTIFY_SOURCE")
 target_link_options(chaos_preload PRIVATE -fno-sanitize=all)
 add_dependencies(shoal_chaos_lab chaos_preload)
 set_source_files_properties(chaos/lab/fault_preload.c PROPERTIES OBJECT_DEPENDS chaos_preload)

@@ -442,8 +442,10 @@ static enum loss_cost lose_in_seed(uint64_t seed)
            : foretold.text[0] == 's' ? COST_SECONDS
            : foretold.text[0] == 'o' ? COST_OUTAGE
                                      : COST_DATA;
+    /* Where only some replicas fit, the answer is "outage" even if each service happens to get one. */
     if ((cost == COST_NOTHING && was_interrupted) || (cost < COST_OUTAGE && is_out) ||
-        (cost == COST_OUTAGE && !is_out && !has_moved_since(t.l.w.now.wall - 15 * SECOND)))
+        (cost == COST_OUTAGE && !is_out && strstr(foretold.text, "not all tasks") == NULL &&
+         !has_moved_since(t.l.w.now.wall - 15 * SECOND)))
         fail_msg("seed %llu, h%zu: %s; in fact %s", (unsigned long long)seed, lost + 1,
                  foretold.text, is_out ? "a service is down" : "all services run");
     (void)end(NULL);
@@ -460,6 +462,7 @@ TEST(test_the_answer_agrees_with_the_loss_that_follows)
         seen |= 1u << lose_in_seed(seed);
     assert_int_equal(seen, 15);
     (void)lose_in_seed(55001394); /* a move took the room of tasks that were failing over */
+    (void)lose_in_seed(66000685); /* a reader took the room, and so blocked a failover */
     stack_begin();
 }
 

@@ -249,6 +249,12 @@ static struct verdict lose_holder(struct rehearsal *r, const struct volume *v)
         mirror_rehearse_failover(&r->p, planned, &why) < 0)
         return verdict_of(COST_OUTAGE, look.text, "volume %s could not fail over: %.400s", v->name,
                           why.text);
+    /* Which tasks get the room that there is depends on their order, and a task of another volume may even block
+     * the failover. */
+    if (v->mirror->is_hindered)
+        return verdict_of(COST_OUTAGE, look.text,
+                          "not all tasks of volume %s could restart: %.400s", v->name,
+                          str_or_empty(v->mirror->obstacle));
     return verdict_of(COST_SECONDS, "", "volume %s fails over to %s", v->name, mirror_name(r, v));
 }
 

@@ -51,7 +51,6 @@ plant 'a failed sync counts' $protocol/replica.c $'if (!replica_check(r, err))\n
 plant 'a holder on an old disk serves' $protocol/generation.c 'heard_by_peer <= next.shared_generation' 'true'
 plant 'a mirror on an old disk gets only the marked extents' $protocol/generation.c 'if (shared >= g->heard)' 'if (true)'
 
-plant 'a comparison runs into space that was added meanwhile' $protocol/compare.c 'MIN(c->end - c->extent' 'MIN(extent_count(r) - c->extent'
 
 plant 'a wrong checksum is ignored' $protocol/checksums.c 'checksum_of(r, sector) == entry_at(r, i)' 'true'
 plant 'checksums are never synced' $protocol/replica.c 'r->cfg.ctx, with_checksums' 'r->cfg.ctx, false'

@@ -178,10 +178,12 @@ static void drill_loss_and_outdated_mirror(struct mirror_world *w)
     world_run_steps(w, 3 * DRILL_STEPS);
     w->keeps_stalls = holder->is_stalled[STALL_NETWORK] = true;
     replica_disconnect(holder->replica);
+    /* A read waits five minutes for a mirror. They pass before the write, whose checksum a sweep would save. */
+    w->now += 300 * NS_PER_S;
+    world_run_steps(w, 200);
     world_write(holder, sector, 1, /*flushes=*/true);
     world_run_steps(w, 500);
     holder->disk.damage[sector] = DAMAGE_UNREADABLE;
-    w->now += 300 * NS_PER_S; /* so long a read waits for a mirror that is away */
     world_demand(w, read_sector(w, sector) == -EIO,
                  "a damaged sector can be read without a mirror");
     world_run_steps(w, 200);

@@ -7,6 +7,7 @@ if sys.argv[1:] == ["check"]:
     sys.exit()
 
 import os
+import select
 import signal
 import time
 from contextlib import closing
@@ -47,7 +48,8 @@ class Guestbook(BaseHTTPRequestHandler):
 
 
 # Before a task is stopped with SIGTERM, it gets no new connections. It must finish the requests that it has.
-signal.signal(signal.SIGTERM, lambda *_: sys.exit())
+signals = []
+signal.signal(signal.SIGTERM, lambda number, _: signals.append(number))
 
 # `depends_on` orders only deploys: a task may also start while the database moves or restarts.
 while True:
@@ -60,8 +62,15 @@ while True:
         break
     except Exception as error:
         print("Waiting for the database:", error, file=sys.stderr)
+        if signals:
+            sys.exit()
         time.sleep(1)
 
 with ThreadingHTTPServer(("", 80), Guestbook) as server:
     server.daemon_threads = False
-    server.serve_forever()
+    while True:
+        is_last = bool(signals)  # connections that are not accepted yet are served too
+        if select.select([server], [], [], 0 if is_last else 0.2)[0]:
+            server.handle_request()
+        elif is_last:
+            break

@@ -20,6 +20,7 @@ rmdir "$WORK/mounted/lost+found"
 mkdir "$WORK/repository"
 # shellcheck disable=SC2034 # lib_cluster.sh reads it
 DAEMON_OPTIONS=(--disk-min-free 60m)
+rsync_holds_if true
 cluster_up 3
 make_image
 cluster_join 1
@@ -88,13 +89,19 @@ expect_error 'other machines may use' shoal 1 volume move data h1
 expect_prints theirs on_1 ls "$(data_on 1)"
 has_the_tree "$(data_on 2)"
 
-say "-- a restore is refused by a read-only mount, and names the cause if a mount fails later"
+say "-- a restore is refused by a read-only mount and by too few inodes, and names the cause if a mount fails later"
 on_1 umount "$(data_on 1)"
 on_1 mount -t tmpfs -o ro,nr_inodes=2 few "$(data_on 1)"
 expect_error 'Read-only file system' shoal 1 volume restore --replace --node h1 data
 on_1 mount -o remount,rw "$(data_on 1)"
+expect_error 'too few inodes' shoal 1 volume restore --replace --node h1 data
+on_1 mount -o remount,nr_inodes=100k "$(data_on 1)"
+: >"$WORK/hold"
 shoal 1 volume restore --replace --node h1 data >"$WORK/restore" 2>&1 &
 restore=$!
+expect_within 60 test -e "$WORK/held" # the check has passed
+on_1 mount -o remount,nr_inodes=2 "$(data_on 1)"
+rm "$WORK/hold"
 expect_within 30 grep 'node h1: cannot move the copy to .*: No space left' "$WORK/restore"
 has_the_tree "$(data_on 2)"
 daemon_stop 1

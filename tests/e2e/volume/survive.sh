@@ -53,7 +53,8 @@ all_read data || fail "the replicas do not share their uploads"
 
 say "-- a volume grows before it is full"
 first_size=$(size_of uploads)
-expect_exit 0 shoal 1 exec blog_web.2 sh -c "head -c $((first_size * 6 / 10)) /dev/zero >/uploads/large"
+# Where a mounted file system cannot grow, the growth restarts the task, perhaps while it still writes.
+expect_exit 0 shoal 1 exec -d blog_web.2 sh -c "head -c $((first_size * 6 / 10)) /dev/zero >/uploads/large"
 expect_within 60 has_grown
 expect_match_within 60 '^blog survives' shoal 1 survival
 expect_within 60 all_read data

@@ -187,6 +187,7 @@ shoal_library(base DIR base ROOMS collections fields text time PURE
   LIBS PkgConfig::MSGPACK PkgConfig::JANSSON PkgConfig::SODIUM m)
 set_source_files_properties(base/version.c PROPERTIES COMPILE_DEFINITIONS VERSION="${PROJECT_VERSION}")
 shoal_library(base_sys DIR base/sys USES base LIBS PkgConfig::UV)
+shoal_library(base_web DIR base/web USES base base_sys LIBS PkgConfig::CURL)
 shoal_library(raft DIR raft PURE USES base)
 shoal_library(gossip DIR gossip PURE USES base)
 
@@ -214,7 +215,7 @@ shoal_library(overlaynet DIR overlaynet
 shoal_library(runtime_spec DIR runtime/spec PURE USES base)
 shoal_library(runtime_host DIR runtime/host USES base base_sys runtime_spec
   LIBS PkgConfig::MNL PkgConfig::UV PkgConfig::SECCOMP PkgConfig::YAML PkgConfig::CRYPTO)
-shoal_library(runtime_image DIR runtime/image USES base base_sys runtime_spec runtime_host
+shoal_library(runtime_image DIR runtime/image USES base base_sys base_web runtime_spec runtime_host
   LIBS PkgConfig::CURL PkgConfig::SSL PkgConfig::ARCHIVE)
 shoal_library(runtime_dockerfile DIR runtime/dockerfile PURE USES base runtime_spec)
 shoal_library(runtime_serve DIR runtime/serve USES base base_sys runtime_spec runtime_host runtime_image
@@ -238,7 +239,7 @@ shoal_library(runtime DIR runtime
 
 shoal_library(chaos_scenario DIR chaos/scenario ROOMS search sites PURE USES base overlaynet_address)
 shoal_library(chaos_lab DIR chaos/lab ROOMS sites
-  USES base base_sys chaos_scenario overlaynet_address overlaynet_rules overlaynet_kernel
+  USES base base_sys base_web chaos_scenario overlaynet_address overlaynet_rules overlaynet_kernel
   LIBS PkgConfig::CURL PkgConfig::MHD Threads::Threads)
 # Loaded into the daemons of a lab; a part of the program itself, so it is not installed.
 add_library(chaos_preload MODULE chaos/lab/preload/preload.c)
@@ -335,7 +336,8 @@ shoal_library(node_local DIR node/worker/local
 
 shoal_library(node_package_cache DIR node/daemon/maintenance/package_cache USES base base_sys runtime_host node_object node_release)
 
-shoal_library(node_notify DIR node/daemon/notify USES base runtime_image node_history node_volumes)
+shoal_library(node_notify DIR node/daemon/notify USES base base_sys base_web node_object node_history node_volumes
+  PURE_FILES answer.c)
 
 shoal_library(node_api_json DIR node/daemon/api/json USES base runtime LIBS PkgConfig::UV)
 shoal_library(node_api_http DIR node/daemon/api/http
@@ -392,7 +394,7 @@ shoal_embed(node/shared/release/installer.c INSTALLER_FILE ${CMAKE_SOURCE_DIR}/p
 shoal_library(node_options DIR node/shared/options USES base)
 shoal_library(node_cli_output DIR node/client/cli/output USES base base_sys)
 shoal_library(node_cli_client DIR node/client/cli/client
-  USES base base_sys node_object node_remote node_options node_cli_output LIBS PkgConfig::CURL)
+  USES base base_sys base_web node_object node_remote node_options node_cli_output LIBS PkgConfig::CURL)
 shoal_library(node_cli_spec DIR node/client/cli/spec
   USES base base_sys node_object node_https node_options node_cli_output)
 shoal_library(node_stack_compose DIR node/client/stack/compose PURE USES base LIBS PkgConfig::YAML)
@@ -405,7 +407,7 @@ shoal_library(node_stack_build DIR node/client/stack/build
   USES base base_sys runtime_dockerfile node_cli_client node_stack_file node_stack_plan
   LIBS PkgConfig::ARCHIVE PURE_FILES ignore.c)
 shoal_library(node_setup DIR node/client/setup
-  USES base base_sys node_release node_remote node_cli_output node_cli_client LIBS PkgConfig::CURL
+  USES base base_sys base_web node_release node_remote node_cli_output node_cli_client LIBS PkgConfig::CURL
   PURE_FILES checks.c facts.c script.c setup.c)
 shoal_embed(node/client/setup/script.c MACHINE_FILE ${CMAKE_SOURCE_DIR}/node/client/setup/machine.sh)
 shoal_library(node_cli DIR node/client/cli

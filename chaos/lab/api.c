@@ -10,6 +10,7 @@
 #include "base/err.h"
 #include "base/slice.h"
 #include "base/units.h"
+#include "base/web/web_call.h"
 
 #define ANSWER_MAX (64 * MIB)
 
@@ -86,13 +87,13 @@ static int perform(const struct api_request *r, const char *text, struct buf *an
     (void)snprintf(url, sizeof(url), "%s%s", r->socket == NULL ? "" : "http://shoal", r->url);
     if (r->socket != NULL)
         (void)curl_easy_setopt(curl, CURLOPT_UNIX_SOCKET_PATH, r->socket);
-    (void)curl_easy_setopt(curl, CURLOPT_URL, url);
+    web_call_set_up(curl, &(struct web_call){ .url = url,
+                                              .protocols = WEB_HTTP_OR_HTTPS,
+                                              .avoids_proxy = true,
+                                              .total_ns = (mono_ns)r->timeout_ms * NS_PER_MS,
+                                              .on_body = on_answer,
+                                              .ctx = answer });
     (void)curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, r->method);
-    (void)curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-    (void)curl_easy_setopt(curl, CURLOPT_PROXY, "");
-    (void)curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)r->timeout_ms);
-    (void)curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_answer);
-    (void)curl_easy_setopt(curl, CURLOPT_WRITEDATA, answer);
     headers = set_body(curl, r, text);
     code = curl_easy_perform(curl);
     (void)curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);

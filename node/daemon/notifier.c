@@ -33,7 +33,7 @@ struct channel {
     struct delivery *delivery;
     struct id_list notices;
     bool has_tried;
-    char error[128];
+    struct delivery_report report; /* of the last delivery */
 };
 
 /* Another manager. */
@@ -204,18 +204,21 @@ static struct channel *channel_for(struct notifier *n, const struct cluster *c,
     return vacant;
 }
 
-static void on_delivered(void *owner, int err, const char *why)
+static void on_delivered(void *owner, const struct delivery_report *report)
 {
     struct channel *c = owner;
+    bool is_settled = outbox_sent(&c->outbox, report->result, uv_hrtime());
 
-    for (size_t i = 0; i < c->notices.count && err == 0; i++)
+    if (is_settled && report->result.kind != OUTSIDE_DONE)
+        log_warn("history", "a receiver has refused %zu notices twice, so they are set aside: %s",
+                 c->notices.count, report->why);
+    for (size_t i = 0; i < c->notices.count && is_settled; i++)
         history_delivered(&c->notifier->history, &c->notices.items[i], c->receiver);
     free(c->notices.items);
     c->notices = (struct id_list){ 0 };
     c->delivery = NULL;
     c->has_tried = true;
-    (void)snprintf(c->error, sizeof(c->error), "%s", why);
-    outbox_sent(&c->outbox, err == 0, uv_hrtime());
+    c->report = *report;
     c->notifier->review_at = 0;
     end_call(c->notifier);
 }
@@ -225,12 +228,15 @@ static void deliver(struct notifier *n, struct channel *c, const struct receiver
 {
     const struct message_content content = { n->history.cluster_id,
                                              str_or_empty(member_description(n->member)->hostname),
-                                             clock_wall(), notices, count };
+                                             clock_wall(),
+                                             notices,
+                                             message_capacity(to, notices, count),
+                                             c->outbox.is_brief };
 
     if (delivery_start(n->loop, to, &content, on_delivered, c, &c->delivery) < 0)
         return; /* the next tick tries again */
     n->calls++;
-    for (size_t i = 0; i < count && LIST_ADD(&c->notices) != NULL; i++)
+    for (size_t i = 0; i < content.count && LIST_ADD(&c->notices) != NULL; i++)
         c->notices.items[i] = notices[i]->id;
 }
 
@@ -296,9 +302,9 @@ static void check_channels(const struct notifier *n, const struct cluster *clust
     for (const struct channel *c = n->channels; c < n->channels + RECEIVERS_MAX; c++) {
         const struct receiver *r = receiver_of(cluster, c);
 
-        if (r != NULL && c->outbox.failures > 0)
+        if (r != NULL && outbox_is_failing(&c->outbox))
             finding_add(out, FINDING_NOT_DELIVERED, NULL, "receiver %s gets no messages: %s",
-                        r->name, c->error);
+                        r->name, c->report.why);
         else if (r != NULL && !c->has_tried && c->delivery != NULL && last != NULL &&
                  notice_is(last, NOTICE_BEGAN))
             finding_add(out, FINDING_NOT_DELIVERED, NULL, "%s", last->message);

@@ -20,32 +20,20 @@
 #include <sodium.h>
 
 #include "base/err.h"
+#include "base/sys/clock.h"
+#include "base/time/backoff.h"
+#include "base/web/web_call.h"
 #include "runtime/image/trust.h"
 
-#define BACKOFF_MS        500
-#define BACKOFF_MS_MAX    8000
+#define BACKOFF_NS        (500 * NS_PER_MS)
+#define BACKOFF_MAX_NS    (8 * NS_PER_S)
 #define REDIRECTS_MAX     5
 #define RETRY_AFTER_S_MAX 10 /* a registry that wants to be left alone for longer has refused */
+#define CONNECT_NS        (15 * NS_PER_S)
 #define STALL_NS          (30 * NS_PER_S)
 #define FIRST_BYTE_NS     (300 * NS_PER_S) /* caches first fetch a layer themselves */
 
 /* --- Callbacks of libcurl */
-
-/* Seconds or a date: RFC 9110, 10.2.3. */
-static long parse_delay(struct slice value)
-{
-    char text[64];
-    time_t at;
-    long seconds;
-
-    (void)snprintf(text, sizeof(text), "%.*s", (int)MIN(value.len, sizeof(text) - 1),
-                   (const char *)value.ptr);
-    seconds = leading_int(text);
-    if (seconds > 0)
-        return seconds;
-    at = curl_getdate(text, NULL);
-    return at > time(NULL) ? (long)(at - time(NULL)) : 0;
-}
 
 static size_t on_header(char *bytes, size_t size, size_t count, void *arg)
 {
@@ -67,7 +55,9 @@ static size_t on_header(char *bytes, size_t size, size_t count, void *arg)
         (void)snprintf(t->location, sizeof(t->location), "%.*s", (int)(line.len - blank),
                        (const char *)line.ptr + blank);
     } else if (line.len > 12 && strncasecmp((const char *)line.ptr, "retry-after:", 12) == 0) {
-        t->retry_after_s = parse_delay(slice_of(line.ptr + 12, line.len - 12));
+        t->retry_after_s =
+            (long)(outside_retry_after(slice_of(line.ptr + 12, line.len - 12), clock_wall()) /
+                   NS_PER_S);
     } else if (line.len > 22 &&
                strncasecmp((const char *)line.ptr, "docker-content-digest:", 22) == 0) {
         struct slice value = slice_of(line.ptr + 22, line.len - 22);
@@ -142,22 +132,6 @@ static int on_progress(void *arg, UNUSED curl_off_t total, curl_off_t count,
 
 /* --- One try */
 
-/* Neither files nor any other protocol, also after a redirect. */
-void transfer_set_protocols(CURL *c, bool is_http)
-{
-#if CURL_AT_LEAST_VERSION(7, 85, 0)
-    const char *protocols = is_http ? "http,https" : "https";
-
-    (void)curl_easy_setopt(c, CURLOPT_PROTOCOLS_STR, protocols);
-    (void)curl_easy_setopt(c, CURLOPT_REDIR_PROTOCOLS_STR, protocols);
-#else
-    long protocols = CURLPROTO_HTTPS | (is_http ? CURLPROTO_HTTP : 0);
-
-    (void)curl_easy_setopt(c, CURLOPT_PROTOCOLS, protocols);
-    (void)curl_easy_setopt(c, CURLOPT_REDIR_PROTOCOLS, protocols);
-#endif
-}
-
 /* Without a configured one, the environment decides: https_proxy, no_proxy. */
 static void set_proxy(const struct transfer *t, const char *url)
 {
@@ -174,7 +148,6 @@ static void set_certificates(const struct transfer *t)
 {
     const struct registry_certificates *certificates = &t->r->certificates;
 
-    trust_system_roots(t->curl);
     if (certificates->roots.len > 0)
         trust_add_roots(t->curl, &certificates->roots);
     if (certificates->client[0] != '\0') {
@@ -190,27 +163,20 @@ static void set_certificates(const struct transfer *t)
 void transfer_set_up(struct transfer *t, const char *url)
 {
     CURL *c = t->curl;
-    bool is_http = strncmp(url, "http:", 5) == 0;
 
     t->refusal[0] = '\0';
     t->last_count = t->last_time = 0;
     t->is_stalled = false;
 
-    /* None of these can fail unless memory runs out, and then the transfer fails. */
-    (void)curl_easy_setopt(c, CURLOPT_URL, url);
-    (void)curl_easy_setopt(c, CURLOPT_NOSIGNAL, 1L);
-    (void)curl_easy_setopt(c, CURLOPT_FOLLOWLOCATION, 1L);
-    (void)curl_easy_setopt(c, CURLOPT_MAXREDIRS, (long)REDIRECTS_MAX);
-    transfer_set_protocols(c, is_http);
-    (void)curl_easy_setopt(c, CURLOPT_CONNECTTIMEOUT, 15L);
+    web_call_set_up(c, &(struct web_call){ .url = url,
+                                           .redirects = REDIRECTS_MAX,
+                                           .connect_ns = CONNECT_NS,
+                                           .on_body = on_body,
+                                           .on_progress = on_progress,
+                                           .ctx = t });
+    /* These cannot fail unless memory runs out, and then the transfer fails. */
     (void)curl_easy_setopt(c, CURLOPT_HEADERFUNCTION, on_header);
     (void)curl_easy_setopt(c, CURLOPT_HEADERDATA, t);
-    (void)curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, on_body);
-    (void)curl_easy_setopt(c, CURLOPT_WRITEDATA, t);
-    (void)curl_easy_setopt(c, CURLOPT_XFERINFOFUNCTION, on_progress);
-    (void)curl_easy_setopt(c, CURLOPT_XFERINFODATA, t);
-    (void)curl_easy_setopt(c, CURLOPT_NOPROGRESS, 0L);
-    (void)curl_easy_setopt(c, CURLOPT_USERAGENT, "shoal");
     set_proxy(t, url);
     set_certificates(t);
 }
@@ -304,16 +270,15 @@ int transfer_judge(const struct transfer *t, CURLcode code, long status, struct 
     default:
         errmsg_set(f, ERR_UNAVAILABLE, "registry %s: answered HTTP %ld%s", registry_host(r), status,
                    words_of(t, words));
-        return status >= 500 ? 0 : ERR_UNAVAILABLE;
+        return outside_sort(OUTSIDE_HTTP, status, 0).kind == OUTSIDE_REFUSED ? ERR_UNAVAILABLE : 0;
     }
 }
 
 /* Sleeps in pieces, so that closing need not wait. */
 void transfer_back_off(const struct registry *r, int attempt, long retry_after_s)
 {
-    uint64_t ms = (uint64_t)BACKOFF_MS << attempt;
+    uint64_t ms = backoff_doubling(BACKOFF_NS, BACKOFF_MAX_NS, (uint64_t)attempt + 1) / NS_PER_MS;
 
-    ms = MIN(ms, BACKOFF_MS_MAX);
     ms = ms / 2 + randombytes_uniform((uint32_t)ms / 2 + 1);
     if (retry_after_s > 0)
         ms = (uint64_t)MIN(retry_after_s, RETRY_AFTER_S_MAX) * 1000;

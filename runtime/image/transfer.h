@@ -39,8 +39,6 @@ struct transfer {
     long retry_after_s;
 };
 
-void transfer_set_protocols(CURL *c,
-                            bool is_http); /* HTTPS, and perhaps HTTP; also for redirects */
 /* Sets all options that every request has; callers may set more afterwards. */
 void transfer_set_up(struct transfer *t, const char *url);
 /* CURLE_HTTP_RETURNED_ERROR for a status of 400 or more. */

@@ -1,16 +1,6 @@
 /* An option fails only if memory runs out, and then the transfer fails. */
 #include "runtime/image/trust.h"
 
-#include "base/sys/roots.h"
-
-void trust_system_roots(CURL *curl)
-{
-    const char *roots = system_roots_file();
-
-    if (roots != NULL)
-        (void)curl_easy_setopt(curl, CURLOPT_CAINFO, roots);
-}
-
 #if CURL_AT_LEAST_VERSION(7, 77, 0)
 
 void trust_add_roots(CURL *curl, const struct buf *pem)

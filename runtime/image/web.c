@@ -4,10 +4,11 @@
 #include <sys/stat.h>
 
 #include "base/err.h"
-#include "runtime/image/transfer.h"
-#include "runtime/image/trust.h"
+#include "base/sys/file.h"
+#include "base/web/web_call.h"
+#include "runtime/image/blob.h"
 
-#define STALL_S       300L
+#define STALL_NS      (300 * NS_PER_S)
 #define REDIRECTS_MAX 10L
 
 struct download {
@@ -36,23 +37,16 @@ static int perform(CURL *c, const char *url, struct download *d, struct errmsg *
     long modified = 0, status = 0;
     CURLcode code;
 
-    transfer_set_protocols(c, /*is_http=*/true);
-    trust_system_roots(c);
-    (void)curl_easy_setopt(c, CURLOPT_URL, url);
-    (void)curl_easy_setopt(c, CURLOPT_USERAGENT, "shoal");
-    (void)curl_easy_setopt(c, CURLOPT_PROXY, "");
-    (void)curl_easy_setopt(c, CURLOPT_NOSIGNAL, 1L);
-    (void)curl_easy_setopt(c, CURLOPT_FOLLOWLOCATION, 1L);
-    (void)curl_easy_setopt(c, CURLOPT_MAXREDIRS, REDIRECTS_MAX);
+    web_call_set_up(c, &(struct web_call){ .url = url,
+                                           .protocols = WEB_HTTP_OR_HTTPS,
+                                           .redirects = REDIRECTS_MAX,
+                                           .avoids_proxy = true,
+                                           .silence_ns = STALL_NS,
+                                           .on_body = on_bytes,
+                                           .on_progress = on_progress,
+                                           .ctx = d });
     (void)curl_easy_setopt(c, CURLOPT_FAILONERROR, 1L);
     (void)curl_easy_setopt(c, CURLOPT_FILETIME, 1L);
-    (void)curl_easy_setopt(c, CURLOPT_LOW_SPEED_LIMIT, 1L);
-    (void)curl_easy_setopt(c, CURLOPT_LOW_SPEED_TIME, STALL_S);
-    (void)curl_easy_setopt(c, CURLOPT_WRITEFUNCTION, on_bytes);
-    (void)curl_easy_setopt(c, CURLOPT_WRITEDATA, d);
-    (void)curl_easy_setopt(c, CURLOPT_XFERINFOFUNCTION, on_progress);
-    (void)curl_easy_setopt(c, CURLOPT_XFERINFODATA, d);
-    (void)curl_easy_setopt(c, CURLOPT_NOPROGRESS, 0L);
     code = curl_easy_perform(c);
     (void)curl_easy_getinfo(c, CURLINFO_RESPONSE_CODE, &status);
     (void)curl_easy_getinfo(c, CURLINFO_FILETIME, &modified);

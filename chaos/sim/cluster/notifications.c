@@ -116,6 +116,9 @@ static bool fails_at_random(struct daemon *d)
 
 static void on_delivery_due(uv_work_t *req, UNUSED int status)
 {
+    static const struct delivery_report delivered = { { .kind = OUTSIDE_DONE }, "" },
+                                        failed = { { .kind = OUTSIDE_LATER },
+                                                   "it does not answer" };
     struct delivery *m = CONTAINER_OF(req, struct delivery, req);
     struct daemon *d = m->daemon;
     bool arrives =
@@ -124,7 +127,7 @@ static void on_delivery_due(uv_work_t *req, UNUSED int status)
 
     for (size_t i = 0; arrives && i < m->message.notices.count; i++)
         receiver_take(d, &m->message.notices.items[i], is_confirmed ? d : NULL);
-    m->done(m->owner, is_confirmed ? 0 : -ETIMEDOUT, is_confirmed ? "" : "it does not answer");
+    m->done(m->owner, is_confirmed ? &delivered : &failed);
     fields_deinit(&history_type, &m->message);
     free(m);
 }

@@ -78,7 +78,7 @@ static int run_add(struct invocation *in)
 
 static int run_ls(struct invocation *in)
 {
-    static const char *const titles[] = { "NAME", "TYPE", "WAITING", NULL };
+    static const char *const titles[] = { "NAME", "TYPE", "WAITING", "ERROR", NULL };
     json_auto_t *all = get_json(in, RECEIVERS);
     struct listing t;
 
@@ -92,6 +92,7 @@ static int run_ls(struct invocation *in)
         listing_add(&t, text_at(r.value, "Name"));
         listing_add(&t, text_at(r.value, "Type"));
         listing_add(&t, count);
+        listing_add(&t, text_at(r.value, "Error"));
     }
     return print_listing(in, &t);
 }

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <jansson.h>
@@ -16,6 +17,9 @@
 
 #define TITLE_MAX 120
 #define TAIL_LEN  160 /* room for the last two lines */
+
+/* Standard Webhooks advises less than 20 kB. The text has 4000 bytes, and twice that if all are escaped. */
+#define WEBHOOK_NOTICES_LEN_MAX 11000
 
 /* --- Text */
 
@@ -96,7 +100,7 @@ static void put_text(struct buf *out, const struct message_content *c, enum rece
 /* The same for each attempt with these notices, so that a receiver can drop a repeat. */
 static uint64_t number_of(const struct message_content *c)
 {
-    uint64_t sum = 0;
+    uint64_t sum = c->is_brief;
 
     for (size_t i = 0; i < c->count; i++)
         sum ^= hash_bytes(&(struct hash_seed){ 0 }, id_slice(&c->notices[i]->id));
@@ -221,8 +225,8 @@ static int put_message(const struct receiver *to, const struct message_content *
     return 0;
 }
 
-int message_write(const struct receiver *to, const struct message_content *c,
-                  struct str_list *headers, struct buf *body)
+static int write_full(const struct receiver *to, const struct message_content *c,
+                      struct str_list *headers, struct buf *body)
 {
     struct buf text;
     int rc;
@@ -234,4 +238,68 @@ int message_write(const struct receiver *to, const struct message_content *c,
         rc = put_message(to, c, &text, headers, body);
     buf_deinit(&text);
     return rc;
+}
+
+struct brief_notice {
+    struct notice notice; /* borrows */
+    char message[128];
+};
+
+/* Codes and kinds are our own words. Names, errors and URLs are what filters refuse. */
+static int write_brief(const struct receiver *to, const struct message_content *c,
+                       struct str_list *headers, struct buf *body)
+{
+    struct brief_notice *copies = calloc(c->count, sizeof(*copies));
+    const struct notice **notices = (const struct notice **)calloc(c->count, sizeof(*notices));
+    struct message_content brief = *c;
+    int rc = copies == NULL || notices == NULL ? -ENOMEM : 0;
+
+    for (size_t i = 0; rc == 0 && i < c->count; i++) {
+        const struct notice *n = c->notices[i];
+
+        (void)snprintf(copies[i].message, sizeof(copies[i].message),
+                       "%.64s (the text was refused; see shoal history)", str_or(n->code, n->kind));
+        copies[i].notice = (struct notice){ .id = n->id,
+                                            .at = n->at,
+                                            .kind = n->kind,
+                                            .code = n->code,
+                                            .subject = n->subject,
+                                            .severity = n->severity,
+                                            .message = copies[i].message,
+                                            .count = n->count,
+                                            .last_at = n->last_at };
+        notices[i] = &copies[i].notice;
+    }
+    brief.notices = notices;
+    if (rc == 0)
+        rc = write_full(to, &brief, headers, body);
+    free((void *)notices);
+    free(copies);
+    return rc;
+}
+
+int message_write(const struct receiver *to, const struct message_content *c,
+                  struct str_list *headers, struct buf *body)
+{
+    return c->is_brief && c->count > 0 ? write_brief(to, c, headers, body)
+                                       : write_full(to, c, headers, body);
+}
+
+/* Other formats count the notices that they have no room for. A program needs each one. */
+size_t message_capacity(const struct receiver *to, const struct notice *const *notices,
+                        size_t count)
+{
+    size_t len = 0;
+
+    for (size_t i = 0; i < count && to->format == RECEIVER_WEBHOOK; i++) {
+        json_t *json;
+
+        if (fields_to_json(&notice_type, notices[i], 0, &json) < 0)
+            return MAX(i, (size_t)1);
+        len += json_dumpb(json, NULL, 0, JSON_COMPACT) + 1;
+        json_decref(json);
+        if (len > WEBHOOK_NOTICES_LEN_MAX)
+            return MAX(i, (size_t)1);
+    }
+    return count;
 }

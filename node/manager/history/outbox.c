@@ -6,9 +6,13 @@
  * Invariants:
  *   - Notices are gathered into one message until none has arrived for QUIET_NS, but for no longer
  *     than GATHER_NS. One fault usually causes several findings, a few seconds apart.
- *   - A message that has failed is retried with the same notices. Later notices wait for it. */
+ *   - A message that has failed is retried with the same notices. Later notices wait for it.
+ *   - If its content is refused, it is sent once more without the texts. If that is refused too, its
+ *     notices are set aside. Other refusals, such as of a password, would meet every later message too.
+ *   - No request comes before the time that the receiver has named. */
 #include "node/manager/history/outbox.h"
 
+#include "base/time/backoff.h"
 #include "node/manager/history/observer.h"
 
 #define QUIET_NS  (7 * NS_PER_S)
@@ -33,7 +37,7 @@ size_t outbox_take(struct outbox *o, const struct history *h, uint64_t receiver,
             out[count++] = &h->notices.items[i];
     /* Nothing is pending, or these are the first notices of a new message: gathering starts now. */
     if (count == 0 || o->count == 0)
-        *o = (struct outbox){ .first_at = now };
+        *o = (struct outbox){ .first_at = now, .has_set_aside = o->has_set_aside && leads };
     /* Each further notice extends the wait. A manager that has just become the leader sends at
      * once: if every leader gathered again, a series of short terms would send nothing. */
     if (count > o->count)
@@ -45,9 +49,27 @@ size_t outbox_take(struct outbox *o, const struct history *h, uint64_t receiver,
 
 /* After a success, `due_at` matters only to a heartbeat receiver, as the time of its next
  * heartbeat. For other receivers, outbox_take() resets it. */
-void outbox_sent(struct outbox *o, bool has_succeeded, mono_ns now)
+bool outbox_sent(struct outbox *o, struct outside_result result, mono_ns now)
 {
-    o->failures = has_succeeded ? 0 : o->failures + 1;
-    o->count = has_succeeded ? 0 : o->count;
-    o->due_at = now + (has_succeeded ? RETRY_MAX_NS : MIN(o->failures * RETRY_NS, RETRY_MAX_NS));
+    bool is_unwanted = result.kind == OUTSIDE_REFUSED && result.is_of_content;
+
+    if (result.kind == OUTSIDE_DONE || (is_unwanted && o->is_brief)) {
+        *o = (struct outbox){ .due_at = now + RETRY_MAX_NS,
+                              .has_set_aside = is_unwanted,
+                              .follows = o->follows };
+        return true;
+    }
+    o->is_brief |= is_unwanted;
+    o->failures++;
+    /* A receiver that is still working may have the message, and a quick repeat would double it. */
+    o->due_at = now + outside_wait(result, result.kind == OUTSIDE_WORKING
+                                               ? RETRY_MAX_NS
+                                               : backoff_linear(RETRY_NS, RETRY_MAX_NS,
+                                                                is_unwanted ? 1 : o->failures));
+    return false;
+}
+
+bool outbox_is_failing(const struct outbox *o)
+{
+    return o->failures > 0 || o->has_set_aside;
 }

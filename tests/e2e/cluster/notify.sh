@@ -70,6 +70,7 @@ lost=$(leader 1) && other=$((lost % 3 + 1)) last=$(((lost + 1) % 3 + 1))
 daemon_kill "$lost"
 expect_match_within 90 "warning: .*h$lost" cat "$WORK/got/mail"
 expect_match_within 60 'receiver hook gets no messages: .* 503' shoal "$other" doctor
+expect_success '^hook .* 503' shoal "$other" notify ls
 
 say "-- a manager without a quorum says so itself"
 daemon_kill "$other"

@@ -59,7 +59,7 @@ static const struct own_route {
       .query = "X-Backup-Key! advertiseAddr force", .in.media = BINARY },
     { "GET /history", "What has happened in the cluster", .query = "since", .out = { &notice_type, .is_list = true } },
     { "GET /notify/receivers", "List the receivers of notifications",
-      .out = { .more = "Name Type Waiting:integer", .is_list = true } },
+      .out = { .more = "Name Type Waiting:integer Error", .is_list = true } },
     { "POST /notify/receivers", "Add a receiver; a webhook gets a `Secret`", "201",
       .in.type = &receiver_type, .out.more = "Secret" },
     { "POST /notify/receivers/{id}/test", "Send it a message; 502 if that fails", .out.more = "" },

@@ -80,7 +80,7 @@ static void test_changes_of_leader_and_failed_deliveries_lose_no_notice(UNUSED v
                 history_delivered(&all[i], &batch[k]->id, RECEIVER);
             }
             if (count > 0)
-                outbox_sent(&boxes[i], is_up, now);
+                outbox_sent(&boxes[i], outside_sort(OUTSIDE_HTTP, is_up ? 200 : 503, 0), now);
             for (size_t k = 0; k < MANAGERS; k++)
                 has_copied = (k != i && copy(&all[i], &all[k], &cursors[i][k])) || has_copied;
         }
@@ -106,7 +106,7 @@ static void test_a_new_leader_gathers_only_new_notices(UNUSED void **state)
     assert_int_equal(outbox_take(&o, &h, RECEIVER, &self, false, NS_PER_S, batch), 0);
     assert_int_equal(outbox_take(&o, &h, RECEIVER, &self, true, 2 * NS_PER_S, batch), 1);
     history_delivered(&h, &batch[0]->id, RECEIVER);
-    outbox_sent(&o, true, 2 * NS_PER_S);
+    outbox_sent(&o, outside_sort(OUTSIDE_HTTP, 200, 0), 2 * NS_PER_S);
     add(&h, 2, NOTICE_BEGAN);
     assert_int_equal(outbox_take(&o, &h, RECEIVER, &self, true, 3 * NS_PER_S, batch), 0);
     fields_deinit(&history_type, &h);

@@ -17,6 +17,7 @@
 #define JSON_TEXT DATE "error: down\\n  start it\\n" FOOTER
 
 static char written[128 * 1024]; /* the headers, an empty line, and the body */
+static bool is_brief;
 
 static struct notice notice_of(const char *severity, const char *message)
 {
@@ -43,10 +44,10 @@ static int try_write(enum receiver_format format, const struct notice *all, size
     for (size_t i = 0; i < count; i++)
         notices[i] = &all[i];
     buf_init(&body, MIB);
-    rc = message_write(
-        &to,
-        &(struct message_content){ { "ccccccccccccccccccccccccc" }, "h1", NOW, notices, count },
-        &headers, &body);
+    rc = message_write(&to,
+                       &(struct message_content){
+                           { "ccccccccccccccccccccccccc" }, "h1", NOW, notices, count, is_brief },
+                       &headers, &body);
     for (size_t i = 0; i < headers.count; i++)
         len += (size_t)snprintf(written + len, sizeof(written) - len, "%s\n", headers.items[i]);
     (void)snprintf(written + len, sizeof(written) - len, "\n%.*s", (int)body.len,
@@ -232,6 +233,48 @@ TEST(test_the_id_of_a_message_follows_from_its_notices)
     assert_string_not_equal(ids[0], ids[2]);
 }
 
+TEST(test_a_brief_message_quotes_nothing)
+{
+    struct notice n = notice_of("error", "banned");
+
+    n.remedy = n.message;
+    n.code = unconst("node_down");
+    is_brief = true;
+    for (enum receiver_format f = RECEIVER_WEBHOOK; f < RECEIVER_HEARTBEAT; f++) {
+        assert_non_null(
+            strstr(text_of(f, &n, 1), "down (the text was refused; see shoal history)"));
+        assert_null(strstr(written, "banned"));
+        assert_null(strstr(written, "3134b8586fe201d1")); /* the ID of the full message */
+    }
+    is_brief = false;
+}
+
+TEST(test_a_webhook_has_less_than_20_kb)
+{
+    const struct notice *notices[128];
+    struct notice all[128];
+
+    for (size_t len = 1; len < NOTICE_TEXT_MAX; len += 71) {
+        char message[NOTICE_TEXT_MAX] = "";
+        size_t count;
+
+        memset(message, '"', len);
+        for (size_t i = 0; i < ARRAY_LEN(all); i++) {
+            all[i] = notice_of("info", message);
+            notices[i] = &all[i];
+        }
+        count = message_capacity(&(struct receiver){ .format = RECEIVER_WEBHOOK }, notices, 128);
+        for (int pass = 0; pass < 2; pass++) {
+            is_brief = pass == 0;
+            assert_int_equal(try_write(RECEIVER_WEBHOOK, all, count), 0);
+            assert_in_range(strlen(written), 1, 20000);
+        }
+        assert_true(strlen(written) > 10000);
+    }
+    assert_int_equal(message_capacity(&(struct receiver){ .format = RECEIVER_MAIL }, notices, 128),
+                     128);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -240,6 +283,8 @@ int main(void)
         cmocka_unit_test(test_the_title_is_that_of_the_most_urgent_notice),
         cmocka_unit_test(test_a_long_text_is_cut_between_characters_and_counts_the_rest),
         cmocka_unit_test(test_a_mail_that_fills_its_last_line_has_no_empty_one_after_it),
+        cmocka_unit_test(test_a_brief_message_quotes_nothing),
+        cmocka_unit_test(test_a_webhook_has_less_than_20_kb),
         cmocka_unit_test(test_the_id_of_a_message_follows_from_its_notices),
     };
 

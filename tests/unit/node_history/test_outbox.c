@@ -78,8 +78,59 @@ TEST(test_notices_are_gathered_and_a_failed_message_is_repeated_as_it_was)
             (void)snprintf(attempts + len, sizeof(attempts) - len, " %u:%zu", second, count);
             for (size_t k = 0; failures == 0 && k < count; k++)
                 history_delivered(&h, &batch[k]->id, RECEIVER);
-            outbox_sent(&o, failures == 0, second * NS_PER_S);
+            outbox_sent(&o, outside_sort(OUTSIDE_HTTP, failures == 0 ? 200 : 503, 0),
+                        second * NS_PER_S);
             failures -= failures > 0;
+        }
+        assert_string_equal(attempts, cases[i].attempts);
+        fields_deinit(&history_type, &h);
+    }
+}
+
+TEST(test_each_kind_of_failure_has_its_own_answer)
+{
+    static const struct {
+        const char *why;
+        int statuses[4]; /* of the first attempts; then 200 */
+        unsigned retry_after_s;
+        const char *attempts; /* SECOND, with b if it is brief, and . if its notice is settled */
+    } cases[] = {
+        { "refused content is sent once more without texts", { 400 }, 0, " 8 13b. 21." },
+        { "and then set aside", { 413, 413 }, 0, " 8 13b. 21." },
+        { "a brief message outlasts an outage", { 400, 503 }, 0, " 8 13b 23b. 31." },
+        { "a refused login loses nothing", { 401, 401 }, 0, " 8 13 23. 31." },
+        { "Retry-After is obeyed", { 429 }, 120, " 8 128. 136." },
+        { "a receiver that still works gets time", { 423 }, 0, " 8 58. 66." },
+    };
+    const struct id self = id_of(1);
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        const struct notice *batch[MESSAGE_NOTICES_MAX];
+        struct history h = { 0 };
+        struct outbox o = { 0 };
+        char attempts[256] = "";
+        int status = 200;
+
+        print_message("  %s\n", cases[i].why);
+        for (unsigned second = 1, next = 0; second < 400; second++) {
+            size_t count, len = strlen(attempts);
+            bool is_brief, is_settled;
+
+            if (second == 1 || second == 9)
+                add(&h, "node_down", RECEIVER);
+            count = outbox_take(&o, &h, RECEIVER, &self, true, second * NS_PER_S, batch);
+            assert_int_equal(outbox_is_failing(&o), status != 200);
+            if (count == 0)
+                continue;
+            status = cases[i].statuses[next] == 0 ? 200 : cases[i].statuses[next++];
+            is_brief = o.is_brief;
+            is_settled = outbox_sent(
+                &o, outside_sort(OUTSIDE_HTTP, status, cases[i].retry_after_s * NS_PER_S),
+                second * NS_PER_S);
+            if (is_settled)
+                history_delivered(&h, &batch[0]->id, RECEIVER);
+            (void)snprintf(attempts + len, sizeof(attempts) - len, " %u%s%s", second,
+                           is_brief ? "b" : "", is_settled ? "." : "");
         }
         assert_string_equal(attempts, cases[i].attempts);
         fields_deinit(&history_type, &h);
@@ -117,6 +168,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_notices_are_gathered_and_a_failed_message_is_repeated_as_it_was),
+        cmocka_unit_test(test_each_kind_of_failure_has_its_own_answer),
         cmocka_unit_test(test_a_message_has_a_bounded_number_of_notices),
         cmocka_unit_test(test_a_manager_without_a_leader_gathers_its_own_notice),
     };

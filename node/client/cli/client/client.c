@@ -11,6 +11,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/units.h"
+#include "base/web/web_call.h"
 #include "node/client/cli/client/raw.h"
 #include "node/client/cli/client/remote.h"
 #include "node/client/cli/output/printable.h"
@@ -163,13 +164,14 @@ static void prepare(struct client *c, const char *method, const char *path)
     /* libcurl keeps connections by host and port, and one to an earlier node must not be used. */
     (void)snprintf(url, sizeof(url), HOST ":%u%s", HTTP_PORT + (c->moves - 1) % PORTS, path);
     curl_easy_reset(c->curl); /* options of curl_easy_setopt below cannot fail but for memory */
+    web_call_set_up(c->curl, &(struct web_call){ .url = url, .avoids_proxy = true });
+    /* Daemons of every version know this client by the lack of that header. */
+    (void)curl_easy_setopt(c->curl, CURLOPT_USERAGENT, NULL);
     if (c->scheme == API_UNIX)
         (void)curl_easy_setopt(c->curl, CURLOPT_UNIX_SOCKET_PATH, c->socket);
     else
         client_remote_prepare(&c->remote, c->curl, c->socket);
-    (void)curl_easy_setopt(c->curl, CURLOPT_URL, url);
     (void)curl_easy_setopt(c->curl, CURLOPT_CUSTOMREQUEST, method);
-    (void)curl_easy_setopt(c->curl, CURLOPT_NOSIGNAL, 1L);
     if (raw_token() != NULL) {
         (void)curl_easy_setopt(c->curl, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
         (void)curl_easy_setopt(c->curl, CURLOPT_XOAUTH2_BEARER, raw_token());

@@ -3,10 +3,12 @@
 
 #include "base/err.h"
 #include "base/sys/clock.h"
+#include "base/text/scan.h"
 #include "node/daemon/api/handlers.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/json/list.h"
 #include "node/daemon/notify/delivery.h"
+#include "node/manager/control/explain/findings.h"
 #include "node/manager/history/history.h"
 
 /* It needs no leader: that is when people ask. */
@@ -34,6 +36,23 @@ void handle_history(struct request *r)
     reply_json(r, MHD_HTTP_OK, all);
 }
 
+/* Only the leader sees a failure, and writes it into the history as "receiver NAME ..: CAUSE". */
+static const char *error_of(const struct history *h, const struct receiver *to)
+{
+    const char *code = enum_text(&finding_kind_names, FINDING_NOT_DELIVERED);
+
+    for (size_t i = h == NULL ? 0 : h->notices.count; i-- > 0;) {
+        const struct notice *n = &h->notices.items[i];
+        struct slice text = slice_of_str(n->message);
+
+        if (strcmp(str_or_empty(n->code), code) == 0 && notice_is_open(h, n) &&
+            slice_strip(&text, "receiver ") && slice_is(slice_cut(&text, ' '), to->name) &&
+            strstr(n->message, ": ") != NULL)
+            return strstr(n->message, ": ") + 2;
+    }
+    return "";
+}
+
 void handle_receiver_list(struct request *r)
 {
     const struct cluster *c = store_the_cluster(request_store(r));
@@ -46,9 +65,9 @@ void handle_receiver_list(struct request *r)
 
         for (size_t k = 0; h != NULL && k < h->notices.count; k++)
             waiting += notice_is_owed(&h->notices.items[k], to->number);
-        list_json_add(&all, json_pack("{s:s,s:s,s:i}", "Name", to->name, "Type",
+        list_json_add(&all, json_pack("{s:s,s:s,s:i,s:s}", "Name", to->name, "Type",
                                       enum_text(&receiver_format_names, (int)to->format), "Waiting",
-                                      waiting));
+                                      waiting, "Error", error_of(h, to)));
     }
     reply_json(r, MHD_HTTP_OK, all);
 }
@@ -82,13 +101,17 @@ void handle_receiver_remove(struct request *r)
     request_commit(r, admit_receiver_remove(&a, r->args[0]), MHD_HTTP_NO_CONTENT, NULL);
 }
 
-static void on_tested(void *owner, int err, const char *why)
+static void on_tested(void *owner, const struct delivery_report *report)
 {
+    static const char *const advice[] = { [OUTSIDE_REFUSED] = "check the receiver's URL",
+                                          [OUTSIDE_LATER] =
+                                              "check the receiver's URL, or try again later",
+                                          [OUTSIDE_WORKING] = "look whether it has arrived" };
     struct request *r = owner;
 
-    if (!request_is_over(r) && err < 0)
-        reply_status(r, MHD_HTTP_BAD_GATEWAY,
-                     "the message was not delivered: %s; check the receiver's URL", why);
+    if (!request_is_over(r) && report->result.kind != OUTSIDE_DONE)
+        reply_status(r, MHD_HTTP_BAD_GATEWAY, "the message was not delivered: %s; %s", report->why,
+                     advice[report->result.kind]);
     else if (!request_is_over(r))
         reply_json(r, MHD_HTTP_OK, json_object());
     request_release(r);
@@ -118,8 +141,12 @@ void handle_receiver_test(struct request *r)
     rc = delivery_start(r->api->cfg.loop, to,
                         &(struct message_content){ store_the_cluster(request_store(r))->id,
                                                    str_or_empty(b->description(b->ctx)->hostname),
-                                                   test.at, notices, 1 },
+                                                   test.at, notices, 1, false },
                         on_tested, r, &d);
-    if (rc < 0)
-        on_tested(r, rc, err_text(rc));
+    if (rc == 0) {
+        delivery_hurry(d);
+        return;
+    }
+    reply_status(r, MHD_HTTP_BAD_GATEWAY, "the message was not delivered: %s", err_text(rc));
+    request_release(r);
 }

@@ -3,6 +3,7 @@
 
 #include "base/err.h"
 #include "node/manager/control/admit/impl.h"
+#include "node/shared/object/text/receiver_url.h"
 
 const struct receiver *receiver_named(const struct store *s, const char *name)
 {
@@ -33,6 +34,7 @@ static bool is_mailbox(const char *text)
 static int check_receiver(struct admit *a, const struct receiver *r)
 {
     const char *scheme = r->format == RECEIVER_MAIL ? "smtp" : "http";
+    struct receiver_url url;
 
     if (strncmp(r->url, scheme, 4) != 0 ||
         strncmp(r->url + 4 + (r->url[4] == 's'), "://", 3) != 0 || !is_one_word(r->url, ""))
@@ -40,6 +42,10 @@ static int check_receiver(struct admit *a, const struct receiver *r)
                       "the URL must begin with %ss:// or %s://, and have no spaces; write other "
                       "characters as %%20",
                       scheme, scheme);
+    if (!receiver_url_parse(r->url, &url))
+        return refuse(a, ERR_INVALID,
+                      "the URL needs a host, and its port must be a number; in a password, write / "
+                      "as %%2F, ? as %%3F and # as %%23");
     if (r->format != RECEIVER_MAIL)
         return str_is_empty(r->from) && str_is_empty(r->to)
                    ? 0

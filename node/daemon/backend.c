@@ -208,6 +208,7 @@ void backend_init(struct api_backend *out, struct member *m)
                                  .leave = leave,
                                  .unlock = unlock,
                                  .history = member_history,
+                                 .readings = member_readings,
                                  .draft_backup = draft_backup,
                                  .restore = restore,
                                  .logs_open = logs_open,

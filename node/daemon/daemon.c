@@ -330,7 +330,7 @@ static void on_container(void *owner, enum container_event_kind kind,
     log_forwarder_on_container(d->logs, kind, info);
     local_on_container(d->local, kind, info);
     member_container(d->member, kind, info);
-    periodic_tasks_on_container(d->periodic_tasks, info);
+    periodic_tasks_on_container(d->periodic_tasks, kind, info);
     if (d->api != NULL && kind != CONTAINER_EVENT_FOUND)
         api_on_container(d->api, kind, info);
 }

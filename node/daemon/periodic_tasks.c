@@ -12,6 +12,7 @@
 #include "node/daemon/maintenance/upgrade_agent.h"
 #include "node/daemon/notifier.h"
 #include "node/daemon/tag_watch.h"
+#include "node/daemon/timeline_keeper.h"
 #include "node/daemon/usage_meter.h"
 #include "node/manager/control/admit/https.h"
 #include "node/manager/role/manager.h"
@@ -41,6 +42,7 @@ struct periodic_tasks {
     struct upgrade_agent *upgrade_agent; /* NULL: opening has failed */
     struct notifier *notifier;           /* the same */
     struct tag_watch *tags;              /* the same */
+    struct timeline_keeper *timeline;    /* the same */
     struct usage_meter meter;
     uv_timer_t tick;
     unsigned ticks;
@@ -115,8 +117,11 @@ static int open_images(struct periodic_tasks *p, const struct daemon_options *o,
     return image_gc_open(&cfg, &p->images);
 }
 
-void periodic_tasks_on_container(struct periodic_tasks *p, const struct container_info *info)
+void periodic_tasks_on_container(struct periodic_tasks *p, enum container_event_kind kind,
+                                 const struct container_info *info)
 {
+    if (p != NULL)
+        usage_meter_on_container(&p->meter, p->member, kind, info);
     if (p != NULL && info->image_id != NULL)
         image_gc_note_use(p->images, info->image_id);
 }
@@ -174,7 +179,8 @@ static void on_tick(uv_timer_t *timer)
     member_tick(p->member);
     refresh_https(member_manager(p->member));
     https_watch_tick(&p->https, p->runtime);
-    usage_meter_tick(&p->meter, p->runtime, member_agent(p->member));
+    usage_meter_tick(&p->meter, p->runtime, p->member);
+    timeline_keeper_tick(p->timeline);
     image_gc_tick(p->images);
     upgrade_agent_tick(p->upgrade_agent);
     notifier_tick(p->notifier);
@@ -201,6 +207,7 @@ int periodic_tasks_open(uv_loop_t *loop, const struct daemon_options *options,
     p->runtime = runtime;
     member_set_https(member, &p->https.served);
     member_set_usage(member, &p->meter.usage);
+    member_set_readings(member, &p->meter.readings);
     rc = open_images(p, options, runtime);
     if (rc == 0)
         rc = open_backups(p, &options->backup);
@@ -208,6 +215,9 @@ int periodic_tasks_open(uv_loop_t *loop, const struct daemon_options *options,
         rc = upgrade_agent_open(loop, options, member, &p->upgrade_agent);
     if (rc == 0)
         rc = notifier_open(loop, options->state_dir, member, &p->notifier);
+    if (rc == 0)
+        rc = timeline_keeper_open(loop, options->state_dir, member, &p->meter.readings,
+                                  &p->timeline);
     if (rc == 0)
         rc = tag_watch_open(member, runtime, &p->tags);
     return rc < 0 ? rc : uv_timer_start(&p->tick, on_tick, 0, TICK_MS);
@@ -241,11 +251,15 @@ void periodic_tasks_close(struct periodic_tasks *p, void (*on_closed)(void *ctx)
     member_set_https(p->member, NULL);
     https_watch_deinit(&p->https);
     member_set_usage(p->member, NULL);
-    usage_meter_deinit(&p->meter);
+    member_set_readings(p->member, NULL);
     disk_probe_deinit(&p->probe);
     image_gc_close(p->images);
     tag_watch_close(p->tags);
-    p->open_parts = 1U + (p->backups != NULL) + (p->upgrade_agent != NULL) + (p->notifier != NULL);
+    p->open_parts = 1U + (p->backups != NULL) + (p->upgrade_agent != NULL) + (p->notifier != NULL) +
+                    (p->timeline != NULL);
+    if (p->timeline != NULL)
+        timeline_keeper_close(p->timeline, on_part_closed, p);
+    usage_meter_deinit(&p->meter);
     if (p->notifier != NULL)
         notifier_close(p->notifier, on_part_closed, p);
     if (p->backups != NULL)

@@ -20,6 +20,7 @@ NODISCARD int periodic_tasks_open(uv_loop_t *loop, const struct daemon_options *
 void periodic_tasks_close(struct periodic_tasks *p, void (*on_closed)(void *ctx), void *ctx);
 
 /* Any event of a container. Accepts NULL. */
-void periodic_tasks_on_container(struct periodic_tasks *p, const struct container_info *info);
+void periodic_tasks_on_container(struct periodic_tasks *p, enum container_event_kind kind,
+                                 const struct container_info *info);
 
 #endif /* NODE_DAEMON_PERIODIC_TASKS_H */

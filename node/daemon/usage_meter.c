@@ -1,39 +1,139 @@
-/* node/daemon/usage_meter.c - Samples the CPU and memory use of this node's tasks.
+/* node/daemon/usage_meter.c - Samples the CPU and memory use of this node and its containers.
  *
  * A round reads one container after the other, so it takes one thread of the pool at most. Without
  * memory a sample is missing, and nothing else depends on it. */
 #include "node/daemon/usage_meter.h"
 
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/sys/clock.h"
+#include "base/utf8.h"
+#include "node/daemon/member/member.h"
 #include "node/worker/agent/agent_driver.h"
+#include "node/worker/host/memory.h"
+
+#define TASK_ID_LABEL "com.docker.swarm.task.id"
+
+static_assert(USAGE_INTERVAL_NS == TIMELINE_SLOT_S * NS_PER_S, "one round serves both");
 
 struct usage_round {
     struct usage_meter *meter; /* NULL: it is gone */
     struct runtime *runtime;
-    size_t count; /* left to read, from the end */
-    struct usage_sample samples[];
+    struct member *member; /* only while the containers are listed */
+    wall_ns previous_at;   /* of the round before; 0: none */
+    uint32_t source;       /* 0: the node is in no cluster */
+    char hostname[TIMELINE_NAME_LEN_MAX + 1];
+    struct container_reading *containers;
+    size_t count, next;
 };
 
-struct listing {
-    const struct agent_driver *agent;
-    struct usage_sample *samples; /* NULL: only count */
-    size_t count;
-};
-
-static void list_task(void *owner, const struct container_info *info)
+static const struct task *task_of(struct member *member, const struct container_info *info)
 {
-    struct listing *l = owner;
-    const struct task *t = info->pid == 0 ? NULL : agent_driver_task(l->agent, info->spec->id);
+    const struct agent_driver *agent = member_agent(member);
+    const char *id = str_map_get(&info->spec->labels, TASK_ID_LABEL);
 
-    if (t == NULL || l->count == USAGE_TASKS_MAX)
-        return;
-    if (l->samples != NULL)
-        l->samples[l->count] = (struct usage_sample){ .task_id = t->id,
-                                                      .service_id = t->service_id,
-                                                      .started_at = info->started };
-    l->count++;
+    return agent == NULL || id == NULL ? NULL : agent_driver_task(agent, id);
+}
+
+static struct container_reading describe(const struct container_info *info, const struct task *t)
+{
+    struct container_reading c = { .started_at = info->started };
+
+    (void)snprintf(c.id, sizeof(c.id), "%s", info->spec->id);
+    (void)snprintf(c.name, sizeof(c.name), "%s", str_or(info->spec->name, info->spec->id));
+    if (t != NULL) {
+        (void)snprintf(c.service, sizeof(c.service), "%s", str_or_empty(t->service_name));
+        c.task_id = t->id;
+        c.service_id = t->service_id;
+    }
+    return c;
+}
+
+/* Adds the figures of `row` to the container's service, or to the container itself. */
+static void add_for(struct timeline_rows *rows, const struct container_reading *c,
+                    struct timeline_row row)
+{
+    char name[TIMELINE_NAME_LEN_MAX + 1];
+
+    (void)snprintf(name, sizeof(name), "%.*s", TIMELINE_NAME_LEN_MAX, str_or(c->service, c->name));
+    row.kind = c->service[0] != '\0' ? TIMELINE_SERVICE : TIMELINE_CONTAINER;
+    row.name = name;
+    IGNORE(timeline_rows_add(rows, &row));
+}
+
+/* A task's restart is a new task, whose main container has its id. */
+void usage_meter_on_container(struct usage_meter *m, struct member *member,
+                              enum container_event_kind kind, const struct container_info *info)
+{
+    const char *id = info->spec->id;
+    const struct task *t = kind == CONTAINER_EVENT_STARTED ? task_of(member, info) : NULL;
+    bool is_restart = t != NULL ? t->restart_count > 0 && strcmp(id, t->id.text) == 0
+                                : str_map_get(&m->started, id) != NULL;
+
+    if (kind == CONTAINER_EVENT_STARTED && is_restart) {
+        const struct container_reading c = describe(info, t);
+
+        add_for(&m->restarts, &c, (struct timeline_row){ .restarts = 1 });
+    } else if (kind == CONTAINER_EVENT_EXITED &&
+               str_map_get(&info->spec->labels, TASK_ID_LABEL) == NULL) {
+        IGNORE(str_map_set(&m->started, id, ""));
+    } else if (kind == CONTAINER_EVENT_REMOVED) {
+        str_map_remove(&m->started, id);
+    }
+}
+
+/* What it has used before this daemon's first round belongs to other slots. */
+static uint64_t cpu_ms_of(const struct usage_round *r, const struct container_reading *c)
+{
+    const struct readings *last = &r->meter->readings;
+
+    for (size_t i = 0; i < last->container_count; i++) {
+        const struct container_reading *old = &last->containers[i];
+
+        if (old->read_at != 0 && old->started_at == c->started_at && strcmp(old->id, c->id) == 0)
+            return c->cpu_ns / NS_PER_MS - MIN(old->cpu_ns, c->cpu_ns) / NS_PER_MS;
+    }
+    return r->previous_at != 0 && c->started_at >= r->previous_at ? c->cpu_ns / NS_PER_MS : 0;
+}
+
+static struct timeline_row sample(uint64_t memory_bytes, uint64_t cpu_ms)
+{
+    return (struct timeline_row){ .samples = 1,
+                                  .sum_kib = memory_bytes / KIB,
+                                  .peak_kib = memory_bytes / KIB,
+                                  .cpu_ms = cpu_ms };
+}
+
+static void record(struct usage_round *r)
+{
+    struct usage_meter *m = r->meter;
+    struct timeline_rows rows = m->restarts;
+    uint64_t total = memory_total(), busy_ms = processors_busy_ms();
+    int64_t now = m->round_at / (wall_ns)NS_PER_S;
+    struct timeline_row node = sample(total - MIN(memory_available(), total),
+                                      m->busy_ms == 0 ? 0 : busy_ms - MIN(m->busy_ms, busy_ms));
+
+    m->restarts = (struct timeline_rows){ 0 };
+    m->busy_ms = busy_ms;
+    node.kind = TIMELINE_NODE;
+    node.name = r->hostname;
+    node.source = r->source;
+    for (size_t i = 0; i < rows.list.count; i++)
+        node.restarts += rows.list.items[i].restarts;
+    IGNORE(timeline_rows_add(&rows, &node));
+    for (size_t i = 0; i < r->count; i++)
+        if (r->containers[i].read_at != 0)
+            add_for(&rows, &r->containers[i],
+                    sample(r->containers[i].memory_bytes, cpu_ms_of(r, &r->containers[i])));
+    /* Managers that have asked the daemon before this one go on from its count. */
+    if (m->readings.own.change == 0)
+        m->readings.own.change = (uint64_t)m->round_at;
+    if (r->source != 0)
+        IGNORE(timeline_record(&m->readings.own, r->source, &rows, now));
+    IGNORE(timeline_age(&m->readings.own, now, TIMELINE_OWN_KEPT_S));
+    fields_deinit(&timeline_rows_type, &rows);
 }
 
 static void read_next(struct usage_round *r);
@@ -41,52 +141,78 @@ static void read_next(struct usage_round *r);
 static void on_stats(void *owner, int err, const char *message, const struct container_stats *stats)
 {
     struct usage_round *r = owner;
-    struct usage_sample *s = &r->samples[--r->count];
+    struct container_reading *c = &r->containers[r->next++];
 
     (void)message; /* it has ended meanwhile */
     if (err == 0 && r->meter != NULL) {
-        s->read_at = stats->read_at;
-        s->cpu_ns = stats->cpu_ns;
-        s->memory_bytes = stats->memory_bytes - MIN(stats->memory_cache_bytes, stats->memory_bytes);
-        IGNORE(usage_add(&r->meter->usage, s));
+        c->read_at = stats->read_at;
+        c->cpu_ns = stats->cpu_ns;
+        c->throttled_ns = stats->throttled_ns;
+        c->memory_bytes = stats->memory_bytes - MIN(stats->memory_cache_bytes, stats->memory_bytes);
+        c->memory_limit_bytes = stats->memory_limit_bytes;
+        c->processes = stats->pids;
+        c->received_bytes = stats->net_rx_bytes;
+        c->sent_bytes = stats->net_tx_bytes;
+        c->read_bytes = stats->block_read_bytes;
+        c->written_bytes = stats->block_write_bytes;
+        if (strcmp(c->id, c->task_id.text) == 0)
+            IGNORE(usage_add(&r->meter->usage,
+                             &(struct usage_sample){ c->task_id, c->service_id, c->started_at,
+                                                     c->read_at, c->cpu_ns, c->memory_bytes }));
     }
     read_next(r);
 }
 
 static void read_next(struct usage_round *r)
 {
-    if (r->meter != NULL && r->count > 0) {
-        runtime_container_stats(r->runtime, r->samples[r->count - 1].task_id.text, on_stats, r);
+    struct usage_meter *m = r->meter;
+
+    if (m != NULL && r->next < r->count) {
+        runtime_container_stats(r->runtime, r->containers[r->next].id, on_stats, r);
         return;
     }
-    if (r->meter != NULL)
-        r->meter->round = NULL;
+    if (m != NULL) {
+        record(r);
+        free(m->readings.containers);
+        m->readings.containers = r->containers;
+        m->readings.container_count = r->count;
+        m->round = NULL;
+    } else {
+        free(r->containers);
+    }
     free(r);
 }
 
-void usage_meter_tick(struct usage_meter *m, struct runtime *runtime,
-                      const struct agent_driver *agent)
+static void list_container(void *owner, const struct container_info *info)
 {
-    struct listing found = { .agent = agent };
-    mono_ns now = clock_mono();
+    struct usage_round *r = owner;
+    struct container_reading *c;
 
-    if (now < m->due || m->round != NULL)
+    if (info->pid == 0 || r->count == USAGE_TASKS_MAX)
         return;
-    /* Counted from when it was due, so that the length of ticks does not stretch the interval. */
-    m->due = (now - m->due < USAGE_INTERVAL_NS ? m->due : now) + USAGE_INTERVAL_NS;
-    usage_expire(&m->usage, clock_wall());
-    if (agent == NULL)
+    c = fields_list_add(&r->containers, &r->count, sizeof(*c));
+    if (c != NULL)
+        *c = describe(info, task_of(r->member, info));
+}
+
+void usage_meter_tick(struct usage_meter *m, struct runtime *runtime, struct member *member)
+{
+    const wall_ns now = clock_wall(), slot = (wall_ns)USAGE_INTERVAL_NS;
+    const struct id *node = member_node_id(member);
+    struct usage_round *r;
+
+    if (now / slot == m->round_at / slot || m->round != NULL || (r = calloc(1, sizeof(*r))) == NULL)
         return;
-    runtime_container_list(runtime, list_task, &found);
-    m->round = calloc(1, sizeof(*m->round) + found.count * sizeof(struct usage_sample));
-    if (m->round == NULL)
-        return;
-    found = (struct listing){ .agent = agent, .samples = m->round->samples };
-    runtime_container_list(runtime, list_task, &found);
-    m->round->meter = m;
-    m->round->runtime = runtime;
-    m->round->count = found.count;
-    read_next(m->round);
+    *r = (struct usage_round){ m, runtime, member, m->round_at,
+                               .source = node == NULL ? 0 : timeline_source(node) };
+    (void)snprintf(r->hostname, sizeof(r->hostname), "%s",
+                   str_or_empty(member_description(member)->hostname));
+    utf8_repair(r->hostname);
+    m->round = r;
+    m->round_at = now;
+    usage_expire(&m->usage, now);
+    runtime_container_list(runtime, list_container, r);
+    read_next(r);
 }
 
 void usage_meter_deinit(struct usage_meter *m)
@@ -94,4 +220,9 @@ void usage_meter_deinit(struct usage_meter *m)
     if (m->round != NULL)
         m->round->meter = NULL;
     fields_deinit(&node_usage_type, &m->usage);
+    fields_deinit(&timeline_rows_type, &m->restarts);
+    fields_deinit(&timeline_type, &m->readings.own);
+    fields_deinit(&timeline_type, &m->readings.cluster);
+    str_map_clear(&m->started);
+    free(m->readings.containers);
 }

@@ -1,23 +1,30 @@
-/* node/daemon/usage_meter.h - Reads CPU and memory of this node's tasks, for the web page. */
+/* node/daemon/usage_meter.h - Reads CPU and memory of this node and its containers, once in each slot of the
+ * timeline. */
 #ifndef NODE_DAEMON_USAGE_METER_H
 #define NODE_DAEMON_USAGE_METER_H
 
+#include "node/shared/report/readings.h"
 #include "node/shared/report/usage.h"
+#include "runtime/runtime.h"
 
-struct agent_driver;
-struct runtime;
+struct member;
 struct usage_round;
 
 /* Starts zeroed. */
 struct usage_meter {
     struct node_usage usage;
-    struct usage_round *round; /* in progress; NULL: none */
-    mono_ns due;
+    struct readings readings;
+    struct usage_round *round;     /* in progress; NULL: none */
+    struct timeline_rows restarts; /* since the last round */
+    struct str_map started;        /* the standalone containers that have run, by their ids */
+    wall_ns round_at;              /* of the last one */
+    uint64_t busy_ms;              /* of the machine's processors, at that time */
 };
 
-/* Starts a round if one is due. `agent` is borrowed for the call; NULL: there are no tasks. */
-void usage_meter_tick(struct usage_meter *m, struct runtime *runtime,
-                      const struct agent_driver *agent);
+/* Starts a round if one is due. Both borrow `member` for the call. */
+void usage_meter_tick(struct usage_meter *m, struct runtime *runtime, struct member *member);
+void usage_meter_on_container(struct usage_meter *m, struct member *member,
+                              enum container_event_kind kind, const struct container_info *info);
 void usage_meter_deinit(struct usage_meter *m); /* a round in progress ends by itself */
 
 #endif /* NODE_DAEMON_USAGE_METER_H */

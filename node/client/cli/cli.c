@@ -216,6 +216,7 @@ int cli_main(int argc, char **argv, const struct cli_program *program)
         volume_copy_commands, volume_backup_commands,  address_commands,       notify_commands,
         system_commands,      program->chaos_commands, backup_commands,        recover_commands,
         upgrade_commands,     access_commands,         identity_commands,      operation_commands,
+        usage_commands,
     };
     int status;
 

@@ -42,12 +42,20 @@ static bool parse_logs(const char *text, struct id *service, int64_t *lines)
            (text[len] == '\0' || parse_int(text + len + 1, 1, UI_LINES_MAX, lines));
 }
 
+/* "HOURS" or "HOURS/ID" */
+static bool parse_timeline(const char *text, int64_t *hours, struct id *subject)
+{
+    *subject = (struct id){ "" };
+    return take_int(&text, 1, UI_HOURS_MAX, hours) &&
+           (text[0] == '\0' || (text[0] == '/' && id_parse(slice_of_str(text + 1), subject) == 0));
+}
+
 struct ui_decision ui_decide(const struct ui_request *r, const char *token)
 {
     struct ui_decision d = { 0 };
     const char *name;
     struct id id;
-    int64_t lines;
+    int64_t lines, hours;
 
     if (!is_own_host(r->host))
         return refuse(MHD_HTTP_FORBIDDEN,
@@ -65,6 +73,9 @@ struct ui_decision ui_decide(const struct ui_request *r, const char *token)
         (void)snprintf(d.api_path, sizeof(d.api_path), "/%s", name);
     else if (strncmp(name, "usage/", 6) == 0 && id_parse(slice_of_str(name + 6), &id) == 0)
         (void)snprintf(d.api_path, sizeof(d.api_path), "/overview/usage/%s", id.text);
+    else if (strncmp(name, "timeline/", 9) == 0 && parse_timeline(name + 9, &hours, &id))
+        (void)snprintf(d.api_path, sizeof(d.api_path), "/usage?steps=8&since=%dh&name=%s",
+                       (int)hours, id.text);
     else if (strncmp(name, "logs/", 5) == 0 && parse_logs(name + 5, &id, &lines))
         (void)snprintf(d.api_path, sizeof(d.api_path),
                        "/services/%s/logs?stdout=1&stderr=1&timestamps=1&details=1&tail=%d",

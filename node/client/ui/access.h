@@ -13,6 +13,7 @@
 #include "node/client/ui/files.h"
 
 #define UI_TOKEN_LEN 32
+#define UI_HOURS_MAX 168
 #define UI_LINES_MAX 5000
 
 struct ui_request {

@@ -40,6 +40,7 @@ struct api;
 struct files_call;
 struct local;
 struct node_report;
+struct readings;
 struct service_images;
 struct volume_needs;
 struct store;
@@ -114,7 +115,8 @@ struct api_backend {
     void (*leave)(void *ctx, enum api_leave how, api_done done, void *owner);
     /* ERR_UNAUTHENTICATED: a wrong key. NULL: nodes of this program never lock. */
     void (*unlock)(void *ctx, const char *key, api_done done, void *owner);
-    const struct history *(*history)(void *ctx); /* either may be NULL */
+    const struct history *(*history)(void *ctx);   /* either may be NULL */
+    const struct readings *(*readings)(void *ctx); /* the same */
     int (*draft_backup)(void *ctx, struct backup_draft *out, struct errmsg *why); /* manager */
     /* Changes `backup`. `advertise` may be NULL or "": chosen. */
     void (*restore)(void *ctx, struct backup *backup, const char *advertise, api_done done,

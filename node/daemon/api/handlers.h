@@ -29,6 +29,7 @@ void handle_log_level(struct request *r);
 void handle_log_level_set(struct request *r);
 /* grants.c, identity.c */
 void handle_history(struct request *r);
+void handle_timeline(struct request *r);
 void handle_receiver_list(struct request *r);
 void handle_receiver_add(struct request *r);
 void handle_receiver_remove(struct request *r);

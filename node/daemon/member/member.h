@@ -199,6 +199,9 @@ struct node_usage;
 struct served;
 void member_set_https(struct member *m, const struct served *served);
 void member_set_usage(struct member *m, const struct node_usage *usage);
+struct readings;
+void member_set_readings(struct member *m, const struct readings *readings);
+const struct readings *member_readings(void *member);
 struct history;
 void member_set_history(struct member *m, const struct history *history);
 const struct history *member_history(void *member); /* NULL: it is no manager */

@@ -140,6 +140,18 @@ static const struct object *find_data(void *ctx, unsigned kind, const char *id)
     return m->agent == NULL ? NULL : agent_driver_data(m->agent, kind, id);
 }
 
+void member_set_readings(struct member *m, const struct readings *readings)
+{
+    m->readings = readings;
+}
+
+const struct readings *member_readings(void *member)
+{
+    const struct member *m = member;
+
+    return m->readings;
+}
+
 void member_set_history(struct member *m, const struct history *history)
 {
     m->history = history;
@@ -469,6 +481,7 @@ int member_activate(struct member *m)
                                            .ctx = m,
                                            .report = member_report,
                                            .usage = member_usage,
+                                           .readings = member_readings,
                                            .ports = member_report_ports,
                                            .service_images = member_list_service_images,
                                            .volume_needs = member_list_volume_needs,

@@ -54,12 +54,38 @@ void memory_trim(void)
     (void)malloc_trim(0); /* says whether there were any */
 }
 
-uint64_t memory_available(void)
+static uint64_t read_meminfo(const char *key)
 {
-    static const char key[] = "MemAvailable:";
-    char text[1024], *line; /* it is the third line */
+    char text[1024], *line; /* the keys in use are in the first three lines */
 
     IGNORE(file_read_text("/proc/meminfo", text, sizeof(text)));
     line = strstr(text, key);
     return line == NULL ? 0 : leading_uint(line + strlen(key)) * KIB;
+}
+
+uint64_t memory_available(void)
+{
+    return read_meminfo("MemAvailable:");
+}
+
+uint64_t memory_total(void)
+{
+    return read_meminfo("MemTotal:");
+}
+
+/* The line begins "cpu  USER NICE SYSTEM IDLE IOWAIT IRQ SOFTIRQ". */
+uint64_t processors_busy_ms(void)
+{
+    char text[256] = "";
+    const char *at = text + strlen("cpu");
+    uint64_t busy = 0, ticks;
+
+    IGNORE(file_read_text("/proc/stat", text, sizeof(text)));
+    for (unsigned column = 0; column < 7; column++) {
+        at += strspn(at, " ");
+        if (!take_uint(&at, 0, UINT64_MAX, &ticks))
+            return 0;
+        busy += column == 3 || column == 4 ? 0 : ticks;
+    }
+    return busy * 1000 / (uint64_t)sysconf(_SC_CLK_TCK);
 }

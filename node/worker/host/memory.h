@@ -5,6 +5,10 @@
 #include <stdint.h>
 
 uint64_t memory_available(void); /* in bytes; 0: unknown */
+uint64_t memory_total(void);     /* the same */
+
+/* The time that all processors together have worked since the machine started; 0: unknown. */
+uint64_t processors_busy_ms(void);
 
 /* Unmaps the code and constants of this program and its libraries; what is used comes back from the
  * page cache at the next touch, one short fault each. Binding symbols, running constructors and the

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/sys/clock.h"
+#include "node/shared/report/readings.h"
 
 /* --- Serving */
 
@@ -37,6 +38,22 @@ int reports_serve_usage(const struct peer_call *call)
     peer_reply(call->reply, usage_select(server->usage(server->ctx), call->request, &usage),
                &usage);
     fields_deinit(&node_usage_type, &usage);
+    return 0;
+}
+
+int reports_serve_timeline(const struct peer_call *call)
+{
+    const struct peer_server *server = call->server;
+    const struct readings *r = server->readings == NULL ? NULL : server->readings(server->ctx);
+    const struct timeline_question *q = call->request;
+    struct timeline_frame room[TIMELINE_PAGE_LEN];
+    struct timeline page;
+
+    if (r == NULL)
+        return ERR_UNAVAILABLE;
+    page = timeline_page(q->is_for_cluster ? &r->cluster : &r->own, q->change,
+                         clock_wall() / (wall_ns)NS_PER_S, room);
+    peer_reply(call->reply, 0, &page);
     return 0;
 }
 

@@ -10,6 +10,7 @@
 
 NODISCARD int reports_serve(const struct peer_call *call);
 NODISCARD int reports_serve_ports(const struct peer_call *call);
+NODISCARD int reports_serve_timeline(const struct peer_call *call);
 NODISCARD int reports_serve_usage(const struct peer_call *call);
 
 /* Asks the nodes of all unanswered probes at once, and fills in their answers. Borrows `survey` until

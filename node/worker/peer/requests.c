@@ -9,6 +9,7 @@
 #include "node/shared/object/deletion.h"
 #include "node/shared/object/maintenance_command.h"
 #include "node/shared/object/notice.h"
+#include "node/shared/report/timeline.h"
 #include "node/worker/peer/compat.h"
 #include "node/worker/peer/files_wire.h"
 #include "node/worker/peer/grants.h"
@@ -89,6 +90,8 @@ const struct peer_row peer_rows[PEER_REQUEST_COUNT] = {
     [PEER_REPORT] = { "report", LINK_LOGS, true, NULL, &node_report_type, reports_serve },
     [PEER_USAGE] = { "usage", LINK_LOGS, true, &usage_request_type, &node_usage_type,
                      reports_serve_usage },
+    [PEER_TIMELINE] = { "timeline", LINK_LOGS, true, &timeline_question_type, &timeline_type,
+                        reports_serve_timeline },
     [PEER_PORTS] = { "ports", LINK_LOGS, true, &port_question_type, &node_report_type,
                      reports_serve_ports },
     [PEER_EXEC] = { "exec", LINK_EXEC, true, &exec_request_type, NULL, task_exec_serve },

@@ -37,6 +37,7 @@ enum peer_request {
     PEER_VOLUME_NEEDS,
     PEER_HISTORY,
     PEER_TASK_TOKENS,
+    PEER_TIMELINE,
     PEER_REQUEST_COUNT
 };
 
@@ -93,6 +94,7 @@ struct node_report;
 struct node_usage;
 struct peer_call;
 struct port_question;
+struct readings;
 struct service_images;
 struct task_api;
 struct volume_needs;
@@ -117,8 +119,9 @@ struct peer_server {
     void (*read_grant)(void *ctx,
                        const struct credential *credential, /* node/worker/peer/grants.h */
                        void (*done)(void *owner, int err, const struct grant *grant), void *owner);
-    const struct node_usage *(*usage)(void *ctx); /* borrowed; may be NULL */
-    struct copier *copier;                        /* node/worker/volumes/copier.h */
+    const struct node_usage *(*usage)(void *ctx);  /* borrowed; may be NULL */
+    const struct readings *(*readings)(void *ctx); /* the same */
+    struct copier *copier;                         /* node/worker/volumes/copier.h */
     int (*serve_history)(const struct peer_call *call);
     int (*serve_tokens)(const struct peer_call *call);
     int (*serve_copy)(const struct peer_call *call);

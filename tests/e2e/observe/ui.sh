@@ -63,7 +63,7 @@ done
 expect_error 403 get http://127.0.0.1:7948/
 expect_error 403 get "${url%??}x/overview"
 expect_error read-only get -X POST "${url}overview"
-for path in services swarm ../swarm 'logs/web%3F' usage/web "logs/$(id_of web)/5001" "usage/$(id_of ingress)"; do
+for path in services swarm ../swarm 'logs/web%3F' usage/web timeline/169 timeline/1/web "logs/$(id_of web)/5001" "usage/$(id_of ingress)"; do
     expect_error 404 get "$url$path"
 done
 within 60 overview_has '[.Tasks[] | select(.Current and .State == "running") | .Outdated] |
@@ -122,7 +122,10 @@ expect_all '>on a terminal<'
 WIDTH=500 page reasons "/services/$(id_of search)" light
 expect_all '>Reasons<' 'disk==ssd'
 page node "/nodes/$(id_of h1)" light
-expect_all 'certificate valid until' '>agent.h1<' 'class="plot"' 'class="spark '
+expect_all 'certificate valid until' '>agent.h1<' 'class="plot"' 'class="spark ' '>The last day<'
+
+page usage /usage light
+expect_all '>Peak memory<' '<polyline class="c[0-7]"[^>]*><title>blog_db<' '<title>h4<' 'class="marks"[^>]*><line'
 
 say "-- stacks, networks, volumes and the search"
 page stack /stacks/blog light

@@ -1,4 +1,4 @@
-/* "HOST PATH": only with the token does a browser get anything, and only three paths of the API. */
+/* "HOST PATH": only with the token does a browser get anything, and only a few paths of the API. */
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,8 +19,13 @@ static void check(const char *host, const char *path)
         return;
     CHECK(strstr(path, "/" TOKEN "/") == path);
     CHECK((d.file != NULL) == (d.api_path[0] == '\0'));
-    if (d.file != NULL || strcmp(d.api_path, "/overview") == 0)
+    if (d.file != NULL || strcmp(d.api_path, "/overview") == 0 ||
+        strcmp(d.api_path, "/history") == 0 || strcmp(d.api_path, "/survival") == 0)
         return;
+    if (strstr(d.api_path, "/usage?") == d.api_path) {
+        CHECK(strpbrk(strstr(d.api_path, "&name=") + 1, "/?#%&. ") == NULL);
+        return;
+    }
     if (strstr(d.api_path, "/overview/usage/") == d.api_path) {
         CHECK(strpbrk(d.api_path + strlen("/overview/usage/"), "/?#%. ") == NULL);
         return;

@@ -7,6 +7,7 @@
 #include "node/daemon/api/http/scoped.h"
 #include "node/daemon/api/routes/routes.h"
 #include "node/shared/object/labels.h"
+#include "node/shared/report/timeline_report.h"
 #include "tests/support/generated.h"
 
 #define REFERENCE SOURCE_DIR "/docs/reference/"
@@ -57,6 +58,8 @@ static const struct own_route {
     { "POST /swarm/backupkey", "Replace that key", .out.more = "BackupKey" },
     { "POST /swarm/restore", "Restore a cluster on a node that is in none",
       .query = "X-Backup-Key! advertiseAddr force", .in.media = BINARY },
+    { "GET /usage", "Memory, CPU and restarts of the last week", .query = "since until name steps",
+      .out.type = &usage_report_type },
     { "GET /history", "What has happened in the cluster", .query = "since", .out = { &notice_type, .is_list = true } },
     { "GET /notify/receivers", "List the receivers of notifications",
       .out = { .more = "Name Type Waiting:integer Error", .is_list = true } },

@@ -13,7 +13,7 @@ function route() {
 
 function draw() {
   const { kind, page, item, isFound } = route();
-  for (const a of $('nav').children) a.ariaCurrent = a.hash === `#/${kind}` ? 'page' : null;
+  for (const a of $('nav').children) a.ariaCurrent = a.hash === `#/${kind.split('-')[0]}` ? 'page' : null;
   document.title = joined(item?.Name, 'Shoal');
   if (cluster)
     patch($('main'), h('main', isFound ? page.draw(item) : h('.card.empty', 'Not found. It may have been removed.'),

@@ -4,6 +4,7 @@ import * as lists from './lists.js';
 import { loadLastWords, loadSearch, loadTail, searchLink, searchPage, tail } from './logs.js';
 import { ago, cluster, current, isWrong, sum } from './model.js';
 import { bar, between, empty, figure, heading, linkTo, list, nothing, pressure, ratio } from './parts.js';
+import { loadTimeline, timelineOf, timelinePage } from './timeline.js';
 import { loadUsage, usageCharts } from './usage.js';
 
 const FIRST_FINDINGS = 5, FIRST_OPERATIONS = 5, FIRST_CARDS = 8, FIRST_SERVICES = 10; // on the overview
@@ -68,7 +69,7 @@ function servicePage(s) {
     lists.operations(operationsOf(s, s.stack)),
     list('Reasons', s.Why.Message, reasons.map(why => [h('p.soft', place(why)), h('p', why.Message),
       (why.Filters ?? []).filter(f => !why.Message.includes(f.Message)).map(f => h('p.soft', f.Message))])),
-    usageCharts(s), tail(s), lists.tasks(s.tasks), unlessEmpty(s.networks, lists.networks), unlessEmpty(volumesOf([s]), lists.volumes)];
+    usageCharts(s), timelineOf(s), tail(s), lists.tasks(s.tasks), unlessEmpty(s.networks, lists.networks), unlessEmpty(volumesOf([s]), lists.volumes)];
 }
 
 function nodePage(n) {
@@ -78,7 +79,7 @@ function nodePage(n) {
       joined(n.Role, n.Address, `version ${n.Version}`, end && `certificate valid until ${end.slice(0, 10)}`, n.ID)),
     n.report && h('.grid.figures',
       lists.meters(n).map(([label, share, value, unit]) => figure(label, value, unit, bar(share, pressure(share))))),
-    lists.findings(findingsOf(n)), lists.operations(operationsOf(n)), usageCharts(n), lists.tasks(n.tasks),
+    lists.findings(findingsOf(n)), lists.operations(operationsOf(n)), usageCharts(n), timelineOf(n), lists.tasks(n.tasks),
     unlessEmpty(cluster.Volumes.filter(v => v.node === n), lists.volumes), lists.paths(n)];
 }
 
@@ -91,16 +92,19 @@ export const PAGES = new Map([
   ['', { draw: overviewPage, load: loadLastWords }],
   ['problems', { draw: problemsPage, load: loadLastWords }],
   ['history', historyPage],
+  ['usage', timelinePage(24)],
+  ['usage-hour', timelinePage(1)],
+  ['usage-week', timelinePage(168)],
   ['survival', survivalPage],
   ['operations', { draw: () => cluster.Operations.length ? lists.operations(cluster.Operations) : empty('No operations yet.') }],
   ['stacks', { draw: () => lists.stacks(cluster.Stacks) }],
   ['stacks/*', { draw: stackPage, load: loadLastWords }],
   ['stacks/*/logs', { draw: searchPage, load: loadSearch, isSearch: true }],
   ['services', { draw: () => [lists.operations(unfinished(cluster.Operations.filter(op => op.Kind === 'update'))), lists.services(cluster.Services)] }],
-  ['services/*', { draw: servicePage, load: s => Promise.all([loadUsage(s), loadTail(s)]) }],
+  ['services/*', { draw: servicePage, load: s => Promise.all([loadUsage(s), loadTimeline(24, s), loadTail(s)]) }],
   ['services/*/logs', { draw: searchPage, load: loadSearch, isSearch: true }],
   ['nodes', { draw: () => lists.nodes(cluster.Nodes) }],
-  ['nodes/*', { draw: nodePage, load: loadUsage }],
+  ['nodes/*', { draw: nodePage, load: n => Promise.all([loadUsage(n), loadTimeline(24, n)]) }],
   ['networks', { draw: () => lists.networks(cluster.Networks) }],
   ['networks/*', { draw: networkPage }],
   ['volumes', { draw: () => lists.volumes(cluster.Volumes) }],

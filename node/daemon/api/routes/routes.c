@@ -54,6 +54,7 @@ static const struct route routes[] = {
     { "GET", "swarm/unlockkey", ROUTE_MANAGER, handle_swarm_unlock_key, ACCESS_ADMIN },
 
     { "GET", "history", ROUTE_LOCAL, handle_history, ACCESS_READ },
+    { "GET", "usage", ROUTE_LOCAL, handle_timeline, ACCESS_READ },
     { "GET", "notify/receivers", ROUTE_MANAGER, handle_receiver_list, ACCESS_ADMIN },
     { "POST", "notify/receivers", ROUTE_MANAGER, handle_receiver_add, ACCESS_ADMIN },
     { "POST", "notify/receivers/*/test", ROUTE_MANAGER, handle_receiver_test, ACCESS_ADMIN },

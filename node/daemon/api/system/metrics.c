@@ -17,6 +17,7 @@
 #include "node/manager/control/operations/operations.h"
 #include "node/manager/control/tasks/periodic.h"
 #include "node/manager/history/history.h"
+#include "node/shared/report/readings.h"
 
 #define METRICS_LEN_MAX (16 * MIB)
 
@@ -131,6 +132,59 @@ static void print_node(struct metrics *m, const struct request *r)
     }
     gauge(m, "shoal_containers", "Containers of the node.", containers.all);
     gauge(m, "shoal_containers_running", "Running containers of the node.", containers.running);
+}
+
+#define READING(member) offsetof(struct container_reading, member)
+
+/* From the last sample, so that a scrape reads no files of containers. */
+static void print_containers(struct metrics *m, const struct readings *r)
+{
+    static const struct {
+        const char *name, *help;
+        size_t member;
+    } columns[] = {
+        { "shoal_container_memory_bytes",
+          "Memory of a container, without the file cache that can be dropped.",
+          READING(memory_bytes) },
+        { "shoal_container_memory_limit_bytes",
+          "Memory that a container may use; without a limit, that of the machine.",
+          READING(memory_limit_bytes) },
+        { "shoal_container_cpu_seconds_total", "CPU time of a container.", READING(cpu_ns) },
+        { "shoal_container_cpu_throttled_seconds_total",
+          "Time that a container has waited because of its CPU limit.", READING(throttled_ns) },
+        { "shoal_container_processes", "Processes and threads of a container.",
+          READING(processes) },
+        { "shoal_container_network_receive_bytes_total",
+          "Bytes received in the network namespace of a container.", READING(received_bytes) },
+        { "shoal_container_network_transmit_bytes_total",
+          "Bytes sent from the network namespace of a container.", READING(sent_bytes) },
+        { "shoal_container_disk_read_bytes_total", "Bytes that a container has read from disks.",
+          READING(read_bytes) },
+        { "shoal_container_disk_written_bytes_total",
+          "Bytes that a container has written to disks.", READING(written_bytes) },
+    };
+
+    for (size_t i = 0; r != NULL && i < ARRAY_LEN(columns); i++) {
+        const char *name = columns[i].name;
+
+        describe(m, name, strstr(name, "_total") != NULL ? "counter" : "gauge", columns[i].help);
+        for (size_t k = 0; k < r->container_count; k++) {
+            const struct container_reading *c = &r->containers[k];
+            uint64_t value = *(const uint64_t *)(const void *)((const char *)c + columns[i].member);
+
+            if (c->read_at == 0)
+                continue;
+            PRINT(m, "%s{container=", name);
+            quote(m, c->name);
+            PRINT(m, ",service=");
+            quote(m, c->service);
+            PRINT(m, ",task_id=\"%s\"", c->task_id.text);
+            if (strstr(name, "_seconds") != NULL)
+                PRINT(m, "} %.3f\n", (double)value / (double)NS_PER_S);
+            else
+                PRINT(m, "} %" PRIu64 "\n", value);
+        }
+    }
 }
 
 static void print_https(struct metrics *m, const struct served_name_list *names)
@@ -364,6 +418,7 @@ static int print_operations(struct metrics *m, const struct store *s)
 
 void handle_metrics(struct request *r)
 {
+    const struct api_backend *b = &r->api->cfg.backend;
     const struct store *store = request_store(r);
     struct cluster_health health = { 0 };
     struct survey self = { 0 };
@@ -377,6 +432,7 @@ void handle_metrics(struct request *r)
         print_report(&m, &self.probes.items[0].report);
         print_process(&m);
         print_node(&m, r);
+        print_containers(&m, b->readings == NULL ? NULL : b->readings(b->ctx));
         print_findings(&m, &health);
         if (store != NULL) {
             print_cluster(&m, store, &health);

@@ -406,7 +406,8 @@ enum pull_phase {
     PULL_DONE,
     PUSH_SENDING,
     PUSH_WAS_THERE,
-    PUSH_DONE, /* of a layer */
+    PUSH_DONE,      /* of a layer */
+    PULL_POSTPONED, /* it is about to fail, and the registry wants no request for `total` seconds */
 };
 struct pull_progress {
     enum pull_phase phase;

@@ -266,6 +266,14 @@ static int open_registries(struct pull *p)
                : registry_set_open(&p->registries, &p->reference, &auth, &options, &p->job.errmsg);
 }
 
+static void report_postponement(struct pull *p)
+{
+    long seconds = atomic_load(&p->registries.items[p->registries.count - 1].retry_after_s);
+
+    if (seconds > 0)
+        report(p, PULL_POSTPONED, "", 0, (uint64_t)seconds);
+}
+
 static int run_pull(struct job *job)
 {
     struct pull *p = CONTAINER_OF(job, struct pull, job);
@@ -281,6 +289,8 @@ static int run_pull(struct job *job)
     blob_use_begin(&job->rt->images.blobs, &use);
     p->intake = intake_new(&job->rt->images, &job->rt->closing);
     rc = pull_with(p, image);
+    if (rc == ERR_UNAVAILABLE)
+        report_postponement(p);
     intake_free(p->intake);
     blob_use_end(&job->rt->images.blobs, &use);
     if (rc == 0)

@@ -67,6 +67,7 @@ struct agent_result {
     const struct container_status *container; /* of create and start; may be NULL */
     bool awaits_health;                       /* of start: RUNNING only after AGENT_HEALTHY */
     bool awaits_readiness;                    /* likewise, after AGENT_READY */
+    mono_ns retry_after; /* of a fetch: the pause that the registry has asked for */
 };
 
 enum agent_event_kind {

@@ -82,6 +82,7 @@ struct driver_operation {
     struct layer_progress *layers;
     size_t layer_count;
     mono_ns told_at; /* the managers */
+    mono_ns retry_after;
 };
 
 void operation_start(struct agent_driver *d, const struct agent_operation *op);

@@ -109,7 +109,7 @@ void operation_report(struct agent_driver *d, const struct driver_operation *op,
     const struct container_info *info =
         runtime_container_inspect(d->cfg.runtime, op->container_id.text);
     struct container_status status = { 0 };
-    struct agent_result r = { .token = op->token, .err = err };
+    struct agent_result r = { .token = op->token, .err = err, .retry_after = op->retry_after };
 
     if (err < 0) {
         r.message = message == NULL || message[0] == '\0' ? err_text(err) : message;

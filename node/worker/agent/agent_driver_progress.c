@@ -52,6 +52,8 @@ void operation_note_progress(void *owner, const struct pull_progress *p)
     mono_ns now = uv_hrtime();
     char text[96];
 
+    if (p->phase == PULL_POSTPONED)
+        op->retry_after = p->total * NS_PER_S;
     if (layer == NULL)
         return;
     layer->total = MAX(layer->total, p->total);

@@ -8,9 +8,11 @@
 
 #include "base/check.h"
 #include "base/err.h"
+#include "base/time/backoff.h"
 #include "node/worker/agent/runner_status.h"
 
 #define RETRY_FIRST_NS       (200 * NS_PER_MS)
+#define RETRY_AFTER_MAX_NS   (300 * NS_PER_S) /* half the default deadline of an update */
 #define RETRY_MAX_NS         (30 * NS_PER_S)
 #define PREPARE_ATTEMPTS_MAX 10 /* then a temporary error counts as permanent */
 
@@ -180,11 +182,14 @@ bool runner_tries_again(int err, unsigned attempts)
     return is_temporary(err) && attempts < PREPARE_ATTEMPTS_MAX;
 }
 
-mono_ns runner_back_off(unsigned attempts)
+/* A long pause counts as several attempts, so that a task is still given up within minutes. */
+mono_ns runner_back_off(unsigned *attempts, mono_ns retry_after)
 {
-    mono_ns delay = RETRY_FIRST_NS << MIN(attempts, 10u);
+    mono_ns own = backoff_doubling(RETRY_FIRST_NS, RETRY_MAX_NS, (uint64_t)*attempts + 1);
+    mono_ns asked = MIN(retry_after, RETRY_AFTER_MAX_NS);
 
-    return MIN(delay, RETRY_MAX_NS);
+    *attempts += (unsigned)(asked / RETRY_MAX_NS);
+    return MAX(own, asked);
 }
 
 static void set_exit(struct runner_container *c, int64_t exit_code, bool oom_killed, wall_ns when)
@@ -239,7 +244,7 @@ static void operation_failed(struct runner *tr, const struct agent_result *r, mo
         }
         status_retrying(tr, cause, why);
     }
-    tr->retry_at = mono_after(now, runner_back_off(tr->attempts));
+    tr->retry_at = mono_after(now, runner_back_off(&tr->attempts, r->retry_after));
 }
 
 static void operation_succeeded(struct runner *tr, const struct agent_result *r, wall_ns wall)

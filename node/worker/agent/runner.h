@@ -122,7 +122,8 @@ void runner_progress(struct runner *tr, const char *message); /* of fetching its
 
 /* Whether a step towards running that has failed so often is tried again, and after how long. */
 bool runner_tries_again(int err, unsigned attempts);
-mono_ns runner_back_off(unsigned attempts);
+/* The pause before the next attempt. A longer one that the registry asks for is added to *attempts. */
+mono_ns runner_back_off(unsigned *attempts, mono_ns retry_after);
 
 /* What the runtime found at start. */
 void runner_observe(struct runner *tr, const struct agent_observed *o, wall_ns wall);

@@ -77,7 +77,8 @@ void runner_prepull_result(struct runner *tr, const struct agent_result *r, mono
         answer->has_ended = ++tr->prepull.next >= command->images.count;
     } else {
         answer->has_ended = !runner_tries_again(r->err, ++tr->prepull.attempts);
-        tr->prepull.retry_at = mono_after(now, runner_back_off(tr->prepull.attempts));
+        tr->prepull.retry_at =
+            mono_after(now, runner_back_off(&tr->prepull.attempts, r->retry_after));
     }
     if (answer->has_ended)
         status_changed(tr);

@@ -77,6 +77,27 @@ TEST(test_progress_is_reported_beside_the_status_of_the_task)
     bench_close(&b);
 }
 
+TEST(test_a_fetch_waits_as_the_registry_asks_and_still_ends_within_minutes)
+{
+    struct agent_result limited = { .err = ERR_UNAVAILABLE, .retry_after = 3600 * NS_PER_S };
+    struct bench b;
+
+    open_with_task(&b);
+    (void)command(&b, 7, 1);
+    limited.token = b.seen[0].token;
+    agent_result(b.agent, &limited, b.now, b.wall);
+    assert_false(next_answer(&b)->has_ended);
+    b.now += 299 * NS_PER_S;
+    bench_pass(&b);
+    assert_int_equal(b.count, 0);
+    b.now += NS_PER_S;
+    bench_pass(&b);
+    assert_int_equal(b.count, 1);
+    bench_answer(&b, 0, ERR_UNAVAILABLE);
+    assert_true(next_answer(&b)->has_ended);
+    bench_close(&b);
+}
+
 TEST(test_a_fetch_is_repeated_like_that_of_a_task_and_never_fails_the_task)
 {
     const struct fetch_status *answer;
@@ -186,6 +207,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_answer_follows_the_last_image),
         cmocka_unit_test(test_progress_is_reported_beside_the_status_of_the_task),
+        cmocka_unit_test(test_a_fetch_waits_as_the_registry_asks_and_still_ends_within_minutes),
         cmocka_unit_test(test_a_fetch_is_repeated_like_that_of_a_task_and_never_fails_the_task),
         cmocka_unit_test(test_the_result_of_an_earlier_command_does_not_answer_a_later_one),
         cmocka_unit_test(test_a_withdrawn_command_is_not_tried_again),

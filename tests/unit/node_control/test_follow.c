@@ -26,6 +26,7 @@ static struct {
     unsigned version; /* of the tag; 0: the registry fails */
     uint64_t retry_after_s;
     unsigned checks;
+    bool refuses_pulls; /* of all versions but the first */
 } lab;
 
 static void start(void)
@@ -105,11 +106,37 @@ static void fail_bad_tasks(void)
         }
 }
 
+static void fail_pulls(void)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, lab.w.store, OBJECT_TASK, struct task, t) {
+        struct reported row = { .task_id = t->id, .status = t->status }; /* borrows */
+        char error[] = "too many requests";
+
+        if (t->status.state != TASK_ASSIGNED || version_in(&t->spec) == 1)
+            continue;
+        row.status.state = TASK_REJECTED;
+        row.status.cause = TASK_CAUSE_IMAGE;
+        row.status.err = error;
+        assert_int_equal(control_reported(lab.w.control, &t->node_id,
+                                          &(struct report){ .sequence = 1, .tasks = { &row, 1 } },
+                                          lab.w.now),
+                         0);
+        (void)world_settle(&lab.w);
+        fail_pulls();
+        return;
+    }
+}
+
 static void run(int seconds)
 {
     while (seconds-- > 0) {
         fail_bad_tasks();
-        pass(&lab.w, 1);
+        world_advance(&lab.w, SECOND);
+        if (lab.refuses_pulls)
+            fail_pulls();
+        world_agents(&lab.w);
         for (struct tag_check *c; (c = decide()) != NULL;)
             answer(c);
     }
@@ -194,6 +221,37 @@ TEST(test_a_users_rollback_and_update_are_not_undone)
     run(20);
     assert_false(service(&id)->follow->is_stuck);
     stop();
+}
+
+TEST(test_an_image_that_could_not_be_fetched_is_tried_again_ever_more_rarely)
+{
+    static const char *const specs[][2] = {
+        { FOLLOWS(EVERY("5s")), FOLLOWS(EVERY("5s")) },
+        { FOLLOWS(EVERY("5s") IN_STACK), FOLLOWS(EVERY("5s") IN_STACK) },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(specs); i++) {
+        struct id first, second;
+
+        start();
+        first = create(specs[i][0]);
+        second = create(specs[i][1]);
+        run(20);
+        lab.version = 2;
+        lab.refuses_pulls = true;
+        run(400);
+        assert_int_equal(version_of(&second), 1);
+        assert_in_range(service(&second)->follow->fetch_failures, 3, 7);
+        assert_true(why_says(&lab.w, &second, "could not be downloaded"));
+        assert_true(service(&second)->follow->is_stuck);
+        lab.refuses_pulls = false;
+        run(400);
+        assert_int_equal(version_of(&first), 2);
+        assert_int_equal(version_of(&second), 2);
+        assert_false(service(&second)->follow->is_stuck);
+        assert_int_equal(service(&second)->follow->retry_at, 0);
+        stop();
+    }
 }
 
 TEST(test_checks_are_shared_and_obey_the_registry)
@@ -359,6 +417,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_bad_image_is_tried_once_and_a_good_one_arrives),
         cmocka_unit_test(test_a_users_rollback_and_update_are_not_undone),
+        cmocka_unit_test(test_an_image_that_could_not_be_fetched_is_tried_again_ever_more_rarely),
         cmocka_unit_test(test_checks_are_shared_and_obey_the_registry),
         cmocka_unit_test(test_an_update_waits_for_its_window_and_takes_the_image_of_that_time),
         cmocka_unit_test(test_a_deploy_for_a_tag_and_its_rollback_change_only_images),

@@ -68,6 +68,8 @@ static void on_progress(void *owner, const struct pull_progress *p)
     const char *digest = strncmp(p->digest, "sha256:", 7) == 0 ? p->digest + 7 : p->digest;
     struct json_builder b = { 0 };
 
+    if (p->phase == PULL_POSTPONED)
+        return; /* the error follows */
     if (r == NULL)
         client->on_progress(client->owner, p);
     /* The client draws what arrives; when it is slow, it misses steps and not the end. */

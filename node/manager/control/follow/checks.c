@@ -6,12 +6,11 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/outside.h"
 #include "node/manager/control/follow/impl.h"
 
-#define BACK_OFF_FIRST_NS (60 * NS_PER_S) /* or the interval, if that is shorter */
-#define BACK_OFF_MAX_NS   (3600 * NS_PER_S)
-#define BATCH_LEN_MAX     (256 * KIB) /* of the statuses in one log entry */
-#define HOLD_MAX_S        (24U * 3600)
+#define BATCH_LEN_MAX (256 * KIB) /* of the statuses in one log entry */
+#define HOLD_MAX_S    (OUTSIDE_WAIT_MAX_NS / NS_PER_S)
 
 void follower_init(struct follower *f, uint64_t seed)
 {
@@ -135,7 +134,7 @@ static mono_ns due_at(const struct followed_tag *t)
     if (t->ended_at == 0 || t->refresh_at != t->refreshed_for)
         return MAX(t->ended_at, t->held_until);
     if (t->failures > 0)
-        wait = MIN(MIN(wait, BACK_OFF_FIRST_NS) << MIN(t->failures - 1, 16U), BACK_OFF_MAX_NS);
+        wait = follow_back_off(wait, t->failures);
     else if (t->is_awaited)
         wait = MIN(wait, FOLLOW_GAP_NS);
     return MAX(t->ended_at + wait / 100 * t->percent, t->held_until);

@@ -31,6 +31,13 @@ static int check_member(struct admit *a, const struct service *s, const struct f
                           "that image was rolled back or has failed, and is not tried again");
     if (v.state == OUTCOME_IN_PROGRESS || v.state == OUTCOME_AWAITING_PROMOTION)
         return errmsg_set(a->err, WAITING, "waiting for the change of %s to end", s->spec.name);
+    if (s->follow != NULL && s->follow->retry_at > a->wall &&
+        strcmp(str_or_empty(s->follow->tried), tag->digest.text) == 0) {
+        time_format(s->follow->retry_at, when);
+        return errmsg_set(
+            a->err, s->follow->fetch_failures >= FAILURES_UNTIL_STUCK ? STUCK : WAITING,
+            "that image could not be downloaded, and is tried again after %.19sZ", when);
+    }
     time_format(opens_at, when);
     if (opens_at != a->wall)
         return errmsg_set(a->err, WAITING, "waiting for the window of %s, which opens at %s",
@@ -153,6 +160,17 @@ static int set_status(struct admit *a, const struct service *s, char *message, b
     return transaction_update(a->out, OBJECT_SERVICE, service_object(&next));
 }
 
+/* Whether a further attempt to fetch the image is under way, which is too early to call the problem over. */
+static bool is_fetching_again(const struct admit *a, const struct service *s)
+{
+    const struct stack *st = stack_named(a->store, stack_of(&s->spec));
+    enum update_state state = s->update_status == NULL ? UPDATE_NONE : s->update_status->state;
+
+    return s->follow->fetch_failures > 0 &&
+           (state == UPDATE_UPDATING || state == UPDATE_ROLLBACK_STARTED ||
+            (st != NULL && stack_is_deploying(st)));
+}
+
 int follow_decide(struct admit *a, const struct service *s, struct followed_tag *tag, mono_ns now)
 {
     const struct revision *present = revision_present(s);
@@ -166,6 +184,8 @@ int follow_decide(struct admit *a, const struct service *s, struct followed_tag 
         (void)snprintf(message, sizeof(message), "cannot check the tag: %s", tag->error);
         return set_status(a, s, message, was_stuck || tag->failures >= FAILURES_UNTIL_STUCK);
     }
+    if (was_stuck && is_fetching_again(a, s))
+        return 0;
     if (strcmp(follow_digest_of(&s->spec), tag->digest.text) == 0)
         return set_status(a, s, message, false);
     rc = try_update(a, s, tag, now);

@@ -191,6 +191,38 @@ static bool may_undo(const struct stack_deploy *d, const struct stack_step *fail
             (failed->is_changed && failed->revision == 0));
 }
 
+/* If `failed` follows its tag and has only lacked the image, then no service of the stack rejects that
+ * image. Its own update may have found that out already. */
+static int postpone_image(struct run *r, const struct service *failed)
+{
+    struct store_iter it;
+    struct plan p;
+    bool lacks_image;
+    int rc;
+
+    if (failed == NULL || failed->follow == NULL)
+        return 0;
+    plan_init(&p, r->a->store, (struct control_time){ .wall = r->a->wall }, NULL);
+    lacks_image = failed->follow->retry_at != 0 || follow_lacks_image(&p, failed);
+    rc = p.err;
+    plan_deinit(&p);
+    STORE_EACH (&it, r->a->store, OBJECT_SERVICE, struct service, s) {
+        struct follow_status status;
+        struct service next; /* both borrow */
+
+        if (rc < 0 || !lacks_image || s->follow == NULL || s->follow->retry_at != 0 ||
+            !is_of_stack(&s->spec.labels, r->st.name) ||
+            strcmp(str_or_empty(s->follow->tried), str_or_empty(failed->follow->tried)) != 0)
+            continue;
+        status = *s->follow;
+        next = *s;
+        next.follow = &status;
+        follow_postpone(&next, r->a->wall);
+        rc = transaction_update(r->a->out, OBJECT_SERVICE, service_object(&next));
+    }
+    return rc;
+}
+
 /* Marks step `s` as failed, and then continues, ends or undoes the deploy. Undoing replaces the
  * list of steps, so the caller must not use `s` afterwards. */
 static int fail(struct run *r, struct stack_step *s, const char *text)
@@ -543,7 +575,9 @@ static int watch(struct run *r)
             return rc;
         news = news_of(s, &v);
         if (!step_observe(s, &news, timeout, r->a->wall, &why)) {
-            rc = fail(r, s, why.text);
+            rc = restores(r) ? 0 : postpone_image(r, service_named(r->a->store, s->name));
+            if (rc == 0)
+                rc = fail(r, s, why.text);
             return rc < 0 ? rc : 1;
         }
     }

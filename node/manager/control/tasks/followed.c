@@ -10,7 +10,8 @@
  *   - A rejected digest is not deployed again automatically. Otherwise every check of the tag would
  *     repeat the failed update and its rollback. A user may still deploy that digest.
  *   - Rollbacks record nothing here. A service whose digest differs from `tried` has been rolled
- *     back, so that digest counts as rejected, whichever kind of rollback it was. */
+ *     back, so that digest counts as rejected, whichever kind of rollback it was.
+ *   - A failure to fetch says nothing about the image. It sets `retry_at`, and rejects nothing. */
 #include "node/manager/control/tasks/followed.h"
 
 #include <errno.h>
@@ -19,8 +20,12 @@
 
 #include "base/err.h"
 #include "base/text/cluster_registry.h"
+#include "base/time/backoff.h"
+#include "node/manager/control/tasks/prepull.h"
 
-#define MINUTE_NS (60 * (int64_t)NS_PER_S)
+#define MINUTE_NS         (60 * (int64_t)NS_PER_S)
+#define BACK_OFF_FIRST_NS (60 * NS_PER_S) /* or the interval, if that is shorter */
+#define BACK_OFF_MAX_NS   (3600 * NS_PER_S)
 
 bool follow_is_wanted(const struct service_spec *spec)
 {
@@ -126,7 +131,7 @@ bool follow_rejects(const struct service *s, const char *digest)
     const struct follow_status *f = s->follow;
 
     return f != NULL && digest[0] != '\0' && strcmp(digest, follow_digest_of(&s->spec)) != 0 &&
-           (strcmp(digest, str_or_empty(f->tried)) == 0 ||
+           ((strcmp(digest, str_or_empty(f->tried)) == 0 && f->retry_at == 0) ||
             find(&f->rejected, digest) < f->rejected.count);
 }
 
@@ -142,6 +147,7 @@ static bool has_paused_at_image(const struct service *s)
 int follow_note(const struct service *old, const char *digest, struct service *next)
 {
     struct follow_status *f = next->follow != NULL ? next->follow : calloc(1, sizeof(*f));
+    bool was_postponed;
 
     next->follow = f;
     if (f == NULL)
@@ -152,13 +158,16 @@ int follow_note(const struct service *old, const char *digest, struct service *n
         next->follow = NULL;
         return 0;
     }
+    was_postponed = f->retry_at != 0;
+    f->retry_at = 0;
     if (strcmp(str_or_empty(f->tried), digest) == 0)
         return 0;
+    f->fetch_failures = 0;
     /* The digest is being deployed on purpose, so it gets another chance. */
     drop(&f->rejected, find(&f->rejected, digest));
     /* `tried` is about to be overwritten. If that digest has failed, keep it on the list, in case
      * the tag moves back to it. */
-    if (old != NULL && !str_is_empty(f->tried) &&
+    if (old != NULL && !str_is_empty(f->tried) && !was_postponed &&
         (follow_rejects(old, f->tried) || has_paused_at_image(old))) {
         if (f->rejected.count == FOLLOW_REJECTED_MAX)
             drop(&f->rejected, 0);
@@ -166,6 +175,44 @@ int follow_note(const struct service *old, const char *digest, struct service *n
             return -ENOMEM;
     }
     return str_set(&f->tried, digest);
+}
+
+mono_ns follow_back_off(mono_ns interval, uint64_t failures)
+{
+    return backoff_doubling(MIN(interval, BACK_OFF_FIRST_NS), BACK_OFF_MAX_NS, failures);
+}
+
+/* A download that has not ended is the cause only if no new task has got further. */
+bool follow_lacks_image(struct plan *p, const struct service *s)
+{
+    bool has_error = false, is_fetching = false, has_started = false;
+    struct tasks_view tasks;
+
+    if (s->follow == NULL || !follow_is_wanted(&s->spec) ||
+        strcmp(str_or_empty(s->follow->tried), follow_digest_of(&s->spec)) != 0)
+        return false;
+    tasks = plan_tasks_of_service(p, &s->id);
+    for (size_t i = 0; i < tasks.count; i++) {
+        const struct task *t = tasks.items[i];
+
+        is_fetching |= prepull_is_pending(s, t);
+        if (t->spec_version != s->spec_version)
+            continue;
+        if (t->status.cause == TASK_CAUSE_IMAGE)
+            has_error = true;
+        else if (t->status.state == TASK_FAILED || t->status.state == TASK_REJECTED)
+            return false;
+        is_fetching |= t->status.state == TASK_PREPARING;
+        has_started |= t->status.state >= TASK_STARTING && t->status.state <= TASK_COMPLETE;
+    }
+    return has_error || (is_fetching && !has_started);
+}
+
+void follow_postpone(struct service *s, wall_ns now)
+{
+    mono_ns interval = (mono_ns)label_number(&s->spec.labels, LABEL_FOLLOW);
+
+    s->follow->retry_at = now + (int64_t)follow_back_off(interval, ++s->follow->fetch_failures);
 }
 
 int follow_warn(const struct store *store, const struct service_spec *spec, struct str_list *out)

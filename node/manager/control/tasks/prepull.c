@@ -39,6 +39,11 @@ static enum answer answer_of(const struct service *s, const struct task *t)
     return str_is_empty(prepull_error(s, t)) ? FETCHED : FETCH_FAILED;
 }
 
+bool prepull_is_pending(const struct service *s, const struct task *t)
+{
+    return has_command(s, t) && answer_of(s, t) != FETCHED;
+}
+
 void prepull_describe(struct plan *p, const struct service *s, const struct task *t,
                       char out[PREPULL_TEXT_MAX])
 {

@@ -54,6 +54,8 @@ bool prepull_holds(struct plan *p, const struct service *s, const struct prepull
 
 /* Of a fetcher: the error of the last attempt, or "". */
 const char *prepull_error(const struct service *s, const struct task *t);
+/* Whether its node was asked for the images of the present spec, and does not have them. */
+bool prepull_is_pending(const struct service *s, const struct task *t);
 
 /* "h1 is fetching the new image: downloading the image: 12.3 of 80.0 MB" */
 void prepull_describe(struct plan *p, const struct service *s, const struct task *t,

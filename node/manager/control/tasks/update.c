@@ -580,6 +580,14 @@ void update_fail(struct plan *p, const struct service *s, enum failure_action ac
                                                 : "update paused",
                    obstacle, cause);
     utf8_repair(why);
+    if (!is_rolling_back(s) && action != FAILURE_CONTINUE && follow_lacks_image(p, s)) {
+        struct service *edited = plan_edit_service(p, &id);
+
+        if (edited == NULL)
+            return;
+        follow_postpone(edited, p->now.wall);
+        s = edited;
+    }
     if (is_rolling_back(s))
         update_set_status(p, &id, UPDATE_ROLLBACK_PAUSED, why);
     else if (action == FAILURE_PAUSE)

@@ -13,6 +13,7 @@
 #include "base/byte_order.h"
 #include "base/check.h"
 #include "base/err.h"
+#include "base/time/backoff.h"
 #include "base/time/round_trip.h"
 
 static const char label_mac[] = "shoal overlay mac 1";
@@ -255,10 +256,8 @@ static int start_noise(struct noise_handshake *h, const struct session *s,
  * A repetition makes the answer to the earlier HELLO useless, so it waits for the round trip. */
 static mono_ns retry_delay(const struct session *s, uint32_t jitter)
 {
-    mono_ns delay = SESSION_RETRY_MAX_NS;
+    mono_ns delay = backoff_doubling(SESSION_RETRY_MIN_NS, SESSION_RETRY_MAX_NS, s->attempts);
 
-    if (s->attempts <= 5)
-        delay = MIN(delay, SESSION_RETRY_MIN_NS << (s->attempts - 1));
     delay = round_trip_wait(delay, 2, s->round_trip);
     return delay + delay / 3 * (jitter % 1024) / 1024;
 }

@@ -6,6 +6,7 @@
 #include <sodium.h>
 
 #include "base/byte_order.h"
+#include "base/time/backoff.h"
 
 /* The same for the same certificate, different from that of any other: 0 .. 2^32 - 1. */
 static uint64_t fraction_of(const struct cert *c)
@@ -79,10 +80,8 @@ bool renewal_accepts(const struct cert *c, const struct cert *next, const struct
 
 void renewal_failed(struct renewal *r, mono_ns now, uint64_t jitter)
 {
-    uint64_t pause = RENEWAL_PAUSE_MIN_NS << MIN(r->failures, 6u);
+    uint64_t pause = backoff_doubling(RENEWAL_PAUSE_MIN_NS, RENEWAL_PAUSE_MAX_NS, ++r->failures);
 
-    pause = MIN(pause, RENEWAL_PAUSE_MAX_NS);
-    r->failures++;
     r->pause_end = mono_after(now, pause / 2 + share(pause / 2, jitter & UINT32_MAX));
 }
 

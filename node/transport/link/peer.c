@@ -9,6 +9,7 @@
  * ERR_EXISTS when its own id is lower and its own attempt has got through to the peer or has
  * just become the link. A link older than a handshake can take is no such coincidence:
  * then the peer has lost it, and the new connection replaces it. */
+#include "base/time/backoff.h"
 #include "node/transport/link/links.h"
 
 #include <errno.h>
@@ -102,11 +103,6 @@ static void retry_after(struct peer *p, mono_ns pause)
     links_arm_timer(l);
 }
 
-static mono_ns backoff(unsigned failures)
-{
-    return failures > 5 ? BACKOFF_MAX_NS : MIN(BACKOFF_MIN_NS << (failures - 1), BACKOFF_MAX_NS);
-}
-
 /* Every way has failed. */
 static void end_round(struct peer *p)
 {
@@ -115,7 +111,8 @@ static void end_round(struct peer *p)
     if (p->conn != NULL)
         return; /* the link through the relay stays */
     p->failures++;
-    retry_after(p, backoff(p->failures)); /* before the callbacks: sending now fails */
+    /* Before the callbacks: sending now fails. */
+    retry_after(p, backoff_doubling(BACKOFF_MIN_NS, BACKOFF_MAX_NS, p->failures));
     link_mux_abort(&p->mux, ERR_UNAVAILABLE);
 }
 

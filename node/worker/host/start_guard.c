@@ -12,6 +12,7 @@
 #include "base/err.h"
 #include "base/sys/file.h"
 #include "base/text/parse.h"
+#include "base/time/backoff.h"
 
 #define FAILURES_MAX 1000000
 
@@ -40,7 +41,9 @@ unsigned starts_pause_s(unsigned failures)
 {
     if (failures <= START_FREE_FAILURES)
         return 0;
-    return MIN(1U << MIN(failures - START_FREE_FAILURES - 1, 16U), (unsigned)START_PAUSE_MAX_S);
+    return (unsigned)(backoff_doubling(NS_PER_S, START_PAUSE_MAX_S * NS_PER_S,
+                                       failures - START_FREE_FAILURES) /
+                      NS_PER_S);
 }
 
 void starts_note(const char *run_dir, unsigned failures, mono_ns now)

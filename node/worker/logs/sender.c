@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "base/err.h"
+#include "base/time/backoff.h"
 
 #define PAUSE_MS     1000
 #define PAUSE_MAX_MS 30000
@@ -105,8 +106,6 @@ static void on_pause_over(uv_timer_t *timer)
 
 static void fail(struct log_sender *s, int err)
 {
-    unsigned doublings = MIN(s->failures, 5U);
-
     close_socket(s);
     s->state = DOWN;
     s->sent = 0; /* a new stream begins with a whole packet */
@@ -114,8 +113,11 @@ static void fail(struct log_sender *s, int err)
     if (err == -ECONNREFUSED && s->cfg.to->transport == LOG_UDP)
         s->cfg.queue->dropped++; /* the answer to a packet that is gone */
     if (!s->closing)
-        (void)uv_timer_start(&s->pause, on_pause_over,
-                             MIN((uint64_t)PAUSE_MS << doublings, (uint64_t)PAUSE_MAX_MS), 0);
+        (void)uv_timer_start(
+            &s->pause, on_pause_over,
+            backoff_doubling(PAUSE_MS * NS_PER_MS, PAUSE_MAX_MS * NS_PER_MS, s->failures) /
+                NS_PER_MS,
+            0);
     report(s, err);
 }
 

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/sys/clock.h"
 #include "base/sys/file.h"
+#include "base/time/backoff.h"
 #include "node/shared/object/audience.h"
 #include "node/shared/oidc/issuer.h"
 #include "node/worker/peer/requests.h"
@@ -121,7 +122,8 @@ static void note_failure(struct holder *h, const char *cause)
                h->done != NULL ? "cannot get the token" : ISSUER_CANNOT_RENEW, cause);
     if (h->failures++ == FAILURES_QUIET)
         log_warn("tokens", "task %s: %s", h->task.text, h->why.text);
-    set_due(h, (id_is_none(&leader) ? 1 : MIN(h->failures, RETRY_MAX_S)) * NS_PER_S);
+    set_due(h, id_is_none(&leader) ? NS_PER_S
+                                   : backoff_linear(NS_PER_S, RETRY_MAX_S * NS_PER_S, h->failures));
 }
 
 static void renew_due(struct task_tokens *t);

@@ -21,6 +21,7 @@
  *   - The failures of one drain do not count against a later drain. */
 #include <string.h>
 
+#include "base/time/backoff.h"
 #include "node/manager/control/copies/mirror.h"
 
 /* Returns the node's step in a reboot that is in progress, or NULL. */
@@ -178,7 +179,8 @@ void drain_volume(struct plan *p, const struct volume *v)
 {
     const struct node *holder = plan_get_node(p, &v->node_id), *target;
     uint32_t stops = MIN(v->last_move.failed_stops, (uint32_t)DRAIN_FAILED_STOPS_MAX);
-    wall_ns retry_at = v->last_move.ended_at + (COPY_RETRY_NS << (stops == 0 ? 0 : stops - 1));
+    wall_ns retry_at =
+        v->last_move.ended_at + (int64_t)backoff_doubling(COPY_RETRY_NS, MONO_NEVER, stops);
     struct errmsg why = { "" };
     struct group g;
 

@@ -13,6 +13,7 @@
  *   - The back-off never shortens the configured delay.
  *   - An interrupted task uses no attempt and causes no back-off, because its program is not at
  *     fault. */
+#include "base/time/backoff.h"
 #include "node/manager/control/tasks/service.h"
 
 #define DELAY_MAX    (INT64_C(300) * 1000000000)
@@ -43,9 +44,7 @@ static int64_t delay_of(const struct service *s)
 /* Returns the delay before attempt number `count`, where the first attempt is 1. */
 static int64_t back_off(int64_t delay, uint64_t count)
 {
-    for (uint64_t i = 1; i < count && delay < DELAY_MAX; i++)
-        delay = MIN(2 * delay, DELAY_MAX);
-    return delay;
+    return (int64_t)backoff_doubling((mono_ns)delay, (mono_ns)MAX(delay, DELAY_MAX), count);
 }
 
 bool restart_is_interval(const struct service *s)

@@ -22,6 +22,7 @@
 #include "base/sys/clock.h"
 #include "base/sys/file.h"
 #include "base/sys/socket.h"
+#include "base/time/backoff.h"
 #include "node/transport/link/address.h"
 #include "node/transport/link/record.h"
 
@@ -229,7 +230,7 @@ static int dial(struct network *n)
     int rc = address_parse(n->addresses.items[n->attempts % n->addresses.count], &address);
 
     n->attempts++;
-    n->dial_at = clock_mono() + MIN(n->attempts * REDIAL_NS, NS_PER_S);
+    n->dial_at = clock_mono() + backoff_linear(REDIAL_NS, NS_PER_S, n->attempts);
     if (rc == 0)
         rc = socket_open(address.ss_family, SOCK_STREAM | SOCK_NONBLOCK);
     if (rc >= 0)

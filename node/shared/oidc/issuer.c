@@ -146,7 +146,7 @@ static json_t *claims_of(const struct cluster *c, const struct service_spec *spe
         "iss", c->issuer->url,
         "sub", "shoal:", c->id.text, ":stack:", stack_of(spec), ":service:", spec->name,
         "aud", audience->text,
-        "iat", now_s,
+        "iat", now_s - EARLY_S,
         "nbf", now_s - EARLY_S,
         "exp", now_s + c->issuer->lifetime / (int64_t)NS_PER_S,
         "jti", order->serial.text, ".", audience->name,

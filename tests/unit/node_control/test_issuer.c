@@ -110,6 +110,7 @@ TEST(test_claims_come_from_the_service_and_not_from_its_container)
     assert_string_equal(text_in(claims, "aud"), "x=\"y\"");
     assert_int_equal(json_integer_value(json_object_get(claims, "exp")),
                      w.now.wall / SECOND + 3600);
+    assert_int_equal(json_integer_value(json_object_get(claims, "iat")), w.now.wall / SECOND - 60);
     world_deinit(&w);
 }
 

@@ -368,7 +368,7 @@ target_compile_options(buildkit_messages PRIVATE -w)
 target_include_directories(buildkit_messages SYSTEM PUBLIC ${generated})
 target_link_libraries(buildkit_messages PUBLIC PkgConfig::PROTOBUF)
 shoal_library(node_api_buildkit DIR node/daemon/api/buildkit
-  USES base base_sys runtime_host runtime node_local node_api_http node_api_images
+  USES base base_sys runtime_host runtime_dockerfile runtime node_local node_api_http node_api_images
   LIBS buildkit_messages PkgConfig::NGHTTP2)
 shoal_library(node_api_containers DIR node/daemon/api/containers
   USES base base_sys runtime_spec runtime runtime_volume node_object node_control_plan node_local node_api_json

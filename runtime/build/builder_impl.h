@@ -66,7 +66,7 @@ void places_deinit(struct builder *b);
 /* remote.c. Both fill an empty directory. */
 NODISCARD int remote_download(struct builder *b, const struct step_input *in, const char *dir,
                               struct errmsg *f);
-/* *out names the commit. */
+/* *out names the commit. It is NULL for a context, which alone gets the client's login. */
 NODISCARD int remote_clone(struct builder *b, const struct step_input *in, const char *dir,
                            struct digest *out, struct errmsg *f);
 /* Makes the socket `path`, which leads to the client's SSH agent.  ERR_NOT_FOUND */

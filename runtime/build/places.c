@@ -261,7 +261,7 @@ static int fetch_context(struct builder *b, const char *place, struct errmsg *f)
         rc = unpack_context(b, b->archive_fd, dir, f);
     else if (place_is_git(source))
         rc = remote_clone(b, &(struct step_input){ .place = unconst(source) },
-                          context_dir(b, dir).text, &(struct digest){ "" }, f);
+                          context_dir(b, dir).text, NULL, f);
     else if (place_is_web(source))
         rc = download_context(b, source, p, f);
     else

@@ -152,8 +152,7 @@ static const char *take_continued_line(struct reading *r, struct lines *l)
 
 /* --- Directives */
 
-/* Docker's own frontend, also from a mirror. */
-static bool is_dockerfile_frontend(const char *image)
+bool dockerfile_is_frontend(const char *image)
 {
     const char *name = strstr(image, "docker/dockerfile"), *rest;
 
@@ -195,7 +194,7 @@ static void read_directives(struct reading *r, struct lines l)
         if (is_seen[i])
             reading_fail(r, "the directive %s is given twice; remove one", names[i]);
         is_seen[i] = true;
-        if (i == SYNTAX && !is_dockerfile_frontend(value))
+        if (i == SYNTAX && !dockerfile_is_frontend(value))
             reading_fail(r,
                          "the frontend %.200s is not supported; use docker/dockerfile:1, or a "
                          "builder from `docker buildx create`",

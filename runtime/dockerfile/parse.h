@@ -59,6 +59,9 @@ struct instructions dockerfile_parse(struct reading *r, const char *text);
 /* What ONBUILD has stored. Errors name the present line. */
 struct instruction trigger_parse(struct reading *r, const char *text);
 
+/* Whether the image is Docker's own frontend, also from a mirror. */
+bool dockerfile_is_frontend(const char *image);
+
 const char *keyword_name(enum keyword keyword);
 /* "true" for one without a value; NULL: it is not given. */
 const char *instruction_option(const struct instruction *in, const char *name);

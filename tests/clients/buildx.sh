@@ -52,6 +52,31 @@ for name in a b; do
     expect_prints $name$'\n'$name in_image cat /first /second
 done
 
+say "-- a private repository as the context, and the frontend as an argument"
+printf 'FROM web:1\nCOPY a/src/word /\n' >repo/Dockerfile
+git -C repo add .
+git -C repo -c user.name=n -c user.email=n@example.com commit -q -m second
+git clone -q --bare repo private.git
+git -C private.git update-server-info
+cat >private.py <<'P'
+import base64, http.server, socketserver
+class Private(http.server.SimpleHTTPRequestHandler):
+    def do_GET(self):
+        if self.headers["Authorization"] != "basic " + base64.b64encode(b"x-access-token:word").decode(): return self.send_error(401)
+        super().do_GET()
+socketserver.ThreadingTCPServer(("127.0.0.1", 8070), Private).serve_forever()
+P
+host 1 env -C "$WORK" python3 private.py </dev/null >/dev/null 2>&1 &
+disown
+expect_within 30 host 1 curl -s http://127.0.0.1:8070/
+echo word >token
+expect_error 'could not read Username' build --secret id=GIT_AUTH_TOKEN.other.test,src=token http://127.0.0.1:8070/private.git
+for name in GIT_AUTH_TOKEN GIT_AUTH_TOKEN.127.0.0.1:8070; do
+    expect_exit 0 build --secret id=$name,src=token http://127.0.0.1:8070/private.git
+done
+expect_exit 0 build --build-arg BUILDKIT_SYNTAX=docker/dockerfile:1 repo
+expect_error 'frontend other/frontend:1' build --build-arg BUILDKIT_SYNTAX=other/frontend:1 repo
+
 say "-- other outputs and contexts"
 echo other >other/word
 ln -s large app/sub/link

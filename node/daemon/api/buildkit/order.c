@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/text/parse.h"
 #include "base/text/scan.h"
+#include "runtime/dockerfile/parse.h"
 
 /* What follows `prefix`, or NULL. */
 static const char *after(const char *text, const char *prefix)
@@ -199,6 +200,16 @@ static int link_input(struct str_map *contexts, const Bk__Input *input)
     return rc;
 }
 
+/* With the argument BUILDKIT_SYNTAX, buildx asks the gateway for that image as the frontend. */
+static const char *frontend_of(const Bk__BridgeSolve *b)
+{
+    for (size_t i = 0; is(b->frontend, "gateway.v0") && i < b->n_options; i++)
+        if (is(b->options[i]->key, "source"))
+            return dockerfile_is_frontend(b->options[i]->value) ? "dockerfile.v0"
+                                                                : b->options[i]->value;
+    return b->frontend;
+}
+
 static int read_bridge(struct order *o, const Bk__BridgeSolve *b, struct errmsg *why)
 {
     int rc = 0;
@@ -206,14 +217,16 @@ static int read_bridge(struct order *o, const Bk__BridgeSolve *b, struct errmsg 
     /* buildx looks for a policy in each context at a URL this way, and goes on after "not found". */
     if (b->frontend[0] == '\0')
         return refuse(why, "frontend not found: LLB, as for a bake file or -f at a URL", "");
-    if (!is(b->frontend, "dockerfile.v0"))
-        return refuse(why, "BUILDKIT_SYNTAX, or the frontend ", b->frontend);
+    if (!is(frontend_of(b), "dockerfile.v0"))
+        return refuse(why, "BUILDKIT_SYNTAX, or the frontend ", frontend_of(b));
     if (b->n_options + b->n_inputs > ORDER_OPTIONS_MAX)
         return errmsg_set(why, ERR_TOO_LARGE, "the build has more than %d options",
                           ORDER_OPTIONS_MAX);
     for (size_t i = 0; rc == 0 && i < b->n_options; i++) {
         const Bk__Pair *p = b->options[i];
 
+        if (is(b->frontend, "gateway.v0") && (is(p->key, "source") || is(p->key, "cmdline")))
+            continue;
         rc = is(p->key, "requestid")
                  ? refuse(why, "--check or --call", "")
                  : explain(why, set_option(o, p->key, p->value), "option", p->key, p->value);

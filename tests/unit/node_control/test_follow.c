@@ -228,6 +228,8 @@ TEST(test_an_image_that_could_not_be_fetched_is_tried_again_ever_more_rarely)
     static const char *const specs[][2] = {
         { FOLLOWS(EVERY("5s")), FOLLOWS(EVERY("5s")) },
         { FOLLOWS(EVERY("5s") IN_STACK), FOLLOWS(EVERY("5s") IN_STACK) },
+        { FOLLOWS(EVERY("5s") IN_STACK) ",'Mode':{'ReplicatedJob':{}}",
+          FOLLOWS(EVERY("5s") IN_STACK) },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(specs); i++) {

@@ -4,12 +4,12 @@ import { notices as noticeList } from './lists.js';
 import { cluster } from './model.js';
 import { anchor, empty, heading, linkTo, nothing, section, table } from './parts.js';
 
-const COLOURS = 8, RELOAD_MS = 15_000, SPAN_MIN_MS = 120_000, EVENTS_SHOWN = 20, MARKS_MAX = 300;
+const COLOURS = 8, RELOAD_MS = 15_000, COMPLETE_MS = 40_000, SPAN_MIN_MS = 120_000, EVENTS_SHOWN = 20, MARKS_MAX = 300;
 const PERIODS = [[1, 'usage-hour', 'Hour'], [24, 'usage', 'Day'], [168, 'usage-week', 'Week']];
 const percent = milli => `${+(milli / 10).toFixed(milli < 100 ? 1 : 0)}%`;
 const MEASURES = [
   { title: 'Peak memory', member: 'MemoryPeakBytes', least: 2 ** 20, text: size },
-  { title: 'CPU', member: 'MeanMilliCPUs', least: 125, text: percent },
+  { title: 'CPU', member: 'MeanMilliCPUs', least: 100, text: percent },
   { title: 'Restarts', member: 'Restarts', least: 2, text: String, isCount: true },
 ];
 
@@ -22,6 +22,11 @@ export async function loadTimeline(hours, owner) {
   if (loaded.path === path && at - loaded.at < RELOAD_MS) return;
   try {
     const [report, events] = await Promise.all([path, 'history'].map(async each => (await get(each)).json()));
+    // The newest steps lack the nodes that have not been asked yet, and would show a drop.
+    for (const s of report.Series) {
+      const steps = s.Steps?.filter(step => Date.parse(step.Time) <= Date.parse(report.Until) - COMPLETE_MS);
+      s.Steps = steps?.length ? steps : s.Steps?.slice(0, 1);
+    }
     loaded = { path, at, report, events };
   } catch (error) {
     loaded = { path, at, error: error.message };
@@ -111,7 +116,7 @@ function drawPage(hours) {
   if (loaded.path !== pathOf(hours)) return top;
   if (loaded.error) return [top, section('', '', h('.card.empty', loaded.error))];
   const all = loaded.report.Series.filter(s => matches(s.Name, s.Kind)), axis = axisOf(loaded.report.Series), events = eventsOn(axis, loaded.events);
-  const group = (title, series) => [section(title, '', plots(series, axis, events)), series.length ? section('', '', totals(series)) : nothing()];
+  const group = (title, series) => section(title, '', h('.stacked', plots(series, axis, events), series.length > 0 && totals(series)));
   return [top, group('Services and containers', all.filter(s => s.Kind !== 'node')), group('Nodes', all.filter(s => s.Kind === 'node')),
     noticeList(loaded.events.filter(event => Date.parse(event.LastTime) >= axis.start).reverse().slice(0, EVENTS_SHOWN))];
 }

@@ -438,7 +438,7 @@ shoal_library(node_mirror_program DIR node/worker/mirror/program
 shoal_library(node_volumes DIR node/worker/volumes
   USES base base_sys runtime_host runtime_volume runtime node_object node_space node_peer node_mirror
        node_mirror_protocol runtime_copy runtime_spec node_translate node_agent
-  LIBS PkgConfig::UV PkgConfig::SECCOMP)
+  LIBS PkgConfig::UV PkgConfig::SECCOMP PURE_FILES restic_output.c)
 shoal_library(node_task_api DIR node/worker/task_api
   USES base base_sys runtime node_object node_store node_host node_peer LIBS PkgConfig::UV)
 shoal_library(node_task_tokens DIR node/worker/task_tokens

@@ -23,7 +23,7 @@ struct process_fds {
  * a service manager's variables for this process are not passed on. With `process_inherit` as
  * `variables` it gets our whole environment instead.  -ENOENT, -EACCES, .. */
 extern const char *const process_inherit[];
-#define PROCESS_VARIABLES_MAX 2
+#define PROCESS_VARIABLES_MAX 8
 NODISCARD int process_spawn(const char *const argv[], const char *dir, const char *const *variables,
                             const struct process_fds *fds, size_t fd_count, pid_t *out);
 

@@ -400,6 +400,9 @@ static int run_status(struct invocation *in)
                      seconds_at(v, "Move.Copy.MaxPause"));
     print_protection(text_at(v, "Name"), at(v, "Protection"));
     print_mirror(in, at(v, "Mirror"));
+    if (text_at(v, "Backup.Job.Complaint")[0] != '\0')
+        printable_printf(stdout, "its backup or restore is delayed: %s\n",
+                         text_at(v, "Backup.Job.Complaint"));
     if (text_at(v, "Backup.Error")[0] != '\0')
         printable_printf(stdout, "its last backup failed: %s\n", text_at(v, "Backup.Error"));
     if (at(v, "Standby") == NULL)

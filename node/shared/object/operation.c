@@ -434,7 +434,9 @@ int operation_of_backup(struct operation *op, const struct volume *v)
         (!str_is_empty(op->instance) ||
          (is_restore ? b->job->step >= BACKUP_FETCHING : b->job->step == BACKUP_SAVING)))
         return operation_rename(op, op->target, b->job->id.text) < 0 ||
-                       add_retry_cause(op, b->job->obstacle) < 0
+                       add_retry_cause(op, b->job->obstacle) < 0 ||
+                       (!str_is_empty(b->job->complaint) &&
+                        add_detail(op, "%s", b->job->complaint) < 0)
                    ? -ENOMEM
                    : proceed(op, enum_text(&backup_step_names, (int)b->job->step));
     if (is_restore && !id_is_none(&b->last_restore) && asks_for(op, &b->last_restore))

@@ -92,7 +92,9 @@ FIELDS_ENUM(backup_step, BACKUP_STEP_LIST);
     X(S, 8, STRUCT, volume_set, set, NULL, OPTIONAL)                                       \
     X(S, 9, BOOL, ANY, is_done, NULL, OPTIONAL) /* with this step; it waits for its set */ \
     X(S, 10, STR, LEN(BACKUP_ERROR_MAX), error, NULL, OPTIONAL)                            \
-    X(S, 15, STR, LEN(BACKUP_ERROR_MAX), obstacle, NULL, OPTIONAL) /* to installing */
+    X(S, 15, STR, LEN(BACKUP_ERROR_MAX), obstacle, NULL, OPTIONAL) /* to installing */     \
+    X(S, 16, STR, LEN(BACKUP_ERROR_MAX), complaint, "Complaint",                           \
+      OPTIONAL) /* why restic tries again */
 FIELDS_STRUCT(backup_job, BACKUP_JOB_FIELDS);
 
 /* The last trial, and the last one that has passed. A backup is named by its time. */
@@ -145,7 +147,7 @@ FIELDS_STRUCT(volume_backup, VOLUME_BACKUP_FIELDS);
     X(S, 7, BOOL, ANY, expires, "ExpireReplaced", OPTIONAL)
 FIELDS_STRUCT(backup_request, BACKUP_REQUEST_FIELDS);
 
-/* What every role may see of `error` or `last_job_error`: the node, and the cause in fixed words. A node's
+/* What every role may see of an error or a complaint: the node, and the cause in fixed words. A node's
  * text may quote the repository and the hook, in whatever form restic, ssh or a shell prints them, so none
  * of it is copied. Returns `out`. */
 char *backup_error_outline(const char *error, char out[BACKUP_ERROR_MAX + 1]);

@@ -128,15 +128,16 @@ FIELDS_STRUCT(volume_leftover, VOLUME_LEFTOVER_FIELDS);
     X(S, 40, OPT, backup_command, backup, NULL, OPTIONAL)
 FIELDS_STRUCT(copy_command, COPY_COMMAND_FIELDS);
 
-#define COPY_REPORT_FIELDS(X, S)                                                            \
-    X(S, 1, STRUCT, copy_command, command, NULL, REQUIRED)                                  \
-    X(S, 2, BOOL, ANY, has_ended, NULL, OPTIONAL)                                           \
-    X(S, 3, STR, LEN(COPY_ERROR_MAX), error, NULL, OPTIONAL) /* "": success */              \
-    X(S, 4, STRUCT, copy_progress, progress, NULL, OPTIONAL)                                \
-    X(S, 5, TIME, ANY, taken_at, NULL, OPTIONAL)                                            \
-    X(S, 12, BOOL, ANY, lacks_copy, NULL, OPTIONAL) /* it is gone, or not that on record */ \
-    X(S, 15, STR, LEN(COPY_ERROR_MAX), obstacle, NULL, OPTIONAL) /* it tries again */       \
-    X(S, 24, OPT, mirror_status, mirror, NULL, OPTIONAL)                                    \
+#define COPY_REPORT_FIELDS(X, S)                                                               \
+    X(S, 1, STRUCT, copy_command, command, NULL, REQUIRED)                                     \
+    X(S, 2, BOOL, ANY, has_ended, NULL, OPTIONAL)                                              \
+    X(S, 3, STR, LEN(COPY_ERROR_MAX), error, NULL, OPTIONAL) /* "": success */                 \
+    X(S, 4, STRUCT, copy_progress, progress, NULL, OPTIONAL)                                   \
+    X(S, 5, TIME, ANY, taken_at, NULL, OPTIONAL)                                               \
+    X(S, 12, BOOL, ANY, lacks_copy, NULL, OPTIONAL) /* it is gone, or not that on record */    \
+    X(S, 15, STR, LEN(COPY_ERROR_MAX), obstacle, NULL, OPTIONAL)  /* it tries again */         \
+    X(S, 16, STR, LEN(COPY_ERROR_MAX), complaint, NULL, OPTIONAL) /* why restic tries again */ \
+    X(S, 24, OPT, mirror_status, mirror, NULL, OPTIONAL)                                       \
     X(S, 40, LIST, OF(backup_snapshot, BACKUP_SNAPSHOTS_MAX), snapshots, NULL, OPTIONAL)
 FIELDS_STRUCT(copy_report, COPY_REPORT_FIELDS);
 

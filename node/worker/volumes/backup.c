@@ -72,6 +72,15 @@ static void swap_listing(struct background_job *bg, void *arg)
     background_job_return(bg, 0);
 }
 
+static void set_complaint(struct background_job *bg, void *words)
+{
+    struct copy *c = copy_of(bg);
+    int rc = copy_error_set(&c->report.complaint, words);
+
+    copier_report(c->copier);
+    background_job_return(bg, rc);
+}
+
 /* --- On the thread */
 
 /* A daemon that has just started has its commands from disk, but secrets only from a manager. */
@@ -207,7 +216,7 @@ static int upload(struct copy *c, const struct restic *r)
 static int save(struct copy *c, const struct restic *r)
 {
     const struct backup_settings *s = &c->report.command.backup->settings;
-    int rc = RESTIC(r, "unlock");
+    int rc = RESTIC_LOOK(r, "unlock");
 
     if (rc == ERR_NOT_FOUND && c->report.command.backup->must_exist)
         return errmsg_prefix(
@@ -215,7 +224,7 @@ static int save(struct copy *c, const struct restic *r)
             "its earlier backups are not found; mount or reach their disk, or begin "
             "again after `shoal volume backup --off`");
     if (rc == ERR_NOT_FOUND)
-        rc = RESTIC(r, "init");
+        rc = RESTIC_LOOK(r, "init");
     if (rc == 0) {
         c->job.errmsg.text[0] = '\0';
         rc = write_labels(c);
@@ -313,6 +322,9 @@ static int use_repository(struct copy *c, const struct secret *password,
     int rc = restic_open(&r, &c->job, &command->backup->settings, command->volume, c->dir.text,
                          bytes_slice(&password->spec.data), bytes_slice(&credentials->spec.data));
 
+    r.on_complaint = set_complaint;
+    if (rc == 0 && command->action != COPY_SAVE)
+        rc = restic_reach(&r);
     if (command->action == COPY_FETCH)
         rc = fetch(c, &r, rc);
     else if (rc == 0)

@@ -20,6 +20,7 @@
 #include "node/worker/volumes/data_dir.h"
 #include "node/worker/volumes/holes.h"
 #include "node/worker/volumes/reserve.h"
+#include "node/worker/volumes/restic_output.h"
 
 #define ARGS_MAX        (RESTIC_ARGS_MAX + 16)
 #define CANCEL_CHECK_MS 100
@@ -28,7 +29,7 @@
 #define EXIT_NOT_FOUND  127
 #define LISTING_LEN_MAX (64 * MIB)
 #define RESUME_ROOM     (8 * MIB)
-#define ERRORS_LEN      400
+#define TELL_NS         (5 * NS_PER_S) /* each complaint costs the managers a log entry */
 
 /* ssh refuses a key that others may read, or whose last line is not ended. */
 static int memory_file(const char *prefix, struct slice bytes)
@@ -107,14 +108,27 @@ void restic_close(struct restic *r)
         fd_close(fds[i]);
 }
 
-static struct path ssh_option(const struct restic *r)
+/* ssh writes its errors to the file itself, because restic may end before it has passed them on. */
+static struct path ssh_option(const struct restic *r, int errors_fd)
 {
     return path_of("sftp.command=ssh -F /dev/null -o BatchMode=yes -o IdentitiesOnly=yes "
                    "-o StrictHostKeyChecking=yes -o GlobalKnownHostsFile=/dev/null "
                    "-o UpdateHostKeys=no -o ConnectTimeout=30 -o ServerAliveInterval=30 "
-                   "-o UserKnownHostsFile=%s -i %s -s ssh://%.*s sftp",
+                   "-o UserKnownHostsFile=%s -i %s -E %s -s ssh://%.*s sftp",
                    path_of_fd(r->host_key_fd).text, path_of_fd(r->credentials_fd).text,
-                   (int)r->server.len, (const char *)r->server.ptr);
+                   path_of_fd(errors_fd).text, (int)r->server.len, (const char *)r->server.ptr);
+}
+
+/* Appends those of the daemon's variables that choose a proxy for HTTP. */
+static void add_proxies(const char *variables[PROCESS_VARIABLES_MAX + 1], size_t count)
+{
+    static const char *const names[] = { "http_proxy=", "https_proxy=", "no_proxy=",
+                                         "HTTP_PROXY=", "HTTPS_PROXY=", "NO_PROXY=" };
+
+    for (char **each = environ; *each != NULL; each++)
+        for (size_t i = 0; i < ARRAY_LEN(names) && count < PROCESS_VARIABLES_MAX; i++)
+            if (strncmp(*each, names[i], strlen(names[i])) == 0)
+                variables[count++] = *each;
 }
 
 /* At SIGINT restic removes its lock; setpriv has it sent when the daemon dies. A restore has no lock, and
@@ -122,10 +136,10 @@ static struct path ssh_option(const struct restic *r)
 static int spawn(const struct restic *r, const char *const *args, bool restores, int output_fd,
                  int errors_fd, pid_t *out)
 {
-    struct path password = path_of_fd(r->password_fd), ssh = ssh_option(r);
+    struct path password = path_of_fd(r->password_fd), ssh = ssh_option(r, errors_fd);
     struct path temporary = path_of("TMPDIR=%s", r->dir);
     struct path s3 = path_of("AWS_SHARED_CREDENTIALS_FILE=%s", path_of_fd(r->credentials_fd).text);
-    const char *variables[] = { temporary.text, r->kind == REPOSITORY_S3 ? s3.text : NULL, NULL };
+    const char *variables[PROCESS_VARIABLES_MAX + 1] = { temporary.text };
     const char *argv[ARGS_MAX] = { "setpriv",    "--pdeathsig",      restores ? "KILL" : "INT",
                                    "restic",     "--no-cache",       "--quiet",
                                    "--repo",     r->repository.text, "--password-file",
@@ -133,6 +147,10 @@ static int spawn(const struct restic *r, const char *const *args, bool restores,
     struct process_fds fds[] = { { 2, errors_fd }, { 1, output_fd } };
     size_t n = 10;
 
+    if (r->kind == REPOSITORY_S3) {
+        variables[1] = s3.text;
+        add_proxies(variables, 2);
+    }
     if (r->kind == REPOSITORY_SFTP) {
         argv[n++] = "--option";
         argv[n++] = ssh.text;
@@ -155,84 +173,167 @@ static bool make_room(const struct restic *r, pid_t pid, const struct disk_limit
            reserve_has_room(r->dir, RESUME_ROOM, min_free) && kill(pid, SIGCONT) == 0;
 }
 
-static int await(const struct restic *r, pid_t pid, const struct disk_limit *min_free, int *status)
+/* One run of restic. */
+struct run {
+    const struct restic *restic;
+    const char *const *args;
+    const struct disk_limit *min_free; /* only of a restore */
+    bool is_look;                      /* the first at the repository, which has a time limit */
+    bool was_stopped;                  /* for that limit */
+    int errors_fd;
+    off_t errors_len; /* that `errors` has read */
+    struct restic_output errors;
+    char told[RESTIC_WORDS_LEN + 1];
+    mono_ns tell_at;
+};
+
+static void read_errors(struct run *run)
 {
+    char bytes[4096];
+    ssize_t len;
+
+    while ((len = pread(run->errors_fd, bytes, sizeof(bytes), run->errors_len)) > 0) {
+        run->errors_len += len;
+        restic_output_add(&run->errors, slice_of(bytes, (size_t)len));
+    }
+}
+
+static void tell(struct run *run, const char *words)
+{
+    const struct restic *r = run->restic;
+
+    if (r->on_complaint == NULL || strcmp(run->told, words) == 0)
+        return;
+    (void)snprintf(run->told, sizeof(run->told), "%s", words);
+    run->tell_at = uv_hrtime() + TELL_NS;
+    (void)background_job_call(r->job, r->on_complaint, run->told);
+}
+
+static int await(struct run *run, pid_t pid, int *status)
+{
+    const struct restic *r = run->restic;
+    const mono_ns began = uv_hrtime();
     int pidfd = process_open_child(pid), rc;
     bool has_room = true;
 
-    while (pidfd >= 0 && !r->job->is_cancelled && has_room) {
-        int wait_ms = min_free == NULL ? CANCEL_CHECK_MS : reserve_wait_ms(r->dir, min_free);
+    while (pidfd >= 0 && !r->job->is_cancelled && has_room && !run->was_stopped) {
+        int wait_ms =
+            run->min_free == NULL ? CANCEL_CHECK_MS : reserve_wait_ms(r->dir, run->min_free);
 
         if (wait_ms == 0)
-            has_room = make_room(r, pid, min_free);
+            has_room = make_room(r, pid, run->min_free);
         else if (process_wait_fd(pidfd, (uint64_t)wait_ms) != -ETIMEDOUT)
             break;
+        read_errors(run);
+        run->was_stopped =
+            run->is_look && restic_output_is_hopeless(&run->errors, uv_hrtime() - began);
+        if (!run->was_stopped && uv_hrtime() >= run->tell_at)
+            tell(run, run->errors.retry);
     }
     fd_close(pidfd);
     (void)kill(pid, has_room ? SIGINT : SIGKILL); /* not yet reaped */
     rc = process_wait(pid, EXIT_WAIT_MS, status);
+    tell(run, "");
+    if (run->was_stopped && (rc == -ETIMEDOUT || *status != 0)) {
+        *status = -1;
+        return 0;
+    }
     return has_room ? rc : -ENOSPC;
 }
 
-/* The cause comes first; a trace of calls may follow. */
-static int explain(const struct restic *r, int status, int errors_fd)
+/* backup_error_outline() knows some of these words. */
+static int explain(struct run *run, int status)
 {
-    struct errmsg *f = &r->job->errmsg;
-    char text[4096] = "";
-    ssize_t len = pread(errors_fd, text, sizeof(text) - 1, 0);
+    const char *repository = run->restic->repository.text, *words;
+    int code = !run->was_stopped && WIFEXITED(status) ? WEXITSTATUS(status) : -1;
+    struct errmsg *f = &run->restic->job->errmsg;
+    enum restic_cause cause;
 
-    for (ssize_t i = 0; i < len; i++)
-        text[i] = text[i] >= ' ' && text[i] <= '~' ? text[i] : ' ';
-    if (WIFEXITED(status) && WEXITSTATUS(status) == EXIT_NOT_FOUND)
+    if (!run->was_stopped)
+        read_errors(run);
+    cause = restic_output_end(&run->errors, code, &words);
+    if (code == EXIT_NOT_FOUND)
         return errmsg_set(f, -ENOENT, "restic is not installed; install the package restic");
-    if (WIFEXITED(status) && WEXITSTATUS(status) == EXIT_INCOMPLETE)
-        return errmsg_set(f, -ENODATA, "restic could not read all files: %.*s", ERRORS_LEN, text);
-    if (strstr(text, "wrong password") != NULL)
+    /* From restic 0.19 on, `forget` fails with this code too. */
+    if (code == EXIT_INCOMPLETE && strcmp(run->args[0], "backup") == 0)
+        return errmsg_set(f, -ENODATA, "restic could not read all files: %s", words);
+    switch (cause) {
+    case RESTIC_WRONG_PASSWORD:
         return errmsg_set(f, ERR_FORBIDDEN,
                           "wrong password for repository %.400s; name the secret that it was made "
                           "with",
-                          r->repository.text);
-    if (strstr(text, "Host key verification failed") != NULL)
+                          repository);
+    case RESTIC_WRONG_HOST_KEY:
         return errmsg_set(
             f, ERR_UNAUTHENTICATED,
-            "the server of repository %.400s has a key that does not match --host-key",
-            r->repository.text);
-    if (strstr(text, "no space left") != NULL)
-        return errmsg_set(f, -ENOSPC, "no space left; make room for repository %.150s: %.*s",
-                          r->repository.text, ERRORS_LEN, text);
-    return errmsg_set(f, strstr(text, "Is there a repository") != NULL ? ERR_NOT_FOUND : -EIO,
-                      "repository %.150s: %.*s", r->repository.text, ERRORS_LEN,
-                      str_or(text, "restic was killed"));
+            "the server of repository %.400s has a key that does not match --host-key", repository);
+    case RESTIC_REFUSED:
+        return errmsg_set(
+            f, ERR_FORBIDDEN,
+            "repository %.150s has refused the request; check its address and credentials: %s",
+            repository, words);
+    case RESTIC_NO_SPACE:
+        return errmsg_set(f, -ENOSPC, "no space left; make room for repository %.150s: %s",
+                          repository, words);
+    case RESTIC_LOCKED:
+        return errmsg_set(f, -EBUSY,
+                          "repository %.150s is locked by another restic; try again later: %s",
+                          repository, words);
+    case RESTIC_NO_REPOSITORY:
+        return errmsg_set(f, ERR_NOT_FOUND, "repository %.150s: %s", repository, words);
+    case RESTIC_OTHER:
+        break;
+    }
+    if (run->was_stopped)
+        return errmsg_set(f, -ETIMEDOUT, "repository %.150s cannot be reached: %s", repository,
+                          str_or(words, "its server does not answer"));
+    return errmsg_set(f, -EIO, "repository %.150s: %s", repository,
+                      str_or(words, "restic was killed"));
 }
 
-/* Only a restore has `min_free`. */
-static int run(const struct restic *r, const char *const *args, const struct disk_limit *min_free,
-               struct buf *output)
+static int perform(struct run *run, struct buf *output)
 {
-    int errors_fd = memory_file("", slice_of("", 0)), status = 0;
-    int output_fd = output == NULL ? -1 : memory_file("", slice_of("", 0));
-    int rc = MIN(errors_fd, output == NULL ? 0 : output_fd);
+    const struct restic *r = run->restic;
+    int output_fd = output == NULL ? -1 : memory_file("", slice_of("", 0)), status = 0, rc;
     pid_t pid = 0;
 
+    run->errors_fd = memory_file("", slice_of("", 0));
+    rc = MIN(run->errors_fd, output == NULL ? 0 : output_fd);
+    if (rc >= 0 && fcntl(run->errors_fd, F_SETFL, O_APPEND) < 0) /* ssh opens it too */
+        rc = err_errno();
     if (rc >= 0)
-        rc = r->job->is_cancelled ? -ECANCELED
-                                  : spawn(r, args, min_free != NULL, output_fd, errors_fd, &pid);
+        rc = r->job->is_cancelled
+                 ? -ECANCELED
+                 : spawn(r, run->args, run->min_free != NULL, output_fd, run->errors_fd, &pid);
     if (rc == 0)
-        rc = await(r, pid, min_free, &status);
+        rc = await(run, pid, &status);
     if (rc == 0 && status == 0 && output != NULL)
         rc = lseek(output_fd, 0, SEEK_SET) < 0 ? err_errno() : file_read_fd(output_fd, output);
     if (rc < 0)
         errmsg_system(&r->job->errmsg, rc, "cannot run restic through setpriv");
     else if (status != 0)
-        rc = explain(r, status, errors_fd);
-    fd_close(errors_fd);
+        rc = explain(run, status);
+    fd_close(run->errors_fd);
     fd_close(output_fd);
     return rc;
 }
 
 int restic_run(const struct restic *r, const char *const *args)
 {
-    return run(r, args, NULL, NULL);
+    return perform(&(struct run){ .restic = r, .args = args }, NULL);
+}
+
+/* A disk that spins up, or a busy machine, is no reason to fail a backup to a directory. */
+int restic_look(const struct restic *r, const char *const *args)
+{
+    return perform(
+        &(struct run){ .restic = r, .args = args, .is_look = r->kind != REPOSITORY_DIRECTORY },
+        NULL);
+}
+
+int restic_reach(const struct restic *r)
+{
+    return r->kind == REPOSITORY_DIRECTORY ? 0 : RESTIC_LOOK(r, "cat", "config", "--no-lock");
 }
 
 int restic_json(const struct restic *r, const char *const *args, json_t **out)
@@ -242,7 +343,7 @@ int restic_json(const struct restic *r, const char *const *args, json_t **out)
 
     *out = NULL;
     buf_init(&text, LISTING_LEN_MAX);
-    rc = run(r, args, NULL, &text);
+    rc = perform(&(struct run){ .restic = r, .args = args }, &text);
     if (rc == 0 && text.len > 0 &&
         (*out = json_loadb((const char *)text.ptr, text.len, JSON_DECODE_ANY, NULL)) == NULL)
         rc = errmsg_set(&r->job->errmsg, ERR_MALFORMED, "`restic %s` has printed no JSON", args[0]);
@@ -300,7 +401,7 @@ int restic_restore(const struct restic *r, const char *id, const struct disk_lim
     int rc;
 
     IGNORE(holes_forbid_preallocation()); /* without that, a sparse file needs its full size */
-    rc = run(r, args, min_free, NULL);
+    rc = perform(&(struct run){ .restic = r, .args = args, .min_free = min_free }, NULL);
     if (rc == 0)
         rc = check_entry(r, id, "data", S_IFDIR);
     if (rc == 0)

@@ -20,6 +20,8 @@ struct restic {
     enum repository_kind kind;
     struct slice server;
     int password_fd, credentials_fd, host_key_fd;
+    /* For background_job_call(), with the text of why restic tries again, or "" when that is over. May be NULL. */
+    void (*on_complaint)(struct background_job *bg, void *words);
 };
 
 /* Borrows `s` and `dir`. restic_close() also after an error. Errors are explained in the background job's
@@ -35,7 +37,13 @@ void restic_close(struct restic *r);
 NODISCARD int restic_run(const struct restic *r, const char *const *args);
 #define RESTIC(r, ...) restic_run(r, (const char *const[]){ __VA_ARGS__, NULL })
 
-/* The same; *out is what it prints, owned, or NULL. */
+/* The same for a short command, the first of a job. It ends as soon as a server refuses it, and after a short time
+ * if none answers: restic itself would try for 15 minutes. */
+NODISCARD int restic_look(const struct restic *r, const char *const *args);
+#define RESTIC_LOOK(r, ...) restic_look(r, (const char *const[]){ __VA_ARGS__, NULL })
+NODISCARD int restic_reach(const struct restic *r); /* such a look that changes nothing */
+
+/* As restic_run(); *out is what it prints, owned, or NULL. */
 NODISCARD int restic_json(const struct restic *r, const char *const *args, struct json_t **out);
 #define RESTIC_JSON(r, out, ...) \
     restic_json(r, (const char *const[]){ __VA_ARGS__, "--json", NULL }, out)

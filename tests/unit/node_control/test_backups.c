@@ -6,6 +6,7 @@
 #include "base/unconst.h"
 #include "node/manager/control/copies/copies.h"
 #include "node/manager/control/explain/volumes.h"
+#include "node/manager/control/operations/operations.h"
 #include "node/manager/control/volumes/needs.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_dispatch.h"
@@ -137,6 +138,11 @@ static void test_the_outline_of_an_error_quotes_nothing_that_a_node_has_written(
         { "node h2: the hook exited with code 127: sh: hunter2: not found",
           "node h2: the hook has failed" },
         { "node h2: repository sftp://u@h//b/data: ssh: connect to host 192.0.2.1 port 22",
+          "node h2: its repository cannot be reached" },
+        { "node h2: restic tries again: hunter2", "node h2: restic tries again after an error" },
+        { "node h2: the backup is saved, but old backups were not removed: hunter2",
+          "node h2: it is saved, but old ones were not removed" },
+        { "node h2: repository sftp://u@h//b/data: Fatal: hunter2",
           "node h2: an error that only an admin sees" },
         { "its holder: node h2 is down or stopping", "its holder: node h2 is down or stopping" },
         { "node h2 is down or stopping", "node h2 is down or stopping" },
@@ -326,6 +332,43 @@ static void test_the_schedule_continues_after_the_clock_was_ahead(UNUSED void **
     assert_null(backup(&w)->job);
     wait_minutes(&w, 61);
     assert_non_null(backup(&w)->job);
+    world_deinit(&w);
+}
+
+static void complain(struct world *w, const char *words)
+{
+    struct answer a = { .report = { .complaint = unconst(words) } };
+
+    volume_each_command(claim_of(w, "data"), note_command, &a);
+    assert_int_equal(control_reported(w->control, &a.node,
+                                      &(struct report){ .copies = { &a.report, 1 } }, w->now),
+                     0);
+    (void)world_settle(w);
+}
+
+static void assert_detail(const struct world *w, enum access_role role, const char *detail)
+{
+    struct operation op = { 0 };
+    struct errmsg why;
+
+    assert_int_equal(operations_get(w->store, w->now.wall, role, "backup:data", &op, &why), 0);
+    assert_string_equal(op.details.count == 0 ? "" : op.details.items[0], detail);
+    fields_deinit(&operation_type, &op);
+}
+
+static void
+test_only_an_admin_sees_why_restic_tries_again_and_only_while_it_does(UNUSED void **state)
+{
+    struct world w;
+
+    (void)begin(&w);
+    wait_minutes(&w, 60);
+    complain(&w, "Put hunter2: EOF");
+    assert_detail(&w, ACCESS_ADMIN, "node h2: restic tries again: Put hunter2: EOF");
+    assert_detail(&w, ACCESS_READ, "node h2: restic tries again after an error");
+    complain(&w, "");
+    assert_detail(&w, ACCESS_ADMIN, "");
+    assert_false(backup(&w)->job->is_done);
     world_deinit(&w);
 }
 
@@ -688,6 +731,7 @@ int main(void)
         cmocka_unit_test(test_the_holder_stays_while_a_restore_is_installed),
         cmocka_unit_test(test_the_schedule_does_not_back_up_what_replaced_missing_data),
         cmocka_unit_test(test_the_schedule_continues_after_the_clock_was_ahead),
+        cmocka_unit_test(test_only_an_admin_sees_why_restic_tries_again_and_only_while_it_does),
         cmocka_unit_test(test_a_failed_retention_brings_no_early_backup),
         cmocka_unit_test(test_a_repository_is_made_only_before_its_first_good_backup),
         cmocka_unit_test(test_a_failed_restore_leaves_no_claim_of_its_own),

@@ -102,9 +102,15 @@ void handle_volume_adopt(struct request *r)
 static void reply_volume(struct request *r, const struct volume *v)
 {
     char error[BACKUP_ERROR_MAX + 1], job_error[BACKUP_ERROR_MAX + 1],
-        trial_error[BACKUP_ERROR_MAX + 1];
+        trial_error[BACKUP_ERROR_MAX + 1], complaint[BACKUP_ERROR_MAX + 1];
     struct volume shown = *v; /* borrows */
+    struct backup_job job;
 
+    if (!role_includes(r->role, ACCESS_ADMIN) && v->backup.job != NULL) {
+        job = *v->backup.job;
+        job.complaint = backup_error_outline(job.complaint, complaint);
+        shown.backup.job = &job;
+    }
     if (!role_includes(r->role, ACCESS_ADMIN)) {
         shown.backup.error = backup_error_outline(v->backup.error, error);
         shown.backup.last_job_error = backup_error_outline(v->backup.last_job_error, job_error);

@@ -197,6 +197,20 @@ static void note_obstacle(struct plan *p, const struct volume *seen, const struc
     }
 }
 
+static void note_complaint(struct plan *p, const struct volume *seen, const struct node *n,
+                           const struct copy_report *r)
+{
+    struct errmsg text = { "" };
+    struct volume *v;
+
+    if (!r->has_ended && !str_is_empty(r->complaint))
+        errmsg_set(&text, 0, "node %.64s: restic tries again: %.500s", node_name(n), r->complaint);
+    if (seen->backup.job != NULL &&
+        strcmp(str_or_empty(seen->backup.job->complaint), text.text) != 0 &&
+        (v = plan_edit_volume(p, &seen->id)) != NULL)
+        copy_set_error(p, &v->backup.job->complaint, text.text);
+}
+
 void copies_reported(struct plan *p, const struct id *node, const struct copy_report *r)
 {
     const struct volume *seen = object_volume(plan_find_name(p, OBJECT_VOLUME, r->command.volume));
@@ -226,6 +240,8 @@ void copies_reported(struct plan *p, const struct id *node, const struct copy_re
             return;
         }
     }
+    if (is_job)
+        note_complaint(p, seen, n, r);
     if (!str_is_empty(r->obstacle)) {
         note_obstacle(p, seen, n, r);
         return;

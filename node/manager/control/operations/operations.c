@@ -273,9 +273,16 @@ static int derive_mirror(UNUSED struct walk *w, const struct object *o, struct o
 
 static int derive_backup(struct walk *w, const struct object *o, struct operation *op)
 {
-    char error[BACKUP_ERROR_MAX + 1], job_error[BACKUP_ERROR_MAX + 1];
+    char error[BACKUP_ERROR_MAX + 1], job_error[BACKUP_ERROR_MAX + 1],
+        complaint[BACKUP_ERROR_MAX + 1];
     struct volume shown = *object_volume(o); /* borrows */
+    struct backup_job job;
 
+    if (!w->may_quote && shown.backup.job != NULL) {
+        job = *shown.backup.job;
+        job.complaint = backup_error_outline(job.complaint, complaint);
+        shown.backup.job = &job;
+    }
     if (!w->may_quote) {
         shown.backup.error = backup_error_outline(shown.backup.error, error);
         shown.backup.last_job_error = backup_error_outline(shown.backup.last_job_error, job_error);

@@ -1,0 +1,46 @@
+/* node/worker/volumes/restic_output.h - Reads what restic prints about its errors, while it runs. Pure.
+ *
+ * restic 0.14 ends at the first error of a repository. From 0.17 on, it has exit codes for some causes, and tries
+ * again for 15 minutes whatever the server has answered. */
+#ifndef NODE_WORKER_VOLUMES_RESTIC_OUTPUT_H
+#define NODE_WORKER_VOLUMES_RESTIC_OUTPUT_H
+
+#include <stdbool.h>
+
+#include "base/slice.h"
+#include "base/units.h"
+
+#define RESTIC_WORDS_LEN       400
+#define RESTIC_LOOK_NS         (90 * NS_PER_S) /* for the first look at a repository */
+#define RESTIC_LOOK_FAILING_NS (20 * NS_PER_S) /* the same, if restic reports errors */
+
+enum restic_cause {
+    RESTIC_OTHER,
+    RESTIC_NO_REPOSITORY, /* or no bucket */
+    RESTIC_WRONG_PASSWORD,
+    RESTIC_WRONG_HOST_KEY,
+    RESTIC_REFUSED, /* the keys, the name of the bucket, or the server's certificate */
+    RESTIC_NO_SPACE,
+    RESTIC_LOCKED,
+};
+
+/* Starts zeroed. The texts are printable ASCII. */
+struct restic_output {
+    char words[RESTIC_WORDS_LEN + 1]; /* the first of its lines that are about no retry */
+    char retry[RESTIC_WORDS_LEN +
+               1]; /* why it tries again; "": it does not, or has succeeded since */
+    enum restic_cause cause, retry_cause;
+    char line[2048]; /* that has not ended yet */
+    size_t line_len;
+};
+
+void restic_output_add(struct restic_output *o, struct slice bytes);
+
+/* Whether to end a first look that has taken `elapsed`. */
+bool restic_output_is_hopeless(const struct restic_output *o, mono_ns elapsed);
+
+/* After the last bytes: why it has failed. `exit_code` is -1 if it was stopped or killed. *out_words borrows from
+ * `o`, and may be "". */
+enum restic_cause restic_output_end(struct restic_output *o, int exit_code, const char **out_words);
+
+#endif /* NODE_WORKER_VOLUMES_RESTIC_OUTPUT_H */

@@ -427,7 +427,7 @@ shoal_library(node_space DIR node/worker/space USES base base_sys runtime LIBS P
 shoal_library(node_host DIR node/worker/host USES base base_sys overlaynet_address overlaynet_rules overlaynet_kernel node_object node_space
   LIBS PkgConfig::UV)
 shoal_library(node_floating DIR node/worker/floating USES base base_sys overlaynet_wire overlaynet_kernel node_object node_host
-  LIBS PkgConfig::UV PURE_FILES holding.c)
+  LIBS PkgConfig::UV PURE_FILES holding.c hook_schedule.c)
 shoal_library(node_peer DIR node/worker/peer
   USES base base_sys runtime node_object node_report node_link node_agent LIBS PkgConfig::UV
   PURE_FILES image_fallback.c image_relay.c image_search.c)

@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/text/endpoint.h"
 #include "base/text/parse.h"
+#include "base/time/time_text.h"
 #include "node/daemon/daemon_config.h"
 #include "node/daemon/periodic_options.h"
 #include "node/shared/object/generic.h"
@@ -17,6 +18,7 @@
 #include "overlaynet/address/ip.h"
 
 #define DEVICES_MAX   256
+#define HOOK_TIMEOUT  "3m"
 #define RUN_DIR       "/run/shoal"
 #define SOCKET_NAME   "shoal.sock"
 #define DOCKER_SOCKET "/var/run/docker.sock"
@@ -118,6 +120,10 @@ static const struct option_def settings[] = {
       .kind = OPTION_TEXT,
       .placeholder = "PATH",
       .help = "program that asks a cloud provider to route a floating address to this node" },
+    { .name = "address-hook-timeout",
+      .placeholder = "DURATION",
+      .help = "longest time that the provider may take to route an address (default " HOOK_TIMEOUT
+              ")" },
     { .name = "oci-runtime",
       .kind = OPTION_TEXT,
       .placeholder = "NAME",
@@ -304,6 +310,17 @@ static int check_addresses(const struct args *a)
     return 0;
 }
 
+static int parse_hook_limit(const char *text, mono_ns *out)
+{
+    int64_t ns;
+
+    if (duration_parse(slice_of_str(text), &ns) < 0 || ns < (int64_t)NS_PER_S ||
+        ns > 3600 * (int64_t)NS_PER_S)
+        return refuse("address-hook-timeout", text, "a duration from 1s to 1h");
+    *out = (mono_ns)ns;
+    return 0;
+}
+
 static int parse_values(const struct args *a, struct daemon_options *out)
 {
     int rc = 0;
@@ -336,6 +353,9 @@ static int parse_values(const struct args *a, struct daemon_options *out)
         rc = check_devices(out->allowed_devices);
     if (rc == 0)
         rc = check_addresses(a);
+    if (rc == 0)
+        rc = parse_hook_limit(args_text(a, "address-hook-timeout", HOOK_TIMEOUT),
+                              &out->address_hook_limit);
     if (rc == 0)
         rc = periodic_options_read(a, out);
     if (rc == 0)

@@ -81,6 +81,10 @@ NODISCARD int netlink_lease_addr(struct netlink *nl, uint32_t index, const struc
 /* The index of the interface that has it in that way; 0 = none. With `nl` NULL it opens its own socket. */
 uint32_t netlink_find_lease(struct netlink *nl, const struct ip_addr *addr);
 
+/* The interface on whose link the routes have `addr`, without a gateway; 0 = none. A lease of it on that interface
+ * makes no difference. It opens its own socket. */
+uint32_t netlink_find_link_of(const struct ip_addr *addr);
+
 /* The interface's IPv4 address; none = it has none. */
 struct ip_addr netlink_addr4(struct netlink *nl, uint32_t index);
 /* A route through `gateway` (none: on the link). `to` none = default of the gateway's family. */

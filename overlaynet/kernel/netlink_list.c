@@ -203,6 +203,7 @@ struct route_dump {
 struct route_found {
     struct ip_prefix to;
     uint32_t index;
+    bool has_gateway;
 };
 
 static int on_route_attr(const struct nlattr *a, void *ctx)
@@ -212,6 +213,8 @@ static int on_route_attr(const struct nlattr *a, void *ctx)
 
     if (mnl_attr_get_type(a) == RTA_OIF)
         f->index = mnl_attr_get_u32(a);
+    if (mnl_attr_get_type(a) == RTA_GATEWAY || mnl_attr_get_type(a) == RTA_VIA)
+        f->has_gateway = true;
     if (mnl_attr_get_type(a) == RTA_DST && (len == IP4_LEN || len == IP6_LEN)) {
         f->to.addr.len = (uint8_t)len;
         memcpy(f->to.addr.bytes, mnl_attr_get_payload(a), len);
@@ -251,4 +254,55 @@ int netlink_list_routes(struct netlink *nl, enum overlay_tables tables,
         rc = netlink_exchange(nl, h, each_route, &d);
     } while (rc == 0 && tables == OVERLAY_ALL_TABLES && d.wanted++ < d.last);
     return rc;
+}
+
+#define LOOPBACK_INDEX 1
+
+struct link_search {
+    const struct ip_addr *addr;
+    uint32_t leased_on; /* only routes of this interface count; 0: any */
+    uint32_t index;
+    bool is_local;
+};
+
+static int each_link_route(const struct nlmsghdr *h, void *ctx)
+{
+    const struct rtmsg *r = mnl_nlmsg_get_payload(h);
+    struct link_search *s = ctx;
+    struct route_found f = { .to = { .addr.len = s->addr->len, .bits = r->rtm_dst_len } };
+    bool is_of_lease =
+        s->leased_on != 0 && r->rtm_protocol == RTPROT_KERNEL && r->rtm_dst_len == 8 * s->addr->len;
+
+    s->is_local = r->rtm_type == RTN_LOCAL;
+    if (r->rtm_type == RTN_UNICAST && r->rtm_family == netlink_family(s->addr) && !is_of_lease &&
+        mnl_attr_parse(h, sizeof(*r), on_route_attr, &f) >= 0 && !f.has_gateway &&
+        ip_prefix_has(&f.to, s->addr) && (s->leased_on == 0 || s->leased_on == f.index))
+        s->index = f.index;
+    return MNL_CB_OK;
+}
+
+/* The kernel's answer for a leased address is only that it is local, so then the routes are listed. */
+uint32_t netlink_find_link_of(const struct ip_addr *addr)
+{
+    struct link_search s = { .addr = addr };
+    struct netlink *nl;
+    struct nlmsghdr *h;
+    struct rtmsg *r;
+
+    if (netlink_open(&nl) < 0)
+        return 0;
+    h = netlink_begin(nl, RTM_GETROUTE, NLM_F_ACK);
+    r = mnl_nlmsg_put_extra_header(h, sizeof(*r));
+    r->rtm_family = netlink_family(addr);
+    r->rtm_dst_len = (uint8_t)(8 * addr->len);
+    mnl_attr_put(h, RTA_DST, addr->len, addr->bytes);
+    IGNORE(netlink_exchange(nl, h, each_link_route, &s)); /* there is no route */
+    if (s.is_local && (s.leased_on = netlink_find_lease(nl, addr)) > LOOPBACK_INDEX) {
+        h = netlink_begin(nl, RTM_GETROUTE, NLM_F_DUMP);
+        r = mnl_nlmsg_put_extra_header(h, sizeof(*r));
+        r->rtm_family = netlink_family(addr);
+        IGNORE(netlink_exchange(nl, h, each_link_route, &s)); /* none then */
+    }
+    netlink_close(nl);
+    return s.index;
 }

@@ -192,10 +192,13 @@ static void on_floating_changed(void *ctx)
 
 static void command_floating(struct member *m, const struct floating_address_list *all)
 {
-    const struct floating_config cfg = {
-        m->cfg.loop, m->identity.cert.node, m->cfg.options->address_hook, m,
-        has_leader,  on_floating_changed
-    };
+    const struct floating_config cfg = { m->cfg.loop,
+                                         m->identity.cert.node,
+                                         m->cfg.options->address_hook,
+                                         m->cfg.options->address_hook_limit,
+                                         m,
+                                         has_leader,
+                                         on_floating_changed };
     int rc = m->floating == NULL && all->count > 0 && m->overlay != NULL
                  ? floating_open(&cfg, &m->floating)
                  : 0;

@@ -106,14 +106,13 @@ static bool describe(struct entry *e, const char *obstacle, mono_ns now)
     const struct description before = e->told;
     const uint8_t *mac = e->rival;
 
-    e->told = (struct description){ .obstacle = obstacle,
-                                    .hook_fails = e->hook.failures >= HOOK_FAILURES_MAX };
-    if (now < e->hook.unfit_until)
+    e->told = (struct description){ .obstacle = obstacle, .hook_fails = e->hook.schedule.fails };
+    if (now < e->hook.schedule.unfit_until)
         e->told.obstacle = "its hook fails; its log has the output";
     if (now < e->refused_until)
         e->told.obstacle = "its kernel refuses the address; its log has the error";
     if (e->holding.state == HOLDING_HELD && e->told.obstacle == NULL)
-        e->told.epoch = e->has_hook ? e->hook.acquired : e->holding.epoch;
+        e->told.epoch = e->has_hook ? e->hook.schedule.acquired : e->holding.epoch;
     if (e->holding.state != HOLDING_IDLE && now < e->holding.conflict_until)
         (void)snprintf(e->told.rival, sizeof(e->told.rival), "%02x:%02x:%02x:%02x:%02x:%02x",
                        mac[0], mac[1], mac[2], mac[3], mac[4], mac[5]);
@@ -143,7 +142,7 @@ static bool step_entry(struct floating *f, struct entry *e, bool has_leader, mon
         log_warn_limited(e->text, "floating", "cannot hold %s: %s", e->text, err_text(rc));
         e->refused_until = now + REFUSED_NS;
     }
-    address_hook_step(&e->hook, f->cfg.hook, e->text,
+    address_hook_step(&e->hook, f->cfg.hook, f->cfg.hook_limit, e->text,
                       e->has_hook && has_leader && e->holding.state == HOLDING_HELD ? in.epoch : 0,
                       now);
     return describe(e, obstacle, now);

@@ -11,6 +11,7 @@ struct floating_config {
     uv_loop_t *loop;
     struct id self;
     const char *hook; /* borrowed for good; NULL: none */
+    mono_ns hook_limit;
     void *ctx;
     bool (*has_leader)(void *ctx);
     void (*on_change)(void *ctx); /* of what floating_describe() gives */

@@ -21,10 +21,11 @@
 #include "base/invariant.h"
 
 /* After this long with a leader, the node's assignment counts as current. */
-#define CURRENT_NS NS_PER_S
-#define PROBING_NS NS_PER_S          /* how long a new address is probed before it is taken */
-#define DEFEND_NS  (500 * NS_PER_MS) /* least time before an announcement answers a claim */
-#define BURST_NS   (2 * NS_PER_S)    /* three announcements, a second apart: RFC 4861 7.2.6 */
+#define CURRENT_NS      NS_PER_S
+#define PROBING_NS      NS_PER_S          /* how long a new address is probed before it is taken */
+#define DEFEND_NS       (500 * NS_PER_MS) /* least time before an announcement answers a claim */
+#define DEFEND_AGAIN_NS (10 * NS_PER_S)   /* between two such answers: RFC 5227, 2.4 */
+#define BURST_NS        (2 * NS_PER_S)    /* three announcements, a second apart: RFC 4861 7.2.6 */
 /* For this long after a move, the former holder's lease may still be alive. */
 #define OVERLAP_NS  (HOLDING_LEASE_S * NS_PER_S)
 #define PROBE_NS    (15 * NS_PER_S) /* between probes for a conflict */
@@ -108,7 +109,7 @@ static void check_invariants(const struct address_holding *before, const struct 
         CHECK(!out->probes && !out->announces);
         CHECK((h->state == HOLDING_HELD) == (had_address && may_hold && !in->was_announced));
     } else if (h->state == HOLDING_HELD && in->was_claimed) {
-        CHECK(out->announces || h->announce_at <= h->announced_at + DEFEND_NS);
+        CHECK(out->announces || h->announce_at <= h->announced_at + DEFEND_AGAIN_NS);
     }
 }
 
@@ -134,14 +135,21 @@ struct holding_output holding_step(struct address_holding *h, const struct holdi
     out.probes = h->state != HOLDING_IDLE && in->has_leader &&
                  is_due(&h->probe_at, now, age < PROBING_NS ? PROBING_NS / 4 : PROBE_NS);
     /* Defend the address: a claim may have redirected the neighbours' caches, so announce early.
-     * DEFEND_NS keeps two machines that both defend from flooding the LAN. */
-    if (in->was_claimed)
-        h->announce_at = MIN(h->announce_at, h->announced_at + DEFEND_NS);
+     * DEFEND_AGAIN_NS keeps two machines that both defend from flooding the LAN. It does not apply
+     * just after a move, when claims of the former holder are expected and end by themselves. */
+    if (in->was_claimed) {
+        h->announce_at = MIN(h->announce_at,
+                             MAX(h->announced_at + DEFEND_NS, age < OVERLAP_NS ? 0 : h->defend_at));
+        h->owes_defence = age >= OVERLAP_NS;
+    }
     /* Without a leader the node stays silent, because its assignment may be stale. */
     out.announces = h->state == HOLDING_HELD && in->has_leader &&
                     is_due(&h->announce_at, now, announce_interval(age));
-    if (out.announces)
+    if (out.announces) {
         h->announced_at = now;
+        h->defend_at = h->owes_defence ? now + DEFEND_AGAIN_NS : h->defend_at;
+        h->owes_defence = false;
+    }
     check_invariants(&before, h, in, &out);
     return out;
 }

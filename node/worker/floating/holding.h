@@ -8,8 +8,8 @@
  *     another machine, the node needs a current assignment before it takes the address again.
  *   - A node without a leader keeps the address, sends neither probes nor announcements, and yields
  *     to any announcement. So only the node that the managers still assign announces.
- *   - A holder with a leader answers every claim of another machine with an announcement, so the
- *     neighbours' caches end up pointing to the assigned node. */
+ *   - A holder with a leader answers every claim of another machine with an announcement, within ten
+ *     seconds, so the neighbours' caches end up pointing to the assigned node. */
 #ifndef NODE_WORKER_FLOATING_HOLDING_H
 #define NODE_WORKER_FLOATING_HOLDING_H
 
@@ -29,6 +29,8 @@ struct address_holding { /* starts as zeros */
     mono_ns in_contact_since; /* since then the node has had both a leader and a carrier */
     mono_ns renew_at, announce_at, probe_at; /* when each action is next due */
     mono_ns announced_at;                    /* the last announcement */
+    mono_ns defend_at;                       /* the earliest answer to a further claim */
+    bool owes_defence;                       /* the next announcement answers a claim */
     mono_ns conflict_until; /* until then, another machine counts as using the address */
 };
 

@@ -4,22 +4,16 @@
 #ifndef NODE_WORKER_FLOATING_HOOK_H
 #define NODE_WORKER_FLOATING_HOOK_H
 
-#include "base/errmsg.h"
 #include "base/sys/process.h"
-#include "base/units.h"
-
-#define HOOK_FAILURES_MAX 3 /* in a row */
+#include "node/worker/floating/hook_schedule.h"
 
 struct address_hook { /* starts as zeros */
     struct process_child child;
-    uint64_t epoch, acquired; /* of the last run, and of the last that has succeeded */
-    mono_ns due_at;           /* the next run, or the limit of this one */
-    unsigned failures;        /* in a row */
-    mono_ns unfit_until;      /* another node should try */
+    struct hook_schedule schedule;
 };
 
-/* Call it often. `epoch` is 0 while the program must not run, and it is then killed. */
-void address_hook_step(struct address_hook *h, const char *program, const char *address,
-                       uint64_t epoch, mono_ns now);
+/* Call it often. `epoch` is 0 while the program must not run, and it is then killed, as it is after `limit`. */
+void address_hook_step(struct address_hook *h, const char *program, mono_ns limit,
+                       const char *address, uint64_t epoch, mono_ns now);
 
 #endif /* NODE_WORKER_FLOATING_HOOK_H */

@@ -13,6 +13,7 @@
 
 #include "base/sys/socket.h"
 #include "node/worker/host/host_address.h"
+#include "overlaynet/kernel/netlink.h"
 
 #define FRAMES_MAX 256 /* of one call */
 
@@ -40,6 +41,7 @@ struct lan lan_find(const struct ifaddrs *all, const struct ip_addr *address)
 {
     struct lan lan = { 0 };
     unsigned index = 0;
+    bool is_by_route;
 
     for (const struct ifaddrs *i = all; i != NULL; i = i->ifa_next) {
         const struct ip_addr own = host_address_of(i->ifa_addr);
@@ -56,11 +58,17 @@ struct lan lan_find(const struct ifaddrs *all, const struct ip_addr *address)
                 (ip_prefix_offset(&subnet, address) + 1) % ip_prefix_size(&subnet) < 2;
         }
     }
+    /* DHCPv6 gives a node a single address, and only the routes say what else is on its link: RFC 5942. */
+    is_by_route = index == 0;
+    if (is_by_route)
+        index = netlink_find_link_of(address);
     for (const struct ifaddrs *i = all; i != NULL; i = i->ifa_next) {
         const struct sockaddr_ll *link = ethernet_of(i);
 
-        if (link != NULL && (unsigned)link->sll_ifindex == index) {
+        if (link != NULL && (unsigned)link->sll_ifindex == index &&
+            !host_leads_to_containers(i->ifa_name)) {
             lan.index = index;
+            lan.has_carrier = is_by_route ? (i->ifa_flags & IFF_RUNNING) != 0 : lan.has_carrier;
             memcpy(lan.mac, link->sll_addr, sizeof(lan.mac));
         }
     }

@@ -8,7 +8,7 @@
 struct ifaddrs;
 
 struct lan {
-    unsigned index; /* 0: no Ethernet interface is on the address's subnet */
+    unsigned index; /* 0: no Ethernet interface is on the address's subnet or link */
     uint8_t mac[FRAME_MAC_LEN];
     bool has_carrier;
     bool has_address; /* some interface has it, leased or not */

@@ -36,6 +36,7 @@ struct daemon_options {
     const char *egress_subnet; /* of containers on this host; NULL = 172.31.192.0/18 */
     const char *address_pool;  /* of a new cluster; NULL = 10.0.0.0/8 */
     const char *address_hook;  /* NULL = none */
+    mono_ns address_hook_limit;
     const char *oci_runtime;
     const char *cgroup_parent; /* of every container; NULL = the runtime's choice */
     const char *registries;    /* path of the file that docs/guides/registries.md describes */

@@ -5,7 +5,7 @@ set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
 
-need jq nft
+need jq nft ping
 
 V4=10.99.0.50 V6=fd99::50
 client() { ip netns exec "$CLUSTER-client" "$@"; }
@@ -34,7 +34,7 @@ cat >"$WORK/hook" <<T
 [ "\$(hostname)" != "\$(cat "$WORK/first")" ] && echo "\$(hostname) \$*" >"$WORK/routed"
 T
 chmod +x "$WORK/hook"
-DAEMON_OPTIONS+=(--address-hook "$WORK/hook")
+DAEMON_OPTIONS+=(--address-hook "$WORK/hook" --address-hook-timeout 9s)
 cluster_up 3
 wire other 10.99.0.60
 for i in 1:1 2:2 3:3 client:100 other:60; do
@@ -55,6 +55,25 @@ expect_error 'another machine' shoal 1 address create a fd99::60
 expect_error 'broadcast address' shoal 1 address create a 10.99.0.255
 expect_error 'no Ethernet interface on that subnet' shoal 1 address create a 192.0.2.50
 expect_prints '' shoal 1 address ls -q
+
+say "-- a node whose own address has no subnet holds one of its link, as long as it has the route"
+ip -n "$CLUSTER-2" addr add fd98::2/128 dev eth0 nodad
+ip -n "$CLUSTER-2" addr add 10.98.0.2/32 dev eth0
+ip -n "$CLUSTER-2" route add 10.97.0.0/24 via 10.99.0.60
+expect_error 'no Ethernet interface on that subnet' shoal 1 address create a 10.97.0.50
+for place in 'fd98:: 64' '10.98.0. 24'; do
+    net=${place% *} bits=${place#* }
+    ip -n "$CLUSTER-2" route add "${net}0/$bits" dev eth0
+    ip -n "$CLUSTER-client" addr add "${net}100/$bits" dev eth0
+    expect_success 'held by h2' shoal 1 address create routed "${net}50"
+    expect_within 30 client ping -c 3 -i 1 "${net}50"
+    expect_prints 1 grep -c "this node holds ${net}50" "$WORK/2/log"
+    ip -n "$CLUSTER-2" route del "${net}0/$bits" dev eth0
+    expect_within 10 prints_no . holders "${net}50"
+    expect_exit 0 shoal 1 address rm routed
+done
+ip -n "$CLUSTER-2" addr del fd98::2/128 dev eth0
+ip -n "$CLUSTER-2" addr del 10.98.0.2/32 dev eth0
 
 say "-- a hook that fails passes the address to another node"
 expect_exit 0 shoal 1 address create --hook cloud 192.0.2.50

@@ -69,6 +69,8 @@ done
 expect_match_within 30 '^published ' ask 2
 expect_exit 0 shoal 1 address create front 10.99.0.50
 expect_match_within 30 '^published ' ask 50
+ip -n "$CLUSTER-2" route add 10.98.0.0/24 dev eth0
+expect_success 'held by h2' shoal 1 address create routed 10.98.0.50
 expect_success '^published ' run web:1 wget -qO- "$(address 2):8080"
 expect_exit 0 shoal 1 service update --force client
 

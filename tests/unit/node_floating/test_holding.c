@@ -78,6 +78,8 @@ static void test_the_node_that_the_managers_name_has_the_last_word(UNUSED void *
         run(&l, 7);
         if (l.in[l.assigned].has_leader && l.in[l.assigned].has_carrier) {
             assert_true(l.in[l.assigned].is_leased);
+            if (l.nodes[l.assigned].owes_defence)
+                run(&l, 40);
             assert_int_equal(l.in_cache, l.assigned);
         }
     }
@@ -196,9 +198,12 @@ TEST(test_a_node_probes_takes_announces_and_releases_an_address_on_time)
         { "it then yields to an announcement",
           { { LEASED | NO_LEADER, 500 }, { NO_LEADER | ANNOUNCED, 500 } },
           "0.5:r" },
-        { "with a leader it defends the address twice a second",
+        { "just after a move it defends the address twice a second",
           { { LEASED, 5000 }, { ANNOUNCED, 1250 } },
           "0:a 1:a 2:a 5:a 5.5:a 6:a" },
+        { "later it defends it at once, and then once in ten seconds",
+          { { LEASED, 12000 }, { ANNOUNCED, 12000 }, { 0, 15000 } },
+          "0:a 1:a 2:a 10:pa 12:a 22:a 25:p 32:a" },
         { "it releases an address that has moved",
           { { LEASED, 500 }, { UNASSIGNED, 500 } },
           "0:a 0.5:r" },

@@ -127,6 +127,9 @@ static void record(struct usage_round *r)
         if (r->containers[i].read_at != 0)
             add_for(&rows, &r->containers[i],
                     sample(r->containers[i].memory_bytes, cpu_ms_of(r, &r->containers[i])));
+    if (m->source != r->source) /* the next cluster must not learn the last one's services */
+        fields_deinit(&timeline_type, &m->readings.own);
+    m->source = r->source;
     /* Managers that have asked the daemon before this one go on from its count. */
     if (m->readings.own.change == 0)
         m->readings.own.change = (uint64_t)m->round_at;

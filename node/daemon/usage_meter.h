@@ -17,6 +17,7 @@ struct usage_meter {
     struct usage_round *round;     /* in progress; NULL: none */
     struct timeline_rows restarts; /* since the last round */
     struct str_map started;        /* the standalone containers that have run, by their ids */
+    uint32_t source;               /* of readings.own */
     wall_ns round_at;              /* of the last one */
     uint64_t busy_ms;              /* of the machine's processors, at that time */
 };

@@ -16,6 +16,7 @@
 
 #define TASK_ID_LABEL "com.docker.swarm.task.id"
 
+/* NOLINTNEXTLINE(misc-redundant-expression): the two are defined apart */
 static_assert(USAGE_INTERVAL_NS == TIMELINE_SLOT_S * NS_PER_S, "one round serves both");
 
 struct usage_round {
@@ -84,6 +85,17 @@ void usage_meter_on_container(struct usage_meter *m, struct member *member,
     }
 }
 
+/* Ticks put rounds 14 or 16 seconds apart, which would draw a steady load as a zigzag. */
+static uint64_t per_slot(const struct usage_round *r, uint64_t cpu_ms)
+{
+    const int64_t slot_ms = TIMELINE_SLOT_S * INT64_C(1000);
+    int64_t ms = (r->meter->round_at - r->previous_at) / (wall_ns)NS_PER_MS;
+
+    return llabs(ms - slot_ms) > slot_ms / 5
+               ? cpu_ms
+               : (cpu_ms * (uint64_t)slot_ms + (uint64_t)ms / 2) / (uint64_t)ms;
+}
+
 /* What it has used before this daemon's first round belongs to other slots. */
 static uint64_t cpu_ms_of(const struct usage_round *r, const struct container_reading *c)
 {
@@ -93,7 +105,7 @@ static uint64_t cpu_ms_of(const struct usage_round *r, const struct container_re
         const struct container_reading *old = &last->containers[i];
 
         if (old->read_at != 0 && old->started_at == c->started_at && strcmp(old->id, c->id) == 0)
-            return c->cpu_ns / NS_PER_MS - MIN(old->cpu_ns, c->cpu_ns) / NS_PER_MS;
+            return per_slot(r, c->cpu_ns / NS_PER_MS - MIN(old->cpu_ns, c->cpu_ns) / NS_PER_MS);
     }
     return r->previous_at != 0 && c->started_at >= r->previous_at ? c->cpu_ns / NS_PER_MS : 0;
 }
@@ -112,8 +124,9 @@ static void record(struct usage_round *r)
     struct timeline_rows rows = m->restarts;
     uint64_t total = memory_total(), busy_ms = processors_busy_ms();
     int64_t now = m->round_at / (wall_ns)NS_PER_S;
-    struct timeline_row node = sample(total - MIN(memory_available(), total),
-                                      m->busy_ms == 0 ? 0 : busy_ms - MIN(m->busy_ms, busy_ms));
+    struct timeline_row node =
+        sample(total - MIN(memory_available(), total),
+               m->busy_ms == 0 ? 0 : per_slot(r, busy_ms - MIN(m->busy_ms, busy_ms)));
 
     m->restarts = (struct timeline_rows){ 0 };
     m->busy_ms = busy_ms;

@@ -164,6 +164,23 @@ static void test_the_two_sides_of_a_long_partition_are_added(UNUSED void **state
     fields_deinit(&timeline_type, &fresh);
 }
 
+static void test_a_young_frame_gives_up_no_node_to_one_that_has_more(UNUSED void **state)
+{
+    struct timeline own = { 0 }, other = { 0 };
+
+    record(&own, 1, START, 1, 0, 0);
+    record(&own, 2, START, 2, 0, 0);
+    record(&other, 1, START, 1, 0, 0);
+    record(&other, 3, START, 4, 0, 0);
+    record(&other, 4, START, 8, 0, 0);
+    pull(&own, &other, &(uint64_t){ 0 }, START + TIMELINE_OWN_KEPT_S - 1);
+    expect_web(&own, 1 + 2, 0, 0);
+    pull(&own, &other, &(uint64_t){ 0 }, START + TIMELINE_OWN_KEPT_S);
+    expect_web(&own, 1 + 4 + 8, 0, 0);
+    fields_deinit(&timeline_type, &own);
+    fields_deinit(&timeline_type, &other);
+}
+
 static void test_the_smallest_of_too_many_rows_become_one(UNUSED void **state)
 {
     struct timeline_rows rows = { 0 };
@@ -237,6 +254,7 @@ int main(void)
         cmocka_unit_test(test_a_peak_of_one_sample_lasts_a_week_and_no_longer),
         cmocka_unit_test(test_managers_count_each_sample_once_whatever_they_miss_or_repeat),
         cmocka_unit_test(test_the_two_sides_of_a_long_partition_are_added),
+        cmocka_unit_test(test_a_young_frame_gives_up_no_node_to_one_that_has_more),
         cmocka_unit_test(test_the_smallest_of_too_many_rows_become_one),
         cmocka_unit_test(test_wrong_clocks_neither_hide_figures_nor_exceed_the_size),
         cmocka_unit_test(test_the_bytes_of_a_file_never_change),

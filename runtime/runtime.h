@@ -93,6 +93,8 @@ struct container_info {
     const struct health_result *health_log; /* the last checks of this run, oldest first */
     size_t health_log_count;
 
+    const char *last_lines; /* of its log, only in the event of an exit with a failure; any bytes */
+
     enum container_health readiness; /* as `health`, by spec->readiness_check */
     const char *readiness_output;
     enum container_health primary; /* as `health`, by spec->primary_check */

@@ -209,9 +209,11 @@ void container_emit(struct container *c, enum container_event_kind kind)
     bool has_volumes = kind == CONTAINER_EVENT_CREATED || kind == CONTAINER_EVENT_REMOVED;
 
     c->info.event_volumes = has_volumes ? &c->event_volumes : NULL;
+    c->info.last_lines = kind == CONTAINER_EVENT_EXITED ? c->last_lines : NULL;
     if (!atomic_load(&c->rt->closing) && c->rt->config.on_event != NULL)
         c->rt->config.on_event(c->rt->config.owner, kind, &c->info);
     c->info.event_volumes = NULL;
+    c->info.last_lines = NULL;
 }
 
 bool container_is_running(const struct container *c)

@@ -502,6 +502,10 @@ void launch_collect(struct container *c)
                     : "its monitor, conmon, exited without reporting an exit status";
     c->next.oom_killed = cgroup_oom_killed(&c->rt->cgroup, c->cgroup_path);
     launch_mark_exited(c, code, error);
+    if (has_status && code != 0)
+        log_last_lines(c->state_dir.text, c->last_lines);
+    else
+        c->last_lines[0] = '\0';
     /* After a normal exit the OCI runtime's delete would do no more than this, and running it
      * costs as much as everything else here. */
     if (has_status)

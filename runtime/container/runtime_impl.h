@@ -20,6 +20,7 @@
 #include "runtime/image/build_cache.h"
 #include "runtime/image/image.h"
 #include "runtime/limits.h"
+#include "runtime/log/log_reader.h"
 #include "runtime/runtime.h"
 #include "runtime/spec/spec.h"
 #include "runtime/volume/volume.h"
@@ -175,6 +176,7 @@ struct container {
 
     /* belongs to the thread that runs an operation or the collection, while on_thread */
     struct container_state_record next;
+    char last_lines[LOG_LAST_LINES_LEN_MAX + 1]; /* for the event of its exit */
     struct str_list event_volumes; /* that its creation has created, or its removal removed */
 
     /* loop only */

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -350,4 +351,35 @@ bool log_record_is_wanted(const struct log_record *record, const struct logs_opt
     if (!both && !(record->source == STREAM_STDOUT ? o->out : o->err))
         return false;
     return time >= o->since && (o->until == 0 || time <= o->until);
+}
+
+/* Appends the text, and drops as much from the beginning of `out` as that needs. */
+static void append_keeping_end(char out[LOG_LAST_LINES_LEN_MAX + 1], struct slice text)
+{
+    size_t added = MIN(text.len, (size_t)LOG_LAST_LINES_LEN_MAX), len = strlen(out);
+    size_t kept = MIN(len, LOG_LAST_LINES_LEN_MAX - added);
+
+    memmove(out, out + len - kept, kept);
+    for (size_t i = 0; i < added; i++) {
+        uint8_t c = text.ptr[text.len - added + i];
+
+        out[kept + i] = (char)(c < ' ' ? ' ' : c);
+    }
+    out[kept + added] = '\0';
+}
+
+void log_last_lines(const char *dir, char out[LOG_LAST_LINES_LEN_MAX + 1])
+{
+    struct log_reader *r = malloc(sizeof(*r));
+    struct log_record record;
+
+    out[0] = '\0';
+    if (r == NULL)
+        return;
+    log_reader_init(r, dir, &(struct logs_options){ .tail = 3 });
+    while (!r->at_end && log_reader_fill(r) == 0)
+        while (log_reader_next(r, &record))
+            append_keeping_end(out, record.text);
+    log_reader_deinit(r);
+    free(r);
 }

@@ -52,4 +52,9 @@ NODISCARD bool log_reader_next(struct log_reader *r, struct log_record *out);
 /* Pieces with the same `line_time` get the same answer, unless the reader is resuming. */
 bool log_record_is_wanted(const struct log_record *record, const struct logs_options *options);
 
+#define LOG_LAST_LINES_LEN_MAX 180
+
+/* Writes the last lines of the log in `dir` as one line, cut at its beginning; "" after an error. Blocks. */
+void log_last_lines(const char *dir, char out[LOG_LAST_LINES_LEN_MAX + 1]);
+
 #endif /* RUNTIME_LOG_LOG_READER_H */

@@ -58,16 +58,18 @@ FIELDS_STRUCT(fetch_command, FETCH_COMMAND_FIELDS);
     X(S, 4, STR, LEN(OBJECT_TEXT_LEN_MAX), err, NULL, DIAGNOSTIC(OPTIONAL))
 FIELDS_STRUCT(fetch_status, FETCH_STATUS_FIELDS);
 
-#define TASK_STATUS_FIELDS(X, S)                                                        \
-    X(S, 1, TIME, ANY, timestamp, "Timestamp", OPTIONAL)                                \
-    X(S, 2, ENUM, task_state, state, "State", ALWAYS)                                   \
-    X(S, 3, STR, LEN(OBJECT_TEXT_LEN_MAX), message, "Message", DIAGNOSTIC(OPTIONAL))    \
-    X(S, 4, STR, LEN(OBJECT_TEXT_LEN_MAX), err, "Err", DIAGNOSTIC(OPTIONAL))            \
-    X(S, 5, OPT, container_status, container, "ContainerStatus", OPTIONAL)              \
-    X(S, 6, STRUCT, port_status, ports, "PortStatus", ALWAYS)                           \
-    X(S, 7, BOOL, ANY, healthy, NULL, OPTIONAL) /* runs, and may receive connections */ \
-    X(S, 8, U32, ANY, cause, NULL, OPTIONAL)    /* enum task_cause, of `err` */         \
-    X(S, 9, BOOL, ANY, primary, NULL, OPTIONAL) /* its primary check passes */          \
+#define TASK_STATUS_FIELDS(X, S)                                                            \
+    X(S, 1, TIME, ANY, timestamp, "Timestamp", OPTIONAL)                                    \
+    X(S, 2, ENUM, task_state, state, "State", ALWAYS)                                       \
+    X(S, 3, STR, LEN(OBJECT_TEXT_LEN_MAX), message, "Message", DIAGNOSTIC(OPTIONAL))        \
+    X(S, 4, STR, LEN(OBJECT_TEXT_LEN_MAX), err, "Err", DIAGNOSTIC(OPTIONAL))                \
+    X(S, 5, OPT, container_status, container, "ContainerStatus", OPTIONAL)                  \
+    X(S, 6, STRUCT, port_status, ports, "PortStatus", ALWAYS)                               \
+    X(S, 7, BOOL, ANY, healthy, NULL, OPTIONAL) /* runs, and may receive connections */     \
+    X(S, 8, U32, ANY, cause, NULL, OPTIONAL)    /* enum task_cause, of `err` */             \
+    X(S, 9, BOOL, ANY, primary, NULL, OPTIONAL) /* its primary check passes */              \
+    /* why it has failed, in its own words: its health check's output, or its last lines */ \
+    X(S, 10, STR, LEN(OBJECT_TEXT_LEN_MAX), last_words, NULL, DIAGNOSTIC(OPTIONAL))         \
     X(S, 50, OPT, fetch_status, prepull, NULL, OPTIONAL)
 FIELDS_STRUCT(task_status, TASK_STATUS_FIELDS);
 

@@ -84,7 +84,7 @@ struct agent_event {
     enum agent_event_kind kind;
     struct id task_id;
     unsigned container;
-    const char *output; /* of the readiness check; may be NULL */
+    const char *output; /* of the check, or the last lines before an exit; may be NULL */
     int64_t exit_code;  /* 128 + signal when killed by one */
     bool oom_killed;
     bool is_lost; /* it left no exit status: the host or its monitor went down */

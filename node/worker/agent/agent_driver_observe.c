@@ -45,13 +45,22 @@ static bool is_lost(const struct container_info *info)
     return info->exit_code == CONTAINER_EXIT_UNKNOWN && !str_is_empty(info->error);
 }
 
+static const char *output_of(enum container_event_kind kind, const struct container_info *info)
+{
+    if (kind == CONTAINER_EVENT_EXITED)
+        return info->last_lines;
+    if (kind == CONTAINER_EVENT_HEALTH && info->health_log_count > 0)
+        return info->health_log[info->health_log_count - 1].output;
+    return kind == CONTAINER_EVENT_READINESS ? info->readiness_output : NULL;
+}
+
 static void pass_event(struct agent_driver *d, enum container_event_kind kind,
                        const struct container_info *info)
 {
     struct agent_event e = { .exit_code = info->exit_code,
                              .oom_killed = info->oom_killed,
                              .is_lost = is_lost(info),
-                             .output = info->readiness_output };
+                             .output = output_of(kind, info) };
 
     if (!identify(info->spec, &e.task_id, &e.container))
         return;

@@ -327,6 +327,9 @@ void runner_event(struct runner *tr, const struct agent_event *e, wall_ns wall)
 
     switch (e->kind) {
     case AGENT_EXITED:
+        /* The last lines of a container that was told to stop explain no failure. */
+        if (c->unhealthy || !(tr->stopping || runner_is_ending(tr)))
+            status_note_last_words(tr, "last lines", e->output);
         set_exit(c, e->exit_code, e->oom_killed, wall);
         c->is_lost = e->is_lost;
         break;
@@ -335,6 +338,8 @@ void runner_event(struct runner *tr, const struct agent_event *e, wall_ns wall)
         break;
     case AGENT_UNHEALTHY:
         c->unhealthy = runner_container_runs(c) && !tr->stopping;
+        if (c->unhealthy)
+            status_note_last_words(tr, "health check", e->output);
         break;
     case AGENT_READY:
     case AGENT_NOT_READY:

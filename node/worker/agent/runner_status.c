@@ -188,18 +188,36 @@ static void report_outcome(struct runner *tr, wall_ns wall)
 
 /* --- While it starts and runs */
 
-void status_note_output(struct runner *tr, const char *output)
+/* Copies the beginning of a program's output as one line of printable ASCII. */
+static void quote(const char *output, char out[RUNNER_OUTPUT_MAX + 1])
 {
     size_t len = 0;
 
     for (; output != NULL && output[len] != '\0' && len < RUNNER_OUTPUT_MAX; len++) {
         unsigned char c = (unsigned char)output[len];
 
-        tr->readiness_output[len] = (char)(c < ' ' ? ' ' : c > '~' ? '?' : c);
+        out[len] = (char)(c < ' ' ? ' ' : c > '~' ? '?' : c);
     }
-    while (len > 0 && tr->readiness_output[len - 1] == ' ')
+    while (len > 0 && out[len - 1] == ' ')
         len--;
-    tr->readiness_output[len] = '\0';
+    out[len] = '\0';
+}
+
+void status_note_output(struct runner *tr, const char *output)
+{
+    quote(output, tr->readiness_output);
+}
+
+void status_note_last_words(struct runner *tr, const char *source, const char *output)
+{
+    char line[RUNNER_OUTPUT_MAX + 1], text[TEXT_MAX];
+
+    quote(output, line);
+    if (line[0] == '\0' || !str_is_empty(tr->status.last_words) ||
+        task_state_is_terminal(tr->status.state))
+        return;
+    (void)snprintf(text, sizeof(text), "%s: %s", source, line);
+    status_set_text(tr, &tr->status.last_words, text);
 }
 
 static void report_start(struct runner *tr, wall_ns wall)

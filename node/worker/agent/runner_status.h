@@ -20,6 +20,9 @@ void status_shut_down(struct runner *tr);
 /* Keeps the beginning of a readiness check's output, as one line of printable text. */
 void status_note_output(struct runner *tr, const char *output);
 
+/* Keeps the first output that explains a failure. `source` says where it is from; `output` may be NULL. */
+void status_note_last_words(struct runner *tr, const char *source, const char *output);
+
 /* Call it after any change of the task runner. */
 void status_update(struct runner *tr, wall_ns wall);
 

@@ -105,7 +105,9 @@ TEST(test_so_many_are_prepared_at_once)
 TEST(test_with_a_health_check_running_means_healthy)
 {
     struct agent_event healthy = { .kind = AGENT_HEALTHY, .task_id = id_of(1) };
-    struct agent_event sick = { .kind = AGENT_UNHEALTHY, .task_id = id_of(1) };
+    struct agent_event sick = { .kind = AGENT_UNHEALTHY,
+                                .task_id = id_of(1),
+                                .output = "no\n\033db\n" };
     struct bench b;
 
     open_with_task(&b, TASK_RUNNING);
@@ -128,6 +130,7 @@ TEST(test_with_a_health_check_running_means_healthy)
     bench_pass_later(&b);
     assert_int_equal(bench_state(&b, 1), TASK_FAILED);
     assert_string_equal(bench_status(&b, 1)->err, "dockerexec: unhealthy container");
+    assert_string_equal(bench_status(&b, 1)->last_words, "health check: no  db");
     bench_close(&b);
 }
 

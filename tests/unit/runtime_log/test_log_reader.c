@@ -343,9 +343,31 @@ TEST(test_a_chosen_line_keeps_its_rest_when_the_clock_steps_back)
     assert_string_equal(text_between(LOGS_TAIL_ALL, first, 0), "ab\n");
 }
 
+TEST(test_the_last_lines_are_one_line_that_keeps_their_end)
+{
+    char lines[LOG_LAST_LINES_LEN_MAX + 1];
+    FILE *log;
+
+    log_last_lines(dir.text, lines);
+    assert_string_equal(lines, "");
+    log = open_log();
+    for (int i = 1; i <= 4; i++)
+        assert_true(fprintf(log, "2026-11-23T01:02:03Z stderr F line\t%d\n", i) > 0);
+    assert_int_equal(fflush(log), 0);
+    log_last_lines(dir.text, lines);
+    assert_string_equal(lines, "line 2 line 3 line 4 ");
+    assert_true(fprintf(log, "2026-11-23T01:02:03Z stdout F %0500d\n", 7) > 0);
+    assert_int_equal(fclose(log), 0);
+    log_last_lines(dir.text, lines);
+    assert_int_equal(strspn(lines, "0"), LOG_LAST_LINES_LEN_MAX - 2);
+    assert_string_equal(lines + LOG_LAST_LINES_LEN_MAX - 2, "7 ");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_the_last_lines_are_one_line_that_keeps_their_end,
+                                        begin, end),
         cmocka_unit_test_setup_teardown(test_since_reads_at_most_twice_what_it_selects, begin, end),
         cmocka_unit_test_setup_teardown(test_since_and_tail_read_little_of_rotated_files, begin,
                                         end),

@@ -33,11 +33,18 @@ static void conclude(struct change_outcome *v, enum outcome_state state, const c
     revision_mend_text(v->reason);
 }
 
-static const char *error_of(const struct task *t)
+struct errmsg outcome_error_of(const struct task *t)
 {
+    const char *words = str_or_empty(t->status.last_words);
+    struct errmsg text;
+
     if (t->status.state == TASK_COMPLETE)
-        return "the task exited with status 0 instead of continuing to run";
-    return str_or(t->status.err, enum_text(&task_state_names, (int)t->status.state));
+        errmsg_set(&text, 0, "the task exited with status 0 instead of continuing to run");
+    else
+        errmsg_set(&text, 0, "%s%s%s",
+                   str_or(t->status.err, enum_text(&task_state_names, (int)t->status.state)),
+                   words[0] == '\0' ? "" : "; ", words);
+    return text;
 }
 
 void outcome_blame(struct plan *p, const struct service *s, const char *cause,
@@ -55,8 +62,10 @@ void outcome_blame(struct plan *p, const struct service *s, const char *cause,
             (last == NULL || t->status.timestamp > last->status.timestamp))
             last = t;
     }
-    conclude(out, out->state, "%s%s%s", str_or_empty(cause), last == NULL ? "" : ": ",
-             last == NULL ? "" : error_of(last));
+    if (last == NULL)
+        conclude(out, out->state, "%s", str_or_empty(cause));
+    else
+        conclude(out, out->state, "%s: %s", str_or_empty(cause), outcome_error_of(last).text);
 }
 
 /* --- The tasks */
@@ -284,8 +293,11 @@ static const char *what_is_awaited(struct plan *p, const struct census *c,
     struct slots slots;
     struct prepull prepull;
 
-    if (c->waiting != NULL)
-        return error_of(c->waiting);
+    if (c->waiting != NULL) {
+        (void)snprintf(text, PREPULL_TEXT_MAX, "%.*s", OUTCOME_REASON_LEN_MAX,
+                       outcome_error_of(c->waiting).text);
+        return text;
+    }
     slots = slots_of(p, c->s);
     prepull = prepull_read(p, c->s, &slots);
     if (prepull.awaited == NULL)
@@ -302,13 +314,14 @@ static void evaluate_tasks(struct plan *p, const struct census *c, struct change
 
     if (c->settled == c->wanted && c->live == c->wanted && !lacks_nodes)
         v->state = OUTCOME_DONE;
+    else if (c->given_up != NULL && !task_state_is_terminal(c->given_up->status.state))
+        conclude(v, OUTCOME_FAILED, "a task has ended and is not restarted: its node was lost");
     else if (c->given_up != NULL)
         conclude(v, OUTCOME_FAILED, "a task has ended and is not restarted: %s",
-                 task_state_is_terminal(c->given_up->status.state) ? error_of(c->given_up)
-                                                                   : "its node was lost");
+                 outcome_error_of(c->given_up).text);
     else if (c->crashed != NULL)
         conclude(v, OUTCOME_FAILED, "a task has failed %d times in a row: %s", CRASHES_MAX,
-                 error_of(c->crashed));
+                 outcome_error_of(c->crashed).text);
     else if (is_overdue(p, c))
         conclude(v, OUTCOME_FAILED, "no progress within the deadline: %s",
                  lacks_nodes ? "no node is suitable for the job" : what_is_awaited(p, c, text));

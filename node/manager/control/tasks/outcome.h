@@ -43,4 +43,7 @@ static inline bool outcome_is_bad(enum outcome_state state)
            state != OUTCOME_AWAITING_PROMOTION;
 }
 
+/* Why the task has ended or does not start, with its last words. */
+struct errmsg outcome_error_of(const struct task *t);
+
 #endif /* NODE_MANAGER_CONTROL_TASKS_OUTCOME_H */

@@ -314,7 +314,9 @@ shoal_library(node_control DIR node/manager/control PURE
        node_control_dispatch node_control_reconcile node_control_volumes node_control_copies node_control_stacks
        node_control_maintenance node_control_operations node_control_follow)
 
-shoal_library(node_history DIR node/manager/history PURE USES base node_object node_control_plan node_control_explain)
+shoal_library(node_history DIR node/manager/history PURE
+  USES base node_object node_https node_report node_control_plan node_control_tasks node_control_maintenance
+       node_control_explain node_control_operations)
 
 shoal_library(node_identity DIR node/shared/identity PURE USES base node_object)
 shoal_library(node_backup DIR node/shared/backup USES base base_sys node_object node_store node_identity
@@ -331,7 +333,7 @@ shoal_library(node_agent DIR node/worker/agent
   LIBS PkgConfig::UV
   PURE_FILES agent.c exclusive_resources.c ports.c runner.c runner_prepull.c runner_status.c data.c)
 shoal_library(node_local DIR node/worker/local
-  USES base base_sys node_object runtime_spec runtime overlaynet_address overlaynet_names overlaynet
+  USES base base_sys node_object node_report runtime_spec runtime overlaynet_address overlaynet_names overlaynet
   LIBS PkgConfig::UV PURE_FILES interface.c policy.c ports.c record.c subnets.c)
 
 shoal_library(node_package_cache DIR node/daemon/maintenance/package_cache USES base base_sys runtime_host node_object node_release)

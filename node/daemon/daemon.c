@@ -513,6 +513,8 @@ static int open_local(struct daemon *d)
     rc = local_open(&cfg, &d->local, &why);
     if (rc < 0)
         (void)fprintf(stderr, "shoal: %s\n", why.text[0] != '\0' ? why.text : err_text(rc));
+    else
+        member_set_crashed(d->member, local_crashed(d->local));
     return rc;
 }
 

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/sys/clock.h"
 #include "base/sys/state_file.h"
+#include "node/daemon/node_poll.h"
 #include "node/daemon/notify/delivery.h"
 #include "node/manager/control/operations/operations.h"
 #include "node/manager/control/plan/nodes.h"
@@ -22,8 +23,7 @@
 
 #define FILE_NAME     "history"
 #define FILE_LEN_MAX  (8 * MIB)
-#define REVIEW_NS     (30 * NS_PER_S) /* findings also come with time alone */
-#define OBSERVE_SHARE 50              /* the pause is this many times as long as observing took */
+#define OBSERVE_SHARE 50 /* the pause is this many times as long as observing took */
 
 /* What is under way for one receiver. */
 struct channel {
@@ -48,6 +48,7 @@ struct notifier {
     struct member *member; /* NULL while it closes */
     struct history history;
     struct observer observer;
+    struct node_poll poll;
     struct omap sources;
     struct channel channels[RECEIVERS_MAX];
     struct id leader;
@@ -84,6 +85,7 @@ static void end_call(struct notifier *n)
     n->on_closed(n->closed_ctx);
     fields_deinit(&history_type, &n->history);
     observer_deinit(&n->observer);
+    node_poll_forget(&n->poll);
     omap_free_records(&n->sources);
     free(n);
 }
@@ -314,16 +316,21 @@ static void check_channels(const struct notifier *n, const struct cluster *clust
 static int collect(struct notifier *n, struct manager *m, struct observation *seen,
                    struct cluster_health *out)
 {
-    struct operation_list all = { 0 };
-    int rc = health_check(seen->store, &(struct health_view){ m, reachability_of }, seen->now, out);
+    const struct health_view view = { .ctx = m, .reachability = reachability_of };
+    int rc;
 
-    if (rc == 0)
-        rc = operations_list(seen->store, seen->now, ACCESS_ADMIN, &all);
-    if (rc == 0)
-        rc = health_check_operations(seen->store, seen->now, &all, out);
-    operations_deinit(&all);
+    seen->survey = &n->poll.last;
+    rc = observer_collect(&n->observer, view, seen, out);
     check_channels(n, store_the_cluster(seen->store), out);
-    return rc < 0 ? rc : operations_list(seen->store, seen->now, ACCESS_READ, &seen->operations);
+    return rc;
+}
+
+static void on_polled(struct node_poll *poll)
+{
+    struct notifier *n = CONTAINER_OF(poll, struct notifier, poll);
+
+    n->review_at = 0;
+    end_call(n);
 }
 
 static void observe(struct notifier *n, struct manager *m)
@@ -335,7 +342,7 @@ static void observe(struct notifier *n, struct manager *m)
 
     if (n->leads &&
         (seen.mono < n->observe_at || (n->observed_index == store_applied(seen.store) &&
-                                       n->observer.waiting.count == 0 && seen.mono < n->review_at)))
+                                       !n->observer.is_waiting && seen.mono < n->review_at)))
         return;
     if (manager_leader(m) == NULL)
         finding_add(&health, FINDING_NO_LEADER, &seen.self,
@@ -346,8 +353,9 @@ static void observe(struct notifier *n, struct manager *m)
     operations_deinit(&seen.operations);
     fields_deinit(&cluster_health_type, &health);
     n->observed_index = n->leads ? store_applied(seen.store) : 0;
-    n->review_at = seen.mono + REVIEW_NS;
-    n->observe_at = seen.mono + MIN(OBSERVE_SHARE * (uv_hrtime() - seen.mono), REVIEW_NS / 3);
+    n->review_at = seen.mono + OBSERVER_PAUSE_MAX_NS;
+    n->observe_at =
+        seen.mono + MIN(OBSERVE_SHARE * (uv_hrtime() - seen.mono), OBSERVER_PAUSE_MAX_NS / 3);
 }
 
 /* --- Life */
@@ -371,6 +379,10 @@ void notifier_tick(struct notifier *n)
         if (other->manager != NULL && !id_equal(&other->id, member_node_id(n->member)) &&
             node_has(&other->description, CAPABILITY_HISTORY))
             ask(n, &other->id);
+    if (n->leads)
+        n->calls += node_poll_start(&n->poll, n->member, n->observer.is_waiting);
+    else
+        node_poll_forget(&n->poll);
     observe(n, m);
     send_due(n, /*has_quorum=*/false);
     save(n);
@@ -388,6 +400,7 @@ int notifier_open(uv_loop_t *loop, const char *state_dir, struct member *member,
     n->state_dir = state_dir;
     n->member = member;
     n->observer.history = &n->history;
+    n->poll.on_done = on_polled;
     n->saving.run = write_file;
     n->saving.done = on_saved;
     randombytes_buf(&seed, sizeof(seed));

@@ -93,6 +93,12 @@ int member_report(UNUSED void *member, UNUSED struct node_report *out)
     return ERR_UNSUPPORTED;
 }
 
+int member_survey(UNUSED void *member, UNUSED struct survey *survey,
+                  UNUSED void (*done)(void *owner), UNUSED void *owner)
+{
+    return ERR_UNSUPPORTED;
+}
+
 const struct node_usage *member_usage(UNUSED void *member)
 {
     return NULL;

@@ -202,6 +202,11 @@ void member_set_usage(struct member *m, const struct node_usage *usage);
 struct readings;
 void member_set_readings(struct member *m, const struct readings *readings);
 const struct readings *member_readings(void *member);
+
+struct crashed_container_list;
+
+/* The standalone containers that have failed, for this node's report. Borrowed. */
+void member_set_crashed(struct member *m, const struct crashed_container_list *crashed);
 struct history;
 void member_set_history(struct member *m, const struct history *history);
 const struct history *member_history(void *member); /* NULL: it is no manager */

@@ -104,6 +104,7 @@ struct member {
     const struct history *history;   /* the same */
     const struct node_usage *usage;  /* the same */
     const struct readings *readings; /* the same */
+    const struct crashed_container_list *crashed; /* the same */
     struct own_volumes volumes;
     char listen[LINK_ADDRESS_LEN]; /* resolved, as is file.advertise */
     char data_addr[HOST_ADDRESS_LEN];

@@ -258,6 +258,22 @@ void member_set_usage(struct member *m, const struct node_usage *usage)
     m->usage = usage;
 }
 
+void member_set_crashed(struct member *m, const struct crashed_container_list *crashed)
+{
+    m->crashed = crashed;
+}
+
+static int read_crashed(const struct member *m, struct node_report *out)
+{
+    for (size_t i = 0; m->crashed != NULL && i < m->crashed->count; i++) {
+        struct crashed_container *copy = LIST_ADD(&out->crashed);
+
+        if (copy == NULL || fields_copy(&crashed_container_type, &m->crashed->items[i], copy) < 0)
+            return -ENOMEM;
+    }
+    return 0;
+}
+
 const struct node_usage *member_usage(void *member)
 {
     const struct member *m = member;
@@ -296,6 +312,8 @@ int member_report(void *member, struct node_report *out)
             rc = copy_error_set(&out->fault, m->problems.faults[i]);
     if (rc == 0)
         rc = read_refusals(m, out);
+    if (rc == 0)
+        rc = read_crashed(m, out);
     if (rc == 0)
         rc = member_report_ports(member, NULL, out);
     if (rc == 0 && manager != NULL)

@@ -117,6 +117,7 @@ int history_merge(struct history *h, const struct notice *n)
     own->count = n->count;
     own->last_at = n->last_at;
     own->mark = n->mark;
+    own->memo = n->memo;
     own->change = ++h->change;
     return str_set(&own->message, n->message);
 }

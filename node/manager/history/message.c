@@ -14,6 +14,7 @@
 #include "base/text/parse.h"
 #include "base/time/time_text.h"
 #include "node/manager/history/history.h"
+#include "node/manager/history/span.h"
 
 #define TITLE_MAX 120
 #define TAIL_LEN  160 /* room for the last two lines */
@@ -25,7 +26,9 @@
 
 static const char *heading_of(const struct notice *n)
 {
-    return notice_is(n, NOTICE_ENDED) ? "over" : n->severity;
+    const bool is_back = notice_is(n, NOTICE_INCIDENT) && strcmp(n->severity, "note") == 0;
+
+    return notice_is(n, NOTICE_ENDED) || is_back ? "over" : n->severity;
 }
 
 static int urgency_of(const struct notice *n)
@@ -33,12 +36,30 @@ static int urgency_of(const struct notice *n)
     return strcmp(n->severity, "error") == 0 ? 2 : strcmp(n->severity, "warning") == 0;
 }
 
+/* The text has the notices in this order, so that it begins with the effect on the services. */
+enum place { PLACE_INCIDENT, PLACE_OTHER, PLACE_SYMPTOM };
+
+static enum place place_of(const struct notice *n)
+{
+    return notice_is(n, NOTICE_INCIDENT) ? PLACE_INCIDENT
+           : n->memo.is_symptom          ? PLACE_SYMPTOM
+                                         : PLACE_OTHER;
+}
+
+static bool is_more_urgent(const struct notice *a, const struct notice *b)
+{
+    if (a->memo.is_symptom != b->memo.is_symptom)
+        return b->memo.is_symptom;
+    return urgency_of(a) != urgency_of(b) ? urgency_of(a) > urgency_of(b)
+                                          : place_of(a) < place_of(b);
+}
+
 static const struct notice *most_urgent(const struct message_content *c)
 {
     const struct notice *worst = c->notices[0];
 
     for (size_t i = 1; i < c->count; i++)
-        worst = urgency_of(c->notices[i]) > urgency_of(worst) ? c->notices[i] : worst;
+        worst = is_more_urgent(c->notices[i], worst) ? c->notices[i] : worst;
     return worst;
 }
 
@@ -68,6 +89,28 @@ static void put_escaped(struct buf *out, const char *text, enum receiver_format 
     }
 }
 
+static const char *line_end(enum receiver_format format)
+{
+    return format == RECEIVER_MAIL ? "\r\n" : "\n";
+}
+
+static void put_notice(struct buf *out, const struct notice *n, enum receiver_format format,
+                       size_t limit)
+{
+    char time[TIME_TEXT_MAX];
+
+    time_format(n->at, time);
+    buf_putf(out, "%.10s %.8s UTC, %s: ", time, time + strlen("2000-01-01T"), heading_of(n));
+    put_escaped(out, n->message, format, limit);
+    if (notice_is(n, NOTICE_ENDED) && n->memo.since > 0 && n->at > n->memo.since)
+        buf_putf(out, " (it lasted %s)", span_text(n->at - n->memo.since).text);
+    if (!str_is_empty(n->remedy)) {
+        buf_putf(out, "%s  ", line_end(format));
+        put_escaped(out, n->remedy, format, limit);
+    }
+    buf_put_str(out, line_end(format));
+}
+
 /* Discord refuses more than 2000 characters, and ntfy makes an attachment of more than 4096 bytes. */
 static void put_text(struct buf *out, const struct message_content *c, enum receiver_format format)
 {
@@ -75,24 +118,22 @@ static void put_text(struct buf *out, const struct message_content *c, enum rece
                           : format == RECEIVER_DISCORD ? 2000u
                                                        : 4000u) -
                          TAIL_LEN;
-    const char *end = format == RECEIVER_MAIL ? "\r\n" : "\n";
-    char time[TIME_TEXT_MAX];
-    size_t i;
+    const char *end = line_end(format);
+    size_t shown = 0;
 
-    for (i = 0; i < c->count && out->len + TAIL_LEN < limit; i++) {
-        const struct notice *n = c->notices[i];
-
-        time_format(n->at, time);
-        buf_putf(out, "%.10s %.8s UTC, %s: ", time, time + strlen("2000-01-01T"), heading_of(n));
-        put_escaped(out, n->message, format, limit);
-        if (!str_is_empty(n->remedy)) {
-            buf_putf(out, "%s  ", end);
-            put_escaped(out, n->remedy, format, limit);
+    for (enum place place = PLACE_INCIDENT; place <= PLACE_SYMPTOM; place++) {
+        /* Symptoms add nothing to a notice that explains them. */
+        if (place == PLACE_SYMPTOM && shown > 0)
+            break;
+        for (size_t i = 0; i < c->count && out->len + TAIL_LEN < limit; i++) {
+            if (place_of(c->notices[i]) != place)
+                continue;
+            put_notice(out, c->notices[i], format, limit);
+            shown++;
         }
-        buf_put_str(out, end);
     }
-    if (i < c->count)
-        buf_putf(out, "%zu more are in shoal history.%s", c->count - i, end);
+    if (shown < c->count)
+        buf_putf(out, "%zu more are in shoal history.%s", c->count - shown, end);
     buf_putf(out, "Cluster %.12s, manager ", c->cluster_id.text);
     put_escaped(out, c->sender, format, limit + TAIL_LEN - 8);
 }

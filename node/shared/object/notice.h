@@ -3,6 +3,7 @@
 #ifndef NODE_SHARED_OBJECT_NOTICE_H
 #define NODE_SHARED_OBJECT_NOTICE_H
 
+#include "node/shared/object/crash_times.h"
 #include "node/shared/object/receiver.h"
 
 #define NOTICES_MAX     2000
@@ -15,6 +16,21 @@
 #define NOTICE_TASK      "task"
 #define NOTICE_NODE      "node"
 #define NOTICE_LEADER    "leader"
+#define NOTICE_INCIDENT  "incident"  /* what the loss of a node has done to the services */
+#define NOTICE_CONTAINER "container" /* a standalone container has failed */
+
+/* What the leader has noted for its successors. A manager before 0.14 drops it, and the notice is then judged
+ * like one that such a manager has written. */
+#define NOTICE_MEMO_FIELDS(X, S)                                                                   \
+    X(S, 1, TIME, ANY, since, NULL,                                                                \
+      OPTIONAL) /* of an end, a node or an incident: when the trouble began */                     \
+    X(S, 2, TIME, ANY, cut_at, NULL, OPTIONAL)     /* of a node: when its tasks stopped serving */ \
+    X(S, 3, BOOL, ANY, is_planned, NULL, OPTIONAL) /* of a node: an admin has taken it away */     \
+    X(S, 4, BOOL, ANY, is_symptom, NULL, OPTIONAL) /* another notice explains it to people */      \
+    X(S, 5, BOOL, ANY, is_recurring, NULL, OPTIONAL) /* of a finding that comes and goes */        \
+    X(S, 6, BOOL, ANY, is_reported, NULL, OPTIONAL)  /* of a finding that only its node knows */   \
+    X(S, 7, STRUCT, crash_times, crashes, NULL, OPTIONAL) /* of tasks, or of a container */
+FIELDS_STRUCT(notice_memo, NOTICE_MEMO_FIELDS);
 
 #define NOTICE_FIELDS(X, S)                                                                       \
     X(S, 1, ID, ANY, id, "ID", REQUIRED)                                                          \
@@ -30,7 +46,8 @@
     X(S, 11, U64, ANY, order, NULL, OPTIONAL) /* above that of all that its author knew */        \
     X(S, 12, I64, ANY, mark, NULL, OPTIONAL)  /* tells the next event of its subject from this */ \
     X(S, 13, LIST_U64, COUNT(RECEIVERS_MAX), owed, NULL, OPTIONAL) /* to these receivers */       \
-    X(S, 14, U64, ANY, change, NULL, OPTIONAL) /* its last one, in this manager's count */
+    X(S, 14, U64, ANY, change, NULL, OPTIONAL) /* its last one, in this manager's count */        \
+    X(S, 15, STRUCT, notice_memo, memo, NULL, OPTIONAL)
 FIELDS_STRUCT(notice, NOTICE_FIELDS);
 
 /* A manager's file. Also its question, without notices, for the changes after `change`, and the answer. */

@@ -6,6 +6,7 @@
 #define NODE_SHARED_REPORT_REPORT_H
 
 #include "node/shared/https/served.h"
+#include "node/shared/object/crash_times.h"
 #include "node/shared/object/port_conflict.h"
 #include "node/shared/report/usage.h"
 
@@ -57,6 +58,18 @@ FIELDS_ENUM(refusal_cause, REFUSAL_CAUSE_LIST);
     X(S, 4, BOOL, ANY, is_by_peer, "ByPeer", OPTIONAL)
 FIELDS_STRUCT(refused_link, REFUSED_LINK_FIELDS);
 
+/* A standalone container that has failed lately. */
+#define REPORT_CRASHED_MAX 32
+#define CRASHED_CONTAINER_FIELDS(X, S)                                     \
+    X(S, 1, STR, LEN(256), name, NULL, OPTIONAL)                           \
+    X(S, 2, I64, ANY, exit_code, NULL, OPTIONAL) /* of its last failure */ \
+    X(S, 3, STRUCT, crash_times, times, NULL, OPTIONAL)
+FIELDS_STRUCT(crashed_container, CRASHED_CONTAINER_FIELDS);
+
+/* Adds a failure. A full list forgets the container whose last failure is the oldest.  -ENOMEM */
+NODISCARD int crashed_containers_add(struct crashed_container_list *all, const char *name,
+                                     wall_ns at, int exit_code, bool is_out_of_memory);
+
 #define NODE_REPORT_FIELDS(X, S)                                                                  \
     X(S, 1, TIME, ANY, time, "Time", OPTIONAL)                                                    \
     X(S, 2, U64, ANY, load, "LoadPercent", OPTIONAL) /* of one minute, per CPU */                 \
@@ -88,7 +101,8 @@ FIELDS_STRUCT(refused_link, REFUSED_LINK_FIELDS);
     X(S, 37, LIST, OF(refused_link, REPORT_REFUSED_MAX), refused_links, "RefusedLinks", OPTIONAL) \
     X(S, 40, STRUCT, served, https, "HTTPS", OPTIONAL) /* by its task of the proxy */             \
     X(S, 50, LIST, OF(refused_source, REPORT_REFUSED_MAX), refused, "RefusedByRules", OPTIONAL)   \
-    X(S, 60, LIST, OF(port_conflict, PORT_CONFLICTS_MAX), ports, "PortConflicts", OPTIONAL)
+    X(S, 60, LIST, OF(port_conflict, PORT_CONFLICTS_MAX), ports, "PortConflicts", OPTIONAL)       \
+    X(S, 70, LIST, OF(crashed_container, REPORT_CRASHED_MAX), crashed, NULL, OPTIONAL)
 FIELDS_STRUCT(node_report, NODE_REPORT_FIELDS);
 
 #define PROBE_RESULT_LIST(E)           \

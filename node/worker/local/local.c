@@ -169,6 +169,7 @@ void local_free(struct local *l)
         standalone_free(it.value);
     map_deinit(&l->containers);
     fields_deinit(&local_file_type, &(struct local_file){ .networks = l->networks });
+    fields_deinit(&node_report_type, &l->failures);
     ipam_free(l->ipam);
     free(l);
 }

@@ -47,6 +47,9 @@ void local_start(struct local *l);
 void local_on_container(struct local *l, enum container_event_kind kind,
                         const struct container_info *info);
 void local_wake(struct local *l); /* when answers() has changed */
+struct crashed_container_list;
+/* The containers that have failed lately. Borrowed until local_free(). */
+const struct crashed_container_list *local_crashed(const struct local *l);
 void local_shut_down(struct local *l);
 void local_close(struct local *l, void (*on_closed)(void *ctx), void *ctx);
 void local_free(struct local *l);

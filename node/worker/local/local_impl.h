@@ -9,6 +9,7 @@
 
 #include "base/collections/list.h"
 #include "base/collections/map.h"
+#include "node/shared/report/report.h"
 #include "node/worker/local/local.h"
 #include "node/worker/local/ports.h"
 #include "node/worker/local/subnets.h"
@@ -39,8 +40,9 @@ struct local {
     uint32_t next_port;  /* as in struct ports_host */
     uint64_t generation; /* of the last claim */
     struct local_writer writer;
-    uv_timer_t timer; /* of the next restart or deadline */
-    size_t pending;   /* calls, a write, the timer: closing waits for them */
+    struct node_report failures; /* only `crashed` is set */
+    uv_timer_t timer;            /* of the next restart or deadline */
+    size_t pending;              /* calls, a write, the timer: closing waits for them */
     void (*on_closed)(void *ctx);
     void *closed_ctx;
 };

@@ -91,6 +91,26 @@ void standalone_reconcile(struct standalone *c)
     }
 }
 
+/* A container that runs once tells its failure to whoever has started it, so only those count that start again. */
+static void note_failure(struct standalone *c, const struct container_info *info)
+{
+    bool was_ended = c->record.is_stopped || info->is_restart_due || info->was_shut_down ||
+                     !str_is_empty(info->error);
+    bool crashes = info->exit_code != 0 && !was_ended &&
+                   policy_restarts(&c->record, POLICY_AT_EXIT, info->exit_code);
+
+    if ((crashes || info->oom_killed) &&
+        crashed_containers_add(&c->local->failures.crashed,
+                               str_or(info->spec->name, info->spec->id), info->finished,
+                               info->exit_code, info->oom_killed) < 0)
+        log_warn("local", "container %s: cannot report its failure: out of memory", info->spec->id);
+}
+
+const struct crashed_container_list *local_crashed(const struct local *l)
+{
+    return &l->failures.crashed;
+}
+
 void local_on_container(struct local *l, enum container_event_kind kind,
                         const struct container_info *info)
 {
@@ -102,6 +122,7 @@ void local_on_container(struct local *l, enum container_event_kind kind,
         cancel_restart(c);
         str_clear(&c->start_error);
     } else if (kind == CONTAINER_EVENT_EXITED) {
+        note_failure(c, info);
         c->has_exited = true;
         c->ran_ns = info->finished - info->started;
     } else if (kind == CONTAINER_EVENT_REMOVED) {

@@ -65,9 +65,9 @@ static bool finds(const char *text)
     struct cluster_health health = { 0 };
     bool is_found = false;
 
-    assert_int_equal(
-        health_check(t.l.w.store, &(struct health_view){ NULL, reach }, t.l.w.now.wall, &health),
-        0);
+    assert_int_equal(health_check(t.l.w.store, &(struct health_view){ .reachability = reach },
+                                  t.l.w.now.wall, &health),
+                     0);
     for (size_t i = 0; i < health.findings.count; i++)
         is_found = is_found || strstr(health.findings.items[i].message, text) != NULL;
     fields_deinit(&cluster_health_type, &health);

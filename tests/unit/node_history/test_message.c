@@ -85,6 +85,31 @@ static const char *text_of(enum receiver_format format, const struct notice *all
     return text;
 }
 
+TEST(test_the_text_begins_with_the_incident_and_counts_its_symptoms)
+{
+    struct notice all[] = { notice_of("error", "no spare manager"), notice_of("warning", "disk"),
+                            notice_of("warning", "h2 is down.") };
+
+    all[0].memo.is_symptom = true;
+    all[2].kind = unconst(NOTICE_INCIDENT);
+    assert_string_equal(text_of(RECEIVER_NTFY, all, 3),
+                        DATE "warning: h2 is down.\n" DATE
+                             "warning: disk\n1 more are in shoal history.\n" FOOTER);
+    assert_non_null(strstr(written, "Title: Shoal warning: h2 is down.\nPriority: default"));
+    assert_string_equal(text_of(RECEIVER_WEBHOOK, all, 1), DATE "error: no spare manager\n" FOOTER);
+}
+
+TEST(test_an_end_says_how_long_the_problem_has_lasted)
+{
+    struct notice all[] = { notice_of("note", "h2 is back."), notice_of("note", "disk") };
+
+    all[0].kind = unconst(NOTICE_INCIDENT);
+    all[1].kind = unconst(NOTICE_ENDED);
+    all[1].memo.since = NOW - 200 * (int64_t)NS_PER_S;
+    assert_string_equal(text_of(RECEIVER_NTFY, all, 2),
+                        DATE "over: h2 is back.\n" DATE "over: disk (it lasted 3 min)\n" FOOTER);
+}
+
 TEST(test_each_format_is_written_whole_or_not_at_all)
 {
     static const char *const expected[] = {
@@ -278,14 +303,16 @@ TEST(test_a_webhook_has_less_than_20_kb)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_text_begins_with_the_incident_and_counts_its_symptoms),
+        cmocka_unit_test(test_an_end_says_how_long_the_problem_has_lasted),
         cmocka_unit_test(test_each_format_is_written_whole_or_not_at_all),
         cmocka_unit_test(test_each_format_escapes_only_its_own_markup),
         cmocka_unit_test(test_the_title_is_that_of_the_most_urgent_notice),
         cmocka_unit_test(test_a_long_text_is_cut_between_characters_and_counts_the_rest),
         cmocka_unit_test(test_a_mail_that_fills_its_last_line_has_no_empty_one_after_it),
+        cmocka_unit_test(test_the_id_of_a_message_follows_from_its_notices),
         cmocka_unit_test(test_a_brief_message_quotes_nothing),
         cmocka_unit_test(test_a_webhook_has_less_than_20_kb),
-        cmocka_unit_test(test_the_id_of_a_message_follows_from_its_notices),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

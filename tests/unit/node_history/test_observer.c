@@ -2,7 +2,6 @@
 #include <stdio.h>
 
 #include "base/unconst.h"
-#include "node/manager/control/explain/labels.h"
 #include "node/manager/history/observer.h"
 #include "tests/support/unit.h"
 
@@ -57,7 +56,7 @@ static void begin(const char *why)
     add(OBJECT_SERVICE, service_object(&s));
     add(OBJECT_NODE, node_object(&self));
     history = (struct history){ 0 };
-    health = (struct cluster_health){ 0 };
+    health = (struct cluster_health){ .is_unlimited = true };
     observer = (struct observer){ .history = &history };
     prng_init(&observer.random, 1);
     seen =
@@ -67,7 +66,7 @@ static void begin(const char *why)
 static void clear_findings(void)
 {
     fields_deinit(&cluster_health_type, &health);
-    health = (struct cluster_health){ 0 };
+    health = (struct cluster_health){ .is_unlimited = true };
 }
 
 static void end(void)
@@ -204,44 +203,105 @@ TEST(test_a_notice_has_the_texts_of_its_finding_and_the_time_of_the_change)
     end();
 }
 
-TEST(test_a_finding_is_not_over_while_the_report_may_have_left_it_out)
+static size_t count_notices(const char *kind, enum finding_kind code)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < history.notices.count; i++)
+        count +=
+            notice_is(&history.notices.items[i], kind) &&
+            strcmp(history.notices.items[i].code, enum_text(&finding_kind_names, (int)code)) == 0;
+    return count;
+}
+
+TEST(test_a_storm_of_problems_is_counted_and_hides_no_other_code)
+{
+    static const enum finding_kind storms[] = { FINDING_JOB_FAILED,  FINDING_LABEL,
+                                                FINDING_TWO_WRITERS, FINDING_MIRROR_FULL,
+                                                FINDING_TRIAL_LATE,  FINDING_REPLACED_DATA };
+
+    begin("250 problems of one code, and then of six codes");
+    for (unsigned k = 0; k < ARRAY_LEN(storms); k++) {
+        for (unsigned i = 0; i < 250; i++)
+            find(storms[k], 1000 + i);
+        if (k > 0)
+            continue;
+        observe(22);
+        assert_int_equal(count_notices(NOTICE_BEGAN, storms[0]), 200);
+        assert_string_equal(newest()->message,
+                            "50 more problems of the code job_run are not recorded one by one");
+    }
+    observe(11);
+    find(FINDING_BACKUP_FAILS, VOLUME);
+    observe(11);
+    assert_history(VOLUME, "began:warning!");
+    assert_int_equal(count_notices(NOTICE_BEGAN, FINDING_MANY_PROBLEMS), ARRAY_LEN(storms));
+    assert_in_range(history.notices.count, NOTICES_MAX / 2, NOTICES_MAX / 2 + 20);
+    clear_findings();
+    observe(11);
+    assert_int_equal(count_notices(NOTICE_ENDED, storms[0]), 200);
+    assert_int_equal(count_notices(NOTICE_ENDED, FINDING_MANY_PROBLEMS), ARRAY_LEN(storms));
+    end();
+}
+
+TEST(test_a_problem_that_comes_and_goes_is_not_told_each_time)
 {
     static const struct {
         const char *why;
-        enum finding_kind open, others;
-        unsigned count, left_out;
-        bool has_note, ends;
+        enum finding_kind kind;
+        int present, absent; /* seconds */
+        const char *history; /* after four rounds */
     } cases[] = {
-        { "the report is full, and complete", FINDING_NODE_DOWN, FINDING_NODE_UNFIT,
-          HEALTH_FINDINGS_MAX, 0, false, true },
-        { "the report has dropped a warning or an error", FINDING_NODE_DOWN, FINDING_NODE_UNFIT,
-          HEALTH_FINDINGS_MAX, 1, false, false },
-        { "the report has dropped only notes", FINDING_NODE_DOWN, FINDING_NODE_UNFIT,
-          HEALTH_FINDINGS_MAX - 1, 1, true, true },
-        { "only labels are left out", FINDING_NODE_DOWN, FINDING_LABEL, LABEL_FINDINGS_MAX, 4,
-          false, true },
-        { "its label may be among those", FINDING_LABEL, FINDING_LABEL, LABEL_FINDINGS_MAX, 4, true,
-          false },
-        { "all labels are listed", FINDING_LABEL, FINDING_LABEL, LABEL_FINDINGS_MAX, 0, false,
-          true },
-        { "only findings of another kind are left out", FINDING_LABEL, FINDING_LABEL,
-          LABEL_FINDINGS_MAX - 1, 4, true, true },
+        { "it returns soon", FINDING_NODE_IMPAIRED, 20, 60,
+          "began:warning! ended:note! began:warning!" },
+        { "it never lasts", FINDING_NODE_IMPAIRED, 3, 60, "began:warning!" },
+        { "it never lasts, and is rare", FINDING_NODE_IMPAIRED, 3, 1000, "" },
+        { "tasks are often missing for a moment", FINDING_SERVICE_NOT_CONVERGED, 3, 60, "" },
+        { "it returns late", FINDING_NODE_IMPAIRED, 20, 1000,
+          "began:warning! ended:note! began:warning! ended:note! began:warning! ended:note! "
+          "began:warning! ended:note!" },
+        { "each outage of a node is told", FINDING_NODE_DOWN, 20, 60,
+          "began:warning! ended:note! began:warning! ended:note! began:warning! ended:note! "
+          "began:warning! ended:note!" },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         begin(cases[i].why);
-        find(cases[i].open, OTHER);
-        observe(11);
-        clear_findings();
-        if (cases[i].has_note)
-            find(FINDING_NAME_COLLISION, SERVICE);
-        for (unsigned k = 0; k < cases[i].count; k++)
-            find(cases[i].others, SELF);
-        health.findings_left_out = cases[i].left_out;
-        observe(11);
-        assert_history(OTHER, cases[i].ends ? "began:warning! ended:note!" : "began:warning!");
+        for (int round = 0; round < 4; round++) {
+            find(cases[i].kind, OTHER);
+            observe(cases[i].present);
+            clear_findings();
+            observe(cases[i].absent);
+        }
+        assert_history(OTHER, cases[i].history);
+        observe(15 * 60);
+        assert_int_equal(count_notices(NOTICE_ENDED, cases[i].kind),
+                         count_notices(NOTICE_BEGAN, cases[i].kind));
         end();
     }
+}
+
+TEST(test_what_only_a_node_knows_is_over_only_when_that_node_says_so)
+{
+    struct node_probe probe = { .node = id_of(SELF) };
+
+    begin("a certificate expires");
+    find(FINDING_CERTIFICATE_EXPIRES, SELF);
+    seen.reported_to = 1;
+    observe(20);
+    assert_history(SELF, "");
+    observe(1);
+    assert_history(SELF, "began:warning!");
+    clear_findings();
+    seen.reported_to = 0;
+    observe(60); /* a new leader has not asked yet */
+    seen.survey = &(struct survey){ { &probe, 1 } };
+    observe(60); /* the node does not answer */
+    assert_history(SELF, "began:warning!");
+    probe.result = PROBE_ANSWERED;
+    observe(11);
+    assert_history(SELF, "began:warning! ended:note!");
+    end();
 }
 
 TEST(test_only_its_manager_calls_a_missing_leader_over)
@@ -315,7 +375,8 @@ TEST(test_an_update_hides_missing_tasks_unless_it_takes_all_of_them_down)
           "began:warning! ended:note!" },
         { "another service is updated", OPERATION_UPDATE, OUTCOME_IN_PROGRESS, OTHER, "2", true,
           "began:warning! ended:note!" },
-        { "the operation is no update", OPERATION_DEPLOY, OUTCOME_IN_PROGRESS, SERVICE, "2", true,
+        { "a deploy is under way", OPERATION_DEPLOY, OUTCOME_IN_PROGRESS, OTHER, "2", true, "" },
+        { "the operation is no update", OPERATION_BACKUP, OUTCOME_IN_PROGRESS, SERVICE, "2", true,
           "began:warning! ended:note!" },
     };
 
@@ -363,6 +424,8 @@ TEST(test_a_failed_operation_is_sent_unless_a_finding_reports_it)
         int64_t age;
         const char *history;
     } cases[] = {
+        { "a failover has succeeded", OPERATION_FAILOVER, OUTCOME_DONE, FINDING_NODE_DOWN, 0,
+          "operation:note!" },
         { "it has failed", OPERATION_MOVE, OUTCOME_FAILED, FINDING_NODE_DOWN, 0,
           "operation:warning!" },
         { "it is rolled back", OPERATION_UPDATE, OUTCOME_ROLLED_BACK, FINDING_NODE_DOWN, 0,
@@ -373,9 +436,9 @@ TEST(test_a_failed_operation_is_sent_unless_a_finding_reports_it)
           "operation:note" },
         { "it is in progress", OPERATION_MOVE, OUTCOME_IN_PROGRESS, FINDING_NODE_DOWN, 0, "" },
         { "an update has a finding", OPERATION_UPDATE, OUTCOME_FAILED, FINDING_CHANGE_FAILED, 0,
-          "operation:warning" },
+          "began:warning! operation:warning" },
         { "a deploy has a finding", OPERATION_DEPLOY, OUTCOME_FAILED, FINDING_STACK_DEPLOY, 0,
-          "operation:warning" },
+          "began:warning! operation:warning" },
         { "a standby copy", OPERATION_STANDBY, OUTCOME_FAILED, FINDING_NODE_DOWN, 0, "" },
         { "a mirror", OPERATION_MIRROR, OUTCOME_FAILED, FINDING_NODE_DOWN, 0, "" },
         { "a trial", OPERATION_TRIAL, OUTCOME_FAILED, FINDING_NODE_DOWN, 0, "" },
@@ -389,6 +452,11 @@ TEST(test_a_failed_operation_is_sent_unless_a_finding_reports_it)
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         begin(cases[i].why);
         find(cases[i].finding, VOLUME);
+        if (cases[i].finding != FINDING_NODE_DOWN) {
+            observe_operation(cases[i].kind, cases[i].state, NOW);
+            assert_history(VOLUME, ""); /* the finding may still go before it is recorded */
+            observe(10);
+        }
         observe_operation(cases[i].kind, cases[i].state, NOW - cases[i].age);
         assert_history(VOLUME, cases[i].history);
         end();
@@ -597,7 +665,9 @@ int main(void)
         cmocka_unit_test(
             test_a_finding_is_sent_once_it_has_lasted_and_again_when_it_worsens_or_ends),
         cmocka_unit_test(test_a_notice_has_the_texts_of_its_finding_and_the_time_of_the_change),
-        cmocka_unit_test(test_a_finding_is_not_over_while_the_report_may_have_left_it_out),
+        cmocka_unit_test(test_a_storm_of_problems_is_counted_and_hides_no_other_code),
+        cmocka_unit_test(test_a_problem_that_comes_and_goes_is_not_told_each_time),
+        cmocka_unit_test(test_what_only_a_node_knows_is_over_only_when_that_node_says_so),
         cmocka_unit_test(test_only_its_manager_calls_a_missing_leader_over),
         cmocka_unit_test(test_an_update_hides_missing_tasks_unless_it_takes_all_of_them_down),
         cmocka_unit_test(test_a_failed_operation_is_sent_unless_a_finding_reports_it),

@@ -9,7 +9,7 @@
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/system/overview.h"
 #include "node/manager/control/operations/operations.h"
-#include "node/manager/history/history.h"
+#include "node/manager/history/observer.h"
 
 static enum reachability reachability_of(void *ctx, const struct id *manager)
 {
@@ -110,6 +110,8 @@ int health_collect(const struct request *r, const struct survey *survey, struct 
         rc = health_check_operations(store, clock_wall(), &operations, out);
     operations_deinit(&operations);
     check_deliveries(request_history(r), out);
+    if (store != NULL && request_history(r) != NULL)
+        crashes_check(store, request_history(r), clock_wall(), out);
     if (rc == 0)
         rc = check_membership(r, out);
     return rc < 0 ? rc : survey_check(survey, out);

@@ -27,7 +27,7 @@ static struct finding *make_room(struct cluster_health *out, enum finding_severi
 {
     struct finding *items = out->findings.items, *added;
 
-    if (out->findings.count == HEALTH_FINDINGS_MAX) {
+    if (out->findings.count == HEALTH_FINDINGS_MAX && !out->is_unlimited) {
         struct finding *least = items;
 
         out->findings_left_out++;

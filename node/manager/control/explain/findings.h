@@ -56,6 +56,9 @@
     F(FINDING_NOT_DELIVERED, "notify_failed", SEVERITY_WARNING, \
       "Notifications or heartbeats are not delivered.", \
       "try `shoal notify test`; messages wait, and are sent when the receiver works again") \
+    F(FINDING_MANY_PROBLEMS, "many_problems", SEVERITY_WARNING, \
+      "Only in the history: it counts the problems of one code that are too many to be recorded one by one.", \
+      "mend the cause of those that `shoal doctor` lists; the others are then recorded") \
     F(FINDING_MANAGER_UNREACHABLE, "manager_unreachable", SEVERITY_WARNING, \
       "A manager is unreachable.", TO_REACH_NODE "`shoal node demote` and `shoal node rm`") \
     F(FINDING_NO_MAJORITY, "no_spare_manager", SEVERITY_ERROR, "Too few managers are reachable.", \
@@ -186,6 +189,15 @@
     F(FINDING_NONE_RUNS, "service_not_ready", SEVERITY_ERROR, \
       "No task runs or is being started, and no change is in progress.", \
       "`shoal service why` has the cause") \
+    F(FINDING_NONE_SERVES, "service_not_ready", SEVERITY_ERROR, \
+      "A service that has served has been without a ready task for 5 s, also during a change.", \
+      "`shoal service why` has the cause") \
+    F(FINDING_KEEPS_FAILING, "keeps_failing", SEVERITY_WARNING, \
+      "A service or a standalone container has failed three times within an hour. This ends after 15 to 60 quiet minutes.", \
+      "`shoal {service logs NAME}` shows its output") \
+    F(FINDING_OUT_OF_MEMORY, "keeps_failing", SEVERITY_WARNING, \
+      "A task or a standalone container was killed for lack of memory. This ends after 15 to 60 quiet minutes.", \
+      "raise its memory limit, or find what uses the memory") \
     F(FINDING_NO_PRIMARY, "no_primary", SEVERITY_ERROR, \
       "No ready task passes the primary check, and no change is in progress.", \
       "see how the database elects its primary in `shoal service logs`, and try the check with " \

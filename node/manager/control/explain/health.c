@@ -14,6 +14,7 @@
 #include "node/manager/control/allocate/host_networks.h"
 #include "node/manager/control/explain/explain.h"
 #include "node/manager/control/explain/impl.h"
+#include "node/manager/control/explain/outage.h"
 #include "node/manager/control/explain/volumes.h"
 #include "node/manager/control/plan/leave.h"
 #include "node/manager/control/plan/nodes.h"
@@ -27,6 +28,7 @@
 FIELDS_DEFINE(cluster_health, CLUSTER_HEALTH_FIELDS);
 
 #define FIRST_CONTACT_LATE_NS INT64_C(20000000000)
+#define OUTAGE_MIN_NS         INT64_C(5000000000) /* a task is usually replaced sooner */
 
 struct checkup {
     const struct store *s;
@@ -342,22 +344,37 @@ static bool is_blocked(const struct why_reason *slot)
 }
 
 static void check_readiness(struct checkup *c, const struct service *s,
-                            const struct service_why *why)
+                            const struct service_why *why, const char *reason)
 {
-    struct service_counts count;
+    const struct outage outage = outage_of_service(c->s, s);
+    const char *host = outage_host_name(s, &(struct https_host){ 0 });
+    /* A first start takes time, and has its own deadline. */
+    const bool is_settled = why->outcome != OUTCOME_IN_PROGRESS;
     bool are_blocked = why->slots.count > 0;
+    struct service_counts count;
+    enum finding_kind kind;
+    const char *state;
 
     health_count_tasks(c->s, s, &count);
     if (count.ready > 0 || service_is_job(&s->spec))
         return;
     for (size_t i = 0; i < why->slots.count; i++)
         are_blocked = are_blocked && is_blocked(&why->slots.items[i]);
-    if (count.running > 0)
-        finding_add(c->out, FINDING_NONE_READY, &s->id,
-                    "service %s is unreachable: its tasks run, but none is ready", s->spec.name);
-    else if (are_blocked)
-        finding_add(c->out, FINDING_NONE_RUNS, &s->id,
-                    "service %s is unreachable: none of its tasks runs", s->spec.name);
+    if (is_settled && count.running > 0) {
+        kind = FINDING_NONE_READY;
+        state = "its tasks run, but none is ready";
+    } else if (is_settled && are_blocked) {
+        kind = FINDING_NONE_RUNS;
+        state = "none of its tasks runs";
+    } else if (outage.since != 0 && c->now - outage.since >= OUTAGE_MIN_NS) {
+        kind = FINDING_NONE_SERVES;
+        state = "none of its tasks serves";
+    } else {
+        return;
+    }
+    finding_add(c->out, kind, &s->id, "service %s is unreachable%s%s: %s%s%s", s->spec.name,
+                host == NULL ? "" : " at ", str_or_empty(host), state,
+                str_is_empty(reason) ? "" : "; ", str_or_empty(reason));
 }
 
 static void check_runs(struct checkup *c, const struct service *s)
@@ -391,8 +408,7 @@ static void check_service(struct checkup *c, const struct service *s)
                                         : NULL;
         finding_add(c->out, FINDING_SERVICE_NOT_CONVERGED, &s->id, "service %s: %s%s%s", why.name,
                     why.message, str_is_empty(first) ? "" : ": ", str_or_empty(first));
-        if (why.outcome != OUTCOME_IN_PROGRESS) /* a start takes time, and has its own deadline */
-            check_readiness(c, s, &why);
+        check_readiness(c, s, &why, first);
     }
     if (s->schedule != NULL)
         check_runs(c, s);
@@ -410,7 +426,7 @@ static void check_service(struct checkup *c, const struct service *s)
 int health_check(const struct store *s, const struct health_view *view, wall_ns now,
                  struct cluster_health *out)
 {
-    struct cluster_health health = { .is_healthy = true };
+    struct cluster_health health = { .is_healthy = true, .is_unlimited = view->is_unlimited };
     struct checkup c = { .s = s, .view = view, .now = now, .out = &health };
     struct store_iter it;
 

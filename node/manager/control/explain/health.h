@@ -20,23 +20,25 @@
     X(S, 5, ID, ANY, subject, "SubjectID", OPTIONAL) /* a node or a service */
 FIELDS_STRUCT(finding, FINDING_FIELDS);
 
-#define CLUSTER_HEALTH_FIELDS(X, S)                                                \
-    X(S, 1, BOOL, ANY, is_healthy, "Healthy", ALWAYS) /* no finding is an error */ \
-    X(S, 2, U64, ANY, nodes, "Nodes", ALWAYS)                                      \
-    X(S, 3, U64, ANY, nodes_ready, "NodesReady", ALWAYS)                           \
-    X(S, 4, U64, ANY, managers, "Managers", ALWAYS)                                \
-    X(S, 5, U64, ANY, managers_reachable, "ManagersReachable", ALWAYS)             \
-    X(S, 6, U64, ANY, services, "Services", ALWAYS)                                \
-    X(S, 7, U64, ANY, services_converged, "ServicesConverged", ALWAYS)             \
-    X(S, 8, LIST, OF(finding, HEALTH_FINDINGS_MAX), findings, "Findings", ALWAYS)  \
-    X(S, 9, U64, ANY, findings_left_out, "FindingsLeftOut", OPTIONAL)              \
-    X(S, 10, I32, ANY, err, NULL, OPTIONAL) /* -ENOMEM once a finding was lost */
+#define CLUSTER_HEALTH_FIELDS(X, S)                                                         \
+    X(S, 1, BOOL, ANY, is_healthy, "Healthy", ALWAYS) /* no finding is an error */          \
+    X(S, 2, U64, ANY, nodes, "Nodes", ALWAYS)                                               \
+    X(S, 3, U64, ANY, nodes_ready, "NodesReady", ALWAYS)                                    \
+    X(S, 4, U64, ANY, managers, "Managers", ALWAYS)                                         \
+    X(S, 5, U64, ANY, managers_reachable, "ManagersReachable", ALWAYS)                      \
+    X(S, 6, U64, ANY, services, "Services", ALWAYS)                                         \
+    X(S, 7, U64, ANY, services_converged, "ServicesConverged", ALWAYS)                      \
+    X(S, 8, LIST, OF(finding, HEALTH_FINDINGS_MAX), findings, "Findings", ALWAYS)           \
+    X(S, 9, U64, ANY, findings_left_out, "FindingsLeftOut", OPTIONAL)                       \
+    X(S, 10, I32, ANY, err, NULL, OPTIONAL)           /* -ENOMEM once a finding was lost */ \
+    X(S, 11, BOOL, ANY, is_unlimited, NULL, OPTIONAL) /* as in health_view */
 FIELDS_STRUCT(cluster_health, CLUSTER_HEALTH_FIELDS);
 
 /* What is not in the store. */
 struct health_view {
     void *ctx;
     enum reachability (*reachability)(void *ctx, const struct id *manager);
+    bool is_unlimited; /* no warning or error is left out; such a report cannot be encoded */
 };
 
 /* The caller owns *out (cluster_health_type).  -ENOMEM */

@@ -42,7 +42,7 @@ void health_check_labels(const struct store *s, struct cluster_health *out)
             if (warn_of(*kind, o, &texts) < 0)
                 out->err = -ENOMEM;
             for (size_t i = 0; i < texts.count; i++)
-                if (++listed > LABEL_FINDINGS_MAX)
+                if (++listed > LABEL_FINDINGS_MAX && !out->is_unlimited)
                     out->findings_left_out++;
                 else
                     finding_add(out, FINDING_LABEL, &o->id, "%s %s: %s", object_kind_text(*kind),

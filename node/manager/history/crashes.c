@@ -1,0 +1,214 @@
+/* Records the failures of tasks and of standalone containers, and finds out from those records what keeps failing.
+ *
+ * The state of the cluster shows only the present moment, in which a program that crashes every
+ * minute is usually running. So the times of the last failures are kept in the history, where every
+ * manager has them. The finding ends only after a quiet time, whatever is deployed meanwhile. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/tasks/outcome.h"
+#include "node/manager/history/span.h"
+#include "node/manager/history/step.h"
+#include "node/shared/object/fixed_texts.h"
+
+/* After a single failure, a service must run this long before its problems count as solved. */
+#define PROOF_NS MINUTES(2)
+
+bool task_was_out_of_memory(const struct task *t)
+{
+    return strstr(str_or_empty(t->status.err), FIXED_TEXT_OUT_OF_MEMORY) != NULL;
+}
+
+/* Returns the last revision that has changed the service's tasks. Failures from before it say nothing about the
+ * present tasks: they may be those of an update that was rolled back. */
+static struct revision last_change(const struct service *service)
+{
+    for (size_t i = service->revisions.count; i-- > 0;)
+        if (service->revisions.items[i].cause != REVISION_SCALE)
+            return service->revisions.items[i];
+    return (struct revision){ 0 };
+}
+
+/* --- Recording */
+
+/* A job's failures have findings of their own, which do not name a lack of memory. */
+static bool counts_as_crash(const struct service *service, const struct task *t)
+{
+    return task_has_failed(&t->status) && t->spec_version >= last_change(service).number &&
+           (!service_is_job(&service->spec) || task_was_out_of_memory(t));
+}
+
+/* The tasks that have failed since the last notice become one notice. Its mark is the time of the
+ * newest failure. A task's error text may quote a secret, so the notice has only the exit code or the
+ * kind of failure. */
+void crashes_note_tasks(const struct step *s, const struct service *service)
+{
+    struct event e = { NOTICE_TASK, NOTICE_TASK, .subject = service->id,
+                       .severity = SEVERITY_WARNING, .merges_ns = HOURS(1) };
+    const struct task *newest = NULL;
+    const struct notice *last;
+    const struct node *n;
+    struct store_iter it;
+    char how[40] = "could not start or failed a check";
+
+    STORE_EACH_OF_SERVICE (&it, s->seen->store, &service->id, t) {
+        if ((t->status.state != TASK_FAILED && t->status.state != TASK_REJECTED) ||
+            t->status.timestamp < s->horizon)
+            continue;
+        last = history_newest(s->o->history, e.code, &e.subject);
+        if (last != NULL && t->status.timestamp <= last->mark)
+            continue;
+        if (e.count++ == 0 && last != NULL)
+            e.memo.crashes = last->memo.crashes;
+        if (counts_as_crash(service, t))
+            crash_times_add(&e.memo.crashes, t->status.timestamp, task_was_out_of_memory(t));
+        newest = newest == NULL || t->status.timestamp > newest->status.timestamp ? t : newest;
+    }
+    if (newest == NULL)
+        return;
+    e.at = e.mark = newest->status.timestamp;
+    n = store_node(s->seen->store, &newest->node_id);
+    if (newest->status.state == TASK_FAILED && newest->status.container != NULL &&
+        newest->status.container->exit_code != 0)
+        (void)snprintf(how, sizeof(how), "exited with %" PRId64,
+                       newest->status.container->exit_code);
+    errmsg_set(&e.message, 0, "a task of service %.256s on %.256s %s", service->spec.name,
+               n == NULL ? "a removed node" : node_name(n),
+               task_was_out_of_memory(newest)               ? "ran out of memory"
+               : newest->status.cause == TASK_CAUSE_MACHINE ? "was lost"
+                                                            : how);
+    step_record(s, &e);
+    s->o->is_waiting = true; /* the findings of this step do not know of the failure yet */
+}
+
+/* Converts a time of the node's clock to this manager's clock; 0: the time is unset, or before the horizon. */
+static wall_ns own_time(const struct step *s, const struct node_probe *answer, wall_ns at)
+{
+    const int64_t age = at <= 0 ? INT64_MAX : MAX(answer->report.time, at) - at;
+
+    return age > answer->answered_at - s->horizon ? 0 : answer->answered_at - age;
+}
+
+/* The mark is the time of the newest failure by the node's clock, because that is the same in each report. */
+static void note_container(const struct step *s, const struct node_probe *answer,
+                           const struct crashed_container *c)
+{
+    const wall_ns times[] = { c->times.third, c->times.previous, c->times.last };
+    struct event e = { NOTICE_CONTAINER,
+                       NOTICE_CONTAINER,
+                       step_subject(&answer->node, str_or_empty(c->name)),
+                       SEVERITY_WARNING,
+                       .mark = MAX(c->times.last, c->times.out_of_memory),
+                       .merges_ns = HOURS(1) };
+    const struct notice *last = history_newest(s->o->history, e.code, &e.subject);
+    const wall_ns known = last == NULL ? 0 : last->mark;
+    char how[40] = "ran out of memory";
+
+    e.at = own_time(s, answer, e.mark);
+    if (e.at == 0 || e.mark <= known)
+        return;
+    if (last != NULL)
+        e.memo.crashes = last->memo.crashes;
+    for (size_t i = 0; i < ARRAY_LEN(times); i++) {
+        if (times[i] <= known)
+            continue;
+        crash_times_add(&e.memo.crashes, own_time(s, answer, times[i]), /*is_out_of_memory=*/false);
+        e.count++;
+    }
+    if (c->times.out_of_memory > known)
+        crash_times_add(&e.memo.crashes, own_time(s, answer, c->times.out_of_memory),
+                        /*is_out_of_memory=*/true);
+    else
+        (void)snprintf(how, sizeof(how), "exited with %" PRId64, c->exit_code);
+    errmsg_set(&e.message, 0, "container %.256s on %.256s %s", str_or_empty(c->name),
+               str_or(answer->name, answer->node.text), how);
+    step_record(s, &e);
+    s->o->is_waiting = true; /* the findings of this step do not know of the failure yet */
+}
+
+void crashes_note_containers(const struct step *s, const struct node_probe *answer)
+{
+    for (size_t i = 0; i < answer->report.crashed.count; i++)
+        note_container(s, answer, &answer->report.crashed.items[i]);
+}
+
+/* --- Judging */
+
+bool crashes_may_go_on(const struct step *s, const struct id *service)
+{
+    const struct service *found = store_service(s->seen->store, service);
+    const struct notice *n =
+        found == NULL ? NULL : history_newest(s->o->history, NOTICE_TASK, service);
+
+    if (n == NULL)
+        return false;
+    return !step_has_passed(s, n->memo.crashes.last, PROOF_NS) ||
+           (crash_times_repeat(&n->memo.crashes, last_change(found).made_at) &&
+            s->seen->now < crash_times_quiet_at(&n->memo.crashes));
+}
+
+/* Returns the error of the service's last failure, or the notice's text if that task is gone. */
+static struct errmsg last_error(const struct store *s, const struct notice *n)
+{
+    const struct task *last = NULL;
+    struct store_iter it;
+    struct errmsg text;
+
+    STORE_EACH_OF_SERVICE (&it, s, &n->subject, t)
+        if (task_has_failed(&t->status) &&
+            (last == NULL || t->status.timestamp > last->status.timestamp))
+            last = t;
+    if (last != NULL)
+        return outcome_error_of(last);
+    errmsg_set(&text, 0, "%s", n->message);
+    return text;
+}
+
+/* `n` is the newest notice of the failures of a container or of `service`. */
+static void check_failures(const struct store *s, const struct history *h, const struct notice *n,
+                           const struct service *service, struct cluster_health *out)
+{
+    const struct crash_times *c = &n->memo.crashes;
+    const wall_ns since = service == NULL ? 0 : last_change(service).made_at;
+    const bool repeats = crash_times_repeat(c, since);
+    const bool lacks_memory =
+        c->out_of_memory > MAX(since, c->last - MIN(c->last, CRASH_WINDOW_NS));
+    const enum finding_kind kind = lacks_memory ? FINDING_OUT_OF_MEMORY : FINDING_KEEPS_FAILING;
+    const struct notice *told =
+        history_newest(h, enum_text(&finding_kind_names, (int)kind), &n->subject);
+    char rate[80] = "", command[OBJECT_NAME_LEN_MAX + 16];
+
+    /* A change of the service must not end a finding that was told: the change may not have helped. */
+    if (!repeats && !lacks_memory && !notice_is(told, NOTICE_BEGAN))
+        return;
+    if (repeats)
+        (void)snprintf(rate, sizeof(rate), " keeps failing, three times in %s",
+                       span_text(c->last - c->third).text);
+    if (service == NULL) {
+        finding_add_with(out, kind, &n->subject, PARTICULARS("logs"), "%s%s%s", n->message,
+                         repeats ? ", and" : "", rate);
+        return;
+    }
+    (void)snprintf(command, sizeof(command), "service logs %s", service->spec.name);
+    finding_add_with(out, kind, &n->subject, PARTICULARS(command), "service %s%s: %s",
+                     service->spec.name, repeats ? rate : " has failed", last_error(s, n).text);
+}
+
+void crashes_check(const struct store *s, const struct history *h, wall_ns now,
+                   struct cluster_health *out)
+{
+    for (size_t i = 0; i < h->notices.count; i++) {
+        const struct notice *n = &h->notices.items[i];
+        const struct service *service;
+
+        if (n->memo.crashes.last <= 0 || now >= crash_times_quiet_at(&n->memo.crashes) ||
+            history_newest(h, n->code, &n->subject) != n)
+            continue;
+        service = store_service(s, &n->subject);
+        if (service != NULL ? !service->pending_delete && id_is_none(&service->checks)
+                            : notice_is(n, NOTICE_CONTAINER))
+            check_failures(s, h, n, service, out);
+    }
+}

@@ -1,0 +1,34 @@
+/* node/manager/history/effects.h - Says in words what the loss of a node has done to the services. Pure. */
+#ifndef NODE_MANAGER_HISTORY_EFFECTS_H
+#define NODE_MANAGER_HISTORY_EFFECTS_H
+
+#include "node/manager/control/explain/health.h"
+
+struct lost_node {
+    const struct store *store;
+    const struct node *node;
+    wall_ns cut_at;  /* when its tasks stopped serving; 0: they have not */
+    wall_ns back_at; /* 0: it is still away */
+};
+
+enum harm {
+    HARM_NONE,   /* a task has served all the time */
+    HARM_PASSED, /* the service was away, and serves again */
+    HARM_FAILS,  /* a task has started since, but none serves now */
+    HARM_LASTS,  /* no task has started since */
+};
+
+/* *until is set for HARM_PASSED, and is the time at which the service served again. */
+enum harm harm_to(const struct lost_node *l, const struct service *service, wall_ns *until);
+
+struct effects {
+    struct errmsg text;            /* whole sentences, each after a space; "": there is no effect */
+    const struct service *waiting; /* one that does not serve now; NULL: all do */
+};
+struct effects effects_describe(const struct lost_node *l);
+
+/* Says whether the owner must act, and what is at risk while the node is away. */
+struct errmsg effects_advise(const struct lost_node *l, const struct effects *effects,
+                             const struct cluster_health *health);
+
+#endif /* NODE_MANAGER_HISTORY_EFFECTS_H */

@@ -1,0 +1,92 @@
+/* Turns the events that the observer has found into notices of the history. */
+#include "node/manager/history/step.h"
+
+#include "base/hash.h"
+#include "base/invariant.h"
+#include "base/unconst.h"
+#include "base/utf8.h"
+
+/* `last` is the newest notice of the same code and subject, or NULL. */
+static void check_invariants(const struct event *e, const struct notice *last)
+{
+    bool begins = strcmp(e->kind, NOTICE_BEGAN) == 0, ends = strcmp(e->kind, NOTICE_ENDED) == 0;
+    bool is_incident = strcmp(e->kind, NOTICE_INCIDENT) == 0;
+
+    if (!DCHECK_IS_ON)
+        return;
+    /* An open finding begins again only with a higher severity, or for the people who have not got it. */
+    CHECK(IMPLIES(begins && notice_is(last, NOTICE_BEGAN),
+                  e->mark > last->mark || (last->memo.is_symptom && e->audience == TO_PEOPLE)));
+    CHECK(IMPLIES(ends, notice_is(last, NOTICE_BEGAN)));
+    CHECK(IMPLIES(strcmp(e->kind, NOTICE_OPERATION) == 0 && last != NULL, e->mark != last->mark));
+    CHECK(IMPLIES(is_incident && last != NULL && last->memo.since == e->memo.since,
+                  e->mark > last->mark));
+}
+
+static bool gets(const struct receiver *r, enum audience audience)
+{
+    return r->format != RECEIVER_HEARTBEAT &&
+           (audience & (r->format == RECEIVER_WEBHOOK ? TO_PROGRAMS : TO_PEOPLE)) != 0;
+}
+
+void step_record(const struct step *s, struct event *e)
+{
+    const struct receiver_list *receivers = &store_the_cluster(s->seen->store)->receivers;
+    struct history *h = s->o->history;
+    const struct notice *last = history_newest(h, e->code, &e->subject);
+    uint8_t random[ID_RANDOM_LEN];
+    uint64_t owed[RECEIVERS_MAX];
+    struct notice n = { .at = e->at,
+                        .kind = unconst(e->kind),
+                        .code = unconst(e->code),
+                        .subject = e->subject,
+                        .severity = unconst(enum_text(&finding_severity_names, (int)e->severity)),
+                        .message = e->message.text,
+                        .remedy = e->remedy.text,
+                        .count = MAX(e->count, 1u),
+                        .last_at = e->at,
+                        .mark = e->mark,
+                        .owed.items = owed,
+                        .memo = e->memo };
+
+    check_invariants(e, last);
+    utf8_repair(n.remedy);
+    utf8_repair(n.message);
+    prng_bytes(&s->o->random, random, sizeof(random));
+    n.id = id_from_random(random);
+    /* The new notice must sort after all known notices, even if this manager's clock is behind. */
+    n.order = MAX((uint64_t)MAX(s->seen->now, 0),
+                  h->notices.count == 0 ? 0 : h->notices.items[h->notices.count - 1].order + 1);
+    for (size_t i = 0; i < receivers->count; i++)
+        if (gets(&receivers->items[i], e->audience))
+            owed[n.owed.count++] = receivers->items[i].number;
+    /* Reusing the ID updates the previous notice. Otherwise a frequent event, such as a task that
+     * keeps crashing, would push everything else out of the history. */
+    if (last != NULL && e->merges_ns != 0 && last->at > e->at - e->merges_ns &&
+        strcmp(last->severity, n.severity) == 0) {
+        n.id = last->id;
+        n.count += last->count;
+    }
+    IGNORE(history_merge(h, &n)); /* out of memory: the next step finds the event again */
+}
+
+bool step_has_passed(const struct step *s, wall_ns from, int64_t length)
+{
+    const wall_ns latest = s->seen->now - length;
+
+    if (from > latest && from <= latest + (int64_t)OBSERVER_PAUSE_MAX_NS)
+        s->o->is_waiting = true;
+    return from <= latest;
+}
+
+struct id step_subject(const struct id *owner, const char *name)
+{
+    static const struct hash_seed seed;
+    const uint64_t of_name = hash_bytes(&seed, slice_of_str(name));
+    const uint64_t halves[] = { of_name, hash_bytes(&seed, id_slice(owner)) ^ of_name };
+    uint8_t bytes[ID_RANDOM_LEN] = { 0 };
+
+    for (size_t i = 0; i < MIN(sizeof(bytes), sizeof(halves)); i++)
+        bytes[i] = (uint8_t)(halves[i / 8] >> i % 8 * 8);
+    return id_from_random(bytes);
+}

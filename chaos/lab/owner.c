@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/sys/clock.h"
+#include "base/time/time_text.h"
 #include "chaos/lab/api.h"
 #include "chaos/lab/lab_impl.h"
 #include "chaos/lab/machine.h"
@@ -14,18 +15,27 @@ enum { PORT = 80, LOOK_MS = 50 };
 
 static void take_notice(struct lab *lab, const json_t *json)
 {
+    const char *kind = api_text(json, "Kind"), *severity = api_text(json, "Severity");
+    const bool is_end = strcmp(kind, "ended") == 0;
+    /* The last notice of an incident is a mere note, and says that the node is back. */
+    const bool is_back = strcmp(kind, "incident") == 0 && strcmp(severity, "note") == 0;
     struct record_notice n = { .at = clock_mono(),
-                               .is_end = strcmp(api_text(json, "Kind"), "ended") == 0,
-                               .is_event = strcmp(api_text(json, "Kind"), "began") != 0 };
+                               .is_end = is_end || is_back,
+                               .is_event = !is_end && strcmp(kind, "began") != 0 };
+    wall_ns time;
 
+    n.happened = n.at;
+    if (time_parse(slice_of_str(api_text(json, "Time")), &time) == 0)
+        n.happened -= MIN((mono_ns)MAX(clock_wall() - time, 0), n.at);
+    (void)snprintf(n.id, sizeof(n.id), "%s", api_text(json, "ID"));
+    (void)snprintf(n.severity, sizeof(n.severity), "%s", severity);
     (void)snprintf(n.code, sizeof(n.code), "%s", api_text(json, "Code"));
     (void)snprintf(n.subject, sizeof(n.subject), "%s", api_text(json, "SubjectID"));
     (void)pthread_mutex_lock(&lab->lock);
     while (n.node < lab->node_count && strcmp(lab->nodes[n.node].id, n.subject) != 0)
         n.node++;
     record_notice(lab->record, &n);
-    lab_progress(lab, "the owner is told: %s: %s", api_text(json, "Kind"),
-                 api_text(json, "Message"));
+    lab_progress(lab, "the owner is told: %s: %s", kind, api_text(json, "Message"));
     (void)pthread_mutex_unlock(&lab->lock);
 }
 

@@ -22,7 +22,8 @@ void judge_runs(struct record *r);
 enum { FAILING_LONG_S = 20 };
 void judge_health(struct record *r);
 
-/* The owner must be told of each outage of that length, this soon after its start. */
+/* The owner must be told of each outage of that length, this soon after its start. No all-clear may be
+ * false, and nothing may be told twice. */
 enum { TOLD_WITHIN_S = 60 };
 void judge_owner(struct record *r);
 

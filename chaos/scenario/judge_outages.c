@@ -71,6 +71,11 @@ void judge_health(struct record *r)
 
 #define NO_NODE SIZE_MAX
 
+enum {
+    SLACK_S = 3,     /* between the lab's view of a node and that of the managers */
+    DETECTED_S = 15, /* a fault shows in the findings within this time */
+};
+
 struct tally {
     size_t outages, known, told; /* known: from an earlier notice */
     mono_ns sum, longest;        /* of the delays of those told */
@@ -125,17 +130,43 @@ static bool has_ended(const struct record *r, size_t notice, mono_ns by)
     return false;
 }
 
-/* When the owner first had a notice that fits, and that was not taken back too early; 0: never.
+static bool has_code(const struct record_notice *n, const char *code)
+{
+    return strcmp(n->code, code) == 0;
+}
+
+static bool is_about_node(const struct record_notice *n)
+{
+    return has_code(n, "node_lost") || has_code(n, "node_down") ||
+           has_code(n, "manager_unreachable");
+}
+
+/* Returns whether the notice tells of an outage of the node, or for NO_NODE of failing requests.
  * Without a quorum, managers cannot know which nodes are down. */
+static bool fits(const struct record *r, const struct record_notice *n, size_t node,
+                 const struct spell *s)
+{
+    if (has_code(n, "no_leader"))
+        return node == NO_NODE || n->node == node || lacks_quorum(r, s);
+    if (node != NO_NODE)
+        return n->node == node && (is_about_node(n) || has_code(n, "node_condition"));
+    return is_about_node(n) || has_code(n, "service_not_ready") || has_code(n, "keeps_failing") ||
+           has_code(n, "no_primary") || has_code(n, "node_condition") ||
+           has_code(n, "traffic_blocked") || has_code(n, "floating_address") ||
+           has_code(n, "volume_mirror");
+}
+
+/* Returns when the owner first had a notice that fits; 0: never. Each outage of a node needs a notice
+ * of its own. Another problem that has not been called over since is still known to the owner. */
 static mono_ns told_at(const struct record *r, size_t node, const struct spell *s, mono_ns due)
 {
     for (size_t i = 0; i < r->notice_count; i++) {
         const struct record_notice *n = &r->notices[i];
 
-        if (n->is_end || (n->is_event && n->at < s->from) || has_ended(r, i, MIN(s->to, due)))
+        if (n->is_end || !fits(r, n, node, s))
             continue;
-        if (node == NO_NODE || n->node == node ||
-            (strcmp(n->code, "no_leader") == 0 && lacks_quorum(r, s)))
+        if (n->at >= s->from ||
+            (!n->is_event && !is_about_node(n) && !has_ended(r, i, MIN(s->to, due))))
             return n->at;
     }
     return 0;
@@ -179,6 +210,70 @@ static void judge_silence(struct record *r)
     record_checked(r, RULE_OWNER, "a run without a fault");
 }
 
+static bool is_duplicate(const struct record *r, const struct record_notice *n)
+{
+    for (const struct record_notice *other = r->notices; other < n; other++)
+        if (strcmp(other->id, n->id) == 0)
+            return true;
+    return false;
+}
+
+/* The last notice before `n` with its code and subject; NULL: none. Receivers drop duplicates. */
+static const struct record_notice *notice_before(const struct record *r,
+                                                 const struct record_notice *n)
+{
+    for (size_t i = (size_t)(n - r->notices); i-- > 0;)
+        if (has_code(&r->notices[i], n->code) && strcmp(r->notices[i].subject, n->subject) == 0 &&
+            !is_duplicate(r, &r->notices[i]))
+            return &r->notices[i];
+    return NULL;
+}
+
+static bool is_down_throughout(const struct record *r, size_t node, mono_ns from, mono_ns to)
+{
+    for (struct spell s = { 0 }; next_down(r, node, &s);)
+        if (s.from <= from + SLACK_S * NS_PER_S && s.to > to + DETECTED_S * NS_PER_S)
+            return true;
+    return false;
+}
+
+static bool has_fault_between(const struct record *r, mono_ns from, mono_ns to)
+{
+    for (const struct record_fault *f = r->faults; f < r->faults + r->fault_count; f++)
+        if (f->began <= to + SLACK_S * NS_PER_S &&
+            (f->ended == 0 || f->ended + DETECTED_S * NS_PER_S >= from))
+            return true;
+    return false;
+}
+
+/* Judges a notice by the one before it of the same problem. */
+static void judge_sequel(struct record *r, const struct record_notice *before,
+                         const struct record_notice *n)
+{
+    const bool repeats =
+        before->is_end == n->is_end && strcmp(before->severity, n->severity) == 0 &&
+        (!n->is_event ||
+         (before->happened + NS_PER_S > n->happened && n->happened + NS_PER_S > before->happened));
+
+    if (repeats)
+        record_finding(r, RULE_OWNER, n->at, "the owner was told twice of %s%s",
+                       n->is_end ? "the end of " : "", n->code);
+    else if (n->is_end && is_about_node(n) &&
+             is_down_throughout(r, n->node, before->happened, n->happened))
+        record_finding(r, RULE_OWNER, n->at, "h%zu was down, and %s was called over", n->node + 1,
+                       n->code);
+    else if (before->is_end && !has_fault_between(r, before->happened, n->happened))
+        record_finding(r, RULE_OWNER, before->at,
+                       "%s was called over, and began again without a new fault", n->code);
+}
+
+static void judge_notices(struct record *r)
+{
+    for (const struct record_notice *n = r->notices; n < r->notices + r->notice_count; n++)
+        if (!is_duplicate(r, n) && notice_before(r, n) != NULL)
+            judge_sequel(r, notice_before(r, n), n);
+}
+
 void judge_owner(struct record *r)
 {
     char title[2 * SCENARIO_NAME_MAX], mean[24], longest[24];
@@ -194,6 +289,8 @@ void judge_owner(struct record *r)
     for (size_t probe = 0; probe < r->scenario->probe_count; probe++)
         for (struct spell s = { 0 }; next_failing(r, probe, &s);)
             judge_told(r, probe_title(r->scenario, probe, title, sizeof(title)), NO_NODE, &s, &t);
+    if (r->notice_count > 0)
+        judge_notices(r);
     if (t.outages == 0)
         judge_silence(r);
     else

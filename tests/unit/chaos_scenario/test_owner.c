@@ -37,8 +37,9 @@ static void become(unsigned second, size_t node, enum node_state state)
 
 static struct record_notice *tell(unsigned second, const char *code, size_t node)
 {
-    struct record_notice n = { .at = at(second), .node = node };
+    struct record_notice n = { .at = at(second), .happened = at(second), .node = node };
 
+    (void)snprintf(n.id, sizeof(n.id), "%zu", r.notice_count);
     (void)snprintf(n.code, sizeof(n.code), "%s", code);
     (void)snprintf(n.subject, sizeof(n.subject), "%zu", node);
     record_notice(&r, &n);
@@ -90,15 +91,67 @@ TEST(test_an_outage_that_is_short_or_not_yet_due_ticks_nothing)
     assert_int_equal(findings(), 1);
 }
 
-TEST(test_an_earlier_notice_counts_until_its_own_end)
+TEST(test_each_outage_of_a_node_needs_a_notice_of_its_own)
 {
     tell(5, "node_down", WORKER);
     become(10, WORKER, NODE_OFF);
-    tell(12, "node_down", H2)->is_end = true;
-    tell(12, "node_unfit", WORKER)->is_end = true;
-    assert_int_equal(findings(), 0);
-    tell(15, "node_down", WORKER)->is_end = true;
+    tell(12, "disk_full", WORKER);
     assert_int_equal(findings(), 1);
+    tell(30, "node_lost", WORKER)->is_event = true;
+    assert_int_equal(findings(), 0);
+}
+
+TEST(test_an_earlier_notice_of_a_service_counts_until_its_own_end)
+{
+    for (unsigned i = 10; i < 35; i++)
+        record_op(&r, &(struct record_op){ at(i), at(i + 1), .outcome = ANSWER_FAILED });
+    tell(5, "keeps_failing", NODES);
+    tell(12, "keeps_failing", H2)->is_end = true;
+    tell(12, "disk_full", NODES)->is_end = true;
+    assert_int_equal(findings(), 0);
+    tell(15, "keeps_failing", NODES)->is_end = true;
+    assert_int_equal(findings(), 1);
+}
+
+TEST(test_a_node_is_not_called_back_while_it_is_down)
+{
+    become(10, WORKER, NODE_OFF);
+    become(100, WORKER, NODE_WORKER);
+    tell(30, "node_down", WORKER);
+    tell(80, "node_down", WORKER)->is_end = true;
+    assert_int_equal(findings(), 1);
+    assert_non_null(strstr(r.findings[0].text, "h4 was down, and node_down was called over"));
+    r.notices[1].happened = at(100);
+    assert_int_equal(findings(), 0);
+}
+
+TEST(test_a_problem_that_was_called_over_returns_only_with_a_new_fault)
+{
+    (void)record_fault(&r, &(struct record_fault){ .began = at(10), .ended = at(11) });
+    tell(30, "keeps_failing", NODES);
+    tell(60, "keeps_failing", NODES)->is_end = true;
+    tell(90, "keeps_failing", NODES);
+    (void)record_fault(&r, &(struct record_fault){ .began = at(100), .ended = at(101) });
+    assert_int_equal(findings(), 1);
+    assert_non_null(strstr(r.findings[0].text, "began again without a new fault"));
+    r.faults[1].began = at(80);
+    assert_int_equal(findings(), 0);
+}
+
+TEST(test_nothing_is_told_twice)
+{
+    (void)record_fault(&r, &(struct record_fault){ .began = at(10) });
+    tell(30, "node_lost", WORKER)->is_event = true;
+    tell(60, "node_lost", WORKER)->is_event = true;
+    tell(30, "disk_full", WORKER);
+    tell(60, "disk_full", WORKER);
+    assert_int_equal(findings(), 1);
+    (void)strcpy(r.notices[3].severity, "error"); /* it has worsened */
+    assert_int_equal(findings(), 0);
+    r.notices[1].happened = at(30);
+    assert_int_equal(findings(), 1);
+    (void)strcpy(r.notices[1].id, r.notices[0].id); /* a new leader has delivered it again */
+    assert_int_equal(findings(), 0);
 }
 
 TEST(test_one_notice_tells_of_a_lost_quorum)
@@ -119,10 +172,11 @@ TEST(test_failing_requests_must_be_told)
 {
     for (unsigned i = 10; i < 35; i++)
         record_op(&r, &(struct record_op){ at(i), at(i + 1), .outcome = ANSWER_FAILED });
-    tell(5, "backup", NODES)->is_event = true;
+    tell(5, "node_lost", WORKER)->is_event = true;
+    tell(20, "backup", NODES)->is_event = true;
     assert_int_equal(findings(), 1);
     assert_non_null(strstr(r.findings[0].text, "http web: requests failed for 25.0 s"));
-    tell(30, "update", NODES)->is_event = true;
+    tell(30, "service_not_ready", NODES);
     assert_int_equal(findings(), 0);
 }
 
@@ -146,8 +200,15 @@ int main(void)
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_an_outage_that_is_short_or_not_yet_due_ticks_nothing,
                                         set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_an_earlier_notice_counts_until_its_own_end, set_up,
+        cmocka_unit_test_setup_teardown(test_each_outage_of_a_node_needs_a_notice_of_its_own,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            test_an_earlier_notice_of_a_service_counts_until_its_own_end, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_node_is_not_called_back_while_it_is_down, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(
+            test_a_problem_that_was_called_over_returns_only_with_a_new_fault, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_nothing_is_told_twice, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_one_notice_tells_of_a_lost_quorum, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_failing_requests_must_be_told, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_quiet_run_has_no_notice, set_up, tear_down),

@@ -1,7 +1,8 @@
 /* chaos/sim/cluster/receiver.c - A receiver of notifications, which compares them with the real outages.
  *
  * A node is out while its computer has no daemon or reaches no other computer. The receiver drops a
- * notice whose ID it has seen, as the manual asks. The rules:
+ * notice whose ID it has seen, as the manual asks. By the seed, it is a program that judges the findings
+ * about nodes, or a person who gets incidents. The rules:
  *   - An outage is told once: no further notice says that it has begun, until one has called it over.
  *   - No notice calls an outage over while the node has been out ever since it was told.
  *   - A daemon does not send a notice again after the receiver has confirmed it to that daemon.
@@ -17,8 +18,9 @@
 #include "chaos/sim/cluster/sim.h"
 #include "node/manager/history/history.h"
 
-#define TOLD_NS  (60 * NS_PER_S)
-#define QUIET_NS (30 * NS_PER_S) /* a message leaves about 20 s after its cause */
+#define TOLD_NS    (60 * NS_PER_S)
+#define PLANNED_NS (600 * NS_PER_S) /* so much later is the outage of a drained node told */
+#define QUIET_NS   (30 * NS_PER_S)  /* a message leaves about 20 s after its cause */
 
 /* An unreachable manager and a node that is down have different codes. */
 static const char *const outage_codes[] = { "node_down", "manager_unreachable" };
@@ -26,6 +28,7 @@ static const char *const outage_codes[] = { "node_down", "manager_unreachable" }
 struct outage {
     mono_ns up_at;                            /* when the node was last seen not to be out */
     mono_ns told_at[ARRAY_LEN(outage_codes)]; /* when that notice says it began; 0: none is open */
+    wall_ns incident;                         /* the beginning of the last one that was told */
 };
 
 struct seen_notice {
@@ -112,6 +115,28 @@ static void take_end(const struct computer *c, size_t code)
     o->told_at[code] = 0;
 }
 
+static bool is_person(const struct world *w)
+{
+    return w->options.seed / 2 % 2 == 0;
+}
+
+/* An incident has up to one notice for each stage. A short one is told only when the node is back. */
+static void take_incident(const struct computer *c, const struct notice *n, mono_ns at)
+{
+    struct outage *o = &c->world->receiver->outages[c->index];
+    const bool is_back = strstr(n->message, " is back after ") != NULL;
+
+    if (is_back) {
+        take_end(c, 0);
+    } else if (n->memo.since != o->incident) {
+        /* The return from the last outage was too short to be told. */
+        if (o->up_at >= o->told_at[0])
+            o->told_at[0] = 0;
+        take_beginning(c, 0, at);
+    }
+    o->incident = n->memo.since;
+}
+
 void receiver_take(const struct daemon *from, const struct notice *n,
                    const struct daemon *confirmed_to)
 {
@@ -129,7 +154,11 @@ void receiver_take(const struct daemon *from, const struct notice *n,
         world_fail(w, "%u: sends a notice again that the receiver has confirmed",
                    from->computer->index);
     seen->confirmed_to = confirmed_to;
-    for (size_t code = 0; is_new && c != NULL && code < ARRAY_LEN(outage_codes); code++) {
+    if (!is_new || c == NULL)
+        return;
+    if (is_person(w) && notice_is(n, NOTICE_INCIDENT))
+        take_incident(c, n, at);
+    for (size_t code = 0; !is_person(w) && code < ARRAY_LEN(outage_codes); code++) {
         if (strcmp(n->code, outage_codes[code]) != 0)
             continue;
         if (notice_is(n, NOTICE_BEGAN))
@@ -141,12 +170,12 @@ void receiver_take(const struct daemon *from, const struct notice *n,
 
 /* --- Life */
 
-static int add_receiver(struct admit *a, UNUSED const void *ctx)
+static int add_receiver(struct admit *a, const void *world)
 {
-    return admit_receiver_add(a,
-                              &(struct receiver){ .name = (char[]){ "ops" },
-                                                  .format = RECEIVER_NTFY,
-                                                  .url = (char[]){ "https://ntfy.example/ops" } });
+    return admit_receiver_add(
+        a, &(struct receiver){ .name = (char[]){ "ops" },
+                               .format = is_person(world) ? RECEIVER_NTFY : RECEIVER_WEBHOOK,
+                               .url = (char[]){ "https://ntfy.example/ops" } });
 }
 
 void receiver_begin(struct world *w)
@@ -157,7 +186,7 @@ void receiver_begin(struct world *w)
     CHECK(w->receiver != NULL);
     omap_init(&w->receiver->seen);
     on_watch(w, 0);
-    drill_request(w, add_receiver, NULL);
+    drill_request(w, add_receiver, w);
 }
 
 void receiver_deinit(struct world *w)
@@ -194,9 +223,18 @@ static void change_leader(struct world *w)
     daemon_start(c);
 }
 
+static bool is_drained(const struct computer *c)
+{
+    const struct store *s = leading_store(c->world);
+    const struct node *n = s == NULL ? NULL : store_node(s, &c->cert.node);
+
+    return n != NULL && n->spec.availability == AVAILABILITY_DRAIN;
+}
+
 void receiver_drill(struct world *w)
 {
     struct computer *victim = &w->computers[w->options.seed % w->computer_count];
+    mono_ns delay;
 
     if (w->receiver == NULL)
         return;
@@ -211,8 +249,9 @@ void receiver_drill(struct world *w)
 
     w->receiver->victim = victim;
     w->receiver->down_until = w->clock.now + w->options.seed % 2 * QUIET_NS;
+    delay = is_drained(victim) ? PLANNED_NS : 0;
     drill_switch_off(victim);
-    world_await(w, is_not_told, TOLD_NS, "when one node has lost power");
+    world_await(w, is_not_told, delay + TOLD_NS, "when one node has lost power");
     change_leader(w);
     drill_wait(w, QUIET_NS);
     drill_heal(w);

@@ -298,18 +298,18 @@ static enum reachability reachability_of(void *manager, const struct id *node)
 static void check_channels(const struct notifier *n, const struct cluster *cluster,
                            struct cluster_health *out)
 {
-    const struct notice *last = history_newest(
-        &n->history, enum_text(&finding_kind_names, FINDING_NOT_DELIVERED), &(struct id){ "" });
+    const char *code = enum_text(&finding_kind_names, FINDING_NOT_DELIVERED);
 
     for (const struct channel *c = n->channels; c < n->channels + RECEIVERS_MAX; c++) {
         const struct receiver *r = receiver_of(cluster, c);
+        const struct id subject = notice_subject(&cluster->id, r == NULL ? "" : r->name);
+        const struct notice *last = r == NULL ? NULL : history_newest(&n->history, code, &subject);
 
         if (r != NULL && outbox_is_failing(&c->outbox))
-            finding_add(out, FINDING_NOT_DELIVERED, NULL, "receiver %s gets no messages: %s",
+            finding_add(out, FINDING_NOT_DELIVERED, &subject, "receiver %s gets no messages: %s",
                         r->name, c->report.why);
-        else if (r != NULL && !c->has_tried && c->delivery != NULL && last != NULL &&
-                 notice_is(last, NOTICE_BEGAN))
-            finding_add(out, FINDING_NOT_DELIVERED, NULL, "%s", last->message);
+        else if (!c->has_tried && c->delivery != NULL && notice_is(last, NOTICE_BEGAN))
+            finding_add(out, FINDING_NOT_DELIVERED, &subject, "%s", last->message);
     }
 }
 

@@ -100,10 +100,10 @@ struct member {
     bool is_runtime_ready;
     struct node_description description;
     struct problems problems;
-    const struct served *https;      /* borrowed; may be NULL */
-    const struct history *history;   /* the same */
-    const struct node_usage *usage;  /* the same */
-    const struct readings *readings; /* the same */
+    const struct served *https;                   /* borrowed; may be NULL */
+    const struct history *history;                /* the same */
+    const struct node_usage *usage;               /* the same */
+    const struct readings *readings;              /* the same */
     const struct crashed_container_list *crashed; /* the same */
     struct own_volumes volumes;
     char listen[LINK_ADDRESS_LEN]; /* resolved, as is file.advertise */

@@ -98,7 +98,7 @@ static void note_container(const struct step *s, const struct node_probe *answer
     const wall_ns times[] = { c->times.third, c->times.previous, c->times.last };
     struct event e = { NOTICE_CONTAINER,
                        NOTICE_CONTAINER,
-                       step_subject(&answer->node, str_or_empty(c->name)),
+                       notice_subject(&answer->node, str_or_empty(c->name)),
                        SEVERITY_WARNING,
                        .mark = MAX(c->times.last, c->times.out_of_memory),
                        .merges_ns = HOURS(1) };

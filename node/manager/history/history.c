@@ -4,6 +4,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/hash.h"
+
 bool notice_is(const struct notice *n, const char *kind)
 {
     return n != NULL && strcmp(n->kind, kind) == 0;
@@ -15,6 +17,18 @@ bool notice_is_owed(const struct notice *n, uint64_t receiver)
         if (n->owed.items[i] == receiver)
             return true;
     return false;
+}
+
+struct id notice_subject(const struct id *owner, const char *name)
+{
+    static const struct hash_seed seed;
+    const uint64_t of_name = hash_bytes(&seed, slice_of_str(name));
+    const uint64_t halves[] = { of_name, hash_bytes(&seed, id_slice(owner)) ^ of_name };
+    uint8_t bytes[ID_RANDOM_LEN] = { 0 };
+
+    for (size_t i = 0; i < MIN(sizeof(bytes), sizeof(halves)); i++)
+        bytes[i] = (uint8_t)(halves[i / 8] >> i % 8 * 8);
+    return id_from_random(bytes);
 }
 
 const struct notice *history_newest(const struct history *h, const char *code,

@@ -23,6 +23,9 @@ struct history history_page(const struct history *h, uint64_t after,
 const struct notice *history_newest(const struct history *h, const char *code,
                                     const struct id *subject);
 
+/* The history identifies a subject by an ID. This derives one for a subject that has only a name. */
+struct id notice_subject(const struct id *owner, const char *name);
+
 bool notice_is(const struct notice *n, const char *kind);
 bool notice_is_open(const struct history *h,
                     const struct notice *n); /* its finding has not ended */

@@ -308,7 +308,8 @@ static int write_brief(const struct receiver *to, const struct message_content *
                                             .severity = n->severity,
                                             .message = copies[i].message,
                                             .count = n->count,
-                                            .last_at = n->last_at };
+                                            .last_at = n->last_at,
+                                            .memo = n->memo };
         notices[i] = &copies[i].notice;
     }
     brief.notices = notices;

@@ -507,7 +507,7 @@ static void count_left_out(const struct review *r, struct cluster_health *out)
 
         if (r->left_out[kind] == 0)
             continue;
-        subject = step_subject(&(struct id){ "" }, code);
+        subject = notice_subject(&(struct id){ "" }, code);
         finding_add(out, FINDING_MANY_PROBLEMS, &subject,
                     "%zu more problems of the code %s are not recorded one by one",
                     r->left_out[kind], code);

@@ -1,7 +1,6 @@
 /* Turns the events that the observer has found into notices of the history. */
 #include "node/manager/history/step.h"
 
-#include "base/hash.h"
 #include "base/invariant.h"
 #include "base/unconst.h"
 #include "base/utf8.h"
@@ -77,16 +76,4 @@ bool step_has_passed(const struct step *s, wall_ns from, int64_t length)
     if (from > latest && from <= latest + (int64_t)OBSERVER_PAUSE_MAX_NS)
         s->o->is_waiting = true;
     return from <= latest;
-}
-
-struct id step_subject(const struct id *owner, const char *name)
-{
-    static const struct hash_seed seed;
-    const uint64_t of_name = hash_bytes(&seed, slice_of_str(name));
-    const uint64_t halves[] = { of_name, hash_bytes(&seed, id_slice(owner)) ^ of_name };
-    uint8_t bytes[ID_RANDOM_LEN] = { 0 };
-
-    for (size_t i = 0; i < MIN(sizeof(bytes), sizeof(halves)); i++)
-        bytes[i] = (uint8_t)(halves[i / 8] >> i % 8 * 8);
-    return id_from_random(bytes);
 }

@@ -50,9 +50,6 @@ void step_record(const struct step *s, struct event *e);
 /* Returns whether `length` has passed since `from`. If it soon will, the observer asks for further steps. */
 bool step_has_passed(const struct step *s, wall_ns from, int64_t length);
 
-/* The history identifies a subject by an ID. This derives one for a subject that has only a name. */
-struct id step_subject(const struct id *owner, const char *name);
-
 /* --- incidents.c */
 
 /* Records the state of the node, and what its loss has done to the services. */

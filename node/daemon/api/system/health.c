@@ -83,13 +83,14 @@ static int add_excluded(struct cluster_health *out)
 /* Only the leader sees it, and writes it into the history. */
 static void check_deliveries(const struct history *h, struct cluster_health *out)
 {
-    const struct notice *last =
-        h == NULL ? NULL
-                  : history_newest(h, enum_text(&finding_kind_names, FINDING_NOT_DELIVERED),
-                                   &(struct id){ "" });
+    const char *code = enum_text(&finding_kind_names, FINDING_NOT_DELIVERED);
 
-    if (last != NULL && notice_is(last, NOTICE_BEGAN))
-        finding_add(out, FINDING_NOT_DELIVERED, NULL, "%s", last->message);
+    for (size_t i = 0; h != NULL && i < h->notices.count; i++) {
+        const struct notice *n = &h->notices.items[i];
+
+        if (strcmp(n->code, code) == 0 && notice_is_open(h, n))
+            finding_add(out, FINDING_NOT_DELIVERED, &n->subject, "%s", n->message);
+    }
 }
 
 int health_collect(const struct request *r, const struct survey *survey, struct cluster_health *out)

@@ -55,7 +55,7 @@
       "`shoal leave --force` here, and join again") \
     F(FINDING_NOT_DELIVERED, "notify_failed", SEVERITY_WARNING, \
       "Notifications or heartbeats are not delivered.", \
-      "try `shoal notify test`; messages wait, and are sent when the receiver works again") \
+      "try `shoal notify test`; `shoal notify ls` counts the messages that wait, and `shoal history` has them all") \
     F(FINDING_MANY_PROBLEMS, "many_problems", SEVERITY_WARNING, \
       "Only in the history: it counts the problems of one code that are too many to be recorded one by one.", \
       "mend the cause of those that `shoal doctor` lists; the others are then recorded") \

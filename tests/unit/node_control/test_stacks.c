@@ -657,6 +657,23 @@ TEST(test_the_encoding_of_a_stack_stays)
     buf_deinit(&bytes);
 }
 
+TEST(test_a_deploy_that_is_replaced_while_it_is_undone_keeps_its_cause)
+{
+    static struct world w;
+    uint64_t failed;
+
+    start_world(&w);
+    assert_int_equal(deploy(&w, (struct release){ .number = 1 }), OUTCOME_DONE);
+    submit(&w, (struct release){ .number = 2, .flaw = CRASHES, .flawed = WEB });
+    while (!the_stack(&w)->deploy.is_undoing)
+        step(&w, NULL, 0);
+    failed = stack_last(the_stack(&w))->number;
+    assert_int_equal(deploy(&w, (struct release){ .number = 3 }), OUTCOME_DONE);
+    assert_int_equal(stack_revision(the_stack(&w), failed)->state, OUTCOME_FAILED);
+    assert_non_null(strstr(stack_revision(the_stack(&w), failed)->reason, names[WEB]));
+    world_deinit(&w);
+}
+
 TEST(test_a_deploy_returns_to_a_secret_that_was_removed_meanwhile)
 {
     static struct world w;
@@ -770,9 +787,10 @@ int main(void)
         cmocka_unit_test(test_a_deploy_is_stuck_only_after_the_delay),
         cmocka_unit_test(test_an_update_that_has_ended_adds_no_delay),
         cmocka_unit_test(test_canaries_hold_the_deploy_until_they_are_promoted_or_reverted),
-        cmocka_unit_test(test_the_encoding_of_a_stack_stays),
         cmocka_unit_test(test_requests_that_cannot_work_are_refused_or_end),
         cmocka_unit_test(test_a_stack_of_200_services_makes_small_entries),
+        cmocka_unit_test(test_the_encoding_of_a_stack_stays),
+        cmocka_unit_test(test_a_deploy_that_is_replaced_while_it_is_undone_keeps_its_cause),
         cmocka_unit_test(test_a_deploy_returns_to_a_secret_that_was_removed_meanwhile),
         cmocka_unit_test(test_all_specs_are_admitted_before_the_first_step),
     };

@@ -133,7 +133,10 @@ static int begin(struct admit *a, struct stack *st, const struct stack_request *
 
     is_partial = is_partial && !is_accepted(st, r);
     settings.keeps_failure |= is_partial && must_stay(st);
-    if (rc == 0 && stack_is_deploying(st))
+    /* A deploy that is being undone has failed already, and its cause must not be lost. */
+    if (rc == 0 && stack_is_deploying(st) && !str_is_empty(st->deploy.failure))
+        rc = history_end(st, OUTCOME_FAILED, st->deploy.failure, a->wall);
+    else if (rc == 0 && stack_is_deploying(st))
         rc = history_end(st, OUTCOME_REPLACED, "another deploy began before it had ended", a->wall);
     if (rc == 0 && stack_last(st) != NULL && stack_last(st)->protection == STACK_PROTECTING)
         rc = protect_end(st, "another deploy began before its volumes were protected", a->wall);

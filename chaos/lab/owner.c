@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/sys/clock.h"
+#include "base/text/scan.h"
 #include "base/time/time_text.h"
 #include "chaos/lab/api.h"
 #include "chaos/lab/lab_impl.h"
@@ -22,11 +23,15 @@ static void take_notice(struct lab *lab, const json_t *json)
     struct record_notice n = { .at = clock_mono(),
                                .is_end = is_end || is_back,
                                .is_event = !is_end && strcmp(kind, "began") != 0 };
+    struct slice message = slice_of_str(api_text(json, "Message"));
     wall_ns time;
 
     n.happened = n.at;
     if (time_parse(slice_of_str(api_text(json, "Time")), &time) == 0)
         n.happened -= MIN((mono_ns)MAX(clock_wall() - time, 0), n.at);
+    if (slice_strip(&message, "service "))
+        (void)snprintf(n.service, sizeof(n.service), "%.*s",
+                       (int)strcspn((const char *)message.ptr, " :"), (const char *)message.ptr);
     (void)snprintf(n.id, sizeof(n.id), "%s", api_text(json, "ID"));
     (void)snprintf(n.severity, sizeof(n.severity), "%s", severity);
     (void)snprintf(n.code, sizeof(n.code), "%s", api_text(json, "Code"));

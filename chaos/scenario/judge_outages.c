@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/text/scan.h"
 #include "chaos/scenario/judge.h"
 #include "chaos/scenario/report.h"
 
@@ -9,12 +10,14 @@ enum { SPELL_GAP_S = 3, SAMPLES_MIN = 3 };
 
 struct spell {
     mono_ns from, to;
-    size_t next; /* where in the record the search goes on */
+    size_t next;         /* where in the record the search goes on */
+    const char *service; /* whose requests fail; NULL or "": none */
 };
 
 /* The next time in which requests of the probe kept failing. */
 static bool next_failing(const struct record *r, size_t probe, struct spell *s)
 {
+    s->service = r->scenario->probes[probe].target;
     for (s->from = 0; s->next < r->op_count; s->next++) {
         const struct record_op *op = &r->ops[s->next];
 
@@ -72,6 +75,7 @@ void judge_health(struct record *r)
 #define NO_NODE SIZE_MAX
 
 enum {
+    QUIET_S = 600,   /* the least after which a crash loop may be called over */
     SLACK_S = 3,     /* between the lab's view of a node and that of the managers */
     DETECTED_S = 15, /* a fault shows in the findings within this time */
 };
@@ -141,6 +145,14 @@ static bool is_about_node(const struct record_notice *n)
            has_code(n, "manager_unreachable");
 }
 
+/* The cluster knows the services of a compose file by the name of the lab's stack too. */
+static bool names_service(const struct record_notice *n, const char *service)
+{
+    struct slice name = slice_of_str(n->service);
+
+    return slice_is(name, service) || (slice_strip(&name, "lab_") && slice_is(name, service));
+}
+
 /* Returns whether the notice tells of an outage of the node, or for NO_NODE of failing requests.
  * Without a quorum, managers cannot know which nodes are down. */
 static bool fits(const struct record *r, const struct record_notice *n, size_t node,
@@ -150,10 +162,20 @@ static bool fits(const struct record *r, const struct record_notice *n, size_t n
         return node == NO_NODE || n->node == node || lacks_quorum(r, s);
     if (node != NO_NODE)
         return n->node == node && (is_about_node(n) || has_code(n, "node_condition"));
-    return is_about_node(n) || has_code(n, "service_not_ready") || has_code(n, "keeps_failing") ||
-           has_code(n, "no_primary") || has_code(n, "node_condition") ||
-           has_code(n, "traffic_blocked") || has_code(n, "floating_address") ||
-           has_code(n, "volume_mirror");
+    if (has_code(n, "service_not_ready") || has_code(n, "keeps_failing") ||
+        has_code(n, "no_primary"))
+        return names_service(n, str_or_empty(s->service));
+    return is_about_node(n) || has_code(n, "node_condition") || has_code(n, "traffic_blocked") ||
+           has_code(n, "floating_address") || has_code(n, "volume_mirror");
+}
+
+/* A node that fails again this soon after its return was never said to be back. */
+static bool is_relapse(const struct record *r, size_t node, const struct spell *now)
+{
+    for (struct spell s = { 0 }; node != NO_NODE && next_down(r, node, &s) && s.from < now->from;)
+        if (s.to + DETECTED_S * NS_PER_S > now->from)
+            return true;
+    return false;
 }
 
 /* Returns when the owner first had a notice that fits; 0: never. Each outage of a node needs a notice
@@ -165,8 +187,8 @@ static mono_ns told_at(const struct record *r, size_t node, const struct spell *
 
         if (n->is_end || !fits(r, n, node, s))
             continue;
-        if (n->at >= s->from ||
-            (!n->is_event && !is_about_node(n) && !has_ended(r, i, MIN(s->to, due))))
+        if (n->at >= s->from || (((!n->is_event && !is_about_node(n)) || is_relapse(r, node, s)) &&
+                                 !has_ended(r, i, MIN(s->to, due))))
             return n->at;
     }
     return 0;
@@ -262,6 +284,9 @@ static void judge_sequel(struct record *r, const struct record_notice *before,
              is_down_throughout(r, n->node, before->happened, n->happened))
         record_finding(r, RULE_OWNER, n->at, "h%zu was down, and %s was called over", n->node + 1,
                        n->code);
+    else if (n->is_end && has_code(n, "keeps_failing") &&
+             n->happened < before->happened + QUIET_S * NS_PER_S)
+        record_finding(r, RULE_OWNER, n->at, "keeps_failing was called over without a quiet time");
     else if (before->is_end && !has_fault_between(r, before->happened, n->happened))
         record_finding(r, RULE_OWNER, before->at,
                        "%s was called over, and began again without a new fault", n->code);

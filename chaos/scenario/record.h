@@ -132,9 +132,10 @@ struct record_notice { /* that the owner has got */
     mono_ns happened;  /* the time that it names */
     char id[SCENARIO_NAME_MAX], code[SCENARIO_NAME_MAX], subject[SCENARIO_NAME_MAX];
     char severity[SCENARIO_NAME_MAX];
-    size_t node;   /* that is its subject; the number of nodes = none */
-    bool is_end;   /* of the problem with this code and subject */
-    bool is_event; /* it is neither the beginning nor the end of a finding */
+    char service[SCENARIO_NAME_MAX]; /* that its message begins with; "": none */
+    size_t node;                     /* that is its subject; the number of nodes = none */
+    bool is_end;                     /* of the problem with this code and subject */
+    bool is_event;                   /* it is neither the beginning nor the end of a finding */
 };
 
 struct record_harm { /* a value of the user that is lost, resurrected or duplicated */

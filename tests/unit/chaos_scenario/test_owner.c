@@ -39,6 +39,7 @@ static struct record_notice *tell(unsigned second, const char *code, size_t node
 {
     struct record_notice n = { .at = at(second), .happened = at(second), .node = node };
 
+    (void)strcpy(n.service, "web");
     (void)snprintf(n.id, sizeof(n.id), "%zu", r.notice_count);
     (void)snprintf(n.code, sizeof(n.code), "%s", code);
     (void)snprintf(n.subject, sizeof(n.subject), "%zu", node);
@@ -105,12 +106,37 @@ TEST(test_an_earlier_notice_of_a_service_counts_until_its_own_end)
 {
     for (unsigned i = 10; i < 35; i++)
         record_op(&r, &(struct record_op){ at(i), at(i + 1), .outcome = ANSWER_FAILED });
-    tell(5, "keeps_failing", NODES);
-    tell(12, "keeps_failing", H2)->is_end = true;
+    tell(5, "service_not_ready", NODES);
+    tell(12, "service_not_ready", H2)->is_end = true;
     tell(12, "disk_full", NODES)->is_end = true;
     assert_int_equal(findings(), 0);
-    tell(15, "keeps_failing", NODES)->is_end = true;
+    (void)strcpy(r.notices[0].service, "db");
     assert_int_equal(findings(), 1);
+    (void)strcpy(r.notices[0].service, "lab_web");
+    assert_int_equal(findings(), 0);
+    tell(15, "service_not_ready", NODES)->is_end = true;
+    assert_int_equal(findings(), 1);
+}
+
+TEST(test_a_node_that_fails_again_at_once_needs_no_second_notice)
+{
+    become(10, WORKER, NODE_OFF);
+    tell(30, "node_lost", WORKER)->is_event = true;
+    become(40, WORKER, NODE_WORKER);
+    become(54, WORKER, NODE_OFF);
+    assert_int_equal(findings(), 0);
+    r.states[2].at = at(55);
+    assert_int_equal(findings(), 1);
+}
+
+TEST(test_a_crash_loop_is_not_over_without_a_quiet_time)
+{
+    (void)record_fault(&r, &(struct record_fault){ .began = at(10) });
+    tell(30, "keeps_failing", NODES);
+    tell(629, "keeps_failing", NODES)->is_end = true;
+    assert_int_equal(findings(), 1);
+    r.notices[1].happened = at(630);
+    assert_int_equal(findings(), 0);
 }
 
 TEST(test_a_node_is_not_called_back_while_it_is_down)
@@ -128,9 +154,9 @@ TEST(test_a_node_is_not_called_back_while_it_is_down)
 TEST(test_a_problem_that_was_called_over_returns_only_with_a_new_fault)
 {
     (void)record_fault(&r, &(struct record_fault){ .began = at(10), .ended = at(11) });
-    tell(30, "keeps_failing", NODES);
-    tell(60, "keeps_failing", NODES)->is_end = true;
-    tell(90, "keeps_failing", NODES);
+    tell(30, "service_not_ready", NODES);
+    tell(60, "service_not_ready", NODES)->is_end = true;
+    tell(90, "service_not_ready", NODES);
     (void)record_fault(&r, &(struct record_fault){ .began = at(100), .ended = at(101) });
     assert_int_equal(findings(), 1);
     assert_non_null(strstr(r.findings[0].text, "began again without a new fault"));
@@ -204,6 +230,10 @@ int main(void)
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(
             test_an_earlier_notice_of_a_service_counts_until_its_own_end, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_node_that_fails_again_at_once_needs_no_second_notice,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_crash_loop_is_not_over_without_a_quiet_time, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(test_a_node_is_not_called_back_while_it_is_down, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(

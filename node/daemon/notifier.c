@@ -55,6 +55,7 @@ struct notifier {
     bool leads; /* and has had a tick to copy from the others */
     uint64_t observed_index;
     mono_ns observe_at, review_at;
+    wall_ns started_at;
 
     struct background_job saving;
     struct buf file;
@@ -308,7 +309,7 @@ static void check_channels(const struct notifier *n, const struct cluster *clust
         if (r != NULL && outbox_is_failing(&c->outbox))
             finding_add(out, FINDING_NOT_DELIVERED, &subject, "receiver %s gets no messages: %s",
                         r->name, c->report.why);
-        else if (!c->has_tried && c->delivery != NULL && notice_is(last, NOTICE_BEGAN))
+        else if (!c->has_tried && notice_is(last, NOTICE_BEGAN))
             finding_add(out, FINDING_NOT_DELIVERED, &subject, "%s", last->message);
     }
 }
@@ -320,6 +321,7 @@ static int collect(struct notifier *n, struct manager *m, struct observation *se
     int rc;
 
     seen->survey = &n->poll.last;
+    seen->started_at = n->started_at;
     rc = observer_collect(&n->observer, view, seen, out);
     check_channels(n, store_the_cluster(seen->store), out);
     return rc;
@@ -400,6 +402,7 @@ int notifier_open(uv_loop_t *loop, const char *state_dir, struct member *member,
     n->state_dir = state_dir;
     n->member = member;
     n->observer.history = &n->history;
+    n->started_at = clock_wall();
     n->poll.on_done = on_polled;
     n->saving.run = write_file;
     n->saving.done = on_saved;

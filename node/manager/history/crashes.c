@@ -9,6 +9,7 @@
 
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/tasks/outcome.h"
+#include "node/manager/control/tasks/revisions.h"
 #include "node/manager/history/span.h"
 #include "node/manager/history/step.h"
 #include "node/shared/object/fixed_texts.h"
@@ -21,8 +22,8 @@ bool task_was_out_of_memory(const struct task *t)
     return strstr(str_or_empty(t->status.err), FIXED_TEXT_OUT_OF_MEMORY) != NULL;
 }
 
-/* Returns the last revision that has changed the service's tasks. Failures from before it say nothing about the
- * present tasks: they may be those of an update that was rolled back. */
+/* Returns the last revision that was more than scaling. Failures from before it may be those of other tasks, such
+ * as an update that was rolled back. */
 static struct revision last_change(const struct service *service)
 {
     for (size_t i = service->revisions.count; i-- > 0;)
@@ -33,16 +34,21 @@ static struct revision last_change(const struct service *service)
 
 /* --- Recording */
 
-/* A job's failures have findings of their own, which do not name a lack of memory. */
 static bool counts_as_crash(const struct service *service, const struct task *t)
 {
-    return task_has_failed(&t->status) && t->spec_version >= last_change(service).number &&
-           (!service_is_job(&service->spec) || task_was_out_of_memory(t));
+    const struct revision *made_by = revision_find(service, t->spec_version);
+
+    /* The tasks of an update that was rolled back may still fail afterwards. */
+    if (!task_has_failed(&t->status) ||
+        (made_by != NULL && made_by->outcome == OUTCOME_ROLLED_BACK))
+        return false;
+    /* A job's failures have findings of their own, which do not name a lack of memory. */
+    return !service_is_job(&service->spec) || task_was_out_of_memory(t);
 }
 
 /* The tasks that have failed since the last notice become one notice. Its mark is the time of the
- * newest failure. A task's error text may quote a secret, so the notice has only the exit code or the
- * kind of failure. */
+ * newest failure. Every failure is recorded, so the notice has only the exit code or the kind of
+ * failure: a task's own words may quote a secret, and are kept for the findings. */
 void crashes_note_tasks(const struct step *s, const struct service *service)
 {
     struct event e = { NOTICE_TASK, NOTICE_TASK, .subject = service->id,

@@ -11,6 +11,7 @@
 #include "base/collections/omap_records.h"
 #include "node/manager/control/explain/outage.h"
 #include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/tasks/revisions.h"
 #include "node/manager/history/span.h"
 #include "node/shared/object/volume_mirror.h"
 
@@ -126,8 +127,9 @@ static void describe_group(const struct lost_node *l, const struct group *g, str
         append(out, " and %zu more", g->count - 1);
     name_site(l->store, g->worst, out);
     if (g->harm == HARM_PASSED)
-        append(out, " %s away for about %s, and %s again.", is_one ? "was" : "were",
-               span_text(g->until - l->cut_at).text, is_one ? "works" : "work");
+        append(out, " %s away for %s %s, and %s again.", is_one ? "was" : "were",
+               l->is_undated ? "at least" : "about", span_text(g->until - l->cut_at).text,
+               is_one ? "works" : "work");
     else
         append(out, " %s away%s.", is_one ? "is" : "are",
                g->harm == HARM_FAILS ? " again after a new start" : "");
@@ -147,6 +149,8 @@ static void describe_groups(const struct lost_node *l, const struct omap *groups
                 continue;
             if (out->waiting == NULL && harm != HARM_PASSED)
                 out->waiting = g->worst;
+            if (harm == HARM_PASSED)
+                out->recovered_at = MAX(out->recovered_at, g->until);
             if (named++ < NAMED_MAX)
                 describe_group(l, g, &out->text);
         }
@@ -217,6 +221,20 @@ struct effects effects_describe(const struct lost_node *l)
     omap_free_records(&groups);
     omap_free_records(&judged);
     return out;
+}
+
+void effects_add_if_away(const struct lost_node *l, const struct service *service,
+                         struct effects *to)
+{
+    const struct revision *present = revision_present(service);
+    struct service_counts count;
+
+    health_count_tasks(l->store, service, &count);
+    if (count.ready > 0 || count.due == 0 || service_is_job(&service->spec) ||
+        (present != NULL && present->made_at > l->cut_at))
+        return;
+    to->waiting = service;
+    describe_group(l, &(struct group){ service, HARM_LASTS, .count = 1 }, &to->text);
 }
 
 /* --- Advice */

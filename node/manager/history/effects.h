@@ -9,6 +9,7 @@ struct lost_node {
     const struct node *node;
     wall_ns cut_at;  /* when its tasks stopped serving; 0: they have not */
     wall_ns back_at; /* 0: it is still away */
+    bool is_undated; /* it may have failed before `cut_at` */
 };
 
 enum harm {
@@ -24,8 +25,13 @@ enum harm harm_to(const struct lost_node *l, const struct service *service, wall
 struct effects {
     struct errmsg text;            /* whole sentences, each after a space; "": there is no effect */
     const struct service *waiting; /* one that does not serve now; NULL: all do */
+    wall_ns recovered_at;          /* when the last one served again */
 };
 struct effects effects_describe(const struct lost_node *l);
+
+/* Adds a service that has no serving task, unless it is a job or was changed after the loss. */
+void effects_add_if_away(const struct lost_node *l, const struct service *service,
+                         struct effects *to);
 
 /* Says whether the owner must act, and what is at risk while the node is away. */
 struct errmsg effects_advise(const struct lost_node *l, const struct effects *effects,

@@ -74,7 +74,7 @@ static void drop(struct history *h, size_t i)
     memmove(n, n + 1, (--h->notices.count - i) * sizeof(*n));
 }
 
-/* An open finding stays, or it would be told again. They are far fewer than the limit. */
+/* An open finding stays, or it would be told again. The observer keeps them to half of the limit. */
 static size_t oldest_closed(const struct history *h)
 {
     size_t i = 0;
@@ -117,6 +117,11 @@ static int insert(struct history *h, const struct notice *n)
     return 0;
 }
 
+static bool has_memo(const struct notice *n)
+{
+    return !fields_equal(&notice_memo_type, &n->memo, &(struct notice_memo){ 0 });
+}
+
 int history_merge(struct history *h, const struct notice *n)
 {
     struct notice *own = find(h, &n->id);
@@ -126,6 +131,11 @@ int history_merge(struct history *h, const struct notice *n)
     for (size_t i = own->owed.count; i-- > 0;)
         if (!notice_is_owed(n, own->owed.items[i]))
             history_delivered(h, &n->id, own->owed.items[i]);
+    /* The own copy has come through a manager that drops memos. */
+    if (n->count == own->count && !has_memo(own) && has_memo(n)) {
+        own->memo = n->memo;
+        own->change = ++h->change;
+    }
     if (n->count <= own->count)
         return 0;
     own->count = n->count;

@@ -22,17 +22,19 @@
 
 #define DETECTION_NS SECONDS(4) /* from a node's last sign of life until it is marked as down */
 #define RECOVERY_NS \
-    SECONDS(25)              /* the first notice waits this long for the services to work again */
-#define BRIEF_NS SECONDS(15) /* a shorter loss without an effect is not told */
-#define FRESH_NS MINUTES(2)  /* the effects of a loss or a return show within this time */
+    SECONDS(25)               /* the first notice waits this long for the services to work again */
+#define BRIEF_NS  SECONDS(15) /* a shorter loss without an effect is not told */
+#define PROVEN_NS SECONDS(5)  /* a service "works again" once it has served this long */
+#define FRESH_NS  MINUTES(2)  /* the effects of a loss or a return show within this time */
 
 /* The numbers are stored. */
 enum stage {
     STAGE_UNTOLD = 0,
-    STAGE_STOPPED = 1, /* the daemon is stopped, and its containers still serve */
-    STAGE_AWAY = 2,    /* the node is down, and a service does not serve */
-    STAGE_COVERED = 3, /* the node is down, and all services serve */
-    STAGE_BACK = 4,
+    STAGE_STOPPED = 1,      /* the daemon is stopped, and its containers still serve */
+    STAGE_AWAY = 2,         /* the node is down, and a service does not serve */
+    STAGE_COVERED = 3,      /* the node is down, and all services serve */
+    STAGE_BACK_IN_VAIN = 4, /* the node is back, and a service still does not serve */
+    STAGE_BACK = 5,
 };
 
 /* --- The state of a node */
@@ -72,6 +74,19 @@ static wall_ns time_of_loss(const struct step *s, const struct node *n)
     return estimate;
 }
 
+/* A node that fails again right after its return has not been back. Otherwise a node that flaps would begin one
+ * incident after another, and none would last long enough to be told. */
+static bool relapses(const struct step *s, const struct notice *last, wall_ns at)
+{
+    const struct notice *told;
+
+    if (last == NULL || last->memo.since <= 0 || last->memo.is_planned ||
+        at - STABLE_NS >= last->at)
+        return false;
+    told = history_newest(s->o->history, INCIDENT_CODE, &last->subject);
+    return told == NULL || told->memo.since != last->memo.since || told->mark < STAGE_BACK_IN_VAIN;
+}
+
 static void note_state(const struct step *s, const struct node *n)
 {
     const struct notice *last = history_newest(s->o->history, NOTICE_NODE, &n->id);
@@ -89,15 +104,17 @@ static void note_state(const struct step *s, const struct node *n)
         e.at = MAX(n->updated_at, n->status.since);
     if (e.at < s->horizon)
         return;
-    if (is_away(last)) {
+    if (is_away(last) || (e.mark != NODE_READY && relapses(s, last, e.at))) {
         e.memo = last->memo;
     } else if (is_down || is_stopped) {
         e.memo.since = n->description.stopped ? e.at : time_of_loss(s, n);
+        /* A manager that has just started cannot know how long the node has been down. */
+        e.memo.is_undated = e.at - MINUTES(1) < s->seen->started_at;
         e.memo.is_planned = is_taken_away(s->seen->store, n);
     }
     /* The containers of a stopped daemon serve until the node is marked as down. */
     if (is_down && e.memo.cut_at == 0)
-        e.memo.cut_at = is_away(last) ? e.at : e.memo.since;
+        e.memo.cut_at = is_away(last) ? e.at : MAX(e.memo.since, time_of_loss(s, n));
     errmsg_set(&e.message, 0, "node %.256s %s", node_name(n),
                is_down      ? "is down"
                : is_stopped ? "has stopped its daemon"
@@ -128,6 +145,7 @@ static struct incident incident_of(const struct step *s, const struct node *n)
     i.since = state->memo.since;
     i.changed_at = state->at;
     i.lost.cut_at = MAX(state->memo.cut_at, 0);
+    i.lost.is_undated = state->memo.is_undated;
     i.lost.back_at = is_away(state) ? 0 : state->at;
     if (told != NULL && told->memo.since == i.since) {
         i.told = (enum stage)MIN(MAX(told->mark, STAGE_UNTOLD), STAGE_BACK);
@@ -146,6 +164,8 @@ static enum stage stage_due(const struct step *s, const struct incident *i,
     const wall_ns waits_from = i->told == STAGE_UNTOLD ? i->since : i->lost.cut_at;
     const bool is_overdue = i->told <= STAGE_STOPPED && step_has_passed(s, waits_from, RECOVERY_NS);
 
+    if (all_serve && !step_has_passed(s, effects->recovered_at, PROVEN_NS))
+        return i->told;
     if (i->lost.back_at == 0) {
         /* One message is enough if the services recover quickly, so the first one waits for that. */
         if (i->told <= STAGE_STOPPED && !is_overdue &&
@@ -157,7 +177,7 @@ static enum stage stage_due(const struct step *s, const struct incident *i,
     }
     if (step_has_passed(s, i->lost.back_at, STABLE_NS) &&
         (all_serve || is_overdue || step_has_passed(s, i->lost.back_at, RECOVERY_NS)))
-        return STAGE_BACK;
+        return all_serve ? STAGE_BACK : STAGE_BACK_IN_VAIN;
     return i->told;
 }
 
@@ -185,16 +205,51 @@ static void tell(const struct step *s, const struct incident *i, enum stage stag
                        .memo.since = i->since,
                        .remedy = effects_advise(&i->lost, effects, s->seen->health) };
 
-    if (stage == STAGE_BACK)
-        errmsg_set(&e.message, 0, "%.63s is back after %s.%s", name,
+    if (stage >= STAGE_BACK_IN_VAIN)
+        errmsg_set(&e.message, 0, "%.63s is back after %s%s.%s", name,
+                   i->lost.is_undated ? "at least " : "",
                    span_text(i->lost.back_at - i->since).text, is_repeat ? "" : effects->text.text);
     else if (i->lost.cut_at == 0)
         errmsg_set(&e.message, 0,
                    "The daemon of %.63s is stopped. Its containers keep running for now.", name);
     else
         errmsg_set(&e.message, 0, "%.63s is down.%s", name,
-                   str_or(effects->text.text, " No service has lost all of its tasks."));
+                   str_or(effects->text.text, i->told == STAGE_AWAY
+                                                  ? " All services work again."
+                                                  : " No service has lost all of its tasks."));
     step_record(s, &e);
+}
+
+static bool has_more_to_tell(const struct step *s, const struct incident *i)
+{
+    if (i->since == 0 || i->is_excused || i->told == STAGE_BACK)
+        return false;
+    if (i->lost.back_at == 0)
+        return i->told == STAGE_UNTOLD ? i->changed_at >= s->horizon : i->told < STAGE_COVERED;
+    /* After that time, a service that is still away has a finding of its own, whose end is told. */
+    if (i->told == STAGE_BACK_IN_VAIN)
+        return !step_has_passed(s, i->changed_at, FRESH_NS);
+    return i->told != STAGE_UNTOLD || !step_has_passed(s, i->changed_at, PLANNED_NS);
+}
+
+/* The leader deletes old tasks, also that of the lost node, once enough of its replacements have failed. So a
+ * service without a serving task is waited for too, unless it had that problem before, or was changed since. */
+static void add_other_outage(const struct step *s, const struct incident *i,
+                             struct effects *effects)
+{
+    const struct finding_list *all = &s->seen->health->findings;
+    const char *code = enum_text(&finding_kind_names, FINDING_SERVICE_NOT_CONVERGED);
+
+    for (size_t k = 0; k < all->count && effects->waiting == NULL && i->lost.cut_at != 0; k++) {
+        const struct service *service = all->items[k].kind == FINDING_SERVICE_NOT_CONVERGED
+                                            ? store_service(s->seen->store, &all->items[k].subject)
+                                            : NULL;
+        const struct notice *n =
+            service == NULL ? NULL : history_newest(s->o->history, code, &service->id);
+
+        if (service != NULL && !(notice_is(n, NOTICE_BEGAN) && n->memo.since < i->since))
+            effects_add_if_away(&i->lost, service, effects);
+    }
 }
 
 void incidents_note(const struct step *s, const struct node *n)
@@ -205,12 +260,11 @@ void incidents_note(const struct step *s, const struct node *n)
 
     note_state(s, n);
     i = incident_of(s, n);
-    if (i.since == 0 || i.is_excused || i.told == STAGE_BACK || i.changed_at < s->horizon ||
-        (i.told == STAGE_COVERED && i.lost.back_at == 0) ||
-        (i.told == STAGE_UNTOLD && i.lost.back_at != 0 &&
-         step_has_passed(s, i.changed_at, PLANNED_NS)))
+    if (!has_more_to_tell(s, &i))
         return;
     effects = effects_describe(&i.lost);
+    if (i.told == STAGE_AWAY)
+        add_other_outage(s, &i, &effects);
     stage = stage_due(s, &i, &effects);
     if (stage > i.told && !is_harmless(&i, &effects))
         tell(s, &i, stage, &effects);
@@ -245,17 +299,20 @@ enum loss incidents_loss_of(const struct step *s, const struct id *node)
     return loss_of(s, &i);
 }
 
-enum loss incidents_any_loss(const struct step *s)
+struct losses incidents_of_all(const struct step *s)
 {
-    enum loss most = LOSS_NONE;
+    struct losses all = { LOSS_NONE, 0 };
     struct store_iter it;
 
     STORE_EACH (&it, s->seen->store, OBJECT_NODE, struct node, n) {
-        const enum loss loss = incidents_loss_of(s, &n->id);
+        const struct incident i = incident_of(s, n);
+        const enum loss loss = loss_of(s, &i);
 
-        most = MAX(most, loss);
+        all.most = MAX(all.most, loss);
+        if (loss == LOSS_OLD) /* that time has passed, so the sum cannot overflow */
+            all.explain_until = MAX(all.explain_until, MAX(i.changed_at, i.told_at) + FRESH_NS);
     }
-    return most;
+    return all;
 }
 
 enum loss incidents_loss_behind(const struct step *s, const struct service *service)
@@ -270,9 +327,9 @@ enum loss incidents_loss_behind(const struct step *s, const struct service *serv
         if (n == NULL || t->running_since == 0)
             continue;
         i = incident_of(s, n);
-        /* From STAGE_COVERED on, the incident no longer says that a service is away. */
-        if (i.since != 0 && !i.is_excused && i.told <= STAGE_AWAY && loss_of(s, &i) != LOSS_NONE &&
-            harm_to(&i.lost, service, &until) == HARM_LASTS)
+        /* In two stages, the incident says that all services work. */
+        if (i.since != 0 && !i.is_excused && i.told != STAGE_COVERED && i.told != STAGE_BACK &&
+            loss_of(s, &i) != LOSS_NONE && harm_to(&i.lost, service, &until) == HARM_LASTS)
             return loss_of(s, &i);
     }
     return LOSS_NONE;

@@ -13,6 +13,7 @@
 #include "base/hash.h"
 #include "base/text/parse.h"
 #include "base/time/time_text.h"
+#include "node/manager/control/explain/findings.h"
 #include "node/manager/history/history.h"
 #include "node/manager/history/span.h"
 
@@ -37,7 +38,7 @@ static int urgency_of(const struct notice *n)
 }
 
 /* The text has the notices in this order, so that it begins with the effect on the services. */
-enum place { PLACE_INCIDENT, PLACE_OTHER, PLACE_SYMPTOM };
+enum place { PLACE_INCIDENT, PLACE_OTHER, PLACE_REPEAT, PLACE_SYMPTOM };
 
 static enum place place_of(const struct notice *n)
 {
@@ -89,6 +90,17 @@ static void put_escaped(struct buf *out, const char *text, enum receiver_format 
     }
 }
 
+/* A text has room for few notices, so the first of each code goes before a storm of another code. */
+static enum place place_in(const struct message_content *c, size_t index)
+{
+    const struct notice *n = c->notices[index];
+
+    for (size_t i = 0; i < index && place_of(n) == PLACE_OTHER; i++)
+        if (strcmp(str_or_empty(c->notices[i]->code), str_or_empty(n->code)) == 0)
+            return PLACE_REPEAT;
+    return place_of(n);
+}
+
 static const char *line_end(enum receiver_format format)
 {
     return format == RECEIVER_MAIL ? "\r\n" : "\n";
@@ -102,7 +114,11 @@ static void put_notice(struct buf *out, const struct notice *n, enum receiver_fo
     time_format(n->at, time);
     buf_putf(out, "%.10s %.8s UTC, %s: ", time, time + strlen("2000-01-01T"), heading_of(n));
     put_escaped(out, n->message, format, limit);
-    if (notice_is(n, NOTICE_ENDED) && n->memo.since > 0 && n->at > n->memo.since)
+    /* A standalone container that has stayed dead does not fail any more, which is no all-clear. */
+    if (notice_is(n, NOTICE_ENDED) &&
+        strcmp(str_or_empty(n->code), enum_text(&finding_kind_names, FINDING_KEEPS_FAILING)) == 0)
+        buf_put_str(out, " (it has not failed again)");
+    else if (notice_is(n, NOTICE_ENDED) && n->memo.since > 0 && n->at > n->memo.since)
         buf_putf(out, " (it lasted %s)", span_text(n->at - n->memo.since).text);
     if (!str_is_empty(n->remedy)) {
         buf_putf(out, "%s  ", line_end(format));
@@ -126,7 +142,7 @@ static void put_text(struct buf *out, const struct message_content *c, enum rece
         if (place == PLACE_SYMPTOM && shown > 0)
             break;
         for (size_t i = 0; i < c->count && out->len + TAIL_LEN < limit; i++) {
-            if (place_of(c->notices[i]) != place)
+            if (place_in(c, i) != place)
                 continue;
             put_notice(out, c->notices[i], format, limit);
             shown++;

@@ -32,6 +32,7 @@ struct observation {
     size_t reported_from, reported_to; /* the range of its findings that are from `survey` */
     const struct survey *survey;       /* the nodes' last reports; NULL: none */
     struct operation_list operations;
+    wall_ns started_at; /* of this manager */
 };
 
 /* Completes the leader's observation, which has its store, times and survey. The caller owns *health and

@@ -20,6 +20,7 @@
 #include "base/collections/omap_records.h"
 #include "node/manager/control/explain/outage.h"
 #include "node/manager/control/maintenance/request.h"
+#include "node/manager/control/plan/nodes.h"
 #include "node/manager/history/step.h"
 #include "node/shared/object/volume_mirror.h"
 
@@ -85,7 +86,7 @@ struct review {
     const struct step *s;
     struct omap problems; /* "SUBJECT/CODE" -> struct problem */
     struct omap updates;  /* service's id -> its update in progress, borrowed */
-    enum loss loss;       /* the one that explains most */
+    struct losses losses;
     bool has_planned_work;
     size_t open, open_of[KIND_COUNT], left_out[KIND_COUNT];
     bool is_incomplete; /* for lack of memory */
@@ -280,7 +281,7 @@ static bool is_excused(const struct review *r, const struct problem *p)
 
     if (family == FAMILY_NODE)
         return incidents_loss_of(r->s, &p->subject) == LOSS_PLANNED;
-    if (family != FAMILY_RESERVE || r->loss >= LOSS_FRESH)
+    if (family != FAMILY_RESERVE || r->losses.most >= LOSS_FRESH)
         return false;
     return r->has_planned_work || is_catching_up(r->s->seen->store, &p->subject);
 }
@@ -295,7 +296,10 @@ static enum loss loss_behind(const struct review *r, const struct problem *p)
         return incidents_loss_of(r->s, &p->subject);
     case FAMILY_RESERVE:
         /* A problem that begins long after a loss has another cause. */
-        return r->loss == LOSS_OLD && !p->is_open ? LOSS_NONE : r->loss;
+        return r->losses.most == LOSS_OLD &&
+                       (!p->is_open || p->memo.since > r->losses.explain_until)
+                   ? LOSS_NONE
+                   : r->losses.most;
     case FAMILY_OUTAGE:
         return service == NULL ? LOSS_NONE : incidents_loss_behind(r->s, service);
     case FAMILY_OTHER:
@@ -394,7 +398,7 @@ static void note_beginning(struct review *r, const struct problem *p)
         return;
     /* The brief problems of the other families are usual whenever tasks or nodes change. */
     w->is_counted = may_recur(p) && family_of(p->finding->kind) == FAMILY_OTHER && !p->is_open &&
-                    r->loss == LOSS_NONE && !r->has_planned_work;
+                    r->losses.most == LOSS_NONE && !r->has_planned_work;
     flickers = w->is_counted && w->times >= 3;
     if (!is_due(r, p, w, &since) && !flickers)
         return;
@@ -448,15 +452,21 @@ static bool may_be_hidden(const struct review *r, const struct problem *p)
 {
     const struct observation *seen = r->s->seen;
     const struct service *service = store_service(seen->store, &p->subject);
+    const struct node *node = store_node(seen->store, &p->subject);
     const bool is_about_tasks = family_of(p->code) == FAMILY_OUTAGE ||
                                 p->code == FINDING_SERVICE_NOT_CONVERGED ||
                                 p->code == FINDING_CHANGE_FAILED;
 
     if (p->memo.is_reported)
-        return store_node(seen->store, &p->subject) != NULL &&
-               !has_answered(seen->survey, &p->subject);
+        return node != NULL && !has_answered(seen->survey, &p->subject);
+    /* These are checked only on a node that is ready. */
+    if (p->code == FINDING_DISK_FULL || p->code == FINDING_NODE_UNFIT || p->code == FINDING_NO_PATH)
+        return node != NULL && node_is_down(node);
     if (service == NULL)
         return false;
+    /* A service that is no longer restarted does not fail any more, but it does not work either. */
+    if (p->code == FINDING_KEEPS_FAILING && outage_of_service(seen->store, service).since != 0)
+        return true;
     return omap_get(&r->updates, id_slice(&p->subject)) != NULL ||
            (is_about_tasks && (outage_of_service(seen->store, service).since != 0 ||
                                crashes_may_go_on(r->s, &p->subject)));
@@ -483,6 +493,16 @@ static void note_end(const struct review *r, const struct problem *p)
 
 /* --- The review */
 
+/* The finding of an outage appears some seconds after its beginning, when nothing else may cause a step. */
+static void await_outage(const struct step *s, const struct id *subject)
+{
+    const struct service *service = store_service(s->seen->store, subject);
+
+    if (service != NULL &&
+        !step_has_passed(s, outage_of_service(s->seen->store, service).since, STABLE_NS))
+        s->o->is_waiting = true;
+}
+
 static void note_problems(struct review *r, bool of_counts)
 {
     for (const struct omap_node *n = omap_first(&r->problems); n != NULL; n = omap_next(n)) {
@@ -490,6 +510,8 @@ static void note_problems(struct review *r, bool of_counts)
 
         if ((p->code == FINDING_MANY_PROBLEMS) != of_counts)
             continue;
+        if (p->code == FINDING_SERVICE_NOT_CONVERGED && p->finding != NULL)
+            await_outage(r->s, &p->subject);
         if (p->finding == NULL && p->is_open)
             note_end(r, p);
         else if (p->finding != NULL && (!p->is_open || p->finding->severity > p->mark))
@@ -518,9 +540,12 @@ void problems_note(const struct step *s)
 {
     const struct observation *seen = s->seen;
     struct cluster_health counts = { .is_unlimited = true };
-    struct review r = { s, .loss = seen->leads ? incidents_any_loss(s) : LOSS_NONE };
+    struct review r = { .s = s };
 
-    r.has_planned_work = r.loss == LOSS_PLANNED || maintenance_in_progress(seen->store) != NULL;
+    if (seen->leads)
+        r.losses = incidents_of_all(s);
+    r.has_planned_work =
+        r.losses.most == LOSS_PLANNED || maintenance_in_progress(seen->store) != NULL;
     add_operations(&r, &seen->operations);
     add_findings(&r, &seen->health->findings, seen->reported_from, seen->reported_to);
     add_notices(&r, &s->o->history->notices);

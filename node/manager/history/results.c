@@ -6,6 +6,8 @@
 
 #include "base/hash.h"
 #include "base/unconst.h"
+#include "node/manager/control/tasks/followed.h"
+#include "node/manager/control/tasks/revisions.h"
 #include "node/manager/history/step.h"
 
 static bool is_failure(enum outcome_state state)
@@ -37,8 +39,15 @@ static bool is_recorded(const struct step *s, const struct event *e)
     return false;
 }
 
-/* Returns whether the update is a step of a deploy whose own result is sent, or may yet be. */
-static bool is_told_by_deploy(const struct step *s, const struct operation *op)
+/* Which notice tells receivers of a failure. */
+enum telling {
+    BY_ITSELF,
+    BY_OTHER,
+    UNDECIDED, /* another one is about to, but the next change may still prevent that */
+};
+
+/* An update that is a step of a deploy is told by the result of that deploy. */
+static enum telling telling_of_step(const struct step *s, const struct operation *op)
 {
     const struct service *service = store_service(s->seen->store, &op->target_id);
     const struct object *o =
@@ -51,17 +60,38 @@ static bool is_told_by_deploy(const struct step *s, const struct operation *op)
 
         if (r->made_at > op->started_at)
             continue;
-        if (r->state == OUTCOME_IN_PROGRESS ? !st->deploy.settings.detaches
-                                            : is_failure(r->state) && op->started_at <= r->ended_at)
+        if (r->state == OUTCOME_IN_PROGRESS && !st->deploy.settings.detaches)
+            return UNDECIDED;
+        if (is_failure(r->state) && op->started_at <= r->ended_at)
+            return BY_OTHER;
+    }
+    return BY_ITSELF;
+}
+
+/* A followed image that cannot be downloaded is tried again and again. Only its first failure is sent; the
+ * finding `tag_not_followed` tells that it lasts. */
+static bool is_retry(const struct step *s, const struct operation *op)
+{
+    const struct object *o = store_get(s->seen->store, OBJECT_STACK, &op->target_id);
+    const struct stack_revision *last = o == NULL ? NULL : stack_last(object_stack(o));
+    const bool follows = last != NULL && strcmp(str_or_empty(last->author), FOLLOW_AUTHOR) == 0;
+    struct store_iter it;
+
+    STORE_EACH (&it, s->seen->store, OBJECT_SERVICE, struct service, service) {
+        const struct revision *failed = revision_find(service, service->spec_version - 1);
+
+        if (service->follow == NULL || service->follow->fetch_failures <= 1)
+            continue;
+        if (follows ? strcmp(stack_of(&service->spec), op->target) == 0
+                    : id_equal(&service->id, &op->target_id) && failed != NULL &&
+                          strcmp(str_or_empty(failed->author), FOLLOW_AUTHOR) == 0)
             return true;
     }
     return false;
 }
 
-enum telling { BY_ITSELF, BY_FINDING, BY_FINDING_SOON };
-
 /* A failure that lasts is a finding too, and receivers are not to get it twice. */
-static enum telling telling_of(const struct step *s, const struct operation *op)
+static enum telling telling_of_latest(const struct step *s, const struct operation *op)
 {
     const enum finding_kind kind =
         op->kind == OPERATION_DEPLOY ? FINDING_STACK_DEPLOY : FINDING_CHANGE_FAILED;
@@ -72,9 +102,20 @@ static enum telling telling_of(const struct step *s, const struct operation *op)
         return BY_ITSELF;
     told = history_newest(s->o->history, enum_text(&finding_kind_names, (int)kind), &op->target_id);
     if (!notice_is(told, NOTICE_BEGAN))
-        return BY_FINDING_SOON;
+        return UNDECIDED;
     /* A finding that is still open from an earlier failure says nothing of this one. */
-    return told->at >= op->started_at ? BY_FINDING : BY_ITSELF;
+    return told->at >= op->started_at ? BY_OTHER : BY_ITSELF;
+}
+
+static enum telling telling_of(const struct step *s, const struct operation *op, bool is_latest)
+{
+    const enum telling telling = is_latest ? telling_of_latest(s, op) : BY_ITSELF;
+
+    if (telling != BY_ITSELF)
+        return telling;
+    if (is_latest && is_retry(s, op))
+        return BY_OTHER;
+    return op->kind == OPERATION_UPDATE ? telling_of_step(s, op) : BY_ITSELF;
 }
 
 /* Standby copies and mirrors are left out because they never end; findings report their problems.
@@ -94,14 +135,13 @@ static void note_operation(const struct step *s, const struct operation *op, boo
         op->kind == OPERATION_MIRROR || op->kind == OPERATION_TRIAL ||
         op->kind == OPERATION_KEY_ROTATION || e.at < s->horizon || is_recorded(s, &e))
         return;
-    telling = has_failed && is_latest ? telling_of(s, op) : BY_ITSELF;
-    /* The next change may end the finding before it is recorded. The failure is then sent from here. */
-    if (telling == BY_FINDING_SOON)
+    telling = has_failed ? telling_of(s, op, is_latest) : BY_OTHER;
+    if (telling == UNDECIDED)
         return;
-    if (has_failed && telling == BY_ITSELF)
-        e.audience = op->kind == OPERATION_UPDATE && is_told_by_deploy(s, op) ? TO_NOBODY : TO_ALL;
+    if (telling == BY_ITSELF)
+        e.audience = TO_ALL;
     /* The notice of a lost node names its failovers. */
-    if (op->kind == OPERATION_FAILOVER && !has_failed && incidents_any_loss(s) != LOSS_UNTOLD)
+    if (op->kind == OPERATION_FAILOVER && !has_failed && incidents_of_all(s).most != LOSS_UNTOLD)
         e.audience = TO_ALL;
     /* Successful backups and failed moves recur, and would otherwise fill the history. */
     if (op->kind == OPERATION_BACKUP && !has_failed)

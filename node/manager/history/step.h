@@ -64,7 +64,12 @@ enum loss {
     LOSS_UNTOLD,  /* the loss is about to be told */
 };
 enum loss incidents_loss_of(const struct step *s, const struct id *node);
-enum loss incidents_any_loss(const struct step *s);
+
+struct losses {
+    enum loss most;
+    wall_ns explain_until; /* a problem that began later is no effect of an old loss */
+};
+struct losses incidents_of_all(const struct step *s);
 
 /* Returns the loss that keeps the service from serving, if no task of it has started since. */
 enum loss incidents_loss_behind(const struct step *s, const struct service *service);

@@ -29,6 +29,8 @@
     X(S, 4, BOOL, ANY, is_symptom, NULL, OPTIONAL) /* another notice explains it to people */      \
     X(S, 5, BOOL, ANY, is_recurring, NULL, OPTIONAL) /* of a finding that comes and goes */        \
     X(S, 6, BOOL, ANY, is_reported, NULL, OPTIONAL)  /* of a finding that only its node knows */   \
+    X(S, 8, BOOL, ANY, is_undated, NULL,                                                           \
+      OPTIONAL) /* of a node: it may have failed before `since` */                                 \
     X(S, 7, STRUCT, crash_times, crashes, NULL, OPTIONAL) /* of tasks, or of a container */
 FIELDS_STRUCT(notice_memo, NOTICE_MEMO_FIELDS);
 

@@ -99,6 +99,17 @@ TEST(test_the_text_begins_with_the_incident_and_counts_its_symptoms)
     assert_string_equal(text_of(RECEIVER_WEBHOOK, all, 1), DATE "error: no spare manager\n" FOOTER);
 }
 
+TEST(test_a_storm_of_one_code_leaves_room_for_another)
+{
+    struct notice all[128];
+
+    for (size_t i = 0; i < ARRAY_LEN(all); i++)
+        all[i] = notice_of("warning", "a service has not converged");
+    all[127] = notice_of("warning", "backups fail");
+    all[127].code = unconst("volume_backup");
+    assert_non_null(strstr(text_of(RECEIVER_DISCORD, all, 128), "backups fail"));
+}
+
 TEST(test_an_end_says_how_long_the_problem_has_lasted)
 {
     struct notice all[] = { notice_of("note", "h2 is back."), notice_of("note", "disk") };
@@ -304,6 +315,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_text_begins_with_the_incident_and_counts_its_symptoms),
+        cmocka_unit_test(test_a_storm_of_one_code_leaves_room_for_another),
         cmocka_unit_test(test_an_end_says_how_long_the_problem_has_lasted),
         cmocka_unit_test(test_each_format_is_written_whole_or_not_at_all),
         cmocka_unit_test(test_each_format_escapes_only_its_own_markup),

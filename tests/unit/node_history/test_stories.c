@@ -2,6 +2,7 @@
 #include <fnmatch.h>
 
 #include "node/manager/control/operations/operations.h"
+#include "node/manager/control/tasks/followed.h"
 #include "node/manager/history/observer.h"
 #include "tests/unit/node_control/support_sketch.h"
 
@@ -216,7 +217,7 @@ TEST(test_a_lost_node_is_one_incident_that_begins_with_its_effect)
           { { 14, H2_FAILS WEB_MOVES WAITS(t5, s2, h1) }, { 138, DB_MOVES("+138s") } },
           .phone = "35 error: h2 is down. Service db of blog.example.com is away. / Bring h2 back, "
                    "or see `shoal service why db`. It says: service db: *\n"
-                   "138 warning: h2 is down. Service db of blog.example.com was away for about 2 "
+                   "143 warning: h2 is down. Service db of blog.example.com was away for about 2 "
                    "min, and works again. / Nothing to do now. *\n" },
         { "the database waits for its node",
           { { 14, H2_FAILS WEB_MOVES WAITS(t5, s2, h2) },
@@ -232,7 +233,7 @@ TEST(test_a_lost_node_is_one_incident_that_begins_with_its_effect)
                    "or see `shoal service why db`. It says: service db: *\n"
                    "125 error: h2 is back after 90 s. Service db of blog.example.com is away. / "
                    "See `shoal service why db`. *\n"
-                   "125 error: service db is unreachable: *\n" },
+                   "220 error: service db is unreachable: *\n" },
         { "a replica is still missing long after the node's return",
           { { 1, "t3.node_id=h1" },
             { 14, GOES_DOWN(h2, "+14s") "t2.desired_state=shutdown" WAITS(t4, s1, h1) "t4.slot=2" },
@@ -255,13 +256,51 @@ TEST(test_a_lost_node_is_one_incident_that_begins_with_its_effect)
           { { 1, "t3.node_id=h1" }, { 14, GOES_DOWN(h2, "+14s") }, { 16, RETURNS(h2, "+16s") } },
           .phone = "",
           "" },
+        { "the task of the lost node is deleted while the database is still away",
+          { { 14, H2_FAILS WEB_MOVES WAITS(t5, s2, h1) },
+            { 100, "-t3" },
+            { 300, DB_MOVES("+300s") } },
+          .phone = "35 error: h2 is down. Service db of blog.example.com is away. *\n"
+                   "300 warning: h2 is down. All services work again. *\n" },
+        { "the database serves for a moment only",
+          { { 14, H2_FAILS WEB_MOVES WAITS(t5, s2, h1) },
+            { 60, DB_MOVES("+60s") },
+            { 63, ENDS(t5, failed, "+63s") } },
+          .phone = "35 error: h2 is down. *\n68 error: service db is unreachable*\n" },
+        { "the database starts a minute after its node",
+          { { 14, H2_FAILS WEB_MOVES WAITS(t5, s2, h2) },
+            { 100, H2_RETURNS("+100s") },
+            { 160, " -t5 " STARTS(t5, s2, h2, "+160s") } },
+          .phone = "35 error: h2 is down. *\n125 error: h2 is back after 90 s. *\n"
+                   "165 note: h2 is back after 90 s. Service db of blog.example.com was away for "
+                   "about 2 min, and works again.\n" },
+        { "a node that was lost long ago explains no later problem",
+          { { 1, "t3.node_id=h1 h3.status.since=-1h" },
+            { 2, GOES_DOWN(h3, "+2s") },
+            { 400,
+              GOES_DOWN(h2, "+400s") "t2.desired_state=shutdown" WAITS(t4, s1, h1) "t4.slot=2" },
+            { 500, RETURNS(h2, "+500s") ENDS(t2, shutdown, "+500s") } },
+          .phone = "12 warning: h3 is down. *\n410 warning: h2 is down. *\n510 note: h2 is back "
+                   "*\n630 warning: service web: *\n" },
+        { "the node flaps",
+          { { 1, "t3.node_id=h1 -t2 s1.replicas=1" },
+            { 14, GOES_DOWN(h2, "+14s") },
+            { 20, RETURNS(h2, "+20s") },
+            { 26, GOES_DOWN(h2, "+26s") },
+            { 32, RETURNS(h2, "+32s") },
+            { 38, GOES_DOWN(h2, "+38s") } },
+          .phone = "38 warning: h2 is down. *\n" },
+        { "the disk of the lost node is still full",
+          { { 1, "t3.node_id=h1 -t2 s1.replicas=1 h2.disk_full" }, { 14, GOES_DOWN(h2, "+14s") } },
+          .phone = "11 error: node h2 gets no new tasks*\n24 warning: h2 is down. *\n" },
         { "the node is lost twice",
           { { 1, "t3.node_id=h1 -t2 s1.replicas=1" },
             { 14, GOES_DOWN(h2, "+14s") },
             { 60, RETURNS(h2, "+60s") },
-            { 65, GOES_DOWN(h2, "+65s") } },
+            { 80, GOES_DOWN(h2, "+80s") } },
           .phone = "24 warning: h2 is down. *\n"
-                   "75 warning: h2 is down. *\n" },
+                   "70 note: h2 is back *\n"
+                   "90 warning: h2 is down. *\n" },
         { "its daemon is stopped for 20 s",
           { { 10, "h2.stopped h2.updated_at=+10s" }, { 30, "h2.stopped= h2.updated_at=+30s" } },
           .phone = "20 warning: The daemon of h2 is stopped. Its containers keep running for now. "
@@ -326,6 +365,19 @@ TEST(test_planned_work_is_not_told_unless_it_goes_wrong)
                       DEPLOY(1, 2, rolled_back,
                              "+19s") ".reason='web: unhealthy'" DEPLOY(2, 3, done, "+20s") } },
           .phone = "20 warning: deploy of blog: rolled_back: web: unhealthy\n" },
+        { "the next deploy begins while a failed one is undone",
+          { { 20, "s1.spec_version=3 s1.revisions.1.number=2 .cause=update .outcome=rolled_back "
+                  ".reason=unhealthy "
+                  "s1.revisions.2.number=3 .cause=automatic_rollback .outcome=done "
+                  ".made_at=+15s" DEPLOY(0, 1, done, "+5s") DEPLOY(1, 2, in_progress, "") },
+            { 30, DEPLOY(1, 2, replaced, "+30s") DEPLOY(2, 3, done, "+30s") } },
+          .phone = "30 warning: update of web: rolled_back: unhealthy\n" },
+        { "a followed image still cannot be downloaded",
+          { { 20, "s1.spec_version=3 s1.revisions.1.number=2 .cause=update .outcome=rolled_back "
+                  ".author='" FOLLOW_AUTHOR "' "
+                  "s1.revisions.2.number=3 .cause=automatic_rollback .outcome=done .made_at=+15s "
+                  "s1.follow.fetch_failures=2" } },
+          .phone = "" },
         { "the next update follows a failed one at once",
           { { 20, "s1.spec_version=4 s1.revisions.1.number=2 .cause=update .outcome=rolled_back "
                   ".reason=unhealthy "
@@ -431,6 +483,19 @@ TEST(test_the_failures_of_a_change_that_was_undone_do_not_count)
     end();
 }
 
+TEST(test_a_task_from_before_a_rollback_counts_and_a_dead_service_is_not_called_over)
+{
+    begin();
+    change("s2.spec_version=3 s2.revisions.1.number=2 .cause=update .outcome=rolled_back "
+           "s2.revisions.2.number=3 .cause=rollback .outcome=done .made_at=-1m");
+    run_until(10);
+    change(ENDS(t3, failed, "+10s") ".err='killed, out of memory'");
+    run_until(2 * 3600);
+    assert_int_equal(count_lines("service db has failed: killed, out of memory"), 1);
+    assert_int_equal(count_lines("over:"), 0);
+    end();
+}
+
 /* The node's clock is an hour ahead. */
 static void report_crash(bool is_out_of_memory)
 {
@@ -478,6 +543,8 @@ int main(void)
         cmocka_unit_test(test_a_crash_loop_is_told_once_and_is_over_only_after_a_quiet_time),
         cmocka_unit_test(test_one_kill_for_lack_of_memory_is_told_but_not_two_other_failures),
         cmocka_unit_test(test_the_failures_of_a_change_that_was_undone_do_not_count),
+        cmocka_unit_test(
+            test_a_task_from_before_a_rollback_counts_and_a_dead_service_is_not_called_over),
         cmocka_unit_test(test_a_standalone_container_is_judged_like_a_service),
     };
 

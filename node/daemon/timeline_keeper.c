@@ -119,11 +119,9 @@ static void save(struct timeline_keeper *k)
     write_next(k);
 }
 
-/* A machine without a battery for its clock starts in the past, so the file's own end counts as the present. */
 static void load(struct timeline_keeper *k, const struct id *cluster)
 {
     struct timeline *t = &k->readings->cluster, stored = { 0 };
-    int64_t now = seconds_now();
     struct buf bytes;
     int rc;
 
@@ -134,10 +132,8 @@ static void load(struct timeline_keeper *k, const struct id *cluster)
     if (rc == 0)
         rc = fields_decode(&timeline_type, buf_slice(&bytes), &stored, NULL);
     buf_deinit(&bytes);
-    if (stored.frames.count > 0)
-        now = MAX(now, stored.frames.items[stored.frames.count - 1].start);
     if (rc == 0 && id_equal(&stored.cluster_id, cluster))
-        rc = timeline_merge(t, &stored, 0, now);
+        rc = timeline_restore(t, &stored, seconds_now());
     if (rc < 0 && rc != -ENOENT)
         log_warn("usage", "cannot read %s/" FILE_NAME ": %s; copying it from the other managers",
                  k->state_dir, err_text(rc));
@@ -156,7 +152,8 @@ static void load(struct timeline_keeper *k, const struct id *cluster)
 
 static void ask(struct cursor *c, const struct id *node);
 
-/* A manager whose clock differs has the same figures in other slots, where they would count twice. */
+/* A manager whose clock differs has the same figures in other slots, where they would count twice. When
+ * the clocks agree again, everything is copied anew, because a clock that was ahead has dropped figures as too old. */
 static void on_page(void *owner, const struct id *node, int err, void *answer)
 {
     struct cursor *c = owner;
@@ -170,7 +167,9 @@ static void on_page(void *owner, const struct id *node, int err, void *answer)
         bool fits = !c->question.is_for_cluster ||
                     (shift == 0 && id_equal(&page->cluster_id, &t->cluster_id));
 
-        if (fits && timeline_merge(t, page, shift, now) == 0) {
+        if (!fits) {
+            c->question.change = 0;
+        } else if (timeline_merge(t, page, shift, now) == 0) {
             bool has_advanced = page->change > c->question.change;
 
             c->question.change = page->change;

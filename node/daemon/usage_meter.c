@@ -146,6 +146,7 @@ static void record(struct usage_round *r)
     /* Managers that have asked the daemon before this one go on from its count. */
     if (m->readings.own.change == 0)
         m->readings.own.change = (uint64_t)m->round_at;
+    timeline_drop_from(&m->readings.own, now); /* they would be kept in place of new samples */
     if (r->source != 0)
         IGNORE(timeline_record(&m->readings.own, r->source, &rows, now));
     IGNORE(timeline_age(&m->readings.own, now, TIMELINE_OWN_KEPT_S));

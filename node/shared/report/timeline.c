@@ -350,6 +350,24 @@ int timeline_merge(struct timeline *t, const struct timeline *page, int64_t shif
     return rc;
 }
 
+int timeline_restore(struct timeline *t, const struct timeline *file, int64_t now)
+{
+    int rc = 0;
+
+    for (size_t i = 0; i < file->frames.count && rc == 0; i++) {
+        const struct timeline_frame *f = &file->frames.items[i];
+
+        if (is_well_formed(f, f->start))
+            rc = merge_frame(t, f, f->start, now);
+    }
+    return rc;
+}
+
+void timeline_drop_from(struct timeline *t, int64_t now)
+{
+    drop(t, (struct span){ span_of(t, now, 0).first, t->frames.count });
+}
+
 int timeline_record(struct timeline *t, uint32_t source, struct timeline_rows *rows, int64_t now)
 {
     uint64_t sources[] = { source };

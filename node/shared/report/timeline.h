@@ -85,6 +85,13 @@ NODISCARD int timeline_record(struct timeline *t, uint32_t source, struct timeli
 NODISCARD int timeline_merge(struct timeline *t, const struct timeline *page, int64_t shift,
                              int64_t now);
 
+/* The same for a manager's own file, whose frames are taken whatever their times: a machine without a battery for
+ * its clock starts in the past.  -ENOMEM */
+NODISCARD int timeline_restore(struct timeline *t, const struct timeline *file, int64_t now);
+
+/* Drops the frames of the slot of `now` and of later ones, which a node has only if its clock was set back. */
+void timeline_drop_from(struct timeline *t, int64_t now);
+
 /* By how much the times of a node's page differ from this clock: 0, or whole slots if it is over a minute. */
 int64_t timeline_shift(const struct timeline *page, int64_t now);
 

@@ -230,6 +230,40 @@ static void test_wrong_clocks_neither_hide_figures_nor_exceed_the_size(UNUSED vo
     fields_deinit(&timeline_type, &t);
 }
 
+static void test_a_file_is_read_in_full_whatever_the_clock_was_or_is(UNUSED void **state)
+{
+    static const int64_t clocks[] = { 0, START + SLOT };
+    struct timeline file = { 0 };
+
+    record(&file, 1, START + 4 * TIMELINE_KEPT_S, 5, 1, 0); /* while the clock was wrong */
+    record(&file, 1, START, 7, 2, 0);
+    for (size_t i = 0; i < ARRAY_LEN(clocks); i++) {
+        struct timeline t = { 0 };
+
+        assert_int_equal(timeline_restore(&t, &file, clocks[i]), 0);
+        expect_web(&t, 7, 1 + 2, 0);
+        fields_deinit(&timeline_type, &t);
+    }
+    fields_deinit(&timeline_type, &file);
+}
+
+static void test_a_node_whose_clock_is_set_back_goes_on_reporting(UNUSED void **state)
+{
+    struct timeline own = { 0 }, t = { 0 };
+    uint64_t asked;
+
+    for (int64_t now = START; now < START + 20 * SLOT; now += SLOT)
+        record(&own, 1, now, 5, 1, 0);
+    asked = own.change;
+    timeline_drop_from(&own, START + SLOT + 1);
+    assert_int_equal(own.frames.count, 1);
+    record(&own, 1, START + SLOT + 1, 7, 2, 0);
+    pull(&t, &own, &asked, START + SLOT + 1);
+    expect_web(&t, 7, 2, 0);
+    fields_deinit(&timeline_type, &own);
+    fields_deinit(&timeline_type, &t);
+}
+
 static void test_the_bytes_of_a_file_never_change(UNUSED void **state)
 {
     static const uint8_t golden[] = { 0x82, 2, 1,    3,    0x91, 0x86, 1,   0xce, 0x6b, 0x49, 0xd2,
@@ -257,6 +291,8 @@ int main(void)
         cmocka_unit_test(test_a_young_frame_gives_up_no_node_to_one_that_has_more),
         cmocka_unit_test(test_the_smallest_of_too_many_rows_become_one),
         cmocka_unit_test(test_wrong_clocks_neither_hide_figures_nor_exceed_the_size),
+        cmocka_unit_test(test_a_file_is_read_in_full_whatever_the_clock_was_or_is),
+        cmocka_unit_test(test_a_node_whose_clock_is_set_back_goes_on_reporting),
         cmocka_unit_test(test_the_bytes_of_a_file_never_change),
     };
 

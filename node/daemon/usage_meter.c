@@ -24,6 +24,7 @@ struct usage_round {
     struct runtime *runtime;
     struct member *member; /* only while the containers are listed */
     wall_ns previous_at;   /* of the round before; 0: none */
+    mono_ns elapsed;       /* since then */
     uint32_t source;       /* 0: the node is in no cluster */
     char hostname[TIMELINE_NAME_LEN_MAX + 1];
     struct container_reading *containers;
@@ -85,18 +86,7 @@ void usage_meter_on_container(struct usage_meter *m, struct member *member,
     }
 }
 
-/* Ticks put rounds 14 or 16 seconds apart, which would draw a steady load as a zigzag. */
-static uint64_t per_slot(const struct usage_round *r, uint64_t cpu_ms)
-{
-    const int64_t slot_ms = TIMELINE_SLOT_S * INT64_C(1000);
-    int64_t ms = (r->meter->round_at - r->previous_at) / (wall_ns)NS_PER_MS;
-
-    return llabs(ms - slot_ms) > slot_ms / 5
-               ? cpu_ms
-               : (cpu_ms * (uint64_t)slot_ms + (uint64_t)ms / 2) / (uint64_t)ms;
-}
-
-/* What it has used before this daemon's first round belongs to other slots. */
+/* A container's processor time in this slot. What it has used before the daemon's first round is left out. */
 static uint64_t cpu_ms_of(const struct usage_round *r, const struct container_reading *c)
 {
     const struct readings *last = &r->meter->readings;
@@ -105,9 +95,13 @@ static uint64_t cpu_ms_of(const struct usage_round *r, const struct container_re
         const struct container_reading *old = &last->containers[i];
 
         if (old->read_at != 0 && old->started_at == c->started_at && strcmp(old->id, c->id) == 0)
-            return per_slot(r, c->cpu_ns / NS_PER_MS - MIN(old->cpu_ns, c->cpu_ns) / NS_PER_MS);
+            return timeline_cpu_per_slot(
+                c->cpu_ns / NS_PER_MS - MIN(old->cpu_ns, c->cpu_ns) / NS_PER_MS, r->elapsed);
     }
-    return r->previous_at != 0 && c->started_at >= r->previous_at ? c->cpu_ns / NS_PER_MS : 0;
+    if (r->previous_at == 0 || c->started_at < r->previous_at)
+        return 0;
+    return timeline_cpu_per_slot(c->cpu_ns / NS_PER_MS, (mono_ns)MAX(c->read_at - c->started_at,
+                                                                     (wall_ns)USAGE_INTERVAL_NS));
 }
 
 static struct timeline_row sample(uint64_t memory_bytes, uint64_t cpu_ms)
@@ -124,9 +118,10 @@ static void record(struct usage_round *r)
     struct timeline_rows rows = m->restarts;
     uint64_t total = memory_total(), busy_ms = processors_busy_ms();
     int64_t now = m->round_at / (wall_ns)NS_PER_S;
-    struct timeline_row node =
-        sample(total - MIN(memory_available(), total),
-               m->busy_ms == 0 ? 0 : per_slot(r, busy_ms - MIN(m->busy_ms, busy_ms)));
+    struct timeline_row node = sample(
+        total - MIN(memory_available(), total),
+        m->busy_ms == 0 ? 0
+                        : timeline_cpu_per_slot(busy_ms - MIN(m->busy_ms, busy_ms), r->elapsed));
 
     m->restarts = (struct timeline_rows){ 0 };
     m->busy_ms = busy_ms;
@@ -220,13 +215,18 @@ void usage_meter_tick(struct usage_meter *m, struct runtime *runtime, struct mem
 
     if (now / slot == m->round_at / slot || m->round != NULL || (r = calloc(1, sizeof(*r))) == NULL)
         return;
-    *r = (struct usage_round){ m, runtime, member, m->round_at,
+    *r = (struct usage_round){ m,
+                               runtime,
+                               member,
+                               m->round_at,
+                               clock_mono() - m->round_mono,
                                .source = node == NULL ? 0 : timeline_source(node) };
     (void)snprintf(r->hostname, sizeof(r->hostname), "%s",
                    str_or_empty(member_description(member)->hostname));
     utf8_repair(r->hostname);
     m->round = r;
     m->round_at = now;
+    m->round_mono += r->elapsed;
     usage_expire(&m->usage, now);
     runtime_container_list(runtime, list_container, r);
     read_next(r);

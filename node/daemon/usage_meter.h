@@ -19,6 +19,7 @@ struct usage_meter {
     struct str_map started;        /* the standalone containers that have run, by their ids */
     uint32_t source;               /* of readings.own */
     wall_ns round_at;              /* of the last one */
+    mono_ns round_mono;            /* the same, by the clock that is never set */
     uint64_t busy_ms;              /* of the machine's processors, at that time */
 };
 

@@ -121,6 +121,13 @@ int timeline_rows_extend(struct timeline_rows *rows, const struct timeline_row *
     return join_row(rows, row, OTHER_TIME);
 }
 
+uint64_t timeline_cpu_per_slot(uint64_t cpu_ms, mono_ns elapsed)
+{
+    const uint64_t slot_ms = TIMELINE_SLOT_S * UINT64_C(1000), ms = elapsed / NS_PER_MS;
+
+    return ms < slot_ms - slot_ms / 5 ? cpu_ms : (MIN(cpu_ms, FIGURE_MAX) * slot_ms + ms / 2) / ms;
+}
+
 /* One processor counts as much as a GiB, and so does a restart. */
 static uint64_t importance(const struct timeline_row *r)
 {

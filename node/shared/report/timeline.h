@@ -76,6 +76,11 @@ NODISCARD int timeline_rows_extend(struct timeline_rows *rows, const struct time
 const struct timeline_row *timeline_rows_find(const struct timeline_rows *rows,
                                               const struct timeline_row *like);
 
+/* The processor time for one slot, of `cpu_ms` that were used in `elapsed`. Samples are 14 or 16 seconds apart, or
+ * minutes on a machine that has stalled, and a steady load must show as steady. A much shorter time is not scaled
+ * up, which would exaggerate a burst. */
+uint64_t timeline_cpu_per_slot(uint64_t cpu_ms, mono_ns elapsed);
+
 /* Merges one node's rows for the slot of `now`. It may fold them.  -ENOMEM, ERR_INVALID */
 NODISCARD int timeline_record(struct timeline *t, uint32_t source, struct timeline_rows *rows,
                               int64_t now);

@@ -264,6 +264,15 @@ static void test_a_node_whose_clock_is_set_back_goes_on_reporting(UNUSED void **
     fields_deinit(&timeline_type, &t);
 }
 
+static void test_processor_time_is_that_of_one_slot(UNUSED void **state)
+{
+    assert_int_equal(timeline_cpu_per_slot(14000, 14 * NS_PER_S), 15000);
+    assert_int_equal(timeline_cpu_per_slot(16000, 16 * NS_PER_S), 15000);
+    assert_int_equal(timeline_cpu_per_slot(300000, 300 * NS_PER_S), 15000); /* after a stall */
+    assert_int_equal(timeline_cpu_per_slot(2000, 2 * NS_PER_S), 2000);      /* after a start */
+    assert_int_equal(timeline_cpu_per_slot(7, 0), 7);
+}
+
 static void test_the_bytes_of_a_file_never_change(UNUSED void **state)
 {
     static const uint8_t golden[] = { 0x82, 2, 1,    3,    0x91, 0x86, 1,   0xce, 0x6b, 0x49, 0xd2,
@@ -293,6 +302,7 @@ int main(void)
         cmocka_unit_test(test_wrong_clocks_neither_hide_figures_nor_exceed_the_size),
         cmocka_unit_test(test_a_file_is_read_in_full_whatever_the_clock_was_or_is),
         cmocka_unit_test(test_a_node_whose_clock_is_set_back_goes_on_reporting),
+        cmocka_unit_test(test_processor_time_is_that_of_one_slot),
         cmocka_unit_test(test_the_bytes_of_a_file_never_change),
     };
 

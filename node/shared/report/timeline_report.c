@@ -37,7 +37,8 @@ static int visit(const struct timeline *t, struct work *w, row_visitor on_row)
         rc = fields_decode(&timeline_rows_type, bytes_slice(&f->rows), &rows, NULL);
         for (size_t k = 0; k < rows.list.count && rc == 0; k++)
             if (rows.list.items[k].kind < TIMELINE_KINDS &&
-                (q->name == NULL || strcmp(q->name, rows.list.items[k].name) == 0))
+                (q->name == NULL ||
+                 strncmp(q->name, rows.list.items[k].name, TIMELINE_NAME_LEN_MAX) == 0))
                 rc = on_row(w, f, &rows.list.items[k]);
         fields_deinit(&timeline_rows_type, &rows);
     }

@@ -16,7 +16,7 @@ static void add_row(struct timeline_rows *rows, const char *name, uint64_t kib, 
     char text[TIMELINE_NAME_LEN_MAX + 1];
     const struct timeline_row row = { TIMELINE_SERVICE, text, 0, 1, kib, kib, cpu_ms, restarts };
 
-    (void)snprintf(text, sizeof(text), "%s", name);
+    (void)snprintf(text, sizeof(text), "%.*s", TIMELINE_NAME_LEN_MAX, name);
     assert_int_equal(timeline_rows_add(rows, &row), 0);
 }
 
@@ -273,6 +273,23 @@ static void test_processor_time_is_that_of_one_slot(UNUSED void **state)
     assert_int_equal(timeline_cpu_per_slot(7, 0), 7);
 }
 
+static void test_a_long_name_finds_the_figures_under_its_beginning(UNUSED void **state)
+{
+    char name[100] = "";
+    struct timeline_rows rows = { 0 };
+    struct timeline t = { 0 };
+    struct usage_report r;
+
+    memset(name, 'n', sizeof(name) - 1);
+    add_row(&rows, name, 7, 0, 0);
+    assert_int_equal(timeline_record(&t, 1, &rows, START), 0);
+    r = report_of(&t, name, 0);
+    assert_int_equal(r.series.count, 1);
+    fields_deinit(&usage_report_type, &r);
+    fields_deinit(&timeline_rows_type, &rows);
+    fields_deinit(&timeline_type, &t);
+}
+
 static void test_the_bytes_of_a_file_never_change(UNUSED void **state)
 {
     static const uint8_t golden[] = { 0x82, 2, 1,    3,    0x91, 0x86, 1,   0xce, 0x6b, 0x49, 0xd2,
@@ -303,6 +320,7 @@ int main(void)
         cmocka_unit_test(test_a_file_is_read_in_full_whatever_the_clock_was_or_is),
         cmocka_unit_test(test_a_node_whose_clock_is_set_back_goes_on_reporting),
         cmocka_unit_test(test_processor_time_is_that_of_one_slot),
+        cmocka_unit_test(test_a_long_name_finds_the_figures_under_its_beginning),
         cmocka_unit_test(test_the_bytes_of_a_file_never_change),
     };
 

@@ -166,3 +166,22 @@ int timeline_report(const struct timeline *t, const struct timeline_query *q,
     fields_deinit(&timeline_rows_type, &w.totals);
     return rc;
 }
+
+int usage_report_write(const struct usage_report *report, struct buf *out)
+{
+    static const char end[] = "]}"; /* the list of series is the last member */
+    const struct usage_report empty = { .since = report->since, .until = report->until };
+    int rc = fields_to_json_text(&usage_report_type, &empty, FIELDS_JSON_PLAIN, out);
+
+    if (rc < 0)
+        return rc;
+    out->len -= strlen(end);
+    for (size_t i = 0; i < report->series.count && rc == 0; i++) {
+        if (i > 0)
+            buf_put_byte(out, ',');
+        rc = fields_to_json_text(&usage_series_type, &report->series.items[i], FIELDS_JSON_PLAIN,
+                                 out);
+    }
+    buf_put_str(out, end);
+    return rc < 0 ? rc : buf_error(out);
+}

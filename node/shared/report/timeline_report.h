@@ -46,4 +46,8 @@ struct timeline_query {
 NODISCARD int timeline_report(const struct timeline *t, const struct timeline_query *q,
                               struct usage_report *out);
 
+/* Appends the JSON of `report`, one series at a time: the objects of a whole week would take tens of megabytes.
+ *   -ENOMEM, ERR_TOO_LARGE */
+NODISCARD int usage_report_write(const struct usage_report *report, struct buf *out);
+
 #endif /* NODE_SHARED_REPORT_TIMELINE_REPORT_H */

@@ -290,6 +290,31 @@ static void test_a_long_name_finds_the_figures_under_its_beginning(UNUSED void *
     fields_deinit(&timeline_type, &t);
 }
 
+static void test_a_report_written_in_pieces_is_the_same_json(UNUSED void **state)
+{
+    struct timeline_rows rows = { 0 };
+    struct timeline t = { 0 };
+
+    for (unsigned count = 0; count < 3; count++) {
+        struct usage_report r = report_of(&t, NULL, 1);
+        struct buf whole, pieces;
+
+        buf_init(&whole, MIB);
+        buf_init(&pieces, MIB);
+        assert_int_equal(fields_to_json_text(&usage_report_type, &r, FIELDS_JSON_PLAIN, &whole), 0);
+        assert_int_equal(usage_report_write(&r, &pieces), 0);
+        assert_int_equal(pieces.len, whole.len);
+        assert_memory_equal(pieces.ptr, whole.ptr, whole.len);
+        buf_deinit(&whole);
+        buf_deinit(&pieces);
+        fields_deinit(&usage_report_type, &r);
+        add_row(&rows, count == 0 ? "web" : "db", 7, 1, 0);
+        assert_int_equal(timeline_record(&t, 1, &rows, START + count * SLOT), 0);
+    }
+    fields_deinit(&timeline_rows_type, &rows);
+    fields_deinit(&timeline_type, &t);
+}
+
 static void test_the_bytes_of_a_file_never_change(UNUSED void **state)
 {
     static const uint8_t golden[] = { 0x82, 2, 1,    3,    0x91, 0x86, 1,   0xce, 0x6b, 0x49, 0xd2,
@@ -321,6 +346,7 @@ int main(void)
         cmocka_unit_test(test_a_node_whose_clock_is_set_back_goes_on_reporting),
         cmocka_unit_test(test_processor_time_is_that_of_one_slot),
         cmocka_unit_test(test_a_long_name_finds_the_figures_under_its_beginning),
+        cmocka_unit_test(test_a_report_written_in_pieces_is_the_same_json),
         cmocka_unit_test(test_the_bytes_of_a_file_never_change),
     };
 

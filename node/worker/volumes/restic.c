@@ -228,7 +228,7 @@ static int await(struct run *run, pid_t pid, int *status)
         run->was_stopped =
             run->is_look && restic_output_is_hopeless(&run->errors, uv_hrtime() - began);
         if (!run->was_stopped && uv_hrtime() >= run->tell_at)
-            tell(run, run->errors.retry);
+            tell(run, restic_output_complaint(&run->errors, uv_hrtime()));
     }
     fd_close(pidfd);
     (void)kill(pid, has_room ? SIGINT : SIGKILL); /* not yet reaped */

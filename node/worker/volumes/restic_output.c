@@ -64,6 +64,7 @@ static void end_line(struct restic_output *o)
         o->retry[0] = '\0';
         append(o->retry, retry + 2);
         o->retry_cause = cause_of(retry);
+        o->is_retry_new = true;
     } else if (strstr(line, " operation successful after ") != NULL) {
         o->retry[0] = '\0';
         o->retry_cause = RESTIC_OTHER;
@@ -81,6 +82,14 @@ void restic_output_add(struct restic_output *o, struct slice bytes)
             end_line(o);
         else if (o->line_len + 1 < sizeof(o->line) && bytes.ptr[i] != '\0')
             o->line[o->line_len++] = (char)bytes.ptr[i];
+}
+
+const char *restic_output_complaint(struct restic_output *o, mono_ns now)
+{
+    if (o->is_retry_new)
+        o->retried_at = now;
+    o->is_retry_new = false;
+    return now - o->retried_at < RESTIC_COMPLAINT_NS ? o->retry : "";
 }
 
 bool restic_output_is_hopeless(const struct restic_output *o, mono_ns elapsed)

@@ -11,8 +11,9 @@
 #include "base/units.h"
 
 #define RESTIC_WORDS_LEN       400
-#define RESTIC_LOOK_NS         (90 * NS_PER_S) /* for the first look at a repository */
-#define RESTIC_LOOK_FAILING_NS (20 * NS_PER_S) /* the same, if restic reports errors */
+#define RESTIC_LOOK_NS         (90 * NS_PER_S)  /* for the first look at a repository */
+#define RESTIC_LOOK_FAILING_NS (20 * NS_PER_S)  /* the same, if restic reports errors */
+#define RESTIC_COMPLAINT_NS    (180 * NS_PER_S) /* twice its longest pause between two tries */
 
 enum restic_cause {
     RESTIC_OTHER,
@@ -27,14 +28,19 @@ enum restic_cause {
 /* Starts zeroed. The texts are printable ASCII. */
 struct restic_output {
     char words[RESTIC_WORDS_LEN + 1]; /* the first of its lines that are about no retry */
-    char retry[RESTIC_WORDS_LEN +
-               1]; /* why it tries again; "": it does not, or has succeeded since */
+    char retry[RESTIC_WORDS_LEN + 1]; /* why it tries again, or "" */
+    bool is_retry_new;                /* since restic_output_complaint() */
+    mono_ns retried_at;
     enum restic_cause cause, retry_cause;
     char line[2048]; /* that has not ended yet */
     size_t line_len;
 };
 
 void restic_output_add(struct restic_output *o, struct slice bytes);
+
+/* Why restic tries again, or "". Call it after adding bytes. restic 0.14 does not say that a retry has succeeded, so
+ * a reason also ends when it is not repeated. Borrows from `o`. */
+const char *restic_output_complaint(struct restic_output *o, mono_ns now);
 
 /* Whether to end a first look that has taken `elapsed`. */
 bool restic_output_is_hopeless(const struct restic_output *o, mono_ns elapsed);

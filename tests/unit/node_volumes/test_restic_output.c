@@ -99,12 +99,27 @@ TEST(test_a_first_look_ends_at_a_refusal_and_outlasts_a_short_fault)
     }
 }
 
+TEST(test_a_complaint_ends_when_restic_no_longer_repeats_it)
+{
+    const mono_ns start = 1000 * NS_PER_S, again = start + RESTIC_COMPLAINT_NS - 1;
+    struct restic_output o = { 0 };
+
+    assert_string_equal(restic_output_complaint(&o, start), "");
+    add_bytewise(&o, RETRY CLOSED "\n");
+    assert_string_equal(restic_output_complaint(&o, start), CLOSED);
+    add_bytewise(&o, RETRY CLOSED "\n");
+    assert_string_equal(restic_output_complaint(&o, again), CLOSED);
+    assert_string_equal(restic_output_complaint(&o, again + RESTIC_COMPLAINT_NS - 1), CLOSED);
+    assert_string_equal(restic_output_complaint(&o, again + RESTIC_COMPLAINT_NS), "");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_failure_has_the_same_cause_in_each_version),
         cmocka_unit_test(test_many_retries_do_not_hide_the_last_error),
         cmocka_unit_test(test_a_first_look_ends_at_a_refusal_and_outlasts_a_short_fault),
+        cmocka_unit_test(test_a_complaint_ends_when_restic_no_longer_repeats_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

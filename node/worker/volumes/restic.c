@@ -131,6 +131,18 @@ static void add_proxies(const char *variables[PROCESS_VARIABLES_MAX + 1], size_t
                 variables[count++] = *each;
 }
 
+/* A proxy that does not lead to a server on the LAN answers in its place, and that reads like the server's refusal.
+ * Its address is left out, because it may contain a password. */
+static const char *proxy_advice(const struct restic *r)
+{
+    bool is_tls = strncmp(r->repository.text, "s3:https:", strlen("s3:https:")) == 0;
+
+    if (r->kind != REPOSITORY_S3 || (str_is_empty(getenv(is_tls ? "https_proxy" : "http_proxy")) &&
+                                     str_is_empty(getenv(is_tls ? "HTTPS_PROXY" : "HTTP_PROXY"))))
+        return "";
+    return " (through the daemon's proxy, unless no_proxy names its server)";
+}
+
 /* At SIGINT restic removes its lock; setpriv has it sent when the daemon dies. A restore has no lock, and
  * may be stopped then. */
 static int spawn(const struct restic *r, const char *const *args, bool restores, int output_fd,
@@ -245,6 +257,7 @@ static int await(struct run *run, pid_t pid, int *status)
 static int explain(struct run *run, int status)
 {
     const char *repository = run->restic->repository.text, *words;
+    const char *proxy = run->is_look ? proxy_advice(run->restic) : "";
     int code = !run->was_stopped && WIFEXITED(status) ? WEXITSTATUS(status) : -1;
     struct errmsg *f = &run->restic->job->errmsg;
     enum restic_cause cause;
@@ -270,8 +283,8 @@ static int explain(struct run *run, int status)
     case RESTIC_REFUSED:
         return errmsg_set(
             f, ERR_FORBIDDEN,
-            "repository %.150s has refused the request; check its address and credentials: %s",
-            repository, words);
+            "repository %.150s%s has refused the request; check its address and credentials: %s",
+            repository, proxy, words);
     case RESTIC_NO_SPACE:
         return errmsg_set(f, -ENOSPC, "no space left; make room for repository %.150s: %s",
                           repository, words);
@@ -280,14 +293,14 @@ static int explain(struct run *run, int status)
                           "repository %.150s is locked by another restic; try again later: %s",
                           repository, words);
     case RESTIC_NO_REPOSITORY:
-        return errmsg_set(f, ERR_NOT_FOUND, "repository %.150s: %s", repository, words);
+        return errmsg_set(f, ERR_NOT_FOUND, "repository %.150s%s: %s", repository, proxy, words);
     case RESTIC_OTHER:
         break;
     }
     if (run->was_stopped)
-        return errmsg_set(f, -ETIMEDOUT, "repository %.150s cannot be reached: %s", repository,
-                          str_or(words, "its server does not answer"));
-    return errmsg_set(f, -EIO, "repository %.150s: %s", repository,
+        return errmsg_set(f, -ETIMEDOUT, "repository %.150s%s cannot be reached: %s", repository,
+                          proxy, str_or(words, "its server does not answer"));
+    return errmsg_set(f, -EIO, "repository %.150s%s: %s", repository, proxy,
                       str_or(words, "restic was killed"));
 }
 

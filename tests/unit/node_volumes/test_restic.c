@@ -1,0 +1,62 @@
+/* What a user is told when restic fails. A script stands in for it. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/err.h"
+#include "base/sys/file.h"
+#include "node/worker/volumes/restic.h"
+#include "tests/support/unit.h"
+
+static bool names_the_proxy(const char *dir, const char *repository)
+{
+    static const char keys[] = "[default]\naws_access_key_id=a\naws_secret_access_key=b\n";
+    struct path place = path_of("%s", repository);
+    char none[] = "";
+    struct backup_settings settings = { .repository = place.text, .host_key = none };
+    struct background_job job = { 0 };
+    struct restic r;
+
+    assert_int_equal(
+        restic_open(&r, &job, &settings, "data", dir, slice_of_str("word"), slice_of_str(keys)), 0);
+    assert_int_equal(restic_reach(&r), ERR_FORBIDDEN);
+    restic_close(&r);
+    assert_null(strstr(job.errmsg.text, "hunter22"));
+    return strstr(job.errmsg.text, "no_proxy") != NULL;
+}
+
+TEST(test_a_failure_of_s3_names_the_proxy_that_may_have_caused_it)
+{
+    char dir[] = "/tmp/shoal-restic.XXXXXX";
+    struct path script;
+    FILE *f;
+
+    assert_non_null(mkdtemp(dir));
+    script = path_of("%s/restic", dir);
+    f = fopen(script.text, "we");
+    assert_non_null(f);
+    assert_true(fputs("#!/bin/sh\necho 'Fatal: Stat: Access Denied.' >&2\nexit 1\n", f) >= 0);
+    assert_int_equal(fclose(f), 0);
+    assert_int_equal(chmod(script.text, 0700), 0);
+    assert_int_equal(clearenv(), 0);
+    assert_int_equal(setenv("PATH", path_of("%s:/usr/bin:/bin", dir).text, 1), 0);
+
+    assert_false(names_the_proxy(dir, "s3:https://store.invalid/b"));
+    assert_int_equal(setenv("https_proxy", "http://me:hunter22@proxy.invalid", 1), 0);
+    assert_true(names_the_proxy(dir, "s3:https://store.invalid/b"));
+    assert_false(names_the_proxy(dir, "s3:http://store.invalid/b"));
+    assert_false(names_the_proxy(dir, "sftp://me@store.invalid//b"));
+    assert_int_equal(unlink(script.text), 0);
+    assert_int_equal(rmdir(dir), 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_failure_of_s3_names_the_proxy_that_may_have_caused_it),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

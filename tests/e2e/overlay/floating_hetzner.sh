@@ -18,7 +18,7 @@ done
 DAEMON_OPTIONS+=(--address-hook "$WORK/hook" --address-hook-timeout 18s)
 cluster_up 3
 cluster_join 1
-host client python3 robot.py "$(address 100)" 9 </dev/null >"$WORK/robot" 2>"$WORK/robot.log" &
+host client python3 robot.py "$(address 100)" 9 "$WORK/limited" </dev/null >"$WORK/robot" 2>"$WORK/robot.log" &
 expect_within 30 grep -q listening "$WORK/robot"
 changes() { sed -n 's/^changing .*\.//p' "$WORK/robot"; }
 has_changes() { [ "$(changes | wc -l)" = "$1" ]; }
@@ -27,7 +27,8 @@ expect_exit 0 shoal 1 address create --hook front $A
 expect_match "held by h$(changes)\$"
 first=$(changes)
 
-say "-- the next holder fails during its change, and the third meets the lock"
+say "-- the next holder fails during its change, and the third meets the lock; neither may query any more"
+touch "$WORK/limited"
 expect_exit 0 shoal 1 node update --availability drain "h$first"
 expect_within 30 has_changes 2
 second=$(changes | tail -n 1)

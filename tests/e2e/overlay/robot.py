@@ -1,9 +1,10 @@
-"""Stands in for the failover addresses of Hetzner's Robot: robot.py ADDRESS SECONDS.
+"""Stands in for the failover addresses of Hetzner's Robot: robot.py ADDRESS SECONDS FILE.
 
 A change takes SECONDS, is made also if its caller has gone, and locks the address meanwhile. Each change and each
-refusal is printed."""
+refusal is printed. While FILE exists, the rate limit of queries is exceeded."""
 import base64
 import json
+import os
 import sys
 import threading
 import time
@@ -32,9 +33,16 @@ class Robot(BaseHTTPRequestHandler):
         self.refuse(401, "UNAUTHORIZED")
         return False
 
+    def describe(self):
+        self.answer(200, {"failover": {"ip": self.path.split("/")[-1], **failover}})
+
     def do_GET(self):
-        if self.has_login():
-            self.answer(200, {"failover": {"ip": self.path.split("/")[-1], **failover}})
+        if not self.has_login():
+            return
+        if os.path.exists(sys.argv[3]):
+            self.refuse(403, "RATE_LIMIT_EXCEEDED")
+        else:
+            self.describe()
 
     def do_POST(self):
         wanted = parse_qs(self.rfile.read(int(self.headers["Content-Length"])).decode())["active_server_ip"][0]
@@ -50,7 +58,7 @@ class Robot(BaseHTTPRequestHandler):
             failover["active_server_ip"] = wanted
             print("routed", wanted, flush=True)
             lock.release()
-            self.do_GET()
+            self.describe()
 
     def log_message(self, *_):
         pass

@@ -17,8 +17,8 @@ static void note_result(struct address_hook *h, enum outside_kind result, mono_n
                         const char *address, const char *error, mono_ns now)
 {
     hook_schedule_end(&h->schedule, result, limit, now);
-    if (result !=
-        OUTSIDE_DONE) /* the output may contain an API token, so it goes only to this node's log */
+    /* The output may contain an API token, so it goes only to this node's log. */
+    if (result != OUTSIDE_DONE)
         log_warn("floating", "the hook for %s has failed: %s", address, error);
 }
 

@@ -220,7 +220,8 @@ shoal_library(runtime_image DIR runtime/image USES base base_sys base_web runtim
 shoal_library(runtime_dockerfile DIR runtime/dockerfile PURE USES base runtime_spec)
 shoal_library(runtime_serve DIR runtime/serve USES base base_sys runtime_spec runtime_host runtime_image
   LIBS PkgConfig::MHD crypt PURE_FILES logins.c route.c)
-shoal_library(runtime_volume DIR runtime/volume USES base base_sys runtime_spec runtime_host)
+shoal_library(runtime_volume DIR runtime/volume USES base base_sys runtime_spec runtime_host
+  PURE_FILES volume_way.c)
 shoal_library(runtime_log DIR runtime/log USES base base_sys runtime_host)
 shoal_library(runtime_copy DIR runtime/copy USES base base_sys runtime_spec runtime_host
   LIBS PkgConfig::ARCHIVE)

@@ -82,6 +82,7 @@ static int attach_volume(struct container *c, const struct container_mount *m, c
         wish.labels = &m->labels;
         wish.options = &m->driver_options;
         wish.must_exist = m->must_exist;
+        wish.accepts_others = volume_user_of(m->source, &c->record.spec, m).options != NULL;
     }
     rc = volume_ensure(&c->rt->volumes, &wish, name, f);
     if (rc == 0)

@@ -17,18 +17,20 @@ static void adopt_volume_refs(struct container *c, bool running)
 
     for (size_t i = 0; i < spec->mounts.count; i++) {
         const struct container_mount *m = &spec->mounts.items[i];
+        const struct volume_user user = volume_user_of(m->source, spec, m);
 
         if (m->kind != CONTAINER_MOUNT_VOLUME || str_is_empty(m->source))
             continue;
         IGNORE(volume_ref(&c->rt->volumes, m->source,
                           &ignored)); /* if it is lost, a start reports it */
         if (running)
-            volume_adopt_use(&c->rt->volumes, m->source);
+            volume_adopt_use(&c->rt->volumes, &user);
     }
     for (size_t i = 0; i < c->record.volumes.count; i++) {
         IGNORE(volume_ref(&c->rt->volumes, c->record.volumes.items[i].value, &ignored));
         if (running)
-            volume_adopt_use(&c->rt->volumes, c->record.volumes.items[i].value);
+            volume_adopt_use(&c->rt->volumes,
+                             &(struct volume_user){ .name = c->record.volumes.items[i].value });
     }
 }
 

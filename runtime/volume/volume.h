@@ -4,6 +4,9 @@
  *     _data/   what is mounted
  *     meta     labels, options, when created
  *
+ * A task gets the options of its own spec (volume_way.h). If the volume keeps others, the task's share is
+ * mounted in STATE/shares/.
+ *
  * A container refers to its volumes from its creation to its removal, and a volume that is
  * referred to is not removed. Volumes with options of mount(8) are mounted while a container
  * that uses them runs. Any thread. Creating, mounting, filling and removing one volume do not
@@ -25,11 +28,12 @@
     X(S, 1, MAP_STR, COUNT(VOLUME_LABELS_MAX), labels, "Labels", OPTIONAL) \
     X(S, 2, MAP_STR, COUNT(128), options, "Options", OPTIONAL)             \
     X(S, 3, TIME, ANY, created, "CreatedAt", OPTIONAL)                     \
-    X(S, 4, BOOL, ANY, anonymous, "Anonymous", OPTIONAL)
+    X(S, 4, BOOL, ANY, anonymous, "Anonymous", OPTIONAL)                   \
+    X(S, 5, BOOL, ANY, follows_specs, NULL, OPTIONAL) /* see volume_way.h */
 FIELDS_STRUCT(volume_meta, VOLUME_META_FIELDS);
 
 struct volume_store {
-    struct path dir;
+    struct path dir, shares_dir;
     uv_mutex_t mutex;    /* never held during I/O */
     uv_cond_t changed;   /* a volume has become idle, or is gone */
     struct omap volumes; /* name -> struct volume; guarded by the mutex */
@@ -44,6 +48,7 @@ struct volume_wish {
     const struct str_map *labels, *options; /* may be NULL; used when it is created */
     wall_ns now;
     bool must_exist;
+    bool accepts_others;      /* the volume may have other options than these */
     struct str_list *created; /* may be NULL; gets the name if the volume is new */
 };
 /* Creates it unless it is there.  ERR_CONFLICT: it is there with other options;
@@ -55,13 +60,23 @@ NODISCARD int volume_ensure(struct volume_store *store, const struct volume_wish
 NODISCARD int volume_ref(struct volume_store *store, const char *name, struct errmsg *f);
 void volume_unref(struct volume_store *store, const char *name);
 
+/* What a container asks of a volume. All is borrowed for the call. */
+struct volume_user {
+    const char *name;
+    const struct str_map *options,
+        *labels; /* of a task's mount; NULL: it takes the volume as it is */
+};
+/* `m` is NULL for a VOLUME of the image. */
+struct volume_user volume_user_of(const char *name, const struct container_spec *spec,
+                                  const struct container_mount *m);
+
 /* Mounted when it has options, and filled from the directory `image_fd` when it is empty and
  * image_fd is not -1; so is its directory `subpath` (may be NULL).  *out is the volume's directory. Unuse once per use. */
-NODISCARD int volume_use(struct volume_store *store, const char *name, int image_fd,
+NODISCARD int volume_use(struct volume_store *store, const struct volume_user *user, int image_fd,
                          const char *subpath, struct path *out, struct errmsg *f);
-void volume_unuse(struct volume_store *store, const char *name);
+void volume_unuse(struct volume_store *store, const struct volume_user *user);
 /* A running container that was found uses it already. */
-void volume_adopt_use(struct volume_store *store, const char *name);
+void volume_adopt_use(struct volume_store *store, const struct volume_user *user);
 
 /*   ERR_NOT_FOUND, ERR_IN_USE */
 NODISCARD int volume_remove(struct volume_store *store, const char *name, struct errmsg *f);

@@ -144,9 +144,10 @@ static int use_volume(struct container *c, const char *name, const struct contai
 {
     int root = m != NULL && m->no_copy ? -1 : open_root(c);
     int image_fd = root < 0 ? -1 : file_open_in_root(root, target, O_RDONLY | O_DIRECTORY, 0);
+    const struct volume_user user = volume_user_of(name, &c->record.spec, m);
     int rc;
 
-    rc = volume_use(&c->rt->volumes, name, image_fd < 0 ? -1 : image_fd,
+    rc = volume_use(&c->rt->volumes, &user, image_fd < 0 ? -1 : image_fd,
                     m == NULL ? NULL : m->subpath, out, f);
     fd_close(image_fd);
     fd_close(root);
@@ -154,7 +155,7 @@ static int use_volume(struct container *c, const char *name, const struct contai
         return rc;
     rc = mount_subpath(c, m, out, f);
     if (rc < 0)
-        volume_unuse(&c->rt->volumes, name);
+        volume_unuse(&c->rt->volumes, &user);
     return rc;
 }
 
@@ -221,16 +222,17 @@ void bundle_unuse_volumes(const struct container *c, size_t mount_count, size_t 
 
     for (size_t i = 0; i < spec->mounts.count && i < mount_count; i++) {
         const struct container_mount *m = &spec->mounts.items[i];
+        const struct volume_user user = volume_user_of(
+            !str_is_empty(m->source) ? m->source : str_map_get(&c->record.volumes, m->target), spec,
+            m);
 
-        if (m->kind != CONTAINER_MOUNT_VOLUME)
-            continue;
-        volume_unuse(&c->rt->volumes, !str_is_empty(m->source)
-                                          ? m->source
-                                          : str_map_get(&c->record.volumes, m->target));
+        if (m->kind == CONTAINER_MOUNT_VOLUME)
+            volume_unuse(&c->rt->volumes, &user);
     }
     for (size_t i = 0; i < c->record.volumes.count && seen < image_count; i++) {
         if (!launch_is_mounted_over(spec, c->record.volumes.items[i].key)) {
-            volume_unuse(&c->rt->volumes, c->record.volumes.items[i].value);
+            volume_unuse(&c->rt->volumes,
+                         &(struct volume_user){ .name = c->record.volumes.items[i].value });
             seen++;
         }
     }

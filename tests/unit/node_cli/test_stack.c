@@ -362,6 +362,34 @@ TEST(test_a_diff_has_only_what_changes_the_meaning)
     assert_false(stack_is_same_tag("web", "web:1"));
 }
 
+TEST(test_a_change_between_local_data_and_a_share_is_named)
+{
+#define STACK_WITH(options)                                                          \
+    "{'services':{'s':{'TaskTemplate':{'ContainerSpec':{'Mounts':[{'Type':'volume'," \
+    "'Source':'v','VolumeOptions':{" options "}}]}}}}}"
+    static const char local[] = STACK_WITH("'Labels':{'com.docker.stack.namespace':'a'}"),
+                      share[] = STACK_WITH("'DriverConfig':{'Options':{'device':'/a'}}"),
+                      moved[] = STACK_WITH("'DriverConfig':{'Options':{'device':'/b'}}"),
+                      external[] = STACK_WITH("");
+    static const char *const rows[][3] = {
+        { local, share, "volume v changes from local data to a share" },
+        { share, local, "volume v changes from a share to local data" },
+        { share, moved, NULL },
+        { share, external, NULL },
+        { local, local, NULL },
+        { "{}", share, NULL },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        json_auto_t *a = parse(rows[i][0]), *b = parse(rows[i][1]);
+        json_auto_t *warnings = stack_diff_shares(a, b);
+
+        assert_int_equal(json_array_size(warnings), rows[i][2] != NULL);
+        if (rows[i][2] != NULL)
+            assert_non_null(strstr(json_string_value(json_array_get(warnings, 0)), rows[i][2]));
+    }
+}
+
 TEST(test_a_deploy_waits_only_for_what_can_still_happen)
 {
     static const struct {
@@ -470,6 +498,7 @@ int main(void)
         cmocka_unit_test(test_aliases_cannot_exhaust_memory),
         cmocka_unit_test(test_a_service_in_the_network_of_another_is_its_sidecar),
         cmocka_unit_test(test_a_diff_has_only_what_changes_the_meaning),
+        cmocka_unit_test(test_a_change_between_local_data_and_a_share_is_named),
         cmocka_unit_test(test_a_deploy_waits_only_for_what_can_still_happen),
         cmocka_unit_test(test_a_login_is_sent_only_for_its_own_registry),
         cmocka_unit_test(test_files_mean_what_they_mean_to_compose),

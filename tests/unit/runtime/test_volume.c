@@ -9,6 +9,7 @@
 
 #include "base/err.h"
 #include "runtime/volume/retired.h"
+#include "runtime/volume/volume_way.h"
 #include "support_group.h"
 #include "tests/support/unit.h"
 
@@ -117,6 +118,45 @@ TEST(test_a_volume_is_filled_wholly_or_not_at_all)
     fields_deinit(&container_spec_type, &spec);
 }
 
+TEST(test_a_task_gets_the_options_of_its_spec_and_local_data_is_never_covered)
+{
+    const struct {
+        const char *why;
+        struct volume_case c;
+        enum volume_way way;
+    } cases[] = {
+#define OWN_SHARE .is_share = true, .is_own = true, .follows_specs = true
+        { "the same share",
+          { OWN_SHARE, .wants_share = true, .has_same_options = true },
+          VOLUME_AS_STORED },
+        { "a share has moved", { OWN_SHARE, .wants_share = true }, VOLUME_REDEFINED },
+        { "an older task still runs",
+          { OWN_SHARE, .wants_share = true, .is_in_use = true },
+          VOLUME_BESIDE },
+        { "a newer one runs already",
+          { OWN_SHARE, .wants_share = true, .is_mounted_beside = true },
+          VOLUME_BESIDE },
+        { "another's share is not changed",
+          { .is_share = true, .wants_share = true },
+          VOLUME_BESIDE },
+        { "local data is not covered", { .is_own = true, .wants_share = true }, VOLUME_BESIDE },
+        { "the options have left the file", { OWN_SHARE, .is_in_use = true }, VOLUME_REDEFINED },
+        { "a container needs that share",
+          { OWN_SHARE, .is_used_as_stored = true },
+          VOLUME_REFUSED },
+        { "they left it before the upgrade",
+          { .is_share = true, .is_own = true },
+          VOLUME_AS_STORED },
+        { "an external share", { .is_share = true, .follows_specs = true }, VOLUME_AS_STORED },
+        { "local data", { .is_own = true, .follows_specs = true }, VOLUME_AS_STORED },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        print_message("  %s\n", cases[i].why);
+        assert_int_equal(volume_way_of(&cases[i].c), cases[i].way);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -124,6 +164,7 @@ int main(void)
         cmocka_unit_test(test_a_volume_that_must_exist_is_not_created),
         cmocka_unit_test(test_a_volume_that_a_move_has_emptied_counts_as_absent),
         cmocka_unit_test(test_a_volume_is_filled_wholly_or_not_at_all),
+        cmocka_unit_test(test_a_task_gets_the_options_of_its_spec_and_local_data_is_never_covered),
     };
 
     return cmocka_run_group_tests(tests, group_set_up, group_tear_down);

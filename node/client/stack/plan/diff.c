@@ -157,3 +157,53 @@ bool stack_is_same_tag(const char *a, const char *b)
 {
     return slice_equal(short_reference(a), short_reference(b));
 }
+
+/* --- Volumes */
+
+/* A mount that has neither options nor a stack's label takes a volume as it is, as for an external one. */
+static void add_volumes(json_t *kinds, const json_t *task)
+{
+    EACH_ITEM (m, at(task, "ContainerSpec.Mounts")) {
+        const char *name = text_at(m.value, "Source");
+        bool is_share = json_object_size(at(m.value, "VolumeOptions.DriverConfig.Options")) > 0;
+
+        if (*name != '\0' && text_is(m.value, "Type", "volume") &&
+            (is_share || json_object_get(at(m.value, "VolumeOptions.Labels"), STACK_LABEL) != NULL))
+            (void)json_object_set_new(kinds, name, json_boolean(is_share));
+    }
+}
+
+/* Returns owned: for the name of each volume that the stack defines, whether it is a share. */
+static json_t *volumes_of(const json_t *stack)
+{
+    json_t *kinds = json_object();
+
+    EACH_FIELD (s, at(stack, "services")) {
+        json_auto_t *sidecars = stack_get_sidecars(s.value);
+
+        add_volumes(kinds, at(s.value, "TaskTemplate"));
+        EACH_ITEM (sidecar, sidecars)
+            add_volumes(kinds, sidecar.value);
+    }
+    return kinds;
+}
+
+json_t *stack_diff_shares(const json_t *before, const json_t *after)
+{
+    json_auto_t *held = volumes_of(before), *wanted = volumes_of(after);
+    json_t *warnings = json_array();
+
+    EACH_FIELD (v, wanted) {
+        const json_t *was_share = json_object_get(held, v.key);
+
+        if (was_share == NULL || json_equal(was_share, v.value))
+            continue;
+        (void)json_array_append_new(
+            warnings,
+            json_sprintf("volume %s changes from %s; nothing is copied or deleted", v.key,
+                         json_is_true(was_share)
+                             ? "a share to local data, so new tasks will not see the share's files"
+                             : "local data to a share, so new tasks will not see the local files"));
+    }
+    return warnings;
+}

@@ -8,6 +8,10 @@
  * Defaults, IDs and the order of lists that are sets do not count. */
 json_t *stack_diff_service(const json_t *before, const json_t *after);
 
+/* An owned array of warnings, one for each volume that is local data in one of two stacks and a share in the
+ * other. */
+json_t *stack_diff_shares(const json_t *before, const json_t *after);
+
 /* Whether two references have the same repository and tag: "web" and "docker.io/library/web:latest@..". */
 bool stack_is_same_tag(const char *a, const char *b);
 

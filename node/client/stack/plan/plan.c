@@ -291,6 +291,14 @@ static bool plan_service(struct stack_api *api, struct stack_plan *plan, const c
     return true;
 }
 
+static void warn_of_shares(const struct stack_plan *plan)
+{
+    json_auto_t *warnings = stack_diff_shares(plan->current, plan->wanted);
+
+    EACH_ITEM (warning, warnings)
+        (void)stack_report("warning: %s", text_at(warning.value, ""));
+}
+
 bool stack_plan_make(struct stack_api *api, struct stack_plan *plan)
 {
     bool is_good;
@@ -315,6 +323,7 @@ bool stack_plan_make(struct stack_api *api, struct stack_plan *plan)
                 "warning: service %s is not in the files and keeps running; --prune removes it",
                 s.key);
     }
+    warn_of_shares(plan);
     return is_good && check_references(api, plan);
 }
 

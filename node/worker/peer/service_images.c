@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/err.h"
 #include "base/hash.h"
+#include "base/text/cluster_registry.h"
 #include "base/text/reference.h"
 #include "node/worker/peer/requests.h"
 
@@ -73,6 +74,25 @@ bool service_images_have(const struct service_images *set, const struct image_in
         if (has(set, strchr(*name, '@') + 1))
             return true;
     return has(set, image->id) || has(set, image->manifest_digest) || has(set, image->index_digest);
+}
+
+static bool has_name(const char *const *names, bool is_built)
+{
+    for (; *names != NULL; names++)
+        if (slice_equal(reference_registry(*names), slice_of_str(CLUSTER_REGISTRY)) == is_built)
+            return true;
+    return false;
+}
+
+bool image_has_built_name(const struct image_info *image)
+{
+    return has_name(image->names, true) || has_name(image->repo_digests, true);
+}
+
+bool image_is_built(const struct image_info *image)
+{
+    return image_has_built_name(image) && !has_name(image->names, false) &&
+           !has_name(image->repo_digests, false);
 }
 
 /* --- Asking and serving */

@@ -18,6 +18,10 @@ FIELDS_STRUCT(service_images, SERVICE_IMAGES_FIELDS);
 NODISCARD int service_images_add(struct service_images *set, const char *image);
 bool service_images_have(const struct service_images *set, const struct image_info *image);
 
+/* Whether a deploy has named it, below shoal.alt/; and whether it has no other name besides. */
+bool image_has_built_name(const struct image_info *image);
+bool image_is_built(const struct image_info *image);
+
 /* `set` is borrowed for the call, and unused after an error. */
 typedef void (*service_images_found)(void *owner, int err, const struct service_images *set);
 

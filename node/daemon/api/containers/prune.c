@@ -91,18 +91,28 @@ static struct pruning *begin(struct request *r, const char *list_name, const cha
     return p;
 }
 
-/* --- Containers: those that people made. The ended ones of tasks are the history of their
- * services, and go with it. */
+/* --- Containers: those that people made, and those of tasks that have ended */
+
+/* A task that goes on needs its stopped containers, such as that of a sidecar which ran once. */
+static bool is_needed_by_task(const struct api_backend *b, const struct container_info *info)
+{
+    const char *id = str_map_get(&info->spec->labels, "com.docker.swarm.task.id");
+    const struct task *t = id == NULL || b->local_task == NULL ? NULL : b->local_task(b->ctx, id);
+
+    return id != NULL && (t == NULL || (!task_state_is_terminal(t->status.state) &&
+                                        t->desired_state < TASK_SHUTDOWN));
+}
 
 static void add_container(void *owner, const struct container_info *info)
 {
-    struct pruning *p = owner;
+    const struct request *r = owner;
+    struct pruning *p = r->state;
     const struct str_map *labels = &info->spec->labels;
     wall_ns since = info->finished != 0 ? info->finished : info->created;
 
     if (info->state != CONTAINER_RUNNING && info->state != CONTAINER_PAUSED && since <= p->until &&
         !local_is_restarting(p->local, info->spec->id) &&
-        str_map_get(labels, "com.docker.swarm.task.id") == NULL &&
+        !is_needed_by_task(&r->api->cfg.backend, info) &&
         filters_labels(&p->filters, "label", labels))
         add_key(p, info->spec->id);
 }
@@ -121,7 +131,7 @@ static void prune_containers(struct request *r, const struct container_sizes *si
         return;
     p->remove = remove_container;
     p->written = json_incref(sizes->written);
-    runtime_container_list(r->api->cfg.runtime, add_container, p);
+    runtime_container_list(r->api->cfg.runtime, add_container, r);
     request_hold(r);
     remove_next(r);
 }

@@ -1,8 +1,10 @@
 /* node/daemon/api/images/prune.c - Serves POST /images/prune, which removes the images that neither a
  * container nor a service uses.
  *
- *     ask which images the services have -> list and choose -> remove, in one call of the runtime */
+ *     ask which images the services have -> list their layers -> list and choose
+ *         -> remove, in one call of the runtime */
 #include "base/err.h"
+#include "base/fields/json_each.h"
 #include "base/log.h"
 #include "base/text/reference.h"
 #include "node/daemon/api/http/server.h"
@@ -17,6 +19,7 @@ struct pruning {
     wall_ns until;
     struct service_images services;
     bool are_services_unknown;
+    json_t *built_layers; /* for each built image of a service, the array of its layers */
 
     struct str_list chosen; /* ids of images; spare names of those that containers use */
     json_t *lines;          /* of the answer, by what is chosen */
@@ -99,6 +102,48 @@ static bool may_be_of_service(const struct pruning *p, const struct image_info *
                                    : service_images_have(&p->services, image);
 }
 
+/* Returns owned, or NULL. */
+static json_t *layers_of(const struct image_info *image)
+{
+    json_auto_t *config = json_loads(image->config, 0, NULL);
+
+    return json_incref(json_object_get(json_object_get(config, "rootfs"), "diff_ids"));
+}
+
+static void note_built_layers(void *owner, const struct image_info *image)
+{
+    struct pruning *p = ((struct request *)owner)->state;
+    json_auto_t *layers = image_has_built_name(image) && service_images_have(&p->services, image)
+                              ? layers_of(image)
+                              : NULL;
+
+    if (layers != NULL && json_array_append(p->built_layers, layers) < 0)
+        p->err = -ENOMEM;
+}
+
+static bool begins_with(const json_t *layers, const json_t *lowest)
+{
+    EACH_ITEM (layer, lowest)
+        if (!json_equal(layer.value, json_array_get(layers, layer.index)))
+            return false;
+    return json_array_size(lowest) > 0;
+}
+
+/* The next deploy builds on it again, and could not fetch it. */
+static bool is_base_of_service(const struct pruning *p, const struct image_info *image)
+{
+    json_auto_t *layers = NULL;
+
+    if (image->origin == IMAGE_FROM_REGISTRY || image_has_built_name(image) ||
+        (image->names[0] == NULL && image->repo_digests[0] == NULL))
+        return false;
+    layers = layers_of(image);
+    EACH_ITEM (built, p->built_layers)
+        if (begins_with(built.value, layers))
+            return true;
+    return false;
+}
+
 static void on_image(void *owner, const struct image_info *image)
 {
     struct request *r = owner;
@@ -107,7 +152,7 @@ static void on_image(void *owner, const struct image_info *image)
 
     if (image->created > p->until || (!p->takes_named && image->names[0] != NULL) ||
         !filters_json_labels(&p->filters, "label", json_object_get(summary, "Labels")) ||
-        may_be_of_service(p, image))
+        may_be_of_service(p, image) || is_base_of_service(p, image))
         return;
     if (image->container_count == 0)
         choose_image(p, image);
@@ -133,6 +178,7 @@ static void on_pruned(void *owner, int err, const char *message, uint64_t freed_
     str_map_clear(&p->ids);
     str_list_clear(&p->chosen);
     json_decref(p->lines);
+    json_decref(p->built_layers);
     fields_deinit(&service_images_type, &p->services);
     filters_deinit(&p->filters);
     reply_result_json(r, err < 0 ? err : p->err, message, MHD_HTTP_OK,
@@ -149,6 +195,16 @@ static void on_listed(void *owner, int err, const char *message)
         on_pruned(r, err, message, 0);
     else
         runtime_image_prune(r->api->cfg.runtime, &p->chosen, on_removed, on_pruned, r);
+}
+
+static void on_layers_listed(void *owner, int err, const char *message)
+{
+    struct request *r = owner;
+
+    if (err < 0 || request_is_over(r))
+        on_pruned(r, err < 0 ? err : ERR_CLOSED, message, 0);
+    else
+        runtime_image_list(r->api->cfg.runtime, on_image, on_listed, r);
 }
 
 static void on_services(void *owner, int err, const struct service_images *services)
@@ -168,7 +224,7 @@ static void on_services(void *owner, int err, const struct service_images *servi
                  "prune: cannot ask a manager which images the services need (%s); only images "
                  "from registries are removed",
                  err_text(err));
-    runtime_image_list(r->api->cfg.runtime, on_image, on_listed, r);
+    runtime_image_list(r->api->cfg.runtime, note_built_layers, on_layers_listed, r);
 }
 
 void handle_image_prune(struct request *r)
@@ -181,6 +237,7 @@ void handle_image_prune(struct request *r)
         return;
     p->takes_named = filters_has(&p->filters, "dangling") && !filters_flag(&p->filters, "dangling");
     p->lines = json_object();
+    p->built_layers = json_array();
     p->deleted = json_array();
     request_hold(r);
     if (b->service_images != NULL)

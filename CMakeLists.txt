@@ -425,7 +425,7 @@ shoal_library(node_tools DIR node/tools
 
 shoal_library(node_logs DIR node/worker/logs USES base base_sys node_object runtime
   LIBS PkgConfig::UV PkgConfig::ARCHIVE PURE_FILES journald.c queue.c syslog.c)
-shoal_library(node_space DIR node/worker/space USES base base_sys runtime LIBS PkgConfig::UV
+shoal_library(node_space DIR node/worker/space USES base base_sys runtime node_peer LIBS PkgConfig::UV
   PURE_FILES space_rules.c)
 shoal_library(node_host DIR node/worker/host USES base base_sys overlaynet_address overlaynet_rules overlaynet_kernel node_object node_space
   LIBS PkgConfig::UV)

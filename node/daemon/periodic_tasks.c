@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "node/daemon/backup_timer.h"
 #include "node/daemon/maintenance/upgrade_agent.h"
+#include "node/daemon/member/member_images.h"
 #include "node/daemon/notifier.h"
 #include "node/daemon/tag_watch.h"
 #include "node/daemon/timeline_keeper.h"
@@ -20,6 +21,7 @@
 #include "node/worker/host/memory.h"
 #include "node/worker/https_watch/watch.h"
 #include "node/worker/peer/service_images.h"
+#include "node/worker/space/built_gc.h"
 #include "node/worker/space/disk_probe.h"
 #include "node/worker/space/image_gc.h"
 #include "node/worker/volumes/mirror_support.h"
@@ -37,6 +39,7 @@ struct periodic_tasks {
     struct mirror_support *mirror_support;
     bool is_memory_low;
     struct image_gc *images;
+    struct built_gc *built_images;
     struct backup_timer *backups; /* NULL: none are scheduled */
     struct https_watch https;
     struct upgrade_agent *upgrade_agent; /* NULL: opening has failed */
@@ -113,8 +116,15 @@ static int open_images(struct periodic_tasks *p, const struct daemon_options *o,
                                          .ctx = p->member,
                                          .find_keeper = find_keeper,
                                          .is_awaited = is_awaited };
+    const struct built_gc_config built = { .runtime = runtime,
+                                           .disk = &p->disk,
+                                           .limits = o->images,
+                                           .ctx = p->member,
+                                           .find_needs = member_confirm_service_images,
+                                           .take_announced = member_take_announced_images };
+    int rc = image_gc_open(&cfg, &p->images);
 
-    return image_gc_open(&cfg, &p->images);
+    return rc < 0 ? rc : built_gc_open(&built, &p->built_images);
 }
 
 void periodic_tasks_on_container(struct periodic_tasks *p, enum container_event_kind kind,
@@ -182,6 +192,7 @@ static void on_tick(uv_timer_t *timer)
     usage_meter_tick(&p->meter, p->runtime, p->member);
     timeline_keeper_tick(p->timeline);
     image_gc_tick(p->images);
+    built_gc_tick(p->built_images);
     upgrade_agent_tick(p->upgrade_agent);
     notifier_tick(p->notifier);
     tag_watch_tick(p->tags);
@@ -254,6 +265,7 @@ void periodic_tasks_close(struct periodic_tasks *p, void (*on_closed)(void *ctx)
     member_set_readings(p->member, NULL);
     disk_probe_deinit(&p->probe);
     image_gc_close(p->images);
+    built_gc_close(p->built_images);
     tag_watch_close(p->tags);
     p->open_parts = 1U + (p->backups != NULL) + (p->upgrade_agent != NULL) + (p->notifier != NULL) +
                     (p->timeline != NULL);

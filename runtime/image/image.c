@@ -14,6 +14,7 @@
 
 #include "base/err.h"
 #include "base/log.h"
+#include "base/text/cluster_registry.h"
 
 FIELDS_DEFINE(image_reference, IMAGE_REFERENCE_FIELDS);
 FIELDS_DEFINE(image_references, IMAGE_REFERENCES_FIELDS);
@@ -165,6 +166,28 @@ static int keep_nameless(struct image_store *store, const char *name)
     return rc;
 }
 
+/* An image that a deploy has built and now replaces keeps the name REPOSITORY@DIGEST, as its copies on other
+ * nodes do. That tells it from a user's nameless image, which is never removed by itself. */
+static int keep_replaced(struct image_store *store, const char *name)
+{
+    const struct image_reference *r =
+        fields_map_get(&image_reference_type, &store->references.names, name);
+    const struct slice repository = reference_untagged(name);
+    char pinned[REFERENCE_TEXT_MAX];
+    struct image_reference kept;
+    int rc;
+
+    if (!slice_equal(reference_registry(name), slice_of_str(CLUSTER_REGISTRY)))
+        return keep_nameless(store, name);
+    (void)snprintf(pinned, sizeof(pinned), "%.*s@%s", (int)repository.len,
+                   (const char *)repository.ptr, r->manifest);
+    rc = fields_copy(&image_reference_type, r, &kept);
+    if (rc == 0)
+        rc = put_name(store, pinned, &kept);
+    fields_deinit(&image_reference_type, &kept);
+    return rc;
+}
+
 int image_set_name(struct image_store *store, const char *name, const struct image_meaning *meaning,
                    struct errmsg *f)
 {
@@ -185,7 +208,7 @@ int image_set_name(struct image_store *store, const char *name, const struct ima
     if (name != NULL) {
         before = fields_map_get(&image_reference_type, &store->references.names, name);
         if (before != NULL && strcmp(before->manifest, manifest.text) != 0)
-            rc = keep_nameless(store, name);
+            rc = keep_replaced(store, name);
         if (rc == 0)
             rc = put_name(store, name, &fresh);
         if (rc == 0 && name != placeholder)

@@ -1,10 +1,14 @@
 /* node/daemon/member/member_images.c - Finds out which images the cluster's services need, from the store
  * of this manager, or from the manager that serves this worker. */
+#include "node/daemon/member/member_images.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
 #include "base/err.h"
 #include "node/daemon/member/member_impl.h"
 #include "node/shared/object/sidecar.h"
 #include "node/shared/object/stack.h"
-#include "node/worker/peer/service_images.h"
 
 static int add_spec(struct service_images *set, const struct service_spec *spec)
 {
@@ -80,4 +84,45 @@ void member_find_service_images(void *member, service_images_found done, void *o
     else
         service_images_ask(m->cfg.loop, member_links(m), &manager, done, owner);
     fields_deinit(&service_images_type, &set);
+}
+
+struct confirmation {
+    void *member;
+    service_images_found done;
+    void *owner;
+};
+
+static void on_store_refreshed(void *owner, int err, UNUSED const struct errmsg *why)
+{
+    const struct confirmation c = *(struct confirmation *)owner;
+    struct service_images set = { 0 };
+
+    free(owner);
+    c.done(c.owner, err < 0 ? err : member_list_service_images(c.member, &set), &set);
+    fields_deinit(&service_images_type, &set);
+}
+
+void member_confirm_service_images(void *member, service_images_found done, void *owner)
+{
+    const struct member *m = member;
+    struct manager *manager = member_manager(member);
+    struct confirmation *c = manager == NULL ? NULL : malloc(sizeof(*c));
+
+    if (m->state == MEMBER_NONE) {
+        done(owner, ERR_UNAVAILABLE, NULL);
+    } else if (manager == NULL) {
+        member_find_service_images(member, done, owner);
+    } else if (c == NULL) {
+        done(owner, -ENOMEM, NULL);
+    } else {
+        *c = (struct confirmation){ member, done, owner };
+        manager_read(manager, on_store_refreshed, c);
+    }
+}
+
+struct service_images member_take_announced_images(void *member)
+{
+    const struct member *m = member;
+
+    return m->images == NULL ? (struct service_images){ 0 } : images_take_announced(m->images);
 }

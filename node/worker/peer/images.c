@@ -122,5 +122,6 @@ void images_close(struct images *im)
     images_fetch_close(im);
     images_resolve_close(im);
     blob_flows_close(im);
+    fields_deinit(&service_images_type, &im->announced);
     uv_close((uv_handle_t *)&im->timer, on_timer_closed);
 }

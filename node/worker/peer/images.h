@@ -69,6 +69,9 @@ void images_find_keeper(struct images *im, const char *reference, bool wants_sou
  * exactly once, perhaps before it returns: when the first has it, or at once if there are none. The
  * others continue.  ERR_INVALID, ERR_UNAVAILABLE (all have failed) */
 void images_share(struct images *im, const char *reference, agent_image_done done, void *owner);
+/* The images that deploys have shared through this node or with it since the last call, and so are about to
+ * use. Returns owned. */
+struct service_images images_take_announced(struct images *im);
 NODISCARD int
 images_serve_keep(const struct peer_call *call); /* answers "", or why it has failed */
 

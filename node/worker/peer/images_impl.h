@@ -7,6 +7,7 @@
 #include "node/worker/peer/image_relay.h"
 #include "node/worker/peer/image_search.h"
 #include "node/worker/peer/images.h"
+#include "node/worker/peer/service_images.h"
 #include "runtime/arrival.h"
 
 #define IMAGES_REFERENCE_MAX 4096
@@ -27,6 +28,7 @@ struct images {
         mono_ns until; /* it need not be waited for */
     } silent_registries[8];
     size_t next_silent_registry;
+    struct service_images announced; /* images_keep.c */
 };
 
 /* images.c */

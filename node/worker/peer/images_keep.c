@@ -22,6 +22,19 @@ static bool is_built_image(const char *text)
            ref.digest.text[0] != '\0';
 }
 
+static void announce(struct images *im, const char *reference)
+{
+    IGNORE(service_images_add(&im->announced, reference)); /* a new image stays without that */
+}
+
+struct service_images images_take_announced(struct images *im)
+{
+    struct service_images taken = im->announced;
+
+    im->announced = (struct service_images){ 0 };
+    return taken;
+}
+
 /* --- Serving */
 
 struct keeping {
@@ -64,6 +77,7 @@ int images_serve_keep(const struct peer_call *call)
         return -ENOMEM;
     *k = (struct keeping){ .runtime = call->server->runtime, .reply = call->reply };
     (void)snprintf(k->reference, sizeof(k->reference), "%s", reference);
+    announce(call->server->images, reference);
     images_fetch(call->server->images, reference, NULL, NULL, on_fetched, k);
     return 0;
 }
@@ -123,6 +137,7 @@ void images_share(struct images *im, const char *reference, agent_image_done don
         done(owner, -ENOMEM, "out of memory");
         return;
     }
+    announce(im, reference);
     *s = (struct sharing){ .done = done, .owner = owner, .open = 1 };
     for (size_t i = 0; i < im->peer_count; i++) {
         const struct id *node = &im->peers[i];

@@ -47,3 +47,21 @@ size_t image_to_remove(const struct unused_image *images, size_t count,
         return count;
     return age >= limits->max_age || bytes > limits->max_bytes || disk != DISK_OK ? oldest : count;
 }
+
+void built_image_note(struct built_image *image, enum built_need need, mono_ns now)
+{
+    if (need == BUILT_IS_NEEDED)
+        *image = (struct built_image){ .was_needed = true };
+    else if (need == BUILT_IS_UNNEEDED && image->unneeded_since == 0)
+        image->unneeded_since = now;
+    image->need = need;
+}
+
+bool built_image_is_due(const struct built_image *image, const struct image_limits *limits,
+                        enum disk_level disk, mono_ns now)
+{
+    mono_ns wait = image->was_needed ? limits->min_age : MAX(limits->min_age, BUILT_UNDEPLOYED_AGE);
+
+    return image->need == BUILT_IS_UNNEEDED && now - image->unneeded_since >= wait &&
+           (limits->max_age != MONO_NEVER || disk != DISK_OK);
+}

@@ -47,4 +47,22 @@ struct unused_image {
 size_t image_to_remove(const struct unused_image *images, size_t count,
                        const struct image_limits *limits, enum disk_level disk, wall_ns now);
 
+/* --- Images that deploys have built */
+
+/* A deploy may build for hours between making an image and naming it in a service. */
+#define BUILT_UNDEPLOYED_AGE (24 * 3600 * NS_PER_S)
+
+enum built_need { BUILT_NEED_UNKNOWN, BUILT_IS_NEEDED, BUILT_IS_UNNEEDED };
+
+/* All zero when it is first seen, and again when a deploy announces that it will use it. */
+struct built_image {
+    enum built_need need; /* at the last look */
+    bool was_needed;
+    mono_ns unneeded_since; /* 0: no answer has said so since it was needed */
+};
+
+void built_image_note(struct built_image *image, enum built_need need, mono_ns now);
+bool built_image_is_due(const struct built_image *image, const struct image_limits *limits,
+                        enum disk_level disk, mono_ns now);
+
 #endif /* NODE_WORKER_SPACE_SPACE_RULES_H */

@@ -56,11 +56,52 @@ TEST(test_the_least_recently_used_image_is_removed_beyond_a_limit)
     }
 }
 
+TEST(test_a_built_image_goes_only_when_the_managers_have_long_not_needed_it)
+{
+    const mono_ns hour = 3600 * NS_PER_S;
+    const struct {
+        const char *why;
+        const char *looks; /* one an hour: needed, unneeded, or without an answer */
+        mono_ns max_age;
+        enum disk_level disk;
+        bool is_due;
+    } cases[] = {
+        { "needed", "nnnn", hour, DISK_FULL, false },
+        { "its revision has just left the history", "nnnuu", hour, DISK_FULL, false },
+        { "that was image-min-age ago", "nuuu", 168 * hour, DISK_OK, true },
+        { "the managers do not answer", "nuuu?", hour, DISK_FULL, false },
+        { "silence does not count as an answer", "n???u", hour, DISK_FULL, false },
+        { "a new need begins the wait again", "nuunuu", hour, DISK_OK, false },
+        { "a deploy may still come", "uuuuuuuuuuuuuuuuuuuuuuuu", hour, DISK_FULL, false },
+        { "none came for a day", "uuuuuuuuuuuuuuuuuuuuuuuuu", hour, DISK_OK, true },
+        { "the user keeps old images", "nuuu", MONO_NEVER, DISK_OK, false },
+        { "but not on a full disk", "nuuu", MONO_NEVER, DISK_LOW, true },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        const struct image_limits limits = { 2 * hour, cases[i].max_age, UINT64_MAX };
+        struct built_image image = { 0 };
+        mono_ns now = 0;
+
+        print_message("  %s\n", cases[i].why);
+        for (const char *look = cases[i].looks; *look != '\0'; look++) {
+            now += hour;
+            built_image_note(&image,
+                             *look == 'n'   ? BUILT_IS_NEEDED
+                             : *look == 'u' ? BUILT_IS_UNNEEDED
+                                            : BUILT_NEED_UNKNOWN,
+                             now);
+        }
+        assert_int_equal(built_image_is_due(&image, &limits, cases[i].disk, now), cases[i].is_due);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_level_follows_free_bytes_and_inodes),
         cmocka_unit_test(test_the_least_recently_used_image_is_removed_beyond_a_limit),
+        cmocka_unit_test(test_a_built_image_goes_only_when_the_managers_have_long_not_needed_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,14 @@
+/* node/daemon/member/member_images.h - Gives node/worker/space/built_gc.h what it asks of the cluster. */
+#ifndef NODE_DAEMON_MEMBER_MEMBER_IMAGES_H
+#define NODE_DAEMON_MEMBER_MEMBER_IMAGES_H
+
+#include "node/worker/peer/service_images.h"
+
+/* As member_find_service_images(), but a manager first brings its store up to date, and outside a cluster
+ * there is no answer.  ERR_UNAVAILABLE */
+void member_confirm_service_images(void *member, service_images_found done, void *owner);
+
+/* As images_take_announced() of node/worker/peer/images.h. */
+struct service_images member_take_announced_images(void *member);
+
+#endif /* NODE_DAEMON_MEMBER_MEMBER_IMAGES_H */

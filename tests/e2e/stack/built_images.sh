@@ -1,0 +1,71 @@
+#!/usr/bin/env bash
+# The images that deploys build go from all nodes when nothing needs them; a prune takes ended tasks and spares base images.
+set -eu
+cd "$(dirname "$0")"
+. ../lib_cluster.sh
+. ../lib_image.sh
+
+need jq docker
+DAEMON_OPTIONS=(--image-min-age 1s)
+cluster_up 3
+cluster_join 2
+shell_tar | shoal 1 image import - localhost/base:1 >/dev/null
+mkdir "$WORK/app"
+cd "$WORK/app"
+printf 'FROM localhost/base:1\nCOPY release /release\n' >Dockerfile
+cat >compose.yaml <<'END'
+services:
+  web:
+    build: .
+    command: [sh, -c, "cat /release; exec sleep 1000"]
+    stop_signal: KILL
+    deploy: { update_config: { monitor: 1ms }, placement: { constraints: [node.hostname == h3] } }
+END
+deploy() { echo "$1" >release && shoal 1 stack deploy "${@:2}"; }
+images() { api "$1" GET /images/json | jq '[.[] | select(.RepoTags + .RepoDigests | any(startswith("shoal.alt/")))] | length'; }
+has_images() { [ "$(images 1) $(images 2) $(images 3)" = "$1" ]; }
+expect_images() { within 40 has_images "$1" || fail "the hosts have $(images 1), $(images 2) and $(images 3) built images, not $1"; }
+steps() { api 1 GET /system/df | jq '[.BuildCache[] | select(.Type == "regular")] | length'; }
+has_steps() { [ "$(steps)" = "$1" ]; }
+
+say "-- the images of kept revisions stay, and so does one whose deploy is yet to come"
+expect_exit 0 deploy one
+expect_exit 0 deploy two
+expect_exit 0 deploy two --build -c compose.yaml -c <(echo '{ services: { web: { build: { no_cache: true } } } }')
+expect_exit 0 deploy two --build -c compose.yaml -c <(echo '{ services: { web: { build: { no_cache: true } } } }')
+expect_error 'needs the secret' deploy three -c compose.yaml \
+    -c <(echo '{ services: { web: { secrets: [s] } }, secrets: { s: { external: true } } }')
+sleep 7 # three passes
+expect_images '5 5 4'
+
+say "-- a prune removes the containers of ended tasks, and the service's log still works"
+expect_success '[0-9a-z]{25}' api 3 POST /containers/prune
+expect_prints '' docker_on 3 ps -q --filter status=exited
+expect_running 1 app_web 1
+expect_success two shoal 1 service logs app_web
+daemon_restart 3 TERM
+expect_running 1 app_web 1
+expect_absent failed shoal 1 service ps app_web
+
+say "-- without a leader nothing goes"
+expect_exit 0 shoal 1 service create --name last --replicas 0 "$(shoal 1 service inspect app_web | jq -r '.[0].Spec.TaskTemplate.ContainerSpec.Image')"
+expect_within 30 shoal 3 image ls
+sleep 5 # host 3 learns again what is needed
+expect_exit 0 shoal 1 stack rm app
+daemon_stop 2 KILL
+sleep 7
+expect_prints 5 images 1
+daemon_start 2
+
+say "-- with one, what nothing needs goes, with its steps in the build cache"
+expect_within 60 prints_match '^2$' images 1
+expect_within 60 prints_match '^1$' images 3
+expect_within 20 has_steps 2
+
+say "-- a prune spares the base of an image that a service needs"
+expect_exit 0 shoal 1 image prune --all
+expect_exit 0 shoal 1 image inspect localhost/base:1
+expect_exit 0 shoal 1 service rm last
+expect_exit 0 shoal 1 image prune --all
+expect_error . shoal 1 image inspect localhost/base:1
+say "ok"

@@ -97,6 +97,23 @@ void blob_use_end(struct blob_store *store, struct blob_use *use)
 {
     uv_mutex_lock(&store->mutex);
     list_remove(&use->link);
+    if (store->collections > 0 && (store->ended_since == 0 || use->since < store->ended_since))
+        store->ended_since = use->since;
+    uv_mutex_unlock(&store->mutex);
+}
+
+void blob_collection_begin(struct blob_store *store)
+{
+    uv_mutex_lock(&store->mutex);
+    store->collections++;
+    uv_mutex_unlock(&store->mutex);
+}
+
+void blob_collection_end(struct blob_store *store)
+{
+    uv_mutex_lock(&store->mutex);
+    if (--store->collections == 0)
+        store->ended_since = 0;
     uv_mutex_unlock(&store->mutex);
 }
 
@@ -106,6 +123,8 @@ static bool is_covered(const struct blob_store *store, const struct timespec *mo
     struct list *oldest = list_first(&store->uses);
     wall_ns time = (wall_ns)modified->tv_sec * (wall_ns)NS_PER_S + modified->tv_nsec;
 
+    if (store->ended_since != 0 && time + (wall_ns)NS_PER_S >= store->ended_since)
+        return true;
     return oldest != NULL &&
            time + (wall_ns)NS_PER_S >= CONTAINER_OF(oldest, struct blob_use, link)->since;
 }

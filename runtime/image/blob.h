@@ -37,6 +37,8 @@ struct blob_store {
     uv_mutex_t settling; /* held while a blob changes its form; taken before `mutex` */
     uv_mutex_t mutex;    /* guards what follows, and touch against removal */
     struct list uses;    /* oldest first */
+    unsigned collections;
+    wall_ns ended_since; /* of the oldest use that has ended during them; 0: none has */
     uint64_t next_tmp;   /* names of temporary files */
 };
 
@@ -52,6 +54,10 @@ void blob_store_deinit(struct blob_store *store);
 
 void blob_use_begin(struct blob_store *store, struct blob_use *use);
 void blob_use_end(struct blob_store *store, struct blob_use *use);
+/* From before a collection reads the references until it has pruned. It has not seen the reference of a use
+ * that ends meanwhile, so that use counts as open until then. */
+void blob_collection_begin(struct blob_store *store);
+void blob_collection_end(struct blob_store *store);
 /* Whether something modified then may be relied on by an open use. */
 bool blob_use_covers(struct blob_store *store, const struct timespec *modified);
 

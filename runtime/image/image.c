@@ -569,8 +569,10 @@ int image_collect(struct image_store *store, const struct digest *also_kept, siz
                   struct blob_prune *out, struct errmsg *f)
 {
     struct kept blobs = { 0 }, layers = { 0 };
-    int rc = keep_all(store, also_kept, also_count, &blobs, &layers);
+    int rc;
 
+    blob_collection_begin(&store->blobs);
+    rc = keep_all(store, also_kept, also_count, &blobs, &layers);
     if (rc == 0) {
         if (blobs.count > 0)
             qsort(blobs.items, blobs.count, sizeof(*blobs.items), compare_digests);
@@ -583,6 +585,7 @@ int image_collect(struct image_store *store, const struct digest *also_kept, siz
             qsort(layers.items, layers.count, sizeof(*layers.items), compare_digests);
         rc = layer_prune(&store->layers, is_kept, &layers, out);
     }
+    blob_collection_end(&store->blobs);
     free(blobs.items);
     free(layers.items);
     return rc < 0 ? errmsg_system(f, rc, "image store") : 0;

@@ -6,6 +6,7 @@ cd "$(dirname "$0")"
 . ../lib_image.sh
 
 need jq docker
+# shellcheck disable=SC2034 # lib_cluster.sh uses it
 DAEMON_OPTIONS=(--image-min-age 1s)
 cluster_up 3
 cluster_join 2

@@ -180,6 +180,19 @@ static void ask(struct notifier *n, const struct id *node)
     n->calls += s->is_asked;
 }
 
+/* An answer that is still to come needs its source. */
+static void forget_removed(struct notifier *n, const struct store *store)
+{
+    for (const struct omap_node *at = omap_first(&n->sources), *next; at != NULL; at = next) {
+        const struct source *s = omap_value(at);
+        const struct id node = omap_key_id(at);
+
+        next = omap_next(at);
+        if (!s->is_asked && store_node(store, &node) == NULL)
+            free(omap_remove(&n->sources, id_slice(&node)));
+    }
+}
+
 /* --- Sending */
 
 static const struct receiver *receiver_of(const struct cluster *c, const struct channel *channel)
@@ -377,6 +390,7 @@ void notifier_tick(struct notifier *n)
     n->history.leaders += is_new;
     n->leader = leader == NULL ? (struct id){ "" } : *leader;
     n->leads = leader != NULL && manager_is_leader(m) && (!is_new || manager_voter_count(m) == 1);
+    forget_removed(n, manager_store(m));
     STORE_EACH (&it, manager_store(m), OBJECT_NODE, struct node, other)
         if (other->manager != NULL && !id_equal(&other->id, member_node_id(n->member)) &&
             node_has(&other->description, CAPABILITY_HISTORY))

@@ -191,10 +191,24 @@ static void ask(struct cursor *c, const struct id *node)
     c->keeper->calls += c->is_asked;
 }
 
+/* An answer that is still to come needs its cursor. */
+static void forget_removed(struct timeline_keeper *k, const struct store *store)
+{
+    for (const struct omap_node *n = omap_first(&k->sources), *next; n != NULL; n = next) {
+        const struct source *s = omap_value(n);
+        const struct id node = omap_key_id(n);
+
+        next = omap_next(n);
+        if (!s->own.is_asked && !s->cluster.is_asked && store_node(store, &node) == NULL)
+            free(omap_remove(&k->sources, id_slice(&node)));
+    }
+}
+
 static void ask_all(struct timeline_keeper *k, const struct store *store)
 {
     struct store_iter it;
 
+    forget_removed(k, store);
     STORE_EACH (&it, store, OBJECT_NODE, struct node, other) {
         struct source *s;
 

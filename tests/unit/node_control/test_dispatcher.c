@@ -565,9 +565,29 @@ TEST(test_a_port_in_host_mode_is_not_opened_by_ingress)
     close_bench(&b);
 }
 
+TEST(test_nodes_that_have_left_take_no_room_from_new_ones)
+{
+    struct bench b;
+
+    open_told(&b);
+    for (uint32_t i = 0; i < 20000; i++) {
+        uint8_t random[ID_RANDOM_LEN] = { 0 };
+        struct id node;
+
+        memcpy(random, &i, sizeof(i));
+        node = id_from_random(random);
+        assert_int_equal(dispatcher_hello(b.dispatcher, &node, &(struct hello){ 0 }), 0);
+        dispatcher_gone(b.dispatcher, &node);
+        if (i % 1000 == 0)
+            turn(&b);
+    }
+    close_bench(&b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_nodes_that_have_left_take_no_room_from_new_ones),
         cmocka_unit_test(test_a_node_is_told_of_its_tasks_and_of_all_on_their_networks),
         cmocka_unit_test(test_what_differs_is_told_alone),
         cmocka_unit_test(test_who_comes_back_at_its_version_is_told_the_difference),

@@ -32,6 +32,7 @@ struct dispatcher {
     bool is_due;       /* some rows may */
     bool awaits_queues;
     bool has_newcomers; /* perhaps */
+    bool has_leavers;   /* since the last pass, a node was removed or has lost its link */
     bool has_joins;     /* since the last pass, a node was admitted */
     bool is_pressing;   /* something else has happened, or that pass has left work */
 };
@@ -108,6 +109,7 @@ void dispatcher_gone(struct dispatcher *d, const struct id *node)
 
     if (f != NULL)
         f->connected = false;
+    d->has_leavers = true;
 }
 
 bool dispatcher_is_connected(const struct dispatcher *d, const struct id *node)
@@ -220,6 +222,7 @@ static void note_change(struct dispatcher *d, const struct store_change *c)
         break;
     case OBJECT_NODE:
         note_node(d, &(c->after != NULL ? c->after : c->before)->id);
+        d->has_leavers = d->has_leavers || c->after == NULL;
         break;
     case OBJECT_SECRET:
     case OBJECT_CONFIG:
@@ -431,11 +434,28 @@ static int run_pass(struct dispatcher *d, const struct store *s,
     return rc;
 }
 
+/* A removed node never reconnects. Its feed would count towards AGENTS_MAX for as long as this manager leads. */
+static void forget_removed(struct dispatcher *d, const struct store *s)
+{
+    for (const struct omap_node *n = omap_first(&d->feeds), *next; n != NULL; n = next) {
+        struct feed *f = omap_value(n);
+
+        next = omap_next(n);
+        if (f->connected || store_node(s, &f->node) != NULL)
+            continue;
+        feed_deinit(f);
+        free(omap_remove(&d->feeds, id_slice(&f->node)));
+    }
+    d->has_leavers = false;
+}
+
 int dispatcher_pass(struct dispatcher *d, const struct store *s, struct dispatcher_output *out)
 {
     int rc = 0;
 
     *out = (struct dispatcher_output){ 0 };
+    if (d->has_leavers)
+        forget_removed(d, s);
     if (dispatcher_is_due(d) || d->awaits_queues)
         rc = run_pass(d, s, serve_feeds, out);
     return MIN(rc, 0);

@@ -43,6 +43,11 @@ void conditions_clear(struct conditions *c)
     omap_free_records(&c->by_node);
 }
 
+void conditions_forget(struct conditions *c, const struct id *node)
+{
+    free(omap_remove(&c->by_node, id_slice(node)));
+}
+
 /* NULL: no memory. Then there is no news of the node until the next time. */
 static struct seen *seen_of(struct conditions *c, const struct id *node)
 {

@@ -19,6 +19,7 @@ struct conditions {      /* starts as zeros */
 };
 
 void conditions_clear(struct conditions *c);
+void conditions_forget(struct conditions *c, const struct id *node); /* it was removed */
 
 /* The node has read this time from its clock just now. */
 void conditions_saw_clock(struct conditions *c, const struct id *node, wall_ns time, mono_ns now);

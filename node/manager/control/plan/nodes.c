@@ -74,6 +74,11 @@ void liveness_add(struct liveness *l, const struct id *node, enum control_hearin
     *heard = (struct heard){ .what = what, .since = now };
 }
 
+void liveness_forget(struct liveness *l, const struct id *node)
+{
+    free(omap_remove(&l->by_node, id_slice(node)));
+}
+
 bool liveness_is_alive(const struct liveness *l, const struct id *node)
 {
     const struct heard *heard = omap_get(&l->by_node, id_slice(node));

@@ -17,6 +17,7 @@ void liveness_doubt_until(struct liveness *l,
                           uint64_t index); /* nodes that were last written by then */
 void liveness_add(struct liveness *l, const struct id *node, enum control_hearing what,
                   mono_ns now);
+void liveness_forget(struct liveness *l, const struct id *node); /* it was removed */
 
 bool liveness_is_alive(const struct liveness *l, const struct id *node);
 

@@ -217,6 +217,17 @@ static bool isolates(const struct object *service)
     return service != NULL && allow_isolates(&object_service(service)->spec.labels);
 }
 
+static void forget_node(struct control *c, const struct id *node)
+{
+    struct reporter *r = omap_remove(&c->reporters, id_slice(node));
+
+    if (r != NULL)
+        list_remove(&r->untold);
+    free(r);
+    liveness_forget(c->liveness, node);
+    conditions_forget(&c->conditions, node);
+}
+
 static void mark_change(struct control *c, const struct store_change *change)
 {
     const struct object *any = change->after != NULL ? change->after : change->before;
@@ -240,6 +251,8 @@ static void mark_change(struct control *c, const struct store_change *change)
             work_queue_add_blocked(&c->services);
         break;
     case OBJECT_NODE:
+        if (change->after == NULL)
+            forget_node(c, &any->id);
         if (volumes_only_resized(object_node(change->before), object_node(change->after)))
             c->volumes_dirty = true;
         else

@@ -41,15 +41,21 @@ void events_deinit(struct events *e)
         forget(e, i);
 }
 
-/* Takes `event`, which lives at least until the next one. */
-static void keep(struct events *e, json_t *event)
+/* It is kept as one string with its text, because the tree of objects takes several times that memory.
+ * Without memory it is not kept. */
+static void keep(struct events *e, const json_t *event)
 {
-    size_t len = json_dumpb(event, NULL, 0, JSON_COMPACT) + strlen("\r\n");
+    char *text = json_dumps(event, JSON_COMPACT);
+    json_t *kept = json_string_nocheck(text);
+    size_t len = json_string_length(kept) + strlen("\r\n");
 
+    free(text);
+    if (kept == NULL)
+        return;
     forget(e, e->next);
     for (size_t i = 1; i < API_EVENTS_KEPT && e->len + len > KEPT_BYTES_MAX; i++)
         forget(e, (e->next + i) % API_EVENTS_KEPT);
-    e->kept[e->next] = event;
+    e->kept[e->next] = kept;
     e->lens[e->next] = len;
     e->len += len;
     e->next = (e->next + 1) % API_EVENTS_KEPT;
@@ -184,7 +190,7 @@ static void publish(struct api *api, const char *type, const char *action, const
 {
     wall_ns now = clock_wall();
     struct json_builder b = { 0 };
-    json_t *event;
+    json_auto_t *event = NULL;
 
     json_put_text(&b, "Type", type);
     json_put_text(&b, "Action", action);
@@ -564,7 +570,8 @@ void handle_events(struct request *r)
         return;
     }
     for (size_t i = 0; wants_past && i < API_EVENTS_KEPT; i++) {
-        json_t *event = e->kept[(e->next + i) % API_EVENTS_KEPT];
+        const char *text = json_string_value(e->kept[(e->next + i) % API_EVENTS_KEPT]);
+        json_auto_t *event = text == NULL ? NULL : json_loads(text, JSON_ALLOW_NUL, NULL);
 
         if (event != NULL && event_time(event) >= since &&
             (until == 0 || event_time(event) <= until))

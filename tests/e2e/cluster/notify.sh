@@ -49,6 +49,10 @@ expect_within 60 shoal 3 notify test
 expect_success '^owner@example.com .* this is a test' cat "$WORK/got/mail"
 expect_exit 0 shoal 1 notify add --from a@example.com --to b@example.com clear smtp://user:word@10.99.0.100
 expect_error 'SSL' shoal 1 notify test clear
+expect_exit 0 shoal 1 notify add closed http://127.0.0.1:1/
+expect_error 'message to clear was not delivered: .*SSL' shoal 1 notify test
+expect_match 'message to closed was not delivered'
+expect_exit 0 shoal 1 notify rm closed
 expect_exit 0 shoal 1 notify rm clear
 expect_exit 0 shoal 1 notify add --type heartbeat watcher http://10.99.0.100/
 expect_within 30 test -s "$WORK/got/beat"

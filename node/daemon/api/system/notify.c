@@ -110,8 +110,8 @@ static void on_tested(void *owner, const struct delivery_report *report)
     struct request *r = owner;
 
     if (!request_is_over(r) && report->result.kind != OUTSIDE_DONE)
-        reply_status(r, MHD_HTTP_BAD_GATEWAY, "the message was not delivered: %s; %s", report->why,
-                     advice[report->result.kind]);
+        reply_status(r, MHD_HTTP_BAD_GATEWAY, "the message to %s was not delivered: %s; %s",
+                     r->args[0], report->why, advice[report->result.kind]);
     else if (!request_is_over(r))
         reply_json(r, MHD_HTTP_OK, json_object());
     request_release(r);
@@ -147,6 +147,7 @@ void handle_receiver_test(struct request *r)
         delivery_hurry(d);
         return;
     }
-    reply_status(r, MHD_HTTP_BAD_GATEWAY, "the message was not delivered: %s", err_text(rc));
+    reply_status(r, MHD_HTTP_BAD_GATEWAY, "the message to %s was not delivered: %s", to->name,
+                 err_text(rc));
     request_release(r);
 }

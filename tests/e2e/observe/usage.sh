@@ -24,6 +24,11 @@ expect_success '^hog +service +20[0-9-]+T[0-9:]+Z +4[0-9]\.[0-9] MiB' shoal 1 us
 expect_success 'Z +15s +service +4[0-9]\.[0-9] MiB' shoal 2 usage --since 10m hog
 expect_error 'no figures for hog in that period' shoal 1 usage --since 3h --until 2h hog
 expect_error 'earlier than until' shoal 1 usage --since 1h --until 2h
+expect_success '^hog ' shoal 1 usage --since 7d
+expect_error 'no figures for hog in that period' shoal 1 usage --since 1w --until 1d12h hog
+expect_success 'service crash' shoal 1 history --since 1d
+expect_error 'must be a time' shoal 1 history --since 1y
+expect_prints 400 curl -s -m 5 -o /dev/null -w '%{http_code}' --unix-socket "$WORK/1/run/shoal.sock" 'http://localhost/events?since=1d'
 expect_error 'only managers' shoal 4 usage
 expect_success '^shoal_container_memory_bytes\{container="hog\.1\.[a-z0-9]+",service="hog",task_id="[a-z0-9]+"\} 4[0-9]{7}$' \
     curl -sf --unix-socket "$WORK/4/run/shoal.sock" http://localhost/metrics

@@ -449,6 +449,19 @@ bool request_moment(const struct request *r, const char *name, wall_ns *out)
     return text == NULL || text[0] == '\0' || moment_parse(text, out);
 }
 
+bool request_moment_days(const struct request *r, const char *name, wall_ns *out)
+{
+    int64_t ago;
+
+    if (request_moment(r, name, out))
+        return true;
+    if (duration_parse_days(slice_of_str(request_query(r, name)), &ago) < 0)
+        return false;
+    if (__builtin_sub_overflow(clock_wall(), ago, out))
+        *out = INT64_MAX;
+    return true;
+}
+
 /* False: answered, in Docker's words. */
 static bool read_extent(struct request *r, const char *parameter, const char *name, uint16_t *out)
 {

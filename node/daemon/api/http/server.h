@@ -161,6 +161,8 @@ const struct history *request_history(const struct request *r); /* NULL: it is n
 bool moment_parse(const char *text, wall_ns *out);
 /* The same of a query parameter; absent is 0. */
 bool request_moment(const struct request *r, const char *name, wall_ns *out);
+/* The same, but an age may also have days and weeks. It is for routes that Docker lacks. */
+bool request_moment_days(const struct request *r, const char *name, wall_ns *out);
 /* "h" and "w" of a terminal's window. False: answered. */
 bool request_window(struct request *r, uint16_t *rows, uint16_t *columns);
 bool request_filters(struct request *r, struct filters *out, const char *const *known);

@@ -18,9 +18,9 @@ void handle_history(struct request *r)
     json_t *all, *one;
     wall_ns since;
 
-    if (!request_moment(r, "since", &since)) {
+    if (!request_moment_days(r, "since", &since)) {
         reply_status(r, MHD_HTTP_BAD_REQUEST,
-                     "since: must be a time, such as 12h or 2026-01-31T22:00:00Z");
+                     "since: must be a time, such as 12h, 7d or 2026-01-31T22:00:00Z");
         return;
     }
     if (h == NULL) {

@@ -45,9 +45,10 @@ static bool read_query(struct request *r, struct timeline_query *q)
     const wall_ns now = clock_wall();
     int64_t leaders;
 
-    if (!request_moment(r, "since", &q->since) || !request_moment(r, "until", &q->until)) {
+    if (!request_moment_days(r, "since", &q->since) ||
+        !request_moment_days(r, "until", &q->until)) {
         reply_status(r, MHD_HTTP_BAD_REQUEST,
-                     "since and until: must be times, such as 12h or 2026-01-31T22:00:00Z");
+                     "since and until: must be times, such as 12h, 7d or 2026-01-31T22:00:00Z");
         return false;
     }
     if (!parse_int(str_or(request_query(r, "steps"), "0"), 0, TIMELINE_LEADERS_MAX, &leaders)) {

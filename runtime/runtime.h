@@ -94,6 +94,7 @@ struct container_info {
     size_t health_log_count;
 
     const char *last_lines; /* of its log, only in the event of an exit with a failure; any bytes */
+    uint64_t oom_kills;     /* as in container_stats, only in the event of an exit */
 
     enum container_health readiness; /* as `health`, by spec->readiness_check */
     const char *readiness_output;
@@ -241,7 +242,8 @@ struct container_stats {
     uint64_t cpu_ns;                                               /* used since the start */
     uint64_t throttled_ns;                                         /* throttled by the limit */
     uint64_t memory_bytes, memory_cache_bytes, memory_limit_bytes; /* limit: the host's if none */
-    uint64_t pids, pids_limit;                                     /* limit 0 = none */
+    uint64_t oom_kills;        /* processes that were killed for lack of memory since the start */
+    uint64_t pids, pids_limit; /* limit 0 = none */
     uint64_t block_read_bytes, block_write_bytes;
     uint64_t net_rx_bytes, net_tx_bytes, net_rx_packets, net_tx_packets; /* without loopback */
     uint64_t tcp_accepted; /* connections, in its network namespace */

@@ -306,7 +306,7 @@ static void on_runtime_ready(void *owner, int err, const char *message)
     mirror_support_await(&d->mirror_support);
     member_set_mirror_support(d->member, &d->mirror_support);
     member_start(d->member);
-    if (!d->stopping && periodic_tasks_open(&d->loop, &d->options, d->runtime, d->member,
+    if (!d->stopping && periodic_tasks_open(&d->loop, &d->options, d->runtime, d->member, d->local,
                                             &d->mirror_support, &d->periodic_tasks) < 0)
         on_failed(d, "out of memory");
     if (!d->stopping) {

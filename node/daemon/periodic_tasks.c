@@ -201,7 +201,7 @@ static void on_tick(uv_timer_t *timer)
 }
 
 int periodic_tasks_open(uv_loop_t *loop, const struct daemon_options *options,
-                        struct runtime *runtime, struct member *member,
+                        struct runtime *runtime, struct member *member, struct local *local,
                         struct mirror_support *mirror_support, struct periodic_tasks **out)
 {
     struct periodic_tasks *p = calloc(1, sizeof(*p));
@@ -211,6 +211,7 @@ int periodic_tasks_open(uv_loop_t *loop, const struct daemon_options *options,
     if (p == NULL)
         return -ENOMEM;
     p->member = member;
+    p->meter.local = local;
     p->mirror_support = mirror_support;
     p->disk = (struct disk_watch){ .dir = options->state_dir, .limit = options->disk };
     CHECK(uv_timer_init(loop, &p->tick) == 0);

@@ -7,6 +7,7 @@
 #include "node/daemon/member/member.h"
 #include "node/worker/host/daemon_options.h"
 
+struct local;
 struct mirror_support;
 struct periodic_tasks;
 
@@ -14,7 +15,7 @@ struct periodic_tasks;
  * an error.  -ENOMEM */
 NODISCARD int periodic_tasks_open(uv_loop_t *loop, const struct daemon_options *options,
                                   struct runtime *runtime, struct member *member,
-                                  struct mirror_support *mirror_support,
+                                  struct local *local, struct mirror_support *mirror_support,
                                   struct periodic_tasks **out);
 /* Accepts NULL, and then calls `on_closed` at once. */
 void periodic_tasks_close(struct periodic_tasks *p, void (*on_closed)(void *ctx), void *ctx);

@@ -4,6 +4,7 @@
  * memory a sample is missing, and nothing else depends on it. */
 #include "node/daemon/usage_meter.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +14,7 @@
 #include "node/daemon/member/member.h"
 #include "node/worker/agent/agent_driver.h"
 #include "node/worker/host/memory.h"
+#include "node/worker/local/local.h"
 
 #define TASK_ID_LABEL "com.docker.swarm.task.id"
 
@@ -49,6 +51,7 @@ static struct container_reading describe(const struct container_info *info, cons
         (void)snprintf(c.service, sizeof(c.service), "%s", str_or_empty(t->service_name));
         c.task_id = t->id;
         c.service_id = t->service_id;
+        c.slot = t->slot;
     }
     return c;
 }
@@ -86,18 +89,27 @@ void usage_meter_on_container(struct usage_meter *m, struct member *member,
     }
 }
 
+/* Returns the last round's reading of the same run of the container, or NULL. */
+static const struct container_reading *previous_of(const struct usage_meter *m,
+                                                   const struct container_reading *c)
+{
+    for (size_t i = 0; i < m->readings.container_count; i++) {
+        const struct container_reading *old = &m->readings.containers[i];
+
+        if (old->read_at != 0 && old->started_at == c->started_at && strcmp(old->id, c->id) == 0)
+            return old;
+    }
+    return NULL;
+}
+
 /* A container's processor time in this slot. What it has used before the daemon's first round is left out. */
 static uint64_t cpu_ms_of(const struct usage_round *r, const struct container_reading *c)
 {
-    const struct readings *last = &r->meter->readings;
+    const struct container_reading *old = previous_of(r->meter, c);
 
-    for (size_t i = 0; i < last->container_count; i++) {
-        const struct container_reading *old = &last->containers[i];
-
-        if (old->read_at != 0 && old->started_at == c->started_at && strcmp(old->id, c->id) == 0)
-            return timeline_cpu_per_slot(
-                c->cpu_ns / NS_PER_MS - MIN(old->cpu_ns, c->cpu_ns) / NS_PER_MS, r->elapsed);
-    }
+    if (old != NULL)
+        return timeline_cpu_per_slot(
+            c->cpu_ns / NS_PER_MS - MIN(old->cpu_ns, c->cpu_ns) / NS_PER_MS, r->elapsed);
     if (r->previous_at == 0 || c->started_at < r->previous_at)
         return 0;
     return timeline_cpu_per_slot(c->cpu_ns / NS_PER_MS, (mono_ns)MAX(c->read_at - c->started_at,
@@ -148,6 +160,39 @@ static void record(struct usage_round *r)
     fields_deinit(&timeline_rows_type, &rows);
 }
 
+/* The name of a task's container changes with each restart, so a task is named by its service and slot. */
+static void report_oom_kill(struct local *local, const struct container_reading *c)
+{
+    char name[sizeof(c->name)];
+
+    if (c->slot != 0)
+        (void)snprintf(name, sizeof(name), "%.230s.%" PRIu64, c->service, c->slot);
+    else
+        (void)snprintf(name, sizeof(name), "%s", str_or(c->service, c->name));
+    local_report_oom_kill(local, name, c->read_at);
+}
+
+/* A kill is reported one round after it was seen, because the container may be about to exit of it, and
+ * then its exit tells it. Kills from before the first round are left out, because the previous daemon
+ * may have told them. */
+static void note_oom_kills(const struct usage_round *r, struct container_reading *c)
+{
+    const struct usage_meter *m = r->meter;
+    const struct container_info *info = runtime_container_inspect(r->runtime, c->id);
+    const struct container_reading *old;
+
+    if (c->oom_kills == 0 || info == NULL || info->pid == 0 || info->started != c->started_at)
+        return;
+    old = previous_of(m, c);
+    if (old != NULL && old->oom_kills > old->oom_kills_told)
+        report_oom_kill(m->local, c);
+    if (old != NULL)
+        c->oom_kills_told = old->oom_kills;
+    else if (c->started_at < m->first_round_at)
+        c->oom_kills_told = c->oom_kills;
+    local_set_oom_kills_told(m->local, c->id, c->oom_kills_told);
+}
+
 static void read_next(struct usage_round *r);
 
 static void on_stats(void *owner, int err, const char *message, const struct container_stats *stats)
@@ -167,6 +212,8 @@ static void on_stats(void *owner, int err, const char *message, const struct con
         c->sent_bytes = stats->net_tx_bytes;
         c->read_bytes = stats->block_read_bytes;
         c->written_bytes = stats->block_write_bytes;
+        c->oom_kills = stats->oom_kills;
+        note_oom_kills(r, c);
         if (strcmp(c->id, c->task_id.text) == 0)
             IGNORE(usage_add(&r->meter->usage,
                              &(struct usage_sample){ c->task_id, c->service_id, c->started_at,
@@ -225,6 +272,8 @@ void usage_meter_tick(struct usage_meter *m, struct runtime *runtime, struct mem
                    str_or_empty(member_description(member)->hostname));
     utf8_repair(r->hostname);
     m->round = r;
+    if (m->first_round_at == 0)
+        m->first_round_at = now;
     m->round_at = now;
     m->round_mono += r->elapsed;
     usage_expire(&m->usage, now);

@@ -7,17 +7,20 @@
 #include "node/shared/report/usage.h"
 #include "runtime/runtime.h"
 
+struct local;
 struct member;
 struct usage_round;
 
-/* Starts zeroed. */
+/* Starts zeroed, except for `local`. */
 struct usage_meter {
+    struct local *local; /* borrowed; it gets the kills for lack of memory */
     struct node_usage usage;
     struct readings readings;
     struct usage_round *round;     /* in progress; NULL: none */
     struct timeline_rows restarts; /* since the last round */
     struct str_map started;        /* the standalone containers that have run, by their ids */
     uint32_t source;               /* of readings.own */
+    wall_ns first_round_at;        /* of this daemon */
     wall_ns round_at;              /* of the last one */
     mono_ns round_mono;            /* the same, by the clock that is never set */
     uint64_t busy_ms;              /* of the machine's processors, at that time */

@@ -210,6 +210,7 @@ void container_emit(struct container *c, enum container_event_kind kind)
 
     c->info.event_volumes = has_volumes ? &c->event_volumes : NULL;
     c->info.last_lines = kind == CONTAINER_EVENT_EXITED ? c->last_lines : NULL;
+    c->info.oom_kills = kind == CONTAINER_EVENT_EXITED ? c->oom_kills : 0;
     if (!atomic_load(&c->rt->closing) && c->rt->config.on_event != NULL)
         c->rt->config.on_event(c->rt->config.owner, kind, &c->info);
     c->info.event_volumes = NULL;

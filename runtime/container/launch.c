@@ -501,7 +501,8 @@ void launch_collect(struct container *c)
         error = !str_is_empty(c->next.boot_id) && strcmp(c->next.boot_id, c->rt->boot_id) != 0
                     ? "the host went down while it was running"
                     : "its monitor, conmon, exited without reporting an exit status";
-    c->next.oom_killed = cgroup_oom_killed(&c->rt->cgroup, c->cgroup_path);
+    c->oom_kills = cgroup_oom_kills(&c->rt->cgroup, c->cgroup_path);
+    c->next.oom_killed = c->oom_kills > 0;
     launch_mark_exited(c, code, error);
     if (has_status && code != 0)
         log_last_lines(c->state_dir.text, c->last_lines);

@@ -130,7 +130,7 @@ static uint64_t number_after(const char *text, const char *key)
     return 0;
 }
 
-bool cgroup_oom_killed(const struct cgroup_host *host, const char *path)
+uint64_t cgroup_oom_kills(const struct cgroup_host *host, const char *path)
 {
     struct buf text;
     uint64_t kills;
@@ -141,7 +141,7 @@ bool cgroup_oom_killed(const struct cgroup_host *host, const char *path)
                   host->layout == CGROUP_V2 ? "memory.events" : "memory.oom_control", &text),
         "oom_kill");
     buf_deinit(&text);
-    return kills > 0;
+    return kills;
 }
 
 static void stats_v2(const struct cgroup_host *host, const char *path, struct container_stats *s,
@@ -223,6 +223,7 @@ int cgroup_stats(const struct cgroup_host *host, const char *path, struct contai
     buf_deinit(&text);
     if (s.memory_limit_bytes == 0 || s.memory_limit_bytes > host_bytes)
         s.memory_limit_bytes = host_bytes;
+    s.oom_kills = cgroup_oom_kills(host, path);
     s.read_at = clock_wall_exact();
     *out = s;
     return 0;

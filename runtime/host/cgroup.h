@@ -26,8 +26,8 @@ NODISCARD int cgroup_check_cpusets(const struct container_limits *limits, struct
 
 /* The functions below take the path as the OCI runtime got it, "/shoal/ID". */
 
-/* Whether the kernel killed one of its processes because memory ran out. False when it is gone. */
-bool cgroup_oom_killed(const struct cgroup_host *host, const char *path);
+/* How many of its processes the kernel has killed because memory ran out; 0 when it is gone. */
+uint64_t cgroup_oom_kills(const struct cgroup_host *host, const char *path);
 
 /* Fills in all but the network's counters.  ERR_NOT_FOUND: gone */
 NODISCARD int cgroup_stats(const struct cgroup_host *host, const char *path,

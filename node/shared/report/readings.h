@@ -13,6 +13,9 @@ struct container_reading {
     wall_ns started_at, read_at; /* 0: it could not be read */
     uint64_t cpu_ns, throttled_ns, memory_bytes, memory_limit_bytes, processes;
     uint64_t received_bytes, sent_bytes, read_bytes, written_bytes;
+    uint64_t slot;           /* of its task; 0: it has none */
+    uint64_t oom_kills;      /* processes that were killed for lack of memory */
+    uint64_t oom_kills_told; /* those of them that need not be reported again */
 };
 
 struct readings {

@@ -50,6 +50,10 @@ void local_wake(struct local *l); /* when answers() has changed */
 struct crashed_container_list;
 /* The containers that have failed lately. Borrowed until local_free(). */
 const struct crashed_container_list *local_crashed(const struct local *l);
+/* Adds a kill for lack of memory to that list, for a running container, which may belong to a task. */
+void local_report_oom_kill(struct local *l, const char *name, wall_ns at);
+/* The exit of this container will not report the first `count` kills of its current run. */
+void local_set_oom_kills_told(struct local *l, const char *id, uint64_t count);
 void local_shut_down(struct local *l);
 void local_close(struct local *l, void (*on_closed)(void *ctx), void *ctx);
 void local_free(struct local *l);

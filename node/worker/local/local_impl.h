@@ -50,13 +50,14 @@ struct local {
 struct standalone {
     struct local *local;
     struct local_record record;
-    struct list calls;  /* the first one is in progress */
-    bool has_exited;    /* and its restart policy has not been applied yet */
-    bool is_restarting; /* from then until it runs again */
-    bool is_removed;    /* freed after its last call */
-    mono_ns restart_at; /* MONO_NEVER = no restart is due */
-    int64_t ran_ns;     /* before it exited */
-    uint64_t delay_ns;  /* before its last restart */
+    struct list calls;       /* the first one is in progress */
+    bool has_exited;         /* and its restart policy has not been applied yet */
+    bool is_restarting;      /* from then until it runs again */
+    bool is_removed;         /* freed after its last call */
+    mono_ns restart_at;      /* MONO_NEVER = no restart is due */
+    int64_t ran_ns;          /* before it exited */
+    uint64_t delay_ns;       /* before its last restart */
+    uint64_t oom_kills_told; /* of this run; its exit does not report them again */
     char *start_error;
     struct call *awaiting; /* answers of the managers; NULL = none */
 };

@@ -98,12 +98,27 @@ static void note_failure(struct standalone *c, const struct container_info *info
                      !str_is_empty(info->error);
     bool crashes = info->exit_code != 0 && !was_ended &&
                    policy_restarts(&c->record, POLICY_AT_EXIT, info->exit_code);
+    bool has_new_kill = info->oom_kills > c->oom_kills_told;
 
-    if ((crashes || info->oom_killed) &&
+    if ((crashes || has_new_kill) &&
         crashed_containers_add(&c->local->failures.crashed,
                                str_or(info->spec->name, info->spec->id), info->finished,
-                               info->exit_code, info->oom_killed) < 0)
+                               info->exit_code, has_new_kill) < 0)
         log_warn("local", "container %s: cannot report its failure: out of memory", info->spec->id);
+}
+
+void local_report_oom_kill(struct local *l, const char *name, wall_ns at)
+{
+    if (crashed_containers_add(&l->failures.crashed, name, at, 0, /*is_out_of_memory=*/true) < 0)
+        log_warn("local", "container %s: cannot report a killed process: out of memory", name);
+}
+
+void local_set_oom_kills_told(struct local *l, const char *id, uint64_t count)
+{
+    struct standalone *c = standalone_find(l, id);
+
+    if (c != NULL)
+        c->oom_kills_told = count;
 }
 
 const struct crashed_container_list *local_crashed(const struct local *l)
@@ -123,6 +138,7 @@ void local_on_container(struct local *l, enum container_event_kind kind,
         str_clear(&c->start_error);
     } else if (kind == CONTAINER_EVENT_EXITED) {
         note_failure(c, info);
+        c->oom_kills_told = 0;
         c->has_exited = true;
         c->ran_ns = info->finished - info->started;
     } else if (kind == CONTAINER_EVENT_REMOVED) {

@@ -29,6 +29,13 @@ expect_exit 1 shoal 2 run --name once web:1 sh -c 'exit 1'
 expect_exit 0 shoal 2 run -d --name stopped --restart always web:1 sleep 1d
 expect_exit 0 shoal 2 container kill stopped
 
+say "-- containers that lose a child for lack of memory; the last one exits soon afterwards"
+lose_child='(a=x; while :; do a=$a$a; done)'
+create() { expect_exit 0 shoal 1 service create -d --limit-memory 32M --stop-signal KILL --constraint node.hostname==h2 --name "$@"; }
+expect_exit 0 shoal 2 run -d --name parent --memory 32m web:1 sh -c "$lose_child; exec sleep 1d"
+create child web:1 sh -c "$lose_child; exec sleep 1d"
+create doomed --restart-condition none web:1 sh -c "$lose_child; sleep 10; exit 1"
+
 say "-- two failed deploys, and a good one at once"
 expect_exit 0 deploy 'sleep 1d' 'exit 0'
 expect_error 'health check: no database' deploy 'sleep 2d' 'echo no database; exit 1'
@@ -40,5 +47,18 @@ expect_match_within 30 'deploy of app: rolled_back: .*Fatal error in line 7' sho
 say "-- the containers are in the history and in doctor"
 expect_match_within 60 'began +container hungry on h2 ran out of memory' shoal 1 history
 expect_match_within 60 'began +container loop on h2 exited with 3, and keeps failing' shoal 1 history
+expect_match_within 60 'a task of service doomed on h2 ran out of memory' shoal 1 history
+expect_exit 0 shoal 1 service rm doomed
 expect_success 'container loop on h2' shoal 1 doctor
 expect_absent 'container (once|stopped)|service app_web keeps failing' shoal 1 history
+expect_match_within 90 'began +container child\.1 on h2 ran out of memory' shoal 1 history
+expect_match_within 60 'began +container parent on h2 ran out of memory' shoal 1 history
+
+say "-- no kill is told again, after a restart of the daemon or at a later exit"
+daemon_restart 2 TERM
+# The kill in this container is reported no earlier than a repeated one would be.
+expect_exit 0 shoal 2 run -d --name later --memory 32m web:1 sh -c "sleep 3; $lose_child; exec sleep 1d"
+sleep 5
+expect_exit 0 shoal 2 container kill parent
+expect_match_within 90 'container later on h2 ran out of memory' shoal 1 history
+expect_absent 'container doomed|container (child\.1|parent|hungry) .*the last of' shoal 1 history

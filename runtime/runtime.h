@@ -379,6 +379,10 @@ enum image_origin {
     IMAGE_FROM_PEER = 2,
 };
 
+/* Who has given an image its name by a build or a tag. Other values stand for a tenant of builds. */
+enum { IMAGE_NAMER_UNKNOWN = 0, IMAGE_NAMER_ADMIN = 1 };
+uint64_t image_namer_of(const char *tenant); /* NULL or "": an admin */
+
 struct image_info {
     const char *id;                  /* config digest, "sha256:.." */
     const char *manifest_digest;     /* of this host's platform */
@@ -397,6 +401,7 @@ struct image_info {
     uint64_t manifest_size;
     uint32_t container_count; /* that use it */
     enum image_origin origin;
+    uint64_t namer; /* of the name by which it was asked for */
 };
 
 typedef void (*runtime_image_done)(void *owner, int err, const char *message,
@@ -452,7 +457,8 @@ struct distribution_info {
     uint64_t size;
     const char *const *platforms;
     const char
-        *only_on; /* the one node that has it, if no registry does; set by images_resolve() */
+        *only_on;   /* the one node that has it, if no registry does; set by images_resolve() */
+    uint64_t namer; /* as in image_info; set by images_resolve() */
 };
 void runtime_image_distribution(struct runtime *rt, const char *reference,
                                 const struct registry_auth *auth,
@@ -494,7 +500,7 @@ bool runtime_image_name_has_moved(struct runtime *rt, const char *name, const ch
 void runtime_image_list(struct runtime *rt,
                         void (*each)(void *owner, const struct image_info *image),
                         runtime_done done, void *owner);
-void runtime_image_tag(struct runtime *rt, const char *name, const char *new_name,
+void runtime_image_tag(struct runtime *rt, const char *name, const char *new_name, uint64_t namer,
                        runtime_done done, void *owner);
 /* Removes the name, and the image with its last name; given an id, all its names.
  *   ERR_IN_USE: a container uses it */

@@ -113,6 +113,7 @@ static int export_image(struct builder *b, const struct stack *stack, struct err
     struct export e = { .b = b, .stack = stack, .image = target->image, .f = f };
     struct composition parts = { .layers = &e.blobs,
                                  .names = &b->options.names,
+                                 .namer = image_namer_of(b->options.tenant),
                                  .cancel = &b->cancel };
     int rc;
 

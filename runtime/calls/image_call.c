@@ -148,18 +148,20 @@ static int run_tag(struct job *job)
                                                  .config = image.config_digest,
                                                  .index = image.index,
                                                  .origin = origin_of_tag(j->name, j->other),
+                                                 .namer = j->namer,
                                                  .named_at = clock_wall_exact() },
                         &job->errmsg);
     image_deinit(&image);
     return rc;
 }
 
-void runtime_image_tag(struct runtime *rt, const char *name, const char *new_name,
+void runtime_image_tag(struct runtime *rt, const char *name, const char *new_name, uint64_t namer,
                        runtime_done done, void *owner)
 {
     struct image_job *j = image_job_new(rt, name, run_tag, image_job_report_plain);
 
     (void)snprintf(j->other, sizeof(j->other), "%s", new_name);
+    j->namer = namer;
     j->plain_done = done;
     j->owner = owner;
     job_start(&j->job, POOL_QUICK);

@@ -109,6 +109,7 @@ static void fill_info(struct image_store *store, struct image_description *d,
     i->layer_sizes = d->layer_sizes;
     i->layer_count = image->layer_count;
     i->named_at = image->named_at;
+    i->namer = image->namer;
     describe_manifest(store, d);
 }
 

@@ -11,6 +11,7 @@ struct image_job {
     struct job job;
     char name[REFERENCE_LEN_MAX + 1], other[REFERENCE_LEN_MAX + 1];
     runtime_image_done done;
+    uint64_t namer; /* of a tag */
     runtime_done plain_done;
     void *owner;
     struct image_description *description;

@@ -115,6 +115,7 @@ static int note_digest(struct push *p)
         fields_map_get(&image_reference_type, &refs.names, name.text) == NULL &&
         digest_parse(slice_of_str(tagged->config), &meaning.config) == 0) {
         meaning.named_at = tagged->named_at;
+        meaning.namer = tagged->namer;
         meaning.origin = (enum image_origin)tagged->origin;
         rc = image_set_name(store, name.text, &meaning, &p->job.errmsg);
     }

@@ -199,7 +199,7 @@ int compose_image(struct image_store *store, const struct composition *c, struct
                   struct errmsg *f)
 {
     const struct image_progress progress = { .cancel = c->cancel };
-    struct image_meaning meaning = { .named_at = clock_wall_exact() };
+    struct image_meaning meaning = { .named_at = clock_wall_exact(), .namer = c->namer };
     struct image image;
     int rc = compose_manifest(store, c, &meaning, f);
 

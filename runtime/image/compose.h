@@ -34,6 +34,7 @@ struct composition {
     const struct layer_blobs *layers;
     const struct str_list *names; /* checked; may be empty */
     const atomic_bool *cancel;
+    uint64_t namer; /* runtime.h */
 };
 /* Stores only config and manifest, which the next collection removes. */
 NODISCARD int compose_manifest(struct image_store *store, const struct composition *c,

@@ -188,6 +188,17 @@ static int keep_replaced(struct image_store *store, const char *name)
     return rc;
 }
 
+/* The first 60 bits of a digest. Bit 60 keeps the number apart from the constants. */
+uint64_t image_namer_of(const char *tenant)
+{
+    const struct digest d = digest_of(slice_of_str(str_or_empty(tenant)));
+    uint64_t number = 1;
+
+    for (const char *at = strchr(d.text, ':') + 1; number < UINT64_C(1) << 60; at++)
+        number = number << 4 | (uint64_t)(*at <= '9' ? *at - '0' : *at - 'a' + 10);
+    return str_is_empty(tenant) ? IMAGE_NAMER_ADMIN : number;
+}
+
 int image_set_name(struct image_store *store, const char *name, const struct image_meaning *meaning,
                    struct errmsg *f)
 {
@@ -196,7 +207,8 @@ int image_set_name(struct image_store *store, const char *name, const struct ima
                                            .config = config.text,
                                            .index = index.text[0] == '\0' ? NULL : index.text,
                                            .named_at = meaning->named_at,
-                                           .origin = meaning->origin };
+                                           .origin = meaning->origin,
+                                           .namer = meaning->namer };
     char placeholder[DIGEST_TEXT_LEN + 2];
     const struct image_reference *before;
     int rc = 0;
@@ -372,6 +384,7 @@ static void take_meaning(const struct image_reference *r, struct image *out)
     out->index = digest_from(str_or_empty(r->index));
     out->config_digest = digest_from(r->config);
     out->named_at = r->named_at;
+    out->namer = r->namer;
 }
 
 /* The hex digits of an id or a prefix of one; NULL when `name` cannot be one. */
@@ -446,6 +459,7 @@ int image_resolve(struct image_store *store, const char *name, struct image *out
     if (rc == 0) {
         out->index = found.index;
         out->named_at = found.named_at;
+        out->namer = found.namer;
     }
     return rc;
 }

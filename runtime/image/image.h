@@ -20,7 +20,8 @@
     /* the index that the manifest was chosen from, kept so that the digest stays resolvable */ \
     X(S, 3, STR, LEN(DIGEST_TEXT_LEN), index, "Index", OPTIONAL)                                \
     X(S, 4, TIME, ANY, named_at, "NamedAt", OPTIONAL) /* by a user of this host */              \
-    X(S, 5, U32, RANGE(0, IMAGE_FROM_PEER), origin, "Origin", OPTIONAL)
+    X(S, 5, U32, RANGE(0, IMAGE_FROM_PEER), origin, "Origin", OPTIONAL)                         \
+    X(S, 6, U64, ANY, namer, "Namer", OPTIONAL)
 FIELDS_STRUCT(image_reference, IMAGE_REFERENCE_FIELDS);
 
 #define IMAGE_REFERENCES_FIELDS(X, S) \
@@ -44,6 +45,7 @@ struct image {
     /* Set by image_resolve(), of the name: */
     struct digest index; /* by which it was pulled; "" = none */
     wall_ns named_at;    /* when it was loaded, built, tagged or pulled here; 0 = it was not */
+    uint64_t namer;      /* runtime.h */
     struct image_config config;
     struct layer layers[LAYER_COUNT_MAX]; /* lowest first; set by image_find_layers() */
     struct digest chains[LAYER_COUNT_MAX];
@@ -84,6 +86,7 @@ struct image_meaning {
     struct digest index; /* "" = none */
     wall_ns named_at;
     enum image_origin origin;
+    uint64_t namer;
 };
 
 /* Points `name` (full, or NULL for a nameless image) at an image. An image that loses its last

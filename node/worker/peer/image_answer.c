@@ -14,6 +14,7 @@ struct question {
     struct runtime *runtime;
     wall_ns named_at;
     enum image_origin origin;
+    uint64_t namer;
     image_answer_done done;
     void *owner;
 };
@@ -22,7 +23,9 @@ static void on_described(void *owner, int err, UNUSED const char *message,
                          const struct distribution_info *info)
 {
     struct question *q = owner;
-    struct image_answer answer = { .named_at = q->named_at, .origin = q->origin };
+    struct image_answer answer = { .named_at = q->named_at,
+                                   .origin = q->origin,
+                                   .namer = q->namer };
 
     if (err == 0)
         err = str_set(&answer.digest, info->digest);
@@ -51,6 +54,7 @@ static void on_inspected(void *owner, int err, UNUSED const char *message,
     }
     q->named_at = image->named_at;
     q->origin = image->origin;
+    q->namer = image->namer;
     (void)snprintf(by_digest, sizeof(by_digest), "image@%s",
                    image->index_digest[0] != '\0' ? image->index_digest : image->manifest_digest);
     runtime_image_distribution(q->runtime, by_digest, NULL, on_described, q);

@@ -62,7 +62,7 @@ static void on_fetched(void *owner, int err, const char *message)
     if (err < 0)
         on_kept(k, err, message);
     else
-        runtime_image_tag(k->runtime, k->reference, tag, on_kept, k);
+        runtime_image_tag(k->runtime, k->reference, tag, IMAGE_NAMER_UNKNOWN, on_kept, k);
 }
 
 int images_serve_keep(const struct peer_call *call)

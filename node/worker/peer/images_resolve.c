@@ -164,6 +164,7 @@ static void end_with_best(struct resolution *r)
     struct distribution_info info = { .digest = r->best.digest,
                                       .media_type = r->best.media_type,
                                       .size = r->best.size,
+                                      .namer = r->best.namer,
                                       .platforms = platforms };
     char text[900];
 
@@ -220,6 +221,11 @@ static void consider(struct resolution *r, const struct id *node, struct image_a
     const bool is_same = strcmp(str_or_empty(r->best.digest), a->digest) == 0;
 
     r->fallback.is_pulled |= a->origin == IMAGE_FROM_REGISTRY;
+    /* Only the node that has built an image knows for whom, and a copy of it may have been named later. */
+    if (is_same && (r->best.namer == IMAGE_NAMER_UNKNOWN || a->namer == IMAGE_NAMER_ADMIN))
+        r->best.namer = a->namer;
+    if (is_same)
+        a->namer = r->best.namer;
     if (is_same || is_better(r, node, a))
         r->has_second_node = is_same;
     if (is_better(r, node, a)) {

@@ -32,7 +32,7 @@ say "-- a diff builds nothing"
 expect_exit 3 shoal 1 stack diff --exit-code
 expect_match '^myshop_web: would be built'
 expect_absent shoal.alt shoal 1 image ls
-expect_error 'no node has built' shoal 1 stack deploy --no-build
+expect_error 'nor an admin has built' shoal 1 stack deploy --no-build
 
 say "-- one build serves two services, on a base image that another node has"
 expect_success '^myshop_twin: ready' shoal 1 stack deploy

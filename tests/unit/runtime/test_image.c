@@ -472,7 +472,7 @@ TEST(test_an_image_in_use_is_not_removed)
     runtime_image_remove(fx.rt, "busybox", on_waited, &w);
     assert_int_equal(wait_call(&w), ERR_IN_USE);
     w = (struct waited){ .fixture = &fx };
-    runtime_image_tag(fx.rt, "busybox", "other:2", on_waited, &w);
+    runtime_image_tag(fx.rt, "busybox", "other:2", IMAGE_NAMER_ADMIN, on_waited, &w);
     assert_int_equal(wait_call(&w), 0);
     remove_image("busybox"); /* one of two names may go */
     assert_int_equal(inspect("other:2").waited.err, 0);

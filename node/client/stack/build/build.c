@@ -60,7 +60,7 @@ static bool is_built_for(const struct job *j, const char *image)
 
 static bool exists(struct stack_api *api, const char *image)
 {
-    json_auto_t *digest = stack_api_digest(api, image);
+    json_auto_t *digest = stack_api_own_digest(api, image);
 
     return digest != NULL;
 }
@@ -217,7 +217,8 @@ enum finding { IMAGE_ABSENT, IMAGE_FOUND, IMAGE_NO_ANSWER };
 
 static enum finding find_image(const struct session *s, struct job *j)
 {
-    json_auto_t *digest = stack_api_digest(s->api, j->name);
+    json_auto_t *digest =
+        j->is_built ? stack_api_digest(s->api, j->name) : stack_api_own_digest(s->api, j->name);
     bool is_running = find_running(s, j, digest);
 
     if (digest == NULL)
@@ -256,7 +257,8 @@ static bool provide(const struct session *s, struct job *j)
     if (found != IMAGE_ABSENT)
         return found == IMAGE_FOUND;
     if (s->b->policy == STACK_BUILD_NEVER)
-        return stack_report("--no-build: %s has no `image`, and no node has built its present "
+        return stack_report("--no-build: %s has no `image`, and neither your grant nor an admin "
+                            "has built its present "
                             "files; deploy without that option",
                             j->service);
     s->b->count++;

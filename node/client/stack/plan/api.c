@@ -217,6 +217,16 @@ json_t *stack_api_digest(struct stack_api *api, const char *image)
     return json_incref(spec_at(answer, "Descriptor.digest"));
 }
 
+json_t *stack_api_own_digest(struct stack_api *api, const char *image)
+{
+    json_auto_t *answer = NULL;
+
+    (void)look_up(api, image, &answer); /* `why` tells */
+    return json_is_true(at(answer, "BuiltByOther"))
+               ? NULL
+               : json_incref(spec_at(answer, "Descriptor.digest"));
+}
+
 /* While a registry fails, a service takes an image of the nodes that a lookup does not vouch for. */
 static bool would_be_pinned(const struct stack_api *api, const char *service, const char *image)
 {

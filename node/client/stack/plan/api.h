@@ -56,6 +56,8 @@ bool stack_api_read_logins(struct stack_api *api, const json_t *stack);
 const char *stack_api_login(const struct stack_api *api, const char *image); /* a header, or NULL */
 /* The digest that a tag means now, as a string. NULL: see `why`; nothing has been printed. */
 json_t *stack_api_digest(struct stack_api *api, const char *image);
+/* The same, but also NULL for an image that another grant may have built. */
+json_t *stack_api_own_digest(struct stack_api *api, const char *image);
 
 enum stack_image_state {
     STACK_IMAGE_EXISTS,  /* a service would get a digest for it */

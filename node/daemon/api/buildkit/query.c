@@ -182,10 +182,7 @@ static int confine(struct request *r, struct build_options *o)
                           "remote context, a cgroup parent, or ulimits other than nofile");
     for (size_t i = 0; rc == 0 && i < o->names.count; i++)
         rc = scoped_check_image(r, o->names.items[i], IMAGE_TO_BUILD);
-    return rc < 0 ? rc
-                  : str_set(&o->tenant, path_of("%s %llu", r->grant.text,
-                                                (unsigned long long)scoped_grant(r)->version.index)
-                                            .text);
+    return rc < 0 ? rc : str_set(&o->tenant, scoped_tenant(r).text);
 }
 
 int query_order(struct request *r, struct order *out)

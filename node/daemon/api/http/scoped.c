@@ -1,9 +1,12 @@
 /* node/daemon/api/http/scoped.c - Lists the routes of the roles that have a scope, and checks their requests. */
 #include "node/daemon/api/http/scoped.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "base/err.h"
+#include "base/text/cluster_registry.h"
+#include "base/text/reference.h"
 #include "node/shared/object/operation.h"
 
 const struct grant *scoped_grant(const struct request *r)
@@ -68,6 +71,40 @@ int scoped_check_image(struct request *r, const char *image, enum image_use use)
     return scoped_grant(r) == NULL
                ? refuse_without_grant(r)
                : scope_check_image(request_store(r), scoped_grant(r), image, use, &r->err);
+}
+
+/* A key that is revoked and granted again has the same ID, but another index. */
+struct tenant scoped_tenant(const struct request *r)
+{
+    const struct grant *g = role_has_scope(r->role) ? scoped_grant(r) : NULL;
+    struct tenant t = { "" };
+
+    if (role_has_scope(r->role))
+        (void)snprintf(t.text, sizeof(t.text), "%s %llu", r->grant.text,
+                       g == NULL ? 0 : (unsigned long long)g->version.index);
+    return t;
+}
+
+static bool may_be_built_by_grant(const struct store *s, const char *image)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_GRANT, struct grant, g)
+        if (g->role == ACCESS_DEPLOY &&
+            scope_check_image(s, g, image, IMAGE_TO_BUILD, &(struct errmsg){ "" }) != ERR_FORBIDDEN)
+            return true;
+    return false;
+}
+
+bool scoped_distrusts_image(const struct request *r, const char *image, uint64_t namer)
+{
+    /* Those who only read deploy nothing, and their diff is to show what the stack's deployer would do. */
+    if (request_store(r) == NULL || (r->role != ACCESS_ADMIN && r->role != ACCESS_DEPLOY) ||
+        !slice_equal(reference_registry(image), slice_of_str(CLUSTER_REGISTRY)))
+        return false;
+    if (namer == IMAGE_NAMER_UNKNOWN)
+        return may_be_built_by_grant(request_store(r), image);
+    return namer != IMAGE_NAMER_ADMIN && namer != image_namer_of(scoped_tenant(r).text);
 }
 
 static bool is_refresh(const struct route *route)

@@ -25,4 +25,14 @@ NODISCARD int scoped_check_object(struct request *r, unsigned kind,
 NODISCARD int scoped_check_image(struct request *r, const char *image, enum image_use use);
 NODISCARD int scoped_check_changes(struct request *r);
 
+/* Names the client's grant to the builder, which keeps its cache and records its images apart. "": an admin. */
+struct tenant {
+    char text[64];
+};
+struct tenant scoped_tenant(const struct request *r);
+
+/* Returns whether a deploy by this client must build the image again, because its name may have been given
+ * by another grant. A name says nothing about the content: that grant's key may have leaked. */
+bool scoped_distrusts_image(const struct request *r, const char *image, uint64_t namer);
+
 #endif /* NODE_DAEMON_API_HTTP_SCOPED_H */

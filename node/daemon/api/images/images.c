@@ -9,6 +9,7 @@
 #include "base/slice.h"
 #include "base/text/reference.h"
 #include "node/daemon/api/http/platform.h"
+#include "node/daemon/api/http/scoped.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/http/shown.h"
 #include "node/daemon/api/images/auth.h"
@@ -307,12 +308,12 @@ void handle_image_tag(struct request *r)
     (void)snprintf(t->name, sizeof(t->name), "%s%s%s", repo,
                    tag != NULL && tag[0] != '\0' ? ":" : "", str_or_empty(tag));
     request_hold(r);
-    runtime_image_tag(rt, r->args[0], t->name, on_tagged, r);
+    runtime_image_tag(rt, r->args[0], t->name, image_namer_of(scoped_tenant(r).text), on_tagged, r);
 }
 
 /* --- What a reference means ----------------------------------------------------------------- */
 
-static json_t *distribution_json(const struct distribution_info *info)
+static json_t *distribution_json(const struct request *r, const struct distribution_info *info)
 {
     struct json_builder b = { 0 };
     json_t *platforms = json_array();
@@ -328,6 +329,8 @@ static json_t *distribution_json(const struct distribution_info *info)
     json_put_text(&b, "Descriptor.digest", info->digest);
     json_put_int(&b, "Descriptor.size", (int64_t)info->size);
     json_put(&b, "Platforms", platforms);
+    if (!request_is_over(r) && scoped_distrusts_image(r, r->args[0], info->namer))
+        json_put_bool(&b, "BuiltByOther", true);
     return json_built(&b);
 }
 
@@ -335,7 +338,7 @@ static void on_distribution(void *owner, int err, const char *message,
                             const struct distribution_info *info)
 {
     reply_result_json(owner, err == -EREMOTEIO ? ERR_UNAVAILABLE : err, message, MHD_HTTP_OK,
-                      err < 0 ? NULL : distribution_json(info));
+                      err < 0 ? NULL : distribution_json(owner, info));
 }
 
 /* Clients ask this to fix a service's image to a digest, so that a tag must be looked up again each

@@ -118,7 +118,8 @@ static void on_fetched(void *owner, int err, const char *why)
     if (err < 0 || strchr(p->name, '@') != NULL)
         on_stored(p, err, why);
     else
-        runtime_image_tag(p->client.api->cfg.runtime, p->pinned, p->name, on_stored, p);
+        runtime_image_tag(p->client.api->cfg.runtime, p->pinned, p->name, IMAGE_NAMER_UNKNOWN,
+                          on_stored, p);
 }
 
 /* By digest, so that the nodes that have it are asked first. */

@@ -286,7 +286,7 @@ shoal_library(node_control_copies DIR node/manager/control/copies PURE
   USES base node_object node_store node_control_plan node_control_volumes node_control_schedule)
 shoal_library(node_control_keys DIR node/manager/control/keys PURE USES node_control_plan)
 shoal_library(node_control_scope DIR node/manager/control/scope PURE
-  USES base node_object node_store node_https node_control_policy runtime_spec)
+  USES base node_object node_store node_https node_control_policy node_control_volumes runtime_spec)
 shoal_library(node_control_admit DIR node/manager/control/admit PURE
   USES base overlaynet_address node_object node_store node_https node_control_plan node_control_allocate
        node_control_schedule node_control_tasks node_control_policy node_control_keys node_control_volumes
@@ -298,7 +298,7 @@ shoal_library(node_control_follow DIR node/manager/control/follow PURE
   USES base node_control_tasks node_control_admit node_control_stacks)
 shoal_library(node_control_explain DIR node/manager/control/explain PURE
   USES base node_object node_oidc node_https node_report node_release node_store node_control_stacks node_control_plan node_control_schedule node_control_tasks
-       node_control_policy node_control_volumes node_control_copies node_control_allocate node_control_maintenance overlaynet_address)
+       node_control_policy node_control_volumes node_control_copies node_control_allocate node_control_maintenance node_control_scope overlaynet_address)
 shoal_library(node_control_maintenance DIR node/manager/control/maintenance PURE
   USES base node_object node_store node_release node_control_plan node_control_admit)
 shoal_library(node_control_operations DIR node/manager/control/operations PURE

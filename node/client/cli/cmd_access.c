@@ -8,6 +8,7 @@
 #include "base/fields/json_each.h"
 #include "base/sys/clock.h"
 #include "base/sys/file.h"
+#include "base/text/parse.h"
 #include "base/time/time_text.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/spec/value.h"
@@ -54,6 +55,22 @@ static const struct option_def scope_options[] = {
                  "role deploy: allow setting this label of Traefik or Caddy, such as 'traefik.*'"),
     SCOPE_OPTION("service", "SERVICE", "Services",
                  "role refresh: allow `service refresh` for this service"),
+    { .name = "max-replicas",
+      .kind = OPTION_COUNT,
+      .placeholder = "COUNT",
+      .path = "Limits.Replicas",
+      .help = "role deploy: the most replicas of all services together" },
+    { .name = "max-memory",
+      .kind = OPTION_BYTES,
+      .placeholder = "SIZE",
+      .path = "Limits.MemoryBytes",
+      .help = "role deploy: the most that the memory limits of all tasks may add up to" },
+    { .name = "max-disk",
+      .kind = OPTION_BYTES,
+      .placeholder = "SIZE",
+      .path = "Limits.DiskBytes",
+      .help = "role deploy: refuse mirrored volumes beyond this size of all volumes, and report "
+              "when the volumes outgrow it" },
     OPTIONS_END,
 };
 
@@ -93,6 +110,21 @@ static int read_expiry(const struct invocation *in, const char *otherwise, wall_
     return EXIT_OK;
 }
 
+static int add_limit(const struct invocation *in, const struct option_def *o, json_t *body)
+{
+    const char *text = args_text(&in->args, o->name, NULL);
+    uint64_t limit;
+
+    if (text == NULL)
+        return EXIT_OK;
+    if (!(o->kind == OPTION_BYTES ? parse_size(text, &limit)
+                                  : parse_uint(text, 1, INT64_MAX, &limit)) ||
+        limit == 0 || limit > INT64_MAX)
+        return usage("a limit must be above 0, such as --max-replicas 10 or --max-memory 2g");
+    spec_put(body, o->path, json_integer((json_int_t)limit));
+    return EXIT_OK;
+}
+
 static int send_grant(struct invocation *in, const struct credential *c, wall_ns expires_at)
 {
     json_auto_t *body = NULL;
@@ -109,7 +141,9 @@ static int send_grant(struct invocation *in, const struct credential *c, wall_ns
     for (const struct option_def *o = scope_options; o->name != NULL; o++) {
         const struct str_list *names = args_list(&in->args, o->name);
 
-        for (size_t i = 0; i < names->count; i++)
+        if (o->kind != OPTION_LIST && add_limit(in, o, body) != EXIT_OK)
+            return EXIT_USAGE;
+        for (size_t i = 0; o->kind == OPTION_LIST && i < names->count; i++)
             if (json_array_append_new(spec_array(body, o->path), json_string(names->items[i])) < 0)
                 return usage("names must be UTF-8");
     }
@@ -335,6 +369,14 @@ static void add_scope(struct listing *t, const json_t *grant)
     for (const struct option_def *o = scope_options; o->name != NULL; o++)
         EACH_ITEM (name, at(grant, o->path))
             buf_putf(&text, "%s--%s %s", text.len > 0 ? " " : "", o->name, text_at(name.value, ""));
+    for (const struct option_def *o = scope_options; o->name != NULL; o++) {
+        const long long limit = json_integer_value(at(grant, o->path));
+        const bool is_whole = o->kind == OPTION_BYTES && limit % (long long)MIB == 0;
+
+        if (limit > 0)
+            buf_putf(&text, " --%s %lld%s", o->name, is_whole ? limit / (long long)MIB : limit,
+                     is_whole ? "m" : "");
+    }
     buf_put_byte(&text, '\0');
     listing_add(t, buf_error(&text) == 0 ? (const char *)text.ptr : "(out of memory)");
     buf_deinit(&text);

@@ -4,7 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/unconst.h"
 #include "node/daemon/member/member_impl.h"
+#include "node/shared/object/stack.h"
 #include "runtime/volume/retired.h"
 
 #define MEASURE_NS_MIN (60 * NS_PER_S)
@@ -86,12 +88,24 @@ static void measure(struct member *m)
 static void add(struct volume_call *c, const char *name, struct node_volume v)
 {
     struct node_volume *added = LIST_ADD(&c->found.list);
+    const char *stack = v.stack;
 
-    v.name = NULL;
+    v.name = v.stack = NULL;
     if (added != NULL)
         *added = v;
-    if (added == NULL || str_set(&added->name, name) < 0)
+    if (added == NULL || str_set(&added->name, name) < 0 || str_set(&added->stack, stack) < 0)
         c->has_failed = true;
+}
+
+/* Borrows the name of the stack or the Compose project that has made the volume; NULL: none. */
+static char *stack_of_volume(const struct volume_info *v)
+{
+    const char *stack = v->labels == NULL
+                            ? NULL
+                            : str_or(str_map_get(v->labels, STACK_LABEL),
+                                     str_map_get(v->labels, "com.docker.compose.project"));
+
+    return stack == NULL || strlen(stack) > OBJECT_NAME_LEN_MAX ? NULL : unconst(stack);
 }
 
 static void on_volume(void *owner, const struct volume_info *v)
@@ -112,6 +126,7 @@ static void on_volume(void *owner, const struct volume_info *v)
     known = node_volume_find(&c->member->description.volumes, v->name);
     add(c, v->name,
         (struct node_volume){ .made_at = v->created,
+                              .stack = stack_of_volume(v),
                               .size =
                                   known != NULL && known->made_at == v->created ? known->size : 0,
                               .has_options = v->options != NULL && v->options->count > 0 });

@@ -41,6 +41,13 @@ FIELDS_STRUCT(credential, CREDENTIAL_FIELDS);
     X(S, 12, LIST_STR, COUNT(SCOPE_NAMES_MAX), labels, "Labels", OPTIONAL)
 FIELDS_STRUCT(scope, SCOPE_FIELDS);
 
+/* The most that the stacks of a grant with the role `deploy` may ask for together; 0: no limit. */
+#define GRANT_LIMITS_FIELDS(X, S)                      \
+    X(S, 1, U64, ANY, replicas, "Replicas", OPTIONAL)  \
+    X(S, 2, U64, ANY, memory, "MemoryBytes", OPTIONAL) \
+    X(S, 3, U64, ANY, disk, "DiskBytes", OPTIONAL)
+FIELDS_STRUCT(grant_limits, GRANT_LIMITS_FIELDS);
+
 #define GRANT_FIELDS(X, S)                                               \
     OBJECT_HEAD_FIELDS(X, S)                                             \
     X(S, 5, STR, LEN(1, OBJECT_NAME_LEN_MAX), name, "Name", REQUIRED)    \
@@ -48,8 +55,14 @@ FIELDS_STRUCT(scope, SCOPE_FIELDS);
     X(S, 7, STRUCT, credential, credential, "Credential", REQUIRED)      \
     X(S, 8, TIME, ANY, expires_at, "ExpiresAt", OPTIONAL) /* 0: never */ \
     X(S, 9, STR, LEN(GRANT_AUTHOR_LEN_MAX), author, "Author", OPTIONAL)  \
-    X(S, 10, STRUCT, scope, scope, "Scope", OPTIONAL)
+    X(S, 10, STRUCT, scope, scope, "Scope", OPTIONAL)                    \
+    X(S, 11, STRUCT, grant_limits, limits, "Limits", OPTIONAL)
 FIELDS_STRUCT(grant, GRANT_FIELDS);
+
+static inline bool grant_has_limits(const struct grant *g)
+{
+    return g->limits.replicas != 0 || g->limits.memory != 0 || g->limits.disk != 0;
+}
 
 static inline bool grant_is_expired(const struct grant *g, wall_ns now)
 {

@@ -42,36 +42,40 @@ FIELDS_ENUM(protection_origin, PROTECTION_ORIGIN_LIST);
     X(S, 10, U64, ANY, own_epoch, NULL, OPTIONAL)
 FIELDS_STRUCT(volume_protection, VOLUME_PROTECTION_FIELDS);
 
-#define VOLUME_FIELDS(X, S)                                                                       \
-    OBJECT_HEAD_FIELDS(X, S)                                                                      \
-    X(S, 5, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, "Name", REQUIRED)                             \
-    X(S, 6, ID, ANY, node_id, "NodeID", OPTIONAL)       /* the holder; it may be removed */       \
-    X(S, 7, STR, LEN(256), node_name, "Node", OPTIONAL) /* of the present or last holder */       \
-    X(S, 8, U64, ANY, epoch, "Epoch", ALWAYS)           /* from 1; grows with each new holder */  \
-    X(S, 9, ENUM, volume_state, state, "State", ALWAYS)                                           \
-    X(S, 10, U64, ANY, size, "Size", OPTIONAL)   /* as the holder has listed it last */           \
-    X(S, 11, TIME, ANY, made_at, NULL, OPTIONAL) /* the same; 0: it has not listed it yet */      \
-    X(S, 12, TIME, ANY, unbound_at, "AbandonedAt", OPTIONAL) /* last; by a user, or as a cache */ \
-    /* by name: those that have used it since then */                                             \
-    X(S, 13, LIST_STR, COUNT(VOLUME_SERVICES_MAX), services, NULL, OPTIONAL)                      \
-    X(S, 20, OPT, volume_move, move, "Move", OPTIONAL)                                            \
-    X(S, 21, STRUCT, move_outcome, last_move, "LastMove", OPTIONAL)                               \
-    X(S, 22, OPT, volume_standby, standby, "Standby", OPTIONAL)                                   \
-    X(S, 23, LIST, OF(volume_leftover, COPY_COMMANDS_MAX), leftovers, NULL, OPTIONAL)             \
-    X(S, 24, OPT, volume_mirror, mirror, "Mirror", OPTIONAL)                                      \
-    /* the ids of the copies by which the present data has moved here */                          \
-    X(S, 28, LIST_STR, COUNT(VOLUME_ANCESTORS_MAX), ancestors, NULL, OPTIONAL)                    \
-    X(S, 40, STRUCT, volume_backup, backup, "Backup", OPTIONAL)                                   \
+#define VOLUME_FIELDS(X, S)                                                                             \
+    OBJECT_HEAD_FIELDS(X, S)                                                                            \
+    X(S, 5, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, "Name", REQUIRED)                                   \
+    X(S, 6, ID, ANY, node_id, "NodeID", OPTIONAL)       /* the holder; it may be removed */             \
+    X(S, 7, STR, LEN(256), node_name, "Node", OPTIONAL) /* of the present or last holder */             \
+    X(S, 8, U64, ANY, epoch, "Epoch", ALWAYS)           /* from 1; grows with each new holder */        \
+    X(S, 9, ENUM, volume_state, state, "State", ALWAYS)                                                 \
+    X(S, 10, U64, ANY, size, "Size", OPTIONAL)   /* as the holder has listed it last */                 \
+    X(S, 11, TIME, ANY, made_at, NULL, OPTIONAL) /* the same; 0: it has not listed it yet */            \
+    X(S, 12, TIME, ANY, unbound_at, "AbandonedAt", OPTIONAL) /* last; by a user, or as a cache */       \
+    /* by name: those that have used it since then */                                                   \
+    X(S, 13, LIST_STR, COUNT(VOLUME_SERVICES_MAX), services, NULL, OPTIONAL)                            \
+    /* that has used it first, if it is named after that stack: node/manager/control/volumes/owner.c */ \
+    X(S, 14, STR, LEN(OBJECT_NAME_LEN_MAX), stack, "Stack", OPTIONAL)                                   \
+    X(S, 20, OPT, volume_move, move, "Move", OPTIONAL)                                                  \
+    X(S, 21, STRUCT, move_outcome, last_move, "LastMove", OPTIONAL)                                     \
+    X(S, 22, OPT, volume_standby, standby, "Standby", OPTIONAL)                                         \
+    X(S, 23, LIST, OF(volume_leftover, COPY_COMMANDS_MAX), leftovers, NULL, OPTIONAL)                   \
+    X(S, 24, OPT, volume_mirror, mirror, "Mirror", OPTIONAL)                                            \
+    /* the ids of the copies by which the present data has moved here */                                \
+    X(S, 28, LIST_STR, COUNT(VOLUME_ANCESTORS_MAX), ancestors, NULL, OPTIONAL)                          \
+    X(S, 40, STRUCT, volume_backup, backup, "Backup", OPTIONAL)                                         \
     X(S, 50, STRUCT, volume_protection, protection, "Protection", OPTIONAL)
 FIELDS_STRUCT(volume, VOLUME_FIELDS);
 
 /* A named volume on a node's disk. */
-#define NODE_VOLUME_FIELDS(X, S)                                                             \
-    X(S, 1, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, NULL, REQUIRED)                          \
-    X(S, 2, TIME, ANY, made_at, NULL, OPTIONAL)     /* tells it from others of that name */  \
-    X(S, 3, U64, ANY, size, NULL, OPTIONAL)         /* bytes; may be minutes old */          \
-    X(S, 4, BOOL, ANY, has_options, NULL, OPTIONAL) /* of mount(8): the data is elsewhere */ \
-    X(S, 5, BOOL, ANY, is_removed, NULL, OPTIONAL)  /* on request, since the daemon's start */
+#define NODE_VOLUME_FIELDS(X, S)                                                               \
+    X(S, 1, STR, LEN(1, VOLUME_NAME_LEN_MAX), name, NULL, REQUIRED)                            \
+    X(S, 2, TIME, ANY, made_at, NULL, OPTIONAL)     /* tells it from others of that name */    \
+    X(S, 3, U64, ANY, size, NULL, OPTIONAL)         /* bytes; may be minutes old */            \
+    X(S, 4, BOOL, ANY, has_options, NULL, OPTIONAL) /* of mount(8): the data is elsewhere */   \
+    X(S, 5, BOOL, ANY, is_removed, NULL, OPTIONAL)  /* on request, since the daemon's start */ \
+    X(S, 6, STR, LEN(OBJECT_NAME_LEN_MAX), stack, NULL,                                        \
+      OPTIONAL) /* or Compose project, by its label */
 FIELDS_STRUCT(node_volume, NODE_VOLUME_FIELDS);
 
 #define NODE_VOLUMES_FIELDS(X, S)                                                          \

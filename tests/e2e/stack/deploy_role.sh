@@ -60,6 +60,19 @@ expect_exit 0 ci service update --publish-add 8080:80 shop_web
 expect_exit 0 ci service why shop_web
 grep -q 'audit: POST /stacks/shop/deploy user=grant:ci ' 1/log || fail "the audit log does not name the grant"
 
+say "-- what one grant has built is not run for another, nor for an admin"
+expect_exit 0 ci stack deploy -c compose.yml shop
+FIRST=$TOKEN
+TOKEN=$(shoal 1 access grant next --role deploy --stack shop --image base --port 8080 --max-replicas 2 --token)
+expect_success ' --max-replicas 2$' shoal 1 access ls
+expect_error 'neither your grant nor an admin' ci stack deploy --no-build -c compose.yml shop
+expect_success 'building' ci stack deploy -c compose.yml shop
+expect_absent 'building' ci stack deploy -c compose.yml shop
+expect_error '3 replicas, and its limit is 2' ci service scale shop_web=3
+expect_success 'building' shoal 1 stack deploy -c compose.yml shop
+TOKEN=$FIRST
+expect_absent 'building' ci stack deploy -c compose.yml shop
+
 say "-- a deploy that needs task identity does not begin without it"
 sed 's|build: app|&\n    x-shoal: { identity: [a=b] }|' compose.yml >identity.yml
 expect_error 'shop_web: .*identity enable' ci stack deploy -c identity.yml shop

@@ -8,7 +8,8 @@
     X(S, 2, ENUM, access_role, role, "Role", REQUIRED)                \
     X(S, 3, STRUCT, credential, credential, "Credential", REQUIRED)   \
     X(S, 4, TIME, ANY, expires_at, "ExpiresAt", OPTIONAL)             \
-    X(S, 5, STRUCT, scope, scope, "Scope", OPTIONAL)
+    X(S, 5, STRUCT, scope, scope, "Scope", OPTIONAL)                  \
+    X(S, 6, STRUCT, grant_limits, limits, "Limits", OPTIONAL)
 FIELDS_STRUCT(grant_request, GRANT_REQUEST_FIELDS);
 FIELDS_DEFINE(grant_request, GRANT_REQUEST_FIELDS);
 
@@ -40,6 +41,7 @@ void handle_grant_create(struct request *r)
                                 &(struct grant){ .name = asked.name,
                                                  .role = asked.role,
                                                  .scope = asked.scope,
+                                                 .limits = asked.limits,
                                                  .credential = asked.credential,
                                                  .expires_at = asked.expires_at },
                                 &id);

@@ -41,6 +41,7 @@ int admit_grant_create(struct admit *a, const struct grant *asked, struct id *ou
                        .name = asked->name,
                        .role = asked->role,
                        .scope = asked->scope,
+                       .limits = asked->limits,
                        .credential = asked->credential,
                        .expires_at = asked->expires_at,
                        .author = author };
@@ -51,6 +52,8 @@ int admit_grant_create(struct admit *a, const struct grant *asked, struct id *ou
         rc = check_managers_have(a, CAPABILITY_GRANTS, "grants");
     if (rc == 0 && role_has_scope(g.role))
         rc = check_managers_have(a, CAPABILITY_SCOPES, "the roles deploy and refresh");
+    if (rc == 0 && grant_has_limits(&g))
+        rc = check_managers_have(a, CAPABILITY_ONLINE_MIRRORS, "the limits of a grant");
     if (rc == 0)
         rc = scope_check_grant(&g, a->err);
     if (rc == 0)

@@ -13,6 +13,7 @@
 #include "node/manager/control/tasks/followed.h"
 #include "node/manager/control/tasks/periodic.h"
 #include "node/manager/control/tasks/revisions.h"
+#include "node/manager/control/volumes/owner.h"
 #include "node/shared/object/text/log_options.h"
 
 #define MEMORY_MIN (INT64_C(4) * 1024 * 1024)
@@ -250,6 +251,20 @@ static int check_networks(struct admit *a, const struct service_spec *spec)
         TASK_NETWORKS_MAX, count, service_uses_ingress(spec) ? " (with the ingress network)" : "");
 }
 
+/* A stack that shares such a volume already keeps it, and gets a warning. */
+static int check_volume_owners(struct admit *a, const struct service_spec *spec)
+{
+    struct volume_mixup m;
+    int rc = volume_find_mixup(a->store, spec, &m);
+
+    if (rc < 0 || m.name[0] == '\0' || m.is_in_use)
+        return rc;
+    return refuse(a, ERR_INVALID,
+                  "volume %s exists, and belongs to stack %s; give yours another name, or call it "
+                  "`external` to share it",
+                  m.name, m.owner);
+}
+
 int check_service_spec(struct admit *a, const struct service_spec *spec, const struct id *self)
 {
     int rc = check_name(a, "service", spec->name);
@@ -258,6 +273,8 @@ int check_service_spec(struct admit *a, const struct service_spec *spec, const s
         rc = check_mode(a, spec);
     if (rc == 0)
         rc = check_container(a, spec->task.container);
+    if (rc == 0)
+        rc = check_volume_owners(a, spec);
     if (rc == 0)
         rc = check_mirror_labels(a, spec);
     if (rc == 0)

@@ -1,5 +1,6 @@
 /* Finds the data, the constraints and the ports of a service that depend on a single machine. */
 #include "node/manager/control/explain/exposure.h"
+#include "node/manager/control/volumes/owner.h"
 
 #include <errno.h>
 #include <stdarg.h>
@@ -291,6 +292,19 @@ static void warn_of_global_readers(struct plan *p, const struct service *s, stru
     }
 }
 
+static void warn_of_mixup(struct plan *p, const struct service_spec *spec, struct str_list *out)
+{
+    struct volume_mixup m;
+
+    if (volume_find_mixup(p->store, spec, &m) < 0)
+        p->err = -ENOMEM;
+    else if (m.is_in_use)
+        warn(p, out,
+             "volume %s is shared with stack %s, which has the same name for it; if that is meant, "
+             "call it `external`",
+             m.name, m.owner);
+}
+
 int exposure_warn(const struct store *store, const struct service_spec *spec, struct str_list *out)
 {
     const struct service s = { .spec = *spec }; /* borrows */
@@ -304,6 +318,7 @@ int exposure_warn(const struct store *store, const struct service_spec *spec, st
 
     plan_init(&p, store, (struct control_time){ 0 }, NULL);
     warn_of_volumes(&p, &s, nodes, out);
+    warn_of_mixup(&p, spec, out);
     if (is_to_survive && service_is_global(spec))
         warn_of_global_readers(&p, &s, out);
     while (is_to_survive && describe_next_mount(&p, &s, &next, &reason, &remedy))

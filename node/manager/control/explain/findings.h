@@ -71,6 +71,12 @@
     F(FINDING_LOG_LAGS, "log_lags", SEVERITY_WARNING, \
       "A manager's log is over 100 entries behind.", \
       "if this lasts, check its disk and its connection to the leader") \
+    F(FINDING_GRANTS_LOST, "grants_lost", SEVERITY_WARNING, \
+      "A manager lacks grants that another one has, as after a return to an older version.", \
+      "it refuses those clients; run `shoal node demote {NODE}`, and then `shoal node promote {NODE}`") \
+    F(FINDING_OVER_LIMIT, "grant_limit", SEVERITY_WARNING, \
+      "The volumes of a grant's stacks have outgrown its `--max-disk`.", \
+      "delete data of those stacks, or make a new grant with a higher limit") \
     F(FINDING_MANAGER_RELAYED, "manager_relayed", SEVERITY_WARNING, \
       "Two managers reach each other only through a third.", \
       "allow TCP to port 2377 between all managers") \

@@ -19,6 +19,7 @@
 #include "node/manager/control/plan/leave.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/policy/data_versions.h"
+#include "node/manager/control/scope/scope.h"
 #include "node/manager/control/tasks/followed.h"
 #include "node/manager/control/tasks/periodic.h"
 #include "node/manager/control/tasks/service.h"
@@ -423,6 +424,21 @@ static void check_service(struct checkup *c, const struct service *s)
     fields_deinit(&service_why_type, &why);
 }
 
+/* Nothing stops a plain volume from growing, so this limit is also watched. */
+static void check_grant(struct checkup *c, const struct grant *g)
+{
+    struct grant_limits used;
+
+    if (scope_add_up(c->s, g, &used) < 0)
+        c->out->err = -ENOMEM;
+    else if (used.disk > g->limits.disk)
+        finding_add(
+            c->out, FINDING_OVER_LIMIT, &g->id,
+            "the volumes of the stack %s%s take %.0f MiB, and the limit of their grant is %.0f MiB",
+            g->scope.stacks.items[0], g->scope.stacks.count > 1 ? " and others" : "",
+            (double)used.disk / MIB, (double)g->limits.disk / MIB);
+}
+
 int health_check(const struct store *s, const struct health_view *view, wall_ns now,
                  struct cluster_health *out)
 {
@@ -441,6 +457,9 @@ int health_check(const struct store *s, const struct health_view *view, wall_ns 
     STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
         if (!service->pending_delete && id_is_none(&service->checks))
             check_service(&c, service);
+    STORE_EACH (&it, s, OBJECT_GRANT, struct grant, g)
+        if (g->limits.disk != 0 && g->scope.stacks.count > 0)
+            check_grant(&c, g);
     health_check_labels(s, &health);
     health_check_protection(s, now, &health);
     health_check_names(s, &health);

@@ -183,6 +183,8 @@ const char *node_cannot_store(const struct store *s, const struct node *n)
     STORE_EACH (&it, s, OBJECT_GRANT, struct grant, g)
         if (role_has_scope(g->role) && !node_has(&n->description, CAPABILITY_SCOPES))
             what = "grants with the role deploy or refresh";
+        else if (grant_has_limits(g) && !node_has(&n->description, CAPABILITY_ONLINE_MIRRORS))
+            what = "the limits of grants";
     if (store_count(s, OBJECT_STACK) > 0 && !node_has(&n->description, CAPABILITY_STACKS))
         what = "the history of stacks";
     if (store_count(s, OBJECT_MAINTENANCE) > 0 &&

@@ -9,8 +9,10 @@
  *     client could otherwise start a forbidden spec by making a deploy fail.
  *   - A kind of object that this file does not name cannot be changed. */
 #include <errno.h>
+#include <stdlib.h>
 
 #include "base/err.h"
+#include "base/unconst.h"
 #include "node/manager/control/scope/impl.h"
 
 /* Whether a spec is what the client has asked for, or what a rollback would restore. The difference
@@ -120,6 +122,76 @@ static int check_change(struct scope_check *sc, const struct change *c, enum spe
     return rc;
 }
 
+/* --- Limits */
+
+struct request {
+    struct object **objects; /* one for each change; NULL: it is not needed */
+    struct omap asked;       /* name of a service -> its spec, borrowed */
+    const char *pruned_stack;
+};
+
+/* A service without a spec stays as it is, also if the deploy prunes the others. */
+static int note_content(const struct store *s, const struct stack_content *c, struct omap *asked)
+{
+    for (size_t i = 0; i < c->services.count; i++) {
+        const struct stack_service *wanted = &c->services.items[i];
+        const struct service *stored =
+            object_service(store_find_name(s, OBJECT_SERVICE, wanted->name));
+        const struct service_spec *spec = wanted->spec != NULL ? wanted->spec
+                                          : stored != NULL     ? &stored->spec
+                                                               : NULL;
+
+        if (spec != NULL && omap_set(asked, slice_of_str(wanted->name), unconst(spec)) < 0)
+            return -ENOMEM;
+    }
+    return 0;
+}
+
+/* The last content in a transaction is what the client has asked for. */
+static int read_request(const struct scope_check *sc, const struct transaction *t,
+                        struct request *r)
+{
+    bool has_content = false;
+    int rc = 0;
+
+    for (size_t i = t->changes.count; rc == 0 && i-- > 0;) {
+        const struct change *c = &t->changes.items[i];
+        struct object *o;
+
+        if (c->op == CHANGE_REMOVE || (c->kind == OBJECT_STACK_CONTENT && has_content))
+            continue;
+        o = r->objects[i] = object_new(c->kind);
+        rc = o == NULL
+                 ? -ENOMEM
+                 : fields_decode(object_kind_type(c->kind), bytes_slice(&c->object), o, sc->why);
+        if (rc == 0 && c->kind == OBJECT_SERVICE)
+            rc = omap_set(&r->asked, slice_of_str(object_name(c->kind, o)),
+                          unconst(&object_service(o)->spec));
+        else if (rc == 0 && c->kind == OBJECT_STACK_CONTENT)
+            rc = note_content(sc->store, object_stack_content(o), &r->asked);
+        else if (rc == 0 && c->kind == OBJECT_STACK && object_stack(o)->deploy.settings.prunes)
+            r->pruned_stack = object_stack(o)->name;
+        has_content = has_content || c->kind == OBJECT_STACK_CONTENT;
+    }
+    return rc;
+}
+
+static int check_limits(const struct scope_check *sc, const struct transaction *t)
+{
+    struct request r = { .objects =
+                             (struct object **)calloc(t->changes.count + 1, sizeof(*r.objects)),
+                         .pruned_stack = "" };
+    int rc = r.objects == NULL ? -ENOMEM : read_request(sc, t, &r);
+
+    if (rc == 0)
+        rc = scope_check_limits(sc, &r.asked, r.pruned_stack);
+    for (size_t i = 0; r.objects != NULL && i < t->changes.count; i++)
+        object_free(t->changes.items[i].kind, r.objects[i]);
+    free((void *)r.objects);
+    omap_deinit(&r.asked);
+    return rc;
+}
+
 int scope_check_changes(const struct store *s, const struct grant *g, const struct transaction *t,
                         struct errmsg *why)
 {
@@ -130,6 +202,8 @@ int scope_check_changes(const struct store *s, const struct grant *g, const stru
 
     for (size_t i = t->changes.count; rc == 0 && i-- > 0;)
         rc = check_change(&sc, &t->changes.items[i], &age);
+    if (rc == 0 && grant_has_limits(g))
+        rc = check_limits(&sc, t);
     scope_check_deinit(&sc);
     return rc;
 }

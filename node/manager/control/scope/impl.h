@@ -2,6 +2,7 @@
 #ifndef NODE_MANAGER_CONTROL_SCOPE_IMPL_H
 #define NODE_MANAGER_CONTROL_SCOPE_IMPL_H
 
+#include "base/collections/omap.h"
 #include "node/manager/control/scope/scope.h"
 
 #define SCOPE_LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-"
@@ -34,12 +35,14 @@ bool scope_lists(const struct str_list *patterns, const char *name);
 bool scope_lists_port(const struct scope *scope, uint32_t port);
 size_t claim_to_object(const char *stack, const char *name); /* not 0: it begins with STACK_ */
 bool scope_owns_name(const struct scope_check *sc, const char *name);
+bool scope_owns_object_name(const struct scope_check *sc, unsigned kind, const char *name);
 NODISCARD int scope_check_image_name(const struct scope_check *sc, const char *image,
                                      enum image_use use);
 NODISCARD int scope_check_volume(const struct scope_check *sc, const char *source);
 
 /* --- objects.c */
 
+const char *scope_stack_of(const struct store *s, unsigned kind, const struct object *o);
 bool scope_owns(const struct scope_check *sc, unsigned kind, const struct object *o);
 /* For advice: the stack of `o` if the grant has it, or else its first. `o` may be NULL. */
 const char *scope_nearest_stack(const struct scope_check *sc, unsigned kind,
@@ -48,6 +51,13 @@ const char *scope_nearest_stack(const struct scope_check *sc, unsigned kind,
 const struct object *scope_find(const struct scope_check *sc, unsigned kind, const char *reference);
 NODISCARD int scope_check_reference(const struct scope_check *sc, unsigned kind,
                                     const char *reference);
+
+/* --- limits.c */
+
+/* `asked` maps the name of each service that the change writes to its spec. The other services of
+ * `pruned_stack`, which may be "", are removed. */
+NODISCARD int scope_check_limits(const struct scope_check *sc, const struct omap *asked,
+                                 const char *pruned_stack);
 
 /* --- specs.c */
 

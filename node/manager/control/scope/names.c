@@ -1,5 +1,5 @@
 /* Decides which names a grant may use: the names that its scope lists, and the names that belong to
- * its stacks. Volumes and images have no owner on record, so only their names protect them.
+ * its stacks. A volume that exists belongs to its recorded owner (volumes/owner.c), whatever its name.
  *
  * Terms:
  *   - A grant gives a role to a credential. Its scope lists stacks, and further names that the
@@ -26,6 +26,7 @@
 #include "base/text/parse.h"
 #include "base/text/reference.h"
 #include "node/manager/control/scope/impl.h"
+#include "node/manager/control/volumes/owner.h"
 #include "node/shared/object/sidecar.h"
 
 #define SLOT "{{.Task.Slot}}"
@@ -126,6 +127,8 @@ int scope_check_grant(const struct grant *g, struct errmsg *why)
         return errmsg_set(why, ERR_INVALID, "Scope.Stacks: the role deploy needs a --stack");
     if (g->role == ACCESS_REFRESH && s->services.count == 0)
         return errmsg_set(why, ERR_INVALID, "Scope.Services: the role refresh needs a --service");
+    if (g->role != ACCESS_DEPLOY && grant_has_limits(g))
+        return errmsg_set(why, ERR_INVALID, "Limits: are supported only for the role deploy");
     for (const struct field *f = scope_type.rows; f < scope_type.rows + scope_type.count; f++) {
         /* Every field of a scope is a list of strings. */
         const struct str_list *list = (const void *)((const char *)s + f->offset);
@@ -191,6 +194,16 @@ bool scope_owns_name(const struct scope_check *sc, const char *name)
     return is_plain(name) && owns(sc, claim_to_object, name);
 }
 
+/* A stack that appears later takes no object away: the grant could otherwise not even remove it. */
+bool scope_owns_object_name(const struct scope_check *sc, unsigned kind, const char *name)
+{
+    const struct object *stored = store_find_name(sc->store, kind, name);
+
+    return scope_owns_name(sc, name) ||
+           (stored != NULL && is_plain(name) && own_claim(sc, claim_to_object, name) > 0 &&
+            scope_has_stack(sc->grant, scope_stack_of(sc->store, kind, stored)));
+}
+
 static int read_repository(const char *image, char out[REFERENCE_TEXT_MAX], struct errmsg *why)
 {
     struct reference r;
@@ -250,11 +263,17 @@ int scope_check_volume(const struct scope_check *sc, const char *source)
     char name[OBJECT_TEXT_LEN_MAX + 1];
     size_t len = strcspn(source, "{");
     bool has_slot = strcmp(source + len, SLOT) == 0, is_own;
+    struct volume_owner owner;
 
     if (scope_lists(&sc->grant->scope.volumes, source))
         return 0;
     (void)snprintf(name, sizeof(name), "%.*s", (int)(has_slot ? len : strlen(source)), source);
-    is_own = scope_owns_name(sc, name);
+    if (volume_find_owner(sc->store, source, &sc->grant->scope.stacks, &owner) < 0)
+        return -ENOMEM;
+    /* A stack that appears later takes no volume away. With a template, the name could still
+     * come to mean a volume of that stack. */
+    is_own =
+        owner.other == NULL && (scope_owns_name(sc, name) || (owner.is_own && is_plain(source)));
     /* Refuse a name that could be the same as a volume of a service outside the grant. If either
      * name has a template, only the text before the template can be compared. */
     for (size_t i = 0; is_own && i < sc->taken.count; i++) {

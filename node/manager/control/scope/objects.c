@@ -14,14 +14,14 @@
 /* Returns the name of the stack that the object belongs to, or "" if there is none. A task belongs
  * to the stack of its service. A job that checks canaries belongs to the stack of the service that
  * it checks. `o` may be NULL. */
-static const char *stack_with(const struct store *s, unsigned kind, const struct object *o)
+const char *scope_stack_of(const struct store *s, unsigned kind, const struct object *o)
 {
     switch (o == NULL ? 0 : kind) {
     case OBJECT_STACK:
         return object_name(kind, o);
     case OBJECT_TASK:
-        return stack_with(s, OBJECT_SERVICE,
-                          store_get(s, OBJECT_SERVICE, &object_task(o)->service_id));
+        return scope_stack_of(s, OBJECT_SERVICE,
+                              store_get(s, OBJECT_SERVICE, &object_task(o)->service_id));
     case OBJECT_SERVICE: {
         const struct service *checked = store_service(s, &object_service(o)->checks);
 
@@ -63,7 +63,7 @@ static bool is_listed(const struct scope *s, unsigned kind, const char *name)
  * client must resolve the ID to compare the specs with its stack file. */
 bool scope_sees(const struct store *s, const struct grant *g, unsigned kind, const struct object *o)
 {
-    return kind == OBJECT_NODE || scope_has_stack(g, stack_with(s, kind, o)) ||
+    return kind == OBJECT_NODE || scope_has_stack(g, scope_stack_of(s, kind, o)) ||
            is_listed(&g->scope, kind, name_of(kind, o)) ||
            (kind == OBJECT_NETWORK && strcmp(name_of(kind, o), HTTPS_PROXY) == 0);
 }
@@ -72,15 +72,15 @@ bool scope_sees(const struct store *s, const struct grant *g, unsigned kind, con
  * canaries, whose name the managers choose. */
 bool scope_owns(const struct scope_check *sc, unsigned kind, const struct object *o)
 {
-    return scope_has_stack(sc->grant, stack_with(sc->store, kind, o)) &&
+    return scope_has_stack(sc->grant, scope_stack_of(sc->store, kind, o)) &&
            (kind == OBJECT_STACK ||
             (kind == OBJECT_SERVICE && !id_is_none(&object_service(o)->checks)) ||
-            scope_owns_name(sc, name_of(kind, o)));
+            scope_owns_object_name(sc, kind, name_of(kind, o)));
 }
 
 const char *scope_nearest_stack(const struct scope_check *sc, unsigned kind, const struct object *o)
 {
-    const char *stack = stack_with(sc->store, kind, o);
+    const char *stack = scope_stack_of(sc->store, kind, o);
 
     return scope_has_stack(sc->grant, stack) ? stack : sc->grant->scope.stacks.items[0];
 }
@@ -118,7 +118,7 @@ int scope_check_reference(const struct scope_check *sc, unsigned kind, const cha
     const char *name = o == NULL ? reference : name_of(kind, o);
 
     if (is_listed(&sc->grant->scope, kind, name) ||
-        (o != NULL ? scope_has_stack(sc->grant, stack_with(sc->store, kind, o))
+        (o != NULL ? scope_has_stack(sc->grant, scope_stack_of(sc->store, kind, o))
                    : !sc->is_by_name || scope_owns_name(sc, name)))
         return 0;
     return scope_refuse_unlisted(sc, object_kind_text(kind), name);

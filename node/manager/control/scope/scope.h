@@ -24,6 +24,9 @@ enum image_use { IMAGE_TO_RUN /* or to look up, or to build on */, IMAGE_TO_BUIL
 NODISCARD int scope_check_image(const struct store *s, const struct grant *g, const char *image,
                                 enum image_use use, struct errmsg *why);
 
+/* What the grant's stacks ask for now, in the terms of its limits.  -ENOMEM */
+NODISCARD int scope_add_up(const struct store *s, const struct grant *g, struct grant_limits *out);
+
 NODISCARD int scope_check_changes(const struct store *s, const struct grant *g,
                                   const struct transaction *t, struct errmsg *why);
 

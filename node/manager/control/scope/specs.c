@@ -132,7 +132,7 @@ static int check_service(struct scope_check *sc, const void *obj)
     const char *repository = str_map_get(&s->labels, LABEL_BACKUP_REPOSITORY);
     int rc = 0;
 
-    if (!scope_owns_name(sc, str_or_empty(s->name)))
+    if (!scope_owns_object_name(sc, OBJECT_SERVICE, str_or_empty(s->name)))
         return errmsg_set(sc->why, ERR_FORBIDDEN,
                           "that name is not one of the stacks of grant %s; choose another",
                           sc->grant->name);
@@ -306,11 +306,16 @@ static int check_mount(struct scope_check *sc, const void *obj)
 {
     const struct mount *m = obj;
     const struct driver *d = m->volume_options == NULL ? NULL : m->volume_options->driver_config;
+    const char *stack =
+        m->volume_options == NULL ? NULL : str_map_get(&m->volume_options->labels, STACK_LABEL);
 
     if (m->type != MOUNT_VOLUME && m->type != MOUNT_TMPFS)
         return scope_refuse_always(sc, "the bind mount of", str_or_empty(m->source));
     if (d != NULL && d->options.count > 0)
         return scope_refuse_always(sc, "the volume option", d->options.items[0].key);
+    /* A node records this label as the owner of the volume that it makes. */
+    if (stack != NULL && !scope_has_stack(sc->grant, stack))
+        return scope_refuse_unlisted(sc, "stack", stack);
     return mount_is_named_volume(m) ? scope_check_volume(sc, m->source) : 0;
 }
 

@@ -7,6 +7,7 @@
 #include "node/manager/control/plan/leave.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/volumes/claim.h"
+#include "node/manager/control/volumes/owner.h"
 #include "node/manager/control/volumes/recovery.h"
 
 #define UNBOUND_KEPT_NS (INT64_C(24) * 3600 * 1000000000)
@@ -292,6 +293,8 @@ void volumes_follow_tasks(struct plan *p, const struct id *service_id)
 
         for (size_t i = 0; t != NULL && i < t->volumes.count; i++)
             follow_task(p, t, &t->volumes.items[i]);
+        for (size_t i = 0; t != NULL && s != NULL && i < t->volumes.count; i++)
+            volume_note_owner(p, plan_get_volume(p, &t->volumes.items[i].id), s);
         if (t != NULL && adopts && t->status.state == TASK_RUNNING && task_is_live(t) &&
             !task_is_dead(p, t))
             adopt(p, t);

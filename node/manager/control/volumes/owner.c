@@ -1,0 +1,233 @@
+/* Says which stack a volume belongs to.
+ *
+ * A stack's volumes are called STACK_NAME, and a stack's name may itself contain '_'. So the volume
+ * `eu_db` of the stack `shop` and the volume `db` of the stack `shop_eu` have the same name. Only such
+ * names have an owner here. A name without its stack's prefix was chosen in order to be shared.
+ *
+ * The owner is the stack that has used the volume first. Three records tell that, in this order:
+ *   1. The volume's claim, which outlasts the stack.
+ *   2. The label that a node has given its copy. It stands for volumes without a claim, such as those
+ *      of replicas, of a global service or of a Compose project.
+ *   3. The specs that mount it, also those that a deploy or its rollback has yet to apply. They stand for a volume
+ *      that no task has made yet.
+ *
+ * Invariant: the owner in a claim never changes. It ends with the claim, when the volume is removed. */
+#include "node/manager/control/volumes/owner.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/unconst.h"
+#include "node/shared/object/sidecar.h"
+#include "node/shared/object/stack.h"
+
+static bool is_named_after(const char *stack, const char *name)
+{
+    const size_t len = strlen(stack);
+
+    return len > 0 && strncmp(stack, name, len) == 0 && name[len] == '_';
+}
+
+/* Of a name with a template, only the text before the template can be compared. */
+static bool may_be_same(const char *a, const char *b)
+{
+    const size_t fixed_a = strcspn(a, "{"), fixed_b = strcspn(b, "{");
+
+    return strncmp(a, b,
+                   MIN(a[fixed_a] == '\0' ? SIZE_MAX : fixed_a,
+                       b[fixed_b] == '\0' ? SIZE_MAX : fixed_b)) == 0;
+}
+
+static int each_in(const struct task_container *c, int (*each)(void *ctx, const struct mount *m),
+                   void *ctx)
+{
+    int rc = 0;
+
+    for (size_t i = 0; c != NULL && rc == 0 && i < c->mounts.count; i++)
+        if (mount_is_named_volume(&c->mounts.items[i]))
+            rc = each(ctx, &c->mounts.items[i]);
+    return rc;
+}
+
+int volumes_each_mount(const struct service_spec *spec,
+                       int (*each)(void *ctx, const struct mount *m), void *ctx)
+{
+    struct sidecar_list sidecars;
+    int rc = sidecars_read(&spec->task, &sidecars, &(struct errmsg){ "" });
+
+    /* Other errors mean that the sidecars are invalid. Such sidecars never run, so they mount nothing. */
+    if (rc != -ENOMEM)
+        rc = each_in(spec->task.container, each, ctx);
+    for (size_t i = 0; rc == 0 && i < sidecars.count; i++)
+        rc = each_in(&sidecars.items[i].container, each, ctx);
+    sidecars_clear(&sidecars);
+    return rc;
+}
+
+/* --- The owner */
+
+struct search {
+    const char *source;
+    const struct str_list *stacks;
+    const char *user; /* the stack whose specs are being read */
+    struct volume_owner found;
+};
+
+static bool is_asking(const struct search *q, const char *stack)
+{
+    for (size_t i = 0; i < q->stacks->count; i++)
+        if (strcmp(q->stacks->items[i], stack) == 0)
+            return true;
+    return false;
+}
+
+static void consider(struct search *q, const char *stack, const char *name)
+{
+    if (!is_named_after(str_or_empty(stack), name) || !may_be_same(q->source, name))
+        return;
+    if (is_asking(q, stack))
+        q->found.is_own = true;
+    else
+        q->found.other = stack;
+}
+
+static int consider_mount(void *search, const struct mount *m)
+{
+    struct search *q = search;
+
+    consider(q, q->user, m->source);
+    return 0;
+}
+
+static int consider_service(struct search *q, const struct service *service)
+{
+    int rc;
+
+    q->user = stack_of(&service->spec);
+    if (!is_named_after(q->user, q->source))
+        return 0;
+    rc = volumes_each_mount(&service->spec, consider_mount, q);
+    return rc < 0 || service->previous_spec == NULL
+               ? rc
+               : volumes_each_mount(service->previous_spec, consider_mount, q);
+}
+
+/* The leader applies these specs later, on its own authority. */
+static int consider_deploy(struct search *q, const struct store *s, const struct stack *st)
+{
+    const struct stack_revision *revisions[] = { stack_last(st), stack_revision(st, st->good) };
+    int rc = 0;
+
+    q->user = st->name;
+    if (!is_named_after(q->user, q->source) || is_asking(q, q->user) || !stack_is_deploying(st))
+        return 0;
+    for (size_t i = 0; i < ARRAY_LEN(revisions); i++) {
+        const struct stack_content *c =
+            revisions[i] == NULL ? NULL : store_stack_content(s, &revisions[i]->content);
+
+        for (size_t k = 0; c != NULL && rc == 0 && k < c->services.count; k++)
+            if (c->services.items[k].spec != NULL)
+                rc = volumes_each_mount(c->services.items[k].spec, consider_mount, q);
+    }
+    return rc;
+}
+
+static void consider_node(struct search *q, const struct node *n)
+{
+    const struct node_volume_list *all = &n->description.volumes.list;
+
+    for (size_t i = 0; i < all->count; i++)
+        if (!all->items[i].is_removed)
+            consider(q, all->items[i].stack, all->items[i].name);
+}
+
+int volume_find_owner(const struct store *s, const char *source, const struct str_list *stacks,
+                      struct volume_owner *out)
+{
+    const struct volume *claim = object_volume(store_find_name(s, OBJECT_VOLUME, source));
+    struct search q = { .source = source, .stacks = stacks };
+    struct store_iter it;
+    int rc = 0;
+
+    *out = q.found;
+    /* A name with a single '_' is that of one stack only. This spares most deploys the search. */
+    for (size_t i = 0; i < stacks->count; i++)
+        if (is_named_after(stacks->items[i], source) && strchr(source, '_') == strrchr(source, '_'))
+            return 0;
+    if (claim != NULL && !str_is_empty(claim->stack)) {
+        consider(&q, claim->stack, claim->name);
+        *out = q.found;
+        return 0;
+    }
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
+        consider(&q, v->stack, v->name);
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
+        consider_node(&q, n);
+    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
+        rc = rc < 0 ? rc : consider_service(&q, service);
+    STORE_EACH (&it, s, OBJECT_STACK, struct stack, st)
+        rc = rc < 0 ? rc : consider_deploy(&q, s, st);
+    *out = q.found;
+    return rc;
+}
+
+void volume_note_owner(struct plan *p, const struct volume *v, const struct service *service)
+{
+    struct volume *edited;
+
+    if (v == NULL || !str_is_empty(v->stack) || !is_named_after(stack_of(&service->spec), v->name))
+        return;
+    edited = plan_edit_volume(p, &v->id);
+    if (edited != NULL && str_set(&edited->stack, stack_of(&service->spec)) < 0)
+        p->err = -ENOMEM;
+}
+
+/* --- Mix-ups */
+
+struct inquiry {
+    const struct store *store;
+    char *stack;
+    struct volume_mixup *out;
+};
+
+/* Returns 1 if a spec of the stack mounts the volume, or else 0 or an error. */
+static int is_used_by(const struct store *s, const struct str_list *stack, const char *source)
+{
+    struct search q = { .source = source, .stacks = stack };
+    struct store_iter it;
+    int rc = 0;
+
+    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
+        rc = rc < 0 ? rc : consider_service(&q, service);
+    return rc < 0 ? rc : q.found.is_own;
+}
+
+/* Both clients give the stack's label to each volume that the file does not call `external`. */
+static int inquire(void *inquiry, const struct mount *m)
+{
+    struct inquiry *q = inquiry;
+    const struct str_list stack = { &q->stack, 1 };
+    struct volume_owner owner;
+    int rc;
+
+    if (m->volume_options == NULL || str_map_get(&m->volume_options->labels, STACK_LABEL) == NULL ||
+        !is_named_after(q->stack, m->source) || (q->out->name[0] != '\0' && !q->out->is_in_use))
+        return 0;
+    rc = volume_find_owner(q->store, m->source, &stack, &owner);
+    if (rc < 0 || owner.other == NULL)
+        return rc;
+    rc = is_used_by(q->store, &stack, m->source);
+    *q->out = (struct volume_mixup){ .owner = owner.other, .is_in_use = rc == 1 };
+    (void)snprintf(q->out->name, sizeof(q->out->name), "%s", m->source);
+    return MIN(rc, 0);
+}
+
+int volume_find_mixup(const struct store *s, const struct service_spec *spec,
+                      struct volume_mixup *out)
+{
+    struct inquiry q = { s, unconst(stack_of(spec)), out };
+
+    *out = (struct volume_mixup){ .name = "" };
+    return volumes_each_mount(spec, inquire, &q);
+}

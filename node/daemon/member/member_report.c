@@ -263,6 +263,19 @@ void member_set_crashed(struct member *m, const struct crashed_container_list *c
     m->crashed = crashed;
 }
 
+static int count_grants(const struct store *s, struct node_report *out)
+{
+    struct store_iter it;
+
+    out->grants = malloc(sizeof(*out->grants));
+    if (out->grants == NULL)
+        return -ENOMEM;
+    *out->grants = store_count(s, OBJECT_GRANT);
+    STORE_EACH (&it, s, OBJECT_GRANT, struct grant, g)
+        out->newest_grant = MAX(out->newest_grant, g->version.index);
+    return 0;
+}
+
 static int read_crashed(const struct member *m, struct node_report *out)
 {
     for (size_t i = 0; m->crashed != NULL && i < m->crashed->count; i++) {
@@ -318,6 +331,8 @@ int member_report(void *member, struct node_report *out)
         rc = member_report_ports(member, NULL, out);
     if (rc == 0 && manager != NULL)
         rc = find_relayed_manager(m, out);
+    if (rc == 0 && manager != NULL)
+        rc = count_grants(manager_store(manager), out);
     if (rc == 0 && uv_hrtime() - m->duplicate_at < DUPLICATE_KEPT_NS)
         rc = str_set(&out->duplicate, m->duplicate);
     if (rc == 0 && m->https != NULL)

@@ -102,6 +102,8 @@ NODISCARD int crashed_containers_add(struct crashed_container_list *all, const c
     X(S, 40, STRUCT, served, https, "HTTPS", OPTIONAL) /* by its task of the proxy */             \
     X(S, 50, LIST, OF(refused_source, REPORT_REFUSED_MAX), refused, "RefusedByRules", OPTIONAL)   \
     X(S, 60, LIST, OF(port_conflict, PORT_CONFLICTS_MAX), ports, "PortConflicts", OPTIONAL)       \
+    X(S, 71, OPT_U64, ANY, grants, NULL, OPTIONAL)   /* how many a manager has */                 \
+    X(S, 72, U64, ANY, newest_grant, NULL, OPTIONAL) /* the index of its entry in the log */      \
     X(S, 70, LIST, OF(crashed_container, REPORT_CRASHED_MAX), crashed, NULL, OPTIONAL)
 FIELDS_STRUCT(node_report, NODE_REPORT_FIELDS);
 

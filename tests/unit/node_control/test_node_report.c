@@ -200,17 +200,40 @@ TEST(test_the_encoding_of_a_report_stays)
     buf_deinit(&bytes);
 }
 
+TEST(test_a_manager_has_lost_grants_unless_it_lags_or_is_far_ahead)
+{
+    static const struct {
+        uint64_t grants, applied;
+        enum finding_kind finding;
+    } cases[] = {
+        { 2, 1000, NONE }, { 1, 1000, FINDING_GRANTS_LOST }, { 1, 950, FINDING_GRANTS_LOST },
+        { 1, 949, NONE },  { 1, 1100, FINDING_GRANTS_LOST }, { 1, 1101, NONE }
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        uint64_t all = 2, own = cases[i].grants;
+        struct node_probe probes[] = {
+            answered((struct node_report){ .applied = 1000, .grants = &all, .newest_grant = 950 }),
+            answered((struct node_report){ .applied = cases[i].applied, .grants = &own }),
+            answered((struct node_report){ 0 }), /* a worker, or an older manager */
+        };
+
+        assert_int_equal(finding_of(probes, ARRAY_LEN(probes)), cases[i].finding);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_certificate_of_the_proxy_is_reported_when_it_is_missing_or_ends),
         cmocka_unit_test(test_each_fault_has_one_finding),
         cmocka_unit_test(test_the_remedy_for_a_refusal_works_in_a_stack_too),
         cmocka_unit_test(test_a_full_list_of_refusals_says_that_there_may_be_more),
         cmocka_unit_test(test_a_port_counts_as_blocked_only_if_the_other_node_runs),
         cmocka_unit_test(test_consequences_of_a_lost_majority_are_not_repeated),
+        cmocka_unit_test(test_a_certificate_of_the_proxy_is_reported_when_it_is_missing_or_ends),
         cmocka_unit_test(test_many_warnings_do_not_hide_an_error),
         cmocka_unit_test(test_the_encoding_of_a_report_stays),
+        cmocka_unit_test(test_a_manager_has_lost_grants_unless_it_lags_or_is_far_ahead),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -338,6 +338,23 @@ static void check_refused_link(struct checkup *c, const struct node_report *r,
                      "node %.256s: %s", own, message.text);
 }
 
+/* A manager that lags lacks the newest grants, and one that is ahead lacks those that were just revoked. */
+static void check_grants(struct checkup *c, const struct node_report *r)
+{
+    for (size_t i = 0; r->grants != NULL && i < c->survey->probes.count; i++) {
+        const struct node_probe *p = &c->survey->probes.items[i];
+
+        if (p->report.grants == NULL || *p->report.grants <= *r->grants ||
+            p->report.newest_grant > r->applied ||
+            r->applied - MIN(r->applied, p->report.applied) > LOG_LAG_MAX)
+            continue;
+        REPORT_WITH(c, FINDING_GRANTS_LOST, PARTICULARS(name_of(c->probe), name_of(c->probe)),
+                    "it has only %" PRIu64 " of the %" PRIu64 " grants that %s has", *r->grants,
+                    *p->report.grants, name_of(p));
+        return;
+    }
+}
+
 static void check_answer(struct checkup *c, const struct node_probe *p)
 {
     const struct node_report *r = &p->report;
@@ -351,6 +368,7 @@ static void check_answer(struct checkup *c, const struct node_probe *p)
     check_clock(c, p);
     check_disk(c, r);
     check_identity(c, r);
+    check_grants(c, r);
     check_https(c, r);
     check_host(c, r);
     check_paths(c, r);

@@ -2,7 +2,9 @@
 #include "node/daemon/notifier.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include <sodium.h>
 
@@ -23,7 +25,8 @@
 
 #define FILE_NAME     "history"
 #define FILE_LEN_MAX  (8 * MIB)
-#define OBSERVE_SHARE 50 /* the pause is this many times as long as observing took */
+#define STALL_NS      (4 * NS_PER_S) /* two ticks */
+#define OBSERVE_SHARE 50             /* the pause is this many times as long as observing took */
 
 /* What is under way for one receiver. */
 struct channel {
@@ -54,7 +57,7 @@ struct notifier {
     struct id leader;
     bool leads; /* and has had a tick to copy from the others */
     uint64_t observed_index;
-    mono_ns observe_at, review_at;
+    mono_ns observe_at, review_at, ticked_at;
     wall_ns started_at;
 
     struct background_job saving;
@@ -348,6 +351,28 @@ static void on_polled(struct node_poll *poll)
     end_call(n);
 }
 
+/* Without a leader no node is marked as down, so only this finding can say which nodes are missing. */
+static void add_no_leader(const struct notifier *n, const struct observation *seen,
+                          struct cluster_health *out)
+{
+    struct links *links = member_links(n->member);
+    char missing[256] = "";
+    struct store_iter it;
+
+    STORE_EACH (&it, seen->store, OBJECT_NODE, struct node, other) {
+        const size_t len = strlen(missing);
+
+        if (other->manager != NULL && !id_equal(&other->id, &seen->self) && links != NULL &&
+            !link_is_up(links, &other->id))
+            (void)snprintf(missing + len, sizeof(missing) - len, "%s%.63s",
+                           len == 0 ? "; it cannot reach " : ", ", node_name(other));
+    }
+    finding_add(out, FINDING_NO_LEADER, &seen->self,
+                "manager %s has no leader, so it accepts no changes and replaces no tasks%s%s",
+                str_or_empty(member_description(n->member)->hostname), missing,
+                missing[0] == '\0' ? "" : ", and what ran only there may be away");
+}
+
 static void observe(struct notifier *n, struct manager *m)
 {
     struct cluster_health health = { 0 };
@@ -360,9 +385,7 @@ static void observe(struct notifier *n, struct manager *m)
                                        !n->observer.is_waiting && seen.mono < n->review_at)))
         return;
     if (manager_leader(m) == NULL)
-        finding_add(&health, FINDING_NO_LEADER, &seen.self,
-                    "manager %s has no leader, so it accepts no changes and replaces no tasks",
-                    str_or_empty(member_description(n->member)->hostname));
+        add_no_leader(n, &seen, &health);
     if ((!n->leads || collect(n, m, &seen, &health) == 0) && health.err == 0)
         observer_step(&n->observer, &seen);
     operations_deinit(&seen.operations);
@@ -381,6 +404,8 @@ void notifier_tick(struct notifier *n)
     struct manager *m = member_manager(n->member);
     const struct id *leader = cluster == NULL ? NULL : manager_leader(m);
     bool is_new = leader != NULL && !id_equal(leader, &n->leader);
+    /* A leader that was frozen may have a successor, of whose notices it knows nothing yet. */
+    bool has_stalled = uv_hrtime() - n->ticked_at > STALL_NS;
     struct store_iter it;
 
     if (cluster == NULL)
@@ -389,7 +414,9 @@ void notifier_tick(struct notifier *n)
         load(n, &cluster->id);
     n->history.leaders += is_new;
     n->leader = leader == NULL ? (struct id){ "" } : *leader;
-    n->leads = leader != NULL && manager_is_leader(m) && (!is_new || manager_voter_count(m) == 1);
+    n->leads = leader != NULL && manager_is_leader(m) &&
+               (!(is_new || has_stalled) || manager_voter_count(m) == 1);
+    n->ticked_at = uv_hrtime();
     forget_removed(n, manager_store(m));
     STORE_EACH (&it, manager_store(m), OBJECT_NODE, struct node, other)
         if (other->manager != NULL && !id_equal(&other->id, member_node_id(n->member)) &&

@@ -10,6 +10,7 @@
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/tasks/outcome.h"
 #include "node/manager/control/tasks/revisions.h"
+#include "node/manager/control/tasks/service.h"
 #include "node/manager/history/span.h"
 #include "node/manager/history/step.h"
 #include "node/shared/object/fixed_texts.h"
@@ -34,12 +35,25 @@ static struct revision last_change(const struct service *service)
 
 /* --- Recording */
 
+/* A server that exits with 0 right after its start has failed too. A longer delay between its runs shows that
+ * the program is meant to exit. */
+static bool has_quit(const struct service *service, const struct task *t)
+{
+    const struct restart_policy *policy = service->spec.task.restart;
+
+    return t->status.state == TASK_COMPLETE && !service_is_job(&service->spec) &&
+           task_completed_within(t, MINUTES(1)) &&
+           (policy == NULL ||
+            (policy->condition == RESTART_ANY &&
+             (policy->delay == NULL || *policy->delay <= RESTART_DELAY_DEFAULT_NS)));
+}
+
 static bool counts_as_crash(const struct service *service, const struct task *t)
 {
     const struct revision *made_by = revision_find(service, t->spec_version);
 
     /* The tasks of an update that was rolled back may still fail afterwards. */
-    if (!task_has_failed(&t->status) ||
+    if (!(task_has_failed(&t->status) || has_quit(service, t)) ||
         (made_by != NULL && made_by->outcome == OUTCOME_ROLLED_BACK))
         return false;
     /* A job's failures have findings of their own, which do not name a lack of memory. */
@@ -60,7 +74,8 @@ void crashes_note_tasks(const struct step *s, const struct service *service)
     char how[40] = "could not start or failed a check";
 
     STORE_EACH_OF_SERVICE (&it, s->seen->store, &service->id, t) {
-        if ((t->status.state != TASK_FAILED && t->status.state != TASK_REJECTED) ||
+        if ((t->status.state != TASK_FAILED && t->status.state != TASK_REJECTED &&
+             !has_quit(service, t)) ||
             t->status.timestamp < s->horizon)
             continue;
         last = history_newest(s->o->history, e.code, &e.subject);
@@ -76,8 +91,10 @@ void crashes_note_tasks(const struct step *s, const struct service *service)
         return;
     e.at = e.mark = newest->status.timestamp;
     n = store_node(s->seen->store, &newest->node_id);
-    if (newest->status.state == TASK_FAILED && newest->status.container != NULL &&
-        newest->status.container->exit_code != 0)
+    if (newest->status.state == TASK_COMPLETE)
+        (void)snprintf(how, sizeof(how), "exited with 0 within a minute");
+    else if (newest->status.state == TASK_FAILED && newest->status.container != NULL &&
+             newest->status.container->exit_code != 0)
         (void)snprintf(how, sizeof(how), "exited with %" PRId64,
                        newest->status.container->exit_code);
     errmsg_set(&e.message, 0, "a task of service %.256s on %.256s %s", service->spec.name,
@@ -142,17 +159,18 @@ void crashes_note_containers(const struct step *s, const struct node_probe *answ
 
 /* --- Judging */
 
-bool crashes_may_go_on(const struct step *s, const struct id *service)
+int64_t crashes_proof_ns(const struct step *s, const struct id *service)
 {
     const struct service *found = store_service(s->seen->store, service);
     const struct notice *n =
         found == NULL ? NULL : history_newest(s->o->history, NOTICE_TASK, service);
+    const struct crash_times *c = n == NULL ? NULL : &n->memo.crashes;
 
-    if (n == NULL)
-        return false;
-    return !step_has_passed(s, n->memo.crashes.last, PROOF_NS) ||
-           (crash_times_repeat(&n->memo.crashes, last_change(found).made_at) &&
-            s->seen->now < crash_times_quiet_at(&n->memo.crashes));
+    if (c == NULL || c->last <= 0 || s->seen->now >= crash_times_quiet_at(c))
+        return 0;
+    if (!crash_times_repeat(c, last_change(found).made_at))
+        return s->seen->now - c->last < MINUTES(15) ? PROOF_NS : 0;
+    return MAX(PROOF_NS, 3 * (c->last - MIN(MAX(c->previous, c->third), c->last)));
 }
 
 /* Returns the error of the service's last failure, or the notice's text if that task is gone. */
@@ -163,7 +181,7 @@ static struct errmsg last_error(const struct store *s, const struct notice *n)
     struct errmsg text;
 
     STORE_EACH_OF_SERVICE (&it, s, &n->subject, t)
-        if (task_has_failed(&t->status) &&
+        if ((task_has_failed(&t->status) || t->status.state == TASK_COMPLETE) &&
             (last == NULL || t->status.timestamp > last->status.timestamp))
             last = t;
     if (last != NULL)

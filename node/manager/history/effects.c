@@ -248,8 +248,11 @@ static void name_risks(const struct lost_node *l, const struct cluster_health *h
 
     for (size_t i = 0; i < health->findings.count; i++) {
         const enum finding_kind kind = health->findings.items[i].kind;
+        const struct volume *v = store_volume(l->store, &health->findings.items[i].subject);
 
-        volumes += kind == FINDING_MIRROR_BEHIND;
+        /* That finding also stands for a volume that has both copies, but cannot fail over. */
+        volumes += kind == FINDING_MIRROR_BEHIND && v != NULL && v->mirror != NULL &&
+                   !v->mirror->set.is_in_sync;
         services += kind == FINDING_SERVICE_NOT_CONVERGED;
         addresses += kind == FINDING_ADDRESS_STUCK;
     }

@@ -119,7 +119,7 @@ static void put_notice(struct buf *out, const struct notice *n, enum receiver_fo
         strcmp(str_or_empty(n->code), enum_text(&finding_kind_names, FINDING_KEEPS_FAILING)) == 0)
         buf_put_str(out, " (it has not failed again)");
     else if (notice_is(n, NOTICE_ENDED) && n->memo.since > 0 && n->at > n->memo.since)
-        buf_putf(out, " (it lasted %s)", span_text(n->at - n->memo.since).text);
+        buf_putf(out, " (this has ended, after %s)", span_text(n->at - n->memo.since).text);
     if (!str_is_empty(n->remedy)) {
         buf_putf(out, "%s  ", line_end(format));
         put_escaped(out, n->remedy, format, limit);

@@ -319,12 +319,13 @@ static bool is_symptom(const struct review *r, const struct problem *p)
             stands(r, FINDING_CHANGE_FAILED, &p->subject));
 }
 
-/* Nodes and the quorum are exempt: each of their outages is told, and so is its end. `doctor` shows
+/* Nodes, services and the quorum are exempt: each of their outages is told, and so is its end. `doctor` shows
  * failing deliveries for as long as that problem is open. */
 static bool may_recur(const struct problem *p)
 {
-    return family_of(p->code) != FAMILY_NODE && p->code != FINDING_NO_LEADER &&
-           p->code != FINDING_NO_MAJORITY && p->code != FINDING_NOT_DELIVERED;
+    return family_of(p->code) != FAMILY_NODE && family_of(p->code) != FAMILY_OUTAGE &&
+           p->code != FINDING_NO_LEADER && p->code != FINDING_NO_MAJORITY &&
+           p->code != FINDING_NOT_DELIVERED;
 }
 
 /* Returns whether the problem has lasted long enough, and sets *since to its beginning. */
@@ -448,14 +449,17 @@ static bool has_answered(const struct survey *survey, const struct id *node)
     return false;
 }
 
+static bool is_about_tasks(const struct problem *p)
+{
+    return family_of(p->code) == FAMILY_OUTAGE || p->code == FINDING_SERVICE_NOT_CONVERGED ||
+           p->code == FINDING_CHANGE_FAILED;
+}
+
 static bool may_be_hidden(const struct review *r, const struct problem *p)
 {
     const struct observation *seen = r->s->seen;
     const struct service *service = store_service(seen->store, &p->subject);
     const struct node *node = store_node(seen->store, &p->subject);
-    const bool is_about_tasks = family_of(p->code) == FAMILY_OUTAGE ||
-                                p->code == FINDING_SERVICE_NOT_CONVERGED ||
-                                p->code == FINDING_CHANGE_FAILED;
 
     if (p->memo.is_reported)
         return node != NULL && !has_answered(seen->survey, &p->subject);
@@ -468,8 +472,7 @@ static bool may_be_hidden(const struct review *r, const struct problem *p)
     if (p->code == FINDING_KEEPS_FAILING && outage_of_service(seen->store, service).since != 0)
         return true;
     return omap_get(&r->updates, id_slice(&p->subject)) != NULL ||
-           (is_about_tasks && (outage_of_service(seen->store, service).since != 0 ||
-                               crashes_may_go_on(r->s, &p->subject)));
+           (is_about_tasks(p) && outage_of_service(seen->store, service).since != 0);
 }
 
 static void note_end(const struct review *r, const struct problem *p)
@@ -480,8 +483,10 @@ static void note_end(const struct review *r, const struct problem *p)
                                ? NULL
                                : renew_wait(r, p, "/end");
     struct event e = { NOTICE_ENDED, code_of(p->code), p->subject, .memo = p->memo };
+    const int64_t proof = is_about_tasks(p) ? crashes_proof_ns(r->s, &p->subject) : 0;
 
-    if (w == NULL || !has_lasted(r, w->since, p->memo.is_recurring ? RECURS_NS : STABLE_NS))
+    if (w == NULL ||
+        !has_lasted(r, w->since, MAX(proof, p->memo.is_recurring ? RECURS_NS : STABLE_NS)))
         return;
     e.at = wall_time(r, w->since);
     e.memo.since = p->memo.since > 0 ? p->memo.since : p->at;

@@ -148,7 +148,10 @@ static void note_operation(const struct step *s, const struct operation *op, boo
         e.merges_ns = HOURS(24);
     else if (op->kind == OPERATION_MOVE && has_failed)
         e.merges_ns = HOURS(1);
-    if (has_failed)
+    if (op->state == OUTCOME_ROLLED_BACK)
+        errmsg_set(&e.remedy, 0,
+                   "the earlier version is back in place; fix the cause, and try again");
+    else if (has_failed)
         errmsg_set(&e.remedy, 0, "`shoal operation wait %s` shows more", op->id);
     errmsg_set(&e.message, 0, "%s of %.100s: %s%s%.500s", e.code, op->target,
                enum_text(&outcome_state_names, (int)op->state),

@@ -80,8 +80,8 @@ enum loss incidents_loss_behind(const struct step *s, const struct service *serv
 void crashes_note_tasks(const struct step *s, const struct service *service);
 void crashes_note_containers(const struct step *s, const struct node_probe *answer);
 
-/* Returns whether the service may only be between two failures. */
-bool crashes_may_go_on(const struct step *s, const struct id *service);
+/* Returns how long the service must work to show that it is not merely between two failures. */
+int64_t crashes_proof_ns(const struct step *s, const struct id *service);
 
 /* --- results.c */
 

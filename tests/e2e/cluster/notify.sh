@@ -78,7 +78,7 @@ expect_success '^hook .* 503' shoal "$other" notify ls
 
 say "-- a manager without a quorum says so itself"
 daemon_kill "$other"
-expect_match_within 90 "error: manager h$last has no leader" cat "$WORK/got/mail"
+expect_match_within 90 "error: manager h$last has no leader.* cannot reach h., h." cat "$WORK/got/mail"
 expect_success "node h$lost is down" shoal "$last" history
 
 say "-- all return, and the webhook gets what it has missed"

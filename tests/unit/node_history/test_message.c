@@ -118,7 +118,8 @@ TEST(test_an_end_says_how_long_the_problem_has_lasted)
     all[1].kind = unconst(NOTICE_ENDED);
     all[1].memo.since = NOW - 200 * (int64_t)NS_PER_S;
     assert_string_equal(text_of(RECEIVER_NTFY, all, 2),
-                        DATE "over: h2 is back.\n" DATE "over: disk (it lasted 3 min)\n" FOOTER);
+                        DATE "over: h2 is back.\n" DATE
+                             "over: disk (this has ended, after 3 min)\n" FOOTER);
 }
 
 TEST(test_each_format_is_written_whole_or_not_at_all)

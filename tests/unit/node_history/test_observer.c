@@ -597,7 +597,8 @@ TEST(test_a_failed_task_is_recorded_without_its_error_text)
         { "it is rejected", TASK_REJECTED, 3, "secret", 0, "could not start or failed a check" },
         { "it is out of memory", TASK_FAILED, 137, "out of memory", 0, "ran out of memory" },
         { "its machine has failed", TASK_FAILED, 3, "", TASK_CAUSE_MACHINE, "was lost" },
-        { "it has completed", TASK_COMPLETE, 0, "", 0, NULL },
+        { "it has quit at once", TASK_COMPLETE, 0, "", 0, "exited with 0 within a minute" },
+        { "it was stopped", TASK_SHUTDOWN, 0, "", 0, NULL },
     };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {

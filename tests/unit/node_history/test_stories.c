@@ -450,6 +450,45 @@ TEST(test_a_crash_loop_is_told_once_and_is_over_only_after_a_quiet_time)
     }
 }
 
+TEST(test_each_outage_of_a_service_is_told_and_ends_two_minutes_after_its_crash)
+{
+    begin();
+    for (int i = 0; i < 3; i++) {
+        run_until(10 + 400 * i);
+        crash("non-zero exit (1)", 60);
+    }
+    assert_int_equal(count_lines("error: service db is unreachable"), 3);
+    assert_int_equal(count_lines("over: service db is unreachable"), 2);
+    assert_int_equal(count_lines("190 over:"), 1);
+    end();
+}
+
+TEST(test_a_server_that_keeps_exiting_with_0_is_told_unless_it_is_meant_to)
+{
+    static const struct {
+        const char *spec;
+        int life;
+        size_t told;
+    } cases[] = { { "", 10, 1 }, { "", 120, 0 }, { "s2.restart.condition=any .delay=30s", 10, 0 } };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        begin();
+        change(cases[i].spec);
+        for (int k = 0; k < 4; k++) {
+            char words[256];
+
+            (void)snprintf(words, sizeof(words),
+                           "t6=t3 t6.running_since=+%ds" ENDS(t6, complete, "+%ds"), w.second,
+                           w.second + cases[i].life);
+            run_until(w.second + cases[i].life);
+            change(words);
+        }
+        run_until(w.second + 60);
+        assert_int_equal(count_lines("keeps failing"), cases[i].told);
+        end();
+    }
+}
+
 TEST(test_one_kill_for_lack_of_memory_is_told_but_not_two_other_failures)
 {
     begin();
@@ -541,6 +580,9 @@ int main(void)
         cmocka_unit_test(test_a_lost_node_is_one_incident_that_begins_with_its_effect),
         cmocka_unit_test(test_planned_work_is_not_told_unless_it_goes_wrong),
         cmocka_unit_test(test_a_crash_loop_is_told_once_and_is_over_only_after_a_quiet_time),
+        cmocka_unit_test(
+            test_each_outage_of_a_service_is_told_and_ends_two_minutes_after_its_crash),
+        cmocka_unit_test(test_a_server_that_keeps_exiting_with_0_is_told_unless_it_is_meant_to),
         cmocka_unit_test(test_one_kill_for_lack_of_memory_is_told_but_not_two_other_failures),
         cmocka_unit_test(test_the_failures_of_a_change_that_was_undone_do_not_count),
         cmocka_unit_test(

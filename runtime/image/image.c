@@ -203,12 +203,12 @@ int image_set_name(struct image_store *store, const char *name, const struct ima
                    struct errmsg *f)
 {
     struct digest manifest = meaning->manifest, config = meaning->config, index = meaning->index;
-    const struct image_reference fresh = { .manifest = manifest.text,
-                                           .config = config.text,
-                                           .index = index.text[0] == '\0' ? NULL : index.text,
-                                           .named_at = meaning->named_at,
-                                           .origin = meaning->origin,
-                                           .namer = meaning->namer };
+    struct image_reference fresh = { .manifest = manifest.text,
+                                     .config = config.text,
+                                     .index = index.text[0] == '\0' ? NULL : index.text,
+                                     .named_at = meaning->named_at,
+                                     .origin = meaning->origin,
+                                     .namer = meaning->namer };
     char placeholder[DIGEST_TEXT_LEN + 2];
     const struct image_reference *before;
     int rc = 0;
@@ -219,6 +219,10 @@ int image_set_name(struct image_store *store, const char *name, const struct ima
         name = placeholder;
     if (name != NULL) {
         before = fields_map_get(&image_reference_type, &store->references.names, name);
+        /* A copy from another node does not change who has named the image here. */
+        if (before != NULL && strcmp(before->manifest, manifest.text) == 0 &&
+            meaning->origin == IMAGE_FROM_PEER && before->namer != IMAGE_NAMER_UNKNOWN)
+            fresh.namer = before->namer;
         if (before != NULL && strcmp(before->manifest, manifest.text) != 0)
             rc = keep_replaced(store, name);
         if (rc == 0)

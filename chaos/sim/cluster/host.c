@@ -135,8 +135,8 @@ void images_find_keeper(UNUSED struct images *im, UNUSED const char *reference,
     done(owner, ERR_UNSUPPORTED, IMAGE_LOCAL);
 }
 
-void images_share(UNUSED struct images *im, UNUSED const char *reference, agent_image_done done,
-                  void *owner)
+void images_share(UNUSED struct images *im, UNUSED const char *reference, UNUSED uint64_t namer,
+                  agent_image_done done, void *owner)
 {
     done(owner, ERR_UNSUPPORTED, "no builds");
 }

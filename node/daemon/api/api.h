@@ -143,7 +143,8 @@ struct api_backend {
     void (*fetch_image)(void *ctx, const char *reference, const struct registry_auth *auth,
                         runtime_progress on_progress, api_done done, void *owner);
     /* Copies a built image to the other managers: images_share() of node/worker/peer/images.h. */
-    void (*share_image)(void *ctx, const char *reference, api_done done, void *owner);
+    void (*share_image)(void *ctx, const char *reference, uint64_t namer, api_done done,
+                        void *owner);
     /* Which volumes a prune must spare: node/shared/object/deletion.h. NULL: none. */
     void (*volume_needs)(void *ctx, void (*done)(void *owner, const struct volume_needs *needs),
                          void *owner);

@@ -174,7 +174,8 @@ void member_find_image_keeper(struct member *m, const char *reference, bool want
                               member_keeper_found done, void *owner);
 
 /* As images_share() of node/worker/peer/images.h, on a manager. */
-void member_share_image(void *member, const char *reference, member_done done, void *owner);
+void member_share_image(void *member, const char *reference, uint64_t namer, member_done done,
+                        void *owner);
 
 /* See node/shared/object/deletion.h. The first is for managers: ERR_UNAVAILABLE. The second calls `done` once,
  * within a few seconds, perhaps before it returns. Outside a cluster no volume is needed. */

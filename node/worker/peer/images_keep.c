@@ -40,6 +40,7 @@ struct service_images images_take_announced(struct images *im)
 struct keeping {
     struct runtime *runtime;
     struct peer_reply *reply;
+    uint64_t namer;
     char reference[REFERENCE_TEXT_MAX];
 };
 
@@ -62,12 +63,13 @@ static void on_fetched(void *owner, int err, const char *message)
     if (err < 0)
         on_kept(k, err, message);
     else
-        runtime_image_tag(k->runtime, k->reference, tag, IMAGE_NAMER_UNKNOWN, on_kept, k);
+        runtime_image_tag(k->runtime, k->reference, tag, k->namer, on_kept, k);
 }
 
 int images_serve_keep(const struct peer_call *call)
 {
-    const char *reference = str_or_empty(((const struct peer_text *)call->request)->text);
+    const struct keep_request *request = call->request;
+    const char *reference = str_or_empty(request->reference);
     struct keeping *k;
 
     if (!is_built_image(reference))
@@ -75,7 +77,9 @@ int images_serve_keep(const struct peer_call *call)
     k = malloc(sizeof(*k));
     if (k == NULL)
         return -ENOMEM;
-    *k = (struct keeping){ .runtime = call->server->runtime, .reply = call->reply };
+    *k = (struct keeping){ .runtime = call->server->runtime,
+                           .reply = call->reply,
+                           .namer = request->namer };
     (void)snprintf(k->reference, sizeof(k->reference), "%s", reference);
     announce(call->server->images, reference);
     images_fetch(call->server->images, reference, NULL, NULL, on_fetched, k);
@@ -124,7 +128,8 @@ static void on_answer(void *owner, const struct id *node, int err, void *answer)
     close_question(s);
 }
 
-void images_share(struct images *im, const char *reference, agent_image_done done, void *owner)
+void images_share(struct images *im, const char *reference, uint64_t namer, agent_image_done done,
+                  void *owner)
 {
     struct sharing *s;
 
@@ -145,8 +150,8 @@ void images_share(struct images *im, const char *reference, agent_image_done don
 
         if (!im->cfg.is_manager(im->cfg.ctx, node))
             continue;
-        rc = peer_ask(im->cfg.links, node, PEER_KEEP, &(struct peer_text){ unconst(reference) },
-                      on_answer, s, NULL);
+        rc = peer_ask(im->cfg.links, node, PEER_KEEP,
+                      &(struct keep_request){ unconst(reference), namer }, on_answer, s, NULL);
         if (rc < 0)
             note_failure(s, node, err_text(rc));
         else

@@ -21,6 +21,7 @@
 #include "node/worker/peer/task_files.h"
 #include "node/worker/peer/task_logs.h"
 
+FIELDS_DEFINE(keep_request, KEEP_REQUEST_FIELDS);
 FIELDS_DEFINE(peer_text, PEER_TEXT_FIELDS);
 FIELDS_DEFINE(volume_files, VOLUME_FILES_FIELDS);
 FIELDS_DEFINE(volume_sync, VOLUME_SYNC_FIELDS);
@@ -85,7 +86,8 @@ const struct peer_row peer_rows[PEER_REQUEST_COUNT] = {
     [PEER_SOURCE] = { "source", LINK_BLOBS, false, &peer_text_type, &peer_text_type,
                       images_serve_source },
     [PEER_BLOB] = { "blob", LINK_BLOBS, false, &peer_text_type, NULL, images_serve_blob },
-    [PEER_KEEP] = { "keep", LINK_BLOBS, true, &peer_text_type, &peer_text_type, images_serve_keep },
+    [PEER_KEEP] = { "keep", LINK_BLOBS, true, &keep_request_type, &peer_text_type,
+                    images_serve_keep },
     [PEER_LOGS] = { "logs", LINK_LOGS, true, &log_request_type, NULL, task_logs_serve },
     [PEER_REPORT] = { "report", LINK_LOGS, true, NULL, &node_report_type, reports_serve },
     [PEER_USAGE] = { "usage", LINK_LOGS, true, &usage_request_type, &node_usage_type,

@@ -45,6 +45,12 @@ enum peer_request {
 #define PEER_TEXT_FIELDS(X, S) X(S, 1, STR, LEN(4095), text, NULL, OPTIONAL)
 FIELDS_STRUCT(peer_text, PEER_TEXT_FIELDS);
 
+/* An older node reads it as a peer_text. */
+#define KEEP_REQUEST_FIELDS(X, S)                      \
+    X(S, 1, STR, LEN(4095), reference, NULL, OPTIONAL) \
+    X(S, 2, U64, ANY, namer, NULL, OPTIONAL) /* who vouches for the image: runtime.h */
+FIELDS_STRUCT(keep_request, KEEP_REQUEST_FIELDS);
+
 /* The stream carries rsync's protocol. */
 #define VOLUME_FILES_FIELDS(X, S)             \
     X(S, 1, ID, ANY, copy_id, NULL, REQUIRED) \

@@ -62,15 +62,16 @@ grep -q 'audit: POST /stacks/shop/deploy user=grant:ci ' 1/log || fail "the audi
 
 say "-- what one grant has built is not run for another, nor for an admin"
 expect_exit 0 ci stack deploy -c compose.yml shop
-FIRST=$TOKEN
 TOKEN=$(shoal 1 access grant next --role deploy --stack shop --image base --port 8080 --max-replicas 2 --token)
 expect_success ' --max-replicas 2$' shoal 1 access ls
 expect_error 'neither your grant nor an admin' ci stack deploy --no-build -c compose.yml shop
 expect_success 'building' ci stack deploy -c compose.yml shop
 expect_absent 'building' ci stack deploy -c compose.yml shop
 expect_error '3 replicas, and its limit is 2' ci service scale shop_web=3
+for name in next ci; do expect_exit 0 shoal 1 access revoke $name; done
 expect_success 'building' shoal 1 stack deploy -c compose.yml shop
-TOKEN=$FIRST
+TOKEN=$(shoal 1 access grant ci --role deploy --stack shop --image base --port 8080 --token)
+jq -n --arg t "Bearer $TOKEN" '{HttpHeaders: {Authorization: $t}}' >docker/config.json
 expect_absent 'building' ci stack deploy -c compose.yml shop
 
 say "-- a deploy that needs task identity does not begin without it"

@@ -200,15 +200,16 @@ TEST(test_the_encoding_of_a_report_stays)
     buf_deinit(&bytes);
 }
 
-TEST(test_a_manager_has_lost_grants_unless_it_lags_or_is_far_ahead)
+TEST(test_a_manager_has_lost_grants_unless_it_lags_or_is_ahead)
 {
     static const struct {
         uint64_t grants, applied;
         enum finding_kind finding;
-    } cases[] = {
-        { 2, 1000, NONE }, { 1, 1000, FINDING_GRANTS_LOST }, { 1, 950, FINDING_GRANTS_LOST },
-        { 1, 949, NONE },  { 1, 1100, FINDING_GRANTS_LOST }, { 1, 1101, NONE }
-    };
+    } cases[] = { { 2, 1000, NONE },
+                  { 1, 1000, FINDING_GRANTS_LOST },
+                  { 1, 950, FINDING_GRANTS_LOST },
+                  { 1, 949, NONE },
+                  { 1, 1001, NONE } };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
         uint64_t all = 2, own = cases[i].grants;
@@ -233,7 +234,7 @@ int main(void)
         cmocka_unit_test(test_a_certificate_of_the_proxy_is_reported_when_it_is_missing_or_ends),
         cmocka_unit_test(test_many_warnings_do_not_hide_an_error),
         cmocka_unit_test(test_the_encoding_of_a_report_stays),
-        cmocka_unit_test(test_a_manager_has_lost_grants_unless_it_lags_or_is_far_ahead),
+        cmocka_unit_test(test_a_manager_has_lost_grants_unless_it_lags_or_is_ahead),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -140,6 +140,9 @@ TEST(test_a_later_stack_neither_gets_a_volume_nor_takes_it_away)
     assert_int_equal(mount_volume(&shop, "shop", "b", "shop_eu_db", DEFINED), 0);
     assert_int_equal(mount_volume(&shop, "shop", "eu_web", "shop_db", DEFINED), 0);
     assert_int_equal(mount_volume(&shop, "shop", "eu_new", "shop_db", DEFINED), ERR_FORBIDDEN);
+    assert_int_equal(mount_volume(&shop, "shop", "c", "shop_eu_new", DEFINED), ERR_FORBIDDEN);
+    assert_int_equal(mount_volume(&eu, "shop_eu", "b", "shop_eu_db.moved-abcd1234", EXTERNAL),
+                     ERR_FORBIDDEN);
     assert_int_equal(remove_service(&shop, "shop_eu_web"), 0);
     assert_int_equal(remove_service(&shop, "shop_b"), 0);
     pass(&w, 10);
@@ -187,6 +190,30 @@ TEST(test_a_volume_without_a_claim_belongs_to_the_stack_on_its_label)
                             "shop_eu") "}}]}}",
             /*is_deploy=*/false),
         ERR_FORBIDDEN);
+}
+
+TEST(test_a_service_that_joins_a_volume_does_not_get_its_claim)
+{
+    struct store_iter it;
+
+    list_volume(
+        &w, &store_first(w.store, OBJECT_NODE, &it)->id,
+        &(struct node_volume){ .name = unconst("shop_eu_db"), .stack = unconst("shop_eu") });
+    assert_int_equal(mount_volume(NULL, "shop", "a", "shop_eu_db", EXTERNAL), 0);
+    pass(&w, 10);
+    assert_true(str_is_empty(claim_of(&w, "shop_eu_db")->stack));
+    assert_int_equal(mount_volume(NULL, "shop_eu", "a", "shop_eu_db", EXTERNAL), 0);
+    pass(&w, 10);
+    assert_string_equal(claim_of(&w, "shop_eu_db")->stack, "shop_eu");
+}
+
+TEST(test_a_slot_stands_only_for_numbers)
+{
+    assert_int_equal(mount_volume(NULL, "shop", "a", "shop_eu_{{.Task.Slot}}", DEFINED), 0);
+    assert_int_equal(mount_volume(NULL, "shop_eu", "b", "shop_eu_data", DEFINED), 0);
+    assert_int_equal(mount_volume(NULL, "shop_eu", "c", "shop_eu_12", DEFINED), ERR_INVALID);
+    assert_int_equal(mount_volume(NULL, "shop_eu", "d", "shop_eu_1{{.Task.Slot}}", DEFINED),
+                     ERR_INVALID);
 }
 
 static const char *const volumes[] = { "shop_db", "shop_eu_db", "shop_eu_test_db",
@@ -340,6 +367,18 @@ TEST(test_a_change_is_refused_if_it_raises_a_sum_above_its_limit)
           { .disk = 128 * MIB },
           SERVICE("b", MIRRORED("shop_v", "256m")),
           "256 MiB of volumes" },
+        { "a mirror by the service's label",
+          { .disk = 128 * MIB },
+          "'Name':'shop_b','Labels':{'" STACK_LABEL "':'shop','" LABEL_VOLUME_MIRROR
+          "':'1g'},'TaskTemplate':{'ContainerSpec':{'Image':'web:1',"
+          "'Mounts':[{'Type':'volume','Target':'/d','Source':'shop_v'}]}}",
+          "1024 MiB of volumes" },
+        { "a mirror for each run of a job",
+          { .disk = 128 * MIB },
+          SERVICE("b",
+                  "'Mode':{'ReplicatedJob':{'MaxConcurrent':1,'TotalCompletions':1000}}," MIRRORED(
+                      "shop_v{{.Task.Slot}}", "128m")),
+          "128000 MiB of volumes" },
         { "a mirror for each replica",
           { .disk = 128 * MIB },
           SERVICE("b", REPLICAS(2) MIRRORED("shop_v{{.Task.Slot}}", "128m")),
@@ -364,6 +403,22 @@ TEST(test_a_change_is_refused_if_it_raises_a_sum_above_its_limit)
         world_deinit(&w);
         world_init_current(&w, 2);
     }
+}
+
+TEST(test_a_deploy_under_way_and_tasks_that_still_run_count)
+{
+    struct grant g = grant_for(&stacks[0]);
+
+    g.limits.replicas = 4;
+    assert_int_equal(put(&g, SERVICE("a", REPLICAS(3) TASKS("")), /*is_deploy=*/true), 0);
+    assert_int_equal(put(&g, SERVICE("b", REPLICAS(2) TASKS("")), /*is_deploy=*/false),
+                     ERR_FORBIDDEN);
+    pass(&w, 30);
+    assert_int_equal(put(&g, SERVICE("a", REPLICAS(0) TASKS("")), /*is_deploy=*/false), 0);
+    assert_int_equal(put(&g, SERVICE("b", REPLICAS(2) TASKS("")), /*is_deploy=*/false),
+                     ERR_FORBIDDEN);
+    pass(&w, 30);
+    assert_int_equal(put(&g, SERVICE("b", REPLICAS(4) TASKS("")), /*is_deploy=*/false), 0);
 }
 
 static enum reachability is_reachable(UNUSED void *ctx, UNUSED const struct id *manager)
@@ -406,9 +461,14 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(
             test_a_volume_without_a_claim_belongs_to_the_stack_on_its_label, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_service_that_joins_a_volume_does_not_get_its_claim,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_slot_stands_only_for_numbers, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_no_stack_ever_runs_on_the_volume_of_another, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_a_change_is_refused_if_it_raises_a_sum_above_its_limit,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_deploy_under_way_and_tasks_that_still_run_count,
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_volumes_that_outgrow_the_limit_are_reported, set_up,
                                         tear_down),

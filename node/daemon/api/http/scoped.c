@@ -85,15 +85,14 @@ struct tenant scoped_tenant(const struct request *r)
     return t;
 }
 
-static bool may_be_built_by_grant(const struct store *s, const char *image)
+static bool has_had_pipeline(const struct store *s)
 {
     struct store_iter it;
 
     STORE_EACH (&it, s, OBJECT_GRANT, struct grant, g)
-        if (g->role == ACCESS_DEPLOY &&
-            scope_check_image(s, g, image, IMAGE_TO_BUILD, &(struct errmsg){ "" }) != ERR_FORBIDDEN)
+        if (g->role == ACCESS_DEPLOY)
             return true;
-    return false;
+    return store_the_cluster(s) != NULL && store_the_cluster(s)->had_pipeline;
 }
 
 bool scoped_distrusts_image(const struct request *r, const char *image, uint64_t namer)
@@ -103,7 +102,7 @@ bool scoped_distrusts_image(const struct request *r, const char *image, uint64_t
         !slice_equal(reference_registry(image), slice_of_str(CLUSTER_REGISTRY)))
         return false;
     if (namer == IMAGE_NAMER_UNKNOWN)
-        return may_be_built_by_grant(request_store(r), image);
+        return has_had_pipeline(request_store(r));
     return namer != IMAGE_NAMER_ADMIN && namer != image_namer_of(scoped_tenant(r).text);
 }
 

@@ -2,6 +2,7 @@
  * stack deploy` and `shoal image send` need beyond Docker's API. */
 #include "base/err.h"
 #include "base/fields/json_each.h"
+#include "node/daemon/api/http/scoped.h"
 #include "node/daemon/api/http/server.h"
 
 /* --- POST /images/{name}/share */
@@ -20,7 +21,7 @@ void handle_image_share(struct request *r)
         return;
     }
     request_hold(r);
-    b->share_image(b->ctx, r->args[0], on_shared, r);
+    b->share_image(b->ctx, r->args[0], image_namer_of(scoped_tenant(r).text), on_shared, r);
 }
 
 /* --- GET /images/layers */

@@ -73,9 +73,18 @@ int admit_grant_create(struct admit *a, const struct grant *asked, struct id *ou
 int admit_grant_revoke(struct admit *a, const char *name)
 {
     const struct object *g = store_find_name(a->store, OBJECT_GRANT, name);
+    struct cluster changed;
+    int rc;
 
     if (g == NULL)
         return refuse(a, ERR_NOT_FOUND, "grant %.64s not found; `shoal access ls` lists the grants",
                       name);
-    return transaction_remove(a->out, OBJECT_GRANT, g);
+    rc = transaction_remove(a->out, OBJECT_GRANT, g);
+    if (rc < 0 || object_grant(g)->role != ACCESS_DEPLOY ||
+        store_the_cluster(a->store)->had_pipeline)
+        return rc;
+    /* The images that the grant has built outlast it. */
+    changed = *store_the_cluster(a->store); /* borrows */
+    changed.had_pipeline = true;
+    return transaction_update(a->out, OBJECT_CLUSTER, cluster_object(&changed));
 }

@@ -345,8 +345,7 @@ static void check_grants(struct checkup *c, const struct node_report *r)
         const struct node_probe *p = &c->survey->probes.items[i];
 
         if (p->report.grants == NULL || *p->report.grants <= *r->grants ||
-            p->report.newest_grant > r->applied ||
-            r->applied - MIN(r->applied, p->report.applied) > LOG_LAG_MAX)
+            p->report.newest_grant > r->applied || r->applied > p->report.applied)
             continue;
         REPORT_WITH(c, FINDING_GRANTS_LOST, PARTICULARS(name_of(c->probe), name_of(c->probe)),
                     "it has only %" PRIu64 " of the %" PRIu64 " grants that %s has", *r->grants,

@@ -126,8 +126,7 @@ static int check_change(struct scope_check *sc, const struct change *c, enum spe
 
 struct request {
     struct object **objects; /* one for each change; NULL: it is not needed */
-    struct omap asked;       /* name of a service -> its spec, borrowed */
-    const char *pruned_stack;
+    struct scope_request asks;
 };
 
 /* A service without a spec stays as it is, also if the deploy prunes the others. */
@@ -165,12 +164,14 @@ static int read_request(const struct scope_check *sc, const struct transaction *
                  ? -ENOMEM
                  : fields_decode(object_kind_type(c->kind), bytes_slice(&c->object), o, sc->why);
         if (rc == 0 && c->kind == OBJECT_SERVICE)
-            rc = omap_set(&r->asked, slice_of_str(object_name(c->kind, o)),
+            rc = omap_set(&r->asks.asked, slice_of_str(object_name(c->kind, o)),
                           unconst(&object_service(o)->spec));
         else if (rc == 0 && c->kind == OBJECT_STACK_CONTENT)
-            rc = note_content(sc->store, object_stack_content(o), &r->asked);
-        else if (rc == 0 && c->kind == OBJECT_STACK && object_stack(o)->deploy.settings.prunes)
-            r->pruned_stack = object_stack(o)->name;
+            rc = note_content(sc->store, object_stack_content(o), &r->asks.asked);
+        if (rc == 0 && c->kind == OBJECT_STACK) {
+            r->asks.stack = object_stack(o)->name;
+            r->asks.prunes = object_stack(o)->deploy.settings.prunes;
+        }
         has_content = has_content || c->kind == OBJECT_STACK_CONTENT;
     }
     return rc;
@@ -180,15 +181,15 @@ static int check_limits(const struct scope_check *sc, const struct transaction *
 {
     struct request r = { .objects =
                              (struct object **)calloc(t->changes.count + 1, sizeof(*r.objects)),
-                         .pruned_stack = "" };
+                         .asks.stack = "" };
     int rc = r.objects == NULL ? -ENOMEM : read_request(sc, t, &r);
 
     if (rc == 0)
-        rc = scope_check_limits(sc, &r.asked, r.pruned_stack);
+        rc = scope_check_limits(sc, &r.asks);
     for (size_t i = 0; r.objects != NULL && i < t->changes.count; i++)
         object_free(t->changes.items[i].kind, r.objects[i]);
     free((void *)r.objects);
-    omap_deinit(&r.asked);
+    omap_deinit(&r.asks.asked);
     return rc;
 }
 

@@ -54,10 +54,12 @@ NODISCARD int scope_check_reference(const struct scope_check *sc, unsigned kind,
 
 /* --- limits.c */
 
-/* `asked` maps the name of each service that the change writes to its spec. The other services of
- * `pruned_stack`, which may be "", are removed. */
-NODISCARD int scope_check_limits(const struct scope_check *sc, const struct omap *asked,
-                                 const char *pruned_stack);
+struct scope_request {
+    struct omap asked; /* the name of each service that the change writes -> its spec, borrowed */
+    const char *stack; /* that it deploys; "": none */
+    bool prunes;       /* the other services of that stack are removed */
+};
+NODISCARD int scope_check_limits(const struct scope_check *sc, const struct scope_request *r);
 
 /* --- specs.c */
 

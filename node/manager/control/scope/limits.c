@@ -8,8 +8,8 @@
 
 #include "base/collections/omap_records.h"
 #include "base/err.h"
+#include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/scope/impl.h"
-#include "node/manager/control/volumes/owner.h"
 #include "node/manager/control/volumes/wanted.h"
 #include "node/shared/object/sidecar.h"
 #include "node/shared/object/volume_mirror.h"
@@ -40,21 +40,18 @@ static uint64_t replicas_of(const struct store *s, const struct service_spec *sp
 
     if (m->global != NULL || m->global_job != NULL)
         return store_count(s, OBJECT_NODE);
-    /* A job whose MaxConcurrent is 0 may run all its tasks at once. */
-    if (m->replicated_job != NULL && count != NULL && *count == 0)
-        count = m->replicated_job->total_completions;
     return MAX(count == NULL ? 1 : *count, (uint64_t)MAX(scaled, 0));
 }
 
 /* *out is UINT64_MAX if a container has no limit. A reservation keeps memory from others too. */
-static int memory_of_task(const struct service_spec *spec, uint64_t *out)
+static int memory_of_task(const struct task_spec *task, uint64_t *out)
 {
-    const struct resource_requirements *r = spec->task.resources;
+    const struct resource_requirements *r = task->resources;
     const int64_t limit = r == NULL || r->limits == NULL ? 0 : r->limits->memory_bytes;
     const int64_t reserved =
         r == NULL || r->reservations == NULL ? 0 : r->reservations->memory_bytes;
     struct sidecar_list sidecars;
-    int rc = sidecars_read(&spec->task, &sidecars, &(struct errmsg){ "" });
+    int rc = sidecars_read(task, &sidecars, &(struct errmsg){ "" });
 
     *out = limit <= 0 ? UINT64_MAX : (uint64_t)MAX(limit, reserved);
     for (size_t i = 0; i < sidecars.count; i++) {
@@ -68,92 +65,168 @@ static int memory_of_task(const struct service_spec *spec, uint64_t *out)
 
 /* --- All services */
 
+#define SLOTS_READ_MAX 256 /* of one service; further slots count like the last of these */
+
 struct demand {
-    const struct store *store;
-    struct grant_limits sums;
+    struct plan plan; /* only for reading */
+    struct omap
+        services; /* name -> struct grant_limits, the most replicas and memory that are asked for */
     struct omap volumes; /* name -> uint64_t, the bytes that are counted for it */
-    uint64_t replicas;   /* of the service that is being added */
+    uint64_t disk;
 };
 
-static int add_size(struct demand *d, const char *name, uint64_t size)
+/* Returns how many bytes the volume adds to those that were counted for it. */
+static uint64_t add_size(struct demand *d, const char *name, uint64_t size)
 {
-    uint64_t *counted = omap_open_record(&d->volumes, slice_of_str(name), sizeof(*counted));
+    uint64_t *counted = omap_open_record(&d->volumes, slice_of_str(name), sizeof(*counted)), more;
 
-    if (counted == NULL)
-        return -ENOMEM;
-    d->sums.disk = sum(d->sums.disk, size - MIN(size, *counted));
-    *counted = MAX(*counted, size);
-    return 0;
+    if (counted == NULL) {
+        d->plan.err = -ENOMEM;
+        return 0;
+    }
+    more = size - MIN(size, *counted);
+    *counted += more;
+    d->disk = sum(d->disk, more);
+    return more;
 }
 
-/* A name with a template stands for a volume of each replica. */
-static int add_mount(void *demand, const struct mount *m)
+/* A job leaves a volume behind in each slot, also if its tasks run one after the other. */
+static void add_mirrors(struct demand *d, const struct service_spec *spec, uint64_t replicas)
 {
-    struct demand *d = demand;
+    const struct replicated_job *job = spec->mode.replicated_job;
+    const uint64_t slots =
+        job != NULL && job->total_completions != NULL ? *job->total_completions : replicas;
+    const struct service service = { .spec = *spec }; /* borrows */
+    uint64_t of_slot = 0;
 
-    return add_size(
-        d, m->source,
-        product(mount_mirror_size(m), strchr(m->source, '{') == NULL ? 1 : d->replicas));
+    for (uint64_t slot = 1; slot <= MIN(slots, (uint64_t)SLOTS_READ_MAX); slot++) {
+        const struct wanted_volumes all = volumes_of_slot(&d->plan, &service, slot);
+
+        of_slot = 0;
+        for (size_t i = 0; i < all.count; i++)
+            of_slot = sum(of_slot, add_size(d, all.items[i].name, all.items[i].mirror_size));
+    }
+    d->disk = sum(d->disk, product(of_slot, slots - MIN(slots, (uint64_t)SLOTS_READ_MAX)));
 }
 
-static int add_service(struct demand *d, const struct service_spec *spec)
+static void raise_to(struct demand *d, const char *service, uint64_t replicas, uint64_t memory)
+{
+    struct grant_limits *most =
+        omap_open_record(&d->services, slice_of_str(service), sizeof(*most));
+
+    if (most == NULL)
+        d->plan.err = -ENOMEM;
+    else
+        *most =
+            (struct grant_limits){ MAX(most->replicas, replicas), MAX(most->memory, memory), 0 };
+}
+
+/* A container without a limit counts as nothing: this grant cannot have deployed it. */
+static uint64_t limited_memory(struct demand *d, const struct task_spec *task)
 {
     uint64_t memory;
-    int rc = memory_of_task(spec, &memory);
 
-    d->replicas = replicas_of(d->store, spec);
-    d->sums.replicas = sum(d->sums.replicas, d->replicas);
-    if (memory != UINT64_MAX)
-        d->sums.memory = sum(d->sums.memory, product(memory, d->replicas));
-    return rc < 0 ? rc : volumes_each_mount(spec, add_mount, d);
+    if (memory_of_task(task, &memory) < 0)
+        d->plan.err = -ENOMEM;
+    return memory == UINT64_MAX ? 0 : memory;
+}
+
+static void add_spec(struct demand *d, const struct service_spec *spec)
+{
+    const uint64_t replicas = replicas_of(d->plan.store, spec);
+
+    raise_to(d, spec->name, replicas, product(limited_memory(d, &spec->task), replicas));
+    add_mirrors(d, spec, replicas);
+}
+
+/* The tasks of an earlier spec stay while an update is paused, or while they are slow to stop. */
+static void add_tasks(struct demand *d, const struct service *service)
+{
+    uint64_t count = 0, memory = 0;
+    struct store_iter it;
+
+    STORE_EACH_OF_SERVICE (&it, d->plan.store, &service->id, t) {
+        const struct node *n = store_node(d->plan.store, &t->node_id);
+
+        if (t->status.state != TASK_RUNNING || n == NULL || node_is_down(n))
+            continue;
+        count++;
+        memory = sum(memory, limited_memory(d, &t->spec));
+    }
+    raise_to(d, service->spec.name, count, memory);
+}
+
+/* The leader applies the specs of a deploy one after the other, without a further check. */
+static void add_deploy(struct demand *d, const struct stack *st)
+{
+    const struct stack_content *c = store_stack_content(d->plan.store, &stack_last(st)->content);
+
+    for (size_t i = 0; c != NULL && i < c->services.count; i++)
+        if (c->services.items[i].spec != NULL)
+            add_spec(d, c->services.items[i].spec);
 }
 
 /* A mirrored volume takes its whole size, and a plain one what its nodes have measured. */
-static int add_volumes(struct demand *d, const struct grant *g)
+static void add_volumes(struct demand *d, const struct grant *g)
 {
+    const struct store *s = d->plan.store;
     struct store_iter it;
-    int rc = 0;
 
-    STORE_EACH (&it, d->store, OBJECT_VOLUME, struct volume, v)
-        if (rc == 0 && scope_has_stack(g, str_or_empty(v->stack)))
-            rc = add_size(d, v->name, v->mirror == NULL ? v->size : MAX(v->size, v->mirror->size));
-    STORE_EACH (&it, d->store, OBJECT_NODE, struct node, n) {
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
+        if (scope_has_stack(g, str_or_empty(v->stack)))
+            (void)add_size(d, v->name, v->mirror == NULL ? v->size : MAX(v->size, v->mirror->size));
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
         const struct node_volume_list *all = &n->description.volumes.list;
 
         for (const struct node_volume *v = all->items; v != NULL && v < all->items + all->count;
              v++)
             if (!v->is_removed && scope_has_stack(g, str_or_empty(v->stack)) &&
-                store_find_name(d->store, OBJECT_VOLUME, v->name) == NULL)
-                d->sums.disk = sum(d->sums.disk, v->size);
+                store_find_name(s, OBJECT_VOLUME, v->name) == NULL)
+                d->disk = sum(d->disk, v->size);
     }
-    return rc;
 }
 
-/* `asked` maps the name of a service to its new spec, which replaces the stored one. */
-static int add_up(const struct store *s, const struct grant *g, const struct omap *asked,
-                  const char *pruned_stack, struct grant_limits *out)
+static int add_up(const struct store *s, const struct grant *g, const struct scope_request *r,
+                  struct grant_limits *out)
 {
-    struct demand d = { .store = s };
+    struct demand d = { .disk = 0 };
     struct store_iter it;
-    int rc = add_volumes(&d, g);
+    int rc;
 
+    plan_init(&d.plan, s, (struct control_time){ 0 }, NULL);
+    add_volumes(&d, g);
     STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service) {
         const char *stack = stack_of(&service->spec);
 
-        if (rc == 0 && scope_has_stack(g, stack) && strcmp(stack, pruned_stack) != 0 &&
-            omap_get(asked, slice_of_str(service->spec.name)) == NULL)
-            rc = add_service(&d, &service->spec);
+        if (!scope_has_stack(g, stack) || (r->prunes && strcmp(stack, r->stack) == 0) ||
+            omap_get(&r->asked, slice_of_str(service->spec.name)) != NULL)
+            continue;
+        add_spec(&d, &service->spec);
+        add_tasks(&d, service);
     }
-    for (const struct omap_node *n = omap_first(asked); rc == 0 && n != NULL; n = omap_next(n))
-        rc = add_service(&d, omap_value(n));
+    STORE_EACH (&it, s, OBJECT_STACK, struct stack, st)
+        if (scope_has_stack(g, st->name) && stack_is_deploying(st) &&
+            strcmp(st->name, r->stack) != 0)
+            add_deploy(&d, st);
+    for (const struct omap_node *n = omap_first(&r->asked); n != NULL; n = omap_next(n))
+        add_spec(&d, omap_value(n));
+    *out = (struct grant_limits){ .disk = d.disk };
+    for (const struct omap_node *n = omap_first(&d.services); n != NULL; n = omap_next(n)) {
+        const struct grant_limits *most = omap_value(n);
+
+        out->replicas = sum(out->replicas, most->replicas);
+        out->memory = sum(out->memory, most->memory);
+    }
+    rc = d.plan.err;
+    plan_deinit(&d.plan);
+    omap_free_records(&d.services);
     omap_free_records(&d.volumes);
-    *out = d.sums;
     return rc;
 }
 
 int scope_add_up(const struct store *s, const struct grant *g, struct grant_limits *out)
 {
-    return add_up(s, g, &(struct omap){ 0 }, "", out);
+    return add_up(s, g, &(struct scope_request){ .stack = "" }, out);
 }
 
 /* --- The check */
@@ -161,11 +234,21 @@ int scope_add_up(const struct store *s, const struct grant *g, struct grant_limi
 /* A container without a limit could take all memory of its node, whatever the sum says. */
 static int check_memory_limit(const struct scope_check *sc, const struct service_spec *spec)
 {
+    const struct service *stored =
+        object_service(store_find_name(sc->store, OBJECT_SERVICE, spec->name));
     uint64_t memory;
-    int rc = memory_of_task(spec, &memory);
+    int rc = memory_of_task(&spec->task, &memory);
 
-    if (rc < 0 || memory != UINT64_MAX || replicas_of(sc->store, spec) == 0)
+    if (rc < 0 || (stored != NULL && spec == &stored->spec) || replicas_of(sc->store, spec) == 0)
         return rc;
+    if (str_map_get(&spec->labels, LABEL_CANARY_CHECK) != NULL)
+        return errmsg_set(sc->why, ERR_FORBIDDEN,
+                          "service %s: grant %s has --max-memory, and a check of canaries would "
+                          "run without a limit; "
+                          "use a health check, or promote the canaries by a command",
+                          spec->name, sc->grant->name);
+    if (memory != UINT64_MAX)
+        return 0;
     return errmsg_set(
         sc->why, ERR_FORBIDDEN,
         "service %s: grant %s has --max-memory, so each container needs a memory limit; "
@@ -184,20 +267,19 @@ static int check_sum(const struct scope_check *sc, const char *what, uint64_t un
                       sc->grant->name, after / unit + (after % unit != 0), what, limit / unit);
 }
 
-int scope_check_limits(const struct scope_check *sc, const struct omap *asked,
-                       const char *pruned_stack)
+int scope_check_limits(const struct scope_check *sc, const struct scope_request *r)
 {
     const struct grant_limits *max = &sc->grant->limits;
     struct grant_limits before, after;
     int rc = 0;
 
-    for (const struct omap_node *n = omap_first(asked); rc == 0 && max->memory != 0 && n != NULL;
-         n = omap_next(n))
+    for (const struct omap_node *n = omap_first(&r->asked);
+         rc == 0 && max->memory != 0 && n != NULL; n = omap_next(n))
         rc = check_memory_limit(sc, omap_value(n));
     if (rc == 0)
         rc = scope_add_up(sc->store, sc->grant, &before);
     if (rc == 0)
-        rc = add_up(sc->store, sc->grant, asked, pruned_stack, &after);
+        rc = add_up(sc->store, sc->grant, r, &after);
     if (rc == 0)
         rc = check_sum(sc, "replicas", 1, max->replicas, before.replicas, after.replicas);
     if (rc == 0)

@@ -272,8 +272,14 @@ int scope_check_volume(const struct scope_check *sc, const char *source)
         return -ENOMEM;
     /* A stack that appears later takes no volume away. With a template, the name could still
      * come to mean a volume of that stack. */
-    is_own =
-        owner.other == NULL && (scope_owns_name(sc, name) || (owner.is_own && is_plain(source)));
+    is_own = owner.other == NULL && scope_owns_name(sc, name);
+    if (!is_own && owner.other == NULL && is_plain(source)) {
+        int rc = owner.is_own ? 1 : volume_is_used_by(sc->store, source, &sc->grant->scope.stacks);
+
+        if (rc < 0)
+            return rc;
+        is_own = rc == 1;
+    }
     /* Refuse a name that could be the same as a volume of a service outside the grant. If either
      * name has a template, only the text before the template can be compared. */
     for (size_t i = 0; is_own && i < sc->taken.count; i++) {

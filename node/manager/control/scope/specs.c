@@ -306,16 +306,19 @@ static int check_mount(struct scope_check *sc, const void *obj)
 {
     const struct mount *m = obj;
     const struct driver *d = m->volume_options == NULL ? NULL : m->volume_options->driver_config;
-    const char *stack =
-        m->volume_options == NULL ? NULL : str_map_get(&m->volume_options->labels, STACK_LABEL);
+    static const char *const owner_labels[] = { STACK_LABEL, "com.docker.compose.project" };
 
     if (m->type != MOUNT_VOLUME && m->type != MOUNT_TMPFS)
         return scope_refuse_always(sc, "the bind mount of", str_or_empty(m->source));
     if (d != NULL && d->options.count > 0)
         return scope_refuse_always(sc, "the volume option", d->options.items[0].key);
-    /* A node records this label as the owner of the volume that it makes. */
-    if (stack != NULL && !scope_has_stack(sc->grant, stack))
-        return scope_refuse_unlisted(sc, "stack", stack);
+    /* A node reports these labels as the owner of the volume that it makes. */
+    for (size_t i = 0; m->volume_options != NULL && i < ARRAY_LEN(owner_labels); i++) {
+        const char *stack = str_map_get(&m->volume_options->labels, owner_labels[i]);
+
+        if (stack != NULL && !scope_has_stack(sc->grant, stack))
+            return scope_refuse_unlisted(sc, "stack", stack);
+    }
     return mount_is_named_volume(m) ? scope_check_volume(sc, m->source) : 0;
 }
 

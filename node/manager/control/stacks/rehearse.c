@@ -77,12 +77,21 @@ static int load_cluster(struct rehearsal *r, const struct store *real)
 {
     static const unsigned kinds[] = { OBJECT_CLUSTER, OBJECT_NODE,   OBJECT_NETWORK,
                                       OBJECT_SECRET,  OBJECT_CONFIG, OBJECT_VOLUME };
+    const struct stack *st = stack_named(real, r->stack);
+    const struct stack_revision *revision = st == NULL ? NULL : stack_revision(st, st->good);
+    const struct object *good =
+        revision == NULL ? NULL : store_get(real, OBJECT_STACK_CONTENT, &revision->content);
     struct store_iter it;
     int rc = 0;
 
     for (size_t i = 0; i < ARRAY_LEN(kinds); i++)
         STORE_EACH (&it, real, kinds[i], struct object, o)
             rc = rc < 0 ? rc : load(r, kinds[i], o);
+    /* The stack keeps the volumes of its good revision, also if the deploy removes the services that have them. */
+    if (rc == 0 && good != NULL)
+        rc = load(r, OBJECT_STACK, stack_object(st));
+    if (rc == 0 && good != NULL)
+        rc = load(r, OBJECT_STACK_CONTENT, good);
     STORE_EACH (&it, real, OBJECT_SERVICE, struct service, s)
         rc = rc < 0 ? rc : load_service(r, s);
     for (size_t i = 0; rc == 0 && i < r->request->created.count; i++)

@@ -19,6 +19,7 @@
 #include <string.h>
 
 #include "base/unconst.h"
+#include "node/shared/object/deletion.h"
 #include "node/shared/object/sidecar.h"
 #include "node/shared/object/stack.h"
 
@@ -29,14 +30,23 @@ static bool is_named_after(const char *stack, const char *name)
     return len > 0 && strncmp(stack, name, len) == 0 && name[len] == '_';
 }
 
-/* Of a name with a template, only the text before the template can be compared. */
+/* Returns whether the template could expand to `name`, or to what `name` expands to. */
+static bool may_expand_to(const char *template, const char *name)
+{
+    const size_t fixed = strcspn(template, "{");
+    const char *rest = name + MIN(strlen(name), fixed);
+
+    if (template[fixed] == '\0' || strncmp(template, name, fixed) != 0)
+        return false;
+    /* A slot is a number. Any other template could expand to any text. */
+    rest += strspn(rest, "0123456789");
+    return strcmp(template + fixed, "{{.Task.Slot}}") != 0 || *rest == '{' ||
+           (*rest == '\0' && rest > name + fixed);
+}
+
 static bool may_be_same(const char *a, const char *b)
 {
-    const size_t fixed_a = strcspn(a, "{"), fixed_b = strcspn(b, "{");
-
-    return strncmp(a, b,
-                   MIN(a[fixed_a] == '\0' ? SIZE_MAX : fixed_a,
-                       b[fixed_b] == '\0' ? SIZE_MAX : fixed_b)) == 0;
+    return strcmp(a, b) == 0 || may_expand_to(a, b) || may_expand_to(b, a);
 }
 
 static int each_in(const struct task_container *c, int (*each)(void *ctx, const struct mount *m),
@@ -50,8 +60,9 @@ static int each_in(const struct task_container *c, int (*each)(void *ctx, const 
     return rc;
 }
 
-int volumes_each_mount(const struct service_spec *spec,
-                       int (*each)(void *ctx, const struct mount *m), void *ctx)
+/* Calls `each` for the named volumes of the spec and its sidecars, until it returns an error. */
+static int each_mount(const struct service_spec *spec,
+                      int (*each)(void *ctx, const struct mount *m), void *ctx)
 {
     struct sidecar_list sidecars;
     int rc = sidecars_read(&spec->task, &sidecars, &(struct errmsg){ "" });
@@ -102,52 +113,82 @@ static int consider_mount(void *search, const struct mount *m)
 
 static int consider_service(struct search *q, const struct service *service)
 {
-    int rc;
+    int rc = each_mount(&service->spec, consider_mount, q);
 
-    q->user = stack_of(&service->spec);
-    if (!is_named_after(q->user, q->source))
-        return 0;
-    rc = volumes_each_mount(&service->spec, consider_mount, q);
     return rc < 0 || service->previous_spec == NULL
                ? rc
-               : volumes_each_mount(service->previous_spec, consider_mount, q);
+               : each_mount(service->previous_spec, consider_mount, q);
 }
 
-/* The leader applies these specs later, on its own authority. */
-static int consider_deploy(struct search *q, const struct store *s, const struct stack *st)
+/* `r` may be NULL. */
+static int consider_revision(struct search *q, const struct store *s,
+                             const struct stack_revision *r)
 {
-    const struct stack_revision *revisions[] = { stack_last(st), stack_revision(st, st->good) };
+    const struct stack_content *c = r == NULL ? NULL : store_stack_content(s, &r->content);
     int rc = 0;
 
-    q->user = st->name;
-    if (!is_named_after(q->user, q->source) || is_asking(q, q->user) || !stack_is_deploying(st))
-        return 0;
-    for (size_t i = 0; i < ARRAY_LEN(revisions); i++) {
-        const struct stack_content *c =
-            revisions[i] == NULL ? NULL : store_stack_content(s, &revisions[i]->content);
+    for (size_t i = 0; c != NULL && rc == 0 && i < c->services.count; i++)
+        if (c->services.items[i].spec != NULL)
+            rc = each_mount(c->services.items[i].spec, consider_mount, q);
+    return rc;
+}
 
-        for (size_t k = 0; c != NULL && rc == 0 && k < c->services.count; k++)
-            if (c->services.items[k].spec != NULL)
-                rc = volumes_each_mount(c->services.items[k].spec, consider_mount, q);
+/* Reads the specs of the asking stacks, or those of the others. A stack's last good revision counts,
+ * because a failed deploy returns to it. So does another stack's deploy that is under way: the leader
+ * applies its specs later, on its own authority. */
+static int consider_specs(struct search *q, const struct store *s, bool of_own)
+{
+    struct store_iter it;
+    int rc = 0;
+
+    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service) {
+        q->user = stack_of(&service->spec);
+        if (rc == 0 && is_named_after(q->user, q->source) && is_asking(q, q->user) == of_own)
+            rc = consider_service(q, service);
+    }
+    STORE_EACH (&it, s, OBJECT_STACK, struct stack, st) {
+        q->user = st->name;
+        if (rc != 0 || !is_named_after(q->user, q->source) || is_asking(q, q->user) != of_own)
+            continue;
+        rc = consider_revision(q, s, stack_revision(st, st->good));
+        if (rc == 0 && !of_own && stack_is_deploying(st))
+            rc = consider_revision(q, s, stack_last(st));
     }
     return rc;
 }
 
-static void consider_node(struct search *q, const struct node *n)
+static void consider_copy(struct search *q, const struct node_volume *v)
 {
-    const struct node_volume_list *all = &n->description.volumes.list;
+    if (v != NULL && !v->is_removed)
+        consider(q, v->stack, v->name);
+}
 
-    for (size_t i = 0; i < all->count; i++)
-        if (!all->items[i].is_removed)
-            consider(q, all->items[i].stack, all->items[i].name);
+/* Only a name with a template needs a look at every volume. */
+static void consider_volumes(struct search *q, const struct store *s)
+{
+    const bool has_template = strchr(q->source, '{') != NULL;
+    struct store_iter it;
+
+    STORE_EACH (&it, s, OBJECT_NODE, struct node, n) {
+        const struct node_volumes *all = &n->description.volumes;
+
+        consider_copy(q, node_volume_find(all, q->source));
+        for (size_t i = 0; has_template && i < all->list.count; i++)
+            consider_copy(q, &all->list.items[i]);
+    }
+    if (!has_template)
+        return;
+    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
+        consider(q, v->stack, v->name);
 }
 
 int volume_find_owner(const struct store *s, const char *source, const struct str_list *stacks,
                       struct volume_owner *out)
 {
-    const struct volume *claim = object_volume(store_find_name(s, OBJECT_VOLUME, source));
-    struct search q = { .source = source, .stacks = stacks };
-    struct store_iter it;
+    /* Data that was set aside has the owner of the volume that it came from. */
+    const struct kept_name kept = kept_name_of(source);
+    struct search q = { .source = kept.how == KEPT_NOT ? source : kept.of, .stacks = stacks };
+    const struct volume *claim = object_volume(store_find_name(s, OBJECT_VOLUME, q.source));
     int rc = 0;
 
     *out = q.found;
@@ -157,29 +198,38 @@ int volume_find_owner(const struct store *s, const char *source, const struct st
             return 0;
     if (claim != NULL && !str_is_empty(claim->stack)) {
         consider(&q, claim->stack, claim->name);
-        *out = q.found;
-        return 0;
+    } else {
+        consider_volumes(&q, s);
+        rc = consider_specs(&q, s, /*of_own=*/false);
     }
-    STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
-        consider(&q, v->stack, v->name);
-    STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
-        consider_node(&q, n);
-    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
-        rc = rc < 0 ? rc : consider_service(&q, service);
-    STORE_EACH (&it, s, OBJECT_STACK, struct stack, st)
-        rc = rc < 0 ? rc : consider_deploy(&q, s, st);
     *out = q.found;
     return rc;
 }
 
+int volume_is_used_by(const struct store *s, const char *source, const struct str_list *stacks)
+{
+    struct search q = { .source = source, .stacks = stacks };
+    int rc = consider_specs(&q, s, /*of_own=*/true);
+
+    return rc < 0 ? rc : q.found.is_own;
+}
+
 void volume_note_owner(struct plan *p, const struct volume *v, const struct service *service)
 {
+    char *stack = unconst(stack_of(&service->spec));
+    struct volume_owner owner;
     struct volume *edited;
 
-    if (v == NULL || !str_is_empty(v->stack) || !is_named_after(stack_of(&service->spec), v->name))
+    if (v == NULL || !str_is_empty(v->stack) || !is_named_after(stack, v->name))
+        return;
+    if (volume_find_owner(p->store, v->name, &(struct str_list){ &stack, 1 }, &owner) < 0)
+        p->err = -ENOMEM;
+    /* The service may only have joined a stack that has used the volume without a claim. The stack whose
+     * label is on a node's copy records itself, when its own service has the claim. */
+    if (p->err != 0 || (owner.other != NULL && !owner.is_own))
         return;
     edited = plan_edit_volume(p, &v->id);
-    if (edited != NULL && str_set(&edited->stack, stack_of(&service->spec)) < 0)
+    if (edited != NULL && str_set(&edited->stack, stack) < 0)
         p->err = -ENOMEM;
 }
 
@@ -190,18 +240,6 @@ struct inquiry {
     char *stack;
     struct volume_mixup *out;
 };
-
-/* Returns 1 if a spec of the stack mounts the volume, or else 0 or an error. */
-static int is_used_by(const struct store *s, const struct str_list *stack, const char *source)
-{
-    struct search q = { .source = source, .stacks = stack };
-    struct store_iter it;
-    int rc = 0;
-
-    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
-        rc = rc < 0 ? rc : consider_service(&q, service);
-    return rc < 0 ? rc : q.found.is_own;
-}
 
 /* Both clients give the stack's label to each volume that the file does not call `external`. */
 static int inquire(void *inquiry, const struct mount *m)
@@ -217,7 +255,7 @@ static int inquire(void *inquiry, const struct mount *m)
     rc = volume_find_owner(q->store, m->source, &stack, &owner);
     if (rc < 0 || owner.other == NULL)
         return rc;
-    rc = is_used_by(q->store, &stack, m->source);
+    rc = volume_is_used_by(q->store, m->source, &stack);
     *q->out = (struct volume_mixup){ .owner = owner.other, .is_in_use = rc == 1 };
     (void)snprintf(q->out->name, sizeof(q->out->name), "%s", m->source);
     return MIN(rc, 0);
@@ -229,5 +267,5 @@ int volume_find_mixup(const struct store *s, const struct service_spec *spec,
     struct inquiry q = { s, unconst(stack_of(spec)), out };
 
     *out = (struct volume_mixup){ .name = "" };
-    return volumes_each_mount(spec, inquire, &q);
+    return each_mount(spec, inquire, &q);
 }

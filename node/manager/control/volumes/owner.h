@@ -5,13 +5,17 @@
 #include "node/manager/control/plan/plan.h"
 
 struct volume_owner {
-    bool is_own;       /* a record says that one of the asking stacks has the volume */
+    bool is_own;       /* its claim or a label says that one of the asking stacks has the volume */
     const char *other; /* a stack outside those that has it; borrowed from the store; NULL: none */
 };
 
 /* `source` is that of a mount, and may end with the template of a task's slot.  -ENOMEM */
 NODISCARD int volume_find_owner(const struct store *s, const char *source,
                                 const struct str_list *stacks, struct volume_owner *out);
+
+/* Returns 1 if a spec of one of the stacks mounts the volume already, or else 0.  -ENOMEM */
+NODISCARD int volume_is_used_by(const struct store *s, const char *source,
+                                const struct str_list *stacks);
 
 /* A volume that a stack's file defines for that stack, although it is another stack's. */
 struct volume_mixup {
@@ -26,9 +30,5 @@ NODISCARD int volume_find_mixup(const struct store *s, const struct service_spec
 
 /* Records the service's stack in the claim, unless that has an owner. `v` may be NULL. */
 void volume_note_owner(struct plan *p, const struct volume *v, const struct service *service);
-
-/* Calls `each` for the named volumes of the spec and its sidecars, until it returns an error.  -ENOMEM */
-NODISCARD int volumes_each_mount(const struct service_spec *spec,
-                                 int (*each)(void *ctx, const struct mount *m), void *ctx);
 
 #endif /* NODE_MANAGER_CONTROL_VOLUMES_OWNER_H */

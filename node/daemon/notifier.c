@@ -325,7 +325,7 @@ static void check_channels(const struct notifier *n, const struct cluster *clust
         if (r != NULL && outbox_is_failing(&c->outbox))
             finding_add(out, FINDING_NOT_DELIVERED, &subject, "receiver %s gets no messages: %s",
                         r->name, c->report.why);
-        else if (!c->has_tried && notice_is(last, NOTICE_BEGAN))
+        else if (!c->has_tried && last != NULL && notice_is(last, NOTICE_BEGAN))
             finding_add(out, FINDING_NOT_DELIVERED, &subject, "%s", last->message);
     }
 }

@@ -137,7 +137,7 @@ struct incident {
 static struct incident incident_of(const struct step *s, const struct node *n)
 {
     const struct notice *state = history_newest(s->o->history, NOTICE_NODE, &n->id), *told;
-    struct incident i = { .lost = { s->seen->store, n } };
+    struct incident i = { .lost = { .store = s->seen->store, .node = n } };
 
     if (state == NULL || state->memo.since <= 0 || state->at < state->memo.since)
         return i;

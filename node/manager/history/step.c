@@ -1,6 +1,9 @@
 /* Turns the events that the observer has found into notices of the history. */
 #include "node/manager/history/step.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+
 #include "base/invariant.h"
 #include "base/unconst.h"
 #include "base/utf8.h"
@@ -28,12 +31,35 @@ static bool gets(const struct receiver *r, enum audience audience)
            (audience & (r->format == RECEIVER_WEBHOOK ? TO_PROGRAMS : TO_PEOPLE)) != 0;
 }
 
+/* A leader that is cut off and its successor may both record the next notice of a problem. If its ID follows from
+ * the notice before it, the two merge into one, and receivers get it once. */
+static struct id id_for(const struct step *s, const struct event *e, const struct notice *last)
+{
+    const struct notice_list *all = &s->o->history->notices;
+    bool is_unique = e->audience != TO_NOBODY && e->merges_ns == 0;
+    uint8_t random[ID_RANDOM_LEN];
+    char text[256];
+    struct id id;
+
+    /* The day tells a first notice from a first notice that has expired. */
+    (void)snprintf(text, sizeof(text), "%s %s %s %s %" PRId64 " %" PRId64, e->kind, e->code,
+                   e->subject.text, last == NULL ? "" : last->id.text, e->mark,
+                   last == NULL ? s->seen->now / HOURS(24) : 0);
+    id = notice_subject(&store_the_cluster(s->seen->store)->id, text);
+    for (size_t i = 0; is_unique && i < all->count; i++)
+        is_unique = !id_equal(&all->items[i].id, &id);
+    /* In a full history, the notices before it may have been dropped on the same day. */
+    if (is_unique && (last != NULL || all->count < NOTICES_MAX))
+        return id;
+    prng_bytes(&s->o->random, random, sizeof(random));
+    return id_from_random(random);
+}
+
 void step_record(const struct step *s, struct event *e)
 {
     const struct receiver_list *receivers = &store_the_cluster(s->seen->store)->receivers;
     struct history *h = s->o->history;
     const struct notice *last = history_newest(h, e->code, &e->subject);
-    uint8_t random[ID_RANDOM_LEN];
     uint64_t owed[RECEIVERS_MAX];
     struct notice n = { .at = e->at,
                         .kind = unconst(e->kind),
@@ -51,8 +77,7 @@ void step_record(const struct step *s, struct event *e)
     check_invariants(e, last);
     utf8_repair(n.remedy);
     utf8_repair(n.message);
-    prng_bytes(&s->o->random, random, sizeof(random));
-    n.id = id_from_random(random);
+    n.id = id_for(s, e, last);
     /* The new notice must sort after all known notices, even if this manager's clock is behind. */
     n.order = MAX((uint64_t)MAX(s->seen->now, 0),
                   h->notices.count == 0 ? 0 : h->notices.items[h->notices.count - 1].order + 1);

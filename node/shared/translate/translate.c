@@ -9,11 +9,9 @@
 
 #include "base/err.h"
 #include "base/slice.h"
-#include "base/text/scan.h"
 #include "node/shared/object/api_access.h"
 #include "node/shared/object/audience.h"
 #include "node/shared/object/readiness.h"
-#include "node/shared/object/stack.h"
 #include "node/shared/object/text/log_options.h"
 #include "node/shared/translate/translate_access.h"
 #include "node/shared/translate/translate_files.h"
@@ -204,18 +202,6 @@ static int translate_target(const struct translate_input *in, const char *target
     return str_set(out, path);
 }
 
-/* The label tells the managers whose volume it is, and a spec need not have it. */
-static int label_with_stack(const struct task *t, struct container_mount *volume)
-{
-    const char *stack = str_or_empty(str_map_get(&t->labels, STACK_LABEL));
-    struct slice name = slice_of_str(str_or_empty(volume->source));
-
-    if (stack[0] == '\0' || !slice_strip(&name, stack) || !slice_strip(&name, "_") ||
-        str_map_get(&volume->labels, STACK_LABEL) != NULL)
-        return 0;
-    return str_map_set(&volume->labels, STACK_LABEL, stack);
-}
-
 static int translate_mount(const struct translate_input *in, const struct mount *m,
                            struct container_mount *out, struct errmsg *err)
 {
@@ -246,8 +232,6 @@ static int translate_mount(const struct translate_input *in, const struct mount 
             rc = expand_map(in, &m->volume_options->driver_config->options, &out->driver_options,
                             err);
     }
-    if (rc == 0 && m->type == MOUNT_VOLUME)
-        rc = label_with_stack(in->context.task, out);
     if (rc == 0 && m->tmpfs_options != NULL)
         rc = CARRY(tmpfs_options, m->tmpfs_options, container_mount, out, NULL);
     return rc;

@@ -203,6 +203,23 @@ TEST(test_a_notice_has_the_texts_of_its_finding_and_the_time_of_the_change)
     end();
 }
 
+TEST(test_two_leaders_that_record_the_same_change_make_one_notice)
+{
+    struct history of_first;
+
+    begin("the first leader is cut off before the others have copied its notices");
+    find(FINDING_NODE_DOWN, OTHER);
+    observe(11);
+    of_first = history;
+    history = (struct history){ 0 };
+    observe(11);
+    for (size_t i = 0; i < of_first.notices.count; i++)
+        assert_int_equal(history_merge(&history, &of_first.notices.items[i]), 0);
+    assert_history(OTHER, "began:warning!");
+    fields_deinit(&history_type, &of_first);
+    end();
+}
+
 static size_t count_notices(const char *kind, enum finding_kind code)
 {
     size_t count = 0;
@@ -666,6 +683,7 @@ int main(void)
         cmocka_unit_test(
             test_a_finding_is_sent_once_it_has_lasted_and_again_when_it_worsens_or_ends),
         cmocka_unit_test(test_a_notice_has_the_texts_of_its_finding_and_the_time_of_the_change),
+        cmocka_unit_test(test_two_leaders_that_record_the_same_change_make_one_notice),
         cmocka_unit_test(test_a_storm_of_problems_is_counted_and_hides_no_other_code),
         cmocka_unit_test(test_a_problem_that_comes_and_goes_is_not_told_each_time),
         cmocka_unit_test(test_what_only_a_node_knows_is_over_only_when_that_node_says_so),

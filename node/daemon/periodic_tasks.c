@@ -40,6 +40,7 @@ struct periodic_tasks {
     bool is_memory_low;
     struct image_gc *images;
     struct built_gc *built_images;
+    struct id node;               /* at the last tick; each cluster gives this node another ID */
     struct backup_timer *backups; /* NULL: none are scheduled */
     struct https_watch https;
     struct upgrade_agent *upgrade_agent; /* NULL: opening has failed */
@@ -178,6 +179,17 @@ static void check_machine(struct periodic_tasks *p)
     member_set_mirror_support(p->member, p->mirror_support);
 }
 
+static void collect_built_images(struct periodic_tasks *p)
+{
+    const struct id *self = member_node_id(p->member);
+    const struct id node = self == NULL ? (struct id){ "" } : *self;
+
+    if (!id_equal(&node, &p->node))
+        built_gc_forget(p->built_images);
+    p->node = node;
+    built_gc_tick(p->built_images);
+}
+
 static void on_tick(uv_timer_t *timer)
 {
     struct periodic_tasks *p = timer->data;
@@ -192,7 +204,7 @@ static void on_tick(uv_timer_t *timer)
     usage_meter_tick(&p->meter, p->runtime, p->member);
     timeline_keeper_tick(p->timeline);
     image_gc_tick(p->images);
-    built_gc_tick(p->built_images);
+    collect_built_images(p);
     upgrade_agent_tick(p->upgrade_agent);
     notifier_tick(p->notifier);
     tag_watch_tick(p->tags);

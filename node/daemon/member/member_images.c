@@ -106,7 +106,7 @@ void member_confirm_service_images(void *member, service_images_found done, void
 {
     const struct member *m = member;
     struct manager *manager = member_manager(member);
-    struct confirmation *c = manager == NULL ? NULL : malloc(sizeof(*c));
+    struct confirmation *c = manager == NULL || m->state == MEMBER_NONE ? NULL : malloc(sizeof(*c));
 
     if (m->state == MEMBER_NONE) {
         done(owner, ERR_UNAVAILABLE, NULL);

@@ -203,6 +203,11 @@ void built_gc_tick(struct built_gc *gc)
         runtime_image_list(gc->cfg.runtime, on_image, on_listed, gc);
 }
 
+void built_gc_forget(struct built_gc *gc)
+{
+    omap_free_records(&gc->images);
+}
+
 int built_gc_open(const struct built_gc_config *cfg, struct built_gc **out)
 {
     struct built_gc *gc = calloc(1, sizeof(*gc));

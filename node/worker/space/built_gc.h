@@ -25,6 +25,10 @@ NODISCARD int built_gc_open(const struct built_gc_config *cfg, struct built_gc *
 /* Accepts NULL. It is freed when the call that it waits for has returned. */
 void built_gc_close(struct built_gc *gc);
 
+/* Call when the node leaves its cluster. Its images may be the only copies, which a restore would need, so
+ * they then wait as long as those that were never deployed. */
+void built_gc_forget(struct built_gc *gc);
+
 /* Call every few seconds, after disk_watch_check(). Starts a pass if one is due. */
 void built_gc_tick(struct built_gc *gc);
 

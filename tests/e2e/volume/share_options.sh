@@ -47,6 +47,13 @@ expect_exit 0 shoal 1 stack rollback app
 expect_within 20 sees 'old old'
 expect_mounts 1
 
+say "-- an external mount takes the share as it is"
+write_file stop-first
+sed -i 's/^  data: .*/  data: { external: true, name: app_data }/' compose.yaml
+expect_exit 0 shoal 1 stack deploy
+expect_within 20 sees 'old old'
+expect_exit 0 shoal 1 stack rollback app
+
 say "-- the change to local data is named, and the share keeps its files"
 write_file start-first
 expect_success 'volume app_data changes from a share to local data' shoal 1 stack diff

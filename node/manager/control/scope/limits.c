@@ -166,6 +166,15 @@ static void add_deploy(struct demand *d, const struct stack *st)
             add_spec(d, c->services.items[i].spec);
 }
 
+/* A mount need not give its volume the stack's label. */
+static bool is_of_grant(const struct grant *g, const struct node_volume *v)
+{
+    for (size_t i = 0; str_is_empty(v->stack) && i < g->scope.stacks.count; i++)
+        if (claim_to_object(g->scope.stacks.items[i], v->name) > 0)
+            return true;
+    return scope_has_stack(g, str_or_empty(v->stack));
+}
+
 /* A mirrored volume takes its whole size, and a plain one what its nodes have measured. */
 static void add_volumes(struct demand *d, const struct grant *g)
 {
@@ -180,7 +189,7 @@ static void add_volumes(struct demand *d, const struct grant *g)
 
         for (const struct node_volume *v = all->items; v != NULL && v < all->items + all->count;
              v++)
-            if (!v->is_removed && scope_has_stack(g, str_or_empty(v->stack)) &&
+            if (!v->is_removed && is_of_grant(g, v) &&
                 store_find_name(s, OBJECT_VOLUME, v->name) == NULL)
                 d->disk = sum(d->disk, v->size);
     }
@@ -270,7 +279,7 @@ static int check_sum(const struct scope_check *sc, const char *what, uint64_t un
 int scope_check_limits(const struct scope_check *sc, const struct scope_request *r)
 {
     const struct grant_limits *max = &sc->grant->limits;
-    struct grant_limits before, after;
+    struct grant_limits before = { 0 }, after = { 0 };
     int rc = 0;
 
     for (const struct omap_node *n = omap_first(&r->asked);

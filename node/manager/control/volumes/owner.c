@@ -60,16 +60,15 @@ static int each_in(const struct task_container *c, int (*each)(void *ctx, const 
     return rc;
 }
 
-/* Calls `each` for the named volumes of the spec and its sidecars, until it returns an error. */
-static int each_mount(const struct service_spec *spec,
-                      int (*each)(void *ctx, const struct mount *m), void *ctx)
+int volumes_each_mount(const struct task_spec *task, int (*each)(void *ctx, const struct mount *m),
+                       void *ctx)
 {
     struct sidecar_list sidecars;
-    int rc = sidecars_read(&spec->task, &sidecars, &(struct errmsg){ "" });
+    int rc = sidecars_read(task, &sidecars, &(struct errmsg){ "" });
 
     /* Other errors mean that the sidecars are invalid. Such sidecars never run, so they mount nothing. */
     if (rc != -ENOMEM)
-        rc = each_in(spec->task.container, each, ctx);
+        rc = each_in(task->container, each, ctx);
     for (size_t i = 0; rc == 0 && i < sidecars.count; i++)
         rc = each_in(&sidecars.items[i].container, each, ctx);
     sidecars_clear(&sidecars);
@@ -111,13 +110,19 @@ static int consider_mount(void *search, const struct mount *m)
     return 0;
 }
 
-static int consider_service(struct search *q, const struct service *service)
+/* A task of an earlier spec may still run, as when its update is paused. */
+static int consider_service(struct search *q, const struct store *s, const struct service *service)
 {
-    int rc = each_mount(&service->spec, consider_mount, q);
+    int rc = volumes_each_mount(&service->spec.task, consider_mount, q);
+    struct store_iter it;
 
-    return rc < 0 || service->previous_spec == NULL
-               ? rc
-               : each_mount(service->previous_spec, consider_mount, q);
+    if (rc == 0 && service->previous_spec != NULL)
+        rc = volumes_each_mount(&service->previous_spec->task, consider_mount, q);
+    STORE_EACH_OF_SERVICE (&it, s, &service->id, t)
+        if (rc == 0 && t->spec_version != service->spec_version &&
+            !task_state_is_terminal(t->status.state))
+            rc = volumes_each_mount(&t->spec, consider_mount, q);
+    return rc;
 }
 
 /* `r` may be NULL. */
@@ -129,7 +134,7 @@ static int consider_revision(struct search *q, const struct store *s,
 
     for (size_t i = 0; c != NULL && rc == 0 && i < c->services.count; i++)
         if (c->services.items[i].spec != NULL)
-            rc = each_mount(c->services.items[i].spec, consider_mount, q);
+            rc = volumes_each_mount(&c->services.items[i].spec->task, consider_mount, q);
     return rc;
 }
 
@@ -144,7 +149,7 @@ static int consider_specs(struct search *q, const struct store *s, bool of_own)
     STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service) {
         q->user = stack_of(&service->spec);
         if (rc == 0 && is_named_after(q->user, q->source) && is_asking(q, q->user) == of_own)
-            rc = consider_service(q, service);
+            rc = consider_service(q, s, service);
     }
     STORE_EACH (&it, s, OBJECT_STACK, struct stack, st) {
         q->user = st->name;
@@ -267,5 +272,5 @@ int volume_find_mixup(const struct store *s, const struct service_spec *spec,
     struct inquiry q = { s, unconst(stack_of(spec)), out };
 
     *out = (struct volume_mixup){ .name = "" };
-    return each_mount(spec, inquire, &q);
+    return volumes_each_mount(&spec->task, inquire, &q);
 }

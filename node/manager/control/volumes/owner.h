@@ -28,6 +28,10 @@ struct volume_mixup {
 NODISCARD int volume_find_mixup(const struct store *s, const struct service_spec *spec,
                                 struct volume_mixup *out);
 
+/* Calls `each` for the named volumes of the task and its sidecars, until it returns an error.  -ENOMEM */
+NODISCARD int volumes_each_mount(const struct task_spec *task,
+                                 int (*each)(void *ctx, const struct mount *m), void *ctx);
+
 /* Records the service's stack in the claim, unless that has an owner. `v` may be NULL. */
 void volume_note_owner(struct plan *p, const struct volume *v, const struct service *service);
 

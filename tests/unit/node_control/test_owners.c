@@ -7,6 +7,7 @@
 #include "node/manager/control/explain/health.h"
 #include "node/manager/control/scope/scope.h"
 #include "node/manager/control/stacks/stacks.h"
+#include "node/manager/control/volumes/needs.h"
 #include "node/manager/control/volumes/owner.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_volume.h"
@@ -205,6 +206,25 @@ TEST(test_a_service_that_joins_a_volume_does_not_get_its_claim)
     assert_int_equal(mount_volume(NULL, "shop_eu", "a", "shop_eu_db", EXTERNAL), 0);
     pass(&w, 10);
     assert_string_equal(claim_of(&w, "shop_eu_db")->stack, "shop_eu");
+}
+
+TEST(test_no_prune_takes_a_volume_without_a_claim_that_a_service_mounts)
+{
+    struct store_iter it;
+    const struct id node = store_first(w.store, OBJECT_NODE, &it)->id;
+    struct volume_needs needs;
+
+    list_volume(&w, &node, &(struct node_volume){ .name = unconst("logs") });
+    assert_int_equal(
+        put(NULL,
+            "'Name':'agent','Mode':{'Global':{}},'TaskTemplate':{'ContainerSpec':{'Image':'web:1',"
+            "'Mounts':[{'Type':'volume','Target':'/d','Source':'logs'}]}}",
+            /*is_deploy=*/false),
+        0);
+    assert_int_equal(volume_needs_of_node(w.store, &node, &needs), 0);
+    assert_int_equal(needs.list.count, 1);
+    assert_true(needs.list.items[0].has_service);
+    fields_deinit(&volume_needs_type, &needs);
 }
 
 TEST(test_a_slot_stands_only_for_numbers)
@@ -463,6 +483,8 @@ int main(void)
             test_a_volume_without_a_claim_belongs_to_the_stack_on_its_label, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_service_that_joins_a_volume_does_not_get_its_claim,
                                         set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            test_no_prune_takes_a_volume_without_a_claim_that_a_service_mounts, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_slot_stands_only_for_numbers, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_no_stack_ever_runs_on_the_volume_of_another, set_up,
                                         tear_down),

@@ -20,6 +20,7 @@
 #include "base/err.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/volumes/claim.h"
+#include "node/manager/control/volumes/owner.h"
 
 bool volume_is_superseded(const struct store *s, const struct node_volume *kept)
 {
@@ -58,6 +59,30 @@ static bool is_mounted(const struct service *s, const struct wanted_volumes *fir
     if (wanted_find(first, name) != NULL)
         return true;
     return v != NULL && v->services.count > 0 && volume_serves(v, s->spec.name);
+}
+
+static int note_mount(void *needs, const struct mount *m)
+{
+    struct volume_need_list *all = needs;
+
+    for (size_t i = 0; i < all->count; i++)
+        all->items[i].has_service =
+            all->items[i].has_service || strcmp(all->items[i].name, m->source) == 0;
+    return 0;
+}
+
+/* A volume without a claim is needed too: that of a global service on a drained node, or the local data
+ * that a rollback from a share would mount again. The containers of ended tasks may have been pruned. */
+static int note_specs(const struct store *s, struct volume_need_list *all)
+{
+    struct store_iter it;
+    int rc = 0;
+
+    STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service) {
+        if (rc == 0)
+            rc = volumes_each_mount(&service->spec.task, note_mount, all);
+    }
+    return rc;
 }
 
 static int note_services(const struct store *s, struct volume_need_list *all)
@@ -117,6 +142,8 @@ static int collect(const struct store *s, const struct node *n, struct volume_ne
             rc = add(all, (struct volume_need){ .name = listed->items[i].name,
                                                 .is_superseded =
                                                     volume_is_superseded(s, &listed->items[i]) });
+    if (rc == 0)
+        rc = note_specs(s, all);
     return rc < 0 ? rc : note_services(s, all);
 }
 

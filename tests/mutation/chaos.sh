@@ -47,7 +47,7 @@ mutate overlay-sends-to-tasks-that-are-not-ready overlaynet/names/services_table
 mutate runtime-leaks-a-descriptor runtime/container/container_end.c \
     'close_fd(&c->conmon_fd);' 'c->conmon_fd = -1;' service-updated
 mutate mirror-never-flushes node/worker/mirror/protocol/mirror.c \
-    'r->cfg.io->begin_sync(r->cfg.ctx);' 'r->is_syncing = false;' mirror-returns-alone
+    'replica_begin_sync(r);' '(void)r;' mirror-returns-alone
 mutate history-sends-nothing node/manager/history/outbox.c \
     'now >= o->due_at ? count : 0' '0' owner-told
 wait

@@ -375,6 +375,18 @@ TEST(test_a_change_is_refused_if_it_raises_a_sum_above_its_limit)
           { .memory = 320 * MIB },
           SERVICE("b", TASKS("")),
           "each container needs a memory limit" },
+        { "a check of canaries",
+          { .memory = 320 * MIB },
+          "'Name':'shop_b','Labels':{'" STACK_LABEL "':'shop','" LABEL_CANARY
+          "':'1','" LABEL_CANARY_CHECK "':'true'}," TASKS(MEMORY(67108864)),
+          "a check of canaries" },
+        { "a sidecar's memory",
+          { .memory = 319 * MIB },
+          SERVICE("b",
+                  "'TaskTemplate':{'ContainerSpec':{'Image':'web:1','Labels':{'" LABEL_SIDECARS "':"
+                  "'[{\\'Name\\':\\'s\\',\\'ContainerSpec\\':{\\'Image\\':\\'web\\'},\\'Limits\\':{"
+                  "\\'MemoryBytes\\':67108864}}]'}}" MEMORY(67108864) "}"),
+          "320 MiB of memory" },
         { "a product that overflows",
           { .memory = 320 * MIB },
           SERVICE("b", REPLICAS(4) TASKS(MEMORY(4611686018427387904))),

@@ -277,6 +277,9 @@ TEST(test_a_problem_that_comes_and_goes_is_not_told_each_time)
         { "it returns late", FINDING_NODE_IMPAIRED, 20, 1000,
           "began:warning! ended:note! began:warning! ended:note! began:warning! ended:note! "
           "began:warning! ended:note!" },
+        { "doctor shows failing deliveries until their end", FINDING_NOT_DELIVERED, 20, 60,
+          "began:warning! ended:note! began:warning! ended:note! began:warning! ended:note! "
+          "began:warning! ended:note!" },
         { "each outage of a node is told", FINDING_NODE_DOWN, 20, 60,
           "began:warning! ended:note! began:warning! ended:note! began:warning! ended:note! "
           "began:warning! ended:note!" },

@@ -282,6 +282,16 @@ TEST(test_a_lost_node_is_one_incident_that_begins_with_its_effect)
             { 500, RETURNS(h2, "+500s") ENDS(t2, shutdown, "+500s") } },
           .phone = "12 warning: h3 is down. *\n410 warning: h2 is down. *\n510 note: h2 is back "
                    "*\n630 warning: service web: *\n" },
+        { "more stacks are away than a message names",
+          { { 1, SETTLED(s3) SETTLED(s4) SETTLED(s5) STARTS(t6, s3, h2, "-1h")
+                     STARTS(t7, s4, h2, "-1h") STARTS(t8, s5, h2, "-1h") },
+            { 14, H2_FAILS WEB_MOVES } },
+          .phone = "35 error: h2 is down. Service * is away. Service * is away. Service * is away. "
+                   "1 more stacks or services were interrupted. *\n" },
+        { "the database's task outlives the loss",
+          { { 14, GOES_DOWN(h2, "+14s") }, { 18, RETURNS(h2, "+18s") } },
+          .phone = "28 warning: h2 is back after 8 s. Service db of blog.example.com was away for "
+                   "about 8 s, and works again.\n" },
         { "the node flaps",
           { { 1, "t3.node_id=h1 -t2 s1.replicas=1" },
             { 14, GOES_DOWN(h2, "+14s") },
@@ -320,6 +330,26 @@ TEST(test_a_lost_node_is_one_incident_that_begins_with_its_effect)
     };
 
     check_stories(stories, ARRAY_LEN(stories));
+}
+
+TEST(test_a_loss_that_has_cost_the_quorum_began_when_the_leader_was_lost)
+{
+    const struct notice leaderless = { .id = sketch_id("x1"),
+                                       .at = STATE_NOW + 10 * SECOND,
+                                       .kind = unconst(NOTICE_BEGAN),
+                                       .code = unconst("no_leader"),
+                                       .subject = sketch_id("h1"),
+                                       .last_at = STATE_NOW };
+
+    begin();
+    run_until(100);
+    assert_int_equal(history_merge(&w.history, &leaderless), 0);
+    change(GOES_DOWN(h2, "+100s") "t2.desired_state=shutdown t3.desired_state=shutdown" STARTS(
+        t4, s1, h1, "+100s") ".slot=2" DB_MOVES("+100s"));
+    run_until(200);
+    assert_int_equal(count_in(text_for(PHONE), "db of blog.example.com was away for about 90 s"),
+                     1);
+    end();
 }
 
 /* --- Planned work, and changes that fail */
@@ -578,6 +608,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_lost_node_is_one_incident_that_begins_with_its_effect),
+        cmocka_unit_test(test_a_loss_that_has_cost_the_quorum_began_when_the_leader_was_lost),
         cmocka_unit_test(test_planned_work_is_not_told_unless_it_goes_wrong),
         cmocka_unit_test(test_a_crash_loop_is_told_once_and_is_over_only_after_a_quiet_time),
         cmocka_unit_test(

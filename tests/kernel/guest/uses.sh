@@ -74,6 +74,20 @@ expect_success 'held by h2' shoal 1 address create routed 10.98.0.50
 expect_success '^published ' run web:1 wget -qO- "$(address 2):8080"
 expect_exit 0 shoal 1 service update --force client
 
+say "-- a share moves aside under a running task when its volume becomes local"
+on_share() { # SERVICE MOUNT_OPTIONS
+    create --name "$1" --constraint node.hostname==h1 --stop-signal KILL \
+        --mount "source=share,target=/share,volume-label=com.docker.stack.namespace=app$2" web:1 sleep 1d
+}
+in_service() { shoal 1 container exec "$(shoal 1 service ps -q "$1")" sh -c "$2"; }
+expect_exit 0 on_share former ,volume-opt=type=tmpfs,volume-opt=device=tmpfs
+expect_exit 0 in_service former 'echo shared >/share/file'
+expect_exit 0 on_share local ''
+expect_exit 0 in_service local '[ ! -e /share/file ]'
+expect_exit 0 on_share beside ,volume-opt=type=tmpfs,volume-opt=device=tmpfs
+expect_prints shared in_service beside 'cat /share/file'
+expect_exit 0 shoal 1 service rm former local beside
+
 say "-- each limit"
 expect_exit 0 api 1 POST '/containers/create?name=limited' '{"Image": "web:1", "Cmd": ["sleep", "1d"], "HostConfig": {
     "Init": true, "ReadonlyRootfs": true, "Memory": 33554432, "MemorySwap": 33554432, "MemoryReservation": 16777216,
@@ -102,6 +116,8 @@ expect_success '^/dev/pts/' whole_shoal 1 container exec -t limited tty
 expect_prints 0 in_limited cat /proc/self/oom_score_adj
 expect_exit 137 in_limited dd if=/dev/zero of=/dev/null bs=100M count=1
 expect_limit memory.events 'oom_kill 1$'
+expect_match_within 90 'container limited on h1 ran out of memory' shoal 1 history
+expect_success '"Kind": *"node"' shoal 1 usage --format json
 
 say "-- a pause, and a restart of the daemon"
 expect_exit 0 shoal 1 container pause limited

@@ -256,6 +256,30 @@ int scope_check_image_name(const struct scope_check *sc, const char *image, enum
                                  reference_familiar(name));
 }
 
+static bool claims_from_outside(const struct scope_check *sc, const char *stack, const char *name)
+{
+    return stack[0] != '\0' && claim_to_object(stack, name) > 0 &&
+           !scope_has_stack(sc->grant, stack);
+}
+
+/* Returns whether a stack outside the grant has a claim to the name, however short that is. */
+static bool is_claimed_outside(const struct scope_check *sc, const char *name)
+{
+    struct store_iter it;
+
+    STORE_EACH (&it, sc->store, OBJECT_SERVICE, struct service, s)
+        if (claims_from_outside(sc, stack_of(&s->spec), name))
+            return true;
+    STORE_EACH (&it, sc->store, OBJECT_STACK, struct stack, st)
+        if (claims_from_outside(sc, st->name, name))
+            return true;
+    STORE_EACH (&it, sc->store, OBJECT_GRANT, struct grant, g)
+        for (size_t i = 0; i < g->scope.stacks.count; i++)
+            if (claims_from_outside(sc, g->scope.stacks.items[i], name))
+                return true;
+    return false;
+}
+
 /* Checks the source of a volume mount. The only template allowed is the task's slot at the end of
  * the name, because any other template could expand to the name of another stack's volume. */
 int scope_check_volume(const struct scope_check *sc, const char *source)
@@ -275,6 +299,14 @@ int scope_check_volume(const struct scope_check *sc, const char *source)
     is_own = owner.other == NULL && scope_owns_name(sc, name);
     if (!is_own && owner.other == NULL && is_plain(source)) {
         int rc = owner.is_own ? 1 : volume_is_used_by(sc->store, source, &sc->grant->scope.stacks);
+
+        if (rc < 0)
+            return rc;
+        is_own = rc == 1;
+    }
+    /* An `external` mount leaves no label, so the data in shop_eu_db may be that of `shop`. */
+    if (is_own && !owner.is_own && owner.has_unlabelled_copy && is_claimed_outside(sc, name)) {
+        int rc = volume_is_used_by(sc->store, source, &sc->grant->scope.stacks);
 
         if (rc < 0)
             return rc;

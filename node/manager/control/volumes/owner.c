@@ -164,8 +164,11 @@ static int consider_specs(struct search *q, const struct store *s, bool of_own)
 
 static void consider_copy(struct search *q, const struct node_volume *v)
 {
-    if (v != NULL && !v->is_removed)
-        consider(q, v->stack, v->name);
+    if (v == NULL || v->is_removed)
+        return;
+    consider(q, v->stack, v->name);
+    if (str_is_empty(v->stack) && may_be_same(q->source, v->name))
+        q->found.has_unlabelled_copy = true;
 }
 
 /* Only a name with a template needs a look at every volume. */

@@ -7,6 +7,7 @@
 struct volume_owner {
     bool is_own;       /* its claim or a label says that one of the asking stacks has the volume */
     const char *other; /* a stack outside those that has it; borrowed from the store; NULL: none */
+    bool has_unlabelled_copy; /* a node has data of that name, and no record says whose it is */
 };
 
 /* `source` is that of a mount, and may end with the template of a task's slot.  -ENOMEM */

@@ -177,6 +177,7 @@ static int read_request(const struct scope_check *sc, const struct transaction *
     return rc;
 }
 
+/* Returns as scope_check_limits() does. */
 static int check_limits(const struct scope_check *sc, const struct transaction *t)
 {
     struct request r = { .objects =
@@ -206,5 +207,16 @@ int scope_check_changes(const struct store *s, const struct grant *g, const stru
     if (rc == 0 && grant_has_limits(g))
         rc = check_limits(&sc, t);
     scope_check_deinit(&sc);
-    return rc;
+    return MIN(rc, 0);
+}
+
+/* The cluster is written back unchanged, for its version. The grant cannot serve for that, because its
+ * version tells it from an earlier grant of the same key. */
+int scope_guard_limits(const struct store *s, const struct grant *g, struct transaction *t)
+{
+    const struct scope_check sc = { .store = s, .grant = g, .why = &(struct errmsg){ "" } };
+    int rc = grant_has_limits(g) ? check_limits(&sc, t) : 0;
+
+    return rc <= 0 ? rc
+                   : transaction_update(t, OBJECT_CLUSTER, cluster_object(store_the_cluster(s)));
 }

@@ -59,6 +59,7 @@ struct scope_request {
     const char *stack; /* that it deploys; "": none */
     bool prunes;       /* the other services of that stack are removed */
 };
+/* Returns 1 if the change is allowed and raises a sum that has a limit. */
 NODISCARD int scope_check_limits(const struct scope_check *sc, const struct scope_request *r);
 
 /* --- specs.c */

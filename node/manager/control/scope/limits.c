@@ -43,8 +43,13 @@ static uint64_t replicas_of(const struct store *s, const struct service_spec *sp
     return MAX(count == NULL ? 1 : *count, (uint64_t)MAX(scaled, 0));
 }
 
-/* *out is UINT64_MAX if a container has no limit. A reservation keeps memory from others too. */
-static int memory_of_task(const struct task_spec *task, uint64_t *out)
+struct task_memory {
+    uint64_t bytes; /* of the containers that have a limit or a reservation */
+    bool lacks_limit;
+};
+
+/* A reservation keeps memory from others too. */
+static int memory_of_task(const struct task_spec *task, struct task_memory *out)
 {
     const struct resource_requirements *r = task->resources;
     const int64_t limit = r == NULL || r->limits == NULL ? 0 : r->limits->memory_bytes;
@@ -53,11 +58,12 @@ static int memory_of_task(const struct task_spec *task, uint64_t *out)
     struct sidecar_list sidecars;
     int rc = sidecars_read(task, &sidecars, &(struct errmsg){ "" });
 
-    *out = limit <= 0 ? UINT64_MAX : (uint64_t)MAX(limit, reserved);
+    *out = (struct task_memory){ (uint64_t)MAX(MAX(limit, reserved), 0), limit <= 0 };
     for (size_t i = 0; i < sidecars.count; i++) {
         const int64_t own = sidecars.items[i].limits.memory_bytes;
 
-        *out = sum(*out, own <= 0 ? UINT64_MAX : (uint64_t)own);
+        out->bytes = sum(out->bytes, (uint64_t)MAX(own, 0));
+        out->lacks_limit = out->lacks_limit || own <= 0;
     }
     sidecars_clear(&sidecars);
     return rc == -ENOMEM ? rc : 0;
@@ -67,12 +73,19 @@ static int memory_of_task(const struct task_spec *task, uint64_t *out)
 
 #define SLOTS_READ_MAX 256 /* of one service; further slots count like the last of these */
 
+struct totals {
+    struct grant_limits sums;
+    size_t unlimited_count; /* of the specs with a container that has no memory limit */
+    const char *unlimited;  /* the service of one of them; borrowed */
+};
+
 struct demand {
     struct plan plan; /* only for reading */
     struct omap
         services; /* name -> struct grant_limits, the most replicas and memory that are asked for */
     struct omap volumes; /* name -> uint64_t, the bytes that are counted for it */
     uint64_t disk;
+    struct totals totals;
 };
 
 /* Returns how many bytes the volume adds to those that were counted for it. */
@@ -121,21 +134,25 @@ static void raise_to(struct demand *d, const char *service, uint64_t replicas, u
             (struct grant_limits){ MAX(most->replicas, replicas), MAX(most->memory, memory), 0 };
 }
 
-/* A container without a limit counts as nothing: this grant cannot have deployed it. */
-static uint64_t limited_memory(struct demand *d, const struct task_spec *task)
+static struct task_memory memory_of(struct demand *d, const struct task_spec *task)
 {
-    uint64_t memory;
+    struct task_memory memory;
 
     if (memory_of_task(task, &memory) < 0)
         d->plan.err = -ENOMEM;
-    return memory == UINT64_MAX ? 0 : memory;
+    return memory;
 }
 
 static void add_spec(struct demand *d, const struct service_spec *spec)
 {
     const uint64_t replicas = replicas_of(d->plan.store, spec);
+    const struct task_memory memory = memory_of(d, &spec->task);
 
-    raise_to(d, spec->name, replicas, product(limited_memory(d, &spec->task), replicas));
+    if (memory.lacks_limit && replicas > 0) {
+        d->totals.unlimited_count++;
+        d->totals.unlimited = spec->name;
+    }
+    raise_to(d, spec->name, replicas, product(memory.bytes, replicas));
     add_mirrors(d, spec, replicas);
 }
 
@@ -151,7 +168,7 @@ static void add_tasks(struct demand *d, const struct service *service)
         if (t->status.state != TASK_RUNNING || n == NULL || node_is_down(n))
             continue;
         count++;
-        memory = sum(memory, limited_memory(d, &t->spec));
+        memory = sum(memory, memory_of(d, &t->spec).bytes);
     }
     raise_to(d, service->spec.name, count, memory);
 }
@@ -196,7 +213,7 @@ static void add_volumes(struct demand *d, const struct grant *g)
 }
 
 static int add_up(const struct store *s, const struct grant *g, const struct scope_request *r,
-                  struct grant_limits *out)
+                  struct totals *out)
 {
     struct demand d = { .disk = 0 };
     struct store_iter it;
@@ -219,12 +236,13 @@ static int add_up(const struct store *s, const struct grant *g, const struct sco
             add_deploy(&d, st);
     for (const struct omap_node *n = omap_first(&r->asked); n != NULL; n = omap_next(n))
         add_spec(&d, omap_value(n));
-    *out = (struct grant_limits){ .disk = d.disk };
+    *out = d.totals;
+    out->sums.disk = d.disk;
     for (const struct omap_node *n = omap_first(&d.services); n != NULL; n = omap_next(n)) {
         const struct grant_limits *most = omap_value(n);
 
-        out->replicas = sum(out->replicas, most->replicas);
-        out->memory = sum(out->memory, most->memory);
+        out->sums.replicas = sum(out->sums.replicas, most->replicas);
+        out->sums.memory = sum(out->sums.memory, most->memory);
     }
     rc = d.plan.err;
     plan_deinit(&d.plan);
@@ -235,17 +253,30 @@ static int add_up(const struct store *s, const struct grant *g, const struct sco
 
 int scope_add_up(const struct store *s, const struct grant *g, struct grant_limits *out)
 {
-    return add_up(s, g, &(struct scope_request){ .stack = "" }, out);
+    struct totals now;
+    int rc = add_up(s, g, &(struct scope_request){ .stack = "" }, &now);
+
+    *out = now.sums;
+    return rc;
 }
 
 /* --- The check */
 
 /* A container without a limit could take all memory of its node, whatever the sum says. */
+static int refuse_unlimited(const struct scope_check *sc, const char *service)
+{
+    return errmsg_set(
+        sc->why, ERR_FORBIDDEN,
+        "service %s: grant %s has --max-memory, so each container needs a memory limit; "
+        "set deploy.resources.limits.memory",
+        service, sc->grant->name);
+}
+
 static int check_memory_limit(const struct scope_check *sc, const struct service_spec *spec)
 {
     const struct service *stored =
         object_service(store_find_name(sc->store, OBJECT_SERVICE, spec->name));
-    uint64_t memory;
+    struct task_memory memory;
     int rc = memory_of_task(&spec->task, &memory);
 
     if (rc < 0 || (stored != NULL && spec == &stored->spec) || replicas_of(sc->store, spec) == 0)
@@ -256,42 +287,63 @@ static int check_memory_limit(const struct scope_check *sc, const struct service
                           "run without a limit; "
                           "use a health check, or promote the canaries by a command",
                           spec->name, sc->grant->name);
-    if (memory != UINT64_MAX)
-        return 0;
-    return errmsg_set(
-        sc->why, ERR_FORBIDDEN,
-        "service %s: grant %s has --max-memory, so each container needs a memory limit; "
-        "set deploy.resources.limits.memory",
-        spec->name, sc->grant->name);
+    return memory.lacks_limit ? refuse_unlimited(sc, spec->name) : 0;
 }
 
+/* A service without a limit may be an admin's work, or older than the grant. While it stays, the stacks
+ * count as above the limit. They can still get their limits one service after the other. */
+static int check_unlimited(const struct scope_check *sc, const struct totals *before,
+                           const struct totals *after)
+{
+    if (sc->grant->limits.memory == 0 || after->sums.memory <= before->sums.memory ||
+        after->unlimited_count == 0 || after->unlimited_count < before->unlimited_count)
+        return 0;
+    return refuse_unlimited(sc, after->unlimited);
+}
+
+/* Returns 1 if the sum rises and stays within its limit. */
 static int check_sum(const struct scope_check *sc, const char *what, uint64_t unit, uint64_t limit,
                      uint64_t before, uint64_t after)
 {
-    if (limit == 0 || after <= limit || after <= before)
+    if (limit == 0 || after <= before)
         return 0;
+    if (after <= limit)
+        return 1;
     return errmsg_set(sc->why, ERR_FORBIDDEN,
                       "the stacks of grant %s would have %" PRIu64 " %s, and its limit is %" PRIu64
                       "; ask for less, or ask an admin for a grant with a higher limit",
                       sc->grant->name, after / unit + (after % unit != 0), what, limit / unit);
 }
 
-int scope_check_limits(const struct scope_check *sc, const struct scope_request *r)
+static int check_sums(const struct scope_check *sc, struct grant_limits before,
+                      struct grant_limits after)
 {
     const struct grant_limits *max = &sc->grant->limits;
-    struct grant_limits before = { 0 }, after = { 0 };
+    int replicas, memory, disk;
+
+    replicas = check_sum(sc, "replicas", 1, max->replicas, before.replicas, after.replicas);
+    if (replicas < 0)
+        return replicas;
+    memory = check_sum(sc, "MiB of memory", MIB, max->memory, before.memory, after.memory);
+    if (memory < 0)
+        return memory;
+    disk = check_sum(sc, "MiB of volumes", MIB, max->disk, before.disk, after.disk);
+    return disk < 0 ? disk : replicas + memory + disk > 0;
+}
+
+int scope_check_limits(const struct scope_check *sc, const struct scope_request *r)
+{
+    struct totals before = { .unlimited = NULL }, after = before;
     int rc = 0;
 
     for (const struct omap_node *n = omap_first(&r->asked);
-         rc == 0 && max->memory != 0 && n != NULL; n = omap_next(n))
+         rc == 0 && sc->grant->limits.memory != 0 && n != NULL; n = omap_next(n))
         rc = check_memory_limit(sc, omap_value(n));
     if (rc == 0)
-        rc = scope_add_up(sc->store, sc->grant, &before);
+        rc = add_up(sc->store, sc->grant, &(struct scope_request){ .stack = "" }, &before);
     if (rc == 0)
         rc = add_up(sc->store, sc->grant, r, &after);
     if (rc == 0)
-        rc = check_sum(sc, "replicas", 1, max->replicas, before.replicas, after.replicas);
-    if (rc == 0)
-        rc = check_sum(sc, "MiB of memory", MIB, max->memory, before.memory, after.memory);
-    return rc < 0 ? rc : check_sum(sc, "MiB of volumes", MIB, max->disk, before.disk, after.disk);
+        rc = check_unlimited(sc, &before, &after);
+    return rc < 0 ? rc : check_sums(sc, before.sums, after.sums);
 }

@@ -153,6 +153,7 @@ struct api_backend {
                            void (*done)(void *owner, int err, const struct service_images *set),
                            void *owner);
     /* What a reference means in the cluster now: its registry decides, else the nodes that have it.
+     * With `auth` NULL only the nodes are asked, which know who has built an image.
      * Called only while status says that this node is active. NULL: only the registry is asked. */
     void (*resolve_image)(void *ctx, const char *reference, const char *present,
                           const struct registry_auth *auth, api_image_resolved done, void *owner);

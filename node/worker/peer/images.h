@@ -51,8 +51,8 @@ void images_fetch(struct images *im, const char *reference, const struct registr
  *   -EREMOTEIO     no node has it, and the registry is overloaded or broken */
 typedef void (*images_resolved)(void *owner, int err, const char *message,
                                 const struct distribution_info *info);
-/* `present` is the digest that a service has for this tag, or "". `done` exactly once, perhaps before it
- * returns. */
+/* `present` is the digest that a service has for this tag, or "". With `auth` NULL only the nodes are asked,
+ * also for a digest whose manifest is here. `done` exactly once, perhaps before it returns. */
 void images_resolve(struct images *im, const char *reference, const char *present,
                     const struct registry_auth *auth, images_resolved done, void *owner);
 

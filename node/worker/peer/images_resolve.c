@@ -487,8 +487,13 @@ void images_resolve(struct images *im, const char *reference, const char *presen
     r->give_up_at = uv_hrtime() + (is_silent ? PATIENCE_NS : GIVE_UP_NS);
     list_push_back(&im->resolutions, &r->link);
     images_run_timer(im);
-    r->calls++;
-    runtime_image_distribution(im->cfg.runtime, reference, auth, on_registry, r);
+    if (auth != NULL) {
+        r->calls++;
+        runtime_image_distribution(im->cfg.runtime, reference, auth, on_registry, r);
+    } else {
+        r->is_registry_silent = false;
+        r->fallback.err = ERR_NOT_FOUND;
+    }
     ask_self(r, reference);
     advance(r);
 }

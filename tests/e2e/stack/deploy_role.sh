@@ -70,6 +70,8 @@ expect_absent 'building' ci stack deploy -c compose.yml shop
 expect_error '3 replicas, and its limit is 2' ci service scale shop_web=3
 for name in next ci; do expect_exit 0 shoal 1 access revoke $name; done
 expect_success 'building' shoal 1 stack deploy -c compose.yml shop
+expect_error 'shop_web: a revoked grant has built' shoal 1 stack rollback shop
+expect_error 'shop_web: a revoked grant has built' docker_on 1 service rollback shop_web
 TOKEN=$(shoal 1 access grant ci --role deploy --stack shop --image base --port 8080 --token)
 jq -n --arg t "Bearer $TOKEN" '{HttpHeaders: {Authorization: $t}}' >docker/config.json
 expect_absent 'building' ci stack deploy -c compose.yml shop

@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/slice.h"
 #include "node/daemon/api/http/server.h"
+#include "node/manager/control/scope/scope.h"
 
 #define NO_LOGIN "4294967295"
 
@@ -86,7 +87,7 @@ int audit_begin(struct request *r)
         (void)snprintf(a->from, sizeof(a->from), "%s", remote->address);
     }
     if (!id_is_none(&r->grant))
-        (void)snprintf(a->user, sizeof(a->user), "grant:%s", remote->lease.name);
+        (void)snprintf(a->user, sizeof(a->user), SCOPE_AUTHOR "%s", remote->lease.name);
     for (size_t i = 0; i < ARRAY_LEN(names) && a->name[0] == '\0'; i++) {
         const char *name = request_query(r, names[i]);
 

@@ -644,10 +644,19 @@ static void on_proposed(void *owner, int err, const struct errmsg *why)
     request_release(r);
 }
 
-void request_commit(struct request *r, int rc, unsigned status, json_t *body)
+static void propose(struct request *r, int err)
 {
     const struct api_backend *b = &r->api->cfg.backend;
 
+    request_hold(r);
+    if (err < 0)
+        on_proposed(r, err, &r->err);
+    else
+        b->propose(b->ctx, &r->txn, on_proposed, r);
+}
+
+void request_commit(struct request *r, int rc, unsigned status, json_t *body)
+{
     if (rc >= 0)
         rc = scoped_check_changes(r);
     if (rc < 0) {
@@ -658,8 +667,7 @@ void request_commit(struct request *r, int rc, unsigned status, json_t *body)
     r->commit_status = status;
     r->commit_body = body;
     r->txn.grant = r->grant;
-    request_hold(r);
-    b->propose(b->ctx, &r->txn, on_proposed, r);
+    scoped_prepare_commit(r, propose);
 }
 
 bool prune_until(struct request *r, struct filters *f, wall_ns *out)

@@ -1,12 +1,11 @@
 /* node/daemon/api/http/scoped.c - Lists the routes of the roles that have a scope, and checks their requests. */
 #include "node/daemon/api/http/scoped.h"
 
-#include <stdio.h>
+#include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/err.h"
-#include "base/text/cluster_registry.h"
-#include "base/text/reference.h"
 #include "node/shared/object/operation.h"
 
 const struct grant *scoped_grant(const struct request *r)
@@ -73,37 +72,23 @@ int scoped_check_image(struct request *r, const char *image, enum image_use use)
                : scope_check_image(request_store(r), scoped_grant(r), image, use, &r->err);
 }
 
-/* A key that is revoked and granted again has the same ID, but another index. */
+/* A grant that is revoked during its request must not pass for an admin. */
 struct tenant scoped_tenant(const struct request *r)
 {
-    const struct grant *g = role_has_scope(r->role) ? scoped_grant(r) : NULL;
-    struct tenant t = { "" };
+    const struct grant *g = scoped_grant(r);
 
-    if (role_has_scope(r->role))
-        (void)snprintf(t.text, sizeof(t.text), "%s %llu", r->grant.text,
-                       g == NULL ? 0 : (unsigned long long)g->version.index);
-    return t;
-}
-
-static bool has_had_pipeline(const struct store *s)
-{
-    struct store_iter it;
-
-    STORE_EACH (&it, s, OBJECT_GRANT, struct grant, g)
-        if (g->role == ACCESS_DEPLOY)
-            return true;
-    return store_the_cluster(s) != NULL && store_the_cluster(s)->had_pipeline;
+    if (!role_has_scope(r->role))
+        return scope_tenant(NULL);
+    return g != NULL ? scope_tenant(g) : scope_tenant(&(struct grant){ .id = r->grant });
 }
 
 bool scoped_distrusts_image(const struct request *r, const char *image, uint64_t namer)
 {
     /* Those who only read deploy nothing, and their diff is to show what the stack's deployer would do. */
-    if (request_store(r) == NULL || (r->role != ACCESS_ADMIN && r->role != ACCESS_DEPLOY) ||
-        !slice_equal(reference_registry(image), slice_of_str(CLUSTER_REGISTRY)))
+    if (request_store(r) == NULL || (r->role != ACCESS_ADMIN && r->role != ACCESS_DEPLOY))
         return false;
-    if (namer == IMAGE_NAMER_UNKNOWN)
-        return has_had_pipeline(request_store(r));
-    return namer != IMAGE_NAMER_ADMIN && namer != image_namer_of(scoped_tenant(r).text);
+    return scope_distrusts_image(request_store(r), role_has_scope(r->role) ? scoped_grant(r) : NULL,
+                                 (struct named_image){ image, namer, image_namer_of });
 }
 
 static bool is_refresh(const struct route *route)
@@ -119,6 +104,85 @@ int scoped_check_changes(struct request *r)
     return scoped_grant(r) == NULL
                ? refuse_without_grant(r)
                : scope_check_changes(request_store(r), scoped_grant(r), &r->txn, &r->err);
+}
+
+/* --- Before a commit */
+
+struct inquiry {
+    struct request *request;
+    void (*done)(struct request *r, int err);
+    struct str_map images; /* -> the service that would run it */
+    size_t open_count;     /* of the questions, and 1 while they are being asked */
+    int err;
+    struct question {
+        struct inquiry *inquiry;
+        size_t index; /* in `images` */
+    } questions[];
+};
+
+static void close_question(struct inquiry *q)
+{
+    if (--q->open_count > 0)
+        return;
+    q->done(q->request, q->err);
+    request_release(q->request);
+    str_map_clear(&q->images);
+    free(q);
+}
+
+/* An image that no node has is left to the tasks, which report that. */
+static void on_resolved(void *owner, int err, UNUSED const char *message,
+                        const struct distribution_info *info)
+{
+    const struct question *asked = owner;
+    struct inquiry *q = asked->inquiry;
+    struct request *r = q->request;
+
+    if (q->err == 0 && (request_is_over(r) || request_store(r) == NULL || err == ERR_CLOSED))
+        q->err = errmsg_set(&r->err, ERR_CLOSED, "this node is stopping; use another manager");
+    else if (q->err == 0 && err == -ENOMEM)
+        q->err = err;
+    else if (q->err == 0 && info != NULL)
+        q->err = scope_check_restored_image(
+            request_store(r), q->images.items[asked->index].value,
+            (struct named_image){ q->images.items[asked->index].key, info->namer, image_namer_of },
+            &r->err);
+    close_question(q);
+}
+
+/* Takes `images`, unless it returns an error. */
+static int ask_for_namers(struct request *r, struct str_map images,
+                          void (*done)(struct request *r, int err))
+{
+    const struct api_backend *b = &r->api->cfg.backend;
+    struct inquiry *q = malloc(sizeof(*q) + images.count * sizeof(*q->questions));
+
+    if (q == NULL)
+        return -ENOMEM;
+    *q = (struct inquiry){ r, done, images, .open_count = images.count + 1 };
+    request_hold(r);
+    for (size_t i = 0; i < images.count; i++) {
+        q->questions[i] = (struct question){ q, i };
+        b->resolve_image(b->ctx, images.items[i].key, "", NULL, on_resolved, &q->questions[i]);
+    }
+    close_question(q);
+    return 0;
+}
+
+void scoped_prepare_commit(struct request *r, void (*done)(struct request *r, int err))
+{
+    const struct store *s = request_store(r);
+    struct str_map images = { 0 };
+    int rc = 0;
+
+    if (r->role == ACCESS_DEPLOY && !is_refresh(r->route))
+        rc = scope_guard_limits(s, scoped_grant(r), &r->txn);
+    if (rc == 0 && s != NULL && r->api->cfg.backend.resolve_image != NULL)
+        rc = scope_find_restored_images(s, &r->txn, &images);
+    if (rc == 0 && images.count > 0 && (rc = ask_for_namers(r, images, done)) == 0)
+        return;
+    str_map_clear(&images);
+    done(r, rc);
 }
 
 /* --- Paths that name something other than an object */

@@ -25,14 +25,13 @@ NODISCARD int scoped_check_object(struct request *r, unsigned kind,
 NODISCARD int scoped_check_image(struct request *r, const char *image, enum image_use use);
 NODISCARD int scoped_check_changes(struct request *r);
 
-/* Names the client's grant to the builder, which keeps its cache and records its images apart. "": an admin. */
-struct tenant {
-    char text[64];
-};
-struct tenant scoped_tenant(const struct request *r);
+/* Readies r->txn, which has passed scoped_check_changes(), and calls `done` once, perhaps before it returns.
+ * It guards the grant's limits. For a rollback by any role, it asks the nodes who has built the images.
+ *   ERR_CONFLICT, ERR_CLOSED, -ENOMEM, with the text in r->err */
+void scoped_prepare_commit(struct request *r, void (*done)(struct request *r, int err));
 
-/* Returns whether a deploy by this client must build the image again, because its name may have been given
- * by another grant. A name says nothing about the content: that grant's key may have leaked. */
+struct tenant scoped_tenant(const struct request *r);
+/* As scope_distrusts_image(), for this client. */
 bool scoped_distrusts_image(const struct request *r, const char *image, uint64_t namer);
 
 #endif /* NODE_DAEMON_API_HTTP_SCOPED_H */

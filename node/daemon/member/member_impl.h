@@ -158,6 +158,7 @@ struct member {
     void *done_owner;
     struct cluster *new_cluster; /* init: proposed once this manager leads */
     struct node *new_node;
+    struct cluster_spec recovery_spec; /* the settings that the request for a recovery names */
     struct leave leave;
     struct departure departure;
 

@@ -4,7 +4,9 @@
  *                    -> the other managers become workers -> committed: done
  *
  * All objects stay. The file of this node notes the recovery until it is done, so that the next start
- * continues it. */
+ * continues it. The settings of the request, such as autolock, are committed with the demotions. They are not in
+ * that file: a request that a restart interrupts has failed, and is sent again. */
+#include <sodium.h>
 #include <string.h>
 
 #include "base/err.h"
@@ -61,7 +63,10 @@ void member_recover(struct member *m, const struct init_params *init, member_don
         return;
     }
     m->file.recovers = true;
-    rc = take_addresses(m, init);
+    fields_deinit(&cluster_spec_type, &m->recovery_spec);
+    rc = init->spec == NULL ? 0 : fields_copy(&cluster_spec_type, init->spec, &m->recovery_spec);
+    if (rc == 0)
+        rc = take_addresses(m, init);
     if (rc == 0)
         rc = member_save_file(m);
     if (rc < 0) {
@@ -87,6 +92,8 @@ static void on_recovered(void *owner, int err, const struct errmsg *why)
         m->file.recovers = false;
         m->file.lock_index = 0; /* The recovered log may have lost that entry. */
         err = member_save_file(m);
+        fields_deinit(&cluster_spec_type, &m->recovery_spec);
+        lock_follow(m); /* The keys are locked before the user is told so. */
     }
     if (err < 0)
         log_error("member", "the recovery is not complete: %s",
@@ -138,6 +145,40 @@ static int doubt_mirrors(struct member *m, struct transaction *t)
     return rc;
 }
 
+/* A request cannot tell "no autolock" from "not named", so a recovery never turns it off. It also makes no
+ * new root CA key. */
+static int apply_settings(struct member *m, struct transaction *t, struct errmsg *why)
+{
+    const struct cluster *c = store_the_cluster(manager_store(m->manager));
+    struct cluster_spec spec = m->recovery_spec; /* borrows */
+    struct cluster_change change = { .spec = &spec };
+    uint8_t key[UNLOCK_KEY_LEN];
+    struct admit admit;
+    int rc;
+
+    if (c == NULL || fields_is_zero(&cluster_spec_type, &spec))
+        return 0;
+    randombytes_buf(key, sizeof(key));
+    if (c->spec.encryption.auto_lock)
+        spec.encryption.auto_lock = true;
+    else if (spec.encryption.auto_lock)
+        change.unlock_key = slice_of(key, sizeof(key));
+    spec.ca.force_rotate = 0;
+    manager_admit(m->manager, &admit, t, why);
+    rc = admit_cluster_change(&admit, c->version.index, &change);
+    if (rc < 0 &&
+        rc != -ENOMEM) { /* The version of a lost manager must not prevent the recovery. */
+        log_warn("member", "the settings of Raft and of the heartbeat stay as they were: %s",
+                 why->text);
+        why->text[0] = '\0';
+        spec.raft = (struct raft_spec){ 0 };
+        spec.dispatcher = (struct dispatcher_spec){ 0 };
+        rc = admit_cluster_change(&admit, c->version.index, &change);
+    }
+    sodium_memzero(key, sizeof(key));
+    return rc;
+}
+
 void recover_on_leading(struct member *m)
 {
     struct transaction t = { 0 };
@@ -146,7 +187,9 @@ void recover_on_leading(struct member *m)
 
     if (!m->file.recovers || m->manager == NULL || !manager_is_leader(m->manager))
         return;
-    rc = demote_others(m, &t);
+    rc = apply_settings(m, &t, &why);
+    if (rc == 0)
+        rc = demote_others(m, &t);
     if (rc == 0)
         rc = doubt_mirrors(m, &t);
     if (rc < 0 || t.changes.count == 0) {

@@ -61,3 +61,17 @@ shoal 1 update --autolock=false || fail "autolock cannot be turned off"
 for i in 1 2 3; do within 10 test -e "$WORK/$i/state/member/data-key" || fail "host $i is still locked"; done
 restart 1
 within 20 node_is 2 1 ready || fail "host 1 does not start without a key"
+
+say "-- a recovery turns it on if its request says so, and never off"
+for i in 2 3; do daemon_kill "$i"; done
+recover() { expect_exit 0 api 1 POST /swarm/init "{\"ForceNewCluster\": true, $1}"; expect_errors 200; }
+recover '"AutoLockManagers": true, "Spec": {"Orchestration": {"TaskHistoryRetentionLimit": 9}}'
+[ ! -e "$WORK/1/state/member/data-key" ] || fail "the recovered manager has its data key on disk"
+third=$(shoal 1 unlock-key -q)
+[ "$third" != "$second" ] || fail "the key is one that users have discarded"
+recover '"Spec": {"Labels": {"a": "b"}}'
+expect_exit 0 api 1 GET /swarm
+expect_json '.Spec | .Orchestration.TaskHistoryRetentionLimit == 9 and .Labels.a == "b"'
+restart 1
+within 10 locked 1 || fail "the recovered manager is not locked"
+unlock 1 "$third" || fail "the key does not unlock the recovered manager"

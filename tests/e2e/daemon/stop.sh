@@ -76,6 +76,29 @@ sleep 1 # the stop signal is on its way
 stop 1 "a container has a minute to stop"
 start 1
 
+say "-- streams end as complete answers for libraries, and as failures for commands"
+readers=()
+for path in events 'containers/tool/logs?stdout=1&follow=1' containers/tool/stats containers/tool/wait; do
+    out=$WORK/stream${#readers[@]}
+    curl -sSN -D "$out.head" -o "$out" -X "$([[ $path = */wait ]] && echo POST || echo GET)" --unix-socket "$WORK/1/docker.sock" "http://d/$path" &
+    readers+=($!)
+    within 10 test -s "$out.head" || fail "$path does not begin"
+done
+shoal 1 container run --name told web:1 sh -c 'echo begun; exec sleep 600' >"$WORK/told" 2>&1 &
+commands=($!)
+within 10 grep -q begun "$WORK/told" || fail "the container does not begin"
+shoal 1 container logs -f told >"$WORK/followed" 2>&1 &
+commands+=($!)
+curl -sN -A Docker-Client/28 -D "$WORK/events.head" -o /dev/null --unix-socket "$WORK/1/docker.sock" http://d/events &
+commands+=($!)
+within 10 grep -q begun "$WORK/followed" && within 10 test -s "$WORK/events.head" || fail "a command does not begin"
+stop 1 "clients read streams"
+for pid in "${readers[@]}"; do wait "$pid" || fail "a stream is broken off: curl exits with $?"; done
+for pid in "${commands[@]}"; do ! wait "$pid" || fail "a command succeeds without its daemon"; done
+grep -aq 'the logs are incomplete: the daemon is stopping' "$WORK/stream1" || fail "the log looks whole"
+grep -q '"StatusCode":-1,"Error":{"Message":"the daemon is stopping"' "$WORK/stream3" || fail "the wait ends with $(cat "$WORK/stream3")"
+start 1
+
 say "-- reads that nobody can answer"
 cluster_join 3
 daemon_kill 2

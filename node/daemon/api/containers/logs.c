@@ -5,7 +5,7 @@
  * node they run on) or by the runtime for a container of this host. When the client is slow all
  * sources are held. The stream ends with the last source, except when a
  * service or stack is followed: then it waits for the next tasks. If a log is missing or cut, a line says so and the
- * stream ends as finish() describes. A service may have thousands of ended tasks: their logs wait in a queue. */
+ * stream ends as tell_failure() describes. A service may have thousands of ended tasks: their logs wait in a queue. */
 #include "node/daemon/api/containers/logs.h"
 
 #include <stdio.h>
@@ -128,32 +128,32 @@ static bool is_done(const struct log_request *l)
     return l->count == 0 && !(l->options.follow && (l->stack != NULL || !id_is_none(&l->service)));
 }
 
-/* Shoal's commands, of every version, take only a broken connection for a failure. They are known
- * by the host name in their requests; the web page has the same, but no parameter `follow`. Docker's
- * client has no other sign either in the log of a terminal, which has no frames. */
-static bool expects_cut(const struct request *r, const struct log_request *l)
+/* The last frame makes Docker's clients fail. The log of a terminal has no frames, so Docker's command
+ * needs the broken connection there. Shoal's commands always do; the web page, which comes through one
+ * of them, has no parameter `follow`. */
+static bool tell_failure(struct request *r, const char *why)
 {
-    const char *agent = request_header(r, "User-Agent"), *host = request_header(r, "Host");
+    const struct log_request *l = r->state;
+    uint8_t head[8] = { FRAME_ERROR };
+    char text[UINT8_MAX];
 
-    if (agent != NULL)
-        return !l->framed && strstr(agent, "Docker-Client/") == agent;
-    return host != NULL && slice_equal(slice_of(host, strcspn(host, ":")), slice_of_str("shoal")) &&
-           request_query(r, "follow") != NULL;
+    if (l->closing || (request_is_of_shoal(r) && request_query(r, "follow") != NULL) ||
+        (request_is_of_docker(r) && !l->framed))
+        return false;
+    (void)snprintf(text, sizeof(text), "the logs are incomplete: %.200s\n", why);
+    head[7] = (uint8_t)strlen(text);
+    return stream_write(r, slice_of(head, l->framed ? sizeof(head) : 0), slice_of_str(text));
 }
 
-/* An incomplete log is still a complete answer, because some libraries wait for ever for the end of a
- * broken one. Its last frame makes Docker's clients fail. */
 static void finish(struct request *r)
 {
-    static const char text[] = "the logs are incomplete: a node cannot be reached, or a log cannot "
-                               "be read; see the errors on stderr\n";
-    static const uint8_t head[8] = { FRAME_ERROR, [7] = sizeof(text) - 1 };
     const struct log_request *l = r->state;
-    bool is_cut = l->outcome < 0 && (l->closing || r->conn == NULL || expects_cut(r, l));
 
-    if (l->outcome < 0 && !is_cut && l->framed)
-        (void)stream_write(r, slice_of(head, sizeof(head)), slice_of_str(text));
-    stream_end(r, is_cut ? l->outcome : 0);
+    if (l->outcome < 0)
+        stream_fail(r, l->outcome,
+                    "a node cannot be reached, or a log cannot be read; see the errors on stderr");
+    else
+        stream_end(r, 0);
 }
 
 static void free_source(struct source *s)
@@ -222,7 +222,7 @@ static struct source *new_source(struct request *r)
     struct source *s = calloc(1, sizeof(*s));
 
     if (s == NULL) {
-        stream_end(r, -ENOMEM);
+        stream_fail(r, -ENOMEM, NULL);
         return NULL;
     }
     s->r = r;
@@ -439,6 +439,7 @@ static struct log_request *begin(struct request *r, bool tty)
     }
     r->stream.on_hold = hold;
     r->stream.on_gone = let_go;
+    r->stream.tell_failure = tell_failure;
     if (!stream_open(r, tty || r->minor < 42 ? "application/vnd.docker.raw-stream"
                                              : "application/vnd.docker.multiplexed-stream"))
         return NULL;
@@ -594,5 +595,5 @@ void handle_container_logs(struct request *r)
     if (s != NULL && s->handle == NULL)
         drop_source(s);
     if (l->count == 0)
-        stream_end(r, -ENOMEM);
+        stream_fail(r, -ENOMEM, NULL);
 }

@@ -173,6 +173,7 @@ void handle_container_stats(struct request *r)
     } else {
         r->stream.source = s;
         r->stream.on_gone = on_stream_gone;
+        r->stream.tell_failure = stream_may_just_end;
         if (!stream_open(r, "application/json")) {
             on_stream_gone(r);
             return;

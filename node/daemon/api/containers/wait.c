@@ -24,6 +24,15 @@ static void answer(struct request *r, int exit_code, const char *error)
     stream_end(r, 0);
 }
 
+/* As dockerd answers. `docker wait` would print the -1 and succeed. */
+static bool tell_failure(struct request *r, const char *why)
+{
+    if (!stream_may_just_end(r, why))
+        return false;
+    answer(r, -1, why);
+    return true;
+}
+
 /* False: answered. */
 static bool parse_condition(struct request *r, enum wait_condition *out)
 {
@@ -59,6 +68,7 @@ void handle_container_wait(struct request *r)
         return;
     (void)snprintf(w->id, sizeof(w->id), "%s", info->spec->id);
     w->condition = condition;
+    r->stream.tell_failure = tell_failure;
     if (stream_open(r, "application/json") && condition == WAIT_NOT_RUNNING &&
         (info->state == CONTAINER_CREATED || info->state == CONTAINER_EXITED))
         answer(r, info->exit_code, NULL);

@@ -1,7 +1,8 @@
 /* node/daemon/api/http/download.c - Streams an archive from the runtime to a client of the API.
  *
  * The runtime writes to one end of a socket pair, and the client gets what comes out of the other.
- * The answer ends when the socket is drained and the runtime has reported. */
+ * The answer ends when the socket is drained and the runtime has reported. A failure after the first
+ * byte breaks the connection: an archive has no place for an error, and a shorter one may look whole. */
 #include "node/daemon/api/http/download.h"
 
 #include <stdlib.h>

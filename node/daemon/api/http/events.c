@@ -565,6 +565,8 @@ void handle_events(struct request *r)
     l->until = until;
     r->stream.source = l;
     r->stream.on_gone = let_go;
+    if (until == 0) /* else an end means that this time has come */
+        r->stream.tell_failure = stream_may_just_end;
     if (!stream_open(r, "application/json")) {
         let_go(r);
         return;

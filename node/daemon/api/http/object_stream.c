@@ -4,6 +4,8 @@
 
 #include <stdlib.h>
 
+#include "base/err.h"
+
 #define PIECE_LEN (64 * KIB)
 
 struct object_stream {
@@ -63,6 +65,13 @@ static bool step(struct request *r, struct object_stream *s)
     return true;
 }
 
+/* The array stays open, so no client can read the answer as a shorter list. */
+static bool tell_failure(struct request *r, const char *why)
+{
+    return stream_may_just_end(r, why) && write_text(r, "\nthe list is incomplete: ") &&
+           write_text(r, why);
+}
+
 static void on_idle(uv_idle_t *idle)
 {
     struct request *r = idle->data;
@@ -70,7 +79,7 @@ static void on_idle(uv_idle_t *idle)
     (void)uv_idle_stop(idle); /* cannot fail */
     while (!r->stream.out.is_held && !r->stream.ended) {
         if (!step(r, r->state))
-            stream_end(r, -ENOMEM);
+            stream_fail(r, ERR_UNAVAILABLE, "this node is no longer a manager, or lacks memory");
     }
 }
 
@@ -116,5 +125,6 @@ void object_stream_reply(struct request *r, unsigned kind, json_t *ids)
     s->ids = ids;
     r->stream.on_hold = hold;
     r->stream.on_gone = on_gone;
+    r->stream.tell_failure = tell_failure;
     hold(r, /*is_held=*/false);
 }

@@ -301,3 +301,33 @@ void stream_end(struct request *r, int outcome)
     pump_finish(&r->stream.out, outcome);
     request_resume(r);
 }
+
+/* Shoal's commands, of every version, send no User-Agent, and this host name. */
+bool request_is_of_shoal(const struct request *r)
+{
+    const char *host = str_or_empty(request_header(r, "Host"));
+
+    return request_header(r, "User-Agent") == NULL &&
+           slice_equal(slice_of(host, strcspn(host, ":")), slice_of_str("shoal"));
+}
+
+bool request_is_of_docker(const struct request *r)
+{
+    const char *agent = str_or_empty(request_header(r, "User-Agent"));
+
+    return strstr(agent, "Docker-Client/") == agent;
+}
+
+bool stream_may_just_end(struct request *r, UNUSED const char *why)
+{
+    return !request_is_of_shoal(r) && !request_is_of_docker(r);
+}
+
+void stream_fail(struct request *r, int err, const char *why)
+{
+    const struct stream *s = &r->stream;
+    bool is_told = s->open && !s->ended && r->conn != NULL && s->tell_failure != NULL &&
+                   s->tell_failure(r, str_or(why, err_text(err)));
+
+    stream_end(r, is_told ? 0 : err);
+}

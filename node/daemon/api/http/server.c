@@ -449,13 +449,25 @@ static void end_requests(struct api *api)
         if (r->stream.open && has_progress(r))
             api->router->fail_progress(r, ERR_CLOSED, "the daemon is stopping");
         else if (r->stream.open)
-            stream_end(r, ERR_CLOSED);
+            stream_fail(r, ERR_CLOSED, "the daemon is stopping");
         else if (r->conn != NULL && r->response == NULL)
             reply_status(r, MHD_HTTP_SERVICE_UNAVAILABLE, "the daemon is stopping%s",
                          r->commit_status == 0
                              ? ""
                              : ", and the change may have been made: check before you repeat it");
         request_resume(r);
+    }
+}
+
+/* Each run of libmicrohttpd sends one chunk of a stream. No run waits for a slow client. */
+static void send_last_bytes(struct api *api)
+{
+    enum { RUNS_MAX = 16 };
+
+    for (int i = 0; i < RUNS_MAX; i++) {
+        (void)MHD_run(api->daemon); /* fails only for a daemon with threads */
+        if (list_is_empty(&api->requests))
+            return;
     }
 }
 
@@ -468,7 +480,7 @@ void api_close(struct api *api, void (*on_closed)(void *ctx), void *ctx)
     api->closing = true;
     if (api->daemon != NULL) {
         upgraded_close(api);
-        (void)MHD_run(api->daemon); /* sends what was just answered */
+        send_last_bytes(api);
         (void)unlink(api->cfg.socket);
         api->pending++; /* not freed while libmicrohttpd lets go of its connections */
         if (api->poll.data != NULL)

@@ -84,6 +84,9 @@ struct stream {
     void *source;                                     /* of the handler that made the stream */
     void (*on_hold)(struct request *r, bool is_held); /* as pump_ops.hold */
     void (*on_gone)(struct request *r); /* the client has disconnected: release the source */
+    /* Writes the last bytes of an answer that cannot be completed. False, or NULL: this client would
+     * take the answer for a whole one, so the connection is broken. */
+    bool (*tell_failure)(struct request *r, const char *why);
 };
 
 struct audit;
@@ -227,6 +230,15 @@ bool stream_open(struct request *r, const char *content_type);
 bool stream_write(struct request *r, struct slice head, struct slice bytes);
 bool stream_json(struct request *r, json_t *line); /* steals */
 void stream_end(struct request *r, int outcome); /* after the queued bytes; the first one counts */
+/* Ends a stream that cannot be completed, if possible as a complete HTTP answer (tell_failure): some
+ * libraries wait for ever for the end of a broken one. */
+void stream_fail(struct request *r, int err, const char *why);
+/* Whether the client is a command of Shoal or of Docker. Those report a broken connection, and many
+ * of them fail for nothing else. */
+bool request_is_of_shoal(const struct request *r);
+bool request_is_of_docker(const struct request *r);
+bool stream_may_just_end(struct request *r,
+                         const char *why); /* a tell_failure for endless streams */
 
 /* --- server.c */
 /* As api_open(); borrows `router`. */

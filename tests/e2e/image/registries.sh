@@ -181,6 +181,14 @@ for i in 1 2; do
     expect_prints 404 status_of $i "create?fromImage=$PRIVATE/team/web&tag=absent"
     expect_success '^[45]..$' status_of $i "create?fromImage=$REGISTRY/team/pushed&tag=absent"
     expect_prints 404 status_of $i "$REGISTRY/team/absent/push?tag=1"
+    expect_prints 400 status_of $i "create?fromImage=$PRIVATE/NoName"
+    expect_prints 404 status_of $i "create?fromImage=$PRIVATE/team/web@sha256:$(printf %064d 0)"
+    expect_exit 0 docker_on $i import "$WORK/image.tar" unsent:1
+    for registry in "$BUSY" "$(address 100):5003" "$REGISTRY"; do # a rate limit, no server, no login
+        expect_success '^[45]..$' status_of $i "create?fromImage=$registry/team/other&tag=1"
+        expect_exit 0 docker_on $i tag unsent:1 "$registry/team/unsent$i:1"
+        expect_success '^[45]..$' status_of $i "$registry/team/unsent$i/push?tag=1"
+    done
 done
 expect_success '^[45]..$' status_of 1 "$REGISTRY/team/pushed/push?tag=2"
 say "ok"

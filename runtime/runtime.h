@@ -88,6 +88,7 @@ struct container_info {
 
     int stop_signal;     /* the spec's, or else the image's, or SIGTERM */
     bool is_restart_due; /* see runtime_container_stop_to_restart() */
+    bool is_removing;    /* its removal has been accepted, and is not over */
     bool was_shut_down;  /* it exited during runtime_shut_down() */
 
     const struct health_result *health_log; /* the last checks of this run, oldest first */

@@ -225,8 +225,10 @@ void runtime_container_remove(struct runtime *rt, const char *id, enum container
     if (op == NULL)
         return;
     op->how = how;
-    if (how >= REMOVE_FORCE || !container_is_running(c))
+    if (how >= REMOVE_FORCE || !container_is_running(c)) {
         atomic_store(&c->removing, true);
+        c->info.is_removing = true;
+    }
     /* A stop in progress need not wait for its grace period any more. */
     if (how >= REMOVE_FORCE && container_is_running(c) && is_stopping(c) && !container_is_paused(c))
         container_force(c);

@@ -36,8 +36,10 @@ static void end_op(struct op *op, int err)
     CHECK(c->busy);
     list_remove(&op->link);
     c->busy = false;
-    if (op->kind == OP_REMOVE)
+    if (op->kind == OP_REMOVE) {
         atomic_store(&c->removing, false);
+        c->info.is_removing = false;
+    }
     op->err = err;
     if (err == 0)
         op->errmsg.text[0] = '\0';
@@ -107,6 +109,7 @@ static void forget(struct container *c)
     container_unlist(c);
     container_abort_ops(c);
     attach_forget(c);
+    runtime_logs_poke(c); /* followers wait for a start that will not come */
 }
 
 /* True when the container was freed. */
@@ -368,6 +371,8 @@ void container_pump(struct container *c)
 
         if (head == NULL && !container_is_running(c))
             container_wake_waiters(c); /* none of the operations has started it */
+        if (head == NULL && c->info.state == CONTAINER_EXITED)
+            runtime_logs_poke(c); /* for followers that came during those operations */
         if (head == NULL || c->on_thread || c->collecting || atomic_load(&c->rt->closing))
             return;
         op = CONTAINER_OF(head, struct op, link);
@@ -399,12 +404,13 @@ void container_abort_ops(struct container *c)
 
     while ((link = list_first(&c->ops)) != NULL) {
         struct op *op = CONTAINER_OF(link, struct op, link);
+        const char *id = c->record.spec.id;
 
-        errmsg_set(&op->errmsg, ERR_CLOSED, "container %s: %s", c->record.spec.id,
-                   atomic_load(&c->rt->closing) ? "the runtime is closing"
-                                                : "its removal is already in progress");
         c->busy = true;
-        end_op(op, ERR_CLOSED);
+        end_op(op,
+               atomic_load(&c->rt->closing)
+                   ? errmsg_set(&op->errmsg, ERR_CLOSED, "container %s: the runtime is closing", id)
+                   : errmsg_set(&op->errmsg, ERR_NOT_FOUND, "No such container: %s", id));
     }
 }
 

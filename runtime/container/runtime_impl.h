@@ -228,8 +228,9 @@ void container_unref(struct container *c);
 void container_adopt_running(struct container *c);
 void container_collect(struct container *c); /* its monitor has ended */
 void container_free(struct container *c);    /* unlists and closes; memory goes with its handles */
-void container_abort_ops(struct container *c); /* they fail with ERR_CLOSED */
-void container_refresh(struct container *c);   /* info from state */
+/* They fail with ERR_NOT_FOUND, as they would a moment later, or with ERR_CLOSED if the runtime closes. */
+void container_abort_ops(struct container *c);
+void container_refresh(struct container *c); /* info from state */
 
 /* launch.c: on a thread */
 NODISCARD int launch_create(struct container *c, struct errmsg *f);

@@ -28,7 +28,7 @@ static void drop(struct runtime *rt)
 
 static void on_stopped(void *owner, int err, const char *message)
 {
-    if (err < 0 && err != ERR_CLOSED) /* closed: it was removed, or the runtime closes */
+    if (err < 0 && err != ERR_NOT_FOUND && err != ERR_CLOSED)
         log_error("runtime", "%s", message);
     drop(owner);
 }

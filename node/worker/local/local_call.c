@@ -73,7 +73,7 @@ static struct call *finish(struct call *call)
 
     if (call->done != NULL)
         call->done(call->owner, call->err, call->failure.text);
-    else if (call->err < 0 && call->err != ERR_CLOSED)
+    else if (call->err < 0 && call->err != ERR_CLOSED && !c->is_removed)
         log_warn("local", "container %.12s: %s", c->record.id, call->failure.text);
     list_remove(&call->link);
     fields_deinit(&container_spec_type, &call->spec);

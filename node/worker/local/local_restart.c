@@ -199,7 +199,7 @@ void local_container_set_restart(struct local *l, const char *id,
 
 static void on_removed(UNUSED void *owner, int err, const char *message)
 {
-    if (err < 0 && err != ERR_CLOSED)
+    if (err < 0 && err != ERR_NOT_FOUND && err != ERR_CLOSED)
         log_warn("local", "%s", message);
 }
 

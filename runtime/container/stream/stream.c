@@ -344,7 +344,7 @@ static int check_running(struct runtime_stream *s, struct container *c)
         return errmsg_set(&s->errmsg, ERR_CLOSED, "the runtime is closing");
     if (c == NULL)
         return errmsg_set(&s->errmsg, ERR_NOT_FOUND, "No such container: %s", s->id);
-    if (c->info.state != CONTAINER_RUNNING || c->collecting)
+    if (c->info.state != CONTAINER_RUNNING || c->collecting || c->info.is_removing)
         return errmsg_set(&s->errmsg, ERR_CONFLICT, "container %s is %s", s->id,
                           c->info.state == CONTAINER_PAUSED ? "paused" : "not running");
     return 0;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
+#include "node/daemon/api/cluster/networks_tasks.h"
 #include "node/daemon/api/containers/standalone.h"
 #include "node/daemon/api/http/warnings.h"
 #include "node/worker/local/local.h"
@@ -145,6 +146,10 @@ static void change(struct request *r, const char *action,
     info = runtime_container_inspect(rt, msg.container);
     if (info == NULL) {
         reply_status(r, MHD_HTTP_NOT_FOUND, "No such container: %s", msg.container);
+    } else if (call == local_disconnect &&
+               networks_task_is_leaving(r, info->spec->id, r->args[0])) {
+        /* It keeps its address for its grace period, but no longer prevents the network's removal. */
+        reply_empty(r, MHD_HTTP_OK);
     } else if (str_set(&msg.endpoint.network, r->args[0]) < 0 ||
                str_is_empty(msg.endpoint.network)) {
         reply_error(r, -ENOMEM, NULL);

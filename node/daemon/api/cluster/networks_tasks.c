@@ -48,6 +48,35 @@ void networks_add_tasks(const struct request *r, const struct network *n, json_t
         runtime_container_list(r->api->cfg.runtime, add_container, &s);
 }
 
+static bool is_named(const struct api_backend *b, const struct id *id, const char *key)
+{
+    const struct network *n = b->local_network == NULL ? NULL : b->local_network(b->ctx, id);
+
+    return strncmp(id->text, key, strlen(key)) == 0 ||
+           (n != NULL && strcmp(n->spec.name, key) == 0);
+}
+
+/* A manager knows of the removal of a service before its own agent does. */
+static bool is_to_end(const struct store *store, const struct task *t)
+{
+    const struct service *s = store == NULL ? NULL : store_service(store, &t->service_id);
+    const struct task *stored = store == NULL ? NULL : store_task(store, &t->id);
+
+    return !task_is_live(t) || (store != NULL && (s == NULL || s->pending_delete ||
+                                                  stored == NULL || !task_is_live(stored)));
+}
+
+bool networks_task_is_leaving(const struct request *r, const char *container, const char *network)
+{
+    const struct api_backend *b = &r->api->cfg.backend;
+    const struct task *t = b->local_task == NULL ? NULL : b->local_task(b->ctx, container);
+
+    for (size_t i = 0; t != NULL && i < t->attachments.count; i++)
+        if (is_named(b, &t->attachments.items[i].network_id, network))
+            return is_to_end(request_store(r), t);
+    return false;
+}
+
 struct visit {
     const struct api_backend *backend;
     void (*each)(void *ctx, const struct network *n);

@@ -15,4 +15,8 @@ void networks_of_tasks(const struct request *r, void (*each)(void *ctx, const st
 /* By name, each with its running tasks on all nodes. Returns owned; NULL: no memory. */
 json_t *networks_services_json(const struct store *store, const struct network *n);
 
+/* Whether the container belongs to a task of this host that is to end, and is on the network with that
+ * name or id. */
+bool networks_task_is_leaving(const struct request *r, const char *container, const char *network);
+
 #endif /* NODE_DAEMON_API_CLUSTER_NETWORKS_TASKS_H */

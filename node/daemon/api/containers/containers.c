@@ -726,6 +726,21 @@ void handle_container_resize(struct request *r)
     runtime_container_resize(r->api->cfg.runtime, info->spec->id, rows, columns, on_resized, r);
 }
 
+/* The container was there when the request came, so another removal has taken it. Clean-up code forgives
+ * this status and phrase of Docker's. */
+static void on_removed(void *owner, int err, const char *message)
+{
+    struct request *r = owner;
+
+    if (err == ERR_NOT_FOUND)
+        on_done(r,
+                errmsg_set(&r->err, ERR_CONFLICT, "removal of container %s is already in progress",
+                           r->args[0]),
+                r->err.text);
+    else
+        on_done(r, err, message);
+}
+
 void handle_container_remove(struct request *r)
 {
     const struct container_info *info = request_container(r);
@@ -746,5 +761,5 @@ void handle_container_remove(struct request *r)
         return;
     }
     request_hold(r);
-    runtime_container_remove(r->api->cfg.runtime, info->spec->id, how, on_done, r);
+    runtime_container_remove(r->api->cfg.runtime, info->spec->id, how, on_removed, r);
 }

@@ -12,10 +12,20 @@
 #include "node/daemon/api/images/pull.h"
 #include "node/daemon/api/json/list.h"
 #include "node/daemon/api/json/map.h"
+#include "node/daemon/api/json/unset.h"
 #include "runtime/limits.h"
+
+/* As in Docker, one that still runs is shown as running. */
+static bool is_removing(const struct container_info *info)
+{
+    return info->is_removing &&
+           (info->state == CONTAINER_CREATED || info->state == CONTAINER_EXITED);
+}
 
 const char *container_state_text(const struct container_info *info)
 {
+    if (is_removing(info))
+        return "removing";
     switch (info->state) {
     case CONTAINER_CREATED:
         return "created";
@@ -76,7 +86,9 @@ static void container_status_text(const struct container_info *info, wall_ns now
     char age[32];
 
     format_age((now - from) / (wall_ns)NS_PER_S, age, sizeof(age));
-    if (info->state == CONTAINER_CREATED)
+    if (is_removing(info))
+        (void)snprintf(out, CONTAINER_STATUS_MAX, "Removal In Progress");
+    else if (info->state == CONTAINER_CREATED)
         (void)snprintf(out, CONTAINER_STATUS_MAX, "Created");
     else if (info->state == CONTAINER_EXITED)
         (void)snprintf(out, CONTAINER_STATUS_MAX, "Exited (%d) %s ago", info->exit_code, age);

@@ -10,6 +10,7 @@
 #include "base/text/endpoint.h"
 #include "base/time/time_text.h"
 #include "node/daemon/api/cluster/tls_info.h"
+#include "node/daemon/api/containers/sent.h"
 #include "node/daemon/api/http/messages.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/http/shown.h"
@@ -368,7 +369,8 @@ static int make_root(const struct cluster *c, struct ca_root *out)
 static int change_cluster(struct request *r, struct admit *a, const struct cluster *c,
                           uint64_t version, const struct cluster_spec *spec)
 {
-    struct cluster_change change = { .spec = spec };
+    struct cluster_change change = { .spec = spec,
+                                     .has_labels = json_is_object(sent_field(r->json, "Labels")) };
     struct ca_root root = { 0 };
     struct secrets fresh;
     int rc;

@@ -46,6 +46,7 @@ struct cluster_change {
     const struct ca_root *root; /* NULL: none; newly made, signed by the newest, when spec has a
                                  * force_rotate that is neither 0 nor the stored one */
     struct slice worker_token, manager_token, unlock_key, backup_key; /* newly made; empty: kept */
+    bool has_labels; /* those of `spec` replace the stored ones even if there are none */
 };
 /* ERR_UNAVAILABLE (a root, but too many rotations are in progress) */
 NODISCARD int admit_cluster_change(struct admit *a, uint64_t version,

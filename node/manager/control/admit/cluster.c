@@ -146,15 +146,16 @@ static void merge_raft(const struct raft_spec *request, struct raft_spec *merged
         merged->heartbeat_tick = request->heartbeat_tick;
 }
 
-/* Docker's rule: what a request leaves out, or gives as 0, stays as it is. */
-static int merge_spec(const struct cluster_spec *request, struct cluster_spec *stored)
+/* What a request leaves out, or gives as 0, stays as it is. */
+static int merge_spec(const struct cluster_change *change, struct cluster_spec *stored)
 {
+    const struct cluster_spec *request = change->spec;
     struct cluster_spec merged = *stored, copy; /* `merged` borrows from both */
     int rc;
 
     if (!str_is_empty(request->name))
         merged.name = request->name;
-    if (request->labels.count > 0)
+    if (request->labels.count > 0 || change->has_labels)
         merged.labels = request->labels;
     if (request->orchestration.task_history != NULL)
         merged.orchestration = request->orchestration;
@@ -204,7 +205,7 @@ int admit_cluster_change(struct admit *a, uint64_t version, const struct cluster
     if (rc == 0 && change->root != NULL)
         rc = add_root(a, &copy, change->root);
     if (rc == 0 && change->spec != NULL)
-        rc = merge_spec(change->spec, &copy.spec);
+        rc = merge_spec(change, &copy.spec);
     if (rc == 0)
         rc = set_secrets(&copy, change);
     if (rc == 0)

@@ -12,11 +12,12 @@
 void runtime_container_rename(struct runtime *rt, const char *id, const char *name,
                               runtime_done done, void *owner);
 
-/* Changes limits, at once if it runs: resources_merge() of spec/resources.h says how.
+/* Changes limits, at once if it runs: resources_merge() of spec/resources.h says how. `request`, which
+ * is copied, replaces the spec's unless it is NULL.
  *   ERR_INVALID  a value, or the kernel refuses it */
 void runtime_container_update(struct runtime *rt, const char *id,
-                              const struct container_limits *change, runtime_done done,
-                              void *owner);
+                              const struct container_limits *change, const char *request,
+                              runtime_done done, void *owner);
 
 /* ERR_INVALID: a limit of a disk would have no effect on this host. It is stored all the same. */
 NODISCARD int runtime_check_throttles(const struct runtime *rt,

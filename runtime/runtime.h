@@ -69,11 +69,12 @@ struct health_result {
 };
 
 struct container_info {
-    const struct container_spec *spec;     /* as given to create; spec->id is the key */
-    const char *image_id;                  /* config digest, "sha256:.." */
-    const struct str_map *volumes;         /* anonymous ones, also of the image: target -> name */
-    const struct str_list *event_volumes;  /* only in an event: those created or removed with it */
-    const char *volumes_dir;               /* the files of a volume are in NAME/_data below it */
+    const struct container_spec *spec;    /* as given to create; spec->id is the key */
+    const char *image_id;                 /* config digest, "sha256:.." */
+    const struct str_map *volumes;        /* anonymous ones, also of the image: target -> name */
+    const struct str_list *event_volumes; /* only in an event: those created or removed with it */
+    const char *volumes_dir;              /* the files of a volume are in NAME/_data below it */
+    const char *dir; /* has its hosts, hostname and resolv.conf once it starts */
     const struct str_list *command, *args; /* the spec's, or else the image's */
     const char *apparmor_profile;          /* NULL = none */
     enum container_state state;
@@ -155,6 +156,10 @@ struct runtime_host {
     const char *cgroup_layout;  /* "v1", "v2" or "hybrid" */
     const char *memory_warning; /* why memory limits have no effect; NULL = they have */
     bool has_apparmor;          /* containers get a profile by default */
+
+    const char *init_path;       /* the program for containers with `init`; "" = none was found */
+    const char *registry_config; /* as in runtime_config */
+    const char *const *cdi_dirs; /* ends with NULL */
 };
 /* Borrows until runtime_close(). Valid after on_ready. */
 const struct runtime_host *runtime_host(const struct runtime *rt);
@@ -247,6 +252,7 @@ struct container_stats {
     uint64_t pids, pids_limit; /* limit 0 = none */
     uint64_t block_read_bytes, block_write_bytes;
     uint64_t net_rx_bytes, net_tx_bytes, net_rx_packets, net_tx_packets; /* without loopback */
+    uint64_t net_rx_errors, net_tx_errors, net_rx_dropped, net_tx_dropped;
     uint64_t tcp_accepted; /* connections, in its network namespace */
 
     size_t cpu_count; /* 0: not cgroup v1, or too many */

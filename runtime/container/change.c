@@ -180,6 +180,7 @@ bool runtime_container_is_starting(struct runtime *rt, const char *id)
 struct update {
     struct op op;
     struct container_limits change, limits;
+    char *request; /* NULL: it stays */
     runtime_done done;
     void *owner;
 };
@@ -248,6 +249,8 @@ static int run_update(struct op *op)
     if (rc < 0)
         return rc;
     record.spec.limits = u->limits;
+    if (u->request != NULL)
+        record.spec.request = u->request;
     rc = apply_limits(c, &c->record.spec.limits, &u->limits, &op->errmsg);
     if (rc == 0 || container_has_exited(c)) /* then they are for its next start */
         rc = record_write(c->state_dir.text, &record, &op->errmsg);
@@ -265,6 +268,11 @@ static void finish_update(struct op *op)
         return;
     op->container->record.spec.limits = u->limits;
     u->limits = old;
+    if (u->request != NULL) {
+        str_clear(&op->container->record.spec.request);
+        op->container->record.spec.request = u->request;
+        u->request = NULL;
+    }
 }
 
 static void report_update(void *owner, int err, const char *message)
@@ -273,16 +281,21 @@ static void report_update(void *owner, int err, const char *message)
 
     fields_deinit(&container_limits_type, &u->change);
     fields_deinit(&container_limits_type, &u->limits);
+    str_clear(&u->request);
     u->done(u->owner, err, message);
 }
 
 void runtime_container_update(struct runtime *rt, const char *id,
-                              const struct container_limits *change, runtime_done done, void *owner)
+                              const struct container_limits *change, const char *request,
+                              runtime_done done, void *owner)
 {
     static const struct op_steps steps = { begin_update, run_update, finish_update };
     struct update *u = calloc(1, sizeof(*u));
 
-    if (u == NULL || fields_copy(&container_limits_type, change, &u->change) < 0) {
+    if (u == NULL || (request != NULL && str_set(&u->request, request) < 0) ||
+        fields_copy(&container_limits_type, change, &u->change) < 0) {
+        if (u != NULL)
+            str_clear(&u->request);
         free(u);
         runtime_fail_later(rt, done, owner, -ENOMEM, &(struct errmsg){ "out of memory" });
         return;

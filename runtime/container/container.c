@@ -175,6 +175,7 @@ void container_refresh(struct container *c)
     i->image_id = str_or_empty(c->record.image_id);
     i->volumes = &c->record.volumes;
     i->volumes_dir = c->rt->volumes.dir.text;
+    i->dir = c->state_dir.text;
     i->apparmor_profile = confinement_profile(c);
     refresh_command(c);
     switch (s->phase) {

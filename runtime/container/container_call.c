@@ -44,7 +44,7 @@ static struct container_job *new_job(struct runtime *rt, const char *id, int (*r
     return j;
 }
 
-/* Lines of /proc/PID/net/dev: "  eth0: rx bytes, packets, 6 more, tx bytes, packets ..". */
+/* Lines of /proc/PID/net/dev: "  eth0: rx bytes, packets, errors, drops, 4 more, tx bytes ..". */
 static void add_network(pid_t pid, struct container_stats *s)
 {
     struct path p = path_of("/proc/%d/net/dev", (int)pid);
@@ -56,20 +56,25 @@ static void add_network(pid_t pid, struct container_stats *s)
         for (line = strtok_r((char *)text.ptr, "\n", &save); line != NULL;
              line = strtok_r(NULL, "\n", &save)) {
             char name[64];
-            uint64_t n[10];
+            uint64_t n[12];
 
             /* NOLINTNEXTLINE(cert-err34-c): the kernel writes these numbers */
             if (sscanf(line,
                        " %63[^:]: %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64
-                       " %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64,
-                       name, &n[0], &n[1], &n[2], &n[3], &n[4], &n[5], &n[6], &n[7], &n[8],
-                       &n[9]) != 11 ||
+                       " %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64 " %" SCNu64
+                       " %" SCNu64,
+                       name, &n[0], &n[1], &n[2], &n[3], &n[4], &n[5], &n[6], &n[7], &n[8], &n[9],
+                       &n[10], &n[11]) != 13 ||
                 strcmp(name, "lo") == 0)
                 continue;
             s->net_rx_bytes += n[0];
             s->net_rx_packets += n[1];
+            s->net_rx_errors += n[2];
+            s->net_rx_dropped += n[3];
             s->net_tx_bytes += n[8];
             s->net_tx_packets += n[9];
+            s->net_tx_errors += n[10];
+            s->net_tx_dropped += n[11];
         }
     }
     buf_deinit(&text);

@@ -17,6 +17,7 @@
 #include "base/log.h"
 #include "runtime/container/bundle/confinement.h"
 #include "runtime/container/bundle/rootfs.h"
+#include "runtime/host/cdi.h"
 #include "runtime/host/facts.h"
 
 #define LOG_CHECK_MS    500 /* a log exceeds its limit by what is written in this time */
@@ -226,6 +227,9 @@ static void on_loaded(struct work *w)
         return;
     }
     rt->host.has_apparmor = rt->has_apparmor;
+    rt->host.init_path = rt->init_path;
+    rt->host.registry_config = rt->config.registry_config;
+    rt->host.cdi_dirs = cdi_dirs;
     rt->host.oci_runtime = rt->oci.version;
     rt->host.programs[0] = rt->oci.runtime.path;
     rt->host.programs[1] = rt->oci.conmon;

@@ -9,7 +9,7 @@
 
 #define FILE_BYTES_MAX (4 * MIB)
 
-static const char *const dirs[] = { "/var/run/cdi", "/etc/cdi" }; /* by precedence */
+const char *const cdi_dirs[] = { "/var/run/cdi", "/etc/cdi", NULL };
 
 struct search {
     int (*visit)(struct search *s, const struct cdi_file *file);
@@ -62,15 +62,15 @@ static int find_one(const char *name, struct device_edits *out, struct errmsg *f
 {
     struct search s = { .visit = search_devices, .name = name, .out = out };
 
-    for (size_t i = 0; i < ARRAY_LEN(dirs); i++) {
-        int rc = dir_each(dirs[i], search_file, &s);
+    for (size_t i = 0; cdi_dirs[i] != NULL; i++) {
+        int rc = dir_each(cdi_dirs[i], search_file, &s);
 
         if (rc < 0 && rc != -ENOENT)
-            return errmsg_system(f, rc, "%s", dirs[i]);
+            return errmsg_system(f, rc, "%s", cdi_dirs[i]);
         if (s.found > 1)
             return errmsg_set(f, ERR_INVALID,
                               "CDI device %s: several files in %s describe it; keep one", name,
-                              dirs[i]);
+                              cdi_dirs[i]);
         if (s.found == 1)
             return 0;
     }
@@ -102,7 +102,7 @@ static int note_devices(struct search *s, const struct cdi_file *file)
 
 void cdi_list(struct str_map *out)
 {
-    for (size_t i = 0; i < ARRAY_LEN(dirs); i++)
-        IGNORE(
-            dir_each(dirs[i], search_file, &(struct search){ .visit = note_devices, .all = out }));
+    for (size_t i = 0; cdi_dirs[i] != NULL; i++)
+        IGNORE(dir_each(cdi_dirs[i], search_file,
+                        &(struct search){ .visit = note_devices, .all = out }));
 }

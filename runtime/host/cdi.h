@@ -13,4 +13,6 @@ NODISCARD int cdi_find(const struct str_list *names, struct device_edits *out, s
 /* Adds the names of all devices as keys. What cannot be read is left out. */
 void cdi_list(struct str_map *out);
 
+extern const char *const cdi_dirs[]; /* where their files are, by precedence; ends with NULL */
+
 #endif /* RUNTIME_HOST_CDI_H */

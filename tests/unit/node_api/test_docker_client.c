@@ -115,7 +115,7 @@ TEST(test_lists_of_images_have_only_what_was_asked_for)
     assert_says(&w, "exec 2>&1; ! docker import --platform windows - </dev/null",
                 "is not supported");
     assert_says(&w, "curl -s --unix-socket ${DOCKER_HOST#unix://} http://x/images/old/json",
-                "\"Config\":{}");
+                "\"Config\":{\"Hostname\":\"\",");
     assert_says(&w, "docker save old | tar -xO manifest.json | grep -o '\"old:[a-z0-9]*\"' | sort",
                 "\"old:2\"\n\"old:latest\"\n");
     world_close(&w);

@@ -48,8 +48,8 @@ TEST(test_limits_are_kept_for_the_next_start)
     if (access("/usr/sbin/runc", X_OK) < 0 && access("/usr/bin/runc", X_OK) < 0)
         SKIP("%s", "needs runc");
     start_and_end_unseen("runc", "updated");
-    runtime_container_update(fx.rt, "updated", &(struct container_limits){ .pids = 77 }, on_waited,
-                             &w);
+    runtime_container_update(fx.rt, "updated", &(struct container_limits){ .pids = 77 }, NULL,
+                             on_waited, &w);
     assert_int_equal(wait_call(&w), 0);
     assert_int_equal(wait_exited(&fx, "updated")->spec->limits.pids, 77);
     fixture_deinit(&fx);

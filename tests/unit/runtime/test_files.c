@@ -73,7 +73,7 @@ TEST(test_closing_ends_a_copy_and_what_is_queued)
     begin_with_stalled_copy(&copy);
     runtime_container_rename(fx.rt, "a", "new", on_waited, &renamed);
     runtime_container_update(fx.rt, "a",
-                             &(struct container_limits){ .cpuset_cpus = (char[]){ "0" } },
+                             &(struct container_limits){ .cpuset_cpus = (char[]){ "0" } }, NULL,
                              on_waited, &updated);
     fixture_close(&fx);
     assert_int_equal(copy.waited.err, ERR_CLOSED);

@@ -69,7 +69,8 @@ static json_t *network_json(const struct network *n)
 
     time_format(n->created_at, created);
     (void)snprintf(vni, sizeof(vni), "%u", n->vni);
-    if (n->vni > 0 && json_object_set_new(options, VNI_OPTION, json_string(vni)) < 0) {
+    if (n->vni > 0 && str_map_get(&s->options, VNI_OPTION) == NULL &&
+        json_object_set_new(options, VNI_OPTION, json_string(vni)) < 0) {
         json_decref(options);
         options = NULL;
     }
@@ -292,6 +293,10 @@ static void create_for_cluster(struct request *r, const struct network_spec *spe
         rc = admit_network_create(&a, spec, &id);
     if (rc == 0)
         rc = warnings_of_labels(r, &spec->labels, LABEL_ON_NETWORK);
+    if (rc == 0 && str_map_get(&spec->options, VNI_OPTION) != NULL)
+        rc = warnings_add(
+            r, json_string("Options: " VNI_OPTION
+                           " has no effect: the cluster numbers its networks itself; omit it"));
     request_commit(r, rc, MHD_HTTP_CREATED, networks_created_json(r, &id));
 }
 

@@ -14,6 +14,7 @@
 #include "node/daemon/api/http/messages.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/http/shown.h"
+#include "node/daemon/api/json/unset.h"
 #include "node/shared/identity/ca.h"
 #include "node/shared/identity/single_use.h"
 #include "node/shared/identity/token.h"
@@ -253,7 +254,7 @@ json_t *swarm_json(const struct request *r, const struct cluster *c)
     json_put(&b, "TLSInfo",
              c->roots.count == 0 ? json_object() : tls_info_json(c->roots.items[0].public_key));
     json_put_bool(&b, "RootRotationInProgress", c->roots.count > 1);
-    return request_shown(r, &cluster_type, json_built(&b));
+    return request_shown(r, &cluster_type, unset_add(json_built(&b), UNSET_OF_CLUSTER));
 }
 
 /* NULL where the secret is missing or not ours to see. While roots rotate a token names the oldest:

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/err.h"
+#include "node/daemon/api/containers/sent.h"
 #include "node/daemon/api/http/server.h"
 #include "node/worker/local/local.h"
 #include "runtime/change.h"
@@ -137,6 +138,7 @@ void handle_container_update(struct request *r)
     const struct changing *c = begin_change(r);
     struct container_update msg = { 0 };
     struct container_limits limits;
+    char *sent = NULL;
     int rc;
 
     if (c == NULL || !request_parse(r, &container_update_type, &msg))
@@ -159,9 +161,13 @@ void handle_container_update(struct request *r)
     container_warn_of_limits(r, &limits);
     request_hold(r);
     rc = take_restart(r, &msg.restart);
+    if (rc == 0)
+        rc = sent_update(runtime_container_inspect(r->api->cfg.runtime, c->id)->spec->request,
+                         r->json, &sent);
     if (rc < 0)
         on_updated(r, rc, r->err.text);
     else
-        runtime_container_update(r->api->cfg.runtime, c->id, &limits, on_limits_updated, r);
+        runtime_container_update(r->api->cfg.runtime, c->id, &limits, sent, on_limits_updated, r);
+    str_clear(&sent);
     fields_deinit(&container_update_type, &msg);
 }

@@ -208,6 +208,7 @@ json_t *container_host_config_json(const struct container_info *info)
                   netns[0] == '\0'             ? "none"
                   : strcmp(netns, "host") == 0 ? "host"
                                                : "default");
+    json_put(&b, "ConsoleSize", json_pack("[i,i]", 0, 0)); /* unless the spec has one */
     json_put(&b, "ExtraHosts", hosts_json(&s->hosts));
     json_put(&b, "SecurityOpt", security_json(s));
     json_put(&b, "MaskedPaths", paths_json(s, spec_masked_paths(s)));

@@ -25,6 +25,7 @@
 #include "node/daemon/api/containers/target.h"
 #include "node/daemon/api/containers/task_json.h"
 #include "node/daemon/api/http/server.h"
+#include "node/daemon/api/json/unset.h"
 
 #define GRACE_UNLIMITED_NS (UINT64_MAX / 2)
 
@@ -132,7 +133,8 @@ static int add_summary(const struct listing *l, const struct container_info *inf
     }
     if (l->sizes != NULL)
         sizes_add(l->sizes, info, summary);
-    return json_array_append_new(list, summary) < 0 ? -ENOMEM : 0;
+    return json_array_append_new(list, unset_add(summary, UNSET_OF_LISTED_CONTAINER)) < 0 ? -ENOMEM
+                                                                                          : 0;
 }
 
 /* Newest first, as people expect it. Returns owned; NULL: no memory. */
@@ -277,6 +279,14 @@ static void show_unset(json_t *details, const struct api_backend *b, const char 
         (void)json_object_set_new(host, "PidsLimit", json_null());
 }
 
+static void show_runtime(json_t *details, const struct runtime *rt)
+{
+    const char *version = str_or_empty(runtime_host(rt)->oci_runtime);
+
+    (void)json_object_set_new(json_object_get(details, "HostConfig"), "Runtime",
+                              json_stringn(version, strcspn(version, " ")));
+}
+
 /* Without its image, which can be removed by force, the answer has the container's own part. */
 /* Before API 1.44, which has DNSNames, a list of aliases includes the short id. */
 static void add_id_to_aliases(json_t *details, const char *id)
@@ -325,6 +335,7 @@ static void on_image(void *owner, int err, UNUSED const char *message,
         networks_add_details(details, &r->api->cfg.backend, info);
         standalone_add_details(details, r->api->cfg.local, info);
         (void)json_object_set_new(details, "ExecIDs", execs_ids_json(r->api, i->id));
+        show_runtime(details, r->api->cfg.runtime);
         sent_restore(info->spec->request, details);
         if (r->minor < 44 && local_record(r->api->cfg.local, i->id) != NULL)
             add_id_to_aliases(details, i->id);
@@ -333,7 +344,7 @@ static void on_image(void *owner, int err, UNUSED const char *message,
             (void)json_object_set_new(details, "SizeRw", json_integer(i->written));
         if (i->total >= 0)
             (void)json_object_set_new(details, "SizeRootFs", json_integer(i->total));
-        reply_inspection(r, i->id, details);
+        reply_inspection(r, i->id, unset_add(details, UNSET_OF_CONTAINER));
     }
     request_release(r);
 }

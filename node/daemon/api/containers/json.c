@@ -194,6 +194,12 @@ static json_t *state_json(const struct container_info *info)
     return json_built(&b);
 }
 
+/* The first start writes these files. */
+static json_t *file_json(const struct container_info *info, const char *name)
+{
+    return info->started == 0 ? json_string("") : json_sprintf("%s/%s", info->dir, name);
+}
+
 json_t *container_detail_json(const struct container_info *info, const struct image_info *image)
 {
     struct json_builder b = { 0 };
@@ -211,10 +217,15 @@ json_t *container_detail_json(const struct container_info *info, const struct im
              json_array_size(argv) > 0 ? json_incref(json_array_get(argv, 0)) : json_null());
     json_put(&b, "State", state_json(info));
     json_put_text(&b, "Image", info->image_id);
+    json_put(&b, "ResolvConfPath", file_json(info, "resolv.conf"));
+    json_put(&b, "HostnamePath", file_json(info, "hostname"));
+    json_put(&b, "HostsPath", file_json(info, "hosts"));
     json_put(&b, "Name", json_sprintf("/%s", name_of(s)));
     json_put_int(&b, "RestartCount", 0);
     json_put_text(&b, "Driver", "overlayfs");
     json_put_text(&b, "Platform", "linux");
+    json_put_text(&b, "GraphDriver.Name", "overlayfs");
+    json_put(&b, "GraphDriver.Data", json_null());
     json_put(&b, "HostConfig", container_host_config_json(info));
     json_put(&b, "Config", config);
     json_put(&b, "Mounts", mounts_json(info));
@@ -253,6 +264,13 @@ static json_t *cpu_json(const struct container_stats *s)
     return json_built(&b);
 }
 
+/* The sum of all devices, so it has the numbers of none. */
+static json_t *block_json(const char *operation, uint64_t bytes)
+{
+    return json_pack("{s:i,s:i,s:s,s:I}", "major", 0, "minor", 0, "op", operation, "value",
+                     (json_int_t)bytes);
+}
+
 json_t *container_stats_json(const struct container_info *info, const struct container_stats *now,
                              const struct container_stats *before)
 {
@@ -273,12 +291,15 @@ json_t *container_stats_json(const struct container_info *info, const struct con
     json_put_int(&b, "memory_stats.stats.inactive_file", (json_int_t)now->memory_cache_bytes);
     json_put_int(&b, "memory_stats.limit", (json_int_t)now->memory_limit_bytes);
     json_put(&b, "blkio_stats.io_service_bytes_recursive",
-             json_pack("[{s:s,s:I},{s:s,s:I}]", "op", "read", "value",
-                       (json_int_t)now->block_read_bytes, "op", "write", "value",
-                       (json_int_t)now->block_write_bytes));
+             json_pack("[o,o]", block_json("read", now->block_read_bytes),
+                       block_json("write", now->block_write_bytes)));
     json_put_int(&b, "networks.eth0.rx_bytes", (json_int_t)now->net_rx_bytes);
     json_put_int(&b, "networks.eth0.tx_bytes", (json_int_t)now->net_tx_bytes);
     json_put_int(&b, "networks.eth0.rx_packets", (json_int_t)now->net_rx_packets);
     json_put_int(&b, "networks.eth0.tx_packets", (json_int_t)now->net_tx_packets);
-    return json_built(&b);
+    json_put_int(&b, "networks.eth0.rx_errors", (json_int_t)now->net_rx_errors);
+    json_put_int(&b, "networks.eth0.tx_errors", (json_int_t)now->net_tx_errors);
+    json_put_int(&b, "networks.eth0.rx_dropped", (json_int_t)now->net_rx_dropped);
+    json_put_int(&b, "networks.eth0.tx_dropped", (json_int_t)now->net_tx_dropped);
+    return unset_add(json_built(&b), UNSET_OF_STATS);
 }

@@ -15,8 +15,12 @@ enum form {
     TEXT,
     LIST,
     MAP,
-    MORE_KEYS, /* a map that the image adds to */
-    NO_LIMIT,  /* -1, shown until an update sets a limit */
+    NUMBER,     /* above 0 */
+    ANY_NUMBER, /* 0 too; -1 is none */
+    WEIGHT,     /* up to 65535, which is all that clients can read */
+    WEIGHTS,    /* a list of paths, each with a weight */
+    MORE_KEYS,  /* a map that the image adds to */
+    NO_LIMIT,   /* -1, shown until an update sets a limit */
 };
 
 /* Paths in the request. In the details those outside HostConfig are in Config. */
@@ -50,6 +54,16 @@ static const struct {
     { "HostConfig.Isolation", TEXT },
     { "HostConfig.Runtime", TEXT },
     { "HostConfig.ContainerIDFile", TEXT },
+    { "HostConfig.BlkioWeight", WEIGHT },
+    { "HostConfig.BlkioWeightDevice", WEIGHTS },
+    { "HostConfig.KernelMemory", NUMBER },
+    { "HostConfig.KernelMemoryTCP", NUMBER },
+    { "HostConfig.MemorySwappiness", ANY_NUMBER },
+    { "HostConfig.OomKillDisable", FLAG },
+    { "HostConfig.CpuCount", NUMBER },
+    { "HostConfig.CpuPercent", NUMBER },
+    { "HostConfig.IOMaximumIOps", NUMBER },
+    { "HostConfig.IOMaximumBandwidth", NUMBER },
     { "HostConfig.MemorySwap", NO_LIMIT },
     { "HostConfig.PidsLimit", NO_LIMIT },
 };
@@ -76,6 +90,22 @@ json_t *sent_field(json_t *body, const char *path)
     return path[len] == '\0' ? value : sent_field(value, path + len + 1);
 }
 
+static bool is_weight(const json_t *value)
+{
+    return json_integer_value(value) > 0 && json_integer_value(value) <= UINT16_MAX;
+}
+
+static bool are_weights(const json_t *list)
+{
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        json_t *item = json_array_get(list, i);
+
+        if (!json_is_string(sent_field(item, "Path")) || !is_weight(sent_field(item, "Weight")))
+            return false;
+    }
+    return json_array_size(list) > 0;
+}
+
 /* Fields without an effect are read by no table, so they may have any type. */
 static bool is_given(const json_t *value, enum form form)
 {
@@ -89,6 +119,14 @@ static bool is_given(const json_t *value, enum form form)
     case MAP:
     case MORE_KEYS:
         return json_object_size(value) > 0;
+    case NUMBER:
+        return json_integer_value(value) > 0;
+    case ANY_NUMBER:
+        return json_is_integer(value) && json_integer_value(value) >= 0;
+    case WEIGHT:
+        return is_weight(value);
+    case WEIGHTS:
+        return are_weights(value);
     case NO_LIMIT:
         return json_integer_value(value) == -1;
     }
@@ -112,6 +150,23 @@ int sent_keep(json_t *body, char **out)
     rc = text == NULL ? -ENOMEM : str_set(out, text);
     free(text);
     json_decref(kept);
+    return rc;
+}
+
+int sent_update(const char *text, json_t *body, char **out)
+{
+    json_t *weight = sent_field(body, "BlkioWeight");
+    json_auto_t *kept = NULL;
+    char *changed = NULL;
+    int rc;
+
+    if (!is_weight(weight))
+        return 0;
+    kept = json_loads(str_or(text, "{}"), 0, NULL);
+    if (json_object_set(kept, "HostConfig.BlkioWeight", weight) == 0)
+        changed = json_dumps(kept, JSON_COMPACT);
+    rc = changed == NULL ? -ENOMEM : str_set(out, changed);
+    free(changed);
     return rc;
 }
 

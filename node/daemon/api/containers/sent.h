@@ -15,6 +15,10 @@ json_t *sent_field(json_t *body, const char *path);
 /* Stores the text in a field of an object.  -ENOMEM */
 int sent_keep(json_t *body, char **out);
 
+/* The same after the body of an update, of whose fields without an effect Docker shows only BlkioWeight.
+ * *out stays as it is if the body has none.  -ENOMEM */
+int sent_update(const char *text, json_t *body, char **out);
+
 /* Puts them into the details of a container. `text` is empty for tasks and for containers of older
  * versions, whose details stay as they are. */
 void sent_restore(const char *text, json_t *details);

@@ -5,13 +5,16 @@
 #include "base/sys/clock.h"
 #include "base/time/time_text.h"
 #include "node/daemon/api/containers/json.h"
+#include "node/daemon/api/containers/networks.h"
 #include "node/daemon/api/containers/shown.h"
 #include "node/daemon/api/containers/sizes.h"
+#include "node/daemon/api/containers/standalone_json.h"
 #include "node/daemon/api/http/messages.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/json/image.h"
 #include "node/daemon/api/json/list.h"
 #include "node/daemon/api/json/map.h"
+#include "node/daemon/api/json/unset.h"
 
 static json_t *volume_json(const struct volume_info *v)
 {
@@ -158,11 +161,14 @@ struct usage {
 
 static void use_container(void *owner, const struct container_info *info)
 {
-    struct usage *u = owner;
+    struct request *r = owner;
+    struct usage *u = r->state;
     json_t *container = container_summary_json(info, u->now);
 
+    networks_add_summary(container, &r->api->cfg.backend, info);
+    standalone_add_summary(container, r->api->cfg.local, info, NULL);
     sizes_add(u->sizes, info, container);
-    list_json_add(&u->containers, container);
+    list_json_add(&u->containers, unset_add(container, UNSET_OF_LISTED_CONTAINER));
 }
 
 static void use_image(void *owner, const struct image_info *image)
@@ -255,7 +261,7 @@ static void list_used(struct request *r, const struct container_sizes *sizes)
     u->volumes = json_array();
     u->sizes = sizes;
     if (sizes != NULL)
-        runtime_container_list(r->api->cfg.runtime, use_container, u);
+        runtime_container_list(r->api->cfg.runtime, use_container, r);
     request_hold(r);
     if ((u->kinds & USE_IMAGES) != 0)
         runtime_image_list(r->api->cfg.runtime, use_image, on_images_used, r);

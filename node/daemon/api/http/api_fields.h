@@ -28,7 +28,7 @@ struct api_field {
     enum api_field_class class;
     const char *text;
     const char *defaults; /* words that also mean the default, such as "no -1" */
-    bool presence_counts; /* an empty list, a key with an empty value and false are values */
+    bool presence_counts; /* an empty list, a key with an empty value, 0 and false are values */
     const struct api_field
         *include; /* the rows of this table, below `path` ("": at the same level) */
 };

@@ -135,7 +135,8 @@ static bool is_default(const struct api_field *m, json_t *value)
         return json_real_value(value) == 0;
     case JSON_INTEGER:
         (void)snprintf(number, sizeof(number), "%lld", (long long)json_integer_value(value));
-        return json_integer_value(value) == 0 || is_word_of(m->defaults, number);
+        return (json_integer_value(value) == 0 && !m->presence_counts) ||
+               is_word_of(m->defaults, number);
     case JSON_STRING:
         return json_string_value(value)[0] == '\0' ||
                is_word_of(m->defaults, json_string_value(value));

@@ -529,6 +529,15 @@ static int start_until(struct request *r, struct listener *l)
     return uv_timer_start(l->timer, on_until, wait_ms, 0);
 }
 
+size_t events_listener_count(const struct api *api)
+{
+    size_t count = 0;
+
+    LIST_EACH (it, &api->requests)
+        count += CONTAINER_OF(it, struct request, link)->stream.on_gone == let_go;
+    return count;
+}
+
 void handle_events(struct request *r)
 {
     static const char *const known[] = { "config", "container", "daemon", "event",  "image",

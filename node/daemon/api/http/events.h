@@ -21,6 +21,7 @@ struct events {
 };
 
 void events_deinit(struct events *e);
+size_t events_listener_count(const struct api *api);
 
 /* Of an object of the cluster, unless Docker has no event for this change. */
 void events_object(struct api *api, const struct store_change *c);

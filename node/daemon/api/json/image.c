@@ -9,6 +9,7 @@
 #include "base/fields/json_each.h"
 #include "base/time/time_text.h"
 #include "node/daemon/api/json/list.h"
+#include "node/daemon/api/json/unset.h"
 
 json_t *image_names_json(const char *const *names)
 {
@@ -92,6 +93,7 @@ json_t *image_detail_json(const struct image_info *image)
     json_put_text(&b, "Parent", "");
     json_put_text(&b, "Comment", json_field_text(config, "comment"));
     json_put_text(&b, "Created", created);
+    json_put_text(&b, "DockerVersion", json_field_text(config, "docker_version"));
     json_put_text(&b, "Author", json_field_text(config, "author"));
     json_put(&b, "Config",
              json_is_object(json_object_get(config, "config")) ? field(config, "config")
@@ -106,7 +108,7 @@ json_t *image_detail_json(const struct image_info *image)
     json_put_text(&b, "RootFS.Type", "layers");
     json_put(&b, "RootFS.Layers", field(json_object_get(config, "rootfs"), "diff_ids"));
     json_put_text(&b, "Metadata.LastTagTime", never);
-    return json_built(&b);
+    return unset_add(json_built(&b), UNSET_OF_IMAGE);
 }
 
 json_t *image_history_json(const struct image_info *image)

@@ -73,6 +73,7 @@ static const struct api_field resource_rows[] = {
     { .path = "MemorySwappiness",
       .class = API_FIELD_WARNED,
       .defaults = "-1",
+      .presence_counts = true,
       .text = "is not supported; limit swap with MemorySwap" },
     WARNED("OomKillDisable", "is not supported; lower OomScoreAdj instead"),
     HARMLESS("CpuCount", "Windows only"),

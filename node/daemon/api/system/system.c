@@ -1,18 +1,23 @@
 /* node/daemon/api/system/system.c - Answers /_ping, /version, /info, /auth and /plugins. */
 #include <sodium.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/utsname.h>
 #include <unistd.h>
 
 #include "base/err.h"
 #include "base/fields/json_builder.h"
+#include "base/log.h"
 #include "base/sys/clock.h"
+#include "base/sys/file.h"
 #include "base/time/time_text.h"
 #include "base/utf8.h"
 #include "base/version.h"
 #include "node/daemon/api/http/platform.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/json/list.h"
+#include "node/daemon/api/json/unset.h"
+#include "node/daemon/api/system/registries.h"
 #include "runtime/change.h"
 
 #define DOCKER_VERSION     "28.1.1" /* the last with API_VERSION */
@@ -86,6 +91,7 @@ void handle_version(struct request *r)
     json_put_text(&b, "MinAPIVersion", API_VERSION_MIN);
     json_put_text(&b, "GitCommit", commit);
     json_put_text(&b, "GoVersion", "");
+    json_put_text(&b, "BuildTime", "");
     json_put_text(&b, "Os", "linux");
     json_put_text(&b, "Arch", arch);
     json_put_text(&b, "KernelVersion", u.release);
@@ -119,17 +125,16 @@ static void count_container(void *owner, const struct container_info *info)
     c->paused += info->state == CONTAINER_PAUSED;
 }
 
-/* PRETTY_NAME of os-release(5). */
-static void read_os_name(char *out, size_t len)
+/* A value of os-release(5). `key` ends with "=". `out` stays if there is none. */
+static void read_os_release(const char *key, char *out, size_t len)
 {
     FILE *f = fopen("/etc/os-release", "re");
     char line[512];
 
-    (void)snprintf(out, len, "Linux");
     while (f != NULL && fgets(line, (int)sizeof(line), f) != NULL) {
-        char *value = line + sizeof("PRETTY_NAME=") - 1;
+        char *value = line + strlen(key);
 
-        if (strncmp(line, "PRETTY_NAME=", sizeof("PRETTY_NAME=") - 1) != 0)
+        if (strncmp(line, key, strlen(key)) != 0)
             continue;
         if (*value == '"')
             value++;
@@ -227,6 +232,64 @@ static void count_image(void *owner, const struct image_info *image)
     ((struct info *)r->state)->images++;
 }
 
+static int count_entry(void *count, UNUSED int dir_fd, UNUSED const char *name)
+{
+    ++*(int64_t *)count;
+    return 0;
+}
+
+static void put_process(struct json_builder *b, const struct api *api)
+{
+    int64_t descriptors = 0;
+
+    json_put_bool(b, "Debug", log_is_enabled(LOG_LEVEL_DEBUG));
+    json_put_int(b, "NFd",
+                 dir_each("/proc/self/fd", count_entry, &descriptors) < 0 ? -1 : descriptors);
+    json_put_int(b, "NEventsListener", (int64_t)events_listener_count(api));
+}
+
+static char *variable(const char *name, const char *other_name)
+{
+    return getenv(name) != NULL ? getenv(name) : getenv(other_name);
+}
+
+/* Without configured proxies, libcurl takes those of these variables. */
+static void put_registries(struct json_builder *b, const struct runtime_host *host)
+{
+    struct registry_proxies inherited = { .http = getenv("http_proxy"),
+                                          .https = variable("https_proxy", "HTTPS_PROXY"),
+                                          .except = variable("no_proxy", "NO_PROXY") };
+    struct registry_config config = { 0 }, shown;
+    struct errmsg why;
+
+    if (host != NULL && registry_config_read(host->registry_config, &config, &why) < 0)
+        config = (struct registry_config){ 0 }; /* each pull reports the mistake */
+    shown = config;
+    if (shown.proxies == NULL)
+        shown.proxies = &inherited;
+    registries_put(b, &shown);
+    fields_deinit(&registry_config_type, &config);
+}
+
+static void put_generic_resources(struct json_builder *b, const struct node_description *d)
+{
+    json_auto_t *json = NULL;
+
+    if (d != NULL && fields_to_json(&resources_type, &d->resources, FIELDS_JSON_PLAIN, &json) == 0)
+        json_put_optional(b, "GenericResources",
+                          json_incref(json_object_get(json, "GenericResources")));
+}
+
+static void put_runtime(struct json_builder *b, const struct runtime_host *host)
+{
+    json_t *dirs = json_array();
+
+    for (const char *const *dir = host->cdi_dirs; *dir != NULL; dir++)
+        list_json_add(&dirs, json_string(*dir));
+    json_put(b, "CDISpecDirs", dirs);
+    json_put_optional(b, "InitBinary", json_string(host->init_path));
+}
+
 static json_t *info_json(struct request *r, const struct info *i)
 {
     struct json_builder b = { 0 };
@@ -236,7 +299,7 @@ static json_t *info_json(struct request *r, const struct info *i)
     const char *oci = host != NULL && host->oci_runtime != NULL ? host->oci_runtime : "";
     bool limits_memory = host == NULL || host->memory_warning == NULL;
     struct host_counts c = { 0 };
-    char os_name[256], now[TIME_TEXT_MAX], oci_name[64];
+    char os_name[256] = "Linux", os_version[64] = "", now[TIME_TEXT_MAX], oci_name[64];
     struct api_status st;
     struct utsname u;
     struct id id;
@@ -246,7 +309,8 @@ static json_t *info_json(struct request *r, const struct info *i)
     if (uname(&u) < 0)
         return NULL;
     request_status(r, &st);
-    read_os_name(os_name, sizeof(os_name));
+    read_os_release("PRETTY_NAME=", os_name, sizeof(os_name));
+    read_os_release("VERSION_ID=", os_version, sizeof(os_version));
     time_format(clock_wall(), now);
     (void)snprintf(oci_name, sizeof(oci_name), "%.*s", (int)strcspn(oci, " "), oci);
     id = id_is_none(&st.node_id) ? host_id(u.nodename, cfg->state_dir) : st.node_id;
@@ -282,6 +346,7 @@ static json_t *info_json(struct request *r, const struct info *i)
                       : "1");
     json_put_text(&b, "KernelVersion", u.release);
     json_put_text(&b, "OperatingSystem", os_name);
+    json_put_text(&b, "OSVersion", os_version);
     json_put_text(&b, "OSType", "linux");
     json_put_text(&b, "Architecture", u.machine);
     json_put_int(&b, "NCPU", (json_int_t)sysconf(_SC_NPROCESSORS_ONLN));
@@ -302,7 +367,12 @@ static json_t *info_json(struct request *r, const struct info *i)
     json_put_text(&b, "IndexServerAddress", "");
     json_put_bool(&b, "ExperimentalBuild", false);
     json_put(&b, "Warnings", warnings_json(r));
-    return json_built(&b);
+    put_process(&b, r->api);
+    put_registries(&b, host);
+    put_generic_resources(&b, d);
+    if (host != NULL)
+        put_runtime(&b, host);
+    return unset_add(json_built(&b), UNSET_OF_INFO);
 }
 
 static void add_device(void *owner, const char *name)

@@ -31,13 +31,13 @@ for text in 'said this' 'transferring: 9.00MB' '\.1\sh$' ' 777$'; do expect_matc
 expect_prints "$(cat id) v" docker inspect -f '{{.Id}} {{.Config.Labels.l}}' built:1
 expect_prints "$(cat id)" jq -r '."containerimage.digest"' facts
 
-say "-- only changed files are sent again"
+say "-- a large file is not sent again"
 echo two >app/word
 rm app/gone
-expect_success 'transferring: 4B' build app
+expect_success 'transferring: 7[0-9]B' build app
 expect_prints $'two\nDockerfile\nsub\nword' in_image sh -c 'cat /app/word; ls /app'
 expect_success CACHED build --cache-from localhost:1/cache --iidfile id app
-expect_match 'cache-from .* not supported'
+expect_match 'cache-from localhost:1/cache is not used'
 expect_prints "$(cat id)" build -q app
 
 say "-- files of the same size and time in another directory are other files"

@@ -27,8 +27,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     root = path_of("%s/root", outer);
     CHECK(mkdir(root.text, 0700) == 0);
     fd = open(root.text, O_RDONLY | O_CLOEXEC);
-    run(files_receiver(fd, /*reuses=*/true), slice_of(data, len));
-    run(files_receiver(fd, /*reuses=*/true), slice_of(data + len / 2, len - len / 2));
+    run(files_receiver(fd, (struct files_reuse){ .is_allowed = true, .small_resent = 1 }),
+        slice_of(data, len));
+    run(files_receiver(fd, (struct files_reuse){ .is_allowed = true, .small_resent = 1 }),
+        slice_of(data + len / 2, len - len / 2));
     run(files_sender(fd), slice_of(data + len / 2, len - len / 2));
     fd_close(fd);
     CHECK(tree_remove(root.text) == 0 && rmdir(outer) == 0);

@@ -42,10 +42,15 @@ struct item {
         path, S_IFDIR | 0755, "" \
     }
 
+static uint32_t small_resent;
+static int64_t modified = -1;
+
 /* Each file has 4 bytes; `data` is sent for the first entry, unless it is NULL. 1: more is wanted. */
 static int receive(const struct item *items, const char *data, bool ends)
 {
-    struct files *f = files_receiver(root, /*reuses=*/true), client = { 0 };
+    struct files *f = files_receiver(root, (struct files_reuse){ .is_allowed = true,
+                                                                 .small_resent = small_resent }),
+                 client = { 0 };
     int rc;
 
     buf_init(&client.out, MIB);
@@ -57,7 +62,7 @@ static int receive(const struct item *items, const char *data, bool ends)
         e.link = unconst(items->link);
         e.mode = files_mode_to_wire(items->mode);
         e.size = 4;
-        e.modified = -1;
+        e.modified = modified;
         p.entry = &e;
         message_frame(&client.out, &p);
     }
@@ -113,6 +118,18 @@ TEST(test_only_a_whole_file_is_used_again)
     assert_int_equal(receive(LIST(REGULAR("a")), "more", true), ERR_MALFORMED);
 }
 
+TEST(test_a_file_that_another_directory_could_have_sent_is_not_used_again)
+{
+    assert_int_equal(receive(LIST(REGULAR("a")), "data", true), 0);
+    small_resent = 1;
+    assert_int_equal(receive(LIST(REGULAR("a")), "more", true), 0);
+    small_resent = 0;
+    modified = 5 * (int64_t)NS_PER_S;
+    for (int i = 0; i < 2; i++)
+        assert_int_equal(receive(LIST(REGULAR("a")), "data", true), 0);
+    modified = -1;
+}
+
 TEST(test_no_file_is_changed_in_place)
 {
     struct stat st;
@@ -142,6 +159,7 @@ int main(void)
         IN_DIRECTORY(test_no_path_leaves_the_directory),
         IN_DIRECTORY(test_a_link_of_an_earlier_transfer_is_not_followed),
         IN_DIRECTORY(test_only_a_whole_file_is_used_again),
+        IN_DIRECTORY(test_a_file_that_another_directory_could_have_sent_is_not_used_again),
         IN_DIRECTORY(test_no_file_is_changed_in_place),
         IN_DIRECTORY(test_what_is_not_listed_is_removed),
     };

@@ -31,9 +31,22 @@ struct files {
     struct errmsg why;
 };
 
-/* Makes the directory equal to the client's, and touches nothing outside it. With `reuses`, a file of the
- * same size, time and mode stays. No file is changed in place. NULL: no memory */
-struct files *files_receiver(int root_fd, bool reuses);
+/* A client does not tell which of its directories it sends, so the old files may be those of another one. A
+ * file stays only if its size, mode and time are the same, and that time tells one write from another:
+ *   - A time of whole seconds was set by a tool, such as tar, that gives it to many files.
+ *   - Two small directories can be written within one tick of the client's clock. So the first small files
+ *     are always sent, which costs little. */
+#define FILES_SMALL_BYTES  (64 * KIB)
+#define FILES_SMALL_RESENT 1000
+
+struct files_reuse {
+    bool is_allowed;
+    uint32_t small_resent; /* how many small files are sent in any case */
+};
+
+/* Makes the directory equal to the client's, and touches nothing outside it. No file is changed in place.
+ * NULL: no memory */
+struct files *files_receiver(int root_fd, struct files_reuse reuse);
 struct files *files_sender(int root_fd);
 /* Sends the contents of one regular file, which it borrows, as plain messages of bytes. */
 struct files *files_archive_sender(int fd);

@@ -32,7 +32,8 @@ struct wanted {
 
 struct receiver {
     struct files files;
-    bool reuses, is_listed;
+    struct files_reuse reuse; /* its count falls */
+    bool is_listed;
     uint32_t entry_count;
     struct level levels[FILES_DEPTH_MAX];
     size_t depth;
@@ -156,6 +157,20 @@ static bool looks_same(const struct stat *old, const Bk__Entry *e)
            files_time(old) == e->modified;
 }
 
+static bool may_stay(struct receiver *r, const struct stat *old, const Bk__Entry *e)
+{
+    if (!r->reuse.is_allowed || !looks_same(old, e))
+        return false;
+    if (e->size == 0)
+        return true;
+    if (e->modified % (int64_t)NS_PER_S == 0)
+        return false;
+    if (e->size >= (int64_t)FILES_SMALL_BYTES || r->reuse.small_resent == 0)
+        return true;
+    r->reuse.small_resent--;
+    return false;
+}
+
 static int finish_file(int fd, const Bk__Entry *e)
 {
     for (size_t i = 0; i < e->n_xattrs; i++) {
@@ -187,7 +202,7 @@ static int make_file(struct receiver *r, const struct place *p, const Bk__Entry 
 {
     int fd, rc;
 
-    if (r->reuses && looks_same(&p->old, e))
+    if (may_stay(r, &p->old, e))
         return 0;
     rc = vacate(p);
     if (rc < 0)
@@ -396,7 +411,7 @@ static void deinit(struct files *f)
     free(r->wanted);
 }
 
-struct files *files_receiver(int root_fd, bool reuses)
+struct files *files_receiver(int root_fd, struct files_reuse reuse)
 {
     struct receiver *r = calloc(1, sizeof(*r));
 
@@ -406,7 +421,7 @@ struct files *files_receiver(int root_fd, bool reuses)
         (struct files){ .take = take, .produce = produce, .deinit = deinit, .root_fd = root_fd };
     buf_init(&r->files.out, FILES_LIST_MAX);
     buf_init(&r->list, FILES_LIST_MAX);
-    r->reuses = reuses;
+    r->reuse = reuse;
     r->open_fd = -1;
     return &r->files;
 }

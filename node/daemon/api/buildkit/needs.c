@@ -241,7 +241,9 @@ static void receive_files(struct build_job *j)
     bool is_rules = n->paths.count == 1 && strcmp(n->paths.items[0], ".dockerignore") == 0;
 
     progress_begin(&j->progress, "[internal] load ", is_rules ? n->paths.items[0] : n->name);
-    begin_transfer(j, files_receiver(n->dir_fd, !j->order.options.no_cache),
+    begin_transfer(j,
+                   files_receiver(n->dir_fd, (struct files_reuse){ !j->order.options.no_cache,
+                                                                   FILES_SMALL_RESENT }),
                    "/moby.filesync.v1.FileSync/DiffCopy", headers);
 }
 

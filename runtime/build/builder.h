@@ -32,8 +32,11 @@ struct builder {
     struct buf dockerfile;
     struct str_list ignore_rules; /* of the Dockerfile's own ignore file */
     bool has_own_rules;
+    struct errmsg own_rules_fault; /* "": none */
     struct recipe recipe;
-    struct omap places; /* -> struct place */
+    struct omap places;                                            /* -> struct place */
+    const struct base_image *cache_images[BUILD_CACHE_IMAGES_MAX]; /* of `places` */
+    size_t cache_image_count;
     struct stage_run *stages;
     unsigned step_count;
 

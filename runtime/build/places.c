@@ -129,13 +129,15 @@ static int read_text(struct builder *b, const struct stack *s, const char *name,
     return rc < 0 ? errmsg_system(f, rc, "%.200s", name) : 0;
 }
 
-/* 1: there is such a file. */
+/* 1: there is such a file. A wrong line is no error here: it is a warning, and is described in *out_fault. */
 static int read_rules(struct builder *b, const struct stack *s, const char *name,
-                      struct str_list *out, struct errmsg *f)
+                      struct str_list *out, struct errmsg *out_fault, struct errmsg *f)
 {
     struct buf text;
     int rc = read_text(b, s, name, &text, f);
 
+    if (rc == 0 && ignore_check(name, buf_slice(&text), out_fault) < 0)
+        builder_warn(b, out_fault->text);
     if (rc == 0)
         rc =
             ignore_parse(buf_slice(&text), out) < 0 ? errmsg_system(f, -ENOMEM, "%.200s", name) : 1;
@@ -195,6 +197,7 @@ static int receive_context(struct builder *b, const char *name, bool is_main, st
                                .paths = p->is_wanted_whole ? (struct str_list){ 0 } : p->paths };
     struct str_list own = { 0 };
     const struct str_list *rules = is_main && b->has_own_rules ? &b->ignore_rules : &own;
+    struct errmsg fault = rules == &own ? (struct errmsg){ "" } : b->own_rules_fault;
     char file[] = ".dockerignore";
     struct stack *few = NULL;
     int rc = rules != &own
@@ -202,13 +205,17 @@ static int receive_context(struct builder *b, const char *name, bool is_main, st
                  : receive_few(b, name, (struct str_list){ (char *[]){ file }, 1 }, &few, f);
 
     if (rc == 0 && few != NULL)
-        rc = read_rules(b, few, file, &own, f);
+        rc = read_rules(b, few, file, &own, &fault, f);
     if (rc >= 0)
         rc = ignore_patterns(rules, &need.excludes);
     if (rc == 0)
         rc = take_kept_context(b, name, p, f);
     if (rc == 0)
         rc = receive(b, need, &p->stack, f);
+    /* A client that cannot read a pattern names no line, or closes its session without a word. */
+    if (rc < 0 && fault.text[0] != '\0' && !atomic_load(&b->cancel) &&
+        (rc == ERR_CLOSED || strstr(f->text, "pattern") != NULL))
+        rc = errmsg_set(f, ERR_INVALID, "%s", fault.text);
     str_list_clear(&need.excludes);
     str_list_clear(&own);
     return rc;
@@ -298,7 +305,7 @@ static int read_dockerfile(struct builder *b, const char *name, struct errmsg *f
             f, ERR_INVALID,
             "%.200s: not a file in the build context; name the Dockerfile with --file", name);
     if (rc == 0)
-        rc = read_rules(b, dir, ignore.text, &b->ignore_rules, f);
+        rc = read_rules(b, dir, ignore.text, &b->ignore_rules, &b->own_rules_fault, f);
     b->has_own_rules = rc == 1;
     return MIN(rc, 0);
 }
@@ -309,7 +316,8 @@ static int apply_rules_to_archive(struct builder *b, struct errmsg *f)
     int rc = fetch_context(b, "", f);
 
     if (rc == 0 && !b->has_own_rules)
-        rc = read_rules(b, places_find(b, ""), ".dockerignore", &b->ignore_rules, f);
+        rc = read_rules(b, places_find(b, ""), ".dockerignore", &b->ignore_rules,
+                        &(struct errmsg){ "" }, f);
     if (rc >= 0 &&
         (rc = tree_remove_ignored(context_dir(b, places_find(b, "")).text, &b->ignore_rules)) < 0)
         errmsg_system(f, rc, "build context");

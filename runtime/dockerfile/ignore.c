@@ -11,6 +11,8 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/err.h"
+#include "base/utf8.h"
 
 /* --- Lines */
 
@@ -72,12 +74,18 @@ static int add_rule(struct slice line, struct str_list *rules)
     return rc;
 }
 
+static struct slice without_mark(struct slice text)
+{
+    return text.len >= 3 && memcmp(text.ptr, "\xef\xbb\xbf", 3) == 0
+               ? slice_of(text.ptr + 3, text.len - 3)
+               : text;
+}
+
 int ignore_parse(struct slice text, struct str_list *rules)
 {
     int rc = 0;
 
-    if (text.len >= 3 && memcmp(text.ptr, "\xef\xbb\xbf", 3) == 0)
-        text = slice_of(text.ptr + 3, text.len - 3);
+    text = without_mark(text);
     while (rc == 0 && text.len > 0) {
         struct slice line = cut(&text, '\n');
 
@@ -86,6 +94,73 @@ int ignore_parse(struct slice text, struct str_list *rules)
     }
     return rc;
 }
+
+/* --- Wrong lines, by the syntax of Go's filepath.Match() */
+
+/* Passes one end of a range. Returns false if there is none. */
+static bool pass_range_end(struct slice pattern, size_t *at)
+{
+    if (*at == pattern.len || pattern.ptr[*at] == '-' || pattern.ptr[*at] == ']')
+        return false;
+    *at += pattern.ptr[*at] == '\\' && *at + 1 < pattern.len ? 2 : 1;
+    return true;
+}
+
+/* *at is after a '[', and is moved to its ']'. Returns false if the class is wrong. */
+static bool pass_class(struct slice pattern, size_t *at)
+{
+    *at += *at < pattern.len && pattern.ptr[*at] == '^';
+    do {
+        if (!pass_range_end(pattern, at))
+            return false;
+        if (*at == pattern.len || pattern.ptr[*at] != '-')
+            continue;
+        ++*at;
+        if (!pass_range_end(pattern, at))
+            return false;
+    } while (*at == pattern.len || pattern.ptr[*at] != ']');
+    return true;
+}
+
+/* NULL: it has none. */
+static const char *fault_of(struct slice pattern)
+{
+    for (size_t at = 0; at < pattern.len;) {
+        const uint8_t c = pattern.ptr[at++];
+
+        if (c == '\\' && at++ == pattern.len)
+            return "ends with a backslash; remove it, and separate directories with /";
+        if (c == '[' && !pass_class(pattern, &at))
+            return "its [ does not begin a class such as [a-z]; close it, or write \\[ for the "
+                   "character";
+    }
+    return NULL;
+}
+
+/* A wrong pattern comes before a lone '!', because only the pattern can make a transfer fail. */
+int ignore_check(const char *file, struct slice text, struct errmsg *why)
+{
+    int rc = 0;
+
+    text = without_mark(text);
+    for (unsigned number = 1; text.len > 0; number++) {
+        const struct slice whole = cut(&text, '\n'), line = trim(whole);
+        const char *fault = line.len == 0 || whole.ptr[0] == '#' ? NULL : fault_of(line);
+
+        if (fault != NULL) {
+            errmsg_set(why, ERR_INVALID, "%.200s, line %u: %.*s: %s", file, number,
+                       (int)MIN(line.len, (size_t)100), (const char *)line.ptr, fault);
+            utf8_repair(why->text);
+            return ERR_INVALID;
+        }
+        if (rc == 0 && slice_equal(line, slice_of_str("!")))
+            rc = errmsg_set(why, ERR_INVALID, "%.200s, line %u: ! needs a pattern; remove the line",
+                            file, number);
+    }
+    return rc;
+}
+
+/* --- Rules */
 
 int ignore_patterns(const struct str_list *rules, struct str_list *out)
 {

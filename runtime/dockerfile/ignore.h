@@ -7,12 +7,16 @@
 #ifndef RUNTIME_DOCKERFILE_IGNORE_H
 #define RUNTIME_DOCKERFILE_IGNORE_H
 
+#include "base/errmsg.h"
 #include "base/fields/fields.h"
 
 #define IGNORE_PATH_MAX 4096
 
 /* Appends the lines of any text to `rules`, which the caller clears.  -ENOMEM */
 NODISCARD int ignore_parse(struct slice text, struct str_list *rules);
+
+/* Names a line that Docker's clients refuse. ignore_parse() makes the best of such a line.  ERR_INVALID */
+NODISCARD int ignore_check(const char *file, struct slice text, struct errmsg *why);
 
 /* Appends the rules as clean lines.  -ENOMEM */
 NODISCARD int ignore_patterns(const struct str_list *rules, struct str_list *out);

@@ -51,6 +51,20 @@ for name in a b; do
     expect_exit 0 build -f app/Dockerfile --build-context more=repo/$name repo/$name/src
     expect_prints $name$'\n'$name in_image cat /first /second
 done
+steps 'COPY . /app'
+mkdir -p {a,b}/src
+for name in a b; do
+    echo $name >$name/src/small
+    yes $name | head -c 100000 >$name/src/large
+    touch -d '2020-01-01 00:00:00.5' $name/src/small
+    touch -d 2020-01-01 $name/src/large
+    expect_exit 0 build -f app/Dockerfile $name/src
+    expect_prints $name$'\n'$name in_image head -qn 1 /app/small /app/large
+done
+
+say "-- a wrong line of .dockerignore is named"
+printf '# rules\nd/[\n' >a/src/.dockerignore
+expect_error 'ERROR.*\.dockerignore, line 2: d/\[' build -f app/Dockerfile a/src
 
 say "-- a private repository as the context, and the frontend as an argument"
 printf 'FROM web:1\nCOPY a/src/word /\n' >repo/Dockerfile

@@ -18,6 +18,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     (void)snprintf(dir, sizeof(dir), "%.*s", (int)(end - data), (const char *)data);
     (void)snprintf(file, sizeof(file), "%s/a", dir);
     CHECK(ignore_parse(slice_of(end + 1, len - (size_t)(end + 1 - data)), &rules) == 0);
+    IGNORE(ignore_check("file", slice_of(data, len), &(struct errmsg){ "" })); /* either is right */
     if (ignore_excludes(&rules, dir) && !ignore_may_except_below(&rules, dir))
         CHECK(ignore_excludes(&rules, file));
     str_list_clear(&rules);

@@ -53,6 +53,33 @@ TEST(test_the_last_rule_that_applies_decides)
     }
 }
 
+TEST(test_a_wrong_rule_is_named_by_its_line)
+{
+    static const struct {
+        const char *rules, *fault;
+    } rows[] = {
+        { "a\n[a-c][^x]\n\\[\n[\\]\\-]\na]\n#[\n!b\n\\\\", NULL },
+        { "\xef\xbb\xbf#[\r\n\r\nd/[\r\n", "f, line 3: d/[: its [" },
+        { "[a", "line 1" },
+        { "[]", "line 1" },
+        { "[^]", "line 1" },
+        { "[a-]", "line 1" },
+        { "[-a]", "line 1" },
+        { "[a\\", "line 1" },
+        { "a\nbin\\", "line 2: bin\\: ends with a backslash" },
+        { "a\n ! ", "line 2: ! needs a pattern" },
+        { "!\n*[", "line 2" },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        struct errmsg why = { "" };
+        int rc = ignore_check("f", slice_of_str(rows[i].rules), &why);
+
+        if (rows[i].fault == NULL ? rc != 0 : rc == 0 || strstr(why.text, rows[i].fault) == NULL)
+            fail_msg("'%s': %s", rows[i].rules, why.text);
+    }
+}
+
 TEST(test_an_ignored_directory_is_entered_only_for_an_exception)
 {
     struct str_list rules = { 0 };
@@ -130,6 +157,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_last_rule_that_applies_decides),
+        cmocka_unit_test(test_a_wrong_rule_is_named_by_its_line),
         cmocka_unit_test(test_an_ignored_directory_is_entered_only_for_an_exception),
         cmocka_unit_test(test_the_fingerprint_follows_contents_and_not_the_checkout),
     };

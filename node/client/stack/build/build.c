@@ -144,6 +144,8 @@ static int name_image(struct session *s, struct job *j, struct errmsg *why)
     j->context = (struct context){ .dir = text_at(j->build, "Context"), .settings = j->settings };
     rc = context_open(&j->context, json_string_value(at(j->build, "Dockerfile")),
                       json_string_value(at(j->build, "Inline")), why);
+    if (j->context.warning.text[0] != '\0')
+        (void)stack_report("warning: %s", j->context.warning.text);
     if (rc == 0)
         rc = context_rename_bases(&j->context, at(j->build, "Query"), built_for, s, why);
     if (rc == 0)

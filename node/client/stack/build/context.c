@@ -53,6 +53,8 @@ static int read_rules(struct context *c, const char *file, struct errmsg *f)
         rc = file_read(AT_FDCWD, path.text, &text);
     }
     if (rc == 0)
+        IGNORE(ignore_check(path.text, buf_slice(&text), &c->warning)); /* it only warns */
+    if (rc == 0)
         rc = ignore_parse(buf_slice(&text), &c->ignored);
     buf_deinit(&text);
     return rc < 0 && rc != -ENOENT ? errmsg_system(f, rc, "cannot read %.400s", path.text) : 0;

@@ -20,6 +20,7 @@ struct context {
     const char *settings;  /* borrowed: all else that decides what the image is */
     struct buf dockerfile; /* ends with a NUL */
     struct str_list ignored;
+    struct errmsg warning; /* about a line of those rules; "": none */
 };
 
 struct fingerprint {

@@ -36,7 +36,8 @@ struct build_job { /* begins zeroed */
     struct runtime_build *build;
     bool is_cancelled, is_held;
     const struct build_need *need;
-    struct grpc_call *call; /* for `need`, or about a policy */
+    struct grpc_call *call;  /* for `need`, or about a policy */
+    struct build_pull *pull; /* for `need` */
     struct transfer transfer;
     struct tunnels tunnels;
     struct local_guest *network;

@@ -1,5 +1,6 @@
 /* node/daemon/api/buildkit/needs.c - Answers the needs of a build, one at a time. */
 #include <sodium.h>
+#include <stdlib.h>
 
 #include "base/err.h"
 #include "base/sys/file.h"
@@ -37,10 +38,20 @@ bool needs_ask(struct build_job *j, const char *method, const char *name)
 
 /* --- Images */
 
+/* A pull cannot be stopped, and its registry may keep it waiting for minutes. So it outlasts a build that is
+ * cancelled, which would otherwise keep its place among the BUILD_COUNT_MAX. */
+struct build_pull {
+    struct build_job *job; /* NULL: it has been cancelled */
+    struct api *api;
+    struct request *request; /* held; or NULL */
+};
+
 static void on_pull_progress(void *owner, const struct pull_progress *p)
 {
-    struct build_job *j = owner;
+    struct build_job *j = ((struct build_pull *)owner)->job;
 
+    if (j == NULL)
+        return;
     if (p->phase == PULL_DONE && p->digest[0] != '\0')
         progress_done(&j->progress, p->digest, "", p->total);
     else if (p->digest[0] != '\0' && !j->is_held)
@@ -56,18 +67,39 @@ static const char *advice_for(const struct build_job *j, int err)
            "archive with `shoal image send --input FILE`";
 }
 
-static void on_pulled(void *owner, int err, const char *message)
+static void answer_image(struct build_job *j, int err, const char *message)
 {
-    struct build_job *j = owner;
     struct errmsg why;
 
     errmsg_set(&why, err, "%s%s", str_or(message, err_text(err)), advice_for(j, err));
     answer_with(j, err, why.text);
 }
 
+static void on_pulled(void *owner, int err, const char *message)
+{
+    struct build_pull *p = owner;
+
+    if (p->job != NULL) {
+        p->job->pull = NULL;
+        answer_image(p->job, err, message);
+    }
+    if (p->request != NULL)
+        request_release(p->request);
+    api_forget(p->api);
+    free(p);
+}
+
+static void abandon_pull(struct build_job *j)
+{
+    j->pull->job = NULL;
+    j->pull = NULL;
+    answer_with(j, ERR_CLOSED, NULL);
+}
+
 /* Takes `credentials`, from which `auth` borrows. */
 static void pull(struct build_job *j, json_t *credentials, struct registry_auth auth)
 {
+    struct build_pull *p = malloc(sizeof(*p));
     const struct pull_client client = {
         .api = j->actor->api,
         .request = j->order.options.is_classic ? j->request : NULL,
@@ -75,9 +107,19 @@ static void pull(struct build_job *j, json_t *credentials, struct registry_auth 
         .auth = auth,
         .on_progress = on_pull_progress,
         .done = on_pulled,
-        .owner = j,
+        .owner = p,
     };
 
+    if (p == NULL) {
+        json_decref(credentials);
+        answer_with(j, -ENOMEM, NULL);
+        return;
+    }
+    *p = (struct build_pull){ j, client.api, client.request };
+    j->pull = p;
+    p->api->pending++;
+    if (p->request != NULL)
+        request_hold(p->request);
     progress_begin(&j->progress, "[internal] pull ", j->need->name);
     image_pull_for(&client, j->need->name, j->order.pulls ? PULL_ALWAYS : PULL_IF_MISSING);
 }
@@ -142,7 +184,7 @@ static void on_inspected(void *owner, int err, UNUSED const char *message,
     json_t *credentials = NULL;
 
     if (j->is_cancelled || is_id || (err == 0 && !j->order.pulls)) {
-        on_pulled(j, j->is_cancelled ? ERR_CLOSED : err, NULL);
+        answer_image(j, j->is_cancelled ? ERR_CLOSED : err, NULL);
         return;
     }
     if (j->request != NULL)

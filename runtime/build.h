@@ -57,7 +57,8 @@ FIELDS_ENUM(build_network, BUILD_NETWORK_LIST);
     X(S, 23, STRUCT, container_limits, limits, "limits", OPTIONAL)                                 \
     X(S, 24, LIST, OF(container_ulimit, 64), ulimits, "ulimits", OPTIONAL)                         \
     X(S, 25, U64, ANY, shm_bytes, "shmsize", OPTIONAL)                                             \
-    X(S, 26, STR, LEN(100), cgroup_parent, "cgroupparent", OPTIONAL)
+    X(S, 26, STR, LEN(100), cgroup_parent, "cgroupparent", OPTIONAL)                               \
+    X(S, 27, STR, LEN(256), network_name, "network", OPTIONAL) /* in place of the default one */
 FIELDS_STRUCT(build_options, BUILD_OPTIONS_FIELDS);
 
 enum build_need_kind {

@@ -81,6 +81,7 @@ static int compute_key(struct step_run *s, struct digest *out)
 {
     const struct build_options *o = &s->b->options;
     const struct build_options observable = { .network = o->network,
+                                              .network_name = o->network_name,
                                               .hosts = o->hosts,
                                               .limits = o->limits,
                                               .ulimits = o->ulimits,

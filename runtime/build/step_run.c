@@ -309,7 +309,8 @@ static int open_network(struct builder *b, struct errmsg *f)
 
     uv_mutex_lock(&b->network_mutex);
     if (!b->has_network && b->options.network != BUILD_NETWORK_HOST) {
-        if (proxies_need_host(&b->options.args) && str_is_empty(b->options.tenant))
+        if (proxies_need_host(&b->options.args) && str_is_empty(b->options.tenant) &&
+            str_is_empty(b->options.network_name))
             builder_warn(b,
                          "Using the host's network, because the proxy is on its loopback address");
         else

@@ -35,7 +35,8 @@ const struct option_def image_build_options[] = {
     { .name = "target", .placeholder = "STAGE", .help = "stage to build (default: the last)" },
     { .name = "network",
       .placeholder = "MODE",
-      .help = "network of RUN instructions: host or none (default: as a container)" },
+      .help = "network of RUN instructions: host, none or the name of a network (default: as a "
+              "container)" },
     { .name = "no-cache", .kind = OPTION_FLAG, .help = "do not use results of earlier builds" },
     { .name = "pull", .kind = OPTION_FLAG, .help = "look for newer versions of base images" },
     { .name = "quiet",

@@ -113,6 +113,7 @@ int local_open(const struct local_config *cfg, struct local **out, struct errmsg
     randombytes_buf(site, sizeof(site));
     l->cfg = *cfg;
     map_init(&l->containers, &seed, LOCAL_CONTAINERS_MAX);
+    list_init(&l->guests);
     list_init(&l->writer.current);
     list_init(&l->writer.next);
     rc = ipam_new(&(struct ipam_config){ .pool6 = ipam_ula(site) }, &l->ipam);

@@ -54,19 +54,27 @@ static int add_claim(const struct standalone *c, const struct local_endpoint *e,
     return add_names(c, e, &claim->names);
 }
 
+static int add_claims(const struct standalone *c, struct claim_list *claims, struct errmsg *why)
+{
+    int rc = 0;
+
+    for (size_t i = 0; rc == 0 && i < c->record.endpoints.count; i++)
+        if (c->record.endpoints.items[i].generation != 0)
+            rc = add_claim(c, &c->record.endpoints.items[i], claims, why);
+    return rc;
+}
+
 static int send_claims(struct local *l, struct errmsg *why)
 {
     struct node_description all = { 0 };
     struct map_iter it = { 0 };
     int rc = 0;
 
-    while (rc == 0 && map_next(&l->containers, &it)) {
-        const struct standalone *c = it.value;
-
-        for (size_t i = 0; rc == 0 && i < c->record.endpoints.count; i++)
-            if (c->record.endpoints.items[i].generation != 0)
-                rc = add_claim(c, &c->record.endpoints.items[i], &all.claims, why);
-    }
+    while (rc == 0 && map_next(&l->containers, &it))
+        rc = add_claims(it.value, &all.claims, why);
+    LIST_EACH (link, &l->guests)
+        if (rc == 0)
+            rc = add_claims(&CONTAINER_OF(link, struct local_guest, link)->place, &all.claims, why);
     if (rc == 0)
         rc = l->cfg.claim(l->cfg.ctx, &all.claims);
     fields_deinit(&node_description_type, &all);

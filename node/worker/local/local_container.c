@@ -9,8 +9,6 @@
 #include "node/worker/local/local_impl.h"
 #include "runtime/change.h"
 
-#define ANSWER_NS (20 * NS_PER_S) /* for the managers; enough for an election */
-
 #define STEPS(...) ((const call_step[]){ __VA_ARGS__, NULL })
 
 /* --- Steps of several calls. Those about the sandbox do nothing while the container has none. */
@@ -28,7 +26,8 @@ static int lease(struct call *call)
 
 static int await_answers(struct call *call)
 {
-    return call->container->record.is_connected ? cluster_await(call, uv_hrtime() + ANSWER_NS) : 0;
+    return call->container->record.is_connected ? cluster_await(call, uv_hrtime() + LOCAL_ANSWER_NS)
+                                                : 0;
 }
 
 static int set_names(struct call *call)

@@ -36,6 +36,7 @@ struct local {
     struct overlay_services *services;
     struct network_list networks;
     struct map containers; /* struct standalone, by id, in the order of creation */
+    struct list guests;    /* struct local_guest */
     struct ipam *ipam;
     uint32_t next_port;  /* as in struct ports_host */
     uint64_t generation; /* of the last claim */
@@ -61,6 +62,18 @@ struct standalone {
     char *start_error;
     struct call *awaiting; /* answers of the managers; NULL = none */
 };
+
+/* The sandbox of a build: local_guest.h. */
+struct local_guest {
+    struct list link;
+    struct standalone place; /* without a container, and not in `containers` */
+    char netns[OVERLAY_PATH_MAX];
+    mono_ns deadline; /* while it awaits the managers' answer; else MONO_NEVER */
+    runtime_done done;
+    void *owner;
+};
+
+#define LOCAL_ANSWER_NS (20 * NS_PER_S) /* for the managers; enough for an election */
 
 /* --- local.c */
 struct id local_new_id(void);

@@ -72,6 +72,14 @@ const char *local_network_user(const struct local *l, const struct network *n)
             record_endpoint(&c->record, n->spec.name) != NULL)
             return c->record.id;
     }
+    if (l == NULL)
+        return NULL;
+    LIST_EACH (link, &l->guests) {
+        const struct local_record *r = &CONTAINER_OF(link, struct local_guest, link)->place.record;
+
+        if (r->is_connected && record_endpoint(r, n->spec.name) != NULL)
+            return r->id;
+    }
     return NULL;
 }
 

@@ -203,7 +203,9 @@ static void on_connected(void *owner, int err, const char *message)
     struct build_job *j = owner;
     struct errmsg why;
 
-    if (err < 0)
+    if (err < 0 && !str_is_empty(j->order.options.network_name))
+        answer_with(j, err, message);
+    else if (err < 0)
         answer_with(j,
                     errmsg_set(&why, err,
                                "%s; to build without a network of its own, use --network host",
@@ -336,7 +338,10 @@ void needs_begin(void *job, const struct build_need *need)
         break;
     case BUILD_NEEDS_NETWORK:
         if (cfg->local != NULL)
-            local_guest_open(cfg->local, &j->network, on_connected, j);
+            local_guest_open(cfg->local, j->order.options.network_name, &j->network, on_connected,
+                             j);
+        else if (!str_is_empty(j->order.options.network_name))
+            answer_with(j, ERR_UNAVAILABLE, "this node has no networks; build without --network");
         else
             answer_with(j, 0, NULL);
         break;
@@ -354,6 +359,10 @@ void needs_begin(void *job, const struct build_need *need)
 
 void needs_turn(struct build_job *j)
 {
+    if (j->pull != NULL && j->is_cancelled)
+        abandon_pull(j);
+    if (j->network != NULL)
+        local_guest_turn(j->network, j->is_cancelled);
     if (j->call == NULL)
         return;
     if (j->transfer.files != NULL)

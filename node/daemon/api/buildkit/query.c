@@ -50,6 +50,36 @@ static json_t *json_of(const struct request *r, const char *parameter)
     return json_loads(str_or(request_query(r, parameter), "null"), JSON_DECODE_ANY, NULL);
 }
 
+/* A grant has a cache of its own, which no image adds to. */
+static int read_caches(const struct request *r, const json_t *names, struct order *o)
+{
+    int rc = 0;
+
+    if (role_has_scope(r->role))
+        return 0;
+    o->options.writes_inline_cache =
+        order_says_true(str_or_empty(str_map_get(&o->options.args, "BUILDKIT_INLINE_CACHE")));
+    for (size_t i = 0; rc == 0 && i < json_array_size(names); i++)
+        rc = order_add_cache_image(o, json_string_value(json_array_get(names, i)));
+    return rc;
+}
+
+static int read_network(struct request *r, struct build_options *o)
+{
+    const char *mode = str_or(request_query(r, "networkmode"), "default");
+
+    o->allows_host_network = strcmp(mode, "host") == 0;
+    if (o->allows_host_network || strcmp(mode, "none") == 0)
+        o->network = o->allows_host_network ? BUILD_NETWORK_HOST : BUILD_NETWORK_NONE;
+    if (o->network != BUILD_NETWORK_DEFAULT || strcmp(mode, "default") == 0)
+        return 0;
+    if (strncmp(mode, "container:", strlen("container:")) == 0)
+        return errmsg_set(&r->err, ERR_UNSUPPORTED,
+                          "networkmode: a container's network is not supported; name a network "
+                          "that the container is on");
+    return str_set(&o->network_name, mode);
+}
+
 static int read_json(struct request *r, struct order *o)
 {
     json_auto_t *args = json_of(r, "buildargs"), *labels = json_of(r, "labels");
@@ -177,9 +207,10 @@ static int confine(struct request *r, struct build_options *o)
     int rc = 0;
 
     if (!fields_equal(&build_options_type, o, &allowed))
-        return errmsg_set(&r->err, ERR_FORBIDDEN,
-                          "a build needs the role admin if it uses BuildKit, the host's network, a "
-                          "remote context, a cgroup parent, or ulimits other than nofile");
+        return errmsg_set(
+            &r->err, ERR_FORBIDDEN,
+            "a build needs the role admin if it uses BuildKit, the host's network, a "
+            "named network, a remote context, a cgroup parent, or ulimits other than nofile");
     for (size_t i = 0; rc == 0 && i < o->names.count; i++)
         rc = scoped_check_image(r, o->names.items[i], IMAGE_TO_BUILD);
     return rc < 0 ? rc : str_set(&o->tenant, scoped_tenant(r).text);
@@ -196,12 +227,9 @@ int query_order(struct request *r, struct order *out)
     out->pulls = request_flag(r, "pull");
     o->no_cache = request_flag(r, "nocache");
     o->is_classic = !says(r, "version", "2");
-    o->allows_host_network = says(r, "networkmode", "host");
-    if (o->allows_host_network)
-        o->network = BUILD_NETWORK_HOST;
-    if (says(r, "networkmode", "none")) /* api_fields_build.c refuses names of networks */
-        o->network = BUILD_NETWORK_NONE;
-    rc = read_texts(r, out);
+    rc = read_network(r, o);
+    if (rc == 0)
+        rc = read_texts(r, out);
     if (rc == 0)
         rc = resolve_gateways(r, &o->hosts);
     if (rc == 0)

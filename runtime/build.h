@@ -12,7 +12,11 @@
 
 #include "runtime/runtime.h"
 
-#define BUILD_COUNT_MAX 32 /* at once */
+#define BUILD_COUNT_MAX        32 /* at once */
+#define BUILD_CACHE_IMAGES_MAX 64
+
+/* In the config of an image that a deploy has built: the IDs of the images that its other stages have used. */
+#define BUILD_INPUTS_MEMBER "shoal.build.inputs.v1"
 
 #define BUILD_OUTPUT_LIST(E)                                               \
     E(BUILD_TO_IMAGE, 0, "image")                                          \
@@ -50,6 +54,8 @@ FIELDS_ENUM(build_network, BUILD_NETWORK_LIST);
     X(S, 15, MAP_STR, COUNT(1024), directories, NULL, OPTIONAL) /* of each local:NAME, if known */ \
     /* A tenant has a cache of its own, and gets nothing through the host's network. "": none */   \
     X(S, 16, STR, LEN(256), tenant, NULL, OPTIONAL)                                                \
+    X(S, 17, LIST_STR, COUNT(BUILD_CACHE_IMAGES_MAX), cache_images, "cachefrom", OPTIONAL)         \
+    X(S, 18, BOOL, ANY, writes_inline_cache, NULL, OPTIONAL) /* the image can be one of those */   \
     /* of RUN */                                                                                   \
     X(S, 20, ENUM, build_network, network, "networkmode", OPTIONAL)                                \
     X(S, 21, BOOL, ANY, allows_host_network, NULL, OPTIONAL)      /* RUN --network=host */         \

@@ -24,7 +24,8 @@ static void warn_of_unused_args(struct builder *b)
     for (size_t i = 0; i < b->options.args.count; i++) {
         const char *name = b->options.args.items[i].key;
         bool is_used = json_object_get(b->recipe.declared, name) != NULL ||
-                       strcmp(name, "SOURCE_DATE_EPOCH") == 0;
+                       strcmp(name, "SOURCE_DATE_EPOCH") == 0 ||
+                       strcmp(name, "BUILDKIT_INLINE_CACHE") == 0;
 
         for (size_t k = 0; k < PROXY_NAMES; k++)
             is_used = is_used || strcmp(name, proxy_names[k]) == 0;

@@ -11,15 +11,24 @@ struct base_image {
     json_t *config;
 };
 
+/* What the inline cache records of the step that has made a layer. */
+struct stack_step {
+    struct digest key; /* without its parent; "" unless the build reads or writes an inline cache */
+    wall_ns made_at;
+};
+
 /* A tree of files that no longer changes: an image, a stage up to some step, or a context as one layer. */
 struct stack {
     struct digest identity;                       /* two with the same have the same files */
     struct layer layers[LAYER_COUNT_MAX];         /* lowest first */
-    struct cache_entry *entries[LAYER_COUNT_MAX]; /* of those above the image's */
+    struct cache_entry *entries[LAYER_COUNT_MAX]; /* of those that no image has given */
+    struct stack_step steps[LAYER_COUNT_MAX];     /* of those above the base's */
     size_t count;
     const struct base_image *base; /* or NULL */
-    bool is_context;               /* copies of its files belong to root */
-    bool is_kept;                  /* for the client's next build */
+    const struct base_image
+        *lowest;     /* has all layers without an entry: the base, or an inline cache */
+    bool is_context; /* copies of its files belong to root */
+    bool is_kept;    /* for the client's next build */
 };
 
 struct stage_run {
@@ -61,6 +70,9 @@ NODISCARD int stack_open(struct builder *b, const struct stack *s, uint64_t uppe
 NODISCARD int places_plan(struct builder *b,
                           struct errmsg *f); /* and gets all that the recipe names */
 const struct stack *places_find(const struct builder *b, const char *place); /* but for a stage */
+/* Adds the IDs of the recipe's images, other than `base`, to the JSON array.  -ENOMEM */
+NODISCARD int places_list_images(const struct builder *b, const struct base_image *base,
+                                 json_t *out);
 void places_deinit(struct builder *b);
 
 /* remote.c. Both fill an empty directory. */
@@ -84,6 +96,14 @@ NODISCARD int step_take(struct step_run *s, struct stack *stack, bool is_uncache
 NODISCARD int step_run(struct step_run *s);
 NODISCARD int step_copy(struct step_run *s);
 bool file_is_archive(int fd); /* a tar, plain or compressed */
+
+/* inline_cache.c */
+bool inline_cache_is_in(const struct base_image *image);
+/* Puts the next layer on the stack, if an image has one for the key in the next of `steps`. */
+bool inline_cache_take(const struct builder *b, struct stack *stack);
+void inline_cache_drop(json_t *config);
+NODISCARD int inline_cache_add(json_t *config, const struct digest *chain_below /* or NULL */,
+                               const struct stack_step *step);
 
 /* export.c */
 NODISCARD int builder_export(struct builder *b, struct errmsg *f);

@@ -6,7 +6,9 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "base/text/cluster_registry.h"
 #include "base/text/parse.h"
+#include "base/text/reference.h"
 #include "base/time/time_text.h"
 #include "runtime/build/builder_impl.h"
 #include "runtime/build/layer_pack.h"
@@ -17,7 +19,8 @@ struct export
     struct builder *b;
     const struct stack *stack;
     json_t *image;
-    struct layer_blobs blobs; /* so far */
+    struct layer_blobs blobs;     /* so far */
+    struct digest diff_id, chain; /* of the last of them */
     struct errmsg *f;
 };
 
@@ -33,26 +36,44 @@ static int set_time(struct export *e, wall_ns time)
     return json_object_set_new(e->image, "created", json_string(text)) < 0 ? -ENOMEM : 0;
 }
 
-static int add_layer(struct export *e)
+static int pack_layer(struct export *e, struct cache_entry *entry)
 {
     struct runtime *rt = e->b->rt;
-    struct cache_entry *entry = e->stack->entries[e->blobs.count];
-    struct digest id = build_cache_diff_id(&rt->build_cache, entry);
     uint64_t size;
+    int rc;
 
-    if (id.text[0] == '\0' || blob_find(&rt->images.blobs, &id, &size) < 0) {
-        int rc = layer_pack(&rt->images.blobs, layer_root(&rt->images.layers, entry->number).text,
-                            &e->b->cancel, &id, e->f);
+    e->diff_id = build_cache_diff_id(&rt->build_cache, entry);
+    if (e->diff_id.text[0] != '\0' && blob_find(&rt->images.blobs, &e->diff_id, &size) == 0)
+        return 0;
+    rc = layer_pack(&rt->images.blobs, layer_root(&rt->images.layers, entry->number).text,
+                    &e->b->cancel, &e->diff_id, e->f);
+    if (rc == 0)
+        build_cache_set_diff_id(&rt->build_cache, entry, &e->diff_id);
+    return rc;
+}
 
-        if (rc < 0)
-            return rc;
-        build_cache_set_diff_id(&rt->build_cache, entry, &id);
-    }
-    e->blobs.items[e->blobs.count++] = id;
+/* A layer without an entry has come from an inline cache, and its blob may be compressed. */
+static int add_layer(struct export *e)
+{
+    const size_t at = e->blobs.count;
+    const struct digest *below = at == 0 ? NULL : &e->chain;
+    const struct base_image *lowest = e->stack->lowest;
+    struct cache_entry *entry = e->stack->entries[at];
+    int rc = entry != NULL
+                 ? pack_layer(e, entry)
+                 : digest_parse(slice_of_str(lowest->image.config.rootfs.diff_ids.items[at]),
+                                &e->diff_id);
+
+    if (rc == 0 && e->b->options.writes_inline_cache)
+        rc = inline_cache_add(e->image, below, &e->stack->steps[at]);
+    if (rc < 0)
+        return rc;
+    e->chain = digest_chain(below, &e->diff_id);
+    e->blobs.items[e->blobs.count++] = entry != NULL ? e->diff_id : lowest->blobs.items[at];
     if (json_array_append_new(json_object_get(json_object_get(e->image, "rootfs"), "diff_ids"),
-                              json_string(id.text)) < 0)
+                              json_string(e->diff_id.text)) < 0)
         return -ENOMEM;
-    return set_time(e, entry->record.created);
+    return set_time(e, e->stack->steps[at].made_at);
 }
 
 /* A classic build names what it has copied by the contents. Call it after add_layer(). */
@@ -62,7 +83,7 @@ static json_t *history_text(const struct export *e, const struct step *step)
         step->action.inputs.count == 0)
         return json_string(step->history);
     return json_sprintf("%.*s %s in %s", (int)strcspn(step->history, " "), step->history,
-                        e->blobs.items[e->blobs.count - 1].text, step->action.path);
+                        e->diff_id.text, step->action.path);
 }
 
 static int add_step(struct export *e, const struct stage *s, const struct step *step)
@@ -99,12 +120,34 @@ static void share_layers(const struct export *e)
 
     for (size_t i = 0; i < e->stack->count; i++) {
         if (e->stack->entries[i] == NULL) {
-            chain = e->stack->base->image.chains[i];
+            chain = e->stack->lowest->image.chains[i];
             continue;
         }
         chain = digest_chain(i == 0 ? NULL : &chain, &e->blobs.items[i]);
         layer_share(&e->b->rt->images.layers, e->stack->layers[i].number, &chain);
     }
+}
+
+static bool is_for_deploy(const struct builder *b)
+{
+    for (size_t i = 0; i < b->options.names.count; i++)
+        if (slice_equal(reference_registry(b->options.names.items[i]),
+                        slice_of_str(CLUSTER_REGISTRY)))
+            return true;
+    return false;
+}
+
+/* A prune spares what the next deploy builds on. The layers tell it only the base of the last stage. */
+static int note_inputs(struct export *e)
+{
+    const json_t *inherited = json_object_get(e->image, BUILD_INPUTS_MEMBER);
+    json_auto_t *ids = json_is_array(inherited) ? json_deep_copy(inherited) : json_array();
+
+    if (ids == NULL || places_list_images(e->b, e->stack->base, ids) < 0)
+        return -ENOMEM;
+    return json_array_size(ids) > 0 && json_object_set(e->image, BUILD_INPUTS_MEMBER, ids) < 0
+               ? -ENOMEM
+               : 0;
 }
 
 static int export_image(struct builder *b, const struct stack *stack, struct errmsg *f)
@@ -119,7 +162,12 @@ static int export_image(struct builder *b, const struct stack *stack, struct err
 
     if (stack->base != NULL)
         e.blobs = stack->base->blobs;
+    if (e.blobs.count > 0)
+        e.chain = stack->base->image.chains[e.blobs.count - 1];
+    inline_cache_drop(e.image); /* that of its base */
     rc = add_stage(&e, target);
+    if (rc == 0 && is_for_deploy(b))
+        rc = note_inputs(&e);
     if (rc == -ENOMEM || (b->config = json_dumps(e.image, JSON_COMPACT)) == NULL)
         return errmsg_system(f, -ENOMEM, "image config");
     if (rc == 0)

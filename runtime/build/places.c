@@ -16,6 +16,7 @@ struct place {
     struct base_image image;
     struct str_list paths; /* that the steps read */
     bool is_wanted_whole, is_here;
+    bool is_cache;      /* an image of `cache_images` */
     bool is_dockerfile; /* a download that is no archive */
 };
 
@@ -63,11 +64,9 @@ static int open_image(struct builder *b, const char *name, struct place *p, stru
 {
     struct image_store *store = &b->rt->images;
     struct image *image = &p->image.image;
-    int rc = b->ask(b, &(struct build_need){ .kind = BUILD_NEEDS_IMAGE, .name = name }, NULL, f);
+    int rc = image_resolve(store, name, image, f);
     uint64_t size;
 
-    if (rc == 0)
-        rc = image_resolve(store, name, image, f);
     if (rc == 0)
         rc = image_find_layers(store, image, f);
     if (rc == 0)
@@ -80,8 +79,15 @@ static int open_image(struct builder *b, const char *name, struct place *p, stru
         p->stack.layers[p->stack.count++] = image->layers[i];
         p->stack.identity = image->chains[i];
     }
-    p->stack.base = &p->image;
+    p->stack.base = p->stack.lowest = &p->image;
     return compose_read_config(store, image, &p->image.config, f);
+}
+
+static int fetch_image(struct builder *b, const char *name, struct place *p, struct errmsg *f)
+{
+    int rc = b->ask(b, &(struct build_need){ .kind = BUILD_NEEDS_IMAGE, .name = name }, NULL, f);
+
+    return rc < 0 ? rc : open_image(b, name, p, f);
 }
 
 static int find_image(void *builder, const char *name, UNUSED struct slice word, const json_t **out,
@@ -95,10 +101,48 @@ static int find_image(void *builder, const char *name, UNUSED struct slice word,
     p = find_or_add(builder, path_of(PLACE_IMAGE "%s", name).text);
     if (p == NULL)
         return errmsg_system(f, -ENOMEM, "build");
-    rc = p->is_here || strcmp(name, "scratch") == 0 ? 0 : open_image(builder, name, p, f);
+    rc = p->is_here || strcmp(name, "scratch") == 0 ? 0 : fetch_image(builder, name, p, f);
     p->is_here = true;
     *out = p->image.config;
     return rc;
+}
+
+int places_list_images(const struct builder *b, const struct base_image *base, json_t *out)
+{
+    for (const struct omap_node *n = omap_first(&b->places); n != NULL; n = omap_next(n)) {
+        const struct place *p = omap_value(n);
+
+        if (p->stack.base != NULL && p->stack.base != base && !p->is_cache &&
+            json_array_append_new(out, json_string(p->image.image.config_digest.text)) < 0)
+            return -ENOMEM;
+    }
+    return 0;
+}
+
+/* The build does without one that is missing, as the first build of a pipeline must. As in Docker, the
+ * classic builder pulls none. */
+static int open_cache_image(struct builder *b, const char *name, struct errmsg *f)
+{
+    struct place *p = find_or_add(b, path_of("cache:%.2000s", name).text);
+    struct errmsg failure = { "" };
+    int rc;
+
+    if (p == NULL || p->is_cache)
+        return p == NULL ? errmsg_system(f, -ENOMEM, "build") : 0;
+    p->is_cache = true;
+    rc = b->options.is_classic ? open_image(b, name, p, &failure)
+                               : fetch_image(b, name, p, &failure);
+    if (atomic_load(&b->cancel))
+        return ERR_CLOSED;
+    if (rc == 0 && inline_cache_is_in(&p->image))
+        b->cache_images[b->cache_image_count++] = &p->image;
+    else
+        builder_warn(b, path_of("--cache-from %.300s is not used: %s", name,
+                                rc == 0 ? "it has no inline cache that Shoal has written; build it "
+                                          "with --build-arg BUILDKIT_INLINE_CACHE=1"
+                                        : str_or(failure.text, err_text(rc)))
+                            .text);
+    return 0;
 }
 
 /* --- Files of text */
@@ -387,5 +431,9 @@ int places_plan(struct builder *b, struct errmsg *f)
         rc = recipe_plan(&request, &b->recipe, f);
     if (rc == 0)
         rc = each_input(b, note_path, f);
-    return rc < 0 ? rc : each_input(b, fetch_place, f);
+    if (rc == 0)
+        rc = each_input(b, fetch_place, f);
+    for (size_t i = 0; rc >= 0 && !o->no_cache && i < o->cache_images.count; i++)
+        rc = open_cache_image(b, o->cache_images.items[i], f);
+    return rc;
 }

@@ -77,7 +77,8 @@ static int read_source(struct step_run *s, size_t index, struct step_source *out
     return hash_source(s, index, &out->contents);
 }
 
-static int compute_key(struct step_run *s, struct digest *out)
+/* *out_portable is the key without the parent, if an inline cache needs it. */
+static int compute_key(struct step_run *s, struct digest *out, struct digest *out_portable)
 {
     const struct build_options *o = &s->b->options;
     const struct build_options observable = { .network = o->network,
@@ -100,6 +101,9 @@ static int compute_key(struct step_run *s, struct digest *out)
         rc = step_key(&(struct step_key_parts){ s->action, sources, buf_slice(&options),
                                                 s->parent->identity },
                       out, s->f);
+    if (rc == 0 && (o->writes_inline_cache || s->b->cache_image_count > 0))
+        rc = step_key(&(struct step_key_parts){ s->action, sources, buf_slice(&options), { "" } },
+                      out_portable, s->f);
     buf_deinit(&options);
     free(sources);
     return rc;
@@ -137,7 +141,12 @@ int step_take(struct step_run *s, struct stack *stack, bool is_uncached)
                           LAYER_COUNT_MAX);
     s->parent = stack;
     s->sources = calloc(s->action->inputs.count + 1, sizeof(*s->sources));
-    rc = s->sources == NULL ? -ENOMEM : compute_key(s, &request.key);
+    rc = s->sources == NULL ? -ENOMEM
+                            : compute_key(s, &request.key, &stack->steps[stack->count].key);
+    if (rc == 0 && !is_uncached && inline_cache_take(s->b, stack)) {
+        free(s->sources);
+        return 1;
+    }
     if (rc == 0)
         rc = builder_take(s->b, request, &s->result, s->f);
     /* builder_take() returns 1 for a new, empty entry. This function returns 1 for a cache hit. */
@@ -150,6 +159,7 @@ int step_take(struct step_run *s, struct stack *stack, bool is_uncached)
      * other files under the same key, and the later steps must then run again too. */
     stack->identity = digest_of(id_slice(&s->result->record.id));
     stack->entries[stack->count] = s->result;
+    stack->steps[stack->count].made_at = s->result->record.created;
     stack->layers[stack->count++].number = s->result->number;
     return rc;
 }

@@ -191,6 +191,26 @@ expect_success 'Total:\s+0B' client builder prune -f --filter until=1h
 expect_success 'Total:.*MB' client builder prune -f
 expect_success 'Total:\s+0B' client buildx du
 
+say "-- a pushed image is the cache of a node that has none"
+expect_exit 0 client login -u me -p word 127.0.0.1:5000
+steps 'RUN cat /proc/sys/kernel/random/uuid >/first' 'COPY word /' 'RUN cat /proc/sys/kernel/random/uuid >/last'
+cached=127.0.0.1:5000/cached:1
+forget() { docker rmi "$@" && client builder prune -f; }
+expect_exit 0 client build --push -t $cached --cache-to type=inline --cache-from $cached app
+first=$(IMAGE=$cached in_image cat /first) last=$(IMAGE=$cached in_image cat /last)
+id=$(docker image inspect -f '{{.Id}}' $cached)
+expect_exit 0 forget $cached
+expect_exit 0 build --cache-from $cached --build-arg BUILDKIT_INLINE_CACHE=1 app
+expect_prints "$id" docker image inspect -f '{{.Id}}' built:1
+echo four >app/word
+expect_exit 0 build --cache-from type=registry,ref=$cached app
+expect_prints "$first"$'\nfour' in_image cat /first /word
+expect_absent "$last" in_image cat /last
+expect_success 'built:1 is not used: it has no inline cache' build --cache-from built:1 app
+expect_success 'only images are supported' build --cache-from type=gha,url=http://127.0.0.1:1,token=t app
+expect_exit 0 build --no-cache --cache-from $cached app
+expect_absent "$first" in_image cat /first
+
 say "-- a step ends with its client, and with the daemon"
 steps "RUN sleep 9$$"
 sleeps() { [ "$(pgrep -fcx "sleep 9$$")" = "$1" ]; }

@@ -5,7 +5,7 @@ cd "$(dirname "$0")"
 . ../lib_cluster.sh
 . ../lib_image.sh
 
-need jq docker
+need jq docker python3
 APP=$WORK/app STATE=$WORK/1/state/runtime
 run() { d run --rm --network none "$@"; }
 build_text() { printf '%b\n' "$1" | d build "${@:2}" -; } # DOCKERFILE [OPTION..]
@@ -18,7 +18,7 @@ is_clean() {
 }
 cache_holds() { api 1 GET '/system/df?type=build-cache' | holds ".BuildCache | $1"; }
 start_endless_build() {
-    DOCKER_HOST="unix://$WORK/1/run/shoal.sock" docker build -t never - <<<$'FROM base:1\nRUN sleep 77777' >/dev/null 2>&1 &
+    DOCKER_HOST="unix://$WORK/1/run/shoal.sock" docker build -t never "$@" - <<<$'FROM base:1\nRUN sleep 77777' >/dev/null 2>&1 &
     CLIENT=$!
     within 60 runs_command 1 'sleep 77777' || fail "the build does not start"
 }
@@ -74,6 +74,24 @@ expect_match '^[0-9.]+\.1\s+node'
 expect_match '^page$'
 expect_match '^10.99.0.77\s+mirror'
 expect_match '^67108864$'
+
+say "-- a user's network"
+expect_exit 0 d network create tools
+expect_exit 0 d run -d --name helper --network tools --stop-signal KILL base:1 sleep 1000
+expect_error 'bad address' build_text 'FROM base:1\nRUN busybox ping -c 1 helper'
+expect_exit 0 build_text 'FROM base:1\nRUN busybox ping -c 1 helper' --network tools
+expect_error 'network absent not found' build_text 'FROM base:1\nRUN busybox ping -c 1 helper' --network absent
+expect_error 'name a network' build_text 'FROM base:1' --network container:helper
+expect_exit 0 d rm -f helper
+
+say "-- an image with an inline cache"
+random='FROM base:1\nRUN cat /proc/sys/kernel/random/uuid >/random'
+expect_exit 0 build_text "$random" -t inline --build-arg BUILDKIT_INLINE_CACHE=1
+expect_exit 0 d builder prune -f
+expect_success 'Using cache' build_text "$random" -t taken --cache-from absent --cache-from inline
+expect_match 'absent is not used'
+expect_prints "$(run inline cat /random)" run taken cat /random
+expect_absent 'Using cache' build_text "$random 2>&1" --cache-from inline
 
 limits='cat /proc/mounts; cd /sys/fs/cgroup; cat cpu.max cpu.weight cpu/cpu.cfs_quota_us cpu/cpu.cfs_period_us cpu/cpu.shares; true'
 expect_exit 0 build_text "FROM base:1\nRUN $limits" --cpu-quota 70000 --cpu-period 80000 --cpu-shares 2 --shm-size 3m
@@ -143,7 +161,8 @@ ln -s "$APP/Dockerfile" "$WORK/linked/Dockerfile"
 expect_error 'Dockerfile: not a file in the build context' shoal 1 image build "$WORK/linked"
 
 say "-- a cancelled build leaves nothing, and holds up no other"
-start_endless_build
+start_endless_build --network tools
+expect_error 'container of a build' d network rm tools
 expect_exit 0 shoal 1 image build --target base "$APP"
 expect_exit 0 api 1 POST /build/prune
 expect_exit 0 cache_holds 'map([.Description, .InUse]) == [["RUN sleep 77777", true]]'
@@ -151,6 +170,23 @@ expect_exit 0 build_text 'FROM base:1\nRUN ls'
 kill "$CLIENT"
 within 60 runs_no_command 1 'sleep 77777' || fail "the cancelled build continues"
 within 30 is_clean || fail "the builds have left something"
+expect_within 30 d network rm tools
+
+say "-- builds that are cancelled during a pull make room for others"
+host 1 python3 -c 'import socket, time; s = socket.create_server(("127.0.0.1", 5999), backlog=99); time.sleep(600)' </dev/null >/dev/null 2>&1 &
+disown
+expect_within 30 prints_match :5999 host 1 ss -ltn
+echo 'FROM 127.0.0.1:5999/silent' >"$WORK/Dockerfile"
+tar -C "$WORK" -cf "$WORK/silent.tar" Dockerfile
+CLIENTS=()
+for _ in $(seq 32); do
+    curl -s --unix-socket "$WORK/1/run/shoal.sock" --data-binary "@$WORK/silent.tar" http://shoal/build >/dev/null &
+    CLIENTS+=($!)
+done
+is_full() { [[ $(build_text 'FROM base:1' 2>&1) == *'32 builds are in progress'* ]]; }
+expect_within 10 is_full
+kill "${CLIENTS[@]}"
+expect_within 5 build_text 'FROM base:1'
 
 for signal in TERM KILL; do
     say "-- SIG$signal to the daemon stops the build"

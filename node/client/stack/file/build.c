@@ -90,11 +90,7 @@ static int read_hosts(struct stack_reader *r, const struct compose_value *v, con
 static int read_network(struct stack_reader *r, const struct compose_value *v, const char *path,
                         json_t *build)
 {
-    if (strcmp(v->text, "host") == 0 || strcmp(v->text, "none") == 0)
-        return read_text(r, v, path, build);
-    return strcmp(v->text, "default") == 0
-               ? 0
-               : compose_refuse(r->c, v, "must be host or none, or be left out");
+    return strcmp(v->text, "default") == 0 ? 0 : read_text(r, v, path, build);
 }
 
 /* The node refuses any but its own. */
@@ -150,7 +146,7 @@ static int read_key(struct stack_reader *r, const struct compose_value *v, json_
             return v->count == 0 && v->text[0] == '\0' ? 0
                                                        : rows[i].read(r, v, rows[i].path, build);
     if (strcmp(v->key, "cache_from") == 0) {
-        compose_warn(r->c, v, "ignored: a node uses only the cache of its own builds");
+        compose_warn(r->c, v, "ignored: a deploy uses only the cache of the node");
         return 0;
     }
     (void)snprintf(word, sizeof(word), " %s ", v->key);

@@ -8,6 +8,8 @@
 #include "base/text/reference.h"
 #include "node/worker/local/local_guest.h"
 
+#define UNUSED_CACHE "a --cache-from is not used: only images are supported, and at most 64 of them"
+
 void build_job_fail(struct build_job *j, int err)
 {
     j->phase = JOB_ENDED;
@@ -209,8 +211,8 @@ static int run_when_connected(struct build_job *j)
         (j->archive_fd = tunnels_add_upload(&j->tunnels, j->order.upload)) < 0)
         return errmsg_system(&j->why, j->archive_fd, "the context from standard input");
     if (j->order.names_cache)
-        progress_warn(&j->progress, slice_of_str("--cache-from and --cache-to are not supported: "
-                                                 "this build uses only the cache of this node"));
+        on_event(j,
+                 &(struct build_event){ .kind = BUILD_WARNS, .text = slice_of_str(UNUSED_CACHE) });
     j->phase = JOB_RUNNING;
     j->is_held = false;
     j->actor->api->actors->build_count++;

@@ -256,11 +256,15 @@ int order_set_output(struct order *o, const char *type, struct errmsg *why)
     return 0;
 }
 
-/* The spellings of Go's ParseBool(). BuildKit also takes an option without a value for true. */
+bool order_says_true(const char *value)
+{
+    return is(value, "1") || strcasecmp(value, "t") == 0 || strcasecmp(value, "true") == 0;
+}
+
+/* BuildKit also takes an option without a value for true. */
 static bool is_true(const char *value)
 {
-    return value[0] == '\0' || is(value, "1") || strcasecmp(value, "t") == 0 ||
-           strcasecmp(value, "true") == 0;
+    return value[0] == '\0' || order_says_true(value);
 }
 
 /* Whether an option asks for what the output is anyway. */
@@ -286,6 +290,38 @@ int order_set_output_option(struct order *o, const char *key, const char *value,
     return explain(why, rc, "--output", key, value);
 }
 
+int order_add_cache_image(struct order *o, const char *image)
+{
+    if (o->options.cache_images.count < BUILD_CACHE_IMAGES_MAX && !str_is_empty(image))
+        return str_list_append(&o->options.cache_images, image);
+    o->names_cache = true;
+    return 0;
+}
+
+/* "": it is no image. */
+static const char *image_of_cache(const Bk__Output *cache)
+{
+    for (size_t i = 0; is(cache->type, "registry") && i < cache->n_options; i++)
+        if (is(cache->options[i]->key, "ref"))
+            return cache->options[i]->value;
+    return "";
+}
+
+/* `caches` may be NULL. */
+static int read_caches(struct order *o, const Bk__Caches *caches, struct errmsg *why)
+{
+    int rc = 0;
+
+    for (size_t i = 0; caches != NULL && i < caches->n_exports; i++) {
+        if (!is(caches->exports[i]->type, "inline"))
+            return refuse(why, "--cache-to type=", caches->exports[i]->type);
+        o->options.writes_inline_cache = true;
+    }
+    for (size_t i = 0; rc == 0 && caches != NULL && i < caches->n_imports; i++)
+        rc = order_add_cache_image(o, image_of_cache(caches->imports[i]));
+    return rc;
+}
+
 static int read_solve(struct order *o, const Bk__Solve *s, struct errmsg *why)
 {
     int rc = order_set_output(o, s->n_outputs > 0 ? s->outputs[0]->type : s->output, why);
@@ -301,10 +337,8 @@ static int read_solve(struct order *o, const Bk__Solve *s, struct errmsg *why)
             return refuse(why, "--allow ", s->entitlements[i]);
     o->options.allows_host_network = s->n_entitlements > 0;
     o->may_have_policy = s->policy_session[0] != '\0';
-    o->names_cache = s->caches != NULL && s->caches->n_exports + s->caches->n_imports > 0;
-    for (size_t i = 0; s->caches != NULL && i < s->caches->n_exports; i++)
-        if (!is(s->caches->exports[i]->type, "inline"))
-            return refuse(why, "--cache-to type=", s->caches->exports[i]->type);
+    if (rc == 0)
+        rc = read_caches(o, s->caches, why);
     for (size_t i = 0; rc == 0 && i < count; i++) {
         if (is(options[i]->key, "push")) /* as in BuildKit, the other outputs ignore it */
             o->pushes = o->options.output == BUILD_TO_IMAGE && is_true(options[i]->value);

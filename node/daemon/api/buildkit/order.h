@@ -20,7 +20,7 @@ struct order { /* begins zeroed */
     bool pulls;           /* also the images that are here */
     bool pushes;          /* the image, under each of its names */
     bool may_have_policy; /* only the session can tell */
-    bool names_cache;     /* another than this node's; it gets a warning */
+    bool names_cache;     /* one that cannot be used; it gets a warning */
 };
 
 /*   ERR_UNSUPPORTED, ERR_INVALID, ERR_TOO_LARGE, -ENOMEM */
@@ -29,7 +29,10 @@ NODISCARD int order_read(struct order *o, const Bk__Solve *solve, const Bk__Brid
 NODISCARD int order_set_output(struct order *o, const char *type, struct errmsg *why);
 NODISCARD int order_set_output_option(struct order *o, const char *key, const char *value,
                                       struct errmsg *why);
+/* The images after the first BUILD_CACHE_IMAGES_MAX only get a warning.  -ENOMEM */
+NODISCARD int order_add_cache_image(struct order *o, const char *image);
 NODISCARD int order_use_directories(struct order *o); /* the client's, for context and Dockerfile */
+bool order_says_true(const char *value);              /* by the spellings of Go's ParseBool() */
 void order_deinit(struct order *o);
 
 /* The filters of `buildx prune` and `buildx du`, into the `id` and `type` of *out. */

@@ -86,7 +86,6 @@ static int read_json(struct request *r, struct order *o)
     json_auto_t *ulimits = json_of(r, "ulimits"), *caches = json_of(r, "cachefrom");
     int rc;
 
-    o->names_cache = !o->options.is_classic && json_array_size(caches) > 0;
     if ((rc = read_map(args, &o->options.args)) == ERR_INVALID)
         return errmsg_set(&r->err, rc, "buildargs: must be a JSON object of strings");
     if (rc == 0 && (rc = read_map(labels, &o->options.labels)) == ERR_INVALID)
@@ -94,7 +93,7 @@ static int read_json(struct request *r, struct order *o)
     if (rc == 0 && (rc = read_ulimits(ulimits, &o->options.ulimits)) == ERR_INVALID)
         return errmsg_set(&r->err, rc,
                           "ulimits: must be a JSON array of objects with Name, Soft and Hard");
-    return rc;
+    return rc < 0 ? rc : read_caches(r, caches, o);
 }
 
 static int read_output(struct request *r, struct order *o)

@@ -11,9 +11,13 @@ DAEMON_OPTIONS=(--image-min-age 1s)
 cluster_up 3
 cluster_join 2
 shell_tar | shoal 1 image import - localhost/base:1 >/dev/null
+for name in tools unused; do
+    echo $name >"$WORK/name"
+    tar -C "$WORK" -c name | shoal 1 image import - localhost/$name:1 >/dev/null
+done
 mkdir "$WORK/app"
 cd "$WORK/app"
-printf 'FROM localhost/base:1\nCOPY release /release\n' >Dockerfile
+printf 'FROM localhost/tools:1 AS tools\nFROM localhost/base:1\nRUN --mount=from=tools,target=/tools true\nCOPY release /release\n' >Dockerfile
 cat >compose.yaml <<'END'
 services:
   web:
@@ -61,12 +65,23 @@ daemon_start 2
 say "-- with one, what nothing needs goes, with its steps in the build cache"
 expect_within 60 prints_match '^2$' images 1
 expect_within 60 prints_match '^1$' images 3
-expect_within 20 has_steps 2
+expect_within 20 has_steps 3
 
-say "-- a prune spares the base of an image that a service needs"
+say "-- a prune spares the bases of all stages of an image that a service needs"
 expect_exit 0 shoal 1 image prune --all
+expect_error . shoal 1 image inspect localhost/unused:1
+expect_exit 0 shoal 1 image inspect localhost/tools:1
 expect_exit 0 shoal 1 image inspect localhost/base:1
 expect_exit 0 shoal 1 service rm last
 expect_exit 0 shoal 1 image prune --all
-expect_error . shoal 1 image inspect localhost/base:1
+for name in base tools; do expect_error . shoal 1 image inspect localhost/$name:1; done
+
+say "-- a build on an attachable network of the cluster"
+expect_exit 0 docker_on 1 network create -d overlay --attachable shared
+shell_tar | shoal 1 image import - localhost/base:1 >/dev/null
+expect_exit 0 shoal 1 service create --name peer --network shared --constraint node.hostname==h3 --endpoint-mode dnsrr \
+    --stop-signal KILL localhost/base:1 sleep 1000
+printf 'FROM localhost/base:1\nRUN busybox ping -c 1 -w 20 peer\n' >Dockerfile
+expect_exit 0 shoal 1 image build --network shared .
+expect_error 'not manually attachable' shoal 1 image build --network ingress .
 say "ok"

@@ -12,6 +12,7 @@
 #include "node/daemon/api/json/image.h"
 #include "node/daemon/api/json/list.h"
 #include "node/worker/peer/service_images.h"
+#include "runtime/build.h"
 
 struct pruning {
     struct filters filters;
@@ -20,6 +21,7 @@ struct pruning {
     struct service_images services;
     bool are_services_unknown;
     json_t *built_layers; /* for each built image of a service, the array of its layers */
+    json_t *built_inputs; /* as keys, the IDs of the images that their other stages have used */
 
     struct str_list chosen; /* ids of images; spare names of those that containers use */
     json_t *lines;          /* of the answer, by what is chosen */
@@ -110,6 +112,16 @@ static json_t *layers_of(const struct image_info *image)
     return json_incref(json_object_get(json_object_get(config, "rootfs"), "diff_ids"));
 }
 
+static void note_built_inputs(struct pruning *p, const struct image_info *image)
+{
+    json_auto_t *config = json_loads(image->config, 0, NULL);
+
+    EACH_ITEM (id, json_object_get(config, BUILD_INPUTS_MEMBER))
+        if (json_is_string(id.value) &&
+            json_object_set_new(p->built_inputs, json_string_value(id.value), json_true()) < 0)
+            p->err = -ENOMEM;
+}
+
 static void note_built_layers(void *owner, const struct image_info *image)
 {
     struct pruning *p = ((struct request *)owner)->state;
@@ -119,6 +131,8 @@ static void note_built_layers(void *owner, const struct image_info *image)
 
     if (layers != NULL && json_array_append(p->built_layers, layers) < 0)
         p->err = -ENOMEM;
+    if (layers != NULL)
+        note_built_inputs(p, image);
 }
 
 static bool begins_with(const json_t *layers, const json_t *lowest)
@@ -137,6 +151,8 @@ static bool is_base_of_service(const struct pruning *p, const struct image_info 
     if (image->origin == IMAGE_FROM_REGISTRY || image_has_built_name(image) ||
         (image->names[0] == NULL && image->repo_digests[0] == NULL))
         return false;
+    if (json_object_get(p->built_inputs, image->id) != NULL)
+        return true;
     layers = layers_of(image);
     EACH_ITEM (built, p->built_layers)
         if (begins_with(built.value, layers))
@@ -179,6 +195,7 @@ static void on_pruned(void *owner, int err, const char *message, uint64_t freed_
     str_list_clear(&p->chosen);
     json_decref(p->lines);
     json_decref(p->built_layers);
+    json_decref(p->built_inputs);
     fields_deinit(&service_images_type, &p->services);
     filters_deinit(&p->filters);
     reply_result_json(r, err < 0 ? err : p->err, message, MHD_HTTP_OK,
@@ -238,6 +255,7 @@ void handle_image_prune(struct request *r)
     p->takes_named = filters_has(&p->filters, "dangling") && !filters_flag(&p->filters, "dangling");
     p->lines = json_object();
     p->built_layers = json_array();
+    p->built_inputs = json_object();
     p->deleted = json_array();
     request_hold(r);
     if (b->service_images != NULL)

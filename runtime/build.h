@@ -16,7 +16,7 @@
 #define BUILD_CACHE_IMAGES_MAX 64
 
 /* In the config of an image that a deploy has built: the IDs of the images that its other stages have used. */
-#define BUILD_INPUTS_MEMBER "shoal.build.inputs.v1"
+#define BUILD_INPUTS_MEMBER "shoal_build_inputs"
 
 #define BUILD_OUTPUT_LIST(E)                                               \
     E(BUILD_TO_IMAGE, 0, "image")                                          \

@@ -11,7 +11,7 @@
 #include "base/time/time_text.h"
 #include "runtime/build/builder_impl.h"
 
-#define MEMBER "shoal.build.cache.v1"
+#define MEMBER "shoal_build_cache"
 
 static struct digest key_of(const struct digest *chain_below, const struct digest *step)
 {

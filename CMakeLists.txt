@@ -375,7 +375,7 @@ shoal_library(node_api_buildkit DIR node/daemon/api/buildkit
   LIBS buildkit_messages PkgConfig::NGHTTP2)
 shoal_library(node_api_containers DIR node/daemon/api/containers
   USES base base_sys runtime_spec runtime runtime_volume node_object node_control_plan node_local node_api_json
-       node_api_http node_api_images node_peer)
+       node_api_http node_api_images node_peer node_remote node_control_tasks node_control_volumes)
 shoal_library(node_api_cluster DIR node/daemon/api/cluster
   USES base base_sys overlaynet_address node_object node_control_allocate node_control_tasks node_control_explain
        node_control_plan node_control_admit node_store node_identity node_oidc node_backup node_link node_local node_api_json
@@ -432,7 +432,7 @@ shoal_library(node_host DIR node/worker/host USES base base_sys overlaynet_addre
 shoal_library(node_floating DIR node/worker/floating USES base base_sys overlaynet_wire overlaynet_kernel node_object node_host
   LIBS PkgConfig::UV PURE_FILES holding.c hook_schedule.c)
 shoal_library(node_peer DIR node/worker/peer
-  USES base base_sys runtime node_object node_report node_link node_agent LIBS PkgConfig::UV
+  USES base base_sys runtime runtime_host node_object node_report node_link node_agent LIBS PkgConfig::UV
   PURE_FILES image_fallback.c image_relay.c image_search.c)
 shoal_library(node_mirror_protocol DIR node/worker/mirror/protocol PURE USES base node_object)
 shoal_library(node_mirror DIR node/worker/mirror USES base base_sys node_object node_mirror_protocol)

@@ -5,7 +5,10 @@
  * node they run on) or by the runtime for a container of this host. When the client is slow all
  * sources are held. The stream ends with the last source, except when a
  * service or stack is followed: then it waits for the next tasks. If a log is missing or cut, a line says so and the
- * stream ends as tell_failure() describes. A service may have thousands of ended tasks: their logs wait in a queue. */
+ * stream ends as tell_failure() describes. A service may have thousands of ended tasks: their logs wait in a queue.
+ *
+ * While a service or stack is followed, a source that fails is lost, and is opened again each second for as long as
+ * its task and node exist. It continues after the last line that it has sent. */
 #include "node/daemon/api/containers/logs.h"
 
 #include <stdio.h>
@@ -21,6 +24,7 @@
 #include "node/daemon/api/http/upgraded.h"
 #include "node/shared/object/sidecar.h"
 #include "node/shared/object/stack.h"
+#include "node/shared/remote/log_position.h"
 #include "runtime/log_lines.h"
 
 #define READS_AT_ONCE 128 /* logs that are read to their end; followed ones never wait */
@@ -41,14 +45,20 @@ struct source {
     bool is_optional; /* one of several containers: it is removed if it never starts */
     bool mid_line[STREAM_STDERR + 1]; /* the last record of the stream was only a piece */
     struct log_lines lines;           /* of a task */
+    struct log_position positions[STREAM_STDERR + 1];
+    bool starts_at_positions; /* and not where the request says */
+    bool is_reported;         /* it has failed, and has sent no line since */
+    struct id of_task;
 };
 
 struct log_request {
     struct logs_options options;
-    bool timestamps, details, framed;
+    bool timestamps, details, framed, marks;
+    wall_ns floor;       /* log_position.h */
+    bool has_begun;      /* tasks that are opened from now on have started after the request */
     bool closing;        /* the client has disconnected */
     struct list sources; /* open */
-    struct list waiting;
+    struct list waiting, lost;
     size_t count, read_count; /* of `sources`; those that are not followed */
     int outcome;
     struct id service; /* none: not of a service */
@@ -94,12 +104,35 @@ static void send_text(struct source *s, enum stream_source stream, wall_ns time,
     (void)stream_write(s->r, slice_of(head, head_len), text); /* false: cut off */
 }
 
+static void send_mark(struct request *r, const struct log_mark *mark)
+{
+    uint8_t frame[8] = { LOG_MARK_STREAM };
+    char text[LOG_MARK_LEN_MAX];
+
+    if (!((const struct log_request *)r->state)->marks)
+        return;
+    frame[7] = (uint8_t)log_mark_format(mark, text);
+    (void)stream_write(r, slice_of(frame, sizeof(frame)), slice_of_str(text)); /* false: cut off */
+}
+
+/* False: it was sent before the source was lost. */
+static bool pass_position(struct source *s, enum stream_source stream, wall_ns time)
+{
+    if (!log_position_advance(&s->positions[stream], time))
+        return false;
+    s->is_reported = false;
+    return true;
+}
+
 /* Docker's client expects the details of the task at the start of each frame and prints its name there. */
 static void on_line(void *owner, enum stream_source stream, wall_ns time, struct slice text)
 {
     struct source *s = owner;
     const struct log_request *l = s->r->state;
 
+    if (!pass_position(s, stream, time))
+        return;
+    send_mark(s->r, &(struct log_mark){ time, s->task });
     send_text(s, stream, time, text, /*line_start=*/true);
     if (l->stack != NULL && (text.len == 0 || text.ptr[text.len - 1] != '\n'))
         send_text(s, stream, time, slice_of_str("\n"), /*line_start=*/false);
@@ -115,7 +148,7 @@ static void on_record(void *owner, enum stream_source stream, wall_ns time, stru
         return;
     if (l->framed && !id_is_none(&s->task)) {
         log_lines_add(&s->lines, stream, time, text, partial);
-    } else {
+    } else if (pass_position(s, stream, time)) {
         send_text(s, stream, time, text, !s->mid_line[stream]);
         s->mid_line[stream] = partial;
     }
@@ -123,9 +156,14 @@ static void on_record(void *owner, enum stream_source stream, wall_ns time, stru
 
 /* --- Sources -------------------------------------------------------------------------------- */
 
+static bool is_endless(const struct log_request *l)
+{
+    return l->options.follow && (l->stack != NULL || !id_is_none(&l->service));
+}
+
 static bool is_done(const struct log_request *l)
 {
-    return l->count == 0 && !(l->options.follow && (l->stack != NULL || !id_is_none(&l->service)));
+    return l->count == 0 && !is_endless(l);
 }
 
 /* The last frame makes Docker's clients fail. The log of a terminal has no frames, so Docker's command
@@ -179,19 +217,39 @@ static void report_failure(struct source *s, int err, const char *why)
                            err == ERR_UNAVAILABLE ? "the node cannot be reached" : cause);
 
     ((struct log_request *)s->r->state)->outcome = err;
+    if (s->is_reported)
+        return;
+    s->is_reported = true;
     memset(s->mid_line, 0, sizeof(s->mid_line));
-    on_record(s, STREAM_STDERR, clock_wall(), slice_of(text, MIN((size_t)n, sizeof(text) - 1)),
-              /*partial=*/false);
+    send_mark(s->r, &(struct log_mark){ 0 });
+    send_text(s, STREAM_STDERR, clock_wall(), slice_of(text, MIN((size_t)n, sizeof(text) - 1)),
+              /*line_start=*/true);
 }
 
-static void drop_source(struct source *s)
+static void start_at_positions(struct source *s)
+{
+    s->starts_at_positions = true;
+    log_position_rewind(&s->positions[STREAM_STDOUT]);
+    log_position_rewind(&s->positions[STREAM_STDERR]);
+}
+
+/* `err` is the reason why the source has ended. */
+static void drop_source(struct source *s, int err)
 {
     struct request *r = s->r;
     struct log_request *l = r->state;
 
     l->count--;
     l->read_count -= !s->is_followed;
-    free_source(s);
+    if (err < 0 && is_endless(l) && !l->closing) {
+        log_lines_deinit(&s->lines); /* an unfinished line will be read again */
+        log_lines_init(&s->lines, on_line, s);
+        start_at_positions(s);
+        list_remove(&s->link);
+        list_push_back(&l->lost, &s->link);
+    } else {
+        free_source(s);
+    }
     request_release(r);
 }
 
@@ -204,12 +262,14 @@ static void on_end(void *owner, int err, const char *why)
     struct log_request *l = r->state;
 
     s->handle = NULL;
-    if (!l->closing)
-        log_lines_finish(&s->lines);
-    if (err < 0 && !l->closing && !(err == ERR_NOT_FOUND && s->is_optional))
-        report_failure(s, err, why);
+    if (err == ERR_NOT_FOUND && s->is_optional)
+        err = 0;
     request_hold(r);
-    drop_source(s);
+    if (!l->closing && (err == 0 || !is_endless(l)))
+        log_lines_finish(&s->lines);
+    if (err < 0 && !l->closing)
+        report_failure(s, err, why);
+    drop_source(s, err);
     open_waiting(r);
     if (is_done(l))
         finish(r);
@@ -226,6 +286,7 @@ static struct source *new_source(struct request *r)
         return NULL;
     }
     s->r = r;
+    s->positions[STREAM_STDOUT] = s->positions[STREAM_STDERR] = log_position_at(l->floor);
     log_lines_init(&s->lines, on_line, s);
     list_push_back(&l->waiting, &s->link);
     return s;
@@ -251,13 +312,18 @@ static void open_source(struct source *s)
 
     count_as_open(s);
     options.follow = s->is_followed;
+    if (s->starts_at_positions) {
+        /* A position may lie inside a line, whose start is older. So all is read again from the floor. */
+        options.since = s->positions[STREAM_STDOUT].floor;
+        options.tail = LOGS_TAIL_ALL;
+    }
     s->ops = b->logs_ops;
     s->handle = b->logs_open(
         b->ctx, &where, &options,
         &(struct task_log_callbacks){ .owner = s, .on_record = on_record, .on_end = on_end });
     if (s->handle == NULL) {
         report_failure(s, ERR_UNAVAILABLE, NULL);
-        drop_source(s);
+        drop_source(s, ERR_UNAVAILABLE);
     } else if (r->stream.out.is_held) {
         s->ops->hold(s->handle, /*is_held=*/true);
     }
@@ -302,9 +368,9 @@ static void describe_container(const struct request *r, const struct container_i
                                                    .tag = &tag });
 }
 
-static bool is_open(const struct log_request *l, const struct id *container)
+static bool has_source(const struct list *sources, const struct id *container)
 {
-    LIST_EACH (it, &l->sources) {
+    LIST_EACH (it, sources) {
         if (id_equal(&CONTAINER_OF(it, struct source, link)->task, container))
             return true;
     }
@@ -333,12 +399,17 @@ static void open_container(struct request *r, const struct task *t,
     const struct sidecar *sidecar = sidecars_get(sidecars, number);
     const struct id container = task_container_id(&t->id, number);
     struct log_request *l = r->state;
-    struct source *s = is_open(l, &container) ? NULL : new_source(r);
+    struct source *s = has_source(&l->sources, &container) || has_source(&l->lost, &container)
+                           ? NULL
+                           : new_source(r);
 
     if (s == NULL)
         return;
     s->task = container;
+    s->of_task = t->id;
     s->node = t->node_id;
+    /* A tail would cut off the first lines of a task that has started since the request. */
+    s->starts_at_positions = l->has_begun && l->options.tail != LOGS_TAIL_ALL;
     s->is_followed = l->options.follow && !task_state_is_terminal(t->status.state);
     s->is_optional = sidecars->count > 0;
     if (l->stack != NULL)
@@ -382,12 +453,38 @@ static void hold(struct request *r, bool is_held)
     }
 }
 
+static void open_lost(struct request *r)
+{
+    const struct store *store = request_store(r);
+    struct log_request *l = r->state;
+    struct list lost, *link;
+
+    if (store == NULL || l->closing)
+        return;
+    list_init(&lost);
+    list_splice_back(&lost, &l->lost);
+    request_hold(r); /* sources may end at once */
+    while ((link = list_pop_front(&lost)) != NULL) {
+        struct source *s = CONTAINER_OF(link, struct source, link);
+
+        list_push_back(&l->lost, link);
+        if (l->closing || store_task(store, &s->of_task) == NULL ||
+            store_node(store, &s->node) == NULL)
+            free_source(s);
+        else if (s->is_followed || l->read_count < READS_AT_ONCE)
+            open_source(s);
+    }
+    request_release(r);
+}
+
 static void let_go(struct request *r)
 {
     struct log_request *l = r->state;
 
     l->closing = true;
     LIST_EACH_SAFE (it, &l->waiting)
+        free_source(CONTAINER_OF(it, struct source, link));
+    LIST_EACH_SAFE (it, &l->lost)
         free_source(CONTAINER_OF(it, struct source, link));
     request_hold(r); /* the last source may end at once */
     LIST_EACH_SAFE (it, &l->sources) {
@@ -418,6 +515,7 @@ static struct log_request *begin(struct request *r, bool tty)
         return NULL;
     list_init(&l->sources);
     list_init(&l->waiting);
+    list_init(&l->lost);
     l->options.out = request_flag(r, "stdout");
     l->options.err = request_flag(r, "stderr");
     l->options.follow = request_flag(r, "follow");
@@ -437,12 +535,27 @@ static struct log_request *begin(struct request *r, bool tty)
                      "seconds, a time such as 2026-11-23T10:00:00Z, or an age such as 10m");
         return NULL;
     }
+    l->floor = MAX(l->options.since, l->options.tail == LOGS_TAIL_ALL ? 0 : clock_wall());
+    r->stream.on_sweep = open_lost;
     r->stream.on_hold = hold;
     r->stream.on_gone = let_go;
     r->stream.tell_failure = tell_failure;
     if (!stream_open(r, tty || r->minor < 42 ? "application/vnd.docker.raw-stream"
                                              : "application/vnd.docker.multiplexed-stream"))
         return NULL;
+    return l;
+}
+
+/* The same for a service or stack, whose client may ask for marks. */
+static struct log_request *begin_with_marks(struct request *r, bool tty)
+{
+    const bool marks = request_flag(r, "marks");
+    struct log_request *l = begin(r, tty && !marks);
+
+    if (l != NULL) {
+        l->marks = marks;
+        send_mark(r, &(struct log_mark){ .time = l->floor });
+    }
     return l;
 }
 
@@ -481,7 +594,7 @@ static void open_service(struct request *r, const struct service *s)
 void handle_service_logs(struct request *r)
 {
     const struct service *s = object_service(request_object(r, OBJECT_SERVICE));
-    struct log_request *l = s != NULL ? begin(r, is_tty(&s->spec.task)) : NULL;
+    struct log_request *l = s != NULL ? begin_with_marks(r, is_tty(&s->spec.task)) : NULL;
 
     if (l == NULL)
         return;
@@ -513,7 +626,7 @@ static bool find_stack(struct request *r)
 
 void handle_stack_logs(struct request *r)
 {
-    struct log_request *l = find_stack(r) ? begin(r, /*tty=*/false) : NULL;
+    struct log_request *l = find_stack(r) ? begin_with_marks(r, /*tty=*/false) : NULL;
     struct store_iter it;
 
     if (l == NULL)
@@ -562,6 +675,7 @@ void logs_on_task(struct api *api, const struct task *task)
         if (r->stream.on_gone != let_go || !r->stream.open || r->stream.ended ||
             !l->options.follow || request_store(r) == NULL || is_lost(request_store(r), task))
             continue;
+        l->has_begun = true;
         if ((!id_is_none(&l->service) && id_equal(&l->service, &task->service_id)) ||
             is_of_stack(store_service(request_store(r), &task->service_id), l->stack))
             open_task(r, task);
@@ -593,7 +707,7 @@ void handle_container_logs(struct request *r)
         s->handle = runtime_logs_open(rt, info->spec->id, &l->options, on_record, on_end, s);
     }
     if (s != NULL && s->handle == NULL)
-        drop_source(s);
+        drop_source(s, -ENOMEM);
     if (l->count == 0)
         stream_fail(r, -ENOMEM, NULL);
 }

@@ -217,6 +217,8 @@ static void on_sweep(uv_timer_t *timer)
         p.fd = info != NULL ? info->connect_fd : -1;
         if (poll(&p, 1, 0) == 1 && (p.revents & (POLLRDHUP | POLLHUP | POLLERR)) != 0)
             stream_end(r, ERR_CLOSED);
+        else if (r->stream.on_sweep != NULL && !r->stream.ended)
+            r->stream.on_sweep(r);
     }
     upgraded_sweep(api);
 }

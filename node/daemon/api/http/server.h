@@ -83,7 +83,8 @@ struct stream {
     size_t room_len;
     void *source;                                     /* of the handler that made the stream */
     void (*on_hold)(struct request *r, bool is_held); /* as pump_ops.hold */
-    void (*on_gone)(struct request *r); /* the client has disconnected: release the source */
+    void (*on_gone)(struct request *r);  /* the client has disconnected: release the source */
+    void (*on_sweep)(struct request *r); /* once a second while it is idle; may be NULL */
     /* Writes the last bytes of an answer that cannot be completed. False, or NULL: this client would
      * take the answer for a whole one, so the connection is broken. */
     bool (*tell_failure)(struct request *r, const char *why);

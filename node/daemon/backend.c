@@ -176,6 +176,15 @@ static int task_files(void *ctx, const struct id *node, const struct id *contain
     return links == NULL ? ERR_UNAVAILABLE : task_files_call(links, node, container, call);
 }
 
+static int ask_volume(void *ctx, const struct id *node, const struct volume_question *question,
+                      peer_answered done, void *owner)
+{
+    struct links *links = member_links(ctx);
+
+    return links == NULL ? ERR_UNAVAILABLE
+                         : peer_ask(links, node, PEER_VOLUME, question, done, owner, NULL);
+}
+
 static void fetch_image(void *ctx, const char *reference, const struct registry_auth *auth,
                         runtime_progress on_progress, api_done done, void *owner)
 {
@@ -216,6 +225,7 @@ void backend_init(struct api_backend *out, struct member *m)
                                  .exec_open = exec_open,
                                  .exec_ops = &task_exec_ops,
                                  .task_files = task_files,
+                                 .ask_volume = ask_volume,
                                  .fetch_image = fetch_image,
                                  .share_image = member_share_image,
                                  .service_images = member_find_service_images,

@@ -9,10 +9,11 @@
 #include <unistd.h>
 
 #include "base/check.h"
+#include "base/sys/socket.h"
 #include "base/sys/tcp_diag.h"
 
 /* A socket stays in the namespace where it was opened. */
-static int open_socket_in(int netns)
+static int open_socket_in(int netns, int family)
 {
     int home = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC), fd;
 
@@ -20,14 +21,15 @@ static int open_socket_in(int netns)
         return -errno;
     fd = setns(netns, CLONE_NEWNET) < 0 ? -errno : 0;
     if (fd == 0) {
-        fd = tcp_diag_open();
+        fd = family == AF_NETLINK ? tcp_diag_open()
+                                  : socket_open(family, SOCK_STREAM | SOCK_NONBLOCK);
         CHECK(setns(home, CLONE_NEWNET) == 0);
     }
     (void)close(home);
     return fd;
 }
 
-static int open_socket_of(pid_t pid)
+int tcp_sockets_open(pid_t pid, int family)
 {
     char path[64];
     int netns, fd;
@@ -36,7 +38,7 @@ static int open_socket_of(pid_t pid)
     netns = open(path, O_RDONLY | O_CLOEXEC);
     if (netns < 0)
         return -errno;
-    fd = open_socket_in(netns);
+    fd = open_socket_in(netns, family);
     (void)close(netns);
     return fd;
 }
@@ -58,7 +60,7 @@ static int on_socket(void *ctx, const struct inet_diag_msg *m)
 int tcp_sockets_read(pid_t pid, enum tcp_sockets_scope scope, struct tcp_sockets *out)
 {
     uint32_t states = 1u << TCP_LISTEN | (scope == TCP_SOCKETS_HANDSHAKES ? 1u << TCP_SYN_RECV : 0);
-    int fd = open_socket_of(pid), rc;
+    int fd = tcp_sockets_open(pid, AF_NETLINK), rc;
 
     *out = (struct tcp_sockets){ .has_backlog = false };
     if (fd < 0)

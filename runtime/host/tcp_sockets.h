@@ -1,4 +1,4 @@
-/* runtime/host/tcp_sockets.h - Lists the listening TCP sockets of a process's network namespace.
+/* runtime/host/tcp_sockets.h - Lists the listening TCP sockets of a process's network namespace, and opens new ones there.
  *
  * From sock_diag(7). Reading /proc/net/tcp would walk the connections of the whole host twice. */
 #ifndef RUNTIME_HOST_TCP_SOCKETS_H
@@ -25,6 +25,9 @@ struct tcp_sockets {
  *   -ENOENT (no such process), ERR_UNSUPPORTED (a kernel without CONFIG_INET_DIAG), errors of setns(2)
  *   and socket(2) */
 NODISCARD int tcp_sockets_read(pid_t pid, enum tcp_sockets_scope scope, struct tcp_sockets *out);
+
+/* Returns a non-blocking TCP socket in that namespace; with AF_NETLINK, one for sock_diag(7). Errors as above. */
+NODISCARD int tcp_sockets_open(pid_t pid, int family);
 
 bool tcp_sockets_has_port(const struct tcp_sockets *s, uint16_t port);
 

@@ -13,6 +13,7 @@
 #include "node/worker/host/memory.h"
 #include "node/worker/host/priority.h"
 #include "node/worker/peer/grants.h"
+#include "node/worker/peer/one_off_process.h"
 #include "node/worker/peer/requests.h"
 
 enum { PROCESSORS = 4 };
@@ -81,6 +82,12 @@ bool __wrap_host_address_has_ip6(void)
 /* --- No user asks for logs, commands, health reports, grants, or the origin or copies of an image */
 
 void peer_serve(UNUSED struct peer_server *server, UNUSED struct links *links)
+{
+}
+
+void one_off_processes_on_container(UNUSED const struct peer_server *server,
+                                    UNUSED enum container_event_kind kind,
+                                    UNUSED const struct container_info *info)
 {
 }
 

@@ -43,6 +43,7 @@ struct node_report;
 struct readings;
 struct service_images;
 struct volume_needs;
+struct volume_question;
 struct store;
 struct store_changes;
 struct survey;
@@ -138,6 +139,11 @@ struct api_backend {
      * socket stays the caller's. NULL: there is no way. */
     int (*task_files)(void *ctx, const struct id *node, const struct id *container,
                       const struct files_call *call);
+
+    /* A volume of any node (manager), as peer_ask() with a volume_answer. NULL: there is no way. */
+    int (*ask_volume)(void *ctx, const struct id *node, const struct volume_question *question,
+                      void (*done)(void *owner, const struct id *node, int err, void *answer),
+                      void *owner);
 
     /* An image by reference, from peers or a registry, as tasks get theirs. */
     void (*fetch_image)(void *ctx, const char *reference, const struct registry_auth *auth,

@@ -165,6 +165,7 @@ void handle_container_attach(struct request *r);
 void handle_container_attach_websocket(struct request *r);
 /* exec.c */
 void handle_exec_create(struct request *r);
+void handle_service_run(struct request *r);
 void handle_exec_start(struct request *r);
 void handle_exec_inspect(struct request *r);
 void handle_exec_resize(struct request *r);
@@ -195,7 +196,12 @@ void handle_volume_create(struct request *r);
 void handle_volume_inspect(struct request *r);
 void handle_volume_remove(struct request *r);
 void handle_volume_protection(struct request *r);
+void handle_node_volume_inspect(struct request *r);
+void handle_node_volume_remove(struct request *r);
 void handle_df(struct request *r);
+/* forward.c */
+void handle_service_task(struct request *r);
+void handle_service_forward(struct request *r);
 /* stats.c */
 void handle_container_stats(struct request *r);
 void handle_container_top(struct request *r);

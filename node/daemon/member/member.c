@@ -14,6 +14,7 @@
 #include "node/shared/object/fixed_texts.h"
 #include "node/worker/host/memory.h"
 #include "node/worker/peer/images.h"
+#include "node/worker/peer/one_off_process.h"
 #include "node/worker/task_tokens/task_tokens.h"
 #include "node/worker/volumes/copier.h"
 
@@ -139,6 +140,7 @@ struct id member_leader(const struct member *m)
 void member_container(struct member *m, enum container_event_kind kind,
                       const struct container_info *info)
 {
+    one_off_processes_on_container(&m->peer_server, kind, info);
     if (m->serving)
         agent_driver_container_event(m->agent, kind, info);
     if (info->event_volumes != NULL && info->event_volumes->count > 0)

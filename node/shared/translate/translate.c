@@ -11,6 +11,7 @@
 #include "base/slice.h"
 #include "node/shared/object/api_access.h"
 #include "node/shared/object/audience.h"
+#include "node/shared/object/one_off.h"
 #include "node/shared/object/readiness.h"
 #include "node/shared/object/text/log_options.h"
 #include "node/shared/translate/translate_access.h"
@@ -367,6 +368,7 @@ static int translate_identity(const struct translate_input *in, struct container
     if (rc == 0)
         rc = str_set(&out->id, id.text);
     out->stop_round = stop_round_of(in);
+    out->stdin_once = task_is_one_off(in->context.task); /* its input ends with its client's */
     out->runs_once = true; /* the managers replace a task that has stopped */
     return rc;
 }

@@ -4,6 +4,8 @@
 #include "base/err.h"
 
 FIELDS_DEFINE(exec_request, EXEC_REQUEST_FIELDS);
+FIELDS_DEFINE(one_off_request, ONE_OFF_REQUEST_FIELDS);
+FIELDS_DEFINE(connect_request, CONNECT_REQUEST_FIELDS);
 FIELDS_DEFINE(exec_window, EXEC_WINDOW_FIELDS);
 FIELDS_DEFINE(exec_result, EXEC_RESULT_FIELDS);
 

@@ -49,6 +49,15 @@ enum exec_frame_kind {
     X(S, 9, BOOL, ANY, reports_start, NULL, OPTIONAL)
 FIELDS_STRUCT(exec_request, EXEC_REQUEST_FIELDS);
 
+/* The requests `one-off` and `connect` have the same frames. */
+#define ONE_OFF_REQUEST_FIELDS(X, S) X(S, 1, ID, ANY, job_id, NULL, REQUIRED)
+FIELDS_STRUCT(one_off_request, ONE_OFF_REQUEST_FIELDS);
+
+#define CONNECT_REQUEST_FIELDS(X, S)          \
+    X(S, 1, ID, ANY, task_id, NULL, REQUIRED) \
+    X(S, 2, U32, RANGE(1, 65535), port, NULL, REQUIRED)
+FIELDS_STRUCT(connect_request, CONNECT_REQUEST_FIELDS);
+
 #define EXEC_WINDOW_FIELDS(X, S)                        \
     X(S, 1, U32, RANGE(1, 65535), rows, NULL, REQUIRED) \
     X(S, 2, U32, RANGE(1, 65535), columns, NULL, REQUIRED)

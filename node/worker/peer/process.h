@@ -25,8 +25,18 @@ struct process_ops {
     void (*close)(void *process); /* ends it; on_end follows, perhaps at once */
 };
 
-/* A command in the container of a task. */
+extern const struct process_ops process_local_ops; /* of a struct runtime_stream */
+
+enum command_kind {
+    COMMAND_EXEC,    /* `spec` runs in the container of the task */
+    COMMAND_ONE_OFF, /* the process of the container that the job `task` is about to get */
+    COMMAND_CONNECT, /* a TCP connection to `port` of the task; it is "started" once it is open */
+};
+
+/* A command in the container of a task, or something else with input and output. */
 struct task_command {
+    enum command_kind kind;
+    uint16_t port;
     struct id task, node; /* where it runs */
     struct exec_spec spec;
     bool detach; /* it keeps running without a connection, and its output is discarded */

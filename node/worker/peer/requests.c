@@ -15,6 +15,7 @@
 #include "node/worker/peer/grants.h"
 #include "node/worker/peer/image_answer.h"
 #include "node/worker/peer/images.h"
+#include "node/worker/peer/node_volume.h"
 #include "node/worker/peer/reports.h"
 #include "node/worker/peer/service_images.h"
 #include "node/worker/peer/task_exec.h"
@@ -98,6 +99,12 @@ const struct peer_row peer_rows[PEER_REQUEST_COUNT] = {
                      reports_serve_ports },
     [PEER_EXEC] = { "exec", LINK_EXEC, true, &exec_request_type, NULL, task_exec_serve },
     [PEER_FILES] = { "files", LINK_EXEC, true, &files_request_type, NULL, task_files_serve },
+    [PEER_ONE_OFF] = { "one-off", LINK_EXEC, true, &one_off_request_type, NULL,
+                       task_exec_serve_one_off },
+    [PEER_CONNECT] = { "connect", LINK_EXEC, true, &connect_request_type, NULL,
+                       task_exec_serve_connect },
+    [PEER_VOLUME] = { "volume", LINK_EXEC, true, &volume_question_type, &volume_answer_type,
+                      node_volume_serve },
     [PEER_VOLUME_FILES] = { "volume-files", LINK_BLOBS, false, &volume_files_type, NULL,
                             serve_copy },
     [PEER_VOLUME_SYNC] = { "volume-sync", LINK_BLOBS, false, &volume_sync_type, &peer_text_type,

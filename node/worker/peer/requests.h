@@ -24,6 +24,9 @@ enum peer_request {
     PEER_REPORT,
     PEER_EXEC,
     PEER_FILES,
+    PEER_ONE_OFF,
+    PEER_CONNECT,
+    PEER_VOLUME,
     PEER_VOLUME_FILES,
     PEER_VOLUME_SYNC,
     PEER_MAINTENANCE,
@@ -99,6 +102,7 @@ struct grant;
 struct node_report;
 struct node_usage;
 struct peer_call;
+struct one_off_process;
 struct port_question;
 struct readings;
 struct service_images;
@@ -134,6 +138,7 @@ struct peer_server {
     struct task_api *task_api; /* node/worker/task_api/task_api.h; NULL: none */
     int (*serve_task_api)(struct task_api *t, const struct peer_call *call);
     const struct peer_upgrade_agent *upgrade_agent; /* may be NULL */
+    struct one_off_process *one_offs;               /* the list of one_off_process.h */
     size_t command_count;                           /* exec and files, with a connected client */
 };
 

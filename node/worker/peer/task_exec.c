@@ -27,8 +27,7 @@ struct task_exec {
 
 static bool is_refusal(int reason)
 {
-    return reason == ERR_FULL || reason == ERR_FORBIDDEN || reason == ERR_MALFORMED ||
-           reason == ERR_UNSUPPORTED;
+    return reason == ERR_FULL || reason == ERR_FORBIDDEN || reason == ERR_MALFORMED;
 }
 
 static void explain_loss(struct task_exec *t, int reason)
@@ -44,6 +43,9 @@ static void explain_loss(struct task_exec *t, int reason)
             t->message, sizeof(t->message),
             "out of memory relaying input or output, here or on node %s; the command was killed",
             t->node.text);
+    else if (t->err == ERR_UNSUPPORTED)
+        (void)snprintf(t->message, sizeof(t->message),
+                       "node %s is too old for this command; upgrade it", t->node.text);
     else if (is_refusal(t->err))
         (void)snprintf(t->message, sizeof(t->message), "node %s refused the command: %s",
                        t->node.text, err_text(t->err));
@@ -117,9 +119,10 @@ static int take(struct peer_stream *s, struct slice bytes)
 
 /* --- The request */
 
-static int open_stream(struct task_exec *t, struct links *links, const struct task_command *exec)
+static const struct peer_stream_ops ops = { .take = take, .on_end = on_end };
+
+static int open_exec(struct task_exec *t, struct links *links, const struct task_command *exec)
 {
-    static const struct peer_stream_ops ops = { .take = take, .on_end = on_end };
     struct exec_request r = { .task_id = exec->task,
                               .tty = exec->spec.tty,
                               .open_stdin = exec->spec.open_stdin,
@@ -139,6 +142,18 @@ static int open_stream(struct task_exec *t, struct links *links, const struct ta
         rc = peer_open(links, &exec->node, PEER_EXEC, &r, &ops, &t->stream);
     fields_deinit(&exec_request_type, &r);
     return rc;
+}
+
+static int open_stream(struct task_exec *t, struct links *links, const struct task_command *exec)
+{
+    if (exec->kind == COMMAND_ONE_OFF)
+        return peer_open(links, &exec->node, PEER_ONE_OFF,
+                         &(struct one_off_request){ .job_id = exec->task }, &ops, &t->stream);
+    if (exec->kind == COMMAND_CONNECT)
+        return peer_open(links, &exec->node, PEER_CONNECT,
+                         &(struct connect_request){ .task_id = exec->task, .port = exec->port },
+                         &ops, &t->stream);
+    return open_exec(t, links, exec);
 }
 
 int task_exec_open(struct links *links, const struct task_command *exec,

@@ -24,5 +24,7 @@ extern const struct process_ops task_exec_ops;
 
 /* --- The serving end */
 NODISCARD int task_exec_serve(const struct peer_call *call);
+NODISCARD int task_exec_serve_one_off(const struct peer_call *call);
+NODISCARD int task_exec_serve_connect(const struct peer_call *call);
 
 #endif /* NODE_WORKER_PEER_TASK_EXEC_H */

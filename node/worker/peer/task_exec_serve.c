@@ -7,6 +7,8 @@
 #include "base/err.h"
 #include "base/log.h"
 #include "node/worker/peer/exec_wire.h"
+#include "node/worker/peer/one_off_process.h"
+#include "node/worker/peer/task_connection.h"
 #include "node/worker/peer/task_exec.h"
 #include "node/worker/peer/task_stream.h"
 
@@ -15,7 +17,8 @@
 struct serving {
     struct peer_stream stream;
     struct peer_server *server;
-    struct runtime_stream *process; /* NULL: stopped */
+    const struct process_ops *ops;
+    void *process; /* NULL: stopped */
     uv_timer_t retry;
     bool detach;
     bool is_starting; /* the client waits for EXEC_STARTED, or for the reason why not */
@@ -41,9 +44,9 @@ static void on_stream_end(struct peer_stream *stream, UNUSED int outcome)
     if (s->process == NULL)
         close_retry(s);
     else if (s->detach)
-        runtime_stream_resume(s->process); /* its output is dropped */
+        s->ops->hold(s->process, /*is_held=*/false); /* its output is dropped */
     else
-        runtime_stream_close(s->process);
+        s->ops->close(s->process);
 }
 
 /* --- Input */
@@ -55,7 +58,7 @@ static void on_retry(uv_timer_t *timer)
 
 static int give_input(struct serving *s, struct slice bytes)
 {
-    if (s->process == NULL || runtime_stream_write(s->process, bytes) != ERR_FULL)
+    if (s->process == NULL || s->ops->write(s->process, bytes) != ERR_FULL)
         return 0; /* or its input is closed: the bytes are dropped */
     (void)uv_timer_start(&s->retry, on_retry, RETRY_MS, 0); /* not closing, callback set */
     return ERR_FULL;
@@ -70,13 +73,13 @@ static int take_frame(struct serving *s, const struct exec_frame *f)
         return give_input(s, f->bytes);
     case EXEC_INPUT_END:
         if (s->process != NULL)
-            runtime_stream_shut_input(s->process);
+            s->ops->shut_input(s->process);
         return 0;
     case EXEC_WINDOW:
         if (fields_decode(&exec_window_type, f->bytes, &w, NULL) < 0)
             return ERR_MALFORMED;
-        if (s->process != NULL)
-            runtime_stream_resize(s->process, (uint16_t)w.rows, (uint16_t)w.columns);
+        if (s->process != NULL && s->ops->resize != NULL)
+            s->ops->resize(s->process, (uint16_t)w.rows, (uint16_t)w.columns);
         return 0;
     case EXEC_OUTPUT:
     case EXEC_ERRORS:
@@ -103,7 +106,7 @@ static void hold(struct peer_stream *stream, bool is_held)
     struct serving *s = CONTAINER_OF(stream, struct serving, stream);
 
     if (s->process != NULL)
-        (is_held ? runtime_stream_hold : runtime_stream_resume)(s->process);
+        s->ops->hold(s->process, is_held);
 }
 
 static void on_output(void *owner, enum stream_source source, struct slice bytes)
@@ -171,31 +174,85 @@ static int run(struct serving *s, const struct exec_request *r)
     return rc;
 }
 
-int task_exec_serve(const struct peer_call *call)
+static int accept_request(const struct peer_call *call, const struct process_ops *process_ops,
+                          struct serving **out)
 {
     static const struct peer_stream_ops ops = { .take = take,
                                                 .hold = hold,
                                                 .on_end = on_stream_end };
-    const struct exec_request *r = call->request;
     struct serving *s;
-    int rc;
 
     if (call->server->command_count >= TASK_EXEC_SERVED_MAX)
         return ERR_FULL;
-    log_info("exec", "task %s: manager %s runs %s", r->task_id.text, call->from->text,
-             r->argv.count > 0 ? r->argv.items[0] : "nothing");
     s = calloc(1, sizeof(*s));
     if (s == NULL)
         return -ENOMEM;
     (void)uv_timer_init(call->server->loop, &s->retry); /* always 0 */
     s->retry.data = s;
     s->server = call->server;
-    s->detach = r->detach;
-    s->is_starting = r->reports_start;
+    s->ops = process_ops;
+    s->is_starting = true;
     s->server->command_count++;
     peer_stream_accept(&s->stream, &ops, call->stream);
+    *out = s;
+    return 0;
+}
+
+int task_exec_serve(const struct peer_call *call)
+{
+    const struct exec_request *r = call->request;
+    struct serving *s;
+    int rc = accept_request(call, &process_local_ops, &s);
+
+    if (rc != 0)
+        return rc;
+    log_info("exec", "task %s: manager %s runs %s", r->task_id.text, call->from->text,
+             r->argv.count > 0 ? r->argv.items[0] : "nothing");
+    s->detach = r->detach;
+    s->is_starting = r->reports_start;
     rc = run(s, r);
     if (rc < 0)
         peer_stream_abort(&s->stream, rc);
+    return 0;
+}
+
+/* The manager creates the job only after EXEC_STARTED, so no output can be lost. */
+int task_exec_serve_one_off(const struct peer_call *call)
+{
+    const struct one_off_request *r = call->request;
+    struct serving *s;
+    int rc = accept_request(call, &one_off_process_ops, &s);
+
+    if (rc != 0)
+        return rc;
+    s->process = one_off_process_await(
+        call->server, &r->job_id,
+        &(struct stream_callbacks){ .owner = s, .on_output = on_output, .on_end = on_end });
+    if (s->process == NULL)
+        peer_stream_abort(&s->stream, -ENOMEM);
+    else
+        on_started(s);
+    return 0;
+}
+
+int task_exec_serve_connect(const struct peer_call *call)
+{
+    const struct connect_request *r = call->request;
+    struct task_connection *c;
+    struct errmsg why = { "" };
+    struct serving *s;
+    int rc = accept_request(call, &task_connection_ops, &s);
+
+    if (rc != 0)
+        return rc;
+    rc = task_connection_open(
+        call->server, r,
+        &(struct stream_callbacks){
+            .owner = s, .on_output = on_output, .on_end = on_end, .on_started = on_started },
+        &c, &why);
+    if (rc != 0)
+        on_end(s, rc, why.text, 0);
+    else
+        s->process = c;
     return 0;
 }

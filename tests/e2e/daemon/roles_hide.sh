@@ -108,12 +108,13 @@ query() { # PATTERN
     esac
 }
 paths() { # PATTERN
-    local sample path
+    local sample path second=1
+    [[ $1 != 'nodes/*/volumes/*' ]] || second=share
     if [[ $1 != *'*'* ]]; then echo "$1$(query "$1")"; return; fi
     for sample in $(samples "$1"); do
         path=${1/'**'/*}
         path=${path/'*'/$sample}
-        echo "${path/'*'/1}$(query "$1")"
+        echo "${path/'*'/$second}$(query "$1")"
     done
 }
 
@@ -133,7 +134,7 @@ for pattern in $ROUTES; do
 done
 for pattern in events swarm services 'services/*' 'services/*/logs' tasks 'tasks/*' configs 'configs/*' 'stacks/*/revisions/*' \
     containers/json 'containers/*/json' 'containers/*/logs' 'images/**/json' volumes 'volumes/*' 'cluster/volumes/*' system/df \
-    'operations/*'; do
+    'operations/*' 'nodes/*/volumes/*'; do
     [[ $REVEALING == *" $pattern "* ]] || fail "an admin finds no marker in GET /$pattern, so nothing was tested there"
 done
 

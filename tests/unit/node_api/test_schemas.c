@@ -19,8 +19,8 @@ extern const struct fields adopt_body_type, backup_request_type, cluster_health_
     copy_body_type, credential_type, floating_address_type, grant_request_type, grant_type,
     maintenance_request_type, maintenance_type, mirror_request_type, next_version_type, notice_type,
     operation_type, receiver_type, revision_type, rotated_type, service_spec_type, service_why_type,
-    issuer_type, survival_type, stack_content_type, stack_request_type, stack_type,
-    state_summary_type, volume_type;
+    service_run_type, issuer_type, survival_type, stack_content_type, stack_request_type,
+    stack_type, state_summary_type, volume_type;
 /* NOLINTEND(readability-redundant-declaration) */
 
 struct body {
@@ -94,12 +94,20 @@ static const struct own_route {
     { "POST /services/{id}/refresh", "Check the tag that it follows, within about 10 s", "202", .out.more = "RefreshAt" },
     { "POST /services/{id}/promote", "Continue after canaries; 409 unless they have run for the monitor time",
       .query = "version!", .out.more = "Revision:integer" },
+    { "GET /services/{id}/task", "The running task that stands for it: its primary, or that of the lowest slot; 409 if none runs",
+      .out.more = "ID Name Node Running:integer" },
+    { "POST /services/{id}/run", "Prepare a one-off command in a new container; `/exec/{Id}/start` runs it", "201",
+      .in.type = &service_run_type, .out.more = "Id NodeID" },
+    { "POST /services/{id}/forward", "Upgrade the connection to one with a TCP port of that task", "101", .query = "port!" },
+    { "GET /nodes/{id}/volumes/{name}", "A volume of any node, as `/volumes/{name}` shows it there",
+      .out.more = "Name Driver Mountpoint CreatedAt Scope Labels:object Options:object" },
+    { "DELETE /nodes/{id}/volumes/{name}", "Remove it, and say what that has ended", .out.more = "Protection" },
     { "POST /stacks/resolve", "Add the digests and platforms of its images to a service's spec",
       .query = "X-Registry-Auth", .in.type = &service_spec_type, .out.more = "Spec:object Warnings:array" },
     { "GET /stacks/{id}", "The history and the last deploy of a stack",
       .out = { &stack_type, .more = "Managed:boolean Partial:boolean Unprotected:boolean Busy:boolean RollbackTo:integer" } },
     { "GET /stacks/{id}/logs", "The logs of its services, in Docker's frames; each line names its task",
-      .query = "stdout stderr follow timestamps details tail since until", .out.media = "application/vnd.docker.multiplexed-stream" },
+      .query = "stdout stderr follow timestamps details tail since until marks", .out.media = "application/vnd.docker.multiplexed-stream" },
     { "GET /stacks/{id}/revisions/{n}", "The content of a revision that is done", .out.type = &stack_content_type },
     { "POST /stacks/{id}/check", "Answer as a deploy would, and change nothing",
       .in.type = &stack_request_type, .out.more = "Warnings:array" },

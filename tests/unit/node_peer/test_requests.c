@@ -53,6 +53,10 @@ TEST(test_a_regular_header_names_its_row)
     assert_int_equal(decode(LINK_BLOBS, BYTES("\0blob\0\x81\x01\xa1x")), PEER_BLOB);
     assert_int_equal(decode(LINK_BLOBS, BYTES("\0task-api\0\x81" TASK)), PEER_TASK_API);
     assert_int_equal(decode(LINK_BLOBS, BYTES("\0task-tokens\0\x81" TASK)), PEER_TASK_TOKENS);
+    assert_int_equal(decode(LINK_EXEC, BYTES("\0one-off\0\x81" TASK)), PEER_ONE_OFF);
+    assert_int_equal(decode(LINK_EXEC, BYTES("\0connect\0\x82" TASK "\x02\x50")), PEER_CONNECT);
+    assert_int_equal(decode(LINK_EXEC, BYTES("\0connect\0\x82" TASK "\x02\x00")), ERR_MALFORMED);
+    assert_int_equal(decode(LINK_EXEC, BYTES("\0volume\0\x82\x01\xa1x\x02\xc3")), PEER_VOLUME);
     assert_int_equal(decode(LINK_LOGS, BYTES("\0report\0")), PEER_REPORT);
     assert_int_equal(decode(LINK_LOGS, BYTES("\0ports\0\x81\x01\x91\x81\x04\x02")), PEER_PORTS);
     assert_int_equal(decode(LINK_LOGS, BYTES("\0logs\0\x80")), ERR_MALFORMED);

@@ -78,7 +78,7 @@ static void attach(struct attached *a)
                                                 .on_output = on_output,
                                                 .on_end = on_end };
 
-    upgraded_begun(&a->upgraded, &upgraded_local_ops, open_stream(a, &callbacks));
+    upgraded_begun(&a->upgraded, &process_local_ops, open_stream(a, &callbacks));
 }
 
 /* --- With the past -------------------------------------------------------------------------- */
@@ -106,7 +106,7 @@ static void both_hold(void *process, bool is_held)
     if (a->logs != NULL)
         upgraded_log_ops.hold(a->logs, is_held);
     else if (a->live != NULL)
-        upgraded_local_ops.hold(a->live, is_held);
+        process_local_ops.hold(a->live, is_held);
 }
 
 static void both_close(void *process)

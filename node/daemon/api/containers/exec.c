@@ -3,7 +3,8 @@
  *
  * The connection that starts a command is taken over (upgraded.h). The exit code is there for GET
  * /exec/ID/json before that connection closes. A command in a task of another node goes through the
- * program (api_backend.exec_open) and looks the same from here on. */
+ * program (api_backend.exec_open) and looks the same from here on. So does the one-off command that
+ * POST /services/ID/run creates (one_off.h). */
 #include "node/daemon/api/containers/exec.h"
 
 #include <stdio.h>
@@ -14,10 +15,12 @@
 #include "base/err.h"
 #include "base/fields/json_builder.h"
 #include "base/slice.h"
+#include "node/daemon/api/containers/one_off.h"
 #include "node/daemon/api/containers/target.h"
 #include "node/daemon/api/http/messages.h"
 #include "node/daemon/api/http/upgraded.h"
 #include "node/daemon/api/json/list.h"
+#include "node/manager/control/tasks/one_off.h"
 #include "node/shared/object/capability.h"
 #include "runtime/change.h"
 
@@ -30,11 +33,17 @@ struct exec {
     char *container;
     struct id task, node; /* none: of this host */
     struct exec_create spec;
+    struct service job; /* of a one-off command, whose `task` is its id; else zero */
     bool started, detached;
     int pid;                 /* with Detach: shown also after its end */
     bool is_reported;        /* a client has read its exit code */
     struct request *starter; /* with Detach: answered once the command runs, or cannot */
 };
+
+static bool is_one_off(const struct exec *e)
+{
+    return !id_is_none(&e->job.id);
+}
 
 static struct exec *find(const struct api *api, const char *id)
 {
@@ -52,6 +61,7 @@ static void free_exec(struct api *api, struct exec *e)
     list_remove(&e->link);
     api->exec_count--;
     fields_deinit(&exec_create_type, &e->spec);
+    fields_deinit(&service_type, &e->job);
     free(e->container);
     free(e);
 }
@@ -170,6 +180,8 @@ static int open_process(struct exec *e, const struct exec_spec *spec, void **out
     }
     if (b->exec_open == NULL)
         return ERR_UNSUPPORTED;
+    if (is_one_off(e))
+        return one_off_open(e->upgraded.api, &e->job, &e->node, &callbacks, out);
     return b->exec_open(
         b->ctx,
         &(struct task_command){
@@ -214,7 +226,8 @@ static void run_argv(struct exec *e, const char **argv, const char **env)
         (void)snprintf(why, sizeof(why), "cannot reach node %s: %s", node_title(e), err_text(rc));
     if (rc == 0) {
         upgraded_begun(&e->upgraded,
-                       id_is_none(&e->task) ? &upgraded_local_ops
+                       id_is_none(&e->task) ? &process_local_ops
+                       : is_one_off(e)      ? &one_off_ops
                                             : e->upgraded.api->cfg.backend.exec_ops,
                        process);
     } else {
@@ -238,8 +251,11 @@ static void run(struct upgraded *upgraded)
         upgraded_not_begun(upgraded, -ENOMEM, NULL);
     free(argv);
     free(env);
-    if (!e->spec.attach_stdin && upgraded->process != NULL)
+    if (!e->spec.attach_stdin && upgraded->process != NULL && !is_one_off(e))
         upgraded->ops->shut_input(upgraded->process);
+    if (is_one_off(e) && upgraded->process != NULL)
+        upgraded->ops->resize(upgraded->process, size_at(&e->spec.console_size, 0),
+                              size_at(&e->spec.console_size, 1));
 }
 
 /* --- Requests ------------------------------------------------------------------------------- */
@@ -267,6 +283,18 @@ static bool make_room(struct api *api)
         }
     }
     return false;
+}
+
+/* True: answered. */
+static bool refuse_without_room(struct request *r)
+{
+    if (make_room(r->api))
+        return false;
+    reply_status(
+        r, MHD_HTTP_SERVICE_UNAVAILABLE,
+        "the limit of %d running exec commands is reached; try again when a command has exited",
+        EXECS_MAX);
+    return true;
 }
 
 /* Takes the contents of `spec`. NULL: no memory. */
@@ -332,12 +360,7 @@ static void create(struct request *r, const struct target *at, struct exec_creat
                      spec->detach_keys);
     } else if (!is_running(at)) {
         reply_status(r, MHD_HTTP_CONFLICT, "container %s is not running", r->args[0]);
-    } else if (!make_room(r->api)) {
-        reply_status(
-            r, MHD_HTTP_SERVICE_UNAVAILABLE,
-            "the limit of %d running exec commands is reached; try again when a command has exited",
-            EXECS_MAX);
-    } else {
+    } else if (!refuse_without_room(r)) {
         e = new_exec(r->api, at, spec);
         if (e == NULL) {
             reply_error(r, -ENOMEM, NULL);
@@ -409,6 +432,70 @@ void handle_exec_create(struct request *r)
     fields_deinit(&exec_create_type, &spec);
 }
 
+/* Takes the contents of `job`, unless it returns NULL: no memory. It has no keys that detach. */
+static const struct exec *new_one_off(struct api *api, const struct service_run *msg,
+                                      struct service *job, const struct id *node)
+{
+    const struct target at = { .task = &(struct task){ .node_id = *node }, .container = job->id };
+    struct exec_create spec = { .tty = msg->tty,
+                                .attach_stdin = msg->open_stdin,
+                                .attach_stdout = true,
+                                .attach_stderr = true };
+    const struct str_list *words = msg->entrypoint.count > 0 ? &msg->entrypoint : &msg->args;
+    struct exec *e =
+        str_list_append(&spec.argv, words->items[0]) < 0 ? NULL : new_exec(api, &at, &spec);
+
+    fields_deinit(&exec_create_type, &spec);
+    if (e == NULL)
+        return NULL;
+    e->job = *job;
+    *job = (struct service){ 0 };
+    return e;
+}
+
+static void create_one_off(struct request *r, const struct service *s,
+                           const struct service_run *msg)
+{
+    const struct one_off_command command = { .entrypoint = msg->entrypoint,
+                                             .args = msg->args,
+                                             .env = msg->env,
+                                             .user = msg->user,
+                                             .dir = msg->dir,
+                                             .tty = msg->tty,
+                                             .open_stdin = msg->open_stdin };
+    struct service job = { 0 };
+    const struct exec *e = NULL;
+    uint8_t random[ID_RANDOM_LEN];
+    struct id node;
+    int rc;
+
+    randombytes_buf(random, sizeof(random));
+    job.id = id_from_random(random);
+    rc = one_off_make(request_store(r), s, &command, &job, &node, &r->err);
+    if (rc == 0)
+        e = new_one_off(r->api, msg, &job, &node);
+    if (e == NULL)
+        reply_error(r, rc < 0 ? rc : -ENOMEM, r->err.text);
+    else
+        reply_json(r, MHD_HTTP_CREATED, json_pack("{s:s,s:s}", "Id", e->id, "NodeID", node.text));
+    fields_deinit(&service_type, &job);
+}
+
+/* Without a command, the container would be a second server on the service's data. */
+void handle_service_run(struct request *r)
+{
+    const struct service *s = object_service(request_object(r, OBJECT_SERVICE));
+    struct service_run msg;
+
+    if (s == NULL || !request_parse(r, &service_run_type, &msg))
+        return;
+    if (msg.args.count + msg.entrypoint.count == 0)
+        reply_status(r, MHD_HTTP_BAD_REQUEST, "no command is given: set Cmd or Entrypoint");
+    else if (!refuse_without_room(r))
+        create_one_off(r, s, &msg);
+    fields_deinit(&service_run_type, &msg);
+}
+
 /* NULL: it is on another node, or has been removed. */
 static const struct container_info *container_of(const struct exec *e)
 {
@@ -478,6 +565,10 @@ void handle_exec_start(struct request *r)
         return;
     if (e->started)
         refuse_again(r, e, &msg);
+    else if (is_one_off(e) && msg.detach)
+        reply_status(r, MHD_HTTP_BAD_REQUEST,
+                     "a one-off command ends with its client, so it cannot be detached; create a "
+                     "service of mode replicated-job instead");
     else if (!refuse_paused(r, container_of(e), e->container))
         start(r, e, &msg);
     fields_deinit(&exec_start_type, &msg);

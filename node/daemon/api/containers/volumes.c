@@ -1,4 +1,4 @@
-/* node/daemon/api/containers/volumes.c - Serves /volumes, the volumes of this host, and /system/df, what
+/* node/daemon/api/containers/volumes.c - Serves /volumes, the volumes of this host; /nodes/ID/volumes, those of any node; and /system/df, what
  * takes up its disk space. */
 #include "base/err.h"
 #include "base/fields/json_builder.h"
@@ -15,6 +15,9 @@
 #include "node/daemon/api/json/list.h"
 #include "node/daemon/api/json/map.h"
 #include "node/daemon/api/json/unset.h"
+#include "node/manager/control/plan/nodes.h"
+#include "node/manager/control/volumes/needs.h"
+#include "node/worker/peer/node_volume.h"
 
 static json_t *volume_json(const struct volume_info *v)
 {
@@ -144,6 +147,95 @@ void handle_volume_remove(struct request *r)
         return;
     request_hold(r);
     runtime_volume_remove(rt, r->args[0], on_removed, r);
+}
+
+/* --- A volume of any node ------------------------------------------------------------------- */
+
+struct asked_node {
+    char name[256];
+    bool removes;
+    const char *protection; /* static; what the removal ends, or NULL */
+};
+
+static json_t *answer_json(struct request *r, const struct volume_answer *a)
+{
+    const struct asked_node *asked = r->state;
+
+    if (asked->removes)
+        return json_pack("{s:s*}", "Protection", asked->protection);
+    return request_shown(r, &shown_volume_type,
+                         volume_json(&(struct volume_info){ .name = r->args[1],
+                                                            .driver = "local",
+                                                            .mountpoint = a->mountpoint,
+                                                            .labels = &a->labels,
+                                                            .options = &a->options,
+                                                            .created = a->created }));
+}
+
+static void on_node_answered(void *owner, UNUSED const struct id *node, int err, void *answer)
+{
+    struct request *r = owner;
+    const struct asked_node *asked = r->state;
+    const struct volume_answer *a = answer;
+
+    if (err == ERR_UNSUPPORTED)
+        err = errmsg_set(&r->err, err,
+                         "node %s is too old to be asked for its volumes; upgrade it, or run the "
+                         "command on that node",
+                         asked->name);
+    else if (err != 0)
+        err = errmsg_set(&r->err, ERR_UNAVAILABLE,
+                         "volume %s: node %s does not answer (%s); see `shoal node ls`", r->args[1],
+                         asked->name, err_text(err));
+    else if (a->err < 0)
+        err = errmsg_set(&r->err, (int)a->err, "node %s: %s", asked->name, a->message);
+    reply_result_json(r, err, r->err.text, MHD_HTTP_OK, err != 0 ? NULL : answer_json(r, a));
+}
+
+/* The result only feeds a warning, so a node that has not listed its volumes is no error. */
+static const char *protection_of(const struct request *r, const struct node *n)
+{
+    struct volume_needs needs = { 0 };
+    const char *text = volume_needs_of_node(request_store(r), &n->id, &needs) < 0
+                           ? NULL
+                           : volume_protection(&needs, r->args[1]);
+
+    fields_deinit(&volume_needs_type, &needs);
+    return text;
+}
+
+static void ask_node(struct request *r, const struct volume_question *q)
+{
+    const struct api_backend *b = &r->api->cfg.backend;
+    const struct node *n = object_node(request_object(r, OBJECT_NODE));
+    struct asked_node *asked = n == NULL ? NULL : request_state(r, sizeof(*asked));
+    int rc;
+
+    if (asked == NULL)
+        return;
+    rc = fields_validate(&volume_question_type, q, &r->err);
+    if (rc < 0) {
+        reply_error(r, rc, r->err.text);
+        return;
+    }
+    (void)snprintf(asked->name, sizeof(asked->name), "%s", node_name(n));
+    asked->removes = q->removes;
+    asked->protection = q->removes ? protection_of(r, n) : NULL;
+    request_hold(r);
+    rc = b->ask_volume == NULL ? ERR_UNAVAILABLE
+                               : b->ask_volume(b->ctx, &n->id, q, on_node_answered, r);
+    if (rc < 0)
+        on_node_answered(r, &n->id, rc, NULL);
+}
+
+void handle_node_volume_inspect(struct request *r)
+{
+    ask_node(r, &(struct volume_question){ .name = r->args[1] });
+}
+
+void handle_node_volume_remove(struct request *r)
+{
+    ask_node(r, &(struct volume_question){ .name = r->args[1], .removes = true });
 }
 
 /* --- /system/df ----------------------------------------------------------------------------- */

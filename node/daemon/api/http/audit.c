@@ -71,7 +71,7 @@ static void write_line(const struct request *r, const struct audit *a, bool is_s
 
 int audit_begin(struct request *r)
 {
-    static const char *const names[] = { "name", "fromImage", "repo", "level", "path" };
+    static const char *const names[] = { "name", "fromImage", "repo", "level", "path", "port" };
     const struct remote_client *remote = remote_client_of(r->conn);
     struct audit *a;
 
@@ -120,13 +120,16 @@ static void encode_argument(const char *text, char *out, size_t cap)
 static void format_action(const struct request *r, bool is_start, char *out, size_t cap)
 {
     const char *pattern = r->route->pattern;
-    size_t before = strcspn(pattern, "*");
-    char argument[260];
 
-    encode_argument(pattern[before] == '\0' ? "" : r->args[0], argument, sizeof(argument));
-    (void)snprintf(out, cap, "%s%s /%.*s%s%s", is_start ? "begin " : "", r->route->method,
-                   (int)before, pattern, argument,
-                   pattern + before + strspn(pattern + before, "*"));
+    (void)snprintf(out, cap, "%s%s /", is_start ? "begin " : "", r->route->method);
+    for (size_t i = 0; *pattern != '\0'; i++) {
+        size_t before = strcspn(pattern, "*"), len = strlen(out);
+        char argument[260];
+
+        encode_argument(pattern[before] == '\0' ? "" : r->args[i], argument, sizeof(argument));
+        (void)snprintf(out + len, cap - len, "%.*s%s", (int)before, pattern, argument);
+        pattern += before + strspn(pattern + before, "*");
+    }
 }
 
 static void write_line(const struct request *r, const struct audit *a, bool is_start)
@@ -135,7 +138,7 @@ static void write_line(const struct request *r, const struct audit *a, bool is_s
     const char *name = in_body != NULL ? in_body : a->name;
     struct log_field fields[4] = { LOG_STR("user", a->user), LOG_STR("from", a->from) };
     size_t count = 2;
-    char action[384];
+    char action[640];
 
     if (!log_is_enabled(LOG_LEVEL_ERROR))
         return;

@@ -46,6 +46,16 @@ FIELDS_STRUCT(swarm_unlock, SWARM_UNLOCK_FIELDS);
     X(S, 11, LIST_U64, COUNT(2), console_size, "ConsoleSize", OPTIONAL) /* rows, columns */
 FIELDS_STRUCT(exec_create, EXEC_CREATE_FIELDS);
 
+#define SERVICE_RUN_FIELDS(X, S)                            \
+    X(S, 1, STR, LEN(256), user, "User", OPTIONAL)          \
+    X(S, 2, BOOL, ANY, tty, "Tty", OPTIONAL)                \
+    X(S, 3, BOOL, ANY, open_stdin, "AttachStdin", OPTIONAL) \
+    X(S, 4, LIST_STR, COUNT(1024), env, "Env", OPTIONAL)    \
+    X(S, 5, STR, LEN(4096), dir, "WorkingDir", OPTIONAL)    \
+    X(S, 6, LIST_STR, COUNT(1024), args, "Cmd", OPTIONAL)   \
+    X(S, 7, LIST_STR, COUNT(1024), entrypoint, "Entrypoint", OPTIONAL)
+FIELDS_STRUCT(service_run, SERVICE_RUN_FIELDS);
+
 #define EXEC_START_FIELDS(X, S)                    \
     X(S, 1, BOOL, ANY, detach, "Detach", OPTIONAL) \
     X(S, 2, BOOL, ANY, tty, "Tty", OPTIONAL)       \

@@ -37,38 +37,6 @@ static void advance(struct upgraded_conn *c);
 
 /* --- Processes of this host ----------------------------------------------------------------- */
 
-static int local_write(void *process, struct slice bytes)
-{
-    return runtime_stream_write(process, bytes);
-}
-
-static void local_shut_input(void *process)
-{
-    runtime_stream_shut_input(process);
-}
-
-static void local_resize(void *process, uint16_t rows, uint16_t columns)
-{
-    runtime_stream_resize(process, rows, columns);
-}
-
-static void local_hold(void *process, bool is_held)
-{
-    (is_held ? runtime_stream_hold : runtime_stream_resume)(process);
-}
-
-static void local_close(void *process)
-{
-    runtime_stream_close(process);
-}
-
-const struct process_ops upgraded_local_ops = { .write = local_write,
-                                                .shut_input = local_shut_input,
-                                                .resize = local_resize,
-                                                .hold = local_hold,
-
-                                                .close = local_close };
-
 static void log_hold(void *logs, bool is_held)
 {
     (is_held ? runtime_logs_hold : runtime_logs_resume)(logs);

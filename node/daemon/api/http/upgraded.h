@@ -44,8 +44,7 @@ struct upgraded {
     void (*on_idle)(struct upgraded *s);   /* no process and no connection is left; the last call */
 };
 
-/* Of the runtime: struct runtime_stream, and struct runtime_logs. */
-extern const struct process_ops upgraded_local_ops, upgraded_log_ops;
+extern const struct process_ops upgraded_log_ops; /* of a struct runtime_logs */
 
 /* Call upgraded_begin before the call that creates the process, whose callbacks are the two below
  * with `s` as owner, and after it upgraded_begun with the result or upgraded_not_begun. */

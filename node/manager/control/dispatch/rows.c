@@ -14,6 +14,7 @@
 #include "node/shared/object/stack.h"
 #include "node/shared/object/text/template.h"
 #include "node/shared/object/work.h"
+#include "node/shared/store/acts_as.h"
 
 #define HOSTNAME_TEXT_MAX 254
 
@@ -257,7 +258,7 @@ static void offer_endpoint(const struct derivation *d, const struct task *t,
     find_hostname(d, t, hostname);
     find_targets(d, t, &at->network_id, &e.targets);
     if (t->slot != 0)
-        (void)snprintf(name, sizeof(name), "%s.%llu.%s", t->service_name,
+        (void)snprintf(name, sizeof(name), "%s.%llu.%s", task_acts_as(d->store, t),
                        (unsigned long long)t->slot, t->id.text);
     else
         (void)snprintf(name, sizeof(name), "%s.%s.%s", t->service_name, t->node_id.text,

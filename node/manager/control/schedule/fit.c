@@ -96,3 +96,8 @@ struct fit schedule_fit(struct plan *p, const struct node *n, const struct group
     }
     return fit;
 }
+
+bool schedule_allows(const struct placement *placement, const struct node *n)
+{
+    return filter_misfit(placement, n) == FILTER_COUNT;
+}

@@ -21,4 +21,7 @@ struct fit {
 struct fit schedule_fit(struct plan *p, const struct node *n, const struct group *g,
                         enum fit_question question);
 
+/* Whether the node meets the constraints and platforms, whatever its state. `placement` may be NULL. */
+bool schedule_allows(const struct placement *placement, const struct node *n);
+
 #endif /* NODE_MANAGER_CONTROL_SCHEDULE_FIT_H */

@@ -11,8 +11,8 @@
 #include "base/unconst.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/tasks/canary.h"
+#include "node/manager/control/tasks/one_off.h"
 #include "node/manager/control/tasks/revisions.h"
-#include "node/shared/object/sidecar.h"
 
 #define POLL_NS   ((int64_t)NS_PER_S) /* its tasks give a pass only to the job */
 #define LINGER_NS (3600 * (int64_t)NS_PER_S)
@@ -53,32 +53,6 @@ static int name_canaries(struct plan *p, const struct service *s, const struct s
     return rc;
 }
 
-static bool is_for_sidecar(const struct file_target *file)
-{
-    const char *path;
-
-    return file != NULL && sidecar_of_file(str_or_empty(file->name), &path).len > 0;
-}
-
-/* In a task without that sidecar, the main container would get them. */
-static void drop_files_of_sidecars(struct task_container *c)
-{
-    size_t secrets = 0, configs = 0;
-
-    for (size_t i = 0; i < c->secrets.count; i++)
-        if (is_for_sidecar(c->secrets.items[i].file))
-            fields_deinit(&secret_ref_type, &c->secrets.items[i]);
-        else
-            c->secrets.items[secrets++] = c->secrets.items[i];
-    c->secrets.count = secrets;
-    for (size_t i = 0; i < c->configs.count; i++)
-        if (is_for_sidecar(c->configs.items[i].file))
-            fields_deinit(&config_ref_type, &c->configs.items[i]);
-        else
-            c->configs.items[configs++] = c->configs.items[i];
-    c->configs.count = configs;
-}
-
 /* Without labels it has no sidecars and no readiness check; without aliases it gets no requests. */
 static int make_spec(const struct service *s, const struct id *id, struct service_spec *out)
 {
@@ -106,7 +80,7 @@ static int make_spec(const struct service *s, const struct id *id, struct servic
     c.env.count = MIN(c.env.count, OBJECT_LIST_MAX - 1U); /* room for the addresses */
     rc = fields_copy(&service_spec_type, &spec, out);
     if (rc == 0)
-        drop_files_of_sidecars(out->task.container);
+        one_off_drop_files_of_sidecars(out->task.container);
     for (size_t i = 0; rc == 0 && i < out->task.networks.count; i++)
         str_list_clear(&out->task.networks.items[i].aliases);
     return rc;

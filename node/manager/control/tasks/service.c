@@ -10,6 +10,7 @@
 #include "node/manager/control/schedule/constraint.h"
 #include "node/manager/control/tasks/allow.h"
 #include "node/manager/control/tasks/canary.h"
+#include "node/manager/control/tasks/one_off.h"
 #include "node/manager/control/tasks/outcome.h"
 #include "node/manager/control/tasks/periodic.h"
 #include "node/manager/control/tasks/replace.h"
@@ -449,8 +450,11 @@ void service_reconcile(struct plan *p, struct allocator *a, struct schedule **sc
     check_invariants(p, service_id);
     if (p->is_unfinished)
         return;
-    outcome_record(p, service_id);
+    if (!service_is_one_off(s)) /* it is removed at its end, and a write would race with that */
+        outcome_record(p, service_id);
     history_trim(p, service_id);
-    if (!id_is_none(&s->checks))
+    if (service_is_one_off(s))
+        one_off_expire(p, s);
+    else if (!id_is_none(&s->checks))
         canary_check_expire(p, s);
 }

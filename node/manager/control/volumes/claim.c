@@ -28,6 +28,7 @@
 #include "node/manager/control/plan/leave.h"
 #include "node/manager/control/plan/nodes.h"
 #include "node/shared/object/volume_mirror.h"
+#include "node/shared/store/acts_as.h"
 
 /* How long the claim of a removed volume waits for nodes to confirm the deletion of its copies. */
 #define DISCARD_WAIT_NS  (15 * (int64_t)NS_PER_S)
@@ -383,7 +384,7 @@ const struct volume *volume_claim_for(struct plan *p, const struct id *task_id,
                      volume_is_cache(p, t, w));
     v = claim_on(p, w->name, n);
     if (v != NULL)
-        v = note_service(p, v, t->service_name);
+        v = note_service(p, v, task_acts_as(p->store, t));
     if (v == NULL)
         return NULL;
     known = task_volume_find(&t->volumes, w->name);

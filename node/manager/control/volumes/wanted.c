@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "node/manager/control/plan/nodes.h"
+#include "node/shared/object/one_off.h"
 #include "node/shared/object/sidecar.h"
 #include "node/shared/object/text/template.h"
 #include "node/shared/object/volume_mirror.h"
@@ -173,7 +174,8 @@ static void add_mirrors(const struct plan *p, const struct service *s, struct wa
     }
 }
 
-static struct wanted_volumes collect(struct plan *p, const struct service *s, const struct task *t)
+static struct wanted_volumes collect_mounts(struct plan *p, const struct service *s,
+                                            const struct task *t)
 {
     struct wanted_volumes all = { 0 };
     struct sidecar_list sidecars;
@@ -198,6 +200,21 @@ static struct wanted_volumes collect(struct plan *p, const struct service *s, co
     }
     sidecars_clear(&sidecars);
     add_mirrors(p, s, &all);
+    return all;
+}
+
+/* A one-off command must claim and mirror nothing that its service would not. It follows each claim that exists,
+ * because the names of its volumes no longer show whether they belong to one slot. */
+static struct wanted_volumes collect(struct plan *p, const struct service *s, const struct task *t)
+{
+    struct wanted_volumes all;
+
+    if (!service_is_one_off(s))
+        return collect_mounts(p, s, t);
+    all = collect_mounts(p, plan_get_service(p, &s->checks), t);
+    for (size_t i = 0; i < all.count; i++)
+        if (plan_find_name(p, OBJECT_VOLUME, all.items[i].name) != NULL)
+            all.items[i].is_shared = false;
     return all;
 }
 

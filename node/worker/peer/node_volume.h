@@ -1,0 +1,26 @@
+/* node/worker/peer/node_volume.h - Inspects or removes a volume of this node for a manager. */
+#ifndef NODE_WORKER_PEER_NODE_VOLUME_H
+#define NODE_WORKER_PEER_NODE_VOLUME_H
+
+#include "base/fields/fields.h"
+
+#define VOLUME_QUESTION_FIELDS(X, S)                \
+    X(S, 1, STR, LEN(1, 255), name, NULL, REQUIRED) \
+    X(S, 2, BOOL, ANY, removes, NULL, OPTIONAL)
+FIELDS_STRUCT(volume_question, VOLUME_QUESTION_FIELDS);
+
+/* The first two are the runtime's error. The others describe the volume, unless it was removed. */
+#define VOLUME_ANSWER_FIELDS(X, S)                         \
+    X(S, 1, I64, RANGE(-100000, 0), err, NULL, OPTIONAL)   \
+    X(S, 2, STR, LEN(1024), message, NULL, OPTIONAL)       \
+    X(S, 3, STR, LEN(4095), mountpoint, NULL, OPTIONAL)    \
+    X(S, 4, MAP_STR, COUNT(1024), labels, NULL, OPTIONAL)  \
+    X(S, 5, MAP_STR, COUNT(1024), options, NULL, OPTIONAL) \
+    X(S, 6, TIME, ANY, created, NULL, OPTIONAL)
+FIELDS_STRUCT(volume_answer, VOLUME_ANSWER_FIELDS);
+
+struct peer_call;
+
+NODISCARD int node_volume_serve(const struct peer_call *call);
+
+#endif /* NODE_WORKER_PEER_NODE_VOLUME_H */

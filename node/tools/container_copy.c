@@ -11,6 +11,7 @@
 
 #include "base/slice.h"
 #include "base/sys/file.h"
+#include "node/client/cli/client/by_service.h"
 #include "node/client/cli/client/calls.h"
 #include "node/client/cli/container_tar.h"
 #include "node/tools/tools.h"
@@ -240,11 +241,16 @@ static int copy(struct invocation *in, const char *source, const char *destinati
 {
     struct side from = side_of(source), to = side_of(destination);
     bool is_inward = to.container.text[0] != '\0';
+    struct side *remote = is_inward ? &to : &from;
+    char container[PATH_MAX_LEN];
 
     if (is_inward == (from.container.text[0] != '\0')) {
         (void)fputs("shoal: either the source or the destination must be CONTAINER:PATH\n", stderr);
         return EXIT_USAGE;
     }
+    if (!by_service_container(in, remote->container.text, container))
+        return EXIT_ERROR;
+    remote->container = path_of("%.1000s", container);
     from.follows_link = args_flag(&in->args, "follow-link");
     to.follows_link = true;
     if (strcmp(source, "-") == 0)
@@ -271,6 +277,13 @@ const struct command copy_commands[] = {
     { .name = "container cp",
       .usage = "[CONTAINER:]SOURCE [CONTAINER:]DESTINATION",
       .help = "copy files to or from a container or task; - is a tar archive",
+      .options = container_copy_options,
+      .min_args = 2,
+      .max_args = 2,
+      .run = run_container_copy },
+    { .name = "cp",
+      .usage = "[SERVICE:]SOURCE [SERVICE:]DESTINATION",
+      .help = "copy files to or from a service's task, or a container (short for container cp)",
       .options = container_copy_options,
       .min_args = 2,
       .max_args = 2,

@@ -10,6 +10,7 @@
 #include "node/client/cli/client/wait.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/output/printable.h"
+#include "node/client/cli/service_forward.h"
 #include "node/client/cli/service_history.h"
 #include "node/client/cli/service_listing.h"
 #include "node/client/cli/service_why.h"
@@ -338,6 +339,13 @@ const struct command service_commands[] = {
       .min_args = 1,
       .max_args = 1,
       .run = run_logs },
+    { .name = "service forward",
+      .usage = "SERVICE [LOCAL:]PORT",
+      .help = "connect a port of this machine to a TCP port of a service, without publishing it",
+      .options = service_forward_options,
+      .min_args = 2,
+      .max_args = 2,
+      .run = service_forward_run },
     { .name = "service rm",
       .usage = "SERVICE..",
       .help = "remove services and their tasks",

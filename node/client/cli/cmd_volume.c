@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/client/cli/client/bound_volumes.h"
 #include "node/client/cli/commands.h"
 #include "node/client/cli/output/printable.h"
 #include "node/client/cli/spec/labels.h"
+#include "node/client/cli/volume_place.h"
 
 static const struct option_def create_options[] = {
     { .name = "label",
@@ -120,21 +120,6 @@ static int run_unbind(struct invocation *in)
     return call_each(in, "POST", "/volumes", "/abandon");
 }
 
-static int run_inspect(struct invocation *in)
-{
-    return inspect_each(in, "/volumes");
-}
-
-static int run_remove(struct invocation *in)
-{
-    int result = EXIT_OK;
-
-    for (size_t i = 0; i < in->args.count; i++)
-        if (remove_volume_with_warning(in, in->args.positional[i]) != EXIT_OK)
-            result = EXIT_ERROR;
-    return result;
-}
-
 static int run_prune(struct invocation *in)
 {
     if (args_flag(&in->args, "protected"))
@@ -156,17 +141,18 @@ const struct command volume_commands[] = {
       .run = run_list },
     { .name = "volume inspect",
       .usage = "VOLUME..",
-      .help = "show details of one or more volumes",
-      .options = inspect_options,
+      .help = "show details of one or more volumes, on whichever node has them",
+      .options = volume_inspect_options,
       .min_args = 1,
       .max_args = ARGS_ANY,
-      .run = run_inspect },
+      .run = volume_inspect_run },
     { .name = "volume rm",
       .usage = "VOLUME..",
-      .help = "remove volumes that no container uses",
+      .help = "remove volumes that no container uses, on whichever node has them",
+      .options = volume_remove_options,
       .min_args = 1,
       .max_args = ARGS_ANY,
-      .run = run_remove },
+      .run = volume_remove_run },
     { .name = "volume unbind",
       .usage = "VOLUME..",
       .help = "let tasks start on any node, without the data of these volumes",

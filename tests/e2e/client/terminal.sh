@@ -31,7 +31,8 @@ expect_exit 0 shoal 1 service create --name cut --label com.docker.stack.namespa
 expect_exit 0 shoal 1 stack logs cut
 [ "$(sort <<<"$OUT")" = $'cut.1 | half\ncut.2 | half' ] || unexpected "joins unfinished lines"
 expect_error 'stack sho not found' shoal 1 stack logs sho
-expect_error 'shoal service logs' shoal 1 logs shop_web
+expect_exit 0 shoal 1 logs shop_web
+expect_error 'shoal stack logs' shoal 1 logs shop
 
 say "tables fit and lose no cell, and pipes get them whole"
 expect_exit 0 shoal 1 service create -d --name broken --restart-condition none \

@@ -129,6 +129,15 @@ int remove_node_with_warning(struct invocation *in, const char *node, const char
     return EXIT_OK;
 }
 
+void warn_of_ended_protection(const char *volume, const json_t *found)
+{
+    if (at(found, "Protection") != NULL)
+        printable_printf(stderr,
+                         "shoal: warning: the removal of volume %s ends %s; a new volume of that "
+                         "name is not protected\n",
+                         volume, text_at(found, "Protection"));
+}
+
 int remove_volume_with_warning(struct invocation *in, const char *volume)
 {
     json_auto_t *found = NULL;
@@ -139,10 +148,6 @@ int remove_volume_with_warning(struct invocation *in, const char *volume)
         exit_of(call(in, "DELETE", NULL, NULL, "/volumes/%s", in_url(in, volume).text)) != EXIT_OK)
         return EXIT_ERROR;
     (void)puts(volume);
-    if (at(found, "Protection") != NULL)
-        printable_printf(stderr,
-                         "shoal: warning: the removal of volume %s ends %s; a new volume of that "
-                         "name is not protected\n",
-                         volume, text_at(found, "Protection"));
+    warn_of_ended_protection(volume, found);
     return EXIT_OK;
 }

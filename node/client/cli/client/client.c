@@ -96,6 +96,11 @@ void client_set_chooser(struct client *c, client_chooser choose)
     c->lacks_node = choose != NULL;
 }
 
+bool client_has_chooser(const struct client *c)
+{
+    return c->choose != NULL;
+}
+
 void client_set_advice(struct client *c, const char *text)
 {
     c->advice = text;

@@ -25,6 +25,7 @@ NODISCARD int client_point_at(struct client *c, const char *socket);
  * printed why, unless it is to be quiet. No request is repeated. NULL: the client stays with its node. */
 typedef bool (*client_chooser)(struct client *c, bool is_quiet);
 void client_set_chooser(struct client *c, client_chooser choose);
+bool client_has_chooser(const struct client *c);
 
 /* A line that follows the error if no connection can be made. Borrows. */
 void client_set_advice(struct client *c, const char *text);

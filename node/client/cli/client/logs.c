@@ -7,12 +7,12 @@
 #include "base/buf.h"
 #include "base/slice.h"
 #include "base/units.h"
+#include "node/client/cli/client/by_service.h"
+#include "node/client/cli/client/log_follower.h"
 
 #define FRAME_HEADER_LEN 8
 #define FRAME_STDERR     2
-#define FRAME_ERROR      3
 #define HTTP_NOT_FOUND   404
-#define DAEMON_ERROR     "error from daemon: "
 
 const struct option_def logs_options[] = {
     { .name = "follow", .letter = 'f', .kind = OPTION_FLAG, .help = "follow new output" },
@@ -68,61 +68,22 @@ bool logs_print(struct buf *b, const uint8_t *bytes, size_t len)
     return true;
 }
 
-struct printing {
-    struct client *client;
-    struct buf rest;
-    bool has_begun, is_plain; /* the log of a terminal has no frames */
-};
-
-/* A frame begins with the number of its stream and three zeros. */
-static bool begins_frame(const uint8_t *bytes, size_t len)
-{
-    static const uint8_t zeros[3];
-
-    return bytes[0] <= FRAME_ERROR && memcmp(bytes + 1, zeros, MIN(len - 1, sizeof(zeros))) == 0;
-}
-
-static bool on_data(void *ctx, const uint8_t *bytes, size_t len)
-{
-    struct printing *p = ctx;
-
-    if (memmem(bytes, len, DAEMON_ERROR, strlen(DAEMON_ERROR)) != NULL)
-        client_expect_cut(p->client, "the logs are incomplete, for the reason above");
-    if (!p->has_begun && len > 0) {
-        p->has_begun = true;
-        p->is_plain = !begins_frame(bytes, len);
-    }
-    if (p->is_plain)
-        print_now(stdout, bytes, len);
-    return (p->is_plain || logs_print(&p->rest, bytes, len)) && !ferror(stdout);
-}
-
-static int print_all(struct invocation *in, const char *path)
-{
-    struct printing p = { .client = in->client };
-    int status;
-
-    buf_init(&p.rest, 64 * MIB);
-    status = client_follow(in->client, path, on_data, &p);
-    buf_deinit(&p.rest);
-    return status;
-}
-
 int logs_run(struct invocation *in, const char *prefix)
 {
+    const char *name = in->args.positional[0];
+    const bool is_container = strcmp(prefix, "/containers") == 0;
+    const int is_service = is_container ? by_service_applies(in, name) : 0;
     char path[URL_CAP];
     int status;
 
-    (void)snprintf(path, sizeof(path),
-                   "%s/%s/logs?stdout=1&stderr=1&follow=%d&timestamps=%d&tail=%s&since=%s", prefix,
-                   in_url(in, in->args.positional[0]).text, args_flag(&in->args, "follow"),
-                   args_flag(&in->args, "timestamps"), args_text(&in->args, "tail", "all"),
-                   args_text(&in->args, "since", ""));
-    status = print_all(in, path);
+    if (is_service < 0)
+        return EXIT_ERROR;
+    (void)snprintf(path, sizeof(path), "%s/%s/logs", is_service ? "/services" : prefix,
+                   in_url(in, name).text);
+    status = log_follower_run(in, path);
     if (status == HTTP_NOT_FOUND)
-        (void)fputs(
-            "shoal: `shoal logs` is for a container, `shoal service logs` for a service, and "
-            "`shoal stack logs` for a stack (since Shoal 0.11)\n",
-            stderr);
+        (void)fputs("shoal: `shoal logs` is for a service or a container, and `shoal stack logs` "
+                    "for a stack (since Shoal 0.11)\n",
+                    stderr);
     return exit_of(status);
 }

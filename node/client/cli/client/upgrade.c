@@ -183,21 +183,34 @@ static int carry_opened(const struct upgrade *u, int fd)
     return rc;
 }
 
-int upgrade_run(const struct upgrade *u)
+int upgrade_open(const char *socket, const char *path, const json_t *body)
 {
-    int fd = raw_connect(u->socket), rc;
+    int fd = raw_connect(socket), rc;
     size_t len = 0;
-    char *body;
+    char *text;
 
     if (fd < 0)
         return fd;
-    body = u->body == NULL ? strdup("{}") : json_dumps(u->body, JSON_COMPACT);
-    rc = body == NULL ? -ENOMEM : raw_post(fd, RAW_UPGRADE, u->path, body, &len);
-    free(body);
+    text = body == NULL ? strdup("{}") : json_dumps(body, JSON_COMPACT);
+    rc = text == NULL ? -ENOMEM : raw_post(fd, RAW_UPGRADE, path, text, &len);
+    free(text);
+    if (rc == 101)
+        return fd;
     if (rc < 0)
-        (void)fprintf(stderr, "shoal: %s: %s\n", u->socket, err_text(rc));
+        (void)fprintf(stderr, "shoal: %s: %s\n", socket, err_text(rc));
     else
-        rc = rc == 101 ? carry_opened(u, fd) : refuse(fd, len);
+        rc = refuse(fd, len);
+    close(fd);
+    return rc;
+}
+
+int upgrade_run(const struct upgrade *u)
+{
+    int fd = upgrade_open(u->socket, u->path, u->body), rc;
+
+    if (fd < 0)
+        return fd;
+    rc = carry_opened(u, fd);
     close(fd);
     return rc;
 }

@@ -27,4 +27,7 @@ struct upgrade {
  * reason has been printed. ERR_CLOSED: on_open gave up. */
 NODISCARD int upgrade_run(const struct upgrade *u);
 
+/* Only sends the request. Returns the connection after status 101, or an error that has been printed. */
+NODISCARD int upgrade_open(const char *socket, const char *path, const json_t *body);
+
 #endif /* NODE_CLIENT_CLI_CLIENT_UPGRADE_H */

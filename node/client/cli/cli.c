@@ -11,6 +11,7 @@
 #include "base/err.h"
 #include "node/client/cli/client/destination.h"
 #include "node/client/cli/commands.h"
+#include "node/client/cli/first_screen.h"
 #include "node/client/cli/output/printable.h"
 #include "node/shared/options/complete.h"
 #include "node/shared/options/help.h"
@@ -148,10 +149,15 @@ static int help(int argc, char **argv)
     return EXIT_OK;
 }
 
+static bool is_help_option(const char *word)
+{
+    return strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0;
+}
+
 /* `service` and `service --help` list the commands of the group. */
 static int without_command(int argc, char **argv)
 {
-    bool asked = argc == 2 && (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0);
+    bool asked = argc == 2 && is_help_option(argv[1]);
 
     if ((argc == 1 || asked) && help_group(&groups, argv[0], asked ? stdout : stderr))
         return asked ? EXIT_OK : EXIT_USAGE;
@@ -169,15 +175,18 @@ static int dispatch(int argc, char **argv, const struct cli_program *program)
         argv += used;
     }
     if (argc == 0) {
-        help_overview(&groups, stderr);
+        first_screen_print(stderr);
         return EXIT_USAGE;
     }
     if (strcmp(argv[0], "--version") == 0) {
         help_version(program->commit, stdout);
         return EXIT_OK;
     }
-    if (strcmp(argv[0], "help") == 0 || strcmp(argv[0], "--help") == 0 ||
-        strcmp(argv[0], "-h") == 0)
+    if (argc == 1 && is_help_option(argv[0])) {
+        first_screen_print(stdout);
+        return EXIT_OK;
+    }
+    if (strcmp(argv[0], "help") == 0 || is_help_option(argv[0]))
         return help(argc - 1, argv + 1);
     c = find(argc, argv, &words);
     if (c == NULL)

@@ -1,7 +1,11 @@
 /* The client as a program of its own: this test links every command with the client's libraries alone. */
+#include <stdlib.h>
+#include <string.h>
+
 #include "base/attr.h"
 #include "base/unconst.h"
 #include "node/client/cli/cli.h"
+#include "node/client/cli/first_screen.h"
 #include "tests/support/unit.h"
 
 static int run_extra(struct invocation *in)
@@ -21,7 +25,7 @@ static int run(const char *first, const char *second, const char *third)
                                                 .chaos_commands = extra };
     const char *argv[] = { "shoal", first, second, third, NULL };
 
-    return cli_main(4, unconst(argv), &program);
+    return cli_main(second == NULL ? 2 : third == NULL ? 3 : 4, unconst(argv), &program);
 }
 
 static void test_the_commands_that_main_adds_are_found(UNUSED void **state)
@@ -31,10 +35,51 @@ static void test_the_commands_that_main_adds_are_found(UNUSED void **state)
     assert_int_equal(run("container", "diff", "--help"), EXIT_OK);
 }
 
+/* Returns owned. */
+static char *output_of(const char *word)
+{
+    FILE *before = stdout;
+    char *text;
+    size_t len;
+    int status;
+
+    stdout = open_memstream(&text, &len);
+    status = run(word, NULL, NULL);
+    (void)fclose(stdout);
+    stdout = before;
+    assert_int_equal(status, EXIT_OK);
+    return text;
+}
+
+TEST(test_the_first_screen_is_small_and_names_only_commands)
+{
+    char *all = output_of("help"), *first = output_of("--help");
+    size_t count = 0;
+
+    for (const struct first_screen_row *r = first_screen_rows; r->text != NULL; r++) {
+        char line[64];
+
+        if (r->command == NULL)
+            continue;
+        count++;
+        (void)snprintf(line, sizeof(line), "\n  %s  ", r->command);
+        if (strstr(all, line) == NULL || strstr(first, line) == NULL)
+            fail_msg("%s is no command, or is not shown", r->command);
+    }
+    assert_in_range(count, 15, 25);
+    for (const char *line = first; *line != '\0'; line += strcspn(line, "\n") + 1)
+        assert_in_range(strcspn(line, "\n"), 0, 80);
+    assert_non_null(strstr(first, "`shoal help` lists all commands"));
+    assert_null(strstr(first, "volume unbind"));
+    free(all);
+    free(first);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_commands_that_main_adds_are_found),
+        cmocka_unit_test(test_the_first_screen_is_small_and_names_only_commands),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -9,6 +9,14 @@
 /* In `status.err` of a task whose container the kernel has killed for lack of memory. */
 #define FIXED_TEXT_OUT_OF_MEMORY "out of memory"
 
+/* In `status.err` of a task that could not start. The runtime writes them, in Docker's words, and cannot use
+ * these names; tests/e2e/stack/deploy.sh checks that both agree. */
+#define FIXED_TEXT_NO_BIND_SOURCE "bind source path does not exist: "
+#define FIXED_TEXT_NOT_IN_PATH    "executable file not found in $PATH: \""
+#define FIXED_TEXT_NO_PROGRAM     "no such file or directory: \""
+#define FIXED_TEXT_NOT_EXECUTABLE "permission denied: cannot execute \""
+#define FIXED_TEXT_NO_ACCOUNT     ": no matching entries in "
+
 /* In the API's answer with status 503, from a node that is not a manager or that is locked. */
 #define FIXED_TEXT_NOT_A_MANAGER "not a swarm manager"
 #define FIXED_TEXT_LOCKED        "needs to be unlocked"

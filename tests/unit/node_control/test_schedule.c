@@ -5,6 +5,7 @@
 #include "node/manager/control/schedule/schedule.h"
 #include "tests/support/unit.h"
 #include "tests/unit/node_control/support_cluster.h"
+#include "tests/unit/node_control/support_explain.h"
 
 static int64_t all_memory(void)
 {
@@ -202,7 +203,7 @@ TEST(test_an_update_keeps_the_spread)
 }
 
 /* A full disk, say: it is not the node with the least to do that matters then. */
-TEST(test_a_task_that_its_node_rejects_runs_elsewhere)
+static void assert_runs_elsewhere_after(enum task_state state, const char *error)
 {
     char west[] = "node.labels.zone==west", *constraints[] = { west };
     struct placement in_west = { .constraints = { constraints, 1 } };
@@ -215,13 +216,18 @@ TEST(test_a_task_that_its_node_rejects_runs_elsewhere)
     (void)world_create(&w, "busy", 3, (struct task_spec){ .placement = &in_west }, NULL);
     id = world_create(&w, "web", 1, (struct task_spec){ 0 }, NULL);
     assert_true(id_equal(&world_task(&w, &id, 1)->node_id, &w.nodes[0]));
-    world_report(&w, world_task(&w, &id, 1), TASK_REJECTED, 0);
-    (void)world_settle(&w);
+    report_cause(&w, world_task(&w, &id, 1), state, error, TASK_CAUSE_UNKNOWN);
     world_advance(&w, 10 * SECOND); /* longer than the pause before the next attempt */
     world_agents(&w);
     assert_int_equal(running_on(&w, &id, &w.nodes[0]), 0);
     assert_int_equal(running_on(&w, &id, &w.nodes[1]), 1);
     world_deinit(&w);
+}
+
+TEST(test_a_task_that_its_node_rejects_runs_elsewhere)
+{
+    assert_runs_elsewhere_after(TASK_REJECTED, NULL);
+    assert_runs_elsewhere_after(TASK_FAILED, "bind source path does not exist: /srv");
 }
 
 /* Also of one service, and none that the service asks for by number. */

@@ -14,6 +14,7 @@
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/mirror_size.h"
 #include "node/manager/control/volumes/pause.h"
+#include "node/shared/object/fixed_texts.h"
 
 #define RECENT_FAILURE_NS   (INT64_C(5) * 60 * 1000000000)
 #define RECENT_FAILURES_MAX 5
@@ -115,7 +116,13 @@ static size_t count_failure(const struct plan *p, const struct task *t)
 {
     if (p->now.wall - t->status.timestamp >= RECENT_FAILURE_NS)
         return 0;
-    return t->status.state == TASK_REJECTED ? RECENT_FAILURES_MAX : task_has_failed(&t->status);
+    if (!task_has_failed(&t->status))
+        return 0;
+    /* The node lacks the source of a bind too, but that shows only when the task starts. */
+    return t->status.state == TASK_REJECTED ||
+                   strstr(str_or_empty(t->status.err), FIXED_TEXT_NO_BIND_SOURCE) != NULL
+               ? RECENT_FAILURES_MAX
+               : 1;
 }
 
 static int compare_seats(const void *a, const void *b)

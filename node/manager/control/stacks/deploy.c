@@ -556,6 +556,24 @@ static int read_outcome(const struct run *r, const struct stack_step *s, int64_t
     return rc;
 }
 
+/* Fails a waiting step if a task has an error that no retry can mend. `text` holds the message. */
+static void give_up_if_hopeless(const struct run *r, const struct stack_step *s,
+                                struct step_news *news, struct errmsg *text)
+{
+    const struct task *t =
+        news->state != STEP_WAITING || news->obstacles == 0
+            ? NULL
+            : hopeless_task(r->a->store, r->wanted, service_named(r->a->store, s->name),
+                            stack_last(&r->st)->made_at);
+    const struct node *n = t == NULL ? NULL : store_node(r->a->store, &t->node_id);
+
+    if (n == NULL)
+        return;
+    errmsg_set(text, 0, "its task cannot start on %s: %s", node_name(n), t->status.err);
+    news->state = STEP_FAILED;
+    news->message = text->text;
+}
+
 /* Updates each started step from its service's outcome. Returns 1 if a step has failed. */
 static int watch(struct run *r)
 {
@@ -563,7 +581,7 @@ static int watch(struct run *r)
         struct stack_step *s = &r->st.deploy.steps.items[i];
         struct change_outcome v;
         struct step_news news;
-        struct errmsg why;
+        struct errmsg why, cause;
         int64_t timeout;
         int rc;
 
@@ -574,6 +592,7 @@ static int watch(struct run *r)
         if (rc < 0)
             return rc;
         news = news_of(s, &v);
+        give_up_if_hopeless(r, s, &news, &cause);
         if (!step_observe(s, &news, timeout, r->a->wall, &why)) {
             rc = restores(r) ? 0 : postpone_image(r, service_named(r->a->store, s->name));
             if (rc == 0)

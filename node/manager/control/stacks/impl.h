@@ -70,6 +70,13 @@ NODISCARD int handover_release(struct admit *a, const struct service *holder,
 /* A service has given up one of its ports, and the leader has yet to take it back. */
 bool handover_is_pending(const struct store *s, const struct service_spec *spec);
 
+/* --- hopeless.c */
+
+/* A task of the service whose error no retry can mend, or NULL. Only tasks that were created at `since` or later
+ * count. `wanted` has the other services of the deploy. */
+const struct task *hopeless_task(const struct store *s, const struct stack_content *wanted,
+                                 const struct service *service, wall_ns since);
+
 /* --- clean.c. A part that cannot be removed stays; the next deploy tries again. */
 
 NODISCARD int clean_created(struct admit *a, const struct stack *st);

@@ -71,9 +71,10 @@ TEST(test_particulars_fill_the_way_out_in_order_and_stay_text)
 {
     struct cluster_health h = { 0 };
 
-    finding_add_with(&h, FINDING_VOLUME_COPY, NULL, PARTICULARS("{NODE}%s", "h1"), "m");
+    finding_add_with(&h, FINDING_KEPT_COPY, NULL, PARTICULARS("{NODE}%s", "a", "h1"), "m");
     assert_string_equal(h.findings.items[0].remedy,
-                        "save what you need from it, then run `shoal volume rm {NODE}%s` on h1");
+                        "use that data with `shoal volume adopt {NODE}%s`, or delete it with "
+                        "`shoal volume rm a` on h1");
     fields_deinit(&cluster_health_type, &h);
 }
 

@@ -271,7 +271,9 @@
       "{}put its data back as docs/guides/volumes.md describes" TO_UNBIND) \
     F(FINDING_VOLUME_COPY, "volume_copy", SEVERITY_NOTE, \
       "A node keeps a copy that no service uses.", \
-      "save what you need from it, then run `shoal volume rm {VOLUME}` on {NODE}") \
+      "compare the two; `shoal volume adopt --node {NODE} {VOLUME}` continues with the copy, " \
+      "which lacks what was written on the holder; `shoal volume rm {VOLUME}` on {NODE} deletes " \
+      "the copy") \
     F(FINDING_OWN_DIRECTORY, "volume_copy", SEVERITY_NOTE, \
       "A task uses a directory on its own node in place of the holder's volume.", \
       "keep that directory, since a task uses it; for one directory, {REMEDY}") \
@@ -284,13 +286,18 @@
       "A node keeps a copy that may be the last of a volume's data.", \
       "use that data with `shoal volume adopt {VOLUME}`, or delete it with `shoal volume rm " \
       "{VOLUME}` on {NODE}") \
+    F(FINDING_FORMER_DATA, "volume_copy", SEVERITY_NOTE, \
+      "A node keeps former data of a volume that has other data now.", \
+      "compare the two; `shoal volume adopt {VOLUME}` goes back to the former data, which lacks " \
+      "what was written since; `shoal volume rm {VOLUME}` on {NODE} deletes it") \
     F(FINDING_EMPTY_COPY, "volume_copy", SEVERITY_NOTE, \
       "Another node has an empty volume with the name of a lost volume.", \
       "do not use that volume in place of the lost one: it is empty, or has not been measured " \
       "yet") \
     F(FINDING_ONLY_COPY, "volume_copy", SEVERITY_NOTE, \
       "Another node has a volume with data and with the name of a lost volume.", \
-      "keep that volume, as it may be the only copy; to use it, scale the service to 0, run " \
+      "keep that volume, as it may be the only copy, although it lacks what was written on the " \
+      "holder; to use it, scale the service to 0, run " \
       "`shoal volume unbind {VOLUME}`, and start the service with the constraint " \
       "node.hostname=={NODE}") \
     F(FINDING_VOLUME_STANDBY, "volume_standby", SEVERITY_WARNING, \

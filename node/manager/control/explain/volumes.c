@@ -23,6 +23,66 @@ bool node_holds_volumes(const struct store *s, const struct id *node)
     return false;
 }
 
+/* --- The size and age of data */
+
+struct data_facts data_facts_of(uint64_t size, const char *event, wall_ns at, wall_ns now)
+{
+    static const char *const units[] = { "kB", "MB", "GB", "TB" };
+    static const struct {
+        int64_t seconds;
+        const char *name;
+    } spans[] = { { 86400, "day" }, { 3600, "hour" }, { 60, "minute" }, { 1, "second" } };
+    const int64_t seconds = at <= 0 || at > now ? 0 : (now - at) / (int64_t)NS_PER_S;
+    char amount[32] = "empty or not measured yet";
+    double scaled = (double)size / 1e3;
+    struct data_facts facts;
+    size_t unit = 0, span = 0;
+
+    for (; scaled >= 1e3 && unit + 1 < ARRAY_LEN(units); unit++)
+        scaled /= 1e3;
+    while (seconds < spans[span].seconds && span + 1 < ARRAY_LEN(spans))
+        span++;
+    if (size > 0)
+        (void)snprintf(amount, sizeof(amount), "%.1f %s", MAX(scaled, 0.1), units[unit]);
+    if (at <= 0)
+        (void)snprintf(facts.text, sizeof(facts.text), "%s", amount);
+    else
+        (void)snprintf(facts.text, sizeof(facts.text), "%s, %.16s %d %.6s%s ago", amount, event,
+                       (int)(seconds / spans[span].seconds), spans[span].name,
+                       seconds / spans[span].seconds == 1 ? "" : "s");
+    return facts;
+}
+
+struct data_facts copy_facts(const struct node_volume *copy, wall_ns now)
+{
+    return data_facts_of(copy->size, "created", copy->made_at, now);
+}
+
+bool claim_is_in_use(const struct store *s, const struct volume *v)
+{
+    struct store_iter it;
+
+    STORE_EACH_OF_NODE (&it, s, &v->node_id, t)
+        if (task_is_live(t) && !task_state_is_terminal(t->status.state) &&
+            task_volume_find(&t->volumes, v->name) != NULL)
+            return true;
+    return false;
+}
+
+struct data_facts claim_facts(const struct store *s, const struct volume *v, wall_ns now)
+{
+    /* A move gives the data a new directory, but it is as old as its claim at least. */
+    const wall_ns made_at = v->made_at == 0 ? v->created_at : MIN(v->made_at, v->created_at);
+    struct data_facts facts = data_facts_of(v->size, "created", made_at, now);
+    const size_t len = strlen(facts.text);
+
+    if (claim_is_in_use(s, v) && !volume_is_lost(s, v))
+        (void)snprintf(facts.text + len, sizeof(facts.text) - len, ", in use");
+    return facts;
+}
+
+/* --- Findings */
+
 static bool is_named_after(const struct node_volume *kept, const struct volume *v, const char *how)
 {
     size_t len = strlen(v->name);
@@ -144,7 +204,8 @@ static bool is_of_mirror(const struct volume *v, const struct node_volume *liste
            (!v->mirror->set.is_in_sync || v->move != NULL || listed->size == 0);
 }
 
-static void check_copies(const struct store *s, const struct node *n, struct cluster_health *out)
+static void check_copies(const struct store *s, const struct node *n, wall_ns now,
+                         struct cluster_health *out)
 {
     const struct node_volume_list *all = &n->description.volumes.list;
 
@@ -162,28 +223,43 @@ static void check_copies(const struct store *s, const struct node *n, struct clu
                          is_safe_on_holder(s, v)   ? FINDING_VOLUME_COPY
                          : all->items[i].size == 0 ? FINDING_EMPTY_COPY
                                                    : FINDING_ONLY_COPY,
-                         &n->id, PARTICULARS(name, node_name(n)),
-                         "volume %s is on %s, and %s has another volume of that name", name,
-                         v->node_name, node_name(n));
+                         &n->id,
+                         is_safe_on_holder(s, v)
+                             ? PARTICULARS(node_name(n), name, name, node_name(n))
+                             : PARTICULARS(name, node_name(n)),
+                         "volume %s is on %s (%s), and %s has another volume of that name (%s)",
+                         name, v->node_name, claim_facts(s, v, now).text, node_name(n),
+                         copy_facts(&all->items[i], now).text);
     }
 }
 
 /* Nothing else tells of them, and each takes the room of a whole volume. */
-static void check_kept_copies(const struct store *s, const struct node *n,
+static void check_kept_copies(const struct store *s, const struct node *n, wall_ns now,
                               struct cluster_health *out)
 {
     const struct node_volume_list *all = &n->description.volumes.list;
 
     for (size_t i = 0; i < all->count && n->status.state == NODE_READY; i++) {
         const char *name = all->items[i].name;
+        const struct kept_name kept = kept_name_of(name);
+        const struct volume *v;
 
-        if (all->items[i].is_removed || kept_name_of(name).how == KEPT_NOT ||
+        if (all->items[i].is_removed || kept.how == KEPT_NOT ||
             volume_is_superseded(s, &all->items[i]) ||
             store_find_name(s, OBJECT_VOLUME, name) != NULL)
             continue;
-        finding_add_with(out, FINDING_KEPT_COPY, &n->id, PARTICULARS(name, name, node_name(n)),
-                         "%s keeps the volume %s, which may be the last copy of its data",
-                         node_name(n), name);
+        v = object_volume(store_find_name(s, OBJECT_VOLUME, kept.of));
+        if (v == NULL || v->state == VOLUME_UNBOUND)
+            finding_add_with(out, FINDING_KEPT_COPY, &n->id, PARTICULARS(name, name, node_name(n)),
+                             "%s keeps the volume %s (%s), which may be the last copy of its data",
+                             node_name(n), name, copy_facts(&all->items[i], now).text);
+        else
+            finding_add_with(out, FINDING_FORMER_DATA, &n->id,
+                             PARTICULARS(name, name, node_name(n)),
+                             "%s keeps the volume %s (%s); the present data %s on %s (%s)",
+                             node_name(n), name, copy_facts(&all->items[i], now).text,
+                             volume_is_lost(s, v) ? "is out of reach" : "is", v->node_name,
+                             claim_facts(s, v, now).text);
     }
 }
 
@@ -309,9 +385,9 @@ int health_check_volumes(const struct store *s, wall_ns now, struct cluster_heal
         if (v->standby != NULL && v->state == VOLUME_BOUND && !volume_is_lost(s, v))
             check_standby_set(s, v, out);
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
-        check_copies(s, n, out);
+        check_copies(s, n, now, out);
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
-        check_kept_copies(s, n, out);
+        check_kept_copies(s, n, now, out);
     STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service)
         check_writers(s, service, out);
     return out->err;

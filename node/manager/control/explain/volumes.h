@@ -12,6 +12,17 @@ void volume_kept_text(const struct store *s, const struct volume *v, char out[KE
 NODISCARD int two_writers_warn(const struct store *s, const struct service_spec *spec,
                                struct str_list *out);
 
+/* Each returns a text such as "1.9 MB, created 3 days ago". `event` is what happened at the time `at`. */
+struct data_facts {
+    char text[96];
+};
+struct data_facts data_facts_of(uint64_t size, const char *event, wall_ns at, wall_ns now);
+struct data_facts copy_facts(const struct node_volume *copy, wall_ns now);
+struct data_facts claim_facts(const struct store *s, const struct volume *v, wall_ns now);
+
+/* Whether a task is meant to run with the claim on its holder. */
+bool claim_is_in_use(const struct store *s, const struct volume *v);
+
 bool node_holds_volumes(const struct store *s, const struct id *node);
 
 /* `v` has a record of a mirror. */

@@ -384,7 +384,7 @@ shoal_library(node_api_cluster DIR node/daemon/api/cluster
 shoal_library(node_api_system DIR node/daemon/api/system
   USES base base_sys overlaynet_address runtime runtime_image node_control_tasks node_control_explain node_api_json node_api_http
        node_api_containers node_api_cluster node_control_stacks node_control_operations node_history node_notify
-       node_report)
+       node_report node_https)
 shoal_library(node_api_routes DIR node/daemon/api/routes
   USES base node_object node_api_http node_api_images node_api_containers node_api_cluster node_api_system
        node_api_buildkit)

@@ -4,10 +4,17 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/sys/file.h"
+#include "node/client/cli/client/cli_context.h"
+#include "node/client/cli/client/destination.h"
 #include "node/client/ui/server.h"
 
 #define LISTEN_DEFAULT "127.0.0.1:7948"
 #define ANSWER_WAIT_S  30
+/* While there are other managers to try, one gets less time. */
+#define PING_WAIT_S      2
+#define OVERVIEW_WAIT_S  10
+#define HTTP_UNAVAILABLE 503
 
 const struct option_def ui_options[] = {
     { .name = "listen",
@@ -16,8 +23,55 @@ const struct option_def ui_options[] = {
     OPTIONS_END,
 };
 
+static bool has_other_managers(void)
+{
+    struct cli_context saved = { 0 };
+    const bool has_others =
+        destination_is_saved_cluster() && cli_context_load(&saved) == 0 && saved.managers.count > 1;
+
+    fields_deinit(&cli_context_type, &saved);
+    return has_others;
+}
+
+/* Has the client choose a manager again, and try the one that has failed last. */
+static void leave_manager(struct client *c, const char *url)
+{
+    struct cli_context saved;
+
+    if (cli_context_load(&saved) == 0 && cli_context_drop(&saved, url) &&
+        cli_context_add(&saved, url) == 0)
+        IGNORE(cli_context_save(&saved)); /* the order only saves time */
+    fields_deinit(&cli_context_type, &saved);
+    client_set_chooser(c, cli_context_choose);
+}
+
+/* A machine that has lost its power closes no connection. Only silence tells, and a ping is answered at once. */
+static bool answers_ping(struct client *c, struct buf *scratch)
+{
+    const int status = client_get(c, "/_ping", PING_WAIT_S, scratch);
+
+    buf_clear(scratch);
+    return status > 0;
+}
+
+/* A request that one manager fails is repeated at another, so the browser does not see the change. */
 static int get(void *client, const char *path, struct buf *out)
 {
+    const bool is_overview = strcmp(path, "/overview") == 0;
+    struct path url;
+    int status = -1;
+
+    if (!has_other_managers())
+        return client_get(client, path, ANSWER_WAIT_S, out);
+    url = path_of("%s", client_socket(client));
+    if (url.text[0] == '\0') /* all have just been tried */
+        return status;
+    if (answers_ping(client, out))
+        status = client_get(client, path, is_overview ? OVERVIEW_WAIT_S : ANSWER_WAIT_S, out);
+    if (status > 0 && !(is_overview && status == HTTP_UNAVAILABLE))
+        return status;
+    buf_clear(out);
+    leave_manager(client, url.text);
     return client_get(client, path, ANSWER_WAIT_S, out);
 }
 

@@ -53,7 +53,7 @@ expect_within 60 grep -q 'http://' "$WORK/ui"
 overview() { laptop curl -sf -m 30 "$(grep -o 'http://[^ ]*' "$WORK/ui")overview"; }
 expect_within 60 overview
 machine 1 systemctl stop shoal
-expect_within 60 overview
+expect_exit 0 overview
 expect_success '"Name": "h[23]"' laptop shoal info
 expect_success '^ssh://(admin@h2|third).* ssh://root@h1:2222' managers
 machine 2 systemctl stop shoal

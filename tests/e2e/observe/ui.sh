@@ -3,6 +3,8 @@
 set -eu
 cd "$(dirname "$0")"
 . ../lib_cluster.sh
+. ../lib_volume.sh
+needs_mirrors
 need jq ss chromium restic rsync
 cluster_up 4
 cluster_join 3
@@ -32,6 +34,7 @@ FILE
 shoal 1 image import "$WORK/image.tar" shop:2 >/dev/null
 for tag in 1 2; do TAG=$tag expect_exit 0 shoal 1 stack deploy -c "$WORK/compose.yaml"; done
 mkdir "$WORK/backups"
+expect_exit 0 shoal 1 address create public "$(address 200)"
 expect_match_within 30 '^blog_data .* held' shoal 1 volume ls --cluster
 expect_exit 0 shoal 1 volume backup --repository "$WORK/backups" --password-secret password \
     --trial-schedule @yearly --trial-cmd 'echo hunter22' blog_data
@@ -114,6 +117,8 @@ say "-- nodes, services, updates, reasons and logs"
 page overview / light
 expect_all '>live<' '>h4<' 'leader · 10.99.0' '>Memory<' '1 of 4 tasks updated' '>blocked<' '>failing<' '8080 → 80/tcp'
 expect_all '>&lt;i&gt;SMTP_HOST&lt;/i&gt; is not set<' 'class="cut bad"[^>]*>crash<' '>Reasons, logs and tasks<'
+expect_all '>Notes<.*blog_data has a good backup'
+! grep -q 'good backup\|>note<' <<<"${drawn%%>Notes<*}" || fail "something healthy needs attention"
 expect_all '<table.*>crash<.*>mailer<.*>search<.*>web<.*>agent<' # what fails comes first
 page service "/services/$(id_of web)" dark
 expect_all 'GET /&lt;b&gt;bold&lt;/b&gt; 200' 'cache is cold' '>web.4<' 'previous version'
@@ -136,6 +141,16 @@ expect_success 'taken 2 days ago.*restored and started, 2 days ago' browser Runt
     cluster.Now += 2.5 * 86400e3;
     return [volumes(cluster.Volumes)].flat(3).map(part => part?.textContent).join();
 })()' '{expression: $code, awaitPromise: true}')"
+page addresses /addresses light
+expect_all ">public<.*>held<.*>$(address 200)<.*>h[1-4]<" 'No host names'
+expect_success 'b.testnoneweb.*a.testexpiringwebsoon.*c.testvalid.*d.testunknown' browser Runtime.evaluate "$(jq -nc --arg code '(async () => {
+    const { hostsOf } = await import("./model.js"), { hosts } = await import("./lists.js");
+    const until = (Host, Issuer, day) => ({ Host, Issuer, NotBefore: "2030-01-01T00:00:00Z", NotAfter: `2030-${day}T00:00:00Z` });
+    const proxy = (...Names) => ({ report: { HTTPS: { Names } } });
+    return ["b", "a", "c", "d"].map(name => hosts(hostsOf({ Now: Date.parse("2030-03-01"), Services: [{ Name: "web", Hosts: [`${name}.test`] }],
+        Nodes: [proxy(until("a.test", "late", "09-01"), until("b.test", "late", "09-01"), until("c.test", "late", "09-01")),
+            proxy(until("a.test", "soon", "03-02"), { Host: "b.test" })] })).textContent).join();
+})()' '{expression: $code, awaitPromise: true}')"
 page survival /survival light
 expect_all '>blog<.*>data<.*volume blog_data has no mirror, so only its last backup would be left' '>blog_data<.*>taken [^<]+<'
 page operations /operations light
@@ -145,6 +160,22 @@ expect_all ' encrypted' '>blog_db<' 'title="blog_db.1 · h[1-4]">10\.'
 page search '/stacks/blog/logs?q=%3CIMG+src%3Dx%3E+(1%2B' light
 expect_all 'first <mark[^>]*>&lt;img src=x&gt; \(1\+</mark>1' 'lines match'
 ! grep -q '<img\|>200<' <<<"$drawn" || fail "the search shows markup, or lines that do not match"
+
+say "-- a mirror"
+expect_exit 0 shoal 1 volume mirror --size 64M blog_data
+page volumes /volumes light
+expect_all '>Mirror<.*>blog_data<.*>in sync<[^·]*>h[1-4]<'
+
+say "-- a manager that falls silent costs no request"
+mkdir -p "$WORK/config/shoal"
+api 1 GET /swarm 2>/dev/null | jq --arg work "$WORK" '{Cluster: .ID, Managers: ["3", "1"] | map("unix://\($work)/\(.)/run/shoal.sock")}' \
+    >"$WORK/config/shoal/cluster.json"
+host client env -u DOCKER_HOST XDG_CONFIG_HOME="$WORK/config" "$SHOAL" ui --listen 127.0.0.1:0 >"$WORK/other-url" &
+expect_within 30 test -s "$WORK/other-url"
+seen_by() { get "$(cat "$WORK/other-url")overview" | jq -r '.NodeID as $id | .Nodes[] | select(.ID == $id) | .Name'; }
+expect_prints h3 seen_by
+kill -STOP "$(cat "$WORK/3/pid")"
+expect_prints h1 seen_by
 
 say "-- without a leader, and without the daemon"
 daemon_kill 2

@@ -7,6 +7,8 @@
 #include "node/client/cli/client/cli_context.h"
 #include "node/client/cli/client/docker_context.h"
 
+static bool is_saved_cluster;
+
 static const char *value_of(const char *variable)
 {
     return variable == NULL ? NULL : str_or(getenv(variable), NULL);
@@ -123,8 +125,14 @@ static void follow_context(struct client *c)
                              "ssh://USER@HOST`, or name its manager with --host");
     } else {
         client_before_change(c, name_cluster);
-        client_set_chooser(c, cli_context_exists() ? cli_context_choose : choose_dockers);
+        is_saved_cluster = cli_context_exists();
+        client_set_chooser(c, is_saved_cluster ? cli_context_choose : choose_dockers);
     }
+}
+
+bool destination_is_saved_cluster(void)
+{
+    return is_saved_cluster;
 }
 
 int destination_open(struct destination given, struct invocation *in)

@@ -18,6 +18,9 @@ struct destination {
 /* Selects the context and opens in->client. Returns an exit status; an error has been printed. */
 int destination_open(struct destination given, struct invocation *in);
 
+/* Whether destination_open() lets the client choose among the managers of a saved context. */
+bool destination_is_saved_cluster(void);
+
 /* Selects the context that `init` will save, as destination_open(). `name` may be NULL. */
 int destination_select_new(const char *name);
 

@@ -1,7 +1,7 @@
 // The sections that list one kind of object. Each takes the objects, and applies the filter.
 import { h, joined, matches, plural, set, shortImage, size, withCode } from './elements.js';
 import { lastLine } from './logs.js';
-import { OUTCOMES, ago, cluster, current, sum } from './model.js';
+import { OUTCOMES, ago, cluster, current, isWrong, sum } from './model.js';
 import { anchor, badge, bar, between, empty, links, linkTo, list, pressure, section, table } from './parts.js';
 import { usageCells } from './usage.js';
 
@@ -35,12 +35,15 @@ function serviceAdvice(service, all) {
     h('p.soft', between(' · ', [linkTo(service, 'Reasons, logs and tasks', 'a.more'), ...remedies.filter(Boolean).map(text => h('span', withCode(text)))]))];
 }
 
-export function findings(all, max = Infinity, leftOut = 0) {
+function findingList(title, all, max, leftOut) {
   const found = all.filter(f => matches(f.all.map(own => own.Message)));
   const advice = f => f.subject?.Why ? serviceAdvice(f.subject, f.all) : h('p.soft', withCode(f.Remedy));
-  return list('Needs attention', [counted(found.length, max, '#/problems'), leftOut > 0 && ` · ${leftOut} more are not reported`],
+  return list(title, [counted(found.length, max, '#/problems'), leftOut > 0 && ` · ${leftOut} more are not reported`],
     found.slice(0, max).map(f => [badge(f.state), h('p', f.subject?.href ? linkTo(f.subject, f.Message, 'a') : f.Message), advice(f)]));
 }
+
+export const findings = (all, max = Infinity, leftOut = 0) => findingList('Needs attention', all.filter(isWrong), max, leftOut);
+export const notes = (all, max = Infinity) => findingList('Notes', all.filter(f => !isWrong(f)), max, 0); // nothing is wrong yet
 
 export function notices(all) {
   const found = all.filter(n => matches(n.Kind, n.Message)), local = time => new Date(time).toLocaleString();
@@ -181,14 +184,32 @@ export function addresses(network) {
   ], 'No service is on this network.'));
 }
 
+export function floating(all) {
+  const found = all.filter(a => matches(a.Name, a.Address, a.node?.Name, a.state[1]));
+  return section('Floating addresses', found.length, table(['Name', 'State', 'Address', 'Node', 'Details'], found, a => [
+    h('b', a.Name), badge(a.state), h('.mono', a.Address), a.node && linkTo(a.node, a.node.Name, 'a'),
+    a.State !== 'done' && h('p.soft', withCode(a.Message)),
+  ], 'No floating addresses. Add one with `shoal address create`.'));
+}
+
+export function hosts(all) {
+  const found = all.filter(host => matches(host.Name, host.service.Name, host.state[1], host.certificate?.Issuer));
+  return section('Host names', found.length, table(['Name', 'Certificate', 'Service', 'Issuer', 'Valid until'], found, host => [
+    h('.mono', host.Name), badge(host.state), linkTo(host.service, host.service.Name, 'a'),
+    h('.soft', host.certificate?.Issuer), h('.soft', host.certificate?.NotAfter?.slice(0, 10)),
+  ], 'No host names. Run `shoal https enable` to publish some.'));
+}
+
+const mirror = m => h('.row', badge(m.state), m.node && linkTo(m.node, m.node.Name, 'a'));
+
 const backup = ({ BackedUpAt, Trial }) => h('', h('.soft', BackedUpAt && `taken ${ago(Date.parse(BackedUpAt))}`),
   Trial && badge([Trial.Passed ? 'good' : 'bad', `${Trial.Passed ? 'restored and started' : 'trial failed'}, ${ago(Date.parse(Trial.EndedAt))}`]));
 
 export function volumes(all) {
-  const found = all.filter(v => matches(v.Name, v.Node, v.State, v.services.map(s => s.Name)));
-  return section('Volumes', found.length, table(['Name', 'State', 'Node', 'Size', 'Services', 'Backup'], found, v => [
+  const found = all.filter(v => matches(v.Name, v.Node, v.State, v.Mirror?.state[1], v.services.map(s => s.Name)));
+  return section('Volumes', found.length, table(['Name', 'State', 'Node', 'Mirror', 'Size', 'Services', 'Backup'], found, v => [
     h('.mono.cut', v.Name), badge(v.state), v.node ? linkTo(v.node, v.Node, 'a') : v.Node,
-    h('.soft', v.Size > 0 && size(v.Size)), links(v.services), backup(v),
+    v.Mirror ? mirror(v.Mirror) : h('.soft', 'none'), h('.soft', v.Size > 0 && size(v.Size)), links(v.services), backup(v),
   ], 'No named volumes.'));
 }
 

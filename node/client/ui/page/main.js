@@ -4,6 +4,7 @@ import { cluster, loadCluster } from './model.js';
 import { PAGES } from './pages.js';
 
 const REFRESH_MS = 3000;
+const SLOW_MS = 5000; // a manager may wait three seconds for the reports of nodes
 
 function route() {
   const [path, query] = location.hash.split(/\?(.*)/s), [, kind = '', id, more] = path.split('/');
@@ -35,16 +36,20 @@ function showConnection(tone, word, message) {
 }
 
 async function refresh() {
+  const slow = setTimeout(() => showConnection('busy', 'waiting', $('#alert').textContent), SLOW_MS);
   try {
     if (document.hidden && cluster) return; // a tab in the background costs the cluster nothing
     await loadCluster();
+    clearTimeout(slow);
     draw();
     showConnection('good', 'live', '');
     await loadPage();
   } catch (error) {
     const age = cluster ? ` This is the state at ${new Date(cluster.Now).toLocaleTimeString()}.` : '';
     showConnection('bad', 'offline', error.message + age);
+    if (!cluster) patch($('main'), h('main', h('.card.empty', 'No manager has answered yet. The page keeps trying.')));
   } finally {
+    clearTimeout(slow);
     setTimeout(refresh, REFRESH_MS);
   }
 }

@@ -5,6 +5,7 @@ import { get, plural } from './elements.js';
 const OVERLOAD_PERCENT = 300;         // of a node's CPUs: for each task that runs, two wait
 const FAILURE_RECENT_MS = 5 * 60_000; // older failures say nothing about the task that runs now
 const STARTED_MS = 10_000;            // a task that has run this long has left a loop of crashes
+const LAST_SHARE = 1 / 8;             // of a certificate's life, in which `shoal doctor` warns too
 const TONES = ['bad', 'warn', 'busy', 'good', 'idle'];
 
 export let cluster = null;
@@ -83,6 +84,18 @@ function stackState(stack) {
 }
 
 const VOLUME_TONES = { held: 'good', new: 'busy', missing: 'bad', orphaned: 'bad', copy: 'warn' };
+const MIRRORS = {
+  in_sync: ['good', 'in sync'], catching_up: ['busy', 'catching up'], behind: ['warn', 'behind'],
+  impaired: ['warn', 'impaired'], missing: ['warn', 'no node'],
+};
+const ADDRESSES = { done: ['good', 'held'], in_progress: ['busy', 'waiting'] };
+
+// `served` is what one proxy presents for a host name, or absent if no proxy has told.
+function certificateState(served, now) {
+  if (!served?.NotAfter) return served ? ['warn', 'none'] : ['idle', 'unknown'];
+  const end = Date.parse(served.NotAfter), life = end - Date.parse(served.NotBefore);
+  return end < now ? ['bad', 'expired'] : end - now < life * LAST_SHARE ? ['warn', 'expiring'] : ['good', 'valid'];
+}
 
 // --- Links
 
@@ -133,7 +146,24 @@ function linkVolumes(data) {
       users.set(name, [...users.get(name) ?? [], s]);
   for (const v of data.Volumes)
     Object.assign(v, { state: [VOLUME_TONES[v.State] ?? 'idle', v.State], node: data.byId.get(v.NodeID), services: users.get(v.Name) ?? [] });
+  for (const { Mirror: m } of data.Volumes)
+    if (m) Object.assign(m, { state: MIRRORS[m.State] ?? ['idle', m.State], node: data.byId.get(m.NodeID) });
   data.Volumes.sort(worstFirst);
+}
+
+// Each proxy has its own certificate for a host name. The one that ends first is shown.
+export function hostsOf(data) {
+  const served = data.Nodes.flatMap(n => n.report?.HTTPS?.Names ?? []).sort((a, b) => collator.compare(a.NotAfter ?? '', b.NotAfter ?? ''));
+  return data.Services.flatMap(service => (service.Hosts ?? []).map(Name => {
+    const certificate = served.find(own => own.Host === Name);
+    return { Name, service, certificate, state: certificateState(certificate, data.Now) };
+  })).sort(worstFirst);
+}
+
+function linkAddresses(data) {
+  for (const a of data.Addresses) Object.assign(a, { state: ADDRESSES[a.State] ?? ['bad', a.State], node: data.byId.get(a.NodeID) });
+  data.Addresses.sort(worstFirst);
+  data.hosts = hostsOf(data);
 }
 
 // A manager without operations tells only of each service's last change.
@@ -172,7 +202,7 @@ function collectFindings(data) {
 }
 
 function link(answer) {
-  const data = { Stacks: [], Networks: [], Volumes: [], ...answer, byId: new Map() }; // older managers send fewer
+  const data = { Stacks: [], Networks: [], Volumes: [], Addresses: [], ...answer, byId: new Map() }; // older managers send fewer
   for (const [path, list] of [['nodes', data.Nodes], ['services', data.Services], ['networks', data.Networks]])
     for (const item of list)
       data.byId.set(item.ID, Object.assign(item, { href: `#/${path}/${item.ID}`, tasks: [] }));
@@ -188,6 +218,7 @@ function link(answer) {
   linkStacks(data);
   linkNetworks(data);
   linkVolumes(data);
+  linkAddresses(data);
   linkOperations(data);
   data.findings = collectFindings(data);
   data.byHref = new Map([...data.Nodes, ...data.Services, ...data.Stacks, ...data.Networks].map(item => [item.href, item]));

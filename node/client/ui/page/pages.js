@@ -11,6 +11,7 @@ const FIRST_FINDINGS = 5, FIRST_OPERATIONS = 5, FIRST_CARDS = 8, FIRST_SERVICES 
 
 const unlessEmpty = (items, part) => items.length ? part(items) : nothing();
 const volumesOf = services => cluster.Volumes.filter(v => v.services.some(s => services.includes(s)));
+const hostsOf = services => cluster.hosts.filter(host => services.includes(host.service));
 const findingsOf = (...subjects) => cluster.findings.filter(f => subjects.includes(f.subject));
 const operationsOf = (...subjects) => cluster.Operations.filter(op => op.subject && subjects.includes(op.subject));
 const unfinished = operations => operations.filter(op => op.State !== 'done');
@@ -31,7 +32,7 @@ function overviewPage() {
     lists.findings(cluster.findings, FIRST_FINDINGS, health.FindingsLeftOut),
     lists.operations(unfinished(cluster.Operations), FIRST_OPERATIONS),
     unlessEmpty(cluster.Stacks, stacks => lists.stacks(stacks, FIRST_CARDS)), lists.nodes(cluster.Nodes, FIRST_CARDS),
-    lists.services(cluster.Services, FIRST_SERVICES)];
+    lists.services(cluster.Services, FIRST_SERVICES), lists.notes(cluster.findings, FIRST_FINDINGS)];
 }
 
 let notices = [];
@@ -46,16 +47,17 @@ const survivalPage = {
   draw: () => survival ? lists.survival(survival) : nothing(),
 };
 
-const problemsPage = () =>
-  cluster.findings.length ? lists.findings(cluster.findings, Infinity, cluster.Health.FindingsLeftOut) : empty('No problems.');
+const problemsPage = () => [
+  cluster.findings.some(isWrong) ? lists.findings(cluster.findings, Infinity, cluster.Health.FindingsLeftOut) : empty('No problems.'),
+  lists.notes(cluster.findings)];
 
 const stackPage = stack => [
   heading(stack.Name, stack.state, between(' · ', ['stack', lists.lastDeploy(stack), searchLink(stack)])),
   lists.findings(findingsOf(stack, ...stack.services), FIRST_FINDINGS),
   lists.operations(unfinished(operationsOf(stack, ...stack.services))),
-  lists.services(stack.services), lists.history(stack),
+  lists.services(stack.services), unlessEmpty(hostsOf(stack.services), lists.hosts), lists.history(stack),
   unlessEmpty(cluster.Networks.filter(n => n.stack === stack || n.services.some(s => s.stack === stack)), lists.networks),
-  unlessEmpty(volumesOf(stack.services), lists.volumes)];
+  unlessEmpty(volumesOf(stack.services), lists.volumes), lists.notes(findingsOf(stack, ...stack.services), FIRST_FINDINGS)];
 
 function servicePage(s) {
   const place = why => why.Slot ? `${s.Name}.${why.Slot}` : why.Node ?? s.Name;
@@ -69,7 +71,8 @@ function servicePage(s) {
     lists.operations(operationsOf(s, s.stack)),
     list('Reasons', s.Why.Message, reasons.map(why => [h('p.soft', place(why)), h('p', why.Message),
       (why.Filters ?? []).filter(f => !why.Message.includes(f.Message)).map(f => h('p.soft', f.Message))])),
-    usageCharts(s), timelineOf(s), tail(s), lists.tasks(s.tasks), unlessEmpty(s.networks, lists.networks), unlessEmpty(volumesOf([s]), lists.volumes)];
+    usageCharts(s), timelineOf(s), tail(s), lists.tasks(s.tasks), unlessEmpty(hostsOf([s]), lists.hosts),
+    unlessEmpty(s.networks, lists.networks), unlessEmpty(volumesOf([s]), lists.volumes)];
 }
 
 function nodePage(n) {
@@ -80,12 +83,13 @@ function nodePage(n) {
     n.report && h('.grid.figures',
       lists.meters(n).map(([label, share, value, unit]) => figure(label, value, unit, bar(share, pressure(share))))),
     lists.findings(findingsOf(n)), lists.operations(operationsOf(n)), usageCharts(n), timelineOf(n), lists.tasks(n.tasks),
-    unlessEmpty(cluster.Volumes.filter(v => v.node === n), lists.volumes), lists.paths(n)];
+    unlessEmpty(cluster.Volumes.filter(v => v.node === n || v.Mirror?.node === n), lists.volumes),
+    unlessEmpty(cluster.Addresses.filter(a => a.node === n), lists.floating), lists.paths(n), lists.notes(findingsOf(n))];
 }
 
 const networkPage = n => [
   heading(n.Name, null, between(' · ', [n.stack && ['stack ', linkTo(n.stack, n.Stack, 'a.more')], joined(lists.traits(n), ...n.Subnets)])),
-  lists.findings(findingsOf(n)), lists.addresses(n)];
+  lists.findings(findingsOf(n)), lists.addresses(n), lists.notes(findingsOf(n))];
 
 // By the address after #/, with * for the object that the page gets.
 export const PAGES = new Map([
@@ -107,5 +111,6 @@ export const PAGES = new Map([
   ['nodes/*', { draw: nodePage, load: n => Promise.all([loadUsage(n), loadTimeline(24, n)]) }],
   ['networks', { draw: () => lists.networks(cluster.Networks) }],
   ['networks/*', { draw: networkPage }],
+  ['addresses', { draw: () => [lists.floating(cluster.Addresses), lists.hosts(cluster.hosts)] }],
   ['volumes', { draw: () => lists.volumes(cluster.Volumes) }],
 ]);

@@ -1,8 +1,10 @@
 /* The floating addresses of the cluster. */
-#include "node/manager/control/policy/floating.h"
+#include "node/daemon/api/cluster/floating.h"
+
 #include "node/daemon/api/handlers.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/json/list.h"
+#include "node/manager/control/policy/floating.h"
 
 static json_t *describe(const struct store *s, const struct floating_address *a)
 {
@@ -19,14 +21,19 @@ static json_t *describe(const struct store *s, const struct floating_address *a)
     return NULL;
 }
 
-void handle_address_list(struct request *r)
+json_t *floating_addresses_json(const struct store *s)
 {
-    const struct cluster *c = store_the_cluster(request_store(r));
+    const struct cluster *c = store_the_cluster(s);
     json_t *all = json_array();
 
     for (size_t i = 0; c != NULL && i < c->floating.count; i++)
-        list_json_add(&all, describe(request_store(r), &c->floating.items[i]));
-    reply_json(r, MHD_HTTP_OK, all);
+        list_json_add(&all, describe(s, &c->floating.items[i]));
+    return all;
+}
+
+void handle_address_list(struct request *r)
+{
+    reply_json(r, MHD_HTTP_OK, floating_addresses_json(request_store(r)));
 }
 
 void handle_address_create(struct request *r)

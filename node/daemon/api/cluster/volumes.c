@@ -6,6 +6,7 @@
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/json/list.h"
 #include "node/manager/control/plan/nodes.h"
+#include "node/shared/object/volume_mirror.h"
 
 static json_t *row(const char *name, const struct id *node_id, const char *node, const char *state,
                    uint64_t size)
@@ -50,6 +51,27 @@ static json_t *with_backups(json_t *claim, const struct volume_backup *b)
     return rc == 0 ? claim : NULL;
 }
 
+static const char *mirror_state(const struct volume *v)
+{
+    if (id_is_none(&v->mirror->set.mirror.node_id))
+        return "missing";
+    if (v->mirror->set.is_in_sync)
+        return volume_mirror_works(v) ? "in_sync" : "impaired";
+    return v->mirror->of_holder.is_connected ? "catching_up" : "behind";
+}
+
+/* Takes `claim`, and returns it; NULL: out of memory. */
+static json_t *with_mirror(json_t *claim, const struct volume *v)
+{
+    if (v->mirror == NULL || (v->mirror->size == 0 && !volume_is_mirrored(v)) ||
+        json_object_set_new(claim, "Mirror",
+                            json_pack("{s:s,s:s}", "NodeID", v->mirror->set.mirror.node_id.text,
+                                      "State", mirror_state(v))) == 0)
+        return claim;
+    json_decref(claim);
+    return NULL;
+}
+
 static void add_unclaimed(const struct store *s, const struct node *n, size_t max, json_t **list)
 {
     const struct node_volume_list *all = &n->description.volumes.list;
@@ -71,7 +93,7 @@ json_t *cluster_volumes_json(const struct store *s, size_t max)
 
     STORE_EACH (&it, s, OBJECT_VOLUME, struct volume, v)
         if (json_array_size(list) < max)
-            list_json_add(&list, with_backups(claim_row(s, v), &v->backup));
+            list_json_add(&list, with_mirror(with_backups(claim_row(s, v), &v->backup), v));
     STORE_EACH (&it, s, OBJECT_NODE, struct node, n)
         add_unclaimed(s, n, max, &list);
     return list;

@@ -3,6 +3,7 @@
 
 #include "base/fields/json_builder.h"
 #include "base/sys/clock.h"
+#include "node/daemon/api/cluster/floating.h"
 #include "node/daemon/api/cluster/volumes.h"
 #include "node/daemon/api/http/server.h"
 #include "node/daemon/api/json/list.h"
@@ -12,6 +13,7 @@
 #include "node/manager/control/explain/health.h"
 #include "node/manager/control/stacks/stacks.h"
 #include "node/manager/control/tasks/update.h"
+#include "node/shared/https/hosts.h"
 
 #define OVERVIEW_VOLUMES_MAX 5000
 
@@ -101,6 +103,18 @@ static json_t *mounted_volumes(const struct task_container *c)
     return names;
 }
 
+static json_t *host_names(const struct service_spec *spec)
+{
+    const char *label = str_map_get(&spec->labels, LABEL_HTTPS_HOSTS);
+    json_t *names = json_array();
+    struct https_host host;
+    struct errmsg why;
+
+    while (https_hosts_next(&label, &host, &why) > 0)
+        list_json_add(&names, json_string(host.name));
+    return names;
+}
+
 static json_t *network_row(const struct network *n)
 {
     struct json_builder b = { 0 };
@@ -143,6 +157,8 @@ static json_t *service_row(const struct store *store, const struct service *s)
              object_json(&limit_type, task->resources == NULL ? NULL : task->resources->limits));
     json_put(&b, "Networks", network_targets(&s->spec));
     json_put(&b, "Volumes", mounted_volumes(task->container));
+    if (str_map_get(&s->spec.labels, LABEL_HTTPS_HOSTS) != NULL)
+        json_put(&b, "Hosts", host_names(&s->spec));
     put_stack(&b, store, s);
     return json_built(&b);
 }
@@ -250,6 +266,7 @@ json_t *overview_json(const struct request *r, json_t *health)
     json_put(&b, "Operations", operations_json(r));
     json_put(&b, "Networks", networks);
     json_put(&b, "Volumes", cluster_volumes_json(store, OVERVIEW_VOLUMES_MAX));
+    json_put(&b, "Addresses", floating_addresses_json(store));
     json_put_int(&b, "TasksLeftOut", left_out);
     return json_built(&b);
 }

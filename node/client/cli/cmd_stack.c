@@ -16,6 +16,7 @@
 #include "node/client/stack/plan/apply.h"
 #include "node/client/stack/plan/deploy.h"
 #include "node/client/stack/plan/record.h"
+#include "node/client/stack/plan/warnings.h"
 
 #ifdef __APPLE__
 extern char **environ;
@@ -156,7 +157,7 @@ static json_t *read_files(const struct args *a)
     if (host.dir == NULL)
         (void)stack_report("cannot find the working directory; change to one that exists");
     else
-        return stack_file_read(&host, &request);
+        return stack_read_counting_warnings(&host, &request);
     return NULL;
 }
 
@@ -237,8 +238,7 @@ static enum attempt hand_over(struct stack_api *api, const struct stack_plan *pl
 
     if (revision <= 0)
         return revision == 0 ? ATTEMPT_OVERTAKEN : ATTEMPT_FAILED;
-    return attempt_of(
-        stack_follow(api, text_at(plan->wanted, "Name"), revision, s->settings.detaches));
+    return attempt_of(stack_follow(api, text_at(plan->wanted, "Name"), revision, s));
 }
 
 /* Frees what the attempts have shared. */
@@ -248,6 +248,7 @@ static int exit_after(enum attempt last, struct stack_api *api, struct stack_sub
         (void)stack_report("%s", api->why);
     json_decref(api->logins);
     json_decref(s->created);
+    json_decref(s->unplaced);
     return last == ATTEMPT_DONE ? EXIT_OK : EXIT_ERROR;
 }
 
@@ -267,7 +268,7 @@ static enum attempt try_deploy(struct stack_api *api, struct stack_plan *plan,
         json_is_true(at(status, "Busy")))
         return hand_over(api, plan, status, s);
     if (stack_status_is_running(status)) /* to the same specs */
-        return attempt_of(stack_follow(api, name, last, s->settings.detaches));
+        return attempt_of(stack_follow(api, name, last, s));
     if (last != 0)
         stack_warn_of_volumes(api, name, last);
     return ATTEMPT_DONE;

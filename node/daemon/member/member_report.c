@@ -356,6 +356,9 @@ int member_survey(void *member, struct survey *survey, void (*done)(void *owner)
 
         if (!id_equal(&p->node, &m->identity.cert.node))
             continue;
+        p->is_own = p->wants_docker != NULL; /* the collection answers it, on a thread */
+        if (p->is_own)
+            continue;
         if (p->wants_ports != NULL)
             IGNORE(member_report_ports(member, p->wants_ports, &p->report)); /* others may know */
         if (p->wants_usage != NULL && usage_select(m->usage, p->wants_usage, &p->usage) < 0)

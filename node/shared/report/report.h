@@ -107,6 +107,24 @@ NODISCARD int crashed_containers_add(struct crashed_container_list *all, const c
     X(S, 70, LIST, OF(crashed_container, REPORT_CRASHED_MAX), crashed, NULL, OPTIONAL)
 FIELDS_STRUCT(node_report, NODE_REPORT_FIELDS);
 
+/* The question which of these volumes Docker has on a node's machine. */
+#define DOCKER_VOLUMES_MAX 256
+#define DOCKER_QUESTION_FIELDS(X, S) \
+    X(S, 1, LIST_STR, COUNT_LEN(DOCKER_VOLUMES_MAX, 253), names, NULL, OPTIONAL)
+FIELDS_STRUCT(docker_question, DOCKER_QUESTION_FIELDS);
+
+#define DOCKER_VOLUME_FIELDS(X, S)                 \
+    X(S, 1, STR, LEN(253), name, NULL, OPTIONAL)   \
+    X(S, 2, U64, ANY, size, NULL, OPTIONAL)        \
+    X(S, 3, TIME, ANY, written_at, NULL, OPTIONAL) \
+    X(S, 4, BOOL, ANY, is_partial, NULL, OPTIONAL) /* not all its files were counted */
+FIELDS_STRUCT(docker_volume, DOCKER_VOLUME_FIELDS);
+
+/* The answer lists only volumes that are not empty. */
+#define DOCKER_VOLUMES_FIELDS(X, S) \
+    X(S, 1, LIST, OF(docker_volume, DOCKER_VOLUMES_MAX), list, NULL, OPTIONAL)
+FIELDS_STRUCT(docker_volumes, DOCKER_VOLUMES_FIELDS);
+
 #define PROBE_RESULT_LIST(E)           \
     E(PROBE_NO_ANSWER, 0, "no_answer") \
     E(PROBE_ANSWERED, 1, "answered")   \
@@ -114,17 +132,20 @@ FIELDS_STRUCT(node_report, NODE_REPORT_FIELDS);
 FIELDS_ENUM(probe_result, PROBE_RESULT_LIST);
 
 /* One request for a report, or with `wants_usage` for that instead. Times and index are those of the node that asked. */
-#define NODE_PROBE_FIELDS(X, S)                              \
-    X(S, 1, ID, ANY, node, "NodeID", OPTIONAL)               \
-    X(S, 2, STR, ANY, name, "Hostname", ALWAYS)              \
-    X(S, 3, ENUM, probe_result, result, "Result", ALWAYS)    \
-    X(S, 4, STRUCT, node_report, report, "Report", ALWAYS)   \
-    X(S, 5, TIME, ANY, asked_at, NULL, OPTIONAL)             \
-    X(S, 6, TIME, ANY, answered_at, NULL, OPTIONAL)          \
-    X(S, 7, U64, ANY, applied, NULL, OPTIONAL)               \
-    X(S, 8, OPT, usage_request, wants_usage, NULL, OPTIONAL) \
-    X(S, 9, STRUCT, node_usage, usage, NULL, OPTIONAL)       \
-    X(S, 10, OPT, port_question, wants_ports, NULL, OPTIONAL) /* the report has only `ports` */
+#define NODE_PROBE_FIELDS(X, S)                                                                 \
+    X(S, 1, ID, ANY, node, "NodeID", OPTIONAL)                                                  \
+    X(S, 2, STR, ANY, name, "Hostname", ALWAYS)                                                 \
+    X(S, 3, ENUM, probe_result, result, "Result", ALWAYS)                                       \
+    X(S, 4, STRUCT, node_report, report, "Report", ALWAYS)                                      \
+    X(S, 5, TIME, ANY, asked_at, NULL, OPTIONAL)                                                \
+    X(S, 6, TIME, ANY, answered_at, NULL, OPTIONAL)                                             \
+    X(S, 7, U64, ANY, applied, NULL, OPTIONAL)                                                  \
+    X(S, 8, OPT, usage_request, wants_usage, NULL, OPTIONAL)                                    \
+    X(S, 9, STRUCT, node_usage, usage, NULL, OPTIONAL)                                          \
+    X(S, 10, OPT, port_question, wants_ports, NULL, OPTIONAL) /* the report has only `ports` */ \
+    X(S, 11, OPT, docker_question, wants_docker, NULL, OPTIONAL)                                \
+    X(S, 12, STRUCT, docker_volumes, docker, NULL, OPTIONAL)                                    \
+    X(S, 13, BOOL, ANY, is_own, NULL, OPTIONAL) /* with `wants_docker`: of the node that asks */
 FIELDS_STRUCT(node_probe, NODE_PROBE_FIELDS);
 
 #define SURVEY_FIELDS(X, S) \

@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/sys/clock.h"
 #include "node/shared/report/readings.h"
+#include "node/worker/peer/docker_volumes.h"
 
 /* --- Serving */
 
@@ -28,6 +29,16 @@ int reports_serve_ports(const struct peer_call *call)
     peer_reply(call->reply, server->ports(server->ctx, call->request, &report), &report);
     fields_deinit(&node_report_type, &report);
     return 0;
+}
+
+static void reply_with_volumes(void *reply, int err, struct docker_volumes *found)
+{
+    peer_reply(reply, err, found);
+}
+
+int reports_serve_docker(const struct peer_call *call)
+{
+    return docker_volumes_look(call->server->loop, call->request, reply_with_volumes, call->reply);
 }
 
 int reports_serve_usage(const struct peer_call *call)
@@ -63,6 +74,12 @@ struct question {
     struct collection *collection;
     struct node_probe *probe;
     struct peer_stream *stream; /* NULL: not open */
+    struct own_look *look;      /* NULL: none is under way */
+};
+
+/* This node's look at Docker's volumes. Its thread cannot be stopped, so it may outlive the collection. */
+struct own_look {
+    struct question *question; /* NULL: nobody waits for it */
 };
 
 struct collection {
@@ -92,12 +109,16 @@ static void on_answer(void *owner, UNUSED const struct id *node, int err, void *
     struct question *q = owner;
     struct node_report *report = answer;
     struct node_usage *usage = answer;
+    struct docker_volumes *docker = answer;
 
     if (err == ERR_UNSUPPORTED)
         q->probe->result = PROBE_UNSUPPORTED;
     if (err == 0 && q->probe->wants_usage != NULL) {
         q->probe->usage = *usage;
         *usage = (struct node_usage){ 0 };
+    } else if (err == 0 && q->probe->wants_docker != NULL) {
+        q->probe->docker = *docker;
+        *docker = (struct docker_volumes){ 0 };
     } else if (err == 0) {
         q->probe->report = *report;
         *report = (struct node_report){ 0 };
@@ -107,6 +128,7 @@ static void on_answer(void *owner, UNUSED const struct id *node, int err, void *
         q->probe->answered_at = clock_wall();
     }
     q->stream = NULL;
+    q->look = NULL;
     q->collection->open--;
     finish_if_complete(q->collection);
 }
@@ -115,9 +137,37 @@ static void on_deadline(uv_timer_t *timer)
 {
     struct collection *c = timer->data;
 
-    for (size_t i = 0; i < c->count; i++)
-        if (c->questions[i].stream != NULL)
-            peer_stream_abort(c->questions[i].stream, ERR_TIMEOUT);
+    for (struct question *q = c->questions; q < c->questions + c->count; q++) {
+        if (q->stream != NULL) {
+            peer_stream_abort(q->stream, ERR_TIMEOUT);
+        } else if (q->look != NULL) {
+            q->look->question = NULL;
+            on_answer(q, NULL, ERR_TIMEOUT, NULL);
+        }
+    }
+}
+
+static void on_own_look(void *owner, int err, struct docker_volumes *found)
+{
+    struct own_look *look = owner;
+
+    if (look->question != NULL)
+        on_answer(look->question, NULL, err, found);
+    free(look);
+}
+
+static int look_here(struct question *q)
+{
+    struct own_look *look = malloc(sizeof(*look));
+
+    if (look == NULL || docker_volumes_look(q->collection->deadline.loop, q->probe->wants_docker,
+                                            on_own_look, look) < 0) {
+        free(look);
+        return -ENOMEM;
+    }
+    look->question = q;
+    q->look = look;
+    return 0;
 }
 
 static void ask(struct collection *c, struct links *links, struct node_probe *probe)
@@ -129,10 +179,15 @@ static void ask(struct collection *c, struct links *links, struct node_probe *pr
     if (probe->wants_ports != NULL) {
         kind = PEER_PORTS;
         request = probe->wants_ports;
+    } else if (probe->wants_docker != NULL) {
+        kind = PEER_DOCKER_VOLUMES;
+        request = probe->wants_docker;
     }
     *q = (struct question){ .collection = c, .probe = probe };
     probe->asked_at = clock_wall();
-    if (peer_ask(links, &probe->node, kind, request, on_answer, q, &q->stream) == 0)
+    if ((probe->is_own
+             ? look_here(q)
+             : peer_ask(links, &probe->node, kind, request, on_answer, q, &q->stream)) == 0)
         c->open++;
 }
 

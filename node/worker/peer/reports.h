@@ -9,6 +9,7 @@
 #define REPORTS_WAIT_MS 3000
 
 NODISCARD int reports_serve(const struct peer_call *call);
+NODISCARD int reports_serve_docker(const struct peer_call *call);
 NODISCARD int reports_serve_ports(const struct peer_call *call);
 NODISCARD int reports_serve_timeline(const struct peer_call *call);
 NODISCARD int reports_serve_usage(const struct peer_call *call);

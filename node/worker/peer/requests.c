@@ -97,6 +97,8 @@ const struct peer_row peer_rows[PEER_REQUEST_COUNT] = {
                         reports_serve_timeline },
     [PEER_PORTS] = { "ports", LINK_LOGS, true, &port_question_type, &node_report_type,
                      reports_serve_ports },
+    [PEER_DOCKER_VOLUMES] = { "docker-volumes", LINK_LOGS, true, &docker_question_type,
+                              &docker_volumes_type, reports_serve_docker },
     [PEER_EXEC] = { "exec", LINK_EXEC, true, &exec_request_type, NULL, task_exec_serve },
     [PEER_FILES] = { "files", LINK_EXEC, true, &files_request_type, NULL, task_files_serve },
     [PEER_ONE_OFF] = { "one-off", LINK_EXEC, true, &one_off_request_type, NULL,

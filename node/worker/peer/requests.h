@@ -41,6 +41,7 @@ enum peer_request {
     PEER_HISTORY,
     PEER_TASK_TOKENS,
     PEER_TIMELINE,
+    PEER_DOCKER_VOLUMES,
     PEER_REQUEST_COUNT
 };
 

@@ -67,6 +67,7 @@ FILE
 JOB=false expect_error "shop_migrate failed" stack deploy
 [ "$(objects)" = "$empty" ] || fail "a failed first deploy left: $(objects)"
 within 30 docker volume rm shop_data || fail "the volume stays in use"
+expect_within 30 prints_match '^\+ volume shop_data \(new, empty, on h1\)' stack diff
 expect_exit 0 stack deploy
 answers "v1 one blue"
 expect_exit 0 stack ls
@@ -112,6 +113,18 @@ expect_error "other_a made no progress" stack deploy -c crash.yaml --timeout 2s 
 expect_exit 0 stack rollback shop # reverts the first rollback
 answers "v1 swordfish red"
 [ "$(rows 1 shop_db)" = "$db" ] || fail "the task of an unchanged service was replaced"
+
+say "-- an error that no retry can mend ends the deploy, although it has no timeout"
+while IFS='|' read -r keys error; do
+    echo "services: {a: {image: localhost/web, $keys}}" >hopeless.yaml
+    expect_error "other_a failed: its task cannot start on h1: .*$error" stack deploy -c hopeless.yaml --timeout 0s other </dev/null
+done <<'ROWS'
+command: sleep 1d, volumes: [./missing:/data]|bind source path does not exist
+command: missing|executable file not found
+command: /missing|no such file
+command: /bin|cannot execute
+command: sleep 1d, user: missing|unable to find user
+ROWS
 
 say "-- replicas of an autoscaled service are the managers' choice; a scheduled job is not awaited"
 cat >auto.yaml <<'FILE'

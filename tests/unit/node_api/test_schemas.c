@@ -110,9 +110,9 @@ static const struct own_route {
       .query = "stdout stderr follow timestamps details tail since until marks", .out.media = "application/vnd.docker.multiplexed-stream" },
     { "GET /stacks/{id}/revisions/{n}", "The content of a revision that is done", .out.type = &stack_content_type },
     { "POST /stacks/{id}/check", "Answer as a deploy would, and change nothing",
-      .in.type = &stack_request_type, .out.more = "Warnings:array" },
+      .in.type = &stack_request_type, .out.more = "NewVolumes:array Warnings:array" },
     { "POST /stacks/{id}/deploy", "Begin a deploy", "201",
-      .in.type = &stack_request_type, .out.more = "Revision:integer Warnings:array" },
+      .in.type = &stack_request_type, .out.more = "Revision:integer NewVolumes:array Warnings:array" },
     { "DELETE /stacks/{id}", "End the deploy and drop the history; its services stay", .status = "204" },
     { "POST /secrets/{id}/rotate", "Create the next version of a secret, and update its services", "201",
       .in.type = &next_version_type, .out = { &rotated_type, .more = "Warnings:array" } },
@@ -138,7 +138,7 @@ static const struct own_route {
     { "POST /volumes/{id}/restore-as", "Begin a restore under the name `As`", .in.type = &backup_request_type, .out.more = "ID" },
     { "GET /cluster/volumes/{id}", "The claim of a volume, with its moves, copies and backups", .out.type = &volume_type },
     { "GET /cluster/volumes", "List the named volumes of all nodes",
-      .out = { .more = "Name NodeID Node State Size:integer BackedUpAt Trial:object", .is_list = true } },
+      .out = { .more = "Name NodeID Node State Size:integer BackedUpAt Trial:object Mirror:object", .is_list = true } },
 };
 /* clang-format on */
 

@@ -8,6 +8,7 @@
 #include "node/client/stack/file/file.h"
 #include "node/client/stack/plan/apply.h"
 #include "node/client/stack/plan/diff.h"
+#include "node/client/stack/plan/warnings.h"
 #include "tests/support/unit.h"
 
 #define WEB(keys) "services:\n  web:\n    image: web\n    " keys "\n"
@@ -78,7 +79,7 @@ static json_t *load(const struct row *row)
     json_t *stack;
 
     stderr = fmemopen(printed, sizeof(printed) - 1, "w");
-    stack = stack_file_read(&host, &request);
+    stack = stack_read_counting_warnings(&host, &request);
     (void)fclose(stderr);
     stderr = errors;
     if (row->message == NULL ? printed[0] != '\0' : strstr(printed, row->message) == NULL)
@@ -485,6 +486,51 @@ TEST(test_files_mean_what_they_mean_to_compose)
     check(rows, ARRAY_LEN(rows));
 }
 
+TEST(test_a_change_between_a_volume_and_a_bind_is_named)
+{
+#define MOUNTING(type, source, target)                                            \
+    "{'services':{'s':{'TaskTemplate':{'ContainerSpec':{'Mounts':[{'Type':'" type \
+    "','Source':'" source "','Target':'" target "'}]}}}}}"
+    static const char volume[] = MOUNTING("volume", "v", "/d"),
+                      bind[] = MOUNTING("bind", "/v", "/d/");
+    static const char *const rows[][3] = {
+        { volume, bind, "s: /d/ changes from the volume v to the bind /v, so" },
+        { bind, volume, "s: /d changes from the bind /v to the volume v, so" },
+        { volume, MOUNTING("bind", "/v", "/other"), NULL },
+        { MOUNTING("volume", "", "/d"), bind, NULL },
+        { bind, bind, NULL },
+        { "{}", bind, NULL },
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+        json_auto_t *a = parse(rows[i][0]), *b = parse(rows[i][1]);
+        json_auto_t *warnings = stack_diff_binds(a, b);
+
+        assert_int_equal(json_array_size(warnings), rows[i][2] != NULL);
+        if (rows[i][2] != NULL)
+            assert_non_null(strstr(json_string_value(json_array_get(warnings, 0)), rows[i][2]));
+    }
+}
+
+TEST(test_equal_warnings_are_counted)
+{
+#define IGNORED(option) \
+    "volumes: option '" option "' is ignored: it is not supported for services\n"
+    json_auto_t *stack = load(&(struct row){
+        .a = WEB("volumes:\n    - /a:/a:z\n    - /b:/b:z\n    - /c:/c:Z\n    - /d:/d:z"),
+        .message = "a:5: " IGNORED("z") "shoal: a:7: " IGNORED(
+            "Z") "shoal: in 2 more lines: " IGNORED("z") });
+    json_auto_t *services = parse("{'a':1,'b':1,'c':1}");
+    json_auto_t *warnings =
+        parse("['a: x','b: y','b: x','c: x','a: y','port 1: x','port 2: x','c: z']");
+    json_auto_t *joined = stack_join_warnings(warnings, services);
+
+    assert_non_null(stack);
+    expect_json(
+        joined,
+        "['a: x (also for b and 1 more)','b: y (also for a)','port 1: x','port 2: x','c: z']");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -502,6 +548,8 @@ int main(void)
         cmocka_unit_test(test_a_deploy_waits_only_for_what_can_still_happen),
         cmocka_unit_test(test_a_login_is_sent_only_for_its_own_registry),
         cmocka_unit_test(test_files_mean_what_they_mean_to_compose),
+        cmocka_unit_test(test_a_change_between_a_volume_and_a_bind_is_named),
+        cmocka_unit_test(test_equal_warnings_are_counted),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -59,6 +59,8 @@ TEST(test_a_regular_header_names_its_row)
     assert_int_equal(decode(LINK_EXEC, BYTES("\0volume\0\x82\x01\xa1x\x02\xc3")), PEER_VOLUME);
     assert_int_equal(decode(LINK_LOGS, BYTES("\0report\0")), PEER_REPORT);
     assert_int_equal(decode(LINK_LOGS, BYTES("\0ports\0\x81\x01\x91\x81\x04\x02")), PEER_PORTS);
+    assert_int_equal(decode(LINK_LOGS, BYTES("\0docker-volumes\0\x81\x01\x91\xa1x")),
+                     PEER_DOCKER_VOLUMES);
     assert_int_equal(decode(LINK_LOGS, BYTES("\0logs\0\x80")), ERR_MALFORMED);
     assert_int_equal(decode(LINK_LOGS, BYTES("\0reports\0")), ERR_UNSUPPORTED);
 }

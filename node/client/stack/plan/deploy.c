@@ -7,7 +7,9 @@
 #include "base/fields/json_builder.h"
 #include "base/sys/clock.h"
 #include "node/client/cli/client/wait.h"
+#include "node/client/cli/output/printable.h"
 #include "node/client/stack/plan/progress.h"
+#include "node/client/stack/plan/warnings.h"
 
 static const char *const part_kinds[] = { "networks", "secrets", "configs" };
 
@@ -201,6 +203,27 @@ static json_int_t give_up(struct stack_api *api, const struct stack_submission *
     return -1;
 }
 
+/* Ends the printed plan with what only the managers know. `unplaced` may be NULL. */
+static void print_answer(const struct stack_plan *plan, const json_t *answer, json_t *unplaced)
+{
+    json_auto_t *warnings =
+        stack_join_warnings(at(answer, "Warnings"), at(plan->wanted, "services"));
+
+    EACH_ITEM (v, at(answer, "NewVolumes")) {
+        const char *name = text_at(v.value, "Name"), *node = text_at(v.value, "Node");
+        const bool is_per_node = json_is_true(at(v.value, "PerNode"));
+
+        printable_printf(stdout, "+ volume %s (new, empty, on %s)\n", name,
+                         str_or(node, is_per_node ? "each node that gets a task"
+                                                  : "the node that gets its task"));
+        if (node[0] == '\0' && !is_per_node && unplaced != NULL)
+            (void)json_array_append_new(unplaced, json_string(name));
+    }
+    (void)fflush(stdout);
+    EACH_ITEM (warning, warnings)
+        (void)stack_report("warning: %s", text_at(warning.value, ""));
+}
+
 json_int_t stack_submit(struct stack_api *api, const struct stack_plan *plan, const json_t *status,
                         struct stack_submission *s)
 {
@@ -212,13 +235,13 @@ json_int_t stack_submit(struct stack_api *api, const struct stack_plan *plan, co
         (void)snprintf(s->token, sizeof(s->token), "%x-%llx", (unsigned)getpid(),
                        (unsigned long long)clock_mono());
         s->created = json_array();
+        s->unplaced = json_array();
     }
     request = request_json(api, plan, status, s);
     if (request == NULL || !create_parts(api, plan, s->created))
         return give_up(api, s);
     code = stack_api_try(api, "POST", "stacks", name, "/deploy", request, &answer);
-    EACH_ITEM (warning, at(answer, "Warnings"))
-        (void)stack_report("warning: %s", text_at(warning.value, ""));
+    print_answer(plan, answer, s->unplaced);
     if (code == HTTP_CONFLICT || code == HTTP_OUT_OF_SEQUENCE)
         return 0;
     if (stack_api_check(api, code, name))
@@ -243,9 +266,7 @@ bool stack_check(struct stack_api *api, const struct stack_plan *plan, const jso
     if (request == NULL)
         return false;
     code = stack_api_try(api, "POST", "stacks", name, "/check", request, &answer);
-    (void)fflush(stdout);
-    EACH_ITEM (warning, at(answer, "Warnings"))
-        (void)stack_report("warning: %s", text_at(warning.value, ""));
+    print_answer(plan, answer, NULL);
     /* A diff also works with an older manager, with the role read, and during another deploy. */
     if (code == HTTP_FORBIDDEN)
         (void)stack_report("warning: the managers would not accept this deploy from you: %s",
@@ -261,7 +282,9 @@ struct display {
     const char *name;
     json_int_t revision;
     bool detaches;
-    json_t *seen; /* service -> how much has been said of it */
+    json_t *seen;     /* service -> how much has been said of it */
+    json_t *unplaced; /* as in struct stack_submission; may be NULL */
+    json_t *deploy;   /* as it was when their nodes were last looked up; owned */
     bool is_undoing, has_awaited_volumes;
     mono_ns started_at, explain_at;
 };
@@ -298,6 +321,32 @@ static void show_step(struct display *d, const json_t *step, bool explains)
     else if (explains && text_is(step, "State", "waiting"))
         explain(d, name);
     (void)json_object_set_new(d->seen, name, json_integer(said));
+}
+
+/* Names the node of each new volume once the scheduler has chosen it. The list of all volumes may be long, so it
+ * is read only when the deploy has moved, or is to be explained. The role deploy may not read it. */
+static void show_placed(struct display *d, json_t *deploy)
+{
+    json_auto_t *all = NULL;
+
+    if (json_array_size(d->unplaced) == 0 ||
+        (json_equal(deploy, d->deploy) && clock_mono() <= d->explain_at))
+        return;
+    json_decref(d->deploy);
+    d->deploy = json_incref(deploy);
+    if (stack_api_try(d->api, "GET", "cluster", "volumes", "", NULL, &all) == HTTP_FORBIDDEN)
+        (void)json_array_clear(d->unplaced);
+    EACH_ITEM (v, all) {
+        if (!text_is(v.value, "State", "new") && !text_is(v.value, "State", "held"))
+            continue;
+        for (size_t i = json_array_size(d->unplaced); i-- > 0;) {
+            if (!json_equal(json_array_get(d->unplaced, i), at(v.value, "Name")))
+                continue;
+            printable_printf(stdout, "volume %s: new, empty, on %s\n", text_at(v.value, "Name"),
+                             text_at(v.value, "Node"));
+            (void)json_array_remove(d->unplaced, i);
+        }
+    }
 }
 
 /* Returns whether all specs are sent. */
@@ -428,6 +477,7 @@ static int look(struct waiter *w)
     w->is_lost = status == NULL;
     if (w->is_lost)
         return EXIT_ERROR;
+    show_placed(d, spec_at(status, "Deploy"));
     is_sent = revision == stack_status_last(status) && show(d, at(status, "Deploy"));
     if (text_is(revision, "Protection", "protecting"))
         show_volumes(w, d);
@@ -437,12 +487,18 @@ static int look(struct waiter *w)
     return w->detaches ? EXIT_OK : WAIT_AGAIN;
 }
 
-bool stack_follow(struct stack_api *api, const char *name, json_int_t number, bool detaches)
+bool stack_follow(struct stack_api *api, const char *name, json_int_t number,
+                  const struct stack_submission *s)
 {
     json_auto_t *seen = json_object();
-    struct display d = { api, name, number, detaches, seen, .started_at = clock_mono() };
+    struct display d = {
+        api, name, number, s->settings.detaches, seen, s->unplaced, .started_at = clock_mono()
+    };
+    int status;
 
     d.explain_at = d.started_at + STACK_EXPLAIN_NS;
-    return wait_for(&(struct waiter){ .look = look, .ctx = &d }, "deploy:%s:%lld", name,
-                    (long long)number) == EXIT_OK;
+    status = wait_for(&(struct waiter){ .look = look, .ctx = &d }, "deploy:%s:%lld", name,
+                      (long long)number);
+    json_decref(d.deploy);
+    return status == EXIT_OK;
 }

@@ -27,6 +27,7 @@ struct stack_submission {
     bool is_check;          /* set only by stack_check() */
     json_int_t rollback_to; /* 0: to the record */
     json_t *created;        /* array of what they have created; the caller frees it */
+    json_t *unplaced; /* array of the names of new volumes whose node is not known yet; the same */
     char token[33];
 };
 
@@ -38,8 +39,9 @@ json_int_t stack_submit(struct stack_api *api, const struct stack_plan *plan, co
 /* Asks whether the managers would accept the plan, and prints their warnings. It changes nothing. */
 bool stack_check(struct stack_api *api, const struct stack_plan *plan, const json_t *status);
 
-/* Prints the progress until there is an outcome; with `detaches` until all specs are sent. */
-bool stack_follow(struct stack_api *api, const char *name, json_int_t revision, bool detaches);
+/* Prints the progress until there is an outcome; with --detach until all specs are sent. */
+bool stack_follow(struct stack_api *api, const char *name, json_int_t revision,
+                  const struct stack_submission *s);
 /* Prints what is wrong with the copies of its volumes, as the end of a deploy does. */
 void stack_warn_of_volumes(struct stack_api *api, const char *name, json_int_t revision);
 

@@ -207,3 +207,60 @@ json_t *stack_diff_shares(const json_t *before, const json_t *after)
     }
     return warnings;
 }
+
+static const char *kind_of_data(const json_t *mount)
+{
+    if (text_is(mount, "Type", "bind"))
+        return "bind";
+    return text_is(mount, "Type", "volume") && *text_at(mount, "Source") != '\0' ? "volume" : NULL;
+}
+
+/* "/d/" is "/d". */
+static struct slice target_of(const json_t *mount)
+{
+    struct slice target = slice_of_str(text_at(mount, "Target"));
+
+    while (target.len > 1 && target.ptr[target.len - 1] == '/')
+        target.len--;
+    return target;
+}
+
+static void compare_mounts(const char *service, const json_t *before, const json_t *after,
+                           json_t *warnings)
+{
+    EACH_ITEM (old, at(before, "ContainerSpec.Mounts")) {
+        EACH_ITEM (m, at(after, "ContainerSpec.Mounts")) {
+            const char *was = kind_of_data(old.value), *is = kind_of_data(m.value);
+
+            if (was == NULL || is == NULL || strcmp(was, is) == 0 ||
+                !slice_equal(target_of(old.value), target_of(m.value)))
+                continue;
+            (void)json_array_append_new(
+                warnings,
+                json_sprintf("%s: %s changes from the %s %s to the %s %s, so new tasks "
+                             "will not see its present files; nothing is copied or deleted",
+                             service, text_at(m.value, "Target"), was, text_at(old.value, "Source"),
+                             is, text_at(m.value, "Source")));
+        }
+    }
+}
+
+json_t *stack_diff_binds(const json_t *before, const json_t *after)
+{
+    json_t *warnings = json_array();
+
+    EACH_FIELD (s, at(after, "services")) {
+        const json_t *held = stack_get(before, "services", s.key);
+        json_auto_t *sidecars = stack_get_sidecars(s.value),
+                    *held_sidecars = stack_get_sidecars(held);
+
+        compare_mounts(s.key, at(held, "TaskTemplate"), at(s.value, "TaskTemplate"), warnings);
+        EACH_ITEM (sidecar, sidecars) {
+            EACH_ITEM (other, held_sidecars) {
+                if (text_is(sidecar.value, "Name", text_at(other.value, "Name")))
+                    compare_mounts(s.key, other.value, sidecar.value, warnings);
+            }
+        }
+    }
+    return warnings;
+}

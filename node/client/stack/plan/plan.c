@@ -5,6 +5,7 @@
 
 #include "node/client/cli/output/printable.h"
 #include "node/client/stack/plan/diff.h"
+#include "node/client/stack/plan/warnings.h"
 #include "node/shared/https/hosts.h"
 #include "node/shared/https/proxy.h"
 
@@ -291,10 +292,13 @@ static bool plan_service(struct stack_api *api, struct stack_plan *plan, const c
     return true;
 }
 
-static void warn_of_shares(const struct stack_plan *plan)
+static void warn_of_mounts(const struct stack_plan *plan)
 {
     json_auto_t *warnings = stack_diff_shares(plan->current, plan->wanted);
+    json_auto_t *of_binds = stack_diff_binds(plan->current, plan->wanted);
+    json_auto_t *joined = stack_join_warnings(of_binds, at(plan->wanted, "services"));
 
+    (void)json_array_extend(warnings, joined);
     EACH_ITEM (warning, warnings)
         (void)stack_report("warning: %s", text_at(warning.value, ""));
 }
@@ -323,7 +327,7 @@ bool stack_plan_make(struct stack_api *api, struct stack_plan *plan)
                 "warning: service %s is not in the files and keeps running; --prune removes it",
                 s.key);
     }
-    warn_of_shares(plan);
+    warn_of_mounts(plan);
     return is_good && check_references(api, plan);
 }
 

@@ -1,13 +1,17 @@
-/* Asks the nodes before a change whether their programs listen on the ports of a spec. */
+/* Asks the nodes before a change whether their programs listen on the ports of a spec, and whether
+ * Docker has data in the volumes that a stack is about to use. */
 #include "node/daemon/api/cluster/port_warnings.h"
 
 #include <stdlib.h>
 
+#include "base/sys/clock.h"
+#include "node/manager/control/explain/first_use.h"
 #include "node/manager/control/explain/node_report.h"
 
 struct inquiry {
     struct request *request;
     struct survey survey;
+    struct first_uses uses;
 };
 
 static void on_surveyed(void *owner)
@@ -18,7 +22,9 @@ static void on_surveyed(void *owner)
     bool goes_on = !request_is_over(r);
 
     IGNORE(survey_warn_of_ports(&q->survey, &warnings)); /* then there are fewer */
+    IGNORE(survey_warn_of_docker(&q->survey, &q->uses, clock_wall(), &warnings));
     fields_deinit(&survey_type, &q->survey);
+    fields_deinit(&first_uses_type, &q->uses);
     free(q);
     if (r->warnings == NULL) /* only routes of Docker have the array from the start */
         r->warnings = json_array();
@@ -36,21 +42,22 @@ static bool should_ask(const struct request *r)
     return r->attempts == 0 && r->api->cfg.backend.survey != NULL;
 }
 
-/* Takes `survey`. False: it was not started. The nodes protect their ports without it, so that is no
+/* Takes `survey` and `uses`. False: it was not started. The nodes protect their ports without it, so that is no
  * reason to refuse the change. */
-static bool start(struct request *r, struct survey *survey, int rc)
+static bool start(struct request *r, struct survey *survey, struct first_uses *uses, int rc)
 {
     const struct api_backend *b = &r->api->cfg.backend;
     struct inquiry *q = rc < 0 || survey->probes.count == 0 ? NULL : malloc(sizeof(*q));
 
     if (q != NULL) {
-        *q = (struct inquiry){ .request = r, .survey = *survey };
+        *q = (struct inquiry){ .request = r, .survey = *survey, .uses = *uses };
         if (b->survey(b->ctx, &q->survey, on_surveyed, q) == 0) {
             request_hold(r);
             return true;
         }
     }
     fields_deinit(&survey_type, survey);
+    fields_deinit(&first_uses_type, uses);
     free(q);
     return false;
 }
@@ -60,11 +67,32 @@ bool port_warnings_of_service(struct request *r, const struct service *now,
 {
     struct survey survey = { 0 };
 
-    if (!should_ask(r) ||
-        !start(r, &survey, survey_plan_ports(request_store(r), now, spec, &survey)))
+    if (!should_ask(r) || !start(r, &survey, &(struct first_uses){ 0 },
+                                 survey_plan_ports(request_store(r), now, spec, &survey)))
         return true;
     fields_deinit(&service_spec_type, spec);
     return false;
+}
+
+/* Adds the questions about volumes to `survey`, which it takes. */
+static bool ask_for_stack(struct request *r, struct stack_request *request, struct survey *survey,
+                          int rc)
+{
+    struct first_uses uses = { 0 };
+
+    if (rc == 0 && should_ask(r))
+        rc = first_uses_find(request_store(r), &request->services, clock_wall(), &uses);
+    if (rc == 0)
+        rc = survey_plan_docker(request_store(r), &uses, survey);
+    if (!start(r, survey, &uses, rc))
+        return true;
+    fields_deinit(&stack_request_type, request);
+    return false;
+}
+
+bool docker_warnings_of_stack(struct request *r, struct stack_request *request)
+{
+    return ask_for_stack(r, request, &(struct survey){ 0 }, 0);
 }
 
 bool port_warnings_of_stack(struct request *r, struct stack_request *request)
@@ -80,8 +108,5 @@ bool port_warnings_of_stack(struct request *r, struct stack_request *request)
         if (s->spec != NULL || now != NULL)
             rc = survey_plan_ports(store, now, s->spec != NULL ? s->spec : &now->spec, &survey);
     }
-    if (!start(r, &survey, rc))
-        return true;
-    fields_deinit(&stack_request_type, request);
-    return false;
+    return ask_for_stack(r, request, &survey, rc);
 }

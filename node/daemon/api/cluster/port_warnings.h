@@ -1,5 +1,5 @@
 /* node/daemon/api/cluster/port_warnings.h - Before a change, the API asks the nodes whether their programs listen on
- * the ports of a spec.
+ * the ports of a spec. For a stack, the same survey asks whether Docker has data in volumes of the same names.
  *
  * It comes before admission, which must see the store as it is when the change is proposed. */
 #ifndef NODE_DAEMON_API_CLUSTER_PORT_WARNINGS_H
@@ -13,5 +13,7 @@
 bool port_warnings_of_service(struct request *r, const struct service *now,
                               struct service_spec *spec);
 bool port_warnings_of_stack(struct request *r, struct stack_request *request); /* the same */
+/* The same, but it asks only about the volumes. */
+bool docker_warnings_of_stack(struct request *r, struct stack_request *request);
 
 #endif /* NODE_DAEMON_API_CLUSTER_PORT_WARNINGS_H */

@@ -16,6 +16,7 @@
 #include "node/daemon/api/images/pin.h"
 #include "node/daemon/api/images/platforms.h"
 #include "node/manager/control/explain/exposure.h"
+#include "node/manager/control/explain/first_use.h"
 #include "node/manager/control/explain/names.h"
 #include "node/manager/control/explain/volumes.h"
 #include "node/manager/control/plan/nodes.h"
@@ -199,25 +200,50 @@ static int admit_request(struct request *r, struct stack_request *request, uint6
     return rc < 0 ? rc : admit_stack_specs(&a, r->args[0], request);
 }
 
+/* Appends the volumes that will start empty to `list`, and warns of other data with the names of volumes. */
+static int describe_volumes(struct request *r, const struct stack_request *request, json_t *list)
+{
+    struct first_uses uses;
+    int rc = first_uses_find(request_store(r), &request->services, clock_wall(), &uses);
+
+    rc = warnings_add_all(r, rc, &uses.warnings, NULL);
+    for (size_t i = 0; rc == 0 && i < uses.list.count; i++) {
+        json_t *row = NULL;
+
+        if (!first_use_is_new(&uses.list.items[i]))
+            continue;
+        rc = fields_to_json(&first_use_type, &uses.list.items[i], FIELDS_JSON_PLAIN, &row);
+        if (rc == 0 && json_array_append_new(list, row) < 0)
+            rc = -ENOMEM;
+    }
+    fields_deinit(&first_uses_type, &uses);
+    return rc;
+}
+
 /* The transaction is never proposed. */
 void handle_stack_check(struct request *r)
 {
+    json_auto_t *volumes = json_array();
     struct stack_request request;
     uint64_t revision;
     int rc;
 
-    if (!request_parse(r, &stack_request_type, &request))
+    if (!request_parse(r, &stack_request_type, &request) || !docker_warnings_of_stack(r, &request))
         return;
     rc = admit_request(r, &request, &revision);
+    if (rc == 0)
+        rc = describe_volumes(r, &request, volumes);
     fields_deinit(&stack_request_type, &request);
     if (rc < 0)
         reply_error(r, rc, r->err.text);
     else
-        reply_json(r, MHD_HTTP_OK, json_pack("{s:o}", "Warnings", request_warnings(r)));
+        reply_json(r, MHD_HTTP_OK,
+                   json_pack("{s:O,s:o}", "NewVolumes", volumes, "Warnings", request_warnings(r)));
 }
 
 void handle_stack_deploy(struct request *r)
 {
+    json_auto_t *volumes = json_array();
     struct stack_request request;
     uint64_t revision = 0;
     int rc;
@@ -229,10 +255,12 @@ void handle_stack_deploy(struct request *r)
         return;
     }
     rc = admit_request(r, &request, &revision);
+    if (rc == 0)
+        rc = describe_volumes(r, &request, volumes);
     fields_deinit(&stack_request_type, &request);
-    request_commit(
-        r, rc, MHD_HTTP_CREATED,
-        json_pack("{s:I,s:o}", "Revision", (json_int_t)revision, "Warnings", request_warnings(r)));
+    request_commit(r, rc, MHD_HTTP_CREATED,
+                   json_pack("{s:I,s:O,s:o}", "Revision", (json_int_t)revision, "NewVolumes",
+                             volumes, "Warnings", request_warnings(r)));
 }
 
 void handle_stack_remove(struct request *r)

@@ -1,0 +1,48 @@
+#!/usr/bin/env bash
+# A deploy says which volumes start empty, and warns of data with their names in Docker or on another node.
+set -eu
+cd "$(dirname "$0")"
+. ../lib_cluster.sh
+
+need jq
+cluster_up 2
+make_small_image
+cluster_join 1
+expect_exit 0 shoal 1 image import "$WORK/image.tar" web:1
+cd "$WORK"
+cat >compose.yaml <<'FILE'
+name: shop
+services:
+  db: {image: "web:1", command: sleep 1d, stop_signal: KILL, volumes: ["${DATA:-data}:/data"], deploy: {update_config: {monitor: 100ms}}}
+volumes: {data: {}}
+FILE
+# Each host gets empty directories in place of those in which this machine's own Docker may have files.
+for h in 1 2; do
+    nsenter -t "$(cat $h/mounts.pid)" -m sh -ec '
+        for dir in /var/lib /etc/docker; do [ ! -d $dir ] || mount -t tmpfs tmpfs $dir; done
+        mkdir -p /var/lib/docker/volumes/shop_data/_data
+        seq 1000 >/var/lib/docker/volumes/shop_data/_data/orders'
+done
+
+for command in diff deploy; do
+    expect_success '^\+ volume shop_data \(new, empty, on the node that gets its task\)' shoal 1 stack $command
+    for h in h1 h2; do
+        expect_match "warning: volume shop_data starts empty, although Docker on $h has .*kB, last written .*shoal stack import"
+    done
+done
+expect_match '^volume shop_data: new, empty, on h[12]$'
+other=$((3 - $(sed -n 's/^volume shop_data: .* on h//p' <<<"$OUT")))
+
+say "-- a volume that is in use is not mentioned; a bind in its place is"
+sed -i 's/sleep 1d/sleep 2d/' compose.yaml
+expect_exit 0 shoal 1 stack diff
+[[ $OUT$ERR != *volume* ]] || unexpected "mentions the volume"
+DATA=/srv expect_success 'warning: shop_db: /data changes from the volume shop_data to the bind /srv' shoal 1 stack diff
+
+say "-- data that is copied in after a first try"
+expect_exit 0 shoal 1 stack rm shop
+expect_exit 0 shoal $other volume create shop_data
+echo 1 >"$(shoal $other volume inspect shop_data | jq -r '.[0].Mountpoint')/orders"
+expect_match_within 30 "has its data on h.*, but h$other has another .*volume adopt --node h$other shop_data" shoal 1 stack diff
+expect_exit 0 shoal 1 volume adopt --node h$other shop_data
+say "no volume starts empty by surprise"

@@ -71,6 +71,8 @@ expect_exit 0 get 3 -H 'Content-Type: application/grpc' -d '' https://blog.own.t
 expect_output 'blog HTTP/2.0'
 expect_exit 0 shoal 1 stack diff --exit-code -c stack.yml blog
 expect_listed '^blog.own.test +blog_web +81 +own +20[0-9-]{8}'
+api 1 GET /overview 2>/dev/null | holds '[.Services[].Hosts[]?] as $hosts | any(.Health.NodeReports[].Report.HTTPS.Names[]?; .NotAfter and IN(.Host; $hosts[]))' >/dev/null ||
+    fail "the web page cannot tell the certificate of a service's host name"
 expect_listed '^app.corp.local +app +80 +Pebble Intermediate CA'
 expect_exit 0 shoal 1 doctor --nodes
 expect_match '^h[12] +blog.own.test +own +20'

@@ -58,14 +58,16 @@ static bool answers_ping(struct client *c, struct buf *scratch)
 static int get(void *client, const char *path, struct buf *out)
 {
     const bool is_overview = strcmp(path, "/overview") == 0;
+    const char *socket;
     struct path url;
     int status = -1;
 
     if (!has_other_managers())
         return client_get(client, path, ANSWER_WAIT_S, out);
-    url = path_of("%s", client_socket(client));
-    if (url.text[0] == '\0') /* all have just been tried */
+    socket = client_socket(client);
+    if (socket[0] == '\0') /* all have just been tried */
         return status;
+    url = path_of("%s%s", socket[0] == '/' ? "unix://" : "", socket); /* as the context has it */
     if (answers_ping(client, out))
         status = client_get(client, path, is_overview ? OVERVIEW_WAIT_S : ANSWER_WAIT_S, out);
     if (status > 0 && !(is_overview && status == HTTP_UNAVAILABLE))

@@ -170,12 +170,13 @@ say "-- a manager that falls silent costs no request"
 mkdir -p "$WORK/config/shoal"
 api 1 GET /swarm 2>/dev/null | jq --arg work "$WORK" '{Cluster: .ID, Managers: ["3", "1"] | map("unix://\($work)/\(.)/run/shoal.sock")}' \
     >"$WORK/config/shoal/cluster.json"
-host client env -u DOCKER_HOST XDG_CONFIG_HOME="$WORK/config" "$SHOAL" ui --listen 127.0.0.1:0 >"$WORK/other-url" &
+host client env -u DOCKER_HOST XDG_CONFIG_HOME="$WORK/config" "$SHOAL" ui --listen 127.0.0.1:0 >"$WORK/other-url" 2>"$WORK/other-errors" &
 expect_within 30 test -s "$WORK/other-url"
 seen_by() { get "$(cat "$WORK/other-url")overview" | jq -r '.NodeID as $id | .Nodes[] | select(.ID == $id) | .Name'; }
 expect_prints h3 seen_by
 kill -STOP "$(cat "$WORK/3/pid")"
 expect_prints h1 seen_by
+expect_prints 1 grep -c 'lost connection to .*/3/run' "$WORK/other-errors" # it is not tried first again
 
 say "-- without a leader, and without the daemon"
 daemon_kill 2

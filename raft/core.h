@@ -127,6 +127,7 @@ struct raft {
     raft_index emitted_index; /* handed out in committed */
     raft_index applied_index;
     raft_index durable_index; /* applied and would survive a crash */
+    uint64_t snapshot_cost;   /* as the last RAFT_APPLIED has said */
     size_t applying_bytes;
     mono_ns received_until; /* all messages that arrived until then were handled */
     mono_ns leader_contact_at;

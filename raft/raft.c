@@ -395,6 +395,7 @@ static int handle(struct raft *r, const struct raft_event *event)
             event->applied.durable > MAX(event->applied.index, r->applied_index))
             return ERR_INVALID;
         handle_applied(r, event->applied.index, event->applied.durable);
+        r->snapshot_cost = event->applied.snapshot_cost;
         compact_log(r);
         return 0;
     case RAFT_PROPOSE:

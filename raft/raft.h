@@ -70,7 +70,7 @@ struct raft_config {
     size_t log_bytes_max;   /* 256 MiB; proposals beyond are refused until the log compacts */
     size_t compact_bytes;   /* 32 MiB; the log compacts when this much ... */
     uint64_t compact_count; /* 20 000; ... or this many entries can be dropped */
-    uint64_t keep_count;    /* 5 000; applied entries kept for slow followers */
+    uint64_t keep_count;    /* 5 000; applied entries kept for slow followers, at most */
 };
 
 /* What the host found on its disk. All zero for a node that is new. */
@@ -186,6 +186,9 @@ struct raft_event {
         struct {
             raft_index index;   /* applied up to here */
             raft_index durable; /* and durable up to here: the log may be compacted */
+            /* A snapshot costs about as much to send as this many entries, so the log keeps no
+             * more for slow followers. 0 = not known. */
+            uint64_t snapshot_cost;
         } applied;
 
         struct {

@@ -441,6 +441,13 @@ void handle_applied(struct raft *r, raft_index applied, raft_index durable)
         r->durable_index = durable;
 }
 
+/* Returns `configured`, or less if the state is small. A follower that lacks more entries than a
+ * snapshot costs is better served by the snapshot, so a longer log would only take memory. */
+static uint64_t bound_by_state(const struct raft *r, uint64_t configured, uint64_t divisor)
+{
+    return r->snapshot_cost == 0 ? configured : MIN(configured, r->snapshot_cost / divisor);
+}
+
 /* Returns the last entry that may be compacted. An entry is needed until its effect is durable in
  * the state machine. Beyond that, the log keeps `keep_count` entries and whatever active followers
  * still need, to spare them a snapshot. Once the log has reached half of its size limit, it keeps
@@ -449,11 +456,12 @@ static raft_index compaction_point(const struct raft *r)
 {
     raft_index point = MIN(r->durable_index, r->log.stable);
     raft_index base = r->log.base.last.index;
+    uint64_t keep_count = bound_by_state(r, r->cfg.keep_count, 1);
     bool crowded = r->log.bytes > r->cfg.log_bytes_max / 2;
 
-    if (point < base + r->cfg.keep_count)
+    if (point < base + keep_count)
         return crowded ? point : base;
-    point -= crowded ? 0 : r->cfg.keep_count;
+    point -= crowded ? 0 : keep_count;
     if (r->role == RAFT_LEADER && !crowded) {
         for (size_t i = 0; i < r->peer_count; i++) {
             const struct progress *p = &r->peers[i];
@@ -481,7 +489,9 @@ void compact_log(struct raft *r)
 
     if (r->base_bytes == NULL || point <= base)
         return;
-    if (point - base < r->cfg.compact_count && r->log.bytes < r->cfg.compact_bytes)
+    /* Each compaction writes a record, so it waits for a quarter of a snapshot's cost. */
+    if (point - base < bound_by_state(r, r->cfg.compact_count, 4) &&
+        r->log.bytes < r->cfg.compact_bytes)
         return;
     CHECK(log_term(&r->log, point, &last.term));
     conf = conf_at(r, point);

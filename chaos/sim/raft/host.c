@@ -415,6 +415,7 @@ static void run_apply(void *ctx, UNUSED uint64_t arg)
         host_checkpoint(h);
     event.applied.index = h->machine.applied.index;
     event.applied.durable = h->checkpoint.applied;
+    event.applied.snapshot_cost = h->machine.applied.index % 64; /* as a state grows and shrinks */
     (void)host_step(h, &event); /* reports what is true: cannot fail */
 }
 

@@ -8,7 +8,19 @@
 #include "node/manager/role/manager_impl.h"
 #include "node/manager/role/membership.h"
 
+#define KEPT_ENTRIES_MIN 256 /* enough for a manager that restarts during a few deploys */
+
 /* --- The copy on disk */
+
+/* An entry usually has one or two objects, and a snapshot has each object once. */
+static uint64_t snapshot_cost(const struct store *s)
+{
+    uint64_t objects = 0;
+
+    for (unsigned kind = 1; kind <= OBJECT_KIND_MAX; kind++)
+        objects += store_count(s, kind);
+    return MAX(objects, KEPT_ENTRIES_MIN);
+}
 
 static void commit_on_worker(uv_work_t *req)
 {
@@ -25,8 +37,10 @@ static void on_committed(uv_work_t *req, int status)
     store_batch_free(m->committing);
     m->committing = NULL;
     m->writing = false;
-    if (status == 0 && m->commit_err == 0 && m->raft != NULL && !m->raft_stopped)
+    if (status == 0 && m->commit_err == 0 && m->raft != NULL && !m->raft_stopped) {
+        raft_driver_set_snapshot_cost(m->raft, snapshot_cost(m->store));
         raft_driver_durable(m->raft, applied);
+    }
     if (m->commit_err < 0)
         log_error_limited("store", "store",
                           "cannot write the copy of the store: %s; the log keeps growing until "

@@ -75,6 +75,11 @@ void raft_driver_durable(struct raft_driver *d, raft_index index)
     raft_driver_wake(d);
 }
 
+void raft_driver_set_snapshot_cost(struct raft_driver *d, uint64_t entries)
+{
+    d->snapshot_cost = entries;
+}
+
 void raft_driver_status(const struct raft_driver *d, struct raft_status *out)
 {
     raft_status(d->raft, out);

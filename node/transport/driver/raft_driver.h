@@ -108,6 +108,8 @@ void raft_driver_transfer(struct raft_driver *d, raft_node_id to); /* 0 = the be
 
 /* The machine's copy on disk has everything up to `index`: the log may go that far. */
 void raft_driver_durable(struct raft_driver *d, raft_index index);
+/* A snapshot of the machine costs about as much to send as this many entries. */
+void raft_driver_set_snapshot_cost(struct raft_driver *d, uint64_t entries);
 
 void raft_driver_status(const struct raft_driver *d, struct raft_status *out);
 const struct raft_conf *raft_driver_conf(const struct raft_driver *d);

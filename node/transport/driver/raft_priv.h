@@ -116,6 +116,7 @@ struct raft_driver {
     bool wants_distances, wants_transfer;
     raft_node_id transfer_to;
     raft_index machine_durable;
+    uint64_t snapshot_cost;
     bool has_flushed;           /* a log job is done: PERSISTED */
     mono_ns flush_began;        /* of the job that is in the log queue */
     mono_ns disk_is_slow_until; /* a flush was slow lately: none runs on the loop */

@@ -392,6 +392,7 @@ static bool apply_committed(struct raft_driver *d)
         return false;
     d->cfg.machine.on_applied(d->cfg.machine.ctx, d->applied);
     event.applied.index = d->applied;
+    event.applied.snapshot_cost = d->snapshot_cost;
     event.applied.durable = MIN(d->machine_durable, d->applied);
     d->durable_reported = event.applied.durable;
     if (raft_pump_step(d, &event) < 0)
@@ -409,6 +410,7 @@ static void report_durable(struct raft_driver *d)
         return;
     d->durable_reported = durable;
     event.applied.index = d->applied;
+    event.applied.snapshot_cost = d->snapshot_cost;
     event.applied.durable = durable;
     if (raft_pump_step(d, &event) < 0)
         raft_pump_fail(d, ERR_INVALID, "the Raft library rejected the report of applied entries");

@@ -253,9 +253,45 @@ TEST(test_the_configuration_at_an_index_survives_compactions)
     raft_free(r);
 }
 
+/* Returns the most entries that a follower's log has had while it applied 400. */
+static size_t longest_log(uint64_t snapshot_cost)
+{
+    struct raft_event event = { .type = RAFT_START };
+    struct raft_output out;
+    size_t longest = 0;
+    struct raft *r;
+
+    assert_int_equal(
+        raft_new(
+            &(struct raft_config){
+                .id = 1, .cluster = 7, .seed = 1, .keep_count = 100, .compact_count = 200 },
+            &r),
+        0);
+    assert_int_equal(raft_step(r, &event, 1, &out), 0);
+    for (raft_index i = 1; i <= 400; i++) {
+        const struct raft_entry noop = { .id = { .term = 1, .index = i } };
+
+        step_append(r, 1, log_last(&r->log), &noop, 1, i);
+        event = (struct raft_event){ .type = RAFT_APPLIED, .applied = { i, i, snapshot_cost } };
+        assert_int_equal(raft_step(r, &event, 1, &out), 0);
+        assert_true(r->log.count >= MIN(i, MIN(snapshot_cost, 100)));
+        longest = MAX(longest, r->log.count);
+    }
+    raft_free(r);
+    return longest;
+}
+
+TEST(test_the_log_keeps_no_more_than_a_snapshot_costs)
+{
+    assert_int_equal(longest_log(40), 40 + 10 - 1);
+    assert_int_equal(longest_log(100000), 100 + 200 - 1);
+    assert_int_equal(longest_log(0), 100 + 200 - 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_log_keeps_no_more_than_a_snapshot_costs),
         cmocka_unit_test(test_what_each_operation_does),
         cmocka_unit_test(test_the_last_voter_cannot_be_removed),
         cmocka_unit_test(test_a_joint_configuration_must_be_left_first),

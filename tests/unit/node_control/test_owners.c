@@ -387,23 +387,34 @@ TEST(test_a_service_that_joins_a_volume_does_not_get_its_claim)
     assert_string_equal(claim_of(&w, "shop_eu_db")->stack, "shop_eu");
 }
 
-TEST(test_no_prune_takes_a_volume_without_a_claim_that_a_service_mounts)
+static bool is_needed_when_agent_mounts(const char *source)
 {
     struct store_iter it;
     const struct id node = store_first(w.store, OBJECT_NODE, &it)->id;
     struct volume_needs needs;
+    char spec[256];
+    bool is_needed;
 
-    list_volume(&w, &node, &(struct node_volume){ .name = unconst("logs") });
-    assert_int_equal(
-        put(NULL,
-            "'Name':'agent','Mode':{'Global':{}},'TaskTemplate':{'ContainerSpec':{'Image':'web:1',"
-            "'Mounts':[{'Type':'volume','Target':'/d','Source':'logs'}]}}",
-            /*is_deploy=*/false),
-        0);
+    list_volume(&w, &node, &(struct node_volume){ .name = unconst("agent_logs") });
+    (void)snprintf(
+        spec, sizeof(spec),
+        "'Name':'agent','Mode':{'Global':{}},'TaskTemplate':{'ContainerSpec':{'Image':'web:1',"
+        "'Mounts':[{'Type':'volume','Target':'/d','Source':'%s'}]}}",
+        source);
+    assert_int_equal(put(NULL, spec, /*is_deploy=*/false), 0);
     assert_int_equal(volume_needs_of_node(w.store, &node, &needs), 0);
-    assert_int_equal(needs.list.count, 1);
-    assert_true(needs.list.items[0].has_service);
+    is_needed = needs.list.count == 1 && needs.list.items[0].has_service;
     fields_deinit(&volume_needs_type, &needs);
+    return is_needed;
+}
+
+TEST(test_no_prune_takes_a_volume_without_a_claim_that_a_service_mounts)
+{
+    assert_false(is_needed_when_agent_mounts("agent_{{.Task.ID}}"));
+    assert_true(is_needed_when_agent_mounts("{{.Service.Name}}_logs"));
+    assert_true(is_needed_when_agent_mounts("agent_logs"));
+    assert_true(is_needed_when_agent_mounts("other")); /* by a rollback */
+    assert_false(is_needed_when_agent_mounts("third"));
 }
 
 TEST(test_a_slot_stands_only_for_numbers)

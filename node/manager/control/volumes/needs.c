@@ -21,6 +21,7 @@
 #include "node/manager/control/plan/nodes.h"
 #include "node/manager/control/volumes/claim.h"
 #include "node/manager/control/volumes/owner.h"
+#include "node/shared/object/text/template.h"
 
 bool volume_is_superseded(const struct store *s, const struct node_volume *kept)
 {
@@ -61,26 +62,49 @@ static bool is_mounted(const struct service *s, const struct wanted_volumes *fir
     return v != NULL && v->services.count > 0 && volume_serves(v, s->spec.name);
 }
 
-static int note_mount(void *needs, const struct mount *m)
-{
-    struct volume_need_list *all = needs;
+struct mount_search {
+    struct volume_need_list *all;
+    const struct node *node;
+    struct task task; /* borrows from the service whose specs are being read */
+};
 
-    for (size_t i = 0; i < all->count; i++)
-        all->items[i].has_service =
-            all->items[i].has_service || strcmp(all->items[i].name, m->source) == 0;
-    return 0;
+/* A name with placeholders counts as this node would expand it for slot 1. If it has the task's ID,
+ * it matches no volume, which is right: no later task would use that volume. */
+static int note_mount(void *search, const struct mount *m)
+{
+    struct mount_search *q = search;
+    const struct template_context context = { .task = &q->task,
+                                              .node_id = &q->node->id,
+                                              .node = &q->node->description };
+    struct buf name;
+    int rc;
+
+    buf_init(&name, VOLUME_NAME_LEN_MAX);
+    rc = template_expand(&context, slice_of_str(m->source), &name, &(struct errmsg){ "" });
+    for (size_t i = 0; rc == 0 && i < q->all->count; i++)
+        if (slice_equal(buf_slice(&name), slice_of_str(q->all->items[i].name)))
+            q->all->items[i].has_service = true;
+    buf_deinit(&name);
+    return rc == -ENOMEM ? rc : 0; /* the node refuses a task with an invalid name */
 }
 
 /* A volume without a claim is needed too: that of a global service on a drained node, or the local data
  * that a rollback from a share would mount again. The containers of ended tasks may have been pruned. */
-static int note_specs(const struct store *s, struct volume_need_list *all)
+static int note_specs(const struct store *s, const struct node *n, struct volume_need_list *all)
 {
+    struct mount_search q = { .all = all, .node = n };
     struct store_iter it;
     int rc = 0;
 
     STORE_EACH (&it, s, OBJECT_SERVICE, struct service, service) {
+        q.task = (struct task){ .service_id = service->id,
+                                .service_name = service->spec.name,
+                                .labels = service->spec.labels,
+                                .slot = service_is_global(&service->spec) ? 0 : 1 };
         if (rc == 0)
-            rc = volumes_each_mount(&service->spec.task, note_mount, all);
+            rc = volumes_each_mount(&service->spec.task, note_mount, &q);
+        if (rc == 0 && service->previous_spec != NULL)
+            rc = volumes_each_mount(&service->previous_spec->task, note_mount, &q);
     }
     return rc;
 }
@@ -143,7 +167,7 @@ static int collect(const struct store *s, const struct node *n, struct volume_ne
                                                 .is_superseded =
                                                     volume_is_superseded(s, &listed->items[i]) });
     if (rc == 0)
-        rc = note_specs(s, all);
+        rc = note_specs(s, n, all);
     return rc < 0 ? rc : note_services(s, all);
 }
 

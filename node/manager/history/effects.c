@@ -4,6 +4,7 @@
  * outage lasts, and a leader that was elected because of the loss gives the same answer. */
 #include "node/manager/history/effects.h"
 
+#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -88,17 +89,18 @@ struct group {
     size_t count;
 };
 
-static void add_to_group(struct omap *groups, const struct service *service, enum harm harm,
-                         wall_ns until)
+static int add_to_group(struct omap *groups, const struct service *service, enum harm harm,
+                        wall_ns until)
 {
     const char *key = str_or(stack_of(&service->spec), service->id.text);
     struct group *g = omap_open_record(groups, slice_of_str(key), sizeof(*g));
 
     if (g == NULL)
-        return;
+        return -ENOMEM;
     if (harm > g->harm || (harm == g->harm && until > g->until))
         *g = (struct group){ service, harm, until, harm == g->harm ? g->count : 0 };
     g->count += harm == g->harm;
+    return 0;
 }
 
 /* Owners know their site by its host name, which is often that of another service of the stack. */
@@ -209,12 +211,12 @@ struct effects effects_describe(const struct lost_node *l)
         enum harm harm;
         wall_ns until = 0;
 
-        if (service == NULL || omap_get(&judged, id_slice(&service->id)) != NULL ||
-            omap_add_record(&judged, id_slice(&service->id), 1) == NULL)
+        if (service == NULL || omap_get(&judged, id_slice(&service->id)) != NULL)
             continue;
         harm = harm_to(l, service, &until);
-        if (harm != HARM_NONE)
-            add_to_group(&groups, service, harm, until);
+        if (omap_add_record(&judged, id_slice(&service->id), 1) == NULL ||
+            (harm != HARM_NONE && add_to_group(&groups, service, harm, until) < 0))
+            out.is_incomplete = true;
     }
     describe_groups(l, &groups, &out);
     describe_failovers(l, &out.text);

@@ -26,6 +26,7 @@ struct effects {
     struct errmsg text;            /* whole sentences, each after a space; "": there is no effect */
     const struct service *waiting; /* one that does not serve now; NULL: all do */
     wall_ns recovered_at;          /* when the last one served again */
+    bool is_incomplete; /* memory has run out, so an interrupted service may be missing */
 };
 struct effects effects_describe(const struct lost_node *l);
 

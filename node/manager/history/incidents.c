@@ -263,6 +263,8 @@ void incidents_note(const struct step *s, const struct node *n)
     if (!has_more_to_tell(s, &i))
         return;
     effects = effects_describe(&i.lost);
+    if (effects.is_incomplete)
+        return; /* it could give a false all-clear; the next step tries again */
     if (i.told == STAGE_AWAY)
         add_other_outage(s, &i, &effects);
     stage = stage_due(s, &i, &effects);
